@@ -2,7 +2,10 @@ package log
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	"github.com/quorate/quorate/protocol/record"
 )
 
 // CleanPolicy defines what Clean may remove and when a compaction is due.
@@ -92,18 +95,15 @@ func (p CleanPolicy) compactable(segments []*segment, now time.Time) (n int) {
 
 // overdue reports whether the first batch of s is older than lag.
 func (r *reader) overdue(s *segment, lag time.Duration) (due bool, err error) {
-	err = r.stable(func(*view) error {
-		sc := s.headers(0, s.size.Load())
-		defer sc.Release()
-		b, _, err := sc.Next()
-		if isClosed(err) {
+	err = r.stable(func(v *view) error {
+		i := slices.Index(v.segments, s)
+		if i < 0 {
 			return nil // deleted meanwhile
 		}
-		if err != nil || b == nil {
-			return s.corrupt(err)
-		}
-		due = b.MaxTimestamp() >= 0 && r.dir.now().Sub(time.UnixMilli(b.MaxTimestamp())) > lag
-		return nil
+		return r.visit(v, i, s.base, func(b record.Batch, _ int64) (bool, error) {
+			due = b.MaxTimestamp() >= 0 && r.dir.now().Sub(time.UnixMilli(b.MaxTimestamp())) > lag
+			return false, nil
+		})
 	})
 	return due, err
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -68,20 +67,12 @@ func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s 
 		return s, false, err
 	}
 	w := cleanWriter{c: c, s: s}
-	last := group[0].base
 	changed = len(group) > 1
 	var out []byte
 	for _, old := range group {
 		var removed []int64 // offsets of abort markers
 		err = c.batches(ctx, old, func(b record.Batch) (bool, error) {
-			if b.BaseOffset() < last {
-				return false, &logfile.Damage{Pos: 0, Reason: fmt.Sprintf("a batch begins at offset %d, before %d", b.BaseOffset(), last)}
-			}
-			if epoch := c.epochs.at(b.BaseOffset()); epoch >= 0 && epoch != b.LeaderEpoch() {
-				return false, &logfile.Damage{Pos: 0, Reason: fmt.Sprintf("the batch at offset %d has leader epoch %d, "+logfile.EpochsFile+" says %d", b.BaseOffset(), b.LeaderEpoch(), epoch)}
-			}
-			last = b.LastOffset() + 1
-			out, err = c.pass.Filter(out[:0], b, last == end || c.epochs.beginsWith(b))
+			out, err = c.pass.Filter(out[:0], b, b.LastOffset()+1 == end || c.epochs.beginsWith(b))
 			if err != nil {
 				return false, err
 			}
@@ -97,9 +88,6 @@ func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s 
 		if err != nil {
 			return s, false, err
 		}
-	}
-	if last != end {
-		return s, false, &CorruptError{File: group[len(group)-1].name(), Reason: fmt.Sprintf("the file ends with offset %d instead of %d", last, end)}
 	}
 	if !changed {
 		return s, false, nil

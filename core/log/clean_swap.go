@@ -20,7 +20,7 @@ func (p *pruner) beginCleaning(r *reader, policy CleanPolicy) (*cleaning, error)
 	if n := c.policy.compactable(segments, p.dir.now()); n == 0 || segments[n].base <= c.clean && p.expiredBytes(policy, segments[n].base) == 0 {
 		return nil, nil
 	}
-	v, err := p.syncer.prepareCompaction()
+	v, err := p.syncer.prepareReplacement(true)
 	if err != nil {
 		return nil, err
 	}
@@ -158,6 +158,16 @@ func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 	if err := d.completeSwap(s.base, covered); err != nil {
 		return nil, err
 	}
+	named := d.renamed(s)
+	named.txns.adopt(s.txns)
+	if s.txns.count() == 0 && group[0].txns.count() > 0 { // see supersedeAborted
+		return named, disk.RemoveIfThere(d.fsys, named.txns.name())
+	}
+	return named, nil
+}
+
+// renamed returns s under its final names, without a transaction index.
+func (d *directory) renamed(s *segment) *segment {
 	named := d.newSegment(s.base)
 	named.size.Store(s.size.Load())
 	named.maxTime.Store(s.maxTime.Load())
@@ -168,11 +178,7 @@ func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 		to.buffer.Store(&indexBuffer{flushed: from.count(), sums: from.buffer.Load().sums})
 		to.synced.Store(int64(from.count()))
 	}
-	named.txns.adopt(s.txns)
-	if s.txns.count() == 0 && group[0].txns.count() > 0 { // see supersedeAborted
-		return named, disk.RemoveIfThere(d.fsys, named.txns.name())
-	}
-	return named, nil
+	return named
 }
 
 // completeSwap removes the covered segments and strips the .swap suffix from the new files. The .log
@@ -207,11 +213,11 @@ func (w *writer) removeSnapshotsBetween(base, end int64) error {
 	return w.snapshots.remove(func(offset int64) bool { return base < offset && offset < end })
 }
 
-// replaceSegments publishes s in place of group.
-func (w *writer) replaceSegments(group []*segment, s *segment) {
+// replaceSegments publishes next in place of group.
+func (w *writer) replaceSegments(group []*segment, next ...*segment) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := w.pub.view.Load()
 	at := slices.Index(v.segments, group[0])
-	w.pub.view.Store(&view{slices.Concat(v.segments[:at], []*segment{s}, v.segments[at+len(group):])})
+	w.pub.view.Store(&view{slices.Concat(v.segments[:at], next, v.segments[at+len(group):])})
 }

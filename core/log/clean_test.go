@@ -57,6 +57,8 @@ func TestCleanModel(t *testing.T) {
 				must(m.clean(f.log))
 				m.check(f.log)
 			},
+			"damage":           func(*rapid.T) { must(m.sync()); f.copy(); m.damageAndRepair(m.log, f.log) },
+			"damage follower":  func(*rapid.T) { must(m.sync()); f.copy(); m.damageAndRepair(f.log, m.log) },
 			"restart follower": func(*rapid.T) { must(f.log.Close()); f.open() },
 			"wait": func(*rapid.T) {
 				f.copy() // a follower that is away for longer than the tombstone retention misses tombstones and markers

@@ -54,7 +54,10 @@ func (c *cleaning) pinOpenAt(offset int64) error {
 // copyAborted copies a transaction index to the new segment, except for the entries whose markers were
 // removed. removed holds the offsets of those markers, ascending.
 func (c *cleaning) copyAborted(from, to *segment, removed []int64) error {
-	err := c.reader.stable(func(v *view) error { return c.reader.verifyAborted(v, from, from.base, none) })
+	err := c.reader.stable(func(v *view) error {
+		_, err := c.reader.eachAborted(v, from, from.base, none, func(AbortedTransaction) bool { return false })
+		return err
+	})
 	if err != nil {
 		return c.readError(from, err)
 	}

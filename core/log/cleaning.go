@@ -2,12 +2,10 @@ package log
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/core/log/compaction"
-	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/core/log/producer"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -112,28 +110,30 @@ func (c *cleaning) spend(ctx context.Context, n int) error {
 	return context.Cause(ctx)
 }
 
-// batches calls f with the whole batches of s, with their CRCs verified.
+// batches calls f with the whole batches of s. Damage is a *CorruptError.
 func (c *cleaning) batches(ctx context.Context, s *segment, f func(record.Batch) (more bool, err error)) error {
-	sc := &logfile.Scanner{File: s.file, Limit: s.size.Load(), MaxBatch: c.dir.maxBatch, Verify: true}
-	for {
-		b, at, err := sc.Next()
-		if err != nil || b == nil {
-			return c.readError(s, err)
-		}
-		if err := c.spend(ctx, len(b)); err != nil {
-			return err
-		}
-		more, err := f(b)
-		if d, ok := errors.AsType[*logfile.Damage](err); ok {
-			return s.corrupt(&logfile.Damage{Pos: at, Reason: d.Reason})
+	w := c.reader.pub.walk(s, segmentEnd(c.segments, (&view{c.segments}).covering(s.base), c.limit))
+	defer w.release()
+	w.sc.HeadersOnly = false
+	for !w.done() {
+		st, err := w.next()
+		if st.damage != nil {
+			c.reader.report(s, *st.damage)
+			err = st.damage.err()
 		}
 		if err != nil {
-			return fmt.Errorf("%s at byte %d: %w", s.name(), at, err)
+			return c.readError(s, err)
 		}
-		if !more {
-			return nil
+		if err := c.spend(ctx, len(st.batch)); err != nil {
+			return err
+		}
+		if more, err := f(st.batch); err != nil {
+			return fmt.Errorf("%s at byte %d: %w", s.name(), st.at, err)
+		} else if !more {
+			break
 		}
 	}
+	return nil
 }
 
 // readError classifies an error from reading s. Compaction holds no files open, so reads are expected

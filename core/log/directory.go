@@ -23,7 +23,8 @@ type directory struct {
 	files    *filecache.Cache // nil means no limit on open files
 	log      *slog.Logger
 	now      func() time.Time
-	maxBatch int // a larger batch counts as damage
+	watcher  Watcher // may be nil
+	maxBatch int     // a larger batch counts as damage
 
 	dirty    atomic.Bool // a new file's name is not durable yet; set by the writer, cleared by the syncer
 	unsynced unsyncedSnapshots
@@ -79,7 +80,7 @@ func segmentAt(where location) *segment {
 	p.times.init(p.files[1].Init(cache, at, logfile.TimeIndexSuffix, true), logfile.TimeEntrySize, 0)
 	p.txns = txnIndex{location: at}
 	p.segment = segment{
-		location: where, file: p.files[2].Init(cache, at, logfile.LogSuffix, false),
+		location: where, file: p.files[2].Init(cache, at, logfile.LogSuffix, true),
 		offsets: &p.offsets, times: &p.times, txns: &p.txns,
 	}
 	s := &p.segment

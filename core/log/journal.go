@@ -1,7 +1,6 @@
 package log
 
 import (
-	"errors"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/core/log/logfile"
@@ -68,11 +67,11 @@ func (resolve Directories) Find(fsys disk.FS, o wal.Owner) (dir string, ok bool,
 	return dir, ok && id == o.TopicID, err
 }
 
-// Start returns the start offset of the log in dir. When salvaging, the first segment stands in for a
-// damaged checkpoint, as it does in Open.
-func (Directories) Start(fsys disk.FS, dir string, salvage bool) (int64, error) {
+// Start returns the start offset of the log in dir. The first segment stands in for a damaged checkpoint,
+// which Open then refuses or salvages.
+func (Directories) Start(fsys disk.FS, dir string) (int64, error) {
 	c, err := logfile.ReadCheckpoint(fsys, dir)
-	if _, damaged := errors.AsType[*CorruptError](err); damaged && salvage {
+	if isDamage(err) {
 		return firstBase(fsys, dir)
 	}
 	return c.Start, err

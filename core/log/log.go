@@ -49,6 +49,8 @@ type published struct {
 	// committed all queued appends.
 	durable atomic.Int64
 
+	replay atomic.Pointer[pendingReplay] // usually nil; written under writer.mu
+
 	pages pagecache.Tracker // the writer and the readers report to it
 }
 

@@ -27,35 +27,33 @@ func (l *Log) NextRecord(from, upTo int64) (next int64, err error) {
 }
 
 func (r *reader) nextRecord(v *view, from, upTo int64) (next int64, err error) {
-	for i := v.covering(from); i < len(v.segments) && v.segments[i].base < upTo; i++ {
-		s := v.segments[i]
-		next, passed, err := s.nextRecord(from, upTo)
-		if err == nil && passed.from < passed.to {
-			// Damage could make a batch look as if it had no records.
-			err = r.verify(s, from, passed.from, passed.to, r.pub.boundOf(v, i))
-		}
-		if err != nil || next >= 0 {
-			return next, s.corrupt(err)
-		}
+	first := v.covering(from)
+	if v.segments[first].seemsToHaveRecord(from) {
+		return from, nil
 	}
-	return from, nil
+	// Damage could make a batch look as if it had no records, so those that are passed are checked.
+	next, found := from, false
+	for i := first; i < len(v.segments) && v.segments[i].base < upTo && !found && err == nil; i++ {
+		err = r.visit(v, i, from, func(b record.Batch, at int64) (more bool, err error) {
+			if b.BaseOffset() >= upTo {
+				return false, nil
+			}
+			if found, err = v.segments[i].hasRecord(b, at, from); found {
+				next = max(from, b.BaseOffset())
+			}
+			return !found && b.LastOffset()+1 < upTo, err
+		})
+	}
+	return next, err
 }
 
-// nextRecord implements Log.NextRecord for one segment. It returns -1 if there is no record. passed is
-// the byte range that it skipped.
-func (s *segment) nextRecord(from, upTo int64) (next int64, passed byteRange, err error) {
+// seemsToHaveRecord reports whether an unchecked header claims a record at offset.
+func (s *segment) seemsToHaveRecord(offset int64) bool {
 	sc := s.headers(0, s.size.Load())
 	defer sc.Release()
-	b, at, err := s.find(from, sc)
-	for passed.from = at; err == nil && b != nil && b.BaseOffset() < upTo; b, at, err = sc.Next() {
-		passed.to = at
-		has, err := s.hasRecord(b, at, from)
-		if err != nil || has {
-			return max(from, b.BaseOffset()), passed, err
-		}
-	}
-	passed.to = at
-	return -1, passed, err
+	b, _, err := s.find(offset, sc)
+	return err == nil && b != nil && b.Count() > 0 && !b.IsControl() &&
+		(b.BaseOffset() == offset || b.BaseOffset() < offset && b.Count() > b.LastOffsetDelta())
 }
 
 // hasRecord reports whether the batch with header b at position at has a record at

@@ -29,6 +29,9 @@ type options struct {
 	pages     *pagecache.Manager
 	salvage   bool
 	maxEpoch  int32
+	beforeCut func(files []string) error
+	tolerance *Tolerance
+	watcher   Watcher
 }
 
 // WithTopicID makes Open write partition.metadata for a new log, and refuse a
@@ -68,7 +71,7 @@ func ReadTopicID(dir string) (id [16]byte, ok bool, err error) {
 // scans the log, drops a torn tail and syncs the rest, so Durable always equals End when it returns.
 //
 // It returns a *CorruptError, leaving the files unchanged, if durable data is damaged, and ErrTopicID
-// if the directory belongs to another topic.
+// if the directory belongs to another topic. See WithTolerance for damaged segments.
 func Open(dir string, cfg Config, log *slog.Logger, opts ...Option) (*Log, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("log config: %w", err)
@@ -85,6 +88,9 @@ func Open(dir string, cfg Config, log *slog.Logger, opts ...Option) (*Log, error
 }
 
 func recoverLog(dir string, cfg Config, log *slog.Logger, o options) (*Log, error) {
+	if o.salvage {
+		o.tolerance = nil
+	}
 	r := newRecovery(dir, cfg, log, o)
 	if o.committer != nil {
 		if o.topicID == nil {

@@ -224,27 +224,28 @@ func TestClosedLogRefusesChanges(t *testing.T) {
 	}
 }
 
-// failEachRead runs use once for each of its reads after a restart, and fails that read with cause.
-func failEachRead(t *testing.T, prepare func() *rig, use func(*rig) error, cause, want error) {
+// failEachRead runs use once for each of its reads after a restart, and fails that read with cause. A lookup may
+// succeed by reading again, but an error that says nothing about the bytes must not count as damage.
+func failEachRead(t *testing.T, prepare func() *rig, use func(*rig) error, cause error) {
 	t.Helper()
-	for n := 1; ; n++ {
+	for n, reported := 1, false; ; n++ {
 		r := prepare()
 		r.restart()
 		r.fs.onRead(n, func() error { return cause })
 		err := use(r)
 		if !r.fs.tapped() {
-			if err != nil || n == 1 {
-				t.Fatalf("on a healthy disk: %d reads, %v", n-1, err)
+			if err != nil || !reported {
+				t.Fatalf("on a healthy disk: %d reads, %v; any failure reported: %v", n-1, err, reported)
 			}
 			return
 		}
-		if !errors.Is(err, want) {
+		if reported = reported || err != nil; err != nil && !errors.Is(err, cause) || r.NeedsRepair() {
 			t.Fatalf("read %d failed with %v, but the result is %v", n, cause, err)
 		}
 	}
 }
 
-func TestLookupsReportEveryFailedRead(t *testing.T) {
+func TestLookupsReportFailedReads(t *testing.T) {
 	r, _ := sparseLog(t)
 	for name, use := range map[string]func(*rig) error{
 		"read":          func(r *rig) error { return errorOf(r.Read(11, 30, 1000, true)) },
@@ -263,16 +264,13 @@ func TestLookupsReportEveryFailedRead(t *testing.T) {
 				r.fs.onRead(0, nil)
 				return r
 			}
-			failEachRead(t, same, use, disktest.ErrDisk, disktest.ErrDisk)
-			if name == "read" {
-				failEachRead(t, same, use, io.EOF, io.ErrUnexpectedEOF)
-			}
+			failEachRead(t, same, use, disktest.ErrDisk)
 		})
 	}
 }
 
-func TestCompactionReportsEveryFailedRead(t *testing.T) {
-	failEachRead(t, func() *rig { return newRig(t, smallConfig()).populate() }, (*rig).compact, disktest.ErrDisk, disktest.ErrDisk)
+func TestCompactionReportsFailedReads(t *testing.T) {
+	failEachRead(t, func() *rig { return newRig(t, smallConfig()).populate() }, (*rig).compact, disktest.ErrDisk)
 }
 
 func TestCompactionStopsQuietlyAtAClosedFile(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/core/log/producer"
-	"github.com/quorate/quorate/protocol/record"
 )
 
 type (
@@ -71,59 +70,73 @@ const none = math.MaxInt64
 // snapshot at or before offset latest and the batches after it. It writes a snapshot at the base of each
 // segment that it enters, and calls aborted for each abort marker that it replays.
 func (w *writer) restoreProducers(latest int64, aborted func(*segment, AbortedTransaction)) error {
-	segments, end := w.pub.view.Load().segments, w.pub.end.Load()
-	if err := w.snapshots.removeBeyond(end); err != nil {
+	if err := w.snapshots.removeBeyond(w.pub.end.Load()); err != nil {
 		return err
 	}
+	_, err := w.replayProducers(latest, aborted)
+	return err
+}
+
+// replayProducers does the work of restoreProducers. flaw describes the damage that it had to pass.
+func (w *writer) replayProducers(latest int64, aborted func(*segment, AbortedTransaction)) (flaw pendingReplay, err error) {
+	segments, end := w.pub.view.Load().segments, w.pub.end.Load()
 	state := producer.NewState(w.cfg.producerLimits())
 	from, err := w.snapshots.load(state, latest)
 	if err != nil {
-		return err
+		return flaw, err
 	}
-	from = max(from, segments[0].base)
+	from, flaw = max(from, segments[0].base), pendingReplay{none, none}
 	for i, s := range segments {
-		if segmentEnd(segments, i, end) <= from {
+		bound := segmentEnd(segments, i, end)
+		if bound <= from {
 			continue
 		}
 		if s.base > from {
 			if err := w.snapshots.take(state, s.base, true); err != nil {
-				return err
+				return flaw, err
 			}
 		}
-		if err := s.replayProducers(state, from, func(a AbortedTransaction) { aborted(s, a) }); err != nil {
-			return s.corrupt(err)
+		err := w.replaySegment(s, from, bound, state, func(a AbortedTransaction) { aborted(s, a) }, func(d Damage) error {
+			if flaw.from = min(flaw.from, s.base); state.OpenTransactions() > 0 {
+				flaw.undecided = min(flaw.undecided, state.LastStable(d.From))
+			}
+			return w.requireReplay(flaw.from, flaw.undecided)
+		})
+		if err != nil {
+			return flaw, err
 		}
 	}
 	w.producers.Replace(state)
-	return nil
+	return flaw, nil
 }
 
-// replayProducers applies the batches of s to ps, starting at offset from, and calls aborted for each
-// aborted transaction.
-func (s *segment) replayProducers(ps *producer.State, from int64, aborted func(AbortedTransaction)) error {
-	sc := s.headers(0, s.size.Load())
-	defer sc.Release()
-	now := s.dir.now()
-	b, at, err := s.find(max(from, s.base), sc)
-	for ; b != nil && err == nil; b, at, err = sc.Next() {
-		if b.BaseOffset() < from || !b.HasProducerID() {
-			continue
+// replaySegment applies the offsets [from, bound) of s to ps. It calls aborted for each aborted transaction, and
+// damaged for what it cannot read.
+func (w *writer) replaySegment(s *segment, from, bound int64, ps *producer.State, aborted func(AbortedTransaction), damaged func(Damage) error) error {
+	batches, now := w.pub.walk(s, bound), w.dir.now()
+	defer batches.release()
+	return s.corrupt(batches.each(from, func(st stride) (_ bool, err error) {
+		if st.damage != nil {
+			s.report(*st.damage)
+			return true, damaged(*st.damage)
 		}
-		if b.IsControl() { // the scanner has the header only
-			whole, err := sc.Bytes(at, b.Size())
-			if err != nil {
-				return err
+		b := st.batch
+		if b.BaseOffset() < from || !b.HasProducerID() {
+			return true, nil
+		}
+		if b.IsControl() { // the walk has the header only
+			if b, err = batches.sc.Bytes(st.at, b.Size()); err != nil {
+				return false, err
 			}
-			b = record.Batch(whole)
 		}
 		a, ok, err := ps.Apply(b, now)
 		if err != nil { // an append would have refused this batch
-			return &logfile.Damage{Pos: at, Reason: err.Error()}
+			return false, &logfile.Damage{Pos: st.at, Reason: err.Error()}
 		}
 		if ok {
 			aborted(a)
 		}
 		ps.Decide(none)
-	}
-	return err
+		return true, nil
+	}))
 }

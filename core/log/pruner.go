@@ -36,6 +36,7 @@ func (p *pruner) uncommit() error {
 
 // beginShrink durably records that the log may become shorter.
 func (p *pruner) beginShrink(c logfile.Checkpoint) error {
+	p.writer.cleanMarker, p.syncer.marked = p.writer.cleanMarker || p.syncer.marked, false // they are one file
 	if err := p.writer.removeCleanMarker(); err != nil {
 		return err
 	}
@@ -49,8 +50,8 @@ func (p *pruner) beginShrink(c logfile.Checkpoint) error {
 // view notice and retry.
 func (p *pruner) publishShrunk(v *view, end int64) {
 	p.truncations++
+	p.pub.end.Store(end) // first: with the old end, the new view would seem to have lost records
 	p.pub.view.Store(v)
-	p.pub.end.Store(end)
 	p.pub.durable.Store(min(p.pub.durable.Load(), end))
 	p.syncer.flushed = min(p.syncer.flushed, end)
 }

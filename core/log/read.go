@@ -3,11 +3,9 @@ package log
 import (
 	"errors"
 	"fmt"
-	"io"
-	"slices"
 
 	"github.com/quorate/quorate/core/log/logfile"
-	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // reader finds, verifies and reads batches without locking. It involves the writer only after an error:
@@ -26,7 +24,8 @@ type reader struct {
 // that minOne admits a larger first batch (KIP-74).
 //
 // If there is nothing to read, as when from equals End, the result is empty. Read returns
-// ErrOffsetOutOfRange if from is before Start or after End, and a *CorruptError for damaged data.
+// ErrOffsetOutOfRange if from is before Start or after End, and a *CorruptError if from is damaged.
+// Every batch is checked as it is read, and the result ends before any damage.
 func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) ([]byte, error) {
 	return l.AppendRead(nil, from, upTo, maxBytes, minOne)
 }
@@ -40,7 +39,8 @@ func (l *Log) AppendRead(dst []byte, from, upTo int64, maxBytes int, minOne bool
 		if start := l.pub.start.Load(); from < start || from > end {
 			return fmt.Errorf("%w: %d is not between %d and %d", ErrOffsetOutOfRange, from, start, end)
 		}
-		b, err = l.reader.read(v, dst, from, min(upTo, end), maxBytes, minOne)
+		b = dst
+		_, err = l.reader.collect(v, request{from, min(upTo, end), maxBytes, minOne}, &b)
 		return err
 	})
 	if err != nil {
@@ -70,78 +70,53 @@ func (r *reader) stable(f func(v *view) error) error {
 	}
 }
 
-// read appends batches of one segment to dst.
-func (r *reader) read(v *view, dst []byte, from, upTo int64, maxBytes int, minOne bool) ([]byte, error) {
-	if from >= upTo {
-		return dst, nil
-	}
-	begin := v.covering(from)
-	for i, s := range v.segments[begin:] {
-		size := s.size.Load()
-		sc := s.headers(0, size)
-		b, at, err := s.find(from, sc)
-		if err != nil {
-			sc.Release()
-			return dst, s.corrupt(err)
-		}
-		if b == nil { // the segment ends before from
-			sc.Release()
-			if err := r.verify(s, from, size, size, r.pub.boundOf(v, begin+i)); err != nil {
-				return dst, s.corrupt(err)
-			}
-			continue
-		}
-		base, first := b.BaseOffset(), b.Size()
-		sc.Release()
-		if base > from { // either a compaction gap or a damaged header
-			if err := r.verify(s, from, at, at+int64(first), r.pub.boundOf(v, begin+i)); err != nil {
-				return dst, s.corrupt(err)
-			}
-		}
-		if base >= upTo || first > maxBytes && !minOne {
-			return dst, nil
-		}
-		n := int(min(size-at, int64(max(first, maxBytes))))
-		old := len(dst)
-		if dst, err = s.read(dst, at, n, upTo); err != nil {
-			return dst, err
-		}
-		if err := r.verify(s, from, at, at+int64(len(dst)-old), r.pub.boundOf(v, begin+i)); err != nil {
-			return dst[:old], s.corrupt(err)
-		}
-		return dst, nil
-	}
-	return dst, nil
+// request holds the arguments of Read.
+type request struct {
+	from, upTo int64
+	maxBytes   int
+	minOne     bool
 }
 
-// read appends the whole batches before upTo among the n bytes at position at.
-func (s *segment) read(dst []byte, at int64, n int, upTo int64) ([]byte, error) {
-	old := len(dst)
-	dst = slices.Grow(dst, n)[:old+n]
-	if m, err := s.file.ReadAt(dst[old:], at); m < n {
-		if err == nil || errors.Is(err, io.EOF) {
-			err = io.ErrUnexpectedEOF
-		}
-		return dst[:old], fmt.Errorf("read %s: %w", s.name(), err)
+// collect finds intact batches of one segment by walking it, and appends them to dst unless that is nil. With a
+// *CorruptError, the range's end is that of the damage.
+func (r *reader) collect(v *view, q request, dst *[]byte) (fileRange, error) {
+	if q.from >= q.upTo {
+		return fileRange{}, nil
 	}
-	whole := old
-	for whole < len(dst) {
-		b, _, err := record.Next(dst[whole:])
-		if errors.Is(err, record.ErrShort) || err == nil && b.BaseOffset() >= upTo {
-			break
+	i := v.covering(q.from)
+	w := r.pub.walk(v.segments[i], r.pub.boundOf(v, i))
+	defer w.release()
+	w.sc.HeadersOnly = dst == nil
+	found := fileRange{segment: w.s, end: q.upTo, bound: w.bound}
+	err := w.each(q.from, func(st stride) (bool, error) {
+		first := found.size == 0
+		if d := st.damage; d != nil {
+			if r.report(w.s, *d); !first {
+				return false, nil
+			}
+			found.end = min(d.To, q.upTo)
+			return false, d.err()
 		}
-		if err != nil {
-			return dst[:old], &CorruptError{File: s.name(), Offset: at + int64(whole-old), Reason: err.Error()}
+		size := found.size + int64(st.batch.Size())
+		if st.batch.BaseOffset() >= q.upTo || size > int64(q.maxBytes) && (!first || !q.minOne) {
+			return false, nil
 		}
-		whole += len(b)
-	}
-	return dst[:whole], nil
+		found.at, found.size, found.end = st.at-found.size, size, w.offset
+		if dst != nil {
+			*dst = append(*dst, st.batch...)
+		}
+		return w.offset < q.upTo && size < int64(q.maxBytes), nil
+	})
+	return found, err
 }
 
-// corrupt converts a *logfile.Damage in s to a *CorruptError and returns other errors unchanged.
+// corrupt converts a *logfile.Damage or a failed read of s to a *CorruptError and returns other errors unchanged.
 func (s *segment) corrupt(err error) error {
 	if d, ok := errors.AsType[*logfile.Damage](err); ok {
 		return &CorruptError{File: s.name(), Offset: d.Pos, Reason: d.Reason}
+	}
+	if disk.IsUnreadable(err) {
+		return &CorruptError{File: s.name(), Reason: err.Error()}
 	}
 	return err
 }

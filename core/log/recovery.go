@@ -27,6 +27,13 @@ type recovery struct {
 	replayed       wal.Place // the end of the last frame replayed from the commit log
 	epochsComplete bool      // the segment being scanned cannot start an unknown epoch
 	txns           txnRebuild
+	beforeCut      func(files []string) error // see WithBeforeCut
+
+	// These are zero without WithTolerance.
+	tolerance    *Tolerance
+	markedEnd    int64 // the end in the clean-shutdown marker, whether or not that matches the log
+	newEpochs    int64 // leader-epoch-checkpoint has every epoch that begins before this offset
+	reachesPoint bool  // see hasPoint
 }
 
 // logParts holds a log's fixed parts in one allocation. As separate small objects they would be scattered
@@ -51,7 +58,7 @@ func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery
 	dir, h, j, pub, w, y := &p.dir, &p.health, &p.journal, &p.pub, &p.writer, &p.syncer
 	seed := fnv.New64a()
 	_, _ = seed.Write([]byte(path)) // writing to a hash never fails
-	p.dir = directory{path: path, fsys: o.fsys, files: o.files, log: log, now: o.now, maxBatch: cfg.MaxBatchBytes}
+	p.dir = directory{path: path, fsys: o.fsys, files: o.files, log: log, now: o.now, watcher: o.watcher, maxBatch: cfg.MaxBatchBytes}
 	p.health = health{dir: dir}
 	p.reader = reader{dir: dir, health: h, pub: pub, writer: w}
 	p.writer = writer{
@@ -61,7 +68,10 @@ func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery
 	w.configure(cfg)
 	p.syncer = syncer{dir: dir, health: h, pub: pub}
 	p.pruner = pruner{dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y}
-	return &recovery{logParts: p, salvage: o.salvage, maxEpoch: o.maxEpoch, point: wal.NoPoint, txns: txnRebuild{from: none, marker: none}}
+	return &recovery{
+		logParts: p, salvage: o.salvage, maxEpoch: o.maxEpoch, beforeCut: o.beforeCut, tolerance: o.tolerance,
+		point: wal.NoPoint, txns: txnRebuild{from: none, marker: none},
+	}
 }
 
 // run recovers the log in the directory, or creates it.
@@ -107,12 +117,7 @@ func (r *recovery) run(topicID *[16]byte) (err error) {
 		r.syncer.savedEpochs = &epochs
 	}
 
-	if len(bases) == 0 {
-		err = r.create()
-	} else {
-		err = r.openSegments(bases, proven)
-	}
-	if err != nil {
+	if err := r.openOrCreate(names, bases, proven); err != nil {
 		return err
 	}
 	// Recovery drops an empty last epoch, and the file must reflect that now. The next leader may have
@@ -122,6 +127,18 @@ func (r *recovery) run(topicID *[16]byte) (err error) {
 		return err
 	}
 	return r.reportLoss(start, known)
+}
+
+func (r *recovery) openOrCreate(names []string, bases []int64, proven wal.Place) (err error) {
+	if r.tolerance != nil {
+		if bases, err = r.prepareTolerance(names, bases); err != nil {
+			return err
+		}
+	}
+	if len(bases) == 0 {
+		return r.create()
+	}
+	return r.openSegments(bases, proven)
 }
 
 // finish assembles the recovered parts into a Log and attaches it to the committer.
@@ -177,6 +194,10 @@ func (r *recovery) sweep(names []string) (bases []int64, err error) {
 		}
 		if offset, ok := logfile.ParseName(name, logfile.SnapshotSuffix); ok {
 			r.writer.snapshots.offsets = append(r.writer.snapshots.offsets, offset)
+		}
+		if from, ok := logfile.ParseName(name, logfile.ReplaySuffix); ok {
+			r.pub.replay.Store(&pendingReplay{from, none})
+			r.dir.alert()
 		}
 		if base, ok := logfile.ParseName(name, logfile.TxnIndexSuffix); ok {
 			r.txns.files = append(r.txns.files, base)

@@ -42,6 +42,9 @@ func (r *recovery) checkEpoch(v *view, e logfile.EpochStart, at, next int64) err
 	sc := s.headers(0, s.size.Load())
 	defer sc.Release()
 	b, pos, err := s.find(at, sc)
+	if r.tolerance != nil && (isDamage(err) || b != nil && b.LeaderEpoch() != e.Epoch) {
+		return r.blameEpochs(v, at)
+	}
 	if _, damaged := errors.AsType[*logfile.Damage](err); damaged {
 		return s.corrupt(err)
 	}

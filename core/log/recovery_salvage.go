@@ -14,6 +14,22 @@ func WithUnsafeTruncate(leaderEpoch int32) Option {
 	return func(o *options) { o.salvage, o.maxEpoch = true, leaderEpoch }
 }
 
+// WithBeforeCut makes Open call f with the segments that it is about to shorten or remove. An error leaves them.
+func WithBeforeCut(f func(files []string) error) Option {
+	return func(o *options) { o.beforeCut = f }
+}
+
+func (r *recovery) announceCut(segments []*segment) error {
+	if r.beforeCut == nil {
+		return nil
+	}
+	var files []string
+	for _, s := range segments {
+		files = append(files, s.name())
+	}
+	return r.beforeCut(files)
+}
+
 // tolerates reports whether err is damage that salvaging skips, and logs it if so.
 func (r *recovery) tolerates(err error) bool {
 	damage, ok := errors.AsType[*CorruptError](err)

@@ -64,11 +64,14 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 			Reason: fmt.Sprintf("the log ends at offset %d, but had been on stable storage up to at least %d", end, known),
 		}
 	}
+	if segments, err = r.sealDamaged(segments, end); err != nil {
+		return err
+	}
 	if err := r.loadTxnIndexes(segments, end); err != nil {
 		return err
 	}
 	for _, s := range segments {
-		if s.newest() < 0 && s.size.Load() > 0 { // no timestamps, so age it from now
+		if s.newest() < 0 && (s.size.Load() > 0 || s.damaged() != nil) { // no timestamps, so age it from now
 			s.noteArrival(r.dir.now().UnixMilli())
 		}
 	}
@@ -122,7 +125,7 @@ func (r *recovery) syncedEnd() int64 {
 	if r.salvage {
 		return 0
 	}
-	return max(r.syncer.checkpoint.RecoveryPoint, r.point.Durable)
+	return max(r.syncer.checkpoint.RecoveryPoint, r.point.Durable, r.markedEnd)
 }
 
 // scanAll verifies the segments from the recovery point on. Earlier segments are opened as after a
@@ -130,7 +133,7 @@ func (r *recovery) syncedEnd() int64 {
 // data after it is a torn write that was never acknowledged as durable, and the log is cut there.
 func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err error) {
 	began := time.Now()
-	end = segments[0].base
+	end, r.reachesPoint = segments[0].base, r.tolerance != nil && r.hasPoint(segments)
 	trusted := max(r.syncer.checkpoint.RecoveryPoint, r.point.Segment)
 	if r.salvage {
 		trusted = 0
@@ -148,7 +151,7 @@ func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err
 			}
 			s.sealedSynced, s.snapshotSynced = true, true
 		default:
-			next, err = r.scanFrom(s, end)
+			next, err = r.scanTolerantly(s, segmentEnd(segments, i, none))
 			if d, ok := errors.AsType[*logfile.Damage](err); ok {
 				torn = d
 			} else if err != nil {
@@ -176,6 +179,9 @@ func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err
 // last to first. It also removes segment i if it is not contiguous with its predecessor.
 func (r *recovery) dropTorn(segments []*segment, i int, end int64, torn *logfile.Damage) ([]*segment, error) {
 	s := segments[i]
+	if err := r.announceCut(segments[i:]); err != nil {
+		return segments, err
+	}
 	dropped := s.size.Load() - torn.Pos
 	for _, later := range segments[i+1:] {
 		dropped += later.size.Load()

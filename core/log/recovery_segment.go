@@ -13,6 +13,17 @@ import (
 // resume opens a durable segment that must end at wantEnd. It reads only the end of the file, unless
 // an index has to be rebuilt.
 func (r *recovery) resume(s *segment, wantEnd int64) error {
+	err := r.resumeIntact(s, wantEnd)
+	if r.tolerance == nil || !isDamage(err) {
+		return err
+	}
+	if _, err := r.keepIntact(s, wantEnd, wantEnd); err != nil {
+		return err
+	}
+	return errors.Join(s.flushIndexes(), s.offsets.sync(), s.times.sync())
+}
+
+func (r *recovery) resumeIntact(s *segment, wantEnd int64) error {
 	usable, err := s.loadIndexes()
 	if err != nil {
 		return err
@@ -22,9 +33,7 @@ func (r *recovery) resume(s *segment, wantEnd int64) error {
 		end, err = s.resume(r.dir.now())
 		usable = !errors.Is(err, errIndexDamaged)
 	}
-	if usable {
-		s.trusted.Store(s.size.Load())
-	} else {
+	if !usable {
 		r.dir.log.Warn("rebuilding index", "dir", r.dir.path, "base_offset", s.base)
 		r.epochsComplete = true // a durable segment's epochs are already on file
 		end, err = r.scan(s, s.base)
@@ -68,15 +77,18 @@ func (s *segment) loadIndexes() (usable bool, err error) {
 // scan verifies a segment and rebuilds its indexes and epochs. It returns the offset after the last
 // valid batch, and a *logfile.Damage if invalid data follows.
 func (r *recovery) scan(s *segment, end int64) (int64, error) {
-	if err := errors.Join(s.offsets.rewrite(), s.times.rewrite()); err != nil {
+	if err := s.forgetIndexes(); err != nil {
 		return end, err
 	}
-	// Discard everything derived from the old indexes.
+	return r.walk(s, &logfile.Scanner{File: s.file, Limit: s.size.Load(), MaxBatch: r.dir.maxBatch, Verify: true}, end)
+}
+
+// forgetIndexes empties the indexes, and discards everything derived from them.
+func (s *segment) forgetIndexes() error {
 	s.indexDamaged.Store(false)
 	s.maxTime.Store(record.NoTimestamp)
 	s.maxTimeOffset, s.sinceIndex, s.firstSeen = 0, 0, time.Time{}
-	s.trusted.Store(0)
-	return r.walk(s, &logfile.Scanner{File: s.file, Limit: s.size.Load(), MaxBatch: r.dir.maxBatch, Verify: true}, end)
+	return errors.Join(s.offsets.rewrite(), s.times.rewrite())
 }
 
 // walk checks and indexes the batches of sc, which must continue from offset end.
@@ -92,11 +104,8 @@ func (r *recovery) walk(s *segment, sc *logfile.Scanner, end int64) (int64, erro
 		if d := s.outOfRange(b, at); d != nil {
 			return end, d
 		}
-		if known, ok := r.pub.epochs.mustBe(b.BaseOffset(), r.epochsComplete); ok && known != b.LeaderEpoch() {
-			return end, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, "+logfile.EpochsFile+" says %d", b.LeaderEpoch(), known)}
-		}
-		if latest := max(0, r.pub.epochs.latest()); r.salvage && (b.LeaderEpoch() < latest || b.LeaderEpoch() > r.maxEpoch) {
-			return end, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, which is not between %d and %d", b.LeaderEpoch(), latest, r.maxEpoch)}
+		if err := r.checkBatchEpoch(b, at, sc); err != nil {
+			return end, err
 		}
 		if at == 0 {
 			s.noteFirst(b, r.dir.now())
@@ -110,6 +119,20 @@ func (r *recovery) walk(s *segment, sc *logfile.Scanner, end int64) (int64, erro
 		r.pub.epochs.assign(b.LeaderEpoch(), b.BaseOffset())
 		end = b.LastOffset() + 1
 	}
+}
+
+// checkBatchEpoch checks the leader epoch of the batch that sc has just read.
+func (r *recovery) checkBatchEpoch(b record.Batch, at int64, sc *logfile.Scanner) error {
+	if known, ok := r.pub.epochs.mustBe(b.BaseOffset(), r.epochsComplete || b.BaseOffset() < r.newEpochs); ok && known != b.LeaderEpoch() {
+		return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, "+logfile.EpochsFile+" says %d", b.LeaderEpoch(), known)}
+	}
+	if latest := max(0, r.pub.epochs.latest()); r.salvage && (b.LeaderEpoch() < latest || b.LeaderEpoch() > r.maxEpoch) {
+		return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, which is not between %d and %d", b.LeaderEpoch(), latest, r.maxEpoch)}
+	}
+	if r.implausibleEpoch(b, sc) {
+		return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, which is out of order", b.LeaderEpoch())}
+	}
+	return nil
 }
 
 // scanFrom is like scan, but reads only headers before the recovery point.
@@ -132,9 +155,11 @@ func (r *recovery) scanFrom(s *segment, end int64) (int64, error) {
 	if err != nil {
 		return end, err
 	}
-	s.trusted.Store(p.Position)
 	if end, err = r.walk(s, &logfile.Scanner{File: s.file, Pos: from, Limit: p.Position, MaxBatch: r.dir.maxBatch}, end); err != nil {
 		return end, err
+	}
+	if r.tolerance != nil && end != p.Offset {
+		return s.base, &logfile.Damage{Pos: from, Reason: fmt.Sprintf("the synced batches end at offset %d instead of %d", end, p.Offset)}
 	}
 	if s.firstSeen.IsZero() && p.Position > 0 {
 		s.readFirst(r.dir.now())

@@ -15,6 +15,10 @@ type txnRebuild struct {
 // need no rebuild. If an index does not match its segment, it and all later ones are rebuilt.
 func (r *recovery) loadTxnIndexes(segments []*segment, end int64) error {
 	redo := &r.txns
+	if pending := r.pub.replay.Load(); pending != nil {
+		from := max(pending.from, segments[0].base)
+		redo.from, redo.marker = min(redo.from, from), min(redo.marker, from)
+	}
 	for i, s := range segments {
 		if _, ok := slices.BinarySearch(redo.files, s.base); !ok {
 			continue

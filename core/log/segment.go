@@ -21,11 +21,10 @@ type segment struct {
 	times   *index
 	txns    *txnIndex
 
-	size    atomic.Int64 // bytes that are published
-	trusted atomic.Int64 // this process wrote or verified everything from this position on
-	checked rangeSet     // earlier ranges that readers have verified
-	maxTime atomic.Int64 // largest timestamp of a record, or record.NoTimestamp
-	arrival atomic.Int64 // like maxTime, but counts empty batches, and the arrival of batches without a timestamp
+	size    atomic.Int64             // bytes that are published
+	damage  atomic.Pointer[[]Damage] // ascending and disjoint; nil if none is known
+	maxTime atomic.Int64             // largest timestamp of a record, or record.NoTimestamp
+	arrival atomic.Int64             // like maxTime, but counts empty batches, and the arrival of batches without a timestamp
 
 	// Guarded by writer.mu.
 	maxTimeOffset int64     // last offset of the batch that has maxTime
@@ -107,6 +106,10 @@ func (s *segment) noteTime() error {
 		return nil
 	}
 	e, ok, err := s.times.lastEntry()
+	if err != nil && isDamage(err) {
+		s.distrustIndex()
+		return nil
+	}
 	if err != nil || ok && e.Timestamp >= t {
 		return err
 	}
@@ -147,6 +150,14 @@ func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, a
 		return nil, 0, err
 	}
 	sc.Pos = int64(e.Position)
+	for _, d := range s.damaged() {
+		if d.From <= offset && offset < d.To {
+			return nil, 0, d.err()
+		}
+		if d.To <= offset && d.endPosition() > sc.Pos {
+			e, sc.Pos = logfile.IndexEntry{}, min(d.endPosition(), sc.Limit)
+		}
+	}
 	last := s.base - 1
 	for {
 		batch, at, err = sc.Next()
@@ -158,9 +169,6 @@ func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, a
 		e = logfile.IndexEntry{}
 		if err != nil || batch == nil {
 			return batch, at, err
-		}
-		if there := s.trusted.Load(); at < there && at+int64(batch.Size()) > there {
-			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has %d bytes and overlaps a batch that was written later", batch.Size())}
 		}
 		if batch.BaseOffset() <= last {
 			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d, but the previous one ends with %d", batch.BaseOffset(), last)}
@@ -175,13 +183,14 @@ func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, a
 // are unchanged until cut.
 func (s *segment) truncated(size, end int64) (*segment, error) {
 	beyond := func(e logfile.IndexEntry) bool { return s.base+int64(e.Relative) >= end }
-	offsets, _, err := s.offsets.search(beyond)
-	if err != nil {
-		return nil, err
-	}
-	times, _, err := s.times.search(beyond)
-	if err != nil {
-		return nil, err
+	var offsets, times int
+	if !s.indexDamaged.Load() {
+		var offsetsErr, timesErr error
+		offsets, _, offsetsErr = s.offsets.search(beyond)
+		times, _, timesErr = s.times.search(beyond)
+		if err := errors.Join(offsetsErr, timesErr); err != nil {
+			return nil, err
+		}
 	}
 	txns, err := s.txns.truncated(end)
 	if err != nil {
@@ -193,8 +202,7 @@ func (s *segment) truncated(size, end int64) (*segment, error) {
 	}
 	c.size.Store(size)
 	c.writtenBack = c.wholeUnits()
-	c.trusted.Store(min(s.trusted.Load(), size))
-	c.indexDamaged.Store(s.indexDamaged.Load())
+	c.indexDamaged.Store(s.indexDamaged.Load() && size > 0)
 	c.maxTime.Store(record.NoTimestamp)
 	c.arrival.Store(s.arrival.Load())
 	return c, nil

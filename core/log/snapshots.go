@@ -101,10 +101,12 @@ func (ss *snapshots) load(state *producer.State, latest int64) (int64, error) {
 			continue
 		}
 		b, err := disk.ReadFile(ss.dir.fsys, ss.dir.offsetFile(offset, logfile.SnapshotSuffix))
-		if err != nil {
+		if err == nil {
+			err = state.Load(b, ss.dir.now())
+		} else if !isDamage(err) {
 			return 0, err
 		}
-		if err = state.Load(b, ss.dir.now()); err == nil {
+		if err == nil {
 			return offset, nil
 		}
 		ss.dir.log.Warn("ignoring producer snapshot", "dir", ss.dir.path, "offset", offset, "error", err)

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"sync/atomic"
@@ -15,11 +16,9 @@ import (
 //
 // A nil *Span is empty and supports all methods except Release.
 type Span struct {
-	segment *segment
+	fileRange
+	request request
 	file    *filecache.Handle
-	at      int64 // position in the file
-	size    int
-	end     int64 // offset
 	done    atomic.Bool
 }
 
@@ -37,7 +36,7 @@ func (s *Span) Size() int {
 	if s == nil {
 		return 0
 	}
-	return s.size
+	return int(s.size)
 }
 
 // ReadAt reads from position at of the span.
@@ -59,7 +58,7 @@ func (s *Span) File() (file syscall.Conn, at int64, ok bool) {
 	if s == nil {
 		return nil, 0, false
 	}
-	file, ok = s.file.Conn(s.at + int64(s.size))
+	file, ok = s.file.Conn(s.at + s.size)
 	return file, s.at, ok
 }
 
@@ -73,6 +72,20 @@ func (s *Span) Release() {
 // Span is like Read, but returns the location of the batches instead of a copy, or nil if there are
 // none. The caller must release it. A span that maxBytes cuts short may omit an index interval of batches that would fit.
 func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
+	return l.span(request{from, upTo, maxBytes, minOne}, true)
+}
+
+// Locate is like Span, but may read only headers. It is for a caller that may replace the span before it sends one.
+// The bytes must not be used until Intact has approved them.
+func (l *Log) Locate(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
+	return l.span(request{from, upTo, maxBytes, minOne}, false)
+}
+
+// Intact reads and checks a span from Locate. If it returns false, Span finds out what is wrong.
+func (l *Log) Intact(s *Span) bool { return s == nil || l.reader.intact(s.fileRange, s.request) }
+
+func (l *Log) span(q request, check bool) (*Span, error) {
+	from, upTo := q.from, q.upTo
 	l.pub.pages.Read(from)
 	var found *Span
 	err := l.reader.stable(func(v *view) error {
@@ -84,15 +97,20 @@ func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
 		if start := l.pub.start.Load(); from < start || from > end {
 			return fmt.Errorf("%w: %d is not between %d and %d", ErrOffsetOutOfRange, from, start, end)
 		}
-		r, err := l.reader.rangeOf(v, from, min(upTo, end), maxBytes, minOne)
+		q.upTo = min(upTo, end)
+		r, err := l.reader.rangeOf(v, q, check)
 		if err != nil || r.size <= 0 {
 			return err
 		}
 		h, err := r.segment.file.Hold()
+		if isNotExist(err) { // cached positions have hidden that the file is gone
+			_, damage := l.reader.collect(v, q, nil)
+			err = cmp.Or(damage, err)
+		}
 		if err != nil {
 			return fmt.Errorf("read: %w", err)
 		}
-		found = &Span{segment: r.segment, file: h, at: r.at, size: int(r.size), end: r.end}
+		found = &Span{fileRange: r, request: q, file: h}
 		return nil
 	})
 	if err != nil && found != nil {
@@ -118,52 +136,48 @@ type fileRange struct {
 	segment  *segment
 	at, size int64
 	end      int64 // see Span.End
+	bound    int64 // the offset at which the segment ended
 }
 
-// rangeOf finds the batches of one segment.
-func (r *reader) rangeOf(v *view, from, upTo int64, maxBytes int, minOne bool) (fileRange, error) {
-	if from >= upTo {
+// rangeOf finds the batches of one segment. It walks the segment only if a search leaves any doubt.
+func (r *reader) rangeOf(v *view, q request, check bool) (fileRange, error) {
+	if q.from >= q.upTo {
 		return fileRange{}, nil
 	}
-	for i := v.covering(from); i < len(v.segments); i++ {
-		s := v.segments[i]
-		size := s.size.Load()
-		at, err := r.position(s, from, size, true)
-		if err != nil {
-			return fileRange{}, s.corrupt(err)
+	if i := v.covering(q.from); v.segments[i].damaged() == nil {
+		found, err := r.search(v, i, q)
+		if err != nil && !isDamage(err) {
+			return fileRange{}, err
 		}
-		if at == size { // the segment ends before from
-			if err := r.verify(s, from, size, size, r.pub.boundOf(v, i)); err != nil {
-				return fileRange{}, s.corrupt(err)
-			}
-			continue
+		if err == nil && (found.size <= 0 || !check || r.intact(found, q)) {
+			return found, nil
 		}
-		end, upTo := size, upTo
-		if i < len(v.segments)-1 {
-			upTo = min(upTo, v.segments[i+1].base)
-		}
-		if i == len(v.segments)-1 || v.segments[i+1].base > upTo {
-			if end, err = r.position(s, upTo, size, false); err != nil {
-				return fileRange{}, s.corrupt(err)
-			}
-		}
-		if end-at > int64(maxBytes) {
-			if end, upTo, err = r.wholeBatches(s, at, maxBytes, size, minOne, upTo); err != nil {
-				return fileRange{}, s.corrupt(err)
-			}
-		}
-		checkTo := end
-		if end <= at && at < s.trusted.Load() { // verify the header that claims there is nothing before upTo
-			if checkTo, _, err = r.wholeBatches(s, at, 1, size, true, upTo); err != nil {
-				return fileRange{}, s.corrupt(err)
-			}
-		}
-		if err := r.verify(s, from, at, checkTo, r.pub.boundOf(v, i)); err != nil {
-			return fileRange{}, s.corrupt(err)
-		}
-		return fileRange{s, at, end - at, upTo}, nil
 	}
-	return fileRange{}, nil
+	return r.collect(v, q, nil)
+}
+
+// search finds batches of segment i through its index and their headers, and checks nothing.
+func (r *reader) search(v *view, i int, q request) (found fileRange, err error) {
+	s, bound := v.segments[i], r.pub.boundOf(v, i)
+	size := s.size.Load()
+	found = fileRange{segment: s, end: min(q.upTo, bound), bound: bound}
+	if found.at, err = r.position(s, q.from, size, true); err != nil {
+		return found, err
+	}
+	end := size
+	if i == len(v.segments)-1 || bound > q.upTo {
+		if end, err = r.position(s, q.upTo, size, false); err != nil {
+			return found, err
+		}
+	}
+	if end <= found.at {
+		return found, &logfile.Damage{Pos: end, Reason: "no batch has the offsets"} // or they are a gap; a walk tells
+	}
+	if end-found.at > int64(q.maxBytes) {
+		end, found.end, err = r.wholeBatches(s, found.at, q.maxBytes, size, q.minOne, found.end)
+	}
+	found.size = end - found.at
+	return found, err
 }
 
 // position returns the position of the first batch at or after offset, or size if there is none. For a

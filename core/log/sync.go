@@ -30,7 +30,10 @@ func (l *Log) Sync(ctx context.Context, end int64) error {
 		if done, err := l.isDurable(end); done || err != nil {
 			return err // usually an earlier caller's sync has covered end
 		}
-		return m.syncer.sync()
+		if err := m.syncer.sync(); err != nil || l.journal.syncMode() != SyncElsewhere {
+			return err
+		}
+		return m.syncer.markSynced() // the caller is about to drop its own copy
 	case <-ctx.Done():
 		return ctx.Err()
 	}

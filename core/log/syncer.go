@@ -20,6 +20,7 @@ type syncer struct {
 	// flushed is the offset up to which the files are synced. It trails pub.durable while records are
 	// durable only through the commit log.
 	flushed int64
+	marked  bool // there may be a clean-shutdown marker that does not match the log
 }
 
 // sync makes everything before the current end durable. Recovery depends on the order: sealed segments
@@ -163,9 +164,9 @@ func (y *syncer) saveEpochs() error {
 	return nil
 }
 
-// prepareCompaction syncs the log, moves the recovery point to the active segment and allows gaps. It
+// prepareReplacement syncs the log, moves the recovery point to the active segment and allows gaps if asked to. It
 // returns a view whose sealed segments recovery no longer scans, so that they can be replaced.
-func (y *syncer) prepareCompaction() (*view, error) {
+func (y *syncer) prepareReplacement(gaps bool) (*view, error) {
 	if err := y.sync(); err != nil {
 		return nil, err
 	}
@@ -174,10 +175,10 @@ func (y *syncer) prepareCompaction() (*view, error) {
 		return nil, err
 	}
 	c := y.checkpoint
-	c.RecoveryPoint, c.Gaps = v.active().base, true
+	c.RecoveryPoint, c.Gaps = v.active().base, c.Gaps || gaps
 	if err := y.saveCheckpoint(c); err != nil {
 		return nil, y.health.fail("write checkpoint", err)
 	}
-	y.pub.gaps.Store(true)
+	y.pub.gaps.Store(c.Gaps)
 	return v, nil
 }

@@ -13,14 +13,21 @@ import (
 func (l *Log) OffsetForTime(ts int64) (offset, timestamp int64, epoch int32, found bool, err error) {
 	err = l.reader.stable(func(v *view) error {
 		offset, timestamp, epoch, found = -1, record.NoTimestamp, -1, false
-		for _, s := range v.segments {
+		for i, s := range v.segments {
 			if s.maxTime.Load() < ts {
 				continue
 			}
 			var err error
-			offset, timestamp, epoch, found, err = s.offsetForTime(ts, l.pub.start.Load(), l.pub.end.Load())
-			if err != nil || found {
-				return s.corrupt(err)
+			if offset, timestamp, epoch, found, err = l.reader.offsetForTime(v, i, ts); err != nil {
+				return err
+			} else if found {
+				break
+			}
+		}
+		// The indexes may lack the timestamps of damage, so the answer may lie in any that comes just before it.
+		for _, d := range l.Damage() {
+			if d.To == offset || !found && d.To == l.End() {
+				return d.err()
 			}
 		}
 		return nil
@@ -49,37 +56,35 @@ func (l *Log) MaxTimestamp() (offset, timestamp int64, epoch int32, found bool, 
 }
 
 // largestReadableTime returns the largest timestamp from the log's start on, or record.NoTimestamp. It
-// scans the batch headers of one segment.
+// reads one segment.
 func (r *reader) largestReadableTime() (largest int64, err error) {
 	err = r.stable(func(v *view) (err error) {
 		start := r.pub.start.Load()
 		segments := v.segments[v.covering(start):]
-		largest, err = segments[0].largestTimeFrom(start)
+		largest, err = r.largestTimeFrom(v, start)
 		for _, s := range segments[1:] {
 			largest = max(largest, s.maxTime.Load())
 		}
-		return segments[0].corrupt(err)
+		return err
 	})
 	return largest, err
 }
 
-// largestTimeFrom returns the largest timestamp of the records from offset start on.
-func (s *segment) largestTimeFrom(start int64) (int64, error) {
-	sc := s.headers(0, s.size.Load())
-	defer sc.Release()
-	largest := record.NoTimestamp
-	b, at, err := s.find(start, sc)
-	for ; err == nil && b != nil; b, at, err = sc.Next() {
+// largestTimeFrom returns the largest timestamp from offset start to the end of its segment.
+func (r *reader) largestTimeFrom(v *view, start int64) (int64, error) {
+	i, largest := v.covering(start), record.NoTimestamp
+	err := r.visit(v, i, start, func(b record.Batch, at int64) (bool, error) {
 		if b.BaseOffset() < start {
-			whole, err := s.readBatch(b, at)
+			whole, err := v.segments[i].readBatch(b, at)
 			if err != nil {
-				return 0, err
+				return false, err
 			}
 			largest = largestRecordTime(whole, start)
 		} else if b.Count() > 0 {
 			largest = max(largest, b.MaxTimestamp())
 		}
-	}
+		return true, nil
+	})
 	return largest, err
 }
 
@@ -98,48 +103,49 @@ func largestRecordTime(b record.Batch, start int64) int64 {
 	return largest
 }
 
-// offsetForTime returns the first record between start and end whose timestamp is ts
-// or later, and its leader epoch.
-func (s *segment) offsetForTime(ts, start, end int64) (offset, timestamp int64, epoch int32, found bool, err error) {
-	offset, timestamp, epoch = -1, record.NoTimestamp, -1
-	// Everything up to the last entry below ts is too old.
-	var t logfile.IndexEntry
-	if !s.indexDamaged.Load() {
-		// An append adds its index entries before it publishes its end.
-		t, err = s.times.last(func(e logfile.IndexEntry) bool { return e.Timestamp >= ts || s.base+int64(e.Relative) >= end })
+// offsetForTime implements Log.OffsetForTime for segment i.
+func (r *reader) offsetForTime(v *view, i int, ts int64) (offset, timestamp int64, epoch int32, found bool, err error) {
+	s, start, end := v.segments[i], r.pub.start.Load(), r.pub.end.Load()
+	from, err := s.olderUpTo(ts, start, end)
+	if err == nil {
+		err = r.visit(v, i, from, func(b record.Batch, at int64) (bool, error) {
+			if b.BaseOffset() >= end {
+				return false, nil
+			}
+			// A batch has a timestamp even if it has no readable records.
+			if b.MaxTimestamp() < ts || b.Count() == 0 {
+				return true, nil
+			}
+			whole, err := s.readBatch(b, at)
+			if err == nil {
+				epoch = b.LeaderEpoch()
+				offset, timestamp, found, err = firstRecord(whole, ts, start)
+			}
+			return !found, err
+		})
 	}
-	if err == nil && t != (logfile.IndexEntry{}) && s.trusted.Load() > 0 && s.base+int64(t.Relative) > start {
-		var right bool
-		if right, err = s.timeAgrees(t, s.size.Load()); !right {
-			s.distrustIndex()
-			t = logfile.IndexEntry{}
-		}
+	if !found {
+		return -1, record.NoTimestamp, -1, false, err
 	}
-	if err != nil {
-		return offset, timestamp, epoch, false, err
+	return offset, timestamp, epoch, true, err
+}
+
+// olderUpTo returns an offset between start and end before which all records of s are older than ts.
+func (s *segment) olderUpTo(ts, start, end int64) (int64, error) {
+	if s.indexDamaged.Load() {
+		return start, nil
 	}
-	sc := s.headers(0, s.size.Load())
-	defer sc.Release()
-	from := max(start, s.base+int64(t.Relative))
-	b, at, err := s.find(from, sc)
-	for ; err == nil && b != nil; b, at, err = sc.Next() {
-		if b.BaseOffset() >= end {
-			break
-		}
-		// A batch has a timestamp even if it has no readable records.
-		if b.MaxTimestamp() < ts || b.Count() == 0 {
-			continue
-		}
-		whole, err := s.readBatch(b, at)
-		if err != nil {
-			return offset, timestamp, epoch, false, err
-		}
-		offset, timestamp, found, err = firstRecord(whole, ts, start)
-		if err != nil || found {
-			return offset, timestamp, whole.LeaderEpoch(), found, err
-		}
+	// An append adds its index entries before it publishes its end.
+	t, err := s.times.last(func(e logfile.IndexEntry) bool { return e.Timestamp >= ts || s.base+int64(e.Relative) >= end })
+	offset, right := s.base+int64(t.Relative), err == nil
+	if right && t != (logfile.IndexEntry{}) && offset > start {
+		right, err = s.timeAgrees(t, s.size.Load())
 	}
-	return -1, record.NoTimestamp, -1, false, err
+	if right || err != nil && !isDamage(err) {
+		return max(start, offset), err
+	}
+	s.distrustIndex()
+	return start, nil
 }
 
 // firstRecord returns the first record of b from offset start on with timestamp

@@ -53,7 +53,7 @@ func (p *pruner) truncate(to int64) error {
 	}
 	old := p.pub.view.Load()
 	i := old.covering(to)
-	active, begins, end, err := p.cutAt(old.segments[i], to)
+	active, begins, end, err := p.cutAt(old, i, to)
 	if err != nil {
 		return err
 	}
@@ -89,32 +89,71 @@ func (p *pruner) truncate(to int64) error {
 		return err
 	}
 	p.dir.log.Info("truncated log", "dir", p.dir.path, "from_offset", from, "to_offset", end)
-	return p.writer.restoreProducers(none, func(*segment, AbortedTransaction) {}) // the indexes were cut with the segment
+	// The transaction indexes were cut with the segment.
+	if err := p.writer.restoreProducers(none, func(*segment, AbortedTransaction) {}); err != nil || active.damaged() == nil {
+		return err
+	}
+	if err := p.writer.roll(); err != nil { // see recovery.sealDamaged
+		return err
+	}
+	return p.syncer.sync()
 }
 
-// cutAt finds the first batch that ends at or after to. It returns a copy of s that ends before that
-// batch, the batch's base offset, and the end of the copy. The two offsets differ only in a log with
-// gaps.
-func (p *pruner) cutAt(s *segment, to int64) (cut *segment, begins, end int64, err error) {
-	sc := s.headers(0, s.size.Load())
-	defer sc.Release()
-	b, at, err := s.find(to, sc)
-	if err != nil {
-		return nil, 0, 0, s.corrupt(err)
-	}
-	if b == nil {
-		return nil, 0, 0, fmt.Errorf("no batch at offset %d in %s", to, s.name())
-	}
-	begins = b.BaseOffset()
-	cut, err = s.truncated(at, min(begins, to))
-	if err != nil {
+// cutAt finds the first batch of segment i that ends at or after to. It returns a copy of the segment that ends before
+// that batch, the batch's base offset, and the end of the copy. The two offsets differ only in a log with gaps. Damage
+// before to stays in the log, because its records may be committed.
+func (p *pruner) cutAt(v *view, i int, to int64) (cut *segment, begins, end int64, err error) {
+	s := v.segments[i]
+	w := p.pub.walk(s, p.pub.boundOf(v, i))
+	defer w.release()
+	var at int64
+	if err := w.seek(to - 1); err != nil {
 		return nil, 0, 0, err
 	}
-	end, err = cut.resume(p.dir.now())
-	if err == nil && end != begins && (end > begins || !p.syncer.checkpoint.Gaps) {
-		err = fmt.Errorf("batches before offset %d in %s end at %d", begins, s.name(), end)
+	for w.offset <= to {
+		at, end = w.sc.Pos, w.offset
+		st, err := w.next()
+		switch {
+		case err != nil:
+			return nil, 0, 0, err
+		case st.damage == nil:
+			begins = st.batch.BaseOffset()
+		case end < to:
+			s.report(*st.damage)
+			at, begins, end = w.sc.Pos, to, to
+		default:
+			begins = to
+		}
+	}
+	cut, err = p.shortened(s, at, end)
+	if errors.Is(err, errTxnEntry) {
+		if err = p.writer.rebuildTxnIndex(v, i); err == nil {
+			cut, err = p.shortened(s, at, end)
+		}
+	}
+	if isDamage(err) {
+		s.distrustIndex()
+		cut, err = p.shortened(s, at, end)
 	}
 	return cut, begins, end, err
+}
+
+// shortened returns a copy of s that ends at a position and offset, and is ready for appends.
+func (p *pruner) shortened(s *segment, at, end int64) (*segment, error) {
+	cut, err := s.truncated(at, end)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range s.damaged() {
+		d.To = min(d.To, end)
+		cut.addDamage(d)
+	}
+	if _, err = cut.resume(p.dir.now()); isDamage(err) && cut.needsRepair() {
+		cut.indexDamaged.Store(true) // so that Repair finds the true largest timestamp
+		cut.maxTime.Store(s.maxTime.Load())
+		cut.maxTimeOffset, err = end-1, nil
+	}
+	return cut, err
 }
 
 // reset implements Log.Reset. The caller holds writer.mu.

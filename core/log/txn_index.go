@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math"
 	"slices"
@@ -27,6 +28,24 @@ type txnIndex struct {
 
 	loaded  atomic.Int64 // entries found when the log was opened
 	checked rangeSet     // loaded entries that have been verified
+
+	sums atomic.Pointer[[]uint32] // of each entry as it was loaded or written, because the file has none
+}
+
+// firstSums returns the checksums of up to n entries.
+func (x *txnIndex) firstSums(n int64) []uint32 {
+	if sums := x.sums.Load(); sums != nil {
+		return (*sums)[:min(n, int64(len(*sums)))]
+	}
+	return nil
+}
+
+// setSums publishes sums, followed by the checksums of encoded entries.
+func (x *txnIndex) setSums(sums []uint32, entries []byte) {
+	for e := range slices.Chunk(entries, producer.AbortedSize) {
+		sums = append(sums, crc32.ChecksumIEEE(e))
+	}
+	x.sums.Store(&sums)
 }
 
 // name returns the file's path.
@@ -51,6 +70,7 @@ func (x *txnIndex) append(a AbortedTransaction) (created bool, err error) {
 	if _, err := x.file.WriteAt(e[:], n*producer.AbortedSize); err != nil {
 		return created, fmt.Errorf("write transaction index: %w", err)
 	}
+	x.setSums(x.firstSums(n), e[:])
 	x.n.Store(n + 1)
 	return created, nil
 }
@@ -73,6 +93,8 @@ func (x *txnIndex) load(base, end int64) (usable bool, err error) {
 	_, err = x.each(math.MinInt64, func(a AbortedTransaction) bool {
 		if usable = a.Follows(last) && a.Last < end; usable {
 			last = a.Last
+			e := a.Encode()
+			x.setSums(x.firstSums(n), e[:])
 		}
 		return !usable
 	})
@@ -87,7 +109,7 @@ func (x *txnIndex) load(base, end int64) (usable bool, err error) {
 	return usable || n == 0, nil
 }
 
-// errTxnEntry marks an undecodable entry.
+// errTxnEntry marks an entry that is unreadable or wrong.
 var errTxnEntry = errors.New("damaged transaction index")
 
 // read fills b with entries from i up to n.
@@ -97,7 +119,17 @@ func (x *txnIndex) read(b []byte, i, n int64) ([]byte, error) {
 		if err == nil || errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
+		if isDamage(err) {
+			err = fmt.Errorf("%w: %w", errTxnEntry, err)
+		}
 		return nil, fmt.Errorf("read transaction index %s: %w", x.name(), err)
+	}
+	sums := x.firstSums(n)
+	for e := range slices.Chunk(b, producer.AbortedSize) {
+		if i < int64(len(sums)) && sums[i] != crc32.ChecksumIEEE(e) {
+			return nil, fmt.Errorf("%w: entry %d of %s has changed", errTxnEntry, i, x.name())
+		}
+		i++
 	}
 	return b, nil
 }
@@ -160,6 +192,7 @@ func (x *txnIndex) truncated(offset int64) (*txnIndex, error) {
 		return nil, err
 	}
 	c := &txnIndex{location: x.location, file: x.file, exists: x.exists}
+	c.setSums(slices.Clip(x.firstSums(n)), nil)
 	c.n.Store(n)
 	c.synced.Store(min(n, x.synced.Load()))
 	c.loaded.Store(min(n, x.loaded.Load()))
@@ -200,6 +233,8 @@ func (x *txnIndex) adopt(from *txnIndex) {
 		x.ensureFile()
 	}
 	x.exists = from.exists
+	x.sums.Store(from.sums.Load())
+	x.loaded.Store(from.loaded.Load())
 	x.n.Store(from.count())
 	x.synced.Store(from.count())
 }
@@ -213,6 +248,7 @@ func (x *txnIndex) replace(entries []AbortedTransaction) error {
 	x.file = nil // the name is about to refer to a new file
 	x.ensureFile()
 	x.exists = len(entries) > 0
+	x.setSums(nil, producer.EncodeAborted(entries))
 	var err error
 	if len(entries) == 0 {
 		err = disk.RemoveIfThere(x.location.FS(), x.name())
@@ -228,6 +264,9 @@ func (x *txnIndex) replace(entries []AbortedTransaction) error {
 // rewrite overwrites the file in place. Concurrent readers may see a mix of old and new entries.
 func (x *txnIndex) rewrite(entries []AbortedTransaction) error {
 	b := producer.EncodeAborted(entries)
+	x.ensureFile()
+	x.exists = true
+	x.setSums(nil, b)
 	_, err := x.file.WriteAt(b, 0)
 	err = errors.Join(err, x.file.Truncate(int64(len(b))), x.file.Sync())
 	x.n.Store(int64(len(entries)))

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/quorate/quorate/core/log/logfile"
@@ -18,11 +19,11 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTransaction, error
 func (r *reader) abortedTransactions(from, upTo int64) (found []AbortedTransaction, err error) {
 	err = r.stable(func(v *view) error {
 		found = found[:0]
+		if err := r.checkDecided(upTo); err != nil {
+			return err
+		}
 		for _, s := range v.segments[v.covering(from):] {
-			if err := r.verifyAborted(v, s, from, upTo); err != nil {
-				return s.corrupt(err)
-			}
-			done, err := s.txns.each(from, func(a AbortedTransaction) bool {
+			done, err := r.eachAborted(v, s, from, upTo, func(a AbortedTransaction) bool {
 				if a.First < upTo {
 					found = append(found, a)
 				}
@@ -44,8 +45,18 @@ func (r *reader) abortedTransactions(from, upTo int64) (found []AbortedTransacti
 // committed ones. Entries found on disk are therefore compared with their batches before first use,
 // and a wrong index is rebuilt from the segment.
 
-// verifyAborted verifies, once, the entries of s that a search of the offsets [from, upTo) uses. A
-// repair replaces the view, which makes stable retry.
+// eachAborted is like txnIndex.each, but rebuilds a damaged index. That replaces the view, which makes stable retry.
+func (r *reader) eachAborted(v *view, s *segment, from, upTo int64, f func(AbortedTransaction) bool) (done bool, err error) {
+	if err = r.verifyAborted(v, s, from, upTo); err == nil {
+		done, err = s.txns.each(from, f)
+	}
+	if errors.Is(err, errTxnEntry) {
+		return true, r.writer.repairTxnIndex(v, s)
+	}
+	return done, err
+}
+
+// verifyAborted verifies, once, the entries of s that a search of the offsets [from, upTo) uses.
 func (r *reader) verifyAborted(v *view, s *segment, from, upTo int64) error {
 	x := s.txns
 	loaded := x.loaded.Load()
@@ -66,12 +77,14 @@ func (r *reader) verifyAborted(v *view, s *segment, from, upTo int64) error {
 		a, err := producer.DecodeAborted(e)
 		right := err == nil
 		if right && !x.checked.covers(i, i+1) {
-			if right, err = r.confirms(v, a); err != nil {
+			if right, err = r.confirms(v, a); isDamage(err) {
+				right = true // a damaged batch is no evidence against the entry
+			} else if err != nil {
 				return err
 			}
 		}
 		if !right {
-			return r.writer.repairTxnIndex(s)
+			return errTxnEntry
 		}
 		if a.Last >= from && a.LastStable >= upTo {
 			i++
@@ -87,7 +100,7 @@ func (r *reader) verifyAborted(v *view, s *segment, from, upTo int64) error {
 // not checked.
 func (r *reader) confirms(v *view, a AbortedTransaction) (bool, error) {
 	marker, err := r.batchAt(v, a.Last)
-	if err != nil || !a.EndedBy(marker) {
+	if err != nil || !a.EndedBy(marker) && !isSkipped(marker) {
 		return false, err
 	}
 	first, err := r.batchAt(v, a.First)
@@ -101,6 +114,11 @@ func (r *reader) confirms(v *view, a AbortedTransaction) (bool, error) {
 	return r.mayBegin(open, a.LastStable), err
 }
 
+// isSkipped reports whether Repair wrote b in place of records that no replica had.
+func isSkipped(b record.Batch) bool {
+	return b != nil && b.IsPlaceholder() && b.MaxTimestamp() == record.NoTimestamp
+}
+
 // mayBegin reports whether a transaction may have begun at offset, where the log has b.
 func (r *reader) mayBegin(b record.Batch, offset int64) bool {
 	if b == nil || b.BaseOffset() != offset || b.IsPlaceholder() {
@@ -110,42 +128,37 @@ func (r *reader) mayBegin(b record.Batch, offset int64) bool {
 }
 
 // batchAt returns the first batch of offset's segment that ends at or after offset, or nil. Control
-// batches are read in full; for other batches only the header is read.
+// batches are returned in full, and others as a header.
 func (r *reader) batchAt(v *view, offset int64) (record.Batch, error) {
 	if offset < v.segments[0].base {
 		return nil, nil
 	}
-	s := v.segments[v.covering(offset)]
-	sc := s.headers(0, s.size.Load())
-	defer sc.Release()
-	b, at, err := s.find(offset, sc)
-	if err != nil || b == nil {
-		return nil, s.corrupt(err)
-	}
-	if !b.IsControl() {
-		return slices.Clone(b[:record.HeaderSize]), nil
-	}
-	whole, err := sc.Bytes(at, b.Size())
-	if err != nil {
-		return nil, err
-	}
-	if b = slices.Clone(record.Batch(whole)); !b.CheckCRC() {
-		return nil, s.corrupt(&logfile.Damage{Pos: at, Reason: "CRC does not match"})
-	}
-	return b, nil
+	var found record.Batch
+	i := v.covering(offset)
+	err := r.visit(v, i, offset, func(b record.Batch, at int64) (_ bool, err error) {
+		if found = slices.Clone(b); b.IsControl() {
+			found, err = v.segments[i].readBatch(b, at)
+		}
+		return false, err
+	})
+	return found, err
 }
 
 // repairTxnIndex rebuilds the transaction index of s and makes readers retry. Appends wait meanwhile.
-func (w *writer) repairTxnIndex(s *segment) error {
+func (w *writer) repairTxnIndex(v *view, s *segment) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	v := w.pub.view.Load()
 	i := slices.Index(v.segments, s)
-	if i < 0 || s.txns.loaded.Load() == 0 {
-		return nil // already removed or repaired
+	if i < 0 || w.pub.view.Load() != v {
+		return nil // already removed, or perhaps repaired
 	}
+	return w.rebuildTxnIndex(v, i)
+}
+
+func (w *writer) rebuildTxnIndex(v *view, i int) error {
+	s := v.segments[i]
 	w.dir.log.Warn("transaction index is damaged; rebuilding it", "file", s.txns.name())
-	entries, err := w.abortedIn(v.segments[:i+1])
+	entries, err := w.abortedIn(v.segments[:i+1], w.pub.boundOf(v, i))
 	if err != nil {
 		return err
 	}
@@ -158,7 +171,7 @@ func (w *writer) repairTxnIndex(s *segment) error {
 
 // abortedIn derives the transaction index of the last element of segments from its batches,
 // starting at the nearest readable producer snapshot.
-func (w *writer) abortedIn(segments []*segment) (found []AbortedTransaction, err error) {
+func (w *writer) abortedIn(segments []*segment, end int64) (found []AbortedTransaction, err error) {
 	ps := producer.NewState(w.cfg.producerLimits())
 	from := len(segments) - 1
 	for ; from >= 0; from-- {
@@ -166,13 +179,14 @@ func (w *writer) abortedIn(segments []*segment) (found []AbortedTransaction, err
 		if err == nil && ps.Load(b, w.dir.now()) == nil {
 			break
 		}
-		if err != nil && !isNotExist(err) {
+		if err != nil && !isDamage(err) {
 			return nil, err
 		}
 	}
-	for _, s := range segments[max(0, from):] {
+	for i := max(0, from); i < len(segments); i++ {
+		s := segments[i]
 		found = nil
-		err := s.replayProducers(ps, s.base, func(a AbortedTransaction) { found = append(found, a) })
+		err := w.replaySegment(s, s.base, segmentEnd(segments, i, end), ps, func(a AbortedTransaction) { found = append(found, a) }, Damage.err)
 		if err != nil {
 			return nil, s.corrupt(err)
 		}

@@ -2,7 +2,6 @@ package log
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -10,12 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Data written by an earlier process may have rotted, and Open does not read it after a clean stop.
-// Each range is therefore verified against its CRCs, without decompression, the first time it is
-// served. Data written by this process is not verified again.
-
-// rangeSet records which bytes of a segment, or which entries of a transaction index, have been
-// verified.
+// rangeSet records which entries of a transaction index have been verified.
 type rangeSet struct {
 	mu     sync.Mutex
 	ranges []byteRange // ascending and disjoint
@@ -58,92 +52,50 @@ func (c *rangeSet) add(from, to int64) {
 	}
 }
 
-// verify checks, once, the batches of s between positions at and end. Besides CRCs it checks offsets
-// and leader epochs, which no CRC covers; all offsets must be below bound. It returns a
-// *logfile.Damage on a mismatch.
-//
-// at is the result of a search for offset. If that search ended in a gap, the batches that it passed
-// are verified too, because a damaged length can hide batches.
-func (r *reader) verify(s *segment, offset, at, end, bound int64) error {
-	end = min(end, s.trusted.Load())
-	before := max(at-1, 0) // include the previous batch's last byte, to rule out hidden batches
-	if before >= end || s.checked.covers(before, end) {
-		return nil
-	}
-	gap, err := s.beginsAfter(offset, at)
-	if err != nil || !gap && (at >= end || s.checked.covers(at, end)) {
-		return err
-	}
-	_, e, err := s.lookup(end, func(e logfile.IndexEntry) bool {
-		return int64(e.Position) > at || gap && s.base+int64(e.Relative) >= offset
-	})
-	if err != nil {
-		return err
-	}
-	from := int64(e.Position)
-	err = r.verifyFrom(s, from, at, end, bound)
-	if _, damaged := errors.AsType[*logfile.Damage](err); damaged && from > 0 {
-		// The index may be at fault, so try again without it.
-		from = 0
-		if err = r.verifyFrom(s, 0, at, end, bound); err == nil {
-			s.distrustIndex()
+// intact reads the batches that a search for q has found by their headers, and reports whether they are beyond doubt.
+// Nothing is remembered: the page cache may drop the bytes at any time, and the disk may return others.
+func (r *reader) intact(found fileRange, q request) bool {
+	w := r.pub.walk(found.segment, found.bound)
+	defer w.release()
+	end, gaps := found.at+found.size, r.pub.gaps.Load()
+	w.sc.Pos, w.sc.Limit, w.adrift = found.at, min(w.sc.Limit, end+record.HeaderSize), true
+	for w.sc.Pos < end {
+		first := w.adrift
+		b, err := w.step()
+		if err != nil || b.BaseOffset() >= q.upTo || b.LastOffset() < q.from {
+			return false
+		}
+		if first && gaps && b.BaseOffset() != q.from && !r.leadsTo(found, q.from) || first && !gaps && b.BaseOffset() > q.from {
+			return false
 		}
 	}
-	if err == nil {
-		s.checked.add(from, end)
-	}
-	return err
+	return w.sc.Pos == end && (end < w.sc.Limit || w.done())
 }
 
-// beginsAfter reports whether the batch at position at is missing or starts after offset. It ignores
-// damage, which verifyFrom finds.
-func (s *segment) beginsAfter(offset, at int64) (bool, error) {
-	sc := s.headers(at, s.size.Load())
-	defer sc.Release()
-	b, _, err := sc.Next()
-	if _, damaged := errors.AsType[*logfile.Damage](err); damaged {
+// leadsTo reports whether found begins with the first batch for an offset. A damaged length can hide batches from a
+// search, which then sees a gap.
+func (r *reader) leadsTo(found fileRange, offset int64) (ok bool) {
+	w := r.pub.walk(found.segment, found.bound)
+	defer w.release()
+	err := w.each(offset, func(st stride) (bool, error) {
+		ok = st.damage == nil && st.at == found.at
 		return false, nil
-	}
-	return err == nil && (b == nil || b.BaseOffset() > offset), err
+	})
+	return ok && err == nil
 }
 
-// verifyFrom does the work of verify, starting at position from.
-func (r *reader) verifyFrom(s *segment, from, at, end, bound int64) error {
-	sc := logfile.BorrowVerifier(s.file, from, end, r.dir.maxBatch)
-	defer sc.Release()
-	last, met := s.base-1, from == at || at == end
-	for {
-		b, pos, err := sc.Next()
-		switch {
-		case err != nil:
-			return err
-		case b == nil && !met:
-			return &logfile.Damage{Pos: at, Reason: "no batch begins here"}
-		case b == nil:
-			return s.verifyNext(last, end, bound)
-		case b.BaseOffset() <= last || b.LastOffset() >= bound:
-			return &logfile.Damage{Pos: pos, Reason: fmt.Sprintf("the batch has offsets %d to %d, which are not between %d and %d", b.BaseOffset(), b.LastOffset(), last, bound)}
+// visit calls f with the header of each batch of segment i from an offset on. It ends at damage, which it reports and
+// returns as a *CorruptError.
+func (r *reader) visit(v *view, i int, from int64, f func(b record.Batch, at int64) (more bool, err error)) error {
+	w := r.pub.walk(v.segments[i], r.pub.boundOf(v, i))
+	defer w.release()
+	return w.s.corrupt(w.each(from, func(st stride) (bool, error) {
+		if st.damage != nil {
+			r.report(w.s, *st.damage)
+			return false, st.damage.err()
 		}
-		if epoch := r.pub.epochs.at(b.BaseOffset()); epoch >= 0 && epoch != b.LeaderEpoch() {
-			return &logfile.Damage{Pos: pos, Reason: fmt.Sprintf("the batch has leader epoch %d, "+logfile.EpochsFile+" says %d", b.LeaderEpoch(), epoch)}
-		}
-		met = met || pos == at
-		last = b.LastOffset()
-	}
-}
-
-// verifyNext checks that the batch at position at starts after offset last.
-func (s *segment) verifyNext(last, at, bound int64) error {
-	sc := s.headers(at, s.size.Load())
-	defer sc.Release()
-	b, _, err := sc.Next()
-	if _, damaged := errors.AsType[*logfile.Damage](err); damaged {
-		return nil // reported when that batch is read
-	}
-	if err == nil && b != nil && b.BaseOffset() <= last && b.LastOffset() < bound {
-		return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has offsets %d to %d, but the previous one ends with %d", b.BaseOffset(), b.LastOffset(), last)}
-	}
-	return err
+		return f(st.batch, st.at)
+	}))
 }
 
 // lookup searches the offset index like index.search, but returns the segment's start if the
@@ -153,7 +105,12 @@ func (s *segment) lookup(limit int64, after func(logfile.IndexEntry) bool) (n in
 	if s.indexDamaged.Load() {
 		return 0, e, nil
 	}
-	return s.offsets.search(func(e logfile.IndexEntry) bool { return int64(e.Position) >= limit || after(e) })
+	n, e, err = s.offsets.search(func(e logfile.IndexEntry) bool { return int64(e.Position) >= limit || after(e) })
+	if err != nil && isDamage(err) {
+		s.distrustIndex()
+		return 0, logfile.IndexEntry{}, nil
+	}
+	return n, e, err
 }
 
 // agrees reports whether b is the batch that the offset index entry e refers to.
@@ -162,11 +119,11 @@ func (s *segment) agrees(e logfile.IndexEntry, b record.Batch, err error) bool {
 	return !damaged && (err != nil || b != nil && b.LastOffset() == s.base+int64(e.Relative))
 }
 
-// distrustIndex stops using the indexes of s. A clean close empties them, and the next Open rebuilds
-// them.
+// distrustIndex stops using the indexes of s. Repair rebuilds them, and so does the Open after a clean close.
 func (s *segment) distrustIndex() {
 	if s.indexDamaged.CompareAndSwap(false, true) {
-		s.dir.log.Warn("index is damaged; ignoring it until it is rebuilt at the next start", "file", s.name())
+		s.dir.log.Warn("index is damaged; ignoring it until it is rebuilt", "file", s.name())
+		s.dir.alert()
 	}
 }
 

@@ -66,36 +66,6 @@ func TestDamageIsNotServed(t *testing.T) {
 	}
 }
 
-// TestDataIsVerifiedOnlyOnce corrupts a segment that has already been verified, to show that it is not verified
-// twice. Data written by this process is not verified either.
-func TestDataIsVerifiedOnlyOnce(t *testing.T) {
-	_, files, want := damagedLog(t)
-	fsys := disktest.New()
-	for name, b := range files {
-		if err := disk.WriteFile(fsys, "/t/"+name, b, true); err != nil {
-			t.Fatal(err)
-		}
-	}
-	l := open(t, "/t", smallConfig(), WithFS(fsys), WithTopicID([16]byte{1}))
-	if !readAgainst(t, l, want, true, slices.Equal) {
-		t.Fatal("not everything was served")
-	}
-	first := l.pub.view.Load().segments[0]
-	if !first.checked.covers(0, first.size.Load()) || len(first.checked.ranges) != 1 {
-		t.Errorf("checked %v of %d bytes", first.checked.ranges, first.size.Load())
-	}
-	flipByte(t, fsys, first.name(), 70)
-	if _, err := l.Read(0, l.End(), 200, true); err != nil {
-		t.Errorf("read again: %v", err)
-	}
-	end := mustAppend(t, l, 9, batchOf(2, "new", 1)).First
-	active := l.pub.view.Load().active()
-	flipByte(t, fsys, active.name(), active.size.Load()-1)
-	if _, err := l.Read(end, l.End(), 200, true); err != nil {
-		t.Errorf("data written by this process was verified: %v", err)
-	}
-}
-
 // TestDamageIsFoundWhileServing checks that any read of a corrupt batch in a sealed segment reports its location.
 func TestDamageIsFoundWhileServing(t *testing.T) {
 	fsys := disktest.New()

@@ -49,12 +49,17 @@ func closeAll(segments []*segment) (err error) {
 	return err
 }
 
-// boundOf returns an exclusive upper bound for the offsets in segment i.
+// boundOf returns the offset at which segment i ends.
 func (p *published) boundOf(v *view, i int) int64 {
 	if i < len(v.segments)-1 {
 		return v.segments[i+1].base
 	}
-	return p.end.Load()
+	end := p.end.Load()
+	// If the segment has been sealed since v, end may lie beyond it.
+	if now := p.view.Load(); now != v {
+		return segmentEnd(now.segments, now.covering(v.segments[i].base), end)
+	}
+	return end
 }
 
 // raiseDurable moves the durable end forward.

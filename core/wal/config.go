@@ -43,8 +43,8 @@ type CommitConfig struct {
 	SyncParallel int
 	// OpenFiles is how many partitions a replay writes to at a time. Default 500.
 	OpenFiles int
-	// UnsafeTruncate truncates a damaged commit log instead of failing, and tolerates damaged log
-	// checkpoints during the replay. Acknowledged records after the damage are lost unless other
+	// UnsafeTruncate truncates a damaged commit log instead of failing.
+	// Acknowledged records after the damage are lost unless other
 	// replicas have them. See also log.WithUnsafeTruncate.
 	UnsafeTruncate bool
 }

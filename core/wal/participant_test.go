@@ -34,9 +34,9 @@ type member struct {
 // flatLogs keeps the segments of all logs in /data.
 type flatLogs struct{ start int64 }
 
-func (flatLogs) Find(disk.FS, Owner) (string, bool, error)    { return "/data", true, nil }
-func (l flatLogs) Start(disk.FS, string, bool) (int64, error) { return l.start, nil }
-func (flatLogs) Segment(dir string, base int64) string        { return fmt.Sprintf("%s/%d.log", dir, base) }
+func (flatLogs) Find(disk.FS, Owner) (string, bool, error) { return "/data", true, nil }
+func (l flatLogs) Start(disk.FS, string) (int64, error)    { return l.start, nil }
+func (flatLogs) Segment(dir string, base int64) string     { return fmt.Sprintf("%s/%d.log", dir, base) }
 
 func check(t *testing.T, err error) {
 	t.Helper()

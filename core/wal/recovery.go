@@ -18,8 +18,8 @@ type Logs interface {
 	// Find returns the directory of a log. If ok is false, the log no longer exists and its frames are
 	// dropped.
 	Find(fsys disk.FS, o Owner) (dir string, ok bool, err error)
-	// Start returns the start offset of the log in dir. salvage is CommitConfig.UnsafeTruncate.
-	Start(fsys disk.FS, dir string, salvage bool) (int64, error)
+	// Start returns the start offset of the log in dir.
+	Start(fsys disk.FS, dir string) (int64, error)
 	// Segment returns the path of the segment file with the given base offset.
 	Segment(dir string, base int64) string
 }
@@ -55,7 +55,7 @@ func (c *Committer) recover(layout Logs) error {
 		}
 		points = map[Owner]Point{} // they are outdated, or belong to other logs
 	}
-	r := &redo{maxOpen: c.cfg.OpenFiles, fsys: c.fsys, layout: layout, unsafe: c.cfg.UnsafeTruncate, points: points, logs: map[ring.Owner]*redoLog{}, redone: map[Owner]Place{}}
+	r := &redo{maxOpen: c.cfg.OpenFiles, fsys: c.fsys, layout: layout, points: points, logs: map[ring.Owner]*redoLog{}, redone: map[Owner]Place{}}
 	for r.left = true; r.left; {
 		r.left, r.taken = false, 0
 		n := 0
@@ -98,7 +98,6 @@ type redo struct {
 	maxOpen int
 	fsys    disk.FS
 	layout  Logs
-	unsafe  bool // tolerate damaged log checkpoints
 	points  map[Owner]Point
 	redone  map[Owner]Place // where the last frame of each log ends
 	logs    map[ring.Owner]*redoLog
@@ -167,7 +166,7 @@ func (r *redo) logOf(o ring.Owner) (*redoLog, error) {
 		l.point = p
 	}
 	l.dir = dir
-	l.start, err = r.layout.Start(r.fsys, dir, r.unsafe)
+	l.start, err = r.layout.Start(r.fsys, dir)
 	r.taken++
 	return l, err
 }

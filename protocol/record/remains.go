@@ -37,5 +37,16 @@ func (b Batch) AppendPlaceholder(dst []byte) []byte {
 	return dst
 }
 
+// NewPlaceholder returns a batch that takes up offsets, but has no records, producer or timestamp.
+func NewPlaceholder(baseOffset int64, lastOffsetDelta, leaderEpoch int32) Batch {
+	b := make(Batch, HeaderSize)
+	b[magicAt] = 2
+	b.SetBaseOffset(baseOffset)
+	b.SetLeaderEpoch(leaderEpoch)
+	binary.BigEndian.PutUint32(b[lastOffsetDeltaAt:], uint32(lastOffsetDelta))
+	b.SetMaxTimestamp(NoTimestamp)
+	return b.AppendPlaceholder(nil)
+}
+
 // IsPlaceholder reports whether the batch has neither records nor a producer.
 func (b Batch) IsPlaceholder() bool { return b.Count() == 0 && !b.HasProducerID() }

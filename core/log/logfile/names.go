@@ -14,6 +14,7 @@ const (
 	TimeIndexSuffix = ".timeindex"
 	TxnIndexSuffix  = ".txnindex"
 	SnapshotSuffix  = ".snapshot"
+	ReplaySuffix    = ".replay"
 	DeletedSuffix   = ".deleted"
 
 	// Compaction appends these to a segment's file names: the first while it writes the files, and the

@@ -16,7 +16,7 @@ func IsOwn(name string) bool {
 	case EpochsFile, MetadataFile, CheckpointFile, CleanFile, AsideFile:
 		return true
 	}
-	for _, suffix := range []string{LogSuffix, IndexSuffix, TimeIndexSuffix, TxnIndexSuffix, SnapshotSuffix} {
+	for _, suffix := range []string{LogSuffix, IndexSuffix, TimeIndexSuffix, TxnIndexSuffix, SnapshotSuffix, ReplaySuffix} {
 		if _, ok := ParseName(name, suffix); ok {
 			return true
 		}

@@ -3,9 +3,11 @@ package logfile
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"sync"
 
+	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -17,7 +19,7 @@ const DefaultMaxBatch = 100 << 20
 const scanChunk = 8 << 10
 
 // verifyChunk replaces scanChunk when whole batches are read.
-const verifyChunk = 256 << 10
+const verifyChunk = 128 << 10
 
 // Scanner iterates over the batches of a file. It reads only headers unless Verify is set, in which
 // case it reads whole batches and checks their CRCs.
@@ -27,6 +29,10 @@ type Scanner struct {
 	Limit    int64 // size of the file
 	MaxBatch int   // maximum batch size
 	Verify   bool
+	// HeadersOnly makes Verify return only the header, so that a batch of any size needs little memory.
+	HeadersOnly bool
+
+	header, peeked [record.HeaderSize]byte
 
 	buf   []byte // file contents starting at bufAt
 	bufAt int64
@@ -61,15 +67,54 @@ func (s *Scanner) Next() (batch record.Batch, at int64, err error) {
 		return nil, at, &Damage{Pos: at, Reason: "offsets are negative"}
 	}
 	if s.Verify {
-		if head, err = s.Bytes(at, int(size)); err != nil {
+		if b, err = s.verify(b, at); err != nil {
 			return nil, at, err
-		}
-		if b = record.Batch(head); !b.CheckCRC() {
-			return nil, at, &Damage{Pos: at, Reason: "CRC does not match"}
 		}
 	}
 	s.Pos = at + size
 	return b, at, nil
+}
+
+// crcFrom is where the part of a batch begins that its CRC covers.
+const crcFrom = 21
+
+// verify checks the CRC of the batch whose header has just been read.
+func (s *Scanner) verify(header record.Batch, at int64) (b record.Batch, err error) {
+	if s.HeadersOnly {
+		b = append(s.header[:0], header...)
+	} else if b, err = s.Bytes(at, header.Size()); err != nil {
+		return nil, err
+	}
+	var sum uint32
+	for from, end := at+crcFrom, at+int64(b.Size()); from < end; {
+		n := s.bufAt + int64(len(s.buf)) - from
+		if n <= 0 {
+			n = verifyChunk
+		}
+		part, err := s.Bytes(from, int(min(n, end-from)))
+		if err != nil {
+			return nil, err
+		}
+		sum, from = crc32.Update(sum, castagnoli, part), from+int64(len(part))
+	}
+	if sum != b.CRC() {
+		return nil, &Damage{Pos: at, Reason: "CRC does not match"}
+	}
+	return b, nil
+}
+
+// Peek returns the unchecked header at a position, or nil if it cannot be read. The result is valid until the next
+// Peek, and the batch from Next stays valid.
+func (s *Scanner) Peek(at int64) record.Batch {
+	if at < 0 || at+record.HeaderSize > s.Limit {
+		return nil
+	}
+	if off := at - s.bufAt; off >= 0 && off+record.HeaderSize <= int64(len(s.buf)) {
+		copy(s.peeked[:], s.buf[off:])
+	} else if n, _ := s.File.ReadAt(s.peeked[:], at); n < record.HeaderSize {
+		return nil
+	}
+	return s.peeked[:]
 }
 
 // Bytes returns n bytes of the file, from the buffer if possible.
@@ -87,6 +132,9 @@ func (s *Scanner) Bytes(at int64, n int) ([]byte, error) {
 	}
 	s.buf, s.bufAt = nil, at
 	m, err := s.File.ReadAt(s.mem[:want], at)
+	if m < n && want > n && disk.IsUnreadable(err) { // the bad sector may lie beyond what is needed
+		m, err = s.File.ReadAt(s.mem[:n], at)
+	}
 	if m < n {
 		if err == nil || errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
@@ -118,6 +166,7 @@ func BorrowVerifier(f io.ReaderAt, pos, limit int64, maxBatch int) *Scanner {
 // Release returns a borrowed scanner to its pool.
 func (s *Scanner) Release() {
 	if s.Verify {
+		s.File = nil
 		verifiers.Put(s)
 	} else if cap(s.mem) <= scanChunk {
 		*s = Scanner{mem: s.mem}

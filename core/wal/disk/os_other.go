@@ -9,6 +9,8 @@ import "golang.org/x/sys/unix"
 
 func withDirect(f osFile) (File, error) { return f, nil }
 
+func uncached(f osFile) File { return f }
+
 // A DirectWriter writes through the page cache on this system.
 type DirectWriter struct{}
 

@@ -1,0 +1,156 @@
+package log
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// mended is the replacement of one damaged segment.
+type mended struct {
+	replacement
+	policy      RepairPolicy
+	pub         *published
+	cfg         Config
+	truncations int // see pruner.truncations
+	own         *ownCopy
+
+	out    *bufio.Writer
+	offset int64   // the offset after what has been written
+	sparse bool    // some offsets have no record
+	full   bool    // the offsets from offset up to end need a segment of their own
+	kept   *Damage // the last damage whose bytes were carried over
+}
+
+func (m *mended) discard() error {
+	return errors.Join(m.cleaned.close(), m.cleaned.dir.removeCleaned(m.cleaned.base))
+}
+
+// write fills the new segment from source and syncs it.
+func (m *mended) write(ctx context.Context, source Source) error {
+	s, old := m.cleaned, m.old[0]
+	if err := errors.Join(s.dir.removeCleaned(s.base), s.file.Create()); err != nil {
+		return err
+	}
+	m.out = bufio.NewWriterSize(io.NewOffsetWriter(s.file, 0), cleanChunk)
+	for from := s.base; from < m.end && !m.full; {
+		to, start := m.end, m.pub.start.Load()
+		if from < start {
+			to = min(to, start)
+		}
+		p, err := source(ctx, from, to)
+		switch {
+		case err != nil:
+		case !p.Missing:
+			err = m.addAll(p.Batches)
+		case from >= start: // earlier records are deleted anyway
+			err = m.lack(from, p.Next)
+		}
+		if err != nil {
+			return err
+		}
+		from = p.Next
+	}
+	if !m.full { // a segment ends where the next one begins
+		if err := m.pad(m.end-1, m.end); err != nil {
+			return err
+		}
+	}
+	s.sealedSynced, s.snapshotSynced, s.firstSeen, s.firstTime = true, true, old.firstSeen, old.firstTime
+	s.noteArrival(old.arrival.Load())
+	return errors.Join(m.out.Flush(), s.flushIndexes(), s.sync())
+}
+
+func (m *mended) addAll(batches []byte) error {
+	for len(batches) > 0 && !m.full {
+		b, rest, err := record.Next(batches)
+		switch {
+		case err != nil:
+		case m.overflows(b):
+			m.full = true
+		case b.BaseOffset() >= m.offset && b.LastOffset() < m.end:
+			err = m.add(b)
+		case b.IsPlaceholder():
+			err = m.pad(b.BaseOffset(), min(b.LastOffset()+1, m.end))
+		default:
+			err = fmt.Errorf("another replica's batch with offsets %d to %d does not fit between %d and %d in %s", b.BaseOffset(), b.LastOffset(), m.offset, m.end, m.old[0].name())
+		}
+		if err != nil {
+			return err
+		}
+		batches = rest
+	}
+	return nil
+}
+
+// overflows reports whether b starts a new segment. That happens where the files after this one are missing.
+func (m *mended) overflows(b record.Batch) bool {
+	size, limit := m.cleaned.size.Load(), max(m.cfg.SegmentBytes, m.old[0].size.Load())
+	if m.policy.Compacted {
+		limit = math.MaxInt32 // each further segment would cause a recopy
+	}
+	return size > 0 && (size+int64(len(b)) > limit || b.LastOffset()-m.cleaned.base > math.MaxInt32) &&
+		m.own.done() && m.own.last.damage != nil && m.own.last.damage.Bytes == 0
+}
+
+func (m *mended) add(b record.Batch) error {
+	s := m.cleaned
+	m.sparse = m.sparse || hasGap(b, m.offset)
+	if err := s.note(b, s.size.Load(), m.cfg.IndexIntervalBytes); err != nil {
+		return err
+	}
+	s.size.Add(int64(len(b)))
+	m.offset = b.LastOffset() + 1
+	_, err := m.out.Write(b)
+	return err
+}
+
+// pad covers what is still unwritten of the offsets [from, to) with a placeholder for each leader epoch.
+func (m *mended) pad(from, to int64) error {
+	for from = max(from, m.offset); from < to; from = m.offset {
+		epoch, end := m.pub.epochs.at(from), to
+		if _, next, ok := m.pub.epochs.endOf(epoch, to); ok && next > from {
+			end = min(end, next)
+		}
+		if err := m.add(record.NewPlaceholder(from, int32(min(end-from-1, math.MaxInt32)), max(epoch, 0))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lack handles offsets that no replica has. Unless they are skipped, their bytes move to the new file, where they are
+// as damaged as before: most of what they held can still be extracted by hand.
+func (m *mended) lack(from, to int64) error {
+	found := m.own.last.damage
+	d := *found
+	if d.From, d.To = from, to; m.policy.Skip != nil {
+		if skip, err := m.policy.Skip(d); err != nil {
+			return err
+		} else if skip {
+			return m.pad(from, to)
+		}
+	}
+	if err := m.pad(from-1, from); err != nil { // so that the damage does not seem to include a gap before it
+		return err
+	}
+	var n int64
+	if m.kept != found {
+		var err error
+		if n, err = io.Copy(m.out, io.NewSectionReader(m.old[0].file, d.Position, d.Bytes)); err != nil && !isNotExist(err) {
+			return fmt.Errorf("keep the damaged bytes of %s: %w", d.File, err)
+		}
+	}
+	filler := make([]byte, max(0, record.HeaderSize-n)) // without any bytes, the damage could pass for a gap
+	d.Position, d.Bytes = m.cleaned.size.Load(), n+int64(len(filler))
+	m.cleaned.addDamage(d)
+	m.cleaned.size.Add(d.Bytes)
+	m.offset, m.kept = to, found
+	_, err := m.out.Write(filler)
+	return err
+}
