@@ -178,6 +178,8 @@ kafka:
   wal.segment.bytes: 268435456 # Size of the commit log's largest files.
   wal.size.bytes: 1073741824 # Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.
   log.page.cache.management.enable: true # Whether partitions are written back in small steps, and evicted from the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.
+  log.scrub.interval.ms: 86400000 # Time from the start of one pass of the scrubber, which reads all records from the disk, to the next; 0: no scrubber.
+  log.scrub.bytes.per.second: 8388608 # Maximum number of bytes that the scrubber reads per second; 0: no limit.
   log.burst.cache.bytes: 268435456 # While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.
   offsets.topic.num.partitions: 50 # Partitions of __consumer_offsets; fixed once the topic exists.
   offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: the number of nodes, at most 3.

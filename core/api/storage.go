@@ -23,6 +23,10 @@ var storageCalls = []storageCall{
 	onStorage(storage.ListAside, listAside),
 	onStorage(storage.ReadAside, readAside),
 	onStorage(storage.RemoveAside, removeAside),
+	onStorage(storage.StartScrub, startScrub),
+	onStorage(storage.DescribeScrub, describeScrub),
+	onStorage(storage.ListDamage, listDamage),
+	onStorage(storage.SkipDamage, skipDamage),
 }
 
 func onStorage[Req, Resp any](call storage.Call[Req, Resp], f func(context.Context, access, Req) (Resp, error)) storageCall {
@@ -58,7 +62,7 @@ func answerStorage(ctx context.Context, c access, name string, args []byte) *kms
 }
 
 func describeStorage(_ context.Context, c access, _ struct{}) (storage.Report, error) {
-	report := storage.Report{Broker: c.api.cfg.BrokerID}
+	report := storage.Report{Broker: c.api.cfg.BrokerID, Damage: damageOf(c, "")}
 	entries, err := c.api.replicas.Aside().List()
 	if report.Aside = storage.Summarize(entries); err != nil {
 		report.Error = err.Error()

@@ -14,11 +14,12 @@ import (
 
 // ask is one request on its way through a term.
 type ask struct {
-	req    kmsg.Request
-	step   *metadata.Switch // instead of req
-	report *loglet.Report   // likewise
-	state  atomic.Int32
-	answer chan answer // capacity 1
+	req         kmsg.Request
+	step        *metadata.Switch // instead of req
+	report      *loglet.Report   // likewise
+	resignation *Resignation     // likewise
+	state       atomic.Int32
+	answer      chan answer // capacity 1
 }
 
 // The states of an ask. It leaves askWaiting only once: either the term takes it and is then

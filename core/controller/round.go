@@ -68,9 +68,12 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 		}
 		from := len(r.steps)
 		var d decision
-		if a.report != nil {
+		switch {
+		case a.report != nil:
 			d.err = r.takeReport(a.report)
-		} else {
+		case a.resignation != nil:
+			d.err = a.resignation.decide(r)
+		default:
 			d = r.decide(a.req)
 		}
 		r.replies = append(r.replies, reply{ask: a, resp: d.resp, err: d.err, from: from, to: len(r.steps), visible: d.visible})

@@ -32,6 +32,7 @@ type member struct {
 	roster      *roster
 	pipeline    atomic.Pointer[Pipeline] // that of term
 	outlook     atomic.Pointer[Outlook]  // the last from a leader
+	resignation atomic.Pointer[resignation]
 	status      atomic.Pointer[Status]
 
 	// The rest belongs to run.

@@ -187,6 +187,7 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 	}
 	preferred := m.loglet.Members[0]
 	others := slices.DeleteFunc(slices.Clone(inSync), func(id int32) bool { return id == m.cfg.BrokerID })
+	successor, resigns := m.takeResignation(others)
 	to, why := consensus.NoLeader, "" // without a successor, the loglet is blocked while this member leads
 	switch {
 	case m.broken != nil || stuck > m.cfg.silentAfter():
@@ -195,6 +196,8 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 		return
 	case m.view.Pipeline.stalled(now) > m.cfg.behindAfter():
 		why = "proposals are not committed"
+	case resigns:
+		to, why = successor.ReplicaID, "a partition is damaged on this broker"
 	case m.loglet.Returning && slices.Contains(others, preferred.BrokerID):
 		to, why = preferred.ReplicaID, "it is the preferred leader"
 	case len(others) > 0 && m.machine.lack != nil:

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/log/pagecache"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica/repair"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
 )
@@ -82,6 +83,8 @@ type Config struct {
 	// CleanerBackoff is how often the cleaner looks for work. Default 15 s. Kafka:
 	// log.cleaner.backoff.ms.
 	CleanerBackoff time.Duration
+	// Scrub paces the background scrubber. Default: a pass every day, at 8 MiB per second.
+	Scrub repair.Pace
 	// MaxOpenFiles is the maximum number of open partition files. The default, 0, means half of
 	// the process's descriptor limit (RLIMIT_NOFILE).
 	MaxOpenFiles int
@@ -106,6 +109,7 @@ func DefaultConfig() Config {
 		CleanerThreads:         1,
 		CleanerBufferBytes:     128 << 20,
 		CleanerBackoff:         15 * time.Second,
+		Scrub:                  repair.Pace{Interval: 24 * time.Hour, BytesPerSecond: 8 << 20},
 		SyncParallel:           16,
 	}
 }

@@ -63,6 +63,7 @@ func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
 		f.await(ctx)
 		stages.wait.Observe(time.Since(looked).Seconds())
 	}
+	f.check()
 	f.noteQuiet()
 	m.countSent(f.throttled)
 	if !plan.Replica {

@@ -145,7 +145,7 @@ func (r *localReplica) highWatermarkMoved(mark int64) {
 }
 
 // logError converts a log error for a client. An error that the request did not cause is a disk
-// failure, and fails the partition.
+// failure, and fails the partition, unless it is damage that a repair can undo.
 func (r *localReplica) logError(doing string, err error) error {
 	switch {
 	case errors.Is(err, log.ErrOffsetOutOfRange):
@@ -155,6 +155,9 @@ func (r *localReplica) logError(doing string, err error) error {
 	}
 	if refused, ok := errors.AsType[*protocol.Error](err); ok {
 		return refused
+	}
+	if damage, ok := errors.AsType[*log.CorruptError](err); ok && !errors.Is(err, log.ErrFailed) {
+		return r.damageError(damage)
 	}
 	r.fail(fmt.Errorf("%s %s: %w", doing, r, err))
 	return protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", r)

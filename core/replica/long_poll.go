@@ -139,7 +139,7 @@ func (f *longPoll) readPart(part *polled, res *FetchResult, room int, minOne boo
 		res.Records.Release()
 	}
 	p, r := part.p, part.ReadRequest
-	r.MinOne = minOne
+	r.MinOne, r.unchecked = minOne, true
 	if f.plan.Replica {
 		r, part.limited = p.inSync.leader.limit(r, f.throttled, room)
 	}

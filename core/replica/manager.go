@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/metadata/trie"
 	"github.com/quorate/quorate/core/replica/housekeeping"
+	"github.com/quorate/quorate/core/replica/repair"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 )
@@ -52,6 +53,7 @@ type Manager struct {
 	committer   atomic.Pointer[wal.Committer] // nil until the first image
 	aside       *aside.Store
 	housekeeper *housekeeping.Keeper
+	repairs     Repairs
 	following   *following
 	doubts      *doubts
 	leaderless  *leaderless
@@ -107,6 +109,7 @@ func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger,
 	m.partitions.Store(&partitionMap{})
 	m.doubts, m.leaderless = newDoubts(&m.cfg, &m.partitions), newLeaderless(m)
 	m.metrics = newMetrics(m, reg)
+	m.repairs.Service = repair.New(repair.Config{BrokerID: cfg.BrokerID, FS: cfg.fs(), DataDir: cfg.DataDir}, repairHost{m}, m.log, reg)
 	m.housekeeper = housekeeping.New(housekeeping.Config{
 		FS: cfg.fs(), DataDir: cfg.DataDir, Files: m.files, Logs: m.allChores,
 		SyncParallel: cfg.SyncParallel, RetentionInterval: cfg.RetentionInterval, Cleaner: cfg.cleanerSettings(metadata.Empty()),

@@ -12,8 +12,8 @@ import (
 // recorded, which may move the high watermark and the ISR.
 //
 // The error is a *protocol.Error: NOT_LEADER_OR_FOLLOWER, also for an unassigned or replaced follower;
-// FENCED_LEADER_EPOCH; UNKNOWN_LEADER_EPOCH; OFFSET_OUT_OF_RANGE, with the log start in the result; or
-// KAFKA_STORAGE_ERROR.
+// FENCED_LEADER_EPOCH; UNKNOWN_LEADER_EPOCH; OFFSET_OUT_OF_RANGE, with the log start in the result;
+// KAFKA_STORAGE_ERROR; or INVALID_RECORD for damage that no replica can repair.
 func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
 	return p.read(r, true)
 }
@@ -91,7 +91,14 @@ func (p *Partition) spanUpTo(r ReadRequest, end int64) (*log.Span, error) {
 	if r.Offset >= end || r.MaxBytes <= 0 && !r.MinOne {
 		return nil, nil
 	}
-	span, err := p.log.Span(r.Offset, end, r.MaxBytes, r.MinOne)
+	if r.MaxOffsets > 0 {
+		end = min(end, r.Offset+r.MaxOffsets)
+	}
+	find := (*log.Log).Span
+	if r.unchecked {
+		find = (*log.Log).Locate
+	}
+	span, err := find(p.log, r.Offset, end, r.MaxBytes, r.MinOne)
 	if err != nil {
 		return nil, p.logError("read", err)
 	}

@@ -178,10 +178,7 @@ func (m *Manager) openLog(p *Partition, a assignment) error {
 		log.WithTopicID(p.key.topic), log.WithFS(m.cfg.fs()), log.WithFiles(m.files), log.WithPageCache(m.pages),
 		log.WithCommitter(m.committer.Load(), p.key.partition), log.WithOnDurable(p.committed),
 	}
-	if m.cfg.Commit.UnsafeTruncate {
-		opts = append(opts, log.WithUnsafeTruncate(a.part.LeaderEpoch))
-	}
-	l, err := log.Open(p.dir, leadershipOf(m.cfg.BrokerID, a).logConfig(), p.logger, opts...)
+	l, err := p.recoverLog(a, opts)
 	if err != nil {
 		return fmt.Errorf("open %s: %w", p, err)
 	}

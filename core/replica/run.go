@@ -24,6 +24,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		m.runISR,
 		m.runCheckpoints,
 		m.runHousekeeping,
+		repairHost{m}.run,
 		m.runPageCache,
 		m.runAdoption,
 	} {

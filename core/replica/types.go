@@ -102,6 +102,11 @@ type ReadRequest struct {
 	Nearby []int32
 	// Watched is the partition's entry in FetchPlan.Watchlist, if there is one.
 	Watched *Watched
+	// MaxOffsets, unless it is 0, leaves out the batches that begin that far after the first record. Whatever a read
+	// returns is checked, so a reader should not ask for more than it can use.
+	MaxOffsets int64
+
+	unchecked bool // the caller checks the records; see longPoll.check
 }
 
 // EpochEnd is an epoch and the offset after its last record.

@@ -227,6 +227,14 @@ var Brokers = []Setting{
 		Doc: "Whether partitions are written back in small steps, and evicted from the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.",
 	},
 	{
+		Name: "log.scrub.interval.ms", Type: Long, Default: "86400000", valid: atLeast(0), Dynamic: true,
+		Doc: "Time from the start of one pass of the scrubber, which reads all records from the disk, to the next; 0: no scrubber.",
+	},
+	{
+		Name: "log.scrub.bytes.per.second", Type: Long, Default: "8388608", valid: atLeast(0), Dynamic: true,
+		Doc: "Maximum number of bytes that the scrubber reads per second; 0: no limit.",
+	},
+	{
 		Name: "log.burst.cache.bytes", Type: Long, Default: "268435456", valid: atLeast(0),
 		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.",
 	},

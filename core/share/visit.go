@@ -9,6 +9,8 @@ import (
 )
 
 const (
+	// readOffsets is the least that a read covers, so that it gets past markers and aborted records.
+	readOffsets = 256
 	// readBytes bounds one read of the log, and readsPerVisit how many a fetch makes before it turns to other partitions.
 	readBytes     = 8 << 20
 	readsPerVisit = 16
@@ -107,7 +109,7 @@ func (f *fetch) read(q *queue) (yield, error) {
 	}
 	read, err := q.source.Read(replica.ReadRequest{
 		Offset: from, MaxBytes: min(a.bytes, readBytes), MinOne: true, Isolation: a.settings.Isolation,
-		CurrentLeaderEpoch: q.epoch, LastFetchedEpoch: -1,
+		CurrentLeaderEpoch: q.epoch, LastFetchedEpoch: -1, MaxOffsets: max(a.records, readOffsets),
 	})
 	if read.Records == nil {
 		if from < read.LastStable { // its segment was being replaced

@@ -9,5 +9,5 @@ import (
 
 // NewCommand returns `quorate cluster`.
 func NewCommand() *cobra.Command {
-	return cli.Parent(&cobra.Command{Use: "cluster", Short: "Check, rebalance and upgrade a cluster"}, newHealth(), newRebalance(), newUpgrade())
+	return cli.Parent(&cobra.Command{Use: "cluster", Short: "Check, rebalance and upgrade a cluster"}, newHealth(), newRebalance(), newScrub(), newSkipDamage(), newUpgrade())
 }

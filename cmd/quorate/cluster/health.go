@@ -41,6 +41,7 @@ func newHealth() *cobra.Command {
   min-isr                every partition has min.insync.replicas, so that acks=all works
   full-isr               every replica is in sync
   loglet-leaders         every loglet of the consensus topics has a leader, and so a majority
+  no-damage              no replica has damaged records; otherwise their offsets, and what to do
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version

@@ -135,6 +135,9 @@ func (c *consumer) leave(ctx context.Context) error {
 // retries them.
 func lost(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
+		if errors.Is(e.Err, kerr.InvalidRecord) {
+			return fmt.Errorf("consume %s-%d: the next records are damaged, and no replica has a good copy; see quorate cluster health", e.Topic, e.Partition)
+		}
 		if isTransient(e.Err) {
 			continue
 		}

@@ -117,6 +117,7 @@ func applyKafka(c *core.Config, k metadata.BrokerConfig) {
 	c.Replica.CleanerBytesPerSecond = k.Float64("log.cleaner.io.max.bytes.per.second")
 	c.Replica.CleanerBackoff = millis("log.cleaner.backoff.ms")
 	c.Replica.Commit.SegmentBytes, c.Replica.Commit.SizeBytes = k.Int64("wal.segment.bytes"), k.Int64("wal.size.bytes")
+	c.Replica.Scrub.Interval, c.Replica.Scrub.BytesPerSecond = millis("log.scrub.interval.ms"), k.Int64("log.scrub.bytes.per.second")
 	c.Replica.PageCache.Enabled, c.Replica.PageCache.BurstBytes = k.Bool("log.page.cache.management.enable"), k.Int64("log.burst.cache.bytes")
 	c.Replica.Commit.SyncInterval, c.Replica.Commit.SyncIntervalBytes = millis("wal.sync.interval.ms"), k.Int64("wal.sync.interval.bytes")
 	c.Replica.RetentionInterval = millis("log.retention.check.interval.ms")

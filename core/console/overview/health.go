@@ -50,6 +50,7 @@ func titles() map[string]string {
 		"loglet-members":        "Loglet members are behind",
 		"topic-backends":        "Backends for topics fail",
 		"topic-replication":     "Topics are changing their replication",
+		"no-damage":             "Records are damaged",
 		"nothing-aside":         "Records lie aside",
 	}
 }

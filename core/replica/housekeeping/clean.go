@@ -10,7 +10,7 @@ import (
 
 // cleanPolicy completes the Owner's policy with the cleaner's settings.
 func (c *Chores) cleanPolicy() (policy log.CleanPolicy, ok bool) {
-	if c.uncleanable.Load() {
+	if c.uncleanable.Load() || c.log.NeedsRepair() {
 		return policy, false
 	}
 	policy, ok = c.owner.CleanPolicy()
@@ -50,7 +50,7 @@ func (c *Chores) Clean(ctx context.Context) (progress bool) {
 	return stats.Segments > 0
 }
 
-// cleanFailed handles a compaction error. A disk failure goes to the Owner, and a full disk is
+// cleanFailed handles a compaction error. A disk failure goes to the Owner, and a full disk or damage is
 // retried. After any other error the log keeps serving but is not compacted until the broker restarts.
 func (c *Chores) cleanFailed(err error) {
 	switch {
@@ -61,6 +61,10 @@ func (c *Chores) cleanFailed(err error) {
 		return
 	}
 	c.keeper.cleaner.metrics.failures.Inc()
+	if errors.Is(err, log.ErrDamaged) {
+		c.logger.Warn("cannot compact a damaged log until it is repaired", "error", err)
+		return
+	}
 	if disk.IsFull(err) {
 		c.logger.Error("not enough space to compact the log; will retry", "error", err)
 		return

@@ -105,6 +105,7 @@ var rules = []struct {
 		return fmt.Sprintf("replicas %s, in sync %s", ids(p.Replicas), ids(p.ISR))
 	})},
 	{"loglet-leaders", Failed, logletLeaders},
+	{"no-damage", Failed, noDamage},
 	{"metadata-learners", Warning, metadataLearners},
 	{"preferred-leaders", Warning, partitions(func(_ Facts, p kadm.PartitionDetail) string {
 		if p.Leader < 0 || len(p.Replicas) == 0 || p.Leader == p.Replicas[0] {

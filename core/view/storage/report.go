@@ -22,7 +22,8 @@ type Report struct {
 	// Error says why the report is incomplete.
 	Error string `json:"error,omitempty"`
 
-	Aside AsideSummary `json:"aside"`
+	Aside  AsideSummary  `json:"aside"`
+	Damage DamageSummary `json:"damage"`
 }
 
 // Ask returns the brokers' reports in the given order. It leaves out the brokers that are too old to report, and

@@ -1,0 +1,15 @@
+package core
+
+import (
+	"github.com/quorate/quorate/core/controller"
+	"github.com/quorate/quorate/core/interbroker"
+	"github.com/quorate/quorate/core/replica/repair"
+)
+
+// buildRepairs lets damaged replicas reach the other replicas and the controller.
+func (b *Broker) buildRepairs() {
+	repairs := b.replicas.Repairs()
+	repairs.Connect(controller.Resigner{Client: b.decisions, Caller: b.pool})
+	interbroker.HandleBulk(b.calls, repair.PieceCall, repairs.Repairer.Serve)
+	interbroker.Handle(b.calls, controller.ResignCall, b.controller.Resign)
+}
