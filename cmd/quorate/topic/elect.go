@@ -27,8 +27,8 @@ func newElect(conn *kafka.Connection) *cobra.Command {
 This applies to the named topics, or to all. The cluster does the same automatically every
 leader.imbalance.check.interval.seconds.
 
---unclean is for partitions that have permanently lost all in-sync replicas. Another replica
-becomes leader, and the records that it lacks are lost.`,
+--unclean is for partitions that have permanently lost all in-sync replicas. The most complete
+live replica becomes leader, and the records that it lacks are lost.`,
 		Example: `  quorate topic elect
   quorate topic elect orders --unclean`,
 		Args: cli.Arguments(0, -1),
