@@ -38,7 +38,7 @@ func (b *Broker) keepIdentity(ctx context.Context) error {
 			p.Backend = g.Backend
 		}
 		p.Leadership, p.Elected = b.consensus.LeaderFor(consensus.Metadata)
-		p.Image, p.Members = b.images.Current(), b.roster.Members().Members
+		p.Image, p.Members, p.Stamp = b.images.Current(), b.roster.Members().Members, b.replicas.Stamp()
 		return p
 	})
 }

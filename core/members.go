@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/interbroker"
 	"github.com/quorate/quorate/core/membership"
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/observer"
 )
 
@@ -47,6 +48,7 @@ func (b *Broker) observe(node *Observer) {
 // buildMembership creates the components that answer other brokers' calls.
 func (b *Broker) buildMembership() {
 	b.calls = interbroker.Calls{}
+	b.images.OnImage("roster", func(_, _ *metadata.Image) { b.roster.Refresh() }) // any entry may change the members
 	observer.NewSource(observer.SourceConfig{
 		ClusterID: b.cfg.ClusterID, ReplicaID: b.consensus.ReplicaID, Replica: b.consensus.Client,
 		Tail: b.images.Tail(), Members: b.roster.Members, Generation: b.generation,

@@ -59,7 +59,12 @@ type patienceError struct {
 	patiences int // how many times Config.Patience to wait
 }
 
-// mayResume decides whether a member may start its replica.
+// minorityPatiences is how long a member waits for a majority to answer. It cannot wait indefinitely, because the voters
+// may have changed just before it stopped, and only its backend would know.
+const minorityPatiences = 40
+
+// mayResume decides whether a member may start its replica. It may without a majority if the other voters are known not
+// to run, because each of them greets this node first.
 func (s situation) mayResume() error {
 	unfit := func(r reply) bool {
 		return (r.standing == outdated || r.standing == foreign) && r.card.Running && couldMerge(s.self, r.card)
@@ -74,8 +79,10 @@ func (s situation) mayResume() error {
 		return nil
 	case !majority && s.any(func(r reply) bool { return r.standing == foreign && r.card.Led && r.card.rebuilt() }) && voters > 0:
 		return fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
-	case !majority && count[unasked]+count[silent]+count[foreign] > 0:
+	case !majority && s.any(func(r reply) bool { return r.standing == foreign && couldMerge(s.self, r.card) }):
 		return s.unanswered()
+	case !majority && count[unasked]+count[silent] > 0:
+		return patienceError{s.unanswered(), minorityPatiences}
 	case s.any(is(unasked)), majority && count[silent]+count[down] > 0:
 		// The missing voter may be the only one to know that one of this majority is an older copy.
 		return patienceError{s.unanswered(), 1}

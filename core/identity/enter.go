@@ -93,7 +93,7 @@ type entry struct {
 	joinLog *slog.Logger
 
 	begun, logged time.Time
-	patient       time.Time // since when the node has had only a patienceError
+	patient       map[int]time.Time // when a patienceError of each length first came up
 }
 
 func (e *entry) run(ctx context.Context) (err error) {
@@ -124,7 +124,7 @@ func (e *entry) run(ctx context.Context) (err error) {
 
 // await calls decide whenever there is news, until it returns nil or a refusal.
 func (e *entry) await(ctx context.Context, decide func(situation) error) error {
-	e.patient = time.Time{}
+	e.patient = map[int]time.Time{}
 	for e.greeter.greetAll(); ctx.Err() == nil; {
 		_, changed := e.changed.Get()
 		e.greeter.aim(ctx, e.widerTargets())
@@ -156,13 +156,13 @@ func (e *entry) waiting(reason error) {
 func (e *entry) lapse(reason error) error {
 	p, ok := errors.AsType[patienceError](reason)
 	if !ok {
-		e.patient = time.Time{}
+		clear(e.patient)
 		return reason
 	}
-	if e.patient.IsZero() {
-		e.patient = time.Now()
+	if e.patient[p.patiences].IsZero() {
+		e.patient[p.patiences] = time.Now()
 	}
-	if time.Since(e.patient) < time.Duration(p.patiences)*e.cfg.Patience {
+	if time.Since(e.patient[p.patiences]) < time.Duration(p.patiences)*e.cfg.Patience {
 		return reason
 	}
 	return nil

@@ -19,6 +19,8 @@ import (
 const (
 	// savePause is the least time between two writes of a running node's progress.
 	savePause = 200 * time.Millisecond
+	// observerPause replaces it on observers, all of which greet the same few members.
+	observerPause = time.Second
 	// farewellTimeout bounds how long a stopping node waits for its peers to hear of it.
 	farewellTimeout = 250 * time.Millisecond
 )
@@ -79,6 +81,8 @@ type Progress struct {
 	Members    []consensus.Member
 	// Backend has stored the image's entries on this node. It is empty on an observer.
 	Backend string
+	// Stamp changes now and then while partitions are written to.
+	Stamp uint64
 }
 
 func (p Progress) led() bool { return p.Leadership.Leader != consensus.NoLeader }
@@ -95,8 +99,8 @@ func (p Progress) members() (all members) {
 	return all
 }
 
-// note takes a broker's progress. elected says that the replica may have voted since the last call.
-func (s *state) note(p Progress, elected bool) {
+// note takes a broker's progress. last is that of the previous call.
+func (s *state) note(p, last Progress) {
 	at := position{Term: p.Image.Term, Index: p.Image.Index, Epoch: p.Image.NextBrokerEpoch}
 	further := at.after(s.Position)
 	if further {
@@ -106,7 +110,7 @@ func (s *state) note(p Progress, elected bool) {
 		s.Members = p.members()
 	}
 	s.Founding = cmp.Or(s.Founding, p.Image.Founding)
-	if p.Backend != "" && (further || elected) {
+	if p.Backend != "" && (further || p.Leadership != last.Leadership) || p.Stamp != last.Stamp {
 		s.History = s.History.advanced(p.led())
 	}
 }
@@ -119,26 +123,29 @@ func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
 	w := k.witness
 	w.broker.Store(&progress)
 	defer w.broker.Store(nil)
-	tick := time.NewTicker(retryInterval) // the members have no signal
+	tick := time.NewTicker(retryInterval) // the members and the stamp have no signal
 	defer tick.Stop()
-	for last := (consensus.Leadership{}); ; {
+	for last := (Progress{}); ; {
 		_, changed := w.changed.Get()
 		if err := k.verdict(); err != nil {
 			return err
 		}
-		p, before := progress(), w.file.get().Position
-		elected := p.Leadership != last
-		last = p.Leadership
-		w.file.update(func(s *state) { s.note(p, elected) })
+		p, before := progress(), w.file.get()
+		w.file.update(func(s *state) { s.note(p, last) })
+		now := w.file.get()
+		news := p.Leadership != last.Leadership || now.Position != before.Position || now.History.Count != before.History.Count
+		last = p
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // Close saves the last progress
 		}
 		k.greeter.aim(ctx, w.targets())
 		wrote := w.file.dirty()
-		if w.save(ctx) && (elected || w.file.get().Position != before) {
+		if w.save(ctx) && news {
 			k.greeter.greetAll()
 		}
-		if wrote {
+		if wrote && p.Backend == "" {
+			pause(ctx, observerPause, nil)
+		} else if wrote {
 			pause(ctx, savePause, nil)
 		}
 		select {

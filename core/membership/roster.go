@@ -25,7 +25,7 @@ type Roster struct {
 	log     *slog.Logger
 	brokers atomic.Pointer[map[uint64]int32]
 	members atomic.Pointer[consensus.Membership]
-	missing chan struct{} // signals a failed lookup
+	missing chan struct{} // signals Refresh
 }
 
 // NewRoster returns a roster that is empty until it runs.
@@ -51,12 +51,17 @@ func (r *Roster) Leader() (id int32, ok bool) {
 // broker returns the broker of a replica.
 func (r *Roster) broker(replica uint64) (id int32, ok bool) {
 	if id, ok = (*r.brokers.Load())[replica]; !ok {
-		select {
-		case r.missing <- struct{}{}:
-		default: // a lookup is already pending
-		}
+		r.Refresh()
 	}
 	return id, ok
+}
+
+// Refresh has the membership polled soon. It never blocks.
+func (r *Roster) Refresh() {
+	select {
+	case r.missing <- struct{}{}:
+	default: // a poll is already pending
+	}
 }
 
 // Run keeps the roster current. It returns nil when ctx ends, and ErrRemoved if this node's
@@ -101,7 +106,7 @@ func (r *Roster) ask(ctx context.Context) error {
 	return nil
 }
 
-// rest waits for d or a change of leadership. A failed lookup shortens the wait to
+// rest waits for d or a change of leadership. Refresh shortens the wait to
 // pollRetry.
 func (r *Roster) rest(ctx context.Context, d time.Duration, changed <-chan struct{}) {
 	least, most := time.NewTimer(min(d, pollRetry)), time.NewTimer(d)

@@ -227,7 +227,9 @@ func TestBackendOutlivesItsSection(t *testing.T) {
 	spec, _, err := CurrentSpec(cfg)
 	s.must(err)
 	got := fmt.Sprintf("%s %s %s %s", filepath.Base(spec.Start.DataDir), spec.Start.ClusterID, spec.Start.Options, spec.Env)
-	if want := `toy@1 quorate#@1 {"depth":9007199254740993} map[TOKEN:secret]`; got != want {
+	founding, err := datadir.IncarnationOf(cfg.Node.DataDir, "")
+	s.must(err)
+	if want := `toy@1 quorate#` + founding + `@1 {"depth":9007199254740993} map[TOKEN:secret]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 
