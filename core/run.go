@@ -61,6 +61,7 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 		return nil
 	})
 	err := g.Wait()
+	b.clients.Close() // it is bound, but has not run unless the broker was admitted
 	b.delegates.Close()
 	b.pool.Close()
 	return err
