@@ -1,53 +1,84 @@
 package datadir
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 )
+
+// maxStamps is how many directories of one backend the data directory remembers. A start without the right disk creates
+// another directory, which must not outdate the one on that disk.
+const maxStamps = 8
 
 // A Stamp ties a backend's directory for topics, which may be on another disk, to the data directory. It is a counter
 // that both hold. Only one goroutine may use it at a time.
 type Stamp struct {
 	inner, outer string
-	count        uint64
+	own          counter
+	others       []counter // the most recent first
 }
 
-// Stamp reads the directory's stamp. older reports that the directory has been replaced by an earlier copy of itself.
-// Earlier versions write no stamp, so a missing or unreadable one proves nothing.
+type counter struct {
+	id    string // of the directory and all its copies
+	count uint64
+}
+
+// appendTo writes the count twice, so that damage is not taken for another count.
+func (c counter) appendTo(b []byte) []byte { return fmt.Appendln(b, c.id, c.count, c.count) }
+
+// Stamp reads the directory's stamp. older reports that the directory has been replaced by an earlier copy of itself; the
+// stamp is then that of a new directory. Earlier versions write no stamp, so a missing or damaged one proves nothing.
 func (t TopicsDir) Stamp() (_ *Stamp, older bool, _ error) {
 	dataDir := filepath.Dir(filepath.Dir(t.Root))
 	s := &Stamp{inner: filepath.Join(t.current(), "stamp"), outer: filepath.Join(dataDir, filepath.Base(t.Root)+".stamp")}
-	inner, innerErr := readCount(s.inner)
-	outer, outerErr := readCount(s.outer)
-	s.count = max(inner, outer)
-	return s, inner != 0 && inner < outer, errors.Join(innerErr, outerErr)
+	inner, innerErr := readCounters(s.inner)
+	outer, outerErr := readCounters(s.outer)
+	if len(inner) > 0 {
+		s.own = inner[0]
+	}
+	for _, c := range outer {
+		if c.id != s.own.id || c.count > s.own.count {
+			s.others, older = append(s.others, c), older || c.id == s.own.id
+		}
+	}
+	if s.own.id == "" || older {
+		s.own = counter{id: rand.Text()}
+	}
+	return s, older, errors.Join(innerErr, outerErr)
 }
 
 // Advance makes every existing copy of the directory an older one. The order of the writes keeps a crash from doing
 // that to the directory itself.
 func (s *Stamp) Advance() error {
-	s.count++
-	content := fmt.Appendf(nil, "%d %d\n", s.count, s.count) // twice, so that damage is not taken for a count
+	s.own.count++
+	content := s.own.appendTo(nil)
 	if err := sdkdir.WriteFile(s.inner, content); err != nil {
 		return err
+	}
+	for _, c := range s.others[:min(len(s.others), maxStamps-1)] {
+		content = c.appendTo(content)
 	}
 	return sdkdir.WriteFile(s.outer, content)
 }
 
-// readCount returns 0 if the file is missing or damaged.
-func readCount(path string) (uint64, error) {
+// readCounters skips damaged lines.
+func readCounters(path string) (all []counter, _ error) {
 	content, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return 0, err
+		return nil, err
 	}
-	var count, again uint64
-	if _, err := fmt.Sscan(string(content), &count, &again); err == nil && count == again {
-		return count, nil
+	for line := range strings.Lines(string(content)) {
+		var c counter
+		var again uint64
+		if _, err := fmt.Sscan(line, &c.id, &c.count, &again); err == nil && c.count == again {
+			all = append(all, c)
+		}
 	}
-	return 0, nil
+	return all, nil
 }

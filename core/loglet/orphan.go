@@ -60,6 +60,9 @@ func (m *member) rescue(now time.Time) {
 				m.feed.process.whileStopped(ctx, func() {})
 			}
 		})
+	case m.loglet.Leader != metadata.NoLeader: // there will be no unclean election, and the log may grow
+		spell.searched.Store(false)
+		spell.complete.Store(false)
 	case !spell.searched.Load():
 		mayStop := spell.heard.Load() && (hopeless || now.Sub(spell.began) > m.cfg.behindAfter()/2)
 		var slots []Change

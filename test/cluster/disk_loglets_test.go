@@ -249,8 +249,29 @@ func TestDiskNewAddresses(t *testing.T) {
 		move(voter)
 		must(t, lab.Await(ctx, "the log to have the new address", func(ctx context.Context) (bool, string) {
 			status, err := c.Node(1).Consensus(ctx)
-			return strings.Contains(fmt.Sprint(status), voter.Raft), fmt.Sprint(status, err)
+			return strings.Contains(fmt.Sprint(status.Config), voter.Raft), fmt.Sprint(status.Config, err)
 		}))
+	})
+}
+
+// Each stored address now belongs to another member, as when containers get each other's.
+func TestNodesExchangeTheirAddresses(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, ClusterTLS: true}, func(ctx context.Context, t *testing.T, c tally) {
+		for _, change := range []string{"demote", "promote"} { // the files' list is no longer that of the first configuration
+			if _, plugin := pluginSections[c.Backend]; !plugin {
+				says(ctx, t, c.Cluster, true, "", "consensus", change, "3")
+			}
+		}
+		c.carriedWithHistory(ctx, "a")
+		endNodes(ctx, t, c.Cluster)
+		x, y, z := c.Node(1), c.Node(2), c.Node(3)
+		x.Raft, y.Raft, z.Raft = y.Raft, z.Raft, x.Raft
+		x.Broker, y.Broker, z.Broker = y.Broker, z.Broker, x.Broker
+		must(t, c.Readdress())
+		must(t, c.Start(ctx))
+		c.write(ctx)
+		awaitReplicated(ctx, t, c.Cluster, "a")
+		c.verify(ctx)
 	})
 }
 

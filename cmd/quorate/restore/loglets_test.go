@@ -75,6 +75,31 @@ func TestLeaveLoglets(t *testing.T) {
 	}
 }
 
+func TestPreferComplete(t *testing.T) {
+	for name, tt := range map[string]struct {
+		isr, elr []int32
+		copies   []held
+		want     string
+	}{
+		"the metadata is outdated":        {[]int32{1, 2, 3}, nil, []held{own(1, 7, 9), own(2, 8, 20), own(3, 8, 20)}, "[2 3] []"},
+		"the copies confirm it":           {[]int32{1, 2, 3}, nil, []held{own(1, 7, 9), own(2, 7, 9)}, "[1 2 3] []"},
+		"no candidate survives":           {[]int32{1, 2}, nil, []held{own(3, 7, 9)}, "[1 2] []"},
+		"an eligible replica stays so":    {[]int32{1}, []int32{2}, []held{own(2, 7, 9), own(3, 7, 5)}, "[1] [2]"},
+		"unless another has overtaken it": {[]int32{1}, []int32{2}, []held{own(2, 7, 9), own(3, 7, 12)}, "[3] []"},
+	} {
+		copies := map[int32][]replica.Copy{}
+		for _, c := range tt.copies {
+			copies[c.node] = []replica.Copy{c.Copy}
+		}
+		img, err := PreferComplete(imageOf(t, metadata.TopicRecord{Name: "orders", ID: ordersID},
+			metadata.PartitionRecord{TopicID: ordersID, Replicas: []int32{1, 2, 3}, ISR: tt.isr, ELR: tt.elr, Leader: 1, LeaderEpoch: 7}), copies)
+		must(t, err)
+		if p := img.Partition(ordersID, 0); fmt.Sprint(p.ISR, p.ELR) != tt.want {
+			t.Errorf("%s: ISR and ELR are %v %v, want %s", name, p.ISR, p.ELR, tt.want)
+		}
+	}
+}
+
 func TestImportKeepsLoglets(t *testing.T) {
 	img := imageOf(t, onLoglet(7, 1, 2, 3)...)
 	ahead, err := img.AheadOfLogs(clock)
