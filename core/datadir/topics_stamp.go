@@ -32,15 +32,17 @@ type counter struct {
 // appendTo writes the count twice, so that damage is not taken for another count.
 func (c counter) appendTo(b []byte) []byte { return fmt.Appendln(b, c.id, c.count, c.count) }
 
-// Stamp reads the directory's stamp. older reports that the directory has been replaced by an earlier copy of itself; the
-// stamp is then that of a new directory. Earlier versions write no stamp, so a missing or damaged one proves nothing.
-func (t TopicsDir) Stamp() (_ *Stamp, older bool, _ error) {
+// Stamp reads the directory's stamp. older reports that the directory has been replaced by an earlier copy of itself, or
+// belongs to another replica; the stamp is then that of a new directory. Earlier versions write no stamp, so a missing or
+// damaged one proves nothing.
+func (t TopicsDir) Stamp(replica uint64) (_ *Stamp, older bool, _ error) {
 	dataDir := filepath.Dir(filepath.Dir(t.Root))
 	s := &Stamp{inner: filepath.Join(t.current(), "stamp"), outer: filepath.Join(dataDir, filepath.Base(t.Root)+".stamp")}
 	inner, innerErr := readCounters(s.inner)
 	outer, outerErr := readCounters(s.outer)
+	owner := fmt.Sprint(replica, "-")
 	if len(inner) > 0 {
-		s.own = inner[0]
+		s.own, older = inner[0], !strings.HasPrefix(inner[0].id, owner)
 	}
 	for _, c := range outer {
 		if c.id != s.own.id || c.count > s.own.count {
@@ -48,7 +50,7 @@ func (t TopicsDir) Stamp() (_ *Stamp, older bool, _ error) {
 		}
 	}
 	if s.own.id == "" || older {
-		s.own = counter{id: rand.Text()}
+		s.own = counter{id: owner + rand.Text()}
 	}
 	return s, older, errors.Join(innerErr, outerErr)
 }

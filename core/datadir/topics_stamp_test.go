@@ -16,9 +16,10 @@ func TestStampTellsAnOlderCopyFromALateMount(t *testing.T) {
 	}
 	dir, err := TopicsDirOf(t.TempDir(), "raft")
 	check(err)
+	replica := uint64(1)
 	run := func(what string, wantOlder bool) {
 		t.Helper()
-		s, older, err := dir.Stamp()
+		s, older, err := dir.Stamp(replica)
 		if check(err, dir.Create(), s.Advance()); older != wantOlder {
 			t.Errorf("%s: older is %t", what, older)
 		}
@@ -37,4 +38,6 @@ func TestStampTellsAnOlderCopyFromALateMount(t *testing.T) {
 		check(os.RemoveAll(dir.Root), os.CopyFS(dir.Root, os.DirFS(copied)))
 		run("the copy", true)
 	}
+	replica++
+	run("a former replica's directory", true)
 }

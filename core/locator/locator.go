@@ -46,6 +46,7 @@ type Backend interface {
 // Log is the metadata log. *chain.Log implements it.
 type Log interface {
 	Running() []chain.Running
+	Members(ctx context.Context, g consensus.GroupID) (consensus.Membership, error)
 	ChangeMembers(ctx context.Context, g consensus.GroupID, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error)
 }
 
@@ -142,7 +143,7 @@ func (l *Locator) review(ctx context.Context, before map[uint64]*replica) map[ui
 		current, changed, stranded := corrected(m, moved)
 		switch leads := lead.Role == consensus.LeaderReady; {
 		case len(changed) == 0:
-		case leads && g.Role == "current" && l.record(ctx, m, changed):
+		case leads && g.Role == "current" && l.record(ctx, moved):
 		case leads && stranded && !slices.Equal(r.given, current), now.Sub(r.led) >= electionPatience:
 			l.redirect(ctx, backend, r, current)
 		}
@@ -186,9 +187,15 @@ func corrected(m consensus.Membership, moved map[uint64]move) (current, changed 
 
 // record writes one of the changed addresses to the log, and reports whether it could. A backend may have fixed members,
 // or refuse an address that it still lists for another.
-func (l *Locator) record(ctx context.Context, m consensus.Membership, changed []consensus.Member) bool {
+func (l *Locator) record(ctx context.Context, moved map[uint64]move) bool {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+	m, err := l.cfg.Log.Members(ctx, consensus.Metadata) // after a switch, its config index is not the backend's
+	if err != nil {
+		l.log.Debug("cannot read the members", "error", err)
+		return false
+	}
+	_, changed, _ := corrected(m, moved)
 	for _, member := range changed {
 		_, err := l.cfg.Log.ChangeMembers(ctx, consensus.Metadata, m.ConfigIndex, []consensus.Change{{Op: consensus.SetAddress, Member: member}})
 		if err == nil {

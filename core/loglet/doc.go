@@ -8,6 +8,6 @@
 // A Set holds this broker's members. The owner of the partitions calls Set.Update with every image, and Set.Run
 // must return before it closes their logs. All methods may be called concurrently.
 //
-// The package keeps no files. Its state is in the backend's log and snapshot, in the formats of
-// docs/formats/loglet.md.
+// The package keeps no files. Its state is in the backend's log and snapshot, and in labels that the node stores
+// beside them, in the formats of docs/formats/loglet.md.
 package loglet

@@ -40,7 +40,8 @@ logs may contain later ones. The old log is kept next to the new one.
 The new log belongs to a new incarnation of the cluster. Nodes that return with their old
 data are refused; move their data directories aside and start them with empty ones.
 Observers can be started again. Like this node, they keep the directories of partitions that
-the recovered metadata lacks; name them with --survivor to see those first.`,
+the recovered metadata lacks. Name them all with --survivor: each partition continues from its
+most complete copies on this node and on those observers.`,
 		Example: `  quorate consensus recover --config node3.yaml --dry-run
   quorate consensus recover --config node3.yaml --survivor /mnt/node4/data`,
 		Args: cobra.NoArgs,

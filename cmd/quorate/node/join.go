@@ -89,6 +89,7 @@ func (s *seat) addressFor(g observer.Generation) string {
 
 // Join implements identity.Directory.
 func (s *seat) Join(a membership.Admission) error {
+	s.keepCommitted() // the new replica cannot open the loglets of the former one
 	kept, err := s.dir.SetAsideLogs()
 	if len(kept) > 0 {
 		s.log.Warn("the metadata log of this node's former replica was set aside", "component", "join", "kept_in", kept)

@@ -110,9 +110,9 @@ func (t *topics) launch(ctx context.Context, name string, d definition) (_ *carr
 	if err := s.check(ctx, cfg); err != nil {
 		return nil, nil, err
 	}
-	stamp, older, err := dir.Stamp()
+	stamp, older, err := dir.Stamp(spec.Start.ReplicaID)
 	if err == nil && older { // its groups have forgotten votes and entries
-		t.log.Warn("setting aside a backend's logs for topics, which are an older copy", "directory", dir.Root)
+		t.log.Warn("setting aside a backend's logs for topics, which are an older copy or a former replica's", "directory", dir.Root)
 		err = dir.SetAside()
 	}
 	if err != nil {

@@ -168,7 +168,7 @@ func (t *TopicLogs) RunWithPeers(ctx context.Context, cfg configs.Config, dir *d
 	}
 }
 
-// keepCommitted completes the partitions before a starting node sets aside its backends' logs for topics. After a
+// keepCommitted completes the partitions before a starting node stops using its backends' logs for topics. After a
 // failure the records are still in those logs, so the node starts anyway.
 func (b *backends) keepCommitted() {
 	stored, err := datadir.TopicBackendsOf(b.dir.Path)
