@@ -27,6 +27,9 @@ func TestDoubtsAtStartup(t *testing.T) {
 		{"a clean stop", "os", true, func(_, _ string) error { return nil }, election.None},
 		{"a crash", "always", false, restore(stateFile), election.Crashed},
 		{"a crash without syncs", "os", false, restore(stateFile), election.Unsynced},
+		{"a crash and no commit log", "always", false, func(dir, old string) error {
+			return errors.Join(restore(stateFile)(dir, old), os.Remove(filepath.Join(dir, "commit-log")), os.RemoveAll(filepath.Join(dir, "wal")))
+		}, election.Unsynced},
 		{"an older stamp", "always", true, restore(stateFile), election.RolledBack},
 		{"a damaged file", "always", true, func(dir, _ string) error { return os.Truncate(filepath.Join(dir, stateFile), 9) }, election.RolledBack},
 		{"a missing partition", "always", true, func(dir, _ string) error { return os.RemoveAll(filepath.Join(dir, "t-0")) }, election.Truncated},

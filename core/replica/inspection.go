@@ -79,14 +79,24 @@ func (in *inspection) doubtOf(key partitionKey, a assignment) election.Doubt {
 		return max(was.doubt, election.Truncated)
 	case in.last.stopped:
 		return was.doubt
-	case missing, leadershipOf(in.doubts.cfg.BrokerID, a).syncsLazily(): // a new partition may not have been created yet
+	case missing, in.mayLackCommitLog(), leadershipOf(in.doubts.cfg.BrokerID, a).syncsLazily(): // a missing one may be new
 		return max(was.doubt, election.Unsynced)
 	}
 	return max(was.doubt, election.Crashed)
 }
 
+// mayLackCommitLog reports whether the broker would start although its commit log is damaged or gone.
+func (in *inspection) mayLackCommitLog() bool {
+	cfg := in.doubts.cfg.commit()
+	return cfg.UnsafeTruncate || in.lacks(filepath.Base(cfg.ReferenceFile()))
+}
+
 func (in *inspection) missing(topic string, partition int32) bool {
-	_, found := slices.BinarySearch(in.names, fmt.Sprintf("%s-%d", topic, partition))
+	return in.lacks(fmt.Sprintf("%s-%d", topic, partition))
+}
+
+func (in *inspection) lacks(name string) bool {
+	_, found := slices.BinarySearch(in.names, name)
 	return !found
 }
 
