@@ -184,6 +184,7 @@ func (i *incident) stop(ctx context.Context, machines []*machine, gap time.Durat
 			sleep(ctx, restartDelay)
 		}
 		if m.powerLost.Swap(false) {
+			m.recovered.Store(false)
 			m.drive.Crash(i.rand)
 		}
 	}

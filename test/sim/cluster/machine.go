@@ -114,7 +114,7 @@ func (m *machine) exited(err error) {
 	switch excused := m.spoiled.Load() || m.c.history.excused.Load(); {
 	case excused && restarts:
 		m.fault = again.Fault
-	case excused && errors.Is(err, identity.ErrRefused):
+	case excused && (errors.Is(err, identity.ErrRefused) || m.c.plan.mishap.is(mayExit)):
 		m.down.extend(time.Second)
 	case !m.drive.failed.Load():
 		m.down.extend(time.Second)
@@ -205,11 +205,6 @@ func (p *process) serve(ctx context.Context, n *node.Node, keeper *identity.Keep
 		BrokerID: int32(p.m.host), ReplicaID: p.replicaID, Node: p, State: state, Current: current,
 		PrepareTimeout: prepareTimeout, FreezeTimeout: freezeTimeout, RetryPause: retryPause,
 	}, log)
-	if current != nil {
-		if err := keeper.CheckLog(ctx, metadata); err != nil {
-			return err
-		}
-	}
 	w := &witness{Client: metadata, chain: metadata, m: p.m}
 	p.metadata.Store(w)
 	replica := core.MetadataLog{Client: w, Chain: metadata, ReplicaID: p.replicaID, Topics: topicNode{p}, Identity: keeper, Incarnation: p.founding}
@@ -229,6 +224,11 @@ func (p *process) serve(ctx context.Context, n *node.Node, keeper *identity.Keep
 	g.Go(func() error { return metadata.Run(supervised) })
 	g.Go(func() error {
 		defer stop()
+		if current != nil {
+			if err := keeper.CheckLog(ctx, metadata); err != nil {
+				return err
+			}
+		}
 		return n.RunBroker(ctx, replica)
 	})
 	return g.Wait()

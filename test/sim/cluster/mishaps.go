@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"maps"
@@ -32,6 +33,7 @@ const (
 	needsStranger        // a disk of an earlier founding
 	needsLoglets
 	syncsLazily
+	mayExit   // the victim may refuse to run
 	staysDown // the victim does not start until it is mended
 	blocks    // the cluster need not serve until it is mended
 	fatal     // the cluster need not recover; it must only keep the records that are left
@@ -50,10 +52,12 @@ var mishaps = []mishap{
 	{"a partition is removed", 1, (*incident).removePartition, nil, 0},
 	{"a partition is rolled back", 1, (*incident).rollBackPartition, nil, outdates},
 	{"a metadata log is removed", 1, func(_ *incident, m *machine) { clear(m.stored.directories) }, nil, 0},
+	{"a metadata log is rolled back", 1, (*incident).rollBackLog, nil, outdates},
 	{"the loglets of a disk are removed", 1, func(_ *incident, m *machine) { m.groups.erase() }, nil, needsLoglets},
 	{"a disk loses its unsynced records", 1, (*incident).dropCache, nil, syncsLazily},
 	{"a stopped disk rots", 1, (*incident).rot, nil, rots},
 	{"a running disk rots", 1, (*incident).rot, nil, rots | strikesRunning},
+	{"any file of a stopped disk rots", 1, (*incident).rotAnywhere, (*incident).replace, rots | mayExit},
 	{"each stopped disk rots in another place", 3, (*incident).rot, nil, rots},
 	{"each running disk rots in another place", 3, (*incident).rot, nil, rots | strikesRunning},
 	{"two disks are swapped", 2, (*incident).swap, (*incident).putBack, blocks},
@@ -80,6 +84,7 @@ func diskPlan(s seed) plan {
 	p.settings["replica.high.watermark.checkpoint.interval.ms"] = "500"
 	if p.mishap.is(rots) {
 		p.settings["log.scrub.interval.ms"] = "5000"
+		p.settings["log.cleaner.backoff.ms"] = "3600000" // a repair seals a segment, which would then be compacted
 	}
 	switch {
 	case p.mishap.is(syncsLazily):
@@ -115,6 +120,10 @@ func (i *incident) rollBackPartition(m *machine) {
 	m.drive.Restore(i.partitionDir(), i.older[m.host].files)
 }
 
+func (i *incident) rollBackLog(m *machine) {
+	m.stored.directories = cloneDirectories(i.older[m.host].place.directories)
+}
+
 // rollBackMetadata takes every node's memory along, so that only the partitions know of what came later.
 func (i *incident) rollBackMetadata(m *machine) {
 	older := i.older[m.host].clone()
@@ -148,4 +157,13 @@ func (i *incident) rot(m *machine) {
 		i.trace.add("FAULT", anyPartition, "%v: byte %d of the batch at %d in %s rots", m, at, b.at, b.file)
 		m.drive.Rot(b.file, b.at+at, 1<<i.rand.IntN(8))
 	}
+}
+
+// rotAnywhere also strikes indexes, checkpoints, the commit log and the directory's own files.
+func (i *incident) rotAnywhere(m *machine) {
+	files := m.drive.Files()
+	name := oneOf(i.rand, slices.Sorted(maps.Keys(files))...)
+	at := i.rand.IntN(1 + len(bytes.TrimRight(files[name], "\x00")))
+	i.trace.add("FAULT", anyPartition, "%v: byte %d of %s rots", m, at, name)
+	m.drive.Rot(name, at, 1<<i.rand.IntN(8))
 }
