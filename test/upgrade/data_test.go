@@ -120,6 +120,7 @@ func openTwice(t *testing.T, c *lab.Cluster, want contents) {
 		must(t, n.Start())
 		must(t, n.AwaitReady(ctx))
 	}
+	quorate(ctx, t, c, "cluster", "health", "--wait", "--timeout", "3m") // loglets elect their leaders after the nodes are ready
 	second, err := read(ctx, n, "orders", "table")
 	must(t, err)
 	delete(want.Topics, "table") // it was compacted

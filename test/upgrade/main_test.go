@@ -21,6 +21,7 @@ import (
 const (
 	firstRelease  = "c58f4ae"  // feature level 1
 	secondRelease = "277b7e80" // feature level 3
+	thirdRelease  = "1f3c9c68" // feature level 5
 )
 
 // current is the binary of this version.
@@ -69,6 +70,7 @@ var errNoHistory = errors.New("the released commit is not in this repository")
 var releasedBinaries = map[string]func() (string, error){
 	firstRelease:  sync.OnceValues(func() (string, error) { return buildReleased(firstRelease) }),
 	secondRelease: sync.OnceValues(func() (string, error) { return buildReleased(secondRelease) }),
+	thirdRelease:  sync.OnceValues(func() (string, error) { return buildReleased(thirdRelease) }),
 }
 
 // buildReleased builds a released version from its commit.

@@ -38,29 +38,35 @@ func TestSecondReleaseSamples(t *testing.T) {
 				recordContents(t, startSample(t, released(t, secondRelease), archive).Cluster, archive)
 				return
 			}
-			s := startSample(t, current, archive)
-			ctx := within(t, time.Minute)
-			s.checkGroups(ctx, t) // first, because the member's session expires
-			s.checkTransactions(ctx, t)
-			s.checkUsers(ctx, t)
-			s.checkSettings(ctx, t)
-			levels(ctx, t, s.Cluster, 3)
-
-			s.hurryCleaner(ctx, t)
-			openTwice(t, s.Cluster, recorded(t, archive))
-			s.connect(t) // the restarts have closed every connection, and a request for metadata tries only a few
-			s.checkLedger(ctx, t)
-			s.checkUsers(ctx, t)
+			startSample(t, current, archive).checkAll(within(t, time.Minute), t, archive, 3)
 		})
 	}
 }
 
-// sample is a running cluster on data of the second release.
+// checkAll checks what the samples have held since the second release.
+func (s sample) checkAll(ctx context.Context, t *testing.T, archive string, level int16) {
+	t.Helper()
+	s.checkGroups(ctx, t) // first, because the member's session expires
+	s.checkTransactions(ctx, t)
+	s.checkUsers(ctx, t)
+	s.checkSettings(ctx, t)
+	levels(ctx, t, s.Cluster, level)
+
+	s.hurryCleaner(ctx, t)
+	openTwice(t, s.Cluster, recorded(t, archive))
+	s.connect(t) // the restarts have closed every connection, and a request for metadata tries only a few
+	s.checkLedger(ctx, t)
+	s.checkUsers(ctx, t)
+}
+
+// sample is a running cluster on data of the second or third release.
 type sample struct {
 	*lab.Cluster
 	killed bool
 	login  string // node 1's listener with SCRAM
 	admin  *kadm.Client
+
+	otherTopics []string // besides those of the second release
 }
 
 func startSample(t *testing.T, binary, archive string) sample {
@@ -69,8 +75,14 @@ func startSample(t *testing.T, binary, archive string) sample {
 	opts := lab.Options{Binary: binary, Nodes: 1, Flags: []string{
 		"--set", "kafka/log.cleaner.backoff.ms=100", "--set", "kafka/group.initial.rebalance.delay.ms=0",
 	}}
+	if strings.Contains(archive, thirdRelease) { // compaction waits for a loglet's checkpoint
+		opts.Flags = append(opts.Flags, "--set", "consensus/topics/checkpoint_interval=200ms")
+	}
+	bases := []int{25000, 25100, 25200, 25300, 25400}
 	if strings.Contains(archive, "-three-") {
 		opts.Nodes = 3
+	} else if strings.Contains(archive, "-four-") {
+		opts.Nodes, bases = 4, []int{25000, 25100, 25210, 25310, 25400, 25410, 25510, 25810, 25910}
 	}
 	s.Cluster = cluster(t, opts)
 	moved := strings.NewReplacer()
@@ -82,7 +94,7 @@ func startSample(t *testing.T, binary, archive string) sample {
 		moved = strings.NewReplacer("127.0.0.1:25001", n.Admin, "127.0.0.1:25101", n.Client, "127.0.0.1:25401", s.login)
 	} else {
 		for _, n := range s.Nodes() {
-			useOriginalPorts(t, n)
+			useOriginalPorts(t, n, bases)
 		}
 	}
 	extract(t, archive, s.Node(1))
@@ -106,13 +118,17 @@ func (s *sample) connect(t *testing.T) {
 	s.admin = kadm.NewClient(client)
 }
 
-// useOriginalPorts gives a node the addresses in its sample. They must be free, or the sample's
+// useOriginalPorts gives a node the addresses in its sample: its id added to each base. They must be free, or the sample's
 // nodes would connect to another program.
-func useOriginalPorts(t *testing.T, n *lab.Node) {
+func useOriginalPorts(t *testing.T, n *lab.Node, bases []int) {
 	t.Helper()
-	for listener, address := range []*string{&n.Admin, &n.Client, &n.Broker, &n.Raft, new(string)} {
-		*address = fmt.Sprint("127.0.0.1:", 25000+100*listener+n.ID)
-		l, err := net.Listen("tcp", *address)
+	known := []*string{&n.Admin, &n.Client, &n.Broker, &n.Raft}
+	for i, base := range bases {
+		address := fmt.Sprint("127.0.0.1:", base+n.ID)
+		if i < len(known) {
+			*known[i] = address
+		}
+		l, err := net.Listen("tcp", address)
 		if err != nil {
 			t.Fatalf("the sample needs the port: %v", err)
 		}
@@ -163,7 +179,7 @@ func (s sample) checkUsers(ctx context.Context, t *testing.T) {
 	wantLines(t, "topics that alice sees", topics, "orders")
 	topics, err = topicsSeenBy(scram.Auth{User: "bob", Pass: "sample-password"}.AsSha256Mechanism())
 	must(t, err)
-	wantLines(t, "topics that bob sees", topics, "orders", "table")
+	wantLines(t, "topics that bob sees", topics, append(s.otherTopics, "orders", "table")...)
 	if _, err := topicsSeenBy(scram.Auth{User: "bob", Pass: "another"}.AsSha256Mechanism()); !errors.Is(err, kerr.SaslAuthenticationFailed) {
 		t.Errorf("log in with a wrong password: got %v, want %v", err, kerr.SaslAuthenticationFailed)
 	}

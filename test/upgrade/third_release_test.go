@@ -1,0 +1,149 @@
+//go:build integration
+
+package upgrade
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/test/lab"
+)
+
+// The samples of the third release hold all that those of the second do, after a switch of backends and on consensus
+// topics, and a share group. Those of four nodes need their original ports, so they run before the parallel tests.
+func TestThirdReleaseSamples(t *testing.T) {
+	checkThirdRelease(t, true)
+	t.Parallel()
+	checkThirdRelease(t, false)
+}
+
+func checkThirdRelease(t *testing.T, fourNodes bool) {
+	for name, archive := range samplesOf(t, thirdRelease, 5) {
+		if strings.Contains(name, "-four-") != fourNodes {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			binary := current
+			if *record {
+				binary = released(t, thirdRelease)
+			}
+			s := startSample(t, binary, archive)
+			s.otherTopics = []string{"jobs"}
+			ctx := within(t, 2*time.Minute)
+			s.checkBackends(ctx, t, name)
+			if *record {
+				recordContents(t, s.Cluster, archive)
+				return
+			}
+			s.checkAll(ctx, t, archive, 5)
+			raiseLevel(ctx, t, s.Cluster)
+			wantLines(t, "jobs", strings.Fields(quorate(ctx, t, s.Cluster, "consume", "jobs", "-e")), numbered("", 100)...)
+			wantLines(t, "jobs of the share group", strings.Fields(quorate(ctx, t, s.Cluster, "consume", "jobs", "--share", "workers", "-e")), numbered("", 100)[40:]...)
+			if settings := strings.Join(strings.Fields(quorate(ctx, t, s.Cluster, "group", "settings", "workers")), " "); !strings.Contains(settings, "share.auto.offset.reset earliest") {
+				t.Errorf("the share group has lost its setting: %s", settings)
+			}
+			wantNothingAside(ctx, t, s.Cluster)
+		})
+	}
+}
+
+// checkBackends waits until the sample with a name is healthy, and runs each log on the backend that it was left on.
+func (s sample) checkBackends(ctx context.Context, t *testing.T, name string) {
+	t.Helper()
+	health := quorate(ctx, t, s.Cluster, "cluster", "health", "--wait", "--timeout", "3m")
+	if strings.Contains(name, "-four-") != strings.Contains(strings.ToLower(health), "observer") {
+		t.Errorf("want an observer only among four nodes:\n%s", health)
+	}
+	if family, _, replicated := strings.Cut(name, "-raft"); replicated {
+		s.Backend = family + "-raft"
+		must(t, s.AwaitBackend(ctx, s.Backend))
+		must(t, s.AwaitReplication(ctx, s.Backend, "orders", "table", "ledger", "__consumer_offsets", "__transaction_state"))
+		must(t, s.AwaitReplication(ctx, otherBackend(s.Cluster), "jobs"))
+	}
+}
+
+// quorate runs a command that must succeed, and returns its output.
+func quorate(ctx context.Context, t *testing.T, c *lab.Cluster, args ...string) string {
+	t.Helper()
+	out, errs, err := c.Run(ctx, append(args, "--bootstrap", strings.Join(c.Bootstrap(), ","))...)
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", strings.Join(args, " "), err, out, errs)
+	}
+	return out
+}
+
+func wantNothingAside(ctx context.Context, t *testing.T, c *lab.Cluster) {
+	t.Helper()
+	if list := quorate(ctx, t, c, "aside", "list", "-o", "json"); strings.TrimSpace(list) != "[]" {
+		t.Errorf("the upgrade has set records aside: %s", list)
+	}
+}
+
+// A cluster of the third release, with a consensus topic and a group on in-sync replicas, is upgraded under load, and one
+// node is rolled back on the way. At the new level it refuses an emptied disk, even if that node starts first.
+func TestRollingUpgradeFromThirdRelease(t *testing.T) {
+	t.Parallel()
+	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
+		t.Run(backend, func(t *testing.T) {
+			t.Parallel()
+			upgradeThirdRelease(t, backend, released(t, thirdRelease))
+		})
+	}
+}
+
+func upgradeThirdRelease(t *testing.T, backend, old string) {
+	c := cluster(t, lab.Options{Binary: current, Backend: backend, Nodes: 3, Kafka: map[string]any{
+		"offsets.topic.num.partitions": 2, "group.initial.rebalance.delay.ms": 0,
+	}})
+	for _, n := range c.Nodes() {
+		n.Binary = old
+	}
+	ctx := within(t, 3*time.Minute)
+	must(t, c.Start(ctx))
+	must(t, c.CreateTopic(ctx, c.Node(1), topicName, partitions, 3, map[string]*string{lab.ReplicationSetting: &backend}))
+	must(t, c.AwaitReplication(ctx, backend, topicName))
+	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topicName, partitions, 300, 2)
+	must(t, err)
+	group, err := lab.StartConsumers(ctx, c.Bootstrap(), "readers", topicName, 2)
+	must(t, err)
+
+	replace(ctx, t, c, w, 1, current)
+	decideEverywhere(ctx, t, c, "one of three")
+	replace(ctx, t, c, w, 2, current)
+	replace(ctx, t, c, w, 1, old)
+	replace(ctx, t, c, w, 3, current)
+	refusesUpgrade(ctx, t, c, "broker 1 only supports")
+	replace(ctx, t, c, w, 1, current)
+	levels(ctx, t, c, 5)
+	raiseLevel(ctx, t, c)
+	must(t, c.AwaitReplication(ctx, backend, topicName))
+	must(t, w.AwaitEveryPartition(ctx))
+	verifyWorkload(ctx, t, c, w, group)
+	wantNothingAside(ctx, t, c)
+
+	refusesEmptiedDisk(ctx, t, c)
+	must(t, w.Verify(ctx, c.Node(1).Client))
+}
+
+// refusesEmptiedDisk stops the nodes in turn, empties the disk of the last, and starts that one first.
+func refusesEmptiedDisk(ctx context.Context, t *testing.T, c *lab.Cluster) {
+	t.Helper()
+	for _, n := range c.Nodes() {
+		must(t, n.Stop(ctx))
+	}
+	emptied := c.Node(3)
+	must(t, os.RemoveAll(emptied.DataDir()))
+	must(t, emptied.Start())
+	must(t, emptied.AwaitAdmin(ctx))
+	must(t, lab.StartNodes(ctx, emptied.Others()...))
+	const configError = 78
+	code, err := emptied.AwaitEnd(ctx)
+	if created, _ := filepath.Glob(filepath.Join(emptied.DataDir(), topicName+"-*")); err != nil || code != configError || len(created) > 0 {
+		t.Fatalf("the emptied node ended with %d, %v, and has the partitions %s; want it refused", code, err, created)
+	}
+	must(t, c.Node(1).AwaitTopic(ctx, topicName, 2))
+}
