@@ -46,42 +46,74 @@ func (c tally) wantAside(ctx context.Context, n *lab.Node, topic string, from in
 	for offset := from; offset < c.written[topic]; offset++ {
 		fmt.Fprint(&want, topic, offset, "\n")
 	}
-	if got := c.operate(ctx, "aside", "read", entries[0].Name); got != want.String() {
+	if got := c.operate(ctx, "aside", "read", entries[0].Name, "--node", fmt.Sprint(n.ID)); got != want.String() {
 		c.t.Errorf("%s holds %q, want %q", entries[0].Name, got, &want)
 	}
 	return entries[0].Name
 }
 
-// The only voter returns as an older copy, and later as itself. The observers were killed, so the last records are only
-// in their commit logs.
-func TestDiskObserversKeepWhatTheMetadataForgets(t *testing.T) {
-	withTally(t, lab.Options{Nodes: 1, Joinable: true}, func(ctx context.Context, t *testing.T, c tally) {
-		voter, observers := c.Node(1), grow(ctx, t, c.Cluster, 2, "observer")
-		other := filepath.Join(c.Dir, "other")
-		swap := func() {
-			endNodes(ctx, t, c.Cluster)
-			must(t, os.Rename(voter.DataDir(), other+".next"))
-			must(t, os.Rename(other, voter.DataDir()))
+// metadataSwapper copies a node's metadata, with the identity that would reveal a rollback. The function that it returns
+// kills all nodes, and exchanges the copy with the metadata in use.
+func (c tally) metadataSwapper(ctx context.Context, n *lab.Node) (swap func()) {
+	t, names := c.t, []string{filepath.Join("consensus", c.Backend), "identity"}
+	must(t, n.Stop(ctx))
+	for _, name := range names {
+		must(t, exec.CommandContext(ctx, "cp", "-a", filepath.Join(n.DataDir(), name), c.Dir).Run())
+	}
+	must(t, lab.StartNodes(ctx, n))
+	return func() {
+		endNodes(ctx, t, c.Cluster)
+		for _, name := range names {
+			used, other := filepath.Join(n.DataDir(), name), filepath.Join(c.Dir, filepath.Base(name))
+			must(t, os.Rename(used, other+".next"))
+			must(t, os.Rename(other, used))
 			must(t, os.Rename(other+".next", other))
-			must(t, c.Start(ctx))
 		}
-		must(t, voter.Stop(ctx))
-		must(t, exec.CommandContext(ctx, "cp", "-a", voter.DataDir(), other).Run())
-		must(t, lab.StartNodes(ctx, voter))
-		c.create(ctx, "late", lab.ISR, observers...)
+	}
+}
+
+// A single node cannot notice that its metadata goes back. It was killed, so the records are only in its commit log.
+func TestDiskNodeKeepsWhatTheMetadataForgets(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 1}, func(ctx context.Context, t *testing.T, c tally) {
+		n := c.Node(1)
+		swap := c.metadataSwapper(ctx, n)
+		c.create(ctx, "late", lab.ISR, n)
+		c.create(ctx, "carried", c.Backend, n)
 		c.write(ctx)
 
 		swap()
-		health := c.operate(ctx, "cluster", "health", "--wait", "--timeout", "2m")
-		for _, n := range observers {
-			c.wantAside(ctx, n, "late", 0)
-			if !strings.Contains(health, fmt.Sprintf("broker %d has set aside", n.ID)) {
-				t.Errorf("health does not name node %d:\n%s", n.ID, health)
-			}
+		must(t, c.Start(ctx))
+		c.wantAside(ctx, n, "late", 0)
+		if health := c.operate(ctx, "cluster", "health", "--wait", "--timeout", "2m"); !strings.Contains(health, "broker 1 has set aside") {
+			t.Errorf("health does not warn:\n%s", health)
 		}
 
+		var logs []string
+		must(t, lab.Await(ctx, "the backend's log to be set aside", func(context.Context) (bool, string) {
+			logs, _ = filepath.Glob(filepath.Join(n.TopicsDir(c.Backend), "current*"))
+			return len(logs) == 1 && strings.Contains(logs[0], ".before-"), fmt.Sprint(logs)
+		}))
+
 		swap()
+		must(t, os.Rename(logs[0], filepath.Join(n.TopicsDir(c.Backend), "current"))) // as docs/operations/aside.md says
+		must(t, c.Start(ctx))
 		c.verify(ctx)
+	})
+}
+
+// The only voter is recovered from an older copy, which its observers would otherwise refuse.
+func TestDiskObserversKeepWhatTheMetadataForgets(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 1, Joinable: true}, func(ctx context.Context, t *testing.T, c tally) {
+		observers := grow(ctx, t, c.Cluster, 2, "observer")
+		swap := c.metadataSwapper(ctx, c.Node(1))
+		c.create(ctx, "late", lab.ISR, observers...)
+		c.write(ctx)
+		swap()
+		recoverNode(ctx, t, c.Node(1), "yes\nlab\n")
+		must(t, c.Start(ctx))
+		for _, n := range observers {
+			c.wantAside(ctx, n, "late", 0)
+		}
 	})
 }
 
