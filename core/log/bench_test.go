@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -103,6 +104,32 @@ func BenchmarkRead(b *testing.B) {
 					b.Fatal(len(got), err)
 				}
 				buf = got
+			}
+		})
+	}
+}
+
+// BenchmarkCheck measures the check of cached records that every fetch pays for.
+func BenchmarkCheck(b *testing.B) {
+	for _, size := range []int{1 << 10, 100 << 10} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			l, err := Open(b.TempDir(), DefaultConfig(), slog.New(slog.DiscardHandler))
+			batch := batchOf(1, strings.Repeat("v", size), 1)
+			for err == nil && l.Size() < 100<<20 {
+				_, err = l.AppendAsLeader(0, batch, AppendOptions{})
+			}
+			if err != nil {
+				b.Fatal(err)
+			}
+			defer l.Close()
+			b.SetBytes(1 << 20)
+			for from := int64(0); b.Loop(); {
+				s, err := l.Span(from, l.End(), 1<<20, true)
+				if err != nil {
+					b.Fatal(err)
+				}
+				from = s.End() % l.End()
+				s.Release()
 			}
 		})
 	}

@@ -20,6 +20,9 @@ type Tolerance struct {
 	Alone bool
 	// MaxEpoch is the highest leader epoch that the partition can have had.
 	MaxEpoch int32
+	// Committed is the offset before which records were acknowledged although they may not have been synced. Damage there
+	// cannot be told from a torn write, so the log is cut, but WithBeforeCut hears of it if intact batches follow.
+	Committed int64
 }
 
 // WithTolerance makes Open keep a log with damaged, shortened or missing segments. The log has its old end and all

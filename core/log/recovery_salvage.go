@@ -19,9 +19,18 @@ func WithBeforeCut(f func(files []string) error) Option {
 	return func(o *options) { o.beforeCut = f }
 }
 
-func (r *recovery) announceCut(segments []*segment) error {
-	if r.beforeCut == nil {
+// announceCut calls beforeCut for a cut of the first of segments, unless it only removes a torn write.
+func (r *recovery) announceCut(segments []*segment, position, end int64) error {
+	if r.beforeCut == nil || r.tolerance != nil && end >= r.tolerance.Committed {
 		return nil
+	}
+	if r.tolerance != nil && len(segments) == 1 {
+		w := r.pub.walk(segments[0], none)
+		defer w.release()
+		w.offset, w.newEpochs = end, 0
+		if _, next, err := w.intactAfter(position); err != nil || next == none {
+			return err
+		}
 	}
 	var files []string
 	for _, s := range segments {

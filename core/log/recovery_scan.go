@@ -179,7 +179,7 @@ func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err
 // last to first. It also removes segment i if it is not contiguous with its predecessor.
 func (r *recovery) dropTorn(segments []*segment, i int, end int64, torn *logfile.Damage) ([]*segment, error) {
 	s := segments[i]
-	if err := r.announceCut(segments[i:]); err != nil {
+	if err := r.announceCut(segments[i:], torn.Pos, end); err != nil {
 		return segments, err
 	}
 	dropped := s.size.Load() - torn.Pos

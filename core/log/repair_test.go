@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -327,4 +328,42 @@ func (m *cleanModel) damageAndRepair(own, other *Log) {
 		m.fail("repair: %v; left: %+v", err, own.Damage())
 	}
 	m.check(own)
+}
+
+func TestScrubRebuildsAMissingTransactionIndex(t *testing.T) {
+	r := newDamageRig(t)
+	for _, name := range r.segments {
+		must(t, disk.RemoveIfThere(r.fs, strings.TrimSuffix(name, logfile.LogSuffix)+logfile.TxnIndexSuffix))
+	}
+	r.open()
+	r.wantHealed()
+}
+
+func TestACutOfCommittedRecordsIsAnnounced(t *testing.T) {
+	refused := errors.New("no room")
+	for committed, want := range map[int64]error{0: nil, 2: refused} {
+		fsys, b := disktest.New(), batchOf(1, "r", 1)
+		content := slices.Concat(placed(0, 0, slices.Clone(b)), placed(1, 0, b))
+		content[len(b)-1] ^= 1
+		putFile(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix), content)
+		_, err := Open("/t", smallConfig(), slog.New(slog.DiscardHandler), WithFS(fsys),
+			WithTolerance(Tolerance{Committed: committed}), WithBeforeCut(func([]string) error { return refused }))
+		if !errors.Is(err, want) {
+			t.Errorf("committed up to %d: got %v, want %v", committed, err, want)
+		}
+	}
+}
+
+func TestDamageBeforeAnExplicitSyncIsNoTornWrite(t *testing.T) {
+	fsys, cfg := disktest.New(), smallConfig()
+	cfg.Sync = SyncElsewhere
+	l := open(t, "/t", cfg, WithFS(fsys))
+	for range 3 {
+		mustAppend(t, l, 0, batchOf(1, "r", 1))
+	}
+	mustSync(t, l)
+	fsys.Kill()
+	flipByte(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix), 65)
+	l = open(t, "/t", cfg, WithFS(fsys), WithTolerance(Tolerance{}))
+	wantSame(t, "end and damaged ranges", fmt.Sprint(l.End(), len(l.Damage())), "3 1")
 }

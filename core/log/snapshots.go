@@ -23,7 +23,7 @@ type midSnapshot struct {
 	offset   int64 // offset of the snapshot
 }
 
-// snapshotBytes is how much a segment grows between producer snapshots. It bounds the batch headers
+// snapshotBytes is how much a segment grows between producer snapshots. It bounds the batches
 // that recovery replays.
 const snapshotBytes = 32 << 20
 

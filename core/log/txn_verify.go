@@ -162,7 +162,7 @@ func (w *writer) rebuildTxnIndex(v *view, i int) error {
 	if err != nil {
 		return err
 	}
-	if err := s.txns.rewrite(entries); err != nil {
+	if err := errors.Join(s.txns.rewrite(entries), w.dir.sync()); err != nil {
 		return w.health.fail("rebuild transaction index", err)
 	}
 	w.pub.view.Store(&view{v.segments})

@@ -14,16 +14,19 @@ import (
 // recoverLog opens the partition's log and keeps as much as it can. Damaged segments stay, to be repaired. If the log
 // cannot be opened like that and has other replicas, it is cut at the first damage, or else started from scratch.
 func (p *Partition) recoverLog(a assignment, opts []log.Option) (*log.Log, error) {
+	cfg := leadershipOf(p.m.cfg.BrokerID, a).logConfig()
 	open := func(more ...log.Option) (*log.Log, error) {
-		cfg := leadershipOf(p.m.cfg.BrokerID, a).logConfig()
-		return log.Open(p.dir, cfg, p.logger, slices.Concat(opts, more, []log.Option{log.WithWatcher(logOwner{p})})...)
+		return log.Open(p.dir, cfg, p.logger, slices.Concat(opts, more, []log.Option{log.WithWatcher(logOwner{p}), log.WithBeforeCut(p.beforeCut)})...)
 	}
 	t := log.Tolerance{Alone: len(a.part.Replicas)-len(a.part.Adding) == 1 && !slices.Contains(a.part.Adding, p.m.cfg.BrokerID), MaxEpoch: a.part.LeaderEpoch}
 	if a.part.OnLoglet() {
 		t.MaxEpoch += metadata.MaxUnrecordedTerms
 	}
+	if cfg.Sync == log.SyncOS { // in the other modes, another log has the unsynced records
+		t.Committed = highWatermarkOf(p.m.marks, p)
+	}
 	if p.m.cfg.Commit.UnsafeTruncate {
-		return open(log.WithUnsafeTruncate(t.MaxEpoch), log.WithBeforeCut(p.beforeCut))
+		return open(log.WithUnsafeTruncate(t.MaxEpoch))
 	}
 	l, err := open(log.WithTolerance(t))
 	if t.Alone || !isDamaged(err) {
@@ -33,8 +36,8 @@ func (p *Partition) recoverLog(a assignment, opts []log.Option) (*log.Log, error
 	if err := p.m.doubts.raise(p.key, election.Truncated); err != nil {
 		return nil, err
 	}
-	l, err = open(log.WithUnsafeTruncate(t.MaxEpoch), log.WithBeforeCut(p.beforeCut))
-	if !isDamaged(err) && !errors.Is(err, errNotSetAside) {
+	l, err = open(log.WithUnsafeTruncate(t.MaxEpoch))
+	if !isDamaged(err) {
 		return l, err
 	}
 	p.logger.Error("log cannot be salvaged; setting it aside, and copying it from the leader", "error", err)
@@ -44,7 +47,9 @@ func (p *Partition) recoverLog(a assignment, opts []log.Option) (*log.Log, error
 	return open()
 }
 
-func isDamaged(err error) bool { return errors.Is(err, log.ErrDamaged) || disk.IsUnreadable(err) }
+func isDamaged(err error) bool {
+	return errors.Is(err, log.ErrDamaged) || disk.IsUnreadable(err) || errors.Is(err, errNotSetAside)
+}
 
 var errNotSetAside = errors.New("cannot keep a copy of the records that would be cut off")
 

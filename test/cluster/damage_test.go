@@ -31,9 +31,6 @@ var (
 // remedy is an operator's remedy for a node that refuses to start because of a corrupt file.
 type remedy func(n *lab.Node, file string) error
 
-// removePartition removes the directory of the partition that the file is in.
-func removePartition(_ *lab.Node, file string) error { return os.RemoveAll(filepath.Dir(file)) }
-
 // removeFile removes the file.
 func removeFile(_ *lab.Node, file string) error { return os.Remove(file) }
 
@@ -50,14 +47,14 @@ var damageKinds = []struct {
 	pick    func(names []string) []string
 	out     remedy
 }{
-	{"closed .log", "*-0/*.log", allButLast, removePartition},
-	{"active .log", "*-0/*.log", lastOnly, removePartition},
+	{"closed .log", "*-0/*.log", allButLast, nil},
+	{"active .log", "*-0/*.log", lastOnly, nil},
 	{".index", "*-0/*.index", nil, nil},
 	{".timeindex", "*-0/*.timeindex", nil, nil},
 	{".snapshot", "*-0/*.snapshot", nil, nil},
-	{"leader-epoch-checkpoint", "*-0/leader-epoch-checkpoint", nil, removePartition},
-	{"partition.metadata", "*-0/partition.metadata", nil, removePartition},
-	{"log-checkpoint", "*-0/log-checkpoint", nil, removePartition},
+	{"leader-epoch-checkpoint", "*-0/leader-epoch-checkpoint", nil, nil},
+	{"partition.metadata", "*-0/partition.metadata", nil, nil},
+	{"log-checkpoint", "*-0/log-checkpoint", nil, nil},
 	{"clean-shutdown", "*-0/clean-shutdown", nil, nil},
 	{"replication-offset-checkpoint", "replication-offset-checkpoint", nil, removeFile},
 	{"commit log", "wal/*.ring", nil, replaceNode},

@@ -52,6 +52,9 @@ the Alter permission on the cluster and the Delete permission on the topic.`,
 			if !ok {
 				return fmt.Errorf("topic %s has no partition %d", target.Topic, target.Partition)
 			}
+			if len(p.OfflineReplicas) > 0 {
+				return fmt.Errorf("broker %d is down, and may have a good copy; start it, or remove its replica from the partition", p.OfflineReplicas[0])
+			}
 			if err := skipDamage(cmd.Context(), brokers{client, conn.Timeout}, p.Replicas, target); err != nil {
 				return cli.Quietly(cmd.Context(), err)
 			}

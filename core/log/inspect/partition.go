@@ -74,7 +74,7 @@ func (d *dumper) state() {
 			d.say("compacted", "Compacted up to offset: %d", "compactedOffset", c.Clean)
 		}
 	}
-	if m, ok := logfile.ReadCleanMarker(d.fsys, d.dir); ok {
+	if m, ok := logfile.ReadCleanMarker(d.fsys, d.dir); ok && m.ActiveBase <= m.End { // otherwise it only records a sync
 		d.file(logfile.CleanFile, "")
 		d.say("cleanShutdown", "Closed cleanly at offset %d", "endOffset", m.End)
 	}

@@ -18,7 +18,7 @@ const DefaultMaxBatch = 100 << 20
 // index interval.
 const scanChunk = 8 << 10
 
-// verifyChunk replaces scanChunk when whole batches are read.
+// verifyChunk is the size up to which reads grow when whole batches are read. It fits into the CPU's cache.
 const verifyChunk = 128 << 10
 
 // Scanner iterates over the batches of a file. It reads only headers unless Verify is set, in which
@@ -123,7 +123,9 @@ func (s *Scanner) Bytes(at int64, n int) ([]byte, error) {
 		return s.buf[off : off+int64(n)], nil
 	}
 	chunk := int64(scanChunk)
-	if s.Verify {
+	if s.HeadersOnly { // often only a few batches are needed
+		chunk = int64(min(max(scanChunk, 4*len(s.buf)), verifyChunk))
+	} else if s.Verify {
 		chunk = verifyChunk
 	}
 	want := int(min(max(int64(n), chunk), s.Limit-at))

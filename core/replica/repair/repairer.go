@@ -16,7 +16,7 @@ import (
 const (
 	// maxAttempts is how many replicas are repaired at a time.
 	maxAttempts = 4
-	// The pause after an attempt that left damage doubles between these. It is never shorter than the attempt.
+	// The pause after an attempt that left damage doubles between these. A slow attempt lengthens it.
 	minPause, maxPause = 100 * time.Millisecond, 5 * time.Second
 	// maxSkips limits the ranges that wait to be skipped in one replica.
 	maxSkips = 64
@@ -133,7 +133,7 @@ func (r *Repairer) finish(id ID, o outcome) {
 	case o.gone:
 		delete(r.cases, id)
 	default:
-		c.due = time.Now().Add(max(c.pause, time.Since(c.due)))
+		c.due = time.Now().Add(max(c.pause, 3*time.Since(c.due)))
 	}
 }
 
