@@ -211,3 +211,24 @@ tests:
             exp_annotations:
               summary: the lag of some groups is not being watched through a
               action: Start the nodes that are down, and let the scraper describe all groups and topics.
+  - name: one node repairs its damage, and another cannot
+    interval: 1m
+    input_series:
+      - {series: 'quorate_log_damaged_ranges{instance="a",state="no-copy"}', values: 1x10}
+      - {series: 'quorate_log_damaged_ranges{instance="b",state="repairing"}', values: 0 1 0x8}
+      - {series: 'quorate_log_damage_found_total{instance="b"}', values: 0 1x9}
+    alert_rule_test:
+      - alertname: QuorateRecordsDamaged
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: a}
+            exp_annotations:
+              summary: a has damaged records that it cannot repair
+              action: Run quorate cluster health, which names the offsets and the remedy.
+      - alertname: QuorateDamageFound
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: b}
+            exp_annotations:
+              summary: b has found damage on its disk
+              action: Run quorate cluster scrub, and check the disk.
