@@ -209,6 +209,15 @@ func TestAdmit(t *testing.T) {
 		{name: "wants to vote", voters: 5, node: 9, role: Voter, want: "1 2 3 4 5 (9)"},
 		{name: "beyond the backend's limit", voters: 7, node: 9, role: Voter, code: protocol.InvalidRequest, want: "1 2 3 4 5 6 7"},
 		{name: "old learners are no voters", voters: 5, node: 9, prepare: func(l *led) { l.must(l.change(consensus.Demote, 5)) }, want: "1 2 3 4 (5) (9)"},
+		{name: "a learner that was there before this leader", voters: 5, node: 9, want: "1 2 3 4 (5)", prepare: func(l *led) {
+			l.must(l.change(consensus.Demote, 5))
+			l.steward = NewSteward(l.steward.cfg, interbroker.Calls{}, discard)
+		}},
+		{name: "has lost a partition's only copy", voters: 3, node: 2, code: protocol.IneligibleReplica, want: "1 2 3", prepare: func(l *led) {
+			l.record(metadata.TopicRecord{Name: "orders", ID: metadata.UUID{1}})
+			l.record(metadata.PartitionRecord{TopicID: metadata.UUID{1}, Replicas: []int32{2}, ISR: []int32{2}, Leader: metadata.NoLeader})
+			l.fence(2)
+		}},
 		{name: "is running", voters: 3, node: 2, code: protocol.DuplicateBrokerRegistration, want: "1 2 3"},
 		{name: "a voter that lost its disk", voters: 5, node: 2, prepare: func(l *led) { l.observe(8, "b", Auto, nil); l.fence(2) }, want: "1 3 4 5 (2)"},
 		{name: "fixed members", voters: 3, node: 9, prepare: func(l *led) { l.fixed.Store(true) }, want: "1 2 3"},

@@ -201,7 +201,7 @@ func TestJoin(t *testing.T) {
 }
 
 // A node that lost its disk must not return as the same replica. It rejoins as a new replica when told to, and its old
-// disk is rejected if it turns up again.
+// disk has to do the same if it turns up again.
 func TestLostDisk(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
@@ -229,11 +229,10 @@ func TestLostDisk(t *testing.T) {
 			wantRefusal(ctx, t, n, "cluster/join is true: set it to false")
 			must(t, n.Rejoin())
 			must(t, n.Start())
-			wantRefusal(ctx, t, n, "replica of the metadata log was removed from the cluster")
-			must(t, os.RemoveAll(n.DataDir()))
-			must(t, os.Rename(n.DataDir()+".new", n.DataDir()))
-			must(t, n.Start())
 			must(t, n.AwaitReady(ctx))
+			if replica := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)[2]; replica <= 4 {
+				t.Errorf("the old disk votes as replica %d, want a new one", replica)
+			}
 		})
 	})
 }

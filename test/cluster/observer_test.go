@@ -235,10 +235,7 @@ func TestNodesJoinTogether(t *testing.T) {
 	for _, n := range append(joiners, c.Node(1), c.Node(2)) {
 		must(t, n.Start())
 	}
-	must(t, lab.Await(ctx, "a joining node to wait for the last founder", func(ctx context.Context) (bool, string) {
-		_, why := joiners[0].Ready(ctx)
-		return strings.Contains(why, "not all of its founders have started"), why
-	}))
+	must(t, joiners[0].AwaitReady(ctx)) // the last founder's seat stays open
 	must(t, c.Node(3).Start())
 	for _, n := range c.Nodes() {
 		must(t, n.AwaitReady(ctx))
@@ -254,7 +251,7 @@ func TestNodesJoinTogether(t *testing.T) {
 	awaitMembers(ctx, t, late, append(voters, late[0].ID)...)
 }
 
-// A member that returns with a copy of its disk from before a switch exits instead of waiting for a leader. An observer
+// A member that returns with a copy of its disk from before a switch rejoins instead of waiting for a leader. An observer
 // that runs through an import exits too, and then continues with its partitions.
 func TestOutdatedLogs(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
@@ -272,8 +269,12 @@ func TestOutdatedLogs(t *testing.T) {
 	must(t, lab.StartNodes(ctx, n))
 	must(t, c.Switch(ctx, backends[1]))
 	must(t, n.Stop(ctx))
-	withDisk(t, n, ".old", func() { wantRefusal(ctx, t, n, "this data directory is an old copy") })
+	must(t, os.RemoveAll(n.DataDir()))
+	must(t, os.Rename(n.DataDir()+".old", n.DataDir()))
 	must(t, lab.StartNodes(ctx, n))
+	if replica := awaitMembers(ctx, t, members, 1, 2, 3)[3]; replica == 3 {
+		t.Error("the old copy has kept its replica")
+	}
 
 	for _, m := range members {
 		must(t, m.Stop(ctx))

@@ -1,0 +1,166 @@
+package identity
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/google/uuid"
+)
+
+var threeVoters = members{{Node: 1, Replica: 1, Voter: true}, {Node: 2, Replica: 2, Voter: true}, {Node: 3, Replica: 3, Voter: true}}
+
+func cardOf(node int32) card {
+	return card{
+		Cluster: "test", origin: origin{"f-1", "f-1"}, Members: threeVoters, Position: position{Term: 2, Index: 20},
+		memory: memory{Node: node, Directory: uuid.UUID{byte(node)}, Replica: uint64(node)},
+	}
+}
+
+func TestJudge(t *testing.T) {
+	copied := history{}.started("a", 0).advanced(true)
+	seen := copied.advanced(true).started("b", 10).advanced(true)
+	overtaken := func(from uint64, led bool) history {
+		return copied.started("c", from).advanced(led).advanced(false).advanced(false).advanced(false)
+	}
+	restarted := seen
+	for n := range 2 * maxRuns {
+		restarted = restarted.started(fmt.Sprint(n), 20).advanced(true)
+	}
+	tests := []struct {
+		name    string
+		change  func(self, peer *card)
+		want    standing
+		retires bool
+	}{
+		{"as seen", func(_, _ *card) {}, current, false},
+		{"never seen", func(s, _ *card) { s.Seen = memory{} }, current, false},
+		{"restarted often", func(_, p *card) { p.History = restarted }, current, false},
+		{"rejoined", func(_, p *card) { p.Replica, p.History = 4, copied }, current, false},
+		{"emptied", func(_, p *card) { p.memory = memory{Node: 3} }, empty, false},
+		{"a copy", func(_, p *card) { p.History = copied }, outdated, true},
+		{"a copy from the same run", func(_, p *card) { p.History.Count-- }, outdated, true},
+		{"a copy from long ago", func(s, p *card) { s.Seen.History, p.History = restarted, copied }, outdated, true},
+		{"a copy whose count has caught up", func(_, p *card) { p.History = overtaken(5, false) }, outdated, true},
+		{"a copy that has had a majority", func(_, p *card) { p.History = overtaken(5, true) }, diverged, false},
+		{"such a copy that lacked nothing", func(_, p *card) { p.History = overtaken(20, true) }, current, false},
+		{"such a copy in this node's majority", func(s, p *card) { s.Led, p.History = true, overtaken(5, true) }, outdated, true},
+		{"a copy from when it was alone", func(_, p *card) { p.History, p.Members = overtaken(5, true), threeVoters[2:] }, outdated, true},
+		{"the only voter's copy", func(s, p *card) { s.Observer, p.History, p.Members = true, copied, threeVoters[2:] }, outdated, false},
+		{"a replaced replica", func(s, _ *card) { s.Seen.Replica = 4 }, outdated, true},
+		{"replaced by one that never ran", func(s, _ *card) { s.Members = members{{Node: 3, Replica: 4}} }, outdated, true},
+		{"another directory", func(_, p *card) { p.Directory = uuid.UUID{9} }, outdated, true},
+		{"another incarnation", func(_, p *card) { p.Incarnation = "f-2" }, foreign, false},
+		{"another upgraded cluster", func(s, p *card) { s.origin, p.origin = origin{"", "f-1"}, origin{"", "f-2"} }, foreign, false},
+		{"has yet to learn the founding", func(s, p *card) { s.origin, p.origin = origin{"", "f-1"}, origin{} }, current, false},
+		{"another cluster without a founding", func(s, p *card) {
+			s.origin, p.origin, p.Directory, p.Seen.Directory = origin{}, origin{}, uuid.UUID{9}, uuid.UUID{8}
+		}, foreign, false},
+		{"leads a shorter log", func(_, p *card) { p.Lead = position{Term: 3, Index: 20} }, diverged, false},
+		{"leads a longer log", func(_, p *card) { p.Lead = position{Term: 3, Index: 21} }, current, false},
+		{"leads an imported log", func(_, p *card) { p.Lead = position{Term: 3, Index: 5, Epoch: epochJump} }, current, false},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			self, peer := cardOf(1), cardOf(3)
+			peer.History = seen
+			self.Seen, peer.Seen = peer.memory, self.memory
+			tt.change(&self, &peer)
+			if got := judge(self, peer); got != tt.want {
+				t.Errorf("got standing %d, want %d", got, tt.want)
+			}
+			if reason := accusation(peer, self); (reason != "") != tt.retires {
+				t.Errorf("the peer gives up its replica because of %q, want %v", reason, tt.retires)
+			}
+			if reason := accusation(self, peer); reason != "" {
+				t.Errorf("the witness gives up its own replica: %s", reason)
+			}
+		})
+	}
+}
+
+func outcome(err error) string {
+	p, lapses := errors.AsType[patienceError](err)
+	switch {
+	case err == nil || lapses && p.patiences == 0:
+		return "now"
+	case errors.Is(err, ErrRefused):
+		return "refused"
+	case lapses:
+		return fmt.Sprint("after ", p.patiences)
+	}
+	return "waits"
+}
+
+// among returns node 1's situation. change alters the card of node 2.
+func among(two, three standing, change func(*card)) situation {
+	s := situation{cardOf(1), []reply{{node: 2, standing: two, card: cardOf(2)}, {node: 3, standing: three, card: cardOf(3)}}}
+	if change != nil {
+		change(&s.replies[0].card)
+	}
+	return s
+}
+
+func TestMayResume(t *testing.T) {
+	for name, tt := range map[string]struct {
+		situation
+		want string
+	}{
+		"all answer":                  {among(current, current, nil), "now"},
+		"a working cluster":           {among(current, silent, func(c *card) { c.Led = true }), "now"},
+		"an earlier release":          {among(earlier, down, nil), "now"},
+		"a bare majority":             {among(current, down, nil), "after 1"},
+		"the first to start":          {among(down, down, nil), "now"},
+		"cut off":                     {among(silent, down, nil), "after 40"},
+		"an old copy runs":            {among(outdated, current, func(c *card) { c.Running = true }), "waits"},
+		"an old copy has stopped":     {among(outdated, current, nil), "now"},
+		"a foreigner that may merge":  {among(foreign, down, nil), "waits"},
+		"a foreigner that cannot":     {among(foreign, down, func(c *card) { c.Incarnation, c.Running = "f-2", true }), "now"},
+		"recovered without this node": {among(foreign, down, func(c *card) { c.Incarnation, c.Led = "ab", true }), "refused"},
+	} {
+		if got := outcome(tt.mayResume()); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestSeat(t *testing.T) {
+	for name, tt := range map[string]struct {
+		situation
+		want string
+	}{
+		"its own":             {among(empty, down, func(c *card) { c.Seats = seats{1: {1}} }), "now"},
+		"an open one":         {among(empty, down, func(c *card) { c.Seats = seats{1: {}} }), "now"},
+		"since taken":         {among(empty, down, func(c *card) { c.Seats, c.Seen.Replica = seats{1: {}}, 1 }), "refused"},
+		"another directory's": {among(empty, down, func(c *card) { c.Seats = seats{1: {9}} }), "refused"},
+		"not a founder":       {among(empty, down, func(c *card) { c.Seats = seats{2: {2}} }), "refused"},
+		"an upgraded cluster": {among(empty, down, nil), "refused"},
+		"an earlier release":  {among(earlier, down, nil), "refused"},
+		"another name":        {among(empty, down, func(c *card) { c.Seats, c.Cluster = seats{1: {}}, "prod" }), "refused"},
+	} {
+		if _, err := tt.seat(); outcome(err) != tt.want {
+			t.Errorf("%s: got %v, want %q", name, err, tt.want)
+		}
+	}
+}
+
+func TestMayFound(t *testing.T) {
+	for name, tt := range map[string]struct {
+		two, three standing
+		beside     bool
+		want       string
+	}{
+		"all":                           {empty, empty, false, "now"},
+		"two of three":                  {empty, down, false, "after 1"},
+		"no sign of the third":          {empty, unasked, false, "after 10"},
+		"alone":                         {down, down, false, "waits"},
+		"the third had a cluster":       {empty, down, true, "waits"},
+		"the third was emptied as well": {empty, empty, true, "now"},
+	} {
+		s, founders := among(tt.two, tt.three, nil), []int32{1, 2, 3}
+		s.self.Founders, s.replies[0].card.Founders, s.replies[1].card.Founders = founders, founders, founders
+		if _, err := s.mayFound(tt.beside); outcome(err) != tt.want {
+			t.Errorf("%s: got %q, want %q", name, outcome(err), tt.want)
+		}
+	}
+}

@@ -1,0 +1,338 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/test/lab"
+)
+
+const (
+	saysEmpty   = "set cluster/join: true to bring the node back with a new replica"
+	saysOldCopy = "is an old copy"
+	saysForeign = "another founding"
+)
+
+func (c tally) stopEach(ctx context.Context, nodes ...*lab.Node) {
+	c.t.Helper()
+	for _, n := range nodes {
+		must(c.t, n.Stop(ctx))
+	}
+}
+
+// awaitUnready waits until /readyz gives a reason.
+func (c tally) awaitUnready(ctx context.Context, n *lab.Node, reason string) {
+	c.t.Helper()
+	must(c.t, lab.Await(ctx, fmt.Sprintf("node %d to be unready because of %q", n.ID, reason), func(ctx context.Context) (bool, string) {
+		ready, why := n.Ready(ctx)
+		if !n.Running() {
+			c.t.Fatal(why)
+		}
+		return !ready && strings.Contains(why, reason), why
+	}))
+}
+
+// unmount hides a node's data directory, and returns the function that puts it back.
+func (c tally) unmount(n *lab.Node) (mount func()) {
+	c.t.Helper()
+	hidden := filepath.Join(c.t.TempDir(), "volume")
+	must(c.t, os.Rename(n.DataDir(), hidden))
+	return func() {
+		must(c.t, os.RemoveAll(n.DataDir()))
+		must(c.t, os.Rename(hidden, n.DataDir()))
+	}
+}
+
+// snapshot copies a part of a node's data directory, and returns the function that puts the copy in its place.
+func (c tally) snapshot(ctx context.Context, n *lab.Node, part string) (rollBack func()) {
+	c.t.Helper()
+	dir, saved := filepath.Join(n.DataDir(), part), filepath.Join(c.t.TempDir(), "copy")
+	if n.Running() {
+		must(c.t, n.Pause())
+		defer func() { must(c.t, n.Resume()) }()
+	}
+	must(c.t, exec.CommandContext(ctx, "cp", "-a", dir, saved).Run())
+	return func() {
+		must(c.t, os.RemoveAll(dir))
+		must(c.t, os.Rename(saved, dir))
+	}
+}
+
+// wantRejoined waits until n votes with a later replica than before, and every record is there.
+func (c tally) wantRejoined(ctx context.Context, n *lab.Node, before uint64) (replica uint64) {
+	c.t.Helper()
+	must(c.t, n.AwaitReady(ctx))
+	if replica = awaitMembers(ctx, c.t, c.Nodes(), runningIDs(c.Cluster)...)[n.ID]; replica <= before {
+		c.t.Errorf("node %d votes as replica %d, want a later one than %d", n.ID, replica, before)
+	}
+	c.verify(ctx)
+	return replica
+}
+
+// The empty founder led the second topic, and with node 1 it would be a majority that lacks it.
+func TestDiskEmptyFounderTakesNoSeat(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, Kafka: map[string]any{"wal.sync": "interval"}}, func(ctx context.Context, t *testing.T, c tally) {
+		behind, complete, emptied := c.Node(1), c.Node(2), c.Node(3)
+		c.create(ctx, "early", lab.ISR, c.Nodes()...)
+		c.stopEach(ctx, behind)
+		c.create(ctx, "late", lab.ISR, emptied, complete)
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		must(t, os.RemoveAll(emptied.DataDir()))
+
+		must(t, emptied.Start())
+		c.awaitUnready(ctx, emptied, "a new cluster needs a majority")
+		wantNoPlugin(t, emptied)
+		must(t, behind.Start())
+		wantRefusal(ctx, t, emptied, saysEmpty)
+		must(t, emptied.Rejoin(behind))
+		must(t, lab.StartNodes(ctx, emptied, complete))
+		c.wantRejoined(ctx, emptied, 3)
+	})
+}
+
+func TestDiskTwoFoundingsRefuseEachOther(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, SnapshotEntries: 20, RetainEntries: 1}, func(ctx context.Context, t *testing.T, c tally) {
+		c.create(ctx, "first", lab.ISR, c.Nodes()...)
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		mountOne, mountTwo := c.unmount(c.Node(1)), c.unmount(c.Node(2))
+		must(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
+
+		must(t, c.Node(3).Start())
+		c.awaitUnready(ctx, c.Node(3), saysForeign)
+		for _, n := range c.Nodes() {
+			c.awaitLog(ctx, n, saysForeign)
+		}
+		must(t, c.Node(1).AwaitReady(ctx))
+
+		must(t, c.Node(1).Kill())
+		must(t, c.Node(2).Kill())
+		must(t, lab.Await(ctx, "the plugins to exit", func(context.Context) (bool, string) {
+			pids, err := c.Node(1).Plugins()
+			more, _ := c.Node(2).Plugins()
+			return err == nil && len(pids)+len(more) == 0, fmt.Sprint(pids, more, err)
+		}))
+		mountOne()
+		mountTwo()
+		must(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
+		must(t, c.Node(3).AwaitReady(ctx))
+		c.verify(ctx)
+	})
+}
+
+func TestDiskGrownFirstNodeFoundsAlone(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 1, Joinable: true}, func(ctx context.Context, t *testing.T, c tally) {
+		first, joined := c.Node(1), grow(ctx, t, c.Cluster, 2, "voter")
+		awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
+		c.create(ctx, "early", lab.ISR, c.Nodes()...)
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		must(t, os.RemoveAll(first.DataDir()))
+		must(t, lab.StartNodes(ctx, first))
+		must(t, lab.StartNodes(ctx, joined...))
+		c.awaitUnready(ctx, first, saysForeign)
+		c.awaitLog(ctx, joined[0], saysForeign)
+		must(t, first.Kill())
+		c.verify(ctx)
+	})
+}
+
+// The copy is taken while the node runs, and starts before any node that knows better.
+func TestDiskOlderCopyRejoinsWithItsPartitions(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, Kafka: map[string]any{"min.insync.replicas": 1}}, func(ctx context.Context, t *testing.T, c tally) {
+		older := c.Node(3)
+		c.create(ctx, "only", lab.ISR, older)
+		c.write(ctx)
+		rollBack := c.snapshot(ctx, older, "")
+		later := tally{c.Cluster, t, map[string]int{}}
+		later.create(ctx, "later", lab.ISR, older, c.Node(1), c.Node(2))
+		later.write(ctx)
+		c.stopEach(ctx, older)
+		endNodes(ctx, t, c.Cluster)
+		rollBack()
+
+		must(t, older.Start())
+		c.awaitUnready(ctx, older, "does not know of a leader")
+		must(t, c.Node(1).Start())
+		c.awaitUnready(ctx, older, saysOldCopy)
+		must(t, lab.StartNodes(ctx, c.Node(2)))
+		c.wantRejoined(ctx, older, 3)
+		later.verify(ctx)
+	})
+}
+
+func TestDiskMetadataLogIsRepairedFromTheOthers(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, TopicLimits: noCheckpoints, Kafka: map[string]any{"min.insync.replicas": 1}}, func(ctx context.Context, t *testing.T, c tally) {
+		n, log := c.Node(3), filepath.Join("consensus", c.Backend)
+		c.stopEach(ctx, n)
+		rollBack := c.snapshot(ctx, n, log)
+		must(t, lab.StartNodes(ctx, n))
+		c.create(ctx, "only", lab.ISR, n)
+		c.create(ctx, "carried", c.Backend, c.Nodes()...)
+		c.create(ctx, "carried-alone", c.Backend, n)
+		c.write(ctx)
+
+		endNodes(ctx, t, c.Cluster)
+		rollBack()
+		must(t, c.Start(ctx))
+		replica := c.wantRejoined(ctx, n, 3)
+
+		for _, spoil := range []func(string) error{spoilSegments, os.RemoveAll} {
+			c.stopEach(ctx, n)
+			must(t, spoil(filepath.Join(n.DataDir(), log)))
+			must(t, n.Start())
+			replica = c.wantRejoined(ctx, n, replica)
+		}
+		if kept, _ := filepath.Glob(filepath.Join(n.DataDir(), log+".before-*")); len(kept) != 2 {
+			t.Errorf("set aside %v, want the older and the damaged log", kept)
+		}
+	})
+}
+
+// spoilSegments flips a bit near the start of every segment of a backend's log.
+func spoilSegments(dir string) error {
+	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".seg" {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		content[200] ^= 1
+		return os.WriteFile(path, content, 0o600)
+	})
+}
+
+func TestDiskObserversRefuseMetadataThatWentBack(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 1, Joinable: true}, func(ctx context.Context, t *testing.T, c tally) {
+		voter, observers := c.Node(1), grow(ctx, t, c.Cluster, 2, "observer")
+		rollBack := c.snapshot(ctx, voter, "")
+		c.create(ctx, "later", lab.ISR, observers...)
+		c.write(ctx)
+		c.stopEach(ctx, observers[0], observers[1], voter)
+		mount := c.unmount(voter)
+		rollBack()
+		must(t, observers[0].Start())
+		must(t, lab.StartNodes(ctx, voter))
+		must(t, observers[1].Start())
+		for _, n := range observers {
+			wantRefusal(ctx, t, n, "has gone back without a restore")
+		}
+
+		endNodes(ctx, t, c.Cluster)
+		must(t, os.RemoveAll(voter.DataDir()))
+		must(t, lab.StartNodes(ctx, voter))
+		must(t, observers[0].Start())
+		c.awaitUnready(ctx, observers[0], saysForeign)
+
+		endNodes(ctx, t, c.Cluster)
+		mount()
+		must(t, c.Start(ctx))
+		c.verify(ctx)
+	})
+}
+
+func TestDiskRefusedJoinChangesNothing(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, Kafka: map[string]any{"min.insync.replicas": 1}}, func(ctx context.Context, t *testing.T, c tally) {
+		n := grow(ctx, t, c.Cluster, 1, "voter")[0]
+		before := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4)
+		c.create(ctx, "only", lab.ISR, n)
+		c.write(ctx)
+		c.stopEach(ctx, n)
+		mount := c.unmount(n)
+		must(t, n.Start())
+		c.awaitUnready(ctx, n, "find its data directory")
+		c.stopEach(ctx, n)
+		mount()
+		must(t, lab.StartNodes(ctx, n))
+		if after := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4); !maps.Equal(after, before) {
+			t.Errorf("the replicas are %v, want %v as before", after, before)
+		}
+		c.verify(ctx)
+	})
+}
+
+// The learner is registered, and the new leader has not seen it arrive.
+func TestDiskLearnerKeepsItsSeatAcrossARestart(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 5}, func(ctx context.Context, t *testing.T, c tally) {
+		leader, err := c.AwaitController(ctx)
+		must(t, err)
+		says(ctx, t, c.Cluster, true, "", "consensus", "demote", fmt.Sprint(leader.Others()[0].ID))
+		endNodes(ctx, t, c.Cluster)
+		must(t, c.Start(ctx))
+		c.awaitLog(ctx, grow(ctx, t, c.Cluster, 1, "")[0], "expects this node as an observer")
+	})
+}
+
+// A founder that starts late gets its seat once, also behind proxies and TLS.
+func TestLateFounder(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, Proxies: true, ClusterTLS: true}, func(ctx context.Context, t *testing.T, c tally) {
+		endNodes(ctx, t, c.Cluster)
+		for _, n := range c.Nodes() {
+			must(t, os.RemoveAll(n.DataDir()))
+		}
+		late := c.Node(1)
+		must(t, lab.StartNodes(ctx, late.Others()...))
+		must(t, lab.StartNodes(ctx, late))
+		if replica := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)[1]; replica != 1 {
+			t.Errorf("the late founder is replica %d, want 1", replica)
+		}
+		c.stopEach(ctx, late)
+		must(t, os.RemoveAll(late.DataDir()))
+		must(t, late.Start())
+		wantRefusal(ctx, t, late, saysEmpty)
+	})
+}
+
+// Only node 2 knows that node 3 is an older copy, and it comes too late. It must not give up what it has.
+func TestWitnessOfAnOlderCopyComesLate(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3}, func(ctx context.Context, t *testing.T, c tally) {
+		behind, witness, older := c.Node(1), c.Node(2), c.Node(3)
+		c.stopEach(ctx, behind)
+		rollBack := c.snapshot(ctx, older, "")
+		c.create(ctx, "later", lab.ISR, witness, older)
+		c.write(ctx)
+		c.stopEach(ctx, older, witness)
+		rollBack()
+		must(t, lab.StartNodes(ctx, behind, older))
+		must(t, witness.Start())
+		wantRefusal(ctx, t, witness, "has continued from an old copy")
+
+		endNodes(ctx, t, c.Cluster)
+		offline(ctx, t, []*lab.Node{witness}, 0, "recovered", "recover", "--yes", "--i-understand-that-data-may-be-lost")
+		must(t, lab.StartNodes(ctx, witness))
+		c.verify(ctx)
+	})
+}
+
+// The empty mount point was admitted, so the real directory has a replica that no longer exists.
+func TestVolumeIsMountedLate(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3}, func(ctx context.Context, t *testing.T, c tally) {
+		for _, role := range []string{"voter", "observer"} {
+			n := grow(ctx, t, c.Cluster, 1, role)[0]
+			c.create(ctx, role, lab.ISR, n, c.Node(1), c.Node(2))
+			c.write(ctx)
+			c.stopEach(ctx, n)
+			mount := c.unmount(n)
+			must(t, lab.StartNodes(ctx, n))
+			c.write(ctx)
+			c.stopEach(ctx, n)
+			mount()
+			must(t, lab.StartNodes(ctx, n))
+			awaitReplicated(ctx, t, c.Cluster, role)
+		}
+		awaitQuorum(ctx, t, c.Node(1), 4, 1)
+		c.verify(ctx)
+	})
+}
