@@ -19,7 +19,7 @@ import (
 const incarnationKey = "quorate.incarnation"
 
 // IncarnationOf returns the incarnation of the cluster that a data directory belongs to, or the
-// value of otherwise if it has none. It is empty before the first recovery.
+// value of otherwise if it has none.
 func IncarnationOf(path, otherwise string) (string, error) {
 	found, err := readProperties(filepath.Join(path, metaFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -125,8 +125,8 @@ func TestObserverLife(t *testing.T) {
 				t.Errorf("the new disk has the id %s of the old one", disk)
 			}
 			must(t, a.Stop(ctx))
-			withDisk(t, a, ".old", func() { wantRefusal(ctx, t, a, "has since moved to replica") })
-			must(t, os.RemoveAll(a.DataDir()+".old"))
+			rejoinsFromOld(ctx, t, a)
+			must(t, a.Stop(ctx))
 			must(t, os.CopyFS(a.DataDir()+".old", os.DirFS(a.DataDir())))
 			must(t, lab.StartNodes(ctx, a))
 			progress()
@@ -158,9 +158,8 @@ func TestObserverLife(t *testing.T) {
 			says(ctx, t, c, true, "", "consensus", "transfer-leader", "--to", diskOf(t, a))
 			must(t, c.CreateTopic(ctx, spare, "led-by-a-former-observer", 1, 1, nil))
 
-			t.Log("a promoted observer restarts, but not from its time as an observer")
+			t.Log("a promoted observer restarts")
 			must(t, a.Kill())
-			withDisk(t, a, ".old", func() { wantRefusal(ctx, t, a, "its replica is a voter of the metadata log") })
 			must(t, lab.StartNodes(ctx, a))
 			awaitMembers(ctx, t, []*lab.Node{a, spare}, 1, 2, 3, 4, 5)
 			progress()
@@ -173,22 +172,28 @@ func TestObserverLife(t *testing.T) {
 			says(ctx, t, c, true, "only its broker is left to remove", "consensus", "remove", diskOf(t, spare))
 			says(ctx, t, c, true, "unregistered broker 6", "broker", "unregister", "-b", bootstrap, "6")
 			awaitQuorum(ctx, t, b, 5, 0)
+
+			t.Log("a voter returns with a copy from its time as an observer")
+			must(t, a.Stop(ctx))
+			rejoinsFromOld(ctx, t, a)
+			awaitQuorum(ctx, t, b, 4, 1)
 			must(t, w.Stop(ctx))
 			must(t, w.Verify(ctx, a.Client))
 		})
 	}
 }
 
-// withDisk starts a stopped node on another data directory, and puts its own back once f has seen it exit.
-func withDisk(t *testing.T, n *lab.Node, suffix string, f func()) {
+// rejoinsFromOld starts a stopped node on the data directory with the suffix .old, which must get a new replica id.
+func rejoinsFromOld(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
-	dir := n.DataDir()
-	must(t, os.Rename(dir, dir+".own"))
-	must(t, os.Rename(dir+suffix, dir))
-	must(t, n.Start())
-	f()
-	must(t, os.Rename(dir, dir+suffix))
-	must(t, os.Rename(dir+".own", dir))
+	newer := diskOf(t, n)
+	must(t, os.RemoveAll(n.DataDir()))
+	must(t, os.Rename(n.DataDir()+".old", n.DataDir()))
+	older := diskOf(t, n)
+	must(t, lab.StartNodes(ctx, n))
+	if now := diskOf(t, n); now == older || now == newer {
+		t.Errorf("node %d uses the replica id %s again", n.ID, now)
+	}
 }
 
 // Ten peers are too many for a backend. The first five found the cluster, and observers take their seats one by one,
@@ -269,12 +274,8 @@ func TestOutdatedLogs(t *testing.T) {
 	must(t, lab.StartNodes(ctx, n))
 	must(t, c.Switch(ctx, backends[1]))
 	must(t, n.Stop(ctx))
-	must(t, os.RemoveAll(n.DataDir()))
-	must(t, os.Rename(n.DataDir()+".old", n.DataDir()))
-	must(t, lab.StartNodes(ctx, n))
-	if replica := awaitMembers(ctx, t, members, 1, 2, 3)[3]; replica == 3 {
-		t.Error("the old copy has kept its replica")
-	}
+	rejoinsFromOld(ctx, t, n)
+	awaitMembers(ctx, t, members, 1, 2, 3)
 
 	for _, m := range members {
 		must(t, m.Stop(ctx))

@@ -17,29 +17,14 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// A new cluster begins at the newest level, unless one of its nodes runs the released version.
+// A new cluster begins at the newest level, even while a founder is missing.
 func TestFirstLevel(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
-		name     string
-		backend  string
-		released bool
-		want     int16
-	}{
-		{"new", "etcd-raft", false, metadata.LatestFeatureLevel},
-		{"with a released node", "hashicorp-raft", true, metadata.FirstFeatureLevel},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			c := cluster(t, lab.Options{Binary: current, Backend: tt.backend, Nodes: 3})
-			if tt.released {
-				c.Node(3).Binary = released(t, firstRelease)
-			}
-			ctx := within(t, time.Minute)
-			must(t, c.Start(ctx))
-			must(t, c.CreateTopic(ctx, c.Node(1), "t", 3, 3, nil))
-			levels(ctx, t, c, tt.want)
-		})
-	}
+	c := cluster(t, lab.Options{Binary: current, Backend: "etcd-raft", Nodes: 3})
+	ctx := within(t, time.Minute)
+	must(t, c.Forget(3))
+	must(t, c.Start(ctx))
+	levels(ctx, t, c, metadata.LatestFeatureLevel)
 }
 
 // levels waits until every node shows the feature level, and fails if one shows another.

@@ -79,9 +79,14 @@ func TestRollingUpgradeFromSecondRelease(t *testing.T) {
 	t.Parallel()
 	old := released(t, secondRelease)
 	c := cluster(t, lab.Options{Binary: current, Backend: "etcd-raft", Nodes: 3, Kafka: map[string]any{"offsets.topic.num.partitions": 4}})
-	c.Node(2).Binary, c.Node(3).Binary = old, old
+	for _, n := range c.Nodes() {
+		n.Binary = old
+	}
 	ctx := within(t, 2*time.Minute)
 	must(t, c.Start(ctx))
+	must(t, c.Node(1).Stop(ctx))
+	c.Node(1).Binary = current
+	must(t, lab.StartNodes(ctx, c.Node(1)))
 	must(t, lead(ctx, c, c.Node(1)))
 	const segmentBytes = 3000
 	must(t, c.CreateTopic(ctx, c.Node(2), topicName, partitions, 3, map[string]*string{"segment.bytes": new(fmt.Sprint(segmentBytes))}))
