@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -158,6 +159,27 @@ func (c tally) olderCopyDoesNotVote(ctx context.Context, members []*lab.Node, di
 	c.verify(ctx)
 }
 
+func TestLogletFormsAgainAfterDamageToItsBackend(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, TopicLimits: map[string]any{"max_lag_time": "3s"}}, func(ctx context.Context, t *testing.T, c tally) {
+		c.carriedWithHistory(ctx, "a")
+		dir := c.Node(1).TopicsDir(c.Backend)
+		garble := func(path string, d fs.DirEntry, err error) error {
+			if err != nil || d.IsDir() {
+				return err
+			}
+			return os.WriteFile(path, []byte(strings.Repeat("garbage", 1000)), 0o600)
+		}
+		for _, damage := range []func() error{func() error { return os.RemoveAll(dir) }, func() error { return filepath.WalkDir(dir, garble) }} {
+			endNodes(ctx, t, c.Cluster)
+			must(t, damage())
+			must(t, c.Start(ctx))
+			c.write(ctx)
+			awaitReplicated(ctx, t, c.Cluster, "a")
+			c.verify(ctx)
+		}
+	})
+}
+
 // Neither the backup nor any metadata log knows that the topic is on a backend.
 func TestDiskRestoreAfterACrashKeepsConsensusTopics(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3, TopicLimits: noCheckpoints}, func(ctx context.Context, t *testing.T, c tally) {
@@ -257,10 +279,8 @@ func TestDiskNewAddresses(t *testing.T) {
 // Each stored address now belongs to another member, as when containers get each other's.
 func TestNodesExchangeTheirAddresses(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3, ClusterTLS: true}, func(ctx context.Context, t *testing.T, c tally) {
-		for _, change := range []string{"demote", "promote"} { // the files' list is no longer that of the first configuration
-			if _, plugin := pluginSections[c.Backend]; !plugin {
-				says(ctx, t, c.Cluster, true, "", "consensus", change, "3")
-			}
+		if _, plugin := pluginSections[c.Backend]; !plugin { // so that the files no longer describe the log's configuration
+			says(ctx, t, c.Cluster, true, "", "consensus", "demote", "3")
 		}
 		c.carriedWithHistory(ctx, "a")
 		endNodes(ctx, t, c.Cluster)
