@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -42,7 +43,7 @@ func (s *Store) SaveRange(o Origin, l Log, from, end int64, reason string) (name
 		first, size = min(first, record.Batch(batches).BaseOffset()), size+int64(len(batches))
 		return s.checkRoom(size)
 	})
-	if _, damaged := errors.AsType[*logfile.CorruptError](err); damaged || errors.Is(err, syscall.EIO) {
+	if errors.Is(err, disk.ErrDamaged) || disk.IsUnreadable(err) {
 		return s.SaveSegments(o, from, reason)
 	}
 	if err != nil {
@@ -153,12 +154,12 @@ func (s *Store) copyFile(w io.Writer, path string) error {
 type forgiving struct{ io.ReaderAt }
 
 func (f forgiving) ReadAt(p []byte, off int64) (int, error) {
-	if n, err := f.ReaderAt.ReadAt(p, off); !errors.Is(err, syscall.EIO) {
+	if n, err := f.ReaderAt.ReadAt(p, off); !disk.IsUnreadable(err) {
 		return n, err
 	}
 	for at := 0; at < len(p); {
 		part := p[at:min(len(p), at+sector-int((off+int64(at))%sector))]
-		if n, err := f.ReaderAt.ReadAt(part, off+int64(at)); errors.Is(err, syscall.EIO) {
+		if n, err := f.ReaderAt.ReadAt(part, off+int64(at)); disk.IsUnreadable(err) {
 			clear(part)
 		} else if err != nil {
 			return at + n, err

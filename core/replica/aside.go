@@ -23,6 +23,9 @@ func (r *localReplica) origin() aside.Origin {
 // setAside durably copies the records from offset from up to end. After an error, which is no disk failure, they must
 // stay in the log. It may take long, so the caller should not hold mu.
 func (r *localReplica) setAside(from, end int64, reason string) error {
+	if err := r.m.files.Flush(); err != nil { // a damaged range is copied from the files
+		return err
+	}
 	_, err := r.m.aside.SaveRange(r.origin(), r.log, from, end, reason)
 	return err
 }

@@ -84,7 +84,7 @@ func (c *census) classify(e listed) error {
 // the controller will not elect it before it has them too.
 func (c *census) replaceable(key partitionKey, err error) bool {
 	p := c.assigned[key].part
-	damaged := errors.Is(err, disk.ErrDamaged) || errors.Is(err, syscall.EIO)
+	damaged := errors.Is(err, disk.ErrDamaged) || disk.IsUnreadable(err)
 	return damaged && len(p.Replicas)-len(p.Adding) > 1 && c.img.FeatureLevel >= metadata.DiskSafetyLevel
 }
 
