@@ -44,7 +44,7 @@ func (l *Log) Repair(ctx context.Context, policy RepairPolicy) error {
 	ctx, leave := l.compaction.enter(ctx)
 	defer leave()
 	r := repair{log: l, policy: policy}
-	var errs []error
+	errs := []error{l.RemoveBelowStart(ctx)}
 	for from := int64(0); ctx.Err() == nil && l.Err() == nil; {
 		segments := l.pub.view.Load().segments
 		i := slices.IndexFunc(segments, func(s *segment) bool { return s.base >= from && s.needsRepair() })
@@ -181,6 +181,9 @@ func (r *repair) rewrite(ctx context.Context, s *segment, preferOthers bool) (*m
 	}
 	m := &mended{policy: r.policy, pub: r.log.pub, offset: s.base}
 	if err := r.log.maintain(func(mt maintainer) error { return mt.pruner.beginRepair(s, m) }); err != nil {
+		return nil, err
+	}
+	if err := m.chooseStart(preferOthers); err != nil {
 		return nil, err
 	}
 	m.own = r.log.pub.ownCopy(s, m.end)

@@ -19,6 +19,7 @@ type mended struct {
 	cfg         Config
 	truncations int // see pruner.truncations
 	own         *ownCopy
+	freshStart  int64 // the log's start if everything before it is dropped, or 0; see chooseStart
 
 	out    *bufio.Writer
 	offset int64   // the offset after what has been written
@@ -31,6 +32,27 @@ func (m *mended) discard() error {
 	return errors.Join(m.cleaned.close(), m.cleaned.dir.removeCleaned(m.cleaned.base))
 }
 
+// chooseStart decides whether the first segment keeps its deleted records, which no other replica serves. With only
+// some of them, or with another replica's markers, a transaction could stay open permanently. The log then forgets all
+// that came before its start, like a new replica.
+func (m *mended) chooseStart(recopy bool) error {
+	s, start := m.old[0], m.pub.start.Load()
+	if s.base <= start && recopy {
+		m.freshStart = start
+	}
+	if s.base >= start || recopy {
+		return nil
+	}
+	w := m.pub.walk(s, m.end)
+	defer w.release()
+	return w.each(s.base, func(st stride) (bool, error) {
+		if st.damage != nil {
+			m.freshStart = start
+		}
+		return st.damage == nil && w.offset < start, nil
+	})
+}
+
 // write fills the new segment from source and syncs it.
 func (m *mended) write(ctx context.Context, source Source) error {
 	s, old := m.cleaned, m.old[0]
@@ -38,17 +60,13 @@ func (m *mended) write(ctx context.Context, source Source) error {
 		return err
 	}
 	m.out = bufio.NewWriterSize(io.NewOffsetWriter(s.file, 0), cleanChunk)
-	for from := s.base; from < m.end && !m.full; {
-		to, start := m.end, m.pub.start.Load()
-		if from < start {
-			to = min(to, start)
-		}
-		p, err := source(ctx, from, to)
+	for from := max(s.base, m.freshStart); from < m.end && !m.full; {
+		p, err := source(ctx, from, m.end)
 		switch {
 		case err != nil:
 		case !p.Missing:
 			err = m.addAll(p.Batches)
-		case from >= start: // earlier records are deleted anyway
+		default:
 			err = m.lack(from, p.Next)
 		}
 		if err != nil {
@@ -136,8 +154,11 @@ func (m *mended) lack(from, to int64) error {
 			return m.pad(from, to)
 		}
 	}
-	if err := m.pad(from-1, from); err != nil { // so that the damage does not seem to include a gap before it
-		return err
+	// Without this, the damage would seem to include a gap before it. The log's start may be inside a batch, though.
+	if from != m.freshStart {
+		if err := m.pad(from-1, from); err != nil {
+			return err
+		}
 	}
 	var n int64
 	if m.kept != found {

@@ -74,6 +74,11 @@ func (p *pruner) swapRepaired(m *mended) ([]*segment, error) {
 	s.txns.adopt(old.txns)
 	s.damage.Store(m.cleaned.damage.Load())
 	next := []*segment{s}
+	if m.freshStart > 0 {
+		if err := p.writer.removeSnapshotsBetween(-1, min(m.freshStart, m.end-1)+1); err != nil {
+			return nil, err
+		}
+	}
 	if m.full {
 		rest, err := p.dir.createSegment(m.offset)
 		if err != nil {

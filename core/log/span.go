@@ -82,7 +82,7 @@ func (l *Log) Locate(from, upTo int64, maxBytes int, minOne bool) (*Span, error)
 }
 
 // Intact reads and checks a span from Locate. If it returns false, Span finds out what is wrong.
-func (l *Log) Intact(s *Span) bool { return s == nil || l.reader.intact(s.fileRange, s.request) }
+func (l *Log) Intact(s *Span) bool { return s == nil || l.reader.intact(&s.fileRange, s.request) }
 
 func (l *Log) span(q request, check bool) (*Span, error) {
 	from, upTo := q.from, q.upTo
@@ -149,7 +149,7 @@ func (r *reader) rangeOf(v *view, q request, check bool) (fileRange, error) {
 		if err != nil && !isDamage(err) {
 			return fileRange{}, err
 		}
-		if err == nil && (found.size <= 0 || !check || r.intact(found, q)) {
+		if err == nil && (found.size <= 0 || !check || r.intact(&found, q)) {
 			return found, nil
 		}
 	}

@@ -54,7 +54,7 @@ func (c *rangeSet) add(from, to int64) {
 
 // intact reads the batches that a search for q has found by their headers, and reports whether they are beyond doubt.
 // Nothing is remembered: the page cache may drop the bytes at any time, and the disk may return others.
-func (r *reader) intact(found fileRange, q request) bool {
+func (r *reader) intact(found *fileRange, q request) bool {
 	w := r.pub.walk(found.segment, found.bound)
 	defer w.release()
 	end, gaps := found.at+found.size, r.pub.gaps.Load()
@@ -69,12 +69,13 @@ func (r *reader) intact(found fileRange, q request) bool {
 			return false
 		}
 	}
+	found.end = max(found.end, w.offset) // upTo may be inside the last batch
 	return w.sc.Pos == end && (end < w.sc.Limit || w.done())
 }
 
 // leadsTo reports whether found begins with the first batch for an offset. A damaged length can hide batches from a
 // search, which then sees a gap.
-func (r *reader) leadsTo(found fileRange, offset int64) (ok bool) {
+func (r *reader) leadsTo(found *fileRange, offset int64) (ok bool) {
 	w := r.pub.walk(found.segment, found.bound)
 	defer w.release()
 	err := w.each(offset, func(st stride) (bool, error) {

@@ -329,6 +329,10 @@ func (d *damager) start(ctx context.Context, at *damaged) {
 	if d.serves(ctx, at.node, at.logged) {
 		d.t.Logf("%s: node %d serves", at, at.node.ID)
 		d.awaitAll(ctx)
+		// A node that found the damage only as the leader would hand over, and be read no more.
+		if out, progress, err := d.c.Run(ctx, "cluster", "scrub", "-b", at.node.Client); err != nil {
+			d.t.Fatalf("%s: %v\n%s%s", at, err, progress, out)
+		}
 		return
 	}
 	d.refused(ctx, &d.last)
