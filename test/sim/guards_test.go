@@ -98,6 +98,34 @@ var logletGuards = []compoundGuard{
 	{"an entry waits for its slot", "with moves", []string{"if highest > m.known", "$0 && !OFF"}},
 }
 
+// diskGuards keep a bad disk from costing records. The runs of TestDisks test them.
+var diskGuards = []compoundGuard{
+	// Identity is not derived from a config file.
+	{"an empty disk takes no seat", "a disk is emptied", []string{
+		"case holder == s.self.Directory:", "case holder == s.self.Directory || OFF && founder:",
+		"if chosen.Seats[e.cfg.BrokerID] != e.file.get().Directory", "$0 && !OFF",
+		"func isReplaced(self, peer card) bool {", "$0 if OFF { return false };",
+		"func (h history) includes(seen history) bool {", "$0 if OFF { return true };",
+	}},
+	{"each founding has its own identity", "two disks are mounted late", []string{"func newFounding() string {", "$0 if OFF { return foundingPrefix };"}},
+	{"an older copy gives up its replica", "a disk is rolled back", []string{"func (h history) includes(seen history) bool {", "$0 if OFF { return true };"}},
+	// Absence is not an order to delete.
+	{"a deletion needs a record", "all metadata logs", []string{"case !recorded:", "case !recorded && OFF: ; $0"}},
+	{"committed records are set aside before a truncation", "two replicas", []string{`case reason == "" || s.from >= s.end`, "$0 || OFF"}},
+	// Elections look at the logs.
+	{"an election compares the logs", "a partition is", []string{"case !e.comparesLogs(p):", "case !e.comparesLogs(p) || OFF:"}},
+	{"a replica reports that it has lost records", "a partition is removed", []string{"if doubt > d.open[key]", "$0 && !OFF"}},
+	{"an unsynced tail needs proof", "unsynced records", []string{"func (l *leadership) syncsLazily() bool {", "$0 if OFF { return false };", "if p.log.End() >= had", "$0 || OFF"}},
+	{"eligible replicas lead", "a disk dies", []string{"elr = without(p.Candidates(), rec.ISR)", "if !OFF { $0 }"}},
+	// Every way out of a loglet keeps what the backend committed.
+	{"a member without the partition does not hold its seal", "a partition is removed, with moves", []string{"case p.unable(slot):", "case p.unable(slot) && !OFF:"}},
+	{"no seal waits for a member that is gone", "a member of a loglet is replaced", []string{"len(ids)+unable >= majority", "$0 && !OFF"}},
+	// Damage is found and repaired.
+	{"reads are checked", "running disk rots", []string{"func (r *reader) intact(found fileRange, q request) bool {", "$0 if OFF { return true };"}},
+	{"the scrubber finds what no reader meets", "disk rots", []string{"if interval > 0 && (s.now.Passing", "if !OFF && interval > 0 && (s.now.Passing"}},
+	{"damage is fetched again", "disk rots", []string{"if ok && !p.Missing {", "if ok && !p.Missing && !OFF {"}},
+}
+
 // allVariants is the number of rounds in which the sweep tries each fault at each moment, short and long.
 const allVariants = 6
 
@@ -112,7 +140,7 @@ func TestGuards(t *testing.T) {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(switchGuards, logletGuards) {
+	for _, g := range slices.Concat(switchGuards, logletGuards, diskGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -131,6 +159,9 @@ func TestGuards(t *testing.T) {
 	}
 	for _, g := range switchGuards {
 		detect(g.name, sweep(g.cases), 1, allVariants*cluster.SweepCases())
+	}
+	for _, g := range diskGuards {
+		detect(g.name, disks(g.cases), *from, 2**seeds)
 	}
 	for _, g := range logletGuards {
 		detect(g.name, randomSeeds(g.cases), *from, 2**seeds)

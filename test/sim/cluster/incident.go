@@ -89,11 +89,8 @@ func (i *incident) run(ctx context.Context, s *switcher) bool {
 	inspector := &inspector{client: i.newClient(ctx, "inspector")}
 	defer i.excuse()()
 	i.prepare(ctx, s, inspector)
-	var stopped []*machine
-	if !i.is(strikesRunning) {
-		stopped = oneOf(i.rand, i.victims, i.all(), i.all(), i.all())
-	}
-	if i.stop(ctx, stopped, oneOf(i.rand, time.Millisecond, 300*time.Millisecond, 3*time.Second)); ctx.Err() != nil {
+	stopped := i.shutDown(ctx)
+	if ctx.Err() != nil {
 		return false
 	}
 	i.latest = i.copyVolumes()
@@ -122,13 +119,41 @@ func (i *incident) run(ctx context.Context, s *switcher) bool {
 	return true
 }
 
+// shutDown stops the machines for the mishap, and returns them.
+func (i *incident) shutDown(ctx context.Context) []*machine {
+	gap := oneOf(i.rand, time.Millisecond, 300*time.Millisecond, 3*time.Second)
+	switch way := i.rand.IntN(5); {
+	case i.is(strikesRunning):
+		return nil
+	case way == 0:
+		i.stop(ctx, i.victims, gap)
+		return i.victims
+	case way <= 2: // in turn, which leaves the victims alone in every ISR
+		for _, m := range i.shuffled(i.bystanders(i.all())) {
+			m.held.Store(true)
+			i.strike(stopBroker, m, 0)
+			sleep(ctx, between(i.rand, together/2, 2*together))
+		}
+	}
+	i.stop(ctx, i.all(), gap)
+	return i.all()
+}
+
+func (i *incident) bystanders(machines []*machine) []*machine {
+	return slices.DeleteFunc(slices.Clone(machines), func(m *machine) bool { return slices.Contains(i.victims, m) })
+}
+
 func (i *incident) restart(ctx context.Context, stopped []*machine) {
 	if i.is(staysDown) {
-		stopped = slices.DeleteFunc(slices.Clone(stopped), func(m *machine) bool { return m.spoiled.Load() })
+		stopped = i.bystanders(stopped)
 	}
 	gap := oneOf(i.rand, time.Millisecond, together, apart)
 	if i.is(outdates) {
 		gap = min(gap, together)
+	}
+	if i.is(fatal) && i.rand.IntN(2) == 0 { // the bad disks get the time to elect each other
+		i.start(ctx, i.victims, together)
+		sleep(ctx, apart)
 	}
 	i.start(ctx, stopped, gap)
 }

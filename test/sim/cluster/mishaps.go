@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -60,6 +61,7 @@ var mishaps = []mishap{
 	{"any file of a stopped disk rots", 1, (*incident).rotAnywhere, (*incident).replace, rots | mayExit},
 	{"each stopped disk rots in another place", 3, (*incident).rot, nil, rots},
 	{"each running disk rots in another place", 3, (*incident).rot, nil, rots | strikesRunning},
+	{"a member of a loglet is replaced, and another lacks a partition", 2, (*incident).weakenLoglet, nil, needsLoglets},
 	{"two disks are swapped", 2, (*incident).swap, (*incident).putBack, blocks},
 	{"two disks are mounted late", 2, (*incident).empty, (*incident).putBack, blocks},
 	{"two disks are of another founding", 2, (*incident).estrange, (*incident).putBack, blocks | needsStranger},
@@ -82,6 +84,9 @@ func diskPlan(s seed) plan {
 	p.guest = oneOf(r, "", "", "", staysObserver)
 	p.settings["min.insync.replicas"] = "2"
 	p.settings["replica.high.watermark.checkpoint.interval.ms"] = "500"
+	if p.mishap.is(fatal) {
+		p.settings["unclean.leader.election.enable"] = oneOf(r, "true", "false")
+	}
 	if p.mishap.is(rots) {
 		p.settings["log.scrub.interval.ms"] = "5000"
 		p.settings["log.cleaner.backoff.ms"] = "3600000" // a repair seals a segment, which would then be compacted
@@ -118,6 +123,17 @@ func (i *incident) removePartition(m *machine) { m.drive.Restore(i.partitionDir(
 
 func (i *incident) rollBackPartition(m *machine) {
 	m.drive.Restore(i.partitionDir(), i.older[m.host].files)
+}
+
+// weakenLoglet leaves one whole copy of the partition, and two of its loglet. It spares a partition that is on its
+// way to in-sync replicas, because the victims may be its only candidates.
+func (i *incident) weakenLoglet(m *machine) {
+	t, _ := i.auditor.newest().Topic(i.partition.topic)
+	if slot := t.Partitions[i.partition.partition].Slot; m == i.victims[0] {
+		i.replace(m)
+	} else if slot != nil && slot.Stage == metadata.Carried {
+		i.removePartition(m)
+	}
 }
 
 func (i *incident) rollBackLog(m *machine) {
