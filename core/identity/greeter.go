@@ -146,6 +146,9 @@ func (g *greeter) interval(last reply) time.Duration {
 func (g *greeter) greet(ctx context.Context, node int32) reply {
 	r := reply{node: node, standing: silent, sent: g.witness.cardFor(node)}
 	r.err = g.call(ctx, node, greetCall, r.sent, &r.card)
+	if r.err == nil && r.card.Node != node {
+		g.pool.Misdirected(node, greetLane)
+	}
 	_, unknown := errors.AsType[*protocol.Error](r.err)
 	switch {
 	case r.err == nil && r.card.Node != node && r.card.Replica == 0:

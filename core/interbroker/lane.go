@@ -30,6 +30,8 @@ type lane struct {
 	failure  error         // error from the last attempt; nil after a success
 	known    []string      // the addresses that the last attempt was for
 	good     string        // the address that answered last
+	wrong    string        // the address at which another broker answered last
+	checked  time.Time     // see movedLocked
 	backoff  time.Duration // length of the pause that ends at retryAt
 	retryAt  time.Time
 	attempts int // consecutive failures
@@ -58,9 +60,13 @@ func (l *lane) connection(ctx context.Context) (*conn, error) {
 	for {
 		l.mu.Lock()
 		if l.conn != nil {
-			c := l.conn
+			c, moved := l.conn, l.movedLocked()
 			l.mu.Unlock()
-			return c, nil
+			if !moved {
+				return c, nil
+			}
+			c.close(net.ErrClosed)
+			continue
 		}
 		if err := l.dialLocked(); err != nil {
 			l.mu.Unlock()
@@ -102,6 +108,9 @@ func (l *lane) dialLocked() error {
 	}
 	l.known = slices.Clone(addresses)
 	order := slices.Clone(addresses)
+	if at := slices.Index(order, l.wrong); at >= 0 {
+		order = append(slices.Delete(order, at, at+1), l.wrong)
+	}
 	if at := slices.Index(order, l.good); at > 0 { // the address that answered last goes first
 		order = slices.Insert(slices.Delete(order, at, at+1), 0, l.good)
 	}

@@ -50,6 +50,12 @@ type Log interface {
 	ChangeMembers(ctx context.Context, g consensus.GroupID, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error)
 }
 
+// Peers reaches the other brokers. *interbroker.Pool implements it.
+type Peers interface {
+	interbroker.Caller
+	Misdirected(broker int32, lane string)
+}
+
 // Config configures a Locator.
 type Config struct {
 	// Cluster returns the cluster's id with its incarnation.
@@ -59,7 +65,7 @@ type Config struct {
 	Listener  string  // where other brokers dial this one
 	Seeds     []int32 // the brokers in cluster/peers
 	Log       Log
-	Peers     interbroker.Caller
+	Peers     Peers
 }
 
 // A Locator keeps one node and the other members in touch. Its methods may be called concurrently.
@@ -240,6 +246,9 @@ func (l *Locator) announce(ctx context.Context, audience map[int32]bool) {
 			_, err := l.cfg.Peers.Call(ctx, id, lane, callName, own, &answer)
 			if err == nil {
 				err = l.book.learn(own, answer, time.Now())
+			}
+			if err == nil && answer.Broker != id {
+				l.cfg.Peers.Misdirected(id, lane)
 			}
 			if err != nil {
 				l.log.Debug("cannot exchange addresses", "broker", id, "error", err)

@@ -82,6 +82,8 @@ func (n *node) Redirect(_ context.Context, _ consensus.GroupID, members []consen
 	return nil
 }
 
+func (n *node) Misdirected(int32, string) {}
+
 func (n *node) Call(ctx context.Context, broker int32, _, name string, args, result any) ([]byte, error) {
 	to := n.nodes[broker-1]
 	if broker != 1 && n.locator.Listener(broker) != to.address {

@@ -288,7 +288,10 @@ func TestNodesExchangeTheirAddresses(t *testing.T) {
 		x.Raft, y.Raft, z.Raft = y.Raft, z.Raft, x.Raft
 		x.Broker, y.Broker, z.Broker = y.Broker, z.Broker, x.Broker
 		must(t, c.Readdress())
-		must(t, c.Start(ctx))
+		must(t, x.Start()) // alone, so that it finds only itself, at another node's former address
+		c.awaitLog(ctx, x, "waiting for other nodes before starting")
+		must(t, lab.StartNodes(ctx, y, z))
+		must(t, x.AwaitReady(ctx))
 		c.write(ctx)
 		awaitReplicated(ctx, t, c.Cluster, "a")
 		c.verify(ctx)
