@@ -82,7 +82,7 @@ func diskPlan(s seed) plan {
 	p.mishap = &mishaps[int(s)%len(mishaps)]
 	p.faults, p.ambushes, p.learner, p.reassignments, p.switching = nil, nil, 0, false, false
 	p.guest = oneOf(r, "", "", "", staysObserver)
-	p.settings["min.insync.replicas"] = "2"
+	p.settings["min.insync.replicas"], p.settings["transaction.state.log.min.isr"] = "2", "2"
 	p.settings["replica.high.watermark.checkpoint.interval.ms"] = "500"
 	if p.mishap.is(fatal) {
 		p.settings["unclean.leader.election.enable"] = oneOf(r, "true", "false")
