@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/view/storage"
 )
@@ -45,4 +47,14 @@ func TestAsideFollowsACLs(t *testing.T) {
 			t.Fatalf("with %v: the entry afterwards: %v", tt.rules, err)
 		}
 	}
+}
+
+func TestConsoleShowsWhatLiesAside(t *testing.T) {
+	t.Parallel()
+	w := startWebsite(t, func(cfg *core.Config) {
+		dir := filepath.Join(cfg.DataDir, "orders-0.0123456789abcdef-aside")
+		must(t, errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "file"), make([]byte, 2048), 0o600)))
+	})
+	w.logIn("secret")
+	w.want(http.StatusOK, "has set aside 2.0 KiB of orders-0", "GET /", nil)
 }
