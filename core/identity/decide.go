@@ -73,11 +73,10 @@ func (s situation) mayResume() error {
 		return fmt.Errorf("nodes %v still run a replica from an old copy or another founding: stop them if this persists", nodes)
 	}
 	count := s.countVoters()
-	voters := len(s.self.Members.voters())
-	switch majority := 2*count[current] > voters; {
+	switch majority := s.hasMajority(); {
 	case s.any(vouches):
 		return nil
-	case !majority && s.any(func(r reply) bool { return r.standing == foreign && r.card.Led && r.card.rebuilt() }) && voters > 0:
+	case !majority && s.any(func(r reply) bool { return r.standing == foreign && r.card.Led && r.card.rebuilt() }) && len(s.self.Members) > 0:
 		return fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
 	case !majority && s.any(func(r reply) bool { return r.standing == foreign && couldMerge(s.self, r.card) }):
 		return s.unanswered()
@@ -88,6 +87,10 @@ func (s situation) mayResume() error {
 		return patienceError{s.unanswered(), 1}
 	}
 	return nil
+}
+
+func (s situation) hasMajority() bool {
+	return 2*s.countVoters()[current] > len(s.self.Members.voters())
 }
 
 // countVoters returns the number of voters by standing.

@@ -192,6 +192,7 @@ func (e *entry) resume(ctx context.Context) error {
 		case s.self.Retired:
 			return nil
 		case !s.self.Observer:
+			e.lone.Store(!s.hasMajority() && !s.any(vouches))
 			return e.lapse(s.mayResume())
 		}
 		incarnation, err := s.mayObserve()

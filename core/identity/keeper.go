@@ -134,7 +134,9 @@ func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
 		w.file.update(func(s *state) { s.note(p, last) })
 		now := w.file.get()
 		news := p.Leadership != last.Leadership || now.Position != before.Position || now.History.Count != before.History.Count
-		last = p
+		if last = p; p.led() {
+			w.lone.Store(false)
+		}
 		if ctx.Err() != nil {
 			return nil //nolint:nilerr // Close saves the last progress
 		}

@@ -25,6 +25,7 @@ type witness struct {
 
 	observer, running atomic.Bool                     // as on the card
 	faulty            atomic.Bool                     // the metadata log cannot be used
+	lone              atomic.Bool                     // it started without a majority, and has had no leader since
 	unsaved           atomic.Bool                     // the last save failed
 	broker            atomic.Pointer[func() Progress] // nil unless the broker runs
 	halted            atomic.Pointer[error]           // the first reason to stop that is not in the file
@@ -106,7 +107,7 @@ func (w *witness) meetForeigner(self, peer card) {
 		return
 	case mayFollow(peer, self):
 		return
-	case idle && couldMerge(self, peer):
+	case idle && w.lone.Load() && couldMerge(self, peer): // a majority stays, or both sides would keep giving way
 		w.halt(errForeignReplica)
 	}
 	w.foreigners.add(self, peer)
