@@ -138,7 +138,7 @@ func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
 			w.lone.Store(false)
 		}
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // Close saves the last progress
+			return nil // Close saves the last progress
 		}
 		k.greeter.aim(ctx, w.targets())
 		wrote := w.file.dirty()
