@@ -154,6 +154,7 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 				"--survivor", observer[0].DataDir())
 			wantFirstGeneration(t, founders[:1], first)
 			must(t, lab.StartNodes(ctx, c.Node(1), observer[0]))
+			must(t, c.Node(1).AwaitTopic(ctx, "founded", 1)) // after a crash, the election first waits for the other replicas
 			must(t, c.Node(1).AwaitTopic(ctx, "observed", 1))
 			if _, err := os.Stat(filepath.Join(observer[0].DataDir(), "late-0", "00000000000000000000.log")); err != nil {
 				t.Errorf("the observer did not keep the partition that the recovered metadata lacks: %v", err)

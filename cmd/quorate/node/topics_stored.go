@@ -92,7 +92,9 @@ const lockPoll = 20 * time.Millisecond
 
 // awaitLock waits for a plugin that has outlived its broker.
 func awaitLock(f *os.File) error {
-	for deadline := time.Now().Add(pluginExitTimeout); ; time.Sleep(lockPoll) {
+	tick := time.NewTicker(lockPoll)
+	defer tick.Stop()
+	for deadline := time.Now().Add(pluginExitTimeout); ; <-tick.C {
 		if err := sdkdir.Lock(f); !errors.Is(err, sdkdir.ErrLocked) || time.Now().After(deadline) {
 			return err
 		}
