@@ -67,7 +67,7 @@ func TestHealthCheckFailsUntilTheNodeServes(t *testing.T) {
 		if err == nil {
 			t.Fatalf("a node without a majority is healthy: %s", out)
 		}
-		if strings.Contains(err.Error(), "exit status 1\n") && strings.Contains(out, "[-] metadata") {
+		if strings.Contains(err.Error(), "exit status 1\n") && strings.Contains(out, "a new cluster needs a majority") {
 			return nil
 		}
 		return err
