@@ -23,6 +23,7 @@ quick cli       the command line, as scripts against a node and against clusters
 quick clients   kcat and franz-go against three nodes on each backend, with both kinds of topic
 gate  verify    the conformance kit against the real plugin processes
 gate  faults    brokers and plugins killed, paused and cut off, on each backend; two live switches; a consensus topic
+gate  disks     empty, foreign, older and damaged disks under real nodes, on each backend
 gate  upgrade   data directories, archives and running clusters of released versions
 gate  service   a node as a service: signals, probes, logs, alerts, the .deb, the .rpm, the tarball, a secure start
 gate  image     the image under runc: alone, from our compose files and those for Kafka, from the Helm chart
@@ -34,7 +35,7 @@ gate  rust      a new Rust plugin is built, verified and run, if its inputs have
 gate  omnipaxos the Omni-Paxos plugin is built, verified, run and switched to, if its inputs have changed
 check lint      go vet, golangci-lint, gofumpt, tsc, oxlint, ruff, mypy, javac; generated code and docs are current
 check api       programs written against a release still compile: apidiff on consensus/... and protocol/...
-gate  sim       three brokers on simulated time, network and disks; a fault at each step of a switch; SEEDS=1000
+gate  sim       three brokers on simulated time, network and disks; a fault at each step of a switch; bad disks; SEEDS=1000
 gate  race      the packages in which goroutines share state, with the race detector
 gate  portable  builds for macOS and arm64; the storage tests and a real node on the fallbacks for macOS
 more  hostile   clients that break the protocol, alongside 5000 idle ones
@@ -63,6 +64,7 @@ more  soak      steady load on each backend; SOAK=60s
 # Tests of test/cluster by stage; those that are not named run in the stage chaos.
 in_cluster='^Test(KillLeader|Serve)$'
 in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|ClusterTLS|SwitchUnderLoad|TopicOnBackend|FixedMembersLoseADisk)$'
+in_disks='^TestDisk'
 in_switch='^TestSwitch'
 in_topics='^TestTopics'
 in_large='^TestLarge'
@@ -183,6 +185,8 @@ stage_verify() { make verify SEED="${SEED:-1}"; }
 
 stage_faults() { integration -run "$in_faults" ./test/cluster; }
 
+stage_disks() { integration -run "$in_disks" ./test/cluster; }
+
 stage_crash() {
   make crash-memory CUTS="${CUTS:-3000}"
   for backend in solo etcd-raft hashicorp-raft; do
@@ -193,7 +197,10 @@ stage_crash() {
 
 prepare_sim() { $GO test -count=1 -vet=off -tags integration -run '^TestSeeds$' ./test/sim -seeds 0; }
 
-stage_sim() { integration -run '^Test(Seeds|Sweep|Repeat)$' ./test/sim -seeds "${SEEDS:-1000}"; }
+stage_sim() {
+  integration -run '^Test(Seeds|Sweep|Repeat)$' ./test/sim -seeds "${SEEDS:-1000}"
+  integration -run '^TestDisks$' ./test/sim -seeds $((${SEEDS:-1000} / 5))
+}
 
 stage_guards() { integration -run TestGuards ./test/sim; }
 
@@ -296,7 +303,7 @@ stage_security() {
   integration ./test/security
 }
 
-stage_chaos() { integration -skip "$in_cluster|$in_faults|$in_eos|$in_switch|$in_topics|$in_large|^Test(Soak|GroupChurn|ShareGroup)$" ./test/cluster; }
+stage_chaos() { integration -skip "$in_cluster|$in_faults|$in_disks|$in_eos|$in_switch|$in_topics|$in_large|^Test(Soak|GroupChurn|ShareGroup)$" ./test/cluster; }
 
 stage_switch() { integration -run "$in_switch" ./test/cluster -switches "${SWITCHES:-50}"; }
 
