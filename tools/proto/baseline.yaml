@@ -1596,6 +1596,13 @@ file:
             typeName: .quorate.metadata.v1.LogletId
             oneofIndex: 0
             jsonName: logletId
+          - name: tombstone
+            number: 22
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.Tombstone
+            oneofIndex: 0
+            jsonName: tombstone
         oneofDecl:
           - name: kind
       - name: Endpoint
@@ -1674,6 +1681,16 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_INT32
             jsonName: featureLevel
+          - name: stamp
+            number: 11
+            label: LABEL_OPTIONAL
+            type: TYPE_UINT64
+            jsonName: stamp
+          - name: directory
+            number: 12
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: directory
       - name: BrokerChange
         field:
           - name: id
@@ -1700,6 +1717,16 @@ file:
             oneofIndex: 1
             jsonName: inControlledShutdown
             proto3Optional: true
+          - name: stamp
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_UINT64
+            jsonName: stamp
+          - name: directory
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: directory
         oneofDecl:
           - name: _fenced
           - name: _in_controlled_shutdown
@@ -1781,6 +1808,18 @@ file:
             type: TYPE_MESSAGE
             typeName: .quorate.metadata.v1.Slot
             jsonName: slot
+          - name: elr
+            number: 11
+            label: LABEL_REPEATED
+            type: TYPE_INT32
+            jsonName: elr
+      - name: Eligible
+        field:
+          - name: replicas
+            number: 1
+            label: LABEL_REPEATED
+            type: TYPE_INT32
+            jsonName: replicas
       - name: Reassignment
         field:
           - name: adding
@@ -1844,6 +1883,12 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_INT32
             jsonName: minLeaderEpoch
+          - name: elr
+            number: 10
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.Eligible
+            jsonName: elr
         oneofDecl:
           - name: _leader
       - name: RemoveTopic
@@ -1903,6 +1948,11 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_STRING
             jsonName: id
+          - name: founding
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: founding
       - name: BrokerEpoch
         field:
           - name: next
@@ -2259,6 +2309,28 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_INT64
             jsonName: offset
+      - name: Tombstone
+        field:
+          - name: topic_id
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: topicId
+          - name: partition
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_SINT32
+            jsonName: partition
+          - name: broker
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: broker
+          - name: partition_epoch
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: partitionEpoch
     options:
       goPackage: github.com/quorate/quorate/core/metadata/metadatapb
     syntax: proto3

@@ -137,6 +137,19 @@ groups:
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} are not compacted"
           action: They grow without limit; the node's log says why.
+      - alert: QuorateRecordsDamaged
+        expr: sum by (instance) (quorate_log_damaged_ranges) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged records that it cannot repair"
+          action: Run quorate cluster health, which names the offsets and the remedy.
+      - alert: QuorateDamageFound
+        expr: increase(quorate_log_damage_found_total[1h]) > 0
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage on its disk"
+          action: Run quorate cluster scrub, and check the disk.
       - alert: QuorateFileDescriptors
         expr: process_open_fds{job="quorate"} / process_max_fds{job="quorate"} > 0.8
         for: 5m
