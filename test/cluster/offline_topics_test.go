@@ -121,7 +121,7 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 	must(t, lab.StartNodes(ctx, c.Node(1), observer[0]))
 	recovered := savedOnLoglets(ctx, t, c, newer, "alone")
 	must(t, c.Node(1).AwaitTopic(ctx, "mixed", 2))
-	must(t, c.Node(1).AwaitTopic(ctx, "founded", 1)) // after a crash, the election first waits for the other replicas
+	must(t, c.Node(1).AwaitTopic(ctx, "founded", 1))   // after a crash, the election first waits for the other replicas
 	must(t, c.SetReplication(ctx, lab.ISR, "founded")) // one of its three replicas is not a majority
 	for _, w := range loads {
 		must(t, w.Verify(ctx, c.Node(1).Client))

@@ -166,7 +166,7 @@ func (p *process) takePart(ctx context.Context, n *node.Node, log *slog.Logger) 
 	p.m.fault = nil
 	keeper, err := n.Enter(ctx, seat{p}, local)
 	if err != nil && ctx.Err() != nil {
-		return nil //nolint:nilerr // it was told to stop
+		return nil // it was told to stop
 	}
 	if err != nil {
 		return err
