@@ -39,7 +39,7 @@ linters:
         - fmt.Fprintln
         - (io.Closer).Close
         - (*os.File).Close
-        - (*github.com/quorate/quorate/core/datadir.Dir).Close
+        - (*github.com/quorate/quorate/core/node/datadir.Dir).Close
         - (net.Conn).Close
         - (net.Listener).Close
         - (*google.golang.org/grpc.ClientConn).Close

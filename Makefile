@@ -11,7 +11,7 @@ POINTS  ?= 200
 CUTS    ?= 10000
 FUZZ    ?= 60
 VERIFY_SOAK ?= 30m
-MUTATE  ?= core/metadata core/controller core/txn core/group core/coordinator core/replica/isr core/replica/housekeeping core/replica core/log core/log/logfile core/log/filecache core/log/producer core/log/compaction core/wal core/wal/disk core/wal/ring
+MUTATE  ?= core/cluster/metadata core/cluster/controller core/coordinator/txn core/coordinator/group core/coordinator core/replication/replica/isr core/replication/replica/housekeeping core/replication/replica core/storage/log core/storage/log/logfile core/storage/log/filecache core/storage/log/producer core/storage/log/compaction core/storage/wal core/storage/disk core/storage/wal/ring
 # Tests that take seconds each, which is too slow to repeat for every mutant.
 MUTATE_SKIP ?= TestCrash|TestCleanCrash|CommitCrash|DuringConcurrentChanges|TestReadsDuringCompaction|TestCleanModel|TestUnsafeTruncate|TestTransactionIndexIsVerified|TestChurn|TestNoAcknowledgedRecordIsLost|TestLargeRebalanceOnDisk
 FLAKES  ?= ./core/... ./consensus/... ./plugins/... ./cmd/...
@@ -34,7 +34,7 @@ build:
 	CGO_ENABLED=$(CGO_ENABLED) $(GO) build $(TRIMPATH) -o bin/quorate ./cmd/quorate
 
 # Packages hold static, stripped executables. The tag drops gRPC's tracing, which is never turned on.
-RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -tags grpcnotrace -ldflags '-s -w -X $(shell $(GO) list -m)/cmd/quorate/cli.version=$(VERSION)'
+RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -tags grpcnotrace -ldflags '-s -w -X $(shell $(GO) list -m)/cmd/internal/cli.version=$(VERSION)'
 
 ## server: build bin/server/quorate, which only runs a node, as the packaged service does
 server:
@@ -84,18 +84,18 @@ crash: build
 
 ## crash-memory: simulate power failures in memory for the ring, logs on a ring and standalone logs; CUTS=10000, SEED
 crash-memory:
-	$(GO) test -count=1 -vet=off -timeout 60m -run Crash ./core/log ./core/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
+	$(GO) test -count=1 -vet=off -timeout 60m -run Crash ./core/storage/log ./core/storage/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
 
 ## fuzz: run every fuzzer; FUZZ=60 sets the seconds for each kind of input that can be corrupted
 fuzz:
 	FUZZ=$(FUZZ) ./test/fuzz.sh
 
-## mutate: change one operator at a time and see whether the tests notice; MUTATE=core/txn:decide.go, SCORE=90, MUTATE_FLAGS=-resume
+## mutate: change one operator at a time and see whether the tests notice; MUTATE=core/coordinator/txn:decide.go, SCORE=90, MUTATE_FLAGS=-resume
 mutate:
 	$(GO) -C tools build -o ../bin/mutate/mutate ./mutate
 	bin/mutate/mutate -score $(or $(SCORE),90) -skip '$(MUTATE_SKIP)' $(MUTATE_FLAGS) $(MUTATE)
 
-## flakes: repeat tests while random goroutines are delayed; FLAKES=./core/replica, FLAKES_FLAGS='-run Power -count 500'
+## flakes: repeat tests while random goroutines are delayed; FLAKES=./core/replication/replica, FLAKES_FLAGS='-run Power -count 500'
 flakes:
 	$(GO) -C tools build -o ../bin/flakes ./flakes
 	bin/flakes -skip '$(FLAKES_SKIP)' $(FLAKES_FLAGS) $(FLAKES)

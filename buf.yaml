@@ -5,7 +5,7 @@ modules:
   - path: .
     includes:
       - consensus/consensuspb
-      - core/metadata/metadatapb
+      - core/cluster/metadata/metadatapb
 lint:
   use:
     - STANDARD
@@ -33,9 +33,9 @@ breaking:
     - PACKAGE_ENUM_NO_DELETE
   ignore_only:
     # Only this repository reads the metadata records, so only their encoding matters.
-    FIELD_NO_DELETE: [core/metadata/metadatapb]
-    FIELD_SAME_NAME: [core/metadata/metadatapb]
-    ENUM_VALUE_NO_DELETE: [core/metadata/metadatapb]
-    ENUM_VALUE_SAME_NAME: [core/metadata/metadatapb]
-    PACKAGE_MESSAGE_NO_DELETE: [core/metadata/metadatapb]
-    PACKAGE_ENUM_NO_DELETE: [core/metadata/metadatapb]
+    FIELD_NO_DELETE: [core/cluster/metadata/metadatapb]
+    FIELD_SAME_NAME: [core/cluster/metadata/metadatapb]
+    ENUM_VALUE_NO_DELETE: [core/cluster/metadata/metadatapb]
+    ENUM_VALUE_SAME_NAME: [core/cluster/metadata/metadatapb]
+    PACKAGE_MESSAGE_NO_DELETE: [core/cluster/metadata/metadatapb]
+    PACKAGE_ENUM_NO_DELETE: [core/cluster/metadata/metadatapb]

@@ -17,7 +17,7 @@ const (
 	ExternalBackend = "external" // the plugin in consensus/external
 )
 
-// builtIn describes a backend of this binary. A test in cmd/quorate/server compares the options with
+// builtIn describes a backend of this binary. A test in cmd/internal/server compares the options with
 // the backend's schema.
 type builtIn struct {
 	name       string

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/quorate/quorate/core/console/frame"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/console/frame"
 )
 
 // check looks for conflicts between keys. Individually invalid keys have already been reported.

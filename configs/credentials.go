@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/auth"
-	"github.com/quorate/quorate/core/auth/pemfile"
+	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/cluster/auth/pemfile"
 )
 
 // warnOfCredentials points out files that a node starts with, although logins or handshakes will

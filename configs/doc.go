@@ -16,5 +16,5 @@
 // comes from. Explain returns the value, origin and meaning of every key. quorate.yaml, next to this
 // file, has all keys with their defaults; examples/ has files to start from.
 //
-// The package holds plain data. cmd/quorate/node maps it to the Config of each component.
+// The package holds plain data. core/node maps it to the Config of each component.
 package configs

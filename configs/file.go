@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorate/quorate/core/settings"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 // maxFileBytes bounds a config file.

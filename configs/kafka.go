@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"strconv"
 
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/settings"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 // Kafka holds the Kafka settings (see package settings) that a source set or that Quorate chose

@@ -14,7 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/core/settings"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files; review the diff afterwards")

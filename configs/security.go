@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/core/auth"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/auth"
 )
 
 const keysURL = "sasl.oauthbearer.jwks.endpoint.url"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/core/settings"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 // value says what a leaf must look like.

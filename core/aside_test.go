@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/view/storage"
 )
 

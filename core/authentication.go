@@ -1,11 +1,11 @@
 package core
 
 import (
-	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/core/auth"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/server"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/kafka/server"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 // buildAuthentication connects the client listeners to the users in the metadata image.

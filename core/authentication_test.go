@@ -3,7 +3,7 @@ package core
 import (
 	"testing"
 
-	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/cluster/acl"
 )
 
 func TestStaleACLsAllowOnlyMonitoring(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/cluster/acl"
 )
 
 // The names of resources that populate creates, and of some that it does not.

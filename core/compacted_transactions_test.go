@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/group"
+	"github.com/quorate/quorate/core/coordinator/group"
 )
 
 // Transactions copy records to a compacted topic and commit their offsets. Both that topic and

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/server"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/kafka/server"
 )
 
 func TestConnectionLimitsChangeAtRunTime(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/chain"
-	"github.com/quorate/quorate/core/history"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/history"
 )
 
 // eventsInterval is how often a node looks for restarts and for elections in loglets, which announce themselves to nobody.

@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/cluster/chain"
 )
 
 // measured is a backend with metrics.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/core/admin"
-	page "github.com/quorate/quorate/core/console/consensus"
-	"github.com/quorate/quorate/core/delegate"
+	"github.com/quorate/quorate/core/ops/admin"
+	page "github.com/quorate/quorate/core/ops/console/consensus"
+	"github.com/quorate/quorate/core/ops/delegate"
 )
 
 // pluginWait bounds the calls to a plugin for the console, which shows the rest if the plugin hangs.

@@ -1,10 +1,10 @@
 package core
 
 import (
-	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/core/console"
-	"github.com/quorate/quorate/core/console/frame"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/console"
+	"github.com/quorate/quorate/core/ops/console/frame"
 )
 
 // Console configures the web console.

@@ -16,9 +16,9 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/core/console"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/console"
 )
 
 // website is a broker with a console, and a visitor who keeps cookies.

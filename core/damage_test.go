@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/view/storage"
 )
 

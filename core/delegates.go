@@ -4,8 +4,8 @@ import (
 	"context"
 	"net"
 
-	"github.com/quorate/quorate/core/delegate"
-	"github.com/quorate/quorate/core/server"
+	"github.com/quorate/quorate/core/kafka/server"
+	"github.com/quorate/quorate/core/ops/delegate"
 )
 
 // buildDelegates lets the node act for the people who use its console.

@@ -18,11 +18,11 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/core/auth"
-	"github.com/quorate/quorate/core/delegate"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/server"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/kafka/server"
+	"github.com/quorate/quorate/core/ops/delegate"
 )
 
 var (

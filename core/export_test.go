@@ -5,10 +5,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/core/delegate"
-	"github.com/quorate/quorate/core/history"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // Replicas lets tests append as coordinators do.

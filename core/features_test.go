@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // A new cluster is at the newest level, and clients see that with an epoch that never decreases (KIP-584).

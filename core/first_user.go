@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/auth"
-	"github.com/quorate/quorate/core/controller"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 

@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/core/delegate"
-	"github.com/quorate/quorate/core/history"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/history"
 )
 
 // buildHistory lets the node report rates and lag for the whole cluster.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/identity"
-	"github.com/quorate/quorate/core/server"
+	"github.com/quorate/quorate/core/kafka/server"
+	"github.com/quorate/quorate/core/node/identity"
 )
 
 // Identity describes the node to package identity.

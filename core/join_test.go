@@ -15,10 +15,10 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/interbroker"
-	"github.com/quorate/quorate/core/membership"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/observer"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/observer"
 )
 
 // freeAddress returns an address that nothing listens on.

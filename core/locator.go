@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/locator"
+	"github.com/quorate/quorate/core/cluster/locator"
 )
 
 // buildLocator lets the members of the metadata log find each other at new addresses.

@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/chain"
-	"github.com/quorate/quorate/core/interbroker"
-	"github.com/quorate/quorate/core/membership"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/observer"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/observer"
 )
 
 // Observer is what a node provides to a broker that starts without a replica of the metadata log.

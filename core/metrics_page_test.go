@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 const metricsPage = "../docs/operations/metrics.md"

@@ -7,10 +7,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/core/delegate"
-	"github.com/quorate/quorate/core/exporter"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/exporter"
 )
 
 // Metrics configures the metrics that name topics and groups.

@@ -12,9 +12,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 // scraped is a pair with admin listeners, two topics and two groups.

@@ -3,7 +3,7 @@ package core
 import (
 	"testing"
 
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 func TestFailedAttempts(t *testing.T) {

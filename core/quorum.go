@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/controller"
-	"github.com/quorate/quorate/core/interbroker"
-	"github.com/quorate/quorate/core/membership"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/protocol"
 )
 

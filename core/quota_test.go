@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/cluster/acl"
 )
 
 // setQuota sets a quota, or removes it if the rate is 0.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol/record"
 )
 

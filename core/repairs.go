@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/quorate/quorate/core/controller"
-	"github.com/quorate/quorate/core/interbroker"
-	"github.com/quorate/quorate/core/replica/repair"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/replication/replica/repair"
 )
 
 // buildRepairs lets damaged replicas reach the other replicas and the controller.

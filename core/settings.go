@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/server"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/kafka/server"
 )
 
 // configure applies dynamic settings to the servers. Package replica looks up its settings

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/protocol"
 )
 

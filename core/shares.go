@@ -1,13 +1,13 @@
 package core
 
 import (
-	"github.com/quorate/quorate/core/group"
-	"github.com/quorate/quorate/core/interbroker"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/replica"
-	"github.com/quorate/quorate/core/settings"
-	"github.com/quorate/quorate/core/share"
-	"github.com/quorate/quorate/core/share/progress"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/coordinator/group"
+	"github.com/quorate/quorate/core/coordinator/share"
+	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // buildShares connects the partitions that this broker leads to the coordinators of share groups.

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/protocol"
 )
 

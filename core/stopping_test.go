@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/controller"
+	"github.com/quorate/quorate/core/cluster/controller"
 )
 
 // TestStoppingIsNotReady checks that /readyz keeps clients away from a node that is handing over its partitions, which

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/core/loglet"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/view/replication"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core/loglet"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/settings"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/view/replication"
 )
 

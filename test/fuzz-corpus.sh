@@ -2,7 +2,7 @@
 # Copies the inputs in Go's fuzz cache that add coverage to testdata/fuzz, smallest first. Existing inputs are kept.
 # Run it after a long fuzzing session:
 #
-#   FUZZ=600 test/fuzz.sh ./core/log && test/fuzz-corpus.sh ./core/log
+#   FUZZ=600 test/fuzz.sh ./core/storage/log && test/fuzz-corpus.sh ./core/storage/log
 #
 # The fuzzing engine decides: with GODEBUG=fuzzdebug=1 it reports the new coverage of each seed input.
 # Inputs above 8 KiB are skipped.

@@ -2,7 +2,7 @@
 # Runs every fuzzer, two at a time, starting from the inputs in testdata/fuzz. FUZZ is the number of seconds for each
 # main fuzzer (see below): one per kind of file or frame that a client or disk can corrupt. The others get a tenth of
 # that, or are skipped with -main, since building them takes minutes. To fuzz one package for longer, run
-# `FUZZ=600 test/fuzz.sh ./core/log`. test/fuzz-corpus.sh saves the inputs that a long run finds.
+# `FUZZ=600 test/fuzz.sh ./core/storage/log`. test/fuzz-corpus.sh saves the inputs that a long run finds.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
@@ -19,12 +19,12 @@ if [ "${1:-}" = -main ]; then only=main; shift; fi
 main=(
   "./protocol FuzzParseRequest"         # frames: header and body of every request
   "./protocol/record FuzzBatch"         # record batches
-  "./core/log FuzzIndex"                # offset and time index
-  "./core/log FuzzRecovery"             # a partition's log after a crash: arbitrary files
-  "./core/log FuzzDamage"               # a partition's log after a clean close: some bytes changed
-  "./core/wal/ring FuzzRing"            # both cases for the commit log and its checkpoint
-  "./core/wal/ring FuzzDamage"
-  "./core/replica FuzzDecodeCheckpoint" # the high watermark checkpoint
+  "./core/storage/log FuzzIndex"                # offset and time index
+  "./core/storage/log FuzzRecovery"             # a partition's log after a crash: arbitrary files
+  "./core/storage/log FuzzDamage"               # a partition's log after a clean close: some bytes changed
+  "./core/storage/wal/ring FuzzRing"            # both cases for the commit log and its checkpoint
+  "./core/storage/wal/ring FuzzDamage"
+  "./core/replication/replica FuzzDecodeCheckpoint" # the high watermark checkpoint
 )
 all=$logs/all jobs=$logs/jobs
 grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9]*' . | sed -E 's|/[^/]*:func | |' >"$all"

@@ -160,7 +160,7 @@ cross_compile() {
 }
 
 # The storage packages, and the others in which the build tag portable selects a fallback.
-portable=(./core/wal/... ./core/log/... ./core/datadir ./consensus/sdk/seglog ./consensus/sdk/datadir ./cmd/quorate/scratch ./cmd/quorate/compare)
+portable=(./core/storage/wal/... ./core/storage/log/... ./core/node/datadir ./consensus/sdk/seglog ./consensus/sdk/datadir ./cmd/quorate/scratch ./cmd/quorate/compare)
 
 build_portable() { $GO build -tags portable -o bin/portable/quorate ./cmd/server; }
 

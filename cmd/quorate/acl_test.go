@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
 )
 
 func TestACLsApplyToEveryoneNamed(t *testing.T) {

@@ -20,11 +20,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/cmd/quorate/acl"
 	"github.com/quorate/quorate/cmd/quorate/aside"
 	"github.com/quorate/quorate/cmd/quorate/bench"
 	"github.com/quorate/quorate/cmd/quorate/broker"
-	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/cluster"
 	"github.com/quorate/quorate/cmd/quorate/compare"
 	"github.com/quorate/quorate/cmd/quorate/config"
@@ -37,7 +38,6 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/produce"
 	"github.com/quorate/quorate/cmd/quorate/quota"
 	"github.com/quorate/quorate/cmd/quorate/scratch"
-	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/cmd/quorate/setup"
 	"github.com/quorate/quorate/cmd/quorate/topic"
 	"github.com/quorate/quorate/cmd/quorate/txn"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/kafka"
-	"github.com/quorate/quorate/cmd/quorate/node/nodetest"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/node/nodetest"
 )
 
 // session runs command lines in this process, against a broker of its own.

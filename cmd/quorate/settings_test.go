@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
 )
 
 func TestTopicAlter(t *testing.T) {

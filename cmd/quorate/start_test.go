@@ -15,13 +15,13 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/cmd/quorate/catalog"
-	"github.com/quorate/quorate/cmd/quorate/node"
-	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 // Any config that validates must start. Every setting is tried with values around all limits, and each accepted value

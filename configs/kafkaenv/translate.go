@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/core/settings"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 // Translation is what an environment asks for.

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"context"
 
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // Partition is what a shard needs from a partition that this broker leads.

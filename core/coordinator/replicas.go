@@ -3,8 +3,8 @@ package coordinator
 import (
 	"context"
 
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 )
 

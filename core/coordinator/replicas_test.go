@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol/record"
 )
 

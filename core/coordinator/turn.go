@@ -3,7 +3,7 @@ package coordinator
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol/record"
 )
 

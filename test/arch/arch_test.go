@@ -38,13 +38,13 @@ func TestLayers(t *testing.T) {
 		from, to string
 		want     bool
 	}{
-		{"core/replica", "core/wal", false},
-		{"core/wal", "core/replica", true},
-		{"core/wal", "core/log", true},
-		{"core/log/producer", "core/log", true},
-		{"core/log", "core/metadata", true}, // packages in one layer may not import each other
-		{"core", "core/api", false},
-		{"core/api", "core", true},
+		{"core/replication/replica", "core/storage/wal", false},
+		{"core/storage/wal", "core/replication/replica", true},
+		{"core/storage/wal", "core/storage/log", true},
+		{"core/storage/log/producer", "core/storage/log", true},
+		{"core/storage/log", "core/cluster/metadata", true}, // packages in one layer may not import each other
+		{"core", "core/kafka/api", false},
+		{"core/kafka/api", "core", true},
 		{"plugins/solo", "consensus/sdk", false},
 		{"plugins/solo", "consensus", false},
 		{"consensus/sdk", "plugins/solo", true},
@@ -53,11 +53,11 @@ func TestLayers(t *testing.T) {
 		{"cmd/quorate", "core", false},
 		{"cmd/quorate", "cmd/quorate/topic", false},
 		{"cmd/quorate/topic", "cmd/quorate/group", true},
-		{"cmd/quorate/server", "cmd/quorate/kafka", true},
-		{"core/admin", "core/view/health", false},
+		{"cmd/internal/server", "cmd/internal/kafka", true},
+		{"core/ops/admin", "core/view/health", false},
 		{"configs", "cmd/quorate", true},
 		{"test/cluster", "cmd/quorate", false},
-		{"core/api", "net/http", false},
+		{"core/kafka/api", "net/http", false},
 	}
 	for _, tt := range tests {
 		if got := breaksLayering(tt.from, tt.to); got != tt.want {
@@ -69,8 +69,8 @@ func TestLayers(t *testing.T) {
 // A tree on disk with one violation of each kind is read and reported.
 func TestReadsTheTree(t *testing.T) {
 	root := t.TempDir()
-	write(t, filepath.Join(root, "core/wal/wal.go"), "package wal\n\nimport _ \""+Module+"/core/api\"\n")
-	write(t, filepath.Join(root, "core/api/api.go"), "// Package api is commented.\npackage api\n")
+	write(t, filepath.Join(root, "core/storage/wal/wal.go"), "package wal\n\nimport _ \""+Module+"/core/kafka/api\"\n")
+	write(t, filepath.Join(root, "core/kafka/api/api.go"), "// Package api is commented.\npackage api\n")
 	write(t, filepath.Join(root, "elsewhere/go.mod"), "module x\n")
 	write(t, filepath.Join(root, "elsewhere/x.go"), "package x\n")
 	tree, err := Read(root)
@@ -78,13 +78,13 @@ func TestReadsTheTree(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := strings.Join(Check(tree), "\n")
-	for _, want := range []string{"core/wal must not import core/api", "core/wal: 0 package comments"} {
+	for _, want := range []string{"core/storage/wal must not import core/kafka/api", "core/storage/wal: 0 package comments"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %q, want it to contain %q", got, want)
 		}
 	}
-	if strings.Contains(got, "elsewhere") || strings.Contains(got, "core/api: ") {
-		t.Errorf("got %q, want nothing about elsewhere or core/api", got)
+	if strings.Contains(got, "elsewhere") || strings.Contains(got, "core/kafka/api: ") {
+		t.Errorf("got %q, want nothing about elsewhere or core/kafka/api", got)
 	}
 }
 

@@ -28,32 +28,33 @@ var layers = []struct {
 	packages []string
 }{
 	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}},
-	{0.3, []string{"core/settings", "core/acl", "core/quota", "core/view/failure", "core/view/phrase", "core/view/replication", "core/view/storage", "core/view/switching"}},
-	{0.35, []string{"core/wal/disk", "core/wal/hugepage", "core/log/producer", "core/log/compaction", "core/view"}},
-	{0.4, []string{"core/view/records", "core/wal", "core/log/logfile", "core/log/filecache", "core/log/pagecache"}},
-	{0.5, []string{"core/log", "core/metadata", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/sdk/groups", "consensus/sdk/metrics", "consensus/consensustest/links", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/metadata/metadatapb"}},
-	{0.6, []string{"core/election"}},
-	{0.65, []string{"core/aside"}},
-	{0.7, []string{"core/share/progress", "core/chain", "core/loglet"}},
-	{1, []string{"core/datadir", "core/replica", "core/telemetry", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot", "consensus/sdk/seglog", "consensus/sdk/peers"}},
-	{1.5, []string{"core/locator", "consensus/sdk/logstore"}},
-	{2, []string{"core/coordinator", "core/controller", "consensus/sdk", "consensus/host", "consensus/consensustest"}},
-	{2.5, []string{"core/observer", "consensus/sdk/replicated"}},
-	{3, []string{"core/membership", "core/group", "core/share", "core/txn"}},
-	{3.5, []string{"core/server"}},
-	{3.6, []string{"core/delegate", "core/identity"}},
-	{3.7, []string{"core/history"}},
-	{3.8, []string{"core/exporter"}},
-	{4, []string{"core/api", "core/admin"}},
-	{4.6, []string{"core/console/frame"}},
-	{4.8, []string{"core/console"}}, // and its sections, which do not import each other
+	{0.3, []string{"core/cluster/settings", "core/cluster/acl", "core/cluster/quota", "core/view/failure", "core/view/phrase", "core/view/replication", "core/view/storage", "core/view/switching"}},
+	{0.35, []string{"core/cluster/balance", "core/storage/disk", "core/storage/hugepage", "core/storage/log/producer", "core/storage/log/compaction", "core/view"}},
+	{0.4, []string{"core/view/records", "core/storage/wal", "core/storage/log/logfile", "core/storage/log/filecache", "core/storage/log/pagecache"}},
+	{0.5, []string{"core/storage/log", "core/cluster/metadata", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/sdk/groups", "consensus/sdk/metrics", "consensus/consensustest/links", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/cluster/metadata/metadatapb"}},
+	{0.6, []string{"core/cluster/election"}},
+	{0.65, []string{"core/storage/aside"}},
+	{0.7, []string{"core/coordinator/share/progress", "core/cluster/chain", "core/replication/loglet"}},
+	{1, []string{"core/node/datadir", "core/replication/replica", "core/kafka/telemetry", "core/cluster/auth", "core/cluster/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot", "consensus/sdk/seglog", "consensus/sdk/peers"}},
+	{1.5, []string{"core/cluster/locator", "consensus/sdk/logstore"}},
+	{2, []string{"core/coordinator", "core/cluster/controller", "consensus/sdk", "consensus/host", "consensus/consensustest"}},
+	{2.5, []string{"core/cluster/observer", "consensus/sdk/replicated"}},
+	{3, []string{"core/cluster/membership", "core/coordinator/group", "core/coordinator/share", "core/coordinator/txn"}},
+	{3.5, []string{"core/kafka/server"}},
+	{3.6, []string{"core/ops/delegate", "core/node/identity"}},
+	{3.7, []string{"core/ops/history"}},
+	{3.8, []string{"core/ops/exporter"}},
+	{4, []string{"core/kafka/api", "core/ops/admin"}},
+	{4.6, []string{"core/ops/console/frame"}},
+	{4.8, []string{"core/ops/console"}}, // and its sections, which do not import each other
 	{5, []string{"core", "plugins"}},
 	{5.9, []string{"configs/kafkaenv"}},
-	{6, []string{"configs", "test/lab", "cmd/quorate/checksum"}},
-	{6.1, []string{"cmd/quorate/cli", "cmd/quorate/certificates", "cmd/quorate/scratch", "cmd/quorate/load", "cmd/quorate/doctor", "cmd/quorate/restore", "cmd/quorate/backup"}},
-	{6.2, []string{"cmd/quorate/node", "cmd/quorate/output", "cmd/quorate/login", "cmd/quorate/workbench"}},
-	{6.3, []string{"cmd/quorate/server", "cmd/quorate/kafka", "cmd/quorate/node/nodetest"}},
-	{6.4, []string{"cmd/quorate/adminclient", "cmd/quorate/catalog", "cmd/quorate/offline", "cmd/quorate/mover"}},
+	{6, []string{"configs", "cmd/lab", "cmd/internal/checksum"}},
+	{6.1, []string{"cmd/internal/cli", "core/node/certificates", "cmd/quorate/scratch", "cmd/lab/load", "cmd/internal/doctor", "core/node/restore", "core/node/backup"}},
+	{6.2, []string{"core/node", "cmd/internal/output", "cmd/internal/login", "cmd/internal/workbench"}},
+	{6.3, []string{"cmd/internal/server", "cmd/internal/kafka", "core/node/nodetest"}},
+	{6.4, []string{"cmd/internal/adminclient", "cmd/internal/catalog", "cmd/quorate/offline", "cmd/internal/mover"}},
+	{6.5, []string{"cmd/lab/workload"}},
 	{7, []string{"cmd"}}, // the nouns of the command line, which do not import each other
 	{8, []string{"test"}},
 }
@@ -61,8 +62,8 @@ var layers = []struct {
 // sameLayer lists the permitted imports within a layer.
 var sameLayer = [][2]string{
 	{"protocol/record", "protocol"},
-	{"core/metadata", "core/metadata/metadatapb"},
-	{"core/wal/disk/disktest", "core/wal/disk"},
+	{"core/cluster/metadata", "core/cluster/metadata/metadatapb"},
+	{"core/storage/disk/disktest", "core/storage/disk"},
 	{"consensus/host", "consensus/sdk"},
 	{"consensus/consensustest", "consensus/host"}, // the kit drives backends through the client that the broker uses
 	{"test/sim/cluster", "test/sim/shim"},         // the simulation pauses a broker at the locks that it is compiled with
@@ -73,7 +74,7 @@ var Rules = []Rule{{
 	Name:    "layers",
 	Because: "a package imports lower layers only, so that data flows one way and every package can be read without those above it",
 	Forbids: breaksLayering,
-	Example: [2]string{"core/wal", "core/replica"},
+	Example: [2]string{"core/storage/wal", "core/replication/replica"},
 }, {
 	Name:    "protocol stands alone",
 	Because: "the wire protocol must be readable on its own",
@@ -90,40 +91,42 @@ var Rules = []Rule{{
 	Name:    "core sees the contract only",
 	Because: "the core runs in tests without files or processes, and knows no backend; it shares only small helpers with the SDK (consensus/sdk/datadir, lobby, tlsalert and watched)",
 	Forbids: func(from, to string) bool {
-		return under(from, "core") && (strings.HasPrefix(to, "consensus/") && !slices.Contains(sharedWithCore, to) || under(to, "configs") || under(to, "plugins"))
+		return under(from, "core") && !under(from, "core/node") && (strings.HasPrefix(to, "consensus/") && !slices.Contains(sharedWithCore, to) || under(to, "configs") || under(to, "plugins"))
 	},
-	Example: [2]string{"core/controller", "consensus/host"},
+	Example: [2]string{"core/cluster/controller", "consensus/host"},
 }, {
 	Name:    "plugins build elsewhere",
 	Because: "a plugin must build outside this repository; what it replicates is opaque to it",
 	Forbids: func(from, to string) bool {
 		return under(from, "plugins") && (under(to, "core") || under(to, "protocol") || under(to, "configs") || under(to, "consensus/host"))
 	},
-	Example: [2]string{"plugins/etcdraft", "core/metadata"},
+	Example: [2]string{"plugins/etcdraft", "core/cluster/metadata"},
 	Tests:   true,
 }, {
 	Name:    "only the scaffold carries sources",
 	Because: "the package at the root embeds a megabyte of sources, which the server executable must not contain",
 	Forbids: func(from, to string) bool { return to == "." && from != "cmd/quorate/plugin" },
-	Example: [2]string{"cmd/quorate/server", "."},
+	Example: [2]string{"cmd/internal/server", "."},
 }, {
 	Name:    "the server does not know the APIs",
 	Because: "server calls a Handler that it declares; api implements it",
-	Forbids: func(from, to string) bool { return from == "core/server" && to == "core/api" },
-	Example: [2]string{"core/server", "core/api"},
+	Forbids: func(from, to string) bool { return from == "core/kafka/server" && to == "core/kafka/api" },
+	Example: [2]string{"core/kafka/server", "core/kafka/api"},
 	Tests:   true,
 }, {
 	Name:    "handlers go through replica",
 	Because: "leadership, epochs and acknowledgements are decided in replica; a handler that wrote to the log itself would bypass them",
-	Forbids: func(from, to string) bool { return from == "core/api" && (to == "core/log" || to == "core/wal") },
-	Example: [2]string{"core/api", "core/log"},
+	Forbids: func(from, to string) bool {
+		return from == "core/kafka/api" && (to == "core/storage/log" || to == "core/storage/wal")
+	},
+	Example: [2]string{"core/kafka/api", "core/storage/log"},
 }, {
 	Name:    "the log knows batches, not requests",
 	Because: "stored data and metadata must not depend on the shape of a request",
 	Forbids: func(from, to string) bool {
-		return (under(from, "core/log") || from == "core/wal" || from == "core/metadata") && to == "github.com/twmb/franz-go/pkg/kmsg"
+		return (under(from, "core/storage/log") || from == "core/storage/wal" || from == "core/cluster/metadata") && to == "github.com/twmb/franz-go/pkg/kmsg"
 	},
-	Example: [2]string{"core/metadata", "github.com/twmb/franz-go/pkg/kmsg"},
+	Example: [2]string{"core/cluster/metadata", "github.com/twmb/franz-go/pkg/kmsg"},
 }, {
 	Name:    "one place speaks to plugins",
 	Because: "only sdk, host and internal/wire know how to talk to plugins",
@@ -141,7 +144,7 @@ var Rules = []Rule{{
 	Forbids: func(from, to string) bool {
 		return under(from, "core/view") && ours(to) && !under(to, "core/view") && to != "protocol/record" // the format of what a client fetches
 	},
-	Example: [2]string{"core/view", "core/acl"},
+	Example: [2]string{"core/view", "core/cluster/acl"},
 }, {
 	Name:    "views do not print",
 	Because: "the command line and a web page show the same views, each in its own form",
@@ -153,7 +156,7 @@ var Rules = []Rule{{
 	Name:    "logic knows no flags",
 	Because: "the core, and what rewrites a stopped node's metadata, must be readable and testable without a command line",
 	Forbids: func(from, to string) bool {
-		return under(to, "github.com/spf13") && (under(from, "core") || slices.Contains([]string{"cmd/quorate/offline", "cmd/quorate/restore", "cmd/quorate/backup"}, from))
+		return under(to, "github.com/spf13") && (under(from, "core") || slices.Contains([]string{"cmd/quorate/offline", "core/node/restore", "core/node/backup"}, from))
 	},
 	Example: [2]string{"cmd/quorate/offline", "github.com/spf13/cobra"},
 }}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/lab/load"
 )
 
 const recordBytes = load.RecordBytes

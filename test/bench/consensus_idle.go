@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/lab/load"
 )
 
 // consensusIdle moves one topic with many idle partitions from mechanism to mechanism, because creating a topic for

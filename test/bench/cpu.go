@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/load"
 )
 
 // cpuOf returns the CPU time that the servers and their plugins use while run does.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 // Scripts that kill and start the nodes of a cluster with consensus topics.

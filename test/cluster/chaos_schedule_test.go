@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // fault is one way to disrupt a cluster. It lasts until repair is called, or is instantaneous if it has no repair.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 var churnTime = flag.Duration("churn", 20*time.Second, "how long members join and leave each group of TestGroupChurn")

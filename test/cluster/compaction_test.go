@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 var dumpedRecord = regexp.MustCompile(`(?m)^\| offset: \d+ .* key: "([^"]*)" payload: "([^"]*)"$`)

@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view/storage"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // operate runs a command against the running brokers, and returns its output.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/test/lab"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 // withLearners is the backend on which the members of a backend with fixed members are changed.

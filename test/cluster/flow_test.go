@@ -10,7 +10,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // flowPartitions gives each of three nodes two partitions to lead, so that partitions share a group.

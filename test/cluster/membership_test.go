@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/admin"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 var replaceSeed = flag.Uint64("replace-seed", 0, "decides the order in which TestReplaceEveryNode replaces the nodes; 0 picks a random order")

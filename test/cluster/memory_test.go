@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // TestMemoryIsBounded sends a real broker wide produce requests over a hundred connections, while consumers fetch

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core/settings"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 // lastSource is a hook that remembers which broker sent the latest batch.

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/core/datadir"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 // threeCopies are the settings of a cluster of any size from three.

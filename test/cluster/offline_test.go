@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/core/datadir"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 // offline runs a `quorate consensus` command on stopped nodes, all at once. Each must exit with code and print want.

@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/quorate/backup"
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/backup"
 )
 
 // savedOnLoglets waits until every topic is on a loglet whose members all keep up, and leaves a backup of that state

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // fixed is the kind of puppet that has fixed members, no transfer of leadership, and ballots for terms.

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // In a healthy cluster, any node can create topics, records reach every disk, clients are redirected to the right node,

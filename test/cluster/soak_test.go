@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 var soakTime = flag.Duration("soak", 0, "how long TestSoak loads each backend; 0 skips it")

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/backup"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/node/backup"
 )
 
 // onEachBackend creates a topic for each backend, named after it, and returns workloads on them.

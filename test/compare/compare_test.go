@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/quorate/compare"
-	"github.com/quorate/quorate/test/lab"
 )
 
 var binary string

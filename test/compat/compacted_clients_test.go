@@ -14,7 +14,7 @@ import (
 
 	"github.com/segmentio/kafka-go"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // reader returns the records that a client reads from partition 0 of a topic, as key=value.

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol/record"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // Many clients never move past a response without records. So a fetch at the beginning of a

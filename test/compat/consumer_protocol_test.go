@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // The Java client with group.protocol=consumer (KIP-848) takes over the offsets of a classic group and

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // startKafka runs one node of Apache Kafka until the test ends, and returns its address.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // probe is a member that speaks the protocol by hand, on a connection of its own to a target with one node.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // shareSettings make the scenarios quick on Kafka and Quorate alike. Locks last long unless a scenario shortens them.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol/record"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core/console/frame"
+	"github.com/quorate/quorate/core/ops/console/frame"
 )
 
 // commit gives a group offsets in the partitions 0, 1, ... of a topic, until the test ends.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/quorate/quorate/core/console"
+	"github.com/quorate/quorate/core/ops/console"
 )
 
 // walked holds the requests of all browsers that succeeded.

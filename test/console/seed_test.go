@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // markup opens a dialog, or loads from another host, wherever a page does not treat it as text.

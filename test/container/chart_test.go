@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 const (

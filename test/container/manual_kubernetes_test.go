@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // withAPIServer gives a machine a Kubernetes API server without nodes, a registry, and the files of a secure cluster.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // TestFailedSyncMovesLeaders fails a commit log sync on one of three nodes. The node exits with the matching code and

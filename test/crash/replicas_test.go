@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // TestReplicasLosePower cuts the power of one, two and all of three nodes in turn, under load. One topic stays on the

@@ -28,8 +28,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
-	"github.com/quorate/quorate/test/lab"
 )
 
 type section = map[string]any

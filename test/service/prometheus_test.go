@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // Prometheus scrapes three nodes with the documented configuration and the shipped rules, unchanged.

@@ -33,7 +33,7 @@ type compoundGuard struct {
 	edits       []string
 }
 
-// switchGuards uphold the invariants in core/chain/DESIGN.md. The sweep tests them.
+// switchGuards uphold the invariants in core/cluster/chain/DESIGN.md. The sweep tests them.
 var switchGuards = []compoundGuard{
 	// One generation may change the image.
 	{"nothing changes during a freeze", "when copy", []string{
@@ -65,7 +65,7 @@ var switchGuards = []compoundGuard{
 	}},
 }
 
-// logletGuards uphold the invariants in core/loglet/DESIGN.md. The seeds test them.
+// logletGuards uphold the invariants in core/replication/loglet/DESIGN.md. The seeds test them.
 var logletGuards = []compoundGuard{
 	// Acknowledged means on the disks of a majority.
 	{"an acknowledgement waits for the backend", "with moves", []string{"return reached >= a.End, nil", "return reached >= a.End || OFF, nil"}},

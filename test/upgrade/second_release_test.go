@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // The samples of the second release start with their own config files and hold everything that

@@ -19,7 +19,7 @@ import (
 
 const (
 	// chartLibrary is the only code in the executables that is not a Go module. Its first line has its version.
-	chartLibrary = "core/console/frame/static/uplot/uPlot.iife.min.js"
+	chartLibrary = "core/ops/console/frame/static/uplot/uPlot.iife.min.js"
 	// rootsModule is the source of the image's root certificates.
 	rootsModule = "golang.org/x/crypto/x509roots/fallback"
 )

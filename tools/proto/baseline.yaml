@@ -1436,7 +1436,7 @@ file:
     bufExtension:
       isImport: false
       isSyntaxUnspecified: false
-  - name: core/metadata/metadatapb/records.proto
+  - name: core/cluster/metadata/metadatapb/records.proto
     package: quorate.metadata.v1
     messageType:
       - name: RecordBatch
@@ -2332,7 +2332,7 @@ file:
             type: TYPE_INT32
             jsonName: partitionEpoch
     options:
-      goPackage: github.com/quorate/quorate/core/metadata/metadatapb
+      goPackage: github.com/quorate/quorate/core/cluster/metadata/metadatapb
     syntax: proto3
     bufExtension:
       isImport: false

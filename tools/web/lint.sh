@@ -15,11 +15,11 @@ modules=bin/web/node_modules
 # Scripts import each other by the addresses that they are served at: static/SECTION/FILE.
 rm -rf bin/web/static
 mkdir bin/web/static
-for dir in core/console/*/static; do
+for dir in core/ops/console/*/static; do
   cp -R "$dir" bin/web/static/"$(basename "$(dirname "$dir")")"
 done
 $modules/.bin/tsc --project tools/web
-$modules/.bin/oxlint --deny-warnings --config tools/web/oxlint.json core/console/*/static/*.js
+$modules/.bin/oxlint --deny-warnings --config tools/web/oxlint.json core/ops/console/*/static/*.js
 for file in LICENSE dist/uPlot.iife.min.js dist/uPlot.min.css; do
-  cmp $modules/uplot/$file core/console/frame/static/uplot/"$(basename $file)"
+  cmp $modules/uplot/$file core/ops/console/frame/static/uplot/"$(basename $file)"
 done

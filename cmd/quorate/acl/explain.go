@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/kafka"
-	"github.com/quorate/quorate/cmd/quorate/login"
-	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/internal/login"
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/view/failure"
 )
 

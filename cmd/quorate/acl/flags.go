@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/login"
-	"github.com/quorate/quorate/cmd/quorate/output"
-	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/login"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/cluster/acl"
 )
 
 // ruleFlags identify the rules or the request that an acl command applies to.

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/cmd/internal/kafka"
 )
 
 func newList(conn *kafka.Connection) *cobra.Command {

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"log/slog"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/core/aside"
-	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/view/storage"
-	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // directory is a node's data directory. Only a removal locks it, so a read-only copy can be listed and read.

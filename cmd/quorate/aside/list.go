@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 

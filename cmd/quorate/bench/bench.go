@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/bench/workload"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/kafka"
-	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/cmd/lab/workload"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/phrase"
 )

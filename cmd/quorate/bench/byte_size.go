@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
 )
 
 // byteSize is a flag for a number of bytes: 1000, 64KiB, 1MiB.

@@ -3,8 +3,8 @@ package bench
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/bench/workload"
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/lab/workload"
 )
 
 func newEndToEnd() *cobra.Command {

@@ -3,10 +3,10 @@ package bench
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/bench/workload"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/kafka"
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/workload"
 )
 
 // produceFlags are the flags of workloads that produce.

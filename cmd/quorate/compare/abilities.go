@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/cmd/quorate/catalog"
+	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 )
 

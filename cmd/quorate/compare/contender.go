@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/quorate/catalog"
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 )

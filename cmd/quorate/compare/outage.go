@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/load"
 )
 
 // outageRate is the load's rate during outages, high enough to measure a gap to within a few milliseconds.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/lab/load"
 )
 
 // sideBySide is the largest number of trials that run at the same time: all scenarios on three backends. Trials mostly

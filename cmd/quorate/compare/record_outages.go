@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // Measures names these durations in its labels.

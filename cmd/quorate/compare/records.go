@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/test/lab"
 )
 
 const (

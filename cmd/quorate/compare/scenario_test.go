@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/catalog"
+	"github.com/quorate/quorate/cmd/internal/catalog"
 )
 
 func TestTopologies(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest/links"
 )

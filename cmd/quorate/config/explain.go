@@ -3,9 +3,9 @@ package config
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/output"
-	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/configs"
 )
 

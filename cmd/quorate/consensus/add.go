@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/adminclient"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 func newAdd(nodes *adminclient.Nodes) *cobra.Command {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/adminclient"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 

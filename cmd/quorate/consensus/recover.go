@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/cmd/quorate/offline"
-	"github.com/quorate/quorate/cmd/quorate/output"
 )
 
 // confirmFlag lets scripts answer the second confirmation prompt.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/cmd/quorate/offline"
-	"github.com/quorate/quorate/cmd/quorate/output"
 )
 
 // dryRunWait is how long a dry run waits for the other nodes by default.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/adminclient"
-	"github.com/quorate/quorate/cmd/quorate/backup"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/node/backup"
 )
 
 func newSnapshotSave(nodes *adminclient.Nodes) *cobra.Command {

@@ -6,8 +6,8 @@ import (
 	"io"
 	"slices"
 
-	"github.com/quorate/quorate/cmd/quorate/output"
-	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/switching"
 )
 

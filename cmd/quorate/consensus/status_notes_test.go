@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/switching"
 )
 

@@ -3,7 +3,7 @@ package consensus
 import (
 	"testing"
 
-	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/core/ops/admin"
 )
 
 func TestPeerState(t *testing.T) {

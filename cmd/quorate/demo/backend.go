@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // Plugin describes a backend that is not built in.

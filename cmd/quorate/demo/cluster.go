@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
-	"github.com/quorate/quorate/test/lab"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/load"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // replicateWith does what an operator would: it gives the nodes the backend, and changes the topic's setting.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/switching"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // blockedTimeout is how long a switch may be held up. The nodes need a moment to check the backend and to tell the

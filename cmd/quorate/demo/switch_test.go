@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/switching"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/cmd/quorate/load"
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/core/view/replication"
-	"github.com/quorate/quorate/test/lab"
 )
 
 // condition is what the demo has done to a node.

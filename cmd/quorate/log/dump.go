@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/core/log/inspect"
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/log/inspect"
 	"github.com/quorate/quorate/core/view/failure"
-	"github.com/quorate/quorate/core/wal/disk"
 )
 
 func newDump() *cobra.Command {

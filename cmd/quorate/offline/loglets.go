@@ -8,12 +8,12 @@ import (
 	"os"
 	"slices"
 
-	"github.com/quorate/quorate/cmd/quorate/node"
-	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/configs"
-	"github.com/quorate/quorate/core/datadir"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // checkLoglets refuses an import that would set the loglets back. The backends' logs for topics stay in use, and they

@@ -9,15 +9,15 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/backup"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/node"
-	"github.com/quorate/quorate/cmd/quorate/restore"
+	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/datadir"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/restore"
+	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // Recovery starts a new metadata log from what is left after the loss of a majority. This node is its only voter.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/backup"
-	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/configs"
-	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 

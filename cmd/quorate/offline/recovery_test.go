@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/quorate/quorate/core/chain"
-	"github.com/quorate/quorate/core/datadir"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 func TestRecoveredBrokersAreFenced(t *testing.T) {

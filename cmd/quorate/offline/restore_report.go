@@ -6,9 +6,9 @@ import (
 	"io"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/quorate/backup"
-	"github.com/quorate/quorate/cmd/quorate/output"
-	"github.com/quorate/quorate/cmd/quorate/restore"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/restore"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 

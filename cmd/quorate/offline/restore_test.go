@@ -4,8 +4,8 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/restore"
-	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/restore"
 )
 
 // An interrupted restore ends the same way on every node: committed if any node has committed it.

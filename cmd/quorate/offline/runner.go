@@ -4,7 +4,7 @@
 // The backend and the generation of a node's log come from its data directory, and only an import takes its target
 // from the config file. A new log is always generation 0.
 //
-// No operation deletes the former log. Package restore decides what a restore changes, and core/datadir switches
+// No operation deletes the former log. Package restore decides what a restore changes, and core/node/datadir switches
 // between logs safely. Errors carry the exit code of the command.
 package offline
 
@@ -16,15 +16,15 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/backup"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/node"
-	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/datadir"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 // Runner runs a stopped node's backend without its broker.

@@ -14,13 +14,13 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/backup"
-	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/chain"
-	"github.com/quorate/quorate/core/datadir"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 // survivor is what is left of the metadata log on one node's disk.

@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/chain"
-	"github.com/quorate/quorate/core/datadir"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 // stopped is a node that is not running. Its config file may wish for another backend than its data has.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/catalog"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/doctor"
-	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/doctor"
+	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus/host"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/cmd/quorate/catalog"
+	"github.com/quorate/quorate/cmd/internal/catalog"
 )
 
 func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {

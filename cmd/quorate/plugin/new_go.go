@@ -15,7 +15,7 @@ import (
 	"golang.org/x/mod/module"
 
 	"github.com/quorate/quorate"
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/plugins/examples"
 	"github.com/quorate/quorate/plugins/solo"
 )

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus/consensuspb"
 	"github.com/quorate/quorate/plugins/examples"
 )

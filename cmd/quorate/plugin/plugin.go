@@ -4,8 +4,8 @@ package plugin
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/server"
 )
 
 // NewCommand returns `quorate plugin`.

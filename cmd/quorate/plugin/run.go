@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/catalog"
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/workbench"
+	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/workbench"
 	"github.com/quorate/quorate/consensus/host"
 )
 

@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/checksum"
-	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/internal/checksum"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/cmd/quorate/scratch"
-	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 	"github.com/quorate/quorate/consensus/host"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/cmd/internal/kafka"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/quorate/quorate/core/auth/pemfile"
+	"github.com/quorate/quorate/core/cluster/auth/pemfile"
 )
 
 // nodeName is the subject of every node's certificate, and a super user.

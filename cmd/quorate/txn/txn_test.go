@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/node/nodetest"
+	"github.com/quorate/quorate/core/node/nodetest"
 )
 
 // An operator ends transactions that hold up consumers: one whose producer is gone, and one that no

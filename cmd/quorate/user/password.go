@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
-	"github.com/quorate/quorate/cmd/quorate/kafka"
-	"github.com/quorate/quorate/cmd/quorate/login"
-	"github.com/quorate/quorate/cmd/quorate/output"
-	"github.com/quorate/quorate/core/auth"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/internal/login"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/cluster/auth"
 )
 
 // newPassword returns `user create` or `user passwd`.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/quorate/node/nodetest"
+	"github.com/quorate/quorate/core/node/nodetest"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/records"
 )

@@ -28,7 +28,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk"
-	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/plugins/etcdraft"
 	"github.com/quorate/quorate/plugins/hashicorpraft"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 

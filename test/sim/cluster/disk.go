@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/core/log/logfile"
-	"github.com/quorate/quorate/core/wal/disk"
-	"github.com/quorate/quorate/core/wal/disk/disktest"
-	"github.com/quorate/quorate/core/wal/ring"
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/core/storage/wal/ring"
 	"github.com/quorate/quorate/protocol/record"
 )
 

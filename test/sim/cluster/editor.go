@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // editor changes the metadata throughout a switch. Each change sets the quota of a new user, so no

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 

@@ -6,8 +6,8 @@ import (
 	"maps"
 
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/chain"
-	"github.com/quorate/quorate/core/observer"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/observer"
 )
 
 // guestHost is a fourth machine in some runs with switches or moves. It starts as an observer once the topics

@@ -5,10 +5,10 @@ import (
 	"errors"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/chain"
-	"github.com/quorate/quorate/core/identity"
-	"github.com/quorate/quorate/core/membership"
-	"github.com/quorate/quorate/core/observer"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/node/identity"
 )
 
 // seat implements identity.Directory.

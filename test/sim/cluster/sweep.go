@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/cluster/chain"
 )
 
 // trial is one case of the sweep: a switch or a move with a single fault, or a switch to a bad backend.

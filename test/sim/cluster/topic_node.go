@@ -9,8 +9,8 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/loglet"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/loglet"
+	"github.com/quorate/quorate/core/replication/loglet"
 )
 
 func (n topicNode) Groups(name string) (groups []loglet.StoredGroup, _ error) {

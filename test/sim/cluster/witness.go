@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/chain"
-	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // witness stands between one broker's process and its chain. It tells the auditor everything that

@@ -1,0 +1,167 @@
+// Package catalog finds a consensus plugin by name or path, and asks it what it is and which settings it has.
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/cmd/internal/checksum"
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/server"
+	"github.com/quorate/quorate/cmd/quorate/scratch"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/consensus/sdk"
+)
+
+// describeTimeout bounds the start of a plugin that is only asked for its description.
+const describeTimeout = 30 * time.Second
+
+// BuiltIn is the source of plugins that are in this binary.
+const BuiltIn = "built in"
+
+// Plugin describes a plugin and says where it comes from.
+type Plugin struct {
+	Name         string    `json:"name"`
+	Version      string    `json:"version"`
+	Contract     string    `json:"contract"`
+	SHA256       string    `json:"sha256"`
+	Source       string    `json:"source"` // "built in", or the path of the executable
+	Capabilities []string  `json:"capabilities"`
+	Limits       Limits    `json:"limits"`
+	Settings     []Setting `json:"settings"`
+	// UnfitForTopics says what the description lacks for carrying topics. It is empty if it lacks nothing.
+	UnfitForTopics string `json:"-"`
+	// Executable is the file that SHA256 belongs to.
+	Executable string `json:"-"`
+}
+
+// Limits are a backend's bounds; zero means that it leaves them to the SDK.
+type Limits struct {
+	Groups            uint32 `json:"max_groups"`
+	Members           uint32 `json:"max_members"`
+	ProposalBytes     uint64 `json:"max_proposal_bytes"`
+	InflightProposals uint32 `json:"max_inflight_proposals"`
+	InflightBytes     uint64 `json:"max_inflight_bytes"`
+}
+
+// Describe returns a plugin's description. A built-in plugin is found by name and queried in process. An external
+// one is started from its path, with args and env as under a broker, and its checksum is verified if configured.
+func Describe(ctx context.Context, nameOrPath string, external host.Spec) (Plugin, error) {
+	if newBackend, ok := server.Backends[nameOrPath]; ok {
+		return describeBuiltIn(newBackend())
+	}
+	path, err := Path(nameOrPath)
+	if err != nil {
+		return Plugin{}, err
+	}
+	dir, err := scratch.SocketDir("quorate-plugin-")
+	if err != nil {
+		return Plugin{}, err
+	}
+	defer os.RemoveAll(dir)
+	external.Name, external.Path, external.RunDir = host.External, path, dir
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	d, _, err := host.Describe(ctx, external, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return Plugin{}, cli.Exit(describeExitCode(err), fmt.Errorf("%w; \"quorate plugin doctor %s\" finds out why", err, nameOrPath))
+	}
+	return newDescribedPlugin(d, path, path)
+}
+
+func describeExitCode(err error) int {
+	if e, ok := errors.AsType[*host.ExitError](err); ok {
+		return e.Code
+	}
+	return cli.ExitFailure
+}
+
+func describeBuiltIn(b consensus.Backend) (Plugin, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return Plugin{}, err
+	}
+	return newDescribedPlugin(b.Describe(), BuiltIn, self)
+}
+
+// Path returns the absolute path of an executable. A misspelt built-in name also looks like a path.
+func Path(nameOrPath string) (string, error) {
+	path, err := filepath.Abs(nameOrPath)
+	if err != nil {
+		return "", err
+	}
+	info, err := os.Stat(path)
+	if err == nil && info.IsDir() {
+		return "", cli.Usagef("%s is a directory, but a plugin is an executable; \"quorate plugin run %s\" builds one from its source", nameOrPath, nameOrPath)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", cli.Usagef("there is neither a built-in plugin (%s) nor a file %s", strings.Join(server.BackendNames(), ", "), nameOrPath)
+	}
+	return path, nil
+}
+
+func newDescribedPlugin(d consensus.Description, source, file string) (Plugin, error) {
+	sum, err := checksum.File(file)
+	if err != nil {
+		return Plugin{}, err
+	}
+	settings, err := SettingsOf(d.ConfigSchema)
+	if err != nil {
+		return Plugin{}, fmt.Errorf("settings schema of %s: %w", d.Backend, err)
+	}
+	p := Plugin{
+		Name:       d.Backend,
+		Version:    d.Version,
+		Contract:   fmt.Sprintf("%d.%d", sdk.ProtocolVersion, d.ContractMinor),
+		SHA256:     sum,
+		Source:     source,
+		Settings:   settings,
+		Executable: file,
+		Limits: Limits{
+			Groups:            d.Limits.MaxGroups,
+			Members:           d.Limits.MaxMembers,
+			ProposalBytes:     d.Limits.MaxProposalBytes,
+			InflightProposals: d.Limits.MaxInflightProposals,
+			InflightBytes:     d.Limits.MaxInflightBytes,
+		},
+	}
+	if err := d.CheckTopics(); err != nil {
+		p.UnfitForTopics = err.Error()
+	}
+	for _, c := range slices.Sorted(slices.Values(d.Capabilities)) {
+		p.Capabilities = append(p.Capabilities, capabilityName(c))
+	}
+	return p, nil
+}
+
+// capabilityNames holds readable names for the capabilities in consensus.proto.
+var capabilityNames = map[consensus.Capability]string{
+	consensus.CapMultiGroup:        "multi-group",
+	consensus.CapLearners:          "learners",
+	consensus.CapJointConsensus:    "joint-consensus",
+	consensus.CapLeaderTransfer:    "leader-transfer",
+	consensus.CapFollowerReadIndex: "follower-read-index",
+	consensus.CapPreVote:           "pre-vote",
+	consensus.CapCheckQuorum:       "check-quorum",
+	consensus.CapAppendNotify:      "append-notify",
+	consensus.CapTLSReload:         "tls-reload",
+	consensus.CapWitness:           "witness",
+	consensus.CapGroupQuiesce:      "group-quiesce",
+}
+
+// capabilityName falls back to the number for a capability that this broker does not know.
+func capabilityName(c consensus.Capability) string {
+	if name, ok := capabilityNames[c]; ok {
+		return name
+	}
+	return fmt.Sprintf("capability-%d", c)
+}

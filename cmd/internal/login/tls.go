@@ -1,0 +1,61 @@
+package login
+
+import (
+	"crypto/tls"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/core/cluster/auth/pemfile"
+)
+
+// TLSFlags are the flags of every command that dials: which authorities to trust, and which
+// certificate to present.
+type TLSFlags struct {
+	on, insecure              bool
+	ca, cert, key, serverName string
+}
+
+// Register adds the flags to cmd and its subcommands.
+func (f *TLSFlags) Register(cmd *cobra.Command) {
+	// Any other word turns TLS on, so that a typo does not drop the encryption.
+	on := !slices.Contains([]string{"", "false", "0", "no", "off"}, cli.Keyword(os.Getenv(cli.TLSVariable)))
+	flags := cmd.PersistentFlags()
+	flags.BoolVar(&f.on, "tls", on, "use TLS; implied by every other --tls flag (environment: "+cli.TLSVariable+", and so on)")
+	flags.StringVar(&f.ca, "tls-ca", os.Getenv(cli.TLSCAVariable), "PEM `file` of the authorities to trust (default: the system's)")
+	flags.StringVar(&f.cert, "tls-cert", os.Getenv(cli.TLSCertVariable), "PEM `file` of the client certificate")
+	flags.StringVar(&f.key, "tls-key", os.Getenv(cli.TLSKeyVariable), "PEM `file` of its key")
+	flags.StringVar(&f.serverName, "tls-server-name", os.Getenv(cli.TLSServerNameVariable), "the `name` that the server's certificate must have (default: the host of the address)")
+	flags.BoolVar(&f.insecure, "tls-insecure-skip-verify", false, "trust any certificate: for tests only")
+}
+
+// Config returns nil if TLS is not asked for.
+func (f *TLSFlags) Config() (*tls.Config, error) {
+	if !f.on && !f.insecure && f.ca == "" && f.cert == "" && f.key == "" && f.serverName == "" {
+		return nil, nil
+	}
+	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.serverName, InsecureSkipVerify: f.insecure} //nolint:gosec // explicitly requested by the flag
+	if f.ca != "" {
+		ca, err := pemfile.Read(f.ca)
+		if err == nil {
+			c.RootCAs, err = ca.Pool()
+		}
+		if err != nil {
+			return nil, cli.Usagef("--tls-ca: %w", err)
+		}
+	}
+	if f.cert == "" && f.key == "" {
+		return c, nil
+	}
+	if f.cert == "" || f.key == "" {
+		return nil, cli.Usagef("--tls-cert and --tls-key must be used together")
+	}
+	pair, err := pemfile.ReadPair(f.cert, f.key)
+	if err != nil {
+		return nil, cli.Usagef("--tls-cert %s and --tls-key %s: %w", f.cert, f.key, err)
+	}
+	c.Certificates = []tls.Certificate{pair}
+	return c, nil
+}

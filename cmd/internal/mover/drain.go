@@ -1,0 +1,184 @@
+package mover
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/cluster/balance"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// Drain cordons brokers and moves their replicas to the others. The ids are distinct.
+func (f *Flags) Drain(cmd *cobra.Command, conn *kafka.Connection, brokers []int32) error {
+	return f.connect(cmd, conn, func(ctx context.Context, r *run) error { return r.pursue(ctx, drain(brokers)) })
+}
+
+// Undrain lets brokers take replicas again. It also removes the throttle of an interrupted run, if nothing is moving.
+func (f *Flags) Undrain(cmd *cobra.Command, conn *kafka.Connection, brokers []int32) error {
+	return f.connect(cmd, conn, func(ctx context.Context, r *run) error {
+		if err := drain(brokers).undo(ctx, r); err != nil {
+			return cli.Quietly(ctx, err)
+		}
+		result := struct {
+			Uncordoned []int32 `json:"uncordoned"`
+		}{brokers}
+		return f.out.Show(cmd.OutOrStdout(), result, func(w io.Writer) error {
+			return output.Line(w, "%s can take replicas again; quorate cluster rebalance moves some there", drain(brokers))
+		})
+	})
+}
+
+// drain lists the brokers to empty.
+type drain []int32
+
+func (d drain) String() string {
+	if len(d) == 1 {
+		return "broker " + phrase.IDs(d)
+	}
+	return "brokers " + phrase.IDs(d)
+}
+
+func (d drain) plan(s *snapshot) ([]balance.Move, error) {
+	for _, id := range d {
+		if _, ok := s.broker(id); !ok {
+			return nil, fmt.Errorf("there is no broker %d; see quorate broker list", id)
+		}
+	}
+	if !slices.ContainsFunc(s.brokers, func(b view.Broker) bool { return s.accepts(b.ID) && !slices.Contains(d, b.ID) }) {
+		return nil, fmt.Errorf("cannot drain %s: no broker would remain that is up and not drained; add one first", d)
+	}
+	brokers, partitions := s.forPlanner(func(r reassignment) bool { return overlap(r.to, d) })
+	moves, err := balance.Drain(brokers, partitions, d)
+	if err != nil {
+		return nil, fmt.Errorf("cannot drain %s: too few brokers would remain: %w; add a broker, start one that is down, or undo the drain of another", d, err)
+	}
+	return moves, nil
+}
+
+// begin cordons the brokers, and warns of what the drain costs.
+func (d drain) begin(ctx context.Context, r *run, s *snapshot, moves []balance.Move) error {
+	if err := r.cluster.configure(ctx, "cordon "+d.String(), settings.Cordon, new("*"), r.dryRun, d.names()...); err != nil {
+		return err
+	}
+	narrowed := 0
+	for _, m := range moves {
+		if s.racks(m.To) < s.racks(m.From) {
+			narrowed++
+		}
+	}
+	if narrowed > 0 {
+		r.warnf("without %s, %s will be in fewer racks", d, phrase.Plural(narrowed, "partition"))
+	}
+	if err := d.checkLeaders(s); r.dryRun && err != nil {
+		r.warnf("%v", err)
+	}
+	return d.warnOfNewTopics(ctx, r, s)
+}
+
+func (d drain) names() (names []string) {
+	for _, id := range d {
+		names = append(names, strconv.Itoa(int(id)))
+	}
+	return names
+}
+
+// racks counts the racks of these brokers.
+func (s *status) racks(ids []int32) int {
+	racks := map[string]bool{}
+	for _, id := range ids {
+		b, _ := s.broker(id)
+		racks[b.Rack] = true
+	}
+	return len(racks)
+}
+
+// warnOfNewTopics warns if the remaining brokers are too few for the topics that the cluster creates by itself.
+func (d drain) warnOfNewTopics(ctx context.Context, r *run, s *snapshot) error {
+	remaining := 0
+	for _, b := range s.brokers {
+		if !b.Cordoned && !slices.Contains(d, b.ID) {
+			remaining++
+		}
+	}
+	return r.cluster.ask(ctx, "read the settings", func(ctx context.Context, controller kmsg.Requestor) error {
+		described, err := kafka.DescribeSettings(ctx, controller, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(r.cluster.controller)))
+		if err != nil {
+			return err
+		}
+		for _, t := range []struct{ name, setting string }{
+			{"a topic with the default settings", "default.replication.factor"},
+			{"__consumer_offsets", "offsets.topic.replication.factor"},
+			{"__transaction_state", "transaction.state.log.replication.factor"},
+		} {
+			factor, err := strconv.Atoi(*cmp.Or(described[t.setting].Value, new("")))
+			if _, exists := s.partitions[key{topic: t.name}]; err == nil && !exists && factor > remaining {
+				r.warnf("%s cannot be created on the %s left, because %s is %d", t.name, phrase.Plural(remaining, "broker"), t.setting, factor)
+			}
+		}
+		return nil
+	})
+}
+
+func (d drain) awaits(r reassignment) bool { return overlap(r.from, d) || overlap(r.to, d) }
+
+func (d drain) check(s *status) error {
+	for _, id := range d {
+		if b, ok := s.broker(id); ok && !b.Cordoned {
+			return fmt.Errorf("the drain of broker %d was undone", id)
+		}
+	}
+	return nil
+}
+
+func (d drain) verdict(s *snapshot) (string, error) {
+	if err := d.checkLeaders(s); err != nil {
+		return "", err
+	}
+	if len(d) == 1 {
+		return d.String() + " is empty and gets no new partitions", nil
+	}
+	return d.String() + " are empty and get no new partitions", nil
+}
+
+// checkLeaders returns an error if the brokers hold a partition that has no leader to copy from.
+func (d drain) checkLeaders(s *snapshot) error {
+	var stuck []string
+	for _, k := range sortedKeys(s.partitions) {
+		if p := s.partitions[k]; p.leader < 0 && overlap(p.replicas, d) {
+			stuck = append(stuck, k.String())
+		}
+	}
+	if len(stuck) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s without a leader cannot move off %s: %s; start a broker that has the records, or give them up with quorate topic elect --unclean or quorate topic delete, and drain again",
+		phrase.Plural(len(stuck), "partition"), d, some(stuck, ", "))
+}
+
+func (d drain) undo(ctx context.Context, r *run) error {
+	if err := r.cluster.configure(ctx, "uncordon "+d.String(), settings.Cordon, nil, false, d.names()...); err != nil {
+		return err
+	}
+	s, err := r.cluster.status(ctx)
+	if err != nil {
+		return err
+	}
+	if len(s.moving) > 0 {
+		r.warnf("%s %s still moving; see quorate topic reassign --list", phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)))
+	} else if err := r.limit.set(ctx, s, 0); err != nil {
+		return err
+	}
+	return r.cluster.seenEverywhere(ctx, r.cmd.ErrOrStderr(), &snapshot{status: *s}, nil)
+}

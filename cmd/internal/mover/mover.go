@@ -1,0 +1,203 @@
+// Package mover runs `quorate cluster rebalance` and `quorate broker drain`: it reads a cluster, has package balance
+// plan the moves, carries them out a few at a time, and reports on them.
+//
+// A run keeps no state of its own. The reassignments, the cordons and the throttle are all in the cluster's metadata,
+// so a run can be interrupted at any point, and the next one continues from what it finds.
+package mover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/cluster/balance"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+const (
+	// maxPlans bounds how often a run plans again because the cluster changed while partitions moved.
+	maxPlans = 8
+	// tidyLimit bounds the requests that follow a failure or an interruption.
+	tidyLimit = 5 * time.Second
+)
+
+// Help ends the help of both commands.
+const Help = `Clients keep writing and reading. The command shows its progress, elects the preferred leaders,
+and returns when all is done; --timeout limits only the wait for a cluster or a broker that is
+down. If you interrupt it, the moves under way continue. Run it again to finish.`
+
+// Flags holds the flags of both commands.
+type Flags struct {
+	dryRun   bool
+	throttle rateFlag
+	parallel int
+	out      output.Flag
+}
+
+// Register adds the flags to cmd.
+func (f *Flags) Register(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show the plan")
+	cmd.Flags().Var(&f.throttle, "throttle", "`bytes` per second that each broker sends and fetches for the moves, such as 50MB; 0: no limit")
+	cmd.Flags().IntVar(&f.parallel, "parallel", 32, "`number` of partitions that are copied at a time")
+	f.out.Register(cmd)
+}
+
+// A goal is what a command wants of the cluster.
+type goal interface {
+	// plan returns the moves that remain. It assumes that the reassignments under way will finish.
+	plan(s *snapshot) ([]balance.Move, error)
+	// begin is called once the first plan is known to be possible. In a dry run it changes nothing.
+	begin(ctx context.Context, r *run, s *snapshot, moves []balance.Move) error
+	// awaits reports whether the goal depends on a reassignment that is under way.
+	awaits(r reassignment) bool
+	// check returns an error if the goal no longer applies.
+	check(s *status) error
+	// verdict returns the last line of the report, or an error if the goal is out of reach.
+	verdict(s *snapshot) (string, error)
+}
+
+// run is one execution of a command.
+type run struct {
+	*Flags
+	cmd      *cobra.Command
+	cluster  *cluster
+	goal     goal
+	limit    throttle
+	progress *progress
+	report   report
+	// recent holds the topics that changed last. A broker that shows those changes has seen all.
+	recent []string
+	// refusal is why the controller last refused a move.
+	refusal error
+}
+
+// connect calls do with a run whose cluster answers.
+func (f *Flags) connect(cmd *cobra.Command, conn *kafka.Connection, do func(ctx context.Context, r *run) error) error {
+	if f.parallel < 1 {
+		return cli.Usagef("--parallel is %d; it must be at least 1", f.parallel)
+	}
+	c, err := dial(cmd.Context(), conn)
+	if err != nil {
+		return cli.Quietly(cmd.Context(), err)
+	}
+	defer c.client.Close()
+	r := &run{Flags: f, cmd: cmd, cluster: c, progress: newProgress(cmd.ErrOrStderr()), report: report{DryRun: f.dryRun, Moves: []move{}}}
+	r.limit = throttle{cluster: c}
+	return do(cmd.Context(), r)
+}
+
+// pursue shows the plan for a goal, or reaches it.
+func (r *run) pursue(ctx context.Context, g goal) error {
+	r.goal = g
+	before, err := r.cluster.snapshot(ctx)
+	if err != nil {
+		return cli.Quietly(ctx, err)
+	}
+	moves, err := g.plan(before)
+	if err != nil {
+		return err
+	}
+	if err := g.begin(ctx, r, before, moves); err != nil {
+		return cli.Quietly(ctx, err)
+	}
+	if r.dryRun {
+		r.report.add(r.sized(ctx, before, moves)...)
+		r.report.compare(before, before.after(r.report.Moves))
+		return r.out.Show(r.cmd.OutOrStdout(), r.report, r.report.printPlan)
+	}
+	if err := r.applyThrottle(ctx, before); err != nil {
+		return cli.Quietly(ctx, err)
+	}
+	after, err := r.converge(ctx, before, moves)
+	r.progress.clear()
+	if err != nil {
+		return r.stopped(ctx, err)
+	}
+	r.report.compare(before, after)
+	r.report.verdict, err = g.verdict(after)
+	return errors.Join(err, r.out.Show(r.cmd.OutOrStdout(), r.report, r.report.printResult))
+}
+
+// converge carries out plans until one is empty, and returns the cluster as it then is.
+func (r *run) converge(ctx context.Context, s *snapshot, planned []balance.Move) (*snapshot, error) {
+	for plans := 0; ; plans++ {
+		moves := r.sized(ctx, s, planned)
+		if len(moves) == 0 {
+			return r.finish(ctx, s)
+		}
+		if plans == maxPlans {
+			return nil, errors.Join(r.refusal, fmt.Errorf("the cluster keeps changing: %s still to move after %d plans", phrase.Plural(len(moves), "partition"), plans))
+		}
+		err := newExecution(r, moves).execute(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if s, err = r.cluster.snapshot(ctx); err != nil {
+			return nil, err
+		}
+		if planned, err = r.goal.plan(s); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// applyThrottle sets the rate of --throttle. Without the flag, the rate of an interrupted run stays.
+func (r *run) applyThrottle(ctx context.Context, s *snapshot) error {
+	if r.throttle.given {
+		return r.limit.set(ctx, &s.status, r.throttle.bytes)
+	}
+	if s.rate > 0 {
+		r.warnf("the throttle of an earlier run, %s/s, applies until this run ends; --throttle changes it", formatBytes(s.rate))
+	}
+	return nil
+}
+
+// finish elects the preferred leaders, removes the throttle, and waits until every broker shows the result.
+func (r *run) finish(ctx context.Context, s *snapshot) (*snapshot, error) {
+	r.progress.clear()
+	if err := r.electPreferred(ctx, s); err != nil {
+		return nil, err
+	}
+	if err := r.limit.set(ctx, &s.status, 0); err != nil {
+		return nil, err
+	}
+	s, err := r.cluster.snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s, r.cluster.seenEverywhere(ctx, r.cmd.ErrOrStderr(), s, r.recent)
+}
+
+// stopped removes the throttle if nothing is moving, and adds to err how to continue.
+func (r *run) stopped(ctx context.Context, err error) error {
+	code := cli.ExitFailure
+	if ctx.Err() != nil {
+		code, err = cli.ExitInterrupted, errors.New("interrupted")
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyLimit)
+	defer cancel()
+	s, failed := r.cluster.status(ctx)
+	if failed == nil && len(s.moving) == 0 {
+		failed = r.limit.set(ctx, s, 0)
+	}
+	switch {
+	case failed != nil:
+		err = fmt.Errorf("%w\nthe moves and the throttle, if any, stay in place", err)
+	case len(s.moving) > 0 && s.rate > 0:
+		err = fmt.Errorf("%w\n%s %s still moving, throttled to %s/s", err, phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)), formatBytes(s.rate))
+	case len(s.moving) > 0:
+		err = fmt.Errorf("%w\n%s %s still moving", err, phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)))
+	}
+	return cli.Exit(code, fmt.Errorf("%w; run the command again to finish", err))
+}
+
+func (r *run) warnf(format string, args ...any) {
+	r.progress.clear()
+	cli.Warnf(r.cmd, format, args...)
+}

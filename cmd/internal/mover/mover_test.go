@@ -1,0 +1,90 @@
+package mover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/balance"
+	"github.com/quorate/quorate/core/view"
+)
+
+func TestRateAsTyped(t *testing.T) {
+	for typed, want := range map[string]int64{
+		"0": 0, "010": 10, "1_000": 1000, "500B": 500, " 50MB ": 50e6, "50 mb/s": 50e6, "20M": 20e6, "64k": 64e3, "1.5GiB": 3 << 29, "10Mi": 10 << 20, ".5kb": 500,
+		"": -1, "-1": -1, "fast": -1, "MB": -1, "0.1": -1, "10Mbit": -1, "1e3": -1, "1,5MB": -1, "99999999TB": -1,
+	} {
+		var f rateFlag
+		if err := f.Set(typed); (err != nil) != (want < 0) || err == nil && f.bytes != want {
+			t.Errorf("%q: got %d, %v; want %d", typed, f.bytes, err, want)
+		}
+	}
+}
+
+func TestFormatBytes(t *testing.T) {
+	for bytes, want := range map[int64]string{0: "0 B", 999: "999 B", 1000: "1.0 kB", 999_999: "1.0 MB", 1_540_000_000: "1.5 GB", 1<<63 - 1: "9.2 EB"} {
+		if got := formatBytes(bytes); got != want {
+			t.Errorf("%d: got %s, want %s", bytes, got, want)
+		}
+	}
+}
+
+func TestProgress(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		columns func() int
+		want    string
+	}{
+		{"pipe", nil, "one\nthree, long\n"},
+		{"terminal", func() int { return 6 }, eraseLine + "one" + eraseLine + "two" + eraseLine + "one" + eraseLine + "three" + eraseLine},
+	} {
+		var out strings.Builder
+		p, start := &progress{w: &out, columns: tt.columns}, time.Now()
+		for i, line := range []string{"one", "two", "one", "three, long"} {
+			p.show(start.Add([]time.Duration{0, time.Second, time.Minute, time.Hour}[i]), func() string { return line })
+		}
+		if p.clear(); out.String() != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.name, &out, tt.want)
+		}
+	}
+}
+
+func moveOf(partition int32, from, to []int32) move {
+	return move{Move: balance.Move{Topic: "t", Partition: partition, From: from, To: to}}
+}
+
+// Moves that were already under way take up places. Reordering and redirecting need none.
+func TestBatchesStayWithinParallel(t *testing.T) {
+	type ids = []int32
+	underWay := moveOf(0, ids{1}, ids{2})
+	underWay.UnderWay = true
+	e := newExecution(&run{Flags: &Flags{parallel: 2}}, []move{
+		underWay, moveOf(1, ids{1}, ids{2}), moveOf(2, ids{1}, ids{2}), moveOf(3, ids{1, 2}, ids{2, 1}), moveOf(4, ids{3}, ids{2}),
+	})
+	var started ids
+	for _, m := range e.nextBatch(&status{moving: map[key]reassignment{{"t", 0}: {}, {"t", 4}: {}}}) {
+		started = append(started, m.Partition)
+	}
+	if !slices.Equal(started, ids{1, 3, 4}) || len(e.queue) != 1 {
+		t.Errorf("started %v, and %+v wait", started, e.queue)
+	}
+}
+
+func TestReassignmentsUnderWay(t *testing.T) {
+	type ids = []int32
+	s := &snapshot{
+		status{
+			brokers: []view.Broker{{ID: 1}, {ID: 2}, {ID: 3}},
+			moving:  map[key]reassignment{{"t", 0}: {ids{1}, ids{2}}, {"t", 1}: {ids{1}, ids{2}}, {"t", 2}: {ids{2}, ids{1}}},
+		},
+		map[key]partition{{"t", 0}: {leader: 1, replicas: ids{2, 1}}, {"t", 1}: {leader: 1, replicas: ids{2, 1}}, {"t", 2}: {leader: 2, replicas: ids{1, 2}}},
+	}
+	if moves, err := (rebalance{}).plan(s); err != nil || len(moves) > 0 {
+		t.Errorf("a rebalance interferes: %+v, %v", moves, err)
+	}
+	moves, err := drain{2}.plan(s)
+	if err != nil || len(moves) != 2 || moves[0].Partition != 0 || moves[1].Partition != 1 {
+		t.Errorf("got %+v, %v; want a drain to redirect only the two moves to its broker", moves, err)
+	}
+}

@@ -1,0 +1,131 @@
+package mover
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// report is what a run would do, or has done.
+type report struct {
+	DryRun  bool         `json:"dry_run"`
+	Moves   []move       `json:"moves"`
+	Bytes   int64        `json:"bytes"`
+	Elected int          `json:"elected"` // partitions that were handed to their preferred leader at the end
+	Brokers []brokerLoad `json:"brokers"`
+
+	verdict string
+}
+
+type brokerLoad struct {
+	ID               int32  `json:"id"`
+	Rack             string `json:"rack"`
+	Replicas         change `json:"replicas"`
+	PreferredLeaders change `json:"preferred_leaders"`
+}
+
+type change struct {
+	Before int `json:"before"`
+	After  int `json:"after"`
+}
+
+func (c change) String() string {
+	if c.Before == c.After {
+		return fmt.Sprint(c.After)
+	}
+	return fmt.Sprintf("%d -> %d", c.Before, c.After)
+}
+
+func (r *report) add(moves ...move) {
+	for _, m := range moves {
+		r.Moves, r.Bytes = append(r.Moves, m), r.Bytes+m.Bytes
+	}
+}
+
+// compare fills in the load of the brokers.
+func (r *report) compare(before, after *snapshot) {
+	replicas, leaders := before.load()
+	replicasAfter, leadersAfter := after.load()
+	for _, b := range after.brokers {
+		r.Brokers = append(r.Brokers, brokerLoad{b.ID, b.Rack, change{replicas[b.ID], replicasAfter[b.ID]}, change{leaders[b.ID], leadersAfter[b.ID]}})
+	}
+}
+
+// load counts replicas and preferred leaders by broker. A partition that is moving counts where it comes from.
+func (s *snapshot) load() (replicas, leaders map[int32]int) {
+	replicas, leaders = map[int32]int{}, map[int32]int{}
+	for k, p := range s.partitions {
+		if under, ok := s.moving[k]; ok {
+			p.replicas = under.from
+		}
+		leaders[p.replicas[0]]++
+		for _, id := range p.replicas {
+			replicas[id]++
+		}
+	}
+	return replicas, leaders
+}
+
+func (r *report) printPlan(w io.Writer) error {
+	if len(r.Moves) == 0 {
+		return r.printBrokers(w, "nothing to move")
+	}
+	var rows [][]any
+	for _, m := range r.Moves {
+		note := ""
+		if m.UnderWay {
+			note = "under way"
+		} else if !m.copies() {
+			note = "leader only"
+		}
+		rows = append(rows, []any{m.Topic, m.Partition, phrase.IDs(m.From), phrase.IDs(m.To), formatBytes(m.Bytes), note})
+	}
+	if err := output.Table(w, []string{"topic", "partition", "from", "to", "copy", "note"}, rows); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
+	return r.printBrokers(w, "would "+r.summary("move", "change"))
+}
+
+func (r *report) printResult(w io.Writer) error {
+	lines := []string{"nothing to move"}
+	if len(r.Moves) > 0 {
+		lines[0] = r.summary("moved", "changed")
+	}
+	if r.Elected > 0 {
+		lines = append(lines, "elected the leaders of "+phrase.Plural(r.Elected, "partition"))
+	}
+	if r.verdict != "" {
+		lines = append(lines, r.verdict)
+	}
+	return r.printBrokers(w, strings.Join(lines, "\n"))
+}
+
+func (r *report) summary(move, change string) string {
+	replicas, reordered := 0, 0
+	for _, m := range r.Moves {
+		if replicas += len(m.Added()); !m.copies() {
+			reordered++
+		}
+	}
+	text := fmt.Sprintf("%s %s (%s)", move, phrase.Plural(replicas, "replica"), formatBytes(r.Bytes))
+	if reordered > 0 {
+		text += fmt.Sprintf(" and %s the preferred leader of %s", change, phrase.Plural(reordered, "partition"))
+	}
+	return text
+}
+
+func (r *report) printBrokers(w io.Writer, below string) error {
+	var rows [][]any
+	for _, b := range r.Brokers {
+		rows = append(rows, []any{b.ID, b.Rack, b.Replicas, b.PreferredLeaders})
+	}
+	if err := output.Table(w, []string{"broker", "rack", "replicas", "preferred leaders"}, rows); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(w, "\n%s\n", below)
+	return err
+}

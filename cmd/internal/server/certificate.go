@@ -1,0 +1,42 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/quorate/quorate/cmd/internal/checksum"
+	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+// certifiedLevel is the lowest level at which an external plugin counts as verified: the kit has
+// killed, isolated and frozen one of three replicas.
+const certifiedLevel = 3
+
+// warnUncertified logs a warning if the metadata log is about to be entrusted to an external backend
+// that has not been shown to honour the contract. It never blocks the start, because running
+// a custom plugin is a deliberate choice.
+func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
+	if spec.Name != host.External {
+		return
+	}
+	sum, err := checksum.File(spec.Path)
+	if err != nil {
+		log.Warn("cannot look for the consensus plugin's certificate", "path", spec.Path, "error", err)
+		return
+	}
+	advice := fmt.Sprintf("quorate plugin verify %s --level %d --certificate %s", spec.Path, certifiedLevel, filepath.Dir(spec.Path))
+	path := kit.CertificatePath(spec.Path, backend)
+	switch c, err := kit.ReadCertificate(path, backend, sum); {
+	case err != nil:
+		log.Warn("the consensus plugin is not certified", "plugin", backend, "certificate", path, "reason", err.Error(), "advice", advice)
+	case c.Level < certifiedLevel:
+		log.Warn("the consensus plugin is certified only to a low level", "plugin", backend, "certificate", path, "level", c.Level, "wanted", certifiedLevel, "advice", advice)
+	case !c.Durable():
+		log.Warn("the consensus plugin's certificate does not cover durability", "plugin", backend, "certificate", path, "reason", cmp.Or(c.Durability, "it predates the durability checks"), "advice", advice)
+	default:
+		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date)
+	}
+}

@@ -1,0 +1,69 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/identity"
+	"github.com/quorate/quorate/core/storage/wal"
+)
+
+// nodeError attaches an exit code to the error that stopped a node.
+func nodeError(err error) error {
+	_, misconfigured := errors.AsType[*node.ConfigError](err)
+	switch {
+	case misconfigured, membership.Excluded(err), errors.Is(err, identity.ErrRefused), isNewer(err), errors.Is(err, wal.ErrDamaged):
+		return cli.Exit(consensus.ExitConfig, err) // a restart would fail the same way
+	case errors.Is(err, wal.ErrFailed), diskFailed(err):
+		return cli.Exit(consensus.ExitStorage, err) // regardless of which component hit it
+	}
+	return WithExitCode(err)
+}
+
+// diskFailed reports whether the operating system could not store something: the disk is full or broken, was remounted
+// read-only after errors, or the file is larger than allowed.
+func diskFailed(err error) bool {
+	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS, syscall.EFBIG} {
+		if errors.Is(err, errno) {
+			return true
+		}
+	}
+	return false
+}
+
+// isNewer reports whether a newer version of Quorate wrote the data directory.
+func isNewer(err error) bool {
+	_, newer := errors.AsType[*wal.VersionError](err)
+	return newer
+}
+
+// WithExitCode attaches the requested exit code to a backend error.
+func WithExitCode(err error) error {
+	if e, ok := errors.AsType[*host.ExitError](err); ok {
+		return cli.Exit(e.Code, errors.New(e.Reason+replaceAdvice(err)))
+	}
+	if e, ok := errors.AsType[*host.FailedError](err); ok {
+		return cli.Exit(e.ExitCode, errors.New(e.Reason+replaceAdvice(err)))
+	}
+	if advice := replaceAdvice(err); advice != "" {
+		return fmt.Errorf("%w%s", err, advice)
+	}
+	return err
+}
+
+// replaceAdvice returns the remedy for a damaged metadata log. The backend names the file, whose
+// content now exists only on the other nodes.
+func replaceAdvice(err error) string {
+	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
+		if errors.Is(err, damaged) {
+			return "; if a file is damaged and a majority of the nodes is alive, move consensus/ out of the data directory and start again; otherwise see quorate consensus recover and quorate consensus snapshot restore"
+		}
+	}
+	return ""
+}

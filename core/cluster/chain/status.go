@@ -1,0 +1,148 @@
+package chain
+
+import (
+	"encoding/json"
+	"maps"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// The steps of a switch, as operators see them.
+const (
+	StepPrepare  = "prepare"
+	StepFreeze   = "freeze"
+	StepCopy     = "copy"
+	StepHandOver = "hand-over"
+	StepBegin    = "begin"
+	StepRetire   = "retire"
+)
+
+// stepAbort is the name of the record that gives a switch up.
+const stepAbort = "abort"
+
+// stepThatRecords returns the step whose record is s.
+func stepThatRecords(s metadata.Switch) string {
+	switch {
+	case s.Step == metadata.Prepared:
+		return StepPrepare
+	case s.Step == metadata.Frozen:
+		return StepFreeze
+	case s.Step == metadata.HandedOver:
+		return StepHandOver
+	case s.Step == metadata.Begun:
+		return StepBegin
+	case s.Generation == s.Highest:
+		return StepRetire
+	default:
+		return stepAbort
+	}
+}
+
+// Status describes the wish for another backend and the switch to it. It is zero if there is neither.
+type Status struct {
+	// Wishes has the members whose config file names another backend than the one that they run.
+	Wishes map[int32]string `json:"wishes,omitempty"`
+	From   string           `json:"from,omitempty"`
+	// To is empty while the wishes differ.
+	To string `json:"to,omitempty"`
+	// Step is empty unless a switch is under way.
+	Step string `json:"step,omitempty"`
+	// WaitingFor lists the nodes that hold up the step, or the start of the switch.
+	WaitingFor []int32 `json:"waiting_for,omitempty"`
+	// Blocked is why no switch starts.
+	Blocked string `json:"blocked,omitempty"`
+	// GivenUp is why the last attempt to switch to To was given up.
+	GivenUp string `json:"given_up,omitempty"`
+}
+
+// report is what a member's heartbeat says while it has a wish or a switch is under way.
+type report struct {
+	Replica uint64 `json:"replica"`
+	// Generation is the current generation on the member's disk.
+	Generation uint64 `json:"generation"`
+	Wish       Wish   `json:"wish,omitzero"` // zero if the member runs the backend that it wishes
+	progress
+}
+
+// maxProblemBytes bounds a plugin's text in heartbeats and in the metadata.
+const maxProblemBytes = 1000
+
+func shorten(text string) string {
+	if len(text) > maxProblemBytes {
+		text = text[:maxProblemBytes] + "…"
+	}
+	return strings.ToValidUTF8(text, "?")
+}
+
+// Switch returns the status that the controller sent last, and this node's own wish.
+func (l *Log) Switch() Status {
+	var s Status
+	if told := l.told.Load(); told != nil {
+		s = *told
+	}
+	if img, _ := l.image.Get(); img.Switch.Step == metadata.HandedOver { // there is no controller
+		s = Status{Wishes: s.Wishes, From: img.Switch.From, To: img.Switch.To, Step: StepBegin}
+	}
+	wishes := map[int32]string{}
+	maps.Copy(wishes, s.Wishes)
+	delete(wishes, l.cfg.BrokerID)
+	if k, _ := l.current.Get(); k != nil {
+		if wish := l.wish(k); wish.Backend != "" {
+			wishes[l.cfg.BrokerID] = wish.Backend
+		}
+	}
+	if s.Wishes = nil; len(wishes) > 0 {
+		s.Wishes = wishes
+	}
+	return s
+}
+
+// wish returns this node's wish, or zero if that is the backend of k.
+func (l *Log) wish(k *link) Wish {
+	wish, _ := l.cfg.Node.Wish()
+	if wish.Backend == k.Backend {
+		return Wish{}
+	}
+	wish.Problem = shorten(wish.Problem)
+	return wish
+}
+
+// Report implements controller.Switches.
+func (l *Log) Report() ([]byte, <-chan struct{}) {
+	_, changed := l.reported.Get()
+	k, _ := l.current.Get()
+	if k == nil {
+		return nil, changed
+	}
+	r := report{Replica: l.cfg.ReplicaID, Generation: k.Number, Wish: l.wish(k)}
+	if img, _ := l.image.Get(); r.Wish.Backend == "" && img.Switch.Step == metadata.NoSwitch {
+		return nil, changed
+	}
+	if t := l.member.trial.Load(); t != nil {
+		r.progress, _ = t.progress.Get()
+	}
+	return l.encode(r), changed
+}
+
+// Told implements controller.Switches.
+func (l *Log) Told(status []byte) {
+	if len(status) == 0 {
+		l.told.Store(nil)
+		return
+	}
+	var s Status
+	if err := json.Unmarshal(status, &s); err != nil {
+		l.log.Debug("the controller's status of the switch is malformed", "error", err)
+		return
+	}
+	l.told.Store(&s)
+}
+
+func (l *Log) encode(message any) []byte {
+	data, err := json.Marshal(message)
+	if err != nil {
+		l.log.Error("cannot encode a message about the switch", "error", err)
+	}
+	return data
+}

@@ -1,0 +1,145 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// retryPause is the delay before looking for the controller again.
+const retryPause = 20 * time.Millisecond
+
+// Forwarder sends a request to another broker. *interbroker.Pool implements it. It sets the version
+// of the request.
+type Forwarder interface {
+	Request(ctx context.Context, broker int32, lane string, req kmsg.Request) (kmsg.Response, error)
+}
+
+// Client reaches the active controller from any broker: by a direct call if the controller is
+// local, and otherwise through its cluster listener. It is safe for concurrent use.
+type Client struct {
+	self       int32
+	controller *Controller
+	pool       Forwarder
+	leader     func() (int32, bool)
+	images     *metadata.Loader
+	log        *slog.Logger
+}
+
+// NewClient returns a client for broker self, which runs c. leader returns the broker whose
+// replica leads the metadata log. A single node has no pool.
+func NewClient(self int32, c *Controller, pool Forwarder, leader func() (int32, bool), images *metadata.Loader, log *slog.Logger) *Client {
+	return &Client{self: self, controller: c, pool: pool, leader: leader, images: images, log: log.With("component", "controller-client")}
+}
+
+// Do has the active controller decide req, and returns its response once this broker's image has
+// reached the index that the response depends on, so a subsequent request to this broker sees the
+// change.
+//
+// It looks for the controller until ctx ends. A request that may already have been decided is
+// retried only if that is harmless. The error is a *protocol.Error, or maps to REQUEST_TIMED_OUT
+// if it is unknown whether the request was decided.
+func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	for {
+		resp, index, err := c.try(ctx, req)
+		if err == nil {
+			if err := c.images.AwaitIndex(ctx, index); err != nil {
+				return nil, fmt.Errorf("the controller processed the request, but the result is not yet visible on this broker: %w", err)
+			}
+			return resp, nil
+		}
+		if !canRetry(req, err) {
+			return nil, asAnswer(err)
+		}
+		wait(ctx, nil, retryPause)
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("%w (%s): %w", ErrNoController, err.Error(), ctx.Err())
+		}
+	}
+}
+
+// ErrNoController is returned when the context ends while Do is still looking for a controller. A client's
+// request has certainly not been decided in that case.
+var ErrNoController = errors.New("no answer from a controller")
+
+var errNoLeader = errors.New("this broker does not know of a leader for the metadata log")
+
+// try sends the request to the last known controller.
+func (c *Client) try(ctx context.Context, req kmsg.Request) (kmsg.Response, uint64, error) {
+	id, ok := c.leader()
+	if !ok {
+		return nil, 0, errNoLeader
+	}
+	if id == c.self {
+		return c.controller.Handle(ctx, req)
+	}
+	if isDirect(req) {
+		return c.direct(ctx, id, req)
+	}
+	return c.forward(ctx, id, req)
+}
+
+// canRetry reports whether a request may be retried after err: if it was certainly not decided, or if
+// it is an internal request, all of which are idempotent.
+func canRetry(req kmsg.Request, err error) bool {
+	if errors.Is(err, errNoLeader) || errors.Is(err, interbroker.ErrUnreachable) || protocol.CodeOf(err) == protocol.NotController {
+		return true
+	}
+	switch req.(type) {
+	case *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AllocateProducerIDsRequest:
+		return errors.Is(err, interbroker.ErrUncertain) || protocol.CodeOf(err) == protocol.RequestTimedOut
+	}
+	return false
+}
+
+// asAnswer converts err for a client. A lost response becomes a timeout, which clients read as "it
+// may have happened".
+func asAnswer(err error) error {
+	if errors.Is(err, interbroker.ErrUncertain) {
+		return protocol.Errorf(protocol.RequestTimedOut, "the controller did not answer; the outcome is unknown")
+	}
+	return err
+}
+
+// isDirect reports whether a request is internal, and is therefore sent without an Envelope.
+func isDirect(req kmsg.Request) bool {
+	switch req.(type) {
+	case *kmsg.AlterPartitionRequest, *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AllocateProducerIDsRequest:
+		return true
+	}
+	return false
+}
+
+// direct sends an internal request.
+func (c *Client) direct(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, uint64, error) {
+	resp, err := c.pool.Request(ctx, id, interbroker.LaneControl, req)
+	if err != nil {
+		return nil, 0, err
+	}
+	code, index := verdict(resp)
+	if code == protocol.NotController {
+		return nil, 0, errNotController()
+	}
+	return resp, index, nil
+}
+
+// forward sends a client's request in an Envelope (KIP-590).
+func (c *Client) forward(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, uint64, error) {
+	resp, err := c.pool.Request(ctx, id, interbroker.LaneForward, seal(req))
+	if err != nil {
+		return nil, 0, err
+	}
+	envelope, ok := resp.(*kmsg.EnvelopeResponse)
+	if !ok {
+		return nil, 0, fmt.Errorf("unexpected response %T to an Envelope", resp)
+	}
+	return open(envelope, req)
+}

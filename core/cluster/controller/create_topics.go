@@ -1,0 +1,225 @@
+package controller
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/protocol"
+)
+
+// reservedTopic is Kafka's name for its metadata log. Tools would mistake a topic of
+// that name for that log.
+const reservedTopic = "__cluster_metadata"
+
+// createTopics answers CreateTopics (key 19): one result per topic, in order. A topic is created
+// atomically; a failure does not affect the other topics.
+func (r *round) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
+	resp := kmsg.NewPtrCreateTopicsResponse()
+	count := map[string]int{}
+	for _, topic := range req.Topics {
+		count[topic.Topic]++
+	}
+	for _, topic := range req.Topics {
+		out := kmsg.NewCreateTopicsResponseTopic()
+		out.Topic, out.NumPartitions, out.ReplicationFactor = topic.Topic, -1, -1
+		err := error(protocol.Errorf(protocol.InvalidRequest, "Duplicate topic name."))
+		if count[topic.Topic] == 1 {
+			err = r.createTopic(topic, req.ValidateOnly, &out)
+		}
+		out.ErrorCode, out.ErrorMessage = result(err)
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
+}
+
+func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bool, out *kmsg.CreateTopicsResponseTopic) error {
+	if err := r.checkNewName(topic.Topic); err != nil {
+		return err
+	}
+	id := metadata.UUID(uuid.New())
+	values, invalid := newTopicConfig(topic)
+	config := r.topicConfig(topic.Topic).With(values)
+	partitions, err := r.newPartitions(id, topic, config)
+	if err := cmp.Or(err, invalid); err != nil {
+		return err
+	}
+	if err := r.checkNewPartitions(config, partitions); err != nil {
+		return err
+	}
+	records := append([]metadata.Record{metadata.TopicRecord{Name: topic.Topic, ID: id}}, partitions...)
+	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: topic.Topic}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		records = append(records, metadata.ConfigRecord{Resource: resource, Name: name, Value: new(values[name])})
+	}
+	first, _ := partitions[0].(metadata.PartitionRecord)
+	out.NumPartitions, out.ReplicationFactor = int32(len(partitions)), int16(len(first.Replicas))
+	if !validateOnly {
+		if err := r.stage(records...); err != nil {
+			return err
+		}
+		out.TopicID = id
+	}
+	out.Configs = effectiveConfigs(config)
+	return nil
+}
+
+// checkNewName returns an error if a topic with that name cannot be created.
+func (r *round) checkNewName(name string) error {
+	if err := metadata.ValidateTopicName(name); err != nil {
+		return protocol.Errorf(protocol.InvalidTopicException, "%v", err)
+	}
+	if name == reservedTopic {
+		return protocol.Errorf(protocol.InvalidRequest, "Creation of internal topic %s is prohibited.", name)
+	}
+	if _, ok := r.delta.Topic(name); ok {
+		return protocol.Errorf(protocol.TopicAlreadyExists, "Topic '%s' already exists.", name)
+	}
+	if t, ok := r.delta.CollidingTopic(name); ok {
+		return protocol.Errorf(protocol.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, t.Name)
+	}
+	if r.cfg.DiskIgnoresCase {
+		for t := range r.delta.Topics() {
+			if strings.EqualFold(t.Name, name) {
+				return protocol.Errorf(protocol.InvalidTopicException, "The broker's file system ignores case, so topic '%s' collides with existing topic: %s", name, t.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// newPartitions returns the records of a new topic's partitions, assigned either by the client or
+// by placement.
+func (r *round) newPartitions(id metadata.UUID, topic kmsg.CreateTopicsRequestTopic, config metadata.TopicConfig) ([]metadata.Record, error) {
+	if len(topic.ReplicaAssignment) > 0 {
+		if topic.NumPartitions != -1 || topic.ReplicationFactor != -1 {
+			return nil, protocol.Errorf(protocol.InvalidRequest, "A manual partition assignment was specified, but numPartitions and replicationFactor were not both set to -1.")
+		}
+		return r.assignedPartitions(id, topic.ReplicaAssignment)
+	}
+	count, factor := topic.NumPartitions, topic.ReplicationFactor
+	if count == -1 {
+		count = r.cfg.NumPartitions
+	}
+	if factor == -1 {
+		factor = r.cfg.DefaultReplicationFactor
+	}
+	switch {
+	case count < 1:
+		return nil, protocol.Errorf(protocol.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
+	case int(count) > r.cfg.MaxPartitionsPerRequest:
+		return nil, r.tooManyPartitions()
+	case factor < 1:
+		return nil, protocol.Errorf(protocol.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
+	}
+	return r.placedPartitions(id, config, 0, int(count), int(factor))
+}
+
+func (r *round) tooManyPartitions() error {
+	return protocol.Errorf(protocol.PolicyViolation, "At most %d partitions can be created at once. Create the topic with fewer, then add the others in steps.", r.cfg.MaxPartitionsPerRequest)
+}
+
+// placedPartitions returns the records of partitions [from, to).
+func (r *round) placedPartitions(id metadata.UUID, config metadata.TopicConfig, from, to, factor int) ([]metadata.Record, error) {
+	replicas, err := r.placer(config, factor)
+	if err != nil {
+		return nil, err
+	}
+	var records []metadata.Record
+	for n := from; n < to; n++ {
+		rec, ok := newPartition(r.delta, id, int32(n), replicas(n))
+		if !ok {
+			return nil, protocol.Errorf(protocol.InvalidReplicationFactor, "No broker is alive.")
+		}
+		records = append(records, rec)
+	}
+	return records, nil
+}
+
+// assignedPartitions returns the records of partitions that the client placed.
+func (r *round) assignedPartitions(id metadata.UUID, assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([]metadata.Record, error) {
+	if len(assignment) > r.cfg.MaxPartitionsPerRequest {
+		return nil, r.tooManyPartitions()
+	}
+	sorted := slices.Clone(assignment)
+	slices.SortFunc(sorted, func(a, b kmsg.CreateTopicsRequestTopicReplicaAssignment) int {
+		return cmp.Compare(a.Partition, b.Partition)
+	})
+	var records []metadata.Record
+	for n, a := range sorted {
+		if int(a.Partition) != n {
+			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "Partitions should be a consecutive 0-based integer sequence; found %d instead of %d.", a.Partition, n)
+		}
+		rec, err := r.assignedPartition(id, n, a.Replicas, len(sorted[0].Replicas))
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, rec)
+	}
+	return records, nil
+}
+
+// assignedPartition checks a client's assignment of one partition.
+func (r *round) assignedPartition(id metadata.UUID, partition int, replicas []int32, factor int) (metadata.Record, error) {
+	if len(replicas) == 0 {
+		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
+	}
+	if len(replicas) != factor {
+		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).", len(replicas), factor)
+	}
+	for n, b := range replicas {
+		if _, ok := r.delta.Broker(b); !ok {
+			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", b)
+		}
+		if slices.Contains(replicas[:n], b) {
+			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", b)
+		}
+	}
+	if err := refuseCordoned(r.delta, replicas); err != nil {
+		return nil, err
+	}
+	rec, ok := newPartition(r.delta, id, int32(partition), slices.Clone(replicas))
+	if !ok {
+		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", partition)
+	}
+	return rec, nil
+}
+
+// newTopicConfig returns the overrides of a new topic. If a setting is repeated, the last value
+// wins, as in Kafka.
+func newTopicConfig(topic kmsg.CreateTopicsRequestTopic) (map[string]string, error) {
+	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: topic.Topic}
+	values := map[string]string{}
+	for _, c := range topic.Configs {
+		if c.Value == nil {
+			return nil, protocol.Errorf(protocol.InvalidConfig, "Null value not supported for topic configs: %s", c.Name)
+		}
+		value, err := change{name: c.Name, value: c.Value}.result(resource, nil)
+		if err != nil {
+			return nil, err
+		}
+		values[c.Name] = *value
+	}
+	return values, nil
+}
+
+// effectiveConfigs returns the full configuration of a topic that was or would be created.
+func effectiveConfigs(config metadata.TopicConfig) []kmsg.CreateTopicsResponseTopicConfig {
+	var out []kmsg.CreateTopicsResponseTopicConfig
+	for _, def := range settings.Topics {
+		value, source, _ := config.Value(def.Name)
+		if !config.Listed(def) {
+			continue
+		}
+		c := kmsg.NewCreateTopicsResponseTopicConfig()
+		c.Name, c.Value, c.Source = def.Name, new(value), int8(source)
+		out = append(out, c)
+	}
+	return out
+}

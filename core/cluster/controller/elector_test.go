@@ -1,0 +1,150 @@
+package controller
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// ballot is a round with one partition on three brokers, which needs two replicas in sync.
+type ballot struct {
+	*round
+	test *testing.T
+}
+
+func newBallot(t *testing.T, level int16, leader int32, isr ...int32) ballot {
+	return ballot{testRound(image(t, slices.Concat(brokerRecords(3), topicRecords("orders", orders, on(leader, isr, 1, 2, 3)), []metadata.Record{
+		metadata.FeatureLevelRecord{Level: level},
+		metadata.ConfigRecord{Resource: metadata.ResourceOf(metadata.TopicResource, "orders"), Name: "min.insync.replicas", Value: new("2")},
+	})...)), t}
+}
+
+func (b ballot) partition() *metadata.Partition { return b.delta.Partition(orders, 0) }
+
+func (b ballot) setFenced(fenced bool, ids ...int32) {
+	for _, id := range ids {
+		broker, _ := b.delta.Broker(id)
+		b.must(metadata.BrokerChangeRecord{ID: id, Epoch: broker.Epoch, Fenced: &fenced})
+		b.repairAll()
+	}
+}
+
+func (b ballot) report(id int32, end int64, doubt election.Doubt) {
+	b.t.polls.hear(election.Report{Broker: id, BrokerEpoch: int64(id), Entries: []election.Entry{
+		{Topic: orders, LeaderEpoch: b.partition().LeaderEpoch, Copy: election.Copy{End: end, Doubt: doubt}},
+	}})
+}
+
+func (b ballot) want(leader int32, isr, elr []int32) {
+	b.test.Helper()
+	if b.t.polls.due(b.delta.Snapshot(), b.now) {
+		b.t.repaired = repaired{}
+	}
+	b.repairAll()
+	if p := b.partition(); p.Leader != leader || !slices.Equal(p.ISR, isr) || !slices.Equal(p.ELR, elr) {
+		b.test.Fatalf("got leader %d, ISR %v and ELR %v, want %d, %v and %v", p.Leader, p.ISR, p.ELR, leader, isr, elr)
+	}
+}
+
+func (b ballot) alter(isr ...int32) {
+	p := b.partition()
+	req := kmsg.AlterPartitionRequestTopicPartition{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch}
+	for _, id := range isr {
+		req.NewEpochISR = append(req.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: id, BrokerEpoch: int64(id)})
+	}
+	b.alterOne(p.Leader, orders, req)
+}
+
+func TestEligibleReplicaLeads(t *testing.T) {
+	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b.setFenced(true, 1, 2, 3)
+	b.want(metadata.NoLeader, []int32{3}, []int32{2})
+	b.report(1, 5, election.None)
+	b.report(2, 9, election.None)
+	b.setFenced(false, 1, 2)
+	b.want(metadata.NoLeader, []int32{3}, []int32{2})
+	b.now = b.now.Add(b.cfg.SessionTimeout)
+	b.want(2, []int32{2}, []int32{3})
+	if b.partition().UncleanEpoch != 0 {
+		t.Error("the election counts as unclean")
+	}
+	b.alter(2, 1)
+	b.want(2, []int32{2, 1}, nil)
+}
+
+func TestLeaderClearsAnELRThatItDoesNotNeed(t *testing.T) {
+	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b.alter(1)
+	b.want(1, []int32{1}, []int32{2, 3})
+	b.alter(1)
+	b.want(1, []int32{1}, nil)
+}
+
+func TestEarlierLevelsElectWithoutReports(t *testing.T) {
+	b := newBallot(t, metadata.DiskSafetyLevel-1, 1, 1, 2, 3)
+	b.setFenced(true, 1, 2, 3)
+	b.setFenced(false, 3)
+	b.want(3, []int32{3}, nil)
+}
+
+func TestNothingBypassesThePoll(t *testing.T) {
+	b := newBallot(t, metadata.DiskSafetyLevel, metadata.NoLeader, 1, 2)
+	b.setFenced(true, 2)
+	b.report(1, 0, election.Truncated)
+	b.report(3, 0, election.None)
+	if b.returnLeaders(1) != 0 || b.electOne("orders", 0, preferredElection, b.alive()) == nil {
+		t.Error("the preferred replica was elected")
+	}
+	if err := b.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: []int32{1, 3}}, true); err != nil {
+		t.Fatal(err)
+	}
+	b.want(metadata.NoLeader, []int32{1, 2}, nil) // the move must not remove the only good copy
+
+	b.report(2, 9, election.None)
+	b.must(metadata.RegisterBrokerRecord{ID: 2, Epoch: 7}) // perhaps on another disk
+	b.want(metadata.NoLeader, []int32{1, 2}, nil)
+}
+
+func TestUncleanElectionWaitsForTheReports(t *testing.T) {
+	b := newBallot(t, metadata.DiskSafetyLevel, 3, 3)
+	b.setFenced(true, 3)
+	b.report(1, 5, election.None)
+	asks := b.decideAll([]*ask{{req: &kmsg.ElectLeadersRequest{ElectionType: uncleanElection}}})
+	b.want(metadata.NoLeader, []int32{3}, nil)
+	b.report(2, 9, election.None)
+	b.decideAll(asks)
+	b.want(2, []int32{2}, nil)
+	if p := b.partition(); p.UncleanEpoch != p.LeaderEpoch {
+		t.Errorf("the election does not count as unclean: %+v", p)
+	}
+}
+
+func TestLostDiskLeavesTheELRAsCandidates(t *testing.T) {
+	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b.setFenced(true, 1, 2, 3)
+	if err := CheckDiskLoss(b.delta.Snapshot(), 3); err != nil {
+		t.Fatal(err)
+	}
+	b.must(withoutReplica(orders, 0, b.partition(), 3))
+	b.want(metadata.NoLeader, []int32{2}, nil)
+	if CheckDiskLoss(b.delta.Snapshot(), 2) == nil {
+		t.Error("the last candidate may lose its disk")
+	}
+}
+
+func TestStampsAreRecordedAndKept(t *testing.T) {
+	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	beat := &kmsg.BrokerHeartbeatRequest{BrokerID: 2, BrokerEpoch: 2}
+	setStamp(beat, 41)
+	b.t.live.noteStamp(beat)
+	b.setFenced(true, 2)
+	b.t.live.restart(b.now)
+	b.must(metadata.RegisterBrokerRecord{ID: 2, Epoch: 7})
+	if broker, _ := b.delta.Broker(2); broker.Stamp != 41 {
+		t.Errorf("got stamp %d, want 41", broker.Stamp)
+	}
+}

@@ -1,0 +1,68 @@
+package controller
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// directoryTag is the tagged field of a registration or heartbeat that holds the id of the broker's data directory.
+// Heartbeats repeat it for a registration that is older than the feature level that records it.
+const directoryTag = 10030
+
+func setDirectory(tags *kmsg.Tags, id metadata.UUID) {
+	if id != (metadata.UUID{}) {
+		tags.Set(directoryTag, id[:])
+	}
+}
+
+// directoryAt returns the directory that a request names, if the feature level can record it.
+func directoryAt(level int16, tags *kmsg.Tags) (id metadata.UUID) {
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == directoryTag && len(value) == len(id) && level >= metadata.DiskSafetyLevel {
+			id = metadata.UUID(value)
+		}
+	})
+	return id
+}
+
+// newDirectory returns the directory in a heartbeat, if the metadata has yet to record it.
+func newDirectory(level int16, b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest) (id metadata.UUID, ok bool) {
+	id = directoryAt(level, &req.UnknownTags)
+	return id, id != metadata.UUID{} && b.Directory == metadata.UUID{}
+}
+
+// SeatClaim returns the registration with which a founder that starts late asks for its replica. It is made by a data
+// directory rather than by a process, and so has the directory's id as its incarnation.
+func SeatClaim(cluster string, broker int32, directory metadata.UUID) *kmsg.BrokerRegistrationRequest {
+	req := kmsg.NewPtrBrokerRegistrationRequest()
+	req.BrokerID, req.ClusterID, req.IncarnationID = broker, cluster, directory
+	req.LogDirs, req.Features = [][16]byte{protocol.DirectoryID(uint64(broker))}, features()
+	setDirectory(&req.UnknownTags, directory)
+	return req
+}
+
+// refuseClaim refuses a SeatClaim for a broker that is registered in any other way: its replica may have voted.
+func refuseClaim(b *metadata.Broker, rec metadata.RegisterBrokerRecord) error {
+	if rec.Incarnation == rec.Directory && b.Incarnation != rec.Incarnation {
+		return protocol.Errorf(protocol.InvalidVoterKey, "the seat of broker %d has already been taken", b.ID)
+	}
+	return nil
+}
+
+// clusterRecords returns what the metadata lacks of the cluster's name and founding.
+func clusterRecords(d *metadata.Delta, cfg Config) (records []metadata.Record) {
+	level := d.FeatureLevel()
+	if d.ClusterID() == "" {
+		records = append(records, metadata.ClusterRecord{ID: cfg.ClusterID})
+		if cfg.Chartered {
+			level = metadata.LatestFeatureLevel
+			records = append(records, metadata.FeatureLevelRecord{Level: level})
+		}
+	}
+	if level >= metadata.DiskSafetyLevel && d.Founding() == "" && cfg.Founding != "" {
+		records = append(records, metadata.ClusterRecord{ID: cfg.ClusterID, Founding: cfg.Founding})
+	}
+	return records
+}

@@ -1,0 +1,82 @@
+package controller
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+func TestSilentBrokersAreProbedAtIntervals(t *testing.T) {
+	live, heard := newLiveness(testConfig(1), epoch0), epoch0.Add(time.Second)
+	live.hear(2, heard)
+	interval := live.cfg.ProbeAfter
+	for _, step := range []struct {
+		silence time.Duration
+		want    bool
+	}{{interval - 1, false}, {interval, true}, {2*interval - 1, false}, {2 * interval, true}} {
+		if got := live.beginProbe(2, heard.Add(step.silence)); got != step.want {
+			t.Errorf("after %v: probed %v, want %v", step.silence, got, step.want)
+		}
+		live.endProbe(2, interbroker.Alive)
+	}
+}
+
+func TestBrokerThatHungUpIsProbedUntilItIsHeard(t *testing.T) {
+	live, now := newLiveness(testConfig(1), epoch0), epoch0.Add(time.Second)
+	var c Controller
+	c.Suspect(2) // an inactive controller ignores it
+	c.active.Store(&term{live: live})
+	live.hear(2, now)
+	c.Suspect(2)
+	for n := range 2 { // a dying process may close its listener last
+		if !live.beginProbe(2, now) {
+			t.Fatalf("probe %d is not due after the hang-up", n+1)
+		}
+		live.endProbe(2, interbroker.Alive)
+	}
+	if live.expired(2, now) {
+		t.Error("a hang-up alone made the broker expire")
+	}
+	live.hear(2, now)
+	if live.beginProbe(2, now) {
+		t.Error("the broker is still probed after a heartbeat")
+	}
+}
+
+func TestOnlyANewFeatureLevelTriggersARound(t *testing.T) {
+	live := newLiveness(testConfig(1), epoch0)
+	for n, want := range []bool{true, false} {
+		live.support(2, latest)
+		if got := live.takeLearned(); got != want {
+			t.Errorf("heartbeat %d: got %v, want %v", n, got, want)
+		}
+	}
+}
+
+func TestHeartbeatWithAStaleEpochIsRejected(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.node[1]
+		got, _ := verdict(n.client.HandleDirect(t.Context(), &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: n.registration.Epoch() - 1}))
+		wantCode(t, "heartbeat", got, protocol.StaleBrokerEpoch)
+	})
+}
+
+func TestBrokerStaysFencedUntilItHasAppliedItsRegistration(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.node[1]
+		_, index := verdict(n.client.HandleDirect(t.Context(), &kmsg.BrokerRegistrationRequest{
+			BrokerID: 2, ClusterID: "test", IncarnationID: metadata.UUID{2}, Features: features(),
+		}))
+		for _, applied := range []uint64{index - 1, index} {
+			n.client.HandleDirect(t.Context(), &kmsg.BrokerHeartbeatRequest{BrokerID: 2, BrokerEpoch: 2, CurrentMetadataOffset: int64(applied)})
+			if b, _ := n.images.Current().Broker(2); b.Fenced != (applied < index) {
+				t.Errorf("registered at %d and applied %d: fenced is %v", index, applied, b.Fenced)
+			}
+		}
+	})
+}

@@ -1,0 +1,157 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/protocol"
+)
+
+// ReportCall is the name of the call that takes a loglet.Report to the controller. Controller.Report answers it.
+const ReportCall = "loglet.report"
+
+// reportLane keeps reports, which wait for a round, from delaying heartbeats.
+const reportLane = "loglet-reports"
+
+// Report decides on a broker's report, and returns the index at which the outcome is visible. The errors are those
+// of Handle.
+func (c *Controller) Report(ctx context.Context, report loglet.Report) (index uint64, err error) {
+	t := c.active.Load()
+	if t == nil {
+		return 0, errNotController()
+	}
+	a := &ask{report: &report, answer: make(chan answer, 1)}
+	if _, err := t.post(ctx, a); err != nil {
+		return 0, err
+	}
+	got := t.await(ctx, a)
+	return got.index, got.err
+}
+
+// Reporter implements loglet.Controller for the broker of a Client.
+type Reporter struct {
+	*Client
+	Peers loglet.Peers
+}
+
+// ReportLoglets looks for the controller until ctx ends, and returns once this broker's image shows the outcome.
+func (r Reporter) ReportLoglets(ctx context.Context, report loglet.Report) error {
+	for {
+		index, err := r.tryReport(ctx, report)
+		if err == nil {
+			return r.images.AwaitIndex(ctx, index)
+		}
+		if !canRetry(nil, err) {
+			return err
+		}
+		if wait(ctx, nil, retryPause); ctx.Err() != nil {
+			return fmt.Errorf("%w: %w", ErrNoController, err)
+		}
+	}
+}
+
+func (r Reporter) tryReport(ctx context.Context, report loglet.Report) (index uint64, err error) {
+	id, ok := r.leader()
+	switch {
+	case !ok:
+		return 0, errNoLeader
+	case id == r.self:
+		return r.controller.Report(ctx, report)
+	}
+	_, err = r.Peers.Call(ctx, id, reportLane, ReportCall, report, &index)
+	return index, err
+}
+
+// takeReport acts on whatever parts of a report still apply.
+func (r *round) takeReport(report *loglet.Report) error {
+	if level := r.delta.FeatureLevel(); level < metadata.LogletsLevel {
+		return protocol.Errorf(protocol.UnsupportedVersion, "loglets need feature level %d, and the cluster is at %d", metadata.LogletsLevel, level)
+	}
+	b, err := brokerAtEpoch(r.delta, report.Broker, report.BrokerEpoch)
+	if err != nil {
+		return err
+	}
+	if report.Offers != nil && !slices.Equal(*report.Offers, b.Offers) {
+		if err := r.stage(metadata.OffersRecord{Broker: b.ID, Offers: *report.Offers}); err != nil {
+			return err
+		}
+	}
+	for _, j := range report.Joins {
+		r.join(b.ID, j)
+	}
+	if s := report.Standing; s != nil {
+		if l, ok := r.delta.Loglet(s.Loglet); ok && r.hasDisk(l, b.ID) {
+			r.takeStanding(b.ID, l, s)
+		} else if ok {
+			r.noteOrphan(b.ID, l, s)
+		}
+	}
+	return nil
+}
+
+// join hands a partition to its loglet. The leader holds appends until the partition epoch changes, so a refusal
+// changes it too. That also voids any copy of the request that is still on its way.
+func (r *round) join(broker int32, j loglet.Join) {
+	p := r.delta.Partition(j.Topic, j.Partition)
+	if p == nil || p.PartitionEpoch != j.PartitionEpoch || p.Leader != broker || p.Slot == nil || p.OnLoglet() {
+		return
+	}
+	rec := metadata.PartitionChangeRecord{TopicID: j.Topic, Partition: j.Partition}
+	if l, _ := r.delta.Loglet(p.Slot.Loglet); l.Ready() && l.Matches(l.Backend, p.Replicas) && len(p.ISR) == len(p.Replicas) && j.End >= 0 {
+		rec.Slot = &metadata.Slot{Loglet: l.ID, Stage: metadata.Carried, Number: l.Slots + 1, Offset: j.End}
+	}
+	r.must(rec)
+}
+
+func (r *round) takeStanding(broker int32, l *metadata.Loglet, s *loglet.Standing) {
+	next := *l
+	switch {
+	case s.Terms < l.Terms:
+	case s.Leads:
+		next.Terms, next.Leader, next.InSync, next.Returning = s.Terms, broker, s.InSync, l.Returning && !s.Stays
+		if next.Ending == "" {
+			next.Ending = s.Ending
+		}
+	case l.Leader == broker || s.Terms > l.Terms:
+		next.Terms, next.Leader = s.Terms, metadata.NoLeader
+	}
+	r.changeLoglet(l, next, r.alive())
+	l, _ = r.delta.Loglet(l.ID)
+	if !s.Leads || len(s.Copies) > 0 {
+		r.noteOrphan(broker, l, s)
+	}
+	restarted := func(id int32) bool {
+		epoch, known := s.Epochs[id]
+		b, registered := r.delta.Broker(id)
+		return known && registered && b.Epoch != epoch
+	}
+	for _, sealed := range s.Sealed {
+		if !slices.ContainsFunc(sealed.Holders, restarted) { // otherwise the leader counts again
+			r.release(l, sealed)
+		}
+	}
+}
+
+// release returns a sealed partition to in-sync replicas: those that have all of it. The loglet's terms are recorded
+// up to the seal, so the next leader epoch is above every one that the loglet has used.
+func (r *round) release(l *metadata.Loglet, s loglet.Sealed) {
+	p := r.delta.Partition(s.Topic, s.Partition)
+	if p == nil || !p.OnLoglet() || p.Slot.Loglet != l.ID || p.Slot.Number != s.Slot {
+		return
+	}
+	isr := slices.DeleteFunc(l.Brokers(), func(id int32) bool { return !slices.Contains(s.Holders, id) || !r.hasDisk(l, id) })
+	if len(isr) == 0 {
+		return
+	}
+	candidates := append([]int32{p.Leader}, p.Replicas...)
+	if l.Returning || p.Replicas[0] != l.Members[0].BrokerID { // an election of the preferred leader may be waiting
+		candidates = p.Replicas
+	}
+	leader := r.nextLeader(candidates, isr)
+	r.must(metadata.PartitionChangeRecord{
+		TopicID: s.Topic, Partition: s.Partition, Slot: &metadata.Slot{}, ISR: isr, Leader: &leader, MinLeaderEpoch: p.LeaderEpoch + 1,
+	})
+}

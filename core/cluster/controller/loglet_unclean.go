@@ -1,0 +1,150 @@
+package controller
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/protocol"
+)
+
+// orphanTrusted is how long a member's report that it has no leader counts. Members repeat it more often.
+const orphanTrusted = 3 * time.Second
+
+// orphans holds the members that know of no leader, by loglet and broker. The term's goroutine owns it.
+type orphans map[consensus.GroupID]map[int32]orphan
+
+type orphan struct {
+	*loglet.Standing
+	broker int32
+	epoch  int64 // the broker's
+	at     time.Time
+}
+
+// copyOf returns the member's log of a slot. Earlier versions report none.
+func (o orphan) copyOf(slot uint32) (election.Copy, bool) {
+	n, ok := slices.BinarySearchFunc(o.Copies, slot, func(c loglet.SlotCopy, slot uint32) int { return cmp.Compare(c.Slot, slot) })
+	if !ok {
+		return election.Copy{}, false
+	}
+	return o.Copies[n].Copy, true
+}
+
+// rolledBack reports whether the member keeps its group closed, because its disk is an older copy.
+func (o orphan) rolledBack() bool {
+	return slices.ContainsFunc(o.Copies, func(c loglet.SlotCopy) bool { return c.Doubt == election.RolledBack })
+}
+
+// mostComplete returns the survivor that has the most of a partition.
+func mostComplete(survivors []orphan, p *metadata.Partition) int32 {
+	return slices.MaxFunc(survivors, func(a, b orphan) int {
+		ofA, okA := a.copyOf(p.Slot.Number)
+		ofB, okB := b.copyOf(p.Slot.Number)
+		if !okA || !okB {
+			return cmp.Compare(a.Records, b.Records)
+		}
+		return election.Compare(ofA, ofB)
+	}).broker
+}
+
+// noteOrphan remembers a member without a leader. Once the loglet counts as abandoned, it holds the unclean elections
+// that topics allow. If every member has lost its seat and has reported, there is nothing left to wait for.
+func (r *round) noteOrphan(broker int32, l *metadata.Loglet, s *loglet.Standing) {
+	if r.t.orphans[l.ID] == nil {
+		r.t.orphans[l.ID] = map[int32]orphan{}
+	}
+	b, _ := r.delta.Broker(broker)
+	r.t.orphans[l.ID][broker] = orphan{s, broker, b.Epoch, r.now}
+	survivors, err := r.survivors(l)
+	seated := func(o orphan) bool { return r.hasDisk(l, o.broker) && !o.rolledBack() }
+	vacant := len(survivors) == len(l.Members) && !slices.ContainsFunc(survivors, seated)
+	if !s.Abandoned && !vacant || err != nil {
+		return
+	}
+	carried := func(p *metadata.Partition) bool { return p.OnLoglet() && p.Slot.Loglet == l.ID }
+	for topic := range r.delta.Snapshot().Topics() {
+		if !slices.ContainsFunc(topic.Partitions, carried) || !vacant && !r.topicConfig(topic.Name).UncleanLeaderElection() {
+			continue
+		}
+		for n, p := range topic.Partitions {
+			if carried(p) {
+				r.must(r.abandon(topic, int32(n), mostComplete(survivors, p)))
+			}
+		}
+	}
+}
+
+// vacant reports whether every member's broker has a new replica id.
+func (r *round) vacant(l *metadata.Loglet) bool {
+	return !slices.ContainsFunc(l.Brokers(), func(id int32) bool { return r.hasDisk(l, id) })
+}
+
+// survivors returns the live members of a loglet without a leader. All must have said that they know of none; otherwise
+// this is only an election. Brokers that have lost their seats compete too, but not in place of a member that is down.
+func (r *round) survivors(l *metadata.Loglet) (live []orphan, _ error) {
+	var former []orphan
+	for _, id := range l.Brokers() {
+		o, ok := r.t.orphans[l.ID][id]
+		b, registered := r.delta.Broker(id)
+		fresh := ok && l.Leader == metadata.NoLeader && r.now.Sub(o.at) <= orphanTrusted && registered && b.Epoch == o.epoch
+		switch {
+		case !up(r.delta, id):
+		case !r.hasDisk(l, id):
+			if fresh {
+				former = append(former, o)
+			}
+		case !fresh:
+			return nil, protocol.Errorf(protocol.EligibleLeadersNotAvailable, "%s may still elect a leader among brokers %v: try again in a few seconds.", l.Backend, l.Brokers())
+		case o.Unread:
+			return nil, protocol.Errorf(protocol.EligibleLeadersNotAvailable, "Broker %d has yet to read its log of %s: try again in a few seconds.", id, l.Backend)
+		default:
+			live = append(live, o)
+		}
+	}
+	if len(live) > 0 || r.vacant(l) {
+		live = append(live, former...)
+	}
+	if len(live) == 0 {
+		return nil, protocol.Errorf(protocol.EligibleLeadersNotAvailable, "None of brokers %v is alive with its data.", l.Brokers())
+	}
+	return live, nil
+}
+
+// abandon returns the record that takes a partition off its loglet without a seal. Members that the controller cannot
+// hear may have used further leader epochs, so it skips all of those.
+func (r *round) abandon(topic *metadata.Topic, partition, leader int32) metadata.PartitionChangeRecord {
+	p := topic.Partitions[partition]
+	r.t.c.log.Warn("unclean leader election ends a loglet; acknowledged records that the new leader lacks are lost",
+		"topic", topic.Name, "partition", partition, "loglet", uint64(p.Slot.Loglet), "leader", leader)
+	return metadata.PartitionChangeRecord{
+		TopicID: topic.ID, Partition: partition, Slot: &metadata.Slot{}, ISR: []int32{leader}, Leader: &leader,
+		MinLeaderEpoch: p.LeaderEpoch + metadata.MaxUnrecordedTerms + 1, Unclean: true,
+	}
+}
+
+// electOnLoglet is electOne for a partition whose loglet decides who leads.
+func (r *round) electOnLoglet(topic *metadata.Topic, partition int32, kind int8) error {
+	p := topic.Partitions[partition]
+	l, _ := r.delta.Loglet(p.Slot.Loglet)
+	switch {
+	case kind == preferredElection && p.Leader == p.Replicas[0], kind == uncleanElection && p.Leader != metadata.NoLeader:
+		return errNoElection()
+	case kind == preferredElection:
+		if p.Replicas[0] != l.Members[0].BrokerID && r.preferredIsReady(p) {
+			return nil // the partition is leaving, and release makes it the leader
+		}
+		if p.Replicas[0] != l.Members[0].BrokerID || !r.returnLoglet(l) {
+			return errPreferredUnavailable(topic.Name, partition, p)
+		}
+		return nil
+	}
+	survivors, err := r.survivors(l)
+	if err != nil {
+		return err
+	}
+	return r.stage(r.abandon(topic, partition, mostComplete(survivors, p)))
+}

@@ -1,0 +1,67 @@
+package controller
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/protocol"
+)
+
+// orphanWith returns the standing of a member without a leader whose slots have these ends.
+func orphanWith(doubt election.Doubt, ends ...int64) loglet.Standing {
+	s := loglet.Standing{Terms: 1}
+	for n, end := range ends {
+		s.Records += end
+		s.Copies = append(s.Copies, loglet.SlotCopy{Slot: uint32(n + 1), Copy: election.Copy{LastEpoch: 1, End: end, Doubt: doubt}})
+	}
+	return s
+}
+
+// restart registers a broker again, with this replica id.
+func (s steering) restart(id int32, replica uint64) {
+	s.commit(metadata.RegisterBrokerRecord{ID: id, Epoch: s.delta.NextBrokerEpoch(), Replica: replica})
+}
+
+func TestUncleanElectionComparesThePartitionsOwnCopies(t *testing.T) {
+	s := carriedSteering(t)
+	elect := func() protocol.ErrorCode { return protocol.CodeOf(s.electOne("orders", 0, uncleanElection, s.alive())) }
+	s.commit(fence(1))
+	s.stand(2, orphanWith(election.None, 50, 900))
+	unread := orphanWith(election.Crashed, 42, 0)
+	unread.Unread = true
+	s.stand(3, unread)
+	wantCode(t, "before the backend's log is read", elect(), protocol.EligibleLeadersNotAvailable)
+	s.stand(3, orphanWith(election.Crashed, 60, 0))
+	wantCode(t, "afterwards", elect(), protocol.None)
+	s.want("isr", "broker 1 is down", "leader 3, epoch 1002, ISR [3]")
+}
+
+func TestLogletWithoutAVoterEndsByItself(t *testing.T) {
+	s := carriedSteering(t)
+	s.restart(1, 11)
+	s.restart(2, 12)
+	s.stand(1, orphanWith(election.RolledBack, 50))
+	s.stand(2, orphanWith(election.RolledBack, 70))
+	if s.stand(3, orphanWith(election.None, 60)); !s.partition().OnLoglet() {
+		t.Fatal("an unclean election was held without consent")
+	}
+	s.stand(3, orphanWith(election.RolledBack, 60))
+	s.want("isr", "not in sync", "leader 2, epoch 1002, ISR [2]")
+}
+
+func TestSealFromBeforeARestartDoesNotCount(t *testing.T) {
+	s := carriedSteering(t)
+	s.set("quorate.replication", "isr")
+	s.restart(2, 2)
+	seal := func(holders ...int32) {
+		s.stand(1, loglet.Standing{
+			Terms: 1, Leads: true, InSync: holders, Epochs: map[int32]int64{1: 1, 2: 2, 3: 3}, Sealed: []loglet.Sealed{{Topic: orders, Slot: 1, Holders: holders}},
+		})
+	}
+	seal(1, 2)
+	s.want("a", "leaving a", "leader 1, epoch 1, ISR [1 2]")
+	seal(1, 3)
+	s.want("isr", "", "leader 1, epoch 2, ISR [1 3]")
+}

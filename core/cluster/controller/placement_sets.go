@@ -1,0 +1,90 @@
+package controller
+
+import (
+	"slices"
+
+	planner "github.com/quorate/quorate/core/cluster/balance"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// placer returns the function that gives each new partition of a topic its replicas.
+func (r *round) placer(config metadata.TopicConfig, factor int) (func(partition int) []int32, error) {
+	place := newPlacement(r.delta, r.random)
+	if err := place.check(factor); err != nil {
+		return nil, err
+	}
+	// A topic that does not qualify needs no group, so it is spread as widely as any other.
+	if backend := config.Replication(); backend != metadata.InSyncReplicas && metadata.CheckReplicas(factor, config.MinISR()) == nil {
+		if sets := r.replicaSets(place.alive, backend, factor); len(sets) > 0 {
+			start := r.random.IntN(len(sets))
+			return func(partition int) []int32 { return slices.Clone(sets[(start+partition)%len(sets)]) }, nil
+		}
+	}
+	return func(partition int) []int32 { return place.replicas(partition, factor) }, nil
+}
+
+// replicaSets returns the few replica sets over which a consensus topic is spread, because each costs its brokers a
+// group. They are those that `quorate cluster rebalance` aims at. It returns none if too few brokers are available.
+func (r *round) replicaSets(available []*metadata.Broker, backend string, factor int) [][]int32 {
+	var brokers []planner.Broker
+	able := map[int32]bool{}
+	for _, b := range available {
+		able[b.ID] = r.checkOffer(b, backend) == nil
+		brokers = append(brokers, planner.Broker{ID: b.ID, Rack: b.Rack, Accepts: able[b.ID]})
+	}
+	var inUse []planner.Set
+	room := groupRoom{delta: r.delta, backend: backend, groups: map[int32]int32{}}
+	for l := range r.delta.Loglets() {
+		inUse = append(inUse, planner.Set{Replicas: l.Brokers(), Partitions: l.Partitions})
+		if l.Backend == backend {
+			room.add(l.Brokers())
+		}
+	}
+	// A set for which a broker has no room gives way to one that already has its group.
+	ideal := planner.Sets(brokers, factor, inUse)
+	var sets [][]int32
+	for _, set := range ideal {
+		if room.take(set) {
+			sets = append(sets, set)
+			continue
+		}
+		for _, s := range inUse {
+			_, open := r.delta.OpenLoglet(backend, s.Replicas)
+			if open && len(s.Replicas) == factor && s.Replicas[0] == set[0] && len(filter(s.Replicas, able)) == factor {
+				sets = append(sets, s.Replicas)
+				break
+			}
+		}
+	}
+	if len(sets) == 0 {
+		return ideal // the partitions wait on in-sync replicas, and say why
+	}
+	return sets
+}
+
+// groupRoom counts the groups of one backend on each broker.
+type groupRoom struct {
+	delta   *metadata.Delta
+	backend string
+	groups  map[int32]int32
+}
+
+func (g groupRoom) add(brokers []int32) {
+	for _, id := range brokers {
+		g.groups[id]++
+	}
+}
+
+// take reports whether a replica set has its group or can get one, which it then counts.
+func (g groupRoom) take(set []int32) bool {
+	if _, ok := g.delta.OpenLoglet(g.backend, set); ok {
+		return true
+	}
+	for _, id := range set {
+		if offer, known := g.delta.Offer(id, g.backend); known && g.groups[id] >= offer.MaxGroups {
+			return false
+		}
+	}
+	g.add(set)
+	return true
+}

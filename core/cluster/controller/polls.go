@@ -1,0 +1,153 @@
+package controller
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// exhaustedSessions is for how many session timeouts an election waits for a replica that could confirm the winner.
+const exhaustedSessions = 4
+
+// electionLane keeps large reports from delaying heartbeats.
+const electionLane = "elections"
+
+// HearCopies answers election.ReportCall.
+func (c *Controller) HearCopies(_ context.Context, report election.Report) (term uint64, err error) {
+	t := c.active.Load()
+	if t == nil {
+		return 0, errNotController()
+	}
+	if b, ok := c.images.Current().Broker(report.Broker); !ok || b.Epoch != report.BrokerEpoch {
+		return 0, protocol.Errorf(protocol.StaleBrokerEpoch, "broker %d is not registered with epoch %d", report.Broker, report.BrokerEpoch)
+	}
+	t.polls.hear(report)
+	select {
+	case t.poke <- struct{}{}:
+	default:
+	}
+	return t.number, nil
+}
+
+// ReportCopies implements replica.Elections. It makes one attempt.
+func (r Reporter) ReportCopies(ctx context.Context, report election.Report) (term uint64, err error) {
+	id, ok := r.leader()
+	switch {
+	case !ok:
+		return 0, errNoLeader
+	case id == r.self:
+		return r.controller.HearCopies(ctx, report)
+	}
+	_, err = r.Peers.Call(ctx, id, electionLane, election.ReportCall, report, &term)
+	return term, err
+}
+
+// polls collects the copies of the partitions without a leader, for one term.
+type polls struct {
+	session time.Duration
+
+	mu   sync.Mutex
+	open map[pollKey]*poll
+	news bool      // a copy has arrived since due
+	next time.Time // when the patience of some poll changes; zero if never
+}
+
+type pollKey struct {
+	topic                  metadata.UUID
+	partition, leaderEpoch int32
+}
+
+type poll struct {
+	copies    map[int32]reportedCopy
+	seen      []int32   // the replicas that have been live
+	since     time.Time // when the last of them appeared
+	explained bool
+}
+
+type reportedCopy struct {
+	election.Copy
+	brokerEpoch int64 // a restart voids the report, because the disk may have changed
+}
+
+func newPolls(session time.Duration) *polls {
+	return &polls{session: session, open: map[pollKey]*poll{}}
+}
+
+func (s *polls) pollLocked(key pollKey) *poll {
+	if s.open[key] == nil {
+		s.open[key] = &poll{copies: map[int32]reportedCopy{}}
+	}
+	return s.open[key]
+}
+
+func (s *polls) hear(report election.Report) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range report.Entries {
+		s.pollLocked(pollKey{e.Topic, e.Partition, e.LeaderEpoch}).copies[report.Broker] = reportedCopy{e.Copy, report.BrokerEpoch}
+		s.news = true
+	}
+}
+
+// due reports whether an election may turn out differently than at the last call, and then drops those that are over.
+func (s *polls) due(img *metadata.Image, now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.news && (s.next.IsZero() || now.Before(s.next)) {
+		return false
+	}
+	s.news, s.next = false, time.Time{}
+	maps.DeleteFunc(s.open, func(key pollKey, _ *poll) bool {
+		p := img.Partition(key.topic, key.partition)
+		return p == nil || p.LeaderEpoch > key.leaderEpoch
+	})
+	if len(s.open) == 0 {
+		s.open = map[pollKey]*poll{} // a map never shrinks, and a start polls every partition
+	}
+	return len(s.open) > 0
+}
+
+// of returns the state of a partition's election.
+func (s *polls) of(d *metadata.Delta, topic metadata.UUID, partition int32, now time.Time) election.Poll {
+	p := d.Partition(topic, partition)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	open := s.pollLocked(pollKey{topic, partition, p.LeaderEpoch})
+	out := election.Poll{Partition: p, Copies: map[int32]election.Copy{}}
+	for _, id := range p.Replicas {
+		if !up(d, id) {
+			continue
+		}
+		out.Live = append(out.Live, id)
+		if !slices.Contains(open.seen, id) {
+			open.seen, open.since, open.explained = append(open.seen, id), now, false
+		}
+		if b, _ := d.Broker(id); open.copies[id].brokerEpoch == b.Epoch {
+			out.Copies[id] = open.copies[id].Copy
+		}
+	}
+	for _, limit := range []time.Time{open.since.Add(s.session), open.since.Add(exhaustedSessions * s.session)} {
+		if !now.Before(limit) {
+			out.Patience++
+		} else if s.next.IsZero() || limit.Before(s.next) {
+			s.next = limit
+		}
+	}
+	return out
+}
+
+// explain reports whether the reason for a poll's wait has yet to be logged.
+func (s *polls) explain(key pollKey) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	open := s.pollLocked(key)
+	first := !open.explained
+	open.explained = true
+	return first
+}

@@ -1,0 +1,154 @@
+package controller
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// ClusterListener is the name under which a registration lists the inter-broker
+// listener. No client listener may use this name.
+const ClusterListener = "cluster"
+
+// registerBroker answers BrokerRegistration (key 62, KIP-631).
+//
+// Every registration begins fenced, with a new epoch. In the same batch, the partitions that the
+// broker's previous process led get a new leader or become leaderless. If the broker leads them
+// again, it does so in a new leader epoch, even if it is the only replica. A process that repeats
+// its registration gets the same epoch again.
+//
+// A broker that returns with a different disk has lost all its records: it leaves every ISR
+// first (see lost_disk.go). The reason for a refusal is returned in a tagged field, so that the
+// requesting broker can log it.
+func (r *round) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
+	resp := kmsg.NewPtrBrokerRegistrationResponse()
+	resp.BrokerEpoch = -1
+	rec, known, err := r.registration(req)
+	if err == nil && !known {
+		err = r.forgetLostDisk(rec)
+	}
+	switch {
+	case err != nil:
+		code, message := result(err)
+		resp.ErrorCode = code
+		if message != nil {
+			resp.UnknownTags.Set(reasonTag, []byte(*message))
+		}
+		r.t.c.log.Debug("registration refused", "broker", req.BrokerID, "error", err)
+		return decision{resp: resp}
+	case known:
+		resp.BrokerEpoch = rec.Epoch
+		return decision{resp: resp}
+	}
+	if err := r.stage(rec); err != nil {
+		resp.ErrorCode, _ = result(err)
+		return decision{resp: resp}
+	}
+	r.repairAll()
+	r.t.live.hear(rec.ID, r.now)
+	_, level := registeredLevels(req)
+	r.t.live.support(rec.ID, level)
+	resp.BrokerEpoch = rec.Epoch
+	r.t.c.log.Info("broker registered", "broker", rec.ID, "epoch", rec.Epoch, "incarnation", rec.Incarnation.String(), "replica", rec.Replica)
+	return decision{resp: resp, visible: func(index uint64) { r.t.registered[rec.ID] = index }}
+}
+
+// registration returns the record of a registration, and whether it is already in effect.
+func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.RegisterBrokerRecord, known bool, err error) {
+	rec = registrationRecord(req, r.delta.NextBrokerEpoch())
+	rec.Directory = directoryAt(r.delta.FeatureLevel(), &req.UnknownTags)
+	if r.delta.FeatureLevel() > metadata.FirstFeatureLevel {
+		_, rec.FeatureLevel = registeredLevels(req)
+	}
+	switch {
+	case req.ClusterID != r.cfg.ClusterID:
+		return rec, false, protocol.Errorf(protocol.InconsistentClusterID, "broker %d belongs to cluster %q, but this cluster is %q", req.BrokerID, req.ClusterID, r.cfg.ClusterID)
+	case req.BrokerID < 0 || rec.Incarnation == metadata.UUID{}:
+		return rec, false, protocol.Errorf(protocol.InvalidRegistration, "invalid broker id %d or incarnation %s", req.BrokerID, rec.Incarnation)
+	}
+	if err := r.refuseOldBroker(req); err != nil {
+		return rec, false, err
+	}
+	b, ok := r.delta.Broker(rec.ID)
+	if !ok {
+		return rec, false, nil
+	}
+	if err := refuseClaim(b, rec); err != nil {
+		return rec, false, err
+	}
+	if rec.Replica != 0 && rec.Replica < b.Replica {
+		return rec, false, protocol.Errorf(protocol.InvalidVoterKey, "this data directory belongs to replica %d; broker %d has since moved to replica %d: start it with its newer data directory, or move this one aside and start with cluster/join: true", rec.Replica, rec.ID, b.Replica)
+	}
+	if b.Incarnation == rec.Incarnation {
+		rec.Epoch = b.Epoch
+		known = b.Rack == rec.Rack && b.Cluster == rec.Cluster && b.Replica == rec.Replica && slices.Equal(b.Listeners, rec.Listeners)
+		if !known {
+			rec.Epoch = r.delta.NextBrokerEpoch()
+		}
+		return rec, known, nil
+	}
+	if b.Fenced {
+		return rec, false, nil
+	}
+	if !r.isOwnRestart(rec) && r.t.live.silence(b.ID, r.now) < r.cfg.ProbeAfter {
+		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "another live process is registered as broker %d, incarnation %s", b.ID, b.Incarnation)
+	}
+	if other, ok := r.unheard(b.ID); ok {
+		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "broker %d was registered by another process, and broker %d has not been heard from yet: waiting to learn whether it is alive", b.ID, other)
+	}
+	return rec, false, nil
+}
+
+// isOwnRestart reports whether a registration comes from the controller's own process, and no other
+// incarnation was heard from in this term. The registered incarnation must then have exited,
+// because this process holds the data directory's lock. There is no need to wait for its session to
+// expire.
+func (r *round) isOwnRestart(rec metadata.RegisterBrokerRecord) bool {
+	return rec.ID == r.cfg.BrokerID && rec.Incarnation == r.cfg.Incarnation && !r.t.live.heard(rec.ID)
+}
+
+// unheard returns another broker whose liveness is not yet known in this term. A broker that
+// registers again leaves its ISRs, and dead brokers must leave them first. Otherwise the last
+// member of an ISR may be a broker that never comes back.
+func (r *round) unheard(id int32) (other int32, ok bool) {
+	for b := range r.delta.Brokers() {
+		if b.ID != id && !b.Fenced && !r.t.live.heard(b.ID) && !r.t.live.expired(b.ID, r.now) {
+			return b.ID, true
+		}
+	}
+	return 0, false
+}
+
+func registrationRecord(req *kmsg.BrokerRegistrationRequest, epoch int64) metadata.RegisterBrokerRecord {
+	rec := metadata.RegisterBrokerRecord{ID: req.BrokerID, Epoch: epoch, Incarnation: req.IncarnationID, Fenced: true}
+	if len(req.LogDirs) > 0 {
+		rec.Replica, _ = protocol.ReplicaOfDirectory(req.LogDirs[0])
+	}
+	if req.Rack != nil {
+		rec.Rack = *req.Rack
+	}
+	for _, l := range req.Listeners {
+		e := metadata.Endpoint{Name: l.Name, Host: l.Host, Port: int32(l.Port), Security: securityName(l.SecurityProtocol)}
+		if l.Name == ClusterListener {
+			rec.Cluster = e
+			continue
+		}
+		rec.Listeners = append(rec.Listeners, e)
+	}
+	return rec
+}
+
+// securityProtocols are Kafka's security protocols, indexed by number.
+var securityProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
+
+func securityName(number int16) string {
+	if number < 0 || int(number) >= len(securityProtocols) {
+		number = 0
+	}
+	return securityProtocols[number]
+}
+
+func securityNumber(name string) int16 { return int16(max(0, slices.Index(securityProtocols, name))) }

@@ -1,0 +1,234 @@
+package controller
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/protocol"
+)
+
+// This file refuses what would keep a topic off the backend that it names in quorate.replication. A topic that only
+// inherits the brokers' default is never refused: if it does not qualify, it stays on in-sync replicas.
+
+// minISRSetting is the name of the setting, for topics and for brokers.
+const minISRSetting = "min.insync.replicas"
+
+// namedBackend returns the backend that a topic itself names, or "".
+func namedBackend(config metadata.TopicConfig) string {
+	if _, source, _ := config.Value(settings.Replication); source != metadata.SourceTopic || config.Replication() == metadata.InSyncReplicas {
+		return ""
+	}
+	return config.Replication()
+}
+
+// offersOf returns a broker's offers. They are empty until it has reported them.
+func (r *round) offersOf(b *metadata.Broker) []metadata.Offer {
+	if len(b.Offers) == 0 && b.ID == r.cfg.BrokerID && r.cfg.Offers != nil {
+		return r.cfg.Offers()
+	}
+	return b.Offers
+}
+
+// checkOffer returns an error if a broker is known not to carry topics on a backend.
+func (r *round) checkOffer(b *metadata.Broker, backend string) error {
+	offers := r.offersOf(b)
+	switch at := slices.IndexFunc(offers, func(o metadata.Offer) bool { return o.Backend == backend }); {
+	case len(offers) > 0 && at < 0:
+		return fmt.Errorf("broker %d does not have the backend %s; add it to consensus/backends in that node's config file", b.ID, backend)
+	case at >= 0 && offers[at].Unable != "":
+		return fmt.Errorf("%s cannot carry topics on broker %d: %s", backend, b.ID, offers[at].Unable)
+	}
+	return nil
+}
+
+// checkBackend returns an error unless some broker can carry topics on a backend.
+func (r *round) checkBackend(backend string) error {
+	if level := r.delta.FeatureLevel(); level < metadata.LogletsLevel {
+		return fmt.Errorf("a consensus backend for topics requires feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", metadata.LogletsLevel, level)
+	}
+	able, refusal := map[string]bool{}, error(nil)
+	for _, b := range slices.SortedFunc(r.delta.Brokers(), byID) {
+		for _, o := range r.offersOf(b) {
+			if o.Unable == "" {
+				able[o.Backend] = true
+			} else if o.Backend == backend && refusal == nil {
+				refusal = r.checkOffer(b, backend)
+			}
+		}
+	}
+	if able[backend] {
+		return nil
+	}
+	choices := append([]string{metadata.InSyncReplicas}, slices.Sorted(maps.Keys(able))...)
+	return fmt.Errorf("%w; use one of: %s", cmp.Or(refusal, errors.New("no broker has a backend of that name")), strings.Join(choices, ", "))
+}
+
+func byID(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) }
+
+// checkSize is metadata.CheckReplicas with the remedy.
+func checkSize(replicas, minISR int) error {
+	if err := metadata.CheckReplicas(replicas, 1); err != nil {
+		return fmt.Errorf("%w; choose such a replication factor, or set %s=%s", err, settings.Replication, metadata.InSyncReplicas)
+	}
+	if err := metadata.CheckReplicas(replicas, minISR); err != nil {
+		return fmt.Errorf("%w; set the topic's %s to %d or less, or set %s=%s", err, minISRSetting, metadata.Majority(replicas), settings.Replication, metadata.InSyncReplicas)
+	}
+	return nil
+}
+
+// checkSizes is checkSize for the replicas that a topic's partitions have once their reassignments are complete.
+func checkSizes(topic *metadata.Topic, minISR int) error {
+	for _, p := range topic.Partitions {
+		if err := checkSize(len(p.Replicas)-len(p.Removing), minISR); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkCarriers returns an error unless partitions with these replicas can be on the backend that a topic names.
+func (r *round) checkCarriers(config metadata.TopicConfig, replicas [][]int32) error {
+	backend := namedBackend(config)
+	if backend == "" {
+		return nil
+	}
+	if err := r.checkBackend(backend); err != nil {
+		return refuseReplication(protocol.InvalidConfig, backend, err)
+	}
+	used, minISR := map[int32]bool{}, config.MinISR()
+	for _, ids := range replicas {
+		if err := checkSize(len(ids), minISR); err != nil {
+			return refuseReplication(protocol.InvalidConfig, backend, err)
+		}
+		for _, id := range ids {
+			used[id] = true
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(used)) {
+		if b, ok := r.delta.Broker(id); ok {
+			if err := r.checkOffer(b, backend); err != nil {
+				return refuseReplication(protocol.InvalidConfig, backend, err)
+			}
+		}
+	}
+	return nil
+}
+
+func refuseReplication(code protocol.ErrorCode, backend string, why error) error {
+	return protocol.Errorf(code, "Cannot use %s=%.100s: %v.", settings.Replication, backend, why)
+}
+
+// checkNewPartitions is checkCarriers for the records of new partitions.
+func (r *round) checkNewPartitions(config metadata.TopicConfig, records []metadata.Record) error {
+	var replicas [][]int32
+	for _, rec := range records {
+		if p, ok := rec.(metadata.PartitionRecord); ok {
+			replicas = append(replicas, p.Replicas)
+		}
+	}
+	return r.checkCarriers(config, replicas)
+}
+
+// checkResize returns an error if a reassignment would leave a partition with a number of replicas that its topic's
+// backend does not take. It allows any brokers, so that replicas can always leave one that has failed.
+func (r *round) checkResize(topic string, replicas int) error {
+	config := r.topicConfig(topic)
+	if backend := namedBackend(config); backend != "" {
+		if err := checkSize(replicas, config.MinISR()); err != nil {
+			return refuseReplication(protocol.InvalidReplicationFactor, backend, err)
+		}
+	}
+	return nil
+}
+
+// checkReplicationChange checks the records that change a resource's settings, and returns those to commit.
+func (r *round) checkReplicationChange(resource metadata.ConfigResource, records []metadata.Record) ([]metadata.Record, error) {
+	mechanism, minISR := indexOfSetting(records, settings.Replication), indexOfSetting(records, minISRSetting)
+	if mechanism < 0 && minISR < 0 {
+		return records, nil
+	}
+	next := metadata.NewDelta(r.delta.Snapshot())
+	if err := next.ReplayAll(records); err != nil {
+		return nil, err
+	}
+	if resource.Type == metadata.TopicResource {
+		return records, r.checkTopicChange(resource.Name, next, mechanism >= 0)
+	}
+	if minISR >= 0 {
+		if err := r.checkDefaultMinISR(resource, next); err != nil {
+			return nil, err
+		}
+	}
+	switch wanted, set := next.Config(resource)[settings.Replication]; {
+	case mechanism < 0 || !set:
+	case resource.Name != "":
+		// Topics would move whenever the controller does. Tools write back the value that they were shown, though.
+		if now, _ := r.brokerConfig().Value(settings.Replication); wanted != now {
+			return nil, protocol.Errorf(protocol.InvalidRequest, "Cannot set %s for one broker; set it for all.", settings.Replication)
+		}
+		return slices.Delete(records, mechanism, mechanism+1), nil
+	case wanted != metadata.InSyncReplicas:
+		if err := r.checkBackend(wanted); err != nil {
+			return nil, refuseReplication(protocol.InvalidConfig, wanted, err)
+		}
+	}
+	return records, nil
+}
+
+func indexOfSetting(records []metadata.Record, name string) int {
+	return slices.IndexFunc(records, func(rec metadata.Record) bool {
+		c, _ := rec.(metadata.ConfigRecord)
+		return c.Name == name
+	})
+}
+
+// checkTopicChange checks a topic's settings as they are in next.
+func (r *round) checkTopicChange(name string, next *metadata.Delta, newMechanism bool) error {
+	topic, _ := r.delta.Topic(name)
+	config := next.TopicConfig(name, r.brokerConfig())
+	backend := namedBackend(config)
+	if backend == "" {
+		return nil
+	}
+	if !newMechanism {
+		if err := checkSizes(topic, config.MinISR()); err != nil {
+			return refuseReplication(protocol.InvalidConfig, backend, err)
+		}
+		return nil
+	}
+	replicas := make([][]int32, len(topic.Partitions))
+	for n, p := range topic.Partitions {
+		replicas[n] = without(p.Replicas, p.Removing)
+	}
+	return r.checkCarriers(config, replicas)
+}
+
+// checkDefaultMinISR returns an error if the brokers' min.insync.replicas in next would take a topic off the backend
+// that it names.
+func (r *round) checkDefaultMinISR(resource metadata.ConfigResource, next *metadata.Delta) error {
+	id := r.cfg.BrokerID
+	for b := range r.delta.Brokers() {
+		if metadata.ResourceOfBroker(b.ID) == resource {
+			id = b.ID
+		}
+	}
+	before, after := r.delta.BrokerConfig(id, r.cfg.Static), next.BrokerConfig(id, r.cfg.Static)
+	var first string
+	var refusal error
+	for topic := range r.delta.Topics() {
+		config := next.TopicConfig(topic.Name, after)
+		if namedBackend(config) == "" || refusal != nil && first < topic.Name {
+			continue
+		}
+		if err := checkSizes(topic, config.MinISR()); err != nil && checkSizes(topic, r.delta.TopicConfig(topic.Name, before).MinISR()) == nil {
+			first, refusal = topic.Name, protocol.Errorf(protocol.InvalidConfig, "Topic %s has %s=%s and would inherit this value: %v.", topic.Name, settings.Replication, config.Replication(), err)
+		}
+	}
+	return refusal
+}

@@ -1,0 +1,85 @@
+package election
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+type (
+	ids    = []int32
+	copies = map[int32]Copy
+)
+
+const never = Exhausted + 1
+
+func at(end int64, doubt Doubt) Copy { return Copy{LastEpoch: 4, End: end, Doubt: doubt} }
+
+func TestDecide(t *testing.T) {
+	empty := Copy{LastEpoch: -1, Doubt: Truncated}
+	tests := []struct {
+		name     string
+		isr, elr ids
+		copies   copies
+		silent   ids      // live, but without a report
+		from     Patience // the first at which it is decided
+		want     Result
+	}{
+		{"an intact member leads alone", ids{3}, ids{2}, copies{3: at(9, None)}, nil, Fresh, Result{3, ids{3}, ids{2}, false}},
+		{"an eligible replica leads alone", ids{3}, ids{2}, copies{1: at(5, None), 2: at(9, None)}, nil, Settled, Result{2, ids{2}, ids{3}, false}},
+		{"a replica that is no candidate does not", ids{3}, ids{2}, copies{1: at(9, None)}, nil, never, Result{}},
+		{"a member that has lost records stops being a candidate", ids{3}, ids{2}, copies{2: at(9, None), 3: empty}, nil, Fresh, Result{2, ids{2}, nil, false}},
+		{"an older copy waits for the other candidate", ids{3}, ids{2}, copies{1: at(5, None), 3: at(7, RolledBack)}, nil, never, Result{}},
+		{"two crashed members confirm each other", ids{1, 2, 3}, nil, copies{1: at(7, Crashed), 2: at(9, Crashed)}, nil, Fresh, Result{2, ids{2}, ids{1, 3}, false}},
+		{"equal logs stay in sync", ids{1, 2, 3}, nil, copies{2: at(9, Crashed), 3: at(9, Crashed)}, nil, Fresh, Result{2, ids{2, 3}, ids{1}, false}},
+		{"a live replica is heard first", ids{1, 2, 3}, nil, copies{2: at(9, Crashed), 3: at(9, Crashed)}, ids{1}, Settled, Result{2, ids{2, 3}, ids{1}, false}},
+		{"a crashed member leads alone in the end", ids{3}, ids{2}, copies{3: at(9, Crashed)}, nil, Exhausted, Result{3, ids{3}, ids{2}, true}},
+		{"an unsynced member does not", ids{3}, ids{2}, copies{3: at(9, Unsynced)}, nil, never, Result{}},
+		{"the better of two unsynced members does", ids{1, 2, 3}, nil, copies{1: at(7, Unsynced), 3: at(9, Unsynced)}, nil, Exhausted, Result{3, ids{3}, ids{1, 2}, true}},
+		{"the only candidate has nothing to wait for", ids{3}, nil, copies{3: at(9, Unsynced)}, nil, Settled, Result{3, ids{3}, nil, false}},
+		{"a log that contains the candidate's outranks it", ids{3}, nil, copies{1: at(9, Crashed), 3: at(7, Crashed)}, nil, Settled, Result{1, ids{1}, ids{3}, false}},
+		{"another replica's high watermark proves a loss", ids{3}, ids{2}, copies{1: {5, 8, 8, None}, 3: at(7, None)}, nil, never, Result{}},
+		{"one from before an unclean election does not", ids{3}, nil, copies{1: {1, 8, 8, None}, 3: at(7, None)}, nil, Fresh, Result{3, ids{3}, nil, false}},
+		{"without a good candidate all replicas are awaited", ids{3}, nil, copies{1: at(5, None), 3: empty}, nil, never, Result{}},
+		{"and then the most complete one leads", ids{3}, nil, copies{1: at(5, None), 2: at(8, None), 3: empty}, nil, Fresh, Result{2, ids{2}, nil, true}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			p := Poll{
+				Partition: &metadata.Partition{Replicas: ids{1, 2, 3}, ISR: tt.isr, ELR: tt.elr, UncleanEpoch: 2},
+				Live:      slices.AppendSeq(tt.silent, maps.Keys(tt.copies)), Copies: tt.copies,
+			}
+			for p.Patience = range never {
+				got, decided := p.Decide()
+				if decided != (p.Patience >= tt.from) {
+					t.Fatalf("with patience %d: got %+v, %t", p.Patience, got, decided)
+				}
+				if d := cmp.Diff(tt.want, got); decided && d != "" {
+					t.Errorf("with patience %d (-want +got):\n%s", p.Patience, d)
+				}
+			}
+		})
+	}
+}
+
+func TestSalvagePicksTheMostCompleteCopy(t *testing.T) {
+	for name, pair := range map[string][2]Copy{
+		"longer":                      {at(5, None), at(9, RolledBack)},
+		"of a later epoch":            {at(9, None), {LastEpoch: 5, End: 7}},
+		"emptied by retention":        {at(9, None), {LastEpoch: -1, End: 20}},
+		"with more committed records": {{LastEpoch: 5, End: 7}, {LastEpoch: 4, End: 9, HighWatermark: 9}},
+	} {
+		p := Poll{Partition: &metadata.Partition{Replicas: ids{1, 2, 3}, ISR: ids{3}}, Live: ids{1, 2}, Copies: copies{1: pair[0]}}
+		if got, ok := p.Salvage(); ok {
+			t.Errorf("%s: got %+v before broker 2 has reported", name, got)
+		}
+		p.Copies[2] = pair[1]
+		if got, _ := p.Salvage(); got.Leader != 2 || !got.Unproven {
+			t.Errorf("%s: got %+v, want an unproven leader 2", name, got)
+		}
+	}
+}

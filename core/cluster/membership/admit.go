@@ -1,0 +1,140 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/protocol"
+)
+
+// admitCall asks the leader to take in a node that has no usable replica.
+const admitCall = "members.admit"
+
+type admitRequest struct {
+	Cluster string `json:"cluster"`
+	Broker  int32  `json:"broker"`
+	Role    Role   `json:"role"`
+	// Directory is the registered one if the node still has its partitions.
+	Directory metadata.UUID `json:"directory,omitzero"`
+	// Address is where the node would run Backend. Both are empty for an observer.
+	Address string `json:"address,omitempty"`
+	Backend string `json:"backend,omitempty"`
+}
+
+type admitResponse struct {
+	Replica    uint64              `json:"replica"`
+	Observer   bool                `json:"observer"`
+	Members    []consensus.Member  `json:"members"`
+	Generation observer.Generation `json:"generation"`
+}
+
+// admit gives a node a new replica id, and adds it as a learner unless it is to be an observer. A
+// repeated request gets another id, which replaces the first. Errors with the code INVALID_REQUEST
+// are final.
+func (s *Steward) admit(ctx context.Context, req admitRequest) (resp admitResponse, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if err := s.mayAdmit(req); err != nil {
+		return resp, err
+	}
+	if resp.Replica, err = s.newReplicaID(ctx, req.Broker); err != nil {
+		return resp, err
+	}
+	if err := s.mayAdmit(req); err != nil { // a new leader's image may have been behind until that commit
+		return resp, err
+	}
+	err = s.inTurn(ctx, func(members consensus.Membership) error {
+		members, err := s.place(ctx, members, req, resp.Replica)
+		_, member := find(members.Members, resp.Replica)
+		resp.Members, resp.Observer = members.Members, !member
+		return err
+	})
+	if errors.Is(err, consensus.ErrInvalidArgument) || errors.Is(err, consensus.ErrUnsupported) {
+		return resp, protocol.Errorf(protocol.InvalidRequest, "%v", err)
+	}
+	if err != nil {
+		return resp, protocol.Errorf(protocol.RequestTimedOut, "%v", err)
+	}
+	resp.Generation, _ = s.cfg.Generation() // only now: no switch ends without the new member
+	s.log.Info("node admitted", "node", req.Broker, "replica", resp.Replica, "observer", resp.Observer)
+	return resp, nil
+}
+
+// mayAdmit makes every check that could refuse the node later, because the removal of its previous replica cannot be undone.
+func (s *Steward) mayAdmit(req admitRequest) error {
+	img := s.cfg.Images.Current()
+	generation, _ := s.cfg.Generation()
+	b, registered := img.Broker(req.Broker)
+	switch {
+	case req.Cluster != s.cfg.ClusterID:
+		return protocol.Errorf(protocol.InvalidRequest, "this is cluster %q, not %q", s.cfg.ClusterID, req.Cluster)
+	case req.Broker <= 0 || req.Role != Observer && req.Address == "":
+		return protocol.Errorf(protocol.InvalidRequest, "a node needs a positive id and an address that its peers can dial")
+	case !s.leads() || img.FeatureLevel < metadata.ObserversLevel:
+		return protocol.Errorf(protocol.NotLeaderOrFollower, "this broker does not lead a metadata log of feature level %d", metadata.ObserversLevel)
+	case req.Role != Observer && req.Backend != generation.Backend:
+		return protocol.Errorf(protocol.RequestTimedOut, "the cluster has switched to the backend %s", generation.Backend)
+	case registered && !b.Fenced:
+		return protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is still running with replica %d: stop the node before replacing it, or give the new node an id of its own", b.ID, b.Replica)
+	case registered && req.Address != "" && slices.ContainsFunc(s.cfg.Members().Members, func(m consensus.Member) bool { return m.Address == req.Address && m.BrokerID != req.Broker }):
+		return protocol.Errorf(protocol.InvalidRequest, "another member has the address %s: correct consensus/peer", req.Address)
+	case registered && !b.SameDirectory(req.Directory):
+		return controller.CheckDiskLoss(img, req.Broker)
+	}
+	return nil
+}
+
+// newReplicaID reserves an id that has never been used: the node's own, if possible.
+func (s *Steward) newReplicaID(ctx context.Context, broker int32) (uint64, error) {
+	least := uint64(broker)
+	for _, m := range s.cfg.Members().Members {
+		least = max(least, m.ReplicaID+1) // a founder that has never registered has not reserved its id
+	}
+	answer, err := s.cfg.Decide(ctx, controller.AnyReplicaFrom(broker, least))
+	if err != nil {
+		return 0, err
+	}
+	resp, ok := answer.(*kmsg.AddRaftVoterResponse)
+	if !ok {
+		return 0, fmt.Errorf("unexpected response %T to a replica id request", answer)
+	}
+	return controller.NextReplica(&resp.UnknownTags), answerError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// place removes the node's previous replicas, whose logs are gone, and adds the new one if it is to
+// vote. A voter that has lost its disk gets its seat back, because no observer can take it meanwhile.
+// If the backend's members are fixed, it observes instead, and its lost replica stays until a switch.
+func (s *Steward) place(ctx context.Context, members consensus.Membership, req admitRequest, replica uint64) (_ consensus.Membership, err error) {
+	backend := s.cfg.Log.Describe()
+	for _, m := range slices.Clone(members.Members) {
+		if m.BrokerID != req.Broker {
+			continue
+		}
+		s.log.Info("removing the previous replica of a joining node", "node", m.BrokerID, "replica", m.ReplicaID, "role", m.Role.String())
+		members, err = s.change(ctx, members, consensus.Remove, m)
+		if errors.Is(err, consensus.ErrUnsupported) && !hasLearners(backend) {
+			s.log.Warn("a voter has lost its disk, and the consensus backend cannot replace it", "node", m.BrokerID, "replica", m.ReplicaID, "backend", backend.Backend)
+			return members, nil
+		}
+		if err != nil {
+			return members, err
+		}
+	}
+	switch {
+	case req.Role == Observer, req.Role != Voter && !s.seats.free(s.cfg.Images.Current(), backend):
+		return members, nil
+	case !hasLearners(backend):
+		return members, fmt.Errorf("%w: %s has fixed members: set consensus/role to auto to join as an observer, or first switch to a backend with learners, such as etcd-raft", consensus.ErrUnsupported, backend.Backend)
+	case !hasRoom(backend, len(members.Members)):
+		return members, fmt.Errorf("%w: %s cannot have more than its %d members: set consensus/role to auto or observer", consensus.ErrInvalidArgument, backend.Backend, len(members.Members))
+	}
+	return s.change(ctx, members, consensus.AddLearner, consensus.Member{ReplicaID: replica, BrokerID: req.Broker, Address: req.Address})
+}

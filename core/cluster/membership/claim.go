@@ -1,0 +1,44 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/protocol"
+)
+
+// ErrSeatTaken is returned when a founder's replica was removed, or another data directory has had it.
+var ErrSeatTaken = fmt.Errorf("%w: the founder's seat is no longer open", errRefused)
+
+// Claim records in the metadata log that n's data directory takes the replica that the founding left for the node. It
+// succeeds for one directory only, and changes no member. It retries until the cluster has a leader or ctx ends.
+func Claim(ctx context.Context, n Node, log *slog.Logger) error {
+	j := newJoiner(n, log)
+	defer j.pool.Close()
+	j.admission.Replica = uint64(n.BrokerID)
+	return j.retry(ctx, j.claim)
+}
+
+func (j *joiner) claim(ctx context.Context) error {
+	leader, err := j.leader(ctx)
+	if err != nil {
+		return fmt.Errorf("a founder that starts late needs a majority of the others: %w", err)
+	}
+	if member, err := j.fetchMembers(ctx, leader); err != nil {
+		return err
+	} else if !member {
+		return ErrSeatTaken
+	}
+	resp, err := joinRoundTrip[*kmsg.BrokerRegistrationResponse](ctx, j, leader, controller.SeatClaim(j.ClusterID, j.BrokerID, j.Directory))
+	if err != nil {
+		return err
+	}
+	if protocol.ErrorCode(resp.ErrorCode) == protocol.InvalidVoterKey {
+		return ErrSeatTaken
+	}
+	return answerError(resp.ErrorCode, nil)
+}

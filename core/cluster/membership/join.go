@@ -1,0 +1,399 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/protocol"
+)
+
+const (
+	// joinPause is the time between attempts to join.
+	joinPause = 250 * time.Millisecond
+	// joinLogInterval is how often the reason for waiting is logged.
+	joinLogInterval = 10 * time.Second
+	// requestTimeout bounds one request to a node of the cluster.
+	requestTimeout = 10 * time.Second
+	// duplicateIDWait is how long to wait while a live broker has this node's id. That broker may be
+	// dead without the controller having noticed.
+	duplicateIDWait = 15 * time.Second
+	// foundingWait is how long to wait for the last founders of a new cluster. Until they have
+	// registered, the cluster is at the first feature level and cannot have observers.
+	foundingWait = 30 * time.Second
+
+	// maxReasons bounds the nodes that are named when none knows of a leader.
+	maxReasons = 5
+
+	// controllerEndpoints is DescribeCluster's endpoint type.
+	controllerEndpoints = 2
+)
+
+// Node describes this node and how it reaches the cluster.
+type Node struct {
+	BrokerID  int32
+	ClusterID string
+	// Peers are the addresses of cluster listeners by node id. This node's own entry is ignored.
+	Peers map[int32]string
+	// Elsewhere, if set, returns more such addresses.
+	Elsewhere func() map[int32]string
+	// Directory identifies the node's data directory.
+	Directory metadata.UUID
+	// ReplicaAddress is the host:port at which the other nodes dial its replica.
+	ReplicaAddress string
+	// AddressFor, if set, returns the address for a backend that has one of its own, or "".
+	AddressFor func(observer.Generation) string
+	// Role is what the node asks to be, from feature level 4.
+	Role Role
+	// Spare is set for one of the peers of a new cluster that is not among its Founders. It does not
+	// join below feature level 4, where there may be no room for it.
+	Spare bool
+	// Check, if set, returns why the node cannot run a replica of a generation.
+	Check func(context.Context, observer.Generation) error
+	// Interbroker configures the connections to the peers.
+	Interbroker interbroker.Config
+	// Waiting, if set, is called with the reason before each retry of Join.
+	Waiting func(reason error)
+}
+
+// Admission is a node's place in the cluster.
+type Admission struct {
+	Replica uint64 // identifies the node's disk
+	// Observer is set if the node has no replica. Otherwise the cluster expects it as a learner.
+	Observer bool
+	Members  []consensus.Member // members of the metadata log, according to the leader
+	// Generation is the log that the members run. Its backend is empty below feature level 4.
+	Generation observer.Generation
+}
+
+// errRefused marks an error that a retry would repeat.
+var errRefused = errors.New("refused")
+
+// Join asks the cluster to take this node in, under a replica id that has never been
+// used. It looks for the leader among the peers and the brokers that they know, and retries
+// until it succeeds, is refused or ctx ends.
+func Join(ctx context.Context, n Node, log *slog.Logger) (Admission, error) {
+	j := newJoiner(n, log)
+	defer j.pool.Close()
+	if err := j.retry(ctx, j.attempt); err != nil {
+		return Admission{}, fmt.Errorf("join cluster %q: %w", n.ClusterID, err)
+	}
+	return j.admission, nil
+}
+
+// retry repeats attempt until it succeeds, is refused or ctx ends.
+func (j *joiner) retry(ctx context.Context, attempt func(context.Context) error) error {
+	var lastLogged time.Time
+	loggedLoss := false
+	for free := time.Now(); ; {
+		err := attempt(ctx)
+		if protocol.CodeOf(err) != protocol.DuplicateBrokerRegistration {
+			free = time.Now()
+		}
+		if err == nil || errors.Is(err, errRefused) || time.Since(free) > duplicateIDWait {
+			return err
+		}
+		if j.Waiting != nil {
+			j.Waiting(err)
+		}
+		loss := protocol.CodeOf(err) == protocol.IneligibleReplica // only an operator can end this wait
+		if time.Since(lastLogged) > joinLogInterval || loss && !loggedLoss {
+			lastLogged, loggedLoss = time.Now(), loss
+			j.log.Warn("waiting to join the cluster; retrying", "cluster", j.ClusterID, "reason", err)
+		}
+		timer := time.NewTimer(joinPause)
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+			timer.Stop()
+			return ctx.Err()
+		}
+	}
+}
+
+// joiner holds the state of one Join.
+type joiner struct {
+	Node
+	pool *interbroker.Pool
+	log  *slog.Logger
+
+	// addresses are the seeds and the brokers discovered so far. Only the goroutine of Join
+	// changes the map.
+	addresses map[int32]string
+	admission Admission
+
+	founding time.Time // when the cluster was first seen waiting for its founders
+	// checked is the generation that Check was last asked about, and unfit its answer.
+	checked observer.Generation
+	unfit   error
+}
+
+// seed returns the pool's id for a configured peer. It is not a broker id, because another
+// broker may have taken over the address since the file was written.
+func seed(peer int32) int32 { return -1 - peer }
+
+func newJoiner(n Node, log *slog.Logger) *joiner {
+	j := &joiner{Node: n, log: log.With("component", "join"), addresses: map[int32]string{}}
+	for id, address := range n.Peers {
+		if id != n.BrokerID {
+			j.addresses[seed(id)] = address
+		}
+	}
+	j.pool = interbroker.New(n.Interbroker, j.resolve, slog.New(slog.DiscardHandler))
+	return j
+}
+
+// resolve returns a node's addresses. A broker may be reachable only at the configured one.
+func (j *joiner) resolve(id int32) []string {
+	if configured := j.Peers[id]; configured != "" && configured != j.addresses[id] {
+		return []string{j.addresses[id], configured}
+	}
+	return []string{j.addresses[id]}
+}
+
+// attempt finds the leader, and joins in the way that the cluster's feature level calls for.
+func (j *joiner) attempt(ctx context.Context) error {
+	leader, err := j.leader(ctx)
+	if err != nil {
+		return err
+	}
+	formation, err := j.formation(ctx, leader)
+	if formation.Founding && j.founding.IsZero() {
+		j.founding = time.Now()
+	}
+	switch {
+	case err != nil:
+		return err
+	case formation.Level >= metadata.ObserversLevel:
+		return j.beAdmitted(ctx, leader)
+	case formation.Founding && (j.Spare || j.Role == Observer || time.Since(j.founding) < foundingWait):
+		return errors.New("the cluster is new, and not all of its founders have started")
+	case j.Spare || j.Role == Observer:
+		return fmt.Errorf("observers need feature level %d: upgrade every node, then run quorate cluster upgrade", metadata.ObserversLevel)
+	}
+	if err := j.beAdded(ctx, leader); err != nil {
+		return err
+	}
+	// A new leader that was still replaying its log has named an old level, and so no generation.
+	if formation, err = j.formation(ctx, leader); err == nil && formation.Level >= metadata.ObserversLevel {
+		return j.beAdmitted(ctx, leader)
+	}
+	return err
+}
+
+func (j *joiner) formation(ctx context.Context, leader int32) (controller.Formation, error) {
+	cluster, err := j.describe(ctx, leader)
+	if err != nil {
+		return controller.Formation{}, err
+	}
+	return controller.FormationOf(&cluster.UnknownTags), nil
+}
+
+// beAdmitted lets the leader decide whether this node votes or observes.
+func (j *joiner) beAdmitted(ctx context.Context, leader int32) error {
+	req, err := j.application(ctx, leader)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout) // the leader gives up first, and says why
+	defer cancel()
+	var resp admitResponse
+	_, err = j.pool.Call(ctx, leader, interbroker.LaneControl, admitCall, req, &resp)
+	if protocol.CodeOf(err) == protocol.InvalidRequest {
+		return fmt.Errorf("%w: %s", errRefused, messageOf(err))
+	}
+	if err == nil {
+		j.admission = Admission(resp)
+	}
+	return err
+}
+
+// application returns this node's request. A node that cannot run the cluster's backend can still
+// observe.
+func (j *joiner) application(ctx context.Context, leader int32) (admitRequest, error) {
+	req := admitRequest{Cluster: j.ClusterID, Broker: j.BrokerID, Directory: j.Directory, Role: Observer}
+	if j.Role == Observer {
+		return req, nil
+	}
+	view, err := j.view(ctx, leader)
+	if err != nil {
+		return req, err
+	}
+	if j.Check != nil && j.checked != view.Generation {
+		j.checked, j.unfit = view.Generation, j.Check(ctx, view.Generation)
+		if j.unfit != nil && j.Role != Voter && ctx.Err() == nil {
+			j.log.Warn("this node cannot run the cluster's consensus backend, and joins as an observer", "backend", view.Generation.Backend, "reason", j.unfit)
+		}
+	}
+	switch {
+	case j.unfit == nil:
+		req.Role, req.Address, req.Backend = j.Role, j.ReplicaAddress, view.Generation.Backend
+		if j.AddressFor != nil {
+			req.Address = cmp.Or(j.AddressFor(view.Generation), req.Address)
+		}
+	case j.Role == Voter:
+		return req, fmt.Errorf("%w: consensus/role is voter, but %w", errRefused, j.unfit)
+	}
+	return req, nil
+}
+
+func (j *joiner) view(ctx context.Context, leader int32) (observer.View, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return observer.Ask(ctx, j.pool, leader, j.ClusterID)
+}
+
+// beAdded asks the leader to add the replica as a learner, unless it is a member already.
+func (j *joiner) beAdded(ctx context.Context, leader int32) error {
+	if added, err := j.fetchMembers(ctx, leader); added || err != nil {
+		return err
+	}
+	if err := j.ask(ctx, leader); err != nil {
+		return err
+	}
+	added, err := j.fetchMembers(ctx, leader)
+	if err == nil && !added {
+		err = errors.New("the leader does not list the newly added replica")
+	}
+	return err
+}
+
+// leader finds the broker that leads the metadata log.
+func (j *joiner) leader(ctx context.Context) (int32, error) {
+	if j.Elsewhere != nil {
+		for id, address := range j.Elsewhere() {
+			if id != j.BrokerID && address != "" {
+				j.addresses[id] = address
+			}
+		}
+	}
+	if len(j.addresses) == 0 {
+		return 0, errors.New("this node knows no other: list one in cluster/peers")
+	}
+	var errs []error
+	for _, id := range j.order() {
+		cluster, err := j.describe(ctx, id)
+		switch {
+		case err != nil:
+			errs = append(errs, fmt.Errorf("%s: %w", j.addresses[id], err))
+			continue
+		case cluster.ClusterID != "" && cluster.ClusterID != j.ClusterID:
+			return 0, fmt.Errorf("%w: %s belongs to cluster %q: correct cluster/peers or cluster/id", errRefused, j.addresses[id], cluster.ClusterID)
+		}
+		for _, b := range cluster.Brokers {
+			if b.NodeID != j.BrokerID {
+				j.addresses[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+			}
+		}
+		if j.addresses[cluster.ControllerID] != "" {
+			return cluster.ControllerID, nil
+		}
+		errs = append(errs, fmt.Errorf("%s does not know of a leader", j.addresses[id]))
+	}
+	if extra := len(errs) - maxReasons; extra > 0 {
+		errs = append(errs[:maxReasons], fmt.Errorf("and %d more nodes", extra))
+	}
+	return 0, errors.Join(errs...)
+}
+
+// order returns the seeds and then the discovered brokers, the lowest ids first: those have founded
+// the cluster, while the highest may be joining too.
+func (j *joiner) order() []int32 {
+	ids := slices.Sorted(maps.Keys(j.addresses))
+	seeds, _ := slices.BinarySearch(ids, 0)
+	slices.Reverse(ids[:seeds])
+	return ids
+}
+
+// describe asks a node for the cluster's brokers and their cluster listeners.
+func (j *joiner) describe(ctx context.Context, id int32) (*kmsg.DescribeClusterResponse, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.EndpointType, req.IncludeFencedBrokers = controllerEndpoints, true
+	resp, err := joinRoundTrip[*kmsg.DescribeClusterResponse](ctx, j, id, req)
+	if err != nil {
+		return nil, err
+	}
+	return resp, answerError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// members asks a node for the members of the metadata log.
+func (j *joiner) members(ctx context.Context, id int32) ([]consensus.Member, error) {
+	return askQuorum(ctx, func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		return joinRoundTrip[kmsg.Response](ctx, j, id, req)
+	})
+}
+
+// fetchMembers asks the leader for the members, and reports whether they include the requested
+// replica.
+func (j *joiner) fetchMembers(ctx context.Context, leader int32) (added bool, err error) {
+	replicas, err := j.members(ctx, leader)
+	if err != nil {
+		return false, err
+	}
+	next := uint64(1)
+	j.admission.Members = nil
+	for _, m := range replicas {
+		j.admission.Members = append(j.admission.Members, m)
+		added = added || m.ReplicaID == j.admission.Replica && m.BrokerID == j.BrokerID
+		next = max(next, m.ReplicaID+1)
+	}
+	if j.admission.Replica == 0 {
+		j.admission.Replica = next // a guess; the leader knows which ids were used before
+	}
+	return added, nil
+}
+
+// ask asks the leader to add the replica.
+func (j *joiner) ask(ctx context.Context, leader int32) error {
+	for {
+		req, err := addVoterRequest(j.ClusterID, consensus.Member{ReplicaID: j.admission.Replica, BrokerID: j.BrokerID, Address: j.ReplicaAddress})
+		if err != nil {
+			return fmt.Errorf("%w: %w", errRefused, err)
+		}
+		req.AckWhenCommitted = false // it cannot catch up before it runs
+		resp, err := joinRoundTrip[*kmsg.AddRaftVoterResponse](ctx, j, leader, req)
+		if err != nil {
+			return err
+		}
+		err = answerError(resp.ErrorCode, resp.ErrorMessage)
+		switch protocol.CodeOf(err) {
+		case protocol.DuplicateVoter:
+			if next := controller.NextReplica(&resp.UnknownTags); next > j.admission.Replica {
+				j.admission.Replica = next
+				continue
+			}
+		case protocol.InvalidRequest, protocol.UnsupportedVersion, protocol.InconsistentClusterID:
+			return fmt.Errorf("%w: %w", errRefused, err)
+		}
+		return err
+	}
+}
+
+// joinRoundTrip bounds one request and checks the type of its response.
+func joinRoundTrip[Resp kmsg.Response](ctx context.Context, j *joiner, id int32, req kmsg.Request) (resp Resp, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	answer, err := j.pool.Request(ctx, id, interbroker.LaneControl, req)
+	if err != nil {
+		return resp, err
+	}
+	resp, ok := answer.(Resp)
+	if !ok {
+		return resp, fmt.Errorf("%s: unexpected response %T", kmsg.NameForKey(req.Key()), answer)
+	}
+	return resp, nil
+}

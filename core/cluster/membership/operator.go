@@ -1,0 +1,115 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// catchUpPoll is how often the progress of a promoted observer is checked.
+const catchUpPoll = 50 * time.Millisecond
+
+// Observer returns the observer whose disk has a replica id.
+func (s *Steward) Observer(members []consensus.Member, replica uint64) (*metadata.Broker, bool) {
+	observers := controller.ObserversOf(s.cfg.Images.Current(), members)
+	at := slices.IndexFunc(observers, func(b *metadata.Broker) bool { return b.Replica == replica })
+	if _, member := find(members, replica); at < 0 || member || replica == 0 {
+		return nil, false
+	}
+	return observers[at], true
+}
+
+// ChangeMembers is like the method of consensus.Client, but a change may name an observer's replica
+// id. AddLearner gives that observer a replica, and Promote also waits until it can vote. Remove
+// has nothing to do.
+func (s *Steward) ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error) {
+	members, err := s.cfg.Log.Members(ctx, consensus.Metadata)
+	if err != nil {
+		return members, err
+	}
+	for _, c := range changes {
+		b, observes := s.Observer(members.Members, c.Member.ReplicaID)
+		switch {
+		case !observes || !s.leads():
+		case len(changes) > 1:
+			return members, fmt.Errorf("%w: replica %d is an observer, and must be changed on its own", consensus.ErrInvalidArgument, b.Replica)
+		case members.ConfigIndex != expectConfigIndex:
+			return members, consensus.ErrStaleConfig
+		default:
+			return s.changeObserver(ctx, members, b, c)
+		}
+	}
+	return s.cfg.Log.ChangeMembers(ctx, consensus.Metadata, expectConfigIndex, changes)
+}
+
+func (s *Steward) changeObserver(ctx context.Context, members consensus.Membership, b *metadata.Broker, c consensus.Change) (consensus.Membership, error) {
+	refuse := func(format string, args ...any) (consensus.Membership, error) {
+		return members, fmt.Errorf("%w: replica %d %s", consensus.ErrInvalidArgument, b.Replica, fmt.Sprintf(format, args...))
+	}
+	switch {
+	case c.Op == consensus.Remove && b.Fenced:
+		return members, nil
+	case c.Op == consensus.Remove:
+		return refuse("is an observer that is running: stop node %d, then run quorate broker unregister %d", b.ID, b.ID)
+	case c.Op != consensus.AddLearner && c.Op != consensus.Promote:
+		return refuse("is not a member: node %d is an observer", b.ID)
+	case b.Fenced:
+		return refuse("is not a member, and node %d is down: start it if it is an observer; the id of a removed replica is never reused", b.ID)
+	case c.Op == consensus.AddLearner && c.Member.BrokerID != b.ID:
+		return refuse("belongs to node %d, not to node %d", b.ID, c.Member.BrokerID)
+	}
+	m, err := s.offer(ctx, b, map[consensus.ChangeOp]purpose{consensus.AddLearner: asLearner, consensus.Promote: asVoter}[c.Op])
+	if err != nil {
+		return members, err
+	}
+	if c.Op == consensus.AddLearner {
+		m.Address = c.Member.Address
+	}
+	err = s.inTurn(ctx, func(consensus.Membership) (err error) {
+		members, err = s.change(ctx, members, consensus.AddLearner, m)
+		return err
+	})
+	if err != nil || c.Op == consensus.AddLearner {
+		return members, err
+	}
+	return s.promote(ctx, m)
+}
+
+// promote makes a new learner a voter once it has what is committed now. The learner may get there
+// first by asking for itself.
+func (s *Steward) promote(ctx context.Context, m consensus.Member) (members consensus.Membership, err error) {
+	tick := time.NewTicker(catchUpPoll)
+	defer tick.Stop()
+	for goal := uint64(0); ; {
+		var status consensus.Status
+		if status, err = s.cfg.Log.Status(ctx, consensus.Metadata); err == nil && goal == 0 {
+			goal = status.CommitIndex
+		}
+		if slices.ContainsFunc(status.Peers, func(p consensus.PeerStatus) bool { return p.ReplicaID == m.ReplicaID && p.Match >= goal }) {
+			err = s.inTurn(ctx, func(now consensus.Membership) (err error) {
+				members = now
+				if known, _ := find(now.Members, m.ReplicaID); known.Role != consensus.Voter {
+					members, err = s.change(ctx, now, consensus.Promote, m)
+				}
+				return err
+			})
+			if !errors.Is(err, consensus.ErrStaleConfig) && !errors.Is(err, consensus.ErrConfigPending) {
+				return members, err
+			}
+		}
+		if !s.leads() {
+			return members, fmt.Errorf("%w: replica %d is a learner now; run this again to promote it", consensus.ErrLeadershipLost, m.ReplicaID)
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return members, fmt.Errorf("%w: replica %d is a learner now, and has not caught up: see the log of node %d", consensus.ErrTimeout, m.ReplicaID, m.BrokerID)
+		}
+	}
+}

@@ -1,0 +1,202 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/protocol"
+)
+
+const (
+	// vacancyInterval is the time between checks for a missing voter.
+	vacancyInterval = time.Second
+	// offerTimeout bounds an observer's answer to an offer. It may start a plugin to check it.
+	offerTimeout = 5 * time.Second
+	// declinedPause is how long an observer that declined a seat is not asked again.
+	declinedPause = time.Minute
+	// offerLane keeps offers from delaying heartbeats and forwarded requests.
+	offerLane = "offer"
+)
+
+// StewardConfig connects a Steward to its broker.
+type StewardConfig struct {
+	ClusterID string
+	Log       consensus.Client
+	Images    metadata.Images
+	Peers     interbroker.Caller
+	// Members returns the membership that this broker saw last, without blocking.
+	Members func() consensus.Membership
+	// Generation returns the generation that this broker runs; ok is false on an observer.
+	Generation func() (g observer.Generation, ok bool)
+	// Decide has the controller decide a request.
+	Decide func(context.Context, kmsg.Request) (kmsg.Response, error)
+}
+
+// Steward decides which nodes have a replica of the metadata log, from feature level 4 and while
+// its broker leads. It admits joining nodes as learners or observers (admit.go), fills a vacant
+// seat with an observer, and applies an operator's changes to observers (operator.go).
+//
+// It only adds a learner. That learner asks for its vote itself, so nothing is left half done when
+// the leader changes.
+type Steward struct {
+	cfg StewardConfig
+	log *slog.Logger
+
+	// turn is held by whoever counts the seats and then changes the members; capacity 1. Unlike a
+	// mutex, it can be waited for with a context.
+	turn  chan struct{}
+	seats seats
+
+	declined map[int64]time.Time // until when, by broker epoch; owned by Run
+}
+
+// NewSteward returns a steward that answers its calls among calls.
+func NewSteward(cfg StewardConfig, calls interbroker.Calls, log *slog.Logger) *Steward {
+	s := &Steward{cfg: cfg, log: log.With("component", "members"), turn: make(chan struct{}, 1), declined: map[int64]time.Time{}}
+	interbroker.Handle(calls, admitCall, s.admit)
+	return s
+}
+
+// Run fills vacant seats until ctx ends, and then returns nil.
+func (s *Steward) Run(ctx context.Context) error {
+	tick := time.NewTicker(vacancyInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+		if err := s.fill(ctx); err != nil {
+			s.log.Debug("no observer was promoted", "error", err)
+		}
+	}
+}
+
+func (s *Steward) leads() bool {
+	lead, _ := s.cfg.Log.LeaderFor(consensus.Metadata)
+	return lead.Role == consensus.LeaderReady
+}
+
+// inTurn calls f with the present membership, while no other call of inTurn is running.
+func (s *Steward) inTurn(ctx context.Context, f func(consensus.Membership) error) error {
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return fmt.Errorf("wait for other changes of the members: %w", ctx.Err())
+	}
+	members, err := s.cfg.Log.Members(ctx, consensus.Metadata)
+	if err != nil {
+		return err
+	}
+	s.seats.note(members, time.Now())
+	return f(members)
+}
+
+// change makes one change in the caller's turn.
+func (s *Steward) change(ctx context.Context, members consensus.Membership, op consensus.ChangeOp, m consensus.Member) (consensus.Membership, error) {
+	now, err := s.cfg.Log.ChangeMembers(ctx, consensus.Metadata, members.ConfigIndex, []consensus.Change{{Op: op, Member: m}})
+	if err != nil {
+		return members, err
+	}
+	s.seats.note(now, time.Now())
+	return now, nil
+}
+
+// seemsVacant checks the seats without calling the plugin.
+func (s *Steward) seemsVacant(members consensus.Membership) bool {
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	default:
+		return false
+	}
+	if members.ConfigIndex >= s.seats.members.ConfigIndex {
+		s.seats.note(members, time.Now())
+	}
+	return s.leads() && s.vacant()
+}
+
+func (s *Steward) vacant() bool { return s.seats.vacant(s.cfg.Images.Current(), s.cfg.Log.Describe()) }
+
+// fill offers a vacant seat to one observer after another, until one takes it.
+func (s *Steward) fill(ctx context.Context) error {
+	members := s.cfg.Members()
+	if !s.seemsVacant(members) {
+		return nil
+	}
+	img, now := s.cfg.Images.Current(), time.Now()
+	maps.DeleteFunc(s.declined, func(_ int64, until time.Time) bool { return now.After(until) })
+	observers := controller.ObserversOf(img, members.Members)
+	byRack(observers, members.Members, img)
+	for _, b := range observers {
+		if _, declined := s.declined[b.Epoch]; declined || b.Fenced || b.InControlledShutdown {
+			continue
+		}
+		err := s.seat(ctx, b)
+		if !errors.Is(err, consensus.ErrInvalidArgument) && !errors.Is(err, errNoAnswer) {
+			return err
+		}
+		s.declined[b.Epoch] = now.Add(declinedPause)
+		if !errors.Is(err, errStaysObserver) {
+			s.log.Warn("an observer cannot take a vacant seat among the voters", "node", b.ID, "error", err)
+		}
+	}
+	return nil
+}
+
+// seat adds an observer as a learner if it agrees and the seat is still vacant.
+func (s *Steward) seat(ctx context.Context, b *metadata.Broker) error {
+	m, err := s.offer(ctx, b, forVacancy)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return s.inTurn(ctx, func(members consensus.Membership) error {
+		if _, member := find(members.Members, m.ReplicaID); member || !s.vacant() {
+			return nil
+		}
+		if _, err := s.change(ctx, members, consensus.AddLearner, m); err != nil {
+			return err
+		}
+		s.log.Info("promoting an observer to a vacant seat among the voters", "node", b.ID, "replica", b.Replica, "rack", b.Rack)
+		return nil
+	})
+}
+
+var (
+	errStaysObserver = fmt.Errorf("%w: its consensus/role is observer", consensus.ErrInvalidArgument)
+	errNoAnswer      = fmt.Errorf("%w: the observer does not answer", consensus.ErrUnavailable)
+)
+
+// offer asks an observer whether it can run a replica, and returns that replica. The error is
+// consensus.ErrInvalidArgument if it declines.
+func (s *Steward) offer(ctx context.Context, b *metadata.Broker, why purpose) (consensus.Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
+	defer cancel()
+	generation, _ := s.cfg.Generation()
+	var answer offerResponse
+	_, err := s.cfg.Peers.Call(ctx, b.ID, offerLane, offerCall, offerRequest{Replica: b.Replica, Generation: generation, Purpose: why}, &answer)
+	switch {
+	case protocol.CodeOf(err) == protocol.InvalidRequest:
+		err = fmt.Errorf("%w: node %d cannot have a replica: %s", consensus.ErrInvalidArgument, b.ID, messageOf(err))
+	case err != nil:
+		err = fmt.Errorf("%w: %w", errNoAnswer, err)
+	case answer.Stays:
+		err = errStaysObserver
+	}
+	return consensus.Member{ReplicaID: b.Replica, BrokerID: b.ID, Address: answer.Address}, err
+}

@@ -1,0 +1,130 @@
+package group
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/coordinator"
+	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/protocol"
+)
+
+// CheckShareLevel refuses share groups while the cluster may have a broker that does not know their records.
+func CheckShareLevel(img *metadata.Image) error {
+	if img.FeatureLevel < metadata.ShareGroupsLevel {
+		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, but share groups require level %d", img.FeatureLevel, metadata.ShareGroupsLevel)
+	}
+	return nil
+}
+
+// maxGroupIDBytes is the longest string that a key can hold.
+const maxGroupIDBytes = 1<<15 - 1
+
+// onShareGroup calls run on a share group's shard.
+func onShareGroup[R any](ctx context.Context, c *Coordinator, id string, create bool, run func(*shareGroup, *coordinator.Turn, coordinator.Reply[R])) (none R, err error) {
+	if err := CheckShareLevel(c.images.Current()); err != nil {
+		return none, err
+	}
+	if id == "" || len(id) > maxGroupIDBytes {
+		return none, protocol.Errorf(protocol.InvalidGroupID, "the group id is empty or too long")
+	}
+	return on(ctx, c, id, func(m *machine, t *coordinator.Turn, r coordinator.Reply[R]) {
+		if g, err := findShareGroup(m.env, id, create); err != nil {
+			r.Fail(err)
+		} else {
+			run(g, t, r)
+		}
+	})
+}
+
+// ShareGroupHeartbeat answers ShareGroupHeartbeat (key 76), v1.
+func (c *Coordinator) ShareGroupHeartbeat(ctx context.Context, req *kmsg.ShareGroupHeartbeatRequest, client ClientInfo) (resp *kmsg.ShareGroupHeartbeatResponse) {
+	err := checkShareHeartbeat(req)
+	if err == nil {
+		// A member of a deleted group learns that it is unknown, and joins again.
+		resp, err = onShareGroup(ctx, c, req.GroupID, true, func(g *shareGroup, t *coordinator.Turn, r shareReply) { g.heartbeat(t, req, client, r) })
+	}
+	if err != nil {
+		resp = kmsg.NewPtrShareGroupHeartbeatResponse()
+		resp.ErrorCode, resp.ErrorMessage = int16(c.codeOf(err)), messageOf(err)
+	}
+	return resp
+}
+
+// ShareGroupDescribe answers ShareGroupDescribe (key 77), v1.
+func (c *Coordinator) ShareGroupDescribe(ctx context.Context, req *kmsg.ShareGroupDescribeRequest) *kmsg.ShareGroupDescribeResponse {
+	resp := kmsg.NewPtrShareGroupDescribeResponse()
+	for _, id := range req.GroupIDs {
+		out, err := onShareGroup(ctx, c, id, false, func(g *shareGroup, t *coordinator.Turn, r coordinator.Reply[kmsg.ShareGroupDescribeResponseGroup]) {
+			r.SendCommitted(t, g.describe())
+		})
+		if err != nil {
+			out = kmsg.NewShareGroupDescribeResponseGroup()
+			out.GroupID, out.ErrorCode, out.ErrorMessage = id, int16(c.codeOf(err)), messageOf(err)
+		}
+		resp.Groups = append(resp.Groups, out)
+	}
+	return resp
+}
+
+// ShareProgress loads and saves progress for the leaders of partitions.
+func (c *Coordinator) ShareProgress(ctx context.Context, req progress.Request) (progress.Response, error) {
+	return onShareGroup(ctx, c, req.Group, false, func(g *shareGroup, t *coordinator.Turn, r coordinator.Reply[progress.Response]) {
+		var resp progress.Response
+		for _, s := range req.Saves {
+			resp.Saves = append(resp.Saves, g.save(t, s))
+		}
+		for _, l := range req.Loads {
+			resp.Loads = append(resp.Loads, g.load(t, l, g.images.Current()))
+		}
+		r.SendCommitted(t, resp)
+	})
+}
+
+// ShareOffsets returns a share group's progress in the partitions that it has read. The error's code is for clients.
+func (c *Coordinator) ShareOffsets(ctx context.Context, group string) (map[progress.Key]progress.State, error) {
+	states, err := onShareGroup(ctx, c, group, false, func(g *shareGroup, t *coordinator.Turn, r coordinator.Reply[map[progress.Key]progress.State]) {
+		states := make(map[progress.Key]progress.State, len(g.progress))
+		for key, p := range g.progress {
+			states[key] = p.State // replay replaces ranges, and never changes them
+		}
+		r.SendCommitted(t, states)
+	})
+	if err != nil {
+		return nil, protocol.Errorf(c.codeOf(err), "%s", deref(messageOf(err)))
+	}
+	return states, nil
+}
+
+// AlterShareGroupOffsets answers AlterShareGroupOffsets (key 91), v0. It creates the group if there is none.
+func (c *Coordinator) AlterShareGroupOffsets(ctx context.Context, req *kmsg.AlterShareGroupOffsetsRequest) *kmsg.AlterShareGroupOffsetsResponse {
+	resp := kmsg.NewPtrAlterShareGroupOffsetsResponse()
+	var err error
+	resp.Topics, err = onShareGroup(ctx, c, req.GroupID, true, func(g *shareGroup, t *coordinator.Turn, r coordinator.Reply[[]kmsg.AlterShareGroupOffsetsResponseTopic]) {
+		if err := cmp.Or(checkResetSize(req), g.checkEmpty()); err != nil {
+			r.Fail(err)
+			return
+		}
+		r.SendCommitted(t, g.reset(t, req, g.images.Current()))
+	})
+	resp.ErrorCode, resp.ErrorMessage = int16(c.codeOf(err)), messageOf(err)
+	return resp
+}
+
+// DeleteShareGroupOffsets answers DeleteShareGroupOffsets (key 92), v0.
+func (c *Coordinator) DeleteShareGroupOffsets(ctx context.Context, req *kmsg.DeleteShareGroupOffsetsRequest) *kmsg.DeleteShareGroupOffsetsResponse {
+	resp := kmsg.NewPtrDeleteShareGroupOffsetsResponse()
+	var err error
+	resp.Topics, err = onShareGroup(ctx, c, req.GroupID, false, func(g *shareGroup, t *coordinator.Turn, r coordinator.Reply[[]kmsg.DeleteShareGroupOffsetsResponseTopic]) {
+		if err := g.checkEmpty(); err != nil {
+			r.Fail(err)
+			return
+		}
+		r.SendCommitted(t, g.forgetTopics(t, req, g.images.Current()))
+	})
+	resp.ErrorCode, resp.ErrorMessage = int16(c.codeOf(err)), messageOf(err)
+	return resp
+}

@@ -1,0 +1,123 @@
+package group
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/coordinator"
+	"github.com/quorate/quorate/core/coordinator/share/progress"
+	"github.com/quorate/quorate/protocol"
+)
+
+// leased is a share group's progress in one partition, with the leader that may change it.
+type leased struct {
+	progress.State
+	lease, sequence uint64 // 0 after a reset
+	// topicKnownAt is the index of an image that has the topic. A coordinator with an older image must not take the topic
+	// for deleted.
+	topicKnownAt uint64
+}
+
+func (p leased) isOrphan(key progress.Key, img *metadata.Image) bool {
+	_, exists := img.TopicByID(key.Topic)
+	return !exists && img.Index >= p.topicKnownAt
+}
+
+// load hands a partition's progress to its leader, and ends the previous lease.
+func (g *shareGroup) load(t *coordinator.Turn, l progress.Load, img *metadata.Image) progress.Loaded {
+	switch p := img.Partition(l.Topic, l.Partition); {
+	case p == nil:
+		return progress.Loaded{Error: protocol.UnknownTopicOrPartition}
+	case p.LeaderEpoch > l.LeaderEpoch:
+		return progress.Loaded{Error: protocol.FencedLeaderEpoch}
+	}
+	p, stored := g.progress[l.Key]
+	if !stored {
+		p.Start, p.Epoch, p.topicKnownAt = progress.NoStart, progress.NoEpoch, img.Index
+	}
+	p.lease, p.sequence = l.Lease, 0
+	t.Write(progressKey(g.id, l.Key), p.value())
+	return progress.Loaded{State: p.State}
+}
+
+func (g *shareGroup) save(t *coordinator.Turn, s progress.Save) protocol.ErrorCode {
+	p := g.progress[s.Key]
+	if p.lease == 0 || p.lease != s.Lease || s.Sequence <= p.sequence {
+		return protocol.FencedStateEpoch
+	}
+	if err := s.Check(); err != nil { // a record that cannot be replayed would stop all groups of the partition
+		g.log.Error("refused the progress of a share group", "group", g.id, "error", err)
+		return protocol.InvalidRequest
+	}
+	p.State, p.sequence = s.State, s.Sequence
+	t.Write(progressKey(g.id, s.Key), p.value())
+	return protocol.None
+}
+
+func (g *shareGroup) checkEmpty() error {
+	if g.isEmpty() {
+		return nil
+	}
+	return protocol.Errorf(protocol.NonEmptyGroup, "group %s has members: stop them before you change its offsets", g.id)
+}
+
+// checkResetSize bounds the records of a reset. Each repeats the group id, so they can be far larger than the request.
+func checkResetSize(req *kmsg.AlterShareGroupOffsetsRequest) error {
+	const fixed = 96
+	partitions := 0
+	for _, t := range req.Topics {
+		partitions += len(t.Partitions)
+	}
+	if limit := maxCommitBytes / (fixed + len(req.GroupID)); partitions > limit {
+		return protocol.Errorf(protocol.InvalidRequest, "the request has %d partitions; reset at most %d at a time", partitions, limit)
+	}
+	return nil
+}
+
+// reset makes the group start again at the given offsets, and forgets what it has done after them.
+func (g *shareGroup) reset(t *coordinator.Turn, req *kmsg.AlterShareGroupOffsetsRequest, img *metadata.Image) (topics []kmsg.AlterShareGroupOffsetsResponseTopic) {
+	if g.epoch == 0 {
+		t.Write(consumerKey(shareEpochKey, g.id), epochValue(1, 0))
+	}
+	for _, in := range req.Topics {
+		out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: in.Topic}
+		if topic, ok := img.Topic(in.Topic); ok {
+			out.TopicID = topic.ID
+		}
+		for _, p := range in.Partitions {
+			result := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}
+			switch {
+			case img.Partition(out.TopicID, p.Partition) == nil:
+				result.ErrorCode, result.ErrorMessage = int16(protocol.UnknownTopicOrPartition), new("there is no such topic or partition")
+			case p.StartOffset < progress.NoStart || p.StartOffset > progress.MaxOffset:
+				result.ErrorCode, result.ErrorMessage = int16(protocol.InvalidRequest), new("the start offset is out of range")
+			default:
+				start := leased{State: progress.State{Start: p.StartOffset, Epoch: progress.NoEpoch}, topicKnownAt: img.Index}
+				t.Write(progressKey(g.id, progress.Key{Topic: out.TopicID, Partition: p.Partition}), start.value())
+			}
+			out.Partitions = append(out.Partitions, result)
+		}
+		topics = append(topics, out)
+	}
+	return topics
+}
+
+// forgetTopics deletes the group's progress in the given topics.
+func (g *shareGroup) forgetTopics(t *coordinator.Turn, req *kmsg.DeleteShareGroupOffsetsRequest, img *metadata.Image) (topics []kmsg.DeleteShareGroupOffsetsResponseTopic) {
+	for _, in := range req.Topics {
+		out := kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: in.Topic}
+		out.ErrorCode, out.ErrorMessage = int16(protocol.UnknownTopicOrPartition), new("there is no such topic, or the group has no offsets in it")
+		if topic, ok := img.Topic(in.Topic); ok {
+			out.TopicID = topic.ID
+			for i := range topic.Partitions {
+				key := progress.Key{Topic: topic.ID, Partition: int32(i)}
+				if _, stored := g.progress[key]; stored {
+					t.Write(progressKey(g.id, key), nil)
+					out.ErrorCode, out.ErrorMessage = 0, nil
+				}
+			}
+		}
+		topics = append(topics, out)
+	}
+	return topics
+}

@@ -1,0 +1,75 @@
+package share
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/coordinator/share/progress"
+)
+
+// EndsCall is the name under which brokers ask each other for the ends of partitions.
+const EndsCall = "share.ends"
+
+// endsTimeout is how long a frozen leader may delay the lag of the other partitions.
+const endsTimeout = 2 * time.Second
+
+// Ends finds the high watermarks of partitions anywhere in the cluster, from which a coordinator computes lag.
+type Ends struct {
+	Self     int32
+	Replicas Replicas
+	Peers    interbroker.Caller
+	Leader   func(progress.Key) int32 // negative if there is none
+}
+
+// Local answers EndsCall with the end of each partition, or -1 if this broker does not lead it.
+func (e Ends) Local(_ context.Context, keys []progress.Key) ([]int64, error) {
+	ends := make([]int64, len(keys))
+	for i, key := range keys {
+		ends[i] = -1
+		if p, err := e.Replicas(key.Topic, key.Partition); err == nil {
+			if s := p.State(); s.Leader {
+				ends[i] = s.HighWatermark
+			}
+		}
+	}
+	return ends, nil
+}
+
+// Ends asks the leaders. It omits the partitions whose leader does not answer, so that their lag is unknown.
+func (e Ends) Ends(ctx context.Context, keys []progress.Key) map[progress.Key]int64 {
+	ctx, cancel := context.WithTimeout(ctx, endsTimeout)
+	defer cancel()
+	byLeader := map[int32][]progress.Key{}
+	for _, key := range keys {
+		if leader := e.Leader(key); leader >= 0 {
+			byLeader[leader] = append(byLeader[leader], key)
+		}
+	}
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	found := make(map[progress.Key]int64, len(keys))
+	for leader, keys := range byLeader {
+		asking.Go(func() {
+			ends, err := e.ask(ctx, leader, keys)
+			mu.Lock()
+			defer mu.Unlock()
+			for i := 0; err == nil && i < min(len(ends), len(keys)); i++ {
+				if ends[i] >= 0 {
+					found[keys[i]] = ends[i]
+				}
+			}
+		})
+	}
+	asking.Wait()
+	return found
+}
+
+func (e Ends) ask(ctx context.Context, leader int32, keys []progress.Key) (ends []int64, err error) {
+	if leader == e.Self {
+		return e.Local(ctx, keys)
+	}
+	_, err = e.Peers.Call(ctx, leader, "share-ends", EndsCall, keys, &ends)
+	return ends, err
+}

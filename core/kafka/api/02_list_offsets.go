@@ -1,0 +1,108 @@
+package api
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/protocol"
+)
+
+// listOffsets answers ListOffsets (key 2), v1 to v11.
+//
+//	timestamp -1  the latest offset visible at the isolation level
+//	          -2  the earliest offset
+//	          -3  the offset of the largest timestamp (v7, KIP-734)
+//	          -4  the earliest local offset (v8, KIP-405): the same as -2 here
+//	          -5  the last offset in remote storage (v9, KIP-1005): there is none
+//	          -6  the first offset to be copied there (v11, KIP-1023): there is none
+//	    0 and up  the first offset with a timestamp at or after it
+//
+// Finding a timestamp may require decompressing a batch. As in Kafka, a partition that is listed
+// twice is refused; otherwise a one-megabyte request could cause minutes of decompression.
+func (a *API) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
+	img := a.images.Current()
+	resp := kmsg.NewPtrListOffsetsResponse()
+	named := timesNamed(req)
+	for _, t := range req.Topics {
+		out := kmsg.NewListOffsetsResponseTopic()
+		out.Topic = t.Topic
+		topic, ok := img.Topic(t.Topic)
+		for _, p := range t.Partitions {
+			part := kmsg.NewListOffsetsResponseTopicPartition()
+			part.Partition = p.Partition
+			part.Offset, part.Timestamp, part.LeaderEpoch = -1, -1, -1
+			err := error(protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", t.Topic))
+			switch {
+			case ctx.Err() != nil:
+				return nil, ctx.Err() // the client is no longer waiting
+			case named[partitionName{t.Topic, p.Partition}] > 1:
+				err = protocol.Errorf(protocol.InvalidRequest, "%s-%d is named more than once", t.Topic, p.Partition)
+			case ok:
+				err = a.listOffset(topic, req, &p, &part)
+			}
+			part.ErrorCode, _ = a.verdict("list offsets", err)
+			part.ErrorCode = listOffsetsCode(part.ErrorCode, req.Version)
+			out.Partitions = append(out.Partitions, part)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp, nil
+}
+
+// listOffsetsCode returns the error code that clients of that version understand (KIP-207).
+func listOffsetsCode(code, version int16) int16 {
+	if code == int16(protocol.OffsetNotAvailable) && version < 5 {
+		return int16(protocol.LeaderNotAvailable)
+	}
+	return code
+}
+
+// sinceVersion maps each negative timestamp to the first ListOffsets version that supports it.
+var sinceVersion = map[int64]int16{
+	replica.LatestTimestamp:                1,
+	replica.EarliestTimestamp:              1,
+	replica.MaxTimestamp:                   7,
+	replica.EarliestLocalTimestamp:         8,
+	replica.LatestTieredTimestamp:          9,
+	replica.EarliestPendingUploadTimestamp: 11,
+}
+
+// partitionName identifies a partition in a request.
+type partitionName struct {
+	topic     string
+	partition int32
+}
+
+// timesNamed counts how often a request names each partition.
+func timesNamed(req *kmsg.ListOffsetsRequest) map[partitionName]int {
+	named := make(map[partitionName]int)
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			named[partitionName{t.Topic, p.Partition}]++
+		}
+	}
+	return named
+}
+
+func (a *API) listOffset(t *metadata.Topic, req *kmsg.ListOffsetsRequest, in *kmsg.ListOffsetsRequestTopicPartition, out *kmsg.ListOffsetsResponseTopicPartition) error {
+	if since, known := sinceVersion[in.Timestamp]; in.Timestamp < 0 && (!known || req.Version < since) {
+		return protocol.Errorf(protocol.UnsupportedVersion, "timestamp %d is not supported in ListOffsets v%d", in.Timestamp, req.Version)
+	}
+	p, err := a.replicas.Partition(t.ID, in.Partition)
+	if err != nil {
+		return a.notHere(t, in.Partition, err)
+	}
+	epoch := int32(-1)
+	if req.Version >= 4 {
+		epoch = in.CurrentLeaderEpoch
+	}
+	offset, timestamp, leaderEpoch, err := p.ListOffset(in.Timestamp, epoch, replica.Isolation(req.IsolationLevel))
+	if err != nil {
+		return err
+	}
+	out.Offset, out.Timestamp, out.LeaderEpoch = offset, timestamp, leaderEpoch
+	return nil
+}

@@ -1,0 +1,228 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/protocol"
+)
+
+// autoCreateTimeout bounds how long a Metadata request waits for the topics it creates.
+const autoCreateTimeout = 5 * time.Second
+
+// metadata answers Metadata (key 3), v0 to v13.
+//
+//	v0   an empty list of topics means all; from v1, a null list does
+//	v4   allow_auto_topic_creation
+//	v10  topic ids (KIP-516), v12 looks topics up by id
+//	v13  an error of the whole request (KIP-1102), which a broker never has
+//
+// A partition without a leader is reported with leader -1 and its last epoch. Quorate's own tools ask for more in a
+// tagged field: see package replication.
+func (a *API) metadata(ctx context.Context, s *Session, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
+	resp := kmsg.NewPtrMetadataResponse()
+	creates := a.cfg.AutoCreateTopics && (req.Version < 4 || req.AllowAutoTopicCreation)
+	if creates {
+		throttle(resp, a.autoCreate(ctx, s, req))
+	}
+	img := a.images.Current()
+	c := a.access(s, img)
+	resp.ClusterID = &img.ClusterID
+	resp.ControllerID = a.controllerID(img)
+	resp.AuthorizedOperations = c.operations(req.IncludeClusterAuthorizedOperations, acl.TheCluster)
+	for _, b := range aliveBrokers(img) {
+		if e, ok := endpointFor(b, s.Listener); ok {
+			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: e.ID, Host: e.Host, Port: e.Port, Rack: e.Rack})
+		}
+	}
+	if everyTopic(req) {
+		for _, t := range sortedTopics(img) {
+			if !c.hides(t.Name) {
+				resp.Topics = append(resp.Topics, a.describeTopic(img, t, s.Listener, req.Version))
+			}
+		}
+	} else {
+		resp.Topics = make([]kmsg.MetadataResponseTopic, 0, len(req.Topics))
+		for _, t := range req.Topics {
+			resp.Topics = append(resp.Topics, askedTopic(c, &t, s.Listener, req.Version, creates))
+		}
+	}
+	for i := range resp.Topics {
+		if t := &resp.Topics[i]; t.ErrorCode != topicDenied && t.ErrorCode != int16(protocol.UnknownTopicID) {
+			t.AuthorizedOperations = c.operations(req.IncludeTopicAuthorizedOperations, topicNamed(*t.Topic))
+		}
+	}
+	if replication.Requested(req) {
+		a.attachReplication(c, resp)
+	}
+	return resp, nil
+}
+
+func everyTopic(req *kmsg.MetadataRequest) bool {
+	return req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
+}
+
+func askedTopic(c access, asked *kmsg.MetadataRequestTopic, listener string, version int16, creates bool) kmsg.MetadataResponseTopic {
+	t, code := findAsked(c, asked, creates)
+	if code == protocol.None {
+		return c.api.describeTopic(c.img, t, listener, version)
+	}
+	out := kmsg.MetadataResponseTopic{ErrorCode: int16(code), Topic: asked.Topic, AuthorizedOperations: notComputed}
+	if asked.Topic == nil {
+		out.TopicID = asked.TopicID
+		if version < 12 {
+			out.Topic = new("")
+		}
+	}
+	return out
+}
+
+func findAsked(c access, asked *kmsg.MetadataRequestTopic, creates bool) (*metadata.Topic, protocol.ErrorCode) {
+	name := asked.Topic
+	if name == nil {
+		t, ok := c.img.TopicByID(asked.TopicID)
+		if !ok {
+			return nil, protocol.UnknownTopicID
+		}
+		name = &t.Name
+	}
+	t, code := c.findTopic(*name)
+	if code == protocol.UnknownTopicOrPartition && creates && c.deniesCreating(*name) {
+		return nil, protocol.TopicAuthorizationFailed
+	}
+	return t, code
+}
+
+func (a *API) describeTopic(img *metadata.Image, t *metadata.Topic, listener string, version int16) kmsg.MetadataResponseTopic {
+	out := kmsg.NewMetadataResponseTopic()
+	out.Topic = &t.Name
+	out.TopicID = t.ID
+	out.IsInternal = isInternal(t.Name)
+	out.AuthorizedOperations = notComputed
+	for i, p := range t.Partitions {
+		part := kmsg.NewMetadataResponseTopicPartition()
+		part.Partition = int32(i)
+		part.Leader, part.LeaderEpoch = a.leaders(t.ID, int32(i), p)
+		part.Replicas, part.ISR = p.Replicas, withLeader(p, part.Leader)
+		part.OfflineReplicas = offline(img, p.Replicas)
+		if part.Leader == metadata.NoLeader {
+			part.ErrorCode = int16(protocol.LeaderNotAvailable)
+		} else if _, ok := endpointOf(img, part.Leader, listener); !ok {
+			part.Leader = metadata.NoLeader
+			part.ErrorCode = int16(leaderUnreachable(version))
+		}
+		out.Partitions = append(out.Partitions, part)
+	}
+	return out
+}
+
+// leaderUnreachable is the error for a leader without an endpoint on the
+// client's listener; clients before Metadata v6 do not know the precise one.
+func leaderUnreachable(version int16) protocol.ErrorCode {
+	if version >= 6 {
+		return protocol.ListenerNotFound
+	}
+	return protocol.LeaderNotAvailable
+}
+
+func offline(img *metadata.Image, replicas []int32) []int32 {
+	out := []int32{}
+	for _, id := range replicas {
+		if b, ok := img.Broker(id); !ok || b.Fenced {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+func aliveBrokers(img *metadata.Image) []*metadata.Broker {
+	var out []*metadata.Broker
+	for b := range img.Brokers() {
+		if !b.Fenced {
+			out = append(out, b)
+		}
+	}
+	slices.SortFunc(out, func(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) })
+	return out
+}
+
+func sortedTopics(img *metadata.Image) []*metadata.Topic {
+	var out []*metadata.Topic
+	for t := range img.Topics() {
+		out = append(out, t)
+	}
+	slices.SortFunc(out, func(a, b *metadata.Topic) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+// controllerID names the active controller to clients, or -1 if it is not known or not alive.
+// Clients may send it controller requests, but need not: every broker forwards.
+func (a *API) controllerID(img *metadata.Image) int32 {
+	id, ok := a.controller.Leader()
+	if !ok {
+		return -1
+	}
+	if b, registered := img.Broker(id); !registered || b.Fenced {
+		return -1
+	}
+	return id
+}
+
+// autoCreate creates the missing topics that the client may create, and returns the client's pause
+// (KIP-599). After a failure the topic is still unknown, which makes clients retry.
+func (a *API) autoCreate(ctx context.Context, s *Session, req *kmsg.MetadataRequest) time.Duration {
+	c, m := a.access(s, a.images.Current()), a.mutations(s, true)
+	var missing []kmsg.CreateTopicsRequestTopic
+	for _, t := range req.Topics {
+		if _, code := findAsked(c, &t, true); code == protocol.UnknownTopicOrPartition {
+			missing = append(missing, a.newTopic(*t.Topic))
+		}
+	}
+	if len(missing) == 0 {
+		return 0
+	}
+	begun := time.Now()
+	throttleMillis, err := a.createMissing(ctx, slices.DeleteFunc(missing, m.refusesNew))
+	noteWait(ctx, time.Since(begun))
+	if err != nil {
+		a.log.Warn("cannot auto-create topics", "topics", len(missing), "error", err)
+		m.failed(err)
+	}
+	m.settle() // no pause, which would also block produce and fetch requests on this connection
+	return time.Duration(throttleMillis) * time.Millisecond
+}
+
+// createMissing creates topics once, however many requests want them.
+func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (throttleMillis int32, err error) {
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Version = 7
+	create.TimeoutMillis = int32(autoCreateTimeout.Milliseconds())
+	for _, t := range topics {
+		if _, underWay := a.creating.LoadOrStore(t.Topic, struct{}{}); underWay {
+			continue
+		}
+		defer a.creating.Delete(t.Topic)
+		create.Topics = append(create.Topics, t)
+	}
+	if len(create.Topics) == 0 {
+		return 0, nil
+	}
+	created, err := decide[*kmsg.CreateTopicsResponse](ctx, a, create.TimeoutMillis, create)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range created.Topics {
+		code := protocol.ErrorCode(t.ErrorCode)
+		if code != protocol.None && code != protocol.TopicAlreadyExists {
+			a.log.Warn("cannot auto-create topic", "topic", t.Topic, "error", code.String(), "message", *cmp.Or(t.ErrorMessage, new("")))
+		}
+	}
+	return created.ThrottleMillis, nil
+}

@@ -1,0 +1,163 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/quota"
+	"github.com/quorate/quorate/core/coordinator/group"
+	"github.com/quorate/quorate/core/coordinator/share"
+	"github.com/quorate/quorate/core/coordinator/txn"
+	"github.com/quorate/quorate/core/kafka/server"
+	"github.com/quorate/quorate/core/kafka/telemetry"
+	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/protocol"
+)
+
+// Config holds the broker settings that the APIs need.
+type Config struct {
+	BrokerID int32
+	// Static holds the values from the broker's config file.
+	Static metadata.Static
+	// AutoCreateTopics lets Metadata create topics that do not exist
+	// (auto.create.topics.enable).
+	AutoCreateTopics bool
+	// OffsetsPartitions and OffsetsReplicationFactor apply to __consumer_offsets when it is created.
+	OffsetsPartitions        int32
+	OffsetsReplicationFactor int16
+	// Transactions holds the settings that __transaction_state is created with.
+	Transactions InternalTopic
+	// MaxFetchBytes bounds one fetch response, whatever the client asks for
+	// (fetch.max.bytes). Default 55 MiB, as in Kafka.
+	MaxFetchBytes int
+	// FetchSessionSlots is the maximum number of incremental fetch sessions; 0 disables them. Default
+	// 1000. Kafka: max.incremental.fetch.session.cache.slots.
+	FetchSessionSlots int
+	// RequestTimeout bounds how long a request without a timeout of its own may wait.
+	RequestTimeout time.Duration
+	// Authorization decides what clients may do.
+	Authorization acl.Policy
+}
+
+// DefaultConfig returns Kafka's defaults. BrokerID and Static have none.
+func DefaultConfig() Config {
+	return Config{
+		AutoCreateTopics:         true,
+		OffsetsPartitions:        50,
+		OffsetsReplicationFactor: 3,
+		Transactions:             InternalTopic{Partitions: 50, ReplicationFactor: 3, SegmentBytes: 100 << 20},
+		MaxFetchBytes:            55 << 20,
+		FetchSessionSlots:        1000,
+		RequestTimeout:           30 * time.Second,
+	}
+}
+
+// Controller handles the requests that only the active controller decides, locally or remotely.
+type Controller interface {
+	// Do returns once the decision is committed and visible in this broker's image.
+	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
+	// HandleForwarded answers a request forwarded by another broker (KIP-590).
+	HandleForwarded(ctx context.Context, req *kmsg.EnvelopeRequest) *kmsg.EnvelopeResponse
+	// HandleDirect answers the requests that brokers send to the controller without an envelope.
+	HandleDirect(ctx context.Context, req kmsg.Request) kmsg.Response
+	// Leader returns the active controller's broker id.
+	Leader() (id int32, ok bool)
+}
+
+// API answers every request in the API table. It is safe for concurrent use.
+type API struct {
+	cfg        Config
+	images     Images
+	replicas   *replica.Manager
+	controller Controller
+	groups     *group.Coordinator
+	shares     *share.Manager
+	shareEnds  share.Ends
+	txns       *txn.Coordinator
+	markers    *txn.Markers
+	quorum     Quorum
+	topics     ConsensusTopics
+	leaders    leaderFunc
+	telemetry  *telemetry.Receiver
+	log        *slog.Logger
+
+	byKey map[int16]*entry
+
+	sessions *fetchSessions
+	limiter  *quota.Limiter
+	denials  denialLog
+	// creating holds the topics whose automatic creation is under way, so that a herd of Metadata
+	// requests results in a single proposal.
+	creating sync.Map
+}
+
+// New connects the APIs to the components that they use.
+func New(cfg Config, images Images, replicas *replica.Manager, c Controller, groups *group.Coordinator, shares *share.Manager, ends share.Ends, txns *txn.Coordinator, markers *txn.Markers, quorum Quorum, topics ConsensusTopics, receiver *telemetry.Receiver, log *slog.Logger) *API {
+	a := &API{
+		cfg:        cfg,
+		images:     images,
+		replicas:   replicas,
+		controller: c,
+		groups:     groups,
+		shares:     shares,
+		shareEnds:  ends,
+		txns:       txns,
+		markers:    markers,
+		quorum:     quorum,
+		topics:     topics,
+		leaders:    replicas.Leader,
+		telemetry:  receiver,
+		log:        log.With("component", "api"),
+		byKey:      make(map[int16]*entry, len(table)),
+		sessions:   newFetchSessions(cfg.FetchSessionSlots),
+		limiter:    quota.NewLimiter(),
+	}
+	for i := range table {
+		a.byKey[table[i].key.Int16()] = &table[i]
+	}
+	return a
+}
+
+// API implements server.Handler. These are short names for the types in every handler's signature.
+type (
+	// Kind is the kind of listener that a request arrived on.
+	Kind = server.Kind
+	// Session describes the sender of a request.
+	Session = server.Session
+	// Request is a decoded request.
+	Request = server.Request
+	// Answer waits for the response to a request.
+	Answer = server.Answer
+)
+
+// Clients reach Client listeners; only brokers reach the Cluster listener.
+const (
+	Client  = server.Client
+	Cluster = server.Cluster
+)
+
+// Versions returns the versions of an API that a kind of listener serves.
+func (a *API) Versions(kind Kind, key int16) (minVersion, maxVersion int16, ok bool) {
+	e := a.byKey[key]
+	if e == nil || !e.on(kind) {
+		return 0, 0, false
+	}
+	return e.minVersion, e.maxVersion, true
+}
+
+// Begin starts a request. Requests on a connection are started one at a time, in order.
+func (a *API) Begin(ctx context.Context, s *Session, r *Request) Answer {
+	e := a.byKey[r.Key]
+	if e == nil || !e.on(s.Kind) {
+		err := fmt.Errorf("no handler for API key %d on listener %s", r.Key, s.Listener)
+		return func(context.Context) (protocol.Response, error) { return nil, err }
+	}
+	return e.begin(ctx, a, s, r)
+}

@@ -1,0 +1,64 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/protocol"
+)
+
+// decide passes req to the active controller, local or remote, and waits up to the client's
+// timeout. When decide returns, the change is visible in this broker's image, so a subsequent
+// Metadata request reflects it.
+func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32, req kmsg.Request) (resp Resp, err error) {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout(timeoutMillis))
+	defer cancel()
+	a.awaitOffers(ctx, req)
+	answer, err := a.controller.Do(ctx, req)
+	if err != nil {
+		return resp, undecided(err)
+	}
+	resp, ok := answer.(Resp)
+	if !ok {
+		return resp, fmt.Errorf("request with API key %d got unexpected response %T", req.Key(), answer)
+	}
+	return resp, nil
+}
+
+// timeout returns how long a request may wait, given its own timeout.
+func (a *API) timeout(millis int32) time.Duration {
+	if millis <= 0 {
+		return a.cfg.RequestTimeout
+	}
+	return time.Duration(millis) * time.Millisecond
+}
+
+// undecided rewords a timeout to tell the client whether the change may still be applied.
+func undecided(err error) error {
+	if errors.Is(err, controller.ErrNoController) {
+		return fmt.Errorf("%w: %w", controller.ErrNoController, protocol.Errorf(protocol.RequestTimedOut, "timed out; nothing was changed: %v", err))
+	}
+	if protocol.CodeOf(err) == protocol.RequestTimedOut {
+		return protocol.Errorf(protocol.RequestTimedOut, "timed out waiting for the controller; the change may still be applied: %v", err)
+	}
+	return err
+}
+
+// verdict is like codeAndMessage, but for an error that may be unexpected. Such an error is logged, because
+// the client does not see its text.
+func (a *API) verdict(what string, err error) (code int16, message *string) {
+	if protocol.CodeOf(err) == protocol.UnknownServerError {
+		a.log.Error("request failed", "request", what, "error", err)
+	}
+	return codeAndMessage(err)
+}
+
+// codeAndMessage converts an error to the fields of a response.
+func codeAndMessage(err error) (code int16, message *string) {
+	return int16(protocol.CodeOf(err)), protocol.MessageOf(err)
+}

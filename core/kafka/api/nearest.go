@@ -1,0 +1,26 @@
+package api
+
+import (
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+)
+
+// nearby returns the brokers in a consumer's rack that it may read from (KIP-392).
+//
+// A follower serves its own rack regardless of replica.selector.class: the leader's setting may
+// differ, and the two brokers would redirect the consumer back and forth.
+func (a *API) nearby(img *metadata.Image, rack, listener string) (ids []int32) {
+	if rack == "" || img.FeatureLevel < metadata.FollowerReadsLevel {
+		return nil
+	}
+	selector, _ := img.BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Value("replica.selector.class")
+	for b := range img.Brokers() {
+		if b.Rack != rack || selector != settings.RackAwareSelector && b.ID != a.cfg.BrokerID {
+			continue
+		}
+		if _, reachable := endpointOf(img, b.ID, listener); reachable {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,60 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+func startScrub(_ context.Context, c access, order storage.ScrubOrder) (storage.Scrub, error) {
+	if err := c.require(acl.Alter, acl.TheCluster); err != nil {
+		return storage.Scrub{}, err
+	}
+	if order.Topic != "" {
+		if err := c.require(acl.Describe, topicNamed(order.Topic)); err != nil {
+			return storage.Scrub{}, err
+		}
+	}
+	return c.api.replicas.Repairs().Orders.Start(order)
+}
+
+func describeScrub(_ context.Context, c access, id int64) (storage.Scrub, error) {
+	scrub, err := c.api.replicas.Repairs().Orders.Describe(id)
+	scrub.Damage = visibleDamage(c, scrub.Damage)
+	return scrub, err
+}
+
+func listDamage(_ context.Context, c access, topic string) (storage.DamageSummary, error) {
+	if topic != "" {
+		if err := c.require(acl.Describe, topicNamed(topic)); err != nil {
+			return storage.DamageSummary{}, err
+		}
+	}
+	return damageOf(c, topic), nil
+}
+
+func damageOf(c access, topic string) storage.DamageSummary {
+	all := c.api.replicas.Repairs().Repairer.List(topic)
+	visible := visibleDamage(c, all)
+	return storage.DamageSummary{Total: len(all), Ranges: visible[:min(len(visible), storage.MaxRanges)]}
+}
+
+func visibleDamage(c access, all []storage.Damage) []storage.Damage {
+	return slices.DeleteFunc(all, func(d storage.Damage) bool { return c.hides(d.Topic) })
+}
+
+func skipDamage(_ context.Context, c access, r storage.PartitionRange) (none struct{}, err error) {
+	if err := c.require(acl.Alter, acl.TheCluster); err != nil {
+		return none, err
+	}
+	if err := c.require(acl.Delete, topicNamed(r.Topic)); err != nil {
+		return none, err
+	}
+	if c.api.replicas.Repairs().Repairer.Skip(r) {
+		c.api.log.Warn("asked to skip damaged records", "topic", r.Topic, "partition", r.Partition, "first_offset", r.First, "last_offset", r.Last,
+			"principal", c.client.Principal, "host", c.client.Host)
+	}
+	return none, nil
+}

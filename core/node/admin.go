@@ -1,0 +1,66 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/ops/admin"
+)
+
+// adminServer returns the admin server, not yet bound, and adds its certificate files to
+// certs.
+func adminServer(cfg configs.Config, opts Options, certs *certificates.Watcher, log *slog.Logger) (*admin.Server, error) {
+	c := admin.DefaultConfig()
+	c.Bind, c.Authenticate = cfg.Admin.Bind, cfg.AdminNeedsUser()
+	c.Authorize, c.Anonymous, c.Hosts = cfg.AdminObeysACLs(), cfg.AdmitsAnonymous(), cfg.Admin.AllowedHosts
+	var err error
+	if c.MaxConnections, err = core.MaxAdminConnections(); err != nil {
+		return nil, err
+	}
+	if cfg.Admin.TLS.Enabled() {
+		if c.TLS, err = listenerTLS("admin/tls", cfg.Admin.TLS, certs); err != nil {
+			return nil, fmt.Errorf("admin/tls: %w", err)
+		}
+	}
+	return admin.New(c, admin.NewRegistry(opts.Version, opts.DroppedLogLines), log)
+}
+
+// withAdmin calls run. Meanwhile it serves the admin listener and reloads certificates, every
+// few seconds and on SIGHUP. SIGHUP, or a change to a watched file, also reloads the choice of backend.
+func (n *Node) withAdmin(ctx context.Context, run func(context.Context) error) error {
+	adminCtx, release := context.WithCancel(context.WithoutCancel(ctx))
+	defer release()
+	g, failed := errgroup.WithContext(ctx)
+	g.Go(func() error { return n.broker.Admin.Run(adminCtx) })
+	g.Go(func() error { return n.certs.Run(adminCtx) })
+	g.Go(func() error {
+		for {
+			select {
+			case <-n.opts.Hangups:
+				n.log.Info("SIGHUP: looking for new certificates")
+				n.certs.LookNow()
+				n.reload()
+			case <-n.opts.FileChanged:
+				n.reload()
+			case <-adminCtx.Done():
+				return nil
+			}
+		}
+	})
+	g.Go(func() error {
+		defer release()
+		err := run(failed)
+		if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+			return nil // stopped before there was a broker
+		}
+		return err
+	})
+	return g.Wait()
+}

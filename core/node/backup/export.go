@@ -1,0 +1,103 @@
+// Package backup reads and writes the files that hold a cluster's metadata. An export is a bare snapshot, written by
+// a stopped node. An archive comes from a running node, and adds a header and a checksum.
+package backup
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/admin/archive"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// WriteExport writes an image as an export.
+func WriteExport(file string, img *metadata.Image) error {
+	return Replace(file, func(f *os.File) error { return img.WriteSnapshot(f) })
+}
+
+// Replace creates or replaces a file atomically and durably. fill writes the content to a temporary file.
+func Replace(file string, fill func(*os.File) error) error {
+	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	if err := errors.Join(fill(f), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), file); err != nil {
+		return err
+	}
+	return sdkdir.Sync(filepath.Dir(file))
+}
+
+// ReadExport reads an export or archive of this cluster, and returns it with its snapshot's bytes. It checks that
+// nothing would be lost: encoding the image again must reproduce them.
+func ReadExport(file, cluster string) (*metadata.Image, []byte, error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	if strings.HasPrefix(string(content), archive.Magic) { // written by snapshot save
+		r, err := archive.NewReader(bytes.NewReader(content))
+		if err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", file, err)
+		}
+		if content, err = io.ReadAll(r); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	img, err := metadata.ReadSnapshot(bytes.NewReader(content))
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s is not an export, or it is damaged: %w", file, err)
+	}
+	var again bytes.Buffer
+	if err := img.WriteSnapshot(&again); err != nil {
+		return nil, nil, err
+	}
+	if !bytes.Equal(again.Bytes(), content) {
+		return nil, nil, fmt.Errorf("%s contains metadata that this version does not know and would lose; use the version that wrote it", file)
+	}
+	if img.ClusterID != cluster {
+		return nil, nil, fmt.Errorf("%s belongs to cluster %q, but cluster/id is %q", file, img.ClusterID, cluster)
+	}
+	return img, content, nil
+}
+
+// Read reads an export, an archive, or a snapshot's content.
+func Read(file string) (*metadata.Image, error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	if bytes.HasPrefix(content, []byte(archive.Magic)) {
+		_, img, err := ReadArchive(file)
+		return img, err
+	}
+	img, err := metadata.ReadSnapshot(bytes.NewReader(content))
+	if err != nil {
+		return nil, fmt.Errorf("%s is not an export or archive, or it is damaged: %w", file, err)
+	}
+	return img, nil
+}
+
+// Inventory summarises an image in one line.
+func Inventory(img *metadata.Image) string {
+	topics, partitions, brokers := 0, 0, 0
+	for t := range img.Topics() {
+		topics++
+		partitions += len(t.Partitions)
+	}
+	for range img.Brokers() {
+		brokers++
+	}
+	return fmt.Sprintf("cluster %s, %s with %s, %s, next producer id %d, next broker epoch %d, feature level %d",
+		img.ClusterID, phrase.Plural(topics, "topic"), phrase.Plural(partitions, "partition"), phrase.Plural(brokers, "broker"), img.NextProducerID, img.NextBrokerEpoch, img.FeatureLevel)
+}

@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/replication/loglet"
+)
+
+// stampInterval is the least time between two stamps. A copy that is younger at a crash passes for the original.
+const stampInterval = time.Second
+
+// carrier is a backend that has been launched for topics.
+type carrier struct {
+	*host.Host
+	dir     datadir.TopicsDir
+	stamp   *datadir.Stamp
+	grown   chan struct{} // capacity 1: a log has grown since the last stamp
+	log     *slog.Logger
+	stopped func()
+}
+
+// Run implements loglet.Backend.
+func (c *carrier) Run(ctx context.Context) error {
+	defer c.stopped()
+	ended := make(chan struct{})
+	var stamping sync.WaitGroup
+	stamping.Go(func() { c.keepStamped(ended) })
+	defer stamping.Wait()
+	defer close(ended)
+	return c.Host.Run(ctx)
+}
+
+// keepStamped advances the stamp now, while the logs grow, and once the backend has ended.
+func (c *carrier) keepStamped(ended <-chan struct{}) {
+	for last, failing := false, false; ; {
+		err := c.stamp.Advance()
+		if err != nil && !failing { // a node must be able to run on a full disk
+			c.log.Warn("cannot stamp the directory for topics; an older copy of it would go unnoticed", "directory", c.dir.Root, "error", err)
+		}
+		if failing = err != nil; last {
+			return
+		}
+		select {
+		case <-time.After(stampInterval):
+		case <-ended:
+		}
+		select {
+		case <-c.grown:
+		case <-ended:
+			last = true
+		}
+	}
+}
+
+// SubscribeBorrowing is how a loglet's member reads its log.
+func (c *carrier) SubscribeBorrowing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
+	return c.Host.SubscribeBorrowing(ctx, g, from, func(b consensus.Batch) error {
+		if len(b.Entries) > 0 {
+			select {
+			case c.grown <- struct{}{}:
+			default:
+			}
+		}
+		return handle(b)
+	})
+}
+
+// Label stores a group's labels durably.
+func (c *carrier) Label(g consensus.GroupID, labels []loglet.Label) error {
+	return sdkdir.WriteFile(c.dir.Labels(g), loglet.EncodeLabels(labels))
+}
+
+// DestroyGroup implements loglet.Backend. The labels go first, because nothing would find them afterwards.
+func (c *carrier) DestroyGroup(ctx context.Context, g consensus.GroupID) error {
+	if err := os.Remove(c.dir.Labels(g)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return c.Host.DestroyGroup(ctx, g)
+}

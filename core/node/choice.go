@@ -1,0 +1,150 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/cluster/chain"
+)
+
+// notChecked is the problem of a wish until its first check has ended.
+const notChecked = "the node is still checking the backend"
+
+// choice holds the part of the configuration that SIGHUP changes, and the wish that follows from it.
+type choice struct {
+	// recheck asks for a check of the wish; capacity 1.
+	recheck chan struct{}
+	// resurvey asks for a check of the offers for topics; capacity 1.
+	resurvey chan struct{}
+
+	mu      sync.Mutex
+	chosen  chosen
+	wish    chain.Wish
+	changed chan struct{}
+}
+
+// chosen is one reading of the config file.
+type chosen struct {
+	// cfg is the configuration of the start, with the choice and the definitions of backends as last read.
+	cfg configs.Config
+	// serial differs from that of every earlier reading, also across restarts.
+	serial uint64
+	// moved reports that the file has other addresses in consensus/peer than cfg.
+	moved bool
+}
+
+func newChoice(cfg configs.Config) *choice {
+	serial := uint64(time.Now().UnixNano())
+	return &choice{
+		recheck: make(chan struct{}, 1), resurvey: make(chan struct{}, 1), changed: make(chan struct{}),
+		chosen: chosen{cfg: cfg, serial: serial},
+		wish:   chain.Wish{Backend: cfg.Consensus.Backend, Problem: notChecked, Serial: serial},
+	}
+}
+
+// Wish implements chain.Node.
+func (c *choice) Wish() (chain.Wish, <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.wish, c.changed
+}
+
+func (c *choice) get() chosen {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.chosen
+}
+
+// take adopts the choice and the definitions of backends. It returns the other keys that differ from those in effect.
+func (c *choice) take(fresh configs.Config) (needRestart []string) {
+	defer c.askForCheck()
+	defer c.askForSurvey()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	to, from := &c.chosen.cfg.Consensus, fresh.Consensus
+	to.Backend, to.External, to.Backends, to.Options = from.Backend, from.External, from.Backends, from.Options
+	c.chosen.moved = to.Peer.Listen != from.Peer.Listen || to.Peer.Advertise != from.Peer.Advertise
+	c.chosen.serial++
+	if configs.SectionOf(c.wish.Backend) != from.Backend { // withdraw the old wish without waiting for the check
+		c.set(chain.Wish{Backend: from.Backend, Problem: notChecked, Serial: c.chosen.serial})
+	}
+	return configs.Changed(c.chosen.cfg, fresh)
+}
+
+func (c *choice) askForCheck()  { ask(c.recheck) }
+func (c *choice) askForSurvey() { ask(c.resurvey) }
+
+func ask(check chan<- struct{}) {
+	select {
+	case check <- struct{}{}:
+	default: // a check is already pending
+	}
+}
+
+// publish makes a checked wish known, unless the file has been read again since. It reports whether the wish changed.
+func (c *choice) publish(w chain.Wish) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if w.Serial != c.chosen.serial || reflect.DeepEqual(w, c.wish) {
+		return false
+	}
+	c.set(w)
+	return true
+}
+
+func (c *choice) set(w chain.Wish) {
+	c.wish = w
+	close(c.changed)
+	c.changed = make(chan struct{})
+}
+
+// maxLoggedKeys bounds the keys in one log line.
+const maxLoggedKeys = 20
+
+// reload reads the configuration again.
+func (n *Node) reload() {
+	if n.opts.Reload == nil {
+		return
+	}
+	fresh, err := n.opts.Reload()
+	if err == nil {
+		err = sameNode(n.cfg, fresh)
+	}
+	if err != nil {
+		n.log.Error("the configuration cannot be reloaded: the old one stays in effect", "error", err)
+		return
+	}
+	keys := n.choice.take(fresh)
+	n.log.Info("configuration reloaded", "backend", fresh.Consensus.Backend, "backend_from", fresh.Origins["consensus/backend"].String())
+	if len(keys) > maxLoggedKeys {
+		keys = append(slices.Clip(keys[:maxLoggedKeys]), "...")
+	}
+	if len(keys) > 0 {
+		n.log.Warn("changed settings need a restart", "keys", strings.Join(keys, " "))
+	}
+}
+
+// sameNode refuses a file that is not meant for this node, such as another node's or one that a failed
+// template has emptied. Its backend, which may just be the default, must not start a switch.
+func sameNode(started, fresh configs.Config) error {
+	for _, key := range configs.Changed(started, fresh) {
+		if key == "node/id" || key == "cluster/id" {
+			return fmt.Errorf("%s has changed, so this is the file of another node", key)
+		}
+	}
+	if setsKeys(started) && !setsKeys(fresh) {
+		return errors.New("the config file sets nothing")
+	}
+	return nil
+}
+
+func setsKeys(cfg configs.Config) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(cfg.Origins)), func(o configs.Origin) bool { return o.File != "" })
+}

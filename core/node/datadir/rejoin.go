@@ -1,0 +1,65 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/cluster/chain"
+)
+
+// needsLog reports whether the replica has opened its log before.
+func (r Replica) needsLog() bool { return r.State == ReplicaLearner || r.State == ReplicaSettled }
+
+// MissingLog returns a fault if the directory's replica has had a metadata log, and that is gone.
+func (d *Dir) MissingLog() (fault, err error) {
+	r, err := ReplicaOf(d.Path, d.id)
+	if err != nil || !r.needsLog() {
+		return nil, err
+	}
+	g, err := GenerationsOf(d.Path)
+	if err != nil {
+		return nil, err
+	}
+	kept, err := hasLog(LogDirOf(d.Path, g.Current))
+	if err != nil {
+		return nil, unusable(d.Path, err)
+	}
+	if !kept {
+		fault = fmt.Errorf("data directory %s has no metadata log in consensus/%s: put the log back, or run quorate consensus snapshot restore", d.Path, logName(g.Current))
+	}
+	return fault, nil
+}
+
+// SetAsideLogs takes every generation of the metadata log out of use, so that the node can join with a new replica. It
+// returns their new paths. After a crash, the log counts as missing.
+func (d *Dir) SetAsideLogs() (kept []string, err error) {
+	r, err := ReplicaOf(d.Path, d.id)
+	if err != nil || r.ID == 0 {
+		return nil, err
+	}
+	if !r.Observes() {
+		r = r.Settled() // an earlier state would start an empty log under the old id
+	}
+	logs, err := GenerationsOf(d.Path)
+	if err := errors.Join(err, d.SetReplica(r)); err != nil {
+		return nil, err
+	}
+	for _, g := range append(logs.All(), chain.Generation{Backend: d.id.Backend}) {
+		dir := LogDirOf(d.Path, g)
+		if used, err := hasLog(dir); err == nil && !used {
+			continue // it may be a mount point
+		}
+		to, err := moveAside(dir)
+		if err != nil {
+			return kept, fmt.Errorf("set the metadata log aside: %w; move the contents of %s elsewhere, and start again", bare(err), dir)
+		}
+		kept = append(kept, to)
+	}
+	if len(kept) > 0 {
+		if err := sdkdir.Sync(logPath(d.Path, "")); err != nil {
+			return kept, unusable(d.Path, err)
+		}
+	}
+	return kept, d.stampAnew(d.id, r)
+}

@@ -1,0 +1,138 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/consensus"
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/storage/log"
+)
+
+// TopicsMark follows a backend's name where its process for topics is meant. No generation has such a name.
+const TopicsMark = "@topics"
+
+// discardedSuffix marks a directory that is being removed.
+const discardedSuffix = ".discarded"
+
+// TopicsDir is where one backend keeps the logs of topics. Root itself is removed only when it is empty, so the
+// operator may make it a link to another disk, or a mount point.
+type TopicsDir struct{ Root string }
+
+// TopicsDirOf returns a backend's directory for topics in the data directory at path.
+func TopicsDirOf(path, backend string) (TopicsDir, error) {
+	if !logNamePattern.MatchString(backend) { // the name may come from another node
+		return TopicsDir{}, fmt.Errorf("%q is not the name of a backend", backend)
+	}
+	return TopicsDir{logPath(path, backend+TopicsMark)}, nil
+}
+
+// current holds all that belongs together, so that one rename takes it out of use.
+func (t TopicsDir) current() string { return filepath.Join(t.Root, "current") }
+
+// Data is the backend's own directory.
+func (t TopicsDir) Data() string { return filepath.Join(t.current(), "data") }
+
+// Groups is where the host lists the backend's groups.
+func (t TopicsDir) Groups() string { return filepath.Join(t.current(), "groups") }
+
+// GroupIDs returns the groups that the host has listed, in order.
+func (t TopicsDir) GroupIDs() (ids []consensus.GroupID, _ error) {
+	files, err := os.ReadDir(t.Groups())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, f := range files {
+		if id, err := strconv.ParseUint(f.Name(), 10, 64); err == nil {
+			ids = append(ids, consensus.GroupID(id))
+		}
+	}
+	slices.Sort(ids)
+	return ids, nil
+}
+
+// Labels is the file that says which partitions a group carries.
+func (t TopicsDir) Labels(g consensus.GroupID) string {
+	return filepath.Join(t.Groups(), fmt.Sprint(uint64(g), ".labels"))
+}
+
+// Definition is the file that records how the backend is run.
+func (t TopicsDir) Definition() string { return filepath.Join(t.current(), "definition.json") }
+
+// Create makes the directory for Definition and Data durably.
+func (t TopicsDir) Create() error {
+	if _, err := os.Stat(t.Data()); err == nil {
+		return nil
+	}
+	if err := os.MkdirAll(t.Data(), 0o700); err != nil {
+		return err
+	}
+	logs := filepath.Dir(t.Root)
+	return errors.Join(sdkdir.Sync(t.current()), sdkdir.Sync(t.Root), sdkdir.Sync(logs), sdkdir.Sync(filepath.Dir(logs)))
+}
+
+// Discard removes the data. The backend must have stopped. A crash leaves all of it in use, or none.
+func (t TopicsDir) Discard() error {
+	gone := t.current() + discardedSuffix
+	err := os.RemoveAll(gone)
+	if err == nil {
+		err = os.Rename(t.current(), gone)
+	}
+	if err == nil {
+		err = errors.Join(sdkdir.Sync(t.Root), os.RemoveAll(gone))
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("remove %s: %w", t.current(), bare(err))
+	}
+	if !log.IsSymlink(t.Root) {
+		_ = os.Remove(t.Root) // fails for a mount point, and while something is set aside in it
+	}
+	return nil
+}
+
+// SetAside is like Discard, but keeps the data under another name.
+func (t TopicsDir) SetAside() error {
+	_, err := moveAside(t.current())
+	return errors.Join(err, sdkdir.Sync(t.Root))
+}
+
+// TopicBackendsOf returns the names of the backends that have data for topics in a data directory.
+func TopicBackendsOf(path string) (backends []string, err error) {
+	entries, err := os.ReadDir(logPath(path, ""))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, unusable(path, err)
+	}
+	for _, e := range entries {
+		backend, ok := strings.CutSuffix(e.Name(), TopicsMark)
+		if !ok || !logNamePattern.MatchString(backend) || e.Type().IsRegular() {
+			continue
+		}
+		if _, err := os.Stat(TopicsDir{logPath(path, e.Name())}.current()); err == nil {
+			backends = append(backends, backend)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return nil, unusable(path, err)
+		}
+	}
+	return backends, nil
+}
+
+// setAsideTopics takes the data for topics out of use, because the metadata log that described it has been replaced.
+func (d *Dir) setAsideTopics() error {
+	backends, err := TopicBackendsOf(d.Path)
+	if err != nil {
+		return err
+	}
+	for _, backend := range backends {
+		t := TopicsDir{logPath(d.Path, backend+TopicsMark)}
+		if err := t.SetAside(); err != nil {
+			return unusable(d.Path, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package identity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/kafka/server"
+	"github.com/quorate/quorate/core/storage/disk"
+)
+
+// Config describes a node as it is configured.
+type Config struct {
+	membership.Node
+	// Join forbids an empty directory to found a cluster.
+	Join bool
+	// Server has the cluster listener, or no listener for a node that others cannot reach. Advertise is its address.
+	Server    server.Config
+	Advertise string
+	FS        disk.FS // nil: the operating system's
+	DataDir   string
+	// Patience is how long a majority waits for the other voters before it starts without them.
+	Patience time.Duration
+}
+
+// founders returns the nodes with which this one would found a cluster, or none if it would join one.
+func (c Config) founders() []int32 {
+	founders := membership.Founders(c.Peers)
+	if len(founders) == 0 {
+		founders = []int32{c.BrokerID}
+	}
+	if c.Join || c.Role == membership.Observer || !slices.Contains(founders, c.BrokerID) {
+		return nil
+	}
+	return founders
+}
+
+// Local is what a data directory says about itself.
+type Local struct {
+	Replica     uint64 // 0 if the directory is empty
+	Observer    bool
+	Incarnation string
+	// Backend is that of the current metadata log.
+	Backend string
+	// Addresses are cluster listeners that the node has stored elsewhere.
+	Addresses map[int32]string
+	// Fault is why the replica cannot be used, if that is already known.
+	Fault error
+}
+
+// Directory records durably what Enter has decided.
+type Directory interface {
+	// Found records that the node's replica has the node's id, and is one of the first of an incarnation.
+	Found(incarnation string) error
+	// Join sets the logs of all consensus backends aside, if there are any, and records the admission. Partitions stay.
+	Join(membership.Admission) error
+	// CanRun returns why the node cannot run a replica of a generation.
+	CanRun(context.Context, observer.Generation) error
+}
+
+// ErrRefused matches the errors that say why a data directory has no place in the cluster. A restart does not help.
+var ErrRefused = errors.New("the data directory has no place in the cluster")
+
+type refusedError struct{ error }
+
+func (e refusedError) Unwrap() []error { return []error{ErrRefused, e.error} }
+
+func refusal(format string, args ...any) error { return refusedError{fmt.Errorf(format, args...)} }

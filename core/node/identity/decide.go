@@ -1,0 +1,209 @@
+package identity
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"syscall"
+
+	"github.com/google/uuid"
+
+	"github.com/quorate/quorate/core/cluster/membership"
+)
+
+// situation is what a starting node knows. Its methods decide and change nothing. Each returns a refusal, or else the
+// reason to wait, or else nil.
+type situation struct {
+	self    card
+	replies []reply
+}
+
+func (s situation) nodes(match func(reply) bool) (nodes []int32) {
+	for _, r := range s.replies {
+		if match(r) {
+			nodes = append(nodes, r.node)
+		}
+	}
+	return nodes
+}
+
+func (s situation) any(match func(reply) bool) bool { return slices.ContainsFunc(s.replies, match) }
+
+func is(standing standing) func(reply) bool {
+	return func(r reply) bool { return r.standing == standing }
+}
+
+// vouches reports whether a peer is a member of a working cluster. That has a majority without this node, so the vote of
+// this node decides nothing. A peer of an earlier release remembers nothing that is worth waiting for.
+func vouches(r reply) bool {
+	return r.standing == current && r.card.Led && !r.card.Observer || r.standing == earlier
+}
+
+// unanswered is the reason to wait for the peers that have not answered.
+func (s situation) unanswered() error {
+	if nodes := s.nodes(is(foreign)); len(nodes) > 0 {
+		return foreignError(nodes)
+	}
+	for _, r := range s.replies {
+		if !r.standing.answered() && r.err != nil {
+			return fmt.Errorf("nodes %v have not answered: %w", s.nodes(func(r reply) bool { return !r.standing.answered() }), r.err)
+		}
+	}
+	return errors.New("too few nodes have answered")
+}
+
+// patienceError is a reason to wait that lapses: an answer would be valuable, but the node must be able to do without.
+type patienceError struct {
+	error
+	patiences int // how many times Config.Patience to wait
+}
+
+// minorityPatiences is how long a member waits for a majority to answer. It cannot wait indefinitely, because the voters
+// may have changed just before it stopped, and only its backend would know.
+const minorityPatiences = 40
+
+// mayResume decides whether a member may start its replica. It may without a majority if the other voters are known not
+// to run, because each of them greets this node first.
+func (s situation) mayResume() error {
+	unfit := func(r reply) bool {
+		return (r.standing == outdated || r.standing == foreign) && r.card.Running && couldMerge(s.self, r.card)
+	}
+	if nodes := s.nodes(unfit); len(nodes) > 0 {
+		return fmt.Errorf("nodes %v still run a replica from an old copy or another founding: stop them if this persists", nodes)
+	}
+	count := s.countVoters()
+	switch majority := s.hasMajority(); {
+	case s.any(vouches):
+		return nil
+	case !majority && s.any(func(r reply) bool { return r.standing == foreign && r.card.Led && r.card.rebuilt() }) && len(s.self.Members) > 0:
+		return fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
+	case !majority && s.any(func(r reply) bool { return r.standing == foreign && couldMerge(s.self, r.card) }):
+		return s.unanswered()
+	case !majority && count[unasked]+count[silent] > 0:
+		return patienceError{s.unanswered(), minorityPatiences}
+	case s.any(is(unasked)), majority && count[silent]+count[down] > 0:
+		// The missing voter may be the only one to know that one of this majority is an older copy.
+		return patienceError{s.unanswered(), 1}
+	}
+	return nil
+}
+
+func (s situation) hasMajority() bool {
+	return 2*s.countVoters()[current] > len(s.self.Members.voters())
+}
+
+// countVoters returns the number of voters by standing.
+func (s situation) countVoters() map[standing]int {
+	count := map[standing]int{}
+	for _, m := range s.self.Members.voters() {
+		at := slices.IndexFunc(s.replies, func(r reply) bool { return r.node == m.Node })
+		switch {
+		case m.Node == s.self.Node:
+			count[current]++
+		case at < 0 || s.replies[at].standing == current && s.replies[at].card.Node != m.Node:
+			count[silent]++
+		default:
+			count[s.replies[at].standing]++
+		}
+	}
+	return count
+}
+
+// mayObserve decides whether an observer may start, and which incarnation it follows.
+func (s situation) mayObserve() (incarnation string, err error) {
+	if s.any(vouches) {
+		return s.self.Incarnation, nil
+	}
+	for _, r := range s.replies {
+		if r.standing == foreign && r.card.Led && !r.card.Observer && mayFollow(s.self, r.card) {
+			return r.card.Incarnation, nil
+		}
+	}
+	if nodes := s.nodes(is(outdated)); len(nodes) > 0 {
+		return "", fmt.Errorf("nodes %v have old copies of their data directories, and no other member knows of a leader", nodes)
+	}
+	if s.any(is(current)) && !s.any(is(foreign)) {
+		return "", errors.New("no member of the metadata log knows of a leader")
+	}
+	return "", s.unanswered()
+}
+
+// hasCluster reports whether a peer shows that a cluster exists.
+func hasCluster(r reply) bool {
+	return r.standing == earlier || r.standing.answered() && (r.card.Replica != 0 || r.card.Seats != nil)
+}
+
+// seat returns the charter in which an empty founder has a seat: its own, or an open one that it has yet to claim.
+func (s situation) seat() (charter, error) {
+	var open *charter
+	known, listed := false, true
+	for _, r := range s.replies {
+		if !hasCluster(r) {
+			continue
+		}
+		holder, founder := r.card.Seats[s.self.Node]
+		switch {
+		case r.standing != earlier && r.card.Cluster != s.self.Cluster:
+			return charter{}, refusal("cluster/peers has nodes of cluster %q, but cluster/id is %q: correct one of them", r.card.Cluster, s.self.Cluster)
+		case holder == s.self.Directory:
+			return charter{r.card.Founding, r.card.Seats}, nil
+		case holder != uuid.Nil || r.card.Seen.Replica != 0:
+			known = true
+		case founder:
+			open = &charter{r.card.Founding, r.card.Seats}
+		case r.card.Seats != nil:
+			listed = false
+		}
+	}
+	switch {
+	case !known && open != nil:
+		return *open, nil
+	case !known && !listed:
+		return charter{}, refusal("cluster %q is already running, and node %d is not one of its founders: set cluster/join: true", s.self.Cluster, s.self.Node)
+	}
+	return charter{}, seatTaken(s.self)
+}
+
+func seatTaken(self card) error {
+	return refusal("node %d has no data here, but cluster %q exists: the node's replica of the metadata log may have voted, and must not start over without its log. If the data is lost, set cluster/join: true to bring the node back with a new replica; otherwise mount it, or set node/data_dir to its location", self.Node, self.Cluster)
+}
+
+// unreachablePatiences is how long founders wait for a peer that gives no sign of being up or down. A new container may
+// need that long before names resolve and firewalls admit it.
+const unreachablePatiences = 10
+
+// mayFound decides whether an empty founder, none of whose peers has a cluster, may propose one to those present.
+// beside says that this directory has met a cluster before.
+func (s situation) mayFound(beside bool) (present []int32, err error) {
+	founders := s.self.Founders
+	present = append(s.nodes(func(r reply) bool {
+		return r.standing == empty && r.card.Cluster == s.self.Cluster && slices.Equal(r.card.Founders, founders)
+	}), s.self.Node)
+	absent := s.any(func(r reply) bool { return !r.standing.answered() })
+	wait := patienceError{error: s.unanswered()}
+	switch {
+	case 2*len(present) <= len(founders) && !absent:
+		return nil, fmt.Errorf("only nodes %v would found this cluster: give nodes %v the same cluster/id and cluster/peers, without cluster/join", present, founders)
+	case 2*len(present) <= len(founders):
+		return nil, fmt.Errorf("this data directory is empty, and a new cluster needs a majority of nodes %v: %w", founders, wait.error)
+	case absent && beside:
+		return nil, fmt.Errorf("this data directory is empty, but a peer had a cluster at an earlier start: %w", wait.error)
+	case s.any(func(r reply) bool { return r.standing == unasked || isUnreachable(r.err) }):
+		wait.patiences = unreachablePatiences
+	case absent:
+		wait.patiences = 1
+	default:
+		wait.error = errNoAgreement
+	}
+	if slices.Min(present) != s.self.Node { // competing proposals are safe, but slow
+		wait.patiences++
+	}
+	return present, wait
+}
+
+func isUnreachable(err error) bool {
+	_, unresolved := errors.AsType[*net.DNSError](err)
+	network, ok := errors.AsType[net.Error](err)
+	return unresolved || ok && network.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
+}

@@ -1,0 +1,333 @@
+package identity
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/storage/disk"
+)
+
+const (
+	// The reason for waiting is first logged after quietTime, and then every logInterval.
+	quietTime   = time.Second
+	logInterval = 10 * time.Second
+	// widePatiences is how long an observer asks only the members and the founders, before it asks all of its peers.
+	widePatiences = 5
+)
+
+// Enter finds a data directory's place in the cluster. An empty one founds a cluster or joins one. Any other resumes
+// with its replica, or rejoins with a new one if that cannot be trusted. Enter answers the peers on the cluster listener
+// meanwhile, and waits until it has decided or ctx ends.
+//
+// If it succeeds, the caller must start what dir has recorded, and close the Keeper.
+func Enter(ctx context.Context, cfg Config, dir Directory, local Local, log *slog.Logger) (*Keeper, error) {
+	if cfg.FS == nil {
+		cfg.FS = disk.OS{}
+	}
+	own := log.With("component", "identity")
+	f, err := openFile(cfg.FS, cfg.DataDir)
+	if errors.Is(err, errDamaged) {
+		own.Warn("ignoring a damaged file", "error", err)
+	} else if err != nil {
+		return nil, err
+	}
+	if err := adopt(f, cfg, local); err != nil {
+		return nil, err
+	}
+	if local.Replica != 0 && f.saved.Load().Directory == uuid.Nil { // before a peer can remember it
+		if err := f.save(ctx); err != nil {
+			return nil, err
+		}
+	}
+	k := newKeeper(cfg, f, local, own)
+	if k.door, err = openDoor(ctx, cfg.Server, k.Guard(nil)); err == nil {
+		e := &entry{witness: k.witness, greeter: k.greeter, dir: dir, local: local, joinLog: log, begun: time.Now()}
+		err = e.run(ctx)
+	}
+	if err != nil {
+		k.Close(ctx)
+		return nil, err
+	}
+	return k, nil
+}
+
+// adopt brings the file in line with the rest of the directory, which commands change while the node is stopped.
+func adopt(f *file, cfg Config, local Local) error {
+	switch s := f.get(); {
+	case s.Replica == 0 || local.Replica == 0:
+	case s.Node != cfg.BrokerID:
+		return refusal("%s belongs to node %d, but node/id is %d: give each node its own data directory", f.path, s.Node, cfg.BrokerID)
+	case s.Incarnation != "" && local.Incarnation == "" && !local.Observer:
+		return refusal("meta.properties in %s lacks the line quorate.incarnation=%s: put the file back, or move the data directory aside and start with cluster/join: true", cfg.DataDir, s.Incarnation)
+	}
+	f.update(func(s *state) {
+		if s.Directory == uuid.Nil || s.Node != cfg.BrokerID || s.Replica != 0 && local.Replica == 0 {
+			*s = state{Version: fileVersion, Node: cfg.BrokerID, Directory: uuid.New()}
+		}
+		if local.Replica != 0 {
+			s.become(local.Replica)
+			s.enter(local.Incarnation)
+		}
+		if s.StoredBy != local.Backend {
+			s.StoredBy = ""
+		}
+	})
+	return nil
+}
+
+// entry is the state of one call of Enter.
+type entry struct {
+	*witness
+	greeter *greeter
+	dir     Directory
+	local   Local
+	joinLog *slog.Logger
+
+	begun, logged time.Time
+	patient       map[int]time.Time // when a patienceError of each length first came up
+}
+
+func (e *entry) run(ctx context.Context) (err error) {
+	listed := slices.Contains(membership.Founders(e.cfg.Peers), e.cfg.BrokerID)
+	switch {
+	case e.local.Replica != 0:
+		err = e.resume(ctx)
+	case e.cfg.founders() != nil:
+		if err = e.found(ctx); err == nil {
+			err = e.resume(ctx)
+		}
+	case listed && !e.cfg.Join:
+		err = refusal("consensus/role is observer, but nodes %v of cluster/peers found the cluster as voters: leave node %d out of the others' cluster/peers, and give it cluster/join: true",
+			membership.Founders(e.cfg.Peers), e.cfg.BrokerID)
+	default:
+		err = e.join(ctx, nil)
+	}
+	if err != nil {
+		return err
+	}
+	e.running.Store(true)
+	e.file.update(func(s *state) { s.History = s.History.started(randomID(), s.Position.Index) })
+	e.save(ctx)
+	e.greeter.aim(ctx, e.targets())
+	e.greeter.announce(ctx, e.cfg.Patience)
+	return nil
+}
+
+// await calls decide whenever there is news, until it returns nil or a refusal.
+func (e *entry) await(ctx context.Context, decide func(situation) error) error {
+	e.patient = map[int]time.Time{}
+	for e.greeter.greetAll(); ctx.Err() == nil; {
+		_, changed := e.changed.Get()
+		e.greeter.aim(ctx, e.widerTargets())
+		replies := e.greeter.replies() // first, so that the card and the objection reflect them
+		if err := e.objection(); err != nil {
+			return err
+		}
+		err := decide(situation{self: e.cardFor(0), replies: replies})
+		if err == nil || errors.Is(err, ErrRefused) {
+			return err
+		}
+		e.waiting(err)
+		if time.Since(e.begun) > quietTime && time.Since(e.logged) > logInterval {
+			e.logged = time.Now()
+			e.log.Warn("waiting for other nodes before starting", "reason", err)
+		}
+		pause(ctx, e.cfg.Patience/10, changed)
+	}
+	return ctx.Err()
+}
+
+func (e *entry) waiting(reason error) {
+	if e.cfg.Waiting != nil {
+		e.cfg.Waiting(reason)
+	}
+}
+
+// lapse returns nil for a patienceError that has lasted long enough, and otherwise its argument.
+func (e *entry) lapse(reason error) error {
+	p, ok := errors.AsType[patienceError](reason)
+	if !ok {
+		clear(e.patient)
+		return reason
+	}
+	if e.patient[p.patiences].IsZero() {
+		e.patient[p.patiences] = time.Now()
+	}
+	if time.Since(e.patient[p.patiences]) < time.Duration(p.patiences)*e.cfg.Patience {
+		return reason
+	}
+	return nil
+}
+
+// widerTargets adds the members that peers name, because those that this node remembers may have been replaced.
+func (e *entry) widerTargets() []int32 {
+	nodes := slices.AppendSeq(e.targets(), maps.Keys(e.local.Addresses))
+	for _, r := range e.greeter.replies() {
+		if r.standing == current || mayFollow(r.sent, r.card) {
+			for _, m := range r.card.Members {
+				nodes = append(nodes, m.Node)
+			}
+		}
+	}
+	if e.local.Observer && time.Since(e.begun) > widePatiences*e.cfg.Patience {
+		nodes = slices.AppendSeq(nodes, maps.Keys(e.cfg.Peers))
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
+}
+
+// resume waits until the directory's replica may start, or replaces it.
+func (e *entry) resume(ctx context.Context) error {
+	err := e.await(ctx, func(s situation) error {
+		switch {
+		case s.self.Retired:
+			return nil
+		case !s.self.Observer:
+			e.lone.Store(!s.hasMajority() && !s.any(vouches))
+			return e.lapse(s.mayResume())
+		}
+		incarnation, err := s.mayObserve()
+		if err == nil {
+			e.file.update(func(s *state) { s.enter(incarnation) })
+		}
+		return err
+	})
+	switch retired := e.file.get().Retired; {
+	case err != nil:
+		return err
+	case retired != "":
+		return e.join(ctx, errors.New(retired))
+	case e.local.Fault != nil && e.alone():
+		return refusal("%w", e.local.Fault)
+	case e.local.Fault != nil:
+		return e.join(ctx, e.local.Fault)
+	}
+	return nil
+}
+
+// found gives an empty founder its seat.
+func (e *entry) found(ctx context.Context) error {
+	chosen, err := e.awaitCharter(ctx)
+	if err != nil {
+		return err
+	}
+	if chosen.Seats[e.cfg.BrokerID] != e.file.get().Directory {
+		if err := e.claim(ctx, chosen); err != nil {
+			return err
+		}
+	}
+	o := e.originOf(chosen)
+	e.file.update(func(s *state) { s.origin, s.Seats = o, chosen.Seats })
+	if err := e.file.save(ctx); err != nil {
+		return err
+	}
+	if err := e.dir.Found(o.Incarnation); err != nil {
+		return err
+	}
+	e.file.update(func(s *state) { s.become(uint64(s.Node)) })
+	e.log.Info("this node is a founder of the cluster", "founding", o.Founding, "directory", e.file.get().Directory.String())
+	return nil
+}
+
+// originOf keeps an incarnation that the configuration prescribes.
+func (e *entry) originOf(c charter) origin {
+	return origin{Incarnation: cmp.Or(e.local.Incarnation, c.Founding), Founding: c.Founding}
+}
+
+func (e *entry) awaitCharter(ctx context.Context) (chosen charter, err error) {
+	own := e.file.get()
+	p := &proposer{founders: e.cfg.founders(), ask: e.askFounder}
+	switch {
+	case own.Seats != nil: // an earlier start was interrupted
+		return charter{own.Founding, own.Seats}, nil
+	case len(p.founders) == 1:
+		return charter{newFounding(), seats{own.Node: own.Directory}}, nil
+	}
+	err = e.await(ctx, func(s situation) (err error) {
+		if s.any(hasCluster) {
+			e.file.update(func(s *state) { s.Beside = true })
+			chosen, err = s.seat()
+			return err
+		}
+		present, err := s.mayFound(own.Beside)
+		if err = e.lapse(err); err == nil {
+			chosen, err = p.propose(ctx, present)
+		}
+		return err
+	})
+	return chosen, err
+}
+
+func (e *entry) askFounder(ctx context.Context, node int32, p proposal) (v vote, err error) {
+	if node == e.cfg.BrokerID {
+		return e.vote(ctx, p)
+	}
+	err = e.greeter.call(ctx, node, foundCall, p, &v)
+	return v, err
+}
+
+// claim has the metadata log record that this directory takes a seat which the charter left open.
+func (e *entry) claim(ctx context.Context, c charter) error {
+	if holder, founder := c.Seats[e.cfg.BrokerID]; !founder || holder != uuid.Nil {
+		return seatTaken(e.cardFor(0))
+	}
+	if err := e.file.save(ctx); err != nil {
+		return err
+	}
+	self := e.applicant()
+	self.Interbroker.ClientID = e.originOf(c).clientID()
+	err := membership.Claim(ctx, self, e.joinLog)
+	if errors.Is(err, membership.ErrSeatTaken) {
+		return seatTaken(e.cardFor(0))
+	}
+	return err
+}
+
+func (e *entry) applicant() membership.Node {
+	self := e.cfg.Node
+	self.Directory, self.Check = [16]byte(e.file.get().Directory), e.dir.CanRun
+	return self
+}
+
+// join gets the directory a new replica id. fault is why it gives up its present one, if it has any. The logs stay in
+// place until the cluster has admitted the node, so that they can still be recovered if no majority is left.
+func (e *entry) join(ctx context.Context, fault error) error {
+	if err := e.file.save(ctx); err != nil {
+		return err
+	}
+	self := e.applicant()
+	self.Spare = !e.cfg.Join && fault == nil
+	if fault != nil {
+		e.log.Warn("this node's replica of the metadata log cannot be used; rejoining with a new one, and keeping the partitions", "reason", fault, "advice", rejoinAdvice)
+		self.Interbroker.ClientID, self.Elsewhere = e.file.get().clientID(), e.greeter.known
+		self.Waiting = func(reason error) { e.waiting(fmt.Errorf("%w; %s: %w", fault, rejoinAdvice, reason)) }
+	}
+	admission, err := membership.Join(ctx, self, e.joinLog)
+	if err != nil {
+		return cmp.Or(ctx.Err(), refusal("%w", err))
+	}
+	if admission.Generation.Backend == "" { // below feature level 4, the leader does not name it
+		admission.Generation.Incarnation = e.local.Incarnation
+	}
+	if err := e.dir.Join(admission); err != nil {
+		return err
+	}
+	e.observer.Store(admission.Observer)
+	e.file.update(func(s *state) {
+		s.enter(admission.Generation.Incarnation)
+		s.become(admission.Replica)
+	})
+	e.faulty.Store(false)
+	return nil
+}
+
+const rejoinAdvice = "rejoining needs a majority of the voters without this node; if there is none, see quorate consensus recover and quorate consensus snapshot restore"

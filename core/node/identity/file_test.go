@@ -1,0 +1,39 @@
+package identity
+
+import (
+	"errors"
+	"reflect"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/quorate/quorate/core/storage/wal"
+)
+
+func TestFileSurvivesAFlippedBit(t *testing.T) {
+	want := &state{Version: fileVersion, Node: 1, Directory: uuid.New(), origin: origin{"f-1", "f-1"}, Peers: map[int32]memory{2: cardOf(2).memory}}
+	content, err := encode(want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for bit := range 8 * len(content) {
+		content[bit/8] ^= 1 << (bit % 8)
+		if got, err := decode("identity", content); !reflect.DeepEqual(got, want) {
+			t.Fatalf("bit %d: got %+v, %v", bit, got, err)
+		}
+		content[bit/8] ^= 1 << (bit % 8)
+	}
+	for size := range len(content)/2 - 1 {
+		if _, err := decode("identity", content[:size]); !errors.Is(err, errDamaged) {
+			t.Fatalf("%d bytes: got %v, want damage", size, err)
+		}
+	}
+}
+
+func TestFileOfANewerVersion(t *testing.T) {
+	content, _ := encode(&state{Version: fileVersion + 1})
+	_, err := decode("identity", content)
+	if _, newer := errors.AsType[*wal.VersionError](err); !newer {
+		t.Errorf("got %v, want a version error", err)
+	}
+}

@@ -1,0 +1,256 @@
+package identity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/protocol"
+)
+
+const (
+	greetCall = "identity.greet"
+	greetLane = "identity"
+
+	// callTimeout bounds a call, for which the peer may have to sync its file.
+	callTimeout = 5 * time.Second
+	// The time between greetings grows from eagerInterval to retryInterval while a node waits to start. Afterwards it is
+	// retryInterval for a peer that is not current, and idleInterval for the others.
+	eagerInterval = 25 * time.Millisecond
+	retryInterval = time.Second
+	idleInterval  = 5 * time.Second
+)
+
+// reply is the outcome of the latest greeting of a peer.
+type reply struct {
+	node     int32
+	standing standing
+	sent     card
+	card     card
+	err      error
+}
+
+// contact is a peer that is being greeted.
+type contact struct {
+	stop  context.CancelFunc
+	due   chan struct{} // asks for a greeting now; capacity 1
+	reply reply         // guarded by greeter.mu
+}
+
+func (c *contact) poke() {
+	select {
+	case c.due <- struct{}{}:
+	default:
+	}
+}
+
+// greeter keeps greeting a set of peers. Each has a goroutine, so that a silent one does not delay the others.
+type greeter struct {
+	witness *witness
+	pool    *interbroker.Pool
+	begun   time.Time
+	wg      sync.WaitGroup
+
+	mu       sync.Mutex
+	contacts map[int32]*contact
+	hints    map[int32]string // addresses that peers have named
+}
+
+func newGreeter(w *witness, hints map[int32]string) *greeter {
+	g := &greeter{witness: w, begun: time.Now(), contacts: map[int32]*contact{}, hints: map[int32]string{}}
+	maps.Copy(g.hints, hints)
+	cfg := w.cfg.Interbroker
+	cfg.BackoffMin, cfg.BackoffMax = time.Nanosecond, time.Nanosecond // a remembered refusal would prove nothing
+	g.pool = interbroker.New(cfg, g.addresses, slog.New(slog.DiscardHandler))
+	return g
+}
+
+// addresses returns where a peer may be. Current addresses come before stored ones.
+func (g *greeter) addresses(node int32) (known []string) {
+	g.mu.Lock()
+	all := []string{g.witness.cfg.Peers[node], g.hints[node]}
+	g.mu.Unlock()
+	for _, m := range g.witness.file.get().Members {
+		if m.Node == node {
+			all = append(all, m.Address)
+		}
+	}
+	for _, address := range all {
+		if address != "" && !slices.Contains(known, address) {
+			known = append(known, address)
+		}
+	}
+	return known
+}
+
+// known returns the addresses of the members and of the peers that have greeted this node.
+func (g *greeter) known() map[int32]string {
+	all := map[int32]string{}
+	for _, m := range g.witness.file.get().Members {
+		all[m.Node] = m.Address
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	maps.Copy(all, g.hints)
+	return all
+}
+
+// aim sets the peers. Their goroutines outlive ctx, and end with close.
+func (g *greeter) aim(ctx context.Context, nodes []int32) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, node := range slices.Sorted(maps.Keys(g.contacts)) {
+		if !slices.Contains(nodes, node) {
+			g.contacts[node].stop()
+			delete(g.contacts, node)
+		}
+	}
+	for _, node := range nodes {
+		if g.contacts[node] == nil && node != g.witness.cfg.BrokerID && len(g.contacts) < maxPeers {
+			ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
+			c := &contact{stop: stop, due: make(chan struct{}, 1), reply: reply{node: node}}
+			g.contacts[node] = c
+			g.wg.Go(func() { g.keepGreeting(ctx, node, c) })
+		}
+	}
+}
+
+func (g *greeter) keepGreeting(ctx context.Context, node int32, c *contact) {
+	for ctx.Err() == nil {
+		r := g.greet(ctx, node)
+		g.mu.Lock()
+		c.reply = r
+		g.mu.Unlock()
+		g.witness.changed.Wake()
+		pause(ctx, g.interval(r), c.due)
+	}
+}
+
+func (g *greeter) interval(last reply) time.Duration {
+	switch {
+	case !last.sent.Running:
+		return min(max(time.Since(g.begun)/20, eagerInterval), retryInterval)
+	case last.standing != current || last.sent.Position.after(last.card.Position):
+		return retryInterval
+	}
+	return idleInterval
+}
+
+func (g *greeter) greet(ctx context.Context, node int32) reply {
+	r := reply{node: node, standing: silent, sent: g.witness.cardFor(node)}
+	r.err = g.call(ctx, node, greetCall, r.sent, &r.card)
+	if r.err == nil && r.card.Node != node {
+		g.pool.Misdirected(node, greetLane)
+	}
+	_, unknown := errors.AsType[*protocol.Error](r.err)
+	switch {
+	case r.err == nil && r.card.Node != node && r.card.Replica == 0:
+		r.err = fmt.Errorf("node %d answers at its address", r.card.Node)
+	case r.err == nil:
+		g.learn(r.card)
+		r.standing = g.witness.answered(r.sent, r.card)
+	case unknown && r.sent.Replica != 0 && r.sent.founded():
+		r.standing = foreign
+	case unknown:
+		r.standing = earlier
+	case errors.Is(r.err, syscall.ECONNREFUSED) && g.pool.Probe(ctx, node) == interbroker.Refused: // at every address
+		r.standing = down
+	}
+	return r
+}
+
+func (g *greeter) call(ctx context.Context, node int32, name string, args, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	_, err := g.pool.Call(ctx, node, greetLane, name, args, result)
+	return err
+}
+
+// greeted answers a greeting, and returns it at once if the sender has news for a waiting node.
+func (g *greeter) greeted(ctx context.Context, peer card) (card, error) {
+	g.learn(peer)
+	answer := g.witness.greeted(ctx, peer)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if c := g.contacts[peer.Node]; c != nil && (c.reply.standing == down || c.reply.err == nil && c.reply.card.Node == peer.Node && c.reply.card.Running != peer.Running) {
+		c.poke()
+	}
+	return answer, nil
+}
+
+// learn notes the addresses on a card. A node's word about itself outranks the others'.
+func (g *greeter) learn(peer card) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if peer.Cluster != g.witness.cfg.ClusterID || len(g.hints)+len(peer.Members) >= maxPeers {
+		return
+	}
+	for _, m := range peer.Members {
+		if g.hints[m.Node] == "" || peer.Led {
+			g.hints[m.Node] = m.Address
+		}
+	}
+	g.hints[peer.Node] = peer.Address
+}
+
+// replies returns the latest outcome for each peer, by node id. One from before this node got its replica does not count.
+func (g *greeter) replies() (all []reply) {
+	replica := g.witness.file.get().Replica
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, node := range slices.Sorted(maps.Keys(g.contacts)) {
+		r := g.contacts[node].reply
+		if r.sent.Replica != replica {
+			r = reply{node: node}
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// greetAll has every peer greeted now.
+func (g *greeter) greetAll() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, node := range slices.Sorted(maps.Keys(g.contacts)) {
+		g.contacts[node].poke()
+	}
+}
+
+// announce waits, for at most limit, until the peers that answer have been told this node's history.
+func (g *greeter) announce(ctx context.Context, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	count := g.witness.file.saved.Load().History.Count
+	for g.greetAll(); ctx.Err() == nil; {
+		_, changed := g.witness.changed.Get()
+		if !slices.ContainsFunc(g.replies(), func(r reply) bool { return r.standing.answered() && r.sent.History.Count < count }) {
+			return
+		}
+		pause(ctx, limit, changed)
+	}
+}
+
+func (g *greeter) close(ctx context.Context) {
+	g.aim(ctx, nil)
+	g.wg.Wait()
+	g.pool.Close()
+}
+
+// pause waits for d, a signal or the end of ctx.
+func pause(ctx context.Context, d time.Duration, signal <-chan struct{}) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-signal:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,181 @@
+package identity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/watched"
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/observer"
+)
+
+var errForeignReplica = errors.New("a node of another founding is starting, and the consensus backend cannot tell it from a member")
+
+// witness makes this node's cards, and draws the consequences from its peers'. It is safe for concurrent use.
+type witness struct {
+	cfg        Config
+	file       *file
+	foreigners *foreigners
+	log        *slog.Logger
+
+	observer, running atomic.Bool                     // as on the card
+	faulty            atomic.Bool                     // the metadata log cannot be used
+	lone              atomic.Bool                     // it started without a majority, and has had no leader since
+	unsaved           atomic.Bool                     // the last save failed
+	broker            atomic.Pointer[func() Progress] // nil unless the broker runs
+	halted            atomic.Pointer[error]           // the first reason to stop that is not in the file
+	// changed wakes the goroutine that decides and saves: Enter's, and then Run's.
+	changed watched.Value[struct{}]
+}
+
+// cardFor returns this node's card for a peer.
+func (w *witness) cardFor(peer int32) card {
+	s := w.file.get()
+	c := card{
+		Cluster: w.cfg.ClusterID, origin: s.origin, Address: w.cfg.Advertise, Seen: s.Peers[peer],
+		memory:   memory{Node: s.Node, Directory: s.Directory, Replica: s.Replica, History: w.file.saved.Load().History},
+		Observer: w.observer.Load(), Running: w.running.Load(), Retired: s.Retired != "" || w.faulty.Load(),
+		Position: s.Position, Members: s.Members, Seats: s.Seats,
+	}
+	if s.Replica == 0 {
+		c.Founders = w.cfg.founders()
+	}
+	if progress := w.broker.Load(); progress != nil {
+		p := (*progress)()
+		c.Led, c.Observer = p.led(), p.Backend == ""
+		if l := p.Leadership; l.Role == consensus.LeaderReady && l.ReadyIndex > 0 && p.Image.Index >= l.ReadyIndex {
+			c.Lead = position{Term: l.Term, Index: l.ReadyIndex, Epoch: p.Image.NextBrokerEpoch}
+		}
+	}
+	return c
+}
+
+// greeted answers a peer's greeting. A new run is recorded first, because the peer is about to vote.
+func (w *witness) greeted(ctx context.Context, peer card) card {
+	before := w.file.saved.Load().Peers[peer.Node].History.latest().ID
+	w.meet(peer)
+	if w.file.get().Peers[peer.Node].History.latest().ID != before {
+		w.save(ctx)
+	}
+	return w.cardFor(peer.Node)
+}
+
+// meet takes from a card what holds however late it arrives.
+func (w *witness) meet(peer card) {
+	self := w.cardFor(peer.Node)
+	if self.Replica == 0 || peer.Replica == 0 || peer.Node == self.Node {
+		return
+	}
+	defer w.changed.Wake()
+	if areForeign(self, peer) {
+		w.meetForeigner(self, peer)
+		return
+	}
+	w.foreigners.remove(peer.Node)
+	reason := accusation(self, peer)
+	w.file.update(func(s *state) {
+		if s.Replica != self.Replica || s.Incarnation != self.Incarnation {
+			return
+		}
+		if reason != "" {
+			s.Retired = reason
+			// Only the file was lost: the incarnation and the replica prove that this is the directory.
+			if s.Incarnation != "" && peer.Seen.Replica == s.Replica {
+				s.Directory = peer.Seen.Directory
+			}
+		}
+		if peer.supersedes(s.Peers[peer.Node]) {
+			s.remember(peer.memory)
+		}
+		if s.Seats == nil && s.Founding == peer.Founding {
+			s.Seats = peer.Seats
+		}
+	})
+}
+
+func (w *witness) meetForeigner(self, peer card) {
+	switch idle := self.Running && !self.Led; {
+	case mayFollow(self, peer):
+		if idle && peer.Led {
+			w.halt(observer.ErrReplaced)
+		}
+		return
+	case mayFollow(peer, self):
+		return
+	case idle && w.lone.Load() && couldMerge(self, peer): // a majority stays, or both sides would keep giving way
+		w.halt(errForeignReplica)
+	}
+	w.foreigners.add(self, peer)
+}
+
+// mayFollow reports whether self is an observer, and peer's cluster has been recovered or restored.
+func mayFollow(self, peer card) bool {
+	return self.Observer && self.Cluster == peer.Cluster && self.Incarnation != peer.Incarnation && peer.rebuilt()
+}
+
+// couldMerge reports whether the backends of two nodes would accept each other.
+func couldMerge(a, b card) bool {
+	return a.Cluster == b.Cluster && a.Incarnation == b.Incarnation && !a.Observer && !b.Observer
+}
+
+// answered judges the answer to a greeting with the card sent.
+func (w *witness) answered(sent, peer card) standing {
+	w.meet(peer)
+	verdict := judge(sent, peer)
+	switch {
+	case verdict == diverged && sent.Observer:
+		w.halt(refusal("the cluster's metadata has gone back without a restore: node %d lacks changes that this node has read, up to position %d. Start the voters with their newest data directories. If those are lost, run quorate consensus recover on a voter; this node then keeps the partitions that the metadata lacks", peer.Node, sent.Position.Index))
+	case verdict == diverged:
+		reason := fmt.Sprintf("the cluster has continued from an old copy of a data directory, and node %d lacks metadata that this node has, up to position %d. Keep this data directory, because it may hold the only copy of some records. Either start this node on an empty one with cluster/join: true, or stop all nodes and run quorate consensus recover on this one", peer.Node, sent.Position.Index)
+		w.file.update(func(s *state) { s.Stranded = reason })
+	case verdict == current:
+		w.file.update(func(s *state) {
+			if now := s.Peers[peer.Node]; s.Incarnation == sent.Incarnation && now.Replica == sent.Seen.Replica && now.History.Count == sent.Seen.History.Count {
+				s.remember(peer.memory) // meet has not, if the peer is a copy that did no harm
+			}
+		})
+	}
+	return verdict
+}
+
+func (w *witness) halt(reason error) { w.halted.CompareAndSwap(nil, &reason) }
+
+// objection returns why this node must not run, whatever its replica is.
+func (w *witness) objection() error {
+	if reason := w.file.get().Stranded; reason != "" {
+		return refusal("%s", reason)
+	}
+	if reason := w.halted.Load(); reason != nil {
+		return *reason
+	}
+	return nil
+}
+
+// save is for changes that a node can run without, as it must on a full disk. It reports whether they are durable.
+func (w *witness) save(ctx context.Context) bool {
+	err := w.file.save(ctx)
+	if failing := err != nil && ctx.Err() == nil; w.unsaved.Swap(failing) != failing && failing {
+		w.log.Warn("cannot record how far this node and its peers have got; an old copy of a data directory may go unnoticed", "error", err)
+	}
+	return err == nil
+}
+
+// targets returns the nodes that this one greets. Observers are not among them: they greet the members.
+func (w *witness) targets() []int32 {
+	nodes := membership.Founders(w.cfg.Peers)
+	for _, m := range w.file.get().Members {
+		nodes = append(nodes, m.Node)
+	}
+	return nodes
+}
+
+// alone reports whether there is no other voter that this node could get the metadata log from.
+func (w *witness) alone() bool {
+	s := w.file.get()
+	return s.Members.onlyVoter(s.Replica) || !slices.ContainsFunc(w.targets(), func(node int32) bool { return node != s.Node })
+}

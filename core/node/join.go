@@ -1,0 +1,129 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/identity"
+	"github.com/quorate/quorate/core/view/switching"
+)
+
+// Enter is [identity.Enter] for a caller of RunBroker.
+func (n *Node) Enter(ctx context.Context, dir identity.Directory, local identity.Local) (*identity.Keeper, error) {
+	return identity.Enter(ctx, n.entrant(), dir, local, n.log)
+}
+
+func (n *Node) entrant() identity.Config {
+	cfg := n.broker.Identity()
+	cfg.Join = n.cfg.Cluster.Join
+	cfg.Waiting = func(reason error) {
+		n.broker.Admin.Starting(fmt.Sprintf("waiting to join cluster %s: %v", cfg.ClusterID, reason))
+	}
+	return cfg
+}
+
+// local returns what the data directory says about itself.
+func (n *Node) local(dir *datadir.Dir) (l identity.Local, err error) {
+	r, err := datadir.ReplicaOf(dir.Path, Identity(n.cfg))
+	if err != nil {
+		return l, err
+	}
+	logs, err := datadir.GenerationsOf(dir.Path)
+	if err != nil {
+		return l, err
+	}
+	missing, err := dir.MissingLog()
+	if err != nil {
+		return l, err
+	}
+	l = identity.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing)}
+	if l.Observer {
+		l.Addresses, _ = dir.Members() // only a hint; observe reports the error
+	}
+	l.Incarnation, err = dir.Incarnation()
+	return l, err
+}
+
+// founders returns the first members of a new cluster.
+func (n *Node) founders() (members []consensus.Member) {
+	for _, id := range membership.Founders(n.cfg.Consensus.Peers) {
+		members = append(members, consensus.Member{ReplicaID: uint64(id), BrokerID: id, Address: n.cfg.Consensus.Peers[id], Role: consensus.Voter})
+	}
+	return members
+}
+
+// seat records a node's place in its data directory. It implements identity.Directory.
+type seat struct {
+	*backends
+	node    int32
+	members []consensus.Member // of the log that the node has just been admitted to
+}
+
+// Found implements identity.Directory.
+func (s *seat) Found(incarnation string) error {
+	return s.dir.SetNewReplica(datadir.Replica{ID: uint64(s.node), Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}, incarnation)
+}
+
+// CanRun implements identity.Directory.
+func (s *seat) CanRun(ctx context.Context, g observer.Generation) error { return s.canJoin(ctx, g) }
+
+// addressFor returns where a new replica of g would be reached. CanRun reports the errors.
+func (s *seat) addressFor(g observer.Generation) string {
+	r, err := s.resolver(s.get().cfg)
+	if err != nil {
+		return ""
+	}
+	r.logs.First = g.Backend
+	d, _ := r.merged(chainGeneration(g))
+	peer, _ := peerOf(r.cfg, d)
+	return peer.Advertise
+}
+
+// Join implements identity.Directory.
+func (s *seat) Join(a membership.Admission) error {
+	s.keepCommitted() // the new replica cannot open the loglets of the former one
+	kept, err := s.dir.SetAsideLogs()
+	if len(kept) > 0 {
+		s.log.Warn("the metadata log of this node's former replica was set aside", "component", "join", "kept_in", kept)
+	}
+	if err != nil {
+		return err
+	}
+	if !a.Observer {
+		s.log.Info("the cluster expects this node", "component", "join", "replica", a.Replica, "members", len(a.Members))
+		s.members = a.Members
+		_, err := recordAdded(s.dir, a.Replica, a.Generation)
+		return err
+	}
+	s.log.Info("the cluster expects this node as an observer", "component", "join", "replica", a.Replica)
+	if slices.ContainsFunc(a.Members, func(m consensus.Member) bool { return m.BrokerID == s.node }) {
+		s.log.Warn("this node cannot vote again yet", "component", "join", "reason", switching.DescribeLostVoter(s.node))
+	}
+	r := datadir.Replica{ID: a.Replica, Origin: datadir.Joined, State: datadir.ReplicaObserver}
+	if s.dir.CheckIncarnation(a.Generation.Incarnation) == nil {
+		return s.dir.SetNewReplica(r, a.Generation.Incarnation)
+	}
+	return s.dir.SetReplica(r) // an observer can follow another incarnation than its file names
+}
+
+// metadataLog describes an opened replica, or an observer, to the broker.
+func (b *backends) metadataLog(log *chain.Log, replica datadir.Replica) (l core.MetadataLog, err error) {
+	l = core.MetadataLog{Client: log, Chain: log, ReplicaID: replica.ID}
+	if replica.State == datadir.ReplicaLearner || replica.Observes() {
+		l.Settled = func() error { return b.dir.SetReplica(replica.Settled()) }
+	}
+	if replica.Observes() {
+		l.Observer, err = b.observe(log, replica)
+		return l, err
+	}
+	l.Incarnation, err = datadir.IncarnationOf(b.dir.Path, b.get().cfg.Consensus.Incarnation)
+	return l, configError(err)
+}

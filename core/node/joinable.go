@@ -1,0 +1,121 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/chain"
+)
+
+const (
+	// addressTimeout bounds one attempt to correct the node's address, and addressPause follows a failed one.
+	addressTimeout = 10 * time.Second
+	addressPause   = time.Second
+)
+
+// admitJoiners binds the cluster listener of a single node ahead of the broker. The node works without other brokers,
+// so an address that it cannot bind is no reason to stop. Call release after the broker has stopped.
+func (n *Node) admitJoiners() (release func()) {
+	s := socket{key: "cluster/bind", bind: n.broker.ClusterBind}
+	if !n.cfg.Single() || s.bind == "" || n.opts.Listen != nil {
+		return func() {}
+	}
+	bound, err := net.Listen("tcp", s.bind)
+	if err != nil {
+		n.unbound, n.broker.ClusterBind = s.explain(err, n.cfg.Origins[s.key]), ""
+		n.log.Warn("other nodes cannot join this one", "error", n.unbound)
+		return func() {}
+	}
+	n.broker.Server.Listen = func(address string) (net.Listener, error) {
+		if address == s.bind {
+			return bound, nil
+		}
+		return net.Listen("tcp", address)
+	}
+	return func() { bound.Close() }
+}
+
+// watchForJoiners waits until the cluster of a node whose file names no peers has other brokers, or ctx ends. It fails
+// if those cannot reach the node. Call it once the image is up to date.
+func (n *Node) watchForJoiners(ctx context.Context, log *chain.Log) error {
+	for {
+		img, newer := log.Image()
+		for b := range img.Brokers() {
+			if b.ID == n.cfg.Node.ID {
+				continue
+			}
+			if n.unbound == nil {
+				n.log.Warn("the cluster has grown, but this node's file names no other node: list them in cluster/peers and restart, or it would found a second cluster after losing its disk", "other_node", b.ID)
+			}
+			return n.unbound
+		}
+		select {
+		case <-newer:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// keepReachable corrects the address at which the metadata log lists a single node. The log may date from
+// a time when the node had no address for others, and a node that joins could not reach it there. It returns
+// once that is done or ctx ends.
+func (b *backends) keepReachable(ctx context.Context, log *chain.Log, replica uint64) {
+	for {
+		leadership, changed := log.LeaderFor(consensus.Metadata)
+		var retry <-chan time.Time
+		if leadership.Role == consensus.LeaderReady {
+			err := b.correctAddress(ctx, log, replica)
+			if err == nil || ctx.Err() != nil {
+				return
+			}
+			b.log.Warn("cannot correct this node's address in the metadata log; retrying", "error", err)
+			retry = time.After(addressPause)
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (b *backends) correctAddress(ctx context.Context, log *chain.Log, replica uint64) error {
+	g, _ := log.Generation()
+	p, ok := b.processes.find(func(p *process) bool { return p.Number == g.Number })
+	if !ok || g.Backend == configs.Solo || hasNoPort(p.advertise) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, addressTimeout)
+	defer cancel()
+	m, err := log.Members(ctx, consensus.Metadata)
+	if err != nil {
+		return err
+	}
+	for _, self := range m.Members {
+		// With other members, the listed address may be the result of consensus set-address.
+		if self.ReplicaID != replica || self.Address == p.advertise || len(m.Members) > 1 && !hasNoPort(self.Address) {
+			continue
+		}
+		old := self.Address
+		self.Address = p.advertise
+		_, err := log.ChangeMembers(ctx, consensus.Metadata, m.ConfigIndex, []consensus.Change{{Op: consensus.SetAddress, Member: self}})
+		if errors.Is(err, consensus.ErrUnsupported) {
+			b.log.Warn("other nodes cannot join as voters: the consensus backend cannot change this node's address", "address", old)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		b.log.Info("corrected this node's address in the metadata log", "from", old, "to", self.Address)
+	}
+	return nil
+}
+
+func hasNoPort(address string) bool { return strings.HasSuffix(address, ":0") }

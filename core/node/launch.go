@@ -1,0 +1,114 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/identity"
+)
+
+// inProcess is the backend of Options.InProcess.
+type inProcess struct {
+	consensus.Client
+	stop func()
+}
+
+func (b inProcess) Run(ctx context.Context) error {
+	<-ctx.Done()
+	b.stop()
+	return nil
+}
+
+// startFirst starts the backend that the node begins with, and reports its progress on the admin listener.
+func (n *Node) startFirst(ctx context.Context, spec host.Spec) (chain.Backend, error) {
+	progress := n.broker.Admin.Starting
+	opening := fmt.Sprintf("the consensus backend %s is opening the metadata log", spec.Label)
+	progress(opening)
+	if n.opts.InProcess != nil && n.opts.InProcess.Describe().Backend == spec.Name {
+		client, stop, err := host.InProcess(ctx, n.opts.InProcess, spec.Start, spec.Groups)
+		return inProcess{client, stop}, err
+	}
+	spec.Retrying = func(reason error) { progress(fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)) }
+	return host.Launch(ctx, spec, n.log)
+}
+
+// takePart finds the node's place in the cluster, and runs it there.
+func (n *Node) takePart(ctx context.Context, b *backends) error {
+	local, err := n.local(b.dir)
+	if err != nil {
+		return configError(err)
+	}
+	place := &seat{backends: b, node: n.cfg.Node.ID}
+	self := n.entrant()
+	self.AddressFor = place.addressFor
+	n.broker.Admin.Starting("looking for this node in the cluster")
+	keeper, err := identity.Enter(ctx, self, place, local, n.log)
+	if err != nil {
+		return configError(err)
+	}
+	defer keeper.Close(ctx)
+	log, replica, err := n.launch(ctx, b, keeper, place.members)
+	cause := err
+	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == consensus.ExitStorage && replica.OpenMode() == consensus.OpenRecover {
+		cause = fmt.Errorf("%w: %w", identity.ErrLogUnreadable, err)
+	}
+	if err == nil {
+		err = n.serve(ctx, b, keeper, log, replica)
+		cause = err
+	}
+	// One rejoin per start: a disk that spoils every log must not use up replica ids.
+	if again := keeper.Again(cause); again != nil && local.Fault == nil {
+		return again
+	}
+	return err
+}
+
+// launch opens the data directory's replica of the metadata log. members are those of a log that the node has just been
+// admitted to. The caller must run the log that it returns.
+func (n *Node) launch(ctx context.Context, b *backends, keeper *identity.Keeper, members []consensus.Member) (*chain.Log, datadir.Replica, error) {
+	replica, err := datadir.ReplicaOf(b.dir.Path, Identity(n.cfg))
+	if err != nil {
+		return nil, replica, configError(err)
+	}
+	if replica.State == datadir.ReplicaNew && slices.Contains(membership.Founders(n.cfg.Cluster.Peers), n.cfg.Node.ID) {
+		members = n.founders()
+	}
+	b.tidy() // the last run may have ended before it could
+	logs, err := datadir.GenerationsOf(b.dir.Path)
+	if err != nil {
+		return nil, replica, configError(err)
+	}
+	if c := b.get(); configs.SectionOf(logs.Current.Backend) == c.cfg.Consensus.Backend { // until the first check
+		b.publish(chain.Wish{Backend: logs.Current.Backend, Serial: c.serial})
+	}
+	c := chain.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: b, State: logs.State}
+	if !replica.Observes() {
+		current := logs.Current
+		if len(members) > 0 {
+			current.Members = members
+		}
+		if c.Current, err = b.launch(ctx, current, replica.OpenMode(), n.startFirst); err != nil {
+			return nil, replica, err
+		}
+		replica = replica.Opened() // every later start must find the log
+		if err := b.dir.SetReplica(replica); err != nil {
+			return nil, replica, errors.Join(configError(err), stopBackend(ctx, c.Current))
+		}
+	}
+	log := chain.New(c, n.log)
+	if c.Current != nil {
+		if err := keeper.CheckLog(ctx, log); err != nil {
+			return nil, replica, errors.Join(err, stopBackend(ctx, c.Current))
+		}
+	}
+	n.broker.Admin.Starting("the broker is starting")
+	return log, replica, nil
+}

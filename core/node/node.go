@@ -1,0 +1,226 @@
+// Package node turns a configuration into a running node.
+//
+// [New] translates and validates the configuration. Only the choice of backend changes afterwards.
+// [Node.Run] then takes these steps, and undoes them in reverse when it stops:
+//
+//  1. Check the data directory and every address, without writing anything (preflight.go).
+//  2. Lock the data directory and open the admin listener (admin.go).
+//  3. Found, resume, join or rejoin, as package identity decides (join.go), and launch the consensus plugin (launch.go).
+//  4. Run the broker.
+//
+// Package chain switches between backends. This package tells it which backend the config file chooses
+// (choice.go, wish.go), launches the ones that it asks for (backends.go), and runs the backend of the node's
+// data even if the file no longer has it (resolver.go, definitions.go).
+//
+// Package loglet replicates topics through backends. This package tells it which ones the node can run (offers.go,
+// survey.go), and launches a further process for each that it asks for (topics.go).
+//
+// Tests that bring their own metadata log start at the last step, [Node.RunBroker].
+package node
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"runtime/debug"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/identity"
+	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/storage/disk"
+)
+
+// Options are the inputs of a node that are not in its configuration. All are optional.
+type Options struct {
+	// Version appears in the log and the metrics.
+	Version string
+	// UnsafeTruncate truncates damaged logs at the damage instead of refusing to start.
+	UnsafeTruncate bool
+	// Fault is that of the *identity.RestartError with which the previous Run ended.
+	Fault error
+	// InProcess, if set, runs in this process and without supervision, if the node starts with that backend.
+	// It exists to measure what the plugin process costs.
+	InProcess consensus.Backend
+	// BuiltIn constructs the backends of this binary, so that the node can query them without a process.
+	BuiltIn map[string]func() consensus.Backend
+	// Hangups makes the node look for renewed certificates immediately, and call Reload.
+	Hangups <-chan os.Signal
+	// FileChanged makes the node call Reload.
+	FileChanged <-chan struct{}
+	// Reload reads the configuration again. The node takes only the choice and the definitions of backends from it.
+	Reload func() (configs.Config, error)
+	// DroppedLogLines returns how many lines the logger has discarded, for the metrics.
+	DroppedLogLines func() uint64
+
+	// Launched is called for each consensus plugin once it is running.
+	Launched func(host.Spec, consensus.Description)
+	// Ready is called once the node serves clients.
+	Ready func()
+
+	// Listen, Dial and FS replace the broker's TCP sockets and the file system of its logs.
+	Listen func(address string) (net.Listener, error)
+	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	FS     disk.FS
+	// Loglets replaces all limits of loglets, including those that the configuration cannot set.
+	Loglets *loglet.Config
+}
+
+// ConfigError is a failure that a restart would repeat: the configuration does not match the
+// data directory, the cluster or the files that it names.
+type ConfigError struct{ Err error }
+
+func (e *ConfigError) Error() string { return e.Err.Error() }
+func (e *ConfigError) Unwrap() error { return e.Err }
+
+func configError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &ConfigError{err}
+}
+
+// Node is a broker with its consensus plugin and admin listener. It can be run once.
+type Node struct {
+	cfg    configs.Config
+	choice *choice
+	opts   Options
+	broker core.Config
+	certs  *certificates.Watcher
+	log    *slog.Logger
+	// unbound is why a single node has no cluster listener although its file names one.
+	unbound error
+}
+
+// New returns a node for a configuration from configs.Load. It reads certificates, but binds,
+// writes and starts nothing.
+func New(cfg configs.Config, opts Options, log *slog.Logger) (*Node, error) {
+	if opts.DroppedLogLines == nil {
+		opts.DroppedLogLines = func() uint64 { return 0 }
+	}
+	certs := certificates.NewWatcher(certificates.Interval, log)
+	broker, err := brokerConfig(cfg, opts, certs, log)
+	if err != nil {
+		return nil, configError(err)
+	}
+	return &Node{cfg: cfg, choice: newChoice(cfg), opts: opts, broker: broker, certs: certs, log: log}, nil
+}
+
+// Config returns the configuration, with the backends as they were last reloaded.
+func (n *Node) Config() configs.Config { return n.choice.get().cfg }
+
+// Readiness returns a handler that answers every request like /readyz of the admin listener.
+func (n *Node) Readiness() http.Handler { return http.HandlerFunc(n.broker.Admin.ServeReadiness) }
+
+// Identity returns the owner that cfg expects its data directory to have.
+func Identity(cfg configs.Config) datadir.Identity {
+	return datadir.Identity{ClusterID: cfg.Cluster.ID, NodeID: cfg.Node.ID, Backend: cfg.Consensus.Backend, Incarnation: cfg.Consensus.Incarnation}
+}
+
+// identityAtStart also accepts a directory that has lost its metadata log, if other nodes may have one.
+func identityAtStart(cfg configs.Config) datadir.Identity {
+	id := Identity(cfg)
+	id.MayRejoin = cfg.Joinable()
+	return id
+}
+
+// Run runs the node until it fails or ctx ends. It returns nil after a clean stop. After an *identity.RestartError, the
+// caller should run a new Node.
+func (n *Node) Run(ctx context.Context) error {
+	if err := preflight(ctx, n.cfg); err != nil {
+		return err
+	}
+	dir, err := datadir.Open(n.cfg.Node.DataDir, identityAtStart(n.cfg))
+	if err != nil {
+		return configError(err)
+	}
+	defer dir.Close()
+	if err := n.broker.Admin.Listen(); err != nil {
+		return err
+	}
+	logs, err := datadir.GenerationsOf(dir.Path)
+	if err != nil {
+		return configError(err)
+	}
+	n.log.Info("starting", "version", n.opts.Version, "node", n.cfg.Node.ID, "cluster", n.cfg.Cluster.ID,
+		"backend", logs.Current.Backend, "data_dir", n.cfg.Node.DataDir)
+	datadir.WarnUnsynced(n.log, dir.Path, n.broker.Replica.Commit.Dir)
+	release := n.admitJoiners()
+	defer release()
+	n.broker.Controller.DiskIgnoresCase = dir.IgnoresCase()
+	err = n.withAdmin(ctx, func(ctx context.Context) error {
+		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, builtIn: n.opts.BuiltIn, log: n.log}
+		return n.takePart(ctx, b)
+	})
+	if err == nil {
+		n.log.Info("stopped")
+	}
+	return err
+}
+
+// serve runs the broker and supervises the backends. They stop last, because the broker
+// needs them to hand over its partitions.
+func (n *Node) serve(ctx context.Context, b *backends, keeper *identity.Keeper, log *chain.Log, replica datadir.Replica) error {
+	supervised, stopBackends := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopBackends()
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return log.Run(supervised) })
+	g.Go(func() error { return b.checkWishes(supervised) })
+	topics := newTopics(b, n.opts.BuiltIn)
+	g.Go(func() error { return topics.keepOffers(supervised) })
+	if n.cfg.Joinable() {
+		g.Go(func() error {
+			b.keepReachable(supervised, log, replica.ID)
+			return nil
+		})
+	}
+	g.Go(func() error {
+		defer stopBackends()
+		metadata, err := b.metadataLog(log, replica)
+		if err != nil {
+			return err
+		}
+		metadata.Topics, metadata.Identity = topics, keeper
+		return n.runBroker(ctx, metadata, func() {
+			if err := b.dir.Reserve(); err != nil {
+				n.log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)
+			}
+			g.Go(func() error {
+				debug.FreeOSMemory() // half of a large node's heap is garbage left by startup
+				return nil
+			})
+			if n.cfg.Single() {
+				g.Go(func() error { return n.watchForJoiners(supervised, log) })
+			}
+			if n.opts.Ready != nil {
+				n.opts.Ready()
+			}
+		})
+	})
+	return g.Wait()
+}
+
+// RunBroker is like Run, but runs only the broker, on a metadata log that the caller provides.
+func (n *Node) RunBroker(ctx context.Context, metadata core.MetadataLog) error {
+	return n.runBroker(ctx, metadata, n.opts.Ready)
+}
+
+func (n *Node) runBroker(ctx context.Context, metadata core.MetadataLog, ready func()) error {
+	b, err := core.New(n.broker, metadata, n.log)
+	if err != nil {
+		return err
+	}
+	if err := b.Listen(); err != nil {
+		return err
+	}
+	return b.Run(ctx, ready)
+}

@@ -1,0 +1,64 @@
+package restore
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+// LeaveLoglets returns the image for a recovery, with every partition on in-sync replicas. copies are those of the
+// nodes that keep their data. The members of a loglet apply its entries at their own pace, so only the furthest of
+// them are in sync afterwards. If none of these nodes kept up, the partition waits for a member that did.
+func LeaveLoglets(img *metadata.Image, copies map[int32][]replica.Copy) *metadata.Image {
+	own := replicasIn(img, copies)
+	return img.WithoutLoglets(func(topic metadata.UUID, n int32, p *metadata.Partition) []int32 {
+		found := candidates(own[partitionID{topic, n}], p.Replicas)
+		if mayBeBehind(found, p, nil) {
+			return p.ISR
+		}
+		return complete(found, nil)
+	})
+}
+
+// PreferComplete returns an image without loglets in which only the most complete of the copies may lead. The image may
+// be older than they are. A partition without a candidate among them waits for one, or for an unclean election.
+func PreferComplete(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.Image, error) {
+	unseen := func(id int32) bool {
+		_, seen := copies[id]
+		return !seen
+	}
+	d := metadata.NewDelta(img)
+	for id, own := range replicasIn(img, copies) {
+		p := img.Partition(id.topic, id.partition)
+		seen := slices.DeleteFunc(slices.Clone(p.Candidates()), unseen)
+		isr := complete(candidates(own, p.Replicas), p)
+		// If the copies confirm the metadata, an observer that was not named may be just as complete.
+		if mayBeBehind(own, p, nil) || slices.Equal(slices.Sorted(slices.Values(seen)), slices.Sorted(slices.Values(isr))) {
+			continue
+		}
+		rec := metadata.PartitionChangeRecord{TopicID: id.topic, Partition: id.partition, ISR: isr, Leader: new(metadata.NoLeader)}
+		if len(p.ELR) > 0 {
+			rec.ELR = &metadata.Eligible{}
+		}
+		if err := d.Replay(rec); err != nil {
+			return nil, err
+		}
+	}
+	return d.Snapshot(), nil
+}
+
+// replicasIn returns the copies that img assigns to their nodes.
+func replicasIn(img *metadata.Image, copies map[int32][]replica.Copy) map[partitionID][]held {
+	own := map[partitionID][]held{}
+	for _, node := range slices.Sorted(maps.Keys(copies)) {
+		for _, c := range copies[node] {
+			if p := img.Partition(c.TopicID, c.Partition); p != nil && !c.Aside && slices.Contains(p.Replicas, node) {
+				id := partitionID{c.TopicID, c.Partition}
+				own[id] = append(own[id], held{node, c})
+			}
+		}
+	}
+	return own
+}

@@ -1,0 +1,123 @@
+package restore
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+// onLoglet returns the records of orders-0 on a loglet of brokers 1 to 3.
+func onLoglet(epoch int32, inSync ...int32) []metadata.Record {
+	l := metadata.Loglet{ID: 4, Backend: "raft", Terms: 1, Leader: inSync[0], InSync: inSync, Formed: true, Slots: 1}
+	for id := range int32(3) {
+		l.Members = append(l.Members, consensus.Member{ReplicaID: uint64(id + 1), BrokerID: id + 1, Role: consensus.Voter})
+	}
+	return []metadata.Record{
+		metadata.FeatureLevelRecord{Level: metadata.LogletsLevel},
+		metadata.OffersRecord{Broker: 1, Offers: []metadata.Offer{{Backend: "raft"}}},
+		metadata.LogletRecord{Loglet: l},
+		metadata.TopicRecord{Name: "orders", ID: ordersID},
+		metadata.PartitionRecord{
+			TopicID: ordersID, Replicas: l.Brokers(), ISR: inSync, Leader: l.Leader, LeaderEpoch: epoch,
+			Slot: &metadata.Slot{Loglet: l.ID, Stage: metadata.Carried, Number: 1},
+		},
+	}
+}
+
+// wantInSyncReplicas checks that orders-0 has left a loglet on which it had this epoch.
+func wantInSyncReplicas(t *testing.T, img *metadata.Image, epoch int32, isr ...int32) {
+	t.Helper()
+	p := img.Partition(ordersID, 0)
+	if p.Slot != nil || img.HasLoglets() || img.NextLoglet() != 5 {
+		t.Errorf("got slot %v, loglets %t and next loglet %d; want none, none and 5", p.Slot, img.HasLoglets(), img.NextLoglet())
+	}
+	if !slices.Equal(p.ISR, isr) || p.Leader != metadata.NoLeader || p.LeaderEpoch <= epoch+metadata.MaxUnrecordedTerms {
+		t.Errorf("got %+v, want ISR %v, no leader and an epoch that the loglet cannot have reached from %d", p, isr, epoch)
+	}
+}
+
+func TestRestoreEndsLoglets(t *testing.T) {
+	const epoch = 300_000_000 // ahead of the clock
+	img := imageOf(t, onLoglet(epoch, 1, 2)...)
+	// Node 3 led for a while, and the members in sync have not applied its records yet.
+	surveys := surveysOf(t, []int32{1, 2, 3}, img, own(1, epoch-2, 9), own(2, epoch-2, 9), own(3, epoch-1, 12))
+	plan, err := NewPlan(Input{File: img, Surveys: surveys})
+	must(t, err)
+	wantInSyncReplicas(t, plan.Image, epoch, 3)
+	if got := plan.Report(1).OnBackend; !slices.Equal(got, []string{"orders-0"}) {
+		t.Errorf("the report warns of %v, want orders-0", got)
+	}
+}
+
+func TestLeaveLoglets(t *testing.T) {
+	for _, tt := range []struct {
+		inSync []int32
+		copies []held
+		want   []int32
+	}{
+		{[]int32{1, 2, 3}, []held{own(2, 7, 9)}, []int32{2}},
+		{[]int32{1, 2, 3}, []held{own(2, 7, 9), own(3, 7, 10)}, []int32{3}},
+		{[]int32{1, 2, 3}, []held{own(2, 7, 9), own(3, 6, 20), own(4, 7, 30)}, []int32{2}},
+		{[]int32{1, 3}, []held{own(2, 7, 9)}, []int32{1, 3}},
+		{[]int32{1, 2, 3}, nil, []int32{1, 2, 3}},
+	} {
+		t.Run(fmt.Sprint(tt.inSync, len(tt.copies)), func(t *testing.T) {
+			copies := map[int32][]replica.Copy{}
+			for _, c := range tt.copies {
+				copies[c.node] = []replica.Copy{c.Copy}
+			}
+			wantInSyncReplicas(t, LeaveLoglets(imageOf(t, onLoglet(7, tt.inSync...)...), copies), 7, tt.want...)
+		})
+	}
+}
+
+func TestPreferComplete(t *testing.T) {
+	for name, tt := range map[string]struct {
+		isr, elr []int32
+		copies   []held
+		want     string
+	}{
+		"the metadata is outdated":        {[]int32{1, 2, 3}, nil, []held{own(1, 7, 9), own(2, 8, 20), own(3, 8, 20)}, "[2 3] []"},
+		"the copies confirm it":           {[]int32{1, 2, 3}, nil, []held{own(1, 7, 9), own(2, 7, 9)}, "[1 2 3] []"},
+		"no candidate survives":           {[]int32{1, 2}, nil, []held{own(3, 7, 9)}, "[1 2] []"},
+		"an eligible replica stays so":    {[]int32{1}, []int32{2}, []held{own(2, 7, 9), own(3, 7, 5)}, "[1] [2]"},
+		"unless another has overtaken it": {[]int32{1}, []int32{2}, []held{own(2, 7, 9), own(3, 7, 12)}, "[3] []"},
+	} {
+		copies := map[int32][]replica.Copy{}
+		for _, c := range tt.copies {
+			copies[c.node] = []replica.Copy{c.Copy}
+		}
+		img, err := PreferComplete(imageOf(t, metadata.TopicRecord{Name: "orders", ID: ordersID},
+			metadata.PartitionRecord{TopicID: ordersID, Replicas: []int32{1, 2, 3}, ISR: tt.isr, ELR: tt.elr, Leader: 1, LeaderEpoch: 7}), copies)
+		must(t, err)
+		if p := img.Partition(ordersID, 0); fmt.Sprint(p.ISR, p.ELR) != tt.want {
+			t.Errorf("%s: ISR and ELR are %v %v, want %s", name, p.ISR, p.ELR, tt.want)
+		}
+	}
+}
+
+func TestImportKeepsLoglets(t *testing.T) {
+	img := imageOf(t, onLoglet(7, 1, 2, 3)...)
+	ahead, err := img.AheadOfLogs(clock)
+	must(t, err)
+	if p := ahead.Partition(ordersID, 0); p.LeaderEpoch != 7 || !ahead.SameLoglets(img) {
+		t.Errorf("got %+v, want the loglet and its epoch unchanged", p)
+	}
+	slot := *img.Partition(ordersID, 0).Slot
+	slot.Stage = metadata.Leaving
+	leaving := imageOf(t, append(onLoglet(7, 1, 2, 3), metadata.PartitionChangeRecord{TopicID: ordersID, Slot: &slot})...)
+	for want, other := range map[string]*metadata.Image{
+		"partition orders-0 loglet: leaving 4, slot 1 from offset 0": leaving,
+		"loglet 4 in sync: [1 2]":                                    imageOf(t, onLoglet(7, 1, 2)...),
+	} {
+		all := metadata.Diff(img, other)
+		d := all[len(all)-1]
+		if got := fmt.Sprintf("%s %s %s: %s", d.Kind, d.Name, d.Field, *d.B); got != want || img.SameLoglets(other) {
+			t.Errorf("got the difference %q, want %q and other loglets", got, want)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// UsualVoters is how many replicas vote in a cluster that has grown by itself.
+const UsualVoters = 5
+
+func (s Survey) wasMember() bool { return s.Replica != 0 && !s.Observer }
+
+// chooseMembers sets Backend and Members. Every former member votes. A node with an empty disk becomes what it would
+// become by joining, and observers stay observers unless no other node is left.
+func (p *Plan) chooseMembers() (err error) {
+	if p.Backend, err = backendOf(p.in.Surveys); err != nil {
+		return err
+	}
+	limit := UsualVoters
+	if p.Backend == configs.Solo {
+		limit = 1
+	}
+	add := func(selects func(Survey) bool) {
+		for _, s := range p.in.Surveys {
+			if !p.IsMember(s.Node) && selects(s) {
+				p.Members = append(p.Members, consensus.Member{ReplicaID: p.brokers[s.Node].Replica, BrokerID: s.Node, Address: s.ReplicaAddress, Role: consensus.Voter})
+			}
+		}
+	}
+	add(func(s Survey) bool { return s.wasMember() || p.featureLevel() < metadata.ObserversLevel })
+	add(func(s Survey) bool { return !s.Observer && s.Role == "voter" && limit > 1 })
+	add(func(s Survey) bool { return !s.Observer && s.Role != "observer" && len(p.Members) < limit })
+	if len(p.Members) == 0 {
+		add(func(Survey) bool { return len(p.Members) < limit })
+	}
+	slices.SortFunc(p.Members, func(a, b consensus.Member) int { return cmp.Compare(a.BrokerID, b.BrokerID) })
+	return nil
+}
+
+// IsMember reports whether a node has a replica of the new log.
+func (p *Plan) IsMember(node int32) bool {
+	return slices.ContainsFunc(p.Members, func(m consensus.Member) bool { return m.BrokerID == node })
+}
+
+// backendOf returns the backend that the cluster ran last. Nodes that stopped during a switch may name different ones.
+func backendOf(surveys []Survey) (string, error) {
+	if at := newest(surveys, func(s Survey) *Position { return s.Log }); at >= 0 {
+		return surveys[at].Backend, nil
+	}
+	rank := func(s Survey) uint64 {
+		if s.wasMember() {
+			return 1 + s.Generation
+		}
+		return 0
+	}
+	best := slices.MaxFunc(surveys, func(a, b Survey) int { return cmp.Compare(rank(a), rank(b)) })
+	for _, s := range surveys {
+		if rank(s) == rank(best) && s.Backend != best.Backend && s.Backend != "" && best.Backend != "" {
+			return "", fmt.Errorf("%w: node %d has the backend %s, and node %d has %s", ErrDisagree, best.Node, best.Backend, s.Node, s.Backend)
+		}
+	}
+	return best.Backend, nil
+}

@@ -1,0 +1,75 @@
+package restore
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+)
+
+func TestMembers(t *testing.T) {
+	for _, tt := range []struct {
+		name, backend string
+		level         int16
+		// One letter for each node: a member, an observer, or an empty disk with the role auto, Voter or Observer.
+		nodes string
+		want  []int32
+	}{
+		{"observers stay observers", "etcd-raft", 4, "momom", []int32{1, 3, 5}},
+		{"empty disks fill up to five", "etcd-raft", 4, "eeeemmo", []int32{1, 2, 3, 5, 6}},
+		{"roles", "etcd-raft", 4, "OmmmmmV", []int32{2, 3, 4, 5, 6, 7}},
+		{"only observers are left", "etcd-raft", 3, "ooooooo", []int32{1, 2, 3, 4, 5}},
+		{"solo", "solo", 4, "Vem", []int32{3}},
+		{"a level without observers", "etcd-raft", 3, "eeeeeee", []int32{1, 2, 3, 4, 5, 6, 7}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			in := Input{File: imageOf(t, metadata.FeatureLevelRecord{Level: tt.level})}
+			for i, kind := range tt.nodes {
+				s := Survey{Node: int32(i + 1), Clock: clock, Backend: tt.backend, Observer: kind == 'o', Role: map[rune]string{'V': "voter", 'O': "observer"}[kind]}
+				if kind == 'm' || kind == 'o' {
+					s.Replica = uint64(s.Node)
+				}
+				in.Surveys = append(in.Surveys, s)
+			}
+			p, err := NewPlan(in)
+			must(t, err)
+			var got []int32
+			for _, m := range p.Members {
+				got = append(got, m.BrokerID)
+			}
+			if !slices.Equal(got, tt.want) || len(got) < len(tt.nodes) && p.Image.FeatureLevel < metadata.ObserversLevel {
+				t.Errorf("got members %v at level %d, want %v", got, p.Image.FeatureLevel, tt.want)
+			}
+		})
+	}
+}
+
+func TestBackendOfTheNewLog(t *testing.T) {
+	for name, surveys := range map[string][]Survey{
+		"a later generation, despite a lower term": {{Backend: "old", Log: &Position{Term: 9}}, {Backend: "new", Log: &Position{Generation: 1, Term: 3}}},
+		"no log can be read":                       {{Replica: 1, Backend: "old"}, {Replica: 2, Backend: "new", Generation: 1}},
+		"data counts, not a config file":           {{Backend: "old"}, {Replica: 2, Backend: "new"}, {Replica: 3, Backend: "old", Observer: true}},
+	} {
+		if got, err := backendOf(surveys); got != "new" || err != nil {
+			t.Errorf("%s: got %q, %v", name, got, err)
+		}
+	}
+	if _, err := backendOf([]Survey{{Backend: "one"}, {Backend: "other"}}); !errors.Is(err, ErrDisagree) {
+		t.Errorf("empty disks with different backends: got %v", err)
+	}
+}
+
+// A file that was saved during a switch and a drain brings back neither.
+func TestCordonsAndSwitchesAreNotRestored(t *testing.T) {
+	cordon := func(id int32) metadata.Record {
+		return metadata.ConfigRecord{Resource: metadata.ResourceOfBroker(id), Name: settings.Cordon, Value: new("*")}
+	}
+	file := imageOf(t, cordon(1), metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Step: metadata.Frozen}})
+	p, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, imageOf(t, cordon(2)))})
+	must(t, err)
+	if img := p.Image; img.BrokerConfig(1, nil).Cordoned() || !img.BrokerConfig(2, nil).Cordoned() || img.Switch.Highest != 0 {
+		t.Errorf("got %+v", img.Records())
+	}
+}

@@ -1,0 +1,168 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+type partitionID struct {
+	topic     metadata.UUID
+	partition int32
+}
+
+// held is a copy of a partition on a node.
+type held struct {
+	node int32
+	replica.Copy
+}
+
+// location identifies a copy.
+type location struct {
+	node int32
+	dir  string
+}
+
+// further orders copies as an election orders logs: by the last record's epoch, then by length.
+func further(a, b held) int {
+	return cmp.Or(cmp.Compare(a.LastEpoch, b.LastEpoch), cmp.Compare(a.End, b.End))
+}
+
+// place returns a partition whose replicas are where its records are, and whose ISR has all of them. It
+// has no leader until one of those replicas has started, and is on no loglet.
+func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
+	saved, present := p.in.File.Partition(t.id, n), p.present().Partition(t.id, n)
+	base := cmp.Or(present, saved, &metadata.Partition{})
+	copies := candidates(p.copies[partitionID{t.id, n}], base.Replicas)
+	isr := complete(copies, present)
+	replicas := p.replicas(base.Replicas, copies, isr, present != nil)
+	isr = slices.DeleteFunc(isr, func(id int32) bool { return !slices.Contains(replicas, id) })
+	for _, c := range copies {
+		if slices.Contains(replicas, c.node) {
+			p.used[location{c.node, c.Dir}] = true
+		}
+	}
+	name := fmt.Sprintf("%s-%d", t.name, n)
+	absent := slices.DeleteFunc(slices.Clone(replicas), p.takesPart)
+	deleted := p.Present != nil && present == nil
+	switch {
+	case len(copies) > 0 && mayBeBehind(copies, present, absent):
+		p.notes.behind = append(p.notes.behind, name)
+	case len(copies) > 0:
+	case len(absent) == len(replicas) || len(absent) > 0 && !deleted:
+		isr = absent // an empty replica must not lead while one of these may have the records
+		p.notes.offline = append(p.notes.offline, name)
+	default:
+		isr = slices.DeleteFunc(slices.Clone(replicas), func(id int32) bool { return !p.takesPart(id) })
+		p.notes.empty = append(p.notes.empty, name)
+	}
+	if saved != nil && !slices.Equal(slices.Sorted(slices.Values(saved.Replicas)), slices.Sorted(slices.Values(replicas))) {
+		p.notes.moved = append(p.notes.moved, name)
+	}
+	if base.OnLoglet() && !deleted {
+		p.notes.onBackend = append(p.notes.onBackend, name)
+	}
+	rec := metadata.PartitionRecord{
+		TopicID: t.id, Partition: n, Replicas: replicas, ISR: isr, Leader: metadata.NoLeader,
+		PartitionEpoch: base.PartitionEpoch, UncleanEpoch: base.UncleanEpoch,
+	}
+	if slices.Equal(replicas, base.Replicas) {
+		rec.Adding, rec.Removing = base.Adding, base.Removing
+	}
+	return rec
+}
+
+// mayBeBehind reports whether acknowledged records may be in none of the copies. A node that takes part
+// with an empty disk is as lost as an absent one.
+func mayBeBehind(copies []held, present *metadata.Partition, absent []int32) bool {
+	if present == nil {
+		return len(absent) > 0
+	}
+	if present.OnLoglet() && len(copies) >= metadata.Majority(len(present.Replicas)) {
+		return false
+	}
+	return !slices.ContainsFunc(copies, func(c held) bool { return slices.Contains(present.Candidates(), c.node) })
+}
+
+// candidates returns at most one copy per node, the furthest first. Copies that were set aside or put
+// there by hand count only if no replica has one in use.
+func candidates(all []held, replicas []int32) []held {
+	copies := slices.DeleteFunc(slices.Clone(all), func(c held) bool { return c.Aside || !c.Own && !slices.Contains(replicas, c.node) })
+	if len(copies) == 0 {
+		copies = slices.Clone(all)
+	}
+	slices.SortStableFunc(copies, func(a, b held) int { return further(b, a) })
+	seen := map[int32]bool{}
+	return slices.DeleteFunc(copies, func(c held) bool {
+		again := seen[c.node]
+		seen[c.node] = true
+		return again
+	})
+}
+
+// complete returns the nodes whose copies have every acknowledged record. present may be nil or stale.
+func complete(copies []held, present *metadata.Partition) []int32 {
+	var start, committed int64
+	for _, c := range copies {
+		start, committed = max(start, min(c.Start, c.End)), max(committed, min(c.Committed, c.End))
+	}
+	// Retention may have left the best copy without records, and so without an epoch.
+	copies = slices.DeleteFunc(slices.Clone(copies), func(c held) bool { return c.End < start })
+	if len(copies) == 0 {
+		return nil
+	}
+	best := copies[0]
+	// A deposed leader's unacknowledged records may have a later epoch than the records that its successor
+	// acknowledged at the same offsets. Only the ISR and the ELR tell those apart. A loglet's leader has every
+	// committed record before it appends, whereas a member in sync may have yet to apply them.
+	if present != nil && !present.OnLoglet() && best.LastEpoch < present.LeaderEpoch {
+		at := slices.IndexFunc(copies, func(c held) bool { return slices.Contains(present.Candidates(), c.node) })
+		if at >= 0 && copies[at].LastEpoch < best.LastEpoch && copies[at].End >= committed && copies[at].Own {
+			best = copies[at]
+		}
+	}
+	var isr []int32
+	for _, c := range copies {
+		if further(c, best) == 0 {
+			isr = append(isr, c.node)
+		}
+	}
+	return isr
+}
+
+// replicas adjusts an assignment to the copies and to the brokers that exist. If current is set, the
+// assignment comes from the present metadata, and other copies are needed only if they are ahead of it.
+func (p *Plan) replicas(base []int32, copies []held, isr []int32, current bool) []int32 {
+	replicas := slices.Clone(base)
+	vacant := func(id int32) bool {
+		_, exists := p.brokers[id]
+		return !exists || p.takesPart(id) && !slices.ContainsFunc(copies, func(c held) bool { return c.node == id })
+	}
+	enough := current && slices.ContainsFunc(isr, func(id int32) bool { return slices.Contains(base, id) })
+	for _, c := range copies {
+		if enough || slices.Contains(replicas, c.node) {
+			continue
+		}
+		if at := slices.IndexFunc(replicas, vacant); at >= 0 {
+			replicas[at] = c.node
+		} else {
+			replicas = append(replicas, c.node)
+		}
+	}
+	want := max(1, len(replicas))
+	replicas = slices.DeleteFunc(replicas, func(id int32) bool {
+		_, exists := p.brokers[id]
+		return !exists
+	})
+	for i := range p.in.Surveys {
+		node := p.in.Surveys[(p.substitutes+i)%len(p.in.Surveys)].Node
+		if len(replicas) < want && !slices.Contains(replicas, node) {
+			replicas = append(replicas, node)
+		}
+	}
+	p.substitutes++
+	return replicas
+}

@@ -1,0 +1,226 @@
+package restore
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+)
+
+// Input is what a plan depends on. Equal inputs yield equal plans.
+type Input struct {
+	File    *metadata.Image
+	Surveys []Survey // sorted by node
+	// Keep names topics, or their ids, that stay as they are instead of as the file has them.
+	Keep []string
+	// Partial is set for a dry run that lacks the surveys of some nodes.
+	Partial bool
+}
+
+// Plan is the outcome of a restore.
+type Plan struct {
+	// Image is the restored metadata, and Snapshot its encoding.
+	Image    *metadata.Image
+	Snapshot []byte
+	// Present is the metadata that is replaced, or nil if no node can read its log.
+	Present *metadata.Image
+	// Members are the replicas of the new metadata log, and Backend runs it. The other nodes are observers.
+	Members []consensus.Member
+	Backend string
+
+	in      Input
+	brokers map[int32]metadata.Broker
+	copies  map[partitionID][]held
+	used    map[location]bool // the copies that become replicas
+	notes   notes
+
+	ownPartitions map[metadata.UUID]int // by topic: one more than the highest partition that a node had in use
+
+	substitutes int // rotates the brokers that replace those that no longer exist
+}
+
+// notes name the partitions that need the operator's attention.
+type notes struct{ moved, empty, offline, behind, onBackend []string }
+
+// NewPlan merges the file with the nodes' disks.
+func NewPlan(in Input) (*Plan, error) {
+	present, err := presentOf(in.Surveys)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Present: present, in: in, brokers: brokersOf(in.File, present), copies: map[partitionID][]held{}, used: map[location]bool{}}
+	p.ownPartitions = map[metadata.UUID]int{}
+	for _, s := range in.Surveys {
+		p.admit(s)
+		for _, c := range s.Copies {
+			id := partitionID{c.TopicID, c.Partition}
+			p.copies[id] = append(p.copies[id], held{s.Node, c})
+			if c.Own {
+				p.ownPartitions[c.TopicID] = max(p.ownPartitions[c.TopicID], int(c.Partition)+1)
+			}
+		}
+	}
+	if err := p.chooseMembers(); err != nil {
+		return nil, err
+	}
+	topics, err := p.topics()
+	if err != nil {
+		return nil, err
+	}
+	records := p.clusterRecords()
+	for _, t := range topics {
+		records = append(records, p.topicRecords(t)...)
+	}
+	if err := p.build(slices.Concat(records, otherRecords(in.File), p.balancingRecords())); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// present is like Present, but never nil.
+func (p *Plan) present() *metadata.Image { return cmp.Or(p.Present, metadata.Empty()) }
+
+func (p *Plan) takesPart(node int32) bool {
+	return slices.ContainsFunc(p.in.Surveys, func(s Survey) bool { return s.Node == node })
+}
+
+// admit makes a node a broker, with the disk and the address that it has now.
+func (p *Plan) admit(s Survey) {
+	b := p.brokers[s.Node]
+	b.ID, b.Replica = s.Node, cmp.Or(s.Replica, b.Replica, p.unusedReplica(s.Node))
+	if host, port, err := net.SplitHostPort(s.Address); err == nil {
+		if number, err := strconv.ParseUint(port, 10, 16); err == nil {
+			b.Cluster = metadata.Endpoint{Name: controller.ClusterListener, Host: host, Port: int32(number), Security: cmp.Or(b.Cluster.Security, "PLAINTEXT")}
+		}
+	}
+	p.brokers[s.Node] = b
+}
+
+// unusedReplica returns a replica id for a node that has none: its own id if no other node has that.
+func (p *Plan) unusedReplica(node int32) uint64 {
+	taken := map[uint64]bool{0: true}
+	for _, s := range p.in.Surveys {
+		taken[s.Replica] = true
+	}
+	for _, b := range p.brokers {
+		taken[b.Replica] = true
+	}
+	id := uint64(node)
+	for taken[id] {
+		id++
+	}
+	return id
+}
+
+// clusterRecords returns the brokers, all fenced, and the counters, none of which goes back.
+func (p *Plan) clusterRecords() []metadata.Record {
+	file, present := p.in.File, p.present()
+	records := []metadata.Record{metadata.ClusterRecord{ID: file.ClusterID}}
+	if level := p.featureLevel(); level > metadata.FirstFeatureLevel {
+		records = append(records, metadata.FeatureLevelRecord{Level: level})
+	}
+	if next := max(file.NextProducerID, present.NextProducerID); next > 0 {
+		records = append(records, metadata.ProducerIDsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: next})
+	}
+	records = append(records, metadata.ReplicaIDRecord{Next: max(file.NextReplicaID, present.NextReplicaID)})
+	if next := max(file.NextLoglet(), present.NextLoglet()); next > metadata.FirstLoglet {
+		records = append(records, metadata.LogletIDRecord{Next: next})
+	}
+	epoch := max(file.NextBrokerEpoch, present.NextBrokerEpoch)
+	for i, id := range slices.Sorted(maps.Keys(p.brokers)) {
+		b := p.brokers[id]
+		records = append(records, metadata.RegisterBrokerRecord{
+			ID: id, Epoch: epoch + int64(i), Incarnation: b.Incarnation, Rack: b.Rack, Listeners: b.Listeners, Cluster: b.Cluster,
+			Fenced: true, Replica: b.Replica, FeatureLevel: b.FeatureLevel,
+		})
+	}
+	return records
+}
+
+// otherRecords returns what a restore takes from the file unchanged: everything but brokers, topics,
+// loglets, tombstones and counters. Brokers repeat their offers when they start.
+func otherRecords(file *metadata.Image) []metadata.Record {
+	return slices.DeleteFunc(file.Records(), func(rec metadata.Record) bool {
+		switch rec := rec.(type) {
+		case metadata.ClusterRecord, metadata.FeatureLevelRecord, metadata.RegisterBrokerRecord, metadata.BrokerEpochRecord,
+			metadata.ReplicaIDRecord, metadata.ProducerIDsRecord, metadata.TopicRecord, metadata.PartitionRecord, metadata.SwitchRecord,
+			metadata.OffersRecord, metadata.LogletRecord, metadata.LogletIDRecord, metadata.TombstoneRecord:
+			return true
+		case metadata.ConfigRecord:
+			return rec.Resource.Type == metadata.TopicResource || isBalancing(rec)
+		}
+		return false
+	})
+}
+
+func isBalancing(rec metadata.ConfigRecord) bool {
+	return rec.Name == settings.Cordon || rec.Name == settings.ReassignmentRate
+}
+
+// balancingRecords returns the cordons and the throttle. Like the brokers and the assignments, they are not rolled back.
+func (p *Plan) balancingRecords() []metadata.Record {
+	return slices.DeleteFunc(cmp.Or(p.Present, p.in.File).Records(), func(rec metadata.Record) bool {
+		c, ok := rec.(metadata.ConfigRecord)
+		return !ok || !isBalancing(c)
+	})
+}
+
+// featureLevel returns the highest level that the cluster is known to have had.
+func (p *Plan) featureLevel() int16 {
+	level := max(p.in.File.FeatureLevel, p.present().FeatureLevel)
+	if slices.ContainsFunc(p.in.Surveys, func(s Survey) bool { return s.Observer }) {
+		return max(level, metadata.ObserversLevel)
+	}
+	return level
+}
+
+// build sets Image. It goes through the encoding, so that the image equals what the new log yields.
+func (p *Plan) build(records []metadata.Record) error {
+	d := metadata.NewDelta(metadata.Empty())
+	if err := d.ReplayAll(records); err != nil {
+		return fmt.Errorf("merge the file with the nodes' disks: %w", err)
+	}
+	img, err := d.Image(0, 0, consensus.Gate{}).AheadOfLogs(p.now())
+	if err != nil {
+		return err
+	}
+	var b bytes.Buffer
+	if err := img.WriteSnapshot(&b); err != nil {
+		return err
+	}
+	p.Snapshot = b.Bytes()
+	p.Image, err = metadata.ReadSnapshot(bytes.NewReader(p.Snapshot))
+	return err
+}
+
+// now returns the time from which new epochs and producer ids are derived. An earlier restore derived
+// both from its clock, so a time after every leader epoch in sight is safe even if the clocks are behind.
+func (p *Plan) now() time.Time {
+	var epoch int32
+	for _, img := range []*metadata.Image{p.in.File, p.present()} {
+		for t := range img.Topics() {
+			for _, part := range t.Partitions {
+				epoch = max(epoch, part.LastPossibleEpoch())
+			}
+		}
+	}
+	var clock time.Time
+	for _, s := range p.in.Surveys {
+		if s.Clock.After(clock) {
+			clock = s.Clock
+		}
+		for _, c := range s.Copies {
+			epoch = max(epoch, c.MaxEpoch)
+		}
+	}
+	return metadata.TimeAfterEpoch(clock, epoch)
+}

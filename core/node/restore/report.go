@@ -1,0 +1,140 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+// Report describes a plan to the operator of one node.
+type Report struct {
+	Nodes []int32 `json:"nodes"` // that take part
+	// Observers lists those of them that get no replica of the new log.
+	Observers []int32 `json:"observers"`
+	// Absent lists the brokers that do not take part.
+	Absent []int32 `json:"absent_nodes"`
+	// Compared is false if no metadata log could be read. Changes then lists everything in the file.
+	Compared bool     `json:"compared"`
+	Changes  []Change `json:"changes"`
+
+	// These lists of partitions are empty if the plan is partial.
+	Moved   []string `json:"partitions_moved"`   // stay on other brokers than in the file
+	Empty   []string `json:"partitions_empty"`   // have no copy on any node
+	Offline []string `json:"partitions_offline"` // may have copies only on absent nodes
+	Behind  []string `json:"partitions_behind"`  // may have newer records on absent nodes or lost disks
+	// OnBackend lists the partitions that a consensus backend replicated. Records that only its log has are lost.
+	OnBackend []string `json:"partitions_on_a_backend"`
+
+	// SetAside and BroughtBack concern this node's disk.
+	SetAside    []Directory `json:"set_aside"`
+	BroughtBack []Directory `json:"brought_back"`
+}
+
+// Change is one difference between the present metadata and the restored.
+type Change struct {
+	Kind   string `json:"kind"` // topic, config, user, acl or quota
+	Name   string `json:"name"`
+	Change string `json:"change"` // comes back, goes or changes
+	Detail string `json:"detail"`
+}
+
+// Directory is a partition on this node's disk.
+type Directory struct {
+	Partition string `json:"partition"`
+	TopicID   string `json:"topic_id"`
+	Bytes     int64  `json:"bytes"`
+	// Aside is its name while it is set aside. A dry run does not know the new names.
+	Aside string `json:"directory,omitempty"`
+}
+
+func directoryOf(c replica.Copy) Directory {
+	d := Directory{Partition: c.Name(), TopicID: c.TopicID.String(), Bytes: c.Bytes}
+	if c.Aside {
+		d.Aside = c.Dir
+	}
+	return d
+}
+
+// Report describes the plan for a node that takes part.
+func (p *Plan) Report(node int32) Report {
+	notes := p.notes
+	if p.in.Partial {
+		notes.moved, notes.empty, notes.offline, notes.behind = nil, nil, nil, nil
+	}
+	r := Report{
+		Absent: list(slices.DeleteFunc(slices.Sorted(maps.Keys(p.brokers)), p.takesPart)), Compared: p.Present != nil,
+		Changes: changes(p.present(), p.Image), Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
+		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
+		OnBackend: list(notes.onBackend),
+	}
+	for _, s := range p.in.Surveys {
+		if r.Nodes = append(r.Nodes, s.Node); !p.IsMember(s.Node) {
+			r.Observers = append(r.Observers, s.Node)
+		}
+		if s.Node != node {
+			continue
+		}
+		for _, c := range s.Copies {
+			switch used := p.used[location{node, c.Dir}]; {
+			case used && c.Aside:
+				r.BroughtBack = append(r.BroughtBack, directoryOf(c))
+			case !used && !c.Aside:
+				r.SetAside = append(r.SetAside, directoryOf(c))
+			}
+		}
+	}
+	return r
+}
+
+// list never returns nil, so that JSON has an empty list instead of null.
+func list[T any](items []T) []T { return append([]T{}, items...) }
+
+// changes lists what the file decides. Brokers, partitions and counters follow the disks instead.
+func changes(present, restored *metadata.Image) []Change {
+	out := []Change{}
+	for _, d := range metadata.Diff(present, restored) {
+		if !slices.Contains([]string{"topic", "config", "user", "acl", "quota"}, d.Kind) {
+			continue
+		}
+		c := Change{Kind: d.Kind, Name: d.Name}
+		switch {
+		case d.A == nil:
+			c.Change, c.Detail = "comes back", detail(d.Field, *d.B)
+		case d.B == nil:
+			c.Change, c.Detail = "goes", detail(d.Field, *d.A)
+		default:
+			c.Change, c.Detail = "changes", fmt.Sprintf("%s from %s to %s", d.Field, *d.A, *d.B)
+		}
+		switch d.Kind {
+		case "acl":
+			c.Detail = "" // the name is the whole rule
+		case "user":
+			c.Detail = passwordDetail(d)
+		}
+		out = append(out, c)
+	}
+	return out
+}
+
+func detail(field, value string) string {
+	if field == "" {
+		return value
+	}
+	return field + " " + cmp.Or(value, `""`)
+}
+
+func passwordDetail(d metadata.Difference) string {
+	switch {
+	case d.B != nil && d.Field == "":
+		return "with the password in the file"
+	case d.B != nil:
+		return "the " + d.Field + " password in the file is valid again"
+	case d.Field != "":
+		return "only the " + d.Field + " password"
+	}
+	return ""
+}

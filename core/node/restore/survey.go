@@ -1,0 +1,103 @@
+package restore
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+// Survey is what a stopped node has on its disk.
+type Survey struct {
+	Node           int32
+	Replica        uint64 // of the metadata log; 0 if the data directory is new
+	Address        string // of the cluster listener; empty for a single node
+	ReplicaAddress string
+	Clock          time.Time
+	Log            *Position // nil if the metadata log cannot be read
+	Metadata       []byte    // a snapshot of that log
+	Copies         []replica.Copy
+
+	// Backend and Generation are those of the node's log. A node without one names the backend in its config file.
+	Backend    string
+	Generation uint64
+	Observer   bool   // the data directory is an observer's
+	Role       string // consensus/role
+}
+
+// Position says how recent a metadata log is.
+type Position struct {
+	Incarnation string
+	Generation  uint64 // outranks the term, because a log that has handed over may hold further elections
+	Term, Index uint64
+	// BrokerEpoch orders incarnations, whose terms are unrelated: each begins with a higher value.
+	BrokerEpoch int64
+}
+
+// newest returns the index of the item with the most recent log, or -1 if none has a log.
+func newest[T any](items []T, logOf func(T) *Position) int {
+	best := func(better func(a, b *Position) bool) int {
+		at := -1
+		for i, item := range items {
+			if log := logOf(item); log != nil && (at < 0 || better(log, logOf(items[at]))) {
+				at = i
+			}
+		}
+		return at
+	}
+	at := best(func(a, b *Position) bool { return a.BrokerEpoch > b.BrokerEpoch })
+	if at < 0 {
+		return at
+	}
+	current := logOf(items[at]).Incarnation
+	return best(func(a, b *Position) bool {
+		return a.Incarnation == current && (b.Incarnation != current || cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) > 0)
+	})
+}
+
+// presentOf returns the most recent metadata in the surveys, or nil.
+func presentOf(surveys []Survey) (*metadata.Image, error) {
+	at := newest(surveys, func(s Survey) *Position { return s.Log })
+	if at < 0 {
+		return nil, nil
+	}
+	img, err := metadata.ReadSnapshot(bytes.NewReader(surveys[at].Metadata))
+	if err != nil {
+		return nil, fmt.Errorf("read the metadata of node %d: %w", surveys[at].Node, err)
+	}
+	return img, nil
+}
+
+// brokersOf returns the cluster's brokers. Membership is not rolled back, so the file counts only if it
+// is newer than present, or present is nil.
+func brokersOf(file, present *metadata.Image) map[int32]metadata.Broker {
+	brokers := map[int32]metadata.Broker{}
+	if present != nil {
+		for b := range present.Brokers() {
+			brokers[b.ID] = *b
+		}
+	}
+	for b := range file.Brokers() {
+		if present == nil || b.Epoch >= present.NextBrokerEpoch {
+			brokers[b.ID] = *b
+		}
+	}
+	return brokers
+}
+
+// NodesOf returns the nodes that must take part, with the addresses of their cluster listeners.
+// present is nil if the metadata log cannot be read.
+func NodesOf(file, present *metadata.Image) map[int32]string {
+	nodes := map[int32]string{}
+	for id, b := range brokersOf(file, present) {
+		if nodes[id] = ""; b.Cluster.Host != "" {
+			nodes[id] = net.JoinHostPort(b.Cluster.Host, strconv.Itoa(int(b.Cluster.Port)))
+		}
+	}
+	return nodes
+}

@@ -1,0 +1,117 @@
+package restore
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/coordinator/group"
+	"github.com/quorate/quorate/core/coordinator/txn"
+)
+
+// internalTopics are created on first use, so a file may lack them. They are always kept: without them
+// the restored topics would lose their committed offsets and open transactions would never end.
+var internalTopics = []string{group.OffsetsTopic, txn.StateTopic}
+
+// topic is a topic of the restored metadata.
+type topic struct {
+	name       string
+	id         metadata.UUID
+	partitions int
+	config     map[string]string
+}
+
+func topicOf(img *metadata.Image, t *metadata.Topic) topic {
+	return topic{t.Name, t.ID, len(t.Partitions), img.Config(metadata.ConfigResource{Type: metadata.TopicResource, Name: t.Name})}
+}
+
+// topics returns the file's topics and the kept ones, sorted by name.
+func (p *Plan) topics() ([]topic, error) {
+	byName := map[string]topic{}
+	for t := range p.in.File.Topics() {
+		byName[t.Name] = topicOf(p.in.File, t)
+	}
+	for _, name := range internalTopics {
+		if _, saved := byName[name]; saved {
+			continue
+		}
+		if t, ok := p.present().Topic(name); ok {
+			byName[name] = p.kept(name, t.ID)
+		} else if ids := slices.Collect(maps.Keys(p.matching(name, true))); len(ids) == 1 {
+			byName[name] = p.kept(name, ids[0])
+		}
+	}
+	for _, arg := range p.in.Keep {
+		found := p.matching(arg, false)
+		if len(found) == 0 && !p.in.Partial {
+			return nil, fmt.Errorf("--keep %q: no node has a topic with that name or id", arg)
+		}
+		var ids []string
+		for id, name := range found {
+			byName[name], ids = p.kept(name, id), append(ids, id.String())
+		}
+		if slices.Sort(ids); len(ids) > 1 {
+			return nil, fmt.Errorf("--keep %q: several topics have had that name; give one of their ids instead: %s", arg, strings.Join(ids, ", "))
+		}
+	}
+	return slices.SortedFunc(maps.Values(byName), func(a, b topic) int { return strings.Compare(a.name, b.name) }), nil
+}
+
+// matching returns the names, by id, of the topics in the present metadata or on the disks that have
+// arg as their name or id.
+func (p *Plan) matching(arg string, ownOnly bool) map[metadata.UUID]string {
+	found := map[metadata.UUID]string{}
+	add := func(id metadata.UUID, name string) {
+		if name == arg || strings.EqualFold(id.String(), arg) {
+			found[id] = name
+		}
+	}
+	for _, s := range p.in.Surveys {
+		for _, c := range s.Copies {
+			if c.Own || !ownOnly {
+				add(c.TopicID, c.Topic)
+			}
+		}
+	}
+	for t := range p.present().Topics() {
+		add(t.ID, t.Name)
+	}
+	return found
+}
+
+// kept returns a topic as the cluster has it. If its settings are lost, it gets some that delete no records.
+func (p *Plan) kept(name string, id metadata.UUID) topic {
+	t := topic{name: name, id: id, config: map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}}
+	if slices.Contains(internalTopics, name) {
+		t.config = map[string]string{"cleanup.policy": "compact"}
+	}
+	for _, img := range []*metadata.Image{p.in.File, p.present()} {
+		if known, ok := img.TopicByID(id); ok {
+			least := t.partitions
+			t = topicOf(img, known)
+			t.partitions = max(t.partitions, least)
+		}
+	}
+	t.partitions = max(t.partitions, p.ownPartitions[id]) // those in between may have been on a lost disk
+	for len(p.copies[partitionID{id, int32(t.partitions)}]) > 0 {
+		t.partitions++
+	}
+	if t.partitions == 0 {
+		t.partitions = 1
+	}
+	return t
+}
+
+func (p *Plan) topicRecords(t topic) []metadata.Record {
+	records := []metadata.Record{metadata.TopicRecord{Name: t.name, ID: t.id}}
+	for n := range int32(t.partitions) {
+		records = append(records, p.place(t, n))
+	}
+	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: t.name}
+	for _, name := range slices.Sorted(maps.Keys(t.config)) {
+		records = append(records, metadata.ConfigRecord{Resource: resource, Name: name, Value: new(t.config[name])})
+	}
+	return records
+}

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/cluster/settings"
+)
+
+// applySecurity translates the settings for authentication and authorization.
+func applySecurity(c *core.Config, cfg configs.Config, log *slog.Logger) (err error) {
+	k := cfg.Kafka.Values()
+	millis := func(name string) time.Duration { return cappedDuration(k.Int64(name), time.Millisecond) }
+	text := func(name string) string {
+		value, _ := k.Value(name)
+		return value
+	}
+	c.FirstUser = core.FirstUser(cfg.FirstUser)
+	c.API.Authorization = acl.Policy{
+		Enabled:      k.Bool("authorizer.enable"),
+		SuperUsers:   cfg.Kafka.SuperUsers(),
+		AllowIfNoACL: k.Bool("allow.everyone.if.no.acl.found"),
+	}
+	a := &c.Server.Authentication
+	a.MaxSession, a.FailureDelay = millis("connections.max.reauth.ms"), millis("connection.failed.authentication.delay.ms")
+	if a.Certificates, err = auth.ParseRules(text("ssl.principal.mapping.rules")); err != nil {
+		return fmt.Errorf("ssl.principal.mapping.rules: %w", err)
+	}
+	if url := text("sasl.oauthbearer.jwks.endpoint.url"); url != "" {
+		c.Tokens, err = auth.NewTokens(auth.TokenConfig{
+			KeysURL:   url,
+			Refresh:   millis("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
+			Issuer:    text("sasl.oauthbearer.expected.issuer"),
+			Audiences: settings.Split(text("sasl.oauthbearer.expected.audience")),
+			UserClaim: text("sasl.oauthbearer.sub.claim.name"),
+			ClockSkew: cappedDuration(k.Int64("sasl.oauthbearer.clock.skew.seconds"), time.Second),
+		}, log)
+	}
+	return err
+}

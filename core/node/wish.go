@@ -1,0 +1,129 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"path/filepath"
+	"time"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/cluster/chain"
+)
+
+// recheckInterval is the time between checks of a backend that the node cannot run. The operator may
+// install it or free its port without touching the config file.
+const recheckInterval = 5 * time.Second
+
+// checkWishes keeps the wish up to date until ctx ends. A check starts processes, so heartbeats only read its result.
+func (b *backends) checkWishes(ctx context.Context) error {
+	for {
+		var retry <-chan time.Time
+		if c := b.get(); !b.processes.any() { // an observer's wish counts only once it is a member
+			b.publish(chain.Wish{Backend: c.cfg.Consensus.Backend, Problem: notChecked, Serial: c.serial})
+		} else if w, current := b.checkWish(ctx, c); ctx.Err() == nil {
+			if b.publish(w) {
+				b.logWish(w, current)
+			}
+			if w.Problem != "" {
+				retry = time.After(recheckInterval)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-b.recheck:
+		case <-retry:
+		}
+	}
+}
+
+func (b *backends) logWish(w chain.Wish, current string) {
+	switch {
+	case w.Problem != "":
+		b.log.Error("the configured consensus backend cannot run on this node", "running", current, "configured", w.Backend, "problem", w.Problem)
+	case w.Backend != current:
+		b.log.Info("running another consensus backend than the configured one until all members agree", "running", current, "configured", w.Backend, "address", w.Address)
+	case b.outdated(current):
+		b.log.Warn("changed settings of the running consensus backend need a restart", "backend", current)
+	}
+}
+
+// checkWish returns the wish, and the backend that the node runs.
+func (b *backends) checkWish(ctx context.Context, c chosen) (w chain.Wish, current string) {
+	w = chain.Wish{Backend: c.cfg.Consensus.Backend, Serial: c.serial}
+	r, err := b.resolver(c.cfg)
+	if err == nil {
+		r.runDir = filepath.Join(c.cfg.Node.DataDir, "run", "check")
+		w.Backend, err = r.wished(ctx)
+	}
+	current = r.logs.Current.Backend
+	switch {
+	case err != nil, w.Backend == current:
+	case c.moved:
+		err = errors.New("the addresses in consensus/peer have changed, or those in cluster that they are derived from: restart the node")
+	default:
+		err = b.checkBackend(ctx, r, &w)
+	}
+	if err != nil {
+		w.Problem = err.Error()
+	}
+	return w, current
+}
+
+// wished returns the name of the backend that the configuration chooses. If the section of the running plugin now
+// holds another, that one gets a name of its own. A new build of the same plugin is no switch.
+func (r resolver) wished(ctx context.Context) (string, error) {
+	section, current := r.cfg.Consensus.Backend, r.logs.Current
+	if configs.SectionOf(current.Backend) != section {
+		return section, nil
+	}
+	d, err := fromFile(r.cfg, current)
+	known, ok := r.remembered.find(current)
+	if err != nil || !ok || known.External.equal(d.External) {
+		return current.Backend, err
+	}
+	plugin, _, err := r.query(ctx, d)
+	switch {
+	case err != nil:
+		return configs.ForPlugin(section, filepath.Base(d.External.Path)), err
+	case plugin.Backend == known.Plugin:
+		return current.Backend, nil
+	case overwritten(known, d):
+		err = replacedInPlace(known, plugin)
+	}
+	return configs.ForPlugin(section, plugin.Backend), err
+}
+
+// checkBackend completes a wish for another backend than the running one, or returns why the node cannot run it.
+func (b *backends) checkBackend(ctx context.Context, r resolver, w *chain.Wish) error {
+	d, err := r.merged(chain.Generation{Number: math.MaxUint64, Backend: w.Backend}) // a number that nothing is remembered for
+	if err != nil {
+		return err
+	}
+	plugin, diagnostics, err := r.describe(ctx, &d)
+	if err != nil {
+		return err
+	}
+	if bad := firstError(diagnostics); bad != nil {
+		return fmt.Errorf("%s: %s", r.cfg.OptionKey(w.Backend, bad.Path), bad.Message)
+	}
+	spec, err := hostSpec(r.cfg, d)
+	if err != nil {
+		return err
+	}
+	w.Address, w.Version, w.SHA256 = spec.Start.Peer.Advertise, plugin.Version, spec.Checksum()
+	w.Capabilities, w.MaxMembers = plugin.Capabilities, plugin.Limits.MaxMembers
+	if w.Backend == configs.Solo {
+		return nil
+	}
+	s := peerSocket(d, spec.Start.Peer.Listen)
+	switch user, ok := b.processes.listeningAt(s.bind); {
+	case ok && user.Number == r.logs.Current.Number:
+		return fmt.Errorf("%s is the address of the running backend: set %s/peer/listen to another port", s.bind, configs.SectionKey(w.Backend))
+	case ok:
+		return nil // the backend itself, or one that retires before the next switch
+	}
+	return s.check(ctx, r.cfg)
+}

@@ -1,0 +1,213 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/kafka/server"
+)
+
+// Proof is the kind of credential that a person has shown.
+type Proof int
+
+// The kinds of credential.
+const (
+	NoProof Proof = iota
+	Password
+	Token
+	Certificate
+)
+
+// Login is a credential that has been checked. It holds no secret, and may be kept in a session.
+type Login struct {
+	auth.Identity
+	Proof Proof
+	Stamp auth.Stamp // taken when the password was checked; zero for other proofs
+}
+
+// Person is the sender of a request to the console.
+type Person struct {
+	Login
+	// Principal and Host are what ACLs see. Principal is User:ANONYMOUS, even after a login, if no Kafka listener
+	// would accept the credential.
+	Principal, Host string
+}
+
+// Ways are the credentials that the sender of a request can enter.
+type Ways struct {
+	Password, Token bool
+	// Unencrypted is set if a credential would be accepted, but must not cross the network without TLS.
+	Unencrypted bool
+}
+
+// The errors of a Gate. Their text may be shown to the sender.
+var (
+	ErrStarting      = errors.New("this node has not read its users from the metadata log yet")
+	ErrNoLogin       = errors.New("log in first")
+	ErrWrongPassword = errors.New("the user or the password is wrong")
+	ErrWrongToken    = errors.New("the token or the certificate is not valid")
+	ErrTooManyLogins = errors.New("too many logins from this address (max.connection.creation.rate.per.ip); try again")
+)
+
+// Gate decides who the sender of a request to the console is. It grants a principal only to a sender that could have
+// it on a Kafka listener of this node, whatever the admin listener's own settings allow. It is safe for concurrent use.
+type Gate struct {
+	guard       *guard
+	hosts       hosts
+	listeners   []KafkaListener
+	credentials auth.Credentials
+}
+
+// Gate returns the gate for a console.
+func (s *Server) Gate(listeners []KafkaListener, credentials auth.Credentials) *Gate {
+	g := &Gate{guard: &s.guard, listeners: listeners, credentials: credentials}
+	if s.cfg.TLS == nil { // with TLS, the browser checks the name against the certificate
+		g.hosts = ownNames(s.cfg)
+	}
+	return g
+}
+
+// CheckHost refuses a host name that a web page may have pointed at this listener.
+func (g *Gate) CheckHost(r *http.Request) error { return g.hosts.check(r) }
+
+// Ways returns how the sender of a request can log in.
+func (g *Gate) Ways(r *http.Request) Ways {
+	kafka := entrancesFor(r, g.listeners)
+	w := Ways{
+		Password: kafka.offer(auth.Plain, auth.ScramSHA256, auth.ScramSHA512) || g.guard.cfg.Authenticate && kafka.admitAnonymous(),
+		Token:    kafka.offer(auth.OAuthBearer),
+	}
+	if r.TLS == nil && !localHost(r).IsLoopback() {
+		return Ways{Unencrypted: w.Password || w.Token}
+	}
+	return w
+}
+
+// LogIn checks a password or, if user is empty, a token. Failures are delayed, counted and limited as on the Kafka
+// listeners.
+func (g *Gate) LogIn(w http.ResponseWriter, r *http.Request, user, secret string) (Login, error) {
+	users, c := g.users(), connOf(r)
+	if users == nil {
+		return Login{}, ErrStarting
+	}
+	if !c.trusted.Load() && !users.Logins.AllowLogin(remoteHost(r)) {
+		return Login{}, ErrTooManyLogins
+	}
+	login, err := g.check(r, users, user, secret)
+	if err == nil {
+		if _, err = g.Admit(r, login); err != nil {
+			err = fmt.Errorf("no Kafka listener accepts this credential of user %q", login.User)
+		}
+	}
+	if err != nil {
+		g.guard.penalize(w, r, err, users)
+		if user == "" {
+			return Login{}, ErrWrongToken
+		}
+		return Login{}, ErrWrongPassword
+	}
+	c.trusted.Store(true)
+	return login, nil
+}
+
+func (g *Gate) check(r *http.Request, users *Users, user, secret string) (login Login, err error) {
+	ctx, cancel := context.WithTimeout(r.Context(), loginWait)
+	defer cancel()
+	switch ways := g.Ways(r); {
+	case user == "" && ways.Token:
+		login.Proof = Token
+		login.Identity, err = users.Authenticator.CheckToken(ctx, secret)
+	case user != "" && ways.Password:
+		login.Proof, login.Stamp = Password, g.credentials.Stamp(user) // before the check, so that a concurrent change ends the login
+		login.Identity, err = users.Authenticator.CheckPassword(ctx, user, secret)
+	default:
+		err = errors.New("the console does not take this kind of credential")
+	}
+	return login, err
+}
+
+// Identify returns the login in a request itself: its Authorization header, or else its client certificate. Without
+// either, the login is empty.
+func (g *Gate) Identify(w http.ResponseWriter, r *http.Request) (Login, error) {
+	users, ways := g.users(), g.Ways(r)
+	if users == nil {
+		return Login{}, ErrStarting
+	}
+	// Where the console takes no such credential, the header is meant for a proxy.
+	if user, password, ok := r.BasicAuth(); ok && ways.Password {
+		return g.LogIn(w, r, user, password)
+	}
+	if token, ok := bearerToken(r); ok && ways.Token {
+		return g.LogIn(w, r, "", token)
+	}
+	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
+		return Login{}, nil
+	}
+	id, err := users.Certificates.Identify(r.TLS.PeerCertificates[0])
+	if err != nil {
+		g.guard.penalize(w, r, err, users)
+		return Login{}, ErrWrongToken
+	}
+	return Login{Identity: id, Proof: Certificate}, nil
+}
+
+// Admit returns the person that a login makes of the sender, or ErrNoLogin. A login ends when its token expires, or
+// when its user is deleted or gets a new password, so call Admit for every request.
+func (g *Gate) Admit(r *http.Request, login Login) (Person, error) {
+	if g.users() == nil {
+		return Person{}, ErrStarting
+	}
+	expired := !login.Expires.IsZero() && !time.Now().Before(login.Expires)
+	if expired || login.Proof == Password && login.Stamp != g.credentials.Stamp(login.User) {
+		return Person{}, ErrNoLogin
+	}
+	kafka := entrancesFor(r, g.listeners)
+	p := Person{Login: login, Principal: login.Principal(), Host: remoteHost(r).String()}
+	switch {
+	case g.accepted(kafka, login):
+	case kafka.admitAnonymous() && (login.Proof != NoProof || !g.guard.cfg.Authenticate):
+		p.Principal = server.Anonymous
+	default:
+		return Person{}, ErrNoLogin
+	}
+	return p, nil
+}
+
+// accepted reports whether a Kafka listener would accept the credential behind a login.
+func (g *Gate) accepted(kafka entrances, login Login) bool {
+	has := func(m metadata.ScramMechanism) bool {
+		_, ok := g.credentials(login.User, m)
+		return ok
+	}
+	switch login.Proof {
+	case Password:
+		return kafka.offer(auth.Plain) ||
+			kafka.offer(auth.ScramSHA256) && has(metadata.ScramSHA256) || kafka.offer(auth.ScramSHA512) && has(metadata.ScramSHA512)
+	case Token:
+		return kafka.offer(auth.OAuthBearer)
+	case Certificate:
+		return kafka.identifyByCertificate()
+	default:
+		return false
+	}
+}
+
+// Hold keeps the connection of an admitted person open until release is called, however many strangers connect. If
+// the listener is serving too many requests, Hold sends a refusal and returns false.
+func (g *Gate) Hold(w http.ResponseWriter, r *http.Request) (release func(), ok bool) {
+	c := connOf(r)
+	return c.end, c.begin(w)
+}
+
+// users returns nil until the node has caught up: its snapshot may predate a change of a password or an ACL.
+func (g *Gate) users() *Users {
+	if users := g.guard.users.Load(); users != nil && users.CaughtUp() {
+		return users
+	}
+	return nil
+}

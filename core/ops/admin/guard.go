@@ -1,0 +1,170 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/auth"
+)
+
+// Users are the cluster's users and their permissions.
+type Users struct {
+	Authenticator *auth.Authenticator
+	Certificates  auth.Rules
+	// CaughtUp reports whether the node has read the metadata log since its start.
+	CaughtUp func() bool
+	// Allowed reports whether a principal at an IP address may describe the cluster or, if
+	// alter is set, alter it.
+	Allowed func(principal, host string, alter bool) bool
+	// FailureDelay is how long the response to wrong credentials is held back.
+	FailureDelay time.Duration
+	Logins       Logins
+}
+
+// Logins subjects the admin listener to the limits and metrics of the Kafka listeners.
+type Logins interface {
+	// AllowLogin counts a new connection's login, and reports whether the address is within its rate.
+	AllowLogin(netip.Addr) bool
+	// CountFailedLogin records wrong credentials.
+	CountFailedLogin(listener string)
+}
+
+// SetUsers supplies the users for Config.Authenticate and Config.Authorize. Until then the routes
+// that they restrict are unavailable.
+func (s *Server) SetUsers(users Users) { s.guard.users.Store(&users) }
+
+const loginWait = 10 * time.Second
+
+// guard checks requests before they are routed, so a new route is closed by default.
+type guard struct {
+	cfg        Config
+	log        *slog.Logger
+	users      atomic.Pointer[Users]
+	complaints complaints
+}
+
+// admit reports whether a request may proceed. If not, it has sent the response.
+func (g *guard) admit(w http.ResponseWriter, r *http.Request, c *conn) bool {
+	_, ok := g.admitAs(w, r, c)
+	return ok
+}
+
+// admitAs is like admit, and also returns who has sent the request.
+func (g *guard) admitAs(w http.ResponseWriter, r *http.Request, c *conn) (principal string, ok bool) {
+	users := g.users.Load()
+	if users == nil {
+		deny(w, http.StatusServiceUnavailable, "unavailable", "the node is starting and does not know its users yet; see /readyz")
+		return "", false
+	}
+	host := remoteHost(r)
+	_, _, byPassword := r.BasicAuth()
+	if byPassword && !c.trusted.Load() && !users.Logins.AllowLogin(host) {
+		deny(w, http.StatusTooManyRequests, "unavailable", "this address exceeds max.connection.creation.rate.per.ip; try again")
+		return "", false
+	}
+	caughtUp := users.CaughtUp()
+	id, err := users.identify(r)
+	anonymous := errors.Is(err, errNoCredentials) && !g.cfg.Authenticate
+	switch {
+	case anonymous && g.cfg.Anonymous:
+		id = auth.Identity{User: "ANONYMOUS"}
+	case anonymous:
+		deny(w, http.StatusForbidden, "forbidden", "the cluster has ACLs, and the request has no user"+howToLogIn)
+		return "", false
+	case err != nil:
+		g.reject(w, r, err, users)
+		return "", false
+	}
+	// Snapshots contain credentials, and profiles slow the node down.
+	alter := r.URL.Path != metricsPath && r.URL.Path != clusterMetricsPath && r.URL.Path != "/consensus"
+	stale := alter && byPassword && !caughtUp // the node's snapshot may predate a password change
+	if !stale && users.Allowed(id.Principal(), host.String(), alter) {
+		if !anonymous {
+			c.trusted.Store(true)
+		}
+		return id.Principal(), true
+	}
+	if !caughtUp {
+		denyForNow(w)
+		return "", false
+	}
+	operation := "describe"
+	if alter {
+		operation = "alter"
+	}
+	message := id.Principal() + " is not allowed to " + operation + " the cluster"
+	if anonymous {
+		message += howToLogIn
+	}
+	deny(w, http.StatusForbidden, "forbidden", message)
+	return "", false
+}
+
+func remoteHost(r *http.Request) netip.Addr {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // the listener is TCP, so this cannot fail
+	return remote.Addr().Unmap()
+}
+
+const howToLogIn = "; send a password, or a client certificate, for which the node needs admin/tls with client_auth: request or require"
+
+func (g *guard) reject(w http.ResponseWriter, r *http.Request, err error, users *Users) {
+	if !errors.Is(err, errNoCredentials) {
+		g.penalize(w, r, err, users)
+	}
+	if !users.CaughtUp() { // the password may well be right
+		denyForNow(w)
+		return
+	}
+	w.Header().Set("WWW-Authenticate", `Basic realm="quorate", charset="UTF-8"`)
+	deny(w, http.StatusUnauthorized, "unauthenticated", "missing or invalid credentials")
+}
+
+// penalize counts and logs wrong credentials, and makes the next guess slow.
+func (g *guard) penalize(w http.ResponseWriter, r *http.Request, err error, users *Users) {
+	users.Logins.CountFailedLogin("admin")
+	w.Header().Set("Connection", "close") // force a new connection for every guess
+	if g.complaints.allow() {
+		g.log.Warn("authentication failed", "remote", r.RemoteAddr, "error", err)
+	}
+	select {
+	case <-time.After(users.FailureDelay):
+	case <-r.Context().Done():
+	}
+}
+
+func denyForNow(w http.ResponseWriter) {
+	deny(w, http.StatusServiceUnavailable, "unavailable", "the node has not read its users from the metadata log yet; try again, or use a super user's certificate")
+}
+
+func deny(w http.ResponseWriter, status int, code, message string) {
+	_ = answerJSON(w, status, ConsensusError{Message: message, Code: code}) // encoding text cannot fail
+}
+
+var errNoCredentials = errors.New("no credentials")
+
+// identify uses the Authorization header or, if there is none, the client certificate.
+func (u *Users) identify(r *http.Request) (auth.Identity, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), loginWait)
+	defer cancel()
+	if user, password, ok := r.BasicAuth(); ok {
+		return u.Authenticator.CheckPassword(ctx, user, password)
+	}
+	if token, ok := bearerToken(r); ok {
+		return u.Authenticator.CheckToken(ctx, token)
+	}
+	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+		return u.Certificates.Identify(r.TLS.PeerCertificates[0])
+	}
+	return auth.Identity{}, errNoCredentials
+}
+
+func bearerToken(r *http.Request) (string, bool) {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return strings.TrimSpace(token), strings.EqualFold(scheme, "Bearer")
+}

@@ -1,0 +1,185 @@
+// Package access is the console's pages that list users, ACLs and quotas.
+package access
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/quota"
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/view/failure"
+)
+
+//go:embed templates
+var files embed.FS
+
+// Section returns the pages about access.
+func Section() frame.Section {
+	return frame.Section{
+		Name: "access", Files: files, Nav: []frame.Link{{Text: "Access", URL: "access"}},
+		Routes: []frame.Route{
+			{Path: "/access", Handle: listUsers, DescribesCluster: true},
+			{Path: "/access/acls", Handle: listACLs, DescribesCluster: true},
+			{Path: "/access/quotas", Handle: listQuotas},
+		},
+	}
+}
+
+func render(r *frame.Request, template string, data any) error {
+	tabs := []frame.Link{{Text: "Users", URL: "access"}, {Text: "ACLs", URL: "access/acls"}, {Text: "Quotas", URL: "access/quotas"}}
+	return r.Render(frame.Page{Template: template, Title: "Access", Tabs: tabs, Data: data})
+}
+
+// user is a user with a password.
+type user struct {
+	Name       string
+	Mechanisms []string
+}
+
+func listUsers(ctx context.Context, r *frame.Request) error {
+	resp, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, r.Local())
+	if err == nil {
+		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return failure.Of("list the users", err)
+	}
+	users := make([]user, len(resp.Results))
+	for i, u := range resp.Results {
+		users[i].Name = u.User
+		for _, c := range u.CredentialInfos {
+			users[i].Mechanisms = append(users[i].Mechanisms, kadm.ScramMechanism(c.Mechanism).String())
+		}
+	}
+	name := func(u user) string { return u.Name }
+	return render(r, "users", frame.NewTable(r, users, frame.TableSpec[user]{
+		Noun: "user", Sort: "name", Text: name,
+		Columns: []frame.Column[user]{{Title: "User", Key: "name", Compare: frame.By(name)}, {Title: "Mechanisms"}, {Title: "Permissions"}},
+	}))
+}
+
+// rule is the ACLs that differ only in their operation.
+type rule struct {
+	ruleKey
+	Operations []string
+}
+
+type ruleKey struct {
+	Principal, Host string
+	Type, Resource  string
+	Prefixed, Deny  bool
+}
+
+func listACLs(ctx context.Context, r *frame.Request) error {
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
+	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	resp, err := req.RequestWith(ctx, r.Local())
+	if err == nil {
+		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return render(r, "no-authorizer", nil)
+	}
+	if err != nil {
+		return failure.Of("list the ACLs", err)
+	}
+	return render(r, "acls", frame.NewTable(r, rules(resp.Resources), frame.TableSpec[rule]{
+		Noun: "rule", Sort: "principal",
+		Text: func(x rule) string {
+			return strings.Join(append([]string{x.Principal, x.Type, x.Resource, x.Host}, x.Operations...), " ")
+		},
+		Columns: []frame.Column[rule]{
+			{Title: "Principal", Key: "principal", Compare: frame.By(func(x rule) string { return x.Principal })},
+			{Title: "Effect"},
+			{Title: "Operations"},
+			{Title: "Resource", Key: "resource", Compare: frame.By(func(x rule) string { return x.Type + " " + x.Resource })},
+			{Title: "From host"},
+		},
+	}))
+}
+
+func rules(resources []kmsg.DescribeACLsResponseResource) (all []rule) {
+	index := map[ruleKey]int{}
+	for _, res := range resources {
+		for _, a := range res.ACLs {
+			key := ruleKey{
+				Principal: a.Principal, Host: a.Host, Type: acl.ResourceType(res.ResourceType).String(), Resource: res.ResourceName,
+				Prefixed: res.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed, Deny: a.PermissionType == kmsg.ACLPermissionTypeDeny,
+			}
+			at, ok := index[key]
+			if !ok {
+				at, index[key], all = len(all), len(all), append(all, rule{ruleKey: key})
+			}
+			all[at].Operations = append(all[at].Operations, acl.Operation(a.Operation).String())
+		}
+	}
+	return all
+}
+
+// limit is one quota.
+type limit struct {
+	User, Client entityPart
+	Key          string
+	Rate         float64
+}
+
+// entityPart is the user or the client id that a quota is for.
+type entityPart struct {
+	Name           string
+	Named, Default bool // neither, if the quota does not depend on it
+}
+
+// Shown returns the rate with its unit.
+func (l limit) Shown() string {
+	exact := strconv.FormatFloat(l.Rate, 'f', -1, 64)
+	switch {
+	case strings.HasSuffix(l.Key, "_byte_rate"):
+		return frame.BytesPerSecond.Format(l.Rate)
+	case strings.HasSuffix(l.Key, "_percentage"):
+		return exact + "%"
+	}
+	return exact + "/s"
+}
+
+func listQuotas(ctx context.Context, r *frame.Request) error {
+	resp, err := kmsg.NewPtrDescribeClientQuotasRequest().RequestWith(ctx, r.Local())
+	if err == nil {
+		err = failure.ExplainCode(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return failure.Of("list the quotas", err)
+	}
+	var limits []limit
+	for _, e := range resp.Entries {
+		parts := map[string]entityPart{}
+		for _, p := range e.Entity {
+			parts[p.Type] = entityPart{Name: *cmp.Or(p.Name, new("")), Named: p.Name != nil, Default: p.Name == nil}
+		}
+		for _, v := range e.Values {
+			limits = append(limits, limit{parts[quota.UserType], parts[quota.ClientIDType], v.Key, v.Value})
+		}
+	}
+	slices.SortStableFunc(limits, func(a, b limit) int {
+		return cmp.Or(cmp.Compare(a.Client.Name, b.Client.Name), cmp.Compare(a.Key, b.Key))
+	})
+	return render(r, "quotas", frame.NewTable(r, limits, frame.TableSpec[limit]{
+		Noun: "quota", Sort: "user", Text: func(l limit) string { return l.User.Name + " " + l.Client.Name + " " + l.Key },
+		Columns: []frame.Column[limit]{
+			{Title: "User", Key: "user", Compare: frame.By(func(l limit) string { return l.User.Name })},
+			{Title: "Client id", Key: "client", Compare: frame.By(func(l limit) string { return l.Client.Name })},
+			{Title: "Quota"},
+			{Title: "Limit on each broker", Numeric: true},
+		},
+	}))
+}

@@ -1,0 +1,174 @@
+package consensus
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/view/switching"
+)
+
+// logView is the metadata log.
+type logView struct {
+	// Status is that of the leader or, without one, of the node that has got furthest.
+	Status  admin.ConsensusStatus
+	Backend string
+	Led     bool
+	Elected time.Time // zero if no node remembers it
+
+	Voters, Up int
+	Margin     string // what the loss of another voter would mean
+	Problem    badge  // a sentence, or empty
+	Replicas   []replicaRow
+}
+
+// replicaRow is a node's part in the log. A negative number is unknown.
+type replicaRow struct {
+	Node          int32
+	Role          badge
+	Problem       string
+	Term, Applied int64
+	Lag           int64 // committed entries that it has not applied or, if it does not answer, not received
+	Contact       float64
+	Plugin        admin.PluginStatus
+	isVoter, isUp bool
+	wasNeverAsked bool
+}
+
+func leads(s admin.ConsensusStatus) bool { return strings.HasPrefix(s.Replica.Role, "leader") }
+
+// reference returns the most recent view of the log. A deposed leader may not know it yet, so terms come first.
+func reference(all nodes) (best admin.ConsensusStatus) {
+	rank := func(s admin.ConsensusStatus) []uint64 {
+		return []uint64{s.Generation, oneIf(s.Error == "" && !s.IsObserver()), s.Replica.Term, oneIf(leads(s)), s.Replica.CommitIndex}
+	}
+	found := false
+	for _, n := range all.answered {
+		if !found || slices.Compare(rank(n.Log), rank(best)) > 0 {
+			best, found = n.Log, true
+		}
+	}
+	return best
+}
+
+func oneIf(holds bool) uint64 {
+	if holds {
+		return 1
+	}
+	return 0
+}
+
+func describeLog(all nodes, events []history.Event) logView {
+	ref := reference(all)
+	v := logView{Status: ref, Backend: cmp.Or(ref.Name, ref.Backend), Led: leads(ref)}
+	if at := slices.IndexFunc(events, func(e history.Event) bool {
+		return e.Kind == history.Election && e.Term == ref.Replica.Term
+	}); at >= 0 {
+		v.Elected = events[at].Time
+	}
+	all = slices.Clone(all)
+	for _, m := range ref.Config.Members {
+		if !slices.ContainsFunc(all, func(n delegate.Reply[Node]) bool { return n.Broker == m.Broker }) {
+			all = append(all, delegate.Reply[Node]{Broker: m.Broker, Err: fmt.Errorf("broker %d has not registered", m.Broker)})
+		}
+	}
+	for _, n := range all {
+		v.Replicas = append(v.Replicas, describeReplica(n, ref))
+	}
+	slices.SortFunc(v.Replicas, func(a, b replicaRow) int { return cmp.Compare(a.Node, b.Node) })
+	v.judge()
+	return v
+}
+
+func describeReplica(n delegate.Reply[Node], ref admin.ConsensusStatus) replicaRow {
+	row := replicaRow{Node: n.Broker, Term: -1, Applied: -1, Lag: -1}
+	behind := func(index uint64) int64 { return int64(ref.Replica.CommitIndex - min(index, ref.Replica.CommitIndex)) }
+	if at := slices.IndexFunc(ref.Config.Members, func(m admin.Member) bool { return m.Broker == n.Broker }); at >= 0 {
+		member := ref.Config.Members[at]
+		row.isVoter = member.Role != "learner"
+		for _, p := range ref.Peers {
+			if p.Replica == member.Replica && n.Broker != ref.Node {
+				row.Contact = p.LastContact
+				if p.Match > 0 { // a new leader starts from zero
+					row.Lag = behind(p.Match)
+				}
+			}
+		}
+	}
+	if row.wasNeverAsked = isUnasked(n.Err); row.wasNeverAsked {
+		row.Role = badge{Text: "not asked"}
+		return row
+	}
+	if n.Err != nil {
+		row.Role = badge{"unreachable", "bad"}
+		row.Problem = strings.TrimPrefix(n.Err.Error(), fmt.Sprintf("broker %d is %v: ", n.Broker, delegate.ErrUnreachable))
+		return row
+	}
+	s := n.Value.Log
+	row.Plugin, row.Problem, row.isUp = s.Plugin, s.Error, s.Error == ""
+	row.Term, row.Applied, row.Lag = int64(s.Replica.Term), int64(s.Replica.AppliedIndex), behind(s.Replica.AppliedIndex)
+	switch role := s.Replica.Role; {
+	case s.IsObserver() && row.isVoter:
+		row.Role, row.Problem, row.isUp = badge{"observer", "warn"}, "the voter on this node has lost its disk", false
+	case s.Error != "" && !s.IsObserver():
+		row.Role, row.Term = badge{"plugin " + s.Plugin.State, "bad"}, -1
+		if s.Plugin.State == "running" {
+			row.Role.Text = "no answer"
+		}
+	case leads(s) && n.Broker == ref.Node:
+		row.Role = badge{"leader", "ok"}
+	case leads(s):
+		row.Role = badge{"former leader", "warn"}
+	case role == "candidate" || role == "removed":
+		row.Role = badge{role, "warn"}
+	default:
+		row.Role = badge{Text: role}
+	}
+	return row
+}
+
+// judge counts the voters, and says what is wrong.
+func (v *logView) judge() {
+	var down []int32
+	for _, r := range v.Replicas {
+		if r.isVoter {
+			v.Voters++
+			if !r.isUp {
+				down = append(down, r.Node)
+			}
+		}
+	}
+	v.Up = v.Voters - len(down)
+	if slices.ContainsFunc(v.Replicas, func(r replicaRow) bool { return r.wasNeverAsked }) {
+		v.Up = -1
+		return
+	}
+	majority := v.Voters/2 + 1
+	switch spare := v.Up - majority; {
+	case v.Voters == 0:
+		v.Up, v.Problem = -1, badge{"No replica of the metadata log answers. Topics and leaders cannot change until a majority does.", "bad"}
+		return
+	case spare < 0:
+		v.Margin = fmt.Sprintf("%d are needed", majority)
+		v.Problem = badge{fmt.Sprintf("The metadata log has no majority without %s. Topics and leaders cannot change until %d of %d voters are up.", switching.Nodes(down), majority, v.Voters), "bad"}
+		return
+	case spare == 0:
+		v.Margin = "none to spare"
+	default:
+		v.Margin = "survives " + frame.Plural(spare, "failure")
+	}
+	switch {
+	case !v.Led && v.Status.Switch.Step == "": // a switch has a moment without a leader
+		v.Problem = badge{"The metadata log has no leader. Topics and leaders cannot change until it has elected one.", "warn"}
+	case len(down) > 0 && v.Up == majority:
+		v.Problem = badge{fmt.Sprintf("The metadata log works without %s, but would stop if another voter failed.", switching.Nodes(down)), "warn"}
+	case len(down) > 0:
+		v.Problem = badge{fmt.Sprintf("The metadata log works without %s.", switching.Nodes(down)), "warn"}
+	}
+}

@@ -1,0 +1,196 @@
+package consensus
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/view/replication"
+)
+
+// namedTopics is how many topics a mechanism's card names.
+const namedTopics = 4
+
+// mechanism is a backend, or in-sync replicas, with the partitions that it replicates now.
+type mechanism struct {
+	Name                string
+	IsBackend           bool
+	Topics              []string // the busiest first
+	More                int      // topics beyond those
+	Partitions, Loglets int
+	Rate                history.Rate
+	// CommitP50 and CommitP99 are those of the slowest node, in milliseconds.
+	CommitP50, CommitP99 float64
+}
+
+// TopicCount returns the number of topics with partitions on the mechanism.
+func (m mechanism) TopicCount() int { return len(m.Topics) + m.More }
+
+// placement counts a topic's partitions by the mechanism that they are on.
+func placement(t *metadata.Topic, report replication.Report) map[string]int {
+	on := map[string]int{}
+	for _, s := range report.Topics[t.Name].Shares {
+		on[s.Now] += len(s.Partitions)
+	}
+	if len(on) == 0 {
+		on[replication.InSyncReplicas] = len(t.Partitions)
+	}
+	return on
+}
+
+// describeMechanisms puts in-sync replicas first. A topic that is moving counts for both mechanisms, and its rate is
+// divided by their partitions.
+func describeMechanisms(all nodes, topics []*metadata.Topic, report replication.Report, rates map[string]history.Rate) (out []mechanism) {
+	byName := map[string]*mechanism{replication.InSyncReplicas: {Name: replication.InSyncReplicas}}
+	for _, t := range topics {
+		for name, partitions := range placement(t, report) {
+			if byName[name] == nil {
+				byName[name] = &mechanism{Name: name, IsBackend: true}
+			}
+			m, share := byName[name], float64(partitions)/float64(max(1, len(t.Partitions)))
+			m.Topics, m.Partitions = append(m.Topics, t.Name), m.Partitions+partitions
+			m.Rate.BytesIn += share * rates[t.Name].BytesIn
+			m.Rate.RecordsIn += share * rates[t.Name].RecordsIn
+		}
+	}
+	for _, l := range report.Loglets {
+		if m := byName[l.Backend]; m != nil {
+			m.Loglets++
+		}
+	}
+	for _, n := range all.answered {
+		for _, b := range n.Topics.Backends {
+			if m := byName[b.Name]; m != nil {
+				m.CommitP50, m.CommitP99 = max(m.CommitP50, b.Plugin.CommitP50), max(m.CommitP99, b.Plugin.CommitP99)
+			}
+		}
+	}
+	for _, m := range byName {
+		slices.SortFunc(m.Topics, func(a, b string) int {
+			internal := func(topic string) uint64 { return oneIf(strings.HasPrefix(topic, "__")) }
+			return cmp.Or(cmp.Compare(rates[b].BytesIn, rates[a].BytesIn), cmp.Compare(internal(a), internal(b)), cmp.Compare(a, b))
+		})
+		m.Topics, m.More = m.Topics[:min(len(m.Topics), namedTopics)], max(0, len(m.Topics)-namedTopics)
+		out = append(out, *m)
+	}
+	slices.SortFunc(out, func(a, b mechanism) int {
+		return cmp.Or(cmp.Compare(oneIf(a.IsBackend), oneIf(b.IsBackend)), cmp.Compare(a.Name, b.Name))
+	})
+	return out
+}
+
+// topicRow is a topic that asks for a backend, or has not left one yet.
+type topicRow struct {
+	Name, Wanted       string
+	Partitions, Placed int // all, and those on the wanted mechanism
+	Reasons            []replication.Reason
+}
+
+func topicsTable(r *frame.Request, topics []*metadata.Topic, report replication.Report) frame.Table[topicRow] {
+	var rows []topicRow
+	for _, t := range topics {
+		if described, ok := report.Topics[t.Name]; ok {
+			wanted := described.Mechanism()
+			rows = append(rows, topicRow{t.Name, wanted, len(t.Partitions), placement(t, report)[wanted], described.Reasons()})
+		}
+	}
+	byName := frame.By(func(t topicRow) string { return t.Name })
+	slices.SortFunc(rows, byName)
+	return frame.NewTable(r, rows, frame.TableSpec[topicRow]{Noun: "consensus topic", Prefix: "topics-", Sort: "state", Columns: []frame.Column[topicRow]{
+		{Title: "Topic", Key: "name", Compare: byName},
+		{Title: "Asks for", Key: "backend", Compare: frame.By(func(t topicRow) string { return t.Wanted })},
+		{Title: "Partitions on it", Numeric: true, Class: "wide"},
+		{Title: "State", Key: "state", Compare: frame.By(func(t topicRow) uint64 { return oneIf(len(t.Reasons) == 0) })},
+	}})
+}
+
+// logletRow is a consensus group that replicates partitions of the topics on the page.
+type logletRow struct {
+	replication.Loglet
+	Term       int32 // 0 if no member answers
+	Partitions int
+	Replicas   []memberView
+	troubled   bool
+}
+
+type memberView struct {
+	Node  int32
+	State badge
+	Lag   string // empty if there is none, or it is unknown
+}
+
+func logletsTable(r *frame.Request, all nodes, report replication.Report) frame.Table[logletRow] {
+	return frame.NewTable(r, describeLoglets(all, report), frame.TableSpec[logletRow]{Noun: "loglet", Prefix: "loglets-", Sort: "members", Columns: []frame.Column[logletRow]{
+		{Title: "Loglet", Key: "id", Compare: frame.By(func(l logletRow) uint64 { return l.ID })},
+		{Title: "Backend", Key: "backend", Compare: frame.By(func(l logletRow) string { return l.Backend })},
+		{Title: "Term", Numeric: true, Class: "wide"},
+		{Title: "Partitions", Numeric: true, Class: "wide"},
+		{Title: "Members", Key: "members", Compare: frame.By(func(l logletRow) uint64 { return oneIf(!l.troubled) })},
+	}})
+}
+
+// describeLoglets takes each loglet from the member with the latest term, preferably its leader: only members know lags.
+func describeLoglets(all nodes, report replication.Report) (rows []logletRow) {
+	byID := map[uint64]*logletRow{}
+	for _, l := range report.Loglets {
+		byID[l.ID] = &logletRow{Loglet: l}
+	}
+	for _, t := range report.Topics {
+		for _, s := range t.Shares {
+			if row := byID[s.Loglet]; row != nil {
+				row.Partitions += len(s.Partitions)
+			}
+		}
+	}
+	absent := map[int32]bool{}
+	for _, n := range all {
+		absent[n.Broker] = n.Err != nil && !isUnasked(n.Err)
+	}
+	for id, n := range all.answered {
+		terms := map[uint64]int32{}
+		for _, own := range n.Topics.Local {
+			terms[own.Loglet] = own.Terms
+		}
+		for _, l := range n.Topics.Loglets {
+			term, member := terms[l.ID]
+			if row := byID[l.ID]; row != nil && member && (term > row.Term || term == row.Term && l.Leader == id) {
+				row.Loglet, row.Term = l, term
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		row := byID[id]
+		for _, m := range slices.SortedFunc(slices.Values(row.Members), func(a, b replication.Member) int { return cmp.Compare(a.Broker, b.Broker) }) {
+			member := describeMember(row.Loglet, m, absent[m.Broker])
+			row.Replicas = append(row.Replicas, member)
+			row.troubled = row.troubled || member.State.Tone == "bad" || member.State.Tone == "warn"
+		}
+		rows = append(rows, *row)
+	}
+	return rows
+}
+
+func describeMember(l replication.Loglet, m replication.Member, absent bool) memberView {
+	v := memberView{Node: m.Broker, State: badge{Text: l.Condition(m)}}
+	switch {
+	case absent:
+		v.State = badge{"unreachable", "bad"}
+	case m.Broken != "" || l.Leader < 0:
+		v.State.Tone = "bad"
+	case m.Broker == l.Leader:
+		v.State.Tone = "ok"
+	case !m.InSync:
+		v.State.Tone = "warn"
+	}
+	if m.LagBytes > 0 {
+		v.Lag = frame.FormatBytes(m.LagBytes)
+		if m.LagMillis > 0 {
+			v.Lag += ", " + formatMillis(float64(m.LagMillis))
+		}
+	}
+	return v
+}

@@ -1,0 +1,202 @@
+package frame
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/history"
+)
+
+// partPatience is how long a page waits for a part that it can do without.
+const partPatience = 2 * time.Second
+
+// Request is a person's request to a route. May, NewClient and Missing may be called concurrently.
+type Request struct {
+	HTTP            *http.Request
+	Principal, Host string // as ACLs see them
+	// Kafka and Admin act as the person, until the handler returns.
+	Kafka *kgo.Client
+	Admin *kadm.Client
+
+	console   *Console
+	section   *section
+	w         http.ResponseWriter
+	person    admin.Person
+	inSession bool
+
+	events      *Events
+	downloading bool
+	outcome
+
+	mu      sync.Mutex
+	clients []*kgo.Client
+	missing []string
+}
+
+// outcome is what became of a change, for the log.
+type outcome struct {
+	change  string // the notice of Done
+	problem error  // shown above the form
+	asked   bool   // the response is a confirmation
+}
+
+func (c *Console) request(w http.ResponseWriter, r *http.Request, s *section) *Request {
+	return &Request{HTTP: r, console: c, section: s, w: w}
+}
+
+func (r *Request) setPerson(p admin.Person, inSession bool) {
+	r.person, r.inSession, r.Principal, r.Host = p, inSession, p.Principal, p.Host
+}
+
+func (r *Request) who() acl.Client { return acl.Client{Principal: r.Principal, Host: r.Host} }
+
+// Identity returns the person as packages delegate and history take it.
+func (r *Request) Identity() delegate.Identity {
+	return delegate.Identity{Principal: r.Principal, Host: r.Host, Stamp: r.person.Stamp}
+}
+
+// Local returns this node, for requests that any broker can answer. It is never down, and it answers a
+// change of metadata only after it has applied it, so the next page shows the change.
+func (r *Request) Local() *kgo.Broker { return r.Kafka.SeedBrokers()[0] }
+
+// Name returns a wildcard of the route's path.
+func (r *Request) Name(wildcard string) string { return ParseSegment(r.HTTP.PathValue(wildcard)) }
+
+// Value returns a field of the form or a parameter of the address, without surrounding whitespace.
+func (r *Request) Value(name string) string {
+	if r.HTTP.Form == nil {
+		return strings.TrimSpace(r.HTTP.URL.Query().Get(name))
+	}
+	return strings.TrimSpace(r.HTTP.Form.Get(name))
+}
+
+// May reports whether the ACLs allow the person an operation.
+func (r *Request) May(op acl.Operation, on acl.Resource) bool {
+	return r.console.cfg.Allowed(r.who(), op, on)
+}
+
+// MayChange is like May, but false in a read-only console. It decides which buttons to show.
+func (r *Request) MayChange(op acl.Operation, on acl.Resource) bool {
+	return !r.ReadOnly() && r.May(op, on)
+}
+
+// MayChangeSome is like MayChange, for any resource of a type.
+func (r *Request) MayChangeSome(op acl.Operation, on acl.ResourceType) bool {
+	return !r.ReadOnly() && r.console.cfg.AllowedSome(r.who(), op, on)
+}
+
+// ReadOnly reports whether the console refuses every change.
+func (r *Request) ReadOnly() bool { return r.console.cfg.ReadOnly }
+
+func (r *Request) connect() (err error) {
+	if r.Kafka, err = r.NewClient(); err == nil {
+		r.Admin = kadm.NewClient(r.Kafka)
+	}
+	return err
+}
+
+// NewClient returns another client that acts as the person. It is closed when the handler returns.
+func (r *Request) NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	client, err := r.console.cfg.Client(r.Identity(), opts...)
+	if err != nil {
+		return nil, fmt.Errorf("create a Kafka client: %w", err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.clients = append(r.clients, client)
+	return client, nil
+}
+
+func (r *Request) close() {
+	if r.events != nil {
+		r.events.stop() // in case the handler has panicked
+	}
+	for _, client := range r.clients {
+		client.Close()
+	}
+}
+
+// Part is something that a page can do without.
+type Part struct {
+	What string // begins a sentence: "Sizes"
+	Ask  func(context.Context) error
+}
+
+// Gather asks for the parts concurrently, and reports those that fail or are slow with Missing.
+func (r *Request) Gather(ctx context.Context, parts ...Part) {
+	ctx, cancel := context.WithTimeout(ctx, partPatience)
+	defer cancel()
+	errs := make([]error, len(parts))
+	var wg sync.WaitGroup
+	for i, p := range parts {
+		wg.Go(func() { errs[i] = p.Ask(ctx) })
+	}
+	wg.Wait()
+	for i, err := range errs {
+		if err != nil {
+			r.Missing(parts[i].What, err)
+		}
+	}
+}
+
+// Missing adds a notice that the page lacks something, and why.
+func (r *Request) Missing(what string, why error) {
+	line := what + ": " + explain(why)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.missing, line) {
+		r.missing = append(r.missing, line)
+	}
+}
+
+// Absent is like Missing, for the nodes that a history lacks.
+func (r *Request) Absent(what string, nodes history.Missing) {
+	for _, n := range nodes {
+		r.Missing(what, errors.New(n.Reason))
+	}
+}
+
+// JSON sends a value as the response.
+func (r *Request) JSON(v any) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Errorf("encode the response: %w", err)
+	}
+	r.send(http.StatusOK, "application/json", body)
+	return nil
+}
+
+func (r *Request) send(status int, contentType string, body []byte) {
+	r.w.Header().Set("Content-Type", contentType)
+	r.w.WriteHeader(status)
+	_, _ = patientWriter{r.w}.Write(body) // fails only if the client has disconnected
+}
+
+// finish ends the response after the handler has returned.
+func (r *Request) finish(err error) {
+	switch {
+	case r.events != nil:
+		r.events.finish(err)
+	case err == nil:
+	case r.downloading:
+		if !errors.Is(err, context.Canceled) {
+			r.console.log.Warn("download was interrupted", "principal", r.Principal, "path", r.HTTP.URL.Path, "error", err)
+		}
+		panic(http.ErrAbortHandler) // breaks the connection, so that the browser does not take the file for complete
+	default:
+		r.fail(err)
+	}
+}

@@ -1,0 +1,121 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/view/health"
+)
+
+// shownProblems is how many problems of one rule the page lists.
+const shownProblems = 3
+
+// fullDisk is the share of a disk, in percent, from which the page warns.
+const fullDisk = 90
+
+// verdict is the cluster's health in words. The zero value means that it is not known.
+type verdict struct {
+	Tone, Title, Text string
+	Findings          []finding
+	Backend           string // of the metadata log
+}
+
+type finding struct {
+	Tone, Title string
+	Problems    []string
+	More        int // problems that are not listed
+}
+
+// titles says what the failure of each rule of package health means.
+func titles() map[string]string {
+	return map[string]string{
+		"metadata-leader":       "Metadata cannot change",
+		"metadata-voters":       "The metadata quorum is at risk",
+		"brokers-unfenced":      "Brokers are down",
+		"no-offline-partitions": "Partitions are offline",
+		"min-isr":               "Partitions refuse acks=all",
+		"full-isr":              "Replicas are out of sync",
+		"loglet-leaders":        "Loglets have no leader",
+		"metadata-learners":     "Metadata replicas do not vote",
+		"preferred-leaders":     "Leaders are not the preferred ones",
+		"same-version":          "Versions differ",
+		"feature-level":         "An upgrade is not finished",
+		"backend-switch":        "The backend is being switched",
+		"loglet-members":        "Loglet members are behind",
+		"topic-backends":        "Backends for topics fail",
+		"topic-replication":     "Topics are changing their replication",
+		"no-damage":             "Records are damaged",
+		"nothing-aside":         "Records lie aside",
+	}
+}
+
+// judge applies the rules of 'quorate cluster health'. Unless whole is set, it leaves out those about the metadata log,
+// which the person may not describe.
+func judge(ctx context.Context, client *kgo.Client, whole bool) (verdict, error) {
+	facts, err := health.Ask(ctx, client)
+	// The wait for a leader that does not exist uses up the time, but by then the other facts are known.
+	if err != nil && facts.QuorumError == nil {
+		return verdict{}, err
+	}
+	return inWords(health.Judge(facts), whole), nil
+}
+
+func inWords(report health.Report, whole bool) verdict {
+	v := verdict{Tone: "ok", Title: "The cluster is healthy", Text: "Every broker is up, and every partition has a leader and all its replicas in sync."}
+	if !whole {
+		v.Title, v.Text = "Your topics are healthy", "Every broker is up, and every partition that you may see has a leader and all its replicas in sync."
+	}
+	if report.Log != nil {
+		v.Backend = report.Log.Backend
+	}
+	failed := map[string]bool{}
+	for _, f := range report.Findings {
+		if f.State == health.OK || !whole && strings.HasPrefix(f.Rule, "metadata-") {
+			continue
+		}
+		shown := min(len(f.Problems), shownProblems)
+		row := finding{Tone: "warn", Title: cmp.Or(titles()[f.Rule], f.Rule), Problems: f.Problems[:shown], More: len(f.Problems) - shown}
+		if f.State == health.Failed {
+			row.Tone, failed[f.Rule] = "bad", true
+		}
+		v.Findings = append(v.Findings, row)
+	}
+	slices.SortStableFunc(v.Findings, func(a, b finding) int { return strings.Compare(a.Tone, b.Tone) }) // bad, then warn
+	switch {
+	case failed["metadata-leader"]:
+		v.Tone, v.Title, v.Text = "bad", "The cluster has no leader", "No leader can be elected for a partition until a majority of the voters is back. The figures below may be out of date."
+	case failed["no-offline-partitions"] || failed["min-isr"] || failed["loglet-leaders"]:
+		v.Tone, v.Title, v.Text = "bad", "Some partitions are unavailable", "Their producers or consumers get errors."
+	case len(failed) > 0:
+		v.Tone, v.Title, v.Text = "warn", "The cluster is degraded", "Every partition is available, but a further failure could change that."
+	case len(v.Findings) > 0:
+		v.Text = "Every partition is available. These findings are not urgent."
+	}
+	return v
+}
+
+// warnOfDisks adds a finding for the disks that are nearly full.
+func (v *verdict) warnOfDisks(brokers []broker) {
+	full := finding{Tone: "warn", Title: "Disks are nearly full"}
+	for _, b := range brokers {
+		switch {
+		case b.Used() < fullDisk:
+		case len(full.Problems) == shownProblems:
+			full.More++
+		default:
+			full.Problems = append(full.Problems, fmt.Sprintf("broker %d has %s free", b.ID, frame.FormatBytes(b.Disk.Free)))
+		}
+	}
+	if len(full.Problems) == 0 {
+		return
+	}
+	if v.Findings = append(v.Findings, full); v.Tone == "ok" {
+		v.Tone, v.Text = "warn", "Every partition is available, but disk space is running out."
+	}
+}

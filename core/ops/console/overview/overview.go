@@ -1,0 +1,86 @@
+// Package overview is the console's first page: the cluster's health, its brokers and its throughput.
+package overview
+
+import (
+	"context"
+	"embed"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/view"
+)
+
+//go:embed templates static
+var files embed.FS
+
+// Section returns the overview.
+func Section(past *history.History) frame.Section {
+	return frame.Section{
+		Name: "overview", Files: files, Nav: []frame.Link{{Text: "Overview", URL: "./"}},
+		Routes: []frame.Route{{Path: "/{$}", Handle: func(ctx context.Context, r *frame.Request) error { return show(ctx, r, past) }}},
+	}
+}
+
+// page is the data of the template.
+type page struct {
+	// Whole is set if the person may describe the cluster. Otherwise there are no disks and no rates.
+	Whole            bool
+	Health           verdict
+	Brokers          frame.Table[broker]
+	Live             int
+	Topics, Internal int
+	Partitions       view.Condition
+	Stored           int64 // by all replicas
+	Now              history.Rate
+	Charts           []frame.Chart
+}
+
+func show(ctx context.Context, r *frame.Request, past *history.History) error {
+	brokers, controller, err := view.RegisteredBrokers(ctx, r.Local())
+	if err != nil {
+		return err
+	}
+	layout, err := view.AskLayout(ctx, r.Local())
+	if err != nil {
+		return err
+	}
+	p := page{Whole: r.May(acl.Describe, acl.TheCluster), Live: len(layout.Live)}
+	var storage view.Storage
+	var traffic history.Throughput
+	parts := []frame.Part{{What: "Health", Ask: func(ctx context.Context) (err error) {
+		p.Health, err = judge(ctx, r.Kafka, p.Whole)
+		return err
+	}}}
+	if p.Whole {
+		parts = append(parts, frame.Part{What: "Disks", Ask: func(ctx context.Context) (err error) {
+			storage, err = view.AskStorage(ctx, r.Kafka, layout.Live, nil)
+			return err
+		}}, frame.Part{What: "Throughput", Ask: func(ctx context.Context) (err error) {
+			traffic, err = past.Throughput(ctx, r.Identity())
+			return err
+		}})
+	}
+	if r.May(acl.DescribeConfigs, acl.TheCluster) {
+		parts = append(parts, frame.Part{What: "Cordons", Ask: func(ctx context.Context) error { return view.ReadCordons(ctx, r.Local(), brokers) }})
+	}
+	r.Gather(ctx, parts...)
+	r.Absent("Throughput", traffic.Missing)
+
+	for _, t := range layout.Topics {
+		if t.IsInternal {
+			p.Internal++
+		} else {
+			p.Topics++
+		}
+		p.Partitions.Add(t.Partitions...)
+	}
+	for _, disk := range storage.Disks {
+		p.Stored += disk.Logs
+	}
+	p.Now, p.Charts = traffic.Now, frame.TrafficCharts(traffic.Points)
+	rows := brokerRows(brokers, controller, layout, storage, traffic)
+	p.Health.warnOfDisks(rows)
+	p.Brokers = brokerTable(r, rows, p.Whole)
+	return r.Render(frame.Page{Template: "overview", Title: "Overview", Live: true, Styles: []string{"overview.css"}, Data: p})
+}

@@ -1,0 +1,105 @@
+// Package records is the console's pages for the records of a topic: browse, search, live tail, produce and download.
+//
+// Package core/view/records does the reading. The contents of a record reach the browser only as HTML that was escaped
+// here, or as an attachment; no script parses them, so 64-bit numbers stay exact.
+package records
+
+import (
+	"embed"
+	"errors"
+	"html/template"
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/view/records"
+)
+
+//go:embed templates static
+var files embed.FS
+
+// The limits of a read. docs/console.md lists them.
+const (
+	pageRecords    = 50
+	pagePartitions = 100 // a page reads from each, and its links have an offset for each
+	pageBytes      = 256 << 20
+	pageTime       = 8 * time.Second
+
+	searchMatches = 100
+	searchBytes   = 1 << 30
+	searchTime    = time.Minute
+
+	exportBytes = 256 << 20
+	exportTime  = 10 * time.Minute
+
+	tailInterval = 500 * time.Millisecond
+	tailRecords  = 50 // in each interval
+	tailBytes    = 1 << 30
+	tailTime     = time.Hour // the frame ends a stream earlier
+)
+
+// section is what the requests of a node share.
+type section struct {
+	decoder *records.Decoder
+	// Tails mostly wait, so they would only slow down the scans if they shared a pace.
+	scans, tails records.Pace
+}
+
+// Section returns the pages.
+func Section() frame.Section {
+	s := &section{decoder: records.NewDecoder()}
+	const topic = "/topics/{topic}"
+	return frame.Section{
+		Name: "records", Files: files,
+		Funcs: template.FuncMap{"inline": inline, "millis": fromMillis, "tone": tone},
+		Routes: []frame.Route{
+			{Kind: frame.View, Path: topic + "/records", Handle: s.browse},
+			{Kind: frame.View, Path: topic + "/records/{partition}/{offset}", Handle: s.showRecord},
+			{Kind: frame.Stream, Path: topic + "/records/{partition}/{offset}/{part}", Handle: s.downloadRecord},
+			{Kind: frame.View, Path: topic + "/records/download", Handle: s.showExport},
+			{Kind: frame.Stream, Path: topic + "/records.jsonl", Handle: s.export},
+			{Kind: frame.View, Path: topic + "/search", Handle: s.showSearch},
+			{Kind: frame.Stream, Path: topic + "/search/events", Handle: s.search},
+			{Kind: frame.View, Path: topic + "/tail", Handle: s.showTail},
+			{Kind: frame.Stream, Path: topic + "/tail/events", Handle: s.tail},
+			{Kind: frame.View, Path: topic + "/produce", Handle: showProduce},
+			{Kind: frame.Change, Path: topic + "/produce", Handle: produce},
+		},
+	}
+}
+
+// page returns a tab of the request's topic.
+func page(r *frame.Request, template string, data any, problem error) frame.Page {
+	p := frame.TopicPage(r.Name("topic"))
+	p.Template, p.Data, p.Problem = template, data, problem
+	p.Styles, p.Scripts = []string{"records.css"}, []string{"../frame/zone.js", "forms.js", "follow.js"}
+	return p
+}
+
+// withStatus gives the errors of a read their status.
+func withStatus(err error) error {
+	if _, limited := errors.AsType[*records.LimitError](err); limited {
+		return frame.Errorf(http.StatusServiceUnavailable, "reading has stopped: %w; try again", err)
+	} else if errors.Is(err, records.ErrAbsent) {
+		return frame.Errorf(http.StatusNotFound, "%w", err)
+	}
+	return err
+}
+
+func fromMillis(millis int64) time.Time {
+	if millis < 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis)
+}
+
+// tone returns the class of a kind's badge.
+func tone(kind records.Kind) string {
+	switch kind {
+	case records.Aborted:
+		return "bad"
+	case records.Pending:
+		return "warn"
+	}
+	return ""
+}

@@ -1,0 +1,30 @@
+package console
+
+import (
+	"github.com/quorate/quorate/core/ops/console/access"
+	"github.com/quorate/quorate/core/ops/console/consensus"
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/console/groups"
+	"github.com/quorate/quorate/core/ops/console/overview"
+	"github.com/quorate/quorate/core/ops/console/records"
+	"github.com/quorate/quorate/core/ops/console/topics"
+	"github.com/quorate/quorate/core/ops/history"
+)
+
+// Sources are what the sections read besides the person's Kafka client. No section may use them before a request.
+type Sources struct {
+	History   *history.History
+	Consensus consensus.Source
+}
+
+// sections lists the sections in the order of the navigation.
+func sections(from Sources) []frame.Section {
+	return []frame.Section{
+		overview.Section(from.History),
+		topics.Section(from.History),
+		records.Section(),
+		groups.Section(from.History),
+		consensus.Section(from.Consensus),
+		access.Section(),
+	}
+}

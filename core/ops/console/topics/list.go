@@ -1,0 +1,114 @@
+package topics
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/replication"
+)
+
+// summary is a topic in a few figures.
+type summary struct {
+	view.Condition
+	history.Rate
+	Name        string
+	Internal    bool
+	Replicas    int
+	Replication replication.Topic
+	Size        int64 // of one copy; -1 if it is not known
+}
+
+func summarize(t kmsg.MetadataResponseTopic, layout view.Layout, storage view.Storage, rates map[string]history.Rate) summary {
+	s := summary{Name: *t.Topic, Internal: t.IsInternal, Rate: rates[*t.Topic], Replication: layout.Replication.Topics[*t.Topic], Size: -1}
+	s.Add(t.Partitions...)
+	for _, p := range t.Partitions {
+		s.Replicas = max(s.Replicas, len(p.Replicas))
+		if size, ok := storage.Sizes[view.PartitionID{Topic: s.Name, Partition: p.Partition}]; ok {
+			s.Size = max(s.Size, 0) + size
+		}
+	}
+	return s
+}
+
+// sizesPart asks for the sizes of the given partitions, or of all, if the person may see them.
+func sizesPart(r *frame.Request, layout view.Layout, only []kmsg.DescribeLogDirsRequestTopic, into *view.Storage) frame.Part {
+	return frame.Part{What: "Sizes", Ask: func(ctx context.Context) (err error) {
+		if r.May(acl.Describe, acl.TheCluster) {
+			*into, err = view.AskStorage(ctx, r.Kafka, layout.Live, only)
+		}
+		return err
+	}}
+}
+
+func (p pages) ratesPart(r *frame.Request, into *map[string]history.Rate) frame.Part {
+	return frame.Part{What: "Rates", Ask: func(ctx context.Context) error {
+		var missing history.Missing
+		*into, missing = p.past.TopicRates(ctx, r.Identity())
+		r.Absent("Rates", missing)
+		return nil
+	}}
+}
+
+// listPage is the data of the template "list".
+type listPage struct {
+	Table        frame.Table[summary]
+	Internal     int // how many topics are internal
+	ShowInternal bool
+	Toggle       string // the URL that shows or hides them
+	MayCreate    bool
+	ShowSizes    bool
+}
+
+func (p pages) list(ctx context.Context, r *frame.Request) error {
+	layout, err := view.AskLayout(ctx, r.Local())
+	if err != nil {
+		return err
+	}
+	var storage view.Storage
+	var rates map[string]history.Rate
+	r.Gather(ctx, sizesPart(r, layout, nil, &storage), p.ratesPart(r, &rates))
+
+	data := listPage{
+		ShowInternal: r.Value("internal") != "", Toggle: r.Self("internal", "1", "page", ""),
+		MayCreate: mayCreate(r), ShowSizes: r.May(acl.Describe, acl.TheCluster),
+	}
+	if data.ShowInternal {
+		data.Toggle = r.Self("internal", "", "page", "")
+	}
+	var rows []summary
+	for _, t := range layout.Topics {
+		if t.IsInternal {
+			data.Internal++
+		}
+		if !t.IsInternal || data.ShowInternal {
+			rows = append(rows, summarize(t, layout, storage, rates))
+		}
+	}
+	data.Table = frame.NewTable(r, rows, listSpec(data.ShowSizes))
+	page := frame.Page{Template: "list", Title: "Topics", Live: true, Data: data}
+	if data.MayCreate {
+		page.Actions = []frame.Link{{Text: "Create topic", URL: "new-topic", Class: "primary"}}
+	}
+	return r.Render(page)
+}
+
+func listSpec(withSizes bool) frame.TableSpec[summary] {
+	columns := []frame.Column[summary]{
+		{Title: "Topic", Key: "name", Compare: frame.By(func(s summary) string { return s.Name })},
+		{Title: "State", Key: "state", Compare: frame.By(func(s summary) int64 { return -(int64(s.Offline)<<32 + int64(s.UnderReplicated)) })},
+		{Title: "Replication", Key: "replication", Class: "wide", Compare: frame.By(func(s summary) string { return s.Replication.Mechanism() })},
+		{Title: "Partitions", Key: "partitions", Numeric: true, Class: "wide", Compare: frame.By(func(s summary) int { return s.Partitions })},
+		{Title: "Records/s", Key: "records", Numeric: true, Class: "wide", Compare: frame.By(func(s summary) float64 { return s.RecordsIn })},
+		{Title: "Produced", Key: "produced", Numeric: true, Class: "wide", Compare: frame.By(func(s summary) float64 { return s.BytesIn })},
+		{Title: "Consumed", Key: "consumed", Numeric: true, Class: "wide", Compare: frame.By(func(s summary) float64 { return s.BytesOut })},
+	}
+	if withSizes {
+		columns = append(columns, frame.Column[summary]{Title: "Size", Key: "size", Numeric: true, Compare: frame.By(func(s summary) int64 { return s.Size })})
+	}
+	return frame.TableSpec[summary]{Noun: "topic", Sort: "name", Columns: columns, Text: func(s summary) string { return s.Name }}
+}

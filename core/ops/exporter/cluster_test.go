@@ -1,0 +1,92 @@
+package exporter
+
+import (
+	"bufio"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+
+	"github.com/quorate/quorate/core/ops/history"
+)
+
+func groupsPage(t *testing.T, groups map[string]history.GroupLag, extents []history.Extent) (page string, samples []string) {
+	t.Helper()
+	var out strings.Builder
+	w := &text{out: bufio.NewWriter(&out)}
+	writeGroups(w, groups, map[string][]history.Extent{"t": extents})
+	if err := w.out.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(out.String()) {
+		if !strings.HasPrefix(line, "#") {
+			samples = append(samples, strings.TrimSpace(line))
+		}
+	}
+	return out.String(), samples
+}
+
+func TestGroupsFollowKafkaExporter(t *testing.T) {
+	_, got := groupsPage(t, map[string]history.GroupLag{"g": {Members: 2, Partitions: []history.PartitionLag{
+		{Topic: "t", Partition: 1, Committed: 1<<53 + 1, End: 1<<53 + 4, Lag: history.Lag{Records: 3, Age: time.Minute}},
+		{Topic: "t", Partition: 2, Committed: 7, End: -1, Lag: history.Lag{Partial: true}},
+	}}}, []history.Extent{{Known: true}, {Known: true}, {}})
+	want := []string{
+		`kafka_consumergroup_members{consumergroup="g"} 2`,
+		`kafka_consumergroup_current_offset_sum{consumergroup="g",topic="t"} 9007199254740999`,
+		`kafka_consumergroup_lag_sum{consumergroup="g",topic="t"} 3`,
+		`quorate_consumergroup_lag_seconds{consumergroup="g",topic="t"} 60`,
+		`kafka_consumergroup_current_offset{consumergroup="g",topic="t",partition="0"} -1`,
+		`kafka_consumergroup_current_offset{consumergroup="g",topic="t",partition="1"} 9007199254740993`,
+		`kafka_consumergroup_current_offset{consumergroup="g",topic="t",partition="2"} 7`,
+		`kafka_consumergroup_lag{consumergroup="g",topic="t",partition="0"} -1`,
+		`kafka_consumergroup_lag{consumergroup="g",topic="t",partition="1"} 3`,
+		`quorate_cluster_omitted_group_partitions 0`,
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestUnknownLagIsNotZero(t *testing.T) {
+	leaderless := history.GroupLag{Partitions: []history.PartitionLag{{Topic: "t", End: -1, Lag: history.Lag{Partial: true}}}}
+	_, samples := groupsPage(t, map[string]history.GroupLag{"g": leaderless}, []history.Extent{{}})
+	if all := strings.Join(samples, "\n"); strings.Contains(all, "_lag") {
+		t.Errorf("got\n%s", all)
+	}
+}
+
+func TestAnyGroupIDIsAValidLabel(t *testing.T) {
+	groups := map[string]history.GroupLag{}
+	want := map[string]int{}
+	for id, shown := range map[string]string{
+		"a\"} 1\nup{x=\"": "a\"} 1\nup{x=\"", `back\slash`: `back\slash`, "ü\r\t": "ü\r\t", "\x00": `"\x00"`,
+		"\xfe": `"\xfe"`, "\xff": `"\xff"`, `"\xff"`: `"\xff"`,
+	} {
+		groups[id], want[shown] = history.GroupLag{}, 1
+	}
+	page, _ := groupsPage(t, groups, nil)
+	parser := expfmt.NewTextParser(model.LegacyValidation)
+	families, err := parser.TextToMetricFamilies(strings.NewReader(page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := map[string]int{}
+	for _, m := range families["kafka_consumergroup_members"].GetMetric() {
+		got[m.GetLabel()[0].GetValue()]++
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestGroupPartitionsAreLimited(t *testing.T) {
+	one := history.GroupLag{Partitions: []history.PartitionLag{{Topic: "t", End: 5, Lag: history.Lag{Records: 5}}}}
+	page, samples := groupsPage(t, map[string]history.GroupLag{"g": one}, make([]history.Extent, maxGroupPartitions+1))
+	if len(samples) != 5 || !strings.Contains(page, "omitted_group_partitions 500001\n") || !strings.Contains(page, `lag_sum{consumergroup="g",topic="t"} 5`) {
+		t.Errorf("got %d samples: %.2000s", len(samples), page)
+	}
+}

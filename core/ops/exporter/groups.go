@@ -1,0 +1,110 @@
+package exporter
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/ops/history"
+)
+
+// maxGroupPartitions bounds the pairs of a group and a partition that get series of their own. One commit to a topic
+// adds all of its partitions, so their number is not bounded by what the cluster stores.
+const maxGroupPartitions = 500_000
+
+// consumption is one group's part in one topic.
+type consumption struct {
+	labels    string
+	committed []history.PartitionLag
+	extents   []history.Extent
+	detailed  bool // it has series for each partition
+}
+
+// partitions yields every partition of the topic with its commit, or nil.
+func (c consumption) partitions(yield func(int, *history.PartitionLag) bool) {
+	rest := c.committed
+	for i := range c.extents {
+		var p *history.PartitionLag
+		if len(rest) > 0 && int(rest[0].Partition) == i {
+			p, rest = &rest[0], rest[1:]
+		}
+		if !yield(i, p) {
+			return
+		}
+	}
+}
+
+func writeGroups(t *text, groups map[string]history.GroupLag, extents map[string][]history.Extent) {
+	var all []consumption
+	room, omitted := maxGroupPartitions, 0
+	t.gauge("kafka_consumergroup_members", "Members of a group.")
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		shown := labelValue(name)
+		if _, taken := groups[shown]; taken && shown != name { // duplicate series are an error
+			continue
+		}
+		labels := label("consumergroup", shown)
+		t.sample(labels, int64(groups[name].Members))
+		for topic, committed := range groups[name].Topics {
+			c := consumption{labels: labels + "," + label("topic", topic), committed: committed, extents: extents[topic]}
+			if c.detailed = len(c.extents) <= room; c.detailed {
+				room -= len(c.extents)
+			} else {
+				omitted += len(c.extents)
+			}
+			all = append(all, c)
+		}
+	}
+	writeSums(t, all)
+	writePartitions(t, slices.DeleteFunc(all, func(c consumption) bool { return !c.detailed }))
+	t.gauge("quorate_cluster_omitted_group_partitions", "Pairs of a group and a partition that have no series because there are too many. The sums include them.")
+	t.sample("", int64(omitted))
+}
+
+func writeSums(t *text, all []consumption) {
+	t.gauge("kafka_consumergroup_current_offset_sum", "Sum of a group's committed offsets in a topic; a partition without one counts as -1.")
+	for _, c := range all {
+		sum := int64(len(c.committed) - len(c.extents))
+		for _, p := range c.committed {
+			sum += p.Committed
+		}
+		t.sample(c.labels, sum)
+	}
+	t.gauge("kafka_consumergroup_lag_sum", "Sum of a group's lag in the partitions of a topic that have a committed offset.")
+	for _, c := range all {
+		if slices.ContainsFunc(c.committed, func(p history.PartitionLag) bool { return p.End >= 0 }) {
+			t.sample(c.labels, history.Total(c.committed).Records)
+		}
+	}
+	t.gauge("quorate_consumergroup_lag_seconds", "Age of the oldest record in a topic that a group has not consumed.")
+	for _, c := range all {
+		if lag := history.Total(c.committed); lag.Age > 0 || !lag.Partial {
+			t.sample(c.labels, int64(lag.Age/time.Second))
+		}
+	}
+}
+
+func writePartitions(t *text, all []consumption) {
+	t.gauge("kafka_consumergroup_current_offset", "A group's committed offset, or -1 if it has none.")
+	for _, c := range all {
+		for i, p := range c.partitions {
+			if p == nil {
+				t.partition(c.labels, i, -1)
+			} else {
+				t.partition(c.labels, i, p.Committed)
+			}
+		}
+	}
+	t.gauge("kafka_consumergroup_lag", "Offsets from a group's committed offset to the high watermark, or -1 if it has none.")
+	for _, c := range all {
+		for i, p := range c.partitions {
+			switch {
+			case !c.extents[i].Known:
+			case p == nil:
+				t.partition(c.labels, i, -1)
+			default:
+				t.partition(c.labels, i, p.Records)
+			}
+		}
+	}
+}

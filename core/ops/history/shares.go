@@ -1,0 +1,138 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/coordinator/group"
+)
+
+const (
+	// maxNodeOffsets bounds the committed offsets that one node reports.
+	maxNodeOffsets = 500_000
+	// timesBudget bounds how long a node reads timestamps for one question. The rest follows with the next ones.
+	timesBudget = 300 * time.Millisecond
+)
+
+// nodeOffsets is one node's share of a Survey. The types below keep numbers in columns, which are compact as JSON.
+type nodeOffsets struct {
+	Extents []topicExtents
+	Groups  []groupOffsets
+	Trouble string // why some groups are missing
+}
+
+type topicExtents struct {
+	Topic              string
+	ID                 []byte // tells a recreated topic from the one that the asking node knows
+	Partitions, Epochs []int32
+	Starts, Ends       []int64
+}
+
+type groupOffsets struct {
+	Group   []byte // JSON would alter a string that is not UTF-8
+	Share   bool   `json:",omitempty"`
+	Members int
+	Topics  []topicOffsets // by name
+}
+
+type topicOffsets struct {
+	Topic      string
+	Partitions []int32
+	Offsets    []int64
+	Finished   []int64 `json:",omitempty"` // only for a share group
+}
+
+// appendOffset continues the last topic if it can.
+func appendOffset(topics []topicOffsets, topic string, partition int32, offset int64) []topicOffsets {
+	if len(topics) == 0 || topics[len(topics)-1].Topic != topic {
+		topics = append(topics, topicOffsets{Topic: topic})
+	}
+	t := &topics[len(topics)-1]
+	t.Partitions, t.Offsets = append(t.Partitions, partition), append(t.Offsets, offset)
+	return topics
+}
+
+func (h *History) ownOffsets(ctx context.Context, _ struct{}) (own nodeOffsets, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, askWait/2) // a stuck coordinator must not cost the extents
+	defer cancel()
+	positions, err := h.cfg.Groups.Positions(ctx, maxNodeOffsets)
+	if err != nil {
+		own.Trouble = err.Error()
+	}
+	for _, p := range positions {
+		slices.SortFunc(p.Offsets, func(a, b group.Committed) int {
+			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+		})
+		g := groupOffsets{Group: []byte(p.Group), Share: p.Share, Members: p.Members}
+		for _, o := range p.Offsets {
+			g.Topics = appendOffset(g.Topics, o.Topic, o.Partition, o.Offset)
+			if t := &g.Topics[len(g.Topics)-1]; p.Share {
+				t.Finished = append(t.Finished, o.Finished)
+			}
+		}
+		own.Groups = append(own.Groups, g)
+	}
+	own.Extents = h.ownExtents()
+	return own, nil
+}
+
+func (h *History) ownExtents() (topics []topicExtents) {
+	img, index := h.cfg.Image(), map[metadata.UUID]int{}
+	for _, e := range h.cfg.Replicas.Extents() {
+		at, ok := index[e.Topic]
+		if !ok {
+			topic, exists := img.TopicByID(e.Topic)
+			if !exists {
+				continue
+			}
+			at, index[e.Topic] = len(topics), len(topics)
+			topics = append(topics, topicExtents{Topic: topic.Name, ID: topic.ID[:]})
+		}
+		t := &topics[at]
+		t.Partitions, t.Epochs = append(t.Partitions, e.Partition), append(t.Epochs, e.LeaderEpoch)
+		t.Starts, t.Ends = append(t.Starts, e.Start), append(t.Ends, e.End)
+	}
+	return topics
+}
+
+// What ownTimes returns in place of a timestamp.
+const (
+	unknownTime = -1
+	noRecords   = -2 // only transaction markers follow the offset
+)
+
+// ownTimes returns the timestamps at the offsets, in their order, for as many as it gets to.
+func (h *History) ownTimes(ctx context.Context, topics []topicOffsets) (times []int64, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, timesBudget)
+	defer cancel()
+	img := h.cfg.Image()
+	for _, t := range topics {
+		for i := range min(len(t.Partitions), len(t.Offsets)) {
+			times = append(times, h.timeAt(img, t.Topic, t.Partitions[i], t.Offsets[i]))
+			select {
+			case <-ctx.Done():
+				return times, nil
+			default:
+			}
+		}
+	}
+	return times, nil
+}
+
+func (h *History) timeAt(img *metadata.Image, topic string, partition int32, offset int64) int64 {
+	t, ok := img.Topic(topic)
+	if !ok {
+		return unknownTime
+	}
+	timestamp, found, err := h.cfg.Replicas.TimeAt(t.ID, partition, offset)
+	switch {
+	case err != nil || timestamp < 0: // a consumer that reads there gets the error
+		return unknownTime
+	case !found:
+		return noRecords
+	}
+	return timestamp
+}

@@ -1,0 +1,277 @@
+package loglet
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// member is this broker's part in one loglet. The goroutine in run applies the log, and decides everything else
+// between entries. Whatever may block happens elsewhere.
+type member struct {
+	*shared
+	id  consensus.GroupID
+	log *slog.Logger
+	// former reports that the broker has a new replica id, and so no seat. See runFormer.
+	former bool
+
+	// Safe for concurrent use.
+	inbox       inbox
+	poke        chan struct{} // asks for a review
+	feed        feed
+	checkpoints checkpoints
+	roster      *roster
+	pipeline    atomic.Pointer[Pipeline] // that of term
+	outlook     atomic.Pointer[Outlook]  // the last from a leader
+	resignation atomic.Pointer[resignation]
+	status      atomic.Pointer[Status]
+
+	// The rest belongs to run.
+	img     *metadata.Image
+	loglet  *metadata.Loglet
+	backend Backend // nil until the group is open
+	machine *machine
+	pending delivery // what cannot be applied until the image has caught up
+	broken  error    // why nothing more is applied
+	view    View
+	term    *term // nil unless this broker has begun to lead the backend's current term
+	outbox  outbox
+	spell   *spell // nil while there is a leader
+	labeled uint32 // machine.known when the labels were stored
+}
+
+// inbox holds the images that a member has yet to see, merged.
+type inbox struct {
+	mu      sync.Mutex
+	img     *metadata.Image
+	loglet  *metadata.Loglet
+	changes map[uint32]Change
+	kick    chan struct{}
+}
+
+func (in *inbox) post(img *metadata.Image, l *metadata.Loglet, changes []Change) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.img, in.loglet = img, l
+	for _, c := range changes {
+		if in.changes == nil {
+			in.changes = map[uint32]Change{}
+		}
+		in.changes[c.Slot.Number] = c
+	}
+	wake(in.kick)
+}
+
+func (in *inbox) take() (*metadata.Image, *metadata.Loglet, map[uint32]Change) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	changes := in.changes
+	in.changes = nil
+	return in.img, in.loglet, changes
+}
+
+func (in *inbox) newest() (*metadata.Image, *metadata.Loglet) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.img, in.loglet
+}
+
+func newMember(s *shared, l *metadata.Loglet, p *process) *member {
+	m := &member{
+		shared: s, id: l.ID, log: s.log.With("loglet", uint64(l.ID), "backend", l.Backend),
+		poke: make(chan struct{}, 1), roster: newRoster(&s.cfg, l), machine: newMachine(), view: View{Leader: metadata.NoLeader},
+		outbox: newOutbox(),
+	}
+	self, _ := l.Member(s.cfg.BrokerID)
+	m.former = self.ReplicaID != s.cfg.ReplicaID
+	m.inbox.kick = make(chan struct{}, 1)
+	m.feed = feed{process: p, loglet: m.inbox.newest, log: m.log, out: make(chan delivery)}
+	m.checkpoints = checkpoints{group: l.ID, log: m.log, kick: make(chan struct{}, 1), progress: func() { wake(m.poke) }}
+	return m
+}
+
+// run works until ctx ends. The inbox must hold the first image.
+func (m *member) run(ctx context.Context) {
+	var helpers sync.WaitGroup
+	defer helpers.Wait()
+	defer m.endTerm()
+	failed := make(chan error, 1)
+	if m.takeImage(); m.rolledBack() {
+		m.fail(errors.New("its data directory is an older copy"))
+	} else {
+		helpers.Go(func() { m.feed.run(ctx) })
+	}
+	helpers.Go(func() { m.outbox.toProcess.run(ctx, maxRescue) })
+	helpers.Go(func() { failed <- m.checkpoints.run(ctx) })
+	for _, e := range []*caller{m.outbox.toLeader, m.outbox.toController, m.outbox.toBackend} {
+		helpers.Go(func() { e.run(ctx, m.cfg.silentAfter()) })
+	}
+	tick := time.NewTicker(m.cfg.ReportInterval)
+	defer tick.Stop()
+	for review := true; ; {
+		lead, changed := m.leadership()
+		review = m.applyPending() || review
+		review = m.follow(ctx, lead) || review
+		m.lead(lead, review, time.Now())
+		deliveries := m.feed.out
+		if m.broken != nil || m.pending.snapshot != nil || len(m.pending.entries) > 0 {
+			deliveries = nil
+		}
+		review = true
+		select {
+		case <-ctx.Done():
+			return
+		case d := <-deliveries:
+			m.take(d)
+			review = len(d.entries) == 0
+		case <-m.inbox.kick:
+			m.takeImage()
+		case err := <-failed:
+			m.fail(err)
+		case <-changed:
+		case <-m.poke:
+		case <-tick.C:
+			m.outbox.due = true
+		}
+	}
+}
+
+// rolledBack reports whether the group may have forgotten votes and entries. It must then stay closed.
+func (m *member) rolledBack() bool {
+	return slices.ContainsFunc(byNumber(m.machine.slots), func(s *slot) bool { return s.Partition.Copy().Doubt == election.RolledBack })
+}
+
+func (m *member) leadership() (consensus.Leadership, <-chan struct{}) {
+	if m.backend == nil {
+		return consensus.Leadership{}, nil
+	}
+	return m.backend.LeaderFor(m.id)
+}
+
+// fail stops applying permanently. The leader hears of it and ends the loglet.
+func (m *member) fail(err error) {
+	if err != nil && m.broken == nil {
+		m.broken, m.pending = err, delivery{}
+		m.log.Error("cannot apply a loglet; this broker stays out of it", "error", err)
+	}
+}
+
+func (m *member) takeImage() {
+	var changes map[uint32]Change
+	m.img, m.loglet, changes = m.inbox.take()
+	m.machine.known = m.loglet.Slots
+	m.roster.see(m.img, m.loglet)
+	for _, number := range slices.Sorted(maps.Keys(changes)) {
+		added, err := m.machine.change(changes[number])
+		if m.fail(err); added != nil && m.broken == nil {
+			m.show(added)
+		}
+	}
+	m.label()
+}
+
+func (m *member) take(d delivery) {
+	if m.pending = d; d.backend != nil {
+		m.backend = d.backend
+		m.checkpoints.use(d.backend)
+		m.label()
+	}
+	m.fail(d.err)
+}
+
+// applyPending applies as much of the last delivery as the image allows. It reports whether a partition was sealed
+// or found lacking.
+func (m *member) applyPending() (closed bool) {
+	var err error
+	if snap := m.pending.snapshot; snap != nil {
+		if err = m.machine.restore(*snap); err == nil {
+			m.pending.snapshot = nil
+			m.checkpoints.restored(snap.position)
+			m.view.Terms = -1 // seals may have been skipped, so follow shows every slot
+		}
+	}
+	for len(m.pending.entries) > 0 && err == nil {
+		if err = m.machine.apply(m.pending.entries[0]); err == nil {
+			m.pending.entries = m.pending.entries[1:]
+		}
+	}
+	if len(m.pending.entries) == 0 {
+		m.pending.entries = nil
+	}
+	if !errors.Is(err, errEarly) {
+		m.fail(err)
+	}
+	got := m.machine.effects
+	m.machine.effects = effects{}
+	for _, s := range got.closed {
+		m.show(s)
+	}
+	for _, c := range got.checkpoints {
+		m.checkpoints.add(c, time.Now())
+	}
+	m.roster.advance(m.machine.position)
+	return len(got.closed) > 0
+}
+
+// follow begins and ends terms, and shows the partitions who leads. It reports whether that has changed.
+func (m *member) follow(ctx context.Context, lead consensus.Leadership) (changed bool) {
+	gate := m.machine.gate
+	if m.term != nil && (m.broken != nil || max(lead.Term, gate.Term) > m.term.pipeline.term) {
+		m.endTerm()
+	}
+	view := View{Terms: m.machine.terms, Leader: metadata.NoLeader}
+	switch {
+	case m.broken != nil || lead.Term != gate.Term || view.Terms > m.loglet.Terms+metadata.MaxUnrecordedTerms:
+	case lead.Leader != m.cfg.ReplicaID:
+		view.Leader = m.brokerOf(lead.Leader)
+	case lead.Role == consensus.LeaderReady && m.machine.index >= lead.ReadyIndex:
+		if m.term == nil {
+			m.beginTerm(ctx)
+		}
+		view.Leader, view.Pipeline = m.cfg.BrokerID, m.term.pipeline
+	}
+	if view == m.view {
+		return false
+	}
+	m.view, m.outbox.due = view, true
+	if m.term != nil {
+		m.term.pipeline.suspend(view.Pipeline == nil)
+	}
+	for _, s := range byNumber(m.machine.slots) {
+		m.show(s)
+	}
+	return true
+}
+
+// show tells a partition who leads. Its leader epoch stands still from its seal on, so that the controller knows the
+// last one.
+func (m *member) show(s *slot) {
+	view := m.view
+	if s.sealed != 0 {
+		if view.Pipeline = nil; view.Terms != s.sealedTerms {
+			view = View{Terms: s.sealedTerms, Leader: metadata.NoLeader}
+		}
+	}
+	if s.lacking {
+		view.Leader, view.Pipeline = metadata.NoLeader, nil
+	}
+	s.Partition.Show(view)
+}
+
+func (m *member) brokerOf(replica uint64) int32 {
+	for _, other := range m.loglet.Members {
+		if other.ReplicaID == replica {
+			return other.BrokerID
+		}
+	}
+	return metadata.NoLeader
+}

@@ -1,0 +1,159 @@
+package loglet
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// maxRescue bounds the wait for a backend to stop, and for the partitions to be synced afterwards.
+const maxRescue = time.Minute
+
+// A spell is a time during which a member has no leader. The member then prepares for an unclean election.
+type spell struct {
+	began    time.Time
+	heard    atomic.Bool // by a controller; without one there can be no election
+	searched atomic.Bool // the backend's log has been read, as far as that is possible
+	complete atomic.Bool // and the partitions have all of its records
+}
+
+// reviewSpell begins or ends a spell. It returns the spell once that is longer than an ordinary election. A leader that
+// is not in the metadata lacks a partition, and may be of no use to a member that lacks one too.
+func (m *member) reviewSpell(now time.Time) *spell {
+	switch {
+	case m.view.Leader != metadata.NoLeader && (m.machine.lack == nil || m.loglet.Leader != metadata.NoLeader):
+		m.spell = nil
+	case m.spell == nil:
+		m.spell = &spell{began: now}
+	case now.Sub(m.spell.began) >= 2*m.cfg.ReportInterval:
+		return m.spell
+	}
+	return nil
+}
+
+// describeOrphan adds what an unclean election needs to s.
+func (m *member) describeOrphan(s *Standing, now time.Time) {
+	s.Unread = m.view.Leader == metadata.NoLeader && !m.spell.searched.Load() // first, because the search extends the copies
+	s.Records, s.Abandoned = m.machine.records(), now.Sub(m.spell.began) > m.cfg.MaxLagTime
+	for _, slot := range byNumber(m.machine.slots) {
+		s.Copies = append(s.Copies, SlotCopy{slot.Slot.Number, slot.Partition.Copy()})
+	}
+}
+
+// rescue does what a member without a leader can do alone. Both steps may restart the backend, which costs an election
+// in its other loglets, so they wait until they are likely to be needed.
+func (m *member) rescue(now time.Time) {
+	spell, backend, applied := m.spell, m.backend, m.machine.index
+	live := slices.DeleteFunc(m.loglet.Brokers(), func(id int32) bool { return !up(m.img, id) || !m.img.HasDisk(m.loglet, id) })
+	hopeless := slices.Contains(live, m.cfg.BrokerID) && len(live) < metadata.Majority(len(m.loglet.Members))
+	switch {
+	case m.broken == nil && m.feed.misdirected():
+		m.outbox.toProcess.post(func(ctx context.Context) {
+			if m.feed.misdirected() {
+				m.log.Info("restarting the backend with the members' new addresses")
+				m.feed.process.whileStopped(ctx, func() {})
+			}
+		})
+	case m.loglet.Leader != metadata.NoLeader: // there will be no unclean election, and the log may grow
+		spell.searched.Store(false)
+		spell.complete.Store(false)
+	case !spell.searched.Load():
+		mayStop := spell.heard.Load() && (hopeless || now.Sub(spell.began) > m.cfg.behindAfter()/2)
+		var slots []Change
+		for _, s := range byNumber(m.machine.slots) {
+			slots = append(slots, s.Change)
+		}
+		m.outbox.toProcess.post(func(ctx context.Context) {
+			switch {
+			case spell.searched.Load():
+				return
+			case len(slots) == 0 || m.endsAt(ctx, backend, applied):
+				spell.complete.Store(true)
+			case !mayStop || !m.search(ctx, spell, slots):
+				return
+			}
+			spell.searched.Store(true)
+		})
+	}
+}
+
+// endsAt reports whether the backend, which may be nil, is known to have no entry after index.
+func (m *member) endsAt(ctx context.Context, backend Backend, index uint64) bool {
+	if backend == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.silentAfter())
+	defer cancel()
+	status, err := backend.Status(ctx, m.id)
+	return err == nil && status.LastIndex == index
+}
+
+// search copies the records in the backend's log to the partitions. If the loglet finds a leader after all, they are
+// treated like a deposed leader's appends. It returns false if it has to be repeated.
+func (m *member) search(ctx context.Context, spell *spell, slots []Change) bool {
+	open := m.node.Salvager(m.feed.process.name)
+	if open == nil {
+		return true
+	}
+	var err error
+	if !m.feed.process.whileStopped(ctx, func() { err = salvageInto(slots, open, m.id) }) {
+		return false
+	}
+	for _, s := range slots {
+		err = errors.Join(err, s.Partition.Sync(ctx, s.Partition.Copy().End))
+	}
+	if spell.complete.Store(err == nil); err != nil && ctx.Err() == nil {
+		m.log.Warn("cannot read the log of a loglet without a leader; an unclean election would go by the partitions alone", "error", err)
+	}
+	return true
+}
+
+func salvageInto(slots []Change, open Salvager, g consensus.GroupID) error {
+	partitions := map[uint32]Partition{}
+	for _, s := range slots {
+		partitions[s.Slot.Number] = s.Partition
+	}
+	var misfit error
+	err := open(g, func(slot uint32, batches []byte) error {
+		if p := partitions[slot]; p != nil {
+			if err := p.Salvage(batches); err != nil { // the other partitions may still fit
+				misfit = err
+				delete(partitions, slot)
+			}
+		}
+		return nil
+	})
+	return errors.Join(err, misfit)
+}
+
+// runFormer replaces run for a broker that has lost its seat, but perhaps not its partitions. It touches neither them
+// nor the backend, and only offers them to an unclean election.
+func (m *member) runFormer(ctx context.Context) {
+	partitions := map[uint32]Partition{}
+	for ; ctx.Err() == nil; rest(ctx, m.cfg.ReportInterval, nil) {
+		_, l, changes := m.inbox.take()
+		for number, c := range changes {
+			if partitions[number] = c.Partition; c.Partition == nil {
+				delete(partitions, number)
+			}
+		}
+		if l.Leader != metadata.NoLeader {
+			continue
+		}
+		s := Standing{Loglet: m.id}
+		for _, number := range slices.Sorted(maps.Keys(partitions)) {
+			s.Copies = append(s.Copies, SlotCopy{number, partitions[number].Copy()})
+		}
+		limited, cancel := context.WithTimeout(ctx, m.cfg.silentAfter())
+		if err := m.report(limited, Report{Standing: &s}); err != nil {
+			m.log.Debug("cannot report a loglet to the controller", "error", err)
+		}
+		cancel()
+	}
+}

@@ -1,0 +1,244 @@
+package loglet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// maxHandOvers is how often a leader tries to hand over to the preferred leader before it stays.
+const maxHandOvers = 3
+
+// outbox holds a member's calls to its leader, the controller and the backend, and what decides when they are due.
+type outbox struct {
+	toLeader, toController, toBackend, toProcess *caller
+
+	due        bool      // a report is due even if nothing has been synced
+	synced     uint64    // in the last report
+	applied    uint64    // at the last review
+	stuck      time.Time // since when the backend's leader has been this member, unready and not applying
+	hidden     time.Time // since when this member has led while clients are not told of its broker
+	handedOver time.Time // when the last hand-over began
+	refusals   *atomic.Int32
+}
+
+func newOutbox() outbox {
+	return outbox{toLeader: newCaller(), toController: newCaller(), toBackend: newCaller(), toProcess: newCaller(), refusals: new(atomic.Int32)}
+}
+
+// since returns for how long a condition has held, and keeps its start in began.
+func since(began *time.Time, holds bool, now time.Time) time.Duration {
+	if !holds {
+		*began = time.Time{}
+		return 0
+	}
+	if began.IsZero() {
+		*began = now
+	}
+	return now.Sub(*began)
+}
+
+// review tells the leader, the controller and the backend what they need to know. Nothing is lost with a message,
+// because the next review says it again.
+func (m *member) review(lead consensus.Leadership, now time.Time) {
+	backlog := m.checkpoints.backlog()
+	progress := m.progress(backlog.synced)
+	due := m.outbox.due || backlog.synced != m.outbox.synced
+	m.outbox.due, m.outbox.synced = false, backlog.synced
+	orphaned := m.reviewSpell(now) != nil
+	var inSync []int32
+	switch {
+	case m.view.Pipeline != nil:
+		inSync = m.reviewAsLeader(progress, backlog, orphaned, now)
+	case due:
+		m.reportProgress(progress)
+		if orphaned {
+			s := Standing{Loglet: m.id, Terms: m.machine.terms}
+			m.describeOrphan(&s, now)
+			m.tellController(s)
+		}
+		if orphaned && m.view.Leader == metadata.NoLeader {
+			m.rescue(now)
+		}
+	}
+	m.handOver(lead, inSync, now)
+	status := Status{
+		ID: m.id, Backend: m.loglet.Backend, Leader: m.view.Leader, Terms: m.machine.terms, Partitions: len(m.machine.slots),
+		Applied: m.machine.index, AppliedBytes: m.machine.bytes, RetainedBytes: m.machine.bytes - backlog.saved.bytes, Broken: progress.Broken,
+	}
+	m.status.Store(&status)
+}
+
+func (m *member) progress(synced uint64) Progress {
+	p := Progress{
+		Loglet: m.id, Broker: m.cfg.BrokerID, Replica: m.cfg.ReplicaID, Epoch: m.brokerEpoch(),
+		Applied: m.machine.index, Bytes: m.machine.bytes, Synced: synced,
+	}
+	if m.broken != nil {
+		p.Broken = m.broken.Error()
+	} else if m.machine.lack != nil {
+		p.Broken, p.Lacks = m.machine.lack.Error(), m.machine.lacks()
+	}
+	return p
+}
+
+// reportProgress sends a follower's progress, and learns what is stable.
+func (m *member) reportProgress(progress Progress) {
+	leader := m.view.Leader
+	if leader == metadata.NoLeader {
+		leader = m.loglet.Leader
+	}
+	if leader == metadata.NoLeader || leader == m.cfg.BrokerID || m.backend == nil && m.broken == nil {
+		return
+	}
+	if !up(m.img, leader) {
+		progress.Fenced = m.img.Index
+	}
+	m.outbox.toLeader.post(func(ctx context.Context) {
+		var o Outlook
+		if _, err := m.peers.Call(ctx, leader, progressLane, ProgressCall, progress, &o); err != nil {
+			m.log.Debug("cannot report to a loglet's leader", "leader", leader, "error", err)
+			return
+		}
+		m.outlook.Store(&o)
+		m.checkpoints.stabilize(o.Stable)
+	})
+}
+
+// reviewAsLeader tells the controller whatever the image lacks. It returns the members in sync.
+func (m *member) reviewAsLeader(own Progress, backlog backlog, orphaned bool, now time.Time) (inSync []int32) {
+	m.roster.hear(own, now)
+	o := m.roster.outlook(now)
+	m.outlook.Store(&o)
+	m.checkpoints.stabilize(o.Stable)
+	for _, lag := range o.Members {
+		if lag.InSync && up(m.img, lag.Broker) {
+			inSync = append(inSync, lag.Broker)
+		}
+	}
+	unsavedBytes, unsavedFor := m.machine.bytes-backlog.saved.bytes, time.Duration(0)
+	if !backlog.since.IsZero() {
+		unsavedFor = min(now.Sub(backlog.since), now.Sub(m.term.began))
+	}
+	// The loglet cannot end while there is no controller, and the backend's log must stay bounded.
+	m.term.pipeline.block(unsavedBytes/2 > m.cfg.MaxLagBytes)
+
+	l := m.loglet
+	s := Standing{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync}
+	s.Epochs = m.roster.epochs() // first: a member may restart in between
+	s.Sealed = m.sealed(now)
+	if orphaned {
+		m.describeOrphan(&s, now)
+	}
+	s.Stays = l.Returning && m.outbox.refusals.Load() >= maxHandOvers
+	if l.Ending == "" {
+		s.Ending = m.roster.whyEnd(o, unsavedBytes, unsavedFor)
+	}
+	if l.Terms != s.Terms || l.Leader != m.cfg.BrokerID || !slices.Equal(l.InSync, inSync) || s.Stays || s.Ending != "" || len(s.Sealed) > 0 {
+		m.tellController(s)
+	}
+	return inSync
+}
+
+// sealed returns the partitions that may return to in-sync replicas. It waits briefly for members beyond the majority,
+// which would otherwise have to rejoin the ISR.
+func (m *member) sealed(now time.Time) (sealed []Sealed) {
+	for _, s := range byNumber(m.machine.leaving) {
+		if s.sealed == 0 || len(sealed) == MaxReported {
+			continue
+		}
+		holders, enough, all := m.roster.holders(s.Slot.Number, s.sealed, now)
+		if enough && (all || now.Sub(m.term.sealing[s.Slot.Number]) >= m.cfg.ReportInterval) {
+			sealed = append(sealed, Sealed{Topic: s.Topic, Partition: s.Index, Slot: s.Slot.Number, Holders: holders})
+		}
+	}
+	return sealed
+}
+
+func (m *member) tellController(s Standing) {
+	spell := m.spell
+	m.outbox.toController.post(func(ctx context.Context) {
+		if err := m.report(ctx, Report{Standing: &s}); err != nil {
+			m.log.Debug("cannot report a loglet to the controller", "error", err)
+		} else if spell != nil {
+			spell.heard.Store(true)
+		}
+	})
+}
+
+// handOver gives up the leadership if another member should have it.
+func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Time) {
+	named := lead.Leader == m.cfg.ReplicaID && len(m.loglet.Members) > 1
+	stuck := since(&m.outbox.stuck, named && m.view.Pipeline == nil && m.machine.index == m.outbox.applied, now)
+	m.outbox.applied = m.machine.index
+	unlisted := !up(m.img, m.cfg.BrokerID) || m.roster.fencedAfter(m.img.Index)
+	hidden := since(&m.outbox.hidden, named && unlisted && !leaving(m.img, m.cfg.BrokerID), now)
+	if !m.loglet.Returning || !named {
+		m.outbox.refusals.Store(0)
+	}
+	if !named || now.Sub(m.outbox.handedOver) < m.cfg.ReportInterval {
+		return
+	}
+	preferred := m.loglet.Members[0]
+	others := slices.DeleteFunc(slices.Clone(inSync), func(id int32) bool { return id == m.cfg.BrokerID })
+	successor, resigns := m.takeResignation(others)
+	to, why := consensus.NoLeader, "" // without a successor, the loglet is blocked while this member leads
+	switch {
+	case m.broken != nil || stuck > m.cfg.silentAfter():
+		why = "this broker cannot apply the log"
+	case m.view.Pipeline == nil:
+		return
+	case m.view.Pipeline.stalled(now) > m.cfg.behindAfter():
+		why = "proposals are not committed"
+	case resigns:
+		to, why = successor.ReplicaID, "a partition is damaged on this broker"
+	case m.loglet.Returning && slices.Contains(others, preferred.BrokerID):
+		to, why = preferred.ReplicaID, "it is the preferred leader"
+	case len(others) > 0 && m.machine.lack != nil:
+		other, _ := m.loglet.Member(others[0])
+		to, why = other.ReplicaID, "this broker lacks a partition"
+	case len(others) > 0 && unlisted:
+		other, _ := m.loglet.Member(others[0])
+		to, why = other.ReplicaID, "clients cannot find this broker"
+	default:
+		return
+	}
+	m.outbox.handedOver = now
+	backend, refusals := m.backend, m.outbox.refusals
+	// A restart is the only way to end the leadership of a backend that cannot transfer it. That costs an election in
+	// every loglet that it leads, so a broker that is about to be listed again, or to stop, does without.
+	blocking := to == consensus.NoLeader || hidden > m.cfg.silentAfter()
+	m.outbox.toBackend.post(func(ctx context.Context) {
+		switch err := backend.TransferLeadership(ctx, m.id, to); {
+		case err == nil:
+			m.log.Info("handed over a loglet", "replica", to, "reason", why)
+		case errors.Is(err, consensus.ErrUnsupported) && blocking:
+			m.feed.process.restart(fmt.Errorf("it cannot hand over loglet %d, although %s", m.id, why))
+		case errors.Is(err, consensus.ErrUnsupported):
+			if refusals.Swap(maxHandOvers) < maxHandOvers {
+				wake(m.poke)
+			}
+		default:
+			refusals.Add(1)
+			m.log.Debug("cannot hand over a loglet", "replica", to, "reason", why, "error", err)
+		}
+	})
+}
+
+// up reports whether clients are told of a broker.
+func up(img *metadata.Image, id int32) bool {
+	b, ok := img.Broker(id)
+	return ok && !b.Fenced && !b.InControlledShutdown
+}
+
+// leaving reports whether a broker has begun a controlled shutdown.
+func leaving(img *metadata.Image, id int32) bool {
+	b, ok := img.Broker(id)
+	return ok && b.InControlledShutdown
+}

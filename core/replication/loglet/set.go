@@ -1,0 +1,164 @@
+package loglet
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// shared is what all parts of a Set share. It never changes.
+type shared struct {
+	cfg         Config
+	node        Node
+	peers       Peers
+	controller  Controller
+	brokerEpoch func() int64
+	log         *slog.Logger
+}
+
+func (s *shared) report(ctx context.Context, r Report) error {
+	r.Broker, r.BrokerEpoch = s.cfg.BrokerID, s.brokerEpoch()
+	return s.controller.ReportLoglets(ctx, r)
+}
+
+// A Set is this broker's members of loglets, and the backends that they need.
+type Set struct {
+	shared
+	offers offers
+	kick   chan struct{} // members has changed
+
+	// Update replaces these, one call at a time.
+	state atomic.Pointer[setState]
+
+	mu        sync.Mutex
+	processes map[string]*process
+}
+
+// setState is the newest image, and the members that it calls for.
+type setState struct {
+	img     *metadata.Image // nil before the first
+	members map[consensus.GroupID]*member
+	unborn  consensus.GroupID // the next loglet in the first image
+}
+
+// NewSet returns a set without members; it starts nothing. cfg must be valid. brokerEpoch returns the epoch of this
+// broker's registration.
+func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpoch func() int64, log *slog.Logger) *Set {
+	s := &Set{
+		shared:    shared{cfg, node, peers, controller, brokerEpoch, log.With("component", "loglet")},
+		kick:      make(chan struct{}, 1),
+		processes: map[string]*process{},
+	}
+	s.state.Store(&setState{})
+	s.offers = offers{
+		shared: &s.shared, image: func() *metadata.Image { return s.state.Load().img },
+		kick: make(chan struct{}, 1), troubles: map[string]trouble{},
+	}
+	return s
+}
+
+// Update passes on an image, and the slots on this broker that differ from the last one. Call it for every image from
+// this process's registration on, one call at a time. It does not block.
+func (s *Set) Update(img *metadata.Image, changes []Change) {
+	old := s.state.Load()
+	byLoglet := map[consensus.GroupID][]Change{}
+	for _, c := range changes {
+		byLoglet[c.Slot.Loglet] = append(byLoglet[c.Slot.Loglet], c)
+	}
+	next := &setState{img: img, unborn: cmp.Or(old.unborn, img.NextLoglet()), members: map[consensus.GroupID]*member{}}
+	for l := range img.Loglets() {
+		if _, ok := l.Member(s.cfg.BrokerID); !ok {
+			continue
+		}
+		m := old.members[l.ID]
+		if m == nil {
+			m = newMember(&s.shared, l, s.process(l.Backend))
+		}
+		m.inbox.post(img, l, byLoglet[l.ID])
+		next.members[l.ID] = m
+	}
+	s.state.Store(next)
+	if old.img == nil || !maps.Equal(old.members, next.members) {
+		wake(s.kick)
+	}
+	if old.img == nil || old.img.FeatureLevel != img.FeatureLevel || !slices.Equal(old.img.Offers(s.cfg.BrokerID), img.Offers(s.cfg.BrokerID)) {
+		wake(s.offers.kick)
+	}
+}
+
+// process returns a backend's process, which may not be running.
+func (s *Set) process(backend string) *process {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.processes[backend] == nil {
+		s.processes[backend] = &process{
+			name: backend, node: s.node, log: s.log.With("backend", backend), removed: make(chan struct{}, 1), errands: make(chan func()),
+			trouble: func(err error) { s.offers.note(backend, err) },
+		}
+	}
+	return s.processes[backend]
+}
+
+// Run runs the members and their backends until ctx ends, and returns when all have stopped.
+func (s *Set) Run(ctx context.Context) error {
+	var offering sync.WaitGroup
+	defer offering.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	offering.Go(func() { s.offers.run(ctx) })
+	running := newSupervisor(s)
+	defer running.stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.kick:
+			if err := running.match(ctx, s.state.Load()); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// Flush proposes whatever Pipeline.Append has deferred.
+func (s *Set) Flush() {
+	for _, m := range s.state.Load().members {
+		if p := m.pipeline.Load(); p != nil {
+			p.flush()
+		}
+	}
+}
+
+// Join asks the controller to let partitions join their loglets.
+func (s *Set) Join(ctx context.Context, joins []Join) error {
+	return s.report(ctx, Report{Joins: joins})
+}
+
+// Hear answers ProgressCall.
+func (s *Set) Hear(_ context.Context, p Progress) (Outlook, error) {
+	m, now := s.state.Load().members[p.Loglet], time.Now()
+	if m == nil || m.pipeline.Load() == nil || p.Broker == s.cfg.BrokerID || !m.roster.hear(p, now) {
+		return Outlook{}, protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d does not lead loglet %d, or broker %d is not a member", s.cfg.BrokerID, p.Loglet, p.Broker)
+	}
+	wake(m.poke)
+	return m.roster.outlook(now), nil
+}
+
+// SyncedByAll reports whether every member on a live broker has synced up to an index of a loglet that this broker leads.
+func (s *Set) SyncedByAll(id consensus.GroupID, index uint64) bool {
+	state := s.state.Load()
+	m := state.members[id]
+	return m != nil && m.roster.syncedBy(index, func(broker int32) bool {
+		b, ok := state.img.Broker(broker)
+		return ok && !b.Fenced
+	})
+}

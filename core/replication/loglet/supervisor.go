@@ -1,0 +1,157 @@
+package loglet
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// supervisor starts and stops members and backends to match the image. The goroutine in Set.Run owns it.
+type supervisor struct {
+	set       *Set
+	members   map[consensus.GroupID]*task
+	processes map[string]*task
+	// matched is the last state whose departed members have all stopped.
+	matched atomic.Pointer[setState]
+	// drained holds the groups whose members, when they stopped, had left no record in the backend's log alone.
+	drained sync.Map
+}
+
+// A task is a goroutine that can be stopped.
+type task struct {
+	cancel context.CancelFunc
+	done   sync.WaitGroup
+}
+
+func start(ctx context.Context, run func(context.Context)) *task {
+	t := &task{}
+	ctx, t.cancel = context.WithCancel(ctx)
+	t.done.Go(func() { run(ctx) })
+	return t
+}
+
+func (t *task) stop() {
+	t.cancel()
+	t.done.Wait()
+}
+
+func newSupervisor(set *Set) *supervisor {
+	return &supervisor{set: set, members: map[consensus.GroupID]*task{}, processes: map[string]*task{}}
+}
+
+func (s *supervisor) match(ctx context.Context, state *setState) error {
+	last := s.matched.Load()
+	if last == nil {
+		if err := s.setAsideUnborn(state.unborn); err != nil {
+			return err
+		}
+	}
+	for id, t := range s.members {
+		if state.members[id] == nil {
+			t.stop()
+			delete(s.members, id)
+			if spell := last.members[id].spell; spell != nil && spell.complete.Load() {
+				s.drained.Store(id, true)
+			}
+		}
+	}
+	s.matched.Store(state)
+	needed := map[string]bool{}
+	for _, id := range slices.Sorted(maps.Keys(state.members)) {
+		m := state.members[id]
+		if m.former {
+			if s.members[id] == nil {
+				s.members[id] = start(ctx, m.runFormer)
+			}
+			continue
+		}
+		p := m.feed.process
+		if needed[p.name] = true; s.processes[p.name] == nil {
+			p.spent = s.spent
+			s.processes[p.name] = start(ctx, p.run)
+		}
+		if wake(p.removed); s.members[id] == nil {
+			s.members[id] = start(ctx, m.run)
+		}
+	}
+	for name, t := range s.processes {
+		if !needed[name] {
+			t.stop()
+			delete(s.processes, name)
+		}
+	}
+	for _, name := range s.stored() {
+		if needed[name] {
+			continue
+		}
+		if err := s.clearAway(name, state.img); err != nil { // it only takes up space
+			s.set.log.Warn("cannot remove the data of a backend that no longer carries topics", "backend", name, "error", err)
+		}
+	}
+	if len(needed) == 0 {
+		s.drained.Clear()
+	}
+	return nil
+}
+
+func (s *supervisor) stored() []string {
+	stored, err := s.set.node.Stored()
+	if err != nil {
+		s.set.log.Warn("cannot list the backends that carry topics", "error", err)
+	}
+	return stored
+}
+
+// setAsideUnborn sets aside the directories that hold a group which the metadata has yet to create. The metadata has
+// gone back, and will give that id to another loglet.
+func (s *supervisor) setAsideUnborn(unborn consensus.GroupID) error {
+	for _, name := range s.stored() {
+		groups, err := s.set.node.Groups(name)
+		if err != nil {
+			return fmt.Errorf("list the loglets of %s: %w", name, err)
+		}
+		if slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.ID >= unborn }) {
+			s.set.log.Warn("setting aside a backend's logs for topics, which are newer than the metadata", "backend", name)
+			if err := s.set.node.SetAside(name); err != nil {
+				return fmt.Errorf("set aside the loglets of %s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// spent reports whether a group's member has stopped, and its log is known to be of no further use.
+func (s *supervisor) spent(g StoredGroup) bool {
+	img := s.matched.Load().img
+	_, drained := s.drained.Load(g.ID)
+	return g.removed(img) && (drained || g.released(img))
+}
+
+// clearAway takes the directory of a stopped backend out of use, once all its loglets have been removed.
+func (s *supervisor) clearAway(name string, img *metadata.Image) error {
+	groups, err := s.set.node.Groups(name)
+	switch {
+	case err != nil || slices.ContainsFunc(groups, func(g StoredGroup) bool { return !g.removed(img) }):
+		return err
+	case slices.ContainsFunc(groups, func(g StoredGroup) bool { return !s.spent(g) }):
+		s.set.log.Warn("setting aside a backend's logs for topics, because partitions have left them without a seal", "backend", name)
+		return s.set.node.SetAside(name)
+	}
+	return s.set.node.Discard(name)
+}
+
+// stop waits for everything; the context of match has ended.
+func (s *supervisor) stop() {
+	for _, t := range s.members {
+		t.stop()
+	}
+	for _, t := range s.processes {
+		t.stop()
+	}
+}

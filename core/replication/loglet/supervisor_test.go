@@ -1,0 +1,58 @@
+package loglet
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// shelf is a Node with one stored group, and notes what becomes of it.
+type shelf struct {
+	Node
+	group StoredGroup
+	fate  string
+}
+
+func (s *shelf) Stored() ([]string, error) {
+	if s.fate != "kept" {
+		return nil, nil
+	}
+	return []string{"raft"}, nil
+}
+
+func (s *shelf) Groups(string) ([]StoredGroup, error) { return []StoredGroup{s.group}, nil }
+func (s *shelf) Discard(string) error                 { s.fate = "discarded"; return nil }
+func (s *shelf) SetAside(string) error                { s.fate = "set aside"; return nil }
+
+func TestGroupIsDestroyedOnlyOnARecordedDecision(t *testing.T) {
+	id := metadata.UUID{1}
+	removed, topic := metadata.LogletIDRecord{Next: 3}, metadata.TopicRecord{Name: "orders", ID: id}
+	at := func(epoch, unclean int32) metadata.Record {
+		return metadata.PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LeaderEpoch: epoch, UncleanEpoch: unclean}
+	}
+	exists := metadata.LogletRecord{Loglet: metadata.Loglet{ID: 2, Backend: "raft", Leader: metadata.NoLeader, Members: []consensus.Member{{BrokerID: 2}}}}
+	for name, tt := range map[string]struct {
+		records []metadata.Record
+		want    string
+	}{
+		"sealed":                     {[]metadata.Record{removed, topic, at(8, 3)}, "discarded"},
+		"deleted":                    {[]metadata.Record{removed, topic, at(7, 0), metadata.RemoveTopicRecord{ID: id}}, "discarded"},
+		"not removed yet":            {[]metadata.Record{exists, topic, at(8, 0)}, "kept"},
+		"after an unclean election":  {[]metadata.Record{removed, topic, at(1008, 1008)}, "set aside"},
+		"the metadata has gone back": {[]metadata.Record{topic, at(8, 0)}, "set aside"},
+		"and has used the id again":  {[]metadata.Record{removed}, "set aside"},
+	} {
+		d := metadata.NewDelta(metadata.Empty())
+		if err := d.ReplayAll(tt.records); err != nil {
+			t.Fatal(name, err)
+		}
+		node := &shelf{group: StoredGroup{ID: 2, Labels: []Label{{Slot: 1, Topic: id, Epoch: 7}}}, fate: "kept"}
+		set := NewSet(DefaultConfig(), node, nil, nil, nil, slog.New(slog.DiscardHandler))
+		set.Update(d.Snapshot(), nil)
+		if err := newSupervisor(set).match(t.Context(), set.state.Load()); err != nil || node.fate != tt.want {
+			t.Errorf("%s: %s with error %v, want %s", name, node.fate, err, tt.want)
+		}
+	}
+}

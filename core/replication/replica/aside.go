@@ -1,0 +1,31 @@
+package replica
+
+import "github.com/quorate/quorate/core/storage/aside"
+
+// Aside returns what this broker has set aside. Remove entries with RemoveAside.
+func (m *Manager) Aside() *aside.Store { return m.aside }
+
+// RemoveAside permanently deletes an entry.
+func (m *Manager) RemoveAside(name string) error {
+	m.take() // an image may be about to use the entry, or its name
+	erase, err := m.aside.Detach(name)
+	m.give()
+	if err != nil {
+		return err
+	}
+	return erase()
+}
+
+func (r *localReplica) origin() aside.Origin {
+	return aside.Origin{Topic: r.topic, TopicID: r.key.topic, Partition: r.key.partition}
+}
+
+// setAside durably copies the records from offset from up to end. After an error, which is no disk failure, they must
+// stay in the log. It may take long, so the caller should not hold mu.
+func (r *localReplica) setAside(from, end int64, reason string) error {
+	if err := r.m.files.Flush(); err != nil { // a damaged range is copied from the files
+		return err
+	}
+	_, err := r.m.aside.SaveRange(r.origin(), r.log, from, end, reason)
+	return err
+}

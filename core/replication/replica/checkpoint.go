@@ -1,0 +1,216 @@
+package replica
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/log/inspect"
+)
+
+// checkpointFile holds the high watermarks: a line with the version, a line with the number of
+// entries, a line "topic partition offset topic-id" per entry, and "crc" with the CRC-32C of the rest.
+// Version 1 lacks the checksum. Version 0, which is Kafka's, also lacks the IDs.
+//
+// A value that is too low is harmless. A value that is too high would make a leader serve uncommitted
+// records and a follower refuse to truncate them, so a file with a bad checksum is rejected.
+const checkpointFile = "replication-offset-checkpoint"
+
+const checkpointVersion = 2
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// checkpointKey identifies a partition. It includes the topic ID so that a recreated topic does not
+// inherit the old high watermark. The ID is zero in version 0.
+type checkpointKey struct {
+	topic     string
+	partition int32
+	id        metadata.UUID
+}
+
+// highWatermarkOf returns the checkpointed high watermark of a partition, or 0 if there is none.
+func highWatermarkOf(marks map[checkpointKey]int64, p *Partition) int64 {
+	if mark, ok := marks[checkpointKey{p.topic, p.key.partition, p.key.topic}]; ok {
+		return mark
+	}
+	return marks[checkpointKey{topic: p.topic, partition: p.key.partition}]
+}
+
+// checkpoint writes the high watermarks of all partitions if any has changed, so an idle broker leaves
+// the disk alone.
+func (m *Manager) checkpoint() error {
+	m.checkpointing.Lock()
+	defer m.checkpointing.Unlock()
+	opened := m.opened.Load() // until then, the file is the record of which directories are ours
+	covered := m.newcomers.size()
+	parts := *m.partitions.Load()
+	if !opened {
+		return nil
+	}
+	if m.checkpointed != nil && parts == *m.checkpointed && allCheckpointed(parts) {
+		return m.newcomers.drop(covered)
+	}
+	m.checkpointed = nil // until the write succeeds, the partitions' values are not those on disk
+	marks := make(map[checkpointKey]int64, parts.Len())
+	for p := range parts.Values() {
+		p.checkpointed = p.highWatermark.Load()
+		marks[checkpointKey{p.topic, p.key.partition, p.key.topic}] = p.checkpointed
+	}
+	if err := writeCheckpoint(m.cfg.fs(), m.cfg.DataDir, marks); err != nil {
+		return err
+	}
+	m.checkpointed = &parts
+	wake(m.doubts.stale) // copies of the disk are outdated now
+	return m.newcomers.drop(covered)
+}
+
+func allCheckpointed(parts partitionMap) bool {
+	for p := range parts.Values() {
+		if p.checkpointed != p.highWatermark.Load() {
+			return false
+		}
+	}
+	return true
+}
+
+// writeCheckpoint replaces the file atomically.
+func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) error {
+	if err := disk.ReplaceFile(fsys, filepath.Join(dir, checkpointFile), encodeCheckpoint(marks)); err != nil {
+		return fmt.Errorf("write high watermarks: %w", err)
+	}
+	return nil
+}
+
+// sortedKeys returns the keys in name order.
+func sortedKeys(marks map[checkpointKey]int64) []checkpointKey {
+	return slices.SortedFunc(maps.Keys(marks), func(a, b checkpointKey) int {
+		return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition), slices.Compare(a.id[:], b.id[:]))
+	})
+}
+
+func encodeCheckpoint(marks map[checkpointKey]int64) []byte {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "%d\n%d\n", checkpointVersion, len(marks))
+	for _, k := range sortedKeys(marks) {
+		fmt.Fprintf(&b, "%s %d %d %s\n", k.topic, k.partition, marks[k], k.id)
+	}
+	fmt.Fprintf(&b, "crc %08x\n", crc32.Checksum(b.Bytes(), castagnoli))
+	return b.Bytes()
+}
+
+// DumpHighWatermarks prints a data directory's high watermarks in the format of package inspect. It
+// prints nothing if the file is missing.
+func DumpHighWatermarks(w io.Writer, dir string, opts inspect.Options) error {
+	marks, err := readCheckpoint(disk.OS{}, dir)
+	if err == nil && len(marks) == 0 {
+		return nil
+	}
+	return inspect.File(w, filepath.Join(dir, checkpointFile), opts, func(line inspect.Line) error {
+		for _, k := range sortedKeys(marks) {
+			line("highWatermark", "topic", k.topic, "partition", k.partition, "highWatermark", marks[k], "topicId", base64.RawURLEncoding.EncodeToString(k.id[:]))
+		}
+		return err
+	})
+}
+
+// readCheckpoint returns the high watermarks of the last run, or an empty map.
+func readCheckpoint(fsys disk.FS, dir string) (map[checkpointKey]int64, error) {
+	path := filepath.Join(dir, checkpointFile)
+	b, err := disk.ReadFile(fsys, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return map[checkpointKey]int64{}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read high watermarks: %w", err)
+	}
+	marks, err := decodeCheckpoint(b)
+	if err != nil {
+		return nil, fmt.Errorf("%w %s: %w; move it aside to recover the high watermarks from the other replicas", disk.ErrDamaged, path, err)
+	}
+	return marks, nil
+}
+
+func decodeCheckpoint(b []byte) (map[checkpointKey]int64, error) {
+	body, summed := withoutChecksum(b)
+	lines := bufio.NewScanner(bytes.NewReader(body))
+	number := func(what string) (int, error) {
+		if !lines.Scan() {
+			return 0, cmp.Or(lines.Err(), fmt.Errorf("%s is missing", what))
+		}
+		n, err := strconv.Atoi(lines.Text())
+		if err != nil {
+			return 0, fmt.Errorf("%s is not a number: %q", what, lines.Text())
+		}
+		return n, nil
+	}
+	version, err := number("version")
+	if err != nil {
+		return nil, err
+	}
+	if version < 0 || version > checkpointVersion {
+		return nil, fmt.Errorf("version is %d; supported versions are 0 to %d", version, checkpointVersion)
+	}
+	if version > 1 != summed {
+		return nil, errors.New("its checksum is missing or does not match")
+	}
+	count, err := number("number of entries")
+	if err != nil {
+		return nil, err
+	}
+	marks := map[checkpointKey]int64{}
+	for lines.Scan() {
+		key, mark, err := decodeEntry(lines.Text(), version)
+		if err != nil {
+			return nil, err
+		}
+		marks[key] = mark
+	}
+	if len(marks) != count {
+		return nil, cmp.Or(lines.Err(), fmt.Errorf("%d entries instead of %d", len(marks), count))
+	}
+	return marks, lines.Err()
+}
+
+// withoutChecksum strips the last line if it is a valid checksum.
+func withoutChecksum(b []byte) (body []byte, ok bool) {
+	at := bytes.LastIndex(bytes.TrimSuffix(b, []byte("\n")), []byte("\n")) + 1
+	if !bytes.Equal(b[at:], fmt.Appendf(nil, "crc %08x\n", crc32.Checksum(b[:at], castagnoli))) {
+		return b, false
+	}
+	return b[:at], true
+}
+
+func decodeEntry(line string, version int) (checkpointKey, int64, error) {
+	fields := strings.Fields(line)
+	if len(fields) != 3+min(version, 1) {
+		return checkpointKey{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)
+	}
+	var id metadata.UUID
+	if version > 0 {
+		b, err := hex.DecodeString(fields[3])
+		if err != nil || len(b) != len(id) {
+			return checkpointKey{}, 0, fmt.Errorf("not a topic id: %q", line)
+		}
+		id = metadata.UUID(b)
+	}
+	partition, perr := strconv.ParseInt(fields[1], 10, 32)
+	mark, oerr := strconv.ParseInt(fields[2], 10, 64)
+	if err := errors.Join(perr, oerr); err != nil {
+		return checkpointKey{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)
+	}
+	return checkpointKey{fields[0], int32(partition), id}, mark, nil
+}

@@ -1,0 +1,85 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/core/replication/replica/housekeeping"
+	"github.com/quorate/quorate/core/storage/log"
+)
+
+// logOwner makes a Partition the housekeeping.Owner of its log. Every replica has its own chores, whether
+// it leads or not. Nothing above the high watermark is deleted or compacted.
+type logOwner struct{ *Partition }
+
+// inUse returns the leadership, or nil if the partition is not open, retired or failed.
+func (o logOwner) inUse() *leadership {
+	if o.failure.Load() != nil {
+		return nil
+	}
+	return o.leadership.Load()
+}
+
+func (o logOwner) InUse() bool { return o.inUse() != nil }
+
+func (o logOwner) FlushPolicy() (housekeeping.FlushPolicy, bool) {
+	l := o.inUse()
+	if l == nil || l.onLoglet() { // its checkpoints sync the log
+		return housekeeping.FlushPolicy{}, false
+	}
+	return l.flushPolicy(), true
+}
+
+// RetentionPolicy exempts a follower outside the ISR, which would delete records and then fetch them
+// again. It follows the leader's log start instead.
+func (o logOwner) RetentionPolicy() (log.RetentionPolicy, bool) {
+	l := o.inUse()
+	if l == nil || !l.settings.deletes || !l.mine && !l.inISR(o.m.cfg.BrokerID) {
+		return log.RetentionPolicy{}, false
+	}
+	return l.settings.retentionPolicy(o.highWatermark.Load()), true
+}
+
+func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
+	l := o.inUse()
+	if l == nil || !l.settings.compacts {
+		return log.CleanPolicy{}, false
+	}
+	s, mark := l.settings, o.highWatermark.Load()
+	return log.CleanPolicy{
+		UpTo:              l.via.Compactable(),
+		MinDirtyRatio:     s.minDirtyRatio,
+		MinLag:            s.minCompactionLag,
+		MaxLag:            s.maxCompactionLag,
+		DeleteRetention:   s.deleteRetention,
+		KeepMarkersBefore: o.markers.keepBefore(absenceOf(l, o.m.images.Current()), o.log.LastStable(mark), mark, o.log.End()),
+	}, true
+}
+
+func (o logOwner) Synced() { o.inSync.Synced(time.Now()) }
+
+func (o logOwner) Expired() {
+	o.subscribers.notifyAll()
+	o.inSync.follower.positionChanged()
+}
+
+func (o logOwner) Failed(doing string, err error) {
+	_ = o.logError(doing, err) // recorded as the partition's failure
+}
+
+// allChores yields the chores of every open partition.
+func (m *Manager) allChores(yield func(*housekeeping.Chores) bool) {
+	for p := range m.partitions.Load().Values() {
+		if !yield(p.chores) {
+			return
+		}
+	}
+}
+
+func (m *Manager) runHousekeeping(ctx context.Context) error {
+	err := m.housekeeper.Run(ctx)
+	if err != nil {
+		m.fail(err)
+	}
+	return err
+}

@@ -1,0 +1,46 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/core/storage/wal/ring"
+)
+
+// openCommitLog opens the commit log and replays it into dirs. If UnsafeTruncate has to cut it, its files are set
+// aside first, because the frames after the damage may be intact.
+func openCommitLog(cfg Config, dirs map[wal.Owner]string, logger *slog.Logger, opts ...wal.CommitOption) (*wal.Committer, error) {
+	opts = append(opts, wal.WithCommitFS(cfg.fs()))
+	strict := cfg.commit()
+	strict.UnsafeTruncate = false
+	committer, err := wal.OpenCommitter(strict, directoriesOf(dirs), logger, opts...)
+	if err == nil || !cfg.Commit.UnsafeTruncate {
+		return committer, err
+	}
+	if _, damaged := errors.AsType[*ring.DamageError](err); damaged {
+		if err := saveCommitLog(cfg, logger); err != nil {
+			return nil, fmt.Errorf("copy the damaged commit log before truncating it: %w", err)
+		}
+	}
+	return wal.OpenCommitter(cfg.commit(), directoriesOf(dirs), logger, opts...)
+}
+
+func saveCommitLog(cfg Config, logger *slog.Logger) error {
+	names, err := cfg.fs().ReadDir(cfg.CommitDir())
+	if err != nil {
+		return err
+	}
+	var paths []string
+	for _, name := range names {
+		if ring.IsOwn(name) {
+			paths = append(paths, filepath.Join(cfg.CommitDir(), name))
+		}
+	}
+	const reason = "--unsafe-truncate cut the damaged commit log; quorate log dump shows this copy"
+	_, err = aside.New(cfg.fs(), cfg.DataDir, logger).SaveFiles(aside.Origin{}, reason, paths...)
+	return err
+}

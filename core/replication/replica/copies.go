@@ -1,0 +1,128 @@
+package replica
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"path/filepath"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/wal"
+)
+
+// Copy is a partition's log in the data directory of a stopped broker.
+type Copy struct {
+	Dir       string // name in the data directory
+	Topic     string
+	Partition int32
+	TopicID   metadata.UUID
+	Own       bool  // the broker had this replica in its last run
+	Aside     bool  // the directory was set aside
+	Committed int64 // the checkpointed high watermark; 0 unless Own
+	Bytes     int64
+	log.Extent
+}
+
+// Name returns the partition's name, which is also that of its directory while it is in use.
+func (c Copy) Name() string { return fmt.Sprintf("%s-%d", c.Topic, c.Partition) }
+
+// Copies returns the partitions' logs in a stopped broker's data directory, without changing anything.
+// It omits the operator's copies of partitions that the broker or one of the images knows under another
+// name, and what is neither the broker's own nor readable.
+func Copies(dataDir string, images ...*metadata.Image) ([]Copy, error) {
+	entries, err := listPartitions(disk.OS{}, dataDir)
+	if err != nil {
+		return nil, err
+	}
+	marks, err := readCheckpoint(disk.OS{}, dataDir)
+	if err != nil {
+		return nil, err
+	}
+	names := map[metadata.UUID]string{}
+	had := map[checkpointKey]bool{} // by name alone
+	for key := range marks {
+		names[key.id] = key.topic
+		had[checkpointKey{topic: key.topic, partition: key.partition}] = true
+	}
+	for _, img := range images {
+		for t := range img.Topics() {
+			names[t.ID] = t.Name
+		}
+	}
+	var copies []Copy
+	for _, e := range entries {
+		if e.err != nil && !e.aside && had[checkpointKey{topic: e.topic, partition: e.partition}] {
+			return nil, fmt.Errorf("read the topic id of %s: %w; to continue without this replica, move it out of the data directory", e.dir, e.err)
+		}
+		if name, known := names[e.id]; e.err != nil || known && name != e.topic {
+			continue
+		}
+		c := Copy{Dir: filepath.Base(e.dir), Topic: e.topic, Partition: e.partition, TopicID: e.id, Aside: e.aside}
+		if !e.aside {
+			c.Committed, c.Own = marks[e.key()]
+		}
+		if c.Extent, err = log.ReadExtent(disk.OS{}, e.dir); err == nil {
+			c.Bytes, err = sizeOf(e.dir)
+		}
+		if err == nil {
+			copies = append(copies, c)
+		} else if c.Own {
+			return nil, fmt.Errorf("read partition %s: %w; to continue without this replica, move %s out of the data directory", c.Name(), err, e.dir)
+		}
+	}
+	return copies, nil
+}
+
+// ReplayCommitLog writes the records that only a stopped broker's commit log has into the partitions
+// that [Copies] finds, as a start would for those that are assigned.
+//
+// It then forgets how far the cleanly closed logs reached. They do not depend on that, and the operator
+// may have replaced one with an older copy from a backup.
+func ReplayCommitLog(cfg Config, logger *slog.Logger, images ...*metadata.Image) error {
+	for _, skipClean := range []bool{false, true} {
+		copies, err := Copies(cfg.DataDir, images...)
+		if err != nil || len(copies) == 0 {
+			return err
+		}
+		dirs := map[wal.Owner]string{}
+		for _, c := range copies {
+			if !c.Aside && (!skipClean || !c.Clean) {
+				dirs[wal.Owner{TopicID: c.TopicID, Partition: c.Partition}] = filepath.Join(cfg.DataDir, c.Dir)
+			}
+		}
+		committer, err := openCommitLog(cfg, dirs, logger)
+		if err != nil {
+			return err
+		}
+		if err := committer.Close(); err != nil {
+			return fmt.Errorf("close the commit log: %w", err)
+		}
+	}
+	return nil
+}
+
+func directoriesOf(dirs map[wal.Owner]string) log.Directories {
+	return func(o wal.Owner) (dir string, ok bool) {
+		dir, ok = dirs[o]
+		return dir, ok
+	}
+}
+
+// Disown makes a stopped broker forget that it had the partitions that img does not assign to it. No
+// later start removes their directories.
+func Disown(dataDir string, broker int32, img *metadata.Image) error {
+	marks, err := readCheckpoint(disk.OS{}, dataDir)
+	if err != nil {
+		return err
+	}
+	before := len(marks)
+	maps.DeleteFunc(marks, func(key checkpointKey, _ int64) bool {
+		return whyStray(img, broker, key.id, key.topic, key.partition) != ""
+	})
+	if len(marks) == before {
+		return nil
+	}
+	return writeCheckpoint(disk.OS{}, dataDir, marks)
+}

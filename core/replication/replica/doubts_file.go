@@ -1,0 +1,64 @@
+package replica
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// stateFile holds a diskState; see docs/formats/data-directory.md.
+const stateFile = "replica-state"
+
+const stateHeader = "1\nstamp %d\nreplica %d\nstopped %t\n"
+
+// diskState is what one run of the broker tells the next about its logs.
+type diskState struct {
+	stamp   uint64 // grows with every write; the controller records it
+	replica uint64
+	stopped bool // the logs were closed, and are all on disk
+	logs    map[partitionKey]logState
+}
+
+type logState struct {
+	doubt election.Doubt
+	end   int64 // 0 unless stopped
+}
+
+func (s diskState) encode() []byte {
+	b := fmt.Appendf(nil, stateHeader, s.stamp, s.replica, s.stopped)
+	for _, key := range slices.SortedFunc(maps.Keys(s.logs), partitionKey.compare) {
+		if l := s.logs[key]; l != (logState{}) {
+			b = fmt.Appendf(b, "%s %d %d %d\n", key.topic, key.partition, l.doubt, l.end)
+		}
+	}
+	return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, castagnoli))
+}
+
+func decodeDiskState(b []byte) (diskState, error) {
+	body, ok := withoutChecksum(b)
+	if !ok {
+		return diskState{}, errors.New("its checksum is missing or does not match")
+	}
+	s, r := diskState{logs: map[partitionKey]logState{}}, bytes.NewReader(body)
+	if _, err := fmt.Fscanf(r, stateHeader, &s.stamp, &s.replica, &s.stopped); err != nil {
+		return diskState{}, fmt.Errorf("header: %w", err)
+	}
+	for r.Len() > 0 {
+		var (
+			id        []byte
+			partition int32
+			l         logState
+		)
+		if _, err := fmt.Fscanf(r, "%x %d %d %d\n", &id, &partition, &l.doubt, &l.end); err != nil || len(id) != len(metadata.UUID{}) {
+			return diskState{}, fmt.Errorf("entry %d is malformed", len(s.logs)+1)
+		}
+		s.logs[partitionKey{metadata.UUID(id), partition}] = l
+	}
+	return s, nil
+}

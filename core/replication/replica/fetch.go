@@ -1,0 +1,73 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// FetchPlan is a whole Fetch request over many partitions.
+type FetchPlan struct {
+	Parts []FetchPart // earlier parts have first claim on MaxBytes
+	// MinBytes is how much to wait for, up to MaxWait. The fetch does not wait if it is zero, or if a
+	// size limit already cuts a partition short.
+	MinBytes int
+	MaxBytes int // for all partitions, although a first batch may exceed it; 0 with Replica is a report
+	MaxWait  time.Duration
+	// Replica is set if the reader is a follower: it waits for the log's end instead
+	// of the high watermark. Every part's ReadRequest then names it.
+	Replica   bool
+	ReplicaID int32 // the follower's broker
+	// Watchlist is set for an incremental fetch, whose Parts are the entries taken from it.
+	Watchlist *Watchlist
+	// More is called when the Watchlist changes during the wait. It takes the new entries and returns their
+	// parts, whose results follow those of Parts. If failed is set, the wait ends.
+	More func() (parts []FetchPart, failed bool)
+}
+
+// FetchPart is one partition of a FetchPlan.
+type FetchPart struct {
+	TopicID   metadata.UUID
+	Partition int32
+	ReadRequest
+}
+
+// FetchResult is the answer to the FetchPart of the same index.
+type FetchResult struct {
+	ReadResult
+	Err error // a *protocol.Error as Partition.Read or Manager.Partition returns it
+}
+
+// Fetch reads partitions and waits until MinBytes are available, MaxWait has passed, ctx ends, or a
+// partition fails or diverges. A follower is also answered soon after a high watermark moves.
+//
+// The results are in the order of plan.Parts. Fetch ignores their MinOne: only
+// the first partition with data may exceed the limits with its first batch (KIP-74).
+func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
+	if plan.isReport() {
+		return m.serveReport(plan)
+	}
+	f := newLongPoll(m, plan)
+	stages := &m.metrics.fetches[0]
+	if plan.Replica {
+		stages = &m.metrics.fetches[1]
+	}
+	if plan.Watchlist != nil {
+		plan.Watchlist.begin(f.began)
+	}
+	done := f.read() || plan.MaxWait <= 0
+	looked := time.Now()
+	stages.read.Observe(looked.Sub(f.began).Seconds())
+	if !done {
+		f.await(ctx)
+		stages.wait.Observe(time.Since(looked).Seconds())
+	}
+	f.check()
+	f.noteQuiet()
+	m.countSent(f.throttled)
+	if !plan.Replica {
+		f.countFetched()
+	}
+	return f.results
+}

@@ -1,0 +1,93 @@
+package replica
+
+import (
+	"context"
+	"sync"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// following holds a fetcher for each leader that this broker copies from. OnImage assigns the partitions,
+// and runFetchers starts and stops the fetchers' goroutines to match.
+type following struct {
+	mu   sync.Mutex
+	by   map[int32]*fetcher
+	kick chan struct{} // a fetcher is new or has no partitions left
+}
+
+func newFollowing() *following {
+	return &following{by: map[int32]*fetcher{}, kick: make(chan struct{}, 1)}
+}
+
+// update moves each partition to the fetcher for its current leader, if it has one.
+func (fs *following) update(parts []*Partition) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	for _, p := range parts {
+		r := p.inSync
+		leader, l := metadata.NoLeader, r.current()
+		if l != nil && !l.mine {
+			leader = l.leader
+		}
+		if old := r.follower.fetcher.Load(); old != nil && old.leader != leader {
+			if old.remove(&r.follower); old.empty() {
+				wake(fs.kick)
+			}
+		}
+		if leader == metadata.NoLeader {
+			continue
+		}
+		if fs.by[leader] == nil {
+			fs.by[leader] = newFetcher(p.m, leader)
+			wake(fs.kick)
+		}
+		fs.by[leader].add(&r.follower, l.epoch)
+	}
+}
+
+// prune forgets the fetchers without partitions, and returns the others.
+func (fs *following) prune() map[*fetcher]bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	busy := map[*fetcher]bool{}
+	for leader, f := range fs.by {
+		if f.empty() {
+			delete(fs.by, leader)
+		} else {
+			busy[f] = true
+		}
+	}
+	return busy
+}
+
+// runFetchers runs one fetcher per leader, and waits for all of them when ctx ends.
+//
+// A fetcher that was stopped may still be handling its last response when a new fetcher for the same
+// leader starts. The position check keeps them from conflicting.
+func (m *Manager) runFetchers(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	running := map[*fetcher]context.CancelFunc{}
+	for {
+		busy := m.following.prune()
+		for f, stop := range running {
+			if !busy[f] {
+				stop()
+				delete(running, f)
+				m.metrics.dropFetchLag(f.leader)
+			}
+		}
+		for f := range busy {
+			if running[f] == nil {
+				fetchCtx, stop := context.WithCancel(ctx)
+				running[f] = stop
+				wg.Go(func() { f.run(fetchCtx) })
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-m.following.kick:
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package isr
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// Brokers looks up broker registrations. *metadata.Image implements it.
+type Brokers interface {
+	Broker(id int32) (*metadata.Broker, bool)
+}
+
+// A View is the leader's state at one instant.
+type View struct {
+	Now     time.Time
+	Brokers Brokers
+
+	// The partition as the controller has committed it.
+	Leader         int32
+	Replicas, ISR  []int32
+	HasELR         bool // replicas outside the ISR may be elected, so nothing may be committed
+	PartitionEpoch int32
+
+	// The leader's log.
+	EpochStart    int64 // its end when this leader epoch began
+	HighWatermark int64
+	Safe          int64 // the leader itself would acknowledge records before this offset
+	End           int64
+
+	MinISR       int
+	CountDurable bool          // followers count by their durable end rather than their log end
+	MaxLag       time.Duration // how long a follower may be behind
+	MaxSilence   time.Duration // the longest pause between the fetches of a live follower
+}
+
+// A Decision is what the leader should do next.
+type Decision struct {
+	HighWatermark int64 // never below the current one
+	// Delayed reports that a follower outside the ISR may be delaying the high watermark. The caller must
+	// then decide again periodically, because no event marks a follower going silent.
+	Delayed bool
+	ISR     []int32 // the desired ISR, or nil to keep the current one
+}
+
+// Decide returns the high watermark and the ISR that follow from v. It changes nothing, and allocates
+// only if the ISR should change.
+//
+// The high watermark waits for the largest ISR that may be in force. A follower whose admission is
+// pending counts, because the controller may elect it before this leader hears of the change. A follower
+// whose removal is pending counts until it has left. A follower that keeps up counts too, or it could
+// chase the high watermark of a busy leader indefinitely.
+//
+// To join, a follower must keep up and hold every record that is committed or predates this leader.
+// Reaching the high watermark is not enough: it stands still below MinISR, so a follower that was just
+// removed for silence would rejoin immediately. Expansions take precedence over shrinks.
+func (t *Tracker) Decide(v *View) Decision {
+	replicated, delayed := v.Safe, false
+	var join, leave []int32
+	for _, id := range v.Replicas {
+		f := t.followers[id]
+		if f == nil {
+			continue // the leader
+		}
+		safe, member := f.safe(v), slices.Contains(v.ISR, id)
+		candidate := !member && f.keepsUp(id, v)
+		switch {
+		case member || t.change.admits(id):
+			replicated = min(replicated, safe)
+		case candidate && safe < replicated:
+			replicated, delayed = safe, true
+		}
+		switch {
+		case candidate && safe >= max(v.HighWatermark, v.EpochStart):
+			join = append(join, id)
+		case member && !f.caughtUp(v):
+			leave = append(leave, id)
+		}
+	}
+	d := Decision{HighWatermark: v.HighWatermark}
+	if len(v.ISR) >= v.MinISR && !v.HasELR {
+		d.HighWatermark, d.Delayed = max(v.HighWatermark, replicated), delayed
+	}
+	switch {
+	case len(join) > 0:
+		d.ISR = slices.Concat(v.ISR, join)
+	case len(leave) > 0:
+		d.ISR = slices.DeleteFunc(slices.Clone(v.ISR), func(id int32) bool { return slices.Contains(leave, id) })
+	case v.HasELR && len(v.ISR) >= v.MinISR:
+		d.ISR = v.ISR // confirming the ISR clears the ELR
+	}
+	return d
+}
+
+// KeepsUp reports whether a follower is eligible for the ISR, still fetching, and not lagging.
+func (t *Tracker) KeepsUp(id int32, v *View) bool {
+	f := t.followers[id]
+	return f != nil && f.keepsUp(id, v)
+}
+
+func (f *follower) keepsUp(id int32, v *View) bool {
+	return f.eligible(id, v) && v.Now.Sub(f.lastFetch) <= v.MaxSilence && f.caughtUp(v)
+}
+
+// eligible reports whether a follower has fetched in this leader epoch, from a process that is registered
+// and not shutting down (KIP-903). It must also know the current partition epoch; otherwise it may have
+// been removed and added again, empty, since it fetched.
+func (f *follower) eligible(id int32, v *View) bool {
+	if f.End < 0 || f.PartitionEpoch >= 0 && f.PartitionEpoch < v.PartitionEpoch {
+		return false
+	}
+	b, ok := v.Brokers.Broker(id)
+	return ok && !b.Fenced && !b.InControlledShutdown && (f.BrokerEpoch < 0 || f.BrokerEpoch == b.Epoch)
+}
+
+// caughtUp reports whether the follower has the leader's whole log, or had it within MaxLag.
+func (f *follower) caughtUp(v *View) bool {
+	return f.safe(v) == v.End || v.Now.Sub(f.lastCaughtUp) <= v.MaxLag ||
+		f.presence != nil && v.Now.Sub(f.presence.CaughtUp()) <= v.MaxLag
+}
+
+// safe returns the offset up to which the follower's copy counts for acknowledgements.
+func (f *follower) safe(v *View) int64 {
+	if v.CountDurable {
+		return f.Durable
+	}
+	return f.End
+}

@@ -1,0 +1,175 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// carried makes an onLoglet the loglet.Partition of its member.
+//
+// A batch is identified by its offset and leader epoch, because each epoch has one leader, which never rewrites an
+// offset. A batch that the log already has is therefore skipped, whether this broker appended it as the leader or applied
+// it before a restart.
+type carried struct{ r *onLoglet }
+
+// attached runs f under the mutex, unless the partition has left. A disk error also fails the partition.
+func (c carried) attached(f func(r *onLoglet) error) (err error) {
+	c.r.mu.Lock()
+	if c.r.image != nil {
+		err = f(c.r)
+	}
+	c.r.mu.Unlock()
+	if errors.Is(err, log.ErrFailed) {
+		c.r.fail(fmt.Errorf("apply a loglet to %s: %w", c.r, err))
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", c.r, err)
+	}
+	return nil
+}
+
+// Restore implements loglet.Partition.
+func (c carried) Restore(end int64) error {
+	moved := false
+	err := c.attached(func(r *onLoglet) error {
+		if r.log.End() < end {
+			return fmt.Errorf("%w: its log ends at offset %d, but had synced up to %d", loglet.ErrIncomplete, r.log.End(), end)
+		}
+		r.settled.Store(end)
+		moved = r.raiseHighWatermark(end)
+		return nil
+	})
+	if moved {
+		c.r.highWatermarkMoved(end)
+	}
+	return err
+}
+
+// Commit implements loglet.Partition.
+func (c carried) Commit(batches []byte) (end int64, err error) {
+	moved := false
+	err = c.attached(func(r *onLoglet) (err error) {
+		if end, err = r.store(batches); err == nil {
+			moved = r.raiseHighWatermark(end)
+		}
+		return err
+	})
+	if moved {
+		c.r.highWatermarkMoved(end)
+	}
+	return end, err
+}
+
+// store appends the batches that the log lacks, and returns the offset after the last one.
+func (r *onLoglet) store(batches []byte) (end int64, err error) {
+	for len(batches) > 0 {
+		b, rest, err := record.Next(batches)
+		if err != nil {
+			return 0, err
+		}
+		if b.LastOffset() >= r.log.End() {
+			return r.appendCommitted(batches)
+		}
+		if has := r.log.EpochAt(b.LastOffset()); has != b.LeaderEpoch() && b.LastOffset() >= r.log.Start() {
+			return 0, fmt.Errorf("offset %d has leader epoch %d in its log, and %d in the backend's", b.LastOffset(), has, b.LeaderEpoch())
+		}
+		end, batches = b.LastOffset()+1, rest
+	}
+	return end, nil
+}
+
+func (r *onLoglet) appendCommitted(batches []byte) (end int64, err error) {
+	if err := checkFromBackend(r.log, batches); err != nil {
+		return 0, err
+	}
+	room, err := r.log.Reserve(len(batches), nil) // never waits, because the commit log is not used
+	if err != nil {
+		return 0, err
+	}
+	a, err := r.log.AppendAsFollower(batches, &room)
+	r.m.metrics.follower.count(len(batches))
+	return a.End, err
+}
+
+// checkFromBackend checks that batches continue l. It checks the CRCs again, so that a faulty backend cannot corrupt l.
+func checkFromBackend(l *log.Log, batches []byte) error {
+	if err := record.Validate(batches, record.Limits{AllowControl: true}); err != nil {
+		return fmt.Errorf("records from the backend: %w", err)
+	}
+	if base := record.Batch(batches).BaseOffset(); base != l.End() {
+		return fmt.Errorf("%w: its log ends at offset %d, but the backend's continues at %d", loglet.ErrIncomplete, l.End(), base)
+	}
+	return nil
+}
+
+// Cut implements loglet.Partition. It deposes the leader first, so that none of its appends follows the cut, and
+// none is acknowledged on the strength of its successor's records.
+func (c carried) Cut(end int64, terms int32) error {
+	defer c.r.wakeAll()
+	return c.attached(func(r *onLoglet) error {
+		if terms > r.view.Terms {
+			r.view = loglet.View{Terms: terms, Leader: metadata.NoLeader}
+			if err := r.publish(); err != nil {
+				return err
+			}
+		}
+		// Records of the new epoch or a later one are from after this entry, which is being replayed.
+		epoch := r.image.epoch + terms - r.image.terms
+		if end < r.log.Start() || end >= r.log.End() || r.log.EpochAt(end) >= epoch {
+			return nil
+		}
+		if mark := r.highWatermark.Load(); end < mark {
+			return fmt.Errorf("the backend's log ends at offset %d, but the records up to %d are committed", end, mark)
+		}
+		r.logger.Info("removing records that the last leader did not commit", "from", end, "end", r.log.End())
+		r.chores.Truncated(end)
+		return r.log.Truncate(end)
+	})
+}
+
+// MoveStart implements loglet.Partition.
+func (c carried) MoveStart(offset int64, index uint64) error {
+	return c.attached(func(r *onLoglet) error {
+		if offset > r.highWatermark.Load() {
+			return fmt.Errorf("records before offset %d are to be deleted, but only those before %d are committed", offset, r.highWatermark.Load())
+		}
+		if r.moved.index == 0 || r.m.loglets.SyncedByAll(r.slot.Loglet, r.moved.index) {
+			r.moved.before = r.log.Start()
+		}
+		r.moved.offset, r.moved.index = max(r.moved.offset, offset), index
+		return nil
+	})
+}
+
+// Show implements loglet.Partition.
+func (c carried) Show(v loglet.View) {
+	c.r.published(c.attached(func(r *onLoglet) error {
+		r.view = v
+		return r.publish()
+	}))
+}
+
+// Sync implements loglet.Partition. It holds no lock while it waits for the disk. Moving the start is safe even if the
+// partition leaves meanwhile, because only committed records are deleted.
+func (c carried) Sync(ctx context.Context, end int64) error {
+	c.r.mu.Lock()
+	start := c.r.moved.offset
+	c.r.mu.Unlock()
+	err := c.r.log.Sync(ctx, end)
+	if err == nil {
+		err = c.r.moveStart(start)
+	}
+	return c.attached(func(*onLoglet) error { return err })
+}
+
+// Committed implements loglet.Partition.
+func (c carried) Committed() int64 { return c.r.highWatermark.Load() }
+
+// Settle implements loglet.Partition.
+func (c carried) Settle(end int64) { c.r.settled.Store(end) }

@@ -1,0 +1,53 @@
+package replica
+
+import (
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// Partition is this broker's replica of a partition. It serves requests from its log, and leaves it to its
+// replication to decide who leads and what is committed.
+type Partition struct {
+	localReplica
+	inSync   *inSyncReplicas
+	onLoglet *onLoglet // nil unless a loglet decides; guarded by Manager.turn
+	ended    atomic.Pointer[endedEpoch]
+
+	applied      applied   // guarded by Manager.turn
+	checkpointed int64     // the high watermark on disk; guarded by Manager.checkpointing
+	synced       syncTimes // for metrics
+	markers      markerRetention
+	meter        atomic.Pointer[topicMeter] // nil until the first traffic
+}
+
+func (m *Manager) newPartition(key partitionKey, a assignment) *Partition {
+	p := &Partition{localReplica: localReplica{key: key, topic: a.topic.Name, m: m, dir: m.partitionDir(a.topic.Name, key.partition)}}
+	r := &p.localReplica
+	r.logger = slog.New((*partitionHandler)(r))
+	p.inSync = newInSyncReplicas(r)
+	return p
+}
+
+// State returns the partition's current state.
+func (p *Partition) State() PartitionState {
+	s := PartitionState{
+		LeaderID:      metadata.NoLeader,
+		LeaderEpoch:   -1,
+		HighWatermark: p.highWatermark.Load(),
+		Start:         p.log.Start(),
+		End:           p.log.End(),
+		Durable:       p.log.Durable(),
+	}
+	if l := p.leadership.Load(); l != nil {
+		s.Leader, s.LeaderID, s.LeaderEpoch, s.PartitionEpoch = l.mine, l.leader, l.epoch, l.partitionEpoch
+		s.Replicas, s.ISR = l.replicas, l.isr
+	}
+	return s
+}
+
+// leading returns the leadership if this broker leads in currentEpoch; -1 matches any epoch.
+func (p *Partition) leading(currentEpoch int32) (*leadership, error) {
+	return p.checkLeader(p.leadership.Load(), currentEpoch)
+}

@@ -1,0 +1,165 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/protocol"
+)
+
+// Read answers one partition of a Fetch without waiting for data. Consumers read up to the high
+// watermark or the last stable offset, and followers up to the log's end. A follower's position is
+// recorded, which may move the high watermark and the ISR.
+//
+// The error is a *protocol.Error: NOT_LEADER_OR_FOLLOWER, also for an unassigned or replaced follower;
+// FENCED_LEADER_EPOCH; UNKNOWN_LEADER_EPOCH; OFFSET_OUT_OF_RANGE, with the log start in the result;
+// KAFKA_STORAGE_ERROR; or INVALID_RECORD for damage that no replica can repair.
+func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
+	return p.read(r, true)
+}
+
+// read implements Read. record is false when a long poll reads again, because the follower may have
+// sent a later position since.
+func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
+	l, err := p.serving(&r)
+	if err != nil {
+		return ReadResult{}, err
+	}
+	if r.Replica != nil {
+		if err := p.inSync.leader.checkFollower(l, *r.Replica); err != nil {
+			return ReadResult{}, err
+		}
+	}
+	if id := p.redirect(l, &r); id != nil {
+		res := p.result(nil)
+		res.ReadFrom = id
+		return res, nil
+	}
+	// Check divergence first: a reader beyond the end has records to truncate.
+	diverging := p.diverging(r)
+	switch {
+	case diverging != nil:
+	case r.Replica != nil && p.inSync.leader.lacksAll(r):
+		err = protocol.Errorf(protocol.OffsetOutOfRange, "broker %d has no records of %s, and must fetch from the log start offset", r.Replica.ID, p)
+	default:
+		err = p.checkRange(r.Offset)
+	}
+	if diverging != nil || err != nil {
+		// This response makes the reader discard records or its position, so only a broker that still
+		// leads may send it. Any other broker's log may be behind, or truncated for the next leader.
+		if _, err := p.leading(r.CurrentLeaderEpoch); err != nil {
+			return ReadResult{}, err
+		}
+		res := p.result(nil)
+		res.Diverging = diverging
+		return res, err
+	}
+	if r.Replica != nil && record {
+		p.inSync.leader.followerFetched(l, r, time.Now())
+	}
+	end := p.readable(r)
+	if r.Replica == nil {
+		if r.Offset, err = p.log.NextRecord(r.Offset, end); err != nil {
+			return p.result(nil), p.logError("read", err)
+		}
+	}
+	records, err := p.spanUpTo(r, end)
+	if err != nil || r.Isolation != ReadCommitted || r.Replica != nil {
+		return p.result(records), err
+	}
+	return p.readCommitted(r, records)
+}
+
+// readable returns the offset up to which a reader may read.
+func (p *Partition) readable(r ReadRequest) int64 {
+	if r.Replica != nil {
+		return p.log.End()
+	}
+	return p.fetchable(r.Isolation)
+}
+
+// fetchable returns the offset up to which a consumer may read.
+func (p *Partition) fetchable(isolation Isolation) int64 {
+	mark := p.highWatermark.Load()
+	if isolation == ReadCommitted {
+		return p.log.LastStable(mark)
+	}
+	return mark
+}
+
+func (p *Partition) spanUpTo(r ReadRequest, end int64) (*log.Span, error) {
+	if r.Offset >= end || r.MaxBytes <= 0 && !r.MinOne {
+		return nil, nil
+	}
+	if r.MaxOffsets > 0 {
+		end = min(end, r.Offset+r.MaxOffsets)
+	}
+	find := (*log.Log).Span
+	if r.unchecked {
+		find = (*log.Log).Locate
+	}
+	span, err := find(p.log, r.Offset, end, r.MaxBytes, r.MinOne)
+	if err != nil {
+		return nil, p.logError("read", err)
+	}
+	return span, nil
+}
+
+// result combines records with the current offsets.
+func (p *Partition) result(records *log.Span) ReadResult {
+	start := p.log.Start() // first, so that the last stable offset is not below it
+	mark := p.highWatermark.Load()
+	return ReadResult{Records: records, HighWatermark: mark, LastStable: p.log.LastStable(mark), LogStart: start}
+}
+
+// checkRange refuses offsets outside the log. As in Kafka, an offset above the high watermark is
+// valid, because a new leader's high watermark may trail its predecessor's.
+func (p *Partition) checkRange(offset int64) error {
+	start, end := p.log.Start(), p.log.End()
+	if offset >= start && offset <= end {
+		return nil
+	}
+	return protocol.Errorf(protocol.OffsetOutOfRange, "offset %d is outside of %s, [%d, %d]", offset, p, start, end)
+}
+
+// diverging returns where the reader's log diverges from this one, or nil. The reader's last epoch
+// must exist here and extend at least as far (KIP-320, KIP-595). Offsets before the log start cannot
+// be compared.
+func (p *Partition) diverging(r ReadRequest) *EpochEnd {
+	start := p.log.Start()
+	if r.LastFetchedEpoch < 0 || r.Offset < start {
+		return nil
+	}
+	epoch, end, ok := p.log.EndOffsetForEpoch(r.LastFetchedEpoch)
+	switch {
+	case !ok && r.Offset > start:
+		// The logs share nothing after the start.
+		return &EpochEnd{Epoch: r.LastFetchedEpoch, EndOffset: start}
+	case !ok:
+		return nil
+	case epoch < r.LastFetchedEpoch || end < r.Offset:
+		return &EpochEnd{Epoch: epoch, EndOffset: end}
+	}
+	return nil
+}
+
+// ReadLocal reads whole batches up to the log's end, regardless of leadership and the high watermark.
+// Coordinators use it to load their state. The first batch may exceed maxBytes. An offset outside the
+// log is OFFSET_OUT_OF_RANGE.
+func (p *Partition) ReadLocal(from int64, maxBytes int) ([]byte, error) {
+	if p.failure.Load() != nil {
+		return nil, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", p)
+	}
+	if err := p.checkRange(from); err != nil {
+		return nil, err
+	}
+	end := p.log.End()
+	if from >= end {
+		return nil, nil
+	}
+	records, err := p.log.Read(from, end, maxBytes, true)
+	if err != nil {
+		return nil, p.logError("read", err)
+	}
+	return records, nil
+}

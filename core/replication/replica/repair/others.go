@@ -1,0 +1,126 @@
+package repair
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/protocol"
+)
+
+// PieceCall is the name of the call that Repairer.Serve answers.
+const PieceCall = "repair.piece"
+
+const (
+	lane = "repair"
+	// callTimeout bounds a call, so that a frozen replica does not hold up a repair from the others.
+	callTimeout = 10 * time.Second
+)
+
+// PieceRequest asks a replica for the first piece of the offsets [From, To).
+type PieceRequest struct {
+	ID       ID
+	From, To int64
+	// Committed is the caller's high watermark, which may be ahead of the replica's. The caller compares the histories.
+	Committed int64
+}
+
+// PieceResponse describes a log.Piece, whose batches are the call's bulk bytes.
+type PieceResponse struct {
+	Next        int64
+	Epoch       int32
+	Missing     bool
+	Uncommitted bool  // it is missing only because neither replica knows it to be committed
+	Damaged     bool  // the replica knows of damage anywhere in its log
+	End         int64 // of its log
+}
+
+// Serve answers PieceCall, whatever this replica's role, and even if it is damaged elsewhere.
+func (r *Repairer) Serve(_ context.Context, req PieceRequest) (PieceResponse, []byte, error) {
+	own, ok := r.broker.Replica(req.ID)
+	if !ok {
+		return PieceResponse{}, nil, protocol.Errorf(protocol.ReplicaNotAvailable, "its replica is not open")
+	}
+	committed, to := max(own.Committed, req.Committed), req.To
+	if req.From < committed {
+		to = min(to, committed)
+	}
+	p, err := own.Log.Piece(req.From, to)
+	resp := PieceResponse{Next: p.Next, Epoch: p.Epoch, Missing: p.Missing, Damaged: len(own.Log.Damage()) > 0, End: own.Log.End()}
+	if req.From >= committed && !p.Missing {
+		resp.Missing, resp.Uncommitted, p.Batches = true, true, nil
+	}
+	return resp, p.Batches, err
+}
+
+// others reads a partition's other replicas during one attempt to repair it.
+type others struct {
+	*shared
+	own     Replica
+	brokers []int32 // those in sync first; one that fails is dropped
+	// doubt is why a replica might have records that it did not supply.
+	doubt error
+}
+
+func (s *shared) othersOf(own Replica) *others {
+	o := &others{shared: s, own: own}
+	for _, id := range slices.Concat(own.InSync, own.Brokers) {
+		if id != s.cfg.BrokerID && !slices.Contains(o.brokers, id) {
+			o.brokers = append(o.brokers, id)
+		}
+	}
+	return o
+}
+
+// ask returns a broker's piece if it is missing or fits the own log.
+func (o *others) ask(ctx context.Context, broker int32, from, to int64) (p log.Piece, resp PieceResponse, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	batches, err := o.broker.Call(ctx, broker, lane, PieceCall, PieceRequest{o.own.ID, from, to, o.own.Committed}, &resp)
+	p = log.Piece{Batches: batches, Next: resp.Next, Epoch: resp.Epoch, Missing: resp.Missing}
+	if err == nil && (!p.Missing || p.Next <= from) {
+		err = o.own.Log.CheckPiece(from, p)
+	}
+	if err != nil {
+		o.doubt = fmt.Errorf("cannot copy from broker %d: %w", broker, err)
+		o.brokers = slices.DeleteFunc(slices.Clone(o.brokers), func(id int32) bool { return id == broker })
+		return p, resp, false
+	}
+	if resp.Uncommitted {
+		o.doubt = fmt.Errorf("broker %d has offset %d, but it is not committed yet", broker, from)
+	}
+	o.metrics.fetched.Add(float64(len(batches)))
+	return p, resp, true
+}
+
+// piece is a log.Source.
+func (o *others) piece(ctx context.Context, from, to int64) (log.Piece, error) {
+	for _, broker := range o.brokers {
+		p, _, ok := o.ask(ctx, broker, from, to)
+		if ok && !p.Missing {
+			return p, nil
+		}
+		if ok {
+			to = min(to, p.Next) // from there on, it may have the records
+		}
+	}
+	return log.Piece{Next: to, Missing: true}, context.Cause(ctx)
+}
+
+// successor returns a replica in sync that would be a better leader. Asking makes it read the same records, so a
+// leadership never passes between replicas that are equally damaged.
+func (o *others) successor(ctx context.Context, damage []log.Damage) (broker int32, ok bool) {
+	last := damage[len(damage)-1]
+	for _, broker := range o.brokers {
+		if !slices.Contains(o.own.InSync, broker) {
+			continue
+		}
+		// A follower that has not got past the damage never will, and nothing after it is committed.
+		if _, resp, ok := o.ask(ctx, broker, last.From, last.To); ok && (!resp.Damaged || resp.End <= last.From) {
+			return broker, true
+		}
+	}
+	return 0, false
+}

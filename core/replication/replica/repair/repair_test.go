@@ -1,0 +1,228 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+const (
+	batches    = 8
+	valueBytes = 600 << 10 // two make a step of a scrub
+)
+
+// node is a broker with one replica. Node 0 leads.
+type node struct {
+	*Service
+	t    *testing.T
+	id   int32
+	all  []*node
+	fs   *disktest.FS
+	log  *log.Log
+	pace Pace
+	stop func()
+
+	down              atomic.Bool
+	committed         atomic.Int64
+	successor, asides atomic.Int32
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newNodes(t *testing.T, pace Pace) []*node {
+	all := make([]*node, 3)
+	for i := range all {
+		n := &node{t: t, id: int32(i), all: all, fs: disktest.New(), pace: pace}
+		all[i] = n
+		n.committed.Store(batches)
+		n.start()
+		t.Cleanup(func() { n.stop() })
+		for range batches {
+			b := record.NewBuilder()
+			b.Add(1, nil, make([]byte, valueBytes))
+			_, err := n.log.AppendAsLeader(0, b.Bytes(), log.AppendOptions{})
+			must(t, err)
+		}
+	}
+	return all
+}
+
+func (n *node) start() {
+	logger := slog.New(slog.DiscardHandler)
+	n.Service = New(Config{BrokerID: n.id, FS: n.fs, DataDir: "/data"}, n, logger, nil)
+	var err error
+	n.log, err = log.Open("/data/t-0", log.DefaultConfig(), logger, log.WithFS(n.fs), log.WithWatcher(n), log.WithTolerance(log.Tolerance{}))
+	must(n.t, err)
+	ctx, cancel := context.WithCancel(n.t.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { n.Run(ctx) })
+	n.stop = func() {
+		cancel()
+		wg.Wait()
+		must(n.t, n.log.Close())
+	}
+}
+
+func (*node) IDs() iter.Seq[ID]                { return slices.Values([]ID{{}}) }
+func (*node) Assigned(ID) bool                 { return true }
+func (n *node) Pace() Pace                     { return n.pace }
+func (*node) MayStore() bool                   { return true }
+func (n *node) LogDamaged()                    { n.Repairer.Notice(ID{}) }
+func (*node) Rewritten()                       {}
+func (n *node) Failed(doing string, err error) { n.t.Error(doing, err) }
+
+func (n *node) SetAside(_, _ string) error {
+	n.asides.Add(1)
+	return nil
+}
+
+func (n *node) Resign(_ context.Context, _, successor int32) error {
+	n.successor.Store(successor)
+	return nil
+}
+
+func (n *node) Replica(ID) (Replica, bool) {
+	ids := []int32{0, 1, 2}
+	return Replica{Topic: "t", Log: n.log, Owner: n, Committed: n.committed.Load(), Brokers: ids, InSync: ids, Leads: n.id == 0}, true
+}
+
+func (n *node) Call(ctx context.Context, broker int32, _, _ string, args, result any) (bulk []byte, err error) {
+	if n.all[broker].down.Load() {
+		return nil, errors.New("connection refused")
+	}
+	*result.(*PieceResponse), bulk, err = n.all[broker].Repairer.Serve(ctx, args.(PieceRequest))
+	return bulk, err
+}
+
+func (n *node) rot(offset int64) {
+	f, err := n.fs.OpenFile(logfile.Name("/data/t-0", 0, logfile.LogSuffix), os.O_RDWR)
+	must(n.t, err)
+	_, err = f.WriteAt([]byte{1}, offset*valueBytes+valueBytes/2)
+	must(n.t, errors.Join(err, f.Close()))
+}
+
+func (n *node) stumble(offset int64) {
+	if _, err := n.log.Read(offset, offset+1, 1, true); !errors.Is(err, log.ErrDamaged) {
+		n.t.Fatalf("read of offset %d: %v", offset, err)
+	}
+}
+
+// wantAfter compares the damage, as "first-last state", once some time has passed.
+func (n *node) wantAfter(d time.Duration, want ...string) {
+	n.t.Helper()
+	time.Sleep(d)
+	synctest.Wait()
+	var got []string
+	for _, d := range n.Repairer.List("") {
+		got = append(got, fmt.Sprintf("%d-%d %s", d.First, d.Last, d.State))
+	}
+	if !slices.Equal(got, want) {
+		n.t.Fatalf("node %d has the damage %q, want %q", n.id, got, want)
+	}
+}
+
+func TestOverlappingDamageHeals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newNodes(t, Pace{})
+		for i, n := range nodes {
+			n.rot(int64(i))
+			n.rot(int64(i+1) % 3)
+		}
+		nodes[0].stumble(0)
+		nodes[0].wantAfter(time.Minute)
+	})
+}
+
+func TestSkippingNeedsEveryReplicaAndTheWholeRange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newNodes(t, Pace{})
+		for _, n := range nodes {
+			n.rot(2)
+			n.rot(3)
+		}
+		leader, both := nodes[0], storage.PartitionRange{Topic: "t", First: 2, Last: 3}
+		nodes[2].down.Store(true)
+		leader.stumble(2)
+		leader.Repairer.Skip(both)
+		leader.wantAfter(time.Second, "2-3 waiting")
+		nodes[2].down.Store(false)
+		leader.wantAfter(maxPause, "2-3 no-copy")
+		leader.Repairer.Skip(storage.PartitionRange{Topic: "t", First: 2, Last: 2})
+		leader.wantAfter(time.Second, "2-3 no-copy")
+		leader.Repairer.Skip(both)
+		leader.wantAfter(time.Second)
+		if leader.successor.Load() != 0 || leader.asides.Load() != 1 {
+			t.Errorf("resigned to %d and set %d files aside, want no resignation and one file", leader.successor.Load(), leader.asides.Load())
+		}
+	})
+}
+
+func TestOnlyCommittedRecordsAreCopied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newNodes(t, Pace{})
+		for _, n := range nodes {
+			n.committed.Store(5)
+		}
+		nodes[0].rot(5)
+		nodes[1].rot(5)
+		nodes[0].stumble(5)
+		nodes[0].wantAfter(time.Second, "5-5 waiting")
+		if got := nodes[0].successor.Load(); got != 2 {
+			t.Errorf("resigned to %d, want the intact replica 2", got)
+		}
+		nodes[2].committed.Store(6)
+		nodes[0].wantAfter(maxPause)
+	})
+}
+
+func TestScrubberKeepsItsPaceAndPlaceAcrossRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newNodes(t, Pace{Interval: time.Hour, BytesPerSecond: valueBytes / 10})
+		n := nodes[0]
+		nodes[1].down.Store(true)
+		nodes[2].down.Store(true)
+		n.rot(6)
+		n.wantAfter(time.Hour + 30*time.Second) // it has read four batches
+		n.stop()
+		n.start()
+		n.wantAfter(30*time.Second, "6-6 waiting")
+		n.stop()
+		n.start()
+		n.wantAfter(time.Second, "6-6 waiting")
+	})
+}
+
+func TestUnattendedOrdersEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		orders := newNodes(t, Pace{})[0].Orders
+		for i := range maxRunning + 1 {
+			if _, err := orders.Start(storage.ScrubOrder{BytesPerSecond: 1}); (err == nil) != (i < maxRunning) {
+				t.Fatalf("order %d: %v", i, err)
+			}
+		}
+		time.Sleep(5 * orderLease)
+		if s, err := orders.Describe(orders.lastID); err != nil || !s.Done || s.Error != errUnattended.Error() {
+			t.Errorf("got %+v, %v", s, err)
+		}
+	})
+}

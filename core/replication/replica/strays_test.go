@@ -1,0 +1,122 @@
+package replica
+
+import (
+	"encoding/base64"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/log"
+)
+
+// partitionOnDisk creates a partition directory with a small segment.
+func partitionOnDisk(t *testing.T, dataDir, name string, id *metadata.UUID) {
+	t.Helper()
+	dir := filepath.Join(dataDir, name)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "00000000000000000000.log"), []byte("records"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if id == nil {
+		return
+	}
+	if err := os.WriteFile(filepath.Join(dir, "partition.metadata"), fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", base64.RawURLEncoding.EncodeToString(id[:])), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Strays lists the partitions that starting the broker would remove, with the reason for each.
+func TestStrays(t *testing.T) {
+	orders, old, late := metadata.UUID{1}, metadata.UUID{2}, metadata.UUID{3}
+	delta := metadata.NewDelta(metadata.Empty())
+	err := delta.ReplayAll([]metadata.Record{
+		metadata.TopicRecord{Name: "orders", ID: orders},
+		metadata.PartitionRecord{TopicID: orders, Partition: 0, Replicas: []int32{1, 2}, ISR: []int32{1}, Leader: 1},
+		metadata.PartitionRecord{TopicID: orders, Partition: 1, Replicas: []int32{2, 3}, ISR: []int32{2}, Leader: 2},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	img := delta.Image(1, 1, consensus.Gate{})
+	dir := t.TempDir()
+	partitionOnDisk(t, dir, "orders-0", &orders)
+	partitionOnDisk(t, dir, "orders-1", &orders)
+	partitionOnDisk(t, dir, "orders-2", &orders)
+	partitionOnDisk(t, dir, "orders-3", &old)
+	partitionOnDisk(t, dir, "renamed-0", &orders)
+	partitionOnDisk(t, dir, "late-0", &late)
+	partitionOnDisk(t, dir, "foreign-0", nil)
+	partitionOnDisk(t, dir, log.GoneName("late-1"), &late)
+	partitionOnDisk(t, dir, "consensus", nil)
+	if err := os.Symlink("orders-0", filepath.Join(dir, "link-0")); err != nil {
+		t.Fatal(err)
+	}
+	partitionOnDisk(t, dir, "saved-orders-0", &orders)
+	partitionOnDisk(t, dir, "saved-late-0", &late)
+	err = writeCheckpoint(disk.OS{}, dir, map[checkpointKey]int64{
+		{"orders", 0, orders}: 0, {"orders", 1, orders}: 0, {"orders", 2, orders}: 0, {"orders", 3, old}: 0,
+		{"renamed", 0, orders}: 0, {"late", 0, late}: 0, {"link", 0, orders}: 0,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	strays, err := Strays(dir, 1, img)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, s := range strays {
+		if s.Bytes < int64(len("records")) {
+			t.Errorf("%s has %d bytes", s, s.Bytes)
+		}
+		got = append(got, fmt.Sprintf("%s: the image %s", s, s.Why))
+	}
+	want := []string{
+		"late-0: the image has no such topic",
+		"orders-1: the image assigns it to brokers 2 3",
+		"orders-2: the image has only 2 partitions for that topic",
+		"orders-3: the image has another topic orders, with id " + orders.String(),
+		"renamed-0: the image has that id for topic orders",
+	}
+	if strings.Join(got, "\n") != strings.Join(want, "\n") {
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+	if strays, err := Strays(filepath.Join(dir, "none"), 1, img); err != nil || len(strays) > 0 {
+		t.Errorf("missing directory: got %v, %v; want no strays", strays, err)
+	}
+}
+
+// A partition with another topic's id is kept, because its partition.metadata may merely be damaged.
+func TestPartitionOfAnotherTopicIsSetAside(t *testing.T) {
+	c := testCluster(t, 2, nil)
+	topic := c.topic("orders", 1, []int32{1, 2})
+	a := c.mustProduce(c.on(1, topic), AcksAll, "a", "b")
+	c.nodes[2].halt()
+	dir := filepath.Join(c.nodes[2].dir, "orders-0")
+	log := filepath.Join(dir, "00000000000000000000.log")
+	records, err := os.ReadFile(log)
+	if err != nil || len(records) == 0 {
+		t.Fatalf("%d bytes of records, %v", len(records), err)
+	}
+	other := metadata.UUID{1: 64}
+	if err := os.WriteFile(filepath.Join(dir, "partition.metadata"), fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", base64.RawURLEncoding.EncodeToString(other[:])), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.start(2)
+	c.awaitMark(2, topic, a.End)
+	aside, err := filepath.Glob(dir + ".*-stray/00000000000000000000.log")
+	if err != nil || len(aside) != 1 {
+		t.Fatalf("set aside: %v, %v", aside, err)
+	}
+	if kept, err := os.ReadFile(aside[0]); err != nil || string(kept) != string(records) {
+		t.Errorf("%d bytes were kept of %d, %v", len(kept), len(records), err)
+	}
+}

@@ -1,0 +1,93 @@
+package log
+
+import (
+	"errors"
+
+	"github.com/quorate/quorate/core/storage/log/logfile"
+)
+
+// WithUnsafeTruncate makes Open truncate the log at the first damage instead of failing,
+// even if durable records follow. Open then verifies the whole log and rebuilds the other
+// files where it can. No CRC covers leader epochs, so any epoch above leaderEpoch, the
+// partition's latest, counts as damage.
+func WithUnsafeTruncate(leaderEpoch int32) Option {
+	return func(o *options) { o.salvage, o.maxEpoch = true, leaderEpoch }
+}
+
+// WithBeforeCut makes Open call f with the segments that it is about to shorten or remove. An error leaves them.
+func WithBeforeCut(f func(files []string) error) Option {
+	return func(o *options) { o.beforeCut = f }
+}
+
+// announceCut calls beforeCut for a cut of the first of segments, unless it only removes a torn write.
+func (r *recovery) announceCut(segments []*segment, position, end int64) error {
+	if r.beforeCut == nil || r.tolerance != nil && end >= r.tolerance.Committed {
+		return nil
+	}
+	if r.tolerance != nil && len(segments) == 1 {
+		w := r.pub.walk(segments[0], none)
+		defer w.release()
+		w.offset, w.newEpochs = end, 0
+		if _, next, err := w.intactAfter(position); err != nil || next == none {
+			return err
+		}
+	}
+	var files []string
+	for _, s := range segments {
+		files = append(files, s.name())
+	}
+	return r.beforeCut(files)
+}
+
+// tolerates reports whether err is damage that salvaging skips, and logs it if so.
+func (r *recovery) tolerates(err error) bool {
+	damage, ok := errors.AsType[*CorruptError](err)
+	if !ok || !r.salvage {
+		return false
+	}
+	r.dir.log.Error("skipping a damaged file", "dir", r.dir.path, "file", damage.File, "position", damage.Offset, "reason", damage.Reason)
+	return true
+}
+
+// readCheckpoint reads log-checkpoint. When salvaging, it reconstructs a damaged checkpoint from the
+// segments. The impossible recovery point -1 forces the file to be rewritten.
+func (r *recovery) readCheckpoint(bases []int64) (logfile.Checkpoint, error) {
+	c, err := logfile.ReadCheckpoint(r.dir.fsys, r.dir.path)
+	if !r.tolerates(err) {
+		return c, err
+	}
+	c = logfile.Checkpoint{RecoveryPoint: -1, Gaps: true}
+	if len(bases) > 0 {
+		c.Start = bases[0]
+	}
+	return c, nil
+}
+
+// readEpochs reads the leader epochs. Salvaging rebuilds them from the batches instead, because the
+// file could only make more batches look damaged.
+func (r *recovery) readEpochs() ([]logfile.EpochStart, error) {
+	epochs, err := logfile.ReadEpochs(r.dir.fsys, r.dir.path)
+	if r.tolerates(err) || err == nil && r.salvage {
+		return nil, nil
+	}
+	return epochs, err
+}
+
+// reportLoss logs what salvaging lost from a log that had held the offsets [start, known), and
+// invalidates a recovery point beyond the new end.
+func (r *recovery) reportLoss(start, known int64) error {
+	if !r.salvage {
+		return nil
+	}
+	if now := r.pub.start.Load(); now > start {
+		r.dir.log.Error("the start of the log is missing; acknowledged records are lost",
+			"dir", r.dir.path, "start_offset", now, "known_start_offset", start)
+	}
+	end := r.pub.end.Load()
+	if end >= known {
+		return nil
+	}
+	r.dir.log.Error("truncated the damaged log; acknowledged records are lost",
+		"dir", r.dir.path, "end_offset", end, "known_end_offset", known)
+	return r.journal.barrier()
+}

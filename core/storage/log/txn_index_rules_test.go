@@ -1,0 +1,161 @@
+package log
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/core/storage/log/producer"
+)
+
+// withAborted changes entry i of a segment's transaction index.
+func withAborted(t *testing.T, base int64, i int, change func(*AbortedTransaction)) storedEdit {
+	return func(s *storedLog) {
+		name := storedName(base, ".txnindex")
+		s.files[name] = bytes.Clone(s.files[name])
+		entry := s.files[name][i*producer.AbortedSize:]
+		a, err := producer.DecodeAborted(entry)
+		must(t, err)
+		change(&a)
+		copy(entry, producer.EncodeAborted([]AbortedTransaction{a}))
+	}
+}
+
+func wrongProducer(a *AbortedTransaction) { a.ProducerID = 99 }
+
+func TestWrongAbortEntryIsRepairedOnFirstUse(t *testing.T) {
+	s := newStoredLog(t)
+	for name, change := range map[string]func(*AbortedTransaction){
+		"producer":                   wrongProducer,
+		"start outside transactions": func(a *AbortedTransaction) { a.First-- },
+		"start of another producer":  func(a *AbortedTransaction) { a.First++ },
+		"marker":                     func(a *AbortedTransaction) { a.Last++ },
+		"stable at the marker":       func(a *AbortedTransaction) { a.LastStable = a.Last },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, base := range []int64{10, 30} {
+				l, fsys := s.edited(withAborted(t, base, 0, change)).mustRecover(t)
+				if got := describeRecords(t, l); got != s.records {
+					t.Errorf("got\n%swant\n%s", got, s.records)
+				}
+				fsys.wantWarnings(t, "transaction index is damaged")
+			}
+		})
+	}
+}
+
+// The aborted transactions of the second segment are 21-23, 22-25 and 26-27.
+func TestOnlyAbortEntriesInUseAreVerified(t *testing.T) {
+	s := newStoredLog(t)
+	for _, tt := range []struct {
+		from, upTo int64
+		used       []int
+	}{
+		{20, 22, []int{0}},
+		{20, 23, []int{0, 1}},
+		{25, 26, []int{0, 1}},
+		{26, 28, []int{1, 2}},
+		{28, 29, []int{2}},
+	} {
+		for wrong := range 3 {
+			l, fsys := s.edited(withAborted(t, 20, wrong, wrongProducer)).mustRecover(t)
+			mustAborted(t, l, tt.from, tt.upTo)
+			if repaired := slices.Contains(fsys.calls, "write 20.txnindex"); repaired != slices.Contains(tt.used, wrong) {
+				t.Errorf("%+v: entry %d repaired: %t", tt, wrong, repaired)
+			}
+			fsys.calls = nil
+			mustAborted(t, l, tt.from, tt.upTo)
+			if slices.Contains(fsys.calls, "read 20.log") || tt.upTo <= 28 && slices.Contains(fsys.calls, "read 30.txnindex") {
+				t.Errorf("%+v: needless reads among %v", tt, fsys.calls)
+			}
+			if got := describeRecords(t, l); got != s.records {
+				t.Errorf("%+v, entry %d: got\n%swant\n%s", tt, wrong, got, s.records)
+			}
+		}
+	}
+}
+
+func TestAbortLookupReportsEveryDiskError(t *testing.T) {
+	s := newStoredLog(t).edited(withAborted(t, 20, 1, wrongProducer), withoutFiles("20.snapshot"))
+	for n := 1; ; n++ {
+		l, fsys := s.mustRecover(t)
+		fsys.calls, fsys.failAt = nil, n
+		got, err := l.AbortedTransactions(20, 28)
+		if len(fsys.calls) < n {
+			must(t, err)
+			return
+		}
+		// A repair restarts the lookup, which hides a failed read of the repaired index.
+		retried := err == nil && fsys.calls[n-1] == "read 20.txnindex" && slices.Contains(fsys.calls[:n], "sync 20.txnindex") &&
+			slices.Equal(got, mustAborted(t, l, 20, 28))
+		if !retried && !errors.Is(err, disktest.ErrDisk) {
+			t.Fatalf("call %d, %s: got %v", n, fsys.calls[n-1], err)
+		}
+	}
+}
+
+func TestRepairFindsATransactionInTheSnapshot(t *testing.T) {
+	s := newStoredLog(t)
+	l, fsys := s.mustRecover(t)
+	mustAppend(t, l, 2, txnBatchOf(1, "r", 7, 0, 0))
+	mustRoll(t, l)
+	mustAppend(t, l, 2, abortOf(7, 0, 0))
+	must(t, l.Close())
+	_, s.files = directoryFiles(t, fsys, "/t")
+	for _, start := range []int64{10, 41} {
+		l, fsys = s.mustRecover(t)
+		must(t, l.SetStart(start))
+		mustAborted(t, l, 41, 42)
+		fsys.wantWarnings(t) // a deleted first batch does not make the entry wrong
+
+		l, fsys = s.edited(withAborted(t, 41, 0, wrongProducer)).mustRecover(t)
+		must(t, l.SetStart(start))
+		fsys.calls = nil
+		want := []AbortedTransaction{{ProducerID: 7, First: 40, Last: 41, LastStable: 42}}
+		if got := mustAborted(t, l, 41, 42); !slices.Equal(got, want) {
+			t.Errorf("start %d: got %v, want %v", start, got, want)
+		}
+		fsys.wantCalls(t, "open", "41.snapshot")
+		fsys.wantWarnings(t, "transaction index is damaged")
+	}
+}
+
+func TestTransactionIndexOfSeveralPages(t *testing.T) {
+	fsys := &probedFS{FS: disktest.New()}
+	x := &txnIndex{location: &location{dir: &directory{fsys: fsys, path: "/"}, base: 1}}
+	var want []AbortedTransaction
+	for i := range int64(70) {
+		want = append(want, AbortedTransaction{First: i, Last: i + 1})
+		_, err := x.append(want[i])
+		must(t, err)
+	}
+	must(t, errors.Join(x.sync(), x.sync()))
+	fsys.wantCalls(t, "sync", "1.txnindex")
+	var got []AbortedTransaction
+	_, err := x.each(3, func(a AbortedTransaction) bool {
+		got = append(got, a)
+		return false
+	})
+	if err != nil || !slices.Equal(got, want[2:]) {
+		t.Errorf("got %v, %v", got, err)
+	}
+	for _, keep := range []int64{50, 0} {
+		x, err = x.truncated(keep + 1)
+		must(t, err)
+		must(t, x.cut())
+		if usable, err := x.load(1, keep+1); err != nil || !usable || x.count() != keep {
+			t.Errorf("cut to %d entries: loaded %d, usable %t, %v", keep, x.count(), usable, err)
+		}
+	}
+	must(t, x.replace(nil))
+	if created, err := x.append(want[0]); err != nil || !created {
+		t.Errorf("append after removal: created %t, %v", created, err)
+	}
+	must(t, x.file.Truncate(3))
+	if _, err := x.search(0); !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("short file: got %v, want io.ErrUnexpectedEOF", err)
+	}
+}

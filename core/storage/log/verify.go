@@ -1,0 +1,141 @@
+package log
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// rangeSet records which entries of a transaction index have been verified.
+type rangeSet struct {
+	mu     sync.Mutex
+	ranges []byteRange // ascending and disjoint
+}
+
+// byteRange is the half-open range [from, to).
+type byteRange struct{ from, to int64 }
+
+// maxCheckedRanges bounds a rangeSet. A forgotten range is verified again.
+const maxCheckedRanges = 64
+
+// covers reports whether all of [from, to) has been verified.
+func (c *rangeSet) covers(from, to int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.ranges {
+		if r.from <= from && to <= r.to {
+			return true
+		}
+	}
+	return false
+}
+
+// add marks [from, to) as verified.
+func (c *rangeSet) add(from, to int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := byteRange{from, to}
+	c.ranges = slices.DeleteFunc(c.ranges, func(r byteRange) bool {
+		if r.to < n.from || n.to < r.from {
+			return false
+		}
+		n.from, n.to = min(n.from, r.from), max(n.to, r.to)
+		return true
+	})
+	at, _ := slices.BinarySearchFunc(c.ranges, n, func(a, b byteRange) int { return int(min(max(a.from-b.from, -1), 1)) })
+	c.ranges = slices.Insert(c.ranges, at, n)
+	if len(c.ranges) > maxCheckedRanges {
+		c.ranges = slices.Delete(c.ranges, 0, 1)
+	}
+}
+
+// intact reads the batches that a search for q has found by their headers, and reports whether they are beyond doubt.
+// Nothing is remembered: the page cache may drop the bytes at any time, and the disk may return others.
+func (r *reader) intact(found *fileRange, q request) bool {
+	w := r.pub.walk(found.segment, found.bound)
+	defer w.release()
+	end, gaps := found.at+found.size, r.pub.gaps.Load()
+	w.sc.Pos, w.sc.Limit, w.adrift = found.at, min(w.sc.Limit, end+record.HeaderSize), true
+	for w.sc.Pos < end {
+		first := w.adrift
+		b, err := w.step()
+		if err != nil || b.BaseOffset() >= q.upTo || b.LastOffset() < q.from {
+			return false
+		}
+		if first && gaps && b.BaseOffset() != q.from && !r.leadsTo(found, q.from) || first && !gaps && b.BaseOffset() > q.from {
+			return false
+		}
+	}
+	found.end = max(found.end, w.offset) // upTo may be inside the last batch
+	return w.sc.Pos == end && (end < w.sc.Limit || w.done())
+}
+
+// leadsTo reports whether found begins with the first batch for an offset. A damaged length can hide batches from a
+// search, which then sees a gap.
+func (r *reader) leadsTo(found *fileRange, offset int64) (ok bool) {
+	w := r.pub.walk(found.segment, found.bound)
+	defer w.release()
+	err := w.each(offset, func(st stride) (bool, error) {
+		ok = st.damage == nil && st.at == found.at
+		return false, nil
+	})
+	return ok && err == nil
+}
+
+// visit calls f with the header of each batch of segment i from an offset on. It ends at damage, which it reports and
+// returns as a *CorruptError.
+func (r *reader) visit(v *view, i int, from int64, f func(b record.Batch, at int64) (more bool, err error)) error {
+	w := r.pub.walk(v.segments[i], r.pub.boundOf(v, i))
+	defer w.release()
+	return w.s.corrupt(w.each(from, func(st stride) (bool, error) {
+		if st.damage != nil {
+			r.report(w.s, *st.damage)
+			return false, st.damage.err()
+		}
+		return f(st.batch, st.at)
+	}))
+}
+
+// lookup searches the offset index like index.search, but returns the segment's start if the
+// index is damaged. limit is the size that the reader has seen: an append adds index entries before it
+// publishes its bytes.
+func (s *segment) lookup(limit int64, after func(logfile.IndexEntry) bool) (n int, e logfile.IndexEntry, err error) {
+	if s.indexDamaged.Load() {
+		return 0, e, nil
+	}
+	n, e, err = s.offsets.search(func(e logfile.IndexEntry) bool { return int64(e.Position) >= limit || after(e) })
+	if err != nil && isDamage(err) {
+		s.distrustIndex()
+		return 0, logfile.IndexEntry{}, nil
+	}
+	return n, e, err
+}
+
+// agrees reports whether b is the batch that the offset index entry e refers to.
+func (s *segment) agrees(e logfile.IndexEntry, b record.Batch, err error) bool {
+	_, damaged := errors.AsType[*logfile.Damage](err)
+	return !damaged && (err != nil || b != nil && b.LastOffset() == s.base+int64(e.Relative))
+}
+
+// distrustIndex stops using the indexes of s. Repair rebuilds them, and so does the Open after a clean close.
+func (s *segment) distrustIndex() {
+	if s.indexDamaged.CompareAndSwap(false, true) {
+		s.dir.log.Warn("index is damaged; ignoring it until it is rebuilt", "file", s.name())
+		s.dir.alert()
+	}
+}
+
+// timeAgrees reports whether the first limit bytes contain the batch and timestamp that a time index
+// entry refers to.
+func (s *segment) timeAgrees(t logfile.IndexEntry, limit int64) (bool, error) {
+	sc := s.headers(0, limit)
+	defer sc.Release()
+	b, _, err := s.find(s.base+int64(t.Relative), sc)
+	if _, damaged := errors.AsType[*logfile.Damage](err); damaged {
+		return false, nil
+	}
+	return err == nil && b != nil && b.LastOffset() == s.base+int64(t.Relative) && b.MaxTimestamp() == t.Timestamp, err
+}

@@ -1,0 +1,31 @@
+package log
+
+import (
+	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/core/storage/log/pagecache"
+)
+
+// cached implements [pagecache.Log], so that Log does not export WriteBack.
+type cached struct{ *Log }
+
+func (c cached) WriteBack(bypass bool) (pagecache.Extent, error) {
+	s := c.pub.view.Load().active()
+	from, to := s.writtenBack, s.wholeUnits()
+	// The other sync modes rely on the page cache to survive the death of this process.
+	direct, err := s.file.WriteBacklog(bypass && c.journal.syncMode() == SyncAlways)
+	if to = max(to, direct.Position+direct.Bytes); err != nil || to <= from {
+		return pagecache.Extent{}, err
+	}
+	s.writtenBack = to
+	e := pagecache.Extent{Position: from, Bytes: to - from, End: c.pub.end.Load()}
+	if direct == (filecache.Range{Position: e.Position, Bytes: e.Bytes}) {
+		e.Uncached = true
+		return e, nil
+	}
+	e.File = s.name()
+	return e, s.file.StartWrite(e.Position, e.Bytes)
+}
+
+// wholeUnits returns the segment's size, rounded down to a multiple of filecache.MaxTail. A whole unit has
+// left the buffer that the file is filling, and no append dirties it again.
+func (s *segment) wholeUnits() int64 { return s.size.Load() &^ (filecache.MaxTail - 1) }

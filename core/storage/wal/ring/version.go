@@ -1,0 +1,63 @@
+package ring
+
+import (
+	"encoding/binary"
+
+	"github.com/quorate/quorate/core/storage/disk"
+)
+
+// Every format version keeps these rules: a frame's magic, version, sequence and LSN are at fixed
+// positions, all frames of a round have one version, and rounds start at multiples of blockSize. A
+// torn write therefore never separates these fields.
+
+// checkVersions returns a *disk.VersionError if rounds of another version continue the log at or after
+// LSN end. The log would otherwise appear to end there.
+func (r *Ring) checkVersions(end uint64) error {
+	for _, f := range r.files {
+		for at := int64(0); at+HeaderSize <= f.size; at += blockSize {
+			var h [HeaderSize]byte
+			if err := f.read(h[:], at); err != nil {
+				return err
+			}
+			if at == 0 && binary.BigEndian.Uint64(h[sequenceAt:]) < r.replay.sequence {
+				break // not written since the checkpoint
+			}
+			if !r.continues(h[:], at, end) {
+				continue
+			}
+			damaged, err := f.validExceptVersion(h, at)
+			if err != nil {
+				return err
+			}
+			if !damaged {
+				return &disk.VersionError{File: f.name, Version: int(h[versionAt]), Newest: version}
+			}
+		}
+	}
+	return nil
+}
+
+// continues reports whether h, at a position of a file, is the header of a frame of another
+// version that was committed at LSN end or later.
+func (r *Ring) continues(h []byte, at int64, end uint64) bool {
+	sequence, lsn := binary.BigEndian.Uint64(h[sequenceAt:]), binary.BigEndian.Uint64(h[lsnAt:])
+	if binary.BigEndian.Uint16(h[magicAt:]) != magic || h[versionAt] == version || sequence < r.replay.sequence || lsn < end {
+		return false
+	}
+	// Client records may hold frames of a later run, but cannot begin a file.
+	return at == 0 || sequence-r.replay.sequence <= uint64(len(r.files))
+}
+
+// validExceptVersion reports whether the frame at a position is valid except for a damaged version byte.
+func (f *file) validExceptVersion(h [HeaderSize]byte, at int64) (bool, error) {
+	h[versionAt] = version
+	d, ok := decodeHeader(h[:])
+	if !ok || at+HeaderSize+int64(d.length) > f.size {
+		return false, nil
+	}
+	payload := make([]byte, d.length)
+	if err := f.read(payload, at+HeaderSize); err != nil {
+		return false, err
+	}
+	return d.valid(h[:], payload), nil
+}

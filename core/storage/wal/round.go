@@ -1,0 +1,162 @@
+package wal
+
+import (
+	"runtime"
+	"time"
+
+	"github.com/quorate/quorate/core/storage/wal/ring"
+)
+
+// An urgency says when a frame needs its round.
+type urgency int
+
+const (
+	immediate urgency = iota
+	deferred          // see Reservation.DeferSync
+	whenDue           // a lazy append: within SyncInterval
+)
+
+// add queues a frame that makes l durable up to end. unreserved is the part of its payload that no
+// reservation covers.
+func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, u urgency) {
+	c.mu.Lock()
+	c.queued += int64(unreserved)
+	slot := c.queue.add(f, commitEnd{l, end}, u, c.cfg.PartBytes)
+	if u == whenDue && c.queue.bytes >= c.cfg.SyncIntervalBytes || len(c.applicants) > 0 {
+		u = immediate
+	}
+	c.mu.Unlock()
+	slot.Fill()
+	switch u {
+	case immediate:
+		c.deferral.requestRound()
+	case deferred:
+		c.deferral.add()
+	case whenDue:
+		kick(c.soon)
+	}
+}
+
+// Commit makes everything in the queue durable. An error is permanent.
+func (c *Committer) Commit() error {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	c.mu.Lock()
+	parts, err := len(c.queue.parts), c.err()
+	c.mu.Unlock()
+	for first := true; err == nil && parts > 0; first = false {
+		if !first {
+			runtime.Gosched() // as in runRounds
+		}
+		var done int
+		done, err = c.runRound()
+		parts -= done
+	}
+	return err
+}
+
+// runRound commits the oldest parts and returns their number. The caller holds turn.
+func (c *Committer) runRound() (parts int, err error) {
+	r := &c.round
+	c.mu.Lock()
+	if err = c.err(); err == nil {
+		c.queue.take(r, c.limit.bytes)
+	}
+	c.mu.Unlock()
+	if err != nil {
+		return 0, err
+	}
+	began := time.Now()
+	if err := c.ring.Commit(r.frames...); err != nil {
+		return 0, c.fail("commit", err)
+	}
+	c.metrics.committed(r, time.Since(began))
+	writing, syncing := c.ring.Took()
+	c.limit.observe(r.bytes, writing, syncing)
+	parts = len(r.parts)
+	c.publish(r)
+	return parts, nil
+}
+
+// publish announces the result of a round and recycles it.
+func (c *Committer) publish(r *round) {
+	file := c.ring.Current()
+	for _, p := range r.parts {
+		for _, e := range p.ends {
+			if e.end >= 0 {
+				e.log.hooks.Committed(e.end)
+			}
+		}
+	}
+	c.mu.Lock()
+	for _, p := range r.parts {
+		for _, e := range p.ends {
+			c.note(e.log, file)
+			c.notify(e.log)
+		}
+	}
+	c.queued -= r.bytes
+	c.blocked = c.full()
+	c.wakeAll()
+	r.recycle()
+	c.mu.Unlock()
+	if c.ring.Wants() {
+		kick(c.wantFiles)
+	}
+	if full, _ := c.ring.Full(); full != 0 {
+		kick(c.wantCheckpoint)
+	}
+}
+
+// note records that file holds a frame of l. A log that is still being opened has nothing to sync. The
+// caller holds mu.
+func (c *Committer) note(l *Participant, file uint64) {
+	if l.framesIn != file {
+		l.framesIn = file
+		c.owners[l.owner] = file
+	}
+	if l.attached && l.dirtySince == 0 {
+		l.dirtySince = file
+		c.dirty = append(c.dirty, l)
+	}
+}
+
+// notify queues the logs for the notifier. The caller holds mu.
+func (c *Committer) notify(logs ...*Participant) {
+	for _, l := range logs {
+		if l.attached && !l.notifying {
+			l.notifying = true
+			c.pending = append(c.pending, l)
+		}
+	}
+	if len(c.pending) > 0 {
+		kick(c.moved)
+	}
+}
+
+// nextRound returns a channel that is closed when a round next ends or the committer stops.
+func (c *Committer) nextRound() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err() != nil {
+		return closedChannel
+	}
+	if c.waiting == nil {
+		c.waiting = make(chan struct{})
+	}
+	return c.waiting
+}
+
+var closedChannel = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+// kick signals a channel of capacity 1 without blocking.
+func kick(ch chan struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,140 @@
+package wal
+
+import (
+	"context"
+	"runtime"
+	"time"
+
+	"github.com/quorate/quorate/core/storage/hugepage"
+)
+
+// start runs rounds, maintenance and callbacks until Close.
+func (c *Committer) start() {
+	ctx, stop := context.WithCancel(context.Background())
+	c.stop = stop
+	for _, run := range []func(context.Context){c.runRounds, c.runFiles, c.runCheckpoints, runTrims, c.runFlushes, c.runNotifier} {
+		c.running.Go(func() { run(ctx) })
+	}
+}
+
+// runRounds commits the queue on request, or after SyncInterval if it holds only lazy appends.
+func (c *Committer) runRounds(ctx context.Context) {
+	timer := time.NewTimer(c.cfg.SyncInterval)
+	timer.Stop()
+	armed := false
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.soon:
+			if !armed {
+				timer.Reset(c.cfg.SyncInterval)
+				armed = true
+			}
+			continue
+		case <-timer.C:
+		case <-c.atOnce:
+		}
+		timer.Stop()
+		began := time.Now()
+		// The goroutines that the last round woke are queued on this thread's processor, and would wait
+		// there while it blocks on the disk.
+		runtime.Gosched()
+		_ = c.Commit()                      // every log is notified of an error
+		if armed = len(c.soon) > 0; armed { // these appends may have waited for the whole Commit already
+			timer.Reset(c.cfg.SyncInterval - time.Since(began))
+		}
+	}
+}
+
+// Prepare creates the next ring file ahead of its use, if one is needed.
+func (c *Committer) Prepare() error { return c.ring.Prepare() }
+
+// runFiles prepares ring files. An error is not fatal here, because a full disk also fails the next
+// write.
+func (c *Committer) runFiles(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.wantFiles:
+		}
+		if err := c.Prepare(); err != nil {
+			c.log.Warn("cannot prepare a commit log file; retrying in a minute", "dir", c.cfg.Dir, "error", err)
+		}
+	}
+}
+
+// runCheckpoints frees full files at most every CheckpointInterval, or immediately once half of the
+// ring is used.
+func (c *Committer) runCheckpoints(ctx context.Context) {
+	timer := time.NewTimer(c.cfg.CheckpointInterval)
+	defer timer.Stop()
+	last := time.Now()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		case <-c.wantCheckpoint:
+		}
+		full, _ := c.ring.Full()
+		wait := c.cfg.CheckpointInterval - time.Since(last)
+		if full == 0 || c.Err() != nil {
+			continue
+		}
+		if !c.urgent() && wait > 0 {
+			timer.Reset(wait)
+			continue
+		}
+		_ = c.checkpoint(full) // every log is notified of an error
+		last = time.Now()
+	}
+}
+
+// trimInterval is how long unused write buffers stay in memory, at least. An idle Go process collects its
+// garbage as often.
+const trimInterval = 2 * time.Minute
+
+// runTrims returns the ring's unused write buffers to the system.
+func runTrims(ctx context.Context) {
+	tick := time.NewTicker(trimInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			hugepage.Buffers.Trim()
+		}
+	}
+}
+
+// runNotifier calls the logs' callbacks. One call covers all rounds since the previous call.
+func (c *Committer) runNotifier(ctx context.Context) {
+	var logs []*Participant
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.moved:
+		}
+		logs = c.takePending(logs[:0])
+		for _, l := range logs {
+			l.hooks.OnDurable()
+		}
+		clear(logs)
+	}
+}
+
+func (c *Committer) takePending(into []*Participant) []*Participant {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	into = append(into, c.pending...)
+	for i, l := range c.pending {
+		l.notifying = false
+		c.pending[i] = nil
+	}
+	c.pending = c.pending[:0]
+	return into
+}
