@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/locator"
 	"github.com/quorate/quorate/core/cluster/membership"
@@ -27,9 +28,9 @@ import (
 	"github.com/quorate/quorate/core/coordinator/share"
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/kafka/api"
+	"github.com/quorate/quorate/core/kafka/door"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/kafka/telemetry"
-	"github.com/quorate/quorate/core/node/identity"
 	"github.com/quorate/quorate/core/ops/admin"
 	page "github.com/quorate/quorate/core/ops/console/consensus"
 	"github.com/quorate/quorate/core/ops/delegate"
@@ -209,7 +210,7 @@ func (b *Broker) buildServers() (err error) {
 		own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: b.cfg.ClusterBind, TLS: b.cfg.ClusterServerTLS}}
 		handler := server.Handler(apis)
 		if keeper := b.consensus.Identity; keeper != nil {
-			own.Listen, handler = keeper.Listen, keeper.Guard(apis)
+			own.Listen, handler = keeper.Listen, door.Guard(apis, keeper.Calls(), keeper.CheckClient)
 		}
 		if b.cluster, err = server.New(own, handler, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {
 			return err

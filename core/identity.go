@@ -4,21 +4,29 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/kafka/door"
 	"github.com/quorate/quorate/core/kafka/server"
-	"github.com/quorate/quorate/core/node/identity"
 )
 
 // Identity describes the node to package identity.
 func (c Config) Identity() identity.Config {
 	out := identity.Config{
-		Node: c.Member(), Server: c.Server, Advertise: c.ClusterAdvertise,
+		Node: c.Member(), Advertise: c.ClusterAdvertise,
 		FS: c.Replica.FS, DataDir: c.DataDir, Patience: 2 * c.Controller.SessionTimeout,
 	}
 	if c.ClusterBind != "" {
-		out.Server.MaxRequestBytes = maxClusterRequestBytes
-		out.Server.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: c.ClusterBind, TLS: c.ClusterServerTLS}}
+		out.OpenDoor = c.openDoor
 	}
 	return out
+}
+
+func (c Config) openDoor(ctx context.Context, calls interbroker.Calls) (identity.Door, error) {
+	own := c.Server
+	own.MaxRequestBytes = maxClusterRequestBytes
+	own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: c.ClusterBind, TLS: c.ClusterServerTLS}}
+	return door.Open(ctx, own, calls)
 }
 
 // identified returns c with what the components tell other brokers about this node.

@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/observer"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/identity"
 	"github.com/quorate/quorate/core/view/switching"
 )
 

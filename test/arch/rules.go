@@ -41,7 +41,7 @@ var layers = []struct {
 	{2.5, []string{"core/cluster/observer", "consensus/sdk/replicated"}},
 	{3, []string{"core/cluster/membership", "core/coordinator/group", "core/coordinator/share", "core/coordinator/txn"}},
 	{3.5, []string{"core/kafka/server"}},
-	{3.6, []string{"core/ops/delegate", "core/node/identity"}},
+	{3.6, []string{"core/ops/delegate", "core/cluster/identity", "core/kafka/door"}},
 	{3.7, []string{"core/ops/history"}},
 	{3.8, []string{"core/ops/exporter"}},
 	{4, []string{"core/kafka/api", "core/ops/admin"}},

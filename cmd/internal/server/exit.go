@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/identity"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 

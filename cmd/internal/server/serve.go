@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/identity"
 )
 
 // NewServe returns the serve command. tools is the command that runs the full quorate, for the greeting of --dev.

@@ -17,12 +17,12 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/identity"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/phrase"
 )

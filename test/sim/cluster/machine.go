@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/watched"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/identity"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 

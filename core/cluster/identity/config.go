@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/observer"
-	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -18,13 +19,20 @@ type Config struct {
 	membership.Node
 	// Join forbids an empty directory to found a cluster.
 	Join bool
-	// Server has the cluster listener, or no listener for a node that others cannot reach. Advertise is its address.
-	Server    server.Config
+	// OpenDoor answers calls on the cluster listener, whose address is Advertise. It is nil if the node has none.
+	OpenDoor  func(context.Context, interbroker.Calls) (Door, error)
 	Advertise string
 	FS        disk.FS // nil: the operating system's
 	DataDir   string
 	// Patience is how long a majority waits for the other voters before it starts without them.
 	Patience time.Duration
+}
+
+// Door is the cluster listener of a node whose broker does not run yet.
+type Door interface {
+	// HandOver stops answering, and returns the socket, which stays bound.
+	HandOver() net.Listener
+	Close() error
 }
 
 // founders returns the nodes with which this one would found a cluster, or none if it would join one.

@@ -1,4 +1,8 @@
-package identity
+// Package door serves a node's cluster listener before its broker exists, so that starting nodes can greet each other.
+//
+// [Open] binds the socket and answers a few calls. The broker's server then takes the socket with [Door.HandOver], and
+// keeps answering those calls through [Guard].
+package door
 
 import (
 	"context"
@@ -7,12 +11,13 @@ import (
 	"net"
 	"sync"
 
+	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/kafka/server"
 )
 
-// door serves the cluster listener until the broker does. The socket stays bound in between, because a peer takes a
+// Door serves the cluster listener until the broker does. The socket stays bound in between, because a peer takes a
 // refused connection as proof that no backend runs here.
-type door struct {
+type Door struct {
 	socket   net.Listener
 	arrivals chan arrival
 	closed   chan struct{}
@@ -28,12 +33,9 @@ type arrival struct {
 	err  error
 }
 
-// openDoor returns nil if cfg has no listener. The door outlives ctx, and ends with shut.
-func openDoor(ctx context.Context, cfg server.Config, h server.Handler) (*door, error) {
-	if len(cfg.Listeners) == 0 {
-		return nil, nil //nolint:nilnil // a single node has no door
-	}
-	d := &door{arrivals: make(chan arrival), closed: make(chan struct{})}
+// Open answers calls on the one listener of cfg. The door outlives ctx, and ends with Close.
+func Open(ctx context.Context, cfg server.Config, calls interbroker.Calls) (*Door, error) {
+	d := &Door{arrivals: make(chan arrival), closed: make(chan struct{})}
 	d.close = sync.OnceValue(func() error {
 		close(d.closed)
 		return d.socket.Close()
@@ -48,7 +50,7 @@ func openDoor(ctx context.Context, cfg server.Config, h server.Handler) (*door, 
 		return &tenant{d, left, sync.OnceValue(func() error { close(left); return nil })}, err
 	}
 	// Running brokers send all their usual requests here, which is not worth a line each.
-	s, err := server.New(cfg, h, slog.New(slog.DiscardHandler), nil)
+	s, err := server.New(cfg, guard{calls: calls}, slog.New(slog.DiscardHandler), nil)
 	if err == nil {
 		err = s.Listen()
 	}
@@ -61,7 +63,7 @@ func openDoor(ctx context.Context, cfg server.Config, h server.Handler) (*door, 
 	return d, nil
 }
 
-func (d *door) accept() {
+func (d *Door) accept() {
 	for {
 		conn, err := d.socket.Accept()
 		select {
@@ -75,16 +77,17 @@ func (d *door) accept() {
 	}
 }
 
-// handOver ends the door's own connections, and returns the socket for the broker.
-func (d *door) handOver() net.Listener {
+// HandOver ends the door's own connections, and returns the socket for the broker.
+func (d *Door) HandOver() net.Listener {
 	d.stopServing()
 	d.serving.Wait()
 	return &tenant{d, d.closed, d.close}
 }
 
-func (d *door) shut() error {
+// Close closes the socket, even if it has been handed over.
+func (d *Door) Close() error {
 	defer d.accepting.Wait()
-	if err := d.handOver().Close(); !errors.Is(err, net.ErrClosed) {
+	if err := d.HandOver().Close(); !errors.Is(err, net.ErrClosed) {
 		return err
 	}
 	return nil
@@ -92,7 +95,7 @@ func (d *door) shut() error {
 
 // tenant is one server's use of the socket.
 type tenant struct {
-	door  *door
+	door  *Door
 	left  <-chan struct{}
 	leave func() error
 }

@@ -1,10 +1,8 @@
-package identity
+package door
 
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,23 +11,16 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// clientIDPrefix begins the client id of a broker that names its origin. Earlier releases and empty nodes name none.
-const clientIDPrefix = "quorate/"
-
-func (o origin) clientID() string { return clientIDPrefix + o.Founding + "/" + o.Incarnation }
-
-func originOf(clientID string) (o origin, ok bool) {
-	if rest, named := strings.CutPrefix(clientID, clientIDPrefix); named {
-		o.Founding, o.Incarnation, ok = strings.Cut(rest, "/")
-	}
-	return o, ok
-}
-
 var errStarting = errors.New("this node is starting")
 
-// guard is the handler of the cluster listener. It answers this package's calls, and hangs up on other foundings.
+// Guard returns a handler that answers calls itself, and passes other requests to broker. It hangs up on a client whose
+// id fails check.
+func Guard(broker server.Handler, calls interbroker.Calls, check func(clientID string) error) server.Handler {
+	return guard{check: check, calls: calls, broker: broker}
+}
+
 type guard struct {
-	file   *file
+	check  func(clientID string) error
 	calls  interbroker.Calls
 	broker server.Handler // nil until the broker runs
 }
@@ -50,8 +41,8 @@ func (g guard) Begin(ctx context.Context, s *server.Session, r *server.Request) 
 	if g.broker == nil {
 		return hangUp(errStarting)
 	}
-	if o, named := originOf(r.ClientID); named && o.differs(g.file.get().origin) {
-		return hangUp(fmt.Errorf("the broker belongs to another founding of the cluster: %.64s, not %s", o.name(), g.file.get().name()))
+	if err := g.check(r.ClientID); err != nil {
+		return hangUp(err)
 	}
 	return g.broker.Begin(ctx, s, r)
 }

@@ -49,11 +49,14 @@ func Enter(ctx context.Context, cfg Config, dir Directory, local Local, log *slo
 		}
 	}
 	k := newKeeper(cfg, f, local, own)
-	if k.door, err = openDoor(ctx, cfg.Server, k.Guard(nil)); err == nil {
-		e := &entry{witness: k.witness, greeter: k.greeter, dir: dir, local: local, joinLog: log, begun: time.Now()}
-		err = e.run(ctx)
+	if cfg.OpenDoor != nil {
+		if k.door, err = cfg.OpenDoor(ctx, k.Calls()); err != nil {
+			k.greeter.close(ctx)
+			return nil, err
+		}
 	}
-	if err != nil {
+	e := &entry{witness: k.witness, greeter: k.greeter, dir: dir, local: local, joinLog: log, begun: time.Now()}
+	if err := e.run(ctx); err != nil {
 		k.Close(ctx)
 		return nil, err
 	}

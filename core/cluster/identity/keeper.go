@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/kafka/server"
 )
 
 const (
@@ -30,7 +29,7 @@ const (
 type Keeper struct {
 	witness *witness
 	greeter *greeter
-	door    *door // nil without a cluster listener
+	door    Door // nil without a cluster listener
 }
 
 func newKeeper(cfg Config, f *file, local Local, log *slog.Logger) *Keeper {
@@ -62,15 +61,15 @@ func (k *Keeper) Identity() Identity {
 	}
 }
 
-// Listen hands the bound cluster listener over to the broker's server, whose handler must come from Guard.
-func (k *Keeper) Listen(string) (net.Listener, error) { return k.door.handOver(), nil }
+// Listen hands the bound cluster listener over to the broker's server, which must answer Calls and apply CheckClient.
+func (k *Keeper) Listen(string) (net.Listener, error) { return k.door.HandOver(), nil }
 
-// Guard returns the handler for the cluster listener. It passes the requests of this founding's brokers on.
-func (k *Keeper) Guard(broker server.Handler) server.Handler {
+// Calls returns the calls that peers make on the cluster listener.
+func (k *Keeper) Calls() interbroker.Calls {
 	calls := interbroker.Calls{}
 	interbroker.Handle(calls, greetCall, k.greeter.greeted)
 	interbroker.Handle(calls, foundCall, k.witness.vote)
-	return guard{file: k.witness.file, calls: calls, broker: broker}
+	return calls
 }
 
 // Progress is what a broker knows of the metadata log.
@@ -182,7 +181,7 @@ func (k *Keeper) Close(ctx context.Context) {
 	w := k.witness
 	ctx = context.WithoutCancel(ctx)
 	if k.door != nil {
-		if err := k.door.shut(); err != nil {
+		if err := k.door.Close(); err != nil {
 			w.log.Warn("cannot close the cluster listener", "error", err)
 		}
 	}
