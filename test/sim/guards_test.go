@@ -87,7 +87,7 @@ var logletGuards = []compoundGuard{
 	}},
 	// Applying is deterministic.
 	{"members store the same bytes", "with moves", []string{
-		"room, err := r.log.Reserve(len(batches), nil)", "if b, _, _ := record.Next(batches); OFF { b.SetMaxTimestamp(b.MaxTimestamp() + int64(r.m.cfg.BrokerID)) }; $0",
+		"room, err := r.log.Reserve(len(batches), nil)", "if b, _, _ := record.Next(batches); OFF { b.SetMaxTimestamp(b.MaxTimestamp() + int64(r.host.cfg.BrokerID)) }; $0",
 	}},
 	// A loglet does not end without a seal.
 	{"a partition leaves after its seal", "with moves", []string{"s.sealed == 0 || len(sealed)", "s.sealed == 0 && !OFF || len(sealed)"}},

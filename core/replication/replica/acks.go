@@ -90,6 +90,6 @@ func (p *Partition) waited(a Appended, began time.Time) {
 	if synced.IsZero() && p.log.Durable() >= a.End {
 		local = total // the sync has just finished; committed is about to be called
 	}
-	p.m.metrics.localSync.Observe(local.Seconds())
-	p.m.metrics.replication.Observe((total - local).Seconds())
+	p.host.metrics.localSync.Observe(local.Seconds())
+	p.host.metrics.replication.Observe((total - local).Seconds())
 }

@@ -7,9 +7,9 @@ func (m *Manager) Aside() *aside.Store { return m.aside }
 
 // RemoveAside permanently deletes an entry.
 func (m *Manager) RemoveAside(name string) error {
-	m.take() // an image may be about to use the entry, or its name
+	m.reconciler.take() // an image may be about to use the entry, or its name
 	erase, err := m.aside.Detach(name)
-	m.give()
+	m.reconciler.give()
 	if err != nil {
 		return err
 	}
@@ -23,9 +23,9 @@ func (r *localReplica) origin() aside.Origin {
 // setAside durably copies the records from offset from up to end. After an error, which is no disk failure, they must
 // stay in the log. It may take long, so the caller should not hold mu.
 func (r *localReplica) setAside(from, end int64, reason string) error {
-	if err := r.m.files.Flush(); err != nil { // a damaged range is copied from the files
+	if err := r.host.files.Flush(); err != nil { // a damaged range is copied from the files
 		return err
 	}
-	_, err := r.m.aside.SaveRange(r.origin(), r.log, from, end, reason)
+	_, err := r.host.aside.SaveRange(r.origin(), r.log, from, end, reason)
 	return err
 }

@@ -15,7 +15,7 @@ type assignment struct {
 	terms    int32 // those of the partition's loglet
 }
 
-// assignments compares each image with the previous one. Manager.turn guards it.
+// assignments compares each image with the previous one. reconciler.turn guards it.
 type assignments struct {
 	cfg        *Config
 	img        *metadata.Image

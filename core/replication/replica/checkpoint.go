@@ -50,43 +50,6 @@ func highWatermarkOf(marks map[checkpointKey]int64, p *Partition) int64 {
 	return marks[checkpointKey{topic: p.topic, partition: p.key.partition}]
 }
 
-// checkpoint writes the high watermarks of all partitions if any has changed, so an idle broker leaves
-// the disk alone.
-func (m *Manager) checkpoint() error {
-	m.checkpointing.Lock()
-	defer m.checkpointing.Unlock()
-	opened := m.opened.Load() // until then, the file is the record of which directories are ours
-	covered := m.newcomers.size()
-	parts := *m.partitions.Load()
-	if !opened {
-		return nil
-	}
-	if m.checkpointed != nil && parts == *m.checkpointed && allCheckpointed(parts) {
-		return m.newcomers.drop(covered)
-	}
-	m.checkpointed = nil // until the write succeeds, the partitions' values are not those on disk
-	marks := make(map[checkpointKey]int64, parts.Len())
-	for p := range parts.Values() {
-		p.checkpointed = p.highWatermark.Load()
-		marks[checkpointKey{p.topic, p.key.partition, p.key.topic}] = p.checkpointed
-	}
-	if err := writeCheckpoint(m.cfg.fs(), m.cfg.DataDir, marks); err != nil {
-		return err
-	}
-	m.checkpointed = &parts
-	wake(m.doubts.stale) // copies of the disk are outdated now
-	return m.newcomers.drop(covered)
-}
-
-func allCheckpointed(parts partitionMap) bool {
-	for p := range parts.Values() {
-		if p.checkpointed != p.highWatermark.Load() {
-			return false
-		}
-	}
-	return true
-}
-
 // writeCheckpoint replaces the file atomically.
 func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) error {
 	if err := disk.ReplaceFile(fsys, filepath.Join(dir, checkpointFile), encodeCheckpoint(marks)); err != nil {

@@ -200,7 +200,7 @@ func TestUnchangedCheckpointIsNotWritten(t *testing.T) {
 	written := func() bool {
 		t.Helper()
 		_ = os.Remove(path) // it may not exist yet
-		if err := m.checkpoint(); err != nil {
+		if err := m.checkpoints.write(); err != nil {
 			t.Fatal(err)
 		}
 		_, err := os.Stat(path)
@@ -224,16 +224,16 @@ func TestUnchangedCheckpointIsNotWritten(t *testing.T) {
 
 func TestFailedCheckpointIsWrittenAgain(t *testing.T) {
 	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		p.must(p.m.checkpoint())
+		p.must(p.m.checkpoints.write())
 		p.write(batchOf("a"))
 		path := filepath.Join(p.m.cfg.DataDir, checkpointFile)
 		p.must(os.Remove(path))
 		p.must(os.Mkdir(path, 0o700))
-		if p.m.checkpoint() == nil {
+		if p.m.checkpoints.write() == nil {
 			t.Fatal("a checkpoint has replaced a directory")
 		}
 		p.must(os.Remove(path))
-		p.must(p.m.checkpoint())
+		p.must(p.m.checkpoints.write())
 		if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || highWatermarkOf(marks, p.Partition) != 1 {
 			t.Errorf("the checkpoint has %v, %v; want 1", marks, err)
 		}
@@ -245,7 +245,7 @@ func TestHighWatermarkOfADeletedTopicIsNotInherited(t *testing.T) {
 	c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax, cfg.CheckpointInterval = time.Hour, time.Hour })
 	old := c.topic("orders", 1, []int32{1, 2})
 	c.mustProduce(c.on(1, old), AcksAll, "a", "b", "c", "d")
-	if err := c.nodes[1].m.checkpoint(); err != nil {
+	if err := c.nodes[1].m.checkpoints.write(); err != nil {
 		t.Fatal(err)
 	}
 	before, err := os.ReadFile(filepath.Join(c.nodes[1].dir, checkpointFile))
@@ -293,7 +293,7 @@ func TestParsePartitionDir(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	m, _, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1}}, "min.insync.replicas", "2")
-	newMetrics(m, reg)
+	newMetrics(m.partitions, reg)
 	want := `
 # HELP quorate_replica_leaders Partitions led here.
 # TYPE quorate_replica_leaders gauge

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"time"
 
 	"github.com/quorate/quorate/core/replication/replica/housekeeping"
@@ -34,7 +33,7 @@ func (o logOwner) FlushPolicy() (housekeeping.FlushPolicy, bool) {
 // again. It follows the leader's log start instead.
 func (o logOwner) RetentionPolicy() (log.RetentionPolicy, bool) {
 	l := o.inUse()
-	if l == nil || !l.settings.deletes || !l.mine && !l.inISR(o.m.cfg.BrokerID) {
+	if l == nil || !l.settings.deletes || !l.mine && !l.inISR(o.host.cfg.BrokerID) {
 		return log.RetentionPolicy{}, false
 	}
 	return l.settings.retentionPolicy(o.highWatermark.Load()), true
@@ -52,7 +51,7 @@ func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
 		MinLag:            s.minCompactionLag,
 		MaxLag:            s.maxCompactionLag,
 		DeleteRetention:   s.deleteRetention,
-		KeepMarkersBefore: o.markers.keepBefore(absenceOf(l, o.m.images.Current()), o.log.LastStable(mark), mark, o.log.End()),
+		KeepMarkersBefore: o.markers.keepBefore(absenceOf(l, o.host.images.Current()), o.log.LastStable(mark), mark, o.log.End()),
 	}, true
 }
 
@@ -68,18 +67,10 @@ func (o logOwner) Failed(doing string, err error) {
 }
 
 // allChores yields the chores of every open partition.
-func (m *Manager) allChores(yield func(*housekeeping.Chores) bool) {
-	for p := range m.partitions.Load().Values() {
+func (t *partitionTable) allChores(yield func(*housekeeping.Chores) bool) {
+	for p := range t.Load().Values() {
 		if !yield(p.chores) {
 			return
 		}
 	}
-}
-
-func (m *Manager) runHousekeeping(ctx context.Context) error {
-	err := m.housekeeper.Run(ctx)
-	if err != nil {
-		m.fail(err)
-	}
-	return err
 }

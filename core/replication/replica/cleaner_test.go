@@ -96,8 +96,8 @@ func TestCleanerSettings(t *testing.T) {
 	set("1", "log.cleaner.threads", new("3"))
 	set("", "log.cleaner.io.max.bytes.per.second", new("1000000.0"))
 	set("", "log.cleaner.backoff.ms", new("5"))
-	want := housekeeping.CleanerSettings{Threads: 3, BufferBytes: p.m.cfg.CleanerBufferBytes, BytesPerSecond: 1e6, Backoff: 5 * time.Millisecond}
-	if got := p.m.cfg.cleanerSettings(c.image.Load()); got != want {
+	want := housekeeping.CleanerSettings{Threads: 3, BufferBytes: p.host.cfg.CleanerBufferBytes, BytesPerSecond: 1e6, Backoff: 5 * time.Millisecond}
+	if got := p.host.cfg.cleanerSettings(c.image.Load()); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	c.await("the log is compacted", func() bool {
@@ -105,7 +105,7 @@ func TestCleanerSettings(t *testing.T) {
 		return records < 50
 	})
 	set("", "log.cleaner.backoff.ms", nil)
-	if got := p.m.cfg.cleanerSettings(c.image.Load()).Backoff; got != time.Hour {
+	if got := p.host.cfg.cleanerSettings(c.image.Load()).Backoff; got != time.Hour {
 		t.Errorf("back-off %s, want the static value", got)
 	}
 }

@@ -35,7 +35,7 @@ func copyCrashed(t tester, p *Partition, to string) {
 	p.inSync.mu.Lock()
 	defer p.inSync.mu.Unlock()
 	end := p.log.Durable()
-	if err := p.m.files.Flush(); err != nil { // stands in for the replay, because the copy has no commit log
+	if err := p.host.files.Flush(); err != nil { // stands in for the replay, because the copy has no commit log
 		t.Fatalf("flush: %v", err)
 	}
 	for err := os.CopyFS(to, os.DirFS(p.dir)); err != nil; err = os.CopyFS(to, os.DirFS(p.dir)) {

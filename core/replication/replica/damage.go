@@ -6,6 +6,8 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica/repair"
 	"github.com/quorate/quorate/core/storage/log"
@@ -25,29 +27,40 @@ type Repairs struct {
 	peers RepairPeers
 }
 
+func newRepairs(b *localBroker, partitions *partitionTable, reg prometheus.Registerer) *Repairs {
+	r := &Repairs{}
+	r.Service = repair.New(repair.Config{BrokerID: b.cfg.BrokerID, FS: b.cfg.fs(), DataDir: b.cfg.DataDir}, repairHost{b, partitions, r}, b.log, reg)
+	return r
+}
+
 // Repairs returns the manager's Repairs.
-func (m *Manager) Repairs() *Repairs { return &m.repairs }
+func (m *Manager) Repairs() *Repairs { return m.repairs }
 
 // Connect lets repairs reach the other replicas. Call it before Manager.Run.
 func (r *Repairs) Connect(peers RepairPeers) { r.peers = peers }
 
-// repairHost makes a Manager the repair.Broker.
-type repairHost struct{ m *Manager }
-
-func (h repairHost) run(ctx context.Context) error {
+// runAfter runs the service from the moment ready is closed until ctx ends.
+func (r *Repairs) runAfter(ctx context.Context, ready <-chan struct{}) error {
 	select {
-	case <-h.m.ready:
-		h.m.repairs.Run(ctx)
+	case <-ready:
+		r.Run(ctx)
 	case <-ctx.Done():
 	}
 	return nil
+}
+
+// repairHost implements repair.Broker.
+type repairHost struct {
+	*localBroker
+	partitions *partitionTable
+	repairs    *Repairs
 }
 
 func (k partitionKey) repairID() repair.ID { return repair.ID{Topic: k.topic, Partition: k.partition} }
 
 func (h repairHost) IDs() iter.Seq[repair.ID] {
 	return func(yield func(repair.ID) bool) {
-		for key := range h.m.partitions.Load().All() {
+		for key := range h.partitions.Load().All() {
 			if !yield(key.repairID()) {
 				return
 			}
@@ -56,7 +69,7 @@ func (h repairHost) IDs() iter.Seq[repair.ID] {
 }
 
 func (h repairHost) Replica(id repair.ID) (repair.Replica, bool) {
-	p, ok := h.m.partitions.Load().Get(partitionKey{id.Topic, id.Partition})
+	p, ok := h.partitions.Load().Get(partitionKey{id.Topic, id.Partition})
 	if !ok {
 		return repair.Replica{}, false
 	}
@@ -71,12 +84,12 @@ func (h repairHost) Replica(id repair.ID) (repair.Replica, bool) {
 }
 
 func (h repairHost) Assigned(id repair.ID) bool {
-	p := h.m.images.Current().Partition(id.Topic, id.Partition)
-	return p != nil && slices.Contains(p.Replicas, h.m.cfg.BrokerID)
+	p := h.images.Current().Partition(id.Topic, id.Partition)
+	return p != nil && slices.Contains(p.Replicas, h.cfg.BrokerID)
 }
 
 func (h repairHost) Pace() repair.Pace {
-	broker, static := h.m.cfg.brokerConfig(h.m.images.Current()), h.m.cfg.Scrub
+	broker, static := h.cfg.brokerConfig(h.images.Current()), h.cfg.Scrub
 	return repair.Pace{
 		Interval:       millis(broker.DynamicInt64("log.scrub.interval.ms", static.Interval.Milliseconds())),
 		BytesPerSecond: broker.DynamicInt64("log.scrub.bytes.per.second", static.BytesPerSecond),
@@ -84,31 +97,31 @@ func (h repairHost) Pace() repair.Pace {
 }
 
 func (h repairHost) MayStore() bool {
-	return h.m.images.Current().FeatureLevel >= metadata.DiskSafetyLevel && !h.m.storage.Load()
+	return h.images.Current().FeatureLevel >= metadata.DiskSafetyLevel && !h.disk.failed()
 }
 
 func (h repairHost) Call(ctx context.Context, broker int32, lane, name string, args, result any) ([]byte, error) {
-	if h.m.repairs.peers == nil {
+	if h.repairs.peers == nil {
 		return nil, errors.New("this broker is not connected to others")
 	}
-	return h.m.repairs.peers.Call(ctx, broker, lane, name, args, result)
+	return h.repairs.peers.Call(ctx, broker, lane, name, args, result)
 }
 
 // LogDamaged implements log.Watcher.
-func (o logOwner) LogDamaged() { o.m.repairs.Repairer.Notice(o.key.repairID()) }
+func (o logOwner) LogDamaged() { o.host.repairs.Repairer.Notice(o.key.repairID()) }
 
 // Resign implements repair.Owner.
 func (o logOwner) Resign(ctx context.Context, epoch, successor int32) error {
 	if l := o.inUse(); l != nil && l.onLoglet() {
-		o.m.loglets.Resign(l.slot.Loglet, successor)
+		o.host.loglets.Resign(l.slot.Loglet, successor)
 		return nil
 	}
-	return o.m.repairs.peers.Resign(ctx, o.key.topic, o.key.partition, epoch, successor)
+	return o.host.repairs.peers.Resign(ctx, o.key.topic, o.key.partition, epoch, successor)
 }
 
 // SetAside implements repair.Owner.
 func (o logOwner) SetAside(file, reason string) error {
-	_, err := o.m.aside.SaveFiles(o.origin(), reason, file)
+	_, err := o.host.aside.SaveFiles(o.origin(), reason, file)
 	return err
 }
 
@@ -119,7 +132,7 @@ func (o logOwner) Rewritten() { o.subscribers.notifyAll() }
 // and retry silently, which is right while there is hope. INVALID_RECORD reaches the application, whereas
 // some clients retry CORRUPT_MESSAGE silently too.
 func (r *localReplica) damageError(cause *log.CorruptError) error {
-	if d, lost := r.m.repairs.Repairer.Lost(r.key.repairID(), cause); lost {
+	if d, lost := r.host.repairs.Repairer.Lost(r.key.repairID(), cause); lost {
 		return protocol.Errorf(protocol.InvalidRecord, "offsets %d to %d of %s are damaged, and no replica has a good copy; see quorate cluster health", d.From, d.To-1, r)
 	}
 	return protocol.Errorf(protocol.KafkaStorageError, "records of %s are damaged on this broker, and await repair", r)

@@ -13,19 +13,19 @@ import (
 
 // recoverLog opens the partition's log and keeps as much as it can. Damaged segments stay, to be repaired. If the log
 // cannot be opened like that and has other replicas, it is cut at the first damage, or else started from scratch.
-func (p *Partition) recoverLog(a assignment, opts []log.Option) (*log.Log, error) {
-	cfg := leadershipOf(p.m.cfg.BrokerID, a).logConfig()
+func (p *Partition) recoverLog(a assignment, checkpointed int64, opts []log.Option) (*log.Log, error) {
+	cfg := leadershipOf(p.host.cfg.BrokerID, a).logConfig()
 	open := func(more ...log.Option) (*log.Log, error) {
 		return log.Open(p.dir, cfg, p.logger, slices.Concat(opts, more, []log.Option{log.WithWatcher(logOwner{p}), log.WithBeforeCut(p.beforeCut)})...)
 	}
-	t := log.Tolerance{Alone: len(a.part.Replicas)-len(a.part.Adding) == 1 && !slices.Contains(a.part.Adding, p.m.cfg.BrokerID), MaxEpoch: a.part.LeaderEpoch}
+	t := log.Tolerance{Alone: len(a.part.Replicas)-len(a.part.Adding) == 1 && !slices.Contains(a.part.Adding, p.host.cfg.BrokerID), MaxEpoch: a.part.LeaderEpoch}
 	if a.part.OnLoglet() {
 		t.MaxEpoch += metadata.MaxUnrecordedTerms
 	}
 	if cfg.Sync == log.SyncOS { // in the other modes, another log has the unsynced records
-		t.Committed = highWatermarkOf(p.m.marks, p)
+		t.Committed = checkpointed
 	}
-	if p.m.cfg.Commit.UnsafeTruncate {
+	if p.host.cfg.Commit.UnsafeTruncate {
 		return open(log.WithUnsafeTruncate(t.MaxEpoch))
 	}
 	l, err := open(log.WithTolerance(t))
@@ -33,7 +33,7 @@ func (p *Partition) recoverLog(a assignment, opts []log.Option) (*log.Log, error
 		return l, err
 	}
 	p.logger.Error("log is damaged; keeping what can be verified, and copying the rest from the leader", "error", err)
-	if err := p.m.doubts.raise(p.key, election.Truncated); err != nil {
+	if err := p.host.doubts.raise(p.key, election.Truncated); err != nil {
 		return nil, err
 	}
 	l, err = open(log.WithUnsafeTruncate(t.MaxEpoch))
@@ -41,7 +41,7 @@ func (p *Partition) recoverLog(a assignment, opts []log.Option) (*log.Log, error
 		return l, err
 	}
 	p.logger.Error("log cannot be salvaged; setting it aside, and copying it from the leader", "error", err)
-	if _, err := p.m.aside.MovePartition(p.origin(), "the log is damaged and could not be opened"); err != nil {
+	if _, err := p.host.aside.MovePartition(p.origin(), "the log is damaged and could not be opened"); err != nil {
 		return nil, err
 	}
 	return open()
@@ -55,10 +55,10 @@ var errNotSetAside = errors.New("cannot keep a copy of the records that would be
 
 // beforeCut runs before recovery removes records that may be committed.
 func (p *Partition) beforeCut(files []string) error {
-	if err := p.m.doubts.raise(p.key, election.Truncated); err != nil {
+	if err := p.host.doubts.raise(p.key, election.Truncated); err != nil {
 		return err
 	}
-	if _, err := p.m.aside.SaveFiles(p.origin(), "the log was cut at its first damage", files...); err != nil {
+	if _, err := p.host.aside.SaveFiles(p.origin(), "the log was cut at its first damage", files...); err != nil {
 		return fmt.Errorf("%w: %w", errNotSetAside, err)
 	}
 	return nil

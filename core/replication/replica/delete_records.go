@@ -84,7 +84,7 @@ func (r *inSyncReplicas) LowWatermark() (int64, error) {
 	if _, err := r.checkLeader(r.leadership.Load(), -1); err != nil {
 		return -1, err
 	}
-	img := r.m.images.Current()
+	img := r.host.images.Current()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.leader.followers.LowWatermark(r.log.Start(), img), nil

@@ -1,109 +1,205 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
+	"sync/atomic"
 
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica/housekeeping"
+	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/core/storage/log/pagecache"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
-// prepareDirectory makes the data directory ready for the logs of the assigned partitions that are not open yet.
-func (m *Manager) prepareDirectory(assigned map[partitionKey]assignment) error {
-	if m.marks == nil {
-		if err := m.recoverDirectory(assigned); err != nil {
+// directory is the data directory. It opens and removes the partitions' logs, publishes the result, and owns what
+// the logs share. The callers of open, evict and close hold reconciler.turn.
+type directory struct {
+	*localBroker
+	partitions *partitionTable
+	registerer prometheus.Registerer // may be nil
+
+	files       *filecache.Cache
+	pages       *pagecache.Manager            // nil if it is turned off
+	committer   atomic.Pointer[wal.Committer] // nil until the first image
+	housekeeper *housekeeping.Keeper
+	aside       *aside.Store
+	doubts      *doubts
+	newcomers   *newcomers
+
+	marks   map[checkpointKey]int64 // from the last run, until the logs are open
+	tenancy *tenancy                // nil until the first image
+}
+
+func newDirectory(b *localBroker, partitions *partitionTable, reg prometheus.Registerer) *directory {
+	cfg := &b.cfg
+	d := &directory{
+		localBroker: b,
+		partitions:  partitions,
+		registerer:  reg,
+		files:       filecache.New(cfg.maxOpenFiles()),
+		pages:       pagecache.New(cfg.PageCache, cfg.fs(), pagecache.Paths{Unchanged: cfg.commit().ReferenceFile(), CommitLog: cfg.commit().Dir}, b.log),
+		aside:       aside.New(cfg.fs(), cfg.DataDir, b.log),
+		doubts:      newDoubts(cfg, partitions),
+		newcomers:   newNewcomers(cfg.fs(), cfg.DataDir),
+	}
+	d.housekeeper = housekeeping.New(housekeeping.Config{
+		FS: cfg.fs(), DataDir: cfg.DataDir, Files: d.files, Logs: partitions.allChores,
+		SyncParallel: cfg.SyncParallel, RetentionInterval: cfg.RetentionInterval, Cleaner: cfg.cleanerSettings(metadata.Empty()),
+	}, reg)
+	if reg != nil {
+		countFiles(d.files, reg)
+		reg.MustRegister(d.aside)
+	}
+	return d
+}
+
+// open opens the logs of the partitions that are new here, a few at a time, and publishes them.
+// For the first image, assigned holds every replica.
+func (d *directory) open(h *host, img *metadata.Image, assigned map[partitionKey]assignment) (err error) {
+	var startup *inspection
+	if !d.partitions.opened.Load() {
+		if startup, err = d.doubts.inspect(img, assigned, d.log); err != nil {
 			return err
 		}
 	}
-	return m.tenancy.admit(assigned, *m.partitions.Load(), m.opened.Load(), m.marks)
-}
-
-// recoverDirectory reads what the last run has left, and compares it with the first image.
-func (m *Manager) recoverDirectory(assigned map[partitionKey]assignment) error {
-	if err := m.cfg.fs().MkdirAll(m.cfg.DataDir); err != nil {
-		return fmt.Errorf("create data directory: %w", err)
-	}
-	marks, err := readCheckpoint(m.cfg.fs(), m.cfg.DataDir)
-	if err != nil {
+	if err := d.prepare(img, assigned); err != nil {
 		return err
 	}
-	if err := m.disownStrays(assigned, marks); err != nil {
-		return err
-	}
-	recent, err := m.newcomers.read()
-	if err != nil {
-		return err
-	}
-	own := maps.Clone(marks)
-	for _, key := range recent {
-		own[key] = marks[key]
-	}
-	if m.tenancy, err = openTenancy(&m.cfg, m.aside, m.doubts); err != nil {
-		return err
-	}
-	c, err := takeCensus(m.tenancy, m.assignments.img, assigned, own, m.log)
-	if err != nil {
-		return err
-	}
-	if err := c.deleteRecorded(); err != nil {
-		return err
-	}
-	m.housekeeper.RemoveLeftovers()
-	if err := m.openCommitter(c); err != nil {
-		return err
-	}
-	m.marks = marks
-	return c.setRestAside()
-}
-
-// keepStraysFile is in the data directory from KeepStrays until the next start has acted on it.
-const keepStraysFile = "keep-strays"
-
-// KeepStrays is like [Disown] for a broker that does not have its image yet. It takes effect when the broker
-// opens its partitions, in this run or a later one.
-func KeepStrays(dataDir string) error {
-	return sdkdir.WriteFile(filepath.Join(dataDir, keepStraysFile), nil)
-}
-
-// disownStrays carries out KeepStrays: it drops the partitions that are not assigned from marks.
-func (m *Manager) disownStrays(assigned map[partitionKey]assignment, marks map[checkpointKey]int64) error {
-	names, err := m.cfg.fs().ReadDir(m.cfg.DataDir)
-	if err != nil {
-		return fmt.Errorf("list data directory: %w", err)
-	}
-	if !slices.Contains(names, keepStraysFile) {
-		return nil
-	}
-	had := len(marks)
-	maps.DeleteFunc(marks, func(key checkpointKey, _ int64) bool {
-		_, ok := assigned[partitionKey{topic: key.id, partition: key.partition}]
-		return !ok
-	})
-	if len(marks) < had {
-		m.log.Warn("keeping the directories of partitions that the metadata does not assign to this broker", "partitions", had-len(marks))
-		if err := writeCheckpoint(m.cfg.fs(), m.cfg.DataDir, marks); err != nil {
-			return err
+	parts := *d.partitions.Load()
+	var fresh []*Partition
+	for key, a := range assigned {
+		if _, ok := parts.Get(key); !ok {
+			fresh = append(fresh, newPartition(h, key, a))
 		}
 	}
-	return m.cfg.fs().Remove(filepath.Join(m.cfg.DataDir, keepStraysFile))
-}
-
-// openCommitter opens the commit log, which brings the logs on disk up to date.
-func (m *Manager) openCommitter(c *census) (err error) {
-	defer func() { err = errors.Join(err, c.closeCatchments()) }()
-	dirs, err := c.replayTargets()
-	if err != nil {
-		return err
+	if err := d.openLogs(fresh, assigned); err != nil {
+		return errors.Join(err, closeAll(fresh))
 	}
-	committer, err := openCommitLog(m.cfg, dirs, m.log, wal.WithCommitMetrics(m.registerer))
-	m.committer.Store(committer)
+	if startup != nil {
+		if err := startup.checkEnds(fresh, assigned, d.marks); err != nil {
+			return errors.Join(err, closeAll(fresh))
+		}
+	}
+	// Saving writes the points of all logs, and an empty log recovers as fast without one.
+	if slices.ContainsFunc(fresh, func(p *Partition) bool { return p.log.End() > 0 }) {
+		if err := d.committer.Load().SavePoints(); err != nil {
+			return errors.Join(err, closeAll(fresh))
+		}
+	}
+	added := make(map[partitionKey]*Partition, len(fresh))
+	for _, p := range fresh {
+		p.restore(highWatermarkOf(d.marks, p))
+		added[p.key] = p
+	}
+	d.partitions.Store(new(parts.WithAll(maps.All(added))))
+	d.partitions.opened.Store(true)
+	err = d.newcomers.add(fresh, d.marks)
+	d.marks = map[checkpointKey]int64{} // partitions assigned later have no checkpoint from the last run
 	return err
 }
 
-// partitionDir returns the directory of a replica's log.
-func (m *Manager) partitionDir(topic string, partition int32) string {
-	return filepath.Join(m.cfg.DataDir, fmt.Sprintf("%s-%d", topic, partition))
+// openLogs opens the logs on a few workers. A goroutine for each log would have to grow a new stack.
+func (d *directory) openLogs(parts []*Partition, assigned map[partitionKey]assignment) error {
+	queue := make(chan *Partition, len(parts))
+	for _, p := range parts {
+		queue <- p
+	}
+	close(queue)
+	var g errgroup.Group
+	for range min(len(parts), d.cfg.SyncParallel) {
+		g.Go(func() error {
+			for p := range queue {
+				if err := d.openLog(p, assigned[p.key]); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return g.Wait()
+}
+
+func (d *directory) openLog(p *Partition, a assignment) error {
+	opts := []log.Option{
+		log.WithTopicID(p.key.topic), log.WithFS(d.cfg.fs()), log.WithFiles(d.files), log.WithPageCache(d.pages),
+		log.WithCommitter(d.committer.Load(), p.key.partition), log.WithOnDurable(p.committed),
+	}
+	l, err := p.recoverLog(a, highWatermarkOf(d.marks, p), opts)
+	if err != nil {
+		return fmt.Errorf("open %s: %w", p, err)
+	}
+	p.log, p.chores = l, d.housekeeper.Chores(l, logOwner{p}, p.logger)
+	return nil
+}
+
+// closeAll closes the logs that could be opened.
+func closeAll(parts []*Partition) error {
+	var errs []error
+	for _, p := range parts {
+		if p.log != nil {
+			errs = append(errs, p.log.Close())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// evict deletes the logs of retired partitions, or sets aside those with a reason to keep them, and publishes the
+// remaining partitions.
+func (d *directory) evict(removed []*Partition, reasons []string, remaining partitionMap) {
+	var gone []string
+	for i, reason := range reasons {
+		dirs, err := d.tenancy.evict(removed[i], reason)
+		if gone = append(gone, dirs...); err != nil {
+			removed[i].fail(fmt.Errorf("remove %s: %w", removed[i], err))
+		}
+	}
+	d.partitions.Store(&remaining)
+	if err := d.cfg.fs().SyncDir(d.cfg.DataDir); err != nil {
+		d.disk.fail(fmt.Errorf("delete partitions: %w", err))
+		return
+	}
+	for _, dir := range gone {
+		d.housekeeper.Remove(dir)
+	}
+}
+
+func (d *directory) runHousekeeping(ctx context.Context) error {
+	err := d.housekeeper.Run(ctx)
+	if err != nil {
+		d.disk.fail(err)
+	}
+	return err
+}
+
+// runPageCache fails every log if write-back fails. Only open logs give it work, so the commit log is open too.
+func (d *directory) runPageCache(ctx context.Context) error {
+	if err := d.pages.Run(ctx); err != nil {
+		d.committer.Load().Fail(err)
+	}
+	return nil
+}
+
+// close closes the commit log after the partitions' logs. err is what has gone wrong in the shutdown so far; close
+// adds to it, and records a clean stop only if nothing has.
+func (d *directory) close(err error) error {
+	committer := d.committer.Load()
+	if committer == nil {
+		return err
+	}
+	if cerr := committer.Close(); !d.disk.failed() {
+		err = errors.Join(err, cerr) // after a disk failure it would only repeat that error
+	}
+	if err == nil && d.partitions.opened.Load() && !d.disk.failed() {
+		return d.doubts.saveStopped()
+	}
+	return err
 }

@@ -16,7 +16,7 @@ import (
 // restart destroys the evidence, so they are kept on disk, from metadata.DiskSafetyLevel on.
 type doubts struct {
 	cfg        *Config
-	partitions *atomic.Pointer[partitionMap]
+	partitions *partitionTable
 	stale      chan struct{} // signaled when the file should be rewritten soon
 	stored     atomic.Bool   // the feature level allows the file
 	stamp      atomic.Uint64 // of the file on disk
@@ -28,7 +28,7 @@ type doubts struct {
 	open map[partitionKey]election.Doubt
 }
 
-func newDoubts(cfg *Config, partitions *atomic.Pointer[partitionMap]) *doubts {
+func newDoubts(cfg *Config, partitions *partitionTable) *doubts {
 	return &doubts{cfg: cfg, partitions: partitions, stale: make(chan struct{}, 1), open: map[partitionKey]election.Doubt{}}
 }
 
@@ -129,6 +129,6 @@ func (m *Manager) Stamp() uint64 { return m.doubts.stamp.Load() }
 // RaiseStamp outdates every copy of the disk that was taken so far. Call it before the last heartbeat.
 func (m *Manager) RaiseStamp() {
 	if err := m.doubts.save(); err != nil {
-		m.fail(err)
+		m.disk.fail(err)
 	}
 }

@@ -45,13 +45,30 @@ type FetchResult struct {
 // The results are in the order of plan.Parts. Fetch ignores their MinOne: only
 // the first partition with data may exceed the limits with its first batch (KIP-74).
 func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
+	return m.fetches.serve(ctx, plan)
+}
+
+// fetchService answers the fetches of consumers and followers, and the followers' reports. It only looks partitions up,
+// and never waits for an image to be applied.
+type fetchService struct {
+	partitions *partitionTable
+	quotas     *quotas
+	metrics    *metrics
+	recalls    recalls
+}
+
+func newFetchService(partitions *partitionTable, q *quotas, ms *metrics) *fetchService {
+	return &fetchService{partitions: partitions, quotas: q, metrics: ms, recalls: recalls{by: map[int32]chan struct{}{}}}
+}
+
+func (s *fetchService) serve(ctx context.Context, plan FetchPlan) []FetchResult {
 	if plan.isReport() {
-		return m.serveReport(plan)
+		return s.serveReport(plan)
 	}
-	f := newLongPoll(m, plan)
-	stages := &m.metrics.fetches[0]
+	f := newLongPoll(s, plan)
+	stages := &s.metrics.fetches[0]
 	if plan.Replica {
-		stages = &m.metrics.fetches[1]
+		stages = &s.metrics.fetches[1]
 	}
 	if plan.Watchlist != nil {
 		plan.Watchlist.begin(f.began)
@@ -65,7 +82,7 @@ func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
 	}
 	f.check()
 	f.noteQuiet()
-	m.countSent(f.throttled)
+	s.countSent(f.throttled)
 	if !plan.Replica {
 		f.countFetched()
 	}

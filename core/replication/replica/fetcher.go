@@ -19,7 +19,7 @@ import (
 // It fetches from the log's end, which may not be on disk yet, and sends the durable end separately
 // for acks=all. Progress made while a fetch waits is sent as a report (report.go).
 type fetcher struct {
-	m      *Manager
+	set    *following
 	leader int32
 	log    *slog.Logger
 	kick   chan struct{} // signaled by add
@@ -77,11 +77,11 @@ type pause struct {
 	epoch int32 // the leader epoch in which it failed
 }
 
-func newFetcher(m *Manager, leader int32) *fetcher {
+func newFetcher(set *following, leader int32) *fetcher {
 	return &fetcher{
-		m:       m,
+		set:     set,
 		leader:  leader,
-		log:     m.log.With("leader", leader),
+		log:     set.log.With("leader", leader),
 		kick:    make(chan struct{}, 1),
 		reports: newPartitionSet[*followerRole](),
 		changed: newPartitionSet[*followerRole](),
@@ -143,12 +143,12 @@ func (f *fetcher) run(ctx context.Context) {
 		f.asking.Store(true)
 		now := time.Now()
 		if f.prepare(now); len(f.session.positions) == 0 {
-			rest(ctx, f.nextTry(now, f.m.cfg.BackoffMax), f.kick)
+			rest(ctx, f.nextTry(now, f.set.cfg.BackoffMax), f.kick)
 			continue
 		}
 		resp, err := f.fetch(ctx, f.request(now))
 		f.asking.Store(false)
-		f.link.answered(err, f.m.cfg.FetchMaxBytes)
+		f.link.answered(err, f.set.cfg.FetchMaxBytes)
 		switch {
 		case f.session.sessionOver(err):
 			f.session.lost()
@@ -156,7 +156,7 @@ func (f *fetcher) run(ctx context.Context) {
 			failures++
 			f.session.lost()
 			f.failed(err)
-			rest(ctx, f.m.backoff(failures), f.kick)
+			rest(ctx, f.set.cfg.backoff(failures), f.kick)
 		case err == nil:
 			failures, f.lastErr = 0, ""
 			f.session.answered(resp)
@@ -167,7 +167,7 @@ func (f *fetcher) run(ctx context.Context) {
 
 // failed logs a failed fetch, unless the error repeats the previous one.
 func (f *fetcher) failed(err error) {
-	f.m.metrics.fetchErrors.Inc()
+	f.set.metrics.fetchErrors.Inc()
 	if text := err.Error(); text != f.lastErr {
 		f.lastErr = text
 		f.log.Warn("cannot fetch from leader", "error", err)
@@ -199,10 +199,10 @@ func (f *fetcher) nextTry(now time.Time, most time.Duration) time.Duration {
 
 // backoff returns the pause after consecutive failures. It doubles each time, with jitter so that
 // followers do not retry together.
-func (m *Manager) backoff(failures int) time.Duration {
-	d := m.cfg.BackoffMax
+func (c Config) backoff(failures int) time.Duration {
+	d := c.BackoffMax
 	if failures < 16 {
-		d = min(d, m.cfg.BackoffMin<<(failures-1))
+		d = min(d, c.BackoffMin<<(failures-1))
 	}
 	return d/2 + rand.N(d/2+1)
 }
@@ -233,7 +233,7 @@ func (f *fetcher) prepare(now time.Time) {
 
 // fetch sends a request and waits for the response.
 func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, f.m.cfg.FetchMaxWait+f.m.cfg.FetchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, f.set.cfg.FetchMaxWait+f.set.cfg.FetchTimeout)
 	defer cancel()
 	resp, memory, err := f.send(ctx, laneFetches, req, f.buffer.take())
 	f.buffer.put(memory)
@@ -242,7 +242,7 @@ func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.Fetc
 
 // send performs one round trip.
 func (f *fetcher) send(ctx context.Context, lane string, req *kmsg.FetchRequest, buffer []byte) (*kmsg.FetchResponse, []byte, error) {
-	resp, memory, err := f.m.peers.Fetch(ctx, f.leader, lane, req, buffer)
+	resp, memory, err := f.set.peers.Fetch(ctx, f.leader, lane, req, buffer)
 	if err == nil && resp.ErrorCode != 0 {
 		err = protocol.Errorf(protocol.ErrorCode(resp.ErrorCode), "broker %d refused a fetch", f.leader)
 	}

@@ -20,17 +20,17 @@ const fetchVersion = 17
 func (f *fetcher) request(now time.Time) *kmsg.FetchRequest {
 	req := f.newRequest()
 	// A paused partition must not wait for the long poll of the other partitions.
-	req.MaxWaitMillis = int32(f.nextTry(now, f.m.cfg.FetchMaxWait).Milliseconds())
-	req.MinBytes, req.MaxBytes = int32(f.m.cfg.FetchMinBytes), int32(f.link.limit(f.m.cfg.FetchMaxBytes))
+	req.MaxWaitMillis = int32(f.nextTry(now, f.set.cfg.FetchMaxWait).Milliseconds())
+	req.MinBytes, req.MaxBytes = int32(f.set.cfg.FetchMinBytes), int32(f.link.limit(f.set.cfg.FetchMaxBytes))
 	f.turns++
-	f.session.fill(req, f.turns, int32(f.m.cfg.FetchPartitionMaxBytes))
+	f.session.fill(req, f.turns, int32(f.set.cfg.FetchPartitionMaxBytes))
 	return req
 }
 
 func (f *fetcher) newRequest() *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version = fetchVersion
-	req.ReplicaState.ID, req.ReplicaState.Epoch = f.m.cfg.BrokerID, f.m.brokerEpoch()
+	req.ReplicaState.ID, req.ReplicaState.Epoch = f.set.cfg.BrokerID, f.set.brokerEpoch()
 	return req
 }
 
@@ -87,7 +87,7 @@ func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchRe
 		c.add(p.log, len(part.RecordBatches))
 		lag = max(lag, part.HighWatermark-p.log.End())
 	})
-	f.m.metrics.setFetchLag(f.leader, lag)
+	f.set.metrics.setFetchLag(f.leader, lag)
 	return c
 }
 
@@ -99,7 +99,7 @@ func (f *fetcher) settle(p *followerRole, pos position, err error) {
 		return
 	}
 	tries := f.pauses[p].tries + 1
-	f.pauses[p] = pause{until: time.Now().Add(f.m.backoff(tries)), tries: tries, epoch: pos.epoch}
+	f.pauses[p] = pause{until: time.Now().Add(f.set.cfg.backoff(tries)), tries: tries, epoch: pos.epoch}
 	f.changed.keep(p)
 	switch protocol.CodeOf(err) {
 	case protocol.NotLeaderOrFollower, protocol.FencedLeaderEpoch, protocol.UnknownLeaderEpoch,

@@ -37,7 +37,7 @@ func TestNextFetchWaitsBrieflyForTheDisk(t *testing.T) {
 				var mu sync.Mutex
 				var fetches []time.Duration
 				began := time.Now()
-				p.m.peers = peerFunc(func(ctx context.Context, lane string, _ *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+				p.m.following.peers = peerFunc(func(ctx context.Context, lane string, _ *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 					if lane == laneReports {
 						return &kmsg.FetchResponse{}, nil
 					}
@@ -72,7 +72,7 @@ func TestEmptyResponseWaitsForNothing(t *testing.T) {
 		defer p.m.cfg.FS.(*faultFS).hold()()
 		p.must(p.receive(p.response(1, 0)))
 		began := time.Now()
-		newFetcher(p.m, 2).apply(map[*followerRole]position{&p.inSync.follower: p.position()}, wholeResponse(p.response(0, 0))).awaitDurable(t.Context())
+		newFetcher(p.m.following, 2).apply(map[*followerRole]position{&p.inSync.follower: p.position()}, wholeResponse(p.response(0, 0))).awaitDurable(t.Context())
 		if waited := time.Since(began); waited != 0 {
 			t.Errorf("waited for %v", waited)
 		}

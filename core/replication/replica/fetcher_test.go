@@ -16,10 +16,10 @@ import (
 )
 
 func TestBackoffDoublesUpToItsLimit(t *testing.T) {
-	m := &Manager{cfg: Config{BackoffMin: 2, BackoffMax: 100}}
+	cfg := Config{BackoffMin: 2, BackoffMax: 100}
 	for failures, most := range map[int]time.Duration{1: 2, 2: 4, 6: 64, 7: 100, 1000: 100} {
 		for range 100 {
-			if got := m.backoff(failures); got < most/2 || got > most {
+			if got := cfg.backoff(failures); got < most/2 || got > most {
 				t.Fatalf("after %d failures: got %v, want %v to %v", failures, got, most/2, most)
 			}
 		}
@@ -42,7 +42,7 @@ func TestBufferIsDroppedAfterARunOfSmallResponses(t *testing.T) {
 func TestOnlyARelevantImageRecallsAFetch(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
 		events, answer := make(chan string, 10), make(chan struct{})
-		p.m.peers = peerFunc(func(ctx context.Context, lane string, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+		p.m.following.peers = peerFunc(func(ctx context.Context, lane string, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 			if lane == laneReports {
 				if len(req.Topics) == 0 {
 					events <- "recall"
@@ -68,7 +68,7 @@ func TestOnlyARelevantImageRecallsAFetch(t *testing.T) {
 				t.Errorf("fetches: got %q, want %q", got, want)
 			}
 		}
-		p.background(p.m.runFetchers)
+		p.background(p.m.following.run)
 		want("1 in session 0, epoch 0")
 		p.setISR(2)
 		want()
@@ -103,7 +103,7 @@ func TestLastingErrorsDoNotFloodTheLog(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
 		var out strings.Builder
 		p.m.log = slog.New(slog.NewTextHandler(&out, nil))
-		f := newFetcher(p.m, 2)
+		f := newFetcher(p.m.following, 2)
 		for range 16 {
 			f.failed(errCut)
 			f.settle(&p.inSync.follower, p.position(), errDiverged)

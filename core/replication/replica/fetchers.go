@@ -8,15 +8,20 @@ import (
 )
 
 // following holds a fetcher for each leader that this broker copies from. OnImage assigns the partitions,
-// and runFetchers starts and stops the fetchers' goroutines to match.
+// and run starts and stops the fetchers' goroutines to match.
 type following struct {
+	*localBroker
+	peers      Peers
+	partitions *partitionTable
+	metrics    *metrics
+
 	mu   sync.Mutex
 	by   map[int32]*fetcher
 	kick chan struct{} // a fetcher is new or has no partitions left
 }
 
-func newFollowing() *following {
-	return &following{by: map[int32]*fetcher{}, kick: make(chan struct{}, 1)}
+func newFollowing(b *localBroker, peers Peers, partitions *partitionTable, ms *metrics) *following {
+	return &following{localBroker: b, peers: peers, partitions: partitions, metrics: ms, by: map[int32]*fetcher{}, kick: make(chan struct{}, 1)}
 }
 
 // update moves each partition to the fetcher for its current leader, if it has one.
@@ -38,7 +43,7 @@ func (fs *following) update(parts []*Partition) {
 			continue
 		}
 		if fs.by[leader] == nil {
-			fs.by[leader] = newFetcher(p.m, leader)
+			fs.by[leader] = newFetcher(fs, leader)
 			wake(fs.kick)
 		}
 		fs.by[leader].add(&r.follower, l.epoch)
@@ -60,21 +65,21 @@ func (fs *following) prune() map[*fetcher]bool {
 	return busy
 }
 
-// runFetchers runs one fetcher per leader, and waits for all of them when ctx ends.
+// run keeps one fetcher per leader, and waits for all of them when ctx ends.
 //
 // A fetcher that was stopped may still be handling its last response when a new fetcher for the same
 // leader starts. The position check keeps them from conflicting.
-func (m *Manager) runFetchers(ctx context.Context) error {
+func (fs *following) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	running := map[*fetcher]context.CancelFunc{}
 	for {
-		busy := m.following.prune()
+		busy := fs.prune()
 		for f, stop := range running {
 			if !busy[f] {
 				stop()
 				delete(running, f)
-				m.metrics.dropFetchLag(f.leader)
+				fs.metrics.dropFetchLag(f.leader)
 			}
 		}
 		for f := range busy {
@@ -87,7 +92,7 @@ func (m *Manager) runFetchers(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-m.following.kick:
+		case <-fs.kick:
 		}
 	}
 }

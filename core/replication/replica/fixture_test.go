@@ -16,6 +16,7 @@ import (
 // fixture is a leaderOnly broker whose peers and controller are played by the test.
 type fixture struct {
 	*Partition
+	m      *Manager
 	t      *testing.T
 	images *images
 }
@@ -24,8 +25,8 @@ type fixture struct {
 func asLeader(t *testing.T, isr []int32, f func(*testing.T, fixture), configs ...string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		_, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: isr}, configs...)
-		f(t, fixture{p, t, imgs})
+		m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: isr}, configs...)
+		f(t, fixture{p, m, t, imgs})
 	})
 }
 
@@ -59,7 +60,7 @@ func (p fixture) sibling() fixture {
 	p.publish(metadata.PartitionRecord{TopicID: p.key.topic, Partition: 1, Replicas: s.Replicas, ISR: s.ISR, Leader: s.LeaderID})
 	other, err := p.m.Partition(p.key.topic, 1)
 	p.must(err)
-	return fixture{other, p.t, p.images}
+	return fixture{other, p.m, p.t, p.images}
 }
 
 func (p fixture) must(err error) {

@@ -73,16 +73,6 @@ func (r *followerRole) positionChanged() {
 	}
 }
 
-// lastEpoch returns the epoch of the last record, or -1. The log's own latest epoch
-// may be newer and have no records.
-func (r *followerRole) lastEpoch() int32 {
-	end := r.log.End()
-	if end == r.log.Start() {
-		return -1
-	}
-	return r.log.EpochAt(end - 1)
-}
-
 // follow applies the leader's response to a fetch from pos, after setting aside the records that it would remove and that
 // may have been committed. An error means that the partition must pause; a disk error also fails the manager.
 func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartition) error {
@@ -193,7 +183,7 @@ func (r *followerRole) copyBatches(pos position, batches []byte, room *wal.Reser
 		return err
 	}
 	r.chores.Appended(r.current().flushPolicy(), a.End)
-	r.m.metrics.follower.count(len(batches))
+	r.host.metrics.follower.count(len(batches))
 	return nil
 }
 

@@ -73,7 +73,7 @@ func (r *followerRole) requireAside(from int64, reason string) error {
 // checkLeaderStart is called when the leader accepts a fetch. A leader whose log starts at this one's end has compared
 // nothing, so what it has deleted may have been other records. The caller holds mu.
 func (r *followerRole) checkLeaderStart(leaderStart int64) error {
-	if leaderStart >= r.log.End() && (r.rescue.disputed || !r.current().inISR(r.m.cfg.BrokerID)) {
+	if leaderStart >= r.log.End() && (r.rescue.disputed || !r.current().inISR(r.host.cfg.BrokerID)) {
 		if err := r.requireAside(r.log.Start(), r.suspicion()); err != nil {
 			return err
 		}

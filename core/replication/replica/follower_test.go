@@ -258,11 +258,11 @@ func TestSilentFollowerDoesNotHoldHighWatermark(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.chores.Sync(t.Context())
-	m.advanceDelayed(now.Add(m.cfg.silentAfter()))
+	m.isr.advanceDelayed(now.Add(m.cfg.silentAfter()))
 	if got := p.State().HighWatermark; got != 0 {
 		t.Fatalf("high watermark is %d, but an empty follower is about to join", got)
 	}
-	m.advanceDelayed(now.Add(m.cfg.silentAfter() + 1))
+	m.isr.advanceDelayed(now.Add(m.cfg.silentAfter() + 1))
 	if got := p.State().HighWatermark; got != 1 {
 		t.Errorf("high watermark is %d after the follower went silent, want 1", got)
 	}

@@ -60,7 +60,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 // discardAll empties the log, so that it is copied from scratch. The replica may still be eligible to lead, so it
 // first records the loss.
 func (r *followerRole) discardAll(leaderStart int64) error {
-	if err := r.m.doubts.raise(r.key, election.Truncated); err != nil {
+	if err := r.host.doubts.raise(r.key, election.Truncated); err != nil {
 		return err
 	}
 	// A crash between these steps leaves an empty log; see lacksAll.
@@ -106,7 +106,7 @@ func (r *followerRole) checkDiscard(to int64, all bool) error {
 		return fmt.Errorf("%w: %s: the leader is missing committed records from offset %d up to %d, and this broker may hold the only copy, in %s; "+
 			"to set them aside and follow the leader, set unclean.leader.election.enable=true on the topic until this broker is in sync",
 			errDiverged, r, to, mark, r.dir)
-	case all && l.inISR(r.m.cfg.BrokerID):
+	case all && l.inISR(r.host.cfg.BrokerID):
 		return fmt.Errorf("%w: %s will be copied from scratch once this broker has left its ISR", errDiverged, r)
 	}
 	return nil
@@ -116,7 +116,7 @@ func (r *followerRole) checkDiscard(to int64, all bool) error {
 // records at the same offsets as committed.
 func (r *followerRole) lowerHighWatermark(to int64) error {
 	r.highWatermark.Store(to)
-	return r.m.checkpoint()
+	return r.host.checkpoints.write()
 }
 
 // forgetEmptyEpoch drops an epoch in which this broker led but wrote nothing. The next leader may have

@@ -66,7 +66,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			p.inSync.follower.catchUpHighWatermark()
 			deleted := kmsg.NewFetchResponseTopicPartition()
 			deleted.HighWatermark, deleted.LogStartOffset = 3, tt.start
-			if err := errors.Join(follow(deleted), m.checkpoint()); err != nil {
+			if err := errors.Join(follow(deleted), m.checkpoints.write()); err != nil {
 				t.Fatal(err)
 			}
 

@@ -37,7 +37,7 @@ func (r *inSyncReplicas) Apply(next *leadership, now time.Time) {
 		r.leader.reviewISR(now)
 	}
 	if next.mine && next.slot != nil {
-		r.m.joining.add(r)
+		r.host.joining.add(r)
 	}
 	r.chores.WatchUnsynced() // an append may have raced with a change of the sync mode
 	r.wakeAll()
@@ -71,10 +71,10 @@ func (r *inSyncReplicas) count(prev, next *leadership, newEpoch bool) {
 	case newEpoch:
 		r.logger.Info("following", "leader", next.leader, "leader_epoch", next.epoch, "end", r.log.End(), "high_watermark", r.highWatermark.Load())
 	case next.mine && len(next.isr) < len(prev.isr):
-		r.m.metrics.isrShrinks.Inc()
+		r.host.metrics.isrShrinks.Inc()
 		r.logger.Info("in-sync replicas shrank", "isr", next.isr, "before", prev.isr)
 	case next.mine && len(next.isr) > len(prev.isr):
-		r.m.metrics.isrExpands.Inc()
+		r.host.metrics.isrExpands.Inc()
 		r.logger.Info("in-sync replicas grew", "isr", next.isr, "before", prev.isr)
 	}
 }

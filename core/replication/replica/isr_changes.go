@@ -15,12 +15,29 @@ import (
 // isrTimeout is how long the controller may take to respond.
 const isrTimeout = 5 * time.Second
 
-// runISR sends pending ISR changes to the controller, batched and one request at a time. It also
+// isrUpdater takes the ISR changes of the partitions that this broker leads to the controller.
+type isrUpdater struct {
+	*localBroker
+	controller ISRChanger
+	partitions *partitionTable
+
+	pending *partitionSet[*leaderRole] // those with a change to send
+	delayed *partitionSet[*leaderRole] // see isr.Decision.Delayed
+}
+
+func newISRUpdater(b *localBroker, controller ISRChanger, partitions *partitionTable) *isrUpdater {
+	return &isrUpdater{
+		localBroker: b, controller: controller, partitions: partitions,
+		pending: newPartitionSet[*leaderRole](), delayed: newPartitionSet[*leaderRole](),
+	}
+}
+
+// run sends pending ISR changes to the controller, batched and one request at a time. It also
 // checks periodically for lagging and silent followers.
-func (m *Manager) runISR(ctx context.Context) error {
-	lagging := time.NewTicker(m.cfg.ReplicaLagTimeMax / 2)
+func (u *isrUpdater) run(ctx context.Context) error {
+	lagging := time.NewTicker(u.cfg.ReplicaLagTimeMax / 2)
 	defer lagging.Stop()
-	silent := time.NewTicker(m.cfg.silentAfter() / 2)
+	silent := time.NewTicker(u.cfg.silentAfter() / 2)
 	defer silent.Stop()
 	retry := time.NewTimer(0)
 	defer retry.Stop()
@@ -28,17 +45,17 @@ func (m *Manager) runISR(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-m.isrChanges.kick:
+		case <-u.pending.kick:
 		case <-retry.C:
 		case <-lagging.C:
 			now := time.Now()
-			for p := range m.partitions.Load().Values() {
+			for p := range u.partitions.Load().Values() {
 				p.inSync.leader.reviewISR(now)
 			}
 		case <-silent.C:
-			m.advanceDelayed(time.Now())
+			u.advanceDelayed(time.Now())
 		}
-		if m.changeISRs(ctx) {
+		if u.changeISRs(ctx) {
 			retry.Reset(isr.RetryInterval)
 		}
 	}
@@ -46,15 +63,15 @@ func (m *Manager) runISR(ctx context.Context) error {
 
 // changeISRs sends one AlterPartition with all changes that are due, and reports whether any remain
 // pending.
-func (m *Manager) changeISRs(ctx context.Context) (again bool) {
+func (u *isrUpdater) changeISRs(ctx context.Context) (again bool) {
 	now := time.Now()
-	req, asked := m.alterPartitionRequest(now)
+	req, asked := u.alterPartitionRequest(now)
 	if len(asked) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, isrTimeout)
 		defer cancel()
-		resp, err := m.alterPartition(ctx, req)
+		resp, err := u.alterPartition(ctx, req)
 		if err != nil {
-			m.log.Warn("cannot change in-sync replicas", "partitions", len(asked), "error", err)
+			u.log.Warn("cannot change in-sync replicas", "partitions", len(asked), "error", err)
 		} else {
 			answerISRs(resp, asked, time.Now())
 		}
@@ -62,7 +79,7 @@ func (m *Manager) changeISRs(ctx context.Context) (again bool) {
 	for _, a := range asked {
 		a.p.reviewISR(time.Now()) // queues it again unless the change is over
 	}
-	return !m.isrChanges.empty()
+	return !u.pending.empty()
 }
 
 // askedISR identifies a change in a request.
@@ -72,15 +89,15 @@ type askedISR struct {
 }
 
 // alterPartitionRequest builds a request from the changes that are due. The rest stay queued.
-func (m *Manager) alterPartitionRequest(now time.Time) (*kmsg.AlterPartitionRequest, map[partitionKey]askedISR) {
+func (u *isrUpdater) alterPartitionRequest(now time.Time) (*kmsg.AlterPartitionRequest, map[partitionKey]askedISR) {
 	req := kmsg.NewPtrAlterPartitionRequest()
-	req.BrokerID, req.BrokerEpoch = m.cfg.BrokerID, m.brokerEpoch()
+	req.BrokerID, req.BrokerEpoch = u.cfg.BrokerID, u.brokerEpoch()
 	asked := map[partitionKey]askedISR{}
 	topics := map[[16]byte]int{}
-	for p := range m.isrChanges.take() {
+	for p := range u.pending.take() {
 		part, wait, ok := p.isrRequest(now)
 		if wait > 0 {
-			m.isrChanges.keep(p)
+			u.pending.keep(p)
 		}
 		if !ok {
 			continue
@@ -98,9 +115,9 @@ func (m *Manager) alterPartitionRequest(now time.Time) (*kmsg.AlterPartitionRequ
 	return req, asked
 }
 
-func (m *Manager) alterPartition(ctx context.Context, req *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
+func (u *isrUpdater) alterPartition(ctx context.Context, req *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
 	req.Version = alterPartitionVersion
-	resp, err := m.isr.Do(ctx, req)
+	resp, err := u.controller.Do(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -130,8 +147,8 @@ func answerISRs(resp *kmsg.AlterPartitionResponse, asked map[partitionKey]askedI
 
 // advanceDelayed advances the high watermarks delayed by followers outside the ISR, if those
 // followers have gone silent or are fenced.
-func (m *Manager) advanceDelayed(now time.Time) {
-	for lr := range m.delayed.take() {
+func (u *isrUpdater) advanceDelayed(now time.Time) {
+	for lr := range u.delayed.take() {
 		lr.advanceHighWatermark(now) // adds it again if it is still delayed
 	}
 }

@@ -21,8 +21,8 @@ func TestAcksAllWaitsForAPendingJoiner(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-				p.m.isr = controllerFunc(func() (_, _ protocol.ErrorCode) { return tt.request, tt.partition })
-				p.background(p.m.runISR)
+				p.m.isr.controller = controllerFunc(func() (_, _ protocol.ErrorCode) { return tt.request, tt.partition })
+				p.background(p.m.isr.run)
 				_, err := p.Read(fetchOf(2, 2, 0, 0))
 				p.must(err)
 				a, err := produce(p.Partition, AcksAll, "a")
@@ -38,7 +38,7 @@ func TestAcksAllWaitsForAPendingJoiner(t *testing.T) {
 func TestShrinkIsRequestedUntilAnImageConfirmsIt(t *testing.T) {
 	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
 		var requests atomic.Int32
-		p.m.isr = controllerFunc(func() (_, _ protocol.ErrorCode) {
+		p.m.isr.controller = controllerFunc(func() (_, _ protocol.ErrorCode) {
 			requests.Add(1)
 			return protocol.None, protocol.None
 		})
@@ -48,13 +48,13 @@ func TestShrinkIsRequestedUntilAnImageConfirmsIt(t *testing.T) {
 				t.Errorf("%d requests, want %d", requests.Load(), want)
 			}
 		}
-		p.background(p.m.runISR)
+		p.background(p.m.isr.run)
 		wantAfter(p.m.cfg.ReplicaLagTimeMax, 0)
 		wantAfter(p.m.cfg.ReplicaLagTimeMax/2, 1)
 		wantAfter(isr.RetryInterval, 2)
 		p.setISR(1)
 		wantAfter(time.Second, 2)
-		if !p.m.isrChanges.empty() {
+		if !p.m.isr.pending.empty() {
 			t.Error("the finished change is still queued")
 		}
 	})

@@ -51,7 +51,7 @@ func leaderOnly(t *testing.T, part metadata.PartitionRecord, configs ...string) 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := m.close(); err != nil {
+		if err := m.reconciler.close(); err != nil {
 			t.Error(err)
 		}
 	})

@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
@@ -31,20 +32,27 @@ type join struct {
 	asked          *loglet.Join
 }
 
-// runJoins carries out the joins of the partitions that this broker leads.
-func (m *Manager) runJoins(ctx context.Context) error {
+// joiner carries out the joins of the partitions that this broker leads.
+type joiner struct {
+	images  metadata.Images
+	loglets *loglet.Set
+	joining *partitionSet[*inSyncReplicas]
+	log     *slog.Logger
+}
+
+func (jr *joiner) run(ctx context.Context) error {
 	all := joins{waiting: map[*inSyncReplicas]*join{}, held: map[*inSyncReplicas]*join{}}
 	for ctx.Err() == nil {
-		all.add(m.joining.take())
+		all.add(jr.joining.take())
 		if len(all.waiting)+len(all.held) == 0 {
 			select {
-			case <-m.joining.kick:
+			case <-jr.joining.kick:
 			case <-ctx.Done():
 			}
 			continue
 		}
-		asked, pause := all.advance(m.images.Current(), time.Now()), joinPoll
-		if len(all.held) > 0 && (len(asked) == 0 || m.askToJoin(ctx, asked)) {
+		asked, pause := all.advance(jr.images.Current(), time.Now()), joinPoll
+		if len(all.held) > 0 && (len(asked) == 0 || jr.askToJoin(ctx, asked)) {
 			pause = heldPoll
 		}
 		rest(ctx, pause, nil)
@@ -91,12 +99,12 @@ func (js *joins) advance(img *metadata.Image, now time.Time) (asked []loglet.Joi
 }
 
 // askToJoin reports whether the controller has answered.
-func (m *Manager) askToJoin(ctx context.Context, asked []loglet.Join) bool {
+func (jr *joiner) askToJoin(ctx context.Context, asked []loglet.Join) bool {
 	limited, cancel := context.WithTimeout(ctx, isrTimeout)
 	defer cancel()
-	err := m.loglets.Join(limited, asked)
+	err := jr.loglets.Join(limited, asked)
 	if err != nil && ctx.Err() == nil {
-		m.log.Warn("cannot hand partitions to their consensus backend; their appends wait", "partitions", len(asked), "error", err)
+		jr.log.Warn("cannot hand partitions to their consensus backend; their appends wait", "partitions", len(asked), "error", err)
 	}
 	return err == nil
 }

@@ -21,11 +21,11 @@ type leaderRole struct {
 
 func (lr *leaderRole) view(l *leadership, now time.Time) isr.View {
 	return isr.View{
-		Now: now, Brokers: lr.m.images.Current(),
+		Now: now, Brokers: lr.host.images.Current(),
 		Leader: l.leader, Replicas: l.replicas, ISR: l.isr, HasELR: l.hasELR, PartitionEpoch: l.partitionEpoch,
 		EpochStart: l.epochStart, HighWatermark: lr.highWatermark.Load(), Safe: lr.log.Safe(), End: lr.log.End(),
 		MinISR: l.minISR(), CountDurable: l.syncMode() == log.SyncAlways,
-		MaxLag: lr.m.cfg.ReplicaLagTimeMax, MaxSilence: lr.m.cfg.silentAfter(),
+		MaxLag: lr.host.cfg.ReplicaLagTimeMax, MaxSilence: lr.host.cfg.silentAfter(),
 	}
 }
 
@@ -68,10 +68,10 @@ func (lr *leaderRole) decide(now time.Time, propose bool) {
 		lr.highWatermarkMoved(d.HighWatermark)
 	}
 	if d.Delayed {
-		lr.m.delayed.keep(lr)
+		lr.host.isr.delayed.keep(lr)
 	}
 	if pending {
-		lr.m.isrChanges.add(lr)
+		lr.host.isr.pending.add(lr)
 	}
 }
 
@@ -108,7 +108,7 @@ func (lr *leaderRole) checkFollower(l *leadership, r Follower) error {
 	if l.onLoglet() || r.ID == l.leader || !slices.Contains(l.replicas, r.ID) {
 		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is not a follower of %s", r.ID, lr)
 	}
-	b, ok := lr.m.images.Current().Broker(r.ID)
+	b, ok := lr.host.images.Current().Broker(r.ID)
 	if ok && r.Epoch >= 0 && r.Epoch < b.Epoch {
 		return protocol.Errorf(protocol.NotLeaderOrFollower, "epoch %d of broker %d is stale; the current epoch is %d", r.Epoch, r.ID, b.Epoch)
 	}
@@ -149,8 +149,8 @@ func (lr *leaderRole) isrRequest(now time.Time) (req kmsg.AlterPartitionRequestT
 		// The controller refuses a member that has registered again since it fetched (KIP-903).
 		member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
 		member.BrokerID, member.BrokerEpoch = id, lr.followers.Position(id).BrokerEpoch
-		if id == lr.m.cfg.BrokerID {
-			member.BrokerEpoch = lr.m.brokerEpoch()
+		if id == lr.host.cfg.BrokerID {
+			member.BrokerEpoch = lr.host.brokerEpoch()
 		}
 		req.NewEpochISR = append(req.NewEpochISR, member)
 	}

@@ -25,22 +25,22 @@ type Elections interface {
 }
 
 // UseElections makes Run report the replicas that have no leader. Call it before Run.
-func (m *Manager) UseElections(e Elections) { m.leaderless.elections = e }
+func (m *Manager) UseElections(e Elections) { m.reconciler.leaderless.elections = e }
 
 // leaderless tells the controller about the logs of the partitions that need an election. Apart from add, only one
 // goroutine uses it.
 type leaderless struct {
-	m         *Manager
+	*localBroker
 	elections Elections
 	added     *partitionSet[*Partition]
 
-	told        map[*Partition]election.Entry // what the controller has; zero if nothing
-	term        uint64
-	brokerEpoch int64
+	told  map[*Partition]election.Entry // what the controller has; zero if nothing
+	term  uint64
+	epoch int64 // of this broker at the last report
 }
 
-func newLeaderless(m *Manager) *leaderless {
-	return &leaderless{m: m, added: newPartitionSet[*Partition](), told: map[*Partition]election.Entry{}}
+func newLeaderless(b *localBroker) *leaderless {
+	return &leaderless{localBroker: b, added: newPartitionSet[*Partition](), told: map[*Partition]election.Entry{}}
 }
 
 // add looks at the partitions that an image has changed.
@@ -75,13 +75,13 @@ func (r *leaderless) run(ctx context.Context) {
 // report sends what the controller lacks. It sends an empty report otherwise, to learn of a new controller.
 func (r *leaderless) report(ctx context.Context) {
 	parts, entries := r.untold()
-	if len(r.told) == 0 || r.m.images.Current().FeatureLevel < metadata.DiskSafetyLevel {
+	if len(r.told) == 0 || r.images.Current().FeatureLevel < metadata.DiskSafetyLevel {
 		return
 	}
 	for first := true; first || len(parts) > 0; first = false {
 		n := min(len(parts), maxReportEntries)
 		if err := r.send(ctx, parts[:n], entries[:n]); err != nil {
-			r.m.log.Debug("cannot report replicas without a leader; retrying", "error", err)
+			r.log.Debug("cannot report replicas without a leader; retrying", "error", err)
 			return
 		}
 		parts, entries = parts[n:], entries[n:]
@@ -106,13 +106,13 @@ func (r *leaderless) untold() (parts []*Partition, entries []election.Entry) {
 func (r *leaderless) send(ctx context.Context, parts []*Partition, entries []election.Entry) error {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	epoch := r.m.brokerEpoch()
-	term, err := r.elections.ReportCopies(ctx, election.Report{Broker: r.m.cfg.BrokerID, BrokerEpoch: epoch, Entries: entries})
+	epoch := r.brokerEpoch()
+	term, err := r.elections.ReportCopies(ctx, election.Report{Broker: r.cfg.BrokerID, BrokerEpoch: epoch, Entries: entries})
 	if err != nil {
 		return err
 	}
-	if term != r.term || epoch != r.brokerEpoch {
-		r.term, r.brokerEpoch = term, epoch
+	if term != r.term || epoch != r.epoch {
+		r.term, r.epoch = term, epoch
 		for p := range r.told {
 			r.told[p] = election.Entry{}
 		}
@@ -133,6 +133,6 @@ func (p *Partition) electionEntry() (election.Entry, bool) {
 		return election.Entry{}, false
 	}
 	return election.Entry{Topic: p.key.topic, Partition: p.key.partition, LeaderEpoch: l.epoch, Copy: election.Copy{
-		LastEpoch: p.inSync.follower.lastEpoch(), End: p.log.End(), HighWatermark: p.highWatermark.Load(), Doubt: p.m.doubts.of(p.key),
+		LastEpoch: p.lastEpoch(), End: p.log.End(), HighWatermark: p.highWatermark.Load(), Doubt: p.host.doubts.of(p.key),
 	}}, true
 }

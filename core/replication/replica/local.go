@@ -20,7 +20,7 @@ import (
 type localReplica struct {
 	key    partitionKey
 	topic  string
-	m      *Manager
+	host   *host
 	dir    string
 	log    *log.Log
 	chores *housekeeping.Chores
@@ -83,6 +83,16 @@ func (r *localReplica) notLeader() error {
 	return protocol.Errorf(protocol.NotLeaderOrFollower, "this broker does not lead %s", r)
 }
 
+// lastEpoch returns the epoch of the last record, or -1. The log's own latest epoch
+// may be newer and have no records.
+func (r *localReplica) lastEpoch() int32 {
+	end := r.log.End()
+	if end == r.log.Start() {
+		return -1
+	}
+	return r.log.EpochAt(end - 1)
+}
+
 // moveStart durably advances the log start and schedules the removal of earlier segments.
 func (r *localReplica) moveStart(offset int64) error {
 	if offset <= r.log.Start() {
@@ -102,7 +112,7 @@ func (r *localReplica) moveStart(offset int64) error {
 func (r *localReplica) setLeadership(next *leadership) {
 	prev := r.leadership.Swap(next)
 	if led := prev != nil && prev.mine; led != next.mine || led && prev.epoch != next.epoch {
-		r.m.tell(r.topic, r.key.partition, next.mine, next.epoch)
+		r.host.listeners.tell(r.topic, r.key.partition, next.mine, next.epoch)
 	}
 }
 
@@ -168,7 +178,7 @@ func (r *localReplica) fail(err error) {
 	if !r.failure.CompareAndSwap(nil, &err) {
 		return
 	}
-	r.m.fail(err)
+	r.host.disk.fail(err)
 	r.wakeAll()
 }
 

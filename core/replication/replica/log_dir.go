@@ -32,7 +32,7 @@ func (m *Manager) LogDir() (LogDir, error) {
 	if err != nil {
 		return dir, protocol.Errorf(protocol.KafkaStorageError, "size of the file system of %s: %v", dir.Path, err)
 	}
-	if m.storage.Load() {
+	if m.disk.failed() {
 		return dir, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", dir.Path)
 	}
 	dir.Total, dir.Usable = total, usable

@@ -11,12 +11,12 @@ type partitionHandler localReplica
 
 // with returns the manager's handler with the partition's attributes.
 func (l *partitionHandler) with() slog.Handler {
-	return l.m.log.Handler().WithAttrs([]slog.Attr{slog.String("topic", l.topic), slog.Int("partition", int(l.key.partition))})
+	return l.host.log.Handler().WithAttrs([]slog.Attr{slog.String("topic", l.topic), slog.Int("partition", int(l.key.partition))})
 }
 
 // Enabled implements [slog.Handler].
 func (l *partitionHandler) Enabled(ctx context.Context, level slog.Level) bool {
-	return l.m.log.Handler().Enabled(ctx, level)
+	return l.host.log.Handler().Enabled(ctx, level)
 }
 
 // Handle implements [slog.Handler].

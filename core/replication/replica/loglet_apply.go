@@ -93,7 +93,7 @@ func (r *onLoglet) appendCommitted(batches []byte) (end int64, err error) {
 		return 0, err
 	}
 	a, err := r.log.AppendAsFollower(batches, &room)
-	r.m.metrics.follower.count(len(batches))
+	r.host.metrics.follower.count(len(batches))
 	return a.End, err
 }
 
@@ -139,7 +139,7 @@ func (c carried) MoveStart(offset int64, index uint64) error {
 		if offset > r.highWatermark.Load() {
 			return fmt.Errorf("records before offset %d are to be deleted, but only those before %d are committed", offset, r.highWatermark.Load())
 		}
-		if r.moved.index == 0 || r.m.loglets.SyncedByAll(r.slot.Loglet, r.moved.index) {
+		if r.moved.index == 0 || r.host.loglets.SyncedByAll(r.slot.Loglet, r.moved.index) {
 			r.moved.before = r.log.Start()
 		}
 		r.moved.offset, r.moved.index = max(r.moved.offset, offset), index

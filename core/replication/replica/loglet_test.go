@@ -25,8 +25,8 @@ var trio = metadata.Loglet{
 func asJoining(t *testing.T, f func(*testing.T, fixture), configs ...string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		_, part, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}}, configs...)
-		p := fixture{part, t, imgs}
+		m, part, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}}, configs...)
+		p := fixture{part, m, t, imgs}
 		p.write(batchOf("a", "b"))
 		p.publish(metadata.LogletRecord{Loglet: trio}, p.slotChange(metadata.Joining))
 		f(t, p)
@@ -155,8 +155,8 @@ func TestISRChangeOfARetiredPartition(t *testing.T) {
 		p.write(batchOf("a"))
 		p.inSync.leader.reviewISR(time.Now())
 		p.leadership.Store(nil)
-		if _, _, ok := p.inSync.leader.isrRequest(time.Now()); ok || p.m.isrChanges.empty() {
-			t.Errorf("requested: %t, pending: %t; want only a pending change", ok, !p.m.isrChanges.empty())
+		if _, _, ok := p.inSync.leader.isrRequest(time.Now()); ok || p.m.isr.pending.empty() {
+			t.Errorf("requested: %t, pending: %t; want only a pending change", ok, !p.m.isr.pending.empty())
 		}
 	})
 }
@@ -179,9 +179,9 @@ func TestHoldIsBounded(t *testing.T) {
 
 func TestFallbackKeepsThePromise(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, part, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}},
+		m, part, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}},
 			"quorate.replication", "a", "durability.sync", "os", "min.insync.replicas", "1")
-		p := fixture{part, t, imgs}
+		p := fixture{part, m, t, imgs}
 		p.publish(metadata.FeatureLevelRecord{Level: metadata.LogletsLevel})
 		a, err := produce(part, AcksLeader, "a")
 		p.must(err)

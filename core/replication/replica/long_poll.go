@@ -11,7 +11,7 @@ const highWatermarkDelay = 10 * time.Millisecond
 
 // longPoll is one Fetch in progress.
 type longPoll struct {
-	m       *Manager
+	service *fetchService
 	plan    FetchPlan
 	began   time.Time
 	parts   []polled
@@ -38,15 +38,15 @@ type readState struct {
 	readable   int64
 }
 
-func newLongPoll(m *Manager, plan FetchPlan) *longPoll {
-	f := &longPoll{m: m, plan: plan, began: time.Now(), parts: make([]polled, 0, len(plan.Parts)), results: make([]FetchResult, 0, len(plan.Parts))}
+func newLongPoll(s *fetchService, plan FetchPlan) *longPoll {
+	f := &longPoll{service: s, plan: plan, began: time.Now(), parts: make([]polled, 0, len(plan.Parts)), results: make([]FetchResult, 0, len(plan.Parts))}
 	f.add(plan.Parts)
 	return f
 }
 
 func (f *longPoll) add(parts []FetchPart) {
 	for _, part := range parts {
-		p, err := f.m.Partition(part.TopicID, part.Partition)
+		p, err := f.service.partitions.find(part.TopicID, part.Partition)
 		if p != nil && part.Watched != nil {
 			part.Watched.watch(&p.localReplica, f.plan.Replica)
 		}
@@ -61,7 +61,7 @@ func (f *longPoll) await(ctx context.Context) {
 	}
 	var recalled <-chan struct{}
 	if f.plan.Replica {
-		recalled = f.m.recalls.listen(f.plan.ReplicaID)
+		recalled = f.service.recalls.listen(f.plan.ReplicaID)
 	}
 	deadline, shortened := time.Now().Add(f.plan.MaxWait), false
 	timeout := time.NewTimer(f.plan.MaxWait)
@@ -141,13 +141,13 @@ func (f *longPoll) readPart(part *polled, res *FetchResult, room int, minOne boo
 	p, r := part.p, part.ReadRequest
 	r.MinOne, r.unchecked = minOne, true
 	if f.plan.Replica {
-		r, part.limited = p.inSync.leader.limit(r, f.throttled, room)
+		r, part.limited = p.followers().limit(r, f.throttled, room)
 	}
 	r.MaxBytes = min(r.MaxBytes, room)
 	part.seen = readState{p.leadership.Load(), p.readable(r)}
 	res.ReadResult, res.Err = p.read(r, !part.read)
 	if !part.read && res.Err == nil && f.plan.Replica && r.Watched != nil {
-		part.caughtUp = p.inSync.leader.attend(r.Replica.ID, r.Watched, f.began)
+		part.caughtUp = p.followers().attend(r.Replica.ID, r.Watched, f.began)
 	}
 }
 
@@ -197,7 +197,7 @@ func (part *polled) compareStart() (news bool) {
 		return start != part.start
 	}
 	part.start = start
-	return part.p.inSync.leader.announceStart(part.Replica.ID, start)
+	return part.p.followers().announceStart(part.Replica.ID, start)
 }
 
 // compareHighWatermark reports whether the high watermark is above the value that the follower knows. If

@@ -62,7 +62,7 @@ func (ms *metrics) stages() {
 	ms.leader, ms.follower = role("leader"), role("follower")
 }
 
-func newMetrics(m *Manager, reg prometheus.Registerer) *metrics {
+func newMetrics(partitions *partitionTable, reg prometheus.Registerer) *metrics {
 	counter := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
@@ -84,8 +84,6 @@ func newMetrics(m *Manager, reg prometheus.Registerer) *metrics {
 	}
 	ms.stages()
 	if reg != nil {
-		countFiles(m.files, reg)
-		reg.MustRegister(m.aside)
 		reg.MustRegister(ms.isrShrinks, ms.isrExpands, ms.fetchErrors, ms.fetchLag, ms.reports, ms.appends, ms.appendedBytes, ms.throttledBytes, ms.produceStages, ms.fetchStages)
 		for _, g := range []struct {
 			name, help string
@@ -97,25 +95,25 @@ func newMetrics(m *Manager, reg prometheus.Registerer) *metrics {
 			{"quorate_replica_under_min_isr_partitions", "Partitions led here that refuse acks=all.", func(_ *Partition, l *leadership) bool { return l.mine && l.underMinISR() }},
 			{"quorate_replica_offline_partitions", "Local replicas whose partition has no leader.", func(_ *Partition, l *leadership) bool { return l.leader < 0 }},
 		} {
-			reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: g.name, Help: g.help}, func() float64 { return m.countPartitions(g.counts) }))
+			reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: g.name, Help: g.help}, func() float64 { return partitions.countPartitions(g.counts) }))
 		}
 		reg.MustRegister(
 			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Name: "quorate_replica_open_transactions",
 				Help: "Transactions with records in a partition led here and no marker there yet.",
-			}, m.openTransactions),
+			}, partitions.openTransactions),
 			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Name: "quorate_replica_last_stable_offset_lag_records",
 				Help: "Committed records that open transactions hide from read_committed consumers; the maximum over partitions led here.",
-			}, m.lastStableLag),
+			}, partitions.lastStableLag),
 		)
 	}
 	return ms
 }
 
-func (m *Manager) countPartitions(counts func(*Partition, *leadership) bool) float64 {
+func (t *partitionTable) countPartitions(counts func(*Partition, *leadership) bool) float64 {
 	n := 0
-	for p := range m.partitions.Load().Values() {
+	for p := range t.Load().Values() {
 		if l := p.leadership.Load(); l != nil && counts(p, l) {
 			n++
 		}
@@ -123,9 +121,9 @@ func (m *Manager) countPartitions(counts func(*Partition, *leadership) bool) flo
 	return float64(n)
 }
 
-func (m *Manager) openTransactions() float64 {
+func (t *partitionTable) openTransactions() float64 {
 	n := 0
-	for p := range m.partitions.Load().Values() {
+	for p := range t.Load().Values() {
 		if l := p.leadership.Load(); l != nil && l.mine {
 			n += p.log.OpenTransactions()
 		}
@@ -133,9 +131,9 @@ func (m *Manager) openTransactions() float64 {
 	return float64(n)
 }
 
-func (m *Manager) lastStableLag() float64 {
+func (t *partitionTable) lastStableLag() float64 {
 	most := int64(0)
-	for p := range m.partitions.Load().Values() {
+	for p := range t.Load().Values() {
 		if l := p.leadership.Load(); l != nil && l.mine {
 			mark := p.highWatermark.Load()
 			most = max(most, mark-p.log.LastStable(mark))

@@ -46,7 +46,7 @@ func TestHealthyPartitionsRaiseNoAlert(t *testing.T) {
 	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
 		p.publish(metadata.PartitionRecord{TopicID: p.key.topic, Partition: 1, Replicas: []int32{0, 1}, ISR: []int32{0, 1}, Leader: 0})
 		reg := prometheus.NewRegistry()
-		newMetrics(p.m, reg)
+		newMetrics(p.m.partitions, reg)
 		for _, state := range []string{"offline", "under_replicated", "under_min_isr"} {
 			if n, ok := gauges(t, reg)["quorate_replica_"+state+"_partitions"]; !ok || n != 0 {
 				t.Errorf("%s partitions: got %v, %v; want 0", state, n, ok)
@@ -57,7 +57,7 @@ func TestHealthyPartitionsRaiseNoAlert(t *testing.T) {
 
 func TestFetchLagCountsMissingCommittedRecords(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
-		newFetcher(p.m, 2).apply(map[*followerRole]position{&p.inSync.follower: p.position()}, wholeResponse(p.response(2, 5)))
+		newFetcher(p.m.following, 2).apply(map[*followerRole]position{&p.inSync.follower: p.position()}, wholeResponse(p.response(2, 5)))
 		wantMetric(t, "lag", p.m.metrics.fetchLag, 3)
 	})
 }

@@ -13,7 +13,7 @@ func (p *Partition) serving(r *ReadRequest) (*leadership, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.mine || l.leader != metadata.NoLeader && slices.Contains(r.Nearby, p.m.cfg.BrokerID) {
+	if l.mine || l.leader != metadata.NoLeader && slices.Contains(r.Nearby, p.host.cfg.BrokerID) {
 		return l, nil
 	}
 	return nil, p.notLeader()
@@ -31,7 +31,7 @@ func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
 		return nil
 	case l.mine:
 		return l.via.NearbyFollower(l, *r)
-	case l.inISR(p.m.cfg.BrokerID) && p.checkRange(r.Offset) == nil:
+	case l.inISR(p.host.cfg.BrokerID) && p.checkRange(r.Offset) == nil:
 		return nil
 	}
 	return new(l.leader)

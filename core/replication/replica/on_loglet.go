@@ -80,7 +80,7 @@ func (r *onLoglet) publish() error {
 	case l.mine && l.epoch != r.inherited: // it led before a restart
 		l.leader = metadata.NoLeader
 	}
-	l.via, l.mine = r, l.leader == r.m.cfg.BrokerID
+	l.via, l.mine = r, l.leader == r.host.cfg.BrokerID
 	l.held = l.slot.Stage == metadata.Leaving || r.view.Pipeline == nil || r.view.Terms < l.terms
 	if prev := r.leadership.Load(); l.mine && (prev == nil || !prev.mine || prev.epoch != l.epoch) {
 		if err := r.log.StartEpoch(l.epoch); err != nil {
@@ -179,7 +179,7 @@ func (r *onLoglet) LowWatermark() (int64, error) {
 	r.mu.Lock()
 	moved := r.moved
 	r.mu.Unlock()
-	if moved.index == 0 || r.m.loglets.SyncedByAll(r.slot.Loglet, moved.index) {
+	if moved.index == 0 || r.host.loglets.SyncedByAll(r.slot.Loglet, moved.index) {
 		return start, nil
 	}
 	return moved.before, nil

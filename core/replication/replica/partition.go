@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"fmt"
 	"log/slog"
+	"path/filepath"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -12,18 +14,19 @@ import (
 type Partition struct {
 	localReplica
 	inSync   *inSyncReplicas
-	onLoglet *onLoglet // nil unless a loglet decides; guarded by Manager.turn
+	onLoglet *onLoglet // nil unless a loglet decides; guarded by reconciler.turn
 	ended    atomic.Pointer[endedEpoch]
 
-	applied      applied   // guarded by Manager.turn
-	checkpointed int64     // the high watermark on disk; guarded by Manager.checkpointing
+	applied      applied   // guarded by reconciler.turn
+	checkpointed int64     // the high watermark on disk; guarded by checkpointer.mu
 	synced       syncTimes // for metrics
 	markers      markerRetention
 	meter        atomic.Pointer[topicMeter] // nil until the first traffic
 }
 
-func (m *Manager) newPartition(key partitionKey, a assignment) *Partition {
-	p := &Partition{localReplica: localReplica{key: key, topic: a.topic.Name, m: m, dir: m.partitionDir(a.topic.Name, key.partition)}}
+func newPartition(h *host, key partitionKey, a assignment) *Partition {
+	dir := filepath.Join(h.cfg.DataDir, fmt.Sprintf("%s-%d", a.topic.Name, key.partition))
+	p := &Partition{localReplica: localReplica{key: key, topic: a.topic.Name, host: h, dir: dir}}
 	r := &p.localReplica
 	r.logger = slog.New((*partitionHandler)(r))
 	p.inSync = newInSyncReplicas(r)

@@ -31,7 +31,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 	if err := p.validate(batches, l.settings, opts, arrived); err != nil {
 		return Appended{}, err
 	}
-	stored, release, err := p.m.encoding.stored(batches, l.settings, opts)
+	stored, release, err := p.host.encoding.stored(batches, l.settings, opts)
 	defer release()
 	if err != nil {
 		return Appended{}, err
@@ -45,7 +45,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 	if err != nil {
 		return Appended{}, err
 	}
-	p.m.metrics.appended(len(batches), validating, time.Since(arrived)-validating)
+	p.host.metrics.appended(len(batches), validating, time.Since(arrived)-validating)
 	if !opts.Internal && !a.Duplicate {
 		p.countProduced(len(batches), a.Last+1-a.First)
 	}
@@ -94,7 +94,7 @@ func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions, no
 	if batch.IsTransactional() && opts.Transaction == nil {
 		return protocol.Errorf(protocol.InvalidTxnState, "a transactional batch needs a request with a transactional id")
 	}
-	if p.m.cfg.SkipRecordCheck {
+	if p.host.cfg.SkipRecordCheck {
 		return nil
 	}
 	latest, err := batch.CheckRecords(s.recordRules(now))

@@ -26,7 +26,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		return ReadResult{}, err
 	}
 	if r.Replica != nil {
-		if err := p.inSync.leader.checkFollower(l, *r.Replica); err != nil {
+		if err := p.followers().checkFollower(l, *r.Replica); err != nil {
 			return ReadResult{}, err
 		}
 	}
@@ -39,7 +39,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 	diverging := p.diverging(r)
 	switch {
 	case diverging != nil:
-	case r.Replica != nil && p.inSync.leader.lacksAll(r):
+	case r.Replica != nil && p.followers().lacksAll(r):
 		err = protocol.Errorf(protocol.OffsetOutOfRange, "broker %d has no records of %s, and must fetch from the log start offset", r.Replica.ID, p)
 	default:
 		err = p.checkRange(r.Offset)
@@ -55,7 +55,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		return res, err
 	}
 	if r.Replica != nil && record {
-		p.inSync.leader.followerFetched(l, r, time.Now())
+		p.followers().followerFetched(l, r, time.Now())
 	}
 	end := p.readable(r)
 	if r.Replica == nil {

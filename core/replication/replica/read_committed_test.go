@@ -123,8 +123,8 @@ func TestReadCommitted(t *testing.T) {
 			t.Errorf("leader %d: offset by time is %d, %v", leader, got, err)
 		}
 	}
-	if m := c.nodes[3].m; m.openTransactions() != 1 || m.lastStableLag() != 2 || c.nodes[1].m.openTransactions() != 0 {
-		t.Errorf("metrics: %v open transactions, lag %v; on a follower %v", m.openTransactions(), m.lastStableLag(), c.nodes[1].m.openTransactions())
+	if m := c.nodes[3].m; m.partitions.openTransactions() != 1 || m.partitions.lastStableLag() != 2 || c.nodes[1].m.partitions.openTransactions() != 0 {
+		t.Errorf("metrics: %v open transactions, lag %v; on a follower %v", m.partitions.openTransactions(), m.partitions.lastStableLag(), c.nodes[1].m.partitions.openTransactions())
 	}
 	c.mustAppendAll(c.on(3, topic), marker(record.Commit, 3))
 	if got := committed(t, c.on(3, topic), 1<<20); !slices.Equal(got, append(want, "open", "behind")) {

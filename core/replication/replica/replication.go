@@ -39,3 +39,17 @@ type replication interface {
 type heldError struct{ room <-chan struct{} }
 
 func (heldError) Error() string { return "the partition takes no writes at the moment" }
+
+// followerServer is what the read path needs in order to serve a follower's fetch.
+type followerServer interface {
+	checkFollower(l *leadership, r Follower) error
+	lacksAll(r ReadRequest) bool
+	limit(r ReadRequest, used quotaBytes, room int) (ReadRequest, quotaKinds)
+	followerFetched(l *leadership, r ReadRequest, now time.Time)
+	attend(id int32, w *Watched, fetchBegan time.Time) bool
+	announceStart(id int32, start int64) (news bool)
+}
+
+// followers does not depend on the replication in force. Only in-sync replicas have followers that fetch, and a fetch may
+// arrive or still be waiting after the partition has joined a loglet; checkFollower refuses it then.
+func (p *Partition) followers() followerServer { return &p.inSync.leader }

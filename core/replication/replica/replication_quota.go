@@ -96,14 +96,14 @@ func (b *quotaBytes) add(kinds quotaKinds, bytes int) {
 }
 
 // countSent counts the throttled bytes of a response to a follower.
-func (m *Manager) countSent(b quotaBytes) {
+func (s *fetchService) countSent(b quotaBytes) {
 	if b.either == 0 {
 		return
 	}
 	now := time.Now()
-	m.quotas.sent.count(b.listed, now)
-	m.quotas.sentAdded.count(b.added, now)
-	m.metrics.throttledBytes.WithLabelValues("leader").Add(float64(b.either))
+	s.quotas.sent.count(b.listed, now)
+	s.quotas.sentAdded.count(b.added, now)
+	s.metrics.throttledBytes.WithLabelValues("leader").Add(float64(b.either))
 }
 
 // throttledPartitions are the partitions of a topic whose replica on this broker is
@@ -138,7 +138,7 @@ func parseThrottled(value string, broker int32) *throttledPartitions {
 // used is what the response already takes from them, and room is the space left in it. Followers in
 // or about to join the ISR are never capped, because producers wait for them.
 func (lr *leaderRole) limit(r ReadRequest, used quotaBytes, room int) (ReadRequest, quotaKinds) {
-	l, q := lr.current(), &lr.m.quotas
+	l, q := lr.current(), &lr.host.quotas
 	if l == nil {
 		return r, quotaKinds{}
 	}
@@ -186,14 +186,14 @@ func (r *followerRole) throttled(l *leadership) quotaKinds {
 	}
 	return quotaKinds{
 		listed: l.settings.copyThrottled.has(r.key.partition),
-		added:  slices.Contains(l.adding, r.m.cfg.BrokerID) && r.m.quotas.copiedAdded.limited(),
+		added:  slices.Contains(l.adding, r.host.cfg.BrokerID) && r.host.quotas.copiedAdded.limited(),
 	}
 }
 
 // boundByQuota reports whether this follower is throttled and outside the ISR.
 func (r *followerRole) boundByQuota() bool {
 	l := r.current()
-	return r.throttled(l) != quotaKinds{} && !l.inISR(r.m.cfg.BrokerID)
+	return r.throttled(l) != quotaKinds{} && !l.inISR(r.host.cfg.BrokerID)
 }
 
 // awaitsQuota reports whether this follower waits before it copies more: it is throttled, a
@@ -202,7 +202,7 @@ func (r *followerRole) awaitsQuota(now time.Time) bool {
 	if !r.boundByQuota() {
 		return false
 	}
-	kinds, q := r.throttled(r.current()), &r.m.quotas
+	kinds, q := r.throttled(r.current()), &r.host.quotas
 	if usedUp := kinds.listed && q.copied.left(now) <= 0 || kinds.added && q.copiedAdded.left(now) <= 0; !usedUp {
 		return false
 	}
@@ -220,7 +220,7 @@ func (r *followerRole) countCopied(bytes int) {
 	var b quotaBytes
 	b.add(kinds, bytes)
 	now := time.Now()
-	r.m.quotas.copied.count(b.listed, now)
-	r.m.quotas.copiedAdded.count(b.added, now)
-	r.m.metrics.throttledBytes.WithLabelValues("follower").Add(float64(bytes))
+	r.host.quotas.copied.count(b.listed, now)
+	r.host.quotas.copiedAdded.count(b.added, now)
+	r.host.metrics.throttledBytes.WithLabelValues("follower").Add(float64(bytes))
 }

@@ -97,7 +97,7 @@ func TestThrottledFollowerWaitsOnlyWhileItLacksCommittedRecords(t *testing.T) {
 		asFollower(t, func(t *testing.T, p fixture) {
 			p.setISR(2)
 			p.m.quotas.copied.set(1)
-			newFetcher(p.m, 2).apply(map[*followerRole]position{&p.inSync.follower: p.position()}, wholeResponse(p.response(1, int64(mark))))
+			newFetcher(p.m.following, 2).apply(map[*followerRole]position{&p.inSync.follower: p.position()}, wholeResponse(p.response(1, int64(mark))))
 			if got := p.inSync.follower.awaitsQuota(time.Now()); got != want {
 				t.Errorf("with 1 record and %d committed: held back is %v", mark, got)
 			}

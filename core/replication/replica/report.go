@@ -38,7 +38,7 @@ func (pos position) reported() reported {
 func (r *followerRole) reportDurable() {
 	r.positionChanged() // before asking is read, so that either the next fetch or a report has it
 	l := r.current()
-	if l == nil || l.mine || l.syncMode() != log.SyncAlways && l.inISR(r.m.cfg.BrokerID) {
+	if l == nil || l.mine || l.syncMode() != log.SyncAlways && l.inISR(r.host.cfg.BrokerID) {
 		return
 	}
 	r.catchUpHighWatermark()
@@ -94,7 +94,7 @@ func (f *fetcher) runReports(ctx context.Context) {
 		if len(positions) == 0 {
 			continue
 		}
-		f.m.metrics.reports.Inc()
+		f.set.metrics.reports.Inc()
 		if err := f.report(ctx, positions); err == nil {
 			failures = 0
 			continue
@@ -106,7 +106,7 @@ func (f *fetcher) runReports(ctx context.Context) {
 			f.reports.add(p)
 		}
 		failures++
-		rest(ctx, f.m.backoff(failures), nil)
+		rest(ctx, f.set.cfg.backoff(failures), nil)
 	}
 }
 
@@ -127,7 +127,7 @@ func (f *fetcher) unreported() map[*followerRole]position {
 // report sends one report and applies the high watermarks in the response. Errors and divergence are
 // left to the regular fetch.
 func (f *fetcher) report(ctx context.Context, positions map[*followerRole]position) error {
-	ctx, cancel := context.WithTimeout(ctx, f.m.cfg.FetchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, f.set.cfg.FetchTimeout)
 	defer cancel()
 	req := f.newRequest()
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 0, 0, 0
@@ -148,7 +148,7 @@ func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.Fe
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			part := &t.Partitions[j]
-			p, ok := f.m.partitions.Load().Get(partitionKey{metadata.UUID(t.TopicID), part.Partition})
+			p, ok := f.set.partitions.Load().Get(partitionKey{metadata.UUID(t.TopicID), part.Partition})
 			if !ok {
 				continue
 			}
@@ -181,21 +181,21 @@ func (p *FetchPlan) isReport() bool { return p.Replica && p.MaxBytes <= 0 }
 
 // serveReport is the leader's side of a report. Positions pass the same checks as in a fetch, and the
 // results carry offsets but no records.
-func (m *Manager) serveReport(plan FetchPlan) []FetchResult {
+func (s *fetchService) serveReport(plan FetchPlan) []FetchResult {
 	if len(plan.Parts) == 0 {
-		m.recalls.recall(plan.ReplicaID)
+		s.recalls.recall(plan.ReplicaID)
 		return nil
 	}
 	began := time.Now()
 	results := make([]FetchResult, len(plan.Parts))
 	for i, part := range plan.Parts {
-		p, err := m.Partition(part.TopicID, part.Partition)
+		p, err := s.partitions.find(part.TopicID, part.Partition)
 		if err == nil {
 			part.MaxBytes, part.MinOne = 0, false
 			results[i].ReadResult, err = p.Read(part.ReadRequest)
 		}
 		results[i].Err = err
 	}
-	m.metrics.fetches[1].read.Observe(time.Since(began).Seconds())
+	s.metrics.fetches[1].read.Observe(time.Since(began).Seconds())
 	return results
 }

@@ -14,7 +14,7 @@ import (
 func TestFailedReportIsRepeatedAndItsResponseApplied(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
 		var reports atomic.Int32
-		p.m.peers = peerFunc(func(context.Context, string, *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+		p.m.following.peers = peerFunc(func(context.Context, string, *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 			if reports.Add(1) == 1 {
 				return nil, errCut
 			}

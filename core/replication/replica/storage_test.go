@@ -178,7 +178,7 @@ func TestLogDir(t *testing.T) {
 		_, err = p.m.LogDir()
 		wantCode(t, err, protocol.KafkaStorageError)
 	})
-	if got := (&Manager{cfg: Config{DataDir: "data"}}).LogDirPath(); !filepath.IsAbs(got) {
+	if got := (&Manager{host: &host{localBroker: &localBroker{cfg: Config{DataDir: "data"}}}}).LogDirPath(); !filepath.IsAbs(got) {
 		t.Errorf("path %q is not absolute", got)
 	}
 }
@@ -208,8 +208,8 @@ func TestFailedFlushFailsThePartition(t *testing.T) {
 
 func TestRetentionAndCheckpointsRunPeriodically(t *testing.T) {
 	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		p.background(p.m.runHousekeeping)
-		p.background(p.m.runCheckpoints)
+		p.background(p.m.dir.runHousekeeping)
+		p.background(p.m.checkpoints.run)
 		for end := int64(1); end <= 2; end++ {
 			p.write(batchOf("from 1970"))
 			pass(p.m.cfg.RetentionInterval + time.Second) // longer than CheckpointInterval
@@ -227,7 +227,7 @@ func TestFailureToDeleteSegmentsFailsThePartition(t *testing.T) {
 		"DeleteRecords": func(p fixture) {
 			_, err := p.DeleteRecords(t.Context(), 1)
 			p.must(err)
-			p.background(p.m.runHousekeeping)
+			p.background(p.m.dir.runHousekeeping)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -268,10 +268,10 @@ func TestOpeningLogsSavesTheRecoveryPoints(t *testing.T) {
 		if p.sibling(); saves.Load() != 0 {
 			t.Error("the recovery points were saved for an empty log")
 		}
-		p.must(p.m.close())
+		p.must(p.m.reconciler.close())
 		saves.Store(0)
 		m := NewManager(p.m.cfg, p.images, nil, nil, nil, p.m.log, nil)
-		defer func() { p.must(m.close()) }()
+		defer func() { p.must(m.reconciler.close()) }()
 		if m.OnImage(nil, p.images.Current()); saves.Load() != 2 { // opening the commit log saves them too
 			t.Errorf("the recovery points were saved %d times at startup, want 2", saves.Load())
 		}

@@ -11,12 +11,13 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 )
 
-// tenancy gives partitions their directories and takes them back. Manager.turn guards it.
+// tenancy gives partitions their directories and takes them back. reconciler.turn guards it.
 type tenancy struct {
 	fs       disk.FS
 	dataDir  string
@@ -149,14 +150,14 @@ func (t *tenancy) evict(p *Partition, reason string) (gone []string, err error) 
 	return nil, t.park(p.checkpointKey(), p.highWatermark.Load(), reason)
 }
 
-// departure describes an open replica that has lost its assignment.
-func (p *Partition) departure() departure {
-	was, self := p.applied.part, p.m.cfg.BrokerID
+// departure describes an open replica that has lost its assignment in img.
+func (p *Partition) departure(img *metadata.Image) departure {
+	was, self := p.applied.part, p.host.cfg.BrokerID
 	return departure{p.checkpointKey(), was.PartitionEpoch, func() int32 {
-		now := p.m.assignments.img.Partition(p.key.topic, p.key.partition)
+		now := img.Partition(p.key.topic, p.key.partition)
 		if now.UncleanEpoch == was.UncleanEpoch && (slices.Contains(was.ISR, self) || slices.Contains(was.Adding, self)) {
 			return -1
 		}
-		return p.inSync.follower.lastEpoch()
+		return p.lastEpoch()
 	}}
 }

@@ -40,7 +40,7 @@ func (ms *meters) of(topic metadata.UUID) *topicMeter {
 func (p *Partition) topicMeter() *topicMeter {
 	meter := p.meter.Load()
 	if meter == nil {
-		meter = p.m.meters.of(p.key.topic)
+		meter = p.host.meters.of(p.key.topic)
 		p.meter.Store(meter)
 	}
 	return meter
@@ -67,10 +67,13 @@ func (p *Partition) CountFetched(bytes int) { p.topicMeter().bytesOut.Add(int64(
 // Traffic returns the traffic of each topic that has had any, and the total, which includes deleted topics. It also
 // frees the meters of those, so it should be called regularly.
 func (m *Manager) Traffic() (topics map[metadata.UUID]Traffic, total Traffic) {
-	ms := &m.meters
+	return m.meters.read(m.images)
+}
+
+func (ms *meters) read(images metadata.Images) (topics map[metadata.UUID]Traffic, total Traffic) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	img := m.images.Current() // under the lock, so that it has every topic that has a meter and still exists
+	img := images.Current() // under the lock, so that it has every topic that has a meter and still exists
 	topics = make(map[metadata.UUID]Traffic, len(ms.byTopic))
 	for id, meter := range ms.byTopic {
 		t := Traffic{meter.bytesIn.Load(), meter.bytesOut.Load(), meter.recordsIn.Load()}

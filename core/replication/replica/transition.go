@@ -34,7 +34,7 @@ func (p *Partition) via() replication {
 }
 
 // apply takes over the partition's state in an image, and appends what its loglets have to know to changes. The
-// caller holds Manager.turn.
+// caller holds reconciler.turn.
 func (p *Partition) apply(next *leadership, now time.Time, changes []loglet.Change) []loglet.Change {
 	prev := p.leadership.Load()
 	onLoglet := next.slot != nil && next.slot.Stage != metadata.Joining
@@ -68,7 +68,7 @@ func (p *Partition) noteEndedEpoch() {
 	}
 }
 
-// leave takes the log away from its loglet, if it has one. The caller holds Manager.turn.
+// leave takes the log away from its loglet, if it has one. The caller holds reconciler.turn.
 func (p *Partition) leave(changes []loglet.Change) []loglet.Change {
 	r := p.onLoglet
 	if r == nil {
@@ -79,7 +79,7 @@ func (p *Partition) leave(changes []loglet.Change) []loglet.Change {
 	return append(changes, loglet.Change{Slot: r.slot})
 }
 
-// retire ends all work on the log. The caller holds Manager.turn, and has called leave.
+// retire ends all work on the log. The caller holds reconciler.turn, and has called leave.
 func (p *Partition) retire() {
 	p.mu.Lock()
 	p.leadership.Store(nil)
@@ -102,7 +102,7 @@ func (p *Partition) write(l *leadership, epoch *int32, deadline time.Time, f fun
 			return l, err
 		}
 		if timeout == nil {
-			p.m.StartDeferredSync() // the hold may be waiting for an earlier append of this request
+			p.host.startDeferredSync() // the hold may be waiting for an earlier append of this request
 			patience := maxHold
 			if !deadline.IsZero() {
 				patience = min(patience, time.Until(deadline))

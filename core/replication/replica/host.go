@@ -1,0 +1,61 @@
+package replica
+
+import (
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/core/storage/wal"
+)
+
+// localBroker is what every part of the package knows about the broker that it runs in.
+type localBroker struct {
+	cfg         Config
+	images      metadata.Images
+	brokerEpoch func() int64 // negative while the broker is not registered
+	log         *slog.Logger
+	disk        *diskFailure
+}
+
+// host holds what the partitions of a broker share. Its fields are set before the first image.
+type host struct {
+	*localBroker
+
+	files       *filecache.Cache
+	committer   *atomic.Pointer[wal.Committer] // the directory's
+	aside       *aside.Store
+	doubts      *doubts
+	checkpoints *checkpointer
+	repairs     *Repairs
+
+	isr       *isrUpdater
+	joining   *partitionSet[*inSyncReplicas] // the joiner's queue
+	loglets   *loglet.Set                    // nil if the broker offers no backend
+	quotas    quotas
+	listeners listeners
+
+	encoding recompression
+	metrics  *metrics
+	meters   meters
+}
+
+func (h *host) startDeferredSync() {
+	if c := h.committer.Load(); c != nil {
+		c.StartDeferredSync()
+	}
+	if h.loglets != nil {
+		h.loglets.Flush()
+	}
+}
+
+// listeners holds the callbacks of Manager.OnLeadership, by topic.
+type listeners map[string][]func(partition int32, leader bool, epoch int32)
+
+func (ls listeners) tell(topic string, partition int32, leader bool, epoch int32) {
+	for _, f := range ls[topic] {
+		f(partition, leader, epoch)
+	}
+}
