@@ -2,7 +2,8 @@
 // binary. `quorate serve` runs a node; `quorate --help` lists the rest.
 //
 // This package only assembles the commands, and its tests run command lines that span several of them. Each noun of
-// the command line is a package, such as topic or consensus, with a file for each verb. The nouns share these:
+// the command line is a package, such as topic or consensus, with a file for each verb. The nouns share the
+// packages in cmd/internal, chiefly these:
 //
 //	cli          the root command, the rules for flags, exit codes
 //	output       tables, JSON and YAML
@@ -11,7 +12,7 @@
 //	adminclient  the connection to admin listeners
 //	catalog      what a consensus plugin says about itself
 //
-// Package offline has the logic of export, import, recovery and restore, and core/view computes what the commands
+// core/node/offline has the logic of export, import, recovery and restore, and core/view computes what the commands
 // show of a cluster.
 package main
 
@@ -21,6 +22,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/cmd/quorate/acl"
 	"github.com/quorate/quorate/cmd/quorate/aside"
@@ -37,7 +39,6 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/plugin"
 	"github.com/quorate/quorate/cmd/quorate/produce"
 	"github.com/quorate/quorate/cmd/quorate/quota"
-	"github.com/quorate/quorate/cmd/quorate/scratch"
 	"github.com/quorate/quorate/cmd/quorate/setup"
 	"github.com/quorate/quorate/cmd/quorate/topic"
 	"github.com/quorate/quorate/cmd/quorate/txn"

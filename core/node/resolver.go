@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/scratch"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
@@ -171,7 +170,7 @@ func (r resolver) query(ctx context.Context, d definition) (consensus.Descriptio
 		return consensus.Description{}, nil, err
 	}
 	if spec.RunDir = r.runDir; spec.RunDir == "" {
-		if spec.RunDir, err = scratch.SocketDir("quorate-validate-"); err != nil {
+		if spec.RunDir, err = SocketDir("quorate-validate-"); err != nil {
 			return consensus.Description{}, nil, err
 		}
 		defer os.RemoveAll(spec.RunDir)

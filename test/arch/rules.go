@@ -50,10 +50,10 @@ var layers = []struct {
 	{5, []string{"core", "plugins"}},
 	{5.9, []string{"configs/kafkaenv"}},
 	{6, []string{"configs", "cmd/lab", "cmd/internal/checksum"}},
-	{6.1, []string{"cmd/internal/cli", "core/node/certificates", "cmd/quorate/scratch", "cmd/lab/load", "cmd/internal/doctor", "core/node/restore", "core/node/backup"}},
+	{6.1, []string{"cmd/internal/cli", "core/node/certificates", "cmd/internal/scratch", "cmd/lab/load", "cmd/internal/doctor", "core/node/restore", "core/node/backup"}},
 	{6.2, []string{"core/node", "cmd/internal/output", "cmd/internal/login", "cmd/internal/workbench"}},
 	{6.3, []string{"cmd/internal/server", "cmd/internal/kafka", "core/node/nodetest"}},
-	{6.4, []string{"cmd/internal/adminclient", "cmd/internal/catalog", "cmd/quorate/offline", "cmd/internal/mover"}},
+	{6.4, []string{"cmd/internal/adminclient", "cmd/internal/catalog", "core/node/offline", "cmd/internal/mover"}},
 	{6.5, []string{"cmd/lab/workload"}},
 	{7, []string{"cmd"}}, // the nouns of the command line, which do not import each other
 	{8, []string{"test"}},
@@ -156,9 +156,9 @@ var Rules = []Rule{{
 	Name:    "logic knows no flags",
 	Because: "the core, and what rewrites a stopped node's metadata, must be readable and testable without a command line",
 	Forbids: func(from, to string) bool {
-		return under(to, "github.com/spf13") && (under(from, "core") || slices.Contains([]string{"cmd/quorate/offline", "core/node/restore", "core/node/backup"}, from))
+		return under(to, "github.com/spf13") && (under(from, "core") || slices.Contains([]string{"core/node/offline", "core/node/restore", "core/node/backup"}, from))
 	},
-	Example: [2]string{"cmd/quorate/offline", "github.com/spf13/cobra"},
+	Example: [2]string{"core/node/offline", "github.com/spf13/cobra"},
 }}
 
 // Check returns every violation in the tree, one sentence each.

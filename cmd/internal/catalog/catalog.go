@@ -16,10 +16,10 @@ import (
 	"github.com/quorate/quorate/cmd/internal/checksum"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
-	"github.com/quorate/quorate/cmd/quorate/scratch"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/sdk"
+	"github.com/quorate/quorate/core/node"
 )
 
 // describeTimeout bounds the start of a plugin that is only asked for its description.
@@ -63,7 +63,7 @@ func Describe(ctx context.Context, nameOrPath string, external host.Spec) (Plugi
 	if err != nil {
 		return Plugin{}, err
 	}
-	dir, err := scratch.SocketDir("quorate-plugin-")
+	dir, err := node.SocketDir("quorate-plugin-")
 	if err != nil {
 		return Plugin{}, err
 	}

@@ -2,12 +2,10 @@ package server
 
 import (
 	"errors"
-	"fmt"
 	"syscall"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/node"
@@ -45,25 +43,9 @@ func isNewer(err error) bool {
 
 // WithExitCode attaches the requested exit code to a backend error.
 func WithExitCode(err error) error {
-	if e, ok := errors.AsType[*host.ExitError](err); ok {
-		return cli.Exit(e.Code, errors.New(e.Reason+replaceAdvice(err)))
-	}
-	if e, ok := errors.AsType[*host.FailedError](err); ok {
-		return cli.Exit(e.ExitCode, errors.New(e.Reason+replaceAdvice(err)))
-	}
-	if advice := replaceAdvice(err); advice != "" {
-		return fmt.Errorf("%w%s", err, advice)
+	err = node.ExplainBackend(err)
+	if e, ok := errors.AsType[*node.BackendError](err); ok {
+		return cli.Exit(e.Code, err)
 	}
 	return err
-}
-
-// replaceAdvice returns the remedy for a damaged metadata log. The backend names the file, whose
-// content now exists only on the other nodes.
-func replaceAdvice(err error) string {
-	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
-		if errors.Is(err, damaged) {
-			return "; if a file is damaged and a majority of the nodes is alive, move consensus/ out of the data directory and start again; otherwise see quorate consensus recover and quorate consensus snapshot restore"
-		}
-	}
-	return ""
 }

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/quorate/scratch"
+	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 )
 

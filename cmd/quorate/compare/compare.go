@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/scratch"
+	"github.com/quorate/quorate/cmd/internal/scratch"
 )
 
 // Config says what to compare, and how thoroughly.

@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
@@ -32,7 +34,9 @@ A running cluster needs no export to change backends: change consensus/backend, 
 		if err != nil {
 			return err
 		}
-		return n.runner.Export(cmd.Context(), cfg, file, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return withExitCode(n.runner.Export(cmd.Context(), cfg, file, func(inventory string) {
+			fmt.Fprintf(cmd.OutOrStdout(), "exported to %s: %s\n", file, inventory)
+		}))
 	}
 	return cmd
 }

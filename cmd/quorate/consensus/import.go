@@ -1,9 +1,16 @@
 package consensus
 
 import (
+	"cmp"
+	"fmt"
+	"io"
+
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/offline"
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 func newImport() *cobra.Command {
@@ -44,7 +51,39 @@ To put a backup back on the same backend, use "quorate consensus snapshot restor
 		if err != nil {
 			return err
 		}
-		return n.runner.Import(cmd.Context(), cfg, file, dryRun, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		var unwritten error // must not stop the backend, which the other nodes may still need
+		err = n.runner.Import(cmd.Context(), cfg, file, dryRun, func(r offline.ImportReport) {
+			_, unwritten = io.WriteString(cmd.OutOrStdout(), importText(cfg, r, dryRun))
+		})
+		return cmp.Or(withExitCode(err), unwritten)
 	}
 	return cmd
+}
+
+// importText says what an import did, or would do.
+func importText(cfg configs.Config, r offline.ImportReport, dryRun bool) (text string) {
+	id, backend := cfg.Node.ID, cfg.Consensus.Backend
+	switch {
+	case r.Outcome == offline.StaysObserver:
+		return fmt.Sprintf("node %d is an observer and needs no import; the export has all its partitions\n", id)
+	case r.Outcome == offline.BecomesObserver:
+		becomes := "is now"
+		if dryRun {
+			becomes = "would become"
+		}
+		return fmt.Sprintf("node %d is not in its own consensus/peers, so it %s an observer; quorate consensus promote makes it a voter again\n"+
+			"if the other nodes name it as a voter of the new log, list it there instead, and import again on all of them\n", id, becomes)
+	case r.Outcome == offline.AlreadyImported && dryRun:
+		text = fmt.Sprintf("node %d already uses %s and has this metadata, so nothing would be imported\n", id, backend)
+	case r.Outcome == offline.AlreadyImported:
+		text = fmt.Sprintf("%s already has this metadata: %s\n", backend, r.Inventory)
+	case dryRun:
+		text = fmt.Sprintf("would import into %s: %s\n", backend, r.Inventory)
+	default:
+		text = fmt.Sprintf("imported into %s: %s\n", backend, r.Inventory)
+	}
+	if len(r.Voters) > 1 {
+		text += fmt.Sprintf("the new log's voters are nodes %s; each of them must import, and name the same nodes\n", phrase.IDs(r.Voters))
+	}
+	return text
 }

@@ -12,14 +12,14 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/cmd/quorate/offline"
+	"github.com/quorate/quorate/core/node/offline"
 )
 
 // confirmFlag lets scripts answer the second confirmation prompt.
 const confirmFlag = "i-understand-that-data-may-be-lost"
 
 func newRecover() *cobra.Command {
-	var n nodeFlags
+	n := nodeFlags{quiet: true}
 	var r offline.Recovery
 	var out output.Flag
 	var dryRun, yes, sure bool
@@ -53,7 +53,7 @@ most complete copies on this node and on those observers.`,
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be recovered and what may be lost")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask; needs --"+confirmFlag+" as well")
 	cmd.Flags().BoolVar(&sure, confirmFlag, false, "required by --yes")
-	cmd.Flags().DurationVar(&r.Timeout, "timeout", 2*time.Minute, "how long creating the new log may take")
+	cmd.Flags().DurationVar(&n.runner.Timeout, "timeout", 2*time.Minute, "how long creating the new log may take")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cli.MutuallyExclusive(cmd, "archive", "survivor"); err != nil {
 			return err
@@ -65,14 +65,19 @@ most complete copies on this node and on those observers.`,
 		if err != nil {
 			return err
 		}
+		r.Runner = n.runner
 		r.Confirm = func(report offline.RecoveryReport) (bool, error) {
-			err := out.Show(cmd.OutOrStdout(), report, report.Print)
+			err := out.Show(cmd.OutOrStdout(), report, recoveryText(report).print)
 			if err == nil && !dryRun && !yes {
 				err = confirmRecovery(report, cmd.InOrStdin(), cmd.ErrOrStderr())
 			}
 			return err == nil && !dryRun, err
 		}
-		return r.Run(cmd.Context(), cfg, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		recovered, err := r.Run(cmd.Context(), cfg)
+		if err != nil || recovered == nil {
+			return withExitCode(err)
+		}
+		return printRecovered(cmd.OutOrStdout(), cfg, recovered)
 	}
 	return cmd
 }
@@ -81,7 +86,7 @@ most complete copies on this node and on those observers.`,
 func confirmRecovery(r offline.RecoveryReport, in io.Reader, out io.Writer) error {
 	lines := bufio.NewScanner(in)
 	for _, q := range []struct{ question, want string }{
-		{fmt.Sprintf("Is a majority of the nodes permanently lost, and will %s never be started again with their old data? Type yes: ", r.Others()), "yes"},
+		{fmt.Sprintf("Is a majority of the nodes permanently lost, and will %s never be started again with their old data? Type yes: ", recoveryText(r).others()), "yes"},
 		{"To recover from this node and accept the losses listed above, type the cluster's id: ", r.Cluster},
 	} {
 		fmt.Fprint(out, q.question)

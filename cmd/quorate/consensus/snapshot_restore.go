@@ -8,14 +8,14 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/cmd/quorate/offline"
+	"github.com/quorate/quorate/core/node/offline"
 )
 
 // dryRunWait is how long a dry run waits for the other nodes by default.
 const dryRunWait = 3 * time.Second
 
 func newSnapshotRestore() *cobra.Command {
-	var n nodeFlags
+	n := nodeFlags{quiet: true}
 	var f offline.Restore
 	var out output.Flag
 	cmd := &cobra.Command{
@@ -61,11 +61,11 @@ node knows.`,
 		if f.DryRun && !cmd.Flags().Changed("timeout") {
 			f.Timeout = dryRunWait
 		}
-		report, err := f.Run(cmd.Context(), cfg, cmd.ErrOrStderr())
+		report, err := f.Run(cmd.Context(), cfg)
 		if err != nil {
-			return err
+			return withExitCode(err)
 		}
-		return out.Show(cmd.OutOrStdout(), report, report.Print)
+		return out.Show(cmd.OutOrStdout(), report, restoreText(*report).print)
 	}
 	return cmd
 }

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
-	"github.com/quorate/quorate/cmd/quorate/scratch"
 )
 
 // Backends lists the backends that a demo can run on and switch between.

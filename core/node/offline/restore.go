@@ -8,7 +8,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -16,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -40,10 +38,10 @@ type Restore struct {
 }
 
 // Run restores the node together with the others, or makes a dry run.
-func (f *Restore) Run(ctx context.Context, cfg configs.Config, stderr io.Writer) (*RestoreReport, error) {
-	r, err := f.open(ctx, quiet(cfg), stderr)
+func (f *Restore) Run(ctx context.Context, cfg configs.Config) (*RestoreReport, error) {
+	r, err := f.open(ctx, cfg)
 	if err != nil {
-		return nil, cli.Exit(consensus.ExitConfig, err)
+		return nil, refused(err)
 	}
 	defer r.dir.Close()
 	report, err := r.run(ctx)
@@ -54,11 +52,7 @@ func (f *Restore) Run(ctx context.Context, cfg configs.Config, stderr io.Writer)
 }
 
 // open reads the file and locks the data directory.
-func (f *Restore) open(ctx context.Context, cfg configs.Config, stderr io.Writer) (*restoration, error) {
-	log, err := newLogger(cfg, stderr)
-	if err != nil {
-		return nil, err
-	}
+func (f *Restore) open(ctx context.Context, cfg configs.Config) (*restoration, error) {
 	saved, content, err := backup.ReadExport(f.File, cfg.Cluster.ID)
 	if err != nil {
 		return nil, err
@@ -67,7 +61,7 @@ func (f *Restore) open(ctx context.Context, cfg configs.Config, stderr io.Writer
 		f.Keep[i] = strings.TrimSpace(f.Keep[i])
 	}
 	f.Keep, f.Without = slices.Compact(slices.Sorted(slices.Values(f.Keep))), slices.Compact(slices.Sorted(slices.Values(f.Without)))
-	n, err := inspect(ctx, cfg)
+	n, err := f.inspect(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +69,7 @@ func (f *Restore) open(ctx context.Context, cfg configs.Config, stderr io.Writer
 	if err != nil {
 		return nil, err
 	}
-	return &restoration{Restore: f, stopped: n, log: log, dir: dir, saved: saved, sum: sha256.Sum256(content)}, nil
+	return &restoration{Restore: f, stopped: n, dir: dir, saved: saved, sum: sha256.Sum256(content)}, nil
 }
 
 // explain adds what state the node is in, and what to do next.
@@ -88,7 +82,7 @@ func (r *restoration) explain(err error) error {
 			err, phrase.IDs(slices.Concat(r.Without, absent.Nodes)))
 	}
 	if errors.Is(err, restore.ErrDisagree) {
-		return cli.Exit(consensus.ExitConfig, fmt.Errorf("%w; nothing was changed", err))
+		return refused(fmt.Errorf("%w; nothing was changed", err))
 	}
 	return fmt.Errorf("%w; the metadata was not changed", err)
 }
@@ -101,7 +95,6 @@ const unknownNodesWait = time.Second
 type restoration struct {
 	*Restore
 	stopped // readState renews it
-	log     *slog.Logger
 	dir     *datadir.Restore
 	saved   *metadata.Image
 	sum     [sha256.Size]byte // of the file
@@ -146,7 +139,7 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 	if r.incarnation, err = datadir.IncarnationOf(r.dir.Path, ""); err != nil {
 		return err
 	}
-	if r.stopped, err = inspect(ctx, r.file); err != nil {
+	if r.stopped, err = r.inspect(ctx, r.file); err != nil {
 		return err
 	}
 	if r.replica.Observes() {
@@ -172,7 +165,7 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 // as all do here, and a backend that fails reports why through its exit.
 func (r *restoration) backendLog() *slog.Logger {
 	if r.cfg.Log.Level == "debug" {
-		return r.log
+		return r.Log
 	}
 	return slog.New(slog.DiscardHandler)
 }
@@ -268,7 +261,7 @@ func (r *restoration) resolvePending(nodes []restore.Hello) error {
 	case err != nil || s == nil || r.DryRun:
 		return err
 	case s.Committed || slices.ContainsFunc(nodes, func(h restore.Hello) bool { return h.Incarnation == s.Incarnation }):
-		r.log.Warn("finishing an interrupted restore first", "incarnation", s.Incarnation, "former_log", s.Kept)
+		r.Log.Warn("finishing an interrupted restore first", "incarnation", s.Incarnation, "former_log", s.Kept)
 		return r.dir.Commit(*s)
 	case nodes != nil:
 		return r.dir.Abandon()
@@ -280,7 +273,7 @@ func (r *restoration) resolvePending(nodes []restore.Hello) error {
 // the backends' logs for topics.
 func (r *restoration) surveyAll(ctx context.Context, meeting *restore.Meeting) ([]restore.Survey, error) {
 	if !r.DryRun {
-		logs := topicLogs(r.dir.Path, r.log, r.images()...)
+		logs := r.topicLogs(r.dir.Path, r.images()...)
 		stop := logs.RunWithPeers(ctx, r.file, r.dir.Dir, r.Timeout/4, r.backendLog())
 		defer stop()
 		if err := logs.Replay(r.cfg, r.UnsafeTruncate); err != nil {
@@ -411,7 +404,7 @@ func (r *restoration) build(ctx context.Context, meeting *restore.Meeting, plan 
 	spec.Start.ClusterID, spec.Start.ReplicaID = consensus.ClusterIncarnation(r.cfg.Cluster.ID, s.Incarnation), s.Replica.ID
 	spec.Groups[0].Mode, spec.Groups[0].Members = consensus.OpenBootstrap, plan.Members
 	return Runner{Timeout: r.Timeout}.launch(ctx, spec, r.backendLog(), func(ctx context.Context, client consensus.Client) error {
-		if _, err := metadata.Import(ctx, client, consensus.Metadata, plan.Image, r.log); err != nil {
+		if _, err := metadata.Import(ctx, client, consensus.Metadata, plan.Image, r.Log); err != nil {
 			return fmt.Errorf("%w (--set log/level=debug shows the backend's log)", err)
 		}
 		_, err := restore.Exchange(ctx, meeting, restore.Built, struct{}{})

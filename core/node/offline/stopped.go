@@ -20,12 +20,13 @@ type stopped struct {
 	cfg     configs.Config // with the backend of the data
 	logs    datadir.Generations
 	replica datadir.Replica
+	builtIn map[string]func() consensus.Backend
 	grown   bool // other nodes are known to have joined, whatever the file lists
 }
 
 // inspect reads what a node's data directory records. It takes no lock.
-func inspect(ctx context.Context, file configs.Config) (n stopped, err error) {
-	n.file, n.cfg = file, file
+func (o Runner) inspect(ctx context.Context, file configs.Config) (n stopped, err error) {
+	n.file, n.cfg, n.builtIn = file, file, o.BuiltIn
 	if n.replica, err = datadir.ReplicaOf(file.Node.DataDir, node.Identity(file)); err != nil {
 		return n, err
 	}

@@ -1,4 +1,4 @@
-package offline
+package consensus
 
 import (
 	"cmp"
@@ -7,46 +7,16 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/offline"
 	"github.com/quorate/quorate/core/node/restore"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// RestoreReport is what `consensus snapshot restore` shows, before or after the restore.
-type RestoreReport struct {
-	Cluster string `json:"cluster"`
-	Node    int32  `json:"node"`
-	File    string `json:"file"`
-	DryRun  bool   `json:"dry_run"`
-	// Partial is set if a dry run did not hear from every node. Absent then lists the silent ones.
-	Partial bool   `json:"partial"`
-	Has     string `json:"has"`
-	// Unreadable says why this node's metadata log cannot be read.
-	Unreadable string `json:"unreadable_log,omitempty"`
-	// UnreadTopics says which of this node's backend logs for topics could not be replayed, and why.
-	UnreadTopics []string `json:"unread_topic_logs,omitempty"`
-	restore.Report
+// restoreText puts a report into words.
+type restoreText offline.RestoreReport
 
-	Incarnation    string `json:"incarnation,omitempty"`
-	FormerLog      string `json:"former_log,omitempty"`
-	FormerMetadata string `json:"former_metadata,omitempty"`
-
-	pinned bool // the config file names an incarnation
-}
-
-func (r *restoration) newReport(plan *restore.Plan) *RestoreReport {
-	report := &RestoreReport{
-		Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, File: r.File, DryRun: r.DryRun, Has: backup.Inventory(plan.Image),
-		Report: plan.Report(r.cfg.Node.ID), UnreadTopics: r.unreadTopics, pinned: r.cfg.Consensus.Incarnation != "",
-	}
-	if r.unreadable != nil {
-		report.Unreadable = r.unreadable.Error()
-	}
-	return report
-}
-
-// Print writes the changes, and what the operator does next.
-func (r *RestoreReport) Print(w io.Writer) error {
+// print writes the changes, and what the operator does next.
+func (r restoreText) print(w io.Writer) error {
 	var b strings.Builder
 	if r.DryRun {
 		fmt.Fprintf(&b, "Dry run of restoring %s on node %d. Nothing was changed.\n", r.File, r.Node)
@@ -84,7 +54,7 @@ func (r *RestoreReport) Print(w io.Writer) error {
 }
 
 // printScope says what the report is based on.
-func (r *RestoreReport) printScope(w io.Writer) {
+func (r restoreText) printScope(w io.Writer) {
 	switch {
 	case r.Partial:
 		fmt.Fprintf(w, "Not every node answered, so this is based on node %d alone. The restore itself needs every node, also these: %s.\n", r.Node, phrase.IDs(r.Absent))
@@ -102,7 +72,7 @@ func (r *RestoreReport) printScope(w io.Writer) {
 	}
 }
 
-func (r *RestoreReport) printChanges(w io.Writer) error {
+func (r restoreText) printChanges(w io.Writer) error {
 	if len(r.Changes) == 0 {
 		fmt.Fprintln(w, "\nNo topic, setting, user, ACL or quota changes.")
 		return nil
@@ -127,7 +97,7 @@ func printDirectories(w io.Writer, title string, dirs []restore.Directory) error
 	return output.Table(w, []string{"partition", "topic id", "bytes", "directory"}, rows)
 }
 
-func (r *RestoreReport) printNextSteps(w io.Writer) {
+func (r restoreText) printNextSteps(w io.Writer) {
 	if r.DryRun {
 		return
 	}
@@ -142,7 +112,7 @@ func (r *RestoreReport) printNextSteps(w io.Writer) {
 		fmt.Fprintf(w, "%d nodes vote now; quorate consensus demote makes learners of those beyond %d.\n", voters, restore.UsualVoters)
 	}
 	who := "Start the nodes once all have finished. Nodes that join later need"
-	if r.pinned {
+	if r.Pinned {
 		who = "Before it starts, this node needs, like nodes that join later,"
 	}
 	fmt.Fprintf(w, "%s this in the config file:\n\n  consensus:\n    incarnation: %q\n", who, r.Incarnation)

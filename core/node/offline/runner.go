@@ -5,19 +5,16 @@
 // from the config file. A new log is always generation 0.
 //
 // No operation deletes the former log. Package restore decides what a restore changes, and core/node/datadir switches
-// between logs safely. Errors carry the exit code of the command.
+// between logs safely. The package prints nothing: it returns reports and errors.
 package offline
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
@@ -31,37 +28,46 @@ import (
 type Runner struct {
 	Timeout time.Duration // for the whole operation
 	Linger  time.Duration // how long the backend keeps running afterwards, so that the other nodes can finish
+	// BuiltIn constructs the backends of this executable, which can read their logs without a process.
+	BuiltIn map[string]func() consensus.Backend
+	Log     *slog.Logger
 }
 
+// RefusedError is returned when the configuration, the data directory or the given file rules an operation out, so
+// that repeating it would fail the same way.
+type RefusedError struct{ Err error }
+
+func (e *RefusedError) Error() string { return e.Err.Error() }
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+func refused(err error) error { return &RefusedError{err} }
+
 // Export writes the committed metadata to a file. A majority of the nodes must do this at the same time.
-func (o Runner) Export(ctx context.Context, cfg configs.Config, file string, stdout, stderr io.Writer) error {
-	log, err := newLogger(cfg, stderr)
+// It calls done with a summary of the metadata as soon as the file is written, and then lingers.
+func (o Runner) Export(ctx context.Context, cfg configs.Config, file string, done func(inventory string)) error {
+	n, err := o.inspect(ctx, cfg)
 	if err != nil {
-		return err
-	}
-	n, err := inspect(ctx, cfg)
-	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
 	if n.replica.Observes() {
-		return cli.Exit(consensus.ExitConfig, fmt.Errorf("node %d is an observer, and has no metadata log to export: run this on the voters only", cfg.Node.ID))
+		return refused(fmt.Errorf("node %d is an observer, and has no metadata log to export: run this on the voters only", cfg.Node.ID))
 	}
 	dir, err := datadir.OpenExisting(cfg.Node.DataDir, node.Identity(n.cfg))
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
 	defer dir.Close()
 	if next := n.logs.Next; next != nil { // the other nodes may have left this log
-		return cli.Exit(consensus.ExitConfig, switchError(cfg.Node.ID, n.logs.Current.Backend, next.Backend))
+		return refused(switchError(cfg.Node.ID, n.logs.Current.Backend, next.Backend))
 	}
 	spec, byPosition, err := n.currentSpec()
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
-	return o.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
-		img, err := metadata.Export(ctx, byPosition(client), consensus.Metadata, log)
+	return o.launch(ctx, spec, o.Log, func(ctx context.Context, client consensus.Client) error {
+		img, err := metadata.Export(ctx, byPosition(client), consensus.Metadata, o.Log)
 		if err == nil && img.Switch.Step != metadata.NoSwitch {
-			return cli.Exit(consensus.ExitConfig, switchError(cfg.Node.ID, img.Switch.From, img.Switch.To))
+			return refused(switchError(cfg.Node.ID, img.Switch.From, img.Switch.To))
 		}
 		if err == nil {
 			err = backup.WriteExport(file, img)
@@ -69,28 +75,16 @@ func (o Runner) Export(ctx context.Context, cfg configs.Config, file string, std
 		if err != nil {
 			return fmt.Errorf("export: %w", err)
 		}
-		fmt.Fprintf(stdout, "exported to %s: %s\n", file, backup.Inventory(img))
+		done(backup.Inventory(img))
 		return nil
 	})
-}
-
-func newLogger(cfg configs.Config, stderr io.Writer) (*slog.Logger, error) {
-	return server.NewLogger(cfg.Log, stderr, server.IsTerminal(stderr))
-}
-
-// quiet lowers the default log level, so that the log does not bury a report.
-func quiet(cfg configs.Config) configs.Config {
-	if cfg.Log.Level == "info" {
-		cfg.Log.Level = "warn"
-	}
-	return cfg
 }
 
 // launch starts a backend, calls f with it, and lingers if f succeeds.
 func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f func(context.Context, consensus.Client) error) error {
 	backend, err := host.Launch(ctx, spec, log)
 	if err != nil {
-		return server.WithExitCode(err)
+		return node.ExplainBackend(err)
 	}
 	supervised, stop := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)
@@ -102,7 +96,7 @@ func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f 
 		o.stay(ctx)
 	}
 	stop()
-	return errors.Join(err, server.WithExitCode(<-ended))
+	return errors.Join(err, node.ExplainBackend(<-ended))
 }
 
 func (o Runner) stay(ctx context.Context) {

@@ -5,11 +5,9 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -29,74 +27,78 @@ type Recovery struct {
 	Confirm func(RecoveryReport) (bool, error)
 }
 
-// Run recovers the node, or finishes an interrupted recovery.
-func (r *Recovery) Run(ctx context.Context, cfg configs.Config, stdout, stderr io.Writer) error {
-	log, err := newLogger(quiet(cfg), stderr)
+// Recovered describes a finished recovery.
+type Recovered struct {
+	Incarnation string
+	// Resumed reports that an interrupted recovery was finished. The fields below are then empty.
+	Resumed   bool
+	Inventory string // a summary of the metadata
+	FormerLog string // the directory in which it is kept
+}
+
+// Run recovers the node, or finishes an interrupted recovery. It returns nil if Confirm declines.
+func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, error) {
+	n, err := r.inspect(ctx, cfg)
 	if err != nil {
-		return err
-	}
-	n, err := inspect(ctx, quiet(cfg))
-	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return nil, refused(err)
 	}
 	if cfg = n.cfg; n.replica.Observes() {
-		return cli.Exit(consensus.ExitConfig, fmt.Errorf("node %d is an observer, and has no metadata log to recover: run this on a voter or a learner; if none is left, use quorate consensus snapshot restore", cfg.Node.ID))
+		return nil, refused(fmt.Errorf("node %d is an observer, and has no metadata log to recover: run this on a voter or a learner; if none is left, use quorate consensus snapshot restore", cfg.Node.ID))
 	}
-	if _, err := salvagerOf(cfg.Consensus.Backend); err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+	if _, err := n.salvagerOf(cfg.Consensus.Backend); err != nil {
+		return nil, refused(err)
 	}
 	dir, finished, err := datadir.OpenForRecovery(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return nil, refused(err)
 	}
 	defer dir.Close()
 	if finished != "" {
-		_, err := fmt.Fprintf(stdout, "the interrupted recovery is now complete\n%s", nextSteps(cfg, finished))
-		return err
+		return &Recovered{Incarnation: finished, Resumed: true}, nil
 	}
-	found, observers, err := r.find(n, log)
+	found, observers, err := r.find(n)
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return nil, refused(err)
 	}
 	best := furthest(found)
 	report := newRecoveryReport(cfg, found, observers, best)
 	report.Archive = r.Archive
 	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, best.image)
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return nil, refused(err)
 	}
 	report.Unknown = strayNames(strays)
 	for _, o := range observers {
 		strays, err := replica.Strays(o.dir, o.node, best.image)
 		if err != nil {
-			return cli.Exit(consensus.ExitConfig, err)
+			return nil, refused(err)
 		}
 		for _, name := range strayNames(strays) {
 			report.UnknownOnObservers = append(report.UnknownOnObservers, fmt.Sprintf("%s on node %d", name, o.node))
 		}
 	}
-	copies, err := surveyCopies(best.image, append(observers, survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}), cfg.Node.DataDir, log)
+	copies, err := r.surveyCopies(best.image, append(observers, survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}), cfg.Node.DataDir)
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return nil, refused(err)
 	}
 	if confirmed, err := r.Confirm(report); err != nil || !confirmed {
-		return err
+		return nil, err
 	}
 	img, err := recovered(best.image, copies)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := keepCommitted(cfg, best.image, log); err != nil {
-		return err
+	if err := r.keepCommitted(cfg, best.image); err != nil {
+		return nil, err
 	}
-	return r.recover(ctx, cfg, dir, img, log, stdout)
+	return r.recover(ctx, cfg, dir, img)
 }
 
 // recovered returns the image that the new log starts with.
 func recovered(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.Image, error) {
 	img, err := restore.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
 	if err != nil {
-		return nil, cli.Exit(consensus.ExitConfig, err)
+		return nil, refused(err)
 	}
 	if img, err = restore.PreferComplete(img, copies); err != nil {
 		return nil, err
@@ -105,9 +107,9 @@ func recovered(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.
 }
 
 // find reads what is left of the metadata log.
-func (r *Recovery) find(n stopped, log *slog.Logger) (found []survivor, observers []survivor, err error) {
+func (r *Recovery) find(n stopped) (found []survivor, observers []survivor, err error) {
 	if r.Archive == "" {
-		return n.salvageAll(r.Survivors, log)
+		return n.salvageAll(r.Survivors, r.Log)
 	}
 	archived, err := salvageArchive(n.cfg, r.Archive)
 	return []survivor{archived}, nil, err
@@ -126,17 +128,17 @@ func withBrokersFenced(img *metadata.Image) (*metadata.Image, error) {
 }
 
 // recover builds the new log and replaces the old one with it.
-func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
+func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image) (*Recovered, error) {
 	incarnation, err := newIncarnation()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	spec, err := node.HostSpec(cfg)
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return nil, refused(err)
 	}
 	if spec.Start.DataDir, err = dir.NewLogDir(); err != nil {
-		return err
+		return nil, err
 	}
 	spec.Start.ClusterID = consensus.ClusterIncarnation(cfg.Cluster.ID, incarnation)
 	group := &spec.Groups[0]
@@ -144,22 +146,21 @@ func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	group.Members = []consensus.Member{{
 		ReplicaID: spec.Start.ReplicaID, BrokerID: cfg.Node.ID, Address: cfg.Consensus.Peer.Advertise, Role: consensus.Voter,
 	}}
-	err = r.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
-		_, err := metadata.Import(ctx, client, consensus.Metadata, img, log)
+	err = r.launch(ctx, spec, r.Log, func(ctx context.Context, client consensus.Client) error {
+		_, err := metadata.Import(ctx, client, consensus.Metadata, img, r.Log)
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("create the new log: %w; nothing was changed", err)
+		return nil, fmt.Errorf("create the new log: %w; nothing was changed", err)
 	}
-	if err := keepUnknown(cfg, img, log); err != nil {
-		return fmt.Errorf("%w; the metadata was not changed", err)
+	if err := keepUnknown(cfg, img, r.Log); err != nil {
+		return nil, fmt.Errorf("%w; the metadata was not changed", err)
 	}
 	kept, err := dir.Complete(incarnation)
 	if err != nil {
-		return fmt.Errorf("move the new log into place: %w; run this again to finish", err)
+		return nil, fmt.Errorf("move the new log into place: %w; run this again to finish", err)
 	}
-	_, err = fmt.Fprintf(stdout, "\nrecovered: %s\nthe former log is kept in %s\n%s", backup.Inventory(img), kept, nextSteps(cfg, incarnation))
-	return err
+	return &Recovered{Incarnation: incarnation, Inventory: backup.Inventory(img), FormerLog: kept}, nil
 }
 
 // keepUnknown makes sure that the partitions that img lacks are complete, and that no start removes them.
@@ -181,14 +182,4 @@ func newIncarnation() (string, error) {
 		return "", err
 	}
 	return hex.EncodeToString(b[:]), nil
-}
-
-// nextSteps describes the operator's remaining steps.
-func nextSteps(cfg configs.Config, incarnation string) string {
-	return fmt.Sprintf(`this is now incarnation %s of cluster %s. Start node %d. Nodes that join it need an empty
-data directory, and in their config file:
-
-  consensus:
-    incarnation: %q
-`, incarnation, cfg.Cluster.ID, cfg.Node.ID, incarnation)
 }

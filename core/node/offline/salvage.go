@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
@@ -34,8 +33,8 @@ type survivor struct {
 }
 
 // salvagerOf returns the backend that can read a stopped node's log.
-func salvagerOf(backend string) (consensus.Salvager, error) {
-	if newBackend, ok := server.Backends[backend]; ok {
+func (n stopped) salvagerOf(backend string) (consensus.Salvager, error) {
+	if newBackend, ok := n.builtIn[backend]; ok {
 		if s, ok := newBackend().(consensus.Salvager); ok {
 			return s, nil
 		}
@@ -158,7 +157,7 @@ func (o Runner) readOwnLog(ctx context.Context, n stopped, log *slog.Logger) (su
 		if _, err := os.Stat(dir); err != nil {
 			return own, fmt.Errorf("%s: %w", dir, errors.Unwrap(err))
 		}
-		if _, err := salvagerOf(g.Backend); err == nil {
+		if _, err := n.salvagerOf(g.Backend); err == nil {
 			return n.salvage(own, g)
 		}
 		if alone := n.cfg.Single() && !n.grown || g.Backend == configs.Solo; !alone || g.Number != logs.Current.Number {
@@ -202,7 +201,7 @@ func (n stopped) salvage(who survivor, g chain.Generation) (_ survivor, err erro
 			err = fmt.Errorf("read the metadata log of node %d in %s: %w", who.node, log, err)
 		}
 	}()
-	s, err := salvagerOf(g.Backend)
+	s, err := n.salvagerOf(g.Backend)
 	if err != nil {
 		return who, err
 	}

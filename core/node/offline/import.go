@@ -7,14 +7,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/identity"
@@ -27,37 +25,62 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
+// ImportOutcome says what an import does to a node.
+type ImportOutcome int
+
+// The outcomes of an import.
+const (
+	Imported        ImportOutcome = iota // the node gets a replica of the new log
+	AlreadyImported                      // it has one from an earlier run
+	StaysObserver                        // it needs none
+	BecomesObserver                      // it joined later, so the others know no address for it in the new log
+)
+
+// ImportReport describes an import, or its dry run.
+type ImportReport struct {
+	Outcome   ImportOutcome
+	Inventory string  // a summary of the metadata
+	Voters    []int32 // of the new log
+}
+
 // Import writes an export into the backend that cfg names. All nodes must do this at the same time. On a node that
 // gets no replica of the new log, it only checks that the export has the node's partitions.
-func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dryRun bool, stdout, stderr io.Writer) error {
+// It calls done as soon as this node has finished, and then lingers if it runs a backend.
+func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dryRun bool, done func(ImportReport)) error {
 	img, content, err := backup.ReadExport(file, cfg.Cluster.ID)
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
 	own, err := datadir.ReplicaOf(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
 	had, err := o.checkImport(ctx, cfg, own, file, img)
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
-	voters := importingNodes(cfg, img)
-	switch listed := slices.Contains(voters, cfg.Node.ID); {
+	report := ImportReport{Inventory: backup.Inventory(img), Voters: importingNodes(cfg, img)}
+	if had == cfg.Consensus.Backend {
+		report.Outcome = AlreadyImported
+	}
+	switch listed := slices.Contains(report.Voters, cfg.Node.ID); {
 	case own.Observes() && (!listed || cfg.Consensus.Role == "observer"):
-		_, err := fmt.Fprintf(stdout, "node %d is an observer and needs no import; the export has all its partitions\n", cfg.Node.ID)
-		return err
+		report.Outcome = StaysObserver
 	case !listed && img.FeatureLevel >= metadata.ObserversLevel:
-		return becomeObserver(cfg, dryRun, stdout)
-	case dryRun:
-		err = wouldImport(stdout, cfg, had, img)
-	default:
-		err = o.importInto(ctx, cfg, had, img, content, stdout, stderr)
+		report.Outcome = BecomesObserver
+		if !dryRun {
+			if err := datadir.ImportAsObserver(cfg.Node.DataDir, node.Identity(cfg)); err != nil {
+				return refused(err)
+			}
+		}
+	case !dryRun:
+		return o.importInto(ctx, cfg, had, img, content, func(arrived *metadata.Image) {
+			report.Inventory = backup.Inventory(arrived)
+			done(report)
+		})
 	}
-	if err == nil && len(voters) > 1 {
-		_, err = fmt.Fprintf(stdout, "the new log's voters are nodes %s; each of them must import, and name the same nodes\n", phrase.IDs(voters))
-	}
-	return err
+	done(report)
+	return nil
 }
 
 // importingNodes returns the nodes that get a replica of the new log: those that would found a cluster with this
@@ -72,37 +95,20 @@ func importingNodes(cfg configs.Config, img *metadata.Image) []int32 {
 	})
 }
 
-// becomeObserver is the import of a member that joined later. The others know no address for it in the new log.
-func becomeObserver(cfg configs.Config, dryRun bool, stdout io.Writer) error {
-	becomes := "would become"
-	if !dryRun {
-		if err := datadir.ImportAsObserver(cfg.Node.DataDir, node.Identity(cfg)); err != nil {
-			return cli.Exit(consensus.ExitConfig, err)
-		}
-		becomes = "is now"
-	}
-	_, err := fmt.Fprintf(stdout, "node %d is not in its own consensus/peers, so it %s an observer; quorate consensus promote makes it a voter again\n"+
-		"if the other nodes name it as a voter of the new log, list it there instead, and import again on all of them\n", cfg.Node.ID, becomes)
-	return err
-}
-
-func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, img *metadata.Image, content []byte, stdout, stderr io.Writer) error {
-	log, err := newLogger(cfg, stderr)
+func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, img *metadata.Image, content []byte, done func(*metadata.Image)) error {
+	img, err := img.AheadOfLogs(time.Now())
 	if err != nil {
-		return err
-	}
-	if img, err = img.AheadOfLogs(time.Now()); err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
 	sum := sha256.Sum256(content)
 	dir, err := datadir.OpenForImport(cfg.Node.DataDir, node.Identity(cfg), hex.EncodeToString(sum[:]))
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
 	defer dir.Close()
 	spec, err := node.HostSpec(cfg)
 	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
+		return refused(err)
 	}
 	spec.Groups[0].Members = nil
 	for _, id := range importingNodes(cfg, img) {
@@ -112,13 +118,13 @@ func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, 
 		}
 		spec.Groups[0].Members = append(spec.Groups[0].Members, m)
 	}
-	return o.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
-		arrived, err := metadata.Import(ctx, client, consensus.Metadata, img, log)
+	return o.launch(ctx, spec, o.Log, func(ctx context.Context, client consensus.Client) error {
+		arrived, err := metadata.Import(ctx, client, consensus.Metadata, img, o.Log)
 		if errors.Is(err, metadata.ErrNotEmpty) && had == cfg.Consensus.Backend {
-			return cli.Exit(consensus.ExitConfig, sameBackendError(cfg))
+			return refused(sameBackendError(cfg))
 		}
 		if errors.Is(err, metadata.ErrNotEmpty) {
-			return cli.Exit(consensus.ExitConfig, fmt.Errorf("the new log in consensus/%s holds other metadata, probably of an interrupted import: move consensus/%[1]s.import aside in the data directory of every node, and import again, which sets that log aside", cfg.Consensus.Backend))
+			return refused(fmt.Errorf("the new log in consensus/%s holds other metadata, probably of an interrupted import: move consensus/%[1]s.import aside in the data directory of every node, and import again, which sets that log aside", cfg.Consensus.Backend))
 		}
 		if err != nil {
 			return fmt.Errorf("import: %w", err)
@@ -129,11 +135,7 @@ func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, 
 		if err := dir.Adopt(); err != nil {
 			return err
 		}
-		if had == cfg.Consensus.Backend {
-			fmt.Fprintf(stdout, "%s already has this metadata: %s\n", had, backup.Inventory(arrived))
-			return nil
-		}
-		fmt.Fprintf(stdout, "imported into %s: %s\n", cfg.Consensus.Backend, backup.Inventory(arrived))
+		done(arrived)
 		return nil
 	})
 }
@@ -156,7 +158,7 @@ func (o Runner) checkImport(ctx context.Context, cfg configs.Config, own datadir
 		if logs.Highest > 0 { // an import resets this, so the log is not that of one
 			return "", sameBackendError(cfg)
 		}
-		present, err := o.readOwnLog(ctx, stopped{file: cfg, cfg: cfg, logs: logs}, slog.New(slog.DiscardHandler))
+		present, err := o.readOwnLog(ctx, stopped{file: cfg, cfg: cfg, logs: logs, builtIn: o.BuiltIn}, slog.New(slog.DiscardHandler))
 		if !errors.Is(err, errNeedsPeers) && (err != nil || !present.image.SameIgnoringRaised(img)) {
 			return "", sameBackendError(cfg)
 		}
@@ -190,6 +192,9 @@ of %s first`, cfg.Node.DataDir)
 	return fmt.Errorf("%s", b.String())
 }
 
+// maxNamed is the maximum number of partitions that an error lists.
+const maxNamed = 20
+
 // strayLines describes up to maxNamed partitions, one per line.
 func strayLines(strays []replica.Stray, file string) []string {
 	var lines []string
@@ -200,14 +205,4 @@ func strayLines(strays []replica.Stray, file string) []string {
 		lines = append(lines, fmt.Sprintf("and %d more", more))
 	}
 	return lines
-}
-
-// wouldImport describes what an import into a node that has backend had would do.
-func wouldImport(w io.Writer, cfg configs.Config, had string, img *metadata.Image) error {
-	if had == cfg.Consensus.Backend {
-		_, err := fmt.Fprintf(w, "node %d already uses %s and has this metadata, so nothing would be imported\n", cfg.Node.ID, had)
-		return err
-	}
-	_, err := fmt.Fprintf(w, "would import into %s: %s\n", cfg.Consensus.Backend, backup.Inventory(img))
-	return err
 }

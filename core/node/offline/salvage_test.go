@@ -9,18 +9,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/plugins/etcdraft"
+	"github.com/quorate/quorate/plugins/hashicorpraft"
 )
 
 // Whatever a backend had before it stopped is salvaged: the snapshot, and the entries after it.
 func TestSalvageOfEveryBackend(t *testing.T) {
-	for _, name := range []string{"etcd-raft", "hashicorp-raft"} {
+	for name, newBackend := range map[string]func() consensus.Backend{"etcd-raft": etcdraft.New, "hashicorp-raft": hashicorpraft.New} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			had, snapshot := runOnce(t, server.Backends[name](), dir)
-			salvager, ok := server.Backends[name]().(consensus.Salvager)
+			had, snapshot := runOnce(t, newBackend(), dir)
+			salvager, ok := newBackend().(consensus.Salvager)
 			if !ok {
 				t.Fatal("the backend does not implement Salvager")
 			}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 
-	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
@@ -24,7 +23,7 @@ func (o Runner) checkLoglets(ctx context.Context, cfg configs.Config, file strin
 	if err != nil || len(stored) == 0 && !img.HasLoglets() {
 		return err
 	}
-	n, err := inspect(ctx, cfg)
+	n, err := o.inspect(ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -68,11 +67,11 @@ func refuseUnknownBackends(cfg configs.Config, file string, img *metadata.Image,
 
 // surveyCopies returns the partitions of the nodes that keep their data, as they will be once each node has replayed its
 // logs. It leaves their files untouched, and works in scratch.
-func surveyCopies(img *metadata.Image, keeping []survivor, scratch string, log *slog.Logger) (_ map[int32][]replica.Copy, err error) {
+func (o Runner) surveyCopies(img *metadata.Image, keeping []survivor, scratch string) (_ map[int32][]replica.Copy, err error) {
 	copies := map[int32][]replica.Copy{}
 	for _, s := range keeping {
 		var made []string
-		logs := topicLogs(s.dir, log, img)
+		logs := o.topicLogs(s.dir, img)
 		logs.Copy = func(dir string) (string, error) {
 			tmp, err := os.MkdirTemp(scratch, "salvage-*")
 			if err == nil {
@@ -81,7 +80,7 @@ func surveyCopies(img *metadata.Image, keeping []survivor, scratch string, log *
 			}
 			return tmp, err
 		}
-		copies[s.node], err = replica.CopiesAfterReplay(s.dir, log, logs.Read, img)
+		copies[s.node], err = replica.CopiesAfterReplay(s.dir, o.Log, logs.Read, img)
 		for _, tmp := range made {
 			err = errors.Join(err, os.RemoveAll(tmp))
 		}
@@ -92,16 +91,16 @@ func surveyCopies(img *metadata.Image, keeping []survivor, scratch string, log *
 	return copies, nil
 }
 
-func topicLogs(dataDir string, log *slog.Logger, images ...*metadata.Image) *node.TopicLogs {
-	return &node.TopicLogs{DataDir: dataDir, BuiltIn: server.Backends, Images: images, Log: log}
+func (o Runner) topicLogs(dataDir string, images ...*metadata.Image) *node.TopicLogs {
+	return &node.TopicLogs{DataDir: dataDir, BuiltIn: o.BuiltIn, Images: images, Log: o.Log}
 }
 
 // keepCommitted completes a node's partitions before a recovery sets aside its backends' logs.
-func keepCommitted(cfg configs.Config, img *metadata.Image, log *slog.Logger) error {
+func (o Runner) keepCommitted(cfg configs.Config, img *metadata.Image) error {
 	if stored, err := datadir.TopicBackendsOf(cfg.Node.DataDir); err != nil || len(stored) == 0 {
 		return err
 	}
-	if err := topicLogs(cfg.Node.DataDir, log, img).Replay(cfg, false); err != nil {
+	if err := o.topicLogs(cfg.Node.DataDir, img).Replay(cfg, false); err != nil {
 		return fmt.Errorf("complete the partitions from the backends' logs: %w; the metadata was not changed; to recover without their last records, move consensus/*%s out of the data directory", err, datadir.TopicsMark)
 	}
 	return nil

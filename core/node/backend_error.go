@@ -1,0 +1,44 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+// BackendError is the failure of a consensus backend, in words for an operator.
+type BackendError struct {
+	Code   int // the exit code that the backend asks for
+	Reason string
+}
+
+func (e *BackendError) Error() string { return e.Reason }
+
+// ExplainBackend adds the remedy, if there is one, to an error of package host. It returns a *BackendError if the
+// backend has exited or failed.
+func ExplainBackend(err error) error {
+	advice := replaceAdvice(err)
+	if e, ok := errors.AsType[*host.ExitError](err); ok {
+		return &BackendError{Code: e.Code, Reason: e.Reason + advice}
+	}
+	if e, ok := errors.AsType[*host.FailedError](err); ok {
+		return &BackendError{Code: e.ExitCode, Reason: e.Reason + advice}
+	}
+	if advice != "" {
+		return fmt.Errorf("%w%s", err, advice)
+	}
+	return err
+}
+
+// replaceAdvice returns the remedy for a damaged metadata log. The backend names the file, whose
+// content now exists only on the other nodes.
+func replaceAdvice(err error) string {
+	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
+		if errors.Is(err, damaged) {
+			return "; if a file is damaged and a majority of the nodes is alive, move consensus/ out of the data directory and start again; otherwise see quorate consensus recover and quorate consensus snapshot restore"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,40 @@
+package offline
+
+import (
+	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/restore"
+)
+
+// RestoreReport is what `consensus snapshot restore` shows, before or after the restore.
+type RestoreReport struct {
+	Cluster string `json:"cluster"`
+	Node    int32  `json:"node"`
+	File    string `json:"file"`
+	DryRun  bool   `json:"dry_run"`
+	// Partial is set if a dry run did not hear from every node. Absent then lists the silent ones.
+	Partial bool   `json:"partial"`
+	Has     string `json:"has"`
+	// Unreadable says why this node's metadata log cannot be read.
+	Unreadable string `json:"unreadable_log,omitempty"`
+	// UnreadTopics says which of this node's backend logs for topics could not be replayed, and why.
+	UnreadTopics []string `json:"unread_topic_logs,omitempty"`
+	restore.Report
+
+	Incarnation    string `json:"incarnation,omitempty"`
+	FormerLog      string `json:"former_log,omitempty"`
+	FormerMetadata string `json:"former_metadata,omitempty"`
+
+	// Pinned reports whether the config file names an incarnation.
+	Pinned bool `json:"-"`
+}
+
+func (r *restoration) newReport(plan *restore.Plan) *RestoreReport {
+	report := &RestoreReport{
+		Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, File: r.File, DryRun: r.DryRun, Has: backup.Inventory(plan.Image),
+		Report: plan.Report(r.cfg.Node.ID), UnreadTopics: r.unreadTopics, Pinned: r.cfg.Consensus.Incarnation != "",
+	}
+	if r.unreadable != nil {
+		report.Unreadable = r.unreadable.Error()
+	}
+	return report
+}
