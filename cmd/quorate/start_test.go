@@ -17,10 +17,10 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/server"
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 )
 

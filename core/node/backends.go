@@ -11,12 +11,12 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 )
 

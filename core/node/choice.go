@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // notChecked is the problem of a wish until its first check has ended.

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // Diagnose reports the files and directories named in cfg that would prevent a start. The

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 )
 

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 func TestSocketExplain(t *testing.T) {

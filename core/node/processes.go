@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // process is a backend from before its launch until it has stopped.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 func TestPortOffset(t *testing.T) {

@@ -5,11 +5,11 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // applySecurity translates the settings for authentication and authorization.

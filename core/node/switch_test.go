@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk"
 	"github.com/quorate/quorate/consensus/sdk/options"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/plugins/etcdraft"
 	"github.com/quorate/quorate/plugins/solo"

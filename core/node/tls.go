@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // reloadWait bounds one handover of new certificates to the consensus plugin.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/node/certificates"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/plugins/solo"
 )

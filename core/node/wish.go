@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // recheckInterval is the time between checks of a backend that the node cannot run. The operator may

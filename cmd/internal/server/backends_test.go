@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // Package configs must know which backend has which option, to give each its part of consensus/options.

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/sdk/logqueue"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // flushWait bounds how long an exiting node waits for its last log lines to be read.

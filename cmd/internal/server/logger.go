@@ -8,7 +8,7 @@ import (
 
 	"github.com/lmittmann/tint"
 
-	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // NewLogger returns the logger that the config asks for; "auto" has colours on a

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 func TestGreeting(t *testing.T) {

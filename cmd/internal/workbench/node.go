@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
-	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 func write(t *testing.T, dir, name, content string) {

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/offline"
 	"github.com/quorate/quorate/core/view/phrase"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/offline"
 	"github.com/quorate/quorate/core/view/phrase"
 )

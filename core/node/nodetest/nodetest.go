@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 // Run runs a broker without other nodes until the test ends, and returns its address. Settings are

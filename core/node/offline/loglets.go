@@ -8,9 +8,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/replica"
 )

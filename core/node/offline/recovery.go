@@ -8,11 +8,11 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/restore"
 	"github.com/quorate/quorate/core/replication/replica"

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/replication/replica"
 )
 

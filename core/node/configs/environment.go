@@ -8,7 +8,7 @@ import (
 
 	"github.com/knadh/koanf/providers/env/v2"
 
-	"github.com/quorate/quorate/configs/kafkaenv"
+	"github.com/quorate/quorate/core/node/configs/kafkaenv"
 )
 
 // envPrefix is the prefix of environment variables that set keys.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/knadh/koanf/v2"
 
-	"github.com/quorate/quorate/configs/kafkaenv"
+	"github.com/quorate/quorate/core/node/configs/kafkaenv"
 )
 
 // kafkaProperties are the places at which people mount a file of settings into Kafka's image.

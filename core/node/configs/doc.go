@@ -13,8 +13,8 @@
 // ten, and yes is not a boolean. Merge keys work too.
 //
 // Load reports every problem at once, with the line and column, the variable or the flag that it
-// comes from. Explain returns the value, origin and meaning of every key. quorate.yaml, next to this
-// file, has all keys with their defaults; examples/ has files to start from.
+// comes from. Explain returns the value, origin and meaning of every key. At the top of the repository,
+// configs/quorate.yaml has all keys with their defaults, and configs/examples has files to start from.
 //
 // The package holds plain data. core/node maps it to the Config of each component.
 package configs

@@ -12,7 +12,7 @@ import (
 	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/configs/kafkaenv"
+	"github.com/quorate/quorate/core/node/configs/kafkaenv"
 )
 
 // Source is where a configuration comes from.

@@ -17,6 +17,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/settings"
 )
 
+// shipped is the folder of the config files that users get.
+const shipped = "../../../configs/"
+
 var update = flag.Bool("update", false, "rewrite the golden files; review the diff afterwards")
 
 func part(a *txtar.Archive, name string) (string, bool) {
@@ -196,18 +199,18 @@ cluster: { join: true, insecure_peers: true, bind: "0.0.0.0:7001", advertise: "b
 func TestFileIsDefault(t *testing.T) {
 	t.Parallel()
 	if *update {
-		if err := os.WriteFile("quorate.yaml", []byte(File()), 0o644); err != nil {
+		if err := os.WriteFile(shipped+"quorate.yaml", []byte(File()), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	content, err := os.ReadFile("quorate.yaml")
+	content, err := os.ReadFile(shipped + "quorate.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(File(), string(content)); diff != "" {
-		t.Errorf("run go test ./configs -update (-want +got):\n%s", diff)
+		t.Errorf("run go test ./core/node/configs -update (-want +got):\n%s", diff)
 	}
-	got, err := Load(Source{Path: "quorate.yaml"})
+	got, err := Load(Source{Path: shipped + "quorate.yaml"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -220,11 +223,11 @@ func TestFileIsDefault(t *testing.T) {
 
 func TestExamples(t *testing.T) {
 	t.Parallel()
-	files, err := filepath.Glob("examples/*.yaml")
+	files, err := filepath.Glob(shipped + "examples/*.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	more, err := filepath.Glob("examples/*/*.yaml")
+	more, err := filepath.Glob(shipped + "examples/*/*.yaml")
 	if err != nil || len(files)+len(more) < 4 {
 		t.Fatalf("got %v and %v, %v; want four examples", files, more, err)
 	}
