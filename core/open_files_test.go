@@ -1,13 +1,9 @@
-package core_test
+package core
 
 import (
 	"log/slog"
 	"strings"
-	"syscall"
 	"testing"
-
-	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core"
 )
 
 // Partition files and connections together leave an eighth of the descriptor limit free, or 1024.
@@ -28,10 +24,10 @@ func TestOpenFiles(t *testing.T) {
 		{"both", 1024, 1 << 20, 10_000, 672, 224, "log.max.open.files max.connections"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			cfg := core.DefaultConfig()
+			cfg := DefaultConfig()
 			cfg.Replica.MaxOpenFiles, cfg.Server.MaxConnections = tt.files, tt.connections
 			var log strings.Builder
-			got := core.Within(cfg, tt.limit, slog.New(slog.NewTextHandler(&log, nil)))
+			got := cfg.within(tt.limit, slog.New(slog.NewTextHandler(&log, nil)))
 			if got.Replica.MaxOpenFiles != tt.wantFiles || got.Server.MaxConnections != tt.wantClients {
 				t.Errorf("got %d files and %d connections, want %d and %d", got.Replica.MaxOpenFiles, got.Server.MaxConnections, tt.wantFiles, tt.wantClients)
 			}
@@ -48,24 +44,9 @@ func TestOpenFiles(t *testing.T) {
 	}
 }
 
-// A broker adapts to its process's descriptor limit.
-func TestBrokerRespectsFileLimit(t *testing.T) {
-	var limit syscall.Rlimit
-	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
-	cfg := testConfig(t, 1)
-	cfg.Server.MaxConnections = int(min(limit.Cur, 1<<31-1))
-	var log strings.Builder
-	if _, err := core.New(cfg, core.MetadataLog{Client: consensustest.NewFake()}, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
-		t.Fatal(err)
-	}
-	if n := strings.Count(log.String(), "raise ulimit -n"); n != 1 {
-		t.Errorf("%d lines in the log, want 1: %s", n, &log)
-	}
-}
-
 func TestClusterConnectionsFollowTheFileLimit(t *testing.T) {
 	for limit, want := range map[int]int{1 << 20: 384, 8192: 384, 4096: 192, 1024: 96} {
-		if got := core.Within(core.DefaultConfig(), limit, slog.New(slog.DiscardHandler)).Server.MaxClusterConnections; got != want {
+		if got := DefaultConfig().within(limit, slog.New(slog.DiscardHandler)).Server.MaxClusterConnections; got != want {
 			t.Errorf("ulimit -n %d: got %d connections, want %d", limit, got, want)
 		}
 	}

@@ -1,0 +1,20 @@
+package core
+
+import (
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+// Image returns the broker's present metadata.
+func (b *Broker) Image() *metadata.Image { return b.images.Current() }
+
+// Replicas returns the broker's partitions.
+func (b *Broker) Replicas() *replica.Manager { return b.replicas }
+
+// Delegates returns the source of Kafka clients that act for a person whom the caller has authenticated.
+func (b *Broker) Delegates() *delegate.Dialer { return b.delegates }
+
+// History returns the rates and the lag of the whole cluster.
+func (b *Broker) History() *history.History { return b.history }

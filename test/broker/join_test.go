@@ -1,0 +1,159 @@
+package broker_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/observer"
+)
+
+// freeAddress returns an address that nothing listens on.
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	must(t, l.Close())
+	return l.Addr().String()
+}
+
+// startJoinable starts a single broker whose backend supports that many members.
+func startJoinable(t *testing.T, address string, maxMembers int, level int16) *testBroker {
+	t.Helper()
+	fake := consensustest.NewFakeCluster(maxMembers).Replica(1)
+	fake.Elect(1)
+	for id := 2; id <= maxMembers; id++ {
+		members, err := fake.Members(t.Context(), consensus.Metadata)
+		must(t, err)
+		remove := consensus.Change{Op: consensus.Remove, Member: consensus.Member{ReplicaID: uint64(id)}}
+		_, err = fake.ChangeMembers(t.Context(), consensus.Metadata, members.ConfigIndex, []consensus.Change{remove})
+		must(t, err)
+	}
+	payload, err := metadata.EncodeRecords([]metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: level}})
+	must(t, err)
+	data := consensus.Envelope{ExpectedTerm: 1, Sequence: 1, Payload: payload}.Append(nil)
+	must(t, fake.Propose(t.Context(), consensus.Proposal{Group: consensus.Metadata, Term: 1, Sequence: 1, Data: data}).Err)
+	cfg := testConfig(t, 1)
+	cfg.ClusterBind, cfg.ClusterAdvertise, cfg.Peers = address, address, map[int32]string{1: address}
+	return &testBroker{addr: runBroker(t, cfg, fake), log: fake}
+}
+
+// A backend without room gets observers. They read the log on the cluster listener only, because it holds credentials.
+func TestObserver(t *testing.T) {
+	address := freeAddress(t)
+	leader := startJoinable(t, address, 1, metadata.ObserversLevel)
+	ctx := within(t, 30*time.Second)
+	cfg := testConfig(t, 2)
+	cfg.ClusterBind, cfg.ReplicaAddress, cfg.Peers = freeAddress(t), "node:7101", map[int32]string{1: address}
+	cfg.ClusterAdvertise = cfg.ClusterBind
+	admission, err := membership.Join(ctx, cfg.Member(), testLogger(t))
+	must(t, err)
+	if !admission.Observer || admission.Replica != 2 || admission.Generation.Backend != "fake" {
+		t.Fatalf("got %+v, want an observer with replica id 2", admission)
+	}
+	node := &core.Observer{Remember: func(map[int32]string) error { return nil }}
+	b, err := core.New(cfg, core.MetadataLog{Client: consensustest.NewFake(), ReplicaID: admission.Replica, Observer: node}, testLogger(t))
+	must(t, err)
+	must(t, b.Listen())
+	running, stop := context.WithCancel(ctx)
+	ready, done := make(chan struct{}), make(chan error, 1)
+	go func() { done <- b.Run(running, func() { close(ready) }) }()
+	select {
+	case <-ready:
+	case err := <-done:
+		t.Fatalf("the observer stopped: %v", err)
+	}
+	defer func() {
+		stop()
+		must(t, <-done)
+	}()
+
+	addr := b.Addr("clients").String()
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Version = 7
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: 1, ReplicationFactor: 2}}
+	must(t, kerr.ErrorForCode(raw(t, addr, create).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode))
+	describe := kmsg.NewPtrDescribeQuorumRequest()
+	describe.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	p := raw(t, addr, describe).(*kmsg.DescribeQuorumResponse).Topics[0].Partitions[0]
+	if len(p.CurrentVoters) != 1 || len(p.Observers) != 1 || p.Observers[0].ReplicaID != 2 || p.Observers[0].LogEndOffset < 2 {
+		t.Errorf("got %+v, want one voter, and node 2 as an observer", p)
+	}
+
+	for listener, served := range map[string]bool{address: true, leader.addr: false} {
+		pool := interbroker.New(interbroker.Config{}, func(int32) []string { return []string{listener} }, testLogger(t))
+		if _, err := observer.Ask(ctx, pool, 1, "test"); (err == nil) != served {
+			t.Errorf("a fetch on %s: got %v, want it served only on the cluster listener %s", listener, err, address)
+		}
+		pool.Close()
+	}
+}
+
+func TestJoin(t *testing.T) {
+	for _, level := range []int16{metadata.ObserversLevel - 1, metadata.ObserversLevel} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			t.Parallel()
+			testJoin(t, level)
+		})
+	}
+}
+
+func testJoin(t *testing.T, level int16) {
+	address := freeAddress(t)
+	b := startJoinable(t, address, 9, level)
+	ctx := within(t, 30*time.Second)
+	log := slog.New(slog.DiscardHandler)
+	newcomer := func(id int32, cluster string) membership.Node {
+		return membership.Node{BrokerID: id, ClusterID: cluster, Peers: map[int32]string{1: address, 7: freeAddress(t)}, ReplicaAddress: "node:7101"}
+	}
+	_, err := b.client(t).Request(ctx, kmsg.NewPtrMetadataRequest()) // it serves, so it is registered
+	must(t, err)
+
+	first, err := membership.Join(ctx, newcomer(2, "test"), log)
+	must(t, err)
+	if first.Replica != 2 || len(first.Members) != 2 || first.Members[1].Address != "node:7101" {
+		t.Errorf("got %+v, want replica 2", first)
+	}
+	if named := first.Generation.Backend != ""; named != (level >= metadata.ObserversLevel) {
+		t.Errorf("got the generation %+v at level %d", first.Generation, level)
+	}
+	// The node never started. When it asks again, it gets a new id that replaces the first.
+	second, err := membership.Join(ctx, newcomer(2, "test"), log)
+	must(t, err)
+	if second.Replica != 3 || len(second.Members) != 2 {
+		t.Errorf("got %+v, want replica 3 in place of 2", second)
+	}
+	for name, n := range map[string]membership.Node{
+		`belongs to cluster "test"`: newcomer(4, "other"),
+	} {
+		if _, err := membership.Join(ctx, n, log); err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("got %v, want %q", err, name)
+		}
+	}
+	watcher := newcomer(5, "test")
+	waiting, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	watcher.Role, watcher.Waiting = membership.Observer, giveUp
+	got, _ := membership.Join(waiting, watcher, log)
+	if reason := fmt.Sprint(context.Cause(waiting)); got.Observer == strings.Contains(reason, "observers need feature level 4") || got.Observer != (level >= metadata.ObserversLevel) {
+		t.Errorf("an observer at level %d: got %+v, %s", level, got, reason)
+	}
+	impatient, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if got, err := membership.Join(impatient, newcomer(1, "test"), log); err == nil {
+		t.Errorf("a node that is alive was replaced: %+v", got)
+	}
+}

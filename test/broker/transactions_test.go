@@ -1,0 +1,180 @@
+package broker_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+// transactionalClients are clients of both protocols: those before KIP-890 add partitions
+// themselves, and keep their epoch.
+var transactionalClients = map[string][]kgo.Opt{
+	"classic": {kgo.MaxVersions(kversion.V3_7_0())},
+	"newest":  nil,
+}
+
+func TestTransactionalProducer(t *testing.T) {
+	for name, opts := range transactionalClients {
+		t.Run(name, func(t *testing.T) {
+			b := startBroker(t, nil)
+			ctx := within(t, 6*time.Second)
+			_, err := kadm.NewClient(b.client(t)).CreateTopic(ctx, 3, 1, nil, "orders")
+			must(t, err)
+			producer := b.client(t, append(opts, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("orders"))...)
+			var want []string
+			for i := range 12 {
+				must(t, producer.BeginTransaction())
+				commit := kgo.TransactionEndTry(i%3 != 1)
+				for n := range 5 {
+					value := fmt.Sprintf("%d/%d", i, n)
+					must(t, producer.ProduceSync(ctx, &kgo.Record{Key: fmt.Append(nil, n), Value: []byte(value)}).FirstErr())
+					if commit {
+						want = append(want, value)
+					}
+				}
+				must(t, producer.EndTransaction(ctx, commit))
+			}
+			got := consumeCommitted(ctx, t, b, "orders", len(want))
+			slices.Sort(want)
+			if !slices.Equal(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		})
+	}
+}
+
+// consumeCommitted reads committed records until there are count, and returns them in order.
+func consumeCommitted(ctx context.Context, t *testing.T, b *testBroker, topic string, count int) (values []string) {
+	t.Helper()
+	consumer := b.client(t, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	for len(values) < count {
+		fetches := consumer.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			t.Fatalf("%d of %d committed records: %v: %v", len(values), count, values, err)
+		}
+		fetches.EachRecord(func(r *kgo.Record) { values = append(values, string(r.Value)) })
+	}
+	slices.Sort(values)
+	return values
+}
+
+// A second producer with the same transactional id fences the first, whose transaction is aborted.
+func TestZombieProducer(t *testing.T) {
+	for name, opts := range transactionalClients {
+		t.Run(name, func(t *testing.T) {
+			b := startBroker(t, nil)
+			ctx := within(t, 6*time.Second)
+			_, err := kadm.NewClient(b.client(t)).CreateTopic(ctx, 1, 1, nil, "orders")
+			must(t, err)
+			opts := append(opts, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("orders"))
+			zombie, young := b.client(t, opts...), b.client(t, opts...)
+			must(t, zombie.BeginTransaction())
+			must(t, zombie.ProduceSync(ctx, kgo.StringRecord("zombie")).FirstErr())
+			must(t, young.BeginTransaction())
+			must(t, young.ProduceSync(ctx, kgo.StringRecord("young")).FirstErr())
+			if err := zombie.ProduceSync(ctx, kgo.StringRecord("zombie")).FirstErr(); err == nil {
+				t.Error("the fenced producer could still write")
+			}
+			if err := zombie.EndTransaction(ctx, kgo.TryCommit); err == nil {
+				t.Error("the fenced producer could still commit")
+			}
+			must(t, young.EndTransaction(ctx, kgo.TryCommit))
+			if got := consumeCommitted(ctx, t, b, "orders", 1); !slices.Equal(got, []string{"young"}) {
+				t.Errorf("committed: %v", got)
+			}
+		})
+	}
+}
+
+// A chain that consumes, transforms and produces: offsets and records are committed together.
+func TestExactlyOnceChain(t *testing.T) {
+	for name, opts := range transactionalClients {
+		t.Run(name, func(t *testing.T) {
+			b := startBroker(t, nil)
+			ctx := within(t, 6*time.Second)
+			client := b.client(t)
+			_, err := kadm.NewClient(client).CreateTopics(ctx, 3, 1, nil, "in", "out")
+			must(t, err)
+			const count = 200
+			var want []string
+			for i := range count {
+				must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "in", Key: fmt.Append(nil, i), Value: fmt.Appendf(nil, "%03d", i)}).FirstErr())
+				want = append(want, fmt.Sprintf("%03d", i))
+			}
+			session, err := kgo.NewGroupTransactSession(append(opts, kgo.SeedBrokers(b.addr), kgo.MetadataMinAge(10*time.Millisecond),
+				kgo.TransactionalID("chain"), kgo.ConsumerGroup("chain"), kgo.ConsumeTopics("in"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+				kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
+			must(t, err)
+			defer session.Close()
+			for done, round := 0, 0; done < count; round++ {
+				fetches := session.PollRecords(ctx, 20)
+				must(t, fetches.Err())
+				must(t, session.Begin())
+				produced := kgo.AbortingFirstErrPromise(session.Client())
+				fetches.EachRecord(func(r *kgo.Record) {
+					session.Produce(ctx, &kgo.Record{Topic: "out", Value: r.Value}, produced.Promise())
+				})
+				must(t, produced.Err())
+				committed, err := session.End(ctx, kgo.TransactionEndTry(round%3 != 1)) // aborted records are read again
+				must(t, err)
+				if committed {
+					done += fetches.NumRecords()
+				}
+			}
+			if got := consumeCommitted(ctx, t, b, "out", count); !slices.Equal(got, want) {
+				t.Errorf("got %v, want each of %d once", got, count)
+			}
+		})
+	}
+}
+
+// Operators find a transaction that its producer has left open, and abort it.
+func TestAbortedByOperator(t *testing.T) {
+	b := startBroker(t, nil)
+	ctx := within(t, 6*time.Second)
+	admin := kadm.NewClient(b.client(t))
+	_, err := admin.CreateTopic(ctx, 1, 1, nil, "orders")
+	must(t, err)
+	producer := b.client(t, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("orders"))
+	must(t, producer.BeginTransaction())
+	must(t, producer.ProduceSync(ctx, kgo.StringRecord("open")).FirstErr())
+
+	described, err := admin.DescribeTransactions(ctx, "tx")
+	must(t, err)
+	if d := described["tx"]; d.Err != nil || d.State != "Ongoing" || len(d.Topics["orders"]) != 1 {
+		t.Errorf("got %+v, want an ongoing transaction with one partition", d)
+	}
+	listed, err := admin.ListTransactions(ctx, nil, []string{"Ongoing"})
+	must(t, err)
+	if len(listed) != 1 {
+		t.Errorf("got transactions %+v, want one", listed)
+	}
+	var set kadm.TopicsSet
+	set.Add("orders", 0)
+	producers, err := admin.DescribeProducers(ctx, set)
+	must(t, err)
+	writers := producers.SortedProducers()
+	if len(writers) != 1 || writers[0].CurrentTxnStartOffset != 0 || writers[0].ProducerID != described["tx"].ProducerID {
+		t.Fatalf("producers: %+v", writers)
+	}
+	_, err = admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{
+		ProducerID: writers[0].ProducerID, ProducerEpoch: writers[0].ProducerEpoch, Commit: false, CoordinatorEpoch: 0, Topics: set,
+	})
+	must(t, err)
+	ends, err := admin.ListCommittedOffsets(ctx, "orders")
+	must(t, err)
+	if end, _ := ends.Lookup("orders", 0); end.Offset != 2 {
+		t.Errorf("committed up to %d, want 2: the record and the marker", end.Offset)
+	}
+	if err := producer.ProduceSync(ctx, kgo.StringRecord("late")).FirstErr(); err != nil && !errors.Is(err, kerr.InvalidTxnState) {
+		t.Logf("produce after the abort: %v", err)
+	}
+}
