@@ -36,6 +36,7 @@ import (
 	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/ops/exporter"
 	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/ops/status"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/replica"
 )
@@ -101,7 +102,7 @@ type Broker struct {
 	candidate *membership.Candidate // likewise
 
 	history       *history.History
-	events        history.Events
+	status        *status.Node
 	consensusPage page.Source
 
 	// registration is set once the sockets are bound, because it announces their addresses.
@@ -170,9 +171,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.images.OnImage("replica", b.replicas.OnImage)
 	b.images.OnImage("group", b.groups.OnImage)
 	b.images.OnImage("server", b.configure)
-	b.logView().register(b.registry)
-	b.topicsView().register(b.registry)
-	b.buildConsensusPage()
+	b.buildStatus()
 	b.registry.MustRegister(exporter.Disks{"data": cfg.DataDir, "wal": cfg.Replica.CommitDir()})
 	if err := b.buildServers(); err != nil {
 		return nil, err
@@ -236,7 +235,7 @@ func (b *Broker) Listen() error {
 	}
 	b.registration.Store(controller.NewRegistration(who, b.decisions, b.consensus.Client, b.images, b.log))
 	if b.cfg.Admin != nil {
-		b.cfg.Admin.SetNamedMetrics(namedMetrics{b}, b.kafkaListeners())
+		b.cfg.Admin.SetNamedMetrics(b.namedMetrics(), b.kafkaListeners())
 		b.cfg.Admin.Attach(b.checks(),
 			admin.WithConsensus(b.cfg.BrokerID, operatedLog{b.consensus.Client, b.steward}, func() uint64 { return b.images.Current().Index }, b.reserveReplica, b.logView()),
 			admin.WithSnapshots(b.cfg.BrokerID, b.consensus.Client, b.images),

@@ -66,7 +66,7 @@ func TestMonitoringFiles(t *testing.T) {
 			t.Errorf("%s names no metric", file)
 		}
 		for _, name := range named {
-			name = strings.Replace(name, topicsPrefix, backendPrefixes[admin.CurrentBackend], 1) // the plugins for topics have the same
+			name = strings.Replace(name, "quorate_topics_consensus_", "quorate_consensus_", 1) // the plugins for topics have the same
 			_, ok := got[name]
 			_, histogram := got[strings.TrimSuffix(name, "_bucket")]
 			if !ok && !histogram {
@@ -187,7 +187,7 @@ var (
 // help. Go's own are left out.
 func shownBy(t *testing.T, b *Broker) (all map[string]shown, helps map[string]string) {
 	reg := b.registry
-	reg.MustRegister(namedMetrics{b}.Topics(admin.Scraper{Principal: "User:monitor"}))
+	reg.MustRegister(b.namedMetrics().Topics(admin.Scraper{Principal: "User:monitor"}))
 	all, helps = map[string]shown{}, map[string]string{}
 	descs := make(chan *prometheus.Desc)
 	go func() {
@@ -229,7 +229,7 @@ func shownBy(t *testing.T, b *Broker) (all map[string]shown, helps map[string]st
 }
 
 func clusterMetrics(t *testing.T, b *Broker) []*dto.MetricFamily {
-	write, err := namedMetrics{b}.Cluster(t.Context(), admin.Scraper{Principal: "User:monitor"})
+	write, err := b.namedMetrics().Cluster(t.Context(), admin.Scraper{Principal: "User:monitor"})
 	if err != nil {
 		t.Fatal(err)
 	}

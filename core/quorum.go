@@ -10,6 +10,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/ops/status"
+	"github.com/quorate/quorate/core/view/switching"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -84,4 +86,25 @@ func (q quorum) Observers(members []consensus.Member) []controller.Observer {
 // ChangeMembers implements api.Quorum.
 func (q quorum) ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error) {
 	return q.steward.ChangeMembers(ctx, expectConfigIndex, changes)
+}
+
+// annotatedQuorum adds the overview to DescribeQuorum.
+type annotatedQuorum struct {
+	quorum
+	view status.Log
+}
+
+// Annotate implements api.Quorum. A forwarded response keeps the leader's overview. Without a leader, this broker's own
+// can still show that a switch is the reason.
+func (q annotatedQuorum) Annotate(ctx context.Context, req *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) {
+	if !switching.Missing(req, resp) {
+		return
+	}
+	var members []consensus.Member
+	if resp.ErrorCode == 0 {
+		if m, err := q.Members(ctx); err == nil { // otherwise only the list of observers is missing
+			members = m.Members
+		}
+	}
+	q.view.Overview(members).Attach(resp)
 }

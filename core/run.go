@@ -28,7 +28,7 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	run(b.shares.Run)
 	run(b.txns.Run)
 	run(b.history.Run)
-	run(b.watchEvents)
+	run(b.status.WatchEvents)
 	run(b.controller.Run)
 	run(registration.Run)
 	if log := b.consensus.Chain; log != nil {

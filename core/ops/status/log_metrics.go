@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/core/view/switching"
 )
 
-// register exports the metrics of the running backends, and the state of a switch.
-func (v logView) register(reg prometheus.Registerer) {
+// Register exports the metrics of the running backends, and the state of a switch.
+func (v Log) Register(reg prometheus.Registerer) {
 	reg.MustRegister(consensusMetrics{v.Running})
 	gauge := func(name, help string, value func(switching.Overview) float64) {
 		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {

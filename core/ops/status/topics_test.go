@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"net/http/httptest"
@@ -29,7 +29,7 @@ func (f fixedLoglets) Backends() map[string]consensus.Client { return f.backends
 
 // troubledTopics returns broker 1's view of a cluster whose default is raft. Of orders, partition 0 is on a loglet, and
 // the others are not, each for a reason of its own.
-func troubledTopics(t *testing.T, loglets fixedLoglets) topicsView {
+func troubledTopics(t *testing.T, loglets fixedLoglets) Topics {
 	orders, plain, all := metadata.UUID{1}, metadata.UUID{2}, []int32{1, 2, 3}
 	records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.LogletsLevel}}
 	l := metadata.Loglet{ID: metadata.FirstLoglet, Backend: "raft", Terms: 1, Leader: 1, InSync: all, Formed: true}
@@ -63,7 +63,7 @@ func troubledTopics(t *testing.T, loglets fixedLoglets) topicsView {
 	)); err != nil {
 		t.Fatal(err)
 	}
-	return topicsView{broker: 1, static: metadata.Static{settings.Replication: "raft"}, image: d.Snapshot, loglets: loglets}
+	return Topics{Broker: 1, Static: metadata.Static{settings.Replication: "raft"}, Image: d.Snapshot, Loglets: loglets}
 }
 
 // laggingLoglet is the loglet of troubledTopics as its leader sees it.
@@ -110,7 +110,7 @@ func TestTopicsMetrics(t *testing.T) {
 	troubledTopics(t, fixedLoglets{
 		status:   []loglet.Status{laggingLoglet, {ID: 9, Backend: "zab", Leader: metadata.NoLeader, Partitions: 1}},
 		backends: map[string]consensus.Client{"raft": raft, "zab": zab},
-	}).register(reg)
+	}).Register(reg)
 	w := httptest.NewRecorder()
 	promhttp.HandlerFor(reg, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil))
 	lines := strings.Split(w.Body.String(), "\n")

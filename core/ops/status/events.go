@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"context"
@@ -31,21 +31,21 @@ type pluginUse struct {
 	topics     bool
 }
 
-// watchEvents fills b.events until ctx ends.
-func (b *Broker) watchEvents(ctx context.Context) error {
-	w := &eventWatcher{broker: b.cfg.BrokerID, events: &b.events}
+// WatchEvents records elections, switches and restarts of plugins until ctx ends.
+func (n *Node) WatchEvents(ctx context.Context) error {
+	w := &eventWatcher{broker: n.Broker, events: &n.events}
 	tick := time.NewTicker(eventsInterval)
 	defer tick.Stop()
 	for {
-		running, now := b.logView().Running(), time.Now()
-		lead, changed := b.consensus.LeaderFor(consensus.Metadata)
+		running, now := n.Log.Running(), time.Now()
+		lead, changed := n.Log.Client.LeaderFor(consensus.Metadata)
 		// An observer runs no backend. Otherwise the leadership belongs to the generation before and after it.
-		if after := b.logView().Running(); len(running) > 0 && len(after) > 0 && after[0].Number == running[0].Number {
-			w.seeLeader(now, running[0].Generation, lead, b.roster.Members().Members)
+		if after := n.Log.Running(); len(running) > 0 && len(after) > 0 && after[0].Number == running[0].Number {
+			w.seeLeader(now, running[0].Generation, lead, n.Members().Members)
 		}
-		w.seePlugins(now, running, b.topicsView().Backends())
-		if b.caughtUp.Load() { // earlier images are the past
-			w.seeLoglets(now, b.images.Current())
+		w.seePlugins(now, running, n.Topics.Backends())
+		if n.CaughtUp() { // earlier images are the past
+			w.seeLoglets(now, n.Log.Image())
 		}
 		select {
 		case <-ctx.Done():

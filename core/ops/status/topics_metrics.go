@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"maps"
@@ -35,13 +35,13 @@ var (
 		"Time since a member last had the whole log; the maximum over the loglets led here.", []string{"backend", "member"}, nil)
 )
 
-// register exports the state of consensus topics, and the metrics of their plugins.
-func (v topicsView) register(reg prometheus.Registerer) {
+// Register exports the state of consensus topics, and the metrics of their plugins.
+func (v Topics) Register(reg prometheus.Registerer) {
 	reg.MustRegister(topicsMetrics{v}, topicsPluginMetrics{v})
 }
 
 // topicsPluginMetrics is like consensusMetrics, for the plugins that carry topics.
-type topicsPluginMetrics struct{ view topicsView }
+type topicsPluginMetrics struct{ view Topics }
 
 // Describe implements prometheus.Collector. It sends nothing, because a backend's metrics are not known in advance.
 func (topicsPluginMetrics) Describe(chan<- *prometheus.Desc) {}
@@ -57,7 +57,7 @@ func (c topicsPluginMetrics) Collect(out chan<- prometheus.Metric) {
 }
 
 // topicsMetrics computes its gauges at each scrape.
-type topicsMetrics struct{ view topicsView }
+type topicsMetrics struct{ view Topics }
 
 // gauges holds the values of one scrape.
 type gauges map[gauge]float64
@@ -80,7 +80,7 @@ func (topicsMetrics) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c topicsMetrics) Collect(out chan<- prometheus.Metric) {
-	img, values := c.view.image(), gauges{}
+	img, values := c.view.Image(), gauges{}
 	c.countOffers(img, values)
 	c.countPartitions(img, values)
 	c.countLoglets(values)
@@ -95,7 +95,7 @@ func (c topicsMetrics) Collect(out chan<- prometheus.Metric) {
 
 // countOffers gives every usable backend its series, so that a graph shows 0 instead of a gap.
 func (c topicsMetrics) countOffers(img *metadata.Image, values gauges) {
-	for _, o := range img.Offers(c.view.broker) {
+	for _, o := range img.Offers(c.view.Broker) {
 		if o.Unable != "" {
 			continue
 		}
@@ -110,13 +110,13 @@ func (c topicsMetrics) countOffers(img *metadata.Image, values gauges) {
 }
 
 func (c topicsMetrics) countPartitions(img *metadata.Image, values gauges) {
-	broker, inSync := img.BrokerConfig(c.view.broker, c.view.static), 0
+	broker, inSync := img.BrokerConfig(c.view.Broker, c.view.Static), 0
 	for t := range img.Topics() {
 		config := img.TopicConfig(t.Name, broker)
 		wanted := config.Replication()
 		for _, p := range t.Partitions {
 			switch {
-			case p.Leader != c.view.broker:
+			case p.Leader != c.view.Broker:
 			case p.OnLoglet():
 				l, _ := img.Loglet(p.Slot.Loglet)
 				values[gauge{partitionsByMechanism, l.Backend, ""}]++
@@ -159,7 +159,7 @@ func (c topicsMetrics) countLoglets(values gauges) {
 		if s.Leader == metadata.NoLeader && s.Partitions > 0 {
 			values[gauge{logletsLeaderless, s.Backend, ""}]++
 		}
-		if s.Leader != c.view.broker {
+		if s.Leader != c.view.Broker {
 			continue
 		}
 		for _, lag := range s.Members {

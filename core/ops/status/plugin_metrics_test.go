@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"context"
@@ -116,7 +116,7 @@ func TestMetricsOfTwoBackends(t *testing.T) {
 
 // only lists c as the only running backend.
 func only(c consensus.Client) func() []chain.Running {
-	return logView{log: MetadataLog{Client: c}}.Running
+	return Log{Client: c}.Running
 }
 
 func gather(t *testing.T, c consensus.Client) []string {

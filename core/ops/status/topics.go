@@ -1,4 +1,4 @@
-package core
+package status
 
 import (
 	"cmp"
@@ -12,44 +12,36 @@ import (
 	"github.com/quorate/quorate/core/view/replication"
 )
 
-// logletSet is what topicsView reads of a loglet.Set.
-type logletSet interface {
+// Loglets is what Topics reads of a loglet.Set.
+type Loglets interface {
 	Status() []loglet.Status
 	Backends() map[string]consensus.Client
 }
 
-// topicsView tells operators about consensus topics. It implements api.ConsensusTopics and admin.ConsensusTopics.
-type topicsView struct {
-	broker  int32
-	static  metadata.Static
-	image   func() *metadata.Image
-	loglets logletSet // nil if the broker can run no backend for topics
-}
-
-func (b *Broker) topicsView() topicsView {
-	v := topicsView{broker: b.cfg.BrokerID, static: b.cfg.Static, image: b.images.Current}
-	if b.loglets != nil {
-		v.loglets = b.loglets
-	}
-	return v
+// Topics tells operators about consensus topics. It implements api.ConsensusTopics and admin.ConsensusTopics.
+type Topics struct {
+	Broker  int32
+	Static  metadata.Static
+	Image   func() *metadata.Image
+	Loglets Loglets // nil if the broker can run no backend for topics
 }
 
 // Supported implements api.ConsensusTopics.
-func (v topicsView) Supported() bool { return v.loglets != nil }
+func (v Topics) Supported() bool { return v.Loglets != nil }
 
 // Backends implements admin.ConsensusTopics.
-func (v topicsView) Backends() map[string]consensus.Client {
-	if v.loglets == nil {
+func (v Topics) Backends() map[string]consensus.Client {
+	if v.Loglets == nil {
 		return nil
 	}
-	return v.loglets.Backends()
+	return v.Loglets.Backends()
 }
 
 // members returns this broker's view of the loglets that it is a member of.
-func (v topicsView) members() map[consensus.GroupID]loglet.Status {
+func (v Topics) members() map[consensus.GroupID]loglet.Status {
 	members := map[consensus.GroupID]loglet.Status{}
-	if v.loglets != nil {
-		for _, s := range v.loglets.Status() {
+	if v.Loglets != nil {
+		for _, s := range v.Loglets.Status() {
 			members[s.ID] = s
 		}
 	}
@@ -57,25 +49,25 @@ func (v topicsView) members() map[consensus.GroupID]loglet.Status {
 }
 
 // Status implements admin.ConsensusTopics.
-func (v topicsView) Status() admin.ReplicationStatus {
-	img, members := v.image(), v.members()
-	s := admin.ReplicationStatus{Node: v.broker, Report: v.Report(img, slices.Collect(img.Topics()))}
+func (v Topics) Status() admin.ReplicationStatus {
+	img, members := v.Image(), v.members()
+	s := admin.ReplicationStatus{Node: v.Broker, Report: v.Report(img, slices.Collect(img.Topics()))}
 	for _, id := range slices.Sorted(maps.Keys(members)) {
 		m := members[id]
 		s.Local = append(s.Local, admin.LogletReplica{
 			Loglet: uint64(id), Partitions: m.Partitions, Terms: m.Terms, AppliedIndex: m.Applied, RetainedBytes: m.RetainedBytes, Broken: m.Broken,
 		})
 	}
-	for _, o := range img.Offers(v.broker) {
+	for _, o := range img.Offers(v.Broker) {
 		s.Offers = append(s.Offers, admin.Offer{Backend: o.Backend, Address: o.Address, MaxGroups: o.MaxGroups, Unable: o.Unable})
 	}
 	return s
 }
 
 // Report implements api.ConsensusTopics.
-func (v topicsView) Report(img *metadata.Image, topics []*metadata.Topic) replication.Report {
+func (v Topics) Report(img *metadata.Image, topics []*metadata.Topic) replication.Report {
 	report := replication.Report{Topics: map[string]replication.Topic{}, Troubles: troubles(img)}
-	broker, used := img.BrokerConfig(v.broker, v.static), map[uint64]bool{}
+	broker, used := img.BrokerConfig(v.Broker, v.Static), map[uint64]bool{}
 	for _, t := range topics {
 		config := img.TopicConfig(t.Name, broker)
 		if !involvesBackend(config, t) {

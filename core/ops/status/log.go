@@ -1,0 +1,81 @@
+package status
+
+import (
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/view/switching"
+)
+
+// Log tells operators about the backends of the metadata log, its observers, and a switch. It implements admin.Chain.
+type Log struct {
+	Client     consensus.Client
+	Chain      *chain.Log // nil if the backend cannot be switched
+	Image      func() *metadata.Image
+	Controller *controller.Controller
+}
+
+// Observer implements admin.Chain.
+func (v Log) Observer() bool {
+	if v.Chain == nil {
+		return false
+	}
+	_, member := v.Chain.Generation()
+	return !member
+}
+
+// Running implements admin.Chain.
+func (v Log) Running() []chain.Running {
+	if v.Chain == nil {
+		only := chain.Generation{Backend: v.Client.Describe().Backend}
+		return []chain.Running{{Generation: only, Role: admin.CurrentBackend, Client: v.Client}}
+	}
+	return v.Chain.Running()
+}
+
+// Overview implements admin.Chain.
+func (v Log) Overview(members []consensus.Member) switching.Overview {
+	img := v.Image()
+	o := switching.Overview{Generation: img.Switch.Generation, Observers: v.observers(img, members)}
+	if v.Chain == nil {
+		return o
+	}
+	if current, member := v.Chain.Generation(); member {
+		o.Backend, o.Generation = current.Backend, current.Number
+	}
+	s := v.Chain.Switch()
+	o.Switch = switching.Status{
+		Wishes: s.Wishes, From: s.From, To: s.To, Step: s.Step, WaitingFor: s.WaitingFor,
+		Blocked: s.Blocked, GivenUp: s.GivenUp, Failures: failedAttempts(img.Switch),
+	}
+	if s.Step == "" && img.Switch.Step == metadata.Begun { // the new controller has not reported yet
+		o.Switch.From, o.Switch.To, o.Switch.Step = img.Switch.From, img.Switch.To, chain.StepRetire
+	}
+	return o
+}
+
+// failedAttempts counts the generations since the current one that were discarded.
+func failedAttempts(s metadata.Switch) uint64 {
+	attempts := s.Highest - s.Generation
+	if attempts > 0 && s.Step != metadata.NoSwitch {
+		attempts-- // the latest is still running
+	}
+	return attempts
+}
+
+// observers returns the registered brokers that are not among the members, if those are known.
+func (v Log) observers(img *metadata.Image, members []consensus.Member) (out []switching.Observer) {
+	if len(members) == 0 {
+		return nil
+	}
+	applied := map[int32]uint64{}
+	for _, o := range v.Controller.Observers(members) {
+		applied[o.Broker] = o.Applied
+	}
+	for _, b := range controller.ObserversOf(img, members) {
+		out = append(out, switching.Observer{Broker: b.ID, Replica: b.Replica, Fenced: b.Fenced, Applied: applied[b.ID]})
+	}
+	return out
+}

@@ -1,0 +1,63 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/exporter"
+	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+// NamedMetrics shows each scraper the topics and groups that it may describe. It implements admin.NamedMetrics.
+type NamedMetrics struct {
+	MaxTopics    int  // how many topics have series
+	ShowAllNames bool // whatever the scraper's ACLs
+	Policy       acl.Policy
+	MayDescribe  func(delegate.Identity, acl.Resource) bool
+
+	Image    func() *metadata.Image
+	CaughtUp func() bool // reports whether the image is current
+	Replicas *replica.Manager
+	History  *history.History
+}
+
+func (m NamedMetrics) filter(who admin.Scraper) exporter.Filter {
+	id := delegate.Identity{Principal: who.Principal, Host: who.Host}
+	return func(r acl.Resource) bool { return !who.Foreign && (m.ShowAllNames || m.MayDescribe(id, r)) }
+}
+
+// seesNames reports whether the filter can pass any topic or group.
+func (m NamedMetrics) seesNames(who admin.Scraper) bool {
+	some := func(of acl.ResourceType) bool {
+		return m.Policy.AllowsSome(m.Image().ACLs(), acl.Client{Principal: who.Principal, Host: who.Host}, acl.Describe, of)
+	}
+	return !who.Foreign && (m.ShowAllNames || who.Principal != "" && (some(acl.Topic) || some(acl.Group)))
+}
+
+// Topics implements admin.NamedMetrics.
+func (m NamedMetrics) Topics(who admin.Scraper) prometheus.Collector {
+	return exporter.Topics{Image: m.Image(), Replicas: m.Replicas, Shows: m.filter(who), Limit: m.MaxTopics}
+}
+
+// Cluster implements admin.NamedMetrics.
+func (m NamedMetrics) Cluster(ctx context.Context, who admin.Scraper) (func(io.Writer) error, error) {
+	if !m.CaughtUp() {
+		return nil, errors.New("this node has not caught up with the cluster yet; see /readyz")
+	}
+	if !m.seesNames(who) {
+		return func(w io.Writer) error { return exporter.WriteWithoutNames(w, m.Image()) }, nil
+	}
+	survey, err := m.History.RecentSurvey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return func(w io.Writer) error { return exporter.WriteCluster(w, survey, m.filter(who)) }, nil
+}

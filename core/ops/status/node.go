@@ -1,0 +1,46 @@
+package status
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/ops/admin"
+	page "github.com/quorate/quorate/core/ops/console/consensus"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/history"
+)
+
+// pluginWait bounds the calls to a plugin for the console, which shows the rest if the plugin hangs.
+const pluginWait = 700 * time.Millisecond
+
+// Node is everything that one node reports about consensus.
+type Node struct {
+	Broker   int32
+	Log      Log
+	Topics   Topics
+	Members  func() consensus.Membership // of the metadata log
+	CaughtUp func() bool                 // reports whether the image is current
+
+	events history.Events
+}
+
+// ServePage lets every node's console ask this one about consensus, even if it has no console itself.
+// It returns the source of this node's own page.
+func (n *Node) ServePage(dialer *delegate.Dialer, rates *history.History) page.Source {
+	question := delegate.NewQuestion(dialer, "consensus", func(ctx context.Context, _ struct{}) (page.Node, error) {
+		ctx, cancel := context.WithTimeout(ctx, pluginWait)
+		defer cancel()
+		own := page.Node{
+			Log:    admin.ReadConsensus(ctx, n.Broker, n.Log.Client, func() uint64 { return n.Log.Image().Index }, n.Log),
+			Topics: admin.ReadReplication(n.Topics),
+			Events: n.events.All(),
+		}
+		own.Topics.Topics = nil // the asking node has the same metadata
+		return own, nil
+	})
+	return page.Source{
+		Ask:   func(ctx context.Context) []delegate.Reply[page.Node] { return question.AskAll(ctx, struct{}{}) },
+		Image: n.Log.Image, Report: n.Topics.Report, Rates: rates.TopicRates,
+	}
+}

@@ -1,0 +1,41 @@
+package core
+
+import "github.com/quorate/quorate/core/ops/status"
+
+// Metrics configures the metrics that name topics and groups.
+type Metrics struct {
+	// MaxTopics is how many topics have series in /metrics. Default 1000.
+	MaxTopics int
+	// ShowAllNames lets every scraper see all topics and groups, whatever its ACLs.
+	ShowAllNames bool
+}
+
+// buildStatus connects the components to the metrics and to the console's page about consensus.
+func (b *Broker) buildStatus() {
+	b.status = &status.Node{
+		Broker: b.cfg.BrokerID, Log: b.logView(), Topics: b.topicsView(), Members: b.roster.Members, CaughtUp: b.caughtUp.Load,
+	}
+	b.status.Log.Register(b.registry)
+	b.status.Topics.Register(b.registry)
+	b.consensusPage = b.status.ServePage(b.delegates, b.history)
+}
+
+func (b *Broker) logView() status.Log {
+	return status.Log{Client: b.consensus.Client, Chain: b.consensus.Chain, Image: b.images.Current, Controller: b.controller}
+}
+
+func (b *Broker) topicsView() status.Topics {
+	v := status.Topics{Broker: b.cfg.BrokerID, Static: b.cfg.Static, Image: b.images.Current}
+	if b.loglets != nil {
+		v.Loglets = b.loglets
+	}
+	return v
+}
+
+func (b *Broker) namedMetrics() status.NamedMetrics {
+	return status.NamedMetrics{
+		MaxTopics: b.cfg.Metrics.MaxTopics, ShowAllNames: b.cfg.Metrics.ShowAllNames,
+		Policy: b.cfg.API.Authorization, MayDescribe: b.mayDescribe,
+		Image: b.images.Current, CaughtUp: b.caughtUp.Load, Replicas: b.replicas, History: b.history,
+	}
+}
