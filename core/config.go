@@ -32,6 +32,10 @@ type Listener struct {
 	SASL []string    // mechanisms; empty: no SASL
 }
 
+// FirstUser is a user that a starting broker creates if the cluster has none. The file is read
+// only then, so it never undoes a password change and can be deleted afterwards.
+type FirstUser struct{ Name, PasswordFile string }
+
 // Config configures a whole broker.
 type Config struct {
 	BrokerID  int32

@@ -1,10 +1,16 @@
 package core
 
 import (
+	"context"
+	"net"
+
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console"
 	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/core/ops/history"
 )
 
 // Console configures the web console.
@@ -37,4 +43,31 @@ func (b *Broker) attachConsole() {
 
 func (b *Broker) consoleSources() console.Sources {
 	return console.Sources{History: b.history, Consensus: b.consensusPage}
+}
+
+// buildDelegates lets the node act for the people who use its console.
+func (b *Broker) buildDelegates() {
+	b.delegates = delegate.New(delegate.Config{
+		BrokerID: b.cfg.BrokerID, Image: b.images.Current, Peers: b.pool, Calls: b.calls,
+		Adopt: func(ctx context.Context, socket net.Conn, p server.Person) error {
+			return b.clients.Adopt(ctx, socket, p)
+		},
+	})
+}
+
+// buildHistory lets the node report rates and lag for the whole cluster.
+func (b *Broker) buildHistory() {
+	b.history = history.New(history.Config{
+		Dialer: b.delegates, Image: b.images.Current, Replicas: b.replicas, Groups: b.groups, MayDescribe: b.mayDescribe,
+	})
+}
+
+// mayDescribe applies the ACLs. It allows nothing to a caller without a principal, even if ACLs are off, nor on a node
+// that has not caught up with them.
+func (b *Broker) mayDescribe(who delegate.Identity, r acl.Resource) bool {
+	policy := &b.cfg.API.Authorization
+	if who.Principal == "" || policy.Enabled && !b.caughtUp.Load() {
+		return false
+	}
+	return policy.Decide(b.images.Current().ACLs(), acl.Client{Principal: who.Principal, Host: who.Host}, acl.Describe, r).Allowed
 }

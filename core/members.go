@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/locator"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/observer"
@@ -173,4 +174,19 @@ type operatedLog struct {
 // ChangeMembers also accepts an observer's replica id.
 func (l operatedLog) ChangeMembers(ctx context.Context, _ consensus.GroupID, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error) {
 	return l.steward.ChangeMembers(ctx, expectConfigIndex, changes)
+}
+
+// buildLocator lets the members of the metadata log find each other at new addresses.
+func (b *Broker) buildLocator() {
+	if b.consensus.Chain == nil || b.cfg.ClusterBind == "" {
+		return
+	}
+	b.locator = locator.New(locator.Config{
+		Cluster: func() string {
+			g, _ := b.generation()
+			return consensus.ClusterIncarnation(b.cfg.ClusterID, g.Incarnation)
+		},
+		BrokerID: b.cfg.BrokerID, ReplicaID: b.consensus.ReplicaID, Listener: b.cfg.ClusterAdvertise,
+		Seeds: slices.Sorted(maps.Keys(b.cfg.Peers)), Log: b.consensus.Chain, Peers: b.pool,
+	}, b.calls, b.log)
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/core/cluster/firstuser"
 )
 
 // Run serves until ctx ends and then stops cleanly: it hands over its partitions, disconnects
@@ -74,11 +76,14 @@ func (b *Broker) serveClients(ctx context.Context, ready func()) error {
 		return nil
 	}
 	b.caughtUp.Store(true)
-	founder := &userFounder{FirstUser: b.cfg.FirstUser, images: b.images, decisions: b.decisions, log: b.log.With("component", "auth")}
+	founder := &firstuser.Founder{
+		Name: b.cfg.FirstUser.Name, PasswordFile: b.cfg.FirstUser.PasswordFile,
+		Images: b.images, Decisions: b.decisions, Log: b.log.With("component", "auth"),
+	}
 	g, ctx := errgroup.WithContext(ctx)
-	if !founder.try(ctx) { // before the first client, which would take a rejection as final
+	if !founder.Try(ctx) { // before the first client, which would take a rejection as final
 		g.Go(func() error {
-			founder.retry(ctx)
+			founder.Retry(ctx)
 			return nil
 		})
 	}

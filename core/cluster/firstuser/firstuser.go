@@ -1,4 +1,5 @@
-package core
+// Package firstuser creates the user that the config file names, if the cluster has none, so that an operator can log in.
+package firstuser
 
 import (
 	"context"
@@ -14,56 +15,54 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// FirstUser is a user that a starting broker creates if the cluster has none. The file is read
-// only then, so it never undoes a password change and can be deleted afterwards.
-type FirstUser struct{ Name, PasswordFile string }
-
 const (
-	firstUserWait  = 5 * time.Second // per attempt
-	firstUserPause = time.Second     // between attempts
+	attemptTimeout = 5 * time.Second
+	retryPause     = time.Second
 )
 
-// userFounder creates the first user. Brokers that start together may each do so, with the same
+// Founder creates the first user. Brokers that start together may each do so, with the same
 // password.
-type userFounder struct {
-	FirstUser
-	images    *metadata.Loader
-	decisions *controller.Client
-	log       *slog.Logger
-	problem   string // the last error logged
+type Founder struct {
+	Name, PasswordFile string // without a name, there is nothing to do
+
+	Images    *metadata.Loader
+	Decisions *controller.Client
+	Log       *slog.Logger
+
+	problem string // the last error logged
 }
 
-// try makes one attempt and reports whether nothing is left to do. The image must have caught up.
-func (f *userFounder) try(ctx context.Context) bool {
+// Try makes one attempt and reports whether nothing is left to do. The image must have caught up.
+func (f *Founder) Try(ctx context.Context) bool {
 	if f.Name == "" {
 		return true
 	}
-	attempt, cancel := context.WithTimeout(ctx, firstUserWait)
+	attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	err := f.create(attempt)
 	if err != nil && err.Error() != f.problem && ctx.Err() == nil {
 		f.problem = err.Error()
-		f.log.Warn("cannot create the first user; retrying", "user", f.Name, "error", err)
+		f.Log.Warn("cannot create the first user; retrying", "user", f.Name, "error", err)
 	}
 	return err == nil
 }
 
-// retry tries until the cluster has a user or ctx ends.
-func (f *userFounder) retry(ctx context.Context) {
-	for done := false; !done; done = f.try(ctx) {
+// Retry tries until the cluster has a user or ctx ends.
+func (f *Founder) Retry(ctx context.Context) {
+	for done := false; !done; done = f.Try(ctx) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(firstUserPause):
+		case <-time.After(retryPause):
 		}
 	}
 }
 
-func (f *userFounder) create(ctx context.Context) error {
+func (f *Founder) create(ctx context.Context) error {
 	if err := f.raiseLevel(ctx); err != nil {
 		return fmt.Errorf("users need feature level %d: %w", metadata.SecurityLevel, err)
 	}
-	if len(f.images.Current().ScramUsers()) > 0 {
+	if len(f.Images.Current().ScramUsers()) > 0 {
 		return nil
 	}
 	password, err := auth.ReadSecretFile(f.PasswordFile)
@@ -74,7 +73,7 @@ func (f *userFounder) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	resp, err := req.RequestWith(ctx, requestor(f.decisions.Do))
+	resp, err := req.RequestWith(ctx, requestor(f.Decisions.Do))
 	if err != nil {
 		return err
 	}
@@ -83,7 +82,7 @@ func (f *userFounder) create(ctx context.Context) error {
 			return err
 		}
 	}
-	f.log.Info("created the first user", "user", f.Name)
+	f.Log.Info("created the first user", "user", f.Name)
 	return nil
 }
 
@@ -91,8 +90,8 @@ func (f *userFounder) create(ctx context.Context) error {
 // node restarts before the last founder arrives, the controller leaves the level to the operator,
 // who cannot log in without a user. A cluster with topics is left alone, because raising the level
 // rules out a downgrade.
-func (f *userFounder) raiseLevel(ctx context.Context) error {
-	img := f.images.Current()
+func (f *Founder) raiseLevel(ctx context.Context) error {
+	img := f.Images.Current()
 	if img.FeatureLevel >= metadata.SecurityLevel {
 		return nil
 	}
@@ -103,7 +102,7 @@ func (f *userFounder) raiseLevel(ctx context.Context) error {
 	update.Feature, update.MaxVersionLevel = metadata.FeatureName, metadata.LatestFeatureLevel
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.FeatureUpdates = append(req.FeatureUpdates, update)
-	resp, err := req.RequestWith(ctx, requestor(f.decisions.Do))
+	resp, err := req.RequestWith(ctx, requestor(f.Decisions.Do))
 	if err != nil {
 		return err
 	}
