@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// Module is the module path. Packages under it are "ours".
+// Module is the module path.
 const Module = "github.com/quorate/quorate"
 
 // Import is an import of one package by another. Paths are relative to Module for our own packages, and are full import

@@ -20,48 +20,39 @@ func TestRepository(t *testing.T) {
 	}
 }
 
-// Every rule forbids its own example, and names the reason.
-func TestRulesFail(t *testing.T) {
-	for _, r := range Rules {
-		t.Run(r.Name, func(t *testing.T) {
-			tree := Tree{Imports: []Import{{From: r.Example[0], To: r.Example[1], Where: "example.go:1"}}}
-			got := strings.Join(Check(tree), "\n")
-			if !strings.Contains(got, r.Because) {
-				t.Errorf("%s importing %s: got %q, want a violation that says %q", r.Example[0], r.Example[1], got, r.Because)
-			}
-		})
-	}
-}
-
-func TestLayers(t *testing.T) {
-	tests := []struct {
+func TestImports(t *testing.T) {
+	for _, tt := range []struct {
 		from, to string
-		want     bool
+		test     bool
+		want     string // part of the reason; empty if the import is allowed
 	}{
-		{"core/replication/replica", "core/storage/wal", false},
-		{"core/storage/wal", "core/replication/replica", true},
-		{"core/storage/wal", "core/storage/log", true},
-		{"core/storage/log/producer", "core/storage/log", true},
-		{"core/storage/log", "core/cluster/metadata", true}, // packages in one layer may not import each other
-		{"core", "core/kafka/api", false},
-		{"core/kafka/api", "core", true},
-		{"plugins/solo", "consensus/sdk", false},
-		{"plugins/solo", "consensus", false},
-		{"consensus/sdk", "plugins/solo", true},
-		{"plugins/etcdraft", "consensus/sdk/seglog", false},
-		{"plugins/etcdraft", "plugins/hashicorpraft", true},
-		{"cmd/quorate", "core", false},
-		{"cmd/quorate", "cmd/quorate/topic", false},
-		{"cmd/quorate/topic", "cmd/quorate/group", true},
-		{"cmd/internal/server", "cmd/internal/kafka", true},
-		{"core/ops/admin", "core/view/health", false},
-		{"configs", "cmd/quorate", true},
-		{"test/cluster", "cmd/quorate", false},
-		{"core/kafka/api", "net/http", false},
-	}
-	for _, tt := range tests {
-		if got := breaksLayering(tt.from, tt.to); got != tt.want {
-			t.Errorf("breaksLayering(%s, %s) = %v, want %v", tt.from, tt.to, got, tt.want)
+		{"core/replication/replica", "core/storage/wal", false, ""},
+		{"core/storage/wal", "core/replication/replica", false, "core/replication is above core/storage"},
+		{"core/storage/wal", "core/replication/replica", true, ""},
+		{"core/view/health", "core/cluster/acl", false, "above"},
+		{"core", "core/kafka/api", false, ""},
+		{"core/kafka/api", "core", false, "above"},
+		{"core", "core/node/configs", false, "above"},
+		{"core/node", "cmd/internal/cli", false, "above"},
+		{"cmd/quorate", "test/bench", false, "above"},
+		{"cmd/quorate", "cmd/quorate/topic", false, ""},
+		{"cmd/quorate/topic", "cmd/quorate/group", false, "each other"},
+		{"plugins/etcdraft", "plugins/hashicorpraft", false, "each other"},
+		{"core/ops/console/topics", "core/ops/console/frame", false, ""},
+		{"plugins/etcdraft", "core/cluster/metadata", true, "opaque"},
+		{"plugins/etcdraft", "consensus/host", false, "only the contract"},
+		{"core/cluster/controller", "consensus", false, ""},
+		{"core/cluster/controller", "consensus/host", false, "no backend"},
+		{"core/node", "consensus/host", false, ""},
+		{"consensus", "google.golang.org/grpc", true, "how a plugin is reached"},
+		{"core/kafka/api", "core/storage/log", false, "bypass"},
+		{"core/cluster/metadata", "github.com/twmb/franz-go/pkg/kmsg", false, "shape of a request"},
+		{"core/node/offline", "github.com/spf13/cobra", false, "belong to cmd"},
+		{"core/kafka/api", "net/http", false, ""},
+	} {
+		got := whyForbidden(Import{From: tt.from, To: tt.to, Test: tt.test})
+		if !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
+			t.Errorf("%s importing %s: got %q, want %q", tt.from, tt.to, got, tt.want)
 		}
 	}
 }
@@ -73,17 +64,18 @@ func TestReadsTheTree(t *testing.T) {
 	write(t, filepath.Join(root, "core/kafka/api/api.go"), "// Package api is commented.\npackage api\n")
 	write(t, filepath.Join(root, "elsewhere/go.mod"), "module x\n")
 	write(t, filepath.Join(root, "elsewhere/x.go"), "package x\n")
+	write(t, filepath.Join(root, "core/misc/misc.go"), "package misc\n")
 	tree, err := Read(root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := strings.Join(Check(tree), "\n")
-	for _, want := range []string{"core/storage/wal must not import core/kafka/api", "core/storage/wal: 0 package comments"} {
+	for _, want := range []string{"core/storage/wal must not import core/kafka/api", "core/storage/wal: 0 package comments", "core/misc is in none"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %q, want it to contain %q", got, want)
 		}
 	}
-	if strings.Contains(got, "elsewhere") || strings.Contains(got, "core/kafka/api: ") {
+	if strings.Contains(got, "elsewhere") || strings.Contains(got, "\ncore/kafka/api: ") {
 		t.Errorf("got %q, want nothing about elsewhere or core/kafka/api", got)
 	}
 }
