@@ -21,7 +21,7 @@ PKG     ?= ./...
 TRIMPATH ?= -trimpath
 # cgo prevents raising the timer slack, which costs CPU (docs/adr/0014-late-timers.md).
 CGO_ENABLED ?= 0
-GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml
+GENERATED = '*.pb.go' cmd/quorate/plugin/copies docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml
 
 .PHONY: run build server test test-all unit race integration compat soak chaos switch crash crash-memory supervise verify verify-full lint lint-web console-pictures api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools pack package image image-root release clean
 

@@ -35,7 +35,7 @@ func Check(tree Tree) []string {
 		}
 	}
 	for _, p := range tree.Packages {
-		if rank(p.Path) < 0 && p.Path != "." {
+		if rank(p.Path) < 0 {
 			out = append(out, p.Path+" is in none of the folders of test/arch/rules.go: see docs/architecture.md for where it belongs")
 		}
 		if n := len(p.Comments); n != 1 {

@@ -3,7 +3,7 @@ package arch
 // order lists the folders, lowest first. A package imports only from its own folder and from those before it, so each
 // folder can be read without those after it. "core" stands for the files at the top of core.
 var order = []string{
-	"protocol", "consensus", "plugins",
+	"docs", "protocol", "consensus", "plugins",
 	"core/view", "core/storage", "core/cluster", "core/replication", "core/coordinator", "core/kafka", "core/ops", "core", "core/node",
 	"cmd", "test",
 }

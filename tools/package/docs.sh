@@ -9,7 +9,7 @@ umask 022
 to=$1
 install -D -m 0644 LICENSE "$to/copyright"
 install -m 0644 configs/quorate.yaml "$to"
-for file in $(find docs -type f ! -name '*_test.yaml'); do
+for file in $(find docs -type f ! -name '*_test.yaml' ! -name '*.go'); do
   name=${file#docs/}
   copy=$to/${name#operations/}
   if [ -e "$copy" ]; then

@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
-
-	"github.com/quorate/quorate"
 )
 
 const (
@@ -29,7 +27,7 @@ func (c carried) files(version string) (files, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := readTree(quorate.Source, ".")
+	all, err := ownSources()
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,6 @@ import (
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
 
-	"github.com/quorate/quorate"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/plugins/examples"
 	"github.com/quorate/quorate/plugins/solo"
@@ -100,23 +99,18 @@ func (p *project) addModuleFiles(replacement string) error {
 	if p.files["go.mod"], err = (goModule{path: p.Module, own: p.files, sdk: sdk, sdkDir: replacement}).format(); err != nil {
 		return err
 	}
-	sums, err := quorate.Source.ReadFile("go.sum") // a superset, which go mod tidy trims
+	sums, err := copies.ReadFile("copies/go.sum.txt") // a superset, which go mod tidy trims
 	p.files["go.sum"] = string(sums)
 	return err
 }
 
 // goSDK returns a module with Quorate's path and the packages below consensus.
 func goSDK() (files, error) {
-	sdk, err := readTree(quorate.Source, ".")
+	sdk, err := ownSources()
 	if err != nil {
 		return nil, err
 	}
 	delete(sdk, "go.sum") // Go reads only the main module's
-	for name := range sdk {
-		if strings.Contains(name, "/testdata/") || strings.Contains(name, "/rpcdoc/") {
-			delete(sdk, name)
-		}
-	}
 	sdk["go.mod"], err = goModule{path: quorateModule, own: sdk}.format()
 	return sdk, err
 }

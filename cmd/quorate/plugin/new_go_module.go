@@ -10,8 +10,6 @@ import (
 
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
-
-	"github.com/quorate/quorate"
 )
 
 const quorateModule = "github.com/quorate/quorate"
@@ -38,7 +36,7 @@ type goModule struct {
 }
 
 func (m goModule) format() (string, error) {
-	content, err := quorate.Source.ReadFile("go.mod")
+	content, err := copies.ReadFile("copies/go.mod.txt")
 	if err != nil {
 		return "", err
 	}

@@ -10,8 +10,6 @@ import (
 	"testing"
 
 	"golang.org/x/mod/modfile"
-
-	"github.com/quorate/quorate"
 )
 
 // goList runs go list without a network, and returns the distinct lines that it prints.
@@ -29,6 +27,18 @@ func goList(t *testing.T, dir string, args ...string) []string {
 	return slices.Compact(lines)
 }
 
+func TestCopiesAreCurrent(t *testing.T) {
+	all, err := ownSources()
+	must(t, err)
+	for name, content := range all {
+		original, err := os.ReadFile(filepath.Join(repository, name))
+		must(t, err)
+		if content != string(original) {
+			t.Errorf("%s has changed: run go generate ./cmd/quorate/plugin", name)
+		}
+	}
+}
+
 func TestGoSDKHasEveryPackageAndNoTest(t *testing.T) {
 	sdk, err := goSDK()
 	must(t, err)
@@ -39,11 +49,11 @@ func TestGoSDKHasEveryPackageAndNoTest(t *testing.T) {
 		case d.Name() == "testdata" || d.Name() == "rpcdoc":
 			return fs.SkipDir
 		case strings.HasSuffix(name, "_test.go"):
-			if _, err := fs.Stat(quorate.Source, name); err == nil {
-				t.Errorf("the binary embeds the test %s", name)
+			if sdk[name] != "" {
+				t.Errorf("the SDK has the test %s", name)
 			}
 		case filepath.Ext(name) == ".go" && sdk[name] == "":
-			t.Errorf("the SDK lacks %s: add a pattern to source.go at the root", name)
+			t.Errorf("the SDK lacks %s: add its folder to consensus/source.go", name)
 		}
 		return nil
 	}))
