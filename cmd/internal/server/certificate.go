@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/cmd/internal/checksum"
-	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/consensustest/certificate"
 	"github.com/quorate/quorate/consensus/host"
 )
 
@@ -28,8 +28,8 @@ func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
 		return
 	}
 	advice := fmt.Sprintf("quorate plugin verify %s --level %d --certificate %s", spec.Path, certifiedLevel, filepath.Dir(spec.Path))
-	path := kit.CertificatePath(spec.Path, backend)
-	switch c, err := kit.ReadCertificate(path, backend, sum); {
+	path := certificate.Path(spec.Path, backend)
+	switch c, err := certificate.Read(path, backend, sum); {
 	case err != nil:
 		log.Warn("the consensus plugin is not certified", "plugin", backend, "certificate", path, "reason", err.Error(), "advice", advice)
 	case c.Level < certifiedLevel:
