@@ -36,9 +36,9 @@ build:
 # Packages hold static, stripped executables. The tag drops gRPC's tracing, which is never turned on.
 RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -tags grpcnotrace -ldflags '-s -w -X $(shell $(GO) list -m)/cmd/internal/cli.version=$(VERSION)'
 
-## server: build bin/server/quorate, which only runs a node, as the packaged service does
+## server: build bin/server/quorate, which is static and stripped like the executable in the packages
 server:
-	$(RELEASE) -o bin/server/quorate ./cmd/server
+	$(RELEASE) -o bin/server/quorate ./cmd/quorate
 
 ## test: check every guarantee once, in a few minutes: unit tests, a cluster on each backend, the command line, kcat, franz-go; STAGES adds others
 test:
@@ -153,7 +153,7 @@ $(KAFKA_JARS): test/compat/java/pom.xml
 	touch "$@"
 
 ## bench: measure what applications do, beside Apache Kafka; BENCH='-only PATTERN' selects parts
-bench: build server $(KAFKA_JARS)
+bench: build $(KAFKA_JARS)
 	CGO_ENABLED=$(CGO_ENABLED) $(GO) run ./test/bench -binary bin/quorate -kafka '$(CURDIR)/$(KAFKA_JARS)/*' $(BENCH)
 
 ## bench-consensus: measure the failover time of both backends
@@ -188,7 +188,7 @@ package: build-linux-$(ARCH)
 	rm -rf bin/package
 	umask 022 && mkdir -p $(TREE)/usr/bin $(TREE)/usr/libexec/quorate $(TREE)/usr/lib/systemd/system
 	install -m 0755 bin/linux-$(ARCH)-release/quorate $(TREE)/usr/bin
-	umask 022 && GOOS=linux GOARCH=$(ARCH) $(RELEASE) -o $(TREE)/usr/libexec/quorate/quorate ./cmd/server
+	ln -s ../../bin/quorate $(TREE)/usr/libexec/quorate/quorate # the tarball gets a copy; see ADR 0013
 	install -m 0644 configs/package/quorate.service $(TREE)/usr/lib/systemd/system
 	tools/package/docs.sh $(TREE)/usr/share/doc/quorate
 	$(NFPM) --packager deb --target bin/package

@@ -47,7 +47,6 @@ func TestPackage(t *testing.T) {
 				checkManual(t, filepath.Join(root, "usr/share/doc/quorate"))
 			}
 			stripped(t, filepath.Join(root, "usr/bin/quorate"))
-			stripped(t, filepath.Join(root, "usr/libexec/quorate/quorate"))
 		})
 	}
 }

@@ -1,5 +1,4 @@
-// Package server is the serve command and the built-in backends: all that a node's two processes run. It must not
-// import the tools, because cmd/server is built without them. It uses the conformance kit only to read certificates.
+// Package server is the serve command and the built-in backends: all that a node's two processes run.
 package server
 
 import (
@@ -19,8 +18,8 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 )
 
-// NewServe returns the serve command. tools is the command that runs the full quorate, for the greeting of --dev.
-func NewServe(tools string) *cobra.Command {
+// NewServe returns the serve command. program is how quorate was invoked, for the greeting of --dev.
+func NewServe(program string) *cobra.Command {
 	var path string
 	var dev, watch, unsafeTruncate, inProcess bool
 	cmd := &cobra.Command{
@@ -64,7 +63,7 @@ listeners, such as QUORATE_NODE__DATA_DIR for node/data_dir.`,
 			if err != nil {
 				return err
 			}
-			opts.Ready = greeting(dev, tools, cfg, d.stdout)
+			opts.Ready = greeting(dev, program, cfg, d.stdout)
 			opts.Reload = func() (configs.Config, error) { return reloadConfig(src) }
 			if inProcess {
 				newBackend, ok := Backends[cfg.Consensus.Backend]

@@ -42,6 +42,13 @@ for page in security.md guarantees.md service.md; do
 done
 [ -z "$(find "$root/usr/share/doc" -name '*_test.*')" ] || fail "the manual has a test fixture"
 
+step "upgrade from a version whose service has an executable of its own"
+server=$root/usr/libexec/quorate/quorate
+rm "$server"
+cp -p /bin/false "$server"
+install
+cmp "$server" "$root/usr/bin/quorate" || fail "the service runs another program"
+
 step "the unit's command line"
 unit=$root/usr/lib/systemd/system/quorate.service
 command=$(sed -n 's/^ExecStart=//p' "$unit")
