@@ -8,16 +8,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/loglet"
 )
 
 // ask is one request on its way through a term.
 type ask struct {
 	req         kmsg.Request
-	step        *metadata.Switch // instead of req
-	report      *loglet.Report   // likewise
-	resignation *Resignation     // likewise
+	step        *metadata.Switch    // instead of req
+	report      *logletstate.Report // likewise
+	resignation *Resignation        // likewise
 	state       atomic.Int32
 	answer      chan answer // capacity 1
 }

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/protocol"
 )
 
-// ReportCall is the name of the call that takes a loglet.Report to the controller. Controller.Report answers it.
+// ReportCall is the name of the call that takes a logletstate.Report to the controller. Controller.Report answers it.
 const ReportCall = "loglet.report"
 
 // reportLane keeps reports, which wait for a round, from delaying heartbeats.
@@ -18,7 +19,7 @@ const reportLane = "loglet-reports"
 
 // Report decides on a broker's report, and returns the index at which the outcome is visible. The errors are those
 // of Handle.
-func (c *Controller) Report(ctx context.Context, report loglet.Report) (index uint64, err error) {
+func (c *Controller) Report(ctx context.Context, report logletstate.Report) (index uint64, err error) {
 	t := c.active.Load()
 	if t == nil {
 		return 0, errNotController()
@@ -34,11 +35,11 @@ func (c *Controller) Report(ctx context.Context, report loglet.Report) (index ui
 // Reporter implements loglet.Controller for the broker of a Client.
 type Reporter struct {
 	*Client
-	Peers loglet.Peers
+	Peers interbroker.Caller
 }
 
 // ReportLoglets looks for the controller until ctx ends, and returns once this broker's image shows the outcome.
-func (r Reporter) ReportLoglets(ctx context.Context, report loglet.Report) error {
+func (r Reporter) ReportLoglets(ctx context.Context, report logletstate.Report) error {
 	for {
 		index, err := r.tryReport(ctx, report)
 		if err == nil {
@@ -53,7 +54,7 @@ func (r Reporter) ReportLoglets(ctx context.Context, report loglet.Report) error
 	}
 }
 
-func (r Reporter) tryReport(ctx context.Context, report loglet.Report) (index uint64, err error) {
+func (r Reporter) tryReport(ctx context.Context, report logletstate.Report) (index uint64, err error) {
 	id, ok := r.leader()
 	switch {
 	case !ok:
@@ -66,7 +67,7 @@ func (r Reporter) tryReport(ctx context.Context, report loglet.Report) (index ui
 }
 
 // takeReport acts on whatever parts of a report still apply.
-func (r *round) takeReport(report *loglet.Report) error {
+func (r *round) takeReport(report *logletstate.Report) error {
 	if level := r.delta.FeatureLevel(); level < metadata.LogletsLevel {
 		return protocol.Errorf(protocol.UnsupportedVersion, "loglets need feature level %d, and the cluster is at %d", metadata.LogletsLevel, level)
 	}
@@ -94,7 +95,7 @@ func (r *round) takeReport(report *loglet.Report) error {
 
 // join hands a partition to its loglet. The leader holds appends until the partition epoch changes, so a refusal
 // changes it too. That also voids any copy of the request that is still on its way.
-func (r *round) join(broker int32, j loglet.Join) {
+func (r *round) join(broker int32, j logletstate.Join) {
 	p := r.delta.Partition(j.Topic, j.Partition)
 	if p == nil || p.PartitionEpoch != j.PartitionEpoch || p.Leader != broker || p.Slot == nil || p.OnLoglet() {
 		return
@@ -106,7 +107,7 @@ func (r *round) join(broker int32, j loglet.Join) {
 	r.must(rec)
 }
 
-func (r *round) takeStanding(broker int32, l *metadata.Loglet, s *loglet.Standing) {
+func (r *round) takeStanding(broker int32, l *metadata.Loglet, s *logletstate.Standing) {
 	next := *l
 	switch {
 	case s.Terms < l.Terms:
@@ -137,7 +138,7 @@ func (r *round) takeStanding(broker int32, l *metadata.Loglet, s *loglet.Standin
 
 // release returns a sealed partition to in-sync replicas: those that have all of it. The loglet's terms are recorded
 // up to the seal, so the next leader epoch is above every one that the loglet has used.
-func (r *round) release(l *metadata.Loglet, s loglet.Sealed) {
+func (r *round) release(l *metadata.Loglet, s logletstate.Sealed) {
 	p := r.delta.Partition(s.Topic, s.Partition)
 	if p == nil || !p.OnLoglet() || p.Slot.Loglet != l.ID || p.Slot.Number != s.Slot {
 		return

@@ -4,17 +4,17 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/protocol"
 )
 
 // orphanWith returns the standing of a member without a leader whose slots have these ends.
-func orphanWith(doubt election.Doubt, ends ...int64) loglet.Standing {
-	s := loglet.Standing{Terms: 1}
+func orphanWith(doubt election.Doubt, ends ...int64) logletstate.Standing {
+	s := logletstate.Standing{Terms: 1}
 	for n, end := range ends {
 		s.Records += end
-		s.Copies = append(s.Copies, loglet.SlotCopy{Slot: uint32(n + 1), Copy: election.Copy{LastEpoch: 1, End: end, Doubt: doubt}})
+		s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: uint32(n + 1), Copy: election.Copy{LastEpoch: 1, End: end, Doubt: doubt}})
 	}
 	return s
 }
@@ -56,8 +56,8 @@ func TestSealFromBeforeARestartDoesNotCount(t *testing.T) {
 	s.set("quorate.replication", "isr")
 	s.restart(2, 2)
 	seal := func(holders ...int32) {
-		s.stand(1, loglet.Standing{
-			Terms: 1, Leads: true, InSync: holders, Epochs: map[int32]int64{1: 1, 2: 2, 3: 3}, Sealed: []loglet.Sealed{{Topic: orders, Slot: 1, Holders: holders}},
+		s.stand(1, logletstate.Standing{
+			Terms: 1, Leads: true, InSync: holders, Epochs: map[int32]int64{1: 1, 2: 2, 3: 3}, Sealed: []logletstate.Sealed{{Topic: orders, Slot: 1, Holders: holders}},
 		})
 	}
 	seal(1, 2)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -58,7 +58,7 @@ func (s steering) set(name, value string) {
 	s.commit(metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}, Name: name, Value: &value})
 }
 
-func (s steering) report(broker int32, report loglet.Report) {
+func (s steering) report(broker int32, report logletstate.Report) {
 	s.test.Helper()
 	b, _ := s.delta.Broker(broker)
 	report.Broker, report.BrokerEpoch = broker, b.Epoch
@@ -71,22 +71,22 @@ func (s steering) report(broker int32, report loglet.Report) {
 func (s steering) partition() *metadata.Partition { return s.delta.Partition(orders, 0) }
 
 // stand reports the standing of the first partition's loglet.
-func (s steering) stand(broker int32, standing loglet.Standing) {
+func (s steering) stand(broker int32, standing logletstate.Standing) {
 	s.test.Helper()
 	standing.Loglet = s.partition().Slot.Loglet
-	s.report(broker, loglet.Report{Standing: &standing})
+	s.report(broker, logletstate.Report{Standing: &standing})
 }
 
 func (s steering) leads(broker, terms int32, inSync ...int32) {
-	s.stand(broker, loglet.Standing{Terms: terms, Leads: true, InSync: inSync})
+	s.stand(broker, logletstate.Standing{Terms: terms, Leads: true, InSync: inSync})
 }
 
 func (s steering) askToJoin() {
-	s.report(s.partition().Leader, loglet.Report{Joins: []loglet.Join{{Topic: orders, PartitionEpoch: s.partition().PartitionEpoch, End: 42}}})
+	s.report(s.partition().Leader, logletstate.Report{Joins: []logletstate.Join{{Topic: orders, PartitionEpoch: s.partition().PartitionEpoch, End: 42}}})
 }
 
 func (s steering) seal(broker, terms int32, holders ...int32) {
-	s.stand(broker, loglet.Standing{Terms: terms, Leads: true, InSync: holders, Sealed: []loglet.Sealed{{Topic: orders, Slot: s.partition().Slot.Number, Holders: holders}}})
+	s.stand(broker, logletstate.Standing{Terms: terms, Leads: true, InSync: holders, Sealed: []logletstate.Sealed{{Topic: orders, Slot: s.partition().Slot.Number, Holders: holders}}})
 }
 
 // carriedSteering has put the partition on a, where broker 1 leads it in epoch 1.
@@ -139,7 +139,7 @@ func TestPartitionMovesBetweenBackends(t *testing.T) {
 // The leader releases its hold when the partition epoch changes, so no copy of the request may succeed afterwards.
 func TestRefusedJoinChangesThePartitionEpoch(t *testing.T) {
 	s := newSteering(t)
-	early := loglet.Report{Joins: []loglet.Join{{Topic: orders, PartitionEpoch: s.partition().PartitionEpoch}}}
+	early := logletstate.Report{Joins: []logletstate.Join{{Topic: orders, PartitionEpoch: s.partition().PartitionEpoch}}}
 	s.report(1, early)
 	if s.partition().PartitionEpoch == early.Joins[0].PartitionEpoch {
 		t.Error("the partition epoch is unchanged")
@@ -157,7 +157,7 @@ func TestReasonsToLeave(t *testing.T) {
 			s.commit(metadata.PartitionChangeRecord{TopicID: orders, Replicas: []int32{2, 1, 3}})
 		},
 		"broker 3 is far behind": func(s steering) {
-			s.stand(1, loglet.Standing{Terms: 1, Leads: true, InSync: []int32{1, 2, 3}, Ending: "broker 3 is far behind"})
+			s.stand(1, logletstate.Standing{Terms: 1, Leads: true, InSync: []int32{1, 2, 3}, Ending: "broker 3 is far behind"})
 		},
 		"broker 3 no longer has the ": func(s steering) { s.commit(metadata.OffersRecord{Broker: 3}) },
 		"broker 3 has moved a to x:1": func(s steering) {
@@ -255,7 +255,7 @@ func TestPreferredLeaderOfALoglet(t *testing.T) {
 	if s.returnLeaders(maxReturned); !returning() {
 		t.Error("the leader is not asked to hand over")
 	}
-	if s.stand(2, loglet.Standing{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true}); returning() {
+	if s.stand(2, logletstate.Standing{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true}); returning() {
 		t.Error("a leader that cannot hand over is still asked to")
 	}
 	if err := s.electOne("orders", 0, preferredElection, s.alive()); err != nil || !returning() {
@@ -285,12 +285,12 @@ func TestUncleanElectionEndsALoglet(t *testing.T) {
 		s.set("unclean.leader.election.enable", fmt.Sprint(automatic))
 		elect := func() protocol.ErrorCode { return protocol.CodeOf(s.electOne("orders", 0, uncleanElection, s.alive())) }
 		s.commit(fence(1))
-		s.stand(3, loglet.Standing{Terms: 1, Records: 200})
+		s.stand(3, logletstate.Standing{Terms: 1, Records: 200})
 		s.now = s.now.Add(time.Minute)
-		s.stand(2, loglet.Standing{Terms: 1, Records: 100, Abandoned: true})
+		s.stand(2, logletstate.Standing{Terms: 1, Records: 100, Abandoned: true})
 		wantCode(t, "while broker 3 may have a leader", elect(), protocol.EligibleLeadersNotAvailable)
 		s.want("a", "a has no leader; it needs 2 of brokers [1 2 3]", "leader -1, epoch 1, ISR [2 3]")
-		if s.stand(3, loglet.Standing{Terms: 1, Records: 200, Abandoned: true}); !automatic {
+		if s.stand(3, logletstate.Standing{Terms: 1, Records: 200, Abandoned: true}); !automatic {
 			wantCode(t, "election", elect(), protocol.None)
 		}
 		s.want("isr", "broker 1 is down", "leader 3, epoch 1002, ISR [3]")

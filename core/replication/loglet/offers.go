@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -60,7 +61,7 @@ func (o *offers) run(ctx context.Context) {
 		if img := o.image(); all != nil && img != nil && img.FeatureLevel >= metadata.LogletsLevel && !slices.Equal(all, img.Offers(o.cfg.BrokerID)) {
 			again = true
 			limited, cancel := context.WithTimeout(ctx, o.cfg.silentAfter())
-			if err := o.report(limited, Report{Offers: &all}); err != nil {
+			if err := o.report(limited, logletstate.Report{Offers: &all}); err != nil {
 				o.log.Debug("cannot report this broker's backends to the controller", "error", err)
 			}
 			cancel()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -38,11 +39,11 @@ func (m *member) reviewSpell(now time.Time) *spell {
 }
 
 // describeOrphan adds what an unclean election needs to s.
-func (m *member) describeOrphan(s *Standing, now time.Time) {
+func (m *member) describeOrphan(s *logletstate.Standing, now time.Time) {
 	s.Unread = m.view.Leader == metadata.NoLeader && !m.spell.searched.Load() // first, because the search extends the copies
 	s.Records, s.Abandoned = m.machine.records(), now.Sub(m.spell.began) > m.cfg.MaxLagTime
 	for _, slot := range byNumber(m.machine.slots) {
-		s.Copies = append(s.Copies, SlotCopy{slot.Slot.Number, slot.Partition.Copy()})
+		s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: slot.Slot.Number, Copy: slot.Partition.Copy()})
 	}
 }
 
@@ -146,12 +147,12 @@ func (m *member) runFormer(ctx context.Context) {
 		if l.Leader != metadata.NoLeader {
 			continue
 		}
-		s := Standing{Loglet: m.id}
+		s := logletstate.Standing{Loglet: m.id}
 		for _, number := range slices.Sorted(maps.Keys(partitions)) {
-			s.Copies = append(s.Copies, SlotCopy{number, partitions[number].Copy()})
+			s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: number, Copy: partitions[number].Copy()})
 		}
 		limited, cancel := context.WithTimeout(ctx, m.cfg.silentAfter())
-		if err := m.report(limited, Report{Standing: &s}); err != nil {
+		if err := m.report(limited, logletstate.Report{Standing: &s}); err != nil {
 			m.log.Debug("cannot report a loglet to the controller", "error", err)
 		}
 		cancel()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -59,7 +60,7 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 	case due:
 		m.reportProgress(progress)
 		if orphaned {
-			s := Standing{Loglet: m.id, Terms: m.machine.terms}
+			s := logletstate.Standing{Loglet: m.id, Terms: m.machine.terms}
 			m.describeOrphan(&s, now)
 			m.tellController(s)
 		}
@@ -130,7 +131,7 @@ func (m *member) reviewAsLeader(own Progress, backlog backlog, orphaned bool, no
 	m.term.pipeline.block(unsavedBytes/2 > m.cfg.MaxLagBytes)
 
 	l := m.loglet
-	s := Standing{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync}
+	s := logletstate.Standing{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync}
 	s.Epochs = m.roster.epochs() // first: a member may restart in between
 	s.Sealed = m.sealed(now)
 	if orphaned {
@@ -148,23 +149,23 @@ func (m *member) reviewAsLeader(own Progress, backlog backlog, orphaned bool, no
 
 // sealed returns the partitions that may return to in-sync replicas. It waits briefly for members beyond the majority,
 // which would otherwise have to rejoin the ISR.
-func (m *member) sealed(now time.Time) (sealed []Sealed) {
+func (m *member) sealed(now time.Time) (sealed []logletstate.Sealed) {
 	for _, s := range byNumber(m.machine.leaving) {
 		if s.sealed == 0 || len(sealed) == MaxReported {
 			continue
 		}
 		holders, enough, all := m.roster.holders(s.Slot.Number, s.sealed, now)
 		if enough && (all || now.Sub(m.term.sealing[s.Slot.Number]) >= m.cfg.ReportInterval) {
-			sealed = append(sealed, Sealed{Topic: s.Topic, Partition: s.Index, Slot: s.Slot.Number, Holders: holders})
+			sealed = append(sealed, logletstate.Sealed{Topic: s.Topic, Partition: s.Index, Slot: s.Slot.Number, Holders: holders})
 		}
 	}
 	return sealed
 }
 
-func (m *member) tellController(s Standing) {
+func (m *member) tellController(s logletstate.Standing) {
 	spell := m.spell
 	m.outbox.toController.post(func(ctx context.Context) {
-		if err := m.report(ctx, Report{Standing: &s}); err != nil {
+		if err := m.report(ctx, logletstate.Report{Standing: &s}); err != nil {
 			m.log.Debug("cannot report a loglet to the controller", "error", err)
 		} else if spell != nil {
 			spell.heard.Store(true)

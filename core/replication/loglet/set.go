@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -25,7 +26,7 @@ type shared struct {
 	log         *slog.Logger
 }
 
-func (s *shared) report(ctx context.Context, r Report) error {
+func (s *shared) report(ctx context.Context, r logletstate.Report) error {
 	r.Broker, r.BrokerEpoch = s.cfg.BrokerID, s.brokerEpoch()
 	return s.controller.ReportLoglets(ctx, r)
 }
@@ -139,8 +140,8 @@ func (s *Set) Flush() {
 }
 
 // Join asks the controller to let partitions join their loglets.
-func (s *Set) Join(ctx context.Context, joins []Join) error {
-	return s.report(ctx, Report{Joins: joins})
+func (s *Set) Join(ctx context.Context, joins []logletstate.Join) error {
+	return s.report(ctx, logletstate.Report{Joins: joins})
 }
 
 // Hear answers ProgressCall.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
@@ -29,7 +30,7 @@ type join struct {
 	partitionEpoch int32
 	heldSince      time.Time // zero unless appends are held
 	notBefore      time.Time
-	asked          *loglet.Join
+	asked          *logletstate.Join
 }
 
 // joiner carries out the joins of the partitions that this broker leads.
@@ -75,7 +76,7 @@ func (js *joins) add(partitions map[*inSyncReplicas]struct{}) {
 }
 
 // advance takes the next step of each join, drops those that are over, and returns the requests for the controller.
-func (js *joins) advance(img *metadata.Image, now time.Time) (asked []loglet.Join) {
+func (js *joins) advance(img *metadata.Image, now time.Time) (asked []logletstate.Join) {
 	due := slices.Collect(maps.Keys(js.held))
 	if now.Sub(js.polled) >= joinPoll {
 		js.polled, due = now, slices.AppendSeq(due, maps.Keys(js.waiting))
@@ -99,7 +100,7 @@ func (js *joins) advance(img *metadata.Image, now time.Time) (asked []loglet.Joi
 }
 
 // askToJoin reports whether the controller has answered.
-func (jr *joiner) askToJoin(ctx context.Context, asked []loglet.Join) bool {
+func (jr *joiner) askToJoin(ctx context.Context, asked []logletstate.Join) bool {
 	limited, cancel := context.WithTimeout(ctx, isrTimeout)
 	defer cancel()
 	err := jr.loglets.Join(limited, asked)
@@ -126,7 +127,7 @@ func (r *inSyncReplicas) advanceJoin(j *join, img *metadata.Image, mayHold bool,
 	switch end, drained := r.drained(l); {
 	case !l.held || j.asked != nil:
 	case drained:
-		j.asked = &loglet.Join{Topic: r.key.topic, Partition: r.key.partition, PartitionEpoch: l.partitionEpoch, End: end}
+		j.asked = &logletstate.Join{Topic: r.key.topic, Partition: r.key.partition, PartitionEpoch: l.partitionEpoch, End: end}
 	case now.Sub(j.heldSince) > maxDrain:
 		j.heldSince, j.notBefore = time.Time{}, now.Add(drainPause)
 		r.hold(l, false)
