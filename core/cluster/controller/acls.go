@@ -11,6 +11,11 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
+// securityDecider changes ACLs, SCRAM credentials and quotas.
+type securityDecider struct {
+	draft *draft
+}
+
 const (
 	// maxSecurityEntries is the limit on each of a cluster's ACLs, users and quota entities. Every
 	// broker keeps them all in memory.
@@ -28,12 +33,12 @@ func invalidRequest(err error) error { return protocol.Errorf(protocol.InvalidRe
 
 // createACLs answers CreateAcls (key 30). The valid bindings are committed together, so an allow
 // never takes effect before a deny in the same request.
-func (r *round) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse {
+func (d *securityDecider) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse {
 	resp := kmsg.NewPtrCreateACLsResponse()
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
 	var records []metadata.Record
 	var pending []*kmsg.CreateACLsResponseResult
-	users := r.userNames()
+	users := d.userNames()
 	for i, c := range req.Creations {
 		b := acl.Binding{
 			Pattern:   acl.Pattern{Type: acl.ResourceType(c.ResourceType), Kind: acl.PatternType(c.ResourcePatternType), Name: c.ResourceName},
@@ -42,13 +47,13 @@ func (r *round) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse
 		out := &resp.Results[i]
 		if err := checkBinding(b, users); err != nil {
 			out.ErrorCode, out.ErrorMessage = result(invalidRequest(err))
-		} else if !r.delta.ACLs().Has(b) {
+		} else if !d.draft.delta.ACLs().Has(b) {
 			records, pending = append(records, metadata.ACLRecord{Binding: b}), append(pending, out)
 		}
 	}
 	err := errTooMany("ACLs")
-	if r.delta.ACLs().Len()+len(records) <= maxSecurityEntries {
-		err = r.stage(records...)
+	if d.draft.delta.ACLs().Len()+len(records) <= maxSecurityEntries {
+		err = d.draft.stage(records...)
 	}
 	for _, out := range pending {
 		out.ErrorCode, out.ErrorMessage = result(err)
@@ -77,14 +82,14 @@ func checkBinding(b acl.Binding, users userNames) error {
 
 // deleteACLs answers DeleteAcls (key 31). A binding that matches several filters is reported for
 // the first.
-func (r *round) deleteACLs(req *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse {
+func (d *securityDecider) deleteACLs(req *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse {
 	resp := kmsg.NewPtrDeleteACLsResponse()
-	most := maxACLVisits / max(r.delta.ACLs().Len(), 1)
+	most := maxACLVisits / max(d.draft.delta.ACLs().Len(), 1)
 	tooMany := protocol.Errorf(protocol.PolicyViolation, "the request has %d filters: send at most %d at a time", len(req.Filters), most)
 	for _, f := range req.Filters {
 		out, err := kmsg.NewDeleteACLsResponseResult(), error(tooMany)
 		if len(req.Filters) <= most {
-			out.MatchingACLs, err = r.deleteMatching(acl.Filter{
+			out.MatchingACLs, err = d.deleteMatching(acl.Filter{
 				Type: acl.ResourceType(f.ResourceType), Kind: acl.PatternType(f.ResourcePatternType), Name: f.ResourceName,
 				Principal: f.Principal, Host: f.Host, Operation: acl.Operation(f.Operation), Permission: acl.Permission(f.PermissionType),
 			})
@@ -95,19 +100,19 @@ func (r *round) deleteACLs(req *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse
 	return resp
 }
 
-func (r *round) deleteMatching(f acl.Filter) (deleted []kmsg.DeleteACLsResponseResultMatchingACL, err error) {
+func (d *securityDecider) deleteMatching(f acl.Filter) (deleted []kmsg.DeleteACLsResponseResultMatchingACL, err error) {
 	if err := f.Check(); err != nil {
 		return nil, invalidRequest(err)
 	}
 	var records []metadata.Record
-	for _, b := range r.delta.ACLs().Find(f) {
+	for _, b := range d.draft.delta.ACLs().Find(f) {
 		records = append(records, metadata.ACLRecord{Binding: b, Remove: true})
 		deleted = append(deleted, kmsg.DeleteACLsResponseResultMatchingACL{
 			ResourceType: kmsg.ACLResourceType(b.Pattern.Type), ResourcePatternType: kmsg.ACLResourcePatternType(b.Pattern.Kind), ResourceName: b.Pattern.Name,
 			Principal: b.Principal, Host: b.Host, Operation: kmsg.ACLOperation(b.Operation), PermissionType: kmsg.ACLPermissionType(b.Permission),
 		})
 	}
-	if err := r.stage(records...); err != nil {
+	if err := d.draft.stage(records...); err != nil {
 		return nil, err
 	}
 	return deleted, nil

@@ -12,6 +12,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
+// settingsDecider changes the settings of topics, brokers, groups and client metrics.
+type settingsDecider struct {
+	draft    *draft
+	backends *backendCheck
+}
+
 // change is one configuration change, independent of the request type.
 type change struct {
 	name  string
@@ -21,7 +27,7 @@ type change struct {
 
 // incrementalAlterConfigs answers IncrementalAlterConfigs (key 44, KIP-339): one
 // result per resource, in order; a resource changes atomically.
-func (r *round) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
+func (d *settingsDecider) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	seen := map[metadata.ConfigResource]bool{}
 	for _, res := range req.Resources {
@@ -31,7 +37,7 @@ func (r *round) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest
 		}
 		out := kmsg.NewIncrementalAlterConfigsResponseResource()
 		out.ResourceType, out.ResourceName = res.ResourceType, res.ResourceName
-		err := r.alterConfig(metadata.ResourceOf(metadata.ResourceType(res.ResourceType), res.ResourceName), changes, seen, req.ValidateOnly)
+		err := d.alterConfig(metadata.ResourceOf(metadata.ResourceType(res.ResourceType), res.ResourceName), changes, seen, req.ValidateOnly)
 		out.ErrorCode, out.ErrorMessage = result(err)
 		resp.Resources = append(resp.Resources, out)
 	}
@@ -40,7 +46,7 @@ func (r *round) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest
 
 // alterConfigs answers AlterConfigs (key 33), the older form: settings that it omits revert to
 // their defaults.
-func (r *round) alterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
+func (d *settingsDecider) alterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	seen := map[metadata.ConfigResource]bool{}
 	for _, res := range req.Resources {
@@ -50,47 +56,47 @@ func (r *round) alterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsRe
 		for _, c := range res.Configs {
 			changes, named[c.Name] = append(changes, change{c.Name, kmsg.IncrementalAlterConfigOpSet, c.Value}), true
 		}
-		for _, name := range slices.Sorted(maps.Keys(r.delta.Config(resource))) {
+		for _, name := range slices.Sorted(maps.Keys(d.draft.delta.Config(resource))) {
 			if !named[name] {
 				changes = append(changes, change{name: name, op: kmsg.IncrementalAlterConfigOpDelete})
 			}
 		}
 		out := kmsg.NewAlterConfigsResponseResource()
 		out.ResourceType, out.ResourceName = res.ResourceType, res.ResourceName
-		out.ErrorCode, out.ErrorMessage = result(r.alterConfig(resource, changes, seen, req.ValidateOnly))
+		out.ErrorCode, out.ErrorMessage = result(d.alterConfig(resource, changes, seen, req.ValidateOnly))
 		resp.Resources = append(resp.Resources, out)
 	}
 	return resp
 }
 
 // alterConfig changes the configuration of one resource.
-func (r *round) alterConfig(resource metadata.ConfigResource, changes []change, seen map[metadata.ConfigResource]bool, validateOnly bool) error {
+func (d *settingsDecider) alterConfig(resource metadata.ConfigResource, changes []change, seen map[metadata.ConfigResource]bool, validateOnly bool) error {
 	if seen[resource] {
 		return protocol.Errorf(protocol.InvalidRequest, "Each resource must appear at most once.")
 	}
 	seen[resource] = true
-	if err := r.configurable(resource); err != nil {
+	if err := d.configurable(resource); err != nil {
 		return err
 	}
-	records, err := changeRecords(resource, r.delta.Config(resource), changes)
+	records, err := changeRecords(resource, d.draft.delta.Config(resource), changes)
 	if err == nil {
-		err = r.checkBalancingLevel(records)
+		err = d.checkBalancingLevel(records)
 	}
 	if err == nil {
-		err = r.checkGroupSettings(resource, records)
+		err = d.checkGroupSettings(resource, records)
 	}
 	if err == nil {
-		records, err = r.checkReplicationChange(resource, records)
+		records, err = d.backends.checkReplicationChange(resource, records)
 	}
 	if err != nil || validateOnly {
 		return err
 	}
-	return r.stage(records...)
+	return d.draft.stage(records...)
 }
 
 // checkBalancingLevel refuses the settings that a controller or a broker of an older version would ignore.
-func (r *round) checkBalancingLevel(records []metadata.Record) error {
-	level := r.delta.FeatureLevel()
+func (d *settingsDecider) checkBalancingLevel(records []metadata.Record) error {
+	level := d.draft.delta.FeatureLevel()
 	for _, rec := range records {
 		c, _ := rec.(metadata.ConfigRecord)
 		if level < metadata.BalancingLevel && (c.Name == settings.Cordon || c.Name == settings.ReassignmentRate) {
@@ -101,13 +107,13 @@ func (r *round) checkBalancingLevel(records []metadata.Record) error {
 }
 
 // configurable returns an error if a resource has no alterable configuration.
-func (r *round) configurable(resource metadata.ConfigResource) error {
+func (d *settingsDecider) configurable(resource metadata.ConfigResource) error {
 	switch resource.Type {
 	case metadata.TopicResource:
 		if resource.Name == "" {
 			return protocol.Errorf(protocol.InvalidRequest, "Default topic resources are not allowed.")
 		}
-		if _, ok := r.delta.Topic(resource.Name); !ok {
+		if _, ok := d.draft.delta.Topic(resource.Name); !ok {
 			return protocol.Errorf(protocol.UnknownTopicOrPartition, "The topic '%s' does not exist.", resource.Name)
 		}
 		return nil
@@ -119,7 +125,7 @@ func (r *round) configurable(resource metadata.ConfigResource) error {
 		if err != nil {
 			return protocol.Errorf(protocol.InvalidRequest, "Node id must be an integer, but it is: %s", resource.Name)
 		}
-		if _, ok := r.delta.Broker(int32(id)); !ok {
+		if _, ok := d.draft.delta.Broker(int32(id)); !ok {
 			return protocol.Errorf(protocol.InvalidRequest, "No broker with id %d is registered.", id)
 		}
 		return nil

@@ -9,12 +9,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-func setConfig(r *round, kind metadata.ResourceType, resource, name, value string) protocol.ErrorCode {
+func setConfig(r *trial, kind metadata.ResourceType, resource, name, value string) protocol.ErrorCode {
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceType(kind), ResourceName: resource,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
 	}}}
-	return code(r.incrementalAlterConfigs(req).Resources[0].ErrorCode)
+	return code(r.settings.incrementalAlterConfigs(req).Resources[0].ErrorCode)
 }
 
 // Kafka refuses these values, but a release accepted them.

@@ -9,13 +9,18 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
+// isrDecider grants or refuses the ISR changes that leaders request.
+type isrDecider struct {
+	draft *draft
+}
+
 // alterPartition answers AlterPartition (key 56, KIP-497, KIP-841, KIP-903): a leader's request to
 // change the ISR. It is granted only to the leader of the current leader epoch, at the current
 // partition epoch, and only if every member is up and has the broker epoch that the leader sent.
 // No replica joins without a broker epoch.
-func (r *round) alterPartition(req *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
+func (d *isrDecider) alterPartition(req *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
 	resp := kmsg.NewPtrAlterPartitionResponse()
-	if _, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch); err != nil {
+	if _, err := brokerAtEpoch(d.draft.delta, req.BrokerID, req.BrokerEpoch); err != nil {
 		resp.ErrorCode, _ = result(err)
 		return resp
 	}
@@ -23,31 +28,31 @@ func (r *round) alterPartition(req *kmsg.AlterPartitionRequest) *kmsg.AlterParti
 		out := kmsg.NewAlterPartitionResponseTopic()
 		out.Topic, out.TopidID = topic.Topic, topic.TopicID
 		for _, p := range topic.Partitions {
-			out.Partitions = append(out.Partitions, r.alterOne(req.BrokerID, topic.TopicID, p))
+			out.Partitions = append(out.Partitions, d.alterOne(req.BrokerID, topic.TopicID, p))
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
 	return resp
 }
 
-func (r *round) alterOne(leader int32, topic metadata.UUID, requested kmsg.AlterPartitionRequestTopicPartition) kmsg.AlterPartitionResponseTopicPartition {
+func (d *isrDecider) alterOne(leader int32, topic metadata.UUID, requested kmsg.AlterPartitionRequestTopicPartition) kmsg.AlterPartitionResponseTopicPartition {
 	out := kmsg.NewAlterPartitionResponseTopicPartition()
 	out.Partition, out.LeaderID = requested.Partition, metadata.NoLeader
 	members := requestedISR(requested)
-	err := checkISR(r.delta, leader, topic, requested, members)
+	err := checkISR(d.draft.delta, leader, topic, requested, members)
 	if err == nil {
 		isr := make([]int32, len(members))
 		for n, m := range members {
 			isr[n] = m.BrokerID
 		}
 		rec := metadata.PartitionChangeRecord{TopicID: topic, Partition: requested.Partition, ISR: isr}
-		if p := r.delta.Partition(topic, requested.Partition); len(p.ELR) > 0 && slices.Equal(isr, p.ISR) {
+		if p := d.draft.delta.Partition(topic, requested.Partition); len(p.ELR) > 0 && slices.Equal(isr, p.ISR) {
 			rec.ELR = &metadata.Eligible{} // the ISR meets the leader's minimum
 		}
-		err = r.stage(rec)
+		err = d.draft.stage(rec)
 	}
 	out.ErrorCode, _ = result(err)
-	if p := r.delta.Partition(topic, requested.Partition); p != nil {
+	if p := d.draft.delta.Partition(topic, requested.Partition); p != nil {
 		out.LeaderID, out.LeaderEpoch, out.ISR, out.PartitionEpoch = p.Leader, p.LeaderEpoch, p.ISR, p.PartitionEpoch
 	}
 	return out

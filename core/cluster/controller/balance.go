@@ -39,29 +39,29 @@ func (b *balance) returned(n int, now time.Time) {
 
 // returnLeaders moves the leadership of up to limit partitions back to their preferred replicas and
 // returns the count.
-func (r *round) returnLeaders(limit int) int {
+func (e *elector) returnLeaders(limit int) int {
 	var changes []metadata.PartitionChangeRecord
-	for topic := range r.delta.Topics() {
+	for topic := range e.draft.delta.Topics() {
 		for n, p := range topic.Partitions {
-			if len(changes) < limit && !p.OnLoglet() && p.Leader != p.Replicas[0] && r.preferredIsReady(p) {
+			if len(changes) < limit && !p.OnLoglet() && p.Leader != p.Replicas[0] && preferredIsReady(e.draft.delta, p) {
 				changes = append(changes, metadata.PartitionChangeRecord{TopicID: topic.ID, Partition: int32(n), Leader: &p.Replicas[0]})
 			}
 		}
 	}
 	for _, rec := range changes {
-		r.must(rec)
+		e.draft.must(rec)
 	}
-	for l := range r.delta.Loglets() {
-		r.returnLoglet(l)
+	for l := range e.draft.delta.Loglets() {
+		e.loglets.returnLoglet(l)
 	}
 	if len(changes) > 0 {
-		r.t.c.log.Info("leadership returned to preferred replicas", "partitions", len(changes))
+		e.log.Info("leadership returned to preferred replicas", "partitions", len(changes))
 	}
 	return len(changes)
 }
 
 // preferredIsReady reports whether the first replica could take over the partition now. Without a leader, its
 // place in the ISR proves nothing.
-func (r *round) preferredIsReady(p *metadata.Partition) bool {
-	return p.Leader != metadata.NoLeader && r.nextLeader(p.Replicas[:1], p.ISR) != metadata.NoLeader
+func preferredIsReady(d *metadata.Delta, p *metadata.Partition) bool {
+	return p.Leader != metadata.NoLeader && nextLeader(d, p.Replicas[:1], p.ISR) != metadata.NoLeader
 }

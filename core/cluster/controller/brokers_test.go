@@ -59,7 +59,7 @@ func TestAlterPartition(t *testing.T) {
 			req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: tt.topic, Partitions: []kmsg.AlterPartitionRequestTopicPartition{{
 				Partition: tt.partition, LeaderEpoch: tt.leaderEpoch, PartitionEpoch: tt.partitionEpoch, NewEpochISR: tt.isr,
 			}}}}
-			got := r.alterPartition(req).Topics[0].Partitions[0]
+			got := r.isrs.alterPartition(req).Topics[0].Partitions[0]
 			if code(got.ErrorCode) != tt.want {
 				t.Fatalf("got %v, want %v", code(got.ErrorCode), tt.want)
 			}
@@ -74,7 +74,7 @@ func TestAlterPartition(t *testing.T) {
 	t.Run("an old registration", func(t *testing.T) {
 		req := kmsg.NewPtrAlterPartitionRequest()
 		req.BrokerID, req.BrokerEpoch = 1, 99
-		if got := testRound(image(t, brokerRecords(1)...)).alterPartition(req); code(got.ErrorCode) != protocol.StaleBrokerEpoch {
+		if got := testRound(image(t, brokerRecords(1)...)).isrs.alterPartition(req); code(got.ErrorCode) != protocol.StaleBrokerEpoch {
 			t.Errorf("got %v, want STALE_BROKER_EPOCH", code(got.ErrorCode))
 		}
 	})
@@ -122,7 +122,7 @@ func TestRegisterBroker(t *testing.T) {
 			if tt.heard {
 				r.t.live.hear(tt.req.BrokerID, epoch0.Add(time.Millisecond))
 			}
-			resp, ok := r.registerBroker(tt.req).resp.(*kmsg.BrokerRegistrationResponse)
+			resp, ok := r.brokers.registerBroker(tt.req).resp.(*kmsg.BrokerRegistrationResponse)
 			if !ok || code(resp.ErrorCode) != tt.want || resp.BrokerEpoch != tt.epoch {
 				t.Fatalf("got %v, epoch %d, want %v, %d", code(resp.ErrorCode), resp.BrokerEpoch, tt.want, tt.epoch)
 			}
@@ -166,7 +166,7 @@ func TestHeartbeatDecisions(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			records := append(brokerRecords(3), topicRecords("orders", orders, on(1, []int32{1, 2}, 1, 2))...)
 			r := testRound(image(t, append(records, tt.records...)...))
-			resp := r.heartbeat(&tt.req)
+			resp := r.brokers.heartbeat(&tt.req)
 			if code(resp.ErrorCode) != tt.want || tt.want == protocol.None && resp.IsFenced != tt.fenced || resp.ShouldShutdown != tt.shutdown {
 				t.Errorf("got %v, fenced %v, shutdown %v; want %v, %v, %v", code(resp.ErrorCode), resp.IsFenced, resp.ShouldShutdown, tt.want, tt.fenced, tt.shutdown)
 			}
@@ -182,12 +182,12 @@ func TestAllocateProducerIDs(t *testing.T) {
 	req := kmsg.NewPtrAllocateProducerIDsRequest()
 	req.BrokerID, req.BrokerEpoch = 1, 1
 	for n := range int64(3) { // blocks of one round do not overlap
-		if resp := r.allocateProducerIDs(req); resp.ErrorCode != 0 || resp.ProducerIDStart != n*1000 || resp.ProducerIDLen != 1000 {
+		if resp := r.ids.allocateProducerIDs(req); resp.ErrorCode != 0 || resp.ProducerIDStart != n*1000 || resp.ProducerIDLen != 1000 {
 			t.Errorf("block %d: got %+v, want 1000 ids from %d", n, resp, n*1000)
 		}
 	}
 	req.BrokerEpoch = 2
-	if resp := r.allocateProducerIDs(req); code(resp.ErrorCode) != protocol.StaleBrokerEpoch {
+	if resp := r.ids.allocateProducerIDs(req); code(resp.ErrorCode) != protocol.StaleBrokerEpoch {
 		t.Errorf("got %v, want STALE_BROKER_EPOCH", code(resp.ErrorCode))
 	}
 }

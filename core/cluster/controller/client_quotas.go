@@ -13,26 +13,26 @@ import (
 )
 
 // alterClientQuotas answers AlterClientQuotas (key 49). Each entry applies entirely or not at all.
-func (r *round) alterClientQuotas(req *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse {
+func (d *securityDecider) alterClientQuotas(req *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse {
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
-	users := r.userNames()
+	users := d.userNames()
 	for _, entry := range req.Entries {
 		out := kmsg.NewAlterClientQuotasResponseEntry()
 		for _, part := range entry.Entity {
 			out.Entity = append(out.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: part.Type, Name: part.Name})
 		}
-		out.ErrorCode, out.ErrorMessage = result(r.alterQuotas(entry, users, req.ValidateOnly))
+		out.ErrorCode, out.ErrorMessage = result(d.alterQuotas(entry, users, req.ValidateOnly))
 		resp.Entries = append(resp.Entries, out)
 	}
 	return resp
 }
 
-func (r *round) alterQuotas(entry kmsg.AlterClientQuotasRequestEntry, users userNames, validateOnly bool) error {
+func (d *securityDecider) alterQuotas(entry kmsg.AlterClientQuotasRequestEntry, users userNames, validateOnly bool) error {
 	entity, err := quotaEntity(entry.Entity)
 	if err != nil {
 		return invalidRequest(err)
 	}
-	before, exists := r.delta.Quotas()[entity]
+	before, exists := d.draft.delta.Quotas()[entity]
 	after, err := alteredRates(before, entry.Ops)
 	if err != nil {
 		return invalidRequest(err)
@@ -49,12 +49,12 @@ func (r *round) alterQuotas(entry kmsg.AlterClientQuotasRequestEntry, users user
 		}
 	}
 	switch {
-	case !exists && len(records) > 0 && len(r.delta.Quotas()) >= maxSecurityEntries:
+	case !exists && len(records) > 0 && len(d.draft.delta.Quotas()) >= maxSecurityEntries:
 		return errTooMany("quota entities")
 	case validateOnly:
-		return r.allowed(records)
+		return d.draft.allowed(records)
 	}
-	return r.stage(records...)
+	return d.draft.stage(records...)
 }
 
 func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e quota.Entity, err error) {

@@ -12,7 +12,7 @@ import (
 )
 
 // roundOfFour returns a round with four brokers at the level that has cordons.
-func roundOfFour(t *testing.T, more ...metadata.Record) *round {
+func roundOfFour(t *testing.T, more ...metadata.Record) *trial {
 	return testRound(image(t, slices.Concat(brokerRecords(4), []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.BalancingLevel}}, more)...))
 }
 
@@ -42,14 +42,14 @@ func TestCordonedBrokerGetsNoNewReplicas(t *testing.T) {
 	r := roundOfFour(t, topicRecords("orders", orders, on(1, []int32{1, 2}, 1, 2), on(4, []int32{4, 2}, 4, 2))...)
 	wantCode(t, "cordon", setConfig(r, metadata.BrokerResource, "4", settings.Cordon, "*"), protocol.None)
 	create := func(topic kmsg.CreateTopicsRequestTopic) protocol.ErrorCode {
-		return code(r.createTopics(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}}).Topics[0].ErrorCode)
+		return code(r.topics.createTopics(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}}).Topics[0].ErrorCode)
 	}
 	reassign := func(partition int32, replicas ...int32) protocol.ErrorCode {
-		return protocol.CodeOf(r.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: partition, Replicas: replicas}, true))
+		return protocol.CodeOf(r.reassigner.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: partition, Replicas: replicas}, true))
 	}
 
 	wantCode(t, "placed partitions", create(kmsg.CreateTopicsRequestTopic{Topic: "placed", NumPartitions: 8, ReplicationFactor: 3}), protocol.None)
-	wantCode(t, "added partitions", protocol.CodeOf(r.addPartitions(kmsg.CreatePartitionsRequestTopic{Topic: "placed", Count: 16}, false)), protocol.None)
+	wantCode(t, "added partitions", protocol.CodeOf(r.topics.addPartitions(kmsg.CreatePartitionsRequestTopic{Topic: "placed", Count: 16}, false)), protocol.None)
 	placed, _ := r.delta.Topic("placed")
 	for n, p := range placed.Partitions {
 		if slices.Contains(p.Replicas, 4) {
@@ -71,7 +71,7 @@ func TestCordonedBrokerGetsNoNewReplicas(t *testing.T) {
 func TestCordonEndsWithTheRegistration(t *testing.T) {
 	r := roundOfFour(t, fence(4))
 	wantCode(t, "cordon a broker that is down", setConfig(r, metadata.BrokerResource, "4", settings.Cordon, "*"), protocol.None)
-	wantCode(t, "unregister", protocol.CodeOf(r.unregister(4)), protocol.None)
+	wantCode(t, "unregister", protocol.CodeOf(r.brokers.unregister(4)), protocol.None)
 	if left := r.delta.Config(metadata.ResourceOfBroker(4)); len(left) > 0 {
 		t.Errorf("the broker still has the settings %v", left)
 	}

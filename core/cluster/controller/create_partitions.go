@@ -14,7 +14,7 @@ import (
 var hashedTopics = []string{"__consumer_offsets", "__transaction_state"}
 
 // createPartitions answers CreatePartitions (key 37): one result per topic, in order.
-func (r *round) createPartitions(req *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
+func (d *topicDecider) createPartitions(req *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
 	resp := kmsg.NewPtrCreatePartitionsResponse()
 	count := map[string]int{}
 	for _, t := range req.Topics {
@@ -25,7 +25,7 @@ func (r *round) createPartitions(req *kmsg.CreatePartitionsRequest) *kmsg.Create
 		out.Topic = t.Topic
 		err := error(protocol.Errorf(protocol.InvalidRequest, "Duplicate topic name."))
 		if count[t.Topic] == 1 {
-			err = r.addPartitions(t, req.ValidateOnly)
+			err = d.addPartitions(t, req.ValidateOnly)
 		}
 		out.ErrorCode, out.ErrorMessage = result(err)
 		resp.Topics = append(resp.Topics, out)
@@ -33,22 +33,22 @@ func (r *round) createPartitions(req *kmsg.CreatePartitionsRequest) *kmsg.Create
 	return resp
 }
 
-func (r *round) addPartitions(requested kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
-	topic, ok := r.delta.Topic(requested.Topic)
+func (d *topicDecider) addPartitions(requested kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
+	topic, ok := d.draft.delta.Topic(requested.Topic)
 	if !ok {
 		return protocol.Errorf(protocol.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	}
-	records, err := r.addedPartitions(topic, requested)
+	records, err := d.addedPartitions(topic, requested)
 	if err == nil {
-		err = r.checkNewPartitions(r.topicConfig(topic.Name), records)
+		err = d.backends.checkNewPartitions(d.draft.topicConfig(topic.Name), records)
 	}
 	if err != nil || validateOnly {
 		return err
 	}
-	return r.stage(records...)
+	return d.draft.stage(records...)
 }
 
-func (r *round) addedPartitions(topic *metadata.Topic, requested kmsg.CreatePartitionsRequestTopic) ([]metadata.Record, error) {
+func (d *topicDecider) addedPartitions(topic *metadata.Topic, requested kmsg.CreatePartitionsRequestTopic) ([]metadata.Record, error) {
 	have, want := len(topic.Partitions), int(requested.Count)
 	switch {
 	case slices.Contains(hashedTopics, topic.Name):
@@ -57,19 +57,19 @@ func (r *round) addedPartitions(topic *metadata.Topic, requested kmsg.CreatePart
 		return nil, protocol.Errorf(protocol.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", topic.Name, have, want)
 	case want == have:
 		return nil, protocol.Errorf(protocol.InvalidPartitions, "Topic already has %d partition(s).", have)
-	case want-have > r.cfg.MaxPartitionsPerRequest:
-		return nil, r.tooManyPartitions()
+	case want-have > d.maxPartitions:
+		return nil, d.tooManyPartitions()
 	}
 	factor := len(without(topic.Partitions[0].Replicas, topic.Partitions[0].Adding))
 	if requested.Assignment == nil {
-		return r.placedPartitions(topic.ID, r.topicConfig(topic.Name), have, want, factor)
+		return d.placedPartitions(topic.ID, d.draft.topicConfig(topic.Name), have, want, factor)
 	}
 	if len(requested.Assignment) != want-have {
 		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", want-have, len(requested.Assignment))
 	}
 	var records []metadata.Record
 	for n, a := range requested.Assignment {
-		rec, err := r.assignedPartition(topic.ID, have+n, a.Replicas, factor)
+		rec, err := d.assignedPartition(topic.ID, have+n, a.Replicas, factor)
 		if err != nil {
 			return nil, err
 		}

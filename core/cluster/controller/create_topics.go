@@ -14,13 +14,25 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
+// topicDecider creates, grows and deletes topics.
+type topicDecider struct {
+	draft    *draft
+	placer   *placer
+	backends *backendCheck
+
+	defaultPartitions int32
+	defaultFactor     int16
+	maxPartitions     int // added to a topic at once
+	diskIgnoresCase   bool
+}
+
 // reservedTopic is Kafka's name for its metadata log. Tools would mistake a topic of
 // that name for that log.
 const reservedTopic = "__cluster_metadata"
 
 // createTopics answers CreateTopics (key 19): one result per topic, in order. A topic is created
 // atomically; a failure does not affect the other topics.
-func (r *round) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
+func (d *topicDecider) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	count := map[string]int{}
 	for _, topic := range req.Topics {
@@ -31,7 +43,7 @@ func (r *round) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsRe
 		out.Topic, out.NumPartitions, out.ReplicationFactor = topic.Topic, -1, -1
 		err := error(protocol.Errorf(protocol.InvalidRequest, "Duplicate topic name."))
 		if count[topic.Topic] == 1 {
-			err = r.createTopic(topic, req.ValidateOnly, &out)
+			err = d.createTopic(topic, req.ValidateOnly, &out)
 		}
 		out.ErrorCode, out.ErrorMessage = result(err)
 		resp.Topics = append(resp.Topics, out)
@@ -39,18 +51,18 @@ func (r *round) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsRe
 	return resp
 }
 
-func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bool, out *kmsg.CreateTopicsResponseTopic) error {
-	if err := r.checkNewName(topic.Topic); err != nil {
+func (d *topicDecider) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bool, out *kmsg.CreateTopicsResponseTopic) error {
+	if err := d.checkNewName(topic.Topic); err != nil {
 		return err
 	}
 	id := metadata.UUID(uuid.New())
 	values, invalid := newTopicConfig(topic)
-	config := r.topicConfig(topic.Topic).With(values)
-	partitions, err := r.newPartitions(id, topic, config)
+	config := d.draft.topicConfig(topic.Topic).With(values)
+	partitions, err := d.newPartitions(id, topic, config)
 	if err := cmp.Or(err, invalid); err != nil {
 		return err
 	}
-	if err := r.checkNewPartitions(config, partitions); err != nil {
+	if err := d.backends.checkNewPartitions(config, partitions); err != nil {
 		return err
 	}
 	records := append([]metadata.Record{metadata.TopicRecord{Name: topic.Topic, ID: id}}, partitions...)
@@ -61,7 +73,7 @@ func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bo
 	first, _ := partitions[0].(metadata.PartitionRecord)
 	out.NumPartitions, out.ReplicationFactor = int32(len(partitions)), int16(len(first.Replicas))
 	if !validateOnly {
-		if err := r.stage(records...); err != nil {
+		if err := d.draft.stage(records...); err != nil {
 			return err
 		}
 		out.TopicID = id
@@ -71,21 +83,21 @@ func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bo
 }
 
 // checkNewName returns an error if a topic with that name cannot be created.
-func (r *round) checkNewName(name string) error {
+func (d *topicDecider) checkNewName(name string) error {
 	if err := metadata.ValidateTopicName(name); err != nil {
 		return protocol.Errorf(protocol.InvalidTopicException, "%v", err)
 	}
 	if name == reservedTopic {
 		return protocol.Errorf(protocol.InvalidRequest, "Creation of internal topic %s is prohibited.", name)
 	}
-	if _, ok := r.delta.Topic(name); ok {
+	if _, ok := d.draft.delta.Topic(name); ok {
 		return protocol.Errorf(protocol.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	}
-	if t, ok := r.delta.CollidingTopic(name); ok {
+	if t, ok := d.draft.delta.CollidingTopic(name); ok {
 		return protocol.Errorf(protocol.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, t.Name)
 	}
-	if r.cfg.DiskIgnoresCase {
-		for t := range r.delta.Topics() {
+	if d.diskIgnoresCase {
+		for t := range d.draft.delta.Topics() {
 			if strings.EqualFold(t.Name, name) {
 				return protocol.Errorf(protocol.InvalidTopicException, "The broker's file system ignores case, so topic '%s' collides with existing topic: %s", name, t.Name)
 			}
@@ -96,44 +108,44 @@ func (r *round) checkNewName(name string) error {
 
 // newPartitions returns the records of a new topic's partitions, assigned either by the client or
 // by placement.
-func (r *round) newPartitions(id metadata.UUID, topic kmsg.CreateTopicsRequestTopic, config metadata.TopicConfig) ([]metadata.Record, error) {
+func (d *topicDecider) newPartitions(id metadata.UUID, topic kmsg.CreateTopicsRequestTopic, config metadata.TopicConfig) ([]metadata.Record, error) {
 	if len(topic.ReplicaAssignment) > 0 {
 		if topic.NumPartitions != -1 || topic.ReplicationFactor != -1 {
 			return nil, protocol.Errorf(protocol.InvalidRequest, "A manual partition assignment was specified, but numPartitions and replicationFactor were not both set to -1.")
 		}
-		return r.assignedPartitions(id, topic.ReplicaAssignment)
+		return d.assignedPartitions(id, topic.ReplicaAssignment)
 	}
 	count, factor := topic.NumPartitions, topic.ReplicationFactor
 	if count == -1 {
-		count = r.cfg.NumPartitions
+		count = d.defaultPartitions
 	}
 	if factor == -1 {
-		factor = r.cfg.DefaultReplicationFactor
+		factor = d.defaultFactor
 	}
 	switch {
 	case count < 1:
 		return nil, protocol.Errorf(protocol.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
-	case int(count) > r.cfg.MaxPartitionsPerRequest:
-		return nil, r.tooManyPartitions()
+	case int(count) > d.maxPartitions:
+		return nil, d.tooManyPartitions()
 	case factor < 1:
 		return nil, protocol.Errorf(protocol.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
 	}
-	return r.placedPartitions(id, config, 0, int(count), int(factor))
+	return d.placedPartitions(id, config, 0, int(count), int(factor))
 }
 
-func (r *round) tooManyPartitions() error {
-	return protocol.Errorf(protocol.PolicyViolation, "At most %d partitions can be created at once. Create the topic with fewer, then add the others in steps.", r.cfg.MaxPartitionsPerRequest)
+func (d *topicDecider) tooManyPartitions() error {
+	return protocol.Errorf(protocol.PolicyViolation, "At most %d partitions can be created at once. Create the topic with fewer, then add the others in steps.", d.maxPartitions)
 }
 
 // placedPartitions returns the records of partitions [from, to).
-func (r *round) placedPartitions(id metadata.UUID, config metadata.TopicConfig, from, to, factor int) ([]metadata.Record, error) {
-	replicas, err := r.placer(config, factor)
+func (d *topicDecider) placedPartitions(id metadata.UUID, config metadata.TopicConfig, from, to, factor int) ([]metadata.Record, error) {
+	replicas, err := d.placer.assignment(config, factor)
 	if err != nil {
 		return nil, err
 	}
 	var records []metadata.Record
 	for n := from; n < to; n++ {
-		rec, ok := newPartition(r.delta, id, int32(n), replicas(n))
+		rec, ok := newPartition(d.draft.delta, id, int32(n), replicas(n))
 		if !ok {
 			return nil, protocol.Errorf(protocol.InvalidReplicationFactor, "No broker is alive.")
 		}
@@ -143,9 +155,9 @@ func (r *round) placedPartitions(id metadata.UUID, config metadata.TopicConfig, 
 }
 
 // assignedPartitions returns the records of partitions that the client placed.
-func (r *round) assignedPartitions(id metadata.UUID, assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([]metadata.Record, error) {
-	if len(assignment) > r.cfg.MaxPartitionsPerRequest {
-		return nil, r.tooManyPartitions()
+func (d *topicDecider) assignedPartitions(id metadata.UUID, assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([]metadata.Record, error) {
+	if len(assignment) > d.maxPartitions {
+		return nil, d.tooManyPartitions()
 	}
 	sorted := slices.Clone(assignment)
 	slices.SortFunc(sorted, func(a, b kmsg.CreateTopicsRequestTopicReplicaAssignment) int {
@@ -156,7 +168,7 @@ func (r *round) assignedPartitions(id metadata.UUID, assignment []kmsg.CreateTop
 		if int(a.Partition) != n {
 			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "Partitions should be a consecutive 0-based integer sequence; found %d instead of %d.", a.Partition, n)
 		}
-		rec, err := r.assignedPartition(id, n, a.Replicas, len(sorted[0].Replicas))
+		rec, err := d.assignedPartition(id, n, a.Replicas, len(sorted[0].Replicas))
 		if err != nil {
 			return nil, err
 		}
@@ -166,7 +178,7 @@ func (r *round) assignedPartitions(id metadata.UUID, assignment []kmsg.CreateTop
 }
 
 // assignedPartition checks a client's assignment of one partition.
-func (r *round) assignedPartition(id metadata.UUID, partition int, replicas []int32, factor int) (metadata.Record, error) {
+func (d *topicDecider) assignedPartition(id metadata.UUID, partition int, replicas []int32, factor int) (metadata.Record, error) {
 	if len(replicas) == 0 {
 		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
 	}
@@ -174,17 +186,17 @@ func (r *round) assignedPartition(id metadata.UUID, partition int, replicas []in
 		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).", len(replicas), factor)
 	}
 	for n, b := range replicas {
-		if _, ok := r.delta.Broker(b); !ok {
+		if _, ok := d.draft.delta.Broker(b); !ok {
 			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", b)
 		}
 		if slices.Contains(replicas[:n], b) {
 			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", b)
 		}
 	}
-	if err := refuseCordoned(r.delta, replicas); err != nil {
+	if err := refuseCordoned(d.draft.delta, replicas); err != nil {
 		return nil, err
 	}
-	rec, ok := newPartition(r.delta, id, int32(partition), slices.Clone(replicas))
+	rec, ok := newPartition(d.draft.delta, id, int32(partition), slices.Clone(replicas))
 	if !ok {
 		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", partition)
 	}

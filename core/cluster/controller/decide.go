@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -19,41 +21,42 @@ type decision struct {
 func (r *round) decide(req kmsg.Request) (d decision) {
 	switch req := req.(type) {
 	case *kmsg.CreateTopicsRequest:
-		d.resp = r.createTopics(req)
+		d.resp = r.topics.createTopics(req)
 	case *kmsg.DeleteTopicsRequest:
-		d.resp = r.deleteTopics(req)
+		d.resp = r.topics.deleteTopics(req)
 	case *kmsg.CreatePartitionsRequest:
-		d.resp = r.createPartitions(req)
+		d.resp = r.topics.createPartitions(req)
 	case *kmsg.AlterPartitionAssignmentsRequest:
-		d.resp = r.alterPartitionReassignments(req)
+		d.resp = r.reassigner.alterPartitionReassignments(req)
+		r.repairer.repairAll() // reassignments that add no replica complete immediately
 	case *kmsg.ElectLeadersRequest:
-		d.resp = r.electLeaders(req)
+		d.resp = r.elector.electLeaders(req)
 	case *kmsg.UnregisterBrokerRequest:
-		d.resp = r.unregisterBroker(req)
+		d.resp = r.brokers.unregisterBroker(req)
 	case *kmsg.IncrementalAlterConfigsRequest:
-		d.resp = r.incrementalAlterConfigs(req)
+		d.resp = r.settings.incrementalAlterConfigs(req)
 	case *kmsg.AlterConfigsRequest:
-		d.resp = r.alterConfigs(req)
+		d.resp = r.settings.alterConfigs(req)
 	case *kmsg.UpdateFeaturesRequest:
-		d.resp = r.updateFeatures(req)
+		d.resp = r.cluster.updateFeatures(req)
 	case *kmsg.CreateACLsRequest:
-		d.resp = r.createACLs(req)
+		d.resp = r.security.createACLs(req)
 	case *kmsg.DeleteACLsRequest:
-		d.resp = r.deleteACLs(req)
+		d.resp = r.security.deleteACLs(req)
 	case *kmsg.AlterClientQuotasRequest:
-		d.resp = r.alterClientQuotas(req)
+		d.resp = r.security.alterClientQuotas(req)
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
-		d.resp = r.alterScramCredentials(req)
+		d.resp = r.security.alterScramCredentials(req)
 	case *kmsg.BrokerRegistrationRequest:
-		d = r.registerBroker(req)
+		d = r.brokers.registerBroker(req)
 	case *kmsg.BrokerHeartbeatRequest:
-		d.resp = r.heartbeat(req)
+		d.resp = r.brokers.heartbeat(req)
 	case *kmsg.AlterPartitionRequest:
-		d.resp = r.alterPartition(req)
+		d.resp = r.isrs.alterPartition(req)
 	case *kmsg.AddRaftVoterRequest:
-		d.resp = r.reserveReplica(req)
+		d.resp = r.ids.reserveReplica(req)
 	case *kmsg.AllocateProducerIDsRequest:
-		d.resp = r.allocateProducerIDs(req)
+		d.resp = r.ids.allocateProducerIDs(req)
 	default:
 		d.err = protocol.Errorf(protocol.InvalidRequest, "the controller does not handle %s requests", kmsg.NameForKey(req.Key()))
 	}
@@ -84,4 +87,23 @@ func brokerAtEpoch(d *metadata.Delta, id int32, epoch int64) (*metadata.Broker, 
 func up(d *metadata.Delta, id int32) bool {
 	b, ok := d.Broker(id)
 	return ok && !b.Fenced && !b.InControlledShutdown
+}
+
+// aliveBrokers returns the set of brokers that may lead and be in sync.
+func aliveBrokers(d *metadata.Delta) map[int32]bool {
+	alive := map[int32]bool{}
+	for b := range d.Brokers() {
+		alive[b.ID] = up(d, b.ID)
+	}
+	return alive
+}
+
+// nextLeader returns the first replica that is in sync and up, or none.
+func nextLeader(d *metadata.Delta, replicas, isr []int32) int32 {
+	for _, id := range replicas {
+		if slices.Contains(isr, id) && up(d, id) {
+			return id
+		}
+	}
+	return metadata.NoLeader
 }

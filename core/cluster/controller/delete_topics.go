@@ -9,7 +9,7 @@ import (
 
 // deleteTopics answers DeleteTopics (key 20): one result per topic, in order.
 // Version 6 names topics by name or by id (KIP-516). A topic that is given more than once is not deleted.
-func (r *round) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
+func (d *topicDecider) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
 	resp := kmsg.NewPtrDeleteTopicsResponse()
 	wanted := req.Topics
 	for _, name := range req.TopicNames {
@@ -20,7 +20,7 @@ func (r *round) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRe
 	times := map[topicReference]int{}
 	references := make([]topicReference, len(wanted))
 	for i, t := range wanted {
-		references[i] = referenceOf(r.delta, t)
+		references[i] = referenceOf(d.draft.delta, t)
 		times[references[i]]++
 	}
 	for i, t := range wanted {
@@ -31,7 +31,7 @@ func (r *round) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRe
 		delete(times, references[i])
 		out := kmsg.NewDeleteTopicsResponseTopic()
 		out.Topic, out.TopicID = t.Topic, t.TopicID
-		topic, err := findTopic(r.delta, t.Topic, t.TopicID)
+		topic, err := findTopic(d.draft.delta, t.Topic, t.TopicID)
 		if err == nil {
 			out.Topic, out.TopicID = &topic.Name, topic.ID
 		}
@@ -39,7 +39,7 @@ func (r *round) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRe
 		case n > 1:
 			err = protocol.Errorf(protocol.InvalidRequest, "the request names this topic more than once")
 		case err == nil:
-			err = r.stage(metadata.RemoveTopicRecord{ID: topic.ID})
+			err = d.draft.stage(metadata.RemoveTopicRecord{ID: topic.ID})
 		}
 		out.ErrorCode, out.ErrorMessage = result(err)
 		resp.Topics = append(resp.Topics, out)

@@ -16,11 +16,11 @@ const (
 // electLeaders answers ElectLeaders (key 43, KIP-460): one result per named partition. If none is
 // named, all partitions are considered, and those that need no election are omitted from the
 // result.
-func (r *round) electLeaders(req *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse {
+func (e *elector) electLeaders(req *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse {
 	resp := kmsg.NewPtrElectLeadersResponse()
-	alive := r.alive()
+	alive := aliveBrokers(e.draft.delta)
 	if req.Topics == nil {
-		resp.Topics = r.electAll(req.ElectionType, alive)
+		resp.Topics = e.electAll(req.ElectionType, alive)
 		return resp
 	}
 	type name struct {
@@ -34,7 +34,7 @@ func (r *round) electLeaders(req *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersRe
 		for _, n := range topic.Partitions {
 			err, again := results[name{topic.Topic, n}]
 			if !again {
-				err = r.electOne(topic.Topic, n, req.ElectionType, alive)
+				err = e.electOne(topic.Topic, n, req.ElectionType, alive)
 				results[name{topic.Topic, n}] = err
 			}
 			out.Partitions = append(out.Partitions, electionResult(n, err))
@@ -44,9 +44,9 @@ func (r *round) electLeaders(req *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersRe
 	return resp
 }
 
-func (r *round) electAll(election int8, alive map[int32]bool) []kmsg.ElectLeadersResponseTopic {
+func (e *elector) electAll(election int8, alive map[int32]bool) []kmsg.ElectLeadersResponseTopic {
 	count := map[string]int{}
-	for topic := range r.delta.Topics() {
+	for topic := range e.draft.delta.Topics() {
 		count[topic.Name] = len(topic.Partitions)
 	}
 	var topics []kmsg.ElectLeadersResponseTopic
@@ -54,7 +54,7 @@ func (r *round) electAll(election int8, alive map[int32]bool) []kmsg.ElectLeader
 		out := kmsg.NewElectLeadersResponseTopic()
 		out.Topic = name
 		for n := range int32(partitions) {
-			if err := r.electOne(name, n, election, alive); protocol.CodeOf(err) != protocol.ElectionNotNeeded {
+			if err := e.electOne(name, n, election, alive); protocol.CodeOf(err) != protocol.ElectionNotNeeded {
 				out.Partitions = append(out.Partitions, electionResult(n, err))
 			}
 		}
@@ -73,8 +73,8 @@ func electionResult(partition int32, err error) kmsg.ElectLeadersResponseTopicPa
 // electOne runs one election. A preferred election moves leadership to the first replica if it is
 // in sync. An unclean election gives a leaderless partition to the most complete live replica, losing the
 // records that the replica lacks.
-func (r *round) electOne(topic string, partition int32, election int8, alive map[int32]bool) error {
-	t, ok := r.delta.Topic(topic)
+func (e *elector) electOne(topic string, partition int32, election int8, alive map[int32]bool) error {
+	t, ok := e.draft.delta.Topic(topic)
 	if !ok {
 		return protocol.Errorf(protocol.UnknownTopicOrPartition, "No such topic as %s", topic)
 	}
@@ -83,7 +83,7 @@ func (r *round) electOne(topic string, partition int32, election int8, alive map
 	}
 	p := t.Partitions[partition]
 	if p.OnLoglet() && (election == preferredElection || election == uncleanElection) {
-		return r.electOnLoglet(t, partition, election)
+		return e.loglets.electOnLoglet(t, partition, election)
 	}
 	rec := metadata.PartitionChangeRecord{TopicID: t.ID, Partition: partition}
 	switch election {
@@ -91,7 +91,7 @@ func (r *round) electOne(topic string, partition int32, election int8, alive map
 		if p.Leader == p.Replicas[0] {
 			return errNoElection()
 		}
-		if !r.preferredIsReady(p) {
+		if !preferredIsReady(e.draft.delta, p) {
 			return errPreferredUnavailable(topic, partition, p)
 		}
 		rec.Leader = &p.Replicas[0]
@@ -99,14 +99,14 @@ func (r *round) electOne(topic string, partition int32, election int8, alive map
 		if p.Leader != metadata.NoLeader {
 			return errNoElection()
 		}
-		if rec, _ = (elector{r}).change(t, partition, alive, true); rec.Leader == nil {
+		if rec, _ = e.change(t, partition, alive, true); rec.Leader == nil {
 			return protocol.Errorf(protocol.EligibleLeadersNotAvailable, "No replica of %s-%d is alive: %v.", topic, partition, p.Replicas)
 		}
-		r.t.c.log.Warn("unclean leader election on request", "topic", topic, "partition", partition, "leader", *rec.Leader, "isr_before", p.ISR)
+		e.log.Warn("unclean leader election on request", "topic", topic, "partition", partition, "leader", *rec.Leader, "isr_before", p.ISR)
 	default:
 		return protocol.Errorf(protocol.InvalidRequest, "Unknown election type %d", election)
 	}
-	return r.stage(rec)
+	return e.draft.stage(rec)
 }
 
 func errPreferredUnavailable(topic string, partition int32, p *metadata.Partition) error {

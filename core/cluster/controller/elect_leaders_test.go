@@ -21,7 +21,7 @@ func TestUncleanElectionIsRecorded(t *testing.T) {
 		r := testRound(image(t, append(records, fence(2))...))
 		req := kmsg.NewPtrElectLeadersRequest()
 		req.ElectionType = uncleanElection
-		r.electLeaders(req)
+		r.elector.electLeaders(req)
 		want := int32(0)
 		if level >= metadata.UncleanElectionLevel {
 			want = 1
@@ -93,7 +93,7 @@ func TestElectLeaders(t *testing.T) {
 			req := kmsg.NewPtrElectLeadersRequest()
 			req.ElectionType, req.Topics = tt.election, tt.topics
 			var got []string
-			for _, topic := range r.electLeaders(req).Topics {
+			for _, topic := range r.elector.electLeaders(req).Topics {
 				for _, p := range topic.Partitions {
 					got = append(got, fmt.Sprintf("%s-%d %v", topic.Topic, p.Partition, code(p.ErrorCode)))
 				}

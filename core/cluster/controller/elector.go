@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -11,22 +12,22 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// elector decides who leads the partitions that are not on a loglet, and which replicas remain candidates.
-type elector struct{ *round }
-
-// comparesLogs reports whether the replicas of p report their logs when it has no leader.
-func (e elector) comparesLogs(p *metadata.Partition) bool {
-	return e.delta.FeatureLevel() >= metadata.DiskSafetyLevel && len(p.Replicas) > 1
+// elector decides which replica leads a partition. It leaves the partitions on a loglet to logletDecider.
+type elector struct {
+	draft   *draft
+	polls   *polls
+	loglets *logletDecider
+	log     *slog.Logger
 }
 
 // change returns the record that a partition needs. If force is set, the election may be unclean whatever the topic says.
 //
 // A live member of the ISR takes over from a leader without a poll: it has run ever since it was found complete.
-func (e elector) change(topic *metadata.Topic, partition int32, alive map[int32]bool, force bool) (rec metadata.PartitionChangeRecord, changed bool) {
+func (e *elector) change(topic *metadata.Topic, partition int32, alive map[int32]bool, force bool) (rec metadata.PartitionChangeRecord, changed bool) {
 	p := topic.Partitions[partition]
-	unclean := func() bool { return force || e.topicConfig(topic.Name).UncleanLeaderElection() }
+	unclean := func() bool { return force || e.draft.topicConfig(topic.Name).UncleanLeaderElection() }
 	switch {
-	case !e.comparesLogs(p):
+	case !comparesLogs(e.draft.delta, p):
 		rec, changed = repair(p, alive, unclean)
 		rec.Unclean = e.unclean(p, rec.Leader)
 	case p.Leader != metadata.NoLeader:
@@ -38,18 +39,18 @@ func (e elector) change(topic *metadata.Topic, partition int32, alive map[int32]
 	return rec, changed
 }
 
-func (e elector) elect(topic *metadata.Topic, partition int32, force bool) (rec metadata.PartitionChangeRecord, elected bool) {
-	p, log := topic.Partitions[partition], e.t.c.log
-	poll := e.t.polls.of(e.delta, topic.ID, partition, e.now)
+func (e *elector) elect(topic *metadata.Topic, partition int32, force bool) (rec metadata.PartitionChangeRecord, elected bool) {
+	p, log := topic.Partitions[partition], e.log
+	poll := e.polls.of(e.draft.delta, topic.ID, partition, e.draft.now)
 	if force && poll.Heard() {
 		poll.Patience = election.Exhausted
 	}
 	result, elected := poll.Decide()
-	if !elected && poll.Patience > election.Fresh && (force || e.topicConfig(topic.Name).UncleanLeaderElection()) {
+	if !elected && poll.Patience > election.Fresh && (force || e.draft.topicConfig(topic.Name).UncleanLeaderElection()) {
 		result, elected = poll.Salvage()
 	}
 	if !elected {
-		if poll.Patience == election.Exhausted && e.t.polls.explain(pollKey{topic.ID, partition, p.LeaderEpoch}) {
+		if poll.Patience == election.Exhausted && e.polls.explain(pollKey{topic.ID, partition, p.LeaderEpoch}) {
 			log.Warn("no live replica is known to be complete; start the others, or accept a loss with quorate topic elect --unclean",
 				"topic", topic.Name, "partition", partition, "isr", p.ISR, "elr", p.ELR, "copies", describeCopies(poll))
 		}
@@ -60,7 +61,7 @@ func (e elector) elect(topic *metadata.Topic, partition int32, force bool) (rec 
 			"topic", topic.Name, "partition", partition, "leader", result.Leader, "copies", describeCopies(poll))
 	}
 	rec = metadata.PartitionChangeRecord{Leader: &result.Leader, ISR: result.ISR, ELR: &metadata.Eligible{}, Unclean: result.Unproven}
-	if len(result.ISR) < e.minISR(topic.Name, p) {
+	if len(result.ISR) < e.draft.minISR(topic.Name, p) {
 		rec.ELR.Replicas = result.ELR
 	}
 	return rec, true
@@ -79,14 +80,14 @@ func describeCopies(poll election.Poll) string {
 }
 
 // postpones reports whether req asks for an unclean election before the live replicas have had time to report.
-func (e elector) postpones(req kmsg.Request) bool {
+func (e *elector) postpones(req kmsg.Request) bool {
 	if elect, ok := req.(*kmsg.ElectLeadersRequest); !ok || elect.ElectionType != uncleanElection {
 		return false
 	}
 	unheard := false
-	for topic := range e.delta.Topics() {
+	for topic := range e.draft.delta.Topics() {
 		for n, p := range topic.Partitions {
-			if p.Leader == metadata.NoLeader && !p.OnLoglet() && e.comparesLogs(p) && !e.t.polls.of(e.delta, topic.ID, int32(n), e.now).Heard() {
+			if p.Leader == metadata.NoLeader && !p.OnLoglet() && comparesLogs(e.draft.delta, p) && !e.polls.of(e.draft.delta, topic.ID, int32(n), e.draft.now).Heard() {
 				unheard = true // no return, so that all polls begin to wait now
 			}
 		}
@@ -94,35 +95,35 @@ func (e elector) postpones(req kmsg.Request) bool {
 	return unheard
 }
 
-// withELR completes a change of the ISR. Below the minimum nothing is committed, so the members that leave then keep
-// every committed record (KIP-966).
-func (e elector) withELR(rec metadata.PartitionChangeRecord) metadata.PartitionChangeRecord {
-	p := e.delta.Partition(rec.TopicID, rec.Partition)
-	if p == nil || !e.comparesLogs(p) {
-		rec.ELR = nil
-		return rec
-	}
-	if rec.ELR != nil || len(rec.ISR) == 0 || p.OnLoglet() {
-		return rec
-	}
-	topic, _ := e.delta.TopicByID(rec.TopicID)
-	var elr []int32
-	if !rec.Unclean && len(rec.ISR) < e.minISR(topic.Name, p) {
-		elr = without(p.Candidates(), rec.ISR)
-	}
-	if !slices.Equal(elr, p.ELR) {
-		rec.ELR = &metadata.Eligible{Replicas: elr}
-	}
-	return rec
+// unclean reports whether a new leader may lack committed records. Followers that have those records
+// will discard them. The flag is not recorded while the cluster has nodes that do not support it.
+func (e *elector) unclean(p *metadata.Partition, leader *int32) bool {
+	return leader != nil && *leader != metadata.NoLeader && !slices.Contains(p.ISR, *leader) && e.draft.delta.FeatureLevel() >= metadata.UncleanElectionLevel
 }
 
-// minISR returns the size below which a leader commits nothing. Safety does not depend on it, because the leader's
-// config file may differ: a leader commits nothing while there is an ELR, and asks to clear one that it does not need.
-func (e elector) minISR(topic string, p *metadata.Partition) int {
-	cfg, replicas := e.topicConfig(topic), len(p.Replicas)-len(p.Adding)
-	least := cfg.MinISR()
-	if cfg.Replication() != metadata.InSyncReplicas && replicas%2 == 1 {
-		least = max(least, metadata.Majority(replicas))
+// repair returns the change that a partition needs. Dead replicas leave the ISR unless it would
+// become empty, because only its last members have all records. The leader stays if it can.
+// Otherwise the first live ISR member in preference order leads, if there is one. A replica
+// outside the ISR leads only if the whole ISR is gone and unclean election is allowed.
+func repair(p *metadata.Partition, alive map[int32]bool, unclean func() bool) (rec metadata.PartitionChangeRecord, changed bool) {
+	isr := filter(p.ISR, alive)
+	leader := p.Leader
+	switch {
+	case len(isr) > 0:
+		if !slices.Contains(isr, leader) {
+			leader = p.Replicas[slices.IndexFunc(p.Replicas, func(id int32) bool { return slices.Contains(isr, id) })]
+		}
+	case len(filter(p.Replicas, alive)) > 0 && unclean():
+		leader = filter(p.Replicas, alive)[0]
+		isr = []int32{leader}
+	default:
+		isr, leader = p.ISR, metadata.NoLeader
 	}
-	return min(least, replicas)
+	if leader != p.Leader {
+		rec.Leader = &leader
+	}
+	if !slices.Equal(isr, p.ISR) {
+		rec.ISR = isr
+	}
+	return rec, rec.Leader != nil || rec.ISR != nil
 }

@@ -12,7 +12,7 @@ import (
 
 // ballot is a round with one partition on three brokers, which needs two replicas in sync.
 type ballot struct {
-	*round
+	*trial
 	test *testing.T
 }
 
@@ -29,7 +29,7 @@ func (b ballot) setFenced(fenced bool, ids ...int32) {
 	for _, id := range ids {
 		broker, _ := b.delta.Broker(id)
 		b.must(metadata.BrokerChangeRecord{ID: id, Epoch: broker.Epoch, Fenced: &fenced})
-		b.repairAll()
+		b.repairer.repairAll()
 	}
 }
 
@@ -44,7 +44,7 @@ func (b ballot) want(leader int32, isr, elr []int32) {
 	if b.t.polls.due(b.delta.Snapshot(), b.now) {
 		b.t.repaired = repaired{}
 	}
-	b.repairAll()
+	b.repairer.repairAll()
 	if p := b.partition(); p.Leader != leader || !slices.Equal(p.ISR, isr) || !slices.Equal(p.ELR, elr) {
 		b.test.Fatalf("got leader %d, ISR %v and ELR %v, want %d, %v and %v", p.Leader, p.ISR, p.ELR, leader, isr, elr)
 	}
@@ -56,7 +56,7 @@ func (b ballot) alter(isr ...int32) {
 	for _, id := range isr {
 		req.NewEpochISR = append(req.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: id, BrokerEpoch: int64(id)})
 	}
-	b.alterOne(p.Leader, orders, req)
+	b.isrs.alterOne(p.Leader, orders, req)
 }
 
 func TestEligibleReplicaLeads(t *testing.T) {
@@ -96,10 +96,10 @@ func TestNothingBypassesThePoll(t *testing.T) {
 	b.setFenced(true, 2)
 	b.report(1, 0, election.Truncated)
 	b.report(3, 0, election.None)
-	if b.returnLeaders(1) != 0 || b.electOne("orders", 0, preferredElection, b.alive()) == nil {
+	if b.elector.returnLeaders(1) != 0 || b.elector.electOne("orders", 0, preferredElection, aliveBrokers(b.delta)) == nil {
 		t.Error("the preferred replica was elected")
 	}
-	if err := b.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: []int32{1, 3}}, true); err != nil {
+	if err := b.reassigner.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: []int32{1, 3}}, true); err != nil {
 		t.Fatal(err)
 	}
 	b.want(metadata.NoLeader, []int32{1, 2}, nil) // the move must not remove the only good copy

@@ -3,6 +3,7 @@ package controller
 import (
 	"encoding/binary"
 	"fmt"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -10,35 +11,27 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
+// clusterDecider records the cluster's identity and raises its feature level.
+type clusterDecider struct {
+	draft *draft
+	live  *liveness
+	log   *slog.Logger
+
+	// See the fields of Config with these names.
+	clusterID string
+	founding  string
+	founders  []int32
+	chartered bool
+}
+
 // levelTag is the tagged field of a heartbeat that holds the highest feature level
 // that the broker supports, as two big-endian bytes. The metadata has no room for it
 // at the first level. Brokers that support only that level do not send it.
 const levelTag = 10003
 
-// allowed refuses records that a node of the cluster may not understand.
-func (r *round) allowed(records []metadata.Record) error {
-	level := r.delta.FeatureLevel()
-	for _, rec := range records {
-		if raised, ok := rec.(metadata.FeatureLevelRecord); ok {
-			level = raised.Level
-		}
-		if level >= metadata.LatestFeatureLevel {
-			return nil
-		}
-		needed, err := metadata.NeededFeatureLevel(rec)
-		if err != nil {
-			return err
-		}
-		if needed > level {
-			return protocol.Errorf(protocol.UnsupportedVersion, "the request requires feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", needed, level)
-		}
-	}
-	return nil
-}
-
 // supportedLevel is the highest feature level that a broker supports, or 0 if unknown.
-func (r *round) supportedLevel(b *metadata.Broker) int16 {
-	if reported := r.t.live.level(b.ID); reported > 0 {
+func (d *clusterDecider) supportedLevel(b *metadata.Broker) int16 {
+	if reported := d.live.level(b.ID); reported > 0 {
 		return reported
 	}
 	return b.FeatureLevel
@@ -46,24 +39,24 @@ func (r *round) supportedLevel(b *metadata.Broker) int16 {
 
 // raiseFirstLevel gives a new cluster the highest level that all its nodes support. A cluster
 // counts as new if every founder has registered exactly once: an upgrade restarts them.
-func (r *round) raiseFirstLevel() {
-	if r.delta.FeatureLevel() > metadata.FirstFeatureLevel {
+func (d *clusterDecider) raiseFirstLevel() {
+	if d.draft.delta.FeatureLevel() > metadata.FirstFeatureLevel {
 		return
 	}
-	for _, id := range r.cfg.Founders {
-		if _, ok := r.delta.Broker(id); !ok {
+	for _, id := range d.founders {
+		if _, ok := d.draft.delta.Broker(id); !ok {
 			return
 		}
 	}
 	level, brokers := metadata.LatestFeatureLevel, int64(0)
-	for b := range r.delta.Brokers() {
-		level = min(level, r.supportedLevel(b))
+	for b := range d.draft.delta.Brokers() {
+		level = min(level, d.supportedLevel(b))
 		brokers++
 	}
 	first := metadata.Empty().NextBrokerEpoch
-	if brokers > 0 && level > metadata.FirstFeatureLevel && r.delta.NextBrokerEpoch() == first+brokers {
-		r.t.c.log.Info("feature level of the new cluster", "level", level)
-		r.must(metadata.FeatureLevelRecord{Level: level})
+	if brokers > 0 && level > metadata.FirstFeatureLevel && d.draft.delta.NextBrokerEpoch() == first+brokers {
+		d.log.Info("feature level of the new cluster", "level", level)
+		d.draft.must(metadata.FeatureLevelRecord{Level: level})
 	}
 }
 
@@ -75,7 +68,7 @@ const (
 )
 
 // updateFeatures answers UpdateFeatures (key 57, KIP-584): either all updates are applied or none are.
-func (r *round) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
+func (d *clusterDecider) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	var raise []metadata.Record
 	for n, u := range req.FeatureUpdates {
@@ -86,7 +79,7 @@ func (r *round) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeat
 				kind = safeDowngrade
 			}
 		}
-		reason := r.refuseLevel(u.Feature, u.MaxVersionLevel, kind)
+		reason := d.refuseLevel(u.Feature, u.MaxVersionLevel, kind)
 		if reason == "" && n > 0 {
 			reason = "It is listed twice." // there is only one feature
 		}
@@ -95,17 +88,17 @@ func (r *round) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeat
 				"The update failed for all features since the following feature had an error: Invalid update version %d for feature %s. %s", u.MaxVersionLevel, u.Feature, reason))
 			return resp
 		}
-		if u.MaxVersionLevel > r.delta.FeatureLevel() {
+		if u.MaxVersionLevel > d.draft.delta.FeatureLevel() {
 			raise = append(raise, metadata.FeatureLevelRecord{Level: u.MaxVersionLevel})
 		}
 	}
 	if !req.ValidateOnly && len(raise) > 0 {
-		before := r.delta.FeatureLevel()
-		if err := r.stage(raise...); err != nil {
+		before := d.draft.delta.FeatureLevel()
+		if err := d.draft.stage(raise...); err != nil {
 			resp.ErrorCode, resp.ErrorMessage = result(err)
 			return resp
 		}
-		r.t.c.log.Info("feature level raised", "from", before, "to", r.delta.FeatureLevel())
+		d.log.Info("feature level raised", "from", before, "to", d.draft.delta.FeatureLevel())
 	}
 	if req.Version <= 1 {
 		for _, u := range req.FeatureUpdates {
@@ -119,15 +112,15 @@ func (r *round) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeat
 
 // refuseLevel returns why the feature level cannot change as requested, or "". It uses Kafka's
 // wording where possible.
-func (r *round) refuseLevel(feature string, level int16, kind int8) string {
-	current := r.delta.FeatureLevel()
+func (d *clusterDecider) refuseLevel(feature string, level int16, kind int8) string {
+	current := d.draft.delta.FeatureLevel()
 	switch {
 	case kind < upgrade || kind > unsafeDowngrade:
 		return "The controller does not support the given upgrade type."
 	case feature != metadata.FeatureName:
 		return fmt.Sprintf("Only %s can be set; the cluster's other features follow it.", metadata.FeatureName)
 	case level < metadata.FirstFeatureLevel || level > metadata.LatestFeatureLevel:
-		return fmt.Sprintf("The controller, broker %d, only supports versions %d-%d.", r.cfg.BrokerID, metadata.FirstFeatureLevel, metadata.LatestFeatureLevel)
+		return fmt.Sprintf("The controller, broker %d, only supports versions %d-%d.", d.draft.self, metadata.FirstFeatureLevel, metadata.LatestFeatureLevel)
 	case level < current && kind == upgrade:
 		return "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
 	case level < current && kind == safeDowngrade:
@@ -137,8 +130,8 @@ func (r *round) refuseLevel(feature string, level int16, kind int8) string {
 	case level > current && kind != upgrade:
 		return "Can't downgrade to a newer version."
 	}
-	for b := range r.delta.Brokers() {
-		switch supported := r.supportedLevel(b); {
+	for b := range d.draft.delta.Brokers() {
+		switch supported := d.supportedLevel(b); {
 		case supported == 0 && level > current:
 			return fmt.Sprintf("The versions that broker %d supports are not known yet: start it, or unregister it if it is permanently gone.", b.ID)
 		case supported > 0 && supported < level:
@@ -166,9 +159,9 @@ func registeredLevels(req *kmsg.BrokerRegistrationRequest) (lowest, highest int1
 }
 
 // refuseOldBroker refuses a broker that would not understand the metadata log.
-func (r *round) refuseOldBroker(req *kmsg.BrokerRegistrationRequest) error {
+func refuseOldBroker(d *metadata.Delta, req *kmsg.BrokerRegistrationRequest) error {
 	lowest, highest := registeredLevels(req)
-	switch level := r.delta.FeatureLevel(); {
+	switch level := d.FeatureLevel(); {
 	case highest < level:
 		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, and broker %d supports at most %d: start it with a newer version of quorate", level, req.BrokerID, highest)
 	case lowest > level:

@@ -115,10 +115,10 @@ func TestRecordsNeedTheirLevel(t *testing.T) {
 	}
 }
 
-func registerAs(r *round, id int32, features []kmsg.BrokerRegistrationRequestFeature) *kmsg.BrokerRegistrationResponse {
+func registerAs(r *trial, id int32, features []kmsg.BrokerRegistrationRequestFeature) *kmsg.BrokerRegistrationResponse {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.BrokerID, req.ClusterID, req.IncarnationID, req.Features = id, "test", metadata.UUID{byte(id), 9}, features
-	return r.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
+	return r.brokers.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
 }
 
 // A new cluster gets the highest level that all its nodes support when the last one registers. An
@@ -228,7 +228,7 @@ func TestUpdateFeatures(t *testing.T) {
 				u.Feature = tt.feature
 			}
 			req.FeatureUpdates = append(req.FeatureUpdates, u)
-			resp := r.updateFeatures(req)
+			resp := r.cluster.updateFeatures(req)
 			message := ""
 			if resp.ErrorMessage != nil {
 				message = *resp.ErrorMessage
@@ -268,7 +268,7 @@ func TestHeartbeatsReportTheLevel(t *testing.T) {
 
 func TestUpgradeTrustsTheRegistrationOfASilentBroker(t *testing.T) {
 	r := testRound(image(t, metadata.FeatureLevelRecord{Level: latest - 1}, metadata.RegisterBrokerRecord{ID: 2, Epoch: 1, FeatureLevel: latest}))
-	if reason := r.refuseLevel(metadata.FeatureName, latest, upgrade); reason != "" {
+	if reason := r.cluster.refuseLevel(metadata.FeatureName, latest, upgrade); reason != "" {
 		t.Errorf("the upgrade was refused: %s", reason)
 	}
 }
@@ -276,7 +276,7 @@ func TestUpgradeTrustsTheRegistrationOfASilentBroker(t *testing.T) {
 func TestFeatureMayBeNamedOnlyOnce(t *testing.T) {
 	r := testRound(metadata.Empty())
 	u := kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: metadata.FeatureName, MaxVersionLevel: latest}
-	resp := r.updateFeatures(&kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{u, u}})
+	resp := r.cluster.updateFeatures(&kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{u, u}})
 	wantCode(t, "update", code(resp.ErrorCode), protocol.InvalidUpdateVersion)
 	wantRecords(t, r)
 }

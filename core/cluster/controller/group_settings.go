@@ -10,16 +10,16 @@ import (
 
 // checkGroupSettings refuses values outside the bounds of this broker, and a session that would expire between two
 // heartbeats.
-func (r *round) checkGroupSettings(resource metadata.ConfigResource, records []metadata.Record) error {
+func (d *settingsDecider) checkGroupSettings(resource metadata.ConfigResource, records []metadata.Record) error {
 	if resource.Type != metadata.GroupResource || len(records) == 0 {
 		return nil
 	}
-	if level := r.delta.FeatureLevel(); level < metadata.ShareGroupsLevel {
+	if level := d.draft.delta.FeatureLevel(); level < metadata.ShareGroupsLevel {
 		return protocol.Errorf(protocol.InvalidConfig, "settings of groups require feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", metadata.ShareGroupsLevel, level)
 	}
 	own := map[string]string{}
-	maps.Copy(own, r.delta.Config(resource))
-	config := metadata.NewGroupConfig(own, r.delta.BrokerConfig(r.cfg.BrokerID, r.cfg.Static))
+	maps.Copy(own, d.draft.delta.Config(resource))
+	config := metadata.NewGroupConfig(own, d.draft.brokerConfig())
 	for _, rec := range records {
 		c, _ := rec.(metadata.ConfigRecord)
 		if c.Value == nil {

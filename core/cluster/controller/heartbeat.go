@@ -37,16 +37,16 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 // A fenced broker is unfenced once it has applied its own registration and does not ask to stay
 // fenced. A broker that wants to shut down loses its leaderships and its place in ISRs first; once
 // it has none left, it is fenced and may stop.
-func (r *round) heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse {
+func (d *brokerDecider) heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse {
 	resp := kmsg.NewPtrBrokerHeartbeatResponse()
-	b, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
+	b, err := brokerAtEpoch(d.draft.delta, req.BrokerID, req.BrokerEpoch)
 	if err == nil {
-		r.t.live.hear(b.ID, r.now)
-		resp.IsCaughtUp = req.CurrentMetadataOffset >= 0 && uint64(req.CurrentMetadataOffset) >= r.t.caughtUpAt(b.ID)
-		err = r.commitState(b, req, resp.IsCaughtUp)
+		d.live.hear(b.ID, d.draft.now)
+		resp.IsCaughtUp = req.CurrentMetadataOffset >= 0 && uint64(req.CurrentMetadataOffset) >= d.caughtUpAt(b.ID)
+		err = d.commitState(b, req, resp.IsCaughtUp)
 	}
 	resp.ErrorCode, _ = result(err)
-	if b, ok := r.delta.Broker(req.BrokerID); ok {
+	if b, ok := d.draft.delta.Broker(req.BrokerID); ok {
 		resp.IsFenced = b.Fenced
 		resp.ShouldShutdown = err == nil && req.WantShutdown && b.Fenced
 	}
@@ -54,7 +54,7 @@ func (r *round) heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbea
 }
 
 // commitState moves the broker to the state that its heartbeat calls for.
-func (r *round) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, caughtUp bool) error {
+func (d *brokerDecider) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, caughtUp bool) error {
 	change := metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch}
 	switch {
 	case req.WantShutdown && !b.InControlledShutdown:
@@ -63,31 +63,41 @@ func (r *round) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest
 		change.Fenced = new(true)
 	case b.Fenced && !b.InControlledShutdown && caughtUp && !req.WantFence:
 		change.Fenced = new(false)
-		r.t.c.log.Info("broker unfenced", "broker", b.ID, "epoch", b.Epoch)
+		d.log.Info("broker unfenced", "broker", b.ID, "epoch", b.Epoch)
 	}
-	directory, unrecorded := newDirectory(r.delta.FeatureLevel(), b, req)
+	directory, unrecorded := newDirectory(d.draft.delta.FeatureLevel(), b, req)
 	if unrecorded {
 		change.Directory = directory
 	}
 	if unrecorded || change.Fenced != nil || change.InControlledShutdown != nil {
-		if err := r.stage(change); err != nil {
+		if err := d.draft.stage(change); err != nil {
 			return err
 		}
 	}
 	if !req.WantShutdown || b.Fenced {
 		return nil
 	}
-	r.repairAll()
-	r.t.c.log.Info("broker shutting down", "broker", b.ID, "epoch", b.Epoch)
-	return r.stage(metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Fenced: new(true)})
+	d.repairer.repairAll()
+	d.log.Info("broker shutting down", "broker", b.ID, "epoch", b.Epoch)
+	return d.draft.stage(metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Fenced: new(true)})
 }
 
 // caughtUpAt is the index that a broker must have applied to be unfenced: the index of its
 // registration or, if an earlier controller registered it, the later index at which this term
 // began.
-func (t *term) caughtUpAt(id int32) uint64 {
-	if index, ok := t.registered[id]; ok {
+func (d *brokerDecider) caughtUpAt(id int32) uint64 {
+	if index, ok := d.registered[id]; ok {
 		return index
 	}
-	return t.readyIndex
+	return d.readyIndex
+}
+
+// fenceExpired fences the brokers whose sessions have expired.
+func (d *brokerDecider) fenceExpired() {
+	for b := range d.draft.delta.Brokers() {
+		if !b.Fenced && d.live.expired(b.ID, d.draft.now) {
+			d.log.Info("broker fenced", "broker", b.ID, "epoch", b.Epoch, "silent", d.live.silence(b.ID, d.draft.now))
+			d.draft.must(metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Fenced: new(true)})
+		}
+	}
 }

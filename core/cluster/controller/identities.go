@@ -51,18 +51,15 @@ func refuseClaim(b *metadata.Broker, rec metadata.RegisterBrokerRecord) error {
 	return nil
 }
 
-// clusterRecords returns what the metadata lacks of the cluster's name and founding.
-func clusterRecords(d *metadata.Delta, cfg Config) (records []metadata.Record) {
-	level := d.FeatureLevel()
-	if d.ClusterID() == "" {
-		records = append(records, metadata.ClusterRecord{ID: cfg.ClusterID})
-		if cfg.Chartered {
-			level = metadata.LatestFeatureLevel
-			records = append(records, metadata.FeatureLevelRecord{Level: level})
+// recordIdentity adds what the metadata lacks of the cluster's name and founding.
+func (d *clusterDecider) recordIdentity() {
+	if d.draft.delta.ClusterID() == "" {
+		d.draft.must(metadata.ClusterRecord{ID: d.clusterID})
+		if d.chartered {
+			d.draft.must(metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})
 		}
 	}
-	if level >= metadata.DiskSafetyLevel && d.Founding() == "" && cfg.Founding != "" {
-		records = append(records, metadata.ClusterRecord{ID: cfg.ClusterID, Founding: cfg.Founding})
+	if d.draft.delta.FeatureLevel() >= metadata.DiskSafetyLevel && d.draft.delta.Founding() == "" && d.founding != "" {
+		d.draft.must(metadata.ClusterRecord{ID: d.clusterID, Founding: d.founding})
 	}
-	return records
 }

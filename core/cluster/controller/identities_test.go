@@ -12,7 +12,7 @@ import (
 func TestOnlyOneDirectoryClaimsASeat(t *testing.T) {
 	r := testRound(image(t, append(brokerRecords(2), metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel}, fence(2))...))
 	claim := func(broker int32, directory byte) protocol.ErrorCode {
-		return code(r.registerBroker(SeatClaim("test", broker, metadata.UUID{directory})).resp.(*kmsg.BrokerRegistrationResponse).ErrorCode)
+		return code(r.brokers.registerBroker(SeatClaim("test", broker, metadata.UUID{directory})).resp.(*kmsg.BrokerRegistrationResponse).ErrorCode)
 	}
 	wantCode(t, "the first claim", claim(3, 7), protocol.None)
 	wantCode(t, "its repetition", claim(3, 7), protocol.None)
@@ -27,7 +27,7 @@ func TestIdentitiesWaitForTheirLevel(t *testing.T) {
 		req := kmsg.NewPtrBrokerHeartbeatRequest()
 		req.BrokerID, req.BrokerEpoch = 1, b.Epoch
 		setDirectory(&req.UnknownTags, metadata.UUID{7})
-		wantCode(t, "the heartbeat", code(r.heartbeat(req).ErrorCode), protocol.None)
+		wantCode(t, "the heartbeat", code(r.brokers.heartbeat(req).ErrorCode), protocol.None)
 		r.reconcile()
 		b, _ = r.delta.Broker(1)
 		if want := level == metadata.DiskSafetyLevel; b.SameDirectory(metadata.UUID{7}) != want || (r.delta.Founding() == "f-1") != want {

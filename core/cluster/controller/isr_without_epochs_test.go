@@ -20,7 +20,7 @@ func TestISRWithoutBrokerEpochsOnlyShrinks(t *testing.T) {
 		{[]int32{2, 3}, []int32{2, 3}, protocol.None},
 		{[]int32{1, 2}, []int32{2, 3, 4}, protocol.IneligibleReplica},
 	} {
-		got := testRound(img).alterOne(2, orders, kmsg.AlterPartitionRequestTopicPartition{NewISR: tt.isr})
+		got := testRound(img).isrs.alterOne(2, orders, kmsg.AlterPartitionRequestTopicPartition{NewISR: tt.isr})
 		if code := protocol.ErrorCode(got.ErrorCode); code != tt.want || !slices.Equal(got.ISR, tt.wantISR) {
 			t.Errorf("ISR %v: got %v, %v; want %v, %v", tt.isr, code, got.ISR, tt.want, tt.wantISR)
 		}

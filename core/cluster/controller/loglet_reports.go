@@ -67,27 +67,27 @@ func (r Reporter) tryReport(ctx context.Context, report logletstate.Report) (ind
 }
 
 // takeReport acts on whatever parts of a report still apply.
-func (r *round) takeReport(report *logletstate.Report) error {
-	if level := r.delta.FeatureLevel(); level < metadata.LogletsLevel {
+func (d *logletDecider) takeReport(report *logletstate.Report) error {
+	if level := d.draft.delta.FeatureLevel(); level < metadata.LogletsLevel {
 		return protocol.Errorf(protocol.UnsupportedVersion, "loglets need feature level %d, and the cluster is at %d", metadata.LogletsLevel, level)
 	}
-	b, err := brokerAtEpoch(r.delta, report.Broker, report.BrokerEpoch)
+	b, err := brokerAtEpoch(d.draft.delta, report.Broker, report.BrokerEpoch)
 	if err != nil {
 		return err
 	}
 	if report.Offers != nil && !slices.Equal(*report.Offers, b.Offers) {
-		if err := r.stage(metadata.OffersRecord{Broker: b.ID, Offers: *report.Offers}); err != nil {
+		if err := d.draft.stage(metadata.OffersRecord{Broker: b.ID, Offers: *report.Offers}); err != nil {
 			return err
 		}
 	}
 	for _, j := range report.Joins {
-		r.join(b.ID, j)
+		d.join(b.ID, j)
 	}
 	if s := report.Standing; s != nil {
-		if l, ok := r.delta.Loglet(s.Loglet); ok && r.hasDisk(l, b.ID) {
-			r.takeStanding(b.ID, l, s)
+		if l, ok := d.draft.delta.Loglet(s.Loglet); ok && d.draft.delta.HasDisk(l, b.ID) {
+			d.takeStanding(b.ID, l, s)
 		} else if ok {
-			r.noteOrphan(b.ID, l, s)
+			d.noteOrphan(b.ID, l, s)
 		}
 	}
 	return nil
@@ -95,19 +95,19 @@ func (r *round) takeReport(report *logletstate.Report) error {
 
 // join hands a partition to its loglet. The leader holds appends until the partition epoch changes, so a refusal
 // changes it too. That also voids any copy of the request that is still on its way.
-func (r *round) join(broker int32, j logletstate.Join) {
-	p := r.delta.Partition(j.Topic, j.Partition)
+func (d *logletDecider) join(broker int32, j logletstate.Join) {
+	p := d.draft.delta.Partition(j.Topic, j.Partition)
 	if p == nil || p.PartitionEpoch != j.PartitionEpoch || p.Leader != broker || p.Slot == nil || p.OnLoglet() {
 		return
 	}
 	rec := metadata.PartitionChangeRecord{TopicID: j.Topic, Partition: j.Partition}
-	if l, _ := r.delta.Loglet(p.Slot.Loglet); l.Ready() && l.Matches(l.Backend, p.Replicas) && len(p.ISR) == len(p.Replicas) && j.End >= 0 {
+	if l, _ := d.draft.delta.Loglet(p.Slot.Loglet); l.Ready() && l.Matches(l.Backend, p.Replicas) && len(p.ISR) == len(p.Replicas) && j.End >= 0 {
 		rec.Slot = &metadata.Slot{Loglet: l.ID, Stage: metadata.Carried, Number: l.Slots + 1, Offset: j.End}
 	}
-	r.must(rec)
+	d.draft.must(rec)
 }
 
-func (r *round) takeStanding(broker int32, l *metadata.Loglet, s *logletstate.Standing) {
+func (d *logletDecider) takeStanding(broker int32, l *metadata.Loglet, s *logletstate.Standing) {
 	next := *l
 	switch {
 	case s.Terms < l.Terms:
@@ -119,31 +119,31 @@ func (r *round) takeStanding(broker int32, l *metadata.Loglet, s *logletstate.St
 	case l.Leader == broker || s.Terms > l.Terms:
 		next.Terms, next.Leader = s.Terms, metadata.NoLeader
 	}
-	r.changeLoglet(l, next, r.alive())
-	l, _ = r.delta.Loglet(l.ID)
+	d.changeLoglet(l, next, aliveBrokers(d.draft.delta))
+	l, _ = d.draft.delta.Loglet(l.ID)
 	if !s.Leads || len(s.Copies) > 0 {
-		r.noteOrphan(broker, l, s)
+		d.noteOrphan(broker, l, s)
 	}
 	restarted := func(id int32) bool {
 		epoch, known := s.Epochs[id]
-		b, registered := r.delta.Broker(id)
+		b, registered := d.draft.delta.Broker(id)
 		return known && registered && b.Epoch != epoch
 	}
 	for _, sealed := range s.Sealed {
 		if !slices.ContainsFunc(sealed.Holders, restarted) { // otherwise the leader counts again
-			r.release(l, sealed)
+			d.release(l, sealed)
 		}
 	}
 }
 
 // release returns a sealed partition to in-sync replicas: those that have all of it. The loglet's terms are recorded
 // up to the seal, so the next leader epoch is above every one that the loglet has used.
-func (r *round) release(l *metadata.Loglet, s logletstate.Sealed) {
-	p := r.delta.Partition(s.Topic, s.Partition)
+func (d *logletDecider) release(l *metadata.Loglet, s logletstate.Sealed) {
+	p := d.draft.delta.Partition(s.Topic, s.Partition)
 	if p == nil || !p.OnLoglet() || p.Slot.Loglet != l.ID || p.Slot.Number != s.Slot {
 		return
 	}
-	isr := slices.DeleteFunc(l.Brokers(), func(id int32) bool { return !slices.Contains(s.Holders, id) || !r.hasDisk(l, id) })
+	isr := slices.DeleteFunc(l.Brokers(), func(id int32) bool { return !slices.Contains(s.Holders, id) || !d.draft.delta.HasDisk(l, id) })
 	if len(isr) == 0 {
 		return
 	}
@@ -151,8 +151,8 @@ func (r *round) release(l *metadata.Loglet, s logletstate.Sealed) {
 	if l.Returning || p.Replicas[0] != l.Members[0].BrokerID { // an election of the preferred leader may be waiting
 		candidates = p.Replicas
 	}
-	leader := r.nextLeader(candidates, isr)
-	r.must(metadata.PartitionChangeRecord{
+	leader := nextLeader(d.draft.delta, candidates, isr)
+	d.draft.must(metadata.PartitionChangeRecord{
 		TopicID: s.Topic, Partition: s.Partition, Slot: &metadata.Slot{}, ISR: isr, Leader: &leader, MinLeaderEpoch: p.LeaderEpoch + 1,
 	})
 }

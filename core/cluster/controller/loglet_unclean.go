@@ -53,47 +53,47 @@ func mostComplete(survivors []orphan, p *metadata.Partition) int32 {
 
 // noteOrphan remembers a member without a leader. Once the loglet counts as abandoned, it holds the unclean elections
 // that topics allow. If every member has lost its seat and has reported, there is nothing left to wait for.
-func (r *round) noteOrphan(broker int32, l *metadata.Loglet, s *logletstate.Standing) {
-	if r.t.orphans[l.ID] == nil {
-		r.t.orphans[l.ID] = map[int32]orphan{}
+func (d *logletDecider) noteOrphan(broker int32, l *metadata.Loglet, s *logletstate.Standing) {
+	if d.orphans[l.ID] == nil {
+		d.orphans[l.ID] = map[int32]orphan{}
 	}
-	b, _ := r.delta.Broker(broker)
-	r.t.orphans[l.ID][broker] = orphan{s, broker, b.Epoch, r.now}
-	survivors, err := r.survivors(l)
-	seated := func(o orphan) bool { return r.hasDisk(l, o.broker) && !o.rolledBack() }
+	b, _ := d.draft.delta.Broker(broker)
+	d.orphans[l.ID][broker] = orphan{s, broker, b.Epoch, d.draft.now}
+	survivors, err := d.survivors(l)
+	seated := func(o orphan) bool { return d.draft.delta.HasDisk(l, o.broker) && !o.rolledBack() }
 	vacant := len(survivors) == len(l.Members) && !slices.ContainsFunc(survivors, seated)
 	if !s.Abandoned && !vacant || err != nil {
 		return
 	}
 	carried := func(p *metadata.Partition) bool { return p.OnLoglet() && p.Slot.Loglet == l.ID }
-	for topic := range r.delta.Snapshot().Topics() {
-		if !slices.ContainsFunc(topic.Partitions, carried) || !vacant && !r.topicConfig(topic.Name).UncleanLeaderElection() {
+	for topic := range d.draft.delta.Snapshot().Topics() {
+		if !slices.ContainsFunc(topic.Partitions, carried) || !vacant && !d.draft.topicConfig(topic.Name).UncleanLeaderElection() {
 			continue
 		}
 		for n, p := range topic.Partitions {
 			if carried(p) {
-				r.must(r.abandon(topic, int32(n), mostComplete(survivors, p)))
+				d.draft.must(d.abandon(topic, int32(n), mostComplete(survivors, p)))
 			}
 		}
 	}
 }
 
 // vacant reports whether every member's broker has a new replica id.
-func (r *round) vacant(l *metadata.Loglet) bool {
-	return !slices.ContainsFunc(l.Brokers(), func(id int32) bool { return r.hasDisk(l, id) })
+func (d *logletDecider) vacant(l *metadata.Loglet) bool {
+	return !slices.ContainsFunc(l.Brokers(), func(id int32) bool { return d.draft.delta.HasDisk(l, id) })
 }
 
 // survivors returns the live members of a loglet without a leader. All must have said that they know of none; otherwise
 // this is only an election. Brokers that have lost their seats compete too, but not in place of a member that is down.
-func (r *round) survivors(l *metadata.Loglet) (live []orphan, _ error) {
+func (d *logletDecider) survivors(l *metadata.Loglet) (live []orphan, _ error) {
 	var former []orphan
 	for _, id := range l.Brokers() {
-		o, ok := r.t.orphans[l.ID][id]
-		b, registered := r.delta.Broker(id)
-		fresh := ok && l.Leader == metadata.NoLeader && r.now.Sub(o.at) <= orphanTrusted && registered && b.Epoch == o.epoch
+		o, ok := d.orphans[l.ID][id]
+		b, registered := d.draft.delta.Broker(id)
+		fresh := ok && l.Leader == metadata.NoLeader && d.draft.now.Sub(o.at) <= orphanTrusted && registered && b.Epoch == o.epoch
 		switch {
-		case !up(r.delta, id):
-		case !r.hasDisk(l, id):
+		case !up(d.draft.delta, id):
+		case !d.draft.delta.HasDisk(l, id):
 			if fresh {
 				former = append(former, o)
 			}
@@ -105,7 +105,7 @@ func (r *round) survivors(l *metadata.Loglet) (live []orphan, _ error) {
 			live = append(live, o)
 		}
 	}
-	if len(live) > 0 || r.vacant(l) {
+	if len(live) > 0 || d.vacant(l) {
 		live = append(live, former...)
 	}
 	if len(live) == 0 {
@@ -116,9 +116,9 @@ func (r *round) survivors(l *metadata.Loglet) (live []orphan, _ error) {
 
 // abandon returns the record that takes a partition off its loglet without a seal. Members that the controller cannot
 // hear may have used further leader epochs, so it skips all of those.
-func (r *round) abandon(topic *metadata.Topic, partition, leader int32) metadata.PartitionChangeRecord {
+func (d *logletDecider) abandon(topic *metadata.Topic, partition, leader int32) metadata.PartitionChangeRecord {
 	p := topic.Partitions[partition]
-	r.t.c.log.Warn("unclean leader election ends a loglet; acknowledged records that the new leader lacks are lost",
+	d.log.Warn("unclean leader election ends a loglet; acknowledged records that the new leader lacks are lost",
 		"topic", topic.Name, "partition", partition, "loglet", uint64(p.Slot.Loglet), "leader", leader)
 	return metadata.PartitionChangeRecord{
 		TopicID: topic.ID, Partition: partition, Slot: &metadata.Slot{}, ISR: []int32{leader}, Leader: &leader,
@@ -127,24 +127,24 @@ func (r *round) abandon(topic *metadata.Topic, partition, leader int32) metadata
 }
 
 // electOnLoglet is electOne for a partition whose loglet decides who leads.
-func (r *round) electOnLoglet(topic *metadata.Topic, partition int32, kind int8) error {
+func (d *logletDecider) electOnLoglet(topic *metadata.Topic, partition int32, kind int8) error {
 	p := topic.Partitions[partition]
-	l, _ := r.delta.Loglet(p.Slot.Loglet)
+	l, _ := d.draft.delta.Loglet(p.Slot.Loglet)
 	switch {
 	case kind == preferredElection && p.Leader == p.Replicas[0], kind == uncleanElection && p.Leader != metadata.NoLeader:
 		return errNoElection()
 	case kind == preferredElection:
-		if p.Replicas[0] != l.Members[0].BrokerID && r.preferredIsReady(p) {
+		if p.Replicas[0] != l.Members[0].BrokerID && preferredIsReady(d.draft.delta, p) {
 			return nil // the partition is leaving, and release makes it the leader
 		}
-		if p.Replicas[0] != l.Members[0].BrokerID || !r.returnLoglet(l) {
+		if p.Replicas[0] != l.Members[0].BrokerID || !d.returnLoglet(l) {
 			return errPreferredUnavailable(topic.Name, partition, p)
 		}
 		return nil
 	}
-	survivors, err := r.survivors(l)
+	survivors, err := d.survivors(l)
 	if err != nil {
 		return err
 	}
-	return r.stage(r.abandon(topic, partition, mostComplete(survivors, p)))
+	return d.draft.stage(d.abandon(topic, partition, mostComplete(survivors, p)))
 }

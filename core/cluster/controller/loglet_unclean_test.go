@@ -26,7 +26,9 @@ func (s steering) restart(id int32, replica uint64) {
 
 func TestUncleanElectionComparesThePartitionsOwnCopies(t *testing.T) {
 	s := carriedSteering(t)
-	elect := func() protocol.ErrorCode { return protocol.CodeOf(s.electOne("orders", 0, uncleanElection, s.alive())) }
+	elect := func() protocol.ErrorCode {
+		return protocol.CodeOf(s.elector.electOne("orders", 0, uncleanElection, aliveBrokers(s.delta)))
+	}
 	s.commit(fence(1))
 	s.stand(2, orphanWith(election.None, 50, 900))
 	unread := orphanWith(election.Crashed, 42, 0)

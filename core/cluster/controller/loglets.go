@@ -2,29 +2,37 @@ package controller
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
+// logletDecider creates and ends loglets, records what their members report, and moves partitions on and off them.
+type logletDecider struct {
+	draft   *draft
+	orphans orphans
+	log     *slog.Logger
+}
+
 // repairLoglets brings the loglets in line with the brokers. It drops leaders and members that are down, but elects
 // no leader: the members do that.
-func (r *round) repairLoglets(alive map[int32]bool) {
-	for l := range r.delta.Loglets() {
+func (d *logletDecider) repairLoglets(alive map[int32]bool) {
+	for l := range d.draft.delta.Loglets() {
 		next := *l
 		if next.Ending == "" {
-			next.Ending = r.outdated(l)
+			next.Ending = d.outdated(l)
 		}
-		r.changeLoglet(l, next, alive)
+		d.changeLoglet(l, next, alive)
 	}
 }
 
 // outdated returns why a member can no longer take part in a loglet, or "".
-func (r *round) outdated(l *metadata.Loglet) string {
+func (d *logletDecider) outdated(l *metadata.Loglet) string {
 	for _, m := range l.Members {
-		switch offer, offered := r.delta.Offer(m.BrokerID, l.Backend); {
-		case !r.hasDisk(l, m.BrokerID):
+		switch offer, offered := d.draft.delta.Offer(m.BrokerID, l.Backend); {
+		case !d.draft.delta.HasDisk(l, m.BrokerID):
 			return fmt.Sprintf("broker %d has lost its disk", m.BrokerID)
 		case !offered || offer.Unable != "":
 			return fmt.Sprintf("broker %d no longer has the backend %s", m.BrokerID, l.Backend)
@@ -35,14 +43,11 @@ func (r *round) outdated(l *metadata.Loglet) string {
 	return ""
 }
 
-// hasDisk reports whether a broker is a member of a loglet, and still has the disk with which it became one.
-func (r *round) hasDisk(l *metadata.Loglet, id int32) bool {
-	return r.delta.HasDisk(l, id)
-}
-
 // changeLoglet commits next in place of l, less the members that are down. As in an ISR, the last members in sync stay.
-func (r *round) changeLoglet(l *metadata.Loglet, next metadata.Loglet, alive map[int32]bool) {
-	inSync := slices.DeleteFunc(l.Brokers(), func(id int32) bool { return !slices.Contains(next.InSync, id) || !alive[id] || !r.hasDisk(l, id) })
+func (d *logletDecider) changeLoglet(l *metadata.Loglet, next metadata.Loglet, alive map[int32]bool) {
+	inSync := slices.DeleteFunc(l.Brokers(), func(id int32) bool {
+		return !slices.Contains(next.InSync, id) || !alive[id] || !d.draft.delta.HasDisk(l, id)
+	})
 	if !slices.Contains(inSync, next.Leader) {
 		next.Leader = metadata.NoLeader
 	}
@@ -58,17 +63,17 @@ func (r *round) changeLoglet(l *metadata.Loglet, next metadata.Loglet, alive map
 		return
 	}
 	if next.Ending != l.Ending {
-		r.t.c.log.Warn("loglet is ending; its partitions return to in-sync replicas", "loglet", uint64(l.ID), "backend", l.Backend, "partitions", l.Partitions, "reason", next.Ending)
+		d.log.Warn("loglet is ending; its partitions return to in-sync replicas", "loglet", uint64(l.ID), "backend", l.Backend, "partitions", l.Partitions, "reason", next.Ending)
 	}
-	r.must(metadata.LogletRecord{Loglet: next})
+	d.draft.must(metadata.LogletRecord{Loglet: next})
 }
 
 // removeEmptyLoglets reports whether there were any.
-func (r *round) removeEmptyLoglets() (removed bool) {
-	for l := range r.delta.Loglets() {
+func (d *logletDecider) removeEmptyLoglets() (removed bool) {
+	for l := range d.draft.delta.Loglets() {
 		if l.Partitions == 0 {
-			r.must(metadata.RemoveLogletRecord{ID: l.ID})
-			delete(r.t.orphans, l.ID)
+			d.draft.must(metadata.RemoveLogletRecord{ID: l.ID})
+			delete(d.orphans, l.ID)
 			removed = true
 		}
 	}
@@ -77,24 +82,24 @@ func (r *round) removeEmptyLoglets() (removed bool) {
 
 // steer takes the next step for each partition of a topic that is not where quorate.replication wants it. The other
 // steps wait for reports: see join and release.
-func (r *round) steer(topic *metadata.Topic) {
-	if r.delta.FeatureLevel() < metadata.LogletsLevel {
+func (d *logletDecider) steer(topic *metadata.Topic) {
+	if d.draft.delta.FeatureLevel() < metadata.LogletsLevel {
 		return
 	}
-	config := r.topicConfig(topic.Name)
+	config := d.draft.topicConfig(topic.Name)
 	backend, minISR := config.Replication(), config.MinISR()
 	for n, p := range topic.Partitions {
 		fits := backend != metadata.InSyncReplicas && p.WhyUnfit(minISR) == ""
-		if slot, changed := r.nextSlot(p, backend, fits); changed {
-			r.must(metadata.PartitionChangeRecord{TopicID: topic.ID, Partition: int32(n), Slot: &slot})
+		if slot, changed := d.nextSlot(p, backend, fits); changed {
+			d.draft.must(metadata.PartitionChangeRecord{TopicID: topic.ID, Partition: int32(n), Slot: &slot})
 		}
 	}
 }
 
 // nextSlot returns the slot that a partition should have. fits reports whether it belongs on the backend at all.
-func (r *round) nextSlot(p *metadata.Partition, backend string, fits bool) (slot metadata.Slot, changed bool) {
+func (d *logletDecider) nextSlot(p *metadata.Partition, backend string, fits bool) (slot metadata.Slot, changed bool) {
 	suits := func(id consensus.GroupID) bool {
-		l, _ := r.delta.Loglet(id)
+		l, _ := d.draft.delta.Loglet(id)
 		return fits && l.Ending == "" && l.Matches(backend, p.Replicas)
 	}
 	switch {
@@ -102,12 +107,12 @@ func (r *round) nextSlot(p *metadata.Partition, backend string, fits bool) (slot
 		slot = *p.Slot
 		slot.Stage = metadata.Leaving
 		return slot, p.Slot.Stage == metadata.Carried && !suits(slot.Loglet)
-	case !fits || r.delta.WhyNotJoin(backend, p) != "":
+	case !fits || d.draft.delta.WhyNotJoin(backend, p) != "":
 		return slot, p.Slot != nil
 	case p.Slot != nil && suits(p.Slot.Loglet):
 		return slot, false
 	}
-	id, ok := r.logletFor(backend, p.Replicas)
+	id, ok := d.logletFor(backend, p.Replicas)
 	if !ok {
 		return slot, p.Slot != nil
 	}
@@ -115,22 +120,22 @@ func (r *round) nextSlot(p *metadata.Partition, backend string, fits bool) (slot
 }
 
 // logletFor returns the loglet for partitions with these replicas, and creates it if the brokers have room.
-func (r *round) logletFor(backend string, replicas []int32) (id consensus.GroupID, ok bool) {
-	if l, ok := r.delta.OpenLoglet(backend, replicas); ok {
-		r.returnLoglet(l) // joining must not take a partition away from its preferred leader
+func (d *logletDecider) logletFor(backend string, replicas []int32) (id consensus.GroupID, ok bool) {
+	if l, ok := d.draft.delta.OpenLoglet(backend, replicas); ok {
+		d.returnLoglet(l) // joining must not take a partition away from its preferred leader
 		return l.ID, true
 	}
-	if r.delta.GroupLimit(backend, replicas) != "" {
+	if d.draft.delta.GroupLimit(backend, replicas) != "" {
 		return 0, false
 	}
-	l := metadata.Loglet{ID: r.delta.NextLoglet(), Backend: backend, Leader: metadata.NoLeader, Returning: true}
+	l := metadata.Loglet{ID: d.draft.delta.NextLoglet(), Backend: backend, Leader: metadata.NoLeader, Returning: true}
 	for _, id := range append(replicas[:1:1], slices.Sorted(slices.Values(replicas[1:]))...) {
-		b, _ := r.delta.Broker(id)
-		offer, _ := r.delta.Offer(id, backend)
+		b, _ := d.draft.delta.Broker(id)
+		offer, _ := d.draft.delta.Offer(id, backend)
 		l.Members = append(l.Members, consensus.Member{ReplicaID: b.Replica, BrokerID: id, Address: offer.Address, Role: consensus.Voter})
 	}
-	r.must(metadata.LogletRecord{Loglet: l})
-	r.t.c.log.Info("loglet created", "loglet", uint64(l.ID), "backend", backend, "brokers", l.Brokers())
+	d.draft.must(metadata.LogletRecord{Loglet: l})
+	d.log.Info("loglet created", "loglet", uint64(l.ID), "backend", backend, "brokers", l.Brokers())
 	return l.ID, true
 }
 
@@ -150,15 +155,15 @@ func sameLogletInputs(last, img *metadata.Image) bool {
 }
 
 // returnLoglet asks a loglet's leader to hand over to the preferred leader. It reports false if that cannot lead now.
-func (r *round) returnLoglet(l *metadata.Loglet) bool {
+func (d *logletDecider) returnLoglet(l *metadata.Loglet) bool {
 	preferred := l.Members[0].BrokerID
-	if l.Leader == metadata.NoLeader || !slices.Contains(l.InSync, preferred) || !up(r.delta, preferred) {
+	if l.Leader == metadata.NoLeader || !slices.Contains(l.InSync, preferred) || !up(d.draft.delta, preferred) {
 		return false
 	}
 	if l.Leader != preferred && !l.Returning {
 		next := *l
 		next.Returning = true
-		r.must(metadata.LogletRecord{Loglet: next})
+		d.draft.must(metadata.LogletRecord{Loglet: next})
 	}
 	return true
 }

@@ -16,7 +16,7 @@ import (
 
 // steering is a controller with four brokers that offer the backends a and b. The topic orders asks for a.
 type steering struct {
-	*round
+	*trial
 	test *testing.T
 }
 
@@ -29,7 +29,6 @@ func newSteering(t *testing.T, partitions ...metadata.PartitionRecord) steering 
 		partitions = append(partitions, on(1, []int32{1, 3, 2}, 1, 3, 2))
 	}
 	s := steering{testRound(image(t, append(records, topicRecords("orders", orders, partitions...)...)...)), t}
-	s.t.orphans = orphans{}
 	s.set("quorate.replication", "a")
 	return s
 }
@@ -46,7 +45,7 @@ func (s steering) commit(records ...metadata.Record) {
 	if err := s.stage(records...); err != nil {
 		s.test.Fatal(err)
 	}
-	for steps := -1; steps != len(s.steps); s.repairAll() {
+	for steps := -1; steps != len(s.steps); s.repairer.repairAll() {
 		steps = len(s.steps)
 	}
 	if s.broken != nil {
@@ -62,7 +61,7 @@ func (s steering) report(broker int32, report logletstate.Report) {
 	s.test.Helper()
 	b, _ := s.delta.Broker(broker)
 	report.Broker, report.BrokerEpoch = broker, b.Epoch
-	if err := s.takeReport(&report); err != nil {
+	if err := s.loglets.takeReport(&report); err != nil {
 		s.test.Fatal(err)
 	}
 	s.commit()
@@ -183,14 +182,14 @@ func TestReassignmentKeepsAMajority(t *testing.T) {
 	s.commit(metadata.PartitionChangeRecord{TopicID: orders, Reassignment: &metadata.Reassignment{Removing: []int32{4}}})
 	s.want("isr", "being reassigned", "leader 1, epoch 0, ISR [1 4]")
 	s.commit(metadata.PartitionChangeRecord{TopicID: orders, Reassignment: &metadata.Reassignment{Adding: []int32{4}, Removing: []int32{1}}, ISR: []int32{4, 2}, Leader: new(int32(4))}, fence(4), fence(2))
-	wantCode(t, "cancellation", protocol.CodeOf(s.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{}, true)), protocol.InvalidReplicaAssignment)
+	wantCode(t, "cancellation", protocol.CodeOf(s.reassigner.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{}, true)), protocol.InvalidReplicaAssignment)
 }
 
 func TestLostDiskHoldsNoSeal(t *testing.T) {
 	s := carriedSteering(t)
 	lose := func(id int32) error {
 		rec := metadata.RegisterBrokerRecord{ID: id, Epoch: s.delta.NextBrokerEpoch(), Replica: uint64(id) + 10}
-		err := s.forgetLostDisk(rec)
+		err := s.brokers.forgetLostDisk(rec)
 		if err == nil {
 			s.commit(rec)
 		}
@@ -250,15 +249,15 @@ func TestPreferredLeaderOfALoglet(t *testing.T) {
 		return l.Returning
 	}
 	s.leads(2, 2, 2, 3)
-	wantCode(t, "out of sync", protocol.CodeOf(s.electOne("orders", 0, preferredElection, s.alive())), protocol.PreferredLeaderNotAvailable)
+	wantCode(t, "out of sync", protocol.CodeOf(s.elector.electOne("orders", 0, preferredElection, aliveBrokers(s.delta))), protocol.PreferredLeaderNotAvailable)
 	s.leads(2, 2, 1, 2, 3)
-	if s.returnLeaders(maxReturned); !returning() {
+	if s.elector.returnLeaders(maxReturned); !returning() {
 		t.Error("the leader is not asked to hand over")
 	}
 	if s.stand(2, logletstate.Standing{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true}); returning() {
 		t.Error("a leader that cannot hand over is still asked to")
 	}
-	if err := s.electOne("orders", 0, preferredElection, s.alive()); err != nil || !returning() {
+	if err := s.elector.electOne("orders", 0, preferredElection, aliveBrokers(s.delta)); err != nil || !returning() {
 		t.Errorf("the election was not passed on: %v", err)
 	}
 	if s.leads(1, 3, 1, 2, 3); returning() {
@@ -274,7 +273,7 @@ func TestMovesRespectThePreferredLeader(t *testing.T) {
 		t.Error("the new partition may join while broker 2 leads")
 	}
 	s.commit(metadata.PartitionChangeRecord{TopicID: orders, Replicas: []int32{3, 1, 2}})
-	wantCode(t, "while it leaves", protocol.CodeOf(s.electOne("orders", 0, preferredElection, s.alive())), protocol.None)
+	wantCode(t, "while it leaves", protocol.CodeOf(s.elector.electOne("orders", 0, preferredElection, aliveBrokers(s.delta))), protocol.None)
 	s.seal(2, 2, 1, 2, 3)
 	s.want("isr", "waiting for a to elect", "leader 3, epoch 3, ISR [1 2 3]")
 }
@@ -283,7 +282,9 @@ func TestUncleanElectionEndsALoglet(t *testing.T) {
 	for _, automatic := range []bool{false, true} {
 		s := carriedSteering(t)
 		s.set("unclean.leader.election.enable", fmt.Sprint(automatic))
-		elect := func() protocol.ErrorCode { return protocol.CodeOf(s.electOne("orders", 0, uncleanElection, s.alive())) }
+		elect := func() protocol.ErrorCode {
+			return protocol.CodeOf(s.elector.electOne("orders", 0, uncleanElection, aliveBrokers(s.delta)))
+		}
 		s.commit(fence(1))
 		s.stand(3, logletstate.Standing{Terms: 1, Records: 200})
 		s.now = s.now.Add(time.Minute)

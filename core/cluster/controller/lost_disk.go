@@ -46,12 +46,12 @@ func keepers(img *metadata.Image, p *metadata.Partition) (ids []int32) {
 
 // forgetLostDisk removes a broker that returns with a different disk from every ISR and ELR, unless CheckDiskLoss
 // refuses it. As leader it would make its followers truncate acknowledged records.
-func (r *round) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
-	b, ok := r.delta.Broker(rec.ID)
+func (d *brokerDecider) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
+	b, ok := d.draft.delta.Broker(rec.ID)
 	if !ok || b.Replica == 0 || rec.Replica == b.Replica || b.SameDirectory(rec.Directory) {
 		return nil
 	}
-	img := r.delta.Snapshot()
+	img := d.draft.delta.Snapshot()
 	if err := CheckDiskLoss(img, rec.ID); err != nil {
 		return err
 	}
@@ -61,13 +61,13 @@ func (r *round) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
 			if p.OnLoglet() || !slices.Contains(p.Candidates(), rec.ID) { // repairLoglets ends the loglets
 				continue
 			}
-			if err := r.stage(withoutReplica(topic.ID, int32(n), p, rec.ID)); err != nil {
+			if err := d.draft.stage(withoutReplica(topic.ID, int32(n), p, rec.ID)); err != nil {
 				return err
 			}
 			left++
 		}
 	}
-	r.t.c.log.Warn("broker lost its disk", "broker", rec.ID, "replica", rec.Replica, "before", b.Replica, "partitions", left)
+	d.log.Warn("broker lost its disk", "broker", rec.ID, "replica", rec.Replica, "before", b.Replica, "partitions", left)
 	return nil
 }
 

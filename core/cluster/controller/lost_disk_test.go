@@ -50,7 +50,7 @@ func TestRegisterWithAnotherDisk(t *testing.T) {
 			req := kmsg.NewPtrBrokerRegistrationRequest()
 			req.BrokerID, req.ClusterID, req.IncarnationID = 1, "test", metadata.UUID{9}
 			req.LogDirs = [][16]byte{protocol.DirectoryID(tt.replica)}
-			resp, ok := r.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
+			resp, ok := r.brokers.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
 			if !ok || code(resp.ErrorCode) != tt.want {
 				t.Fatalf("got %v, want %v", code(resp.ErrorCode), tt.want)
 			}
@@ -72,7 +72,7 @@ func TestRegisterWithAnOldDisk(t *testing.T) {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.BrokerID, req.ClusterID, req.IncarnationID = 1, "test", metadata.UUID{9}
 	req.LogDirs = [][16]byte{protocol.DirectoryID(1)}
-	resp, ok := r.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
+	resp, ok := r.brokers.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
 	if !ok || code(resp.ErrorCode) != protocol.InvalidVoterKey || !strings.Contains(reasonOf(&resp.UnknownTags), "cluster/join: true") {
 		t.Errorf("got %v, %q; want INVALID_VOTER_KEY with advice to join", code(resp.ErrorCode), reasonOf(&resp.UnknownTags))
 	}
@@ -95,7 +95,7 @@ func TestReserveReplica(t *testing.T) {
 	for _, tt := range tests {
 		req := kmsg.NewPtrAddRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = 1, protocol.DirectoryID(tt.replica)
-		resp := r.reserveReplica(req)
+		resp := r.ids.reserveReplica(req)
 		if code(resp.ErrorCode) != tt.want || NextReplica(&resp.UnknownTags) != tt.next {
 			t.Errorf("replica %d: got %v, next %d, want %v, %d", tt.replica, code(resp.ErrorCode), NextReplica(&resp.UnknownTags), tt.want, tt.next)
 		}
@@ -112,7 +112,7 @@ func TestReserveReplica(t *testing.T) {
 func TestLostDiskLeavesEveryOfflinePartition(t *testing.T) {
 	offline := on(metadata.NoLeader, []int32{1, 2}, 1, 2)
 	r := testRound(image(t, append(topicRecords("orders", orders, offline, offline), metadata.RegisterBrokerRecord{ID: 1, Epoch: 1, Replica: 1, Fenced: true})...))
-	if err := r.forgetLostDisk(metadata.RegisterBrokerRecord{ID: 1, Replica: 4}); err != nil {
+	if err := r.brokers.forgetLostDisk(metadata.RegisterBrokerRecord{ID: 1, Replica: 4}); err != nil {
 		t.Fatal(err)
 	}
 	wantRecords(t, r,
@@ -132,7 +132,7 @@ func TestRefusalsNameAtMostFivePartitions(t *testing.T) {
 // The id after the largest would wrap around to 0, and that record would break the whole round.
 func TestLargestReplicaIDIsRefused(t *testing.T) {
 	r := testRound(image(t, brokerRecords(1)...))
-	resp := r.reserveReplica(&kmsg.AddRaftVoterRequest{VoterDirectoryID: protocol.DirectoryID(math.MaxUint64)})
+	resp := r.ids.reserveReplica(&kmsg.AddRaftVoterRequest{VoterDirectoryID: protocol.DirectoryID(math.MaxUint64)})
 	wantCode(t, "reservation", code(resp.ErrorCode), protocol.InvalidRequest)
 	if r.broken != nil {
 		t.Error(r.broken)

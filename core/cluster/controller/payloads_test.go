@@ -121,10 +121,10 @@ func TestLargestTopic(t *testing.T) {
 		}
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.Topics = []kmsg.CreateTopicsRequestTopic{topic, def, {Topic: "grows", NumPartitions: 1, ReplicationFactor: int16(tt.replicas)}}
-		created := r.createTopics(req).Topics
+		created := r.topics.createTopics(req).Topics
 		grow := kmsg.NewPtrCreatePartitionsRequest()
 		grow.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: "grows", Count: int32(tt.partitions + 1)}}
-		grown := r.createPartitions(grow).Topics[0]
+		grown := r.topics.createPartitions(grow).Topics[0]
 		for _, got := range []int16{created[0].ErrorCode, created[1].ErrorCode, grown.ErrorCode} {
 			if code(got) != tt.want {
 				t.Errorf("%d partitions on %d brokers: got %v, want %v", tt.partitions, tt.replicas, code(got), tt.want)

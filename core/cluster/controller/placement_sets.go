@@ -1,22 +1,31 @@
 package controller
 
 import (
+	"math/rand/v2"
 	"slices"
 
 	planner "github.com/quorate/quorate/core/cluster/balance"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// placer returns the function that gives each new partition of a topic its replicas.
-func (r *round) placer(config metadata.TopicConfig, factor int) (func(partition int) []int32, error) {
-	place := newPlacement(r.delta, r.random)
+// placer chooses the brokers of new partitions.
+type placer struct {
+	delta    *metadata.Delta
+	backends *backendCheck
+	// random chooses where placement begins. The choice is in the records.
+	random *rand.Rand
+}
+
+// assignment returns the function that gives each new partition of a topic its replicas.
+func (p *placer) assignment(config metadata.TopicConfig, factor int) (func(partition int) []int32, error) {
+	place := newPlacement(p.delta, p.random)
 	if err := place.check(factor); err != nil {
 		return nil, err
 	}
 	// A topic that does not qualify needs no group, so it is spread as widely as any other.
 	if backend := config.Replication(); backend != metadata.InSyncReplicas && metadata.CheckReplicas(factor, config.MinISR()) == nil {
-		if sets := r.replicaSets(place.alive, backend, factor); len(sets) > 0 {
-			start := r.random.IntN(len(sets))
+		if sets := p.replicaSets(place.alive, backend, factor); len(sets) > 0 {
+			start := p.random.IntN(len(sets))
 			return func(partition int) []int32 { return slices.Clone(sets[(start+partition)%len(sets)]) }, nil
 		}
 	}
@@ -25,16 +34,16 @@ func (r *round) placer(config metadata.TopicConfig, factor int) (func(partition 
 
 // replicaSets returns the few replica sets over which a consensus topic is spread, because each costs its brokers a
 // group. They are those that `quorate cluster rebalance` aims at. It returns none if too few brokers are available.
-func (r *round) replicaSets(available []*metadata.Broker, backend string, factor int) [][]int32 {
+func (p *placer) replicaSets(available []*metadata.Broker, backend string, factor int) [][]int32 {
 	var brokers []planner.Broker
 	able := map[int32]bool{}
 	for _, b := range available {
-		able[b.ID] = r.checkOffer(b, backend) == nil
+		able[b.ID] = p.backends.checkOffer(b, backend) == nil
 		brokers = append(brokers, planner.Broker{ID: b.ID, Rack: b.Rack, Accepts: able[b.ID]})
 	}
 	var inUse []planner.Set
-	room := groupRoom{delta: r.delta, backend: backend, groups: map[int32]int32{}}
-	for l := range r.delta.Loglets() {
+	room := groupRoom{delta: p.delta, backend: backend, groups: map[int32]int32{}}
+	for l := range p.delta.Loglets() {
 		inUse = append(inUse, planner.Set{Replicas: l.Brokers(), Partitions: l.Partitions})
 		if l.Backend == backend {
 			room.add(l.Brokers())
@@ -49,7 +58,7 @@ func (r *round) replicaSets(available []*metadata.Broker, backend string, factor
 			continue
 		}
 		for _, s := range inUse {
-			_, open := r.delta.OpenLoglet(backend, s.Replicas)
+			_, open := p.delta.OpenLoglet(backend, s.Replicas)
 			if open && len(s.Replicas) == factor && s.Replicas[0] == set[0] && len(filter(s.Replicas, able)) == factor {
 				sets = append(sets, s.Replicas)
 				break

@@ -57,7 +57,7 @@ func TestPlacementOrder(t *testing.T) {
 
 func TestPlacementNeedsALiveBroker(t *testing.T) {
 	r := testRound(image(t, append(brokerRecords(1), fence(1))...))
-	wantCode(t, "create", code(r.createTopics(createRequest("a")).Topics[0].ErrorCode), protocol.InvalidReplicationFactor)
+	wantCode(t, "create", code(r.topics.createTopics(createRequest("a")).Topics[0].ErrorCode), protocol.InvalidReplicationFactor)
 }
 
 func TestManualPlacementObeysThePartitionLimit(t *testing.T) {
@@ -65,7 +65,7 @@ func TestManualPlacementObeysThePartitionLimit(t *testing.T) {
 	var assigned []kmsg.CreateTopicsRequestTopicReplicaAssignment
 	for n, want := range []protocol.ErrorCode{protocol.None, protocol.PolicyViolation} {
 		assigned = append(assigned, assignment(int32(n), 1))
-		_, err := r.assignedPartitions(orders, assigned)
+		_, err := r.topics.assignedPartitions(orders, assigned)
 		wantCode(t, fmt.Sprint(n+1, " partitions"), protocol.CodeOf(err), want)
 	}
 }

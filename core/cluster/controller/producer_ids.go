@@ -6,17 +6,22 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
+// idAllocator hands out producer ids and replica ids. Neither is ever reused.
+type idAllocator struct {
+	draft *draft
+}
+
 // producerIDBlock is how many producer ids a broker gets at a time. A broker that
 // restarts discards the rest of its block.
 const producerIDBlock = 1000
 
 // allocateProducerIDs answers AllocateProducerIDs (key 67, KIP-730).
-func (r *round) allocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) *kmsg.AllocateProducerIDsResponse {
+func (a *idAllocator) allocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) *kmsg.AllocateProducerIDsResponse {
 	resp := kmsg.NewPtrAllocateProducerIDsResponse()
-	start := r.delta.NextProducerID()
-	_, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
+	start := a.draft.delta.NextProducerID()
+	_, err := brokerAtEpoch(a.draft.delta, req.BrokerID, req.BrokerEpoch)
 	if err == nil {
-		err = r.stage(metadata.ProducerIDsRecord{BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: start + producerIDBlock})
+		err = a.draft.stage(metadata.ProducerIDsRecord{BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: start + producerIDBlock})
 	}
 	if err != nil {
 		resp.ErrorCode, _ = result(err)

@@ -6,15 +6,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
 )
+
+// reassigner starts, cancels and completes the reassignments of partitions.
+type reassigner struct {
+	draft    *draft
+	backends *backendCheck
+}
 
 // alterPartitionReassignments answers AlterPartitionReassignments (key 45, KIP-455).
 //
 // The new replicas are added alongside the old ones and catch up. Once they are all in sync, the
 // old replicas are removed. reconcile detects this; see reassigned.
-func (r *round) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
+func (r *reassigner) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
 	mayResize := req.Version < 1 || req.AllowReplicationFactorChange
@@ -29,13 +34,12 @@ func (r *round) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsR
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	r.repairAll() // reassignments that add no replica complete immediately
 	return resp
 }
 
 // reassign starts or changes the reassignment of a partition, or cancels it if no replicas are given.
-func (r *round) reassign(topic string, requested kmsg.AlterPartitionAssignmentsRequestTopicPartition, mayResize bool) error {
-	t, ok := r.delta.Topic(topic)
+func (r *reassigner) reassign(topic string, requested kmsg.AlterPartitionAssignmentsRequestTopicPartition, mayResize bool) error {
+	t, ok := r.draft.delta.Topic(topic)
 	if !ok || requested.Partition < 0 || int(requested.Partition) >= len(t.Partitions) {
 		return protocol.Errorf(protocol.UnknownTopicOrPartition, "The topic-partition was not found.")
 	}
@@ -51,10 +55,10 @@ func (r *round) reassign(topic string, requested kmsg.AlterPartitionAssignmentsR
 	if err := r.checkTarget(requested.Replicas, len(original), mayResize); err != nil {
 		return err
 	}
-	if err := r.checkResize(topic, len(requested.Replicas)); err != nil {
+	if err := r.backends.checkResize(topic, len(requested.Replicas)); err != nil {
 		return err
 	}
-	if err := refuseCordoned(r.delta, without(requested.Replicas, p.Replicas)); err != nil {
+	if err := refuseCordoned(r.draft.delta, without(requested.Replicas, p.Replicas)); err != nil {
 		return err
 	}
 	removing := without(original, requested.Replicas)
@@ -66,12 +70,12 @@ func (r *round) reassign(topic string, requested kmsg.AlterPartitionAssignmentsR
 }
 
 // checkTarget validates the target replicas of a partition.
-func (r *round) checkTarget(replicas []int32, size int, mayResize bool) error {
+func (r *reassigner) checkTarget(replicas []int32, size int, mayResize bool) error {
 	if len(replicas) == 0 {
 		return protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
 	}
 	for n, id := range replicas {
-		if _, ok := r.delta.Broker(id); !ok {
+		if _, ok := r.draft.delta.Broker(id); !ok {
 			return protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)
 		}
 		if slices.Contains(replicas[:n], id) {
@@ -85,43 +89,33 @@ func (r *round) checkTarget(replicas []int32, size int, mayResize bool) error {
 }
 
 // settle ends a reassignment with these replicas.
-func (r *round) settle(rec metadata.PartitionChangeRecord, p *metadata.Partition, replicas []int32) error {
+func (r *reassigner) settle(rec metadata.PartitionChangeRecord, p *metadata.Partition, replicas []int32) error {
 	rec.Replicas, rec.Reassignment = replicas, &metadata.Reassignment{}
 	return r.shrinkTo(rec, p)
 }
 
 // shrinkTo commits rec, with an ISR and a leader among its replicas. It is refused if no in-sync
 // replica would remain.
-func (r *round) shrinkTo(rec metadata.PartitionChangeRecord, p *metadata.Partition) error {
+func (r *reassigner) shrinkTo(rec metadata.PartitionChangeRecord, p *metadata.Partition) error {
 	isr := slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return !slices.Contains(rec.Replicas, id) })
 	if len(isr) == 0 {
 		return protocol.Errorf(protocol.InvalidReplicaAssignment, "None of the replicas %v has every record of the partition; only %v do.", rec.Replicas, p.ISR)
 	}
-	if topic, _ := r.delta.TopicByID(rec.TopicID); r.dropsMajority(topic.Name, p, isr, len(rec.Replicas)-len(rec.Reassignment.Adding)) {
+	if topic, _ := r.draft.delta.TopicByID(rec.TopicID); r.dropsMajority(topic.Name, p, isr, len(rec.Replicas)-len(rec.Reassignment.Adding)) {
 		return protocol.Errorf(protocol.InvalidReplicaAssignment, "Of the replicas %v, only %v have every record of the partition, and its backend promises a majority: wait until more are in sync.", rec.Replicas, isr)
 	}
 	if !slices.Equal(isr, p.ISR) {
 		rec.ISR = isr
 	}
 	if p.Leader != metadata.NoLeader && !slices.Contains(isr, p.Leader) {
-		rec.Leader = new(r.nextLeader(rec.Replicas, isr))
+		rec.Leader = new(nextLeader(r.draft.delta, rec.Replicas, isr))
 	}
-	return r.stage(rec)
-}
-
-// nextLeader returns the first replica that is in sync and up, or none.
-func (r *round) nextLeader(replicas, isr []int32) int32 {
-	for _, id := range replicas {
-		if slices.Contains(isr, id) && up(r.delta, id) {
-			return id
-		}
-	}
-	return metadata.NoLeader
+	return r.draft.stage(rec)
 }
 
 // finishReassignments ends the reassignments of a topic whose new replicas are all in sync and whose
 // old replicas can be removed.
-func (r *round) finishReassignments(topic *metadata.Topic) {
+func (r *reassigner) finishReassignments(topic *metadata.Topic) {
 	var changes []metadata.PartitionChangeRecord
 	for n, p := range topic.Partitions {
 		if len(p.Adding)+len(p.Removing) == 0 || p.OnLoglet() || !r.reassigned(topic.Name, p) {
@@ -133,70 +127,33 @@ func (r *round) finishReassignments(topic *metadata.Topic) {
 			rec.ISR = isr
 		}
 		if p.Leader != metadata.NoLeader && slices.Contains(p.Removing, p.Leader) {
-			rec.Leader = new(r.nextLeader(rec.Replicas, without(p.ISR, p.Removing)))
+			rec.Leader = new(nextLeader(r.draft.delta, rec.Replicas, without(p.ISR, p.Removing)))
 		}
 		changes = append(changes, rec)
 	}
 	for _, rec := range changes {
-		r.must(rec)
+		r.draft.must(rec)
 	}
 }
 
 // reassigned reports whether all added replicas are in sync and the remaining replicas can take over.
-func (r *round) reassigned(topic string, p *metadata.Partition) bool {
+func (r *reassigner) reassigned(topic string, p *metadata.Partition) bool {
 	for _, id := range p.Adding {
 		if !slices.Contains(p.ISR, id) {
 			return false
 		}
 	}
 	staying := without(p.ISR, p.Removing)
-	return p.Leader != metadata.NoLeader && r.nextLeader(staying, staying) != metadata.NoLeader && !r.dropsMajority(topic, p, staying, len(p.Replicas)-len(p.Removing))
+	return p.Leader != metadata.NoLeader && nextLeader(r.draft.delta, staying, staying) != metadata.NoLeader && !r.dropsMajority(topic, p, staying, len(p.Replicas)-len(p.Removing))
 }
 
 // dropsMajority reports whether removing replicas would leave a topic that asks for a backend with complete copies on
 // less than a majority of its replicas.
-func (r *round) dropsMajority(topic string, p *metadata.Partition, isr []int32, replicas int) bool {
-	return len(isr) < len(p.ISR) && len(isr) < metadata.Majority(replicas) && replicas%2 == 1 && r.topicConfig(topic).Replication() != metadata.InSyncReplicas
+func (r *reassigner) dropsMajority(topic string, p *metadata.Partition, isr []int32, replicas int) bool {
+	return len(isr) < len(p.ISR) && len(isr) < metadata.Majority(replicas) && replicas%2 == 1 && r.draft.topicConfig(topic).Replication() != metadata.InSyncReplicas
 }
 
 // without returns a new slice of the ids that are not in others, in order.
 func without(ids, others []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
-}
-
-// unregisterBroker answers UnregisterBroker (key 64, KIP-500), which removes a broker that is
-// permanently gone. It refuses a live broker, which would only register again, and a broker that
-// still has replicas, which would be lost with it.
-func (r *round) unregisterBroker(req *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse {
-	resp := kmsg.NewPtrUnregisterBrokerResponse()
-	resp.ErrorCode, resp.ErrorMessage = result(r.unregister(req.BrokerID))
-	return resp
-}
-
-func (r *round) unregister(id int32) error {
-	b, ok := r.delta.Broker(id)
-	if !ok {
-		return protocol.Errorf(protocol.BrokerIDNotRegistered, "Broker %d is not registered.", id)
-	}
-	if !b.Fenced {
-		return protocol.Errorf(protocol.InvalidRequest, "Broker %d is alive: stop it first.", id)
-	}
-	var held []string
-	for topic := range r.delta.Topics() {
-		for n, p := range topic.Partitions {
-			if slices.Contains(p.Replicas, id) {
-				held = append(held, partitionName(topic.Name, n))
-			}
-		}
-	}
-	if len(held) > 0 {
-		slices.Sort(held)
-		return protocol.Errorf(protocol.InvalidRequest, "Broker %d has replicas of %s: reassign them first.", id, named(held))
-	}
-	r.t.c.log.Info("broker unregistered", "broker", id, "epoch", b.Epoch)
-	records := []metadata.Record{metadata.UnregisterBrokerRecord{ID: id, Epoch: b.Epoch}}
-	if cordoned(r.delta, id) { // a later broker with this id must not inherit the cordon
-		records = append(records, metadata.ConfigRecord{Resource: metadata.ResourceOfBroker(id), Name: settings.Cordon})
-	}
-	return r.stage(records...)
 }

@@ -52,7 +52,7 @@ func TestReassign(t *testing.T) {
 			req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 			req.Version, req.AllowReplicationFactorChange = 1, tt.resize
 			req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "orders", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: tt.replica}}}}
-			got := r.alterPartitionReassignments(req).Topics[0].Partitions[0]
+			got := r.decide(req).resp.(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions[0]
 			if code(got.ErrorCode) != tt.want {
 				t.Fatalf("got %v, want %v", code(got.ErrorCode), tt.want)
 			}
@@ -90,13 +90,13 @@ func TestReassignmentEnds(t *testing.T) {
 				records = append(records, fence(id))
 			}
 			r := testRound(image(t, records...))
-			r.repairAll()
+			r.repairer.repairAll()
 			wantPartition(t, r, tt.after)
 		})
 	}
 }
 
-func wantPartition(t *testing.T, r *round, want metadata.PartitionRecord) {
+func wantPartition(t *testing.T, r *trial, want metadata.PartitionRecord) {
 	t.Helper()
 	p := r.delta.Partition(orders, 0)
 	isr := slices.Sorted(slices.Values(p.ISR))
@@ -125,7 +125,7 @@ func TestUnregisterBroker(t *testing.T) {
 				records = append(records, fence(id))
 			}
 			r := testRound(image(t, records...))
-			resp := r.unregisterBroker(&kmsg.UnregisterBrokerRequest{BrokerID: tt.id})
+			resp := r.brokers.unregisterBroker(&kmsg.UnregisterBrokerRequest{BrokerID: tt.id})
 			if code(resp.ErrorCode) != tt.want {
 				t.Fatalf("got %v, want %v", code(resp.ErrorCode), tt.want)
 			}
@@ -139,7 +139,7 @@ func TestUnregisterBroker(t *testing.T) {
 func TestReassignUnknownPartition(t *testing.T) {
 	r := testRound(image(t, topicRecords("orders", orders, on(1, []int32{1}, 1))...))
 	for _, n := range []int32{-1, 1} {
-		err := r.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: n}, true)
+		err := r.reassigner.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: n}, true)
 		wantCode(t, partitionName("orders", int(n)), protocol.CodeOf(err), protocol.UnknownTopicOrPartition)
 	}
 }

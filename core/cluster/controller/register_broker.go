@@ -1,13 +1,30 @@
 package controller
 
 import (
+	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
+
+// brokerDecider registers, fences, unfences and unregisters brokers.
+type brokerDecider struct {
+	draft      *draft
+	live       *liveness
+	repairer   *repairer
+	registered map[int32]uint64 // log index of each registration in this term
+	readyIndex uint64           // where the term began
+	log        *slog.Logger
+
+	// See the fields of Config with these names.
+	clusterID   string
+	incarnation metadata.UUID
+	probeAfter  time.Duration
+}
 
 // ClusterListener is the name under which a registration lists the inter-broker
 // listener. No client listener may use this name.
@@ -23,12 +40,12 @@ const ClusterListener = "cluster"
 // A broker that returns with a different disk has lost all its records: it leaves every ISR
 // first (see lost_disk.go). The reason for a refusal is returned in a tagged field, so that the
 // requesting broker can log it.
-func (r *round) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
+func (d *brokerDecider) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
 	resp := kmsg.NewPtrBrokerRegistrationResponse()
 	resp.BrokerEpoch = -1
-	rec, known, err := r.registration(req)
+	rec, known, err := d.registration(req)
 	if err == nil && !known {
-		err = r.forgetLostDisk(rec)
+		err = d.forgetLostDisk(rec)
 	}
 	switch {
 	case err != nil:
@@ -37,42 +54,42 @@ func (r *round) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
 		if message != nil {
 			resp.UnknownTags.Set(reasonTag, []byte(*message))
 		}
-		r.t.c.log.Debug("registration refused", "broker", req.BrokerID, "error", err)
+		d.log.Debug("registration refused", "broker", req.BrokerID, "error", err)
 		return decision{resp: resp}
 	case known:
 		resp.BrokerEpoch = rec.Epoch
 		return decision{resp: resp}
 	}
-	if err := r.stage(rec); err != nil {
+	if err := d.draft.stage(rec); err != nil {
 		resp.ErrorCode, _ = result(err)
 		return decision{resp: resp}
 	}
-	r.repairAll()
-	r.t.live.hear(rec.ID, r.now)
+	d.repairer.repairAll()
+	d.live.hear(rec.ID, d.draft.now)
 	_, level := registeredLevels(req)
-	r.t.live.support(rec.ID, level)
+	d.live.support(rec.ID, level)
 	resp.BrokerEpoch = rec.Epoch
-	r.t.c.log.Info("broker registered", "broker", rec.ID, "epoch", rec.Epoch, "incarnation", rec.Incarnation.String(), "replica", rec.Replica)
-	return decision{resp: resp, visible: func(index uint64) { r.t.registered[rec.ID] = index }}
+	d.log.Info("broker registered", "broker", rec.ID, "epoch", rec.Epoch, "incarnation", rec.Incarnation.String(), "replica", rec.Replica)
+	return decision{resp: resp, visible: func(index uint64) { d.registered[rec.ID] = index }}
 }
 
 // registration returns the record of a registration, and whether it is already in effect.
-func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.RegisterBrokerRecord, known bool, err error) {
-	rec = registrationRecord(req, r.delta.NextBrokerEpoch())
-	rec.Directory = directoryAt(r.delta.FeatureLevel(), &req.UnknownTags)
-	if r.delta.FeatureLevel() > metadata.FirstFeatureLevel {
+func (d *brokerDecider) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.RegisterBrokerRecord, known bool, err error) {
+	rec = registrationRecord(req, d.draft.delta.NextBrokerEpoch())
+	rec.Directory = directoryAt(d.draft.delta.FeatureLevel(), &req.UnknownTags)
+	if d.draft.delta.FeatureLevel() > metadata.FirstFeatureLevel {
 		_, rec.FeatureLevel = registeredLevels(req)
 	}
 	switch {
-	case req.ClusterID != r.cfg.ClusterID:
-		return rec, false, protocol.Errorf(protocol.InconsistentClusterID, "broker %d belongs to cluster %q, but this cluster is %q", req.BrokerID, req.ClusterID, r.cfg.ClusterID)
+	case req.ClusterID != d.clusterID:
+		return rec, false, protocol.Errorf(protocol.InconsistentClusterID, "broker %d belongs to cluster %q, but this cluster is %q", req.BrokerID, req.ClusterID, d.clusterID)
 	case req.BrokerID < 0 || rec.Incarnation == metadata.UUID{}:
 		return rec, false, protocol.Errorf(protocol.InvalidRegistration, "invalid broker id %d or incarnation %s", req.BrokerID, rec.Incarnation)
 	}
-	if err := r.refuseOldBroker(req); err != nil {
+	if err := refuseOldBroker(d.draft.delta, req); err != nil {
 		return rec, false, err
 	}
-	b, ok := r.delta.Broker(rec.ID)
+	b, ok := d.draft.delta.Broker(rec.ID)
 	if !ok {
 		return rec, false, nil
 	}
@@ -86,17 +103,17 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 		rec.Epoch = b.Epoch
 		known = b.Rack == rec.Rack && b.Cluster == rec.Cluster && b.Replica == rec.Replica && slices.Equal(b.Listeners, rec.Listeners)
 		if !known {
-			rec.Epoch = r.delta.NextBrokerEpoch()
+			rec.Epoch = d.draft.delta.NextBrokerEpoch()
 		}
 		return rec, known, nil
 	}
 	if b.Fenced {
 		return rec, false, nil
 	}
-	if !r.isOwnRestart(rec) && r.t.live.silence(b.ID, r.now) < r.cfg.ProbeAfter {
+	if !d.isOwnRestart(rec) && d.live.silence(b.ID, d.draft.now) < d.probeAfter {
 		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "another live process is registered as broker %d, incarnation %s", b.ID, b.Incarnation)
 	}
-	if other, ok := r.unheard(b.ID); ok {
+	if other, ok := d.unheard(b.ID); ok {
 		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "broker %d was registered by another process, and broker %d has not been heard from yet: waiting to learn whether it is alive", b.ID, other)
 	}
 	return rec, false, nil
@@ -106,16 +123,16 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 // incarnation was heard from in this term. The registered incarnation must then have exited,
 // because this process holds the data directory's lock. There is no need to wait for its session to
 // expire.
-func (r *round) isOwnRestart(rec metadata.RegisterBrokerRecord) bool {
-	return rec.ID == r.cfg.BrokerID && rec.Incarnation == r.cfg.Incarnation && !r.t.live.heard(rec.ID)
+func (d *brokerDecider) isOwnRestart(rec metadata.RegisterBrokerRecord) bool {
+	return rec.ID == d.draft.self && rec.Incarnation == d.incarnation && !d.live.heard(rec.ID)
 }
 
 // unheard returns another broker whose liveness is not yet known in this term. A broker that
 // registers again leaves its ISRs, and dead brokers must leave them first. Otherwise the last
 // member of an ISR may be a broker that never comes back.
-func (r *round) unheard(id int32) (other int32, ok bool) {
-	for b := range r.delta.Brokers() {
-		if b.ID != id && !b.Fenced && !r.t.live.heard(b.ID) && !r.t.live.expired(b.ID, r.now) {
+func (d *brokerDecider) unheard(id int32) (other int32, ok bool) {
+	for b := range d.draft.delta.Brokers() {
+		if b.ID != id && !b.Fenced && !d.live.heard(b.ID) && !d.live.expired(b.ID, d.draft.now) {
 			return b.ID, true
 		}
 	}

@@ -31,11 +31,11 @@ func TestLaterRepairsFollowTheChange(t *testing.T) {
 			first.reconcile()
 			wantRecords(t, first)
 
-			r := newRound(first.t, first.delta.Snapshot(), first.now)
+			r := newTrial(first.t, first.delta.Snapshot(), first.now)
 			if err := r.delta.Replay(tt.change); err != nil {
 				t.Fatal(err)
 			}
-			if got := r.t.repaired.suspects(r.delta.Snapshot(), r.alive(), r.cfg); len(got) != tt.suspects {
+			if got := r.t.repaired.suspects(r.delta.Snapshot(), aliveBrokers(r.delta), r.self, r.static); len(got) != tt.suspects {
 				t.Errorf("%d topics are examined, want %d", len(got), tt.suspects)
 			}
 			r.reconcile()

@@ -35,9 +35,9 @@ func hasTag(tags *kmsg.Tags, want uint32) (found bool) {
 
 // reserveReplica reserves the replica id of an AddRaftVoter request. The id must be unused and is
 // never reused (rule M1). The replica is not added here.
-func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoterResponse {
+func (a *idAllocator) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoterResponse {
 	resp := kmsg.NewPtrAddRaftVoterResponse()
-	id, next := ReplicaOf(req.VoterID, req.VoterDirectoryID), r.delta.NextReplicaID()
+	id, next := ReplicaOf(req.VoterID, req.VoterDirectoryID), a.draft.delta.NextReplicaID()
 	if hasTag(&req.UnknownTags, anyReplicaTag) {
 		id = max(id, next)
 		SetNextReplica(&resp.UnknownTags, id)
@@ -51,7 +51,7 @@ func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoter
 		resp.ErrorCode, resp.ErrorMessage = result(protocol.Errorf(protocol.InvalidRequest, "replica id %d is too large; the next one is %d", id, next))
 		return resp
 	}
-	err := r.stage(metadata.ReplicaIDRecord{Next: id + 1})
+	err := a.draft.stage(metadata.ReplicaIDRecord{Next: id + 1})
 	resp.ErrorCode, resp.ErrorMessage = result(err)
 	return resp
 }

@@ -13,8 +13,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// This file refuses what would keep a topic off the backend that it names in quorate.replication. A topic that only
+// backendCheck refuses what would keep a topic off the backend that it names in quorate.replication. A topic that only
 // inherits the brokers' default is never refused: if it does not qualify, it stays on in-sync replicas.
+type backendCheck struct {
+	draft     *draft
+	ownOffers func() []metadata.Offer // see Config.Offers
+}
 
 // minISRSetting is the name of the setting, for topics and for brokers.
 const minISRSetting = "min.insync.replicas"
@@ -28,16 +32,16 @@ func namedBackend(config metadata.TopicConfig) string {
 }
 
 // offersOf returns a broker's offers. They are empty until it has reported them.
-func (r *round) offersOf(b *metadata.Broker) []metadata.Offer {
-	if len(b.Offers) == 0 && b.ID == r.cfg.BrokerID && r.cfg.Offers != nil {
-		return r.cfg.Offers()
+func (c *backendCheck) offersOf(b *metadata.Broker) []metadata.Offer {
+	if len(b.Offers) == 0 && b.ID == c.draft.self && c.ownOffers != nil {
+		return c.ownOffers()
 	}
 	return b.Offers
 }
 
 // checkOffer returns an error if a broker is known not to carry topics on a backend.
-func (r *round) checkOffer(b *metadata.Broker, backend string) error {
-	offers := r.offersOf(b)
+func (c *backendCheck) checkOffer(b *metadata.Broker, backend string) error {
+	offers := c.offersOf(b)
 	switch at := slices.IndexFunc(offers, func(o metadata.Offer) bool { return o.Backend == backend }); {
 	case len(offers) > 0 && at < 0:
 		return fmt.Errorf("broker %d does not have the backend %s; add it to consensus/backends in that node's config file", b.ID, backend)
@@ -48,17 +52,17 @@ func (r *round) checkOffer(b *metadata.Broker, backend string) error {
 }
 
 // checkBackend returns an error unless some broker can carry topics on a backend.
-func (r *round) checkBackend(backend string) error {
-	if level := r.delta.FeatureLevel(); level < metadata.LogletsLevel {
+func (c *backendCheck) checkBackend(backend string) error {
+	if level := c.draft.delta.FeatureLevel(); level < metadata.LogletsLevel {
 		return fmt.Errorf("a consensus backend for topics requires feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", metadata.LogletsLevel, level)
 	}
 	able, refusal := map[string]bool{}, error(nil)
-	for _, b := range slices.SortedFunc(r.delta.Brokers(), byID) {
-		for _, o := range r.offersOf(b) {
+	for _, b := range slices.SortedFunc(c.draft.delta.Brokers(), byID) {
+		for _, o := range c.offersOf(b) {
 			if o.Unable == "" {
 				able[o.Backend] = true
 			} else if o.Backend == backend && refusal == nil {
-				refusal = r.checkOffer(b, backend)
+				refusal = c.checkOffer(b, backend)
 			}
 		}
 	}
@@ -93,12 +97,12 @@ func checkSizes(topic *metadata.Topic, minISR int) error {
 }
 
 // checkCarriers returns an error unless partitions with these replicas can be on the backend that a topic names.
-func (r *round) checkCarriers(config metadata.TopicConfig, replicas [][]int32) error {
+func (c *backendCheck) checkCarriers(config metadata.TopicConfig, replicas [][]int32) error {
 	backend := namedBackend(config)
 	if backend == "" {
 		return nil
 	}
-	if err := r.checkBackend(backend); err != nil {
+	if err := c.checkBackend(backend); err != nil {
 		return refuseReplication(protocol.InvalidConfig, backend, err)
 	}
 	used, minISR := map[int32]bool{}, config.MinISR()
@@ -111,8 +115,8 @@ func (r *round) checkCarriers(config metadata.TopicConfig, replicas [][]int32) e
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(used)) {
-		if b, ok := r.delta.Broker(id); ok {
-			if err := r.checkOffer(b, backend); err != nil {
+		if b, ok := c.draft.delta.Broker(id); ok {
+			if err := c.checkOffer(b, backend); err != nil {
 				return refuseReplication(protocol.InvalidConfig, backend, err)
 			}
 		}
@@ -125,20 +129,20 @@ func refuseReplication(code protocol.ErrorCode, backend string, why error) error
 }
 
 // checkNewPartitions is checkCarriers for the records of new partitions.
-func (r *round) checkNewPartitions(config metadata.TopicConfig, records []metadata.Record) error {
+func (c *backendCheck) checkNewPartitions(config metadata.TopicConfig, records []metadata.Record) error {
 	var replicas [][]int32
 	for _, rec := range records {
 		if p, ok := rec.(metadata.PartitionRecord); ok {
 			replicas = append(replicas, p.Replicas)
 		}
 	}
-	return r.checkCarriers(config, replicas)
+	return c.checkCarriers(config, replicas)
 }
 
 // checkResize returns an error if a reassignment would leave a partition with a number of replicas that its topic's
 // backend does not take. It allows any brokers, so that replicas can always leave one that has failed.
-func (r *round) checkResize(topic string, replicas int) error {
-	config := r.topicConfig(topic)
+func (c *backendCheck) checkResize(topic string, replicas int) error {
+	config := c.draft.topicConfig(topic)
 	if backend := namedBackend(config); backend != "" {
 		if err := checkSize(replicas, config.MinISR()); err != nil {
 			return refuseReplication(protocol.InvalidReplicationFactor, backend, err)
@@ -148,20 +152,20 @@ func (r *round) checkResize(topic string, replicas int) error {
 }
 
 // checkReplicationChange checks the records that change a resource's settings, and returns those to commit.
-func (r *round) checkReplicationChange(resource metadata.ConfigResource, records []metadata.Record) ([]metadata.Record, error) {
+func (c *backendCheck) checkReplicationChange(resource metadata.ConfigResource, records []metadata.Record) ([]metadata.Record, error) {
 	mechanism, minISR := indexOfSetting(records, settings.Replication), indexOfSetting(records, minISRSetting)
 	if mechanism < 0 && minISR < 0 {
 		return records, nil
 	}
-	next := metadata.NewDelta(r.delta.Snapshot())
+	next := metadata.NewDelta(c.draft.delta.Snapshot())
 	if err := next.ReplayAll(records); err != nil {
 		return nil, err
 	}
 	if resource.Type == metadata.TopicResource {
-		return records, r.checkTopicChange(resource.Name, next, mechanism >= 0)
+		return records, c.checkTopicChange(resource.Name, next, mechanism >= 0)
 	}
 	if minISR >= 0 {
-		if err := r.checkDefaultMinISR(resource, next); err != nil {
+		if err := c.checkDefaultMinISR(resource, next); err != nil {
 			return nil, err
 		}
 	}
@@ -169,12 +173,12 @@ func (r *round) checkReplicationChange(resource metadata.ConfigResource, records
 	case mechanism < 0 || !set:
 	case resource.Name != "":
 		// Topics would move whenever the controller does. Tools write back the value that they were shown, though.
-		if now, _ := r.brokerConfig().Value(settings.Replication); wanted != now {
+		if now, _ := c.draft.brokerConfig().Value(settings.Replication); wanted != now {
 			return nil, protocol.Errorf(protocol.InvalidRequest, "Cannot set %s for one broker; set it for all.", settings.Replication)
 		}
 		return slices.Delete(records, mechanism, mechanism+1), nil
 	case wanted != metadata.InSyncReplicas:
-		if err := r.checkBackend(wanted); err != nil {
+		if err := c.checkBackend(wanted); err != nil {
 			return nil, refuseReplication(protocol.InvalidConfig, wanted, err)
 		}
 	}
@@ -189,9 +193,9 @@ func indexOfSetting(records []metadata.Record, name string) int {
 }
 
 // checkTopicChange checks a topic's settings as they are in next.
-func (r *round) checkTopicChange(name string, next *metadata.Delta, newMechanism bool) error {
-	topic, _ := r.delta.Topic(name)
-	config := next.TopicConfig(name, r.brokerConfig())
+func (c *backendCheck) checkTopicChange(name string, next *metadata.Delta, newMechanism bool) error {
+	topic, _ := c.draft.delta.Topic(name)
+	config := next.TopicConfig(name, c.draft.brokerConfig())
 	backend := namedBackend(config)
 	if backend == "" {
 		return nil
@@ -206,27 +210,27 @@ func (r *round) checkTopicChange(name string, next *metadata.Delta, newMechanism
 	for n, p := range topic.Partitions {
 		replicas[n] = without(p.Replicas, p.Removing)
 	}
-	return r.checkCarriers(config, replicas)
+	return c.checkCarriers(config, replicas)
 }
 
 // checkDefaultMinISR returns an error if the brokers' min.insync.replicas in next would take a topic off the backend
 // that it names.
-func (r *round) checkDefaultMinISR(resource metadata.ConfigResource, next *metadata.Delta) error {
-	id := r.cfg.BrokerID
-	for b := range r.delta.Brokers() {
+func (c *backendCheck) checkDefaultMinISR(resource metadata.ConfigResource, next *metadata.Delta) error {
+	id := c.draft.self
+	for b := range c.draft.delta.Brokers() {
 		if metadata.ResourceOfBroker(b.ID) == resource {
 			id = b.ID
 		}
 	}
-	before, after := r.delta.BrokerConfig(id, r.cfg.Static), next.BrokerConfig(id, r.cfg.Static)
+	before, after := c.draft.delta.BrokerConfig(id, c.draft.static), next.BrokerConfig(id, c.draft.static)
 	var first string
 	var refusal error
-	for topic := range r.delta.Topics() {
+	for topic := range c.draft.delta.Topics() {
 		config := next.TopicConfig(topic.Name, after)
 		if namedBackend(config) == "" || refusal != nil && first < topic.Name {
 			continue
 		}
-		if err := checkSizes(topic, config.MinISR()); err != nil && checkSizes(topic, r.delta.TopicConfig(topic.Name, before).MinISR()) == nil {
+		if err := checkSizes(topic, config.MinISR()); err != nil && checkSizes(topic, c.draft.delta.TopicConfig(topic.Name, before).MinISR()) == nil {
 			first, refusal = topic.Name, protocol.Errorf(protocol.InvalidConfig, "Topic %s has %s=%s and would inherit this value: %v.", topic.Name, settings.Replication, config.Replication(), err)
 		}
 	}

@@ -32,7 +32,7 @@ func offeringBroker(id, maxGroups int32) []metadata.Record {
 }
 
 // An attempt is one request. It returns the outcome as "CODE: message", or "" for success.
-type attempt func(r *round, validateOnly bool) string
+type attempt func(r *trial, validateOnly bool) string
 
 func outcomeOf(errorCode int16, message *string) string {
 	if errorCode == 0 {
@@ -42,20 +42,20 @@ func outcomeOf(errorCode int16, message *string) string {
 }
 
 func creating(name string, partitions int32, factor int16, pairs ...string) attempt {
-	return func(r *round, validateOnly bool) string {
+	return func(r *trial, validateOnly bool) string {
 		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: factor}
 		for _, pair := range pairs {
 			key, value, _ := strings.Cut(pair, "=")
 			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 		}
-		out := r.createTopics(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, ValidateOnly: validateOnly}).Topics[0]
+		out := r.topics.createTopics(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, ValidateOnly: validateOnly}).Topics[0]
 		return outcomeOf(out.ErrorCode, out.ErrorMessage)
 	}
 }
 
 // altering sets key=value, and deletes a key that stands alone.
 func altering(kind kmsg.ConfigResourceType, name string, pairs ...string) attempt {
-	return func(r *round, validateOnly bool) string {
+	return func(r *trial, validateOnly bool) string {
 		resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
 		for _, pair := range pairs {
 			c := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: pair, Op: kmsg.IncrementalAlterConfigOpDelete}
@@ -65,15 +65,15 @@ func altering(kind kmsg.ConfigResourceType, name string, pairs ...string) attemp
 			resource.Configs = append(resource.Configs, c)
 		}
 		req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}, ValidateOnly: validateOnly}
-		out := r.incrementalAlterConfigs(req).Resources[0]
+		out := r.settings.incrementalAlterConfigs(req).Resources[0]
 		return outcomeOf(out.ErrorCode, out.ErrorMessage)
 	}
 }
 
 // replacing uses the older API, which resets every other setting of t.
 func replacing(key, value string) attempt {
-	return func(r *round, validateOnly bool) string {
-		out := r.alterConfigs(&kmsg.AlterConfigsRequest{ValidateOnly: validateOnly, Resources: []kmsg.AlterConfigsRequestResource{{
+	return func(r *trial, validateOnly bool) string {
+		out := r.settings.alterConfigs(&kmsg.AlterConfigsRequest{ValidateOnly: validateOnly, Resources: []kmsg.AlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t", Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: key, Value: &value}},
 		}}}).Resources[0]
 		return outcomeOf(out.ErrorCode, out.ErrorMessage)
@@ -82,8 +82,8 @@ func replacing(key, value string) attempt {
 
 // growing adds a second partition to t.
 func growing(replicas ...int32) attempt {
-	return func(r *round, validateOnly bool) string {
-		out := r.createPartitions(&kmsg.CreatePartitionsRequest{ValidateOnly: validateOnly, Topics: []kmsg.CreatePartitionsRequestTopic{{
+	return func(r *trial, validateOnly bool) string {
+		out := r.topics.createPartitions(&kmsg.CreatePartitionsRequest{ValidateOnly: validateOnly, Topics: []kmsg.CreatePartitionsRequestTopic{{
 			Topic: "t", Count: 2, Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: replicas}},
 		}}}).Topics[0]
 		return outcomeOf(out.ErrorCode, out.ErrorMessage)
@@ -92,11 +92,11 @@ func growing(replicas ...int32) attempt {
 
 // moving reassigns the first partition of t.
 func moving(replicas ...int32) attempt {
-	return func(r *round, validateOnly bool) string {
+	return func(r *trial, validateOnly bool) string {
 		if validateOnly {
 			r = testRound(r.delta.Snapshot())
 		}
-		return outcomeOf(result(r.reassign("t", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: replicas}, true)))
+		return outcomeOf(result(r.reassigner.reassign("t", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: replicas}, true)))
 	}
 }
 
@@ -110,7 +110,7 @@ func TestReplicationSetting(t *testing.T) {
 		unable        = "INVALID_CONFIG: Cannot use quorate.replication=tiny: tiny cannot carry topics on broker 1: it runs only one group; use one of: isr, raft."
 		lacking       = "broker 5 does not have the backend raft"
 	)
-	withoutRaft := func(r *round, _ bool) string {
+	withoutRaft := func(r *trial, _ bool) string {
 		r.must(metadata.OffersRecord{Broker: 5, Offers: []metadata.Offer{{Backend: "tiny", Unable: "no"}}})
 		return ""
 	}
@@ -225,12 +225,12 @@ func TestUnrecordedOffers(t *testing.T) {
 
 // placeTopic creates a consensus topic, checks that every partition has a loglet to join, and returns how many loglets and
 // how many of the topic's replicas each broker has.
-func placeTopic(t *testing.T, r *round, name string, partitions int32) (groups, replicas map[int32]int) {
+func placeTopic(t *testing.T, r *trial, name string, partitions int32) (groups, replicas map[int32]int) {
 	t.Helper()
 	if got := creating(name, partitions, 3, "quorate.replication=raft")(r, false); got != "" {
 		t.Fatal(got)
 	}
-	r.repairAll()
+	r.repairer.repairAll()
 	groups, replicas = map[int32]int{}, map[int32]int{}
 	topic, _ := r.delta.Topic(name)
 	for n, p := range topic.Partitions {

@@ -32,15 +32,15 @@ func (c *Controller) Resign(ctx context.Context, resignation Resignation) (index
 	return got.index, got.err
 }
 
-func (s *Resignation) decide(r *round) error {
-	p := r.delta.Partition(s.Topic, s.Partition)
+func (e *elector) resign(s *Resignation) error {
+	p := e.draft.delta.Partition(s.Topic, s.Partition)
 	switch {
 	case p == nil || p.OnLoglet() || p.Leader != s.Leader || p.LeaderEpoch != s.LeaderEpoch:
 		return protocol.Errorf(protocol.FencedLeaderEpoch, "broker %d no longer leads the partition in epoch %d", s.Leader, s.LeaderEpoch)
-	case !slices.Contains(p.ISR, s.Successor) || !up(r.delta, s.Successor):
+	case !slices.Contains(p.ISR, s.Successor) || !up(e.draft.delta, s.Successor):
 		return protocol.Errorf(protocol.EligibleLeadersNotAvailable, "broker %d is not alive or not in sync", s.Successor)
 	}
-	return r.stage(metadata.PartitionChangeRecord{TopicID: s.Topic, Partition: s.Partition, Leader: &s.Successor})
+	return e.draft.stage(metadata.PartitionChangeRecord{TopicID: s.Topic, Partition: s.Partition, Leader: &s.Successor})
 }
 
 // Resigner sends the resignations of a Client's broker.

@@ -2,8 +2,6 @@ package controller
 
 import (
 	"errors"
-	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,23 +10,20 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// round holds the decisions made between two proposals. Through delta, each decision sees the
-// committed image and the round's earlier decisions.
+// round batches the decisions made between two proposals. It passes each request to a decider, packs the records of
+// their shared draft into proposals, and holds the responses until those are committed.
 type round struct {
-	t     *term
-	cfg   Config
-	delta *metadata.Delta
-	now   time.Time
-	// random chooses where placement begins; the choice is in the records.
-	random *rand.Rand
+	draft *draft
+	deciders
 
-	steps   [][]metadata.Record // each is committed atomically
-	sizes   []int               // encoded size of each step
-	bytes   int
 	replies []reply
-	broken  error
 	// returned is how many leaderships went back to preferred replicas.
 	returned int
+}
+
+func newRound(t *term, img *metadata.Image, now time.Time) *round {
+	d := &draft{delta: metadata.NewDelta(img), now: now, self: t.c.cfg.BrokerID, static: t.c.cfg.Static, stampOf: t.live.stampOf, log: t.c.log}
+	return &round{draft: d, deciders: newDeciders(t, d)}
 }
 
 // reply is a response that is sent when the steps [from, to) are committed. Once
@@ -42,99 +37,51 @@ type reply struct {
 	visible func(index uint64)
 }
 
-func newRound(t *term, img *metadata.Image, now time.Time) *round {
-	return &round{t: t, cfg: t.c.cfg, delta: metadata.NewDelta(img), now: now, random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
-}
-
-// brokerConfig is this broker's configuration, including the round's decisions so far.
-func (r *round) brokerConfig() metadata.BrokerConfig {
-	return r.delta.BrokerConfig(r.cfg.BrokerID, r.cfg.Static)
-}
-
-// topicConfig is a topic's configuration on this broker.
-func (r *round) topicConfig(topic string) metadata.TopicConfig {
-	return r.delta.TopicConfig(topic, r.brokerConfig())
-}
-
 // decideAll decides asks in order until the round is full, and returns the rest.
 func (r *round) decideAll(asks []*ask) (rest []*ask) {
 	for n, a := range asks {
-		if r.bytes >= maxProposalBytes {
+		if r.draft.bytes >= maxProposalBytes {
 			return append(rest, asks[n:]...)
 		}
-		if (elector{r}).postpones(a.req) {
+		if r.elector.postpones(a.req) {
 			rest = append(rest, a)
 			continue
 		}
-		from := len(r.steps)
+		from := len(r.draft.steps)
 		var d decision
 		switch {
 		case a.report != nil:
-			d.err = r.takeReport(a.report)
+			d.err = r.loglets.takeReport(a.report)
 		case a.resignation != nil:
-			d.err = a.resignation.decide(r)
+			d.err = r.elector.resign(a.resignation)
 		default:
 			d = r.decide(a.req)
 		}
-		r.replies = append(r.replies, reply{ask: a, resp: d.resp, err: d.err, from: from, to: len(r.steps), visible: d.visible})
+		r.replies = append(r.replies, reply{ask: a, resp: d.resp, err: d.err, from: from, to: len(r.draft.steps), visible: d.visible})
 	}
 	return rest
 }
 
-// stage adds records that belong together, so that later decisions see them. The error, a
-// *protocol.Error, means that the records cannot be written; nothing has changed in that case.
-func (r *round) stage(records ...metadata.Record) error {
-	size := 0
-	for n, rec := range records {
-		records[n] = r.complete(rec)
-		size += metadata.EncodedSize(records[n])
-	}
-	if size > maxStepBytes {
-		return protocol.Errorf(protocol.PolicyViolation, "the request needs %d bytes of metadata at once, but the limit is %d: split the request", size, maxStepBytes)
-	}
-	if len(records) == 0 {
-		return nil
-	}
-	if err := r.allowed(records); err != nil {
-		return err
-	}
-	// A string from a client may be invalid UTF-8. In payloads, that would fail the whole round.
-	if _, err := metadata.EncodeRecords(records); err != nil {
-		return protocol.Errorf(protocol.InvalidRequest, "names and values must be valid UTF-8: %v", err)
-	}
-	if err := r.delta.ReplayAll(records); err != nil {
-		r.broken = errors.Join(r.broken, err)
-		return fmt.Errorf("cannot replay a decision: %w", err)
-	}
-	r.steps, r.sizes, r.bytes = append(r.steps, records), append(r.sizes, size), r.bytes+size
-	return nil
-}
-
-// complete adds what every record of its kind must carry, whichever decision it comes from.
-func (r *round) complete(rec metadata.Record) metadata.Record {
-	switch rec := rec.(type) {
-	case metadata.PartitionChangeRecord:
-		return elector{r}.withELR(rec)
-	case metadata.RegisterBrokerRecord:
-		rec.Stamp = r.t.live.stampOf(r.delta, rec.ID)
-		return rec
-	case metadata.BrokerChangeRecord:
-		rec.Stamp = r.t.live.stampOf(r.delta, rec.ID)
-		return rec
-	}
-	return rec
+// reconcile brings the metadata in line with broker liveness: dead brokers are fenced; brokers that are
+// not up leave ISRs and lead nothing; partitions without a leader get one. It is level-triggered:
+// whatever the image looks like, it converges on the same state, after which it does nothing.
+func (r *round) reconcile() {
+	r.cluster.recordIdentity()
+	r.cluster.raiseFirstLevel()
+	r.brokers.fenceExpired()
+	r.repairer.repairAll()
 }
 
 // payloads packs the steps into proposals.
 func (r *round) payloads() ([][]byte, error) {
-	if r.broken != nil {
-		return nil, r.broken
+	if r.draft.broken != nil {
+		return nil, r.draft.broken
 	}
 	var (
 		payloads [][]byte
 		records  []metadata.Record
 		bytes    int
-		at       = make([]int, len(r.steps)+1) // proposals finished before the step
+		at       = make([]int, len(r.draft.steps)+1) // proposals finished before the step
 	)
 	flush := func() error {
 		if len(records) == 0 {
@@ -144,14 +91,14 @@ func (r *round) payloads() ([][]byte, error) {
 		payloads, records, bytes = append(payloads, payload), nil, 0
 		return err
 	}
-	for n, step := range r.steps {
-		if bytes+r.sizes[n] > maxProposalBytes {
+	for n, step := range r.draft.steps {
+		if bytes+r.draft.sizes[n] > maxProposalBytes {
 			if err := flush(); err != nil {
 				return nil, err
 			}
 		}
 		at[n] = len(payloads)
-		records, bytes = append(records, step...), bytes+r.sizes[n]
+		records, bytes = append(records, step...), bytes+r.draft.sizes[n]
 	}
 	if err := flush(); err != nil {
 		return nil, err

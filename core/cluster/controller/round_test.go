@@ -59,20 +59,33 @@ func image(t *testing.T, records ...metadata.Record) *metadata.Image {
 	return d.Image(7, 1, consensus.Gate{Term: 1, Sequence: 1})
 }
 
+// trial is a round under test, with its draft and its term at hand.
+type trial struct {
+	*round
+	*draft
+	t   *term
+	cfg Config
+}
+
+func newTrial(t *term, img *metadata.Image, now time.Time) *trial {
+	r := newRound(t, img, now)
+	return &trial{r, r.draft, t, t.c.cfg}
+}
+
 // testRound returns a round of a term that has just begun.
-func testRound(img *metadata.Image, change ...func(*Config)) *round {
+func testRound(img *metadata.Image, change ...func(*Config)) *trial {
 	cfg := testConfig(1)
 	for _, f := range change {
 		f(&cfg)
 	}
 	c := New(cfg, nil, nil, nil, slog.New(slog.DiscardHandler))
-	t := &term{c: c, number: 1, readyIndex: 5, live: newLiveness(cfg, epoch0), polls: newPolls(cfg.SessionTimeout), registered: map[int32]uint64{}}
-	r := newRound(t, img, epoch0)
-	r.random = rand.New(rand.NewPCG(1, 2))
+	t := &term{c: c, number: 1, readyIndex: 5, live: newLiveness(cfg, epoch0), polls: newPolls(cfg.SessionTimeout), registered: map[int32]uint64{}, orphans: orphans{}}
+	r := newTrial(t, img, epoch0)
+	r.topics.placer.random = rand.New(rand.NewPCG(1, 2))
 	return r
 }
 
-func (r *round) records() []metadata.Record {
+func (r *trial) records() []metadata.Record {
 	var out []metadata.Record
 	for _, s := range r.steps {
 		out = append(out, s...)
@@ -82,7 +95,7 @@ func (r *round) records() []metadata.Record {
 
 func code(n int16) protocol.ErrorCode { return protocol.ErrorCode(n) }
 
-func wantRecords(t *testing.T, r *round, want ...metadata.Record) {
+func wantRecords(t *testing.T, r *trial, want ...metadata.Record) {
 	t.Helper()
 	if d := cmp.Diff(want, r.records()); d != "" {
 		t.Errorf("records (-want +got):\n%s", d)

@@ -38,7 +38,7 @@ func (c *userChange) add(rec metadata.ScramCredentialRecord, err error) {
 
 // alterScramCredentials answers AlterUserScramCredentials (key 51, KIP-554) with one result for
 // each user. A user's changes apply together or not at all.
-func (r *round) alterScramCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.AlterUserSCRAMCredentialsResponse {
+func (d *securityDecider) alterScramCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.AlterUserSCRAMCredentialsResponse {
 	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	changes := map[string]*userChange{}
 	changeOf := func(user string) *userChange {
@@ -48,36 +48,36 @@ func (r *round) alterScramCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest
 		}
 		return changes[user]
 	}
-	for _, d := range req.Deletions {
-		changeOf(d.Name).add(r.credentialRemoval(d))
+	for _, del := range req.Deletions {
+		changeOf(del.Name).add(d.credentialRemoval(del))
 	}
 	for _, u := range req.Upsertions {
 		changeOf(u.Name).add(credentialUpdate(u))
 	}
 	for i := range resp.Results {
 		out := &resp.Results[i]
-		out.ErrorCode, out.ErrorMessage = result(r.changeUser(out.User, changes[out.User]))
+		out.ErrorCode, out.ErrorMessage = result(d.changeUser(out.User, changes[out.User]))
 	}
 	return resp
 }
 
-func (r *round) changeUser(user string, c *userChange) error {
+func (d *securityDecider) changeUser(user string, c *userChange) error {
 	exists := slices.ContainsFunc(metadata.ScramMechanisms[:], func(m metadata.ScramMechanism) bool {
-		_, ok := r.delta.ScramCredential(user, m)
+		_, ok := d.draft.delta.ScramCredential(user, m)
 		return ok
 	})
 	switch {
 	case c.err != nil:
 		return c.err
-	case !exists && r.delta.ScramUserCount() >= maxSecurityEntries:
+	case !exists && d.draft.delta.ScramUserCount() >= maxSecurityEntries:
 		return errTooMany("users")
 	}
-	return r.stage(c.records...)
+	return d.draft.stage(c.records...)
 }
 
-func (r *round) credentialRemoval(d kmsg.AlterUserSCRAMCredentialsRequestDeletion) (metadata.ScramCredentialRecord, error) {
-	rec, err := credentialRecord(d.Name, d.Mechanism)
-	if _, ok := r.delta.ScramCredential(rec.User, rec.Mechanism); err == nil && !ok {
+func (d *securityDecider) credentialRemoval(del kmsg.AlterUserSCRAMCredentialsRequestDeletion) (metadata.ScramCredentialRecord, error) {
+	rec, err := credentialRecord(del.Name, del.Mechanism)
+	if _, ok := d.draft.delta.ScramCredential(rec.User, rec.Mechanism); err == nil && !ok {
 		err = protocol.Errorf(protocol.ResourceNotFound, "user %q has no %s credential", rec.User, rec.Mechanism)
 	}
 	return rec, err

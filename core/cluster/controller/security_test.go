@@ -21,7 +21,7 @@ type (
 	quotaTarget = []kmsg.AlterClientQuotasRequestEntryEntity
 )
 
-func roundAt(t *testing.T, level int16) *round {
+func roundAt(t *testing.T, level int16) *trial {
 	return testRound(image(t, metadata.FeatureLevelRecord{Level: level}))
 }
 
@@ -29,20 +29,20 @@ func password(user string, iterations int32) upsertion {
 	return upsertion{Name: user, Mechanism: 1, Iterations: iterations, Salt: []byte("salt"), SaltedPassword: make([]byte, 32)}
 }
 
-func upsert(r *round, changes ...upsertion) protocol.ErrorCode {
-	return code(r.alterScramCredentials(&kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: changes}).Results[0].ErrorCode)
+func upsert(r *trial, changes ...upsertion) protocol.ErrorCode {
+	return code(r.security.alterScramCredentials(&kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: changes}).Results[0].ErrorCode)
 }
 
-func allowRead(r *round, topic string) protocol.ErrorCode {
-	return code(r.createACLs(&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
+func allowRead(r *trial, topic string) protocol.ErrorCode {
+	return code(r.security.createACLs(&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
 		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: topic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 		Principal: "User:a", Host: "*", Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow,
 	}}}).Results[0].ErrorCode)
 }
 
-func alterQuota(r *round, validateOnly bool, entity quotaTarget, ops ...quotaOp) protocol.ErrorCode {
+func alterQuota(r *trial, validateOnly bool, entity quotaTarget, ops ...quotaOp) protocol.ErrorCode {
 	req := &kmsg.AlterClientQuotasRequest{ValidateOnly: validateOnly, Entries: []kmsg.AlterClientQuotasRequestEntry{{Entity: entity, Ops: ops}}}
-	return code(r.alterClientQuotas(req).Entries[0].ErrorCode)
+	return code(r.security.alterClientQuotas(req).Entries[0].ErrorCode)
 }
 
 var (
@@ -67,7 +67,7 @@ func TestRefusedSecurityChangesWriteNothing(t *testing.T) {
 		protocol.UnsupportedSASLMechanism: {upsert(r, upsertion{Name: "a", Mechanism: 3})},
 		protocol.DuplicateResource:        {upsert(r, password("a", 4096), password("a", 8192))},
 		protocol.InvalidRequest: {
-			allowRead(r, ""), code(r.deleteACLs(&kmsg.DeleteACLsRequest{Filters: make([]kmsg.DeleteACLsRequestFilter, 1)}).Results[0].ErrorCode),
+			allowRead(r, ""), code(r.security.deleteACLs(&kmsg.DeleteACLsRequest{Filters: make([]kmsg.DeleteACLsRequestFilter, 1)}).Results[0].ErrorCode),
 			alterQuota(r, false, nil, kilobyte), alterQuota(r, false, quotaTarget{{Type: "ip"}}, kilobyte),
 			alterQuota(r, false, quotaTarget{{Type: "user"}, {Type: "user"}}, kilobyte),
 			alterQuota(r, false, quotaTarget{{Type: "user", Name: new("\xff")}}, kilobyte),
@@ -104,12 +104,12 @@ func TestAddAndRemoveSecurityEntries(t *testing.T) {
 
 	remove := &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "a", Mechanism: 1}}}
 	for _, want := range []protocol.ErrorCode{protocol.None, protocol.ResourceNotFound} {
-		if got := code(r.alterScramCredentials(remove).Results[0].ErrorCode); got != want {
+		if got := code(r.security.alterScramCredentials(remove).Results[0].ErrorCode); got != want {
 			t.Errorf("remove the credential: %v, want %v", got, want)
 		}
 	}
 	filter := kmsg.DeleteACLsRequestFilter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, ResourceName: new("a")}
-	deleted := r.deleteACLs(&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{filter}}).Results[0].MatchingACLs
+	deleted := r.security.deleteACLs(&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{filter}}).Results[0].MatchingACLs
 	alterQuota(r, false, defaultUser, quotaOp{Key: kilobyte.Key, Remove: true})
 	if len(deleted) != 1 || r.delta.ACLs().Len() != 1 || r.delta.ScramUserCount() != 0 || len(r.delta.Quotas()) != 0 {
 		t.Errorf("deleted %v and wrote %v; want one ACL deleted, one left, and no users or quotas", deleted, r.steps)
@@ -117,7 +117,7 @@ func TestAddAndRemoveSecurityEntries(t *testing.T) {
 }
 
 // nearlyFull returns a round with room for one more of the entries that entry creates.
-func nearlyFull(t *testing.T, entry func(name string) metadata.Record) *round {
+func nearlyFull(t *testing.T, entry func(name string) metadata.Record) *trial {
 	r := roundAt(t, metadata.SecurityLevel)
 	for n := range maxSecurityEntries - 1 {
 		if err := r.delta.Replay(entry(strconv.Itoa(n))); err != nil {
@@ -139,7 +139,7 @@ func TestACLLimits(t *testing.T) {
 	// Invalid filters count towards the limit without the cost of a search.
 	const most = maxACLVisits / maxSecurityEntries
 	for n, want := range map[int]protocol.ErrorCode{most: protocol.InvalidRequest, most + 1: protocol.PolicyViolation} {
-		resp := r.deleteACLs(&kmsg.DeleteACLsRequest{Filters: make([]kmsg.DeleteACLsRequestFilter, n)})
+		resp := r.security.deleteACLs(&kmsg.DeleteACLsRequest{Filters: make([]kmsg.DeleteACLsRequestFilter, n)})
 		wantCode(t, fmt.Sprint(n, " filters"), code(resp.Results[0].ErrorCode), want)
 	}
 }

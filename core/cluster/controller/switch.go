@@ -97,9 +97,9 @@ func (t *term) startStep(ctx context.Context, a *ask) {
 	r := newRound(t, img, time.Now())
 	var err error = protocol.Errorf(protocol.InvalidRequest, "the switch has moved on since this step was decided")
 	if a.step.Follows(img.Switch) {
-		err = r.stage(metadata.SwitchRecord{Switch: *a.step})
+		err = r.draft.stage(metadata.SwitchRecord{Switch: *a.step})
 	}
-	r.replies = append(r.replies, reply{ask: a, err: err, to: len(r.steps)})
+	r.replies = append(r.replies, reply{ask: a, err: err, to: len(r.draft.steps)})
 	t.launch(ctx, r, img)
 }
 

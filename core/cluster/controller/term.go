@@ -192,7 +192,7 @@ func (t *term) startRound(ctx context.Context) {
 	t.waiting = r.decideAll(t.waiting)
 	r.reconcile()
 	if balance {
-		r.returned = r.returnLeaders(maxReturned)
+		r.returned = r.elector.returnLeaders(maxReturned)
 		t.balance.returned(r.returned, now)
 	}
 	t.reconciled = img

@@ -66,7 +66,7 @@ func TestCreateTopics(t *testing.T) {
 			r := testRound(image(t, records...))
 			req := kmsg.NewPtrCreateTopicsRequest()
 			req.Topics = []topic{tt.topic}
-			got := r.createTopics(req).Topics[0]
+			got := r.topics.createTopics(req).Topics[0]
 			if code(got.ErrorCode) != tt.want {
 				t.Fatalf("got %v, want %v", code(got.ErrorCode), tt.want)
 			}
@@ -92,12 +92,12 @@ func TestCreateTopics(t *testing.T) {
 func TestCreateTopicsThatDifferInCase(t *testing.T) {
 	for ignored, want := range map[bool]protocol.ErrorCode{false: protocol.None, true: protocol.InvalidTopicException} {
 		r := testRound(image(t, brokerRecords(1)...))
-		r.cfg.DiskIgnoresCase = ignored
+		r.topics.diskIgnoresCase = ignored
 		req := kmsg.NewPtrCreateTopicsRequest()
 		for _, name := range []string{"orders", "Orders"} {
 			req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: 1})
 		}
-		got := r.createTopics(req).Topics
+		got := r.topics.createTopics(req).Topics
 		if first, second := code(got[0].ErrorCode), code(got[1].ErrorCode); first != protocol.None || second != want {
 			t.Errorf("DiskIgnoresCase is %t: got %v and %v, want the first created and %v", ignored, first, second, want)
 		}
@@ -112,7 +112,7 @@ func TestCreateTopicsTogether(t *testing.T) {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{one("a"), one("twice"), one("b"), one("twice")}
 	var got []string
-	for _, o := range r.createTopics(req).Topics {
+	for _, o := range r.topics.createTopics(req).Topics {
 		got = append(got, o.Topic+" "+code(o.ErrorCode).String())
 	}
 	want := []string{"a NONE", "twice INVALID_REQUEST", "b NONE", "twice INVALID_REQUEST"}
@@ -120,7 +120,7 @@ func TestCreateTopicsTogether(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 	req.Topics, req.ValidateOnly = []kmsg.CreateTopicsRequestTopic{one("c"), one("a")}, true
-	out := r.createTopics(req).Topics
+	out := r.topics.createTopics(req).Topics
 	if out[0].ErrorCode != 0 || out[0].TopicID != [16]byte{} || len(out[0].Configs) != len(settings.Topics)-1 || code(out[1].ErrorCode) != protocol.TopicAlreadyExists {
 		t.Errorf("unexpected response to a validate-only request: %+v", out)
 	}
@@ -135,7 +135,7 @@ func TestRecreatedTopicGetsANewID(t *testing.T) {
 	del.TopicNames = []string{"missing"}
 	del.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: orders}, {TopicID: metadata.UUID{99}}, {}, {Topic: new("orders"), TopicID: orders}}
 	var got []protocol.ErrorCode
-	for _, o := range r.deleteTopics(del).Topics {
+	for _, o := range r.topics.deleteTopics(del).Topics {
 		got = append(got, code(o.ErrorCode))
 	}
 	want := []protocol.ErrorCode{protocol.None, protocol.UnknownTopicID, protocol.InvalidRequest, protocol.InvalidRequest, protocol.UnknownTopicOrPartition}
@@ -144,7 +144,7 @@ func TestRecreatedTopicGetsANewID(t *testing.T) {
 	}
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: 1, ReplicationFactor: 1}}
-	if o := r.createTopics(create).Topics[0]; o.ErrorCode != 0 || o.TopicID == orders || o.TopicID == (metadata.UUID{}) {
+	if o := r.topics.createTopics(create).Topics[0]; o.ErrorCode != 0 || o.TopicID == orders || o.TopicID == (metadata.UUID{}) {
 		t.Errorf("recreated topic: got %+v, want a new topic id", o)
 	}
 }
@@ -175,7 +175,7 @@ func TestCreatePartitions(t *testing.T) {
 			r := testRound(image(t, records...))
 			req := kmsg.NewPtrCreatePartitionsRequest()
 			req.Topics = []requested{tt.requested}
-			if got := r.createPartitions(req).Topics[0]; code(got.ErrorCode) != tt.want {
+			if got := r.topics.createPartitions(req).Topics[0]; code(got.ErrorCode) != tt.want {
 				t.Fatalf("got %v, want %v", code(got.ErrorCode), tt.want)
 			}
 			topic, _ := r.delta.TopicByID(orders)
@@ -219,7 +219,7 @@ func TestPlacement(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			place := newPlacement(d, testRound(metadata.Empty()).random)
+			place := newPlacement(d, testRound(metadata.Empty()).topics.placer.random)
 			leads, holds := map[int32]int{}, map[string]int{}
 			const partitions = 60
 			for p := range partitions {
@@ -298,7 +298,7 @@ func TestAlterConfigs(t *testing.T) {
 			r := testRound(image(t, append(records, metadata.ConfigRecord{Resource: before, Name: "retention.ms", Value: new("5")})...))
 			req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 			req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: tt.kind, ResourceName: tt.resource, Configs: tt.changes}}
-			if got := r.incrementalAlterConfigs(req).Resources[0]; code(got.ErrorCode) != tt.want {
+			if got := r.settings.incrementalAlterConfigs(req).Resources[0]; code(got.ErrorCode) != tt.want {
 				t.Fatalf("got %v, want %v", code(got.ErrorCode), tt.want)
 			}
 			if tt.want != protocol.None {
@@ -317,7 +317,7 @@ func TestAlterConfigs(t *testing.T) {
 		req := kmsg.NewPtrAlterConfigsRequest()
 		one := kmsg.AlterConfigsRequestResource{ResourceType: topic, ResourceName: "orders", Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "segment.ms", Value: new("9")}}}
 		req.Resources = []kmsg.AlterConfigsRequestResource{one, one}
-		resp := r.alterConfigs(req)
+		resp := r.settings.alterConfigs(req)
 		if code(resp.Resources[0].ErrorCode) != protocol.None || code(resp.Resources[1].ErrorCode) != protocol.InvalidRequest {
 			t.Errorf("got %+v, want NONE, then INVALID_REQUEST", resp.Resources)
 		}

@@ -16,9 +16,9 @@ type userNames struct {
 	certificates auth.Rules
 }
 
-func (r *round) userNames() userNames {
-	rules, _ := auth.ParseRules(r.cfg.Static["ssl.principal.mapping.rules"]) // a node with invalid rules does not start
-	return userNames{delta: r.delta, certificates: rules}
+func (d *securityDecider) userNames() userNames {
+	rules, _ := auth.ParseRules(d.draft.static["ssl.principal.mapping.rules"]) // a node with invalid rules does not start
+	return userNames{delta: d.draft.delta, certificates: rules}
 }
 
 // exists reports whether the user has a password.

@@ -19,8 +19,8 @@ func denyBob() acl.Binding {
 }
 
 // createACL returns the error message, or "" if the rule is accepted.
-func createACL(r *round, b acl.Binding) string {
-	result := r.createACLs(&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
+func createACL(r *trial, b acl.Binding) string {
+	result := r.security.createACLs(&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
 		ResourceType: kmsg.ACLResourceType(b.Pattern.Type), ResourcePatternType: kmsg.ACLResourcePatternType(b.Pattern.Kind), ResourceName: b.Pattern.Name,
 		Principal: b.Principal, Host: b.Host, Operation: kmsg.ACLOperation(b.Operation), PermissionType: kmsg.ACLPermissionType(b.Permission),
 	}}}).Results[0]
@@ -73,7 +73,7 @@ func TestMistypedUsersAreRefused(t *testing.T) {
 		{name: "CN=bob,O=Example", rules: lower, want: `into the user "cn=bob,o=example"`},
 	} {
 		r, rule := roundAt(t, metadata.SecurityLevel), denyBob()
-		r.cfg.Static, rule.Principal = metadata.Static{"ssl.principal.mapping.rules": tt.rules}, acl.UserPrefix+tt.name
+		r.static, rule.Principal = metadata.Static{"ssl.principal.mapping.rules": tt.rules}, acl.UserPrefix+tt.name
 		wantRefusal(t, tt.name, createACL(r, rule), tt.want)
 		limit := func() protocol.ErrorCode {
 			return alterQuota(r, false, quotaTarget{{Type: "user", Name: &tt.name}}, kilobyte)
@@ -161,7 +161,7 @@ func TestStoredMistakesLoadAndCanBeRemoved(t *testing.T) {
 		metadata.ClientQuotaRecord{Entity: quota.Entity{User: quota.Named("bo*")}, Kind: quota.Produce, Rate: 1}))
 	filter := acl.AnyBinding()
 	filter.Principal = &rule.Principal
-	if deleted, err := r.deleteMatching(filter); err != nil || len(deleted) != 1 {
+	if deleted, err := r.security.deleteMatching(filter); err != nil || len(deleted) != 1 {
 		t.Errorf("deleted %v, %v; want the rule", deleted, err)
 	}
 	wantCode(t, "remove the quota", alterQuota(r, false, quotaTarget{{Type: "user", Name: new("bo*")}}, quotaOp{Key: kilobyte.Key, Remove: true}), protocol.None)

@@ -1,0 +1,52 @@
+package controller
+
+import "math/rand/v2"
+
+// deciders make the decisions of one round, each on its own subject. None knows the round or the term: newDeciders
+// gives each the state and the settings that it uses.
+type deciders struct {
+	topics     *topicDecider
+	settings   *settingsDecider
+	security   *securityDecider
+	cluster    *clusterDecider
+	brokers    *brokerDecider
+	elector    *elector
+	isrs       *isrDecider
+	ids        *idAllocator
+	reassigner *reassigner
+	loglets    *logletDecider
+	repairer   *repairer
+}
+
+func newDeciders(t *term, d *draft) deciders {
+	cfg, log := &t.c.cfg, t.c.log
+	backends := &backendCheck{draft: d, ownOffers: cfg.Offers}
+	loglets := &logletDecider{draft: d, orphans: t.orphans, log: log}
+	elections := &elector{draft: d, polls: t.polls, loglets: loglets, log: log}
+	reassignments := &reassigner{draft: d, backends: backends}
+	repairs := &repairer{draft: d, last: &t.repaired, elector: elections, reassigner: reassignments, loglets: loglets}
+	places := &placer{delta: d.delta, backends: backends, random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
+	return deciders{
+		topics: &topicDecider{
+			draft: d, placer: places, backends: backends,
+			defaultPartitions: cfg.NumPartitions, defaultFactor: cfg.DefaultReplicationFactor,
+			maxPartitions: cfg.MaxPartitionsPerRequest, diskIgnoresCase: cfg.DiskIgnoresCase,
+		},
+		cluster: &clusterDecider{
+			draft: d, live: t.live, log: log,
+			clusterID: cfg.ClusterID, founding: cfg.Founding, founders: cfg.Founders, chartered: cfg.Chartered,
+		},
+		brokers: &brokerDecider{
+			draft: d, live: t.live, repairer: repairs, registered: t.registered, readyIndex: t.readyIndex, log: log,
+			clusterID: cfg.ClusterID, incarnation: cfg.Incarnation, probeAfter: cfg.ProbeAfter,
+		},
+		settings:   &settingsDecider{draft: d, backends: backends},
+		security:   &securityDecider{draft: d},
+		isrs:       &isrDecider{draft: d},
+		ids:        &idAllocator{draft: d},
+		elector:    elections,
+		reassigner: reassignments,
+		loglets:    loglets,
+		repairer:   repairs,
+	}
+}
