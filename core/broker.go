@@ -193,7 +193,13 @@ func (b *Broker) buildLoglets() {
 // buildServers creates separate servers for clients and brokers. Brokers are served from the
 // start, clients only once this broker is unfenced.
 func (b *Broker) buildServers() (err error) {
-	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader, b.calls}, b.groups, b.shares, b.shareEnds, b.txns, b.markers, annotatedQuorum{b.quorum(), b.logView()}, b.topicsView(), b.telemetry, b.log)
+	apis := api.New(b.cfg.API, api.Components{
+		Images: b.images, Replicas: b.replicas, Groups: b.groups, Shares: b.shares, ShareEnds: b.shareEnds,
+		Transactions: b.txns, Markers: b.markers, Telemetry: b.telemetry,
+		Controller: apiController{b.decisions, b.roster.Leader, b.calls},
+		Quorum:     annotatedQuorum{b.quorum(), b.logView()},
+		Topics:     b.topicsView(),
+	}, b.log)
 	own := b.cfg.Server
 	own.Authentication = b.buildAuthentication()
 	for _, l := range b.cfg.Listeners {

@@ -19,7 +19,7 @@ const maxMissing = 1000
 
 // production is one produce request between its append and its response.
 type production struct {
-	api             *API
+	api             *produceAPI
 	access          access
 	version, acks   int16
 	begun           time.Time
@@ -58,20 +58,20 @@ type produceTopic struct {
 //	v8    which records were wrong (KIP-467)
 //	v10   the current leader, with NOT_LEADER_OR_FOLLOWER (KIP-951)
 //	v13   topic ids (KIP-516)
-func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
+func (a *produceAPI) beginProduce(ctx context.Context, s *Session, r *Request) Answer {
 	req := r.Produce
 	if req == nil {
 		return func(context.Context) (protocol.Response, error) {
 			return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
 		}
 	}
-	if err := a.delayNewProducer(ctx, s, r); err != nil {
+	if err := a.quotas.delayNewProducer(ctx, s, r); err != nil {
 		return func(context.Context) (protocol.Response, error) { return nil, err }
 	}
-	img, requestTime := a.images.Current(), a.meter(s, quota.Request)
+	img, requestTime := a.images.Current(), a.quotas.meter(s, quota.Request)
 	pr := &production{
-		api: a, access: a.access(s, img), version: r.Version, acks: req.Acks, transactionalID: req.TransactionID,
-		begun: time.Now(), timeout: wait(req.TimeoutMillis, a.cfg.RequestTimeout), timed: requestTime.limited(),
+		api: a, access: a.auth.access(s, img), version: r.Version, acks: req.Acks, transactionalID: req.TransactionID,
+		begun: time.Now(), timeout: wait(req.TimeoutMillis, a.requestTimeout), timed: requestTime.limited(),
 		results: newProduceResults(req, leaderHints{img: img, leaders: a.leaders, listener: s.Listener}, a.log),
 	}
 	pr.refused = pr.checkRequest()
@@ -82,8 +82,8 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	r.Malformed = pr.malformed || pr.results.missing > maxMissing
 
 	// Muting cannot wait for the response: more requests would be appended in the meantime.
-	if pause := max(a.meter(s, quota.Produce).chargeProduced(r.Size), requestTime.chargeTime(pr.work+waitingCost)); pause > 0 {
-		pr.pausedUntil, pr.lifted = time.Now().Add(pause), a.quotasChanged(s, img)
+	if pause := max(a.quotas.meter(s, quota.Produce).chargeProduced(r.Size), requestTime.chargeTime(pr.work+waitingCost)); pause > 0 {
+		pr.pausedUntil, pr.lifted = time.Now().Add(pause), a.quotas.quotasChanged(s, img)
 		r.UnmuteWhen(pr.lifted)
 		r.Mute(pause)
 	}
@@ -102,7 +102,7 @@ func (pr *production) checkRequest() error {
 		return protocol.Errorf(protocol.InvalidRequiredAcks, "acks is %d; use -1 (all), 0 or 1", pr.acks)
 	case pr.transactionalID == nil:
 		return nil // partitions then refuse transactional batches
-	case pr.api.transactional() != nil:
+	case transactional(pr.api.images.Current()) != nil:
 		return errNoTransactions
 	}
 	return pr.access.require(acl.Write, txnNamed(*pr.transactionalID))
@@ -156,7 +156,7 @@ func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, 
 	}
 	p, err := pr.api.replicas.Partition(to.topic.ID, in.Partition)
 	if err != nil {
-		return replica.Appended{}, nil, pr.api.notHere(to.topic, in.Partition, err)
+		return replica.Appended{}, nil, pr.api.self.notHere(to.topic, in.Partition, err)
 	}
 	if err := p.CheckSize(in.Size); err != nil {
 		return replica.Appended{}, nil, err

@@ -35,35 +35,35 @@ const maxFetchWait = 5 * time.Minute
 //	v13  topic ids (KIP-516)
 //	v16  the endpoints of leaders (KIP-951)
 //	v18  a follower's high watermark (KIP-1166), which Quorate's brokers send in a tag of their own
-func beginFetch(_ context.Context, a *API, s *Session, r *Request) Answer {
+func (a *fetchAPI) beginFetch(_ context.Context, s *Session, r *Request) Answer {
 	return func(ctx context.Context) (protocol.Response, error) {
 		if r.Fetch == nil {
 			return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
 		}
 		img := a.images.Current()
 		resp := a.meteredFetch(ctx, s, r.Fetch)
-		a.makeLiftable(s, r, img, resp)
+		a.quotas.makeLiftable(s, r, img, resp)
 		return resp, nil
 	}
 }
 
 // meteredFetch applies the client's quotas to a fetch.
-func (a *API) meteredFetch(ctx context.Context, s *Session, req *protocol.FetchRequest) *protocol.FetchResponse {
-	bytes := a.meter(s, quota.Fetch)
-	maxBytes, pause := bytes.fetchAllowance(min(int(req.MaxBytes), a.cfg.MaxFetchBytes))
+func (a *fetchAPI) meteredFetch(ctx context.Context, s *Session, req *protocol.FetchRequest) *protocol.FetchResponse {
+	bytes := a.quotas.meter(s, quota.Fetch)
+	maxBytes, pause := bytes.fetchAllowance(min(int(req.MaxBytes), a.maxFetchBytes))
 	if pause > 0 {
 		return a.overdrawnFetch(s, req, pause)
 	}
 	resp := a.fetch(ctx, s, req, maxBytes)
-	if bytes = a.meter(s, quota.Fetch); bytes.limited() { // the quota may have changed during the wait
+	if bytes = a.quotas.meter(s, quota.Fetch); bytes.limited() { // the quota may have changed during the wait
 		throttle(resp, min(bytes.charge(float64(resp.RecordsSize())), pauseStep))
 	}
-	throttle(resp, a.meter(s, quota.Request).chargeTime(waitingCost))
+	throttle(resp, a.quotas.meter(s, quota.Request).chargeTime(waitingCost))
 	return resp
 }
 
 // overdrawnFetch answers without any partitions, as Kafka does. A session still advances.
-func (a *API) overdrawnFetch(s *Session, req *protocol.FetchRequest, pause time.Duration) *protocol.FetchResponse {
+func (a *fetchAPI) overdrawnFetch(s *Session, req *protocol.FetchRequest, pause time.Duration) *protocol.FetchResponse {
 	session, _, err := a.sessions.begin(readerOf(s), req)
 	resp := &protocol.FetchResponse{ErrorCode: int16(protocol.CodeOf(err))}
 	if req.SessionEpoch != initialSessionEpoch { // a new session needs a full response
@@ -73,7 +73,7 @@ func (a *API) overdrawnFetch(s *Session, req *protocol.FetchRequest, pause time.
 	return resp
 }
 
-func (a *API) fetch(ctx context.Context, s *Session, req *protocol.FetchRequest, maxBytes int) *protocol.FetchResponse {
+func (a *fetchAPI) fetch(ctx context.Context, s *Session, req *protocol.FetchRequest, maxBytes int) *protocol.FetchResponse {
 	kind, listener := s.Kind, s.Listener
 	if err := fetchRefused(kind, req); err != nil {
 		return refusedFetch(req, err)
@@ -83,7 +83,7 @@ func (a *API) fetch(ctx context.Context, s *Session, req *protocol.FetchRequest,
 		return refusedFetch(req, err)
 	}
 	img := a.images.Current()
-	f := fetching{api: a, access: a.access(s, img), img: img, req: req, resp: &protocol.FetchResponse{}, hints: leaderHints{img: img, leaders: a.leaders, listener: listener}}
+	f := fetching{api: a, access: a.auth.access(s, img), img: img, req: req, resp: &protocol.FetchResponse{}, hints: leaderHints{img: img, leaders: a.leaders, listener: listener}}
 	if kind == Cluster {
 		f.reader = &replica.Follower{ID: req.ReplicaID, Epoch: req.ReplicaEpoch}
 	} else {
@@ -138,7 +138,7 @@ func refusedFetch(req *protocol.FetchRequest, err error) *protocol.FetchResponse
 // fetching holds the state of a fetch request in progress.
 type fetching struct {
 	access  access
-	api     *API
+	api     *fetchAPI
 	img     *metadata.Image
 	req     *protocol.FetchRequest
 	session *fetchSession     // nil unless the request is incremental
@@ -239,7 +239,7 @@ func (f *fetching) readable(t *metadata.Topic) error {
 	if f.req.Version >= firstZstdFetch || f.reader != nil {
 		return nil
 	}
-	broker := f.img.BrokerConfig(f.api.cfg.BrokerID, f.api.cfg.Static)
+	broker := f.api.self.config(f.img)
 	if f.img.TopicConfig(t.Name, broker).CompressionType() != "zstd" {
 		return nil
 	}
@@ -335,7 +335,7 @@ func (f *fetching) fail(t *protocol.FetchedTopic, out *protocol.FetchedPartition
 	code := protocol.CodeOf(err)
 	if code == protocol.UnknownTopicOrPartition {
 		if known, ok := f.img.Topic(topic); ok {
-			code = protocol.CodeOf(f.api.notHere(known, out.Partition, err))
+			code = protocol.CodeOf(f.api.self.notHere(known, out.Partition, err))
 		}
 	}
 	if code == protocol.UnknownServerError {

@@ -22,7 +22,7 @@ import (
 //
 // Finding a timestamp may require decompressing a batch. As in Kafka, a partition that is listed
 // twice is refused; otherwise a one-megabyte request could cause minutes of decompression.
-func (a *API) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
+func (a *partitionAPI) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrListOffsetsResponse()
 	named := timesNamed(req)
@@ -43,7 +43,7 @@ func (a *API) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsets
 			case ok:
 				err = a.listOffset(topic, req, &p, &part)
 			}
-			part.ErrorCode, _ = a.verdict("list offsets", err)
+			part.ErrorCode, _ = verdict(a.log, "list offsets", err)
 			part.ErrorCode = listOffsetsCode(part.ErrorCode, req.Version)
 			out.Partitions = append(out.Partitions, part)
 		}
@@ -87,13 +87,13 @@ func timesNamed(req *kmsg.ListOffsetsRequest) map[partitionName]int {
 	return named
 }
 
-func (a *API) listOffset(t *metadata.Topic, req *kmsg.ListOffsetsRequest, in *kmsg.ListOffsetsRequestTopicPartition, out *kmsg.ListOffsetsResponseTopicPartition) error {
+func (a *partitionAPI) listOffset(t *metadata.Topic, req *kmsg.ListOffsetsRequest, in *kmsg.ListOffsetsRequestTopicPartition, out *kmsg.ListOffsetsResponseTopicPartition) error {
 	if since, known := sinceVersion[in.Timestamp]; in.Timestamp < 0 && (!known || req.Version < since) {
 		return protocol.Errorf(protocol.UnsupportedVersion, "timestamp %d is not supported in ListOffsets v%d", in.Timestamp, req.Version)
 	}
 	p, err := a.replicas.Partition(t.ID, in.Partition)
 	if err != nil {
-		return a.notHere(t, in.Partition, err)
+		return a.self.notHere(t, in.Partition, err)
 	}
 	epoch := int32(-1)
 	if req.Version >= 4 {

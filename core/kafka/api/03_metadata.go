@@ -26,14 +26,14 @@ const autoCreateTimeout = 5 * time.Second
 //
 // A partition without a leader is reported with leader -1 and its last epoch. Quorate's own tools ask for more in a
 // tagged field: see package replication.
-func (a *API) metadata(ctx context.Context, s *Session, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
+func (a *metadataAPI) metadata(ctx context.Context, s *Session, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
 	resp := kmsg.NewPtrMetadataResponse()
-	creates := a.cfg.AutoCreateTopics && (req.Version < 4 || req.AllowAutoTopicCreation)
+	creates := a.autoCreateTopics && (req.Version < 4 || req.AllowAutoTopicCreation)
 	if creates {
 		throttle(resp, a.autoCreate(ctx, s, req))
 	}
 	img := a.images.Current()
-	c := a.access(s, img)
+	c := a.auth.access(s, img)
 	resp.ClusterID = &img.ClusterID
 	resp.ControllerID = a.controllerID(img)
 	resp.AuthorizedOperations = c.operations(req.IncludeClusterAuthorizedOperations, acl.TheCluster)
@@ -51,7 +51,7 @@ func (a *API) metadata(ctx context.Context, s *Session, req *kmsg.MetadataReques
 	} else {
 		resp.Topics = make([]kmsg.MetadataResponseTopic, 0, len(req.Topics))
 		for _, t := range req.Topics {
-			resp.Topics = append(resp.Topics, askedTopic(c, &t, s.Listener, req.Version, creates))
+			resp.Topics = append(resp.Topics, a.askedTopic(c, &t, s.Listener, req.Version, creates))
 		}
 	}
 	for i := range resp.Topics {
@@ -69,10 +69,10 @@ func everyTopic(req *kmsg.MetadataRequest) bool {
 	return req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
 }
 
-func askedTopic(c access, asked *kmsg.MetadataRequestTopic, listener string, version int16, creates bool) kmsg.MetadataResponseTopic {
+func (a *metadataAPI) askedTopic(c access, asked *kmsg.MetadataRequestTopic, listener string, version int16, creates bool) kmsg.MetadataResponseTopic {
 	t, code := findAsked(c, asked, creates)
 	if code == protocol.None {
-		return c.api.describeTopic(c.img, t, listener, version)
+		return a.describeTopic(c.img, t, listener, version)
 	}
 	out := kmsg.MetadataResponseTopic{ErrorCode: int16(code), Topic: asked.Topic, AuthorizedOperations: notComputed}
 	if asked.Topic == nil {
@@ -100,7 +100,7 @@ func findAsked(c access, asked *kmsg.MetadataRequestTopic, creates bool) (*metad
 	return t, code
 }
 
-func (a *API) describeTopic(img *metadata.Image, t *metadata.Topic, listener string, version int16) kmsg.MetadataResponseTopic {
+func (a *metadataAPI) describeTopic(img *metadata.Image, t *metadata.Topic, listener string, version int16) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic = &t.Name
 	out.TopicID = t.ID
@@ -164,7 +164,7 @@ func sortedTopics(img *metadata.Image) []*metadata.Topic {
 
 // controllerID names the active controller to clients, or -1 if it is not known or not alive.
 // Clients may send it controller requests, but need not: every broker forwards.
-func (a *API) controllerID(img *metadata.Image) int32 {
+func (a *metadataAPI) controllerID(img *metadata.Image) int32 {
 	id, ok := a.controller.Leader()
 	if !ok {
 		return -1
@@ -177,19 +177,19 @@ func (a *API) controllerID(img *metadata.Image) int32 {
 
 // autoCreate creates the missing topics that the client may create, and returns the client's pause
 // (KIP-599). After a failure the topic is still unknown, which makes clients retry.
-func (a *API) autoCreate(ctx context.Context, s *Session, req *kmsg.MetadataRequest) time.Duration {
-	c, m := a.access(s, a.images.Current()), a.mutations(s, true)
+func (a *metadataAPI) autoCreate(ctx context.Context, s *Session, req *kmsg.MetadataRequest) time.Duration {
+	c, m := a.auth.access(s, a.images.Current()), a.quotas.mutations(s, true)
 	var missing []kmsg.CreateTopicsRequestTopic
 	for _, t := range req.Topics {
 		if _, code := findAsked(c, &t, true); code == protocol.UnknownTopicOrPartition {
-			missing = append(missing, a.newTopic(*t.Topic))
+			missing = append(missing, a.creator.newTopic(*t.Topic))
 		}
 	}
 	if len(missing) == 0 {
 		return 0
 	}
 	begun := time.Now()
-	throttleMillis, err := a.createMissing(ctx, slices.DeleteFunc(missing, m.refusesNew))
+	throttleMillis, err := a.creator.createMissing(ctx, slices.DeleteFunc(missing, m.refusesNew))
 	noteWait(ctx, time.Since(begun))
 	if err != nil {
 		a.log.Warn("cannot auto-create topics", "topics", len(missing), "error", err)
@@ -197,32 +197,4 @@ func (a *API) autoCreate(ctx context.Context, s *Session, req *kmsg.MetadataRequ
 	}
 	m.settle() // no pause, which would also block produce and fetch requests on this connection
 	return time.Duration(throttleMillis) * time.Millisecond
-}
-
-// createMissing creates topics once, however many requests want them.
-func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (throttleMillis int32, err error) {
-	create := kmsg.NewPtrCreateTopicsRequest()
-	create.Version = 7
-	create.TimeoutMillis = int32(autoCreateTimeout.Milliseconds())
-	for _, t := range topics {
-		if _, underWay := a.creating.LoadOrStore(t.Topic, struct{}{}); underWay {
-			continue
-		}
-		defer a.creating.Delete(t.Topic)
-		create.Topics = append(create.Topics, t)
-	}
-	if len(create.Topics) == 0 {
-		return 0, nil
-	}
-	created, err := decide[*kmsg.CreateTopicsResponse](ctx, a, create.TimeoutMillis, create)
-	if err != nil {
-		return 0, err
-	}
-	for _, t := range created.Topics {
-		code := protocol.ErrorCode(t.ErrorCode)
-		if code != protocol.None && code != protocol.TopicAlreadyExists {
-			a.log.Warn("cannot auto-create topic", "topic", t.Topic, "error", code.String(), "message", *cmp.Or(t.ErrorMessage, new("")))
-		}
-	}
-	return created.ThrottleMillis, nil
 }

@@ -7,6 +7,6 @@ import (
 )
 
 // offsetCommit answers OffsetCommit (key 8), v2 to v10.
-func (a *API) offsetCommit(ctx context.Context, _ *Session, req *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommitResponse, error) {
+func (a *groupAPI) offsetCommit(ctx context.Context, _ *Session, req *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommitResponse, error) {
 	return a.groups.OffsetCommit(ctx, req), nil
 }

@@ -7,6 +7,6 @@ import (
 )
 
 // offsetFetch answers OffsetFetch (key 9), v1 to v10.
-func (a *API) offsetFetch(ctx context.Context, _ *Session, req *kmsg.OffsetFetchRequest) (*kmsg.OffsetFetchResponse, error) {
+func (a *groupAPI) offsetFetch(ctx context.Context, _ *Session, req *kmsg.OffsetFetchRequest) (*kmsg.OffsetFetchResponse, error) {
 	return a.groups.OffsetFetch(ctx, req), nil
 }

@@ -34,16 +34,16 @@ var shareKey = regexp.MustCompile(`^(.+):[\w-]{22}:\d+$`)
 //
 //	v4  several keys at once (KIP-699)
 //	v6  keys of the form GROUP:TOPIC-ID:PARTITION (KIP-932); the group's coordinator keeps that state
-func (a *API) findCoordinator(ctx context.Context, s *Session, req *kmsg.FindCoordinatorRequest) (*kmsg.FindCoordinatorResponse, error) {
+func (a *coordinatorAPI) findCoordinator(ctx context.Context, s *Session, req *kmsg.FindCoordinatorRequest) (*kmsg.FindCoordinatorResponse, error) {
 	resp := kmsg.NewPtrFindCoordinatorResponse()
 	allowed := func(key string) bool { return a.checkCoordinatorKey(s, req.CoordinatorType, key) == nil }
 	switch {
 	case req.Version < 4 && !allowed(req.CoordinatorKey), req.Version >= 4 && !slices.ContainsFunc(req.CoordinatorKeys, allowed):
 	// A denied client must not create the topic.
 	case req.CoordinatorType == groupCoordinator, req.CoordinatorType == shareCoordinator:
-		a.ensureInternal(ctx, group.OffsetsTopic)
-	case req.CoordinatorType == transactionCoordinator && a.transactional() == nil:
-		a.ensureInternal(ctx, txn.StateTopic)
+		a.creator.ensureInternal(ctx, group.OffsetsTopic)
+	case req.CoordinatorType == transactionCoordinator && transactional(a.images.Current()) == nil:
+		a.creator.ensureInternal(ctx, txn.StateTopic)
 	}
 	if req.Version < 4 {
 		e, err := a.coordinatorOf(s, req.Version, req.CoordinatorType, req.CoordinatorKey)
@@ -61,8 +61,8 @@ func (a *API) findCoordinator(ctx context.Context, s *Session, req *kmsg.FindCoo
 	return resp, nil
 }
 
-func (a *API) checkCoordinatorKey(s *Session, kind int8, key string) error {
-	switch c := a.access(s, a.images.Current()); kind {
+func (a *coordinatorAPI) checkCoordinatorKey(s *Session, kind int8, key string) error {
+	switch c := a.auth.access(s, a.images.Current()); kind {
 	case transactionCoordinator:
 		return c.require(acl.Describe, txnNamed(key))
 	case shareCoordinator:
@@ -72,7 +72,7 @@ func (a *API) checkCoordinatorKey(s *Session, kind int8, key string) error {
 	}
 }
 
-func (a *API) coordinatorOf(s *Session, version int16, kind int8, key string) (protocol.Endpoint, error) {
+func (a *coordinatorAPI) coordinatorOf(s *Session, version int16, kind int8, key string) (protocol.Endpoint, error) {
 	nowhere := protocol.Endpoint{ID: -1, Port: -1}
 	if err := a.checkCoordinatorKey(s, kind, key); err != nil {
 		return nowhere, err
@@ -87,8 +87,8 @@ func (a *API) coordinatorOf(s *Session, version int16, kind int8, key string) (p
 		return nowhere, protocol.Errorf(protocol.InvalidGroupID, "the group id is empty")
 	case kind == groupCoordinator:
 		leader, _ = a.leaders.named(img, group.OffsetsTopic, a.groups.PartitionFor(key))
-	case kind == transactionCoordinator && a.transactional() != nil:
-		return nowhere, a.transactional()
+	case kind == transactionCoordinator && transactional(a.images.Current()) != nil:
+		return nowhere, transactional(a.images.Current())
 	case kind == transactionCoordinator:
 		leader, _ = a.leaders.named(img, txn.StateTopic, a.txns.PartitionFor(key))
 	default:

@@ -9,6 +9,6 @@ import (
 )
 
 // joinGroup answers JoinGroup (key 11), v0 to v9.
-func (a *API) joinGroup(ctx context.Context, s *Session, req *kmsg.JoinGroupRequest) (*kmsg.JoinGroupResponse, error) {
+func (a *groupAPI) joinGroup(ctx context.Context, s *Session, req *kmsg.JoinGroupRequest) (*kmsg.JoinGroupResponse, error) {
 	return a.groups.JoinGroup(ctx, req, group.ClientInfo{ID: s.ClientID, Host: s.Host, Principal: s.Principal}), nil
 }

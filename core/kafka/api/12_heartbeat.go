@@ -7,6 +7,6 @@ import (
 )
 
 // heartbeat answers Heartbeat (key 12), v0 to v4.
-func (a *API) heartbeat(ctx context.Context, _ *Session, req *kmsg.HeartbeatRequest) (*kmsg.HeartbeatResponse, error) {
+func (a *groupAPI) heartbeat(ctx context.Context, _ *Session, req *kmsg.HeartbeatRequest) (*kmsg.HeartbeatResponse, error) {
 	return a.groups.Heartbeat(ctx, req), nil
 }

@@ -7,9 +7,9 @@ import (
 )
 
 // describeGroups answers DescribeGroups (key 15), v0 to v6.
-func (a *API) describeGroups(ctx context.Context, s *Session, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
+func (a *groupAPI) describeGroups(ctx context.Context, s *Session, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
 	resp := a.groups.DescribeGroups(ctx, req)
-	c := a.access(s, a.images.Current())
+	c := a.auth.access(s, a.images.Current())
 	for i := range resp.Groups {
 		g := &resp.Groups[i]
 		g.AuthorizedOperations = c.operations(req.IncludeAuthorizedOperations && g.ErrorCode == 0, groupNamed(g.Group))

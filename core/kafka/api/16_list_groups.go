@@ -7,6 +7,6 @@ import (
 )
 
 // listGroups answers ListGroups (key 16), v0 to v5.
-func (a *API) listGroups(ctx context.Context, _ *Session, req *kmsg.ListGroupsRequest) (*kmsg.ListGroupsResponse, error) {
+func (a *groupAPI) listGroups(ctx context.Context, _ *Session, req *kmsg.ListGroupsRequest) (*kmsg.ListGroupsResponse, error) {
 	return a.groups.ListGroups(ctx, req), nil
 }

@@ -10,7 +10,7 @@ import (
 
 // saslHandshake answers SaslHandshake (key 17) on a listener without SASL, as Kafka does. On SASL
 // listeners, package server answers it.
-func (a *API) saslHandshake(context.Context, *Session, *kmsg.SASLHandshakeRequest) (*kmsg.SASLHandshakeResponse, error) {
+func (a *connectionAPI) saslHandshake(context.Context, *Session, *kmsg.SASLHandshakeRequest) (*kmsg.SASLHandshakeResponse, error) {
 	resp := kmsg.NewPtrSASLHandshakeResponse()
 	resp.ErrorCode = int16(protocol.IllegalSASLState)
 	return resp, nil

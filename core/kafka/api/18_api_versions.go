@@ -15,7 +15,7 @@ import (
 // only, so that the client retries (KIP-511). If it received all ranges, franz-go would continue
 // without the feature levels and without reporting its software name. From v3 on the response
 // includes the feature levels that this broker supports and the cluster's current level (KIP-584).
-func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer {
+func (a *connectionAPI) beginAPIVersions(_ context.Context, s *Session, r *Request) Answer {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.Version = r.Version
 	if r.Unsupported {
@@ -29,7 +29,7 @@ func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer 
 	}
 	a.addFeatures(resp)
 	addGroupVersions(resp, a.images.Current())
-	for _, e := range table {
+	for _, e := range a.table.entries {
 		if !e.on(s.Kind) || r.Unsupported && e.key != kmsg.ApiVersions {
 			continue
 		}
@@ -42,18 +42,18 @@ func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer 
 
 // checkDestination sends a client back to its bootstrap servers if this is not the broker that it meant to reach, because
 // the address has passed to another one (KIP-1242).
-func (a *API) checkDestination(req *kmsg.ApiVersionsRequest) protocol.ErrorCode {
+func (a *connectionAPI) checkDestination(req *kmsg.ApiVersionsRequest) protocol.ErrorCode {
 	switch cluster := a.images.Current().ClusterID; {
 	case (req.ClusterID == nil) != (req.NodeID < 0):
 		return protocol.InvalidRequest
-	case req.ClusterID != nil && (req.NodeID != a.cfg.BrokerID || cluster != "" && *req.ClusterID != cluster):
+	case req.ClusterID != nil && (req.NodeID != a.self.id || cluster != "" && *req.ClusterID != cluster):
 		return protocol.RebootstrapRequired
 	}
 	return protocol.None
 }
 
 // Kafka's feature level for transactions is derived from Quorate's feature level: see
-// API.transactional.
+// transactional.
 const (
 	transactionFeature       = "transaction.version"
 	latestTransactions int16 = 2
@@ -62,7 +62,7 @@ const (
 // addFeatures adds the feature levels that this broker supports and the cluster's current level. It
 // omits metadata.version, whose levels describe Kafka's internal records. Clients use
 // transaction.version to decide whether their epoch is bumped with each transaction (KIP-890).
-func (a *API) addFeatures(resp *kmsg.ApiVersionsResponse) {
+func (a *connectionAPI) addFeatures(resp *kmsg.ApiVersionsResponse) {
 	supported := kmsg.NewApiVersionsResponseSupportedFeature()
 	supported.Name = metadata.FeatureName
 	supported.MinVersion, supported.MaxVersion = metadata.FirstFeatureLevel, metadata.LatestFeatureLevel
@@ -77,7 +77,7 @@ func (a *API) addFeatures(resp *kmsg.ApiVersionsResponse) {
 	finalized.Name = metadata.FeatureName
 	finalized.MinVersionLevel, finalized.MaxVersionLevel = img.FeatureLevel, img.FeatureLevel
 	resp.FinalizedFeatures = append(resp.FinalizedFeatures, finalized)
-	if a.transactional() == nil {
+	if transactional(a.images.Current()) == nil {
 		finalized := kmsg.NewApiVersionsResponseFinalizedFeature()
 		finalized.Name, finalized.MinVersionLevel, finalized.MaxVersionLevel = transactionFeature, latestTransactions, latestTransactions
 		resp.FinalizedFeatures = append(resp.FinalizedFeatures, finalized)

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -15,27 +16,27 @@ import (
 //	v4  -1 for partitions and replicas means the broker's default (KIP-464)
 //	v5  the configuration in the response (KIP-525)
 //	v7  topic ids in the response (KIP-516)
-func (a *API) createTopics(ctx context.Context, s *Session, req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, error) {
-	m := a.mutations(s, req.Version >= createTopicsKnowsQuota && !req.ValidateOnly)
+func (a *topicAPI) createTopics(ctx context.Context, s *Session, req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, error) {
+	m := a.quotas.mutations(s, req.Version >= createTopicsKnowsQuota && !req.ValidateOnly)
 	forward := func() *kmsg.CreateTopicsResponse {
-		resp, err := decide[*kmsg.CreateTopicsResponse](ctx, a, req.TimeoutMillis, req)
+		resp, err := decide[*kmsg.CreateTopicsResponse](ctx, a.forwarder, req.TimeoutMillis, req)
 		if err != nil {
 			if !req.ValidateOnly {
 				m.failed(err)
 			}
 			resp = kmsg.NewPtrCreateTopicsResponse()
-			a.failCreations(resp, req.Topics, err)
+			failCreations(a.log, resp, req.Topics, err)
 		}
 		return resp
 	}
 	resp, refused := without(&req.Topics, forward, m.refusesNew)
-	a.failCreations(resp, refused, errMutationQuota)
+	failCreations(a.log, resp, refused, errMutationQuota)
 	throttle(resp, m.settle())
 	return resp, nil
 }
 
-func (a *API) failCreations(resp *kmsg.CreateTopicsResponse, topics []kmsg.CreateTopicsRequestTopic, err error) {
-	code, message := a.verdict("create topics", err)
+func failCreations(log *slog.Logger, resp *kmsg.CreateTopicsResponse, topics []kmsg.CreateTopicsRequestTopic, err error) {
+	code, message := verdict(log, "create topics", err)
 	for _, t := range topics {
 		out := kmsg.NewCreateTopicsResponseTopic()
 		out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, code, message

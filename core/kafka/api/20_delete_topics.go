@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,17 +11,17 @@ import (
 // deleteTopics answers DeleteTopics (key 20), v1 to v6.
 //
 //	v6  by name or by topic id (KIP-516)
-func (a *API) deleteTopics(ctx context.Context, s *Session, req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsResponse, error) {
-	m := a.mutations(s, req.Version >= deleteTopicsKnowsQuota)
+func (a *topicAPI) deleteTopics(ctx context.Context, s *Session, req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsResponse, error) {
+	m := a.quotas.mutations(s, req.Version >= deleteTopicsKnowsQuota)
 	forward := func() *kmsg.DeleteTopicsResponse {
-		resp, err := decide[*kmsg.DeleteTopicsResponse](ctx, a, req.TimeoutMillis, req)
+		resp, err := decide[*kmsg.DeleteTopicsResponse](ctx, a.forwarder, req.TimeoutMillis, req)
 		if err != nil {
 			m.failed(err)
-			return a.deleteUnless(new(*req), kmsg.NewPtrDeleteTopicsResponse, func(kmsg.DeleteTopicsRequestTopic) error { return err })
+			return deleteUnless(a.log, new(*req), kmsg.NewPtrDeleteTopicsResponse, func(kmsg.DeleteTopicsRequestTopic) error { return err })
 		}
 		return resp
 	}
-	resp := a.deleteUnless(req, forward, func(t kmsg.DeleteTopicsRequestTopic) error {
+	resp := deleteUnless(a.log, req, forward, func(t kmsg.DeleteTopicsRequestTopic) error {
 		if known, ok := m.before.TopicByID(t.TopicID); ok {
 			t.Topic = &known.Name
 		}
@@ -35,10 +36,10 @@ func (a *API) deleteTopics(ctx context.Context, s *Session, req *kmsg.DeleteTopi
 
 // deleteUnless refuses the topics for which check fails, and has next answer the rest. It replaces
 // the request's lists without writing to them, as a controller that timed out may still read them.
-func (a *API) deleteUnless(req *kmsg.DeleteTopicsRequest, next func() *kmsg.DeleteTopicsResponse, check func(kmsg.DeleteTopicsRequestTopic) error) *kmsg.DeleteTopicsResponse {
+func deleteUnless(log *slog.Logger, req *kmsg.DeleteTopicsRequest, next func() *kmsg.DeleteTopicsResponse, check func(kmsg.DeleteTopicsRequestTopic) error) *kmsg.DeleteTopicsResponse {
 	var refused []kmsg.DeleteTopicsResponseTopic
 	refuses := func(t kmsg.DeleteTopicsRequestTopic) bool {
-		code, message := a.verdict("delete topics", check(t))
+		code, message := verdict(log, "delete topics", check(t))
 		if code != 0 {
 			refused = append(refused, kmsg.DeleteTopicsResponseTopic{Topic: t.Topic, TopicID: t.TopicID, ErrorCode: code, ErrorMessage: message})
 		}

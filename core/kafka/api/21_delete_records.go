@@ -23,8 +23,8 @@ type deletion struct {
 //
 // The response waits until every replica on a live broker has advanced its start offset, within the
 // request's timeout; then LowWatermark is the lowest start offset among them.
-func (a *API) deleteRecords(ctx context.Context, _ *Session, req *kmsg.DeleteRecordsRequest) (*kmsg.DeleteRecordsResponse, error) {
-	timeout := a.cfg.RequestTimeout
+func (a *partitionAPI) deleteRecords(ctx context.Context, _ *Session, req *kmsg.DeleteRecordsRequest) (*kmsg.DeleteRecordsResponse, error) {
+	timeout := a.requestTimeout
 	if req.TimeoutMillis > 0 {
 		timeout = time.Duration(req.TimeoutMillis) * time.Millisecond
 	}
@@ -43,7 +43,7 @@ func (a *API) deleteRecords(ctx context.Context, _ *Session, req *kmsg.DeleteRec
 			part.Partition, part.LowWatermark = in.Partition, -1
 			p, before, err := a.deleteBefore(ctx, img, t.Topic, in.Partition, in.Offset)
 			if err != nil {
-				part.ErrorCode, _ = a.verdict("delete records", err)
+				part.ErrorCode, _ = verdict(a.log, "delete records", err)
 				continue
 			}
 			waits = append(waits, deletion{part, p, before})
@@ -51,14 +51,14 @@ func (a *API) deleteRecords(ctx context.Context, _ *Session, req *kmsg.DeleteRec
 	}
 	for _, w := range waits {
 		low, err := w.p.AwaitLowWatermark(ctx, w.before)
-		w.out.ErrorCode, _ = a.verdict("delete records", err)
+		w.out.ErrorCode, _ = verdict(a.log, "delete records", err)
 		w.out.LowWatermark = low
 	}
 	return resp, nil
 }
 
 // deleteBefore deletes the records of a partition on this broker.
-func (a *API) deleteBefore(ctx context.Context, img *metadata.Image, name string, partition int32, offset int64) (*replica.Partition, int64, error) {
+func (a *partitionAPI) deleteBefore(ctx context.Context, img *metadata.Image, name string, partition int32, offset int64) (*replica.Partition, int64, error) {
 	topic, ok := img.Topic(name)
 	switch {
 	case isInternal(name):
@@ -68,7 +68,7 @@ func (a *API) deleteBefore(ctx context.Context, img *metadata.Image, name string
 	}
 	p, err := a.replicas.Partition(topic.ID, partition)
 	if err != nil {
-		return nil, -1, a.notHere(topic, partition, err)
+		return nil, -1, a.self.notHere(topic, partition, err)
 	}
 	before, err := p.DeleteRecords(ctx, offset)
 	return p, before, err

@@ -11,7 +11,7 @@ import (
 
 // offsetForLeaderEpoch answers OffsetForLeaderEpoch (key 23, KIP-320), v2 to v4: the end offset of
 // the largest epoch at or below the requested epoch.
-func (a *API) offsetForLeaderEpoch(_ context.Context, _ *Session, req *kmsg.OffsetForLeaderEpochRequest) (*kmsg.OffsetForLeaderEpochResponse, error) {
+func (a *partitionAPI) offsetForLeaderEpoch(_ context.Context, _ *Session, req *kmsg.OffsetForLeaderEpochRequest) (*kmsg.OffsetForLeaderEpochResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	for _, t := range req.Topics {
@@ -26,7 +26,7 @@ func (a *API) offsetForLeaderEpoch(_ context.Context, _ *Session, req *kmsg.Offs
 			if ok {
 				err = a.epochEnd(topic, &p, &part)
 			}
-			part.ErrorCode, _ = a.verdict("offset for leader epoch", err)
+			part.ErrorCode, _ = verdict(a.log, "offset for leader epoch", err)
 			out.Partitions = append(out.Partitions, part)
 		}
 		resp.Topics = append(resp.Topics, out)
@@ -34,10 +34,10 @@ func (a *API) offsetForLeaderEpoch(_ context.Context, _ *Session, req *kmsg.Offs
 	return resp, nil
 }
 
-func (a *API) epochEnd(t *metadata.Topic, in *kmsg.OffsetForLeaderEpochRequestTopicPartition, out *kmsg.OffsetForLeaderEpochResponseTopicPartition) error {
+func (a *partitionAPI) epochEnd(t *metadata.Topic, in *kmsg.OffsetForLeaderEpochRequestTopicPartition, out *kmsg.OffsetForLeaderEpochResponseTopicPartition) error {
 	p, err := a.replicas.Partition(t.ID, in.Partition)
 	if err != nil {
-		return a.notHere(t, in.Partition, err)
+		return a.self.notHere(t, in.Partition, err)
 	}
 	epoch, end, err := p.EpochEnd(in.CurrentLeaderEpoch, in.LeaderEpoch)
 	if err != nil {

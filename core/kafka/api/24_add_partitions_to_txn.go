@@ -7,6 +7,6 @@ import (
 )
 
 // addPartitionsToTxn answers AddPartitionsToTxn (key 24), v0 to v5.
-func (a *API) addPartitionsToTxn(ctx context.Context, _ *Session, req *kmsg.AddPartitionsToTxnRequest) (*kmsg.AddPartitionsToTxnResponse, error) {
+func (a *transactionAPI) addPartitionsToTxn(ctx context.Context, _ *Session, req *kmsg.AddPartitionsToTxnRequest) (*kmsg.AddPartitionsToTxnResponse, error) {
 	return a.txns.AddPartitionsToTxn(ctx, req), nil
 }

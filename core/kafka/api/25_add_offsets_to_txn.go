@@ -11,8 +11,8 @@ import (
 
 // addOffsetsToTxn answers AddOffsetsToTxn (key 25), v0 to v4. It creates the offsets topic if
 // necessary, because the group's coordinator may not have been looked up yet.
-func (a *API) addOffsetsToTxn(ctx context.Context, _ *Session, req *kmsg.AddOffsetsToTxnRequest) (*kmsg.AddOffsetsToTxnResponse, error) {
-	a.ensureInternal(ctx, group.OffsetsTopic)
+func (a *transactionAPI) addOffsetsToTxn(ctx context.Context, _ *Session, req *kmsg.AddOffsetsToTxnRequest) (*kmsg.AddOffsetsToTxnResponse, error) {
+	a.creator.ensureInternal(ctx, group.OffsetsTopic)
 	partition := a.groups.PartitionFor(req.Group)
 	if partition < 0 {
 		resp := kmsg.NewPtrAddOffsetsToTxnResponse()

@@ -7,6 +7,6 @@ import (
 )
 
 // endTxn answers EndTxn (key 26), v0 to v5.
-func (a *API) endTxn(ctx context.Context, _ *Session, req *kmsg.EndTxnRequest) (*kmsg.EndTxnResponse, error) {
+func (a *transactionAPI) endTxn(ctx context.Context, _ *Session, req *kmsg.EndTxnRequest) (*kmsg.EndTxnResponse, error) {
 	return a.txns.EndTxn(ctx, req), nil
 }

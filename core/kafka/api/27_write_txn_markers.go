@@ -8,7 +8,7 @@ import (
 
 // writeTxnMarkers answers WriteTxnMarkers (key 27), v1 and v2, from coordinators and from operators
 // aborting a transaction that no longer has a coordinator.
-func (a *API) writeTxnMarkers(ctx context.Context, _ *Session, req *kmsg.WriteTxnMarkersRequest) (*kmsg.WriteTxnMarkersResponse, error) {
+func (a *transactionAPI) writeTxnMarkers(ctx context.Context, _ *Session, req *kmsg.WriteTxnMarkersRequest) (*kmsg.WriteTxnMarkersResponse, error) {
 	return a.markers.Write(ctx, req), nil
 }
 

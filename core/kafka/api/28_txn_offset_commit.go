@@ -13,7 +13,7 @@ import (
 // txnOffsetCommit answers TxnOffsetCommit (key 28), v0 to v6.
 //
 //	v5  implicitly adds the offsets to the transaction (KIP-890)
-func (a *API) txnOffsetCommit(ctx context.Context, _ *Session, req *kmsg.TxnOffsetCommitRequest) (*kmsg.TxnOffsetCommitResponse, error) {
+func (a *transactionAPI) txnOffsetCommit(ctx context.Context, _ *Session, req *kmsg.TxnOffsetCommitRequest) (*kmsg.TxnOffsetCommitResponse, error) {
 	partition := a.groups.PartitionFor(req.Group)
 	if partition < 0 {
 		return group.RefuseTxnOffsetCommit(req, protocol.CoordinatorNotAvailable), nil

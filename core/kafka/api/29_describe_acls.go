@@ -13,9 +13,9 @@ import (
 var errNoAuthorizer = protocol.Errorf(protocol.SecurityDisabled, "No Authorizer is configured on the broker: set authorizer.enable on every node")
 
 // describeACLs answers DescribeAcls (key 29), v1 to v3.
-func (a *API) describeACLs(_ context.Context, _ *Session, req *kmsg.DescribeACLsRequest) (*kmsg.DescribeACLsResponse, error) {
+func (a *securityAPI) describeACLs(_ context.Context, _ *Session, req *kmsg.DescribeACLsRequest) (*kmsg.DescribeACLsResponse, error) {
 	resp := kmsg.NewPtrDescribeACLsResponse()
-	if !a.cfg.Authorization.Enabled {
+	if !a.policy.Enabled {
 		resp.ErrorCode, resp.ErrorMessage = codeAndMessage(errNoAuthorizer)
 		return resp, nil
 	}

@@ -8,24 +8,24 @@ import (
 )
 
 // createACLs answers CreateAcls (key 30), v1 to v3.
-func (a *API) createACLs(ctx context.Context, _ *Session, req *kmsg.CreateACLsRequest) (*kmsg.CreateACLsResponse, error) {
-	if !a.cfg.Authorization.Enabled {
+func (a *securityAPI) createACLs(ctx context.Context, _ *Session, req *kmsg.CreateACLsRequest) (*kmsg.CreateACLsResponse, error) {
+	if !a.policy.Enabled {
 		return refuseCreateACLs(req, int16(errNoAuthorizer.Code), &errNoAuthorizer.Message), nil
 	}
-	resp, err := decide[*kmsg.CreateACLsResponse](ctx, a, 0, req)
+	resp, err := decide[*kmsg.CreateACLsResponse](ctx, a.forwarder, 0, req)
 	if err == nil {
 		a.warnOfSuperUsers(req, resp)
 		return resp, nil
 	}
-	code, message := a.verdict("create ACLs", err)
+	code, message := verdict(a.log, "create ACLs", err)
 	return refuseCreateACLs(req, code, message), nil
 }
 
 // warnOfSuperUsers logs the first new deny rule that names a super user. Such a rule is not refused,
 // because it takes effect once the user is removed from super.users, which is done node by node.
-func (a *API) warnOfSuperUsers(req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
+func (a *securityAPI) warnOfSuperUsers(req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
 	for i, c := range req.Creations[:min(len(req.Creations), len(resp.Results))] {
-		if c.PermissionType == kmsg.ACLPermissionTypeDeny && resp.Results[i].ErrorCode == 0 && slices.Contains(a.cfg.Authorization.SuperUsers, c.Principal) {
+		if c.PermissionType == kmsg.ACLPermissionTypeDeny && resp.Results[i].ErrorCode == 0 && slices.Contains(a.policy.SuperUsers, c.Principal) {
 			a.log.Warn("deny rule has no effect while its principal is in super.users", "principal", c.Principal)
 			return
 		}

@@ -7,15 +7,15 @@ import (
 )
 
 // deleteACLs answers DeleteAcls (key 31), v1 to v3.
-func (a *API) deleteACLs(ctx context.Context, _ *Session, req *kmsg.DeleteACLsRequest) (*kmsg.DeleteACLsResponse, error) {
-	if !a.cfg.Authorization.Enabled {
+func (a *securityAPI) deleteACLs(ctx context.Context, _ *Session, req *kmsg.DeleteACLsRequest) (*kmsg.DeleteACLsResponse, error) {
+	if !a.policy.Enabled {
 		return refuseDeleteACLs(req, int16(errNoAuthorizer.Code), &errNoAuthorizer.Message), nil
 	}
-	resp, err := decide[*kmsg.DeleteACLsResponse](ctx, a, 0, req)
+	resp, err := decide[*kmsg.DeleteACLsResponse](ctx, a.forwarder, 0, req)
 	if err == nil {
 		return resp, nil
 	}
-	code, message := a.verdict("delete ACLs", err)
+	code, message := verdict(a.log, "delete ACLs", err)
 	return refuseDeleteACLs(req, code, message), nil
 }
 

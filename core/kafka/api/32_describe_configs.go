@@ -14,14 +14,14 @@ import (
 
 // describeConfigs answers DescribeConfigs (key 32), v1 to v4, for topics, brokers, groups and
 // client metrics: every setting with its value, source and synonyms.
-func (a *API) describeConfigs(_ context.Context, _ *Session, req *kmsg.DescribeConfigsRequest) (*kmsg.DescribeConfigsResponse, error) {
+func (a *configAPI) describeConfigs(_ context.Context, _ *Session, req *kmsg.DescribeConfigsRequest) (*kmsg.DescribeConfigsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	for _, r := range req.Resources {
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
 		configs, err := a.configsOf(img, &r)
-		out.ErrorCode, out.ErrorMessage = a.verdict("describe configs", err)
+		out.ErrorCode, out.ErrorMessage = verdict(a.log, "describe configs", err)
 		for _, c := range configs {
 			if len(r.ConfigNames) == 0 || slices.Contains(r.ConfigNames, c.Name) {
 				out.Configs = append(out.Configs, asked(c, req))
@@ -43,8 +43,8 @@ func asked(c kmsg.DescribeConfigsResponseResourceConfig, req *kmsg.DescribeConfi
 	return c
 }
 
-func (a *API) configsOf(img *metadata.Image, r *kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
-	broker := img.BrokerConfig(a.cfg.BrokerID, a.cfg.Static)
+func (a *configAPI) configsOf(img *metadata.Image, r *kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
+	broker := a.self.config(img)
 	switch r.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
 		if err := metadata.ValidateTopicName(r.ResourceName); err != nil {
@@ -62,15 +62,15 @@ func (a *API) configsOf(img *metadata.Image, r *kmsg.DescribeConfigsRequestResou
 		if err != nil {
 			return nil, protocol.Errorf(protocol.InvalidRequest, "Broker id must be an integer, but it is: %s", r.ResourceName)
 		}
-		if int32(id) != a.cfg.BrokerID && slices.Equal(r.ConfigNames, []string{settings.Cordon}) {
+		if int32(id) != a.self.id && slices.Equal(r.ConfigNames, []string{settings.Cordon}) {
 			// Any broker knows this setting of another, so it can also be read while that one is down.
 			config := img.BrokerConfig(int32(id), nil)
 			def, _ := settings.Broker(settings.Cordon)
 			value, source := config.Value(def.Name)
 			return []kmsg.DescribeConfigsResponseResourceConfig{described(def, value, source, config.Synonyms(def.Name))}, nil
 		}
-		if int32(id) != a.cfg.BrokerID {
-			return nil, protocol.Errorf(protocol.InvalidRequest, "Unexpected broker id, expected %d or empty string, but received %s: each broker describes its own configuration.", a.cfg.BrokerID, r.ResourceName)
+		if int32(id) != a.self.id {
+			return nil, protocol.Errorf(protocol.InvalidRequest, "Unexpected broker id, expected %d or empty string, but received %s: each broker describes its own configuration.", a.self.id, r.ResourceName)
 		}
 		return brokerConfigs(broker), nil
 	case kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig:

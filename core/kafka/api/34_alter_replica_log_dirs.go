@@ -12,10 +12,10 @@ import (
 
 // alterReplicaLogDirs answers AlterReplicaLogDirs (key 34), v1 and v2. This broker has a single log
 // directory, so a replica is either already in it or not on this broker.
-func (a *API) alterReplicaLogDirs(_ context.Context, _ *Session, req *kmsg.AlterReplicaLogDirsRequest) (*kmsg.AlterReplicaLogDirsResponse, error) {
+func (a *storageAPI) alterReplicaLogDirs(_ context.Context, _ *Session, req *kmsg.AlterReplicaLogDirsRequest) (*kmsg.AlterReplicaLogDirsResponse, error) {
 	img := a.images.Current()
 	return answerLogDirs(req, func(dir, topic string, partition int32) int16 {
-		code, _ := a.verdict("alter replica log directories", a.moveTo(img, dir, topic, partition))
+		code, _ := verdict(a.log, "alter replica log directories", a.moveTo(img, dir, topic, partition))
 		return code
 	}), nil
 }
@@ -39,7 +39,7 @@ func answerLogDirs(req *kmsg.AlterReplicaLogDirsRequest, codeOf func(dir, topic 
 }
 
 // moveTo returns nil if the replica is already in dir, and otherwise why it cannot move there.
-func (a *API) moveTo(img *metadata.Image, dir, topic string, partition int32) error {
+func (a *storageAPI) moveTo(img *metadata.Image, dir, topic string, partition int32) error {
 	if only := a.replicas.LogDirPath(); filepath.Clean(dir) != only {
 		return protocol.Errorf(protocol.LogDirNotFound, "this broker has no log directory %s, only %s", dir, only)
 	}

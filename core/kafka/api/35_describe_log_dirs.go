@@ -15,9 +15,9 @@ import (
 //	v3  an error for the whole request
 //	v4  the size of the file system and its free space (KIP-827)
 //	v5  is_cordoned (KIP-1066)
-func (a *API) describeLogDirs(ctx context.Context, s *Session, req *kmsg.DescribeLogDirsRequest) (*kmsg.DescribeLogDirsResponse, error) {
+func (a *storageAPI) describeLogDirs(ctx context.Context, s *Session, req *kmsg.DescribeLogDirsRequest) (*kmsg.DescribeLogDirsResponse, error) {
 	if name, args := storage.Requested(req); name != "" {
-		return answerStorage(ctx, a.access(s, a.images.Current()), name, args), nil
+		return a.answerStorage(ctx, a.auth.access(s, a.images.Current()), name, args), nil
 	}
 	type partition struct {
 		topic  string
@@ -31,8 +31,8 @@ func (a *API) describeLogDirs(ctx context.Context, s *Session, req *kmsg.Describ
 	}
 	dir, err := a.replicas.LogDir()
 	out := kmsg.NewDescribeLogDirsResponseDir()
-	out.Dir, out.IsCordoned = dir.Path, a.images.Current().BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Cordoned()
-	out.ErrorCode, _ = a.verdict("describe log directories", err)
+	out.Dir, out.IsCordoned = dir.Path, a.self.config(a.images.Current()).Cordoned()
+	out.ErrorCode, _ = verdict(a.log, "describe log directories", err)
 	if err == nil {
 		out.TotalBytes, out.UsableBytes = int64(min(dir.Total, math.MaxInt64)), int64(min(dir.Usable, math.MaxInt64))
 	}

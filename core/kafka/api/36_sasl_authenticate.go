@@ -10,7 +10,7 @@ import (
 
 // saslAuthenticate answers SaslAuthenticate (key 36) on a listener without SASL. On SASL listeners,
 // package server answers it.
-func (a *API) saslAuthenticate(_ context.Context, s *Session, _ *kmsg.SASLAuthenticateRequest) (*kmsg.SASLAuthenticateResponse, error) {
+func (a *connectionAPI) saslAuthenticate(_ context.Context, s *Session, _ *kmsg.SASLAuthenticateRequest) (*kmsg.SASLAuthenticateResponse, error) {
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
 	resp.ErrorCode, resp.ErrorMessage = int16(protocol.IllegalSASLState), new("listener "+s.Listener+" does not use SASL")
 	return resp, nil

@@ -7,6 +7,6 @@ import (
 )
 
 // deleteGroups answers DeleteGroups (key 42), v0 to v3.
-func (a *API) deleteGroups(ctx context.Context, _ *Session, req *kmsg.DeleteGroupsRequest) (*kmsg.DeleteGroupsResponse, error) {
+func (a *groupAPI) deleteGroups(ctx context.Context, _ *Session, req *kmsg.DeleteGroupsRequest) (*kmsg.DeleteGroupsResponse, error) {
 	return a.groups.DeleteGroups(ctx, req), nil
 }

@@ -16,33 +16,33 @@ const preferredElection = 0
 //
 //	v0  only preferred elections
 //	v1  election_type, and an error for the whole request (KIP-460)
-func (a *API) electLeaders(ctx context.Context, _ *Session, req *kmsg.ElectLeadersRequest) (*kmsg.ElectLeadersResponse, error) {
+func (a *topicAPI) electLeaders(ctx context.Context, _ *Session, req *kmsg.ElectLeadersRequest) (*kmsg.ElectLeadersResponse, error) {
 	if req.Topics != nil && len(req.Topics) == 0 {
 		return kmsg.NewPtrElectLeadersResponse(), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, a.timeout(req.TimeoutMillis))
+	ctx, cancel := context.WithTimeout(ctx, a.forwarder.timeout(req.TimeoutMillis))
 	defer cancel()
-	resp, err := decide[*kmsg.ElectLeadersResponse](ctx, a, req.TimeoutMillis, req)
+	resp, err := decide[*kmsg.ElectLeadersResponse](ctx, a.forwarder, req.TimeoutMillis, req)
 	if err == nil {
 		if req.ElectionType == preferredElection {
 			a.awaitHandOvers(ctx, resp)
 		}
 		return resp, nil
 	}
-	code, message := a.verdict("elect leaders", err)
+	code, message := verdict(a.log, "elect leaders", err)
 	return refuseElectLeaders(req, code, message), nil
 }
 
 // awaitHandOvers waits for the successful elections on loglets, because the controller can only ask their leaders to
 // hand over. It turns those that have not happened when ctx ends into errors.
-func (a *API) awaitHandOvers(ctx context.Context, resp *kmsg.ElectLeadersResponse) {
+func (a *topicAPI) awaitHandOvers(ctx context.Context, resp *kmsg.ElectLeadersResponse) {
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			result := &t.Partitions[i]
 			if result.ErrorCode != 0 {
 				continue
 			}
-			a.awaitImage(ctx, func(img *metadata.Image) bool {
+			awaitImage(ctx, a.images, func(img *metadata.Image) bool {
 				return protocol.CodeOf(handOver(img, t.Topic, result.Partition)) != protocol.RequestTimedOut
 			})
 			result.ErrorCode, result.ErrorMessage = codeAndMessage(handOver(a.images.Current(), t.Topic, result.Partition))

@@ -10,12 +10,12 @@ import (
 // (KIP-455).
 //
 //	v1  allow_replication_factor_change (KIP-860)
-func (a *API) alterPartitionReassignments(ctx context.Context, _ *Session, req *kmsg.AlterPartitionAssignmentsRequest) (*kmsg.AlterPartitionAssignmentsResponse, error) {
-	resp, err := decide[*kmsg.AlterPartitionAssignmentsResponse](ctx, a, req.TimeoutMillis, req)
+func (a *topicAPI) alterPartitionReassignments(ctx context.Context, _ *Session, req *kmsg.AlterPartitionAssignmentsRequest) (*kmsg.AlterPartitionAssignmentsResponse, error) {
+	resp, err := decide[*kmsg.AlterPartitionAssignmentsResponse](ctx, a.forwarder, req.TimeoutMillis, req)
 	if err == nil {
 		return resp, nil
 	}
 	failed := kmsg.NewPtrAlterPartitionAssignmentsResponse()
-	failed.ErrorCode, failed.ErrorMessage = a.verdict("alter partition reassignments", err)
+	failed.ErrorCode, failed.ErrorMessage = verdict(a.log, "alter partition reassignments", err)
 	return failed, nil
 }

@@ -12,7 +12,7 @@ import (
 // listPartitionReassignments answers ListPartitionReassignments (key 46), v0 (KIP-455), from this
 // broker's image. It lists the ongoing reassignments of the requested partitions, or of all
 // partitions.
-func (a *API) listPartitionReassignments(_ context.Context, _ *Session, req *kmsg.ListPartitionReassignmentsRequest) (*kmsg.ListPartitionReassignmentsResponse, error) {
+func (a *topicAPI) listPartitionReassignments(_ context.Context, _ *Session, req *kmsg.ListPartitionReassignmentsRequest) (*kmsg.ListPartitionReassignmentsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	if req.Topics == nil {

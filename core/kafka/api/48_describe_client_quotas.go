@@ -14,7 +14,7 @@ import (
 const ipEntity = "ip"
 
 // describeClientQuotas answers DescribeClientQuotas (key 48, KIP-546), v0 and v1.
-func (a *API) describeClientQuotas(_ context.Context, _ *Session, req *kmsg.DescribeClientQuotasRequest) (*kmsg.DescribeClientQuotasResponse, error) {
+func (a *securityAPI) describeClientQuotas(_ context.Context, _ *Session, req *kmsg.DescribeClientQuotasRequest) (*kmsg.DescribeClientQuotasResponse, error) {
 	resp := kmsg.NewPtrDescribeClientQuotasResponse()
 	if resp.ErrorCode, resp.ErrorMessage = codeAndMessage(checkQuotaFilter(req)); resp.ErrorCode != 0 {
 		return resp, nil

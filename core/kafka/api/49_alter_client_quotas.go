@@ -7,12 +7,12 @@ import (
 )
 
 // alterClientQuotas answers AlterClientQuotas (key 49, KIP-546), v0 and v1.
-func (a *API) alterClientQuotas(ctx context.Context, _ *Session, req *kmsg.AlterClientQuotasRequest) (*kmsg.AlterClientQuotasResponse, error) {
-	resp, err := decide[*kmsg.AlterClientQuotasResponse](ctx, a, 0, req)
+func (a *securityAPI) alterClientQuotas(ctx context.Context, _ *Session, req *kmsg.AlterClientQuotasRequest) (*kmsg.AlterClientQuotasResponse, error) {
+	resp, err := decide[*kmsg.AlterClientQuotasResponse](ctx, a.forwarder, 0, req)
 	if err == nil {
 		return resp, nil
 	}
-	code, message := a.verdict("alter client quotas", err)
+	code, message := verdict(a.log, "alter client quotas", err)
 	return refuseAlterQuotas(req, code, message), nil
 }
 

@@ -11,7 +11,7 @@ import (
 
 // describeUserScramCredentials answers DescribeUserScramCredentials (key 50, KIP-554), v0, with the
 // mechanisms and iterations of the named users, or of all users if none is named.
-func (a *API) describeUserScramCredentials(_ context.Context, _ *Session, req *kmsg.DescribeUserSCRAMCredentialsRequest) (*kmsg.DescribeUserSCRAMCredentialsResponse, error) {
+func (a *securityAPI) describeUserScramCredentials(_ context.Context, _ *Session, req *kmsg.DescribeUserSCRAMCredentialsRequest) (*kmsg.DescribeUserSCRAMCredentialsResponse, error) {
 	img := a.images.Current()
 	var users []string
 	times := map[string]int{}

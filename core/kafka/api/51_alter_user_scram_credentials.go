@@ -7,12 +7,12 @@ import (
 )
 
 // alterUserScramCredentials answers AlterUserScramCredentials (key 51, KIP-554), v0.
-func (a *API) alterUserScramCredentials(ctx context.Context, _ *Session, req *kmsg.AlterUserSCRAMCredentialsRequest) (*kmsg.AlterUserSCRAMCredentialsResponse, error) {
-	resp, err := decide[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, a, 0, req)
+func (a *securityAPI) alterUserScramCredentials(ctx context.Context, _ *Session, req *kmsg.AlterUserSCRAMCredentialsRequest) (*kmsg.AlterUserSCRAMCredentialsResponse, error) {
+	resp, err := decide[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, a.forwarder, 0, req)
 	if err == nil {
 		return resp, nil
 	}
-	code, message := a.verdict("alter SCRAM credentials", err)
+	code, message := verdict(a.log, "alter SCRAM credentials", err)
 	return refuseAlterScram(req, code, message), nil
 }
 

@@ -27,19 +27,19 @@ const metadataTopic = "__cluster_metadata"
 //
 //	v1  when replicas were last heard from (KIP-836)
 //	v2  error messages; replica endpoints (KIP-853), which are the plugins' peer addresses
-func (a *API) describeQuorum(ctx context.Context, s *Session, req *kmsg.DescribeQuorumRequest) (*kmsg.DescribeQuorumResponse, error) {
+func (a *quorumAPI) describeQuorum(ctx context.Context, s *Session, req *kmsg.DescribeQuorumRequest) (*kmsg.DescribeQuorumResponse, error) {
 	resp, err := byLeader(ctx, a, s, req, func(ctx context.Context) (*kmsg.DescribeQuorumResponse, error) {
 		return a.quorumHere(ctx, req)
 	})
 	if err != nil {
 		resp = kmsg.NewPtrDescribeQuorumResponse()
-		resp.ErrorCode, resp.ErrorMessage = a.verdict("DescribeQuorum", quorumError(err))
+		resp.ErrorCode, resp.ErrorMessage = verdict(a.log, "DescribeQuorum", quorumError(err))
 	}
 	a.quorum.Annotate(ctx, req, resp)
 	return resp, nil
 }
 
-func (a *API) quorumHere(ctx context.Context, req *kmsg.DescribeQuorumRequest) (*kmsg.DescribeQuorumResponse, error) {
+func (a *quorumAPI) quorumHere(ctx context.Context, req *kmsg.DescribeQuorumRequest) (*kmsg.DescribeQuorumResponse, error) {
 	status, err := a.quorum.Status(ctx)
 	if err != nil {
 		return nil, err

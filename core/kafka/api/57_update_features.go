@@ -10,12 +10,12 @@ import (
 //
 //	v1  upgrade types, and validate-only requests
 //	v2  no results: all updates are made, or none (KIP-1022)
-func (a *API) updateFeatures(ctx context.Context, _ *Session, req *kmsg.UpdateFeaturesRequest) (*kmsg.UpdateFeaturesResponse, error) {
-	resp, err := decide[*kmsg.UpdateFeaturesResponse](ctx, a, req.TimeoutMillis, req)
+func (a *controllerAPI) updateFeatures(ctx context.Context, _ *Session, req *kmsg.UpdateFeaturesRequest) (*kmsg.UpdateFeaturesResponse, error) {
+	resp, err := decide[*kmsg.UpdateFeaturesResponse](ctx, a.forwarder, req.TimeoutMillis, req)
 	if err == nil {
 		return resp, nil
 	}
 	failed := kmsg.NewPtrUpdateFeaturesResponse()
-	failed.ErrorCode, failed.ErrorMessage = a.verdict("update features", err)
+	failed.ErrorCode, failed.ErrorMessage = verdict(a.log, "update features", err)
 	return failed, nil
 }

@@ -25,9 +25,9 @@ const (
 //
 //	v1  endpoint types (KIP-919); only brokers may ask for controller endpoints
 //	v2  fenced brokers if asked for (KIP-1073)
-func (a *API) describeCluster(_ context.Context, s *Session, req *kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
+func (a *metadataAPI) describeCluster(_ context.Context, s *Session, req *kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	resp.ClusterAuthorizedOperations = a.access(s, a.images.Current()).operations(req.IncludeClusterAuthorizedOperations, acl.TheCluster)
+	resp.ClusterAuthorizedOperations = a.auth.access(s, a.images.Current()).operations(req.IncludeClusterAuthorizedOperations, acl.TheCluster)
 	resp.EndpointType = brokerEndpoints
 	controllers := req.Version >= 1 && req.EndpointType == controllerEndpoints && s.Kind == Cluster
 	if controllers {

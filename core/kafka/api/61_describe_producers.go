@@ -11,7 +11,7 @@ import (
 
 // describeProducers answers DescribeProducers (key 61), v0 (KIP-664): the producers of the
 // partitions that this broker leads, and their open transactions.
-func (a *API) describeProducers(_ context.Context, _ *Session, req *kmsg.DescribeProducersRequest) (*kmsg.DescribeProducersResponse, error) {
+func (a *partitionAPI) describeProducers(_ context.Context, _ *Session, req *kmsg.DescribeProducersRequest) (*kmsg.DescribeProducersResponse, error) {
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	for _, rt := range req.Topics {
 		t := kmsg.NewDescribeProducersResponseTopic()
@@ -20,7 +20,7 @@ func (a *API) describeProducers(_ context.Context, _ *Session, req *kmsg.Describ
 			p := kmsg.NewDescribeProducersResponseTopicPartition()
 			p.Partition = n
 			producers, err := a.producersOf(rt.Topic, n)
-			p.ErrorCode, p.ErrorMessage = a.verdict("describe producers", err)
+			p.ErrorCode, p.ErrorMessage = verdict(a.log, "describe producers", err)
 			for _, known := range producers {
 				active := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 				active.ProducerID, active.ProducerEpoch = known.ID, int32(known.Epoch)
@@ -35,14 +35,14 @@ func (a *API) describeProducers(_ context.Context, _ *Session, req *kmsg.Describ
 	return resp, nil
 }
 
-func (a *API) producersOf(topic string, partition int32) ([]replica.Producer, error) {
+func (a *partitionAPI) producersOf(topic string, partition int32) ([]replica.Producer, error) {
 	t, ok := a.images.Current().Topic(topic)
 	if !ok || partition < 0 || int(partition) >= len(t.Partitions) {
 		return nil, protocol.Errorf(protocol.UnknownTopicOrPartition, "there is no partition %s-%d", topic, partition)
 	}
 	p, err := a.replicas.Partition(t.ID, partition)
 	if err != nil {
-		return nil, a.notHere(t, partition, err)
+		return nil, a.self.notHere(t, partition, err)
 	}
 	return p.Producers()
 }

@@ -7,6 +7,6 @@ import (
 )
 
 // describeTransactions answers DescribeTransactions (key 65), v0.
-func (a *API) describeTransactions(ctx context.Context, _ *Session, req *kmsg.DescribeTransactionsRequest) (*kmsg.DescribeTransactionsResponse, error) {
+func (a *transactionAPI) describeTransactions(ctx context.Context, _ *Session, req *kmsg.DescribeTransactionsRequest) (*kmsg.DescribeTransactionsResponse, error) {
 	return a.txns.DescribeTransactions(ctx, req), nil
 }

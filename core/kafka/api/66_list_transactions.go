@@ -7,6 +7,6 @@ import (
 )
 
 // listTransactions answers ListTransactions (key 66), v0 to v2.
-func (a *API) listTransactions(ctx context.Context, _ *Session, req *kmsg.ListTransactionsRequest) (*kmsg.ListTransactionsResponse, error) {
+func (a *transactionAPI) listTransactions(ctx context.Context, _ *Session, req *kmsg.ListTransactionsRequest) (*kmsg.ListTransactionsResponse, error) {
 	return a.txns.ListTransactions(ctx, req), nil
 }

@@ -27,6 +27,6 @@ func addGroupVersions(resp *kmsg.ApiVersionsResponse, img *metadata.Image) {
 }
 
 // consumerGroupHeartbeat answers ConsumerGroupHeartbeat (key 68), v0 to v1.
-func (a *API) consumerGroupHeartbeat(ctx context.Context, s *Session, req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
+func (a *groupAPI) consumerGroupHeartbeat(ctx context.Context, s *Session, req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
 	return a.groups.ConsumerGroupHeartbeat(ctx, req, group.ClientInfo{ID: s.ClientID, Host: s.Host, Principal: s.Principal}), nil
 }

@@ -13,7 +13,7 @@ import (
 
 // getTelemetrySubscriptions answers GetTelemetrySubscriptions (key 71, KIP-714), v0. It asks for
 // cumulative sums instead of deltas, because Prometheus expects those.
-func (a *API) getTelemetrySubscriptions(_ context.Context, s *Session, req *kmsg.GetTelemetrySubscriptionsRequest) (*kmsg.GetTelemetrySubscriptionsResponse, error) {
+func (a *telemetryAPI) getTelemetrySubscriptions(_ context.Context, s *Session, req *kmsg.GetTelemetrySubscriptionsRequest) (*kmsg.GetTelemetrySubscriptionsResponse, error) {
 	instance := req.ClientInstanceID
 	if instance == [16]byte{} {
 		instance = uuid.New()
@@ -29,8 +29,8 @@ func (a *API) getTelemetrySubscriptions(_ context.Context, s *Session, req *kmsg
 	}, nil
 }
 
-func (a *API) maxTelemetryBytes() int {
-	return int(a.images.Current().BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Int64("telemetry.max.bytes"))
+func (a *telemetryAPI) maxTelemetryBytes() int {
+	return int(a.self.config(a.images.Current()).Int64("telemetry.max.bytes"))
 }
 
 func telemetryClient(s *Session, instance [16]byte) telemetry.Client {

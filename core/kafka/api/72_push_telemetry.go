@@ -11,7 +11,7 @@ import (
 )
 
 // pushTelemetry answers PushTelemetry (key 72, KIP-714), v0.
-func (a *API) pushTelemetry(_ context.Context, s *Session, req *kmsg.PushTelemetryRequest) (*kmsg.PushTelemetryResponse, error) {
+func (a *telemetryAPI) pushTelemetry(_ context.Context, s *Session, req *kmsg.PushTelemetryRequest) (*kmsg.PushTelemetryResponse, error) {
 	err := a.telemetry.Receive(telemetry.Push{
 		Client:       telemetryClient(s, req.ClientInstanceID),
 		Subscription: req.SubscriptionID,

@@ -18,7 +18,7 @@ var configResourceTypes = []kmsg.ConfigResourceType{
 
 // listConfigResources answers ListConfigResources (key 74), v0 and v1: the resources that have a
 // configuration. Loggers have none here, and v0 covers only client metrics.
-func (a *API) listConfigResources(_ context.Context, _ *Session, req *kmsg.ListConfigResourcesRequest) (*kmsg.ListConfigResourcesResponse, error) {
+func (a *configAPI) listConfigResources(_ context.Context, _ *Session, req *kmsg.ListConfigResourcesRequest) (*kmsg.ListConfigResourcesResponse, error) {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	if req.Version == 0 {
 		req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeClientMetrics)}

@@ -12,10 +12,10 @@ import (
 
 // describeTopicPartitions answers DescribeTopicPartitions (key 75, KIP-966), v0: topics sorted by
 // name, one page of partitions at a time. An empty list of topics means all topics.
-func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.DescribeTopicPartitionsRequest) (*kmsg.DescribeTopicPartitionsResponse, error) {
+func (a *metadataAPI) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.DescribeTopicPartitionsRequest) (*kmsg.DescribeTopicPartitionsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	c := a.access(s, img)
+	c := a.auth.access(s, img)
 	names := topicsToDescribe(c, req)
 	var cursor kmsg.DescribeTopicPartitionsRequestCursor
 	if req.Cursor != nil {
@@ -28,7 +28,7 @@ func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.D
 		}
 		return resp, nil
 	}
-	room := a.pageSize(img, req)
+	room := a.self.pageSize(img, req)
 	for _, name := range names[at:] {
 		t, code := c.findTopic(name)
 		if code != protocol.None {
@@ -54,13 +54,6 @@ func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.D
 	return resp, nil
 }
 
-// pageSize returns the number of partitions in one response. It is at least 1, so that paging
-// terminates.
-func (a *API) pageSize(img *metadata.Image, req *kmsg.DescribeTopicPartitionsRequest) int {
-	limit := img.BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Int64("max.request.partition.size.limit")
-	return max(1, min(int(req.ResponsePartitionLimit), int(limit)))
-}
-
 // topicsToDescribe returns sorted, distinct names.
 func topicsToDescribe(c access, req *kmsg.DescribeTopicPartitionsRequest) (names []string) {
 	for _, t := range req.Topics {
@@ -81,7 +74,7 @@ func undescribedTopic(name string, code protocol.ErrorCode) kmsg.DescribeTopicPa
 	return kmsg.DescribeTopicPartitionsResponseTopic{Topic: &name, ErrorCode: int16(code), AuthorizedOperations: notComputed}
 }
 
-func (a *API) describePartitions(img *metadata.Image, t *metadata.Topic, from, to int, listener string) kmsg.DescribeTopicPartitionsResponseTopic {
+func (a *metadataAPI) describePartitions(img *metadata.Image, t *metadata.Topic, from, to int, listener string) kmsg.DescribeTopicPartitionsResponseTopic {
 	out := kmsg.DescribeTopicPartitionsResponseTopic{Topic: &t.Name, TopicID: t.ID, IsInternal: isInternal(t.Name)}
 	for i, p := range t.Partitions[from:to] {
 		leader, epoch := a.leaders(t.ID, int32(from+i), p)

@@ -9,6 +9,6 @@ import (
 )
 
 // shareGroupHeartbeat answers ShareGroupHeartbeat (key 76), v1.
-func (a *API) shareGroupHeartbeat(ctx context.Context, s *Session, req *kmsg.ShareGroupHeartbeatRequest) (*kmsg.ShareGroupHeartbeatResponse, error) {
+func (a *shareAPI) shareGroupHeartbeat(ctx context.Context, s *Session, req *kmsg.ShareGroupHeartbeatRequest) (*kmsg.ShareGroupHeartbeatResponse, error) {
 	return a.groups.ShareGroupHeartbeat(ctx, req, group.ClientInfo{ID: s.ClientID, Host: s.Host, Principal: s.Principal}), nil
 }

@@ -28,25 +28,25 @@ const (
 // beginShareFetch answers ShareFetch (key 78), v1 to v2.
 //
 //	v2  the acquire mode (KIP-1206), and renewals (KIP-1222)
-func beginShareFetch(_ context.Context, a *API, s *Session, r *Request) Answer {
+func (a *shareAPI) beginShareFetch(_ context.Context, s *Session, r *Request) Answer {
 	return func(ctx context.Context) (protocol.Response, error) {
 		req, ok := r.Body.(*kmsg.ShareFetchRequest)
 		if !ok {
 			return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
 		}
 		img := a.images.Current()
-		allowed, pause := a.meter(s, quota.Fetch).fetchAllowance(min(int(req.MaxBytes), a.cfg.MaxFetchBytes))
+		allowed, pause := a.quotas.meter(s, quota.Fetch).fetchAllowance(min(int(req.MaxBytes), a.maxFetchBytes))
 		resp := a.shareFetch(ctx, s, req, allowed) // without an allowance it still takes the acknowledgements
-		if bytes := a.meter(s, quota.Fetch); bytes.limited() {
+		if bytes := a.quotas.meter(s, quota.Fetch); bytes.limited() {
 			pause = max(pause, min(bytes.charge(float64(resp.RecordsSize())), pauseStep))
 		}
-		throttle(resp, max(pause, a.meter(s, quota.Request).chargeTime(waitingCost)))
-		a.makeLiftable(s, r, img, resp)
+		throttle(resp, max(pause, a.quotas.meter(s, quota.Request).chargeTime(waitingCost)))
+		a.quotas.makeLiftable(s, r, img, resp)
 		return resp, nil
 	}
 }
 
-func (a *API) shareFetch(ctx context.Context, s *Session, req *kmsg.ShareFetchRequest, maxBytes int) *protocol.ShareFetchResponse {
+func (a *shareAPI) shareFetch(ctx context.Context, s *Session, req *kmsg.ShareFetchRequest, maxBytes int) *protocol.ShareFetchResponse {
 	resp := new(protocol.ShareFetchResponse)
 	fetch, err := a.shareFetchRequest(s, req, maxBytes)
 	var results []share.Result
@@ -70,7 +70,7 @@ func (a *API) shareFetch(ctx context.Context, s *Session, req *kmsg.ShareFetchRe
 	return resp
 }
 
-func (a *API) shareFetchRequest(s *Session, req *kmsg.ShareFetchRequest, maxBytes int) (r share.FetchRequest, err error) {
+func (a *shareAPI) shareFetchRequest(s *Session, req *kmsg.ShareFetchRequest, maxBytes int) (r share.FetchRequest, err error) {
 	if r.Request, err = a.shareRequest(s, req.GroupID, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck); err != nil {
 		return r, err
 	}
@@ -100,7 +100,7 @@ func (a *API) shareFetchRequest(s *Session, req *kmsg.ShareFetchRequest, maxByte
 }
 
 // shareRequest checks what ShareFetch and ShareAcknowledge have in common.
-func (a *API) shareRequest(s *Session, id, member *string, epoch int32, renews bool) (share.Request, error) {
+func (a *shareAPI) shareRequest(s *Session, id, member *string, epoch int32, renews bool) (share.Request, error) {
 	img := a.images.Current()
 	if err := group.CheckShareLevel(img); err != nil {
 		return share.Request{}, err
@@ -110,7 +110,7 @@ func (a *API) shareRequest(s *Session, id, member *string, epoch int32, renews b
 	}
 	// A fetch may wait for minutes, so each partition is checked against the newest ACLs.
 	allow := func(topic metadata.UUID) error {
-		c := a.access(s, a.images.Current())
+		c := a.auth.access(s, a.images.Current())
 		t, ok := c.img.TopicByID(topic)
 		if !ok {
 			return protocol.Errorf(protocol.UnknownTopicID, "no topic with this id")
@@ -118,10 +118,10 @@ func (a *API) shareRequest(s *Session, id, member *string, epoch int32, renews b
 		return c.require(acl.Read, topicNamed(t.Name))
 	}
 	r := share.Request{Group: *id, Member: *member, Epoch: epoch, Connection: s.ID, MayRenew: renews, Allow: allow}
-	return r, a.access(s, img).require(acl.Read, groupNamed(*id))
+	return r, a.auth.access(s, img).require(acl.Read, groupNamed(*id))
 }
 
-func (a *API) shareLockMillis(id string) int32 {
+func (a *shareAPI) shareLockMillis(id string) int32 {
 	return int32(a.shares.Settings(id).LockDuration.Milliseconds())
 }
 

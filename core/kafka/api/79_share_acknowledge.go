@@ -15,7 +15,7 @@ import (
 // beginShareAcknowledge answers ShareAcknowledge (key 79), v1 to v2.
 //
 //	v2  renewals (KIP-1222)
-func beginShareAcknowledge(_ context.Context, a *API, s *Session, r *Request) Answer {
+func (a *shareAPI) beginShareAcknowledge(_ context.Context, s *Session, r *Request) Answer {
 	return func(ctx context.Context) (protocol.Response, error) {
 		req, ok := r.Body.(*kmsg.ShareAcknowledgeRequest)
 		if !ok {
@@ -23,13 +23,13 @@ func beginShareAcknowledge(_ context.Context, a *API, s *Session, r *Request) An
 		}
 		img, resp := a.images.Current(), kmsg.NewPtrShareAcknowledgeResponse()
 		resp.ErrorCode, resp.ErrorMessage = codeAndMessage(a.shareAcknowledge(ctx, s, req, resp))
-		throttle(resp, a.meter(s, quota.Request).chargeTime(waitingCost))
-		a.makeLiftable(s, r, img, resp)
+		throttle(resp, a.quotas.meter(s, quota.Request).chargeTime(waitingCost))
+		a.quotas.makeLiftable(s, r, img, resp)
 		return resp, nil
 	}
 }
 
-func (a *API) shareAcknowledge(ctx context.Context, s *Session, req *kmsg.ShareAcknowledgeRequest, resp *kmsg.ShareAcknowledgeResponse) error {
+func (a *shareAPI) shareAcknowledge(ctx context.Context, s *Session, req *kmsg.ShareAcknowledgeRequest, resp *kmsg.ShareAcknowledgeResponse) error {
 	r, err := a.shareRequest(s, req.GroupID, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)
 	if err != nil {
 		return err

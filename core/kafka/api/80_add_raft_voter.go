@@ -28,15 +28,15 @@ const catchUpPoll = 50 * time.Millisecond
 //	    and it is not promoted; this is for replicas that have not started yet
 //
 // If repeated after a timeout, it resumes where it stopped.
-func (a *API) addRaftVoter(ctx context.Context, s *Session, req *kmsg.AddRaftVoterRequest) (*kmsg.AddRaftVoterResponse, error) {
+func (a *quorumAPI) addRaftVoter(ctx context.Context, s *Session, req *kmsg.AddRaftVoterRequest) (*kmsg.AddRaftVoterResponse, error) {
 	resp, err := byLeader(ctx, a, s, req, func(ctx context.Context) (*kmsg.AddRaftVoterResponse, error) {
-		ctx, cancel := context.WithTimeout(ctx, wait(req.TimeoutMillis, a.cfg.RequestTimeout))
+		ctx, cancel := context.WithTimeout(ctx, wait(req.TimeoutMillis, a.requestTimeout))
 		defer cancel()
 		return a.addVoter(ctx, req)
 	})
 	if err != nil {
 		resp = kmsg.NewPtrAddRaftVoterResponse()
-		resp.ErrorCode, resp.ErrorMessage = a.verdict("AddRaftVoter", quorumError(err))
+		resp.ErrorCode, resp.ErrorMessage = verdict(a.log, "AddRaftVoter", quorumError(err))
 	}
 	return resp, nil
 }
@@ -49,7 +49,7 @@ func wait(millis int32, otherwise time.Duration) time.Duration {
 	return time.Duration(millis) * time.Millisecond
 }
 
-func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kmsg.AddRaftVoterResponse, error) {
+func (a *quorumAPI) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kmsg.AddRaftVoterResponse, error) {
 	if err := a.sameCluster(req.ClusterID); err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kms
 }
 
 // isObserver reports whether m is the replica that a running observer would have.
-func (a *API) isObserver(members consensus.Membership, m consensus.Member) bool {
+func (a *quorumAPI) isObserver(members consensus.Membership, m consensus.Member) bool {
 	return slices.ContainsFunc(a.quorum.Observers(members.Members), func(o controller.Observer) bool {
 		return o.Broker == m.BrokerID && o.Replica == m.ReplicaID && !o.Fenced
 	})
@@ -108,7 +108,7 @@ func (a *API) isObserver(members consensus.Membership, m consensus.Member) bool 
 
 // mayJoin refuses a second replica of a live node, and reserves the new replica's id. A refusal is
 // passed on unchanged.
-func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m consensus.Member) (refused *kmsg.AddRaftVoterResponse, err error) {
+func (a *quorumAPI) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m consensus.Member) (refused *kmsg.AddRaftVoterResponse, err error) {
 	if b, ok := a.images.Current().Broker(m.BrokerID); ok && !b.Fenced && b.Replica != m.ReplicaID {
 		return nil, protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is still running with replica %d: stop the node before replacing it, or give the new node an id of its own", b.ID, b.Replica)
 	}
@@ -135,7 +135,7 @@ func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m cons
 // removeFormer removes a node's previous replicas, whose disks are gone, as joining Kafka
 // controllers do (KIP-1186). They count towards the quorum but do not respond, so the cluster is no
 // worse off without them. A backend may also refuse two members at one address.
-func (a *API) removeFormer(ctx context.Context, members consensus.Membership, node int32) (consensus.Membership, error) {
+func (a *quorumAPI) removeFormer(ctx context.Context, members consensus.Membership, node int32) (consensus.Membership, error) {
 	for _, m := range members.Members {
 		if m.BrokerID != node {
 			continue
@@ -151,7 +151,7 @@ func (a *API) removeFormer(ctx context.Context, members consensus.Membership, no
 }
 
 // awaitCaughtUp waits until the replica has reached the current commit index.
-func (a *API) awaitCaughtUp(ctx context.Context, id uint64) error {
+func (a *quorumAPI) awaitCaughtUp(ctx context.Context, id uint64) error {
 	s, err := a.quorum.Status(ctx)
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ func memberOf(members consensus.Membership, id uint64) (consensus.Member, bool) 
 	return members.Members[i], true
 }
 
-func (a *API) sameCluster(id *string) error {
+func (a *quorumAPI) sameCluster(id *string) error {
 	if own := a.images.Current().ClusterID; id != nil && *id != own {
 		return protocol.Errorf(protocol.InconsistentClusterID, "this is cluster %s, not %s", own, *id)
 	}

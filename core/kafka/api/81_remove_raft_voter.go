@@ -11,18 +11,18 @@ import (
 
 // removeRaftVoter answers RemoveRaftVoter (key 81), v0 (KIP-853). A removed replica's id is never
 // reused. A learner can be removed only by specifying its directory.
-func (a *API) removeRaftVoter(ctx context.Context, s *Session, req *kmsg.RemoveRaftVoterRequest) (*kmsg.RemoveRaftVoterResponse, error) {
+func (a *quorumAPI) removeRaftVoter(ctx context.Context, s *Session, req *kmsg.RemoveRaftVoterRequest) (*kmsg.RemoveRaftVoterResponse, error) {
 	resp, err := byLeader(ctx, a, s, req, func(ctx context.Context) (*kmsg.RemoveRaftVoterResponse, error) {
 		return kmsg.NewPtrRemoveRaftVoterResponse(), a.removeVoter(ctx, req)
 	})
 	if err != nil {
 		resp = kmsg.NewPtrRemoveRaftVoterResponse()
-		resp.ErrorCode, resp.ErrorMessage = a.verdict("RemoveRaftVoter", quorumError(err))
+		resp.ErrorCode, resp.ErrorMessage = verdict(a.log, "RemoveRaftVoter", quorumError(err))
 	}
 	return resp, nil
 }
 
-func (a *API) removeVoter(ctx context.Context, req *kmsg.RemoveRaftVoterRequest) error {
+func (a *quorumAPI) removeVoter(ctx context.Context, req *kmsg.RemoveRaftVoterRequest) error {
 	if err := a.sameCluster(req.ClusterID); err != nil {
 		return err
 	}

@@ -18,9 +18,9 @@ import (
 // partitions that it has read. An offset or a lag that is not known is -1.
 //
 //	v1  the lag, for which the coordinator asks the partitions' leaders (KIP-1226)
-func (a *API) describeShareGroupOffsets(ctx context.Context, s *Session, req *kmsg.DescribeShareGroupOffsetsRequest) (*kmsg.DescribeShareGroupOffsetsResponse, error) {
+func (a *shareAPI) describeShareGroupOffsets(ctx context.Context, s *Session, req *kmsg.DescribeShareGroupOffsetsRequest) (*kmsg.DescribeShareGroupOffsetsResponse, error) {
 	resp := kmsg.NewPtrDescribeShareGroupOffsetsResponse()
-	c := a.access(s, a.images.Current())
+	c := a.auth.access(s, a.images.Current())
 	lags := map[progress.Key][]pendingLag{}
 	for _, in := range req.Groups {
 		out := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: in.GroupID}
@@ -45,7 +45,7 @@ type pendingLag struct {
 	field *int64
 }
 
-func (a *API) shareOffsets(ctx context.Context, c access, in kmsg.DescribeShareGroupOffsetsRequestGroup, lags map[progress.Key][]pendingLag) (topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic, err error) {
+func (a *shareAPI) shareOffsets(ctx context.Context, c access, in kmsg.DescribeShareGroupOffsetsRequestGroup, lags map[progress.Key][]pendingLag) (topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic, err error) {
 	if err := c.require(acl.Describe, groupNamed(in.GroupID)); err != nil {
 		return nil, err
 	}

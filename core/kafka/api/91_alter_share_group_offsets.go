@@ -7,6 +7,6 @@ import (
 )
 
 // alterShareGroupOffsets answers AlterShareGroupOffsets (key 91), v0.
-func (a *API) alterShareGroupOffsets(ctx context.Context, _ *Session, req *kmsg.AlterShareGroupOffsetsRequest) (*kmsg.AlterShareGroupOffsetsResponse, error) {
+func (a *shareAPI) alterShareGroupOffsets(ctx context.Context, _ *Session, req *kmsg.AlterShareGroupOffsetsRequest) (*kmsg.AlterShareGroupOffsetsResponse, error) {
 	return a.groups.AlterShareGroupOffsets(ctx, req), nil
 }

@@ -7,6 +7,6 @@ import (
 )
 
 // deleteShareGroupOffsets answers DeleteShareGroupOffsets (key 92), v0.
-func (a *API) deleteShareGroupOffsets(ctx context.Context, _ *Session, req *kmsg.DeleteShareGroupOffsetsRequest) (*kmsg.DeleteShareGroupOffsetsResponse, error) {
+func (a *shareAPI) deleteShareGroupOffsets(ctx context.Context, _ *Session, req *kmsg.DeleteShareGroupOffsetsRequest) (*kmsg.DeleteShareGroupOffsetsResponse, error) {
 	return a.groups.DeleteShareGroupOffsets(ctx, req), nil
 }

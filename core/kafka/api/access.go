@@ -12,6 +12,14 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
+// authorizer applies the broker's policy and the cluster's ACLs to clients.
+type authorizer struct {
+	images  Images
+	policy  *acl.Policy
+	log     *slog.Logger
+	denials denialLog
+}
+
 // notComputed is the value of an authorized_operations field that the client did not ask for.
 const notComputed = math.MinInt32
 
@@ -20,14 +28,14 @@ var unrestricted acl.Policy
 
 // access decides what one client may do, based on one metadata image.
 type access struct {
-	api    *API
+	auth   *authorizer
 	img    *metadata.Image
 	policy *acl.Policy
 	client acl.Client
 }
 
-func (a *API) access(s *Session, img *metadata.Image) access {
-	c := access{api: a, img: img, policy: &a.cfg.Authorization, client: acl.Client{Principal: s.Principal, Host: s.Host}}
+func (a *authorizer) access(s *Session, img *metadata.Image) access {
+	c := access{auth: a, img: img, policy: a.policy, client: acl.Client{Principal: s.Principal, Host: s.Host}}
 	if s.Kind == Cluster {
 		c.policy = &unrestricted
 	}
@@ -52,7 +60,7 @@ func (c access) denies(o acl.Operation, r acl.Resource) bool {
 	if c.may(o, r) {
 		return false
 	}
-	c.api.denials.note(c.api.log, c.client, o, r)
+	c.auth.denials.note(c.auth.log, c.client, o, r)
 	return true
 }
 

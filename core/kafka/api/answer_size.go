@@ -16,8 +16,8 @@ const (
 
 // answerBytes estimates the memory of a response that may be far larger than its request. It
 // returns 0 for all other responses.
-func (a *API) answerBytes(req kmsg.Request) (bytes int) {
-	img := a.images.Current()
+func (p *pipeline) answerBytes(req kmsg.Request) (bytes int) {
+	img := p.images.Current()
 	count := func(t *metadata.Topic) { bytes += topicAnswer + partitionAnswer*len(t.Partitions) }
 	switch req := req.(type) {
 	case *kmsg.MetadataRequest:
@@ -39,7 +39,7 @@ func (a *API) answerBytes(req kmsg.Request) (bytes int) {
 			}
 		}
 	case *kmsg.DescribeTopicPartitionsRequest:
-		return len(req.Topics)*topicAnswer + a.pageSize(img, req)*(topicAnswer+partitionAnswer)
+		return len(req.Topics)*topicAnswer + p.self.pageSize(img, req)*(topicAnswer+partitionAnswer)
 	case *kmsg.DescribeACLsRequest:
 		return img.ACLs().Len() * settingAnswer
 	case *kmsg.DescribeClientQuotasRequest:

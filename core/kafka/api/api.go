@@ -3,21 +3,13 @@ package api
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/quota"
-	"github.com/quorate/quorate/core/coordinator/group"
-	"github.com/quorate/quorate/core/coordinator/share"
-	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/kafka/server"
-	"github.com/quorate/quorate/core/kafka/telemetry"
-	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -71,61 +63,11 @@ type Controller interface {
 	Leader() (id int32, ok bool)
 }
 
-// API answers every request in the API table. It is safe for concurrent use.
-type API struct {
-	cfg        Config
-	images     Images
-	replicas   *replica.Manager
-	controller Controller
-	groups     *group.Coordinator
-	shares     *share.Manager
-	shareEnds  share.Ends
-	txns       *txn.Coordinator
-	markers    *txn.Markers
-	quorum     Quorum
-	topics     ConsensusTopics
-	leaders    leaderFunc
-	telemetry  *telemetry.Receiver
-	log        *slog.Logger
+// API passes each request to the handler that a family has registered for it. It implements server.Handler, and is
+// safe for concurrent use.
+type API struct{ table *table }
 
-	byKey map[int16]*entry
-
-	sessions *fetchSessions
-	limiter  *quota.Limiter
-	denials  denialLog
-	// creating holds the topics whose automatic creation is under way, so that a herd of Metadata
-	// requests results in a single proposal.
-	creating sync.Map
-}
-
-// New connects the APIs to the components that they use.
-func New(cfg Config, images Images, replicas *replica.Manager, c Controller, groups *group.Coordinator, shares *share.Manager, ends share.Ends, txns *txn.Coordinator, markers *txn.Markers, quorum Quorum, topics ConsensusTopics, receiver *telemetry.Receiver, log *slog.Logger) *API {
-	a := &API{
-		cfg:        cfg,
-		images:     images,
-		replicas:   replicas,
-		controller: c,
-		groups:     groups,
-		shares:     shares,
-		shareEnds:  ends,
-		txns:       txns,
-		markers:    markers,
-		quorum:     quorum,
-		topics:     topics,
-		leaders:    replicas.Leader,
-		telemetry:  receiver,
-		log:        log.With("component", "api"),
-		byKey:      make(map[int16]*entry, len(table)),
-		sessions:   newFetchSessions(cfg.FetchSessionSlots),
-		limiter:    quota.NewLimiter(),
-	}
-	for i := range table {
-		a.byKey[table[i].key.Int16()] = &table[i]
-	}
-	return a
-}
-
-// API implements server.Handler. These are short names for the types in every handler's signature.
+// These are short names for the types in every handler's signature.
 type (
 	// Kind is the kind of listener that a request arrived on.
 	Kind = server.Kind
@@ -145,7 +87,7 @@ const (
 
 // Versions returns the versions of an API that a kind of listener serves.
 func (a *API) Versions(kind Kind, key int16) (minVersion, maxVersion int16, ok bool) {
-	e := a.byKey[key]
+	e := a.table.byKey[key]
 	if e == nil || !e.on(kind) {
 		return 0, 0, false
 	}
@@ -154,10 +96,10 @@ func (a *API) Versions(kind Kind, key int16) (minVersion, maxVersion int16, ok b
 
 // Begin starts a request. Requests on a connection are started one at a time, in order.
 func (a *API) Begin(ctx context.Context, s *Session, r *Request) Answer {
-	e := a.byKey[r.Key]
+	e := a.table.byKey[r.Key]
 	if e == nil || !e.on(s.Kind) {
 		err := fmt.Errorf("no handler for API key %d on listener %s", r.Key, s.Listener)
 		return func(context.Context) (protocol.Response, error) { return nil, err }
 	}
-	return e.begin(ctx, a, s, r)
+	return e.begin(ctx, s, r)
 }

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	gocmp "github.com/google/go-cmp/cmp"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var update = flag.Bool("update", false, "write what is served into the README and the docs; read the diff")
@@ -81,14 +80,14 @@ func compatibility(t *testing.T) (apis, missing string) {
 	b.WriteString("| key | API | Quorate | Kafka 4.4 | |\n|---|---|---|---|---|\n")
 	for _, k := range kafkaAPIs(t) {
 		versions, remark := "–", ""
-		if e := entryOf(k.key); e != nil {
+		if e := registered.byKey[k.key]; e != nil {
 			versions, remark = versionsOf(e), remarks[k.key]
 			if !e.on(Client) {
 				remark = "between brokers only"
 			}
 		} else if i := slices.IndexFunc(features, func(f feature) bool { return slices.Contains(f.keys, k.key) }); i >= 0 {
 			remark = features[i].why
-			if first := features[i].keys[0]; first != k.key && entryOf(first) == nil {
+			if first := features[i].keys[0]; first != k.key && registered.byKey[first] == nil {
 				remark = fmt.Sprintf("see %d", first)
 			}
 		} else {
@@ -99,7 +98,7 @@ func compatibility(t *testing.T) (apis, missing string) {
 
 	var names []string
 	for _, f := range features {
-		if f.planned && !slices.ContainsFunc(f.keys, func(key int16) bool { return entryOf(key) != nil }) {
+		if f.planned && !slices.ContainsFunc(f.keys, func(key int16) bool { return registered.byKey[key] != nil }) {
 			names = append(names, f.name)
 		}
 	}
@@ -114,7 +113,7 @@ func checkTable(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString("| key | API | needs | |\n|---|---|---|---|\n")
 	for _, k := range kafkaAPIs(t) {
-		if e := entryOf(k.key); e != nil && e.on(Client) {
+		if e := registered.byKey[k.key]; e != nil && e.on(Client) {
 			c, ok := checks[e.key]
 			if !ok {
 				t.Errorf("%s is served to clients: add it to checks", k.name)
@@ -174,13 +173,6 @@ func kafkaAPIs(t *testing.T) []kafkaAPI {
 	}
 	slices.SortFunc(all, func(a, b kafkaAPI) int { return cmp.Compare(a.key, b.key) })
 	return all
-}
-
-func entryOf(key int16) *entry {
-	if i := slices.IndexFunc(table, func(e entry) bool { return e.key == kmsg.Key(key) }); i >= 0 {
-		return &table[i]
-	}
-	return nil
 }
 
 func versionsOf(e *entry) string {

@@ -53,7 +53,7 @@ func withLeader(p *metadata.Partition, leader int32) []int32 {
 }
 
 // attachReplication describes the topics that resp shows, and so only those that the client may describe.
-func (a *API) attachReplication(c access, resp *kmsg.MetadataResponse) {
+func (a *metadataAPI) attachReplication(c access, resp *kmsg.MetadataResponse) {
 	var topics []*metadata.Topic
 	for _, shown := range resp.Topics {
 		if t, ok := c.img.TopicByID(shown.TopicID); ok && shown.ErrorCode == 0 {
@@ -68,10 +68,10 @@ func (a *API) attachReplication(c access, resp *kmsg.MetadataResponse) {
 }
 
 // awaitImage returns once an image satisfies ok, or ctx has ended.
-func (a *API) awaitImage(ctx context.Context, ok func(*metadata.Image) bool) {
+func awaitImage(ctx context.Context, images Images, ok func(*metadata.Image) bool) {
 	for ctx.Err() == nil {
-		changed := a.images.Changed()
-		if ok(a.images.Current()) {
+		changed := images.Changed()
+		if ok(images.Current()) {
 			return
 		}
 		select {
@@ -83,14 +83,14 @@ func (a *API) awaitImage(ctx context.Context, ok func(*metadata.Image) bool) {
 
 // awaitOffers keeps a request that names a backend from being refused only because the cluster is new, or has just
 // been upgraded.
-func (a *API) awaitOffers(ctx context.Context, req kmsg.Request) {
-	if !namesBackend(req) || !a.topics.Supported() {
+func (f *forwarder) awaitOffers(ctx context.Context, req kmsg.Request) {
+	if !namesBackend(req) || !f.topics.Supported() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, offersPatience)
 	defer cancel()
-	a.awaitImage(ctx, func(img *metadata.Image) bool {
-		return img.FeatureLevel < metadata.LogletsLevel || len(img.Offers(a.cfg.BrokerID)) > 0
+	awaitImage(ctx, f.images, func(img *metadata.Image) bool {
+		return img.FeatureLevel < metadata.LogletsLevel || len(img.Offers(f.self.id)) > 0
 	})
 }
 

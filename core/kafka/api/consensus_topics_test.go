@@ -53,7 +53,7 @@ func carriedOrders(t *testing.T) *metadata.Image {
 func TestMembersAnswerAheadOfTheImage(t *testing.T) {
 	img := carriedOrders(t)
 	orders, _ := img.Topic("orders")
-	a := &API{leaders: func(metadata.UUID, int32, *metadata.Partition) (int32, int32) { return 3, 77 }}
+	a := &metadataAPI{leaders: func(metadata.UUID, int32, *metadata.Partition) (int32, int32) { return 3, 77 }}
 	if p := a.describeTopic(img, orders, "clients", 12).Partitions[0]; p.Leader != 3 || p.LeaderEpoch != 77 || !slices.Equal(p.ISR, []int32{1, 2, 3}) {
 		t.Errorf("Metadata: %+v", p)
 	}
@@ -116,7 +116,8 @@ func TestElectLeadersAwaitsTheHandOver(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a, begun := &API{images: after(t, carriedOrders(t), tt.next), controller: agreeing{}}, time.Now()
+				images := after(t, carriedOrders(t), tt.next)
+				a, begun := &topicAPI{images: images, forwarder: &forwarder{controller: agreeing{}}}, time.Now()
 				resp, err := a.electLeaders(t.Context(), nil, &kmsg.ElectLeadersRequest{TimeoutMillis: 5000})
 				if err != nil {
 					t.Fatal(err)
@@ -137,7 +138,7 @@ func (supported) Supported() bool { return true }
 func TestOnlyABackendWaitsForOffers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		offers := metadata.OffersRecord{Broker: 1, Offers: []metadata.Offer{{Backend: "raft"}}}
-		a, begun := &API{cfg: Config{BrokerID: 1}, images: after(t, carriedOrders(t), offers), topics: supported{}}, time.Now()
+		a, begun := &forwarder{self: localBroker{id: 1}, images: after(t, carriedOrders(t), offers), topics: supported{}}, time.Now()
 		for want, value := range []string{" ISR", "raft"} {
 			a.awaitOffers(t.Context(), &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{
 				Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: settings.Replication, Value: &value}},
@@ -163,8 +164,8 @@ func (reporting) Report(_ *metadata.Image, topics []*metadata.Topic) replication
 func (agreeing) Leader() (int32, bool) { return 1, true }
 
 func TestReplicationReportFollowsACLs(t *testing.T) {
-	a := &API{images: published{carriedOrders(t)}, controller: agreeing{}, topics: reporting{}, leaders: recorded, log: slog.New(slog.DiscardHandler)}
-	a.cfg.Authorization = acl.Policy{Enabled: true, SuperUsers: []string{"User:root"}}
+	a := &metadataAPI{images: published{carriedOrders(t)}, controller: agreeing{}, topics: reporting{}, leaders: recorded, log: slog.New(slog.DiscardHandler)}
+	a.auth = &authorizer{policy: &acl.Policy{Enabled: true, SuperUsers: []string{"User:root"}}, log: a.log}
 	for _, topics := range [][]kmsg.MetadataRequestTopic{nil, {{Topic: new("orders")}}, {{TopicID: ordersID}}} {
 		for _, tt := range []struct {
 			principal string

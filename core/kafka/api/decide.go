@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,14 +13,23 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
+// forwarder takes requests to the active controller; see decide.
+type forwarder struct {
+	self           localBroker
+	images         Images
+	controller     Controller
+	topics         ConsensusTopics
+	requestTimeout time.Duration
+}
+
 // decide passes req to the active controller, local or remote, and waits up to the client's
 // timeout. When decide returns, the change is visible in this broker's image, so a subsequent
 // Metadata request reflects it.
-func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32, req kmsg.Request) (resp Resp, err error) {
-	ctx, cancel := context.WithTimeout(ctx, a.timeout(timeoutMillis))
+func decide[Resp kmsg.Response](ctx context.Context, f *forwarder, timeoutMillis int32, req kmsg.Request) (resp Resp, err error) {
+	ctx, cancel := context.WithTimeout(ctx, f.timeout(timeoutMillis))
 	defer cancel()
-	a.awaitOffers(ctx, req)
-	answer, err := a.controller.Do(ctx, req)
+	f.awaitOffers(ctx, req)
+	answer, err := f.controller.Do(ctx, req)
 	if err != nil {
 		return resp, undecided(err)
 	}
@@ -31,9 +41,9 @@ func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32
 }
 
 // timeout returns how long a request may wait, given its own timeout.
-func (a *API) timeout(millis int32) time.Duration {
+func (f *forwarder) timeout(millis int32) time.Duration {
 	if millis <= 0 {
-		return a.cfg.RequestTimeout
+		return f.requestTimeout
 	}
 	return time.Duration(millis) * time.Millisecond
 }
@@ -51,9 +61,9 @@ func undecided(err error) error {
 
 // verdict is like codeAndMessage, but for an error that may be unexpected. Such an error is logged, because
 // the client does not see its text.
-func (a *API) verdict(what string, err error) (code int16, message *string) {
+func verdict(log *slog.Logger, what string, err error) (code int16, message *string) {
 	if protocol.CodeOf(err) == protocol.UnknownServerError {
-		a.log.Error("request failed", "request", what, "error", err)
+		log.Error("request failed", "request", what, "error", err)
 	}
 	return codeAndMessage(err)
 }

@@ -1,7 +1,9 @@
 // Package api answers Kafka's requests, one file per API, named by its key.
 //
-// The table in table.go is the only list of APIs: ApiVersions answers from it, and unlisted APIs
-// are not served. docs/compatibility.md gives the reasons.
+// Related APIs form a family: a type, such as groupAPI in family_group.go, that holds only the
+// components they use. Its method entries registers their versions and handlers. ApiVersions answers
+// from those entries, and other APIs are not served; docs/compatibility.md gives the reasons.
+// A new API needs a file with its handler, a line in its family's entries, and a line in checks.go.
 //
 // The table in checks.go lists what each API requires when authorization is on. Most checks are
 // guards around a handler that knows nothing of them. Quotas are in throttle.go and mutations.go.

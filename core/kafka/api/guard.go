@@ -12,7 +12,7 @@ import (
 type guard func(c access, req kmsg.Request, next func() kmsg.Response) kmsg.Response
 
 // guarded runs a handler behind the guard of its API.
-func (a *API) guarded(s *Session, req kmsg.Request, handler func() (kmsg.Response, error)) (resp kmsg.Response, err error) {
+func (a *authorizer) guarded(s *Session, req kmsg.Request, handler func() (kmsg.Response, error)) (resp kmsg.Response, err error) {
 	c := a.access(s, a.images.Current())
 	if !c.policy.Enabled {
 		return handler()

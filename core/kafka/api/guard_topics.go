@@ -90,7 +90,7 @@ func (c access) createTopics(req *kmsg.CreateTopicsRequest, next func() *kmsg.Cr
 			t.ConfigErrorCode, t.Configs, t.NumPartitions, t.ReplicationFactor = topicDenied, nil, -1, -1
 		}
 	}
-	c.api.failCreations(resp, denied, denial(acl.Create, acl.Topic))
+	failCreations(c.auth.log, resp, denied, denial(acl.Create, acl.Topic))
 	return resp
 }
 
@@ -114,7 +114,7 @@ func (c access) createPartitions(req *kmsg.CreatePartitionsRequest, next func() 
 	resp, denied := without(&req.Topics, next, func(t kmsg.CreatePartitionsRequestTopic) bool {
 		return c.denies(acl.Alter, topicNamed(t.Topic))
 	})
-	c.api.failNewPartitions(resp, denied, denial(acl.Alter, acl.Topic))
+	failNewPartitions(c.auth.log, resp, denied, denial(acl.Alter, acl.Topic))
 	return resp
 }
 
@@ -125,7 +125,7 @@ func (c access) deleteTopics(req *kmsg.DeleteTopicsRequest, next func() *kmsg.De
 		}
 		return c.require(o, topicNamed(topic))
 	}
-	return c.api.deleteUnless(req, next, func(t kmsg.DeleteTopicsRequestTopic) error {
+	return deleteUnless(c.auth.log, req, next, func(t kmsg.DeleteTopicsRequestTopic) error {
 		if t.Topic != nil { // the controller refuses a name together with an id
 			return require(acl.Delete, *t.Topic)
 		}

@@ -65,15 +65,3 @@ func rackOf(b *metadata.Broker) *string {
 	}
 	return &b.Rack
 }
-
-// notHere turns "this broker has no such partition" into the error that the client needs: either
-// another broker leads the partition, or it does not exist.
-func (a *API) notHere(t *metadata.Topic, partition int32, err error) error {
-	if partition < 0 || int(partition) >= len(t.Partitions) {
-		return protocol.Errorf(protocol.UnknownTopicOrPartition, "topic %q has %d partitions, no partition %d", t.Name, len(t.Partitions), partition)
-	}
-	if code := protocol.CodeOf(err); code == protocol.UnknownTopicOrPartition || code == protocol.UnknownTopicID {
-		return protocol.Errorf(protocol.NotLeaderOrFollower, "partition %d of %q is not on broker %d", partition, t.Name, a.cfg.BrokerID)
-	}
-	return err
-}

@@ -42,7 +42,7 @@ func TestFetchReportsCurrentLeader(t *testing.T) {
 	records = append(records, metadata.PartitionRecord{TopicID: orders, Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1})
 	began := changed(t, metadata.Empty(), records...)
 	now := changed(t, began, metadata.PartitionChangeRecord{TopicID: orders, Leader: new(int32(2))})
-	f := fetching{api: &API{images: published{now}}, img: began, hints: leaderHints{img: began, leaders: recorded, listener: "clients"}}
+	f := fetching{api: &fetchAPI{images: published{now}}, img: began, hints: leaderHints{img: began, leaders: recorded, listener: "clients"}}
 	out := protocol.NewFetchedPartition(0, 0)
 	f.fail(&protocol.FetchedTopic{Name: "orders"}, &out, protocol.Errorf(protocol.NotLeaderOrFollower, "moved"))
 	if out.Leader != 2 || out.LeaderEpoch != 1 {

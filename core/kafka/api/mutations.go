@@ -44,8 +44,8 @@ type mutations struct {
 }
 
 // mutations begins a request. Topics are refused only if strict is set.
-func (a *API) mutations(s *Session, strict bool) *mutations {
-	m := &mutations{meter: a.meter(s, quota.Mutation), images: a.images, before: a.images.Current(), strict: strict}
+func (t *throttler) mutations(s *Session, strict bool) *mutations {
+	m := &mutations{meter: t.meter(s, quota.Mutation), images: t.images, before: t.images.Current(), strict: strict}
 	m.meter.conn = 0 // all connections share one debt, because all are refused until it is paid off
 	if m.meter.limited() {
 		m.balance, m.admitted = m.meter.balance(), map[string]bool{}

@@ -9,13 +9,13 @@ import (
 //
 // A follower serves its own rack regardless of replica.selector.class: the leader's setting may
 // differ, and the two brokers would redirect the consumer back and forth.
-func (a *API) nearby(img *metadata.Image, rack, listener string) (ids []int32) {
+func (a *fetchAPI) nearby(img *metadata.Image, rack, listener string) (ids []int32) {
 	if rack == "" || img.FeatureLevel < metadata.FollowerReadsLevel {
 		return nil
 	}
-	selector, _ := img.BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Value("replica.selector.class")
+	selector, _ := a.self.config(img).Value("replica.selector.class")
 	for b := range img.Brokers() {
-		if b.Rack != rack || selector != settings.RackAwareSelector && b.ID != a.cfg.BrokerID {
+		if b.Rack != rack || selector != settings.RackAwareSelector && b.ID != a.self.id {
 			continue
 		}
 		if _, reachable := endpointOf(img, b.ID, listener); reachable {

@@ -29,14 +29,14 @@ type Quorum interface {
 
 // byLeader answers req on the leader of the metadata log, either locally with f or by forwarding
 // it. A request from another broker is never forwarded again.
-func byLeader[Resp kmsg.Response](ctx context.Context, a *API, s *Session, req kmsg.Request, f func(context.Context) (Resp, error)) (resp Resp, err error) {
-	ctx, cancel := context.WithTimeout(ctx, a.cfg.RequestTimeout)
+func byLeader[Resp kmsg.Response](ctx context.Context, a *quorumAPI, s *Session, req kmsg.Request, f func(context.Context) (Resp, error)) (resp Resp, err error) {
+	ctx, cancel := context.WithTimeout(ctx, a.requestTimeout)
 	defer cancel()
 	if a.quorum.Leads() {
 		return f(ctx)
 	}
 	if s.Kind == Cluster {
-		return resp, protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d does not lead the metadata log", a.cfg.BrokerID)
+		return resp, protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d does not lead the metadata log", a.self.id)
 	}
 	answer, err := a.quorum.AskLeader(ctx, req)
 	if err != nil {

@@ -18,15 +18,17 @@ type storageCall struct {
 	answer func(ctx context.Context, c access, args []byte) ([]byte, error)
 }
 
-var storageCalls = []storageCall{
-	onStorage(storage.Describe, describeStorage),
-	onStorage(storage.ListAside, listAside),
-	onStorage(storage.ReadAside, readAside),
-	onStorage(storage.RemoveAside, removeAside),
-	onStorage(storage.StartScrub, startScrub),
-	onStorage(storage.DescribeScrub, describeScrub),
-	onStorage(storage.ListDamage, listDamage),
-	onStorage(storage.SkipDamage, skipDamage),
+func (a *storageAPI) calls() []storageCall {
+	return []storageCall{
+		onStorage(storage.Describe, a.describeStorage),
+		onStorage(storage.ListAside, a.listAside),
+		onStorage(storage.ReadAside, a.readAside),
+		onStorage(storage.RemoveAside, a.removeAside),
+		onStorage(storage.StartScrub, a.startScrub),
+		onStorage(storage.DescribeScrub, a.describeScrub),
+		onStorage(storage.ListDamage, a.listDamage),
+		onStorage(storage.SkipDamage, a.skipDamage),
+	}
 }
 
 func onStorage[Req, Resp any](call storage.Call[Req, Resp], f func(context.Context, access, Req) (Resp, error)) storageCall {
@@ -44,8 +46,8 @@ func onStorage[Req, Resp any](call storage.Call[Req, Resp], f func(context.Conte
 }
 
 // answerStorage answers an unknown call with an empty body, as an older broker does.
-func answerStorage(ctx context.Context, c access, name string, args []byte) *kmsg.DescribeLogDirsResponse {
-	for _, call := range storageCalls {
+func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, args []byte) *kmsg.DescribeLogDirsResponse {
+	for _, call := range a.calls() {
 		if call.name != name {
 			continue
 		}
@@ -61,9 +63,9 @@ func answerStorage(ctx context.Context, c access, name string, args []byte) *kms
 	return storage.Response(0, nil)
 }
 
-func describeStorage(_ context.Context, c access, _ struct{}) (storage.Report, error) {
-	report := storage.Report{Broker: c.api.cfg.BrokerID, Damage: damageOf(c, "")}
-	entries, err := c.api.replicas.Aside().List()
+func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (storage.Report, error) {
+	report := storage.Report{Broker: a.self.id, Damage: a.damageOf(c, "")}
+	entries, err := a.replicas.Aside().List()
 	if report.Aside = storage.Summarize(entries); err != nil {
 		report.Error = err.Error()
 	}

@@ -14,39 +14,39 @@ import (
 // maxListedAside is the number of entries in one response.
 const maxListedAside = 1000
 
-func listAside(_ context.Context, c access, after string) ([]storage.Aside, error) {
-	entries, err := c.api.replicas.Aside().List()
+func (a *storageAPI) listAside(_ context.Context, c access, after string) ([]storage.Aside, error) {
+	entries, err := a.replicas.Aside().List()
 	entries = slices.DeleteFunc(entries, func(e storage.Aside) bool { return e.Name <= after })
 	return entries[:min(len(entries), maxListedAside)], err
 }
 
-func readAside(_ context.Context, c access, at storage.Cursor) (storage.Page, error) {
-	e, err := findAside(c, at.Name, acl.Read)
+func (a *storageAPI) readAside(_ context.Context, c access, at storage.Cursor) (storage.Page, error) {
+	e, err := a.findAside(c, at.Name, acl.Read)
 	if err != nil {
 		return storage.Page{}, err
 	}
-	page, err := c.api.replicas.Aside().Read(e, at)
+	page, err := a.replicas.Aside().Read(e, at)
 	return page, asideError(err)
 }
 
-func removeAside(_ context.Context, c access, name string) (none struct{}, err error) {
-	if _, err := findAside(c, name, acl.Delete); err != nil {
+func (a *storageAPI) removeAside(_ context.Context, c access, name string) (none struct{}, err error) {
+	if _, err := a.findAside(c, name, acl.Delete); err != nil {
 		return none, err
 	}
-	if err := c.api.replicas.RemoveAside(name); err != nil {
+	if err := a.replicas.RemoveAside(name); err != nil {
 		return none, asideError(err)
 	}
-	c.api.log.Info("removed what was set aside", "entry", name, "principal", c.client.Principal, "host", c.client.Host)
+	a.log.Info("removed what was set aside", "entry", name, "principal", c.client.Principal, "host", c.client.Host)
 	return none, nil
 }
 
 // findAside returns an entry if the client may alter the cluster and perform an operation on the entry's topic. The
 // permission on the topic is not enough, because the records may be those of an earlier topic with the same name.
-func findAside(c access, name string, o acl.Operation) (storage.Aside, error) {
+func (a *storageAPI) findAside(c access, name string, o acl.Operation) (storage.Aside, error) {
 	if err := c.require(acl.Alter, acl.TheCluster); err != nil {
 		return storage.Aside{}, err
 	}
-	e, err := c.api.replicas.Aside().Find(name)
+	e, err := a.replicas.Aside().Find(name)
 	if err != nil || e.Topic == "" && o != acl.Read { // records of an unknown topic need the permission on all topics
 		return e, asideError(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/view/storage"
 )
 
-func startScrub(_ context.Context, c access, order storage.ScrubOrder) (storage.Scrub, error) {
+func (a *storageAPI) startScrub(_ context.Context, c access, order storage.ScrubOrder) (storage.Scrub, error) {
 	if err := c.require(acl.Alter, acl.TheCluster); err != nil {
 		return storage.Scrub{}, err
 	}
@@ -17,26 +17,26 @@ func startScrub(_ context.Context, c access, order storage.ScrubOrder) (storage.
 			return storage.Scrub{}, err
 		}
 	}
-	return c.api.replicas.Repairs().Orders.Start(order)
+	return a.replicas.Repairs().Orders.Start(order)
 }
 
-func describeScrub(_ context.Context, c access, id int64) (storage.Scrub, error) {
-	scrub, err := c.api.replicas.Repairs().Orders.Describe(id)
+func (a *storageAPI) describeScrub(_ context.Context, c access, id int64) (storage.Scrub, error) {
+	scrub, err := a.replicas.Repairs().Orders.Describe(id)
 	scrub.Damage = visibleDamage(c, scrub.Damage)
 	return scrub, err
 }
 
-func listDamage(_ context.Context, c access, topic string) (storage.DamageSummary, error) {
+func (a *storageAPI) listDamage(_ context.Context, c access, topic string) (storage.DamageSummary, error) {
 	if topic != "" {
 		if err := c.require(acl.Describe, topicNamed(topic)); err != nil {
 			return storage.DamageSummary{}, err
 		}
 	}
-	return damageOf(c, topic), nil
+	return a.damageOf(c, topic), nil
 }
 
-func damageOf(c access, topic string) storage.DamageSummary {
-	all := c.api.replicas.Repairs().Repairer.List(topic)
+func (a *storageAPI) damageOf(c access, topic string) storage.DamageSummary {
+	all := a.replicas.Repairs().Repairer.List(topic)
 	visible := visibleDamage(c, all)
 	return storage.DamageSummary{Total: len(all), Ranges: visible[:min(len(visible), storage.MaxRanges)]}
 }
@@ -45,15 +45,15 @@ func visibleDamage(c access, all []storage.Damage) []storage.Damage {
 	return slices.DeleteFunc(all, func(d storage.Damage) bool { return c.hides(d.Topic) })
 }
 
-func skipDamage(_ context.Context, c access, r storage.PartitionRange) (none struct{}, err error) {
+func (a *storageAPI) skipDamage(_ context.Context, c access, r storage.PartitionRange) (none struct{}, err error) {
 	if err := c.require(acl.Alter, acl.TheCluster); err != nil {
 		return none, err
 	}
 	if err := c.require(acl.Delete, topicNamed(r.Topic)); err != nil {
 		return none, err
 	}
-	if c.api.replicas.Repairs().Repairer.Skip(r) {
-		c.api.log.Warn("asked to skip damaged records", "topic", r.Topic, "partition", r.Partition, "first_offset", r.First, "last_offset", r.Last,
+	if a.replicas.Repairs().Repairer.Skip(r) {
+		a.log.Warn("asked to skip damaged records", "topic", r.Topic, "partition", r.Partition, "first_offset", r.First, "last_offset", r.Last,
 			"principal", c.client.Principal, "host", c.client.Host)
 	}
 	return none, nil

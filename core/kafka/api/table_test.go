@@ -1,10 +1,16 @@
 package api
 
 import (
+	"log/slog"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/replication/replica"
 )
+
+// registered has the APIs of a broker. Its handlers cannot be called.
+var registered = New(DefaultConfig(), Components{Replicas: &replica.Manager{}}, slog.New(slog.DiscardHandler)).table
 
 // Brokers of the first release send these to others that were upgraded before them.
 func TestReleasedBrokersAreAnswered(t *testing.T) {
@@ -13,7 +19,7 @@ func TestReleasedBrokersAreAnswered(t *testing.T) {
 		kmsg.AlterPartition: 3, kmsg.Envelope: 0, kmsg.DescribeCluster: 2, kmsg.BrokerRegistration: 4, kmsg.BrokerHeartbeat: 1,
 		kmsg.AllocateProducerIDs: 0, kmsg.AddRaftVoter: 1, kmsg.RemoveRaftVoter: 0,
 	}
-	for _, e := range table {
+	for _, e := range registered.entries {
 		version, ok := sent[e.key]
 		if ok && (!e.on(Cluster) || version < e.minVersion || version > e.maxVersion) {
 			t.Errorf("%s in version %d is not answered on the cluster listener", e.key.Name(), version)

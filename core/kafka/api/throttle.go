@@ -14,6 +14,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
+// throttler charges clients against their quotas.
+type throttler struct {
+	images  Images
+	limiter *quota.Limiter
+}
+
 // meter charges one connection against one of its quotas. The zero meter has no limit.
 type meter struct {
 	limiter *quota.Limiter
@@ -21,22 +27,22 @@ type meter struct {
 	conn    uint64
 }
 
-func (a *API) meter(s *Session, k quota.Kind) meter {
+func (t *throttler) meter(s *Session, k quota.Kind) meter {
 	if s.Kind == Cluster {
 		return meter{}
 	}
-	limit, ok := a.images.Current().Quotas().Limit(k, strings.TrimPrefix(s.Principal, acl.UserPrefix), s.ClientID)
+	limit, ok := t.images.Current().Quotas().Limit(k, strings.TrimPrefix(s.Principal, acl.UserPrefix), s.ClientID)
 	if !ok {
 		return meter{}
 	}
-	return meter{a.limiter, limit, s.ID}
+	return meter{t.limiter, limit, s.ID}
 }
 
 // quotasChanged returns a function that reports whether a client's quotas differ from those in since.
-func (a *API) quotasChanged(s *Session, since *metadata.Image) func() bool {
+func (t *throttler) quotasChanged(s *Session, since *metadata.Image) func() bool {
 	user := strings.TrimPrefix(s.Principal, acl.UserPrefix)
 	before := since.Quotas().Effective(user, s.ClientID)
-	return func() bool { return a.images.Current().Quotas().Effective(user, s.ClientID) != before }
+	return func() bool { return t.images.Current().Quotas().Effective(user, s.ClientID) != before }
 }
 
 func (m meter) limited() bool { return m.limiter != nil }
@@ -83,13 +89,13 @@ func throttle(resp protocol.Response, pause time.Duration) {
 
 // makeLiftable lets a change of the client's quotas end the pause that a response announces. The
 // response reports at most pauseStep, and muting enforces the rest.
-func (a *API) makeLiftable(s *Session, r *Request, since *metadata.Image, resp protocol.Response) {
+func (t *throttler) makeLiftable(s *Session, r *Request, since *metadata.Image, resp protocol.Response) {
 	throttled, ok := resp.(throttledResponse)
 	if !ok || s.Kind == Cluster {
 		return
 	}
 	if millis, _ := throttled.Throttle(); millis > 0 {
-		r.UnmuteWhen(a.quotasChanged(s, since))
+		r.UnmuteWhen(t.quotasChanged(s, since))
 		r.Mute(time.Duration(millis) * time.Millisecond)
 		throttled.SetThrottle(min(millis, int32(pauseStep.Milliseconds())))
 	}
@@ -148,16 +154,16 @@ func producerThrottle(pause time.Duration) time.Duration {
 
 // delayNewProducer delays a connection's first Produce request for as long as its quota is
 // overdrawn. Otherwise a producer could skip every pause by reconnecting.
-func (a *API) delayNewProducer(ctx context.Context, s *Session, r *Request) error {
+func (t *throttler) delayNewProducer(ctx context.Context, s *Session, r *Request) error {
 	if !r.FirstProduce {
 		return nil
 	}
-	img, m := a.images.Current(), a.meter(s, quota.Produce)
+	img, m := t.images.Current(), t.meter(s, quota.Produce)
 	if !m.limited() {
 		return nil
 	}
 	seconds := min(max(0, -m.balance()/m.limit.Rate), maxNewProducerDelay.Seconds())
-	r.UnmuteWhen(a.quotasChanged(s, img))
+	r.UnmuteWhen(t.quotasChanged(s, img))
 	return r.Delay(ctx, time.Duration(seconds*float64(time.Second)))
 }
 

@@ -16,14 +16,14 @@ const (
 )
 
 // byTopicID lets the checks and the handler of a request for offsets work with names, by which ACLs and offsets are stored.
-func (a *API) byTopicID(req kmsg.Request, next func() (kmsg.Response, error)) (kmsg.Response, error) {
-	names := topicNames{before: a.images.Current()}
+func (p *pipeline) byTopicID(req kmsg.Request, next func() (kmsg.Response, error)) (kmsg.Response, error) {
+	names := topicNames{before: p.images.Current()}
 	if !names.fill(req) {
 		return next()
 	}
 	resp, err := next()
 	if err == nil {
-		names.after = a.images.Current()
+		names.after = p.images.Current()
 		names.answer(resp)
 	}
 	return resp, err

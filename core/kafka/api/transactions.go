@@ -18,8 +18,8 @@ var errNoTransactions = &protocol.Error{
 }
 
 // transactional returns nil if every broker of the cluster can take part in transactions.
-func (a *API) transactional() *protocol.Error {
-	if a.images.Current().FeatureLevel < metadata.TransactionsLevel {
+func transactional(img *metadata.Image) *protocol.Error {
+	if img.FeatureLevel < metadata.TransactionsLevel {
 		return errNoTransactions
 	}
 	return nil

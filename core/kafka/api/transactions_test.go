@@ -19,19 +19,21 @@ import (
 // refusal as permanent, and are not told that their epoch would grow.
 func TestTransactionsNeedTheirFeatureLevel(t *testing.T) {
 	old := changed(t, metadata.Empty(), metadata.ClusterRecord{ID: "test"})
-	a := &API{images: published{old}, log: slog.New(slog.DiscardHandler)}
+	coordinators := &coordinatorAPI{images: published{old}, auth: &authorizer{policy: &unrestricted}}
+	txns := &transactionAPI{images: published{old}, log: slog.New(slog.DiscardHandler)}
+	a := &connectionAPI{images: published{old}}
 	const want = int16(protocol.TransactionalIDAuthorizationFailed)
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorType, find.CoordinatorKey, find.CoordinatorKeys = transactionCoordinator, "tx", []string{"tx"}
 	for find.Version = 1; find.Version <= 4; find.Version += 3 {
-		resp, err := a.findCoordinator(t.Context(), &Session{}, find)
+		resp, err := coordinators.findCoordinator(t.Context(), &Session{}, find)
 		if err != nil || resp.ErrorCode != want && (len(resp.Coordinators) != 1 || resp.Coordinators[0].ErrorCode != want) {
 			t.Errorf("FindCoordinator v%d: %+v, %v", find.Version, resp, err)
 		}
 	}
 	id := kmsg.NewPtrInitProducerIDRequest()
 	id.Version, id.TransactionalID = 4, new("tx")
-	if resp, err := a.initProducerID(t.Context(), &Session{}, id); err != nil || resp.ErrorCode != want {
+	if resp, err := txns.initProducerID(t.Context(), &Session{}, id); err != nil || resp.ErrorCode != want {
 		t.Errorf("InitProducerId: %+v, %v", resp, err)
 	}
 	versions := kmsg.NewPtrApiVersionsResponse()
@@ -63,7 +65,7 @@ func TestSilentCoordinatorIsAskedOnce(t *testing.T) {
 	log, peers, cfg := slog.New(slog.DiscardHandler), &silentPeers{}, txn.DefaultConfig()
 	cfg.BrokerID = 1
 	replicas := replica.NewManager(replica.Config{}, published{img}, nil, nil, nil, log, nil)
-	a := &API{txns: txn.New(cfg, published{img}, replicas, peers, nil, nil, log, nil)}
+	a := &produceAPI{txns: txn.New(cfg, published{img}, replicas, peers, nil, nil, log, nil)}
 	pr := &production{api: a, timeout: time.Minute, version: produceAdds}
 	for partition := range int32(3) {
 		_, err := pr.verify(t.Context(), txn.Member{TransactionalID: "tx", Topic: "orders", Partition: partition, Add: true})

@@ -1,0 +1,88 @@
+package api
+
+import (
+	"log/slog"
+
+	"github.com/quorate/quorate/core/cluster/quota"
+	"github.com/quorate/quorate/core/coordinator/group"
+	"github.com/quorate/quorate/core/coordinator/share"
+	"github.com/quorate/quorate/core/coordinator/txn"
+	"github.com/quorate/quorate/core/kafka/telemetry"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+// A family is a set of APIs that use the same components.
+type family interface {
+	// entries lists the family's APIs. A version is added once it works.
+	entries(p *pipeline) []entry
+}
+
+// Components are the parts of a broker that answer requests. All are required.
+type Components struct {
+	Images       Images
+	Replicas     *replica.Manager
+	Controller   Controller
+	Groups       *group.Coordinator
+	Shares       *share.Manager
+	ShareEnds    share.Ends
+	Transactions *txn.Coordinator
+	Markers      *txn.Markers
+	Quorum       Quorum
+	Topics       ConsensusTopics
+	Telemetry    *telemetry.Receiver
+}
+
+// New gives each family of APIs the components and settings that it uses, and registers its handlers.
+func New(cfg Config, c Components, log *slog.Logger) *API {
+	log = log.With("component", "api")
+	self := localBroker{id: cfg.BrokerID, static: cfg.Static}
+	auth := &authorizer{images: c.Images, policy: &cfg.Authorization, log: log}
+	quotas := &throttler{images: c.Images, limiter: quota.NewLimiter()}
+	forward := &forwarder{self: self, images: c.Images, controller: c.Controller, topics: c.Topics, requestTimeout: cfg.RequestTimeout}
+	creator := &topicCreator{
+		images: c.Images, forwarder: forward, log: log,
+		offsetsPartitions: cfg.OffsetsPartitions, offsetsReplicationFactor: cfg.OffsetsReplicationFactor, transactions: cfg.Transactions,
+	}
+	p := &pipeline{self: self, images: c.Images, auth: auth, quotas: quotas}
+	served := &table{byKey: map[int16]*entry{}}
+	families := []family{
+		&produceAPI{
+			self: self, images: c.Images, replicas: c.Replicas, leaders: c.Replicas.Leader, txns: c.Transactions,
+			auth: auth, quotas: quotas, log: log, requestTimeout: cfg.RequestTimeout,
+		},
+		&fetchAPI{
+			self: self, images: c.Images, replicas: c.Replicas, leaders: c.Replicas.Leader, auth: auth,
+			quotas: quotas, sessions: newFetchSessions(cfg.FetchSessionSlots), log: log, maxFetchBytes: cfg.MaxFetchBytes,
+		},
+		&partitionAPI{self: self, images: c.Images, replicas: c.Replicas, log: log, requestTimeout: cfg.RequestTimeout},
+		&metadataAPI{
+			self: self, images: c.Images, leaders: c.Replicas.Leader, controller: c.Controller, topics: c.Topics,
+			auth: auth, quotas: quotas, creator: creator, log: log, autoCreateTopics: cfg.AutoCreateTopics,
+		},
+		&coordinatorAPI{images: c.Images, leaders: c.Replicas.Leader, groups: c.Groups, txns: c.Transactions, auth: auth, creator: creator},
+		&groupAPI{images: c.Images, groups: c.Groups, auth: auth},
+		&shareAPI{
+			images: c.Images, leaders: c.Replicas.Leader, groups: c.Groups, shares: c.Shares,
+			shareEnds: c.ShareEnds, auth: auth, quotas: quotas, maxFetchBytes: cfg.MaxFetchBytes,
+		},
+		&transactionAPI{
+			images: c.Images, groups: c.Groups, txns: c.Transactions, markers: c.Markers,
+			creator: creator, log: log, requestTimeout: cfg.RequestTimeout,
+		},
+		&topicAPI{images: c.Images, quotas: quotas, forwarder: forward, log: log},
+		&configAPI{self: self, images: c.Images, forwarder: forward, log: log},
+		&securityAPI{images: c.Images, forwarder: forward, policy: &cfg.Authorization, log: log},
+		&storageAPI{self: self, images: c.Images, replicas: c.Replicas, auth: auth, log: log},
+		&quorumAPI{
+			self: self, images: c.Images, controller: c.Controller,
+			quorum: c.Quorum, log: log, requestTimeout: cfg.RequestTimeout,
+		},
+		&controllerAPI{controller: c.Controller, forwarder: forward, log: log},
+		&telemetryAPI{self: self, images: c.Images, telemetry: c.Telemetry, log: log},
+		&connectionAPI{self: self, images: c.Images, table: served},
+	}
+	for _, f := range families {
+		served.register(f.entries(p))
+	}
+	return &API{table: served}
+}

@@ -1,0 +1,25 @@
+package api
+
+import (
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+// storageAPI describes this broker's data directory, and answers the calls of package storage.
+type storageAPI struct {
+	self     localBroker
+	images   Images
+	replicas *replica.Manager
+	auth     *authorizer
+	log      *slog.Logger
+}
+
+func (a *storageAPI) entries(p *pipeline) []entry {
+	return []entry{
+		{kmsg.AlterReplicaLogDirs, 1, 2, clients, handle(p, a.alterReplicaLogDirs)},
+		{kmsg.DescribeLogDirs, 1, 5, clients, handle(p, a.describeLogDirs)},
+	}
+}

@@ -1,0 +1,109 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"strconv"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/coordinator/group"
+	"github.com/quorate/quorate/core/coordinator/txn"
+	"github.com/quorate/quorate/protocol"
+)
+
+// topicCreator creates topics that a request needs but does not ask for.
+type topicCreator struct {
+	images                   Images
+	forwarder                *forwarder
+	log                      *slog.Logger
+	offsetsPartitions        int32
+	offsetsReplicationFactor int16
+	transactions             InternalTopic
+
+	// creating holds the topics whose automatic creation is under way, so that a herd of Metadata
+	// requests results in a single proposal.
+	creating sync.Map
+}
+
+// InternalTopic holds the settings that an internal topic is created with.
+type InternalTopic struct {
+	Partitions        int32
+	ReplicationFactor int16
+	MinISR            int // 0: the default for ordinary topics
+	SegmentBytes      int
+}
+
+// isInternal reports whether topic is an internal topic.
+func isInternal(topic string) bool { return topic == group.OffsetsTopic || topic == txn.StateTopic }
+
+// newTopic describes an automatically created topic: the broker's defaults, or the required
+// settings for an internal topic.
+func (c *topicCreator) newTopic(name string) kmsg.CreateTopicsRequestTopic {
+	t := kmsg.NewCreateTopicsRequestTopic()
+	t.Topic = name
+	t.NumPartitions, t.ReplicationFactor = -1, -1
+	switch name {
+	case group.OffsetsTopic:
+		t.NumPartitions = c.offsetsPartitions
+		t.ReplicationFactor = c.offsetsReplicationFactor
+		t.Configs = []kmsg.CreateTopicsRequestTopicConfig{
+			{Name: "cleanup.policy", Value: new("compact")},
+			{Name: "segment.bytes", Value: new("104857600")},
+			{Name: "compression.type", Value: new("producer")},
+		}
+	case txn.StateTopic:
+		own := c.transactions
+		t.NumPartitions, t.ReplicationFactor = own.Partitions, own.ReplicationFactor
+		t.Configs = []kmsg.CreateTopicsRequestTopicConfig{
+			{Name: "cleanup.policy", Value: new("compact")},
+			{Name: "segment.bytes", Value: new(strconv.Itoa(own.SegmentBytes))},
+			{Name: "compression.type", Value: new("uncompressed")},
+			{Name: "unclean.leader.election.enable", Value: new("false")},
+		}
+		if own.MinISR > 0 {
+			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "min.insync.replicas", Value: new(strconv.Itoa(own.MinISR))})
+		}
+	}
+	return t
+}
+
+// ensureInternal creates an internal topic if it is missing, on the first request that needs it.
+func (c *topicCreator) ensureInternal(ctx context.Context, name string) {
+	if _, ok := c.images.Current().Topic(name); ok {
+		return
+	}
+	if _, err := c.createMissing(ctx, []kmsg.CreateTopicsRequestTopic{c.newTopic(name)}); err != nil {
+		c.log.Warn("cannot create internal topic", "topic", name, "error", err)
+	}
+}
+
+// createMissing creates topics once, however many requests want them.
+func (c *topicCreator) createMissing(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (throttleMillis int32, err error) {
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Version = 7
+	create.TimeoutMillis = int32(autoCreateTimeout.Milliseconds())
+	for _, t := range topics {
+		if _, underWay := c.creating.LoadOrStore(t.Topic, struct{}{}); underWay {
+			continue
+		}
+		defer c.creating.Delete(t.Topic)
+		create.Topics = append(create.Topics, t)
+	}
+	if len(create.Topics) == 0 {
+		return 0, nil
+	}
+	created, err := decide[*kmsg.CreateTopicsResponse](ctx, c.forwarder, create.TimeoutMillis, create)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range created.Topics {
+		code := protocol.ErrorCode(t.ErrorCode)
+		if code != protocol.None && code != protocol.TopicAlreadyExists {
+			c.log.Warn("cannot auto-create topic", "topic", t.Topic, "error", code.String(), "message", *cmp.Or(t.ErrorMessage, new("")))
+		}
+	}
+	return created.ThrottleMillis, nil
+}
