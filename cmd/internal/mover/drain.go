@@ -117,15 +117,15 @@ func (d drain) warnOfNewTopics(ctx context.Context, r *run, s *snapshot) error {
 		if err != nil {
 			return err
 		}
-		for _, t := range []struct{ name, setting string }{
-			{"a topic with the default settings", "default.replication.factor"},
-			{"__consumer_offsets", "offsets.topic.replication.factor"},
-			{"__transaction_state", "transaction.state.log.replication.factor"},
-		} {
-			factor, err := strconv.Atoi(*cmp.Or(described[t.setting].Value, new("")))
-			if _, exists := s.partitions[key{topic: t.name}]; err == nil && !exists && factor > remaining {
-				r.warnf("%s cannot be created on the %s left, because %s is %d", t.name, phrase.Plural(remaining, "broker"), t.setting, factor)
+		warn := func(topic, setting string) {
+			factor, err := strconv.Atoi(*cmp.Or(described[setting].Value, new("")))
+			if _, exists := s.partitions[key{topic: topic}]; err == nil && !exists && factor > remaining {
+				r.warnf("%s cannot be created on the %s left, because %s is %d", topic, phrase.Plural(remaining, "broker"), setting, factor)
 			}
+		}
+		warn("a topic with the default settings", "default.replication.factor")
+		for _, t := range settings.InternalTopics {
+			warn(t.Name, t.FactorSetting)
 		}
 		return nil
 	})

@@ -1,17 +1,12 @@
 package controller
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
 )
-
-// hashedTopics are partitioned by a key hash that the broker computes. Changing their partition
-// count would make stored records unreachable.
-var hashedTopics = []string{"__consumer_offsets", "__transaction_state"}
 
 // createPartitions answers CreatePartitions (key 37): one result per topic, in order.
 func (d *topicDecider) createPartitions(req *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
@@ -51,7 +46,7 @@ func (d *topicDecider) addPartitions(requested kmsg.CreatePartitionsRequestTopic
 func (d *topicDecider) addedPartitions(topic *metadata.Topic, requested kmsg.CreatePartitionsRequestTopic) ([]metadata.Record, error) {
 	have, want := len(topic.Partitions), int(requested.Count)
 	switch {
-	case slices.Contains(hashedTopics, topic.Name):
+	case settings.IsInternalTopic(topic.Name): // their records would become unreachable
 		return nil, protocol.Errorf(protocol.InvalidRequest, "The number of partitions of %s is fixed.", topic.Name)
 	case want < have:
 		return nil, protocol.Errorf(protocol.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", topic.Name, have, want)

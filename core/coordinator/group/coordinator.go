@@ -8,6 +8,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
@@ -15,7 +16,7 @@ import (
 
 // OffsetsTopic is the internal topic that groups and offsets are kept in. Its partition count
 // determines where a group lives, and never changes.
-const OffsetsTopic = "__consumer_offsets"
+const OffsetsTopic = settings.OffsetsTopic
 
 // Images provides the metadata.
 type Images = metadata.Images

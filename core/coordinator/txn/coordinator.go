@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
@@ -17,7 +18,7 @@ import (
 
 // StateTopic is the internal topic that transactions are kept in. Its partition count
 // determines where a transactional id lives, and never changes.
-const StateTopic = "__transaction_state"
+const StateTopic = settings.TransactionsTopic
 
 // Peers sends requests to other brokers; interbroker.Pool implements it.
 type Peers interface {

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/quota"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -125,7 +126,7 @@ func (pr *production) checkTopic(in *protocol.ProducePartition) produceTopic {
 		to.refused = protocol.Errorf(protocol.UnknownTopicID, "no topic with this id")
 	case pr.access.denies(acl.Write, topicNamed(name)):
 		to.refused = denial(acl.Write, acl.Topic)
-	case isInternal(name): // an unreadable record would keep the coordinator from loading
+	case settings.IsInternalTopic(name): // an unreadable record would keep the coordinator from loading
 		to.refused = protocol.Errorf(protocol.InvalidTopicException, "%s is an internal topic; clients cannot produce to it", name)
 	case !known:
 		to.refused = protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", name)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/protocol"
 )
@@ -104,7 +105,7 @@ func (a *metadataAPI) describeTopic(img *metadata.Image, t *metadata.Topic, list
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic = &t.Name
 	out.TopicID = t.ID
-	out.IsInternal = isInternal(t.Name)
+	out.IsInternal = settings.IsInternalTopic(t.Name)
 	out.AuthorizedOperations = notComputed
 	for i, p := range t.Partitions {
 		part := kmsg.NewMetadataResponseTopicPartition()

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 )
@@ -61,7 +62,7 @@ func (a *partitionAPI) deleteRecords(ctx context.Context, _ *Session, req *kmsg.
 func (a *partitionAPI) deleteBefore(ctx context.Context, img *metadata.Image, name string, partition int32, offset int64) (*replica.Partition, int64, error) {
 	topic, ok := img.Topic(name)
 	switch {
-	case isInternal(name):
+	case settings.IsInternalTopic(name):
 		return nil, -1, protocol.Errorf(protocol.InvalidTopicException, "%s is an internal topic; its records cannot be deleted", name)
 	case !ok:
 		return nil, -1, protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", name)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -75,7 +76,7 @@ func undescribedTopic(name string, code protocol.ErrorCode) kmsg.DescribeTopicPa
 }
 
 func (a *metadataAPI) describePartitions(img *metadata.Image, t *metadata.Topic, from, to int, listener string) kmsg.DescribeTopicPartitionsResponseTopic {
-	out := kmsg.DescribeTopicPartitionsResponseTopic{Topic: &t.Name, TopicID: t.ID, IsInternal: isInternal(t.Name)}
+	out := kmsg.DescribeTopicPartitionsResponseTopic{Topic: &t.Name, TopicID: t.ID, IsInternal: settings.IsInternalTopic(t.Name)}
 	for i, p := range t.Partitions[from:to] {
 		leader, epoch := a.leaders(t.ID, int32(from+i), p)
 		part := kmsg.DescribeTopicPartitionsResponseTopicPartition{

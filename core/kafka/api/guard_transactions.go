@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/protocol"
 )
@@ -34,7 +35,7 @@ func (c access) addPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest, next fun
 	}
 	deniesID := c.denies(acl.Write, txnNamed(req.TransactionalID))
 	deniesTopic := func(t kmsg.AddPartitionsToTxnRequestTopic) bool {
-		return isInternal(t.Topic) || c.denies(acl.Write, topicNamed(t.Topic))
+		return settings.IsInternalTopic(t.Topic) || c.denies(acl.Write, topicNamed(t.Topic))
 	}
 	if !deniesID && !slices.ContainsFunc(req.Topics, deniesTopic) {
 		return next()

@@ -9,8 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/coordinator/group"
-	"github.com/quorate/quorate/core/coordinator/txn"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -36,9 +35,6 @@ type InternalTopic struct {
 	SegmentBytes      int
 }
 
-// isInternal reports whether topic is an internal topic.
-func isInternal(topic string) bool { return topic == group.OffsetsTopic || topic == txn.StateTopic }
-
 // newTopic describes an automatically created topic: the broker's defaults, or the required
 // settings for an internal topic.
 func (c *topicCreator) newTopic(name string) kmsg.CreateTopicsRequestTopic {
@@ -46,7 +42,7 @@ func (c *topicCreator) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 	t.Topic = name
 	t.NumPartitions, t.ReplicationFactor = -1, -1
 	switch name {
-	case group.OffsetsTopic:
+	case settings.OffsetsTopic:
 		t.NumPartitions = c.offsetsPartitions
 		t.ReplicationFactor = c.offsetsReplicationFactor
 		t.Configs = []kmsg.CreateTopicsRequestTopicConfig{
@@ -54,7 +50,7 @@ func (c *topicCreator) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 			{Name: "segment.bytes", Value: new("104857600")},
 			{Name: "compression.type", Value: new("producer")},
 		}
-	case txn.StateTopic:
+	case settings.TransactionsTopic:
 		own := c.transactions
 		t.NumPartitions, t.ReplicationFactor = own.Partitions, own.ReplicationFactor
 		t.Configs = []kmsg.CreateTopicsRequestTopicConfig{

@@ -7,13 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/coordinator/group"
-	"github.com/quorate/quorate/core/coordinator/txn"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
-
-// internalTopics are created on first use, so a file may lack them. They are always kept: without them
-// the restored topics would lose their committed offsets and open transactions would never end.
-var internalTopics = []string{group.OffsetsTopic, txn.StateTopic}
 
 // topic is a topic of the restored metadata.
 type topic struct {
@@ -33,7 +28,10 @@ func (p *Plan) topics() ([]topic, error) {
 	for t := range p.in.File.Topics() {
 		byName[t.Name] = topicOf(p.in.File, t)
 	}
-	for _, name := range internalTopics {
+	// Internal topics are created on first use, so a file may lack them. They are always kept: without them
+	// the restored topics would lose their committed offsets and open transactions would never end.
+	for _, internal := range settings.InternalTopics {
+		name := internal.Name
 		if _, saved := byName[name]; saved {
 			continue
 		}
@@ -84,7 +82,7 @@ func (p *Plan) matching(arg string, ownOnly bool) map[metadata.UUID]string {
 // kept returns a topic as the cluster has it. If its settings are lost, it gets some that delete no records.
 func (p *Plan) kept(name string, id metadata.UUID) topic {
 	t := topic{name: name, id: id, config: map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}}
-	if slices.Contains(internalTopics, name) {
+	if settings.IsInternalTopic(name) {
 		t.config = map[string]string{"cleanup.policy": "compact"}
 	}
 	for _, img := range []*metadata.Image{p.in.File, p.present()} {
