@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"github.com/quorate/quorate/consensus"
 )
 
 // Close stops the group after answering the proposals in flight. A leader without a quorum
@@ -22,12 +20,7 @@ func (g *group) close(ctx context.Context) error {
 }
 
 func (g *group) closeOnce(ctx context.Context) error {
-	g.mu.Lock()
-	g.closed.Store(true)
-	last, _ := g.leadership.Get()
-	g.leadership.Set(consensus.Leadership{Term: last.Term})
-	g.mu.Unlock()
-	g.leadership.Wake()
+	g.leadership.close()
 	g.commit.Wake()
 	g.running.Go(g.proposer.queue.Close) // waits for submit, which the library may block until it shuts down
 

@@ -48,3 +48,13 @@ func (c configurations) at(index uint64) configuration {
 	}
 	return configuration{}
 }
+
+func (c configuration) voters() []uint64 {
+	var ids []uint64
+	for _, s := range c.Servers {
+		if s.Suffrage == raft.Voter {
+			ids = append(ids, replicaID(s.ID))
+		}
+	}
+	return slices.Clip(ids)
+}

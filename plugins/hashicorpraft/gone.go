@@ -3,7 +3,10 @@ package hashicorpraft
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -12,10 +15,33 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/detector"
 )
 
-// suspect is called when a replica's last inbound connection closes. It never blocks.
-func (g *group) suspect() {
+// failover starts an election early when the leader is known to be gone.
+type failover struct {
+	raft       *raft.Raft
+	store      *store
+	leadership *leadership
+	timing     consensus.Timing
+	stop       <-chan struct{}
+
+	replica     uint64
+	group       consensus.GroupID
+	forTopics   bool
+	streams     *streams
+	layer       *layer
+	book        addressBook
+	normal      raft.ReloadableConfig // the timing that hurry overrides briefly
+	suspected   suspicion
+	log         *slog.Logger
+	leadersGone atomic.Uint64
+}
+
+// suspicion wakes replaceDeadLeaders. Its capacity is 1.
+type suspicion chan struct{}
+
+// raise is called when a replica's last inbound connection closes. It never blocks.
+func (s suspicion) raise() {
 	select {
-	case g.suspected <- struct{}{}:
+	case s <- struct{}{}:
 	default:
 	}
 }
@@ -25,29 +51,31 @@ func (g *group) suspect() {
 //
 // It acts on a state, a leader without a connection, and not on the event of the disconnection. That
 // event may precede the leader's publication, and one probe may be inconclusive.
-func (g *group) replaceDeadLeaders() {
+func (f *failover) replaceDeadLeaders() {
+	var canceller sync.WaitGroup
+	defer canceller.Wait()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	g.running.Go(func() {
-		<-g.stopWatch
+	canceller.Go(func() {
+		<-f.stop
 		cancel()
 	})
-	if _, changed := g.Leadership(); g.startsElection() {
-		g.hurry(changed)
+	if _, changed := f.leadership.get(); f.startsElection() {
+		f.hurry(changed)
 	}
-	for pause := g.b.cfg.Timing.Heartbeat; ; {
+	for pause := f.timing.Heartbeat; ; {
 		var again <-chan time.Time
-		l, changed := g.Leadership()
-		if g.transport.layer.connected(l.Leader) || g.forgetLeader(ctx, l.Leader) {
-			pause = g.b.cfg.Timing.Heartbeat
+		l, changed := f.leadership.get()
+		if f.layer.connected(l.Leader) || f.forgetLeader(ctx, l.Leader) {
+			pause = f.timing.Heartbeat
 		} else {
-			again, pause = time.After(pause), min(2*pause, g.b.cfg.Timing.ElectionTimeout)
+			again, pause = time.After(pause), min(2*pause, f.timing.ElectionTimeout)
 		}
 		select {
-		case <-g.suspected:
+		case <-f.suspected:
 		case <-changed:
 		case <-again:
-		case <-g.stopWatch:
+		case <-f.stop:
 			return
 		}
 	}
@@ -55,10 +83,10 @@ func (g *group) replaceDeadLeaders() {
 
 // startsElection reports whether this replica campaigns as soon as the group is open. A sole voter
 // does, and so does the first member of a new group for topics, which is its preferred leader.
-func (g *group) startsElection() bool {
-	voters := g.voters()
-	first := len(voters) > 0 && voters[0] == g.b.cfg.ReplicaID
-	return first && (len(voters) == 1 || g.forTopics() && g.raft.LastIndex() == firstIndex)
+func (f *failover) startsElection() bool {
+	voters := f.store.configuration().voters()
+	first := len(voters) > 0 && voters[0] == f.replica
+	return first && (len(voters) == 1 || f.forTopics && f.raft.LastIndex() == firstIndex)
 }
 
 // forgetLeader expires the library's heartbeat timer if gone is the leader and its process
@@ -69,28 +97,28 @@ func (g *group) startsElection() bool {
 // The timeout cannot be set below the lease, so forgetLeader waits for the lease and then
 // for this replica's turn. In this library, forgetting the leader means campaigning, and a
 // campaign succeeds only once enough other voters have forgotten it too.
-func (g *group) forgetLeader(ctx context.Context, gone uint64) (settled bool) {
-	l, changed := g.Leadership()
-	address, known := g.addressOf(gone)
+func (f *failover) forgetLeader(ctx context.Context, gone uint64) (settled bool) {
+	l, changed := f.leadership.get()
+	address, known := f.addressOf(gone)
 	if l.Leader != gone || l.Role != consensus.Follower || !known {
 		return true
 	}
-	if !g.absent(ctx, gone, address) || g.transport.layer.connected(gone) {
+	if !f.absent(ctx, gone, address) || f.layer.connected(gone) {
 		return false
 	}
-	g.leadersGone.Add(1)
-	if g.awaitTurn(gone, changed) && !g.transport.layer.connected(gone) {
-		g.hurry(changed)
+	f.leadersGone.Add(1)
+	if f.awaitTurn(gone, changed) && !f.layer.connected(gone) {
+		f.hurry(changed)
 	}
 	return true
 }
 
 // absent reports whether the leader at address has closed the group or lost its process.
-func (g *group) absent(ctx context.Context, replica uint64, address string) bool {
-	if g.forTopics() { // only these groups get a reply to their preamble
-		ctx, cancel := context.WithTimeout(ctx, g.b.cfg.Timing.ElectionTimeout)
+func (f *failover) absent(ctx context.Context, replica uint64, address string) bool {
+	if f.forTopics { // only these groups get a reply to their preamble
+		ctx, cancel := context.WithTimeout(ctx, f.timing.ElectionTimeout)
 		defer cancel()
-		switch conn, err := g.b.streams.dial(ctx, address, replica, g.spec.ID); {
+		switch conn, err := f.streams.dial(ctx, address, replica, f.group); {
 		case err == nil:
 			_ = conn.Close() // no request was sent
 			return false
@@ -101,7 +129,7 @@ func (g *group) absent(ctx context.Context, replica uint64, address string) bool
 	if !detector.Gone(ctx, address) {
 		return false
 	}
-	g.log.Info("the leader's process is gone", "replica", replica)
+	f.log.Info("the leader's process is gone", "replica", replica)
 	return true
 }
 
@@ -110,28 +138,28 @@ func (g *group) absent(ctx context.Context, replica uint64, address string) bool
 //
 // A voter that is needed for the first majority goes as soon as the previous voter asks
 // for its pre-vote. The library refuses that request, so the previous campaign has failed.
-func (g *group) awaitTurn(gone uint64, changed <-chan struct{}) bool {
-	voters := g.voters()
+func (f *failover) awaitTurn(gone uint64, changed <-chan struct{}) bool {
+	voters := f.store.configuration().voters()
 	majority := len(voters)/2 + 1
-	ahead := slices.DeleteFunc(voters, func(id uint64) bool { return id == gone || id >= g.b.cfg.ReplicaID })
+	ahead := slices.DeleteFunc(voters, func(id uint64) bool { return id == gone || id >= f.replica })
 	asked := make(chan raft.Observation, 1)
 	if len(ahead) > 0 && len(ahead) < majority {
 		observer := raft.NewObserver(asked, false, func(o *raft.Observation) bool {
 			req, ok := o.Data.(raft.RequestPreVoteRequest)
 			return ok && replicaID(raft.ServerID(req.ID)) == slices.Max(ahead)
 		})
-		g.raft.RegisterObserver(observer)
-		defer g.raft.DeregisterObserver(observer)
+		f.raft.RegisterObserver(observer)
+		defer f.raft.DeregisterObserver(observer)
 	}
-	if !g.awaitLease(gone, changed) {
+	if !f.awaitLease(gone, changed) {
 		return false
 	}
 	select {
 	case <-asked:
-	case <-time.After(time.Duration(len(ahead)) * g.b.cfg.Timing.Heartbeat):
+	case <-time.After(time.Duration(len(ahead)) * f.timing.Heartbeat):
 	case <-changed:
 		return false
-	case <-g.stopWatch:
+	case <-f.stop:
 		return false
 	}
 	return true
@@ -139,13 +167,13 @@ func (g *group) awaitTurn(gone uint64, changed <-chan struct{}) bool {
 
 // awaitLease waits until the last contact with the leader is a lease ago. The library may still be handling that
 // leader's last request, which moves the contact; hurry would then come too early and have no effect.
-func (g *group) awaitLease(gone uint64, changed <-chan struct{}) bool {
+func (f *failover) awaitLease(gone uint64, changed <-chan struct{}) bool {
 	for {
-		contact := g.raft.LastContact()
-		if !g.unchangedFor(changed, time.Until(contact.Add(leaderLease(g.b.cfg.Timing)))) {
+		contact := f.raft.LastContact()
+		if !f.unchangedFor(changed, time.Until(contact.Add(leaderLease(f.timing)))) {
 			return false
 		}
-		if g.raft.LastContact().Equal(contact) || g.transport.layer.connected(gone) {
+		if f.raft.LastContact().Equal(contact) || f.layer.connected(gone) {
 			return true
 		}
 	}
@@ -153,17 +181,17 @@ func (g *group) awaitLease(gone uint64, changed <-chan struct{}) bool {
 
 // hurry lowers the heartbeat timeout to the lease, which makes the library check it
 // immediately, and waits for the result.
-func (g *group) hurry(changed <-chan struct{}) {
-	hurried := g.timing
-	hurried.HeartbeatTimeout = leaderLease(g.b.cfg.Timing)
-	g.reload(hurried)
-	defer g.reload(g.timing)
-	g.unchangedFor(changed, g.b.cfg.Timing.ElectionTimeout)
+func (f *failover) hurry(changed <-chan struct{}) {
+	hurried := f.normal
+	hurried.HeartbeatTimeout = leaderLease(f.timing)
+	f.reload(hurried)
+	defer f.reload(f.normal)
+	f.unchangedFor(changed, f.timing.ElectionTimeout)
 }
 
 // unchangedFor waits, and returns false if the leadership changes meanwhile or the
 // group is closed.
-func (g *group) unchangedFor(changed <-chan struct{}, wait time.Duration) bool {
+func (f *failover) unchangedFor(changed <-chan struct{}, wait time.Duration) bool {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
@@ -171,33 +199,23 @@ func (g *group) unchangedFor(changed <-chan struct{}, wait time.Duration) bool {
 		return true
 	case <-changed:
 		return false
-	case <-g.stopWatch:
+	case <-f.stop:
 		return false
 	}
 }
 
-func (g *group) reload(timing raft.ReloadableConfig) {
-	if err := g.raft.ReloadConfig(timing); err != nil {
-		g.log.Warn("cannot change the heartbeat timeout", "error", err)
+func (f *failover) reload(timing raft.ReloadableConfig) {
+	if err := f.raft.ReloadConfig(timing); err != nil {
+		f.log.Warn("cannot change the heartbeat timeout", "error", err)
 	}
 }
 
 // addressOf returns a member's address.
-func (g *group) addressOf(replica uint64) (string, bool) {
-	server, known := serverOf(g.store.configuration().Configuration, replica)
+func (f *failover) addressOf(replica uint64) (string, bool) {
+	server, known := serverOf(f.store.configuration().Configuration, replica)
 	if !known {
 		return "", false
 	}
-	address, err := g.book.ServerAddr(server.ID)
+	address, err := f.book.ServerAddr(server.ID)
 	return string(address), err == nil
-}
-
-func (g *group) voters() []uint64 {
-	var ids []uint64
-	for _, s := range g.store.configuration().Servers {
-		if s.Suffrage == raft.Voter {
-			ids = append(ids, replicaID(s.ID))
-		}
-	}
-	return slices.Clip(ids)
 }

@@ -33,9 +33,9 @@ func TestLeaderGone(t *testing.T) {
 		}
 		found := uint64(0)
 		for _, other := range c.all() {
-			found += other.group.leadersGone.Load()
+			found += other.group.failover.leadersGone.Load()
 			c.eventually("the normal timeouts are restored", func() bool {
-				return other.group.raft.ReloadableConfig() == other.group.timing
+				return other.group.raft.ReloadableConfig() == other.group.failover.normal
 			})
 		}
 		if found > 0 {
@@ -52,8 +52,8 @@ func TestLiveLeaderIsNotPresumedDead(t *testing.T) {
 	n, _ := c.leader()
 	for _, other := range c.all() {
 		for _, who := range []uint64{n.member.ReplicaID, other.member.ReplicaID, consensus.NoLeader, 99} {
-			other.group.forgetLeader(context.Background(), who)
-			if got := other.group.leadersGone.Load(); got != 0 {
+			other.group.failover.forgetLeader(context.Background(), who)
+			if got := other.group.failover.leadersGone.Load(); got != 0 {
 				t.Errorf("replica %d wrongly considered replica %d dead", other.member.ReplicaID, who)
 			}
 		}
@@ -68,7 +68,7 @@ func TestSoleVoterLeadsImmediately(t *testing.T) {
 	n.open(consensus.OpenBootstrap, n.member)
 	c.leader()
 	c.eventually("the normal timeouts are restored", func() bool {
-		return n.group.raft.ReloadableConfig() == n.group.timing
+		return n.group.raft.ReloadableConfig() == n.group.failover.normal
 	})
 }
 
@@ -81,7 +81,7 @@ func TestRefusedPreVoteEndsTheWait(t *testing.T) {
 		n.open(consensus.OpenBootstrap, first.member, second.member, gone.member)
 	}
 	turn := make(chan bool, 1)
-	go func() { turn <- second.group.awaitTurn(3, nil) }()
+	go func() { turn <- second.group.failover.awaitTurn(3, nil) }()
 	ask := func(from *node) {
 		req := &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from.group.self)}}
 		err := from.group.transport.NetworkTransport.RequestPreVote(second.group.self, raft.ServerAddress(second.member.Address), req, new(raft.RequestPreVoteResponse))
@@ -109,7 +109,7 @@ func timelessFleet(t *testing.T) *fleet {
 func awaitNoticed(t *testing.T, followers ...*group) {
 	t.Helper()
 	for _, g := range followers {
-		await(t, "a follower to notice that its leader has stopped", func() bool { return g.leadersGone.Load() > 0 })
+		await(t, "a follower to notice that its leader has stopped", func() bool { return g.failover.leadersGone.Load() > 0 })
 	}
 }
 
@@ -188,15 +188,15 @@ func TestLeaderStopsBeforeItIsPublished(t *testing.T) {
 	f := timelessFleet(t)
 	follower := f.open(1, 2)
 	func() {
-		follower.mu.Lock() // holds up poll
-		defer follower.mu.Unlock()
+		follower.leadership.mu.Lock() // holds up poll
+		defer follower.leadership.mu.Unlock()
 		leader := f.open(0, 2)
-		await(t, "the library to have a leader", func() bool { return follower.state().Leader == 1 })
+		await(t, "the library to have a leader", func() bool { return follower.watcher.state().Leader == 1 })
 		if err := leader.Close(); err != nil {
 			t.Fatal(err)
 		}
 		await(t, "the disconnection to be handled", func() bool {
-			return !follower.transport.layer.connected(1) && len(follower.suspected) == 0
+			return !follower.transport.layer.connected(1) && len(follower.failover.suspected) == 0
 		})
 	}()
 	awaitNoticed(t, follower)

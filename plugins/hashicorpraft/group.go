@@ -25,8 +25,8 @@ const (
 
 // group is one replicated log, with its own instance of the library, its own files and its own connections.
 //
-// It runs these goroutines besides the library's and the transport's: watch publishes leadership, pulse probes
-// the library's main loop, replaceDeadLeaders reacts to a dead leader, the store's syncDeferred syncs a leader's
+// It runs these goroutines besides the library's and the transport's: the watcher publishes leadership, pulse probes
+// the library's main loop, failover reacts to a dead leader, the store's syncDeferred syncs a leader's
 // entries, and the proposer's submit and complete forward and answer proposals.
 type group struct {
 	b    *backend
@@ -44,27 +44,26 @@ type group struct {
 	proposer  *proposer
 	wish      *snapshot.Wish
 
-	timing    raft.ReloadableConfig // the normal timing, which hurry overrides briefly
-	suspected chan struct{}         // wakes replaceDeadLeaders
-	observed  chan raft.Observation // wakes watch
+	leadership leadership
+	watcher    *leaderWatch
+	failover   *failover
+	roster     *roster
+	handover   *handover
+
 	stopWatch chan struct{}
 	running   sync.WaitGroup // the goroutines above, except complete
 	verifying chan struct{}  // limits concurrent ReadIndex calls
-	changing  chan struct{}  // one membership change at a time
 	failed    chan struct{}  // closed when the group must be opened again
 	failing   sync.Once
 	saving    sync.Mutex // one SaveSnapshot at a time
 	closing   sync.Once
 	closeErr  error
 
-	lastTurn, lastPoll         atomic.Int64 // when the library's main loop and watch last ran, in Unix nanoseconds
-	leadersGone, leaderChanges atomic.Uint64
-	bytes                      atomic.Uint64 // approximate size of the entries committed since the newest snapshot
+	lastTurn atomic.Int64  // when the library's main loop last ran, in Unix nanoseconds
+	bytes    atomic.Uint64 // approximate size of the entries committed since the newest snapshot
 
-	mu         sync.Mutex // serializes changes to the following fields; readers do not need it
-	closed     atomic.Bool
-	leadership watched.Value[consensus.Leadership]
-	commit     watched.Value[uint64] // highest index that is committed and in the local log
+	mu     sync.Mutex            // serializes changes to commit; readers do not need it
+	commit watched.Value[uint64] // highest index that is committed and in the local log
 }
 
 func newGroup(b *backend, spec consensus.GroupSpec) *group {
@@ -74,14 +73,13 @@ func newGroup(b *backend, spec consensus.GroupSpec) *group {
 		b: b, spec: spec, dir: groupDir(b.cfg.DataDir, spec.ID), self: serverID(b.cfg.ReplicaID, b.cfg.BrokerID),
 		log: log, peers: newPeers(log),
 		proposer: newProposer(), wish: snapshot.NewWish(spec.Tuning),
-		suspected: make(chan struct{}, 1), observed: make(chan raft.Observation, 16), stopWatch: make(chan struct{}),
-		verifying: make(chan struct{}, maxReadIndexes), changing: make(chan struct{}, 1), failed: make(chan struct{}),
+		stopWatch: make(chan struct{}),
+		verifying: make(chan struct{}, maxReadIndexes), failed: make(chan struct{}),
 	}
 	if g.forTopics() {
 		g.peers.grace = topicsGrace
 	}
 	g.turned()
-	g.lastPoll.Store(time.Now().UnixNano())
 	return g
 }
 
@@ -89,7 +87,7 @@ func newGroup(b *backend, spec consensus.GroupSpec) *group {
 // those, and their members open and destroy them at different times.
 func (g *group) forTopics() bool { return g.spec.ID != consensus.Metadata }
 
-func (g *group) Leadership() (consensus.Leadership, <-chan struct{}) { return g.leadership.Get() }
+func (g *group) Leadership() (consensus.Leadership, <-chan struct{}) { return g.leadership.get() }
 
 // advance records that the log is committed up to index. It must not block, because the
 // library's state machine calls it.
@@ -111,7 +109,24 @@ func (g *group) installed(m raft.SnapshotMeta) {
 	g.advance(m.Index, 0)
 }
 
-var _ consensus.Failer = (*group)(nil)
+var (
+	_ consensus.MembershipChanger    = (*group)(nil)
+	_ consensus.LeadershipTransferer = (*group)(nil)
+	_ consensus.Failer               = (*group)(nil)
+)
+
+// Members implements consensus.Group.
+func (g *group) Members() consensus.Membership { return g.roster.current() }
+
+// ChangeMembers implements consensus.MembershipChanger.
+func (g *group) ChangeMembers(ctx context.Context, expect uint64, changes []consensus.Change) (consensus.Membership, error) {
+	return g.roster.change(ctx, expect, changes)
+}
+
+// TransferLeadership implements consensus.LeadershipTransferer.
+func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
+	return g.handover.transfer(ctx, to)
+}
 
 // Failed implements consensus.Failer.
 func (g *group) Failed() <-chan struct{} { return g.failed }
@@ -130,7 +145,7 @@ func (g *group) Err() error {
 // compaction may remove them.
 func (g *group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-chan struct{}, error) {
 	commit, more := g.commit.Get() // before the check, so that a later close wakes the reader
-	if g.closed.Load() {
+	if g.leadership.closed.Load() {
 		return nil, 0, nil, consensus.ErrShuttingDown
 	}
 	if err := g.compacted(from); err != nil {
@@ -173,7 +188,7 @@ func (g *group) Status() consensus.Status {
 	outcomes := &g.proposer.outcomes
 	return consensus.Status{
 		Leadership: l, FirstIndex: first, LastIndex: g.raft.LastIndex(), CommitIndex: commit,
-		SnapshotIndex: g.store.snapshotIndex(), LogBytes: g.bytes.Load(), LeaderChanges: g.leaderChanges.Load(),
+		SnapshotIndex: g.store.snapshotIndex(), LogBytes: g.bytes.Load(), LeaderChanges: g.leadership.changes.Load(),
 		Committed: outcomes.Committed.Load(), Rejected: outcomes.Rejected.Load(), UnknownTotal: outcomes.Unknown.Load(), Peers: peers,
 	}
 }

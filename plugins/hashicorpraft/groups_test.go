@@ -170,7 +170,7 @@ func TestEveryGroupReplacesAStoppedLeader(t *testing.T) {
 	}
 	for _, groups := range all {
 		commit(t, data, groups[1:]...)
-		if groups[1].leadersGone.Load()+groups[2].leadersGone.Load() == 0 {
+		if groups[1].failover.leadersGone.Load()+groups[2].failover.leadersGone.Load() == 0 {
 			t.Errorf("group %d did not notice that its leader had stopped", groups[1].spec.ID)
 		}
 	}

@@ -14,7 +14,7 @@ func (g *group) LoopAge() (loop, sync time.Duration) {
 	if since := g.store.writing.Load(); since != 0 {
 		sync = time.Duration(now - since)
 	}
-	return time.Duration(now - min(g.lastTurn.Load(), g.lastPoll.Load())), sync
+	return time.Duration(now - min(g.lastTurn.Load(), g.watcher.lastPoll.Load())), sync
 }
 
 func (g *group) turned() { g.lastTurn.Store(time.Now().UnixNano()) }

@@ -15,6 +15,19 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/membership"
 )
 
+// roster reports and changes a group's members.
+type roster struct {
+	raft       *raft.Raft
+	store      *store
+	leadership *leadership
+	timing     consensus.Timing
+	stop       <-chan struct{}
+
+	gate      *responseGate
+	probeLoop func()        // returns when the library's main loop has finished its current task
+	changing  chan struct{} // one change at a time
+}
+
 // changeTimeout is how long a change may be queued if its context has no deadline.
 const changeTimeout = 10 * time.Second
 
@@ -60,11 +73,11 @@ func serverOf(c raft.Configuration, replica uint64) (raft.Server, bool) {
 	return c.Servers[i], true
 }
 
-// Members returns the newest configuration in the local log, which is the one in
+// current returns the newest configuration in the local log, which is the one in
 // force; it is Pending until it is committed.
-func (g *group) Members() consensus.Membership {
-	current := g.store.configuration()
-	return consensus.Membership{Members: current.members(), ConfigIndex: current.index, Pending: g.pending(current)}
+func (r *roster) current() consensus.Membership {
+	current := r.store.configuration()
+	return consensus.Membership{Members: current.members(), ConfigIndex: current.index, Pending: r.pending(current)}
 }
 
 func (c configuration) members() []consensus.Member {
@@ -82,51 +95,49 @@ func (c configuration) members() []consensus.Member {
 
 // pending reports whether c is not known to be committed. The library forgets its commit
 // index on restart, but the snapshot and the initial members are always committed.
-func (g *group) pending(c configuration) bool {
-	return c.index > max(g.raft.CommitIndex(), g.store.snapshotIndex(), firstIndex)
+func (r *roster) pending(c configuration) bool {
+	return c.index > max(r.raft.CommitIndex(), r.store.snapshotIndex(), firstIndex)
 }
 
-var _ consensus.MembershipChanger = (*group)(nil)
-
-// ChangeMembers makes a single change, which is all the library supports, and returns when
+// change makes a single change, which is all the library supports, and returns when
 // it is committed. After ErrTimeout, ErrLeadershipLost or ErrUnavailable the change may
 // still take effect; check Members.
-func (g *group) ChangeMembers(ctx context.Context, expect uint64, changes []consensus.Change) (consensus.Membership, error) {
+func (r *roster) change(ctx context.Context, expect uint64, changes []consensus.Change) (consensus.Membership, error) {
 	var none consensus.Membership
 	if len(changes) > 1 {
 		return none, fmt.Errorf("%w: %d changes at once need a joint configuration", consensus.ErrUnsupported, len(changes))
 	}
-	if l, _ := g.Leadership(); l.Role != consensus.Leader && l.Role != consensus.LeaderReady {
+	if l, _ := r.leadership.get(); l.Role != consensus.Leader && l.Role != consensus.LeaderReady {
 		return none, consensus.ErrNotLeader
 	}
 	select {
-	case g.changing <- struct{}{}:
+	case r.changing <- struct{}{}:
 	default:
 		return none, consensus.ErrConfigPending
 	}
-	current := g.store.configuration()
-	request, err := g.plan(current, expect, changes)
+	current := r.store.configuration()
+	request, err := r.plan(current, expect, changes)
 	if err != nil {
-		<-g.changing
+		<-r.changing
 		return none, err
 	}
 	made := make(chan error, 1)
 	go func() { // the library may never answer; see close
 		err := request(enqueueTimeout(ctx)).Error()
-		<-g.changing // before replying, since the caller may start the next change
+		<-r.changing // before replying, since the caller may start the next change
 		made <- err
 	}()
 	select {
 	case err = <-made:
 	case <-ctx.Done():
 		err = fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
-	case <-g.stopWatch:
+	case <-r.stop:
 		err = consensus.ErrShuttingDown
 	}
 	if err != nil {
-		return none, g.changeError(err, expect)
+		return none, r.changeError(err, expect)
 	}
-	return g.Members(), nil
+	return r.current(), nil
 }
 
 func enqueueTimeout(ctx context.Context) time.Duration {
@@ -138,14 +149,14 @@ func enqueueTimeout(ctx context.Context) time.Duration {
 
 // plan checks the change against the current configuration, which the library
 // does again with prevIndex, and returns the library's call for it.
-func (g *group) plan(current configuration, expect uint64, changes []consensus.Change) (func(time.Duration) raft.IndexFuture, error) {
+func (r *roster) plan(current configuration, expect uint64, changes []consensus.Change) (func(time.Duration) raft.IndexFuture, error) {
 	if len(changes) == 0 {
 		return nil, fmt.Errorf("%w: no change", consensus.ErrInvalidArgument)
 	}
 	if expect != current.index {
 		return nil, fmt.Errorf("%w: the configuration index is %d, not %d", consensus.ErrStaleConfig, current.index, expect)
 	}
-	if g.pending(current) {
+	if r.pending(current) {
 		return nil, consensus.ErrConfigPending
 	}
 	op, member := changes[0].Op, changes[0].Member
@@ -157,33 +168,33 @@ func (g *group) plan(current configuration, expect uint64, changes []consensus.C
 	return func(timeout time.Duration) raft.IndexFuture {
 		switch op {
 		case consensus.AddLearner:
-			return g.raft.AddNonvoter(serverID(member.ReplicaID, member.BrokerID), address, expect, timeout)
+			return r.raft.AddNonvoter(serverID(member.ReplicaID, member.BrokerID), address, expect, timeout)
 		case consensus.Promote:
-			return g.raft.AddVoter(server.ID, server.Address, expect, timeout)
+			return r.raft.AddVoter(server.ID, server.Address, expect, timeout)
 		case consensus.Demote:
-			return g.raft.DemoteVoter(server.ID, expect, timeout)
+			return r.raft.DemoteVoter(server.ID, expect, timeout)
 		case consensus.Remove:
-			return g.raft.RemoveServer(server.ID, expect, timeout)
+			return r.raft.RemoveServer(server.ID, expect, timeout)
 		default:
-			return g.move(server, address, expect, timeout)
+			return r.move(server, address, expect, timeout)
 		}
 	}, nil
 }
 
 // move asks the library to change a member's address.
-func (g *group) move(server raft.Server, to raft.ServerAddress, expect uint64, timeout time.Duration) (f raft.IndexFuture) {
-	add := g.raft.AddNonvoter
+func (r *roster) move(server raft.Server, to raft.ServerAddress, expect uint64, timeout time.Duration) (f raft.IndexFuture) {
+	add := r.raft.AddNonvoter
 	if server.Suffrage == raft.Voter {
-		add = g.raft.AddVoter
+		add = r.raft.AddVoter
 	}
 	deadline := time.Now().Add(timeout)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	expiry := time.AfterFunc(min(timeout, rpcTimeout(g.b.cfg.Timing)), cancel)
-	g.transport.gate.hold(ctx, server.ID, func() {
+	expiry := time.AfterFunc(min(timeout, rpcTimeout(r.timing)), cancel)
+	r.gate.hold(ctx, server.ID, func() {
 		f = add(server.ID, to, expect, max(time.Until(deadline), time.Millisecond))
 		expiry.Stop() // the main loop has the change, and now waits only for the disk
-		g.probeLoop()
+		r.probeLoop()
 	})
 	return f
 }
@@ -204,7 +215,7 @@ func checkChange(current configuration, c consensus.Change) error {
 
 // changeError maps the library's errors, which have no sentinel for a stale or invalid
 // configuration.
-func (g *group) changeError(err error, expect uint64) error {
+func (r *roster) changeError(err error, expect uint64) error {
 	switch {
 	case errors.Is(err, consensus.ErrTimeout), errors.Is(err, consensus.ErrShuttingDown), errors.Is(err, consensus.ErrStorageFailed):
 		return err
@@ -219,7 +230,7 @@ func (g *group) changeError(err error, expect uint64) error {
 	case errors.Is(err, raft.ErrRaftShutdown):
 		return consensus.ErrShuttingDown
 	}
-	if now := g.store.configuration().index; now != expect {
+	if now := r.store.configuration().index; now != expect {
 		return fmt.Errorf("%w: the configuration index is %d, not %d", consensus.ErrStaleConfig, now, expect)
 	}
 	return fmt.Errorf("%w: %w", consensus.ErrInvalidArgument, err) // such as the last voter's demotion

@@ -31,11 +31,11 @@ func TestJoinBySnapshotIsNotRemoved(t *testing.T) {
 		if m := n.group.Members(); len(m.Members) != 1 || m.Members[0].ReplicaID != 1 {
 			t.Fatalf("members after the snapshot: got %+v, want only replica 1", m)
 		}
-		if role := n.group.passiveRole(); role != consensus.Follower {
+		if role := n.group.watcher.passiveRole(); role != consensus.Follower {
 			t.Errorf("role after a snapshot that predates the join: got %s, want %s", role, consensus.Follower)
 		}
 		n = n.restart()
-		if role := n.group.passiveRole(); role != consensus.Follower {
+		if role := n.group.watcher.passiveRole(); role != consensus.Follower {
 			t.Errorf("role after a restart: got %s, want follower", role)
 		}
 		n.end()
@@ -64,7 +64,7 @@ func TestRemovedIsRememberedWithoutTheLog(t *testing.T) {
 		if first, _ := old.group.store.firstReadable(); first < 3 {
 			t.Fatalf("the log still begins at %d", first)
 		}
-		if role := old.group.passiveRole(); role != consensus.Removed {
+		if role := old.group.watcher.passiveRole(); role != consensus.Removed {
 			t.Errorf("role after compaction and a restart: got %s, want removed", role)
 		}
 		old.end()

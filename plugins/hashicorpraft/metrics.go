@@ -37,7 +37,7 @@ func (g *group) metrics(m *metrics.List) {
 	m.Summary("log_sync_seconds", &g.store.latency, "group", name)
 	total, _ := g.store.latency.Totals()
 	m.Counter("log_syncs_total", total, "group", name)
-	m.Counter("leaders_gone_total", g.leadersGone.Load(), "group", name)
+	m.Counter("leaders_gone_total", g.failover.leadersGone.Load(), "group", name)
 	m.Counter("snapshots_saved_total", g.snapshots.saves.Load(), "group", name)
 	m.Counter("snapshots_installed_total", g.snapshots.installs.Load(), "group", name)
 	for id, c := range g.peers.counters() {

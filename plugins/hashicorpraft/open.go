@@ -105,7 +105,8 @@ func (g *group) bootstrap() error {
 func (g *group) launch() error {
 	log := logger{to: g.log, terse: g.forTopics()}
 	g.book = g.addresses()
-	layer := g.b.streams.open(g.spec.ID, g.book.owner, g.suspect)
+	suspected := make(suspicion, 1)
+	layer := g.b.streams.open(g.spec.ID, g.book.owner, suspected.raise)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: g.book, Logger: log, Stream: layer, MaxPool: maxPool,
 		Timeout: rpcTimeout(g.b.cfg.Timing), MsgpackUseNewTimeFormat: true,
@@ -117,21 +118,37 @@ func (g *group) launch() error {
 	if err != nil {
 		return fmt.Errorf("start raft: %w", errors.Join(err, g.transport.Close()))
 	}
-	g.raft, g.timing = r, r.ReloadableConfig()
+	g.raft = r
 	g.transport.inbox.raft.Store(r)
-	r.RegisterObserver(raft.NewObserver(g.observed, false, func(o *raft.Observation) bool {
-		switch o.Data.(type) {
-		case raft.RaftState, raft.LeaderObservation:
-			return true
-		}
-		return false
-	}))
-	g.poll()
-	g.running.Go(g.watch)
+	g.assemble(suspected)
+	g.watcher.prime()
+	g.running.Go(g.watcher.watch)
 	g.running.Go(g.pulse)
 	g.running.Go(func() { g.store.syncDeferred(g.stopWatch) })
 	g.running.Go(func() { g.proposer.submit(r) })
-	g.running.Go(g.replaceDeadLeaders)
+	g.running.Go(g.failover.replaceDeadLeaders)
 	go g.proposer.complete() // may be stuck in a future that is never answered; see close
 	return nil
+}
+
+// assemble builds the parts that need the running library. The library calls none of them.
+func (g *group) assemble(suspected suspicion) {
+	timing, replica := g.b.cfg.Timing, g.b.cfg.ReplicaID
+	g.watcher = &leaderWatch{
+		raft: g.raft, store: g.store, leadership: &g.leadership, timing: timing, stop: g.stopWatch,
+		replica: replica, commit: &g.commit, advance: g.advance, observed: make(chan raft.Observation, 16),
+	}
+	g.failover = &failover{
+		raft: g.raft, store: g.store, leadership: &g.leadership, timing: timing, stop: g.stopWatch,
+		replica: replica, group: g.spec.ID, forTopics: g.forTopics(), streams: g.b.streams, layer: g.transport.layer,
+		book: g.book, normal: g.raft.ReloadableConfig(), suspected: suspected, log: g.log,
+	}
+	g.roster = &roster{
+		raft: g.raft, store: g.store, leadership: &g.leadership, timing: timing, stop: g.stopWatch,
+		gate: g.transport.gate, probeLoop: g.probeLoop, changing: make(chan struct{}, 1),
+	}
+	g.handover = &handover{
+		raft: g.raft, store: g.store, leadership: &g.leadership, timing: timing, stop: g.stopWatch,
+		self: g.self, peers: g.peers, proposer: g.proposer,
+	}
 }

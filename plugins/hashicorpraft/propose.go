@@ -29,8 +29,8 @@ func (g *group) Propose(expectedTerm uint64, data []byte, done func(consensus.Re
 }
 
 func (g *group) canPropose(term uint64) error {
-	switch l, _ := g.leadership.Get(); {
-	case g.closed.Load():
+	switch l, _ := g.leadership.get(); {
+	case g.leadership.closed.Load():
 		return consensus.ErrShuttingDown
 	case g.store.failed.Load() != nil:
 		return *g.store.failed.Load()

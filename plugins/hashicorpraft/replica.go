@@ -48,13 +48,13 @@ func (g *group) leads(term uint64) bool {
 // leadsVoters reports whether this replica leads and needs a follower's acknowledgement to commit.
 func (g *group) leadsVoters() bool {
 	r := g.library()
-	return r != nil && r.State() == raft.Leader && len(g.voters()) > 1
+	return r != nil && r.State() == raft.Leader && len(g.store.configuration().voters()) > 1
 }
 
 func (g *group) replicatesTo(peer raft.ServerID, term uint64) (bool, <-chan struct{}) {
 	_, changed := g.Leadership()
 	_, member := serverOf(g.store.configuration().Configuration, replicaID(peer))
-	return member && g.leads(term) && !g.closed.Load(), changed
+	return member && g.leads(term) && !g.leadership.closed.Load(), changed
 }
 
 func (g *group) fill(req *raft.AppendEntriesRequest, last uint64) error {

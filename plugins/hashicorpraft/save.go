@@ -18,7 +18,7 @@ func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io
 	commit, _ := g.commit.Get()
 	previous := g.snapshots.files.Newest()
 	switch {
-	case g.closed.Load():
+	case g.leadership.closed.Load():
 		return consensus.ErrShuttingDown
 	case m.Index == 0 || m.Index > commit:
 		return fmt.Errorf("save snapshot at %d: %w: the commit index is %d", m.Index, consensus.ErrInvalidArgument, commit)

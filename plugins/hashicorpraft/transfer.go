@@ -12,55 +12,66 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/membership"
 )
 
-var _ consensus.LeadershipTransferer = (*group)(nil)
+// handover transfers the leadership to another voter.
+type handover struct {
+	raft       *raft.Raft
+	store      *store
+	leadership *leadership
+	timing     consensus.Timing
+	stop       <-chan struct{}
 
-// TransferLeadership hands over to a voter and returns once it leads. NoLeader selects the
+	self     raft.ServerID
+	peers    *peers
+	proposer *proposer
+}
+
+// transfer hands over to a voter and returns once it leads. NoLeader selects the
 // most up-to-date voter. Proposals are rejected until the leader is known, which may be
 // this replica again in the same term.
-func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*g.b.cfg.Timing.ElectionTimeout)
+func (h *handover) transfer(ctx context.Context, to uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*h.timing.ElectionTimeout)
 	defer cancel()
-	server, err := g.transferTarget(to)
-	if err != nil || server.ID == g.self {
+	server, err := h.target(to)
+	if err != nil || server.ID == h.self {
 		return err
 	}
-	drained, err := g.proposer.pause()
+	drained, err := h.proposer.pause()
 	if err != nil {
 		return err
 	}
-	l, _ := g.Leadership()
-	if err := g.prepare(ctx, server.ID, l.Term, drained); err != nil {
-		g.proposer.resume()
+	l, _ := h.leadership.get()
+	if err := h.prepare(ctx, server.ID, l.Term, drained); err != nil {
+		h.proposer.resume()
 		return err
 	}
 	done := make(chan error, 1)
 	go func() { // the library may never answer; see close
-		err := g.raft.LeadershipTransferToServer(server.ID, server.Address).Error()
-		g.releaseProposals(l.Term)
+		err := h.raft.LeadershipTransferToServer(server.ID, server.Address).Error()
+		h.releaseProposals(l.Term)
 		done <- err
 	}()
 	select {
 	case err = <-done:
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
-	case <-g.stopWatch:
+	case <-h.stop:
 		return consensus.ErrShuttingDown
 	}
 	if err != nil {
 		return transferError(err)
 	}
-	return membership.AwaitTransfer(ctx, &g.leadership, g.stopWatch, l.Term, replicaID(server.ID))
+	return membership.AwaitTransfer(ctx, &h.leadership.current, h.stop, l.Term, replicaID(server.ID))
 }
 
-// transferTarget selects the next leader. It refuses an unresponsive replica, for which
+// target selects the next leader. It refuses an unresponsive replica, for which
 // the library would reject proposals until its timeout.
-func (g *group) transferTarget(to uint64) (raft.Server, error) {
-	if l, _ := g.Leadership(); l.Role != consensus.Leader && l.Role != consensus.LeaderReady {
+func (h *handover) target(to uint64) (raft.Server, error) {
+	if l, _ := h.leadership.get(); l.Role != consensus.Leader && l.Role != consensus.LeaderReady {
 		return raft.Server{}, consensus.ErrNotLeader
 	}
-	c := g.store.configuration()
+	c := h.store.configuration()
 	if to == consensus.NoLeader {
-		server, ok := g.peers.best(c.Servers, g.self)
+		server, ok := h.peers.best(c.Servers, h.self)
 		if !ok {
 			return server, fmt.Errorf("%w: no other voter answers", consensus.ErrNoQuorum)
 		}
@@ -70,7 +81,7 @@ func (g *group) transferTarget(to uint64) (raft.Server, error) {
 	switch {
 	case !known || server.Suffrage != raft.Voter:
 		return server, fmt.Errorf("%w: replica %d is not a voter", consensus.ErrInvalidArgument, to)
-	case server.ID != g.self && !g.peers.answers(server.ID):
+	case server.ID != h.self && !h.peers.answers(server.ID):
 		return server, fmt.Errorf("%w: replica %d does not answer", consensus.ErrTimeout, to)
 	}
 	return server, nil
@@ -95,8 +106,8 @@ func transferError(err error) error {
 // leaving a gap (rule P2). It also must not catch the target up itself: if it loses
 // leadership meanwhile, the transfer can hang and block all proposals until the process
 // restarts (v1.8.0).
-func (g *group) prepare(ctx context.Context, target raft.ServerID, term uint64, drained <-chan struct{}) error {
-	ctx, cancel := context.WithTimeout(ctx, g.b.cfg.Timing.ElectionTimeout)
+func (h *handover) prepare(ctx context.Context, target raft.ServerID, term uint64, drained <-chan struct{}) error {
+	ctx, cancel := context.WithTimeout(ctx, h.timing.ElectionTimeout)
 	defer cancel()
 	select {
 	case <-drained:
@@ -104,11 +115,11 @@ func (g *group) prepare(ctx context.Context, target raft.ServerID, term uint64, 
 		return fmt.Errorf("%w: proposals are in flight: %w", consensus.ErrTimeout, ctx.Err())
 	}
 	for {
-		match, answered := g.peers.matchOf(target, term)
-		switch l, changed := g.Leadership(); {
+		match, answered := h.peers.matchOf(target, term)
+		switch l, changed := h.leadership.get(); {
 		case l.Term != term || l.Role != consensus.Leader && l.Role != consensus.LeaderReady:
 			return consensus.ErrNotLeader
-		case match >= g.raft.LastIndex():
+		case match >= h.raft.LastIndex():
 			return nil
 		default:
 			select {
@@ -123,17 +134,17 @@ func (g *group) prepare(ctx context.Context, target raft.ServerID, term uint64, 
 
 // releaseProposals resumes proposals once the library accepts them. It keeps rejecting
 // them briefly after reporting a failed transfer.
-func (g *group) releaseProposals(term uint64) {
-	for g.raft.State() == raft.Leader && g.raft.CurrentTerm() == term {
-		err := g.raft.Barrier(time.Second).Error()
+func (h *handover) releaseProposals(term uint64) {
+	for h.raft.State() == raft.Leader && h.raft.CurrentTerm() == term {
+		err := h.raft.Barrier(time.Second).Error()
 		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) && !errors.Is(err, raft.ErrEnqueueTimeout) {
 			break
 		}
 		select {
 		case <-time.After(time.Millisecond):
-		case <-g.stopWatch:
+		case <-h.stop:
 			return
 		}
 	}
-	g.proposer.resume()
+	h.proposer.resume()
 }

@@ -1,12 +1,29 @@
 package hashicorpraft
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/watched"
 )
+
+// leaderWatch follows the library's role, term and applied index, and publishes them.
+type leaderWatch struct {
+	raft       *raft.Raft
+	store      *store
+	leadership *leadership
+	timing     consensus.Timing
+	stop       <-chan struct{}
+
+	replica  uint64
+	commit   *watched.Value[uint64] // raised only through advance
+	advance  func(index, bytes uint64)
+	observed chan raft.Observation // wakes watch
+	lastPoll atomic.Int64          // in Unix nanoseconds
+}
 
 // idleInterval returns how often a settled group is polled and probed. It is limited because the host takes a loop
 // age of a few seconds for a hang, whatever the heartbeat.
@@ -14,28 +31,41 @@ func idleInterval(heartbeat time.Duration) time.Duration {
 	return min(max(4*heartbeat, 10*time.Millisecond), 500*time.Millisecond)
 }
 
+// prime subscribes to the library's notifications and publishes its first state. Call it before watch.
+func (w *leaderWatch) prime() {
+	w.raft.RegisterObserver(raft.NewObserver(w.observed, false, func(o *raft.Observation) bool {
+		switch o.Data.(type) {
+		case raft.RaftState, raft.LeaderObservation:
+			return true
+		}
+		return false
+	}))
+	w.lastPoll.Store(time.Now().UnixNano())
+	w.poll()
+}
+
 // watch polls the library's state (rule T6). Notifications only trigger a poll, because
 // they can be lost or arrive before the state changes.
-func (g *group) watch() {
-	timing := g.b.cfg.Timing
+func (w *leaderWatch) watch() {
+	timing := w.timing
 	often := max(timing.Heartbeat/5, time.Millisecond)
 	timer := time.NewTimer(often)
 	defer timer.Stop()
 	notified := time.Now()
 	for {
 		select {
-		case <-g.observed:
+		case <-w.observed:
 			notified = time.Now()
 		case <-timer.C:
-		case <-g.stopWatch:
+		case <-w.stop:
 			return
 		}
-		g.lastPoll.Store(time.Now().UnixNano())
-		role := g.poll()
-		switch commit, _ := g.commit.Get(); {
+		w.lastPoll.Store(time.Now().UnixNano())
+		role := w.poll()
+		switch commit, _ := w.commit.Get(); {
 		case role == consensus.Leader:
 			timer.Reset(time.Millisecond) // it will be ready any moment
-		case time.Since(notified) < timing.ElectionTimeout || commit < g.raft.LastIndex():
+		case time.Since(notified) < timing.ElectionTimeout || commit < w.raft.LastIndex():
 			timer.Reset(often) // the state machine does not report the commit of a leader's first entry
 		default:
 			timer.Reset(max(idleInterval(timing.Heartbeat), often))
@@ -44,46 +74,36 @@ func (g *group) watch() {
 }
 
 // poll publishes the library's state, and returns the role.
-func (g *group) poll() consensus.Role {
-	l := g.state()
-	applied := g.raft.AppliedIndex() // unlike CommitIndex, safe to compact: the library has read up to here
+func (w *leaderWatch) poll() consensus.Role {
+	l := w.state()
+	applied := w.raft.AppliedIndex() // unlike CommitIndex, safe to compact: the library has read up to here
 	if l.Role == consensus.Leader {
-		l.Role, l.ReadyIndex = g.readiness(l.Term, applied)
+		l.Role, l.ReadyIndex = w.readiness(l.Term, applied)
 	}
-	g.advance(applied, 0)
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	last, _ := g.leadership.Get()
-	if g.closed.Load() || l.Term < last.Term {
-		return last.Role
-	}
-	if l.Leader != last.Leader {
-		g.leaderChanges.Add(1)
-	}
-	g.leadership.Set(l)
-	return l.Role
+	w.advance(applied, 0)
+	return w.leadership.publish(l)
 }
 
 // state returns a consistent term, role and leader. Terms only grow, so reading the same
 // term before and after proves that it did not change. The library clears the leader
 // before it changes the term.
-func (g *group) state() consensus.Leadership {
+func (w *leaderWatch) state() consensus.Leadership {
 	for {
-		l := consensus.Leadership{Term: g.raft.CurrentTerm()}
-		role := g.raft.State()
-		_, leader := g.raft.LeaderWithID()
-		if g.raft.CurrentTerm() != l.Term {
+		l := consensus.Leadership{Term: w.raft.CurrentTerm()}
+		role := w.raft.State()
+		_, leader := w.raft.LeaderWithID()
+		if w.raft.CurrentTerm() != l.Term {
 			continue
 		}
 		l.Leader = replicaID(leader)
 		switch role {
 		case raft.Leader:
-			l.Role, l.Leader = consensus.Leader, g.b.cfg.ReplicaID
+			l.Role, l.Leader = consensus.Leader, w.replica
 		case raft.Candidate:
 			l.Role, l.Leader = consensus.Candidate, consensus.NoLeader
 		default:
-			l.Role = g.passiveRole()
-			if l.Leader == g.b.cfg.ReplicaID {
+			l.Role = w.passiveRole()
+			if l.Leader == w.replica {
 				l.Leader = consensus.NoLeader // it is stepping down
 			}
 		}
@@ -95,9 +115,9 @@ func (g *group) state() consensus.Leadership {
 // the latest configuration, because a removed replica never learns that its removal was
 // committed; if it was not, the next leader restores the role. A replica that was never a
 // member waits to be added, even if its log starts with a snapshot.
-func (g *group) passiveRole() consensus.Role {
-	was := g.store.wasMember(g.b.cfg.ReplicaID)
-	switch server, known := serverOf(g.store.configuration().Configuration, g.b.cfg.ReplicaID); {
+func (w *leaderWatch) passiveRole() consensus.Role {
+	was := w.store.wasMember(w.replica)
+	switch server, known := serverOf(w.store.configuration().Configuration, w.replica); {
 	case !known && was:
 		return consensus.Removed
 	case !known:
@@ -111,15 +131,15 @@ func (g *group) passiveRole() consensus.Role {
 
 // readiness reports whether a leader has committed an entry of its term, and returns the index of
 // the first one. The library's Barrier would prove the same with one more entry.
-func (g *group) readiness(term, applied uint64) (consensus.Role, uint64) {
-	known, _ := g.leadership.Get()
+func (w *leaderWatch) readiness(term, applied uint64) (consensus.Role, uint64) {
+	known, _ := w.leadership.get()
 	if known.Term == term && known.Role == consensus.LeaderReady {
 		return consensus.LeaderReady, known.ReadyIndex
 	}
 	first := uint64(0)
 	for index := applied; index > 0; index-- {
 		var l raft.Log
-		if g.store.GetLog(index, &l) != nil || l.Term != term {
+		if w.store.GetLog(index, &l) != nil || l.Term != term {
 			break
 		}
 		first = index
