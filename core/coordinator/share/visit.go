@@ -28,6 +28,8 @@ func (f *fetch) visit(e *entry) (idle bool, err error) {
 	defer q.finishReading()
 	for range readsPerVisit {
 		switch got, err := f.read(q); {
+		case isUnreadable(err) && f.portions[q] != nil:
+			return false, nil // an error would void the intact records before it, so the next fetch reports it
 		case err != nil:
 			return false, forClient(err)
 		case got == nothingThere:
@@ -48,6 +50,12 @@ func (f *fetch) noteOwnLocks(q *queue) {
 	if at, ok := q.answerBy(f.appetite.member, f.appetite.settings, time.Now()); ok && (f.answerBy.IsZero() || at.Before(f.answerBy)) {
 		f.answerBy = at
 	}
+}
+
+// isUnreadable reports whether a read has met damage or a failing disk.
+func isUnreadable(err error) bool {
+	code := protocol.CodeOf(err)
+	return code == protocol.KafkaStorageError || code == protocol.InvalidRecord
 }
 
 // forClient hides the errors that mean only that the next fetch should try again.
