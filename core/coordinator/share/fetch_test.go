@@ -78,6 +78,18 @@ func TestAFullWindowOpens(t *testing.T) {
 	})
 }
 
+func TestAFullWindowAnswersEachFetchOfAHolderEarly(t *testing.T) {
+	withBroker(t, func(b *broker) {
+		b.configure(func(s *Settings) { s.MaxLocks = 2 })
+		b.produce(0, 2, 2)
+		m := b.member("m")
+		m.fetch()
+		for _, want := range []string{"after 2ms", "after 2ms", "after 4ms", "after 8ms"} {
+			b.want("a member that fetches ahead", m.fetch(), want)
+		}
+	})
+}
+
 func TestWhereAGroupBegins(t *testing.T) {
 	for age, want := range map[time.Duration]int64{0: 4, time.Second: 4, 3 * time.Second: 2, 5 * time.Second: 0, 1e6 * time.Hour: 0} {
 		withBroker(t, func(b *broker) {

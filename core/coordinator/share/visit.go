@@ -33,8 +33,8 @@ func (f *fetch) visit(e *entry) (idle bool, err error) {
 		case err != nil:
 			return false, forClient(err)
 		case got == nothingThere:
-			f.noteOwnLocks(q)
-			return f.portions[q] == nil, nil // otherwise it has not looked below its portion
+			// The next fetch has to shorten its wait too, and to look below this one's portion.
+			return !f.noteOwnLocks(q) && f.portions[q] == nil, nil
 		case got == nothingTaken || f.appetite.sated():
 			return false, nil
 		}
@@ -43,13 +43,15 @@ func (f *fetch) visit(e *entry) (idle bool, err error) {
 	return false, nil
 }
 
-// noteOwnLocks shortens the fetch's wait if its own member may be what it waits for.
-func (f *fetch) noteOwnLocks(q *queue) {
+// noteOwnLocks reports whether the fetch may be waiting for its own member, and shortens the wait if so.
+func (f *fetch) noteOwnLocks(q *queue) bool {
 	q.group.mu.Lock()
 	defer q.group.mu.Unlock()
-	if at, ok := q.answerBy(f.appetite.member, f.appetite.settings, time.Now()); ok && (f.answerBy.IsZero() || at.Before(f.answerBy)) {
+	at, ok := q.answerBy(f.appetite.member, f.appetite.settings, time.Now())
+	if ok && (f.answerBy.IsZero() || at.Before(f.answerBy)) {
 		f.answerBy = at
 	}
+	return ok
 }
 
 // isUnreadable reports whether a read has met damage or a failing disk.
