@@ -15,6 +15,8 @@ type queue struct {
 	source Partition
 	epoch  int32
 	lease  uint64
+	// storedEpoch is that of the loaded state. It is above epoch if this leader is deposed, and the coordinator has not noticed.
+	storedEpoch int32
 
 	loaded bool
 	err    error // why it was dropped
@@ -45,7 +47,7 @@ func (q *queue) load(stored progress.State) error {
 	if q.err != nil {
 		return q.err
 	}
-	q.window = restore(stored)
+	q.window, q.storedEpoch = restore(stored), stored.Epoch
 	if stored.Epoch != progress.NoEpoch {
 		_, end, err := q.source.EpochEnd(q.epoch, stored.Epoch)
 		if err != nil {

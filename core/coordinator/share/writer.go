@@ -70,7 +70,7 @@ func (g *group) nextCall(ctx context.Context) *call {
 		delete(g.unsaved, q)
 		q.sequence++
 		save := progress.Save{Key: q.key, Lease: q.lease, Sequence: q.sequence, State: q.window.progress()}
-		save.Epoch = q.epoch
+		save.Epoch = max(q.epoch, q.storedEpoch) // under an earlier epoch, load would take the later offsets for lost
 		c.Saves, c.saves, ranges = append(c.Saves, save), append(c.saves, change{q, q.changes}), ranges+len(save.Ranges)
 	}
 	for q := range g.unloaded {

@@ -115,6 +115,20 @@ func TestAFencedLeaderDeliversNothing(t *testing.T) {
 	})
 }
 
+// A coordinator whose metadata lags lets a deposed leader load and save what its successor has stored.
+func TestADeposedLeaderDoesNotUndoAcceptances(t *testing.T) {
+	withBroker(t, func(b *broker) {
+		b.produce(0, 2)
+		b.store.replace(progress.State{Start: 4, Epoch: 1})
+		m := b.member("m")
+		m.fetch()
+		b.want("on the deposed leader", b.member("other").fetch(), "after 1s")
+		b.elect(1)
+		b.produce(0, 2, 1)
+		b.want("on its successor", m.fetch(), "0:[{4 4 1}]")
+	})
+}
+
 func TestADeletedGroupEndsTheRetries(t *testing.T) {
 	withBroker(t, func(b *broker) {
 		m := b.holder()

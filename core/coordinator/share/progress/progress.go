@@ -37,8 +37,8 @@ type State struct {
 	Start int64
 	// Ranges ascend from Start without overlap. Offsets that they omit have never been delivered.
 	Ranges []Range `json:",omitempty"`
-	// Epoch is that of the leader that saved the state, or NoEpoch. A later leader whose log has less of that epoch has
-	// lost records, and their offsets now belong to new ones.
+	// Epoch is that of the latest leader that has saved the state, or NoEpoch. A later leader whose log has less of that
+	// epoch has lost records, and their offsets now belong to new ones.
 	Epoch int32
 }
 
