@@ -98,6 +98,14 @@ var logletGuards = []compoundGuard{
 	{"an entry waits for its slot", "with moves", []string{"if highest > m.known", "$0 && !OFF"}},
 }
 
+// shareGuards uphold the promises of docs/operations/share-groups.md. The seeds test them.
+var shareGuards = []compoundGuard{
+	{"a share acknowledgement waits for the coordinator", "with shares", []string{"rs.of(c.queue.key).AckErr = s.group.await(ctx, c, deadline)", "if !OFF { $0 }"}},
+	{"a share delivery waits for the coordinator", "with shares", []string{"g.await(ctx, p.change, deadline) == nil", "(OFF || $0)"}},
+	{"only the holder of a share lock acknowledges", "with shares", []string{"s.holder == member &&", "(s.holder == member || OFF) &&"}},
+	{"a share lock ends with its leader", "with shares", []string{"r.Deliveries == 0 {\n\t\t\trestored.state", "OFF || $0"}},
+}
+
 // diskGuards keep a bad disk from costing records. The runs of TestDisks test them.
 var diskGuards = []compoundGuard{
 	// Identity is not derived from a config file.
@@ -121,7 +129,7 @@ var diskGuards = []compoundGuard{
 	{"a member without the partition does not hold its seal", "a partition is removed, with moves", []string{"case p.unable(slot):", "case p.unable(slot) && !OFF:"}},
 	{"no seal waits for a member that is gone", "a member of a loglet is replaced", []string{"len(ids)+unable >= majority", "$0 && !OFF"}},
 	// Damage is found and repaired.
-	{"reads are checked", "running disk rots", []string{"func (r *reader) intact(found fileRange, q request) bool {", "$0 if OFF { return true };"}},
+	{"reads are checked", "running disk rots", []string{"func (r *reader) intact(found *fileRange, q request) bool {", "$0 if OFF { return true };"}},
 	{"the scrubber finds what no reader meets", "disk rots", []string{"if interval > 0 && (s.now.Passing", "if !OFF && interval > 0 && (s.now.Passing"}},
 	{"damage is fetched again", "disk rots", []string{"if ok && !p.Missing {", "if ok && !p.Missing && !OFF {"}},
 }
@@ -140,7 +148,7 @@ func TestGuards(t *testing.T) {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(switchGuards, logletGuards, diskGuards) {
+	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -163,7 +171,7 @@ func TestGuards(t *testing.T) {
 	for _, g := range diskGuards {
 		detect(g.name, disks(g.cases), *from, 2**seeds)
 	}
-	for _, g := range logletGuards {
+	for _, g := range slices.Concat(logletGuards, shareGuards) {
 		detect(g.name, randomSeeds(g.cases), *from, 2**seeds)
 	}
 	for _, g := range guards {

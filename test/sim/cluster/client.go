@@ -66,10 +66,15 @@ func call[Response kmsg.Response](ctx context.Context, c *client, broker int32, 
 	}
 	err := roundTrip(c.conns[broker], req, resp)
 	if err != nil {
-		c.conns[broker].Close()
-		delete(c.conns, broker)
+		c.hangUp(broker)
 	}
 	return resp, err
+}
+
+// hangUp closes the open connection to a broker.
+func (c *client) hangUp(broker int32) {
+	c.conns[broker].Close()
+	delete(c.conns, broker)
 }
 
 var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID("sim"))

@@ -29,6 +29,7 @@ type cluster struct {
 	plan          plan
 	trace         *trace
 	history       *history
+	shares        *shareHistory
 	net           *network
 	quorum        *quorum
 	auditor       *auditor
@@ -61,6 +62,7 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 		c.trace.add("plan", anyPartition, "%v", p.moves)
 	}
 	c.quorum, c.auditor = &quorum{net: c.net, trace: c.trace}, newAuditor(c)
+	c.shares = &shareHistory{history: c.history, limit: p.deliveryLimit}
 	var running sync.WaitGroup
 	for host := 1; host <= brokers; host++ {
 		m := newMachine(c, host)
@@ -100,6 +102,9 @@ func (c *cluster) exercise(ctx context.Context) {
 	o.insist(ctx, o.createTopics)
 	o.insist(ctx, o.allInSync)
 	o.admitGuest(ctx)
+	if c.plan.hasShares() {
+		o.insist(ctx, o.createShareGroup)
+	}
 
 	actors := c.actors(ctx)
 	moves := c.plan.moves.planned()
@@ -169,6 +174,9 @@ func (c *cluster) exercise(ctx context.Context) {
 		})
 	}
 	clients.Wait()
+	if c.plan.hasShares() {
+		o.insist(ctx, o.drainShareGroup)
+	}
 	o.insist(ctx, o.converged) // the producers have now retried their last batches
 	if moves {
 		mover.insist(ctx, mover.settled)
@@ -195,6 +203,12 @@ func (c *cluster) actors(ctx context.Context) []actor {
 			actor{p.client, 400 * time.Millisecond, p.step, nil},
 			actor{r.client, 400 * time.Millisecond, r.step, nil},
 			actor{m.client, time.Second, m.step, nil})
+	}
+	if c.plan.hasShares() {
+		for i := range workers {
+			w := &worker{client: c.newClient(ctx, fmt.Sprint("worker ", i))}
+			all = append(all, actor{w.client, 400 * time.Millisecond, w.step, nil})
+		}
 	}
 	if c.plan.moves.recycling {
 		r := &recycler{client: c.newClient(ctx, "recycler"), gone: map[string]bool{}}

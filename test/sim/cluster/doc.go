@@ -9,6 +9,7 @@
 //	moves.go        the limits and faults of seeds in which mover.go puts topics on backends
 //	sweep.go        every fault at every step of a switch or a move
 //	history.go      what clients observed, and the invariants that judge it
+//	shares.go       a share group, whose consumers are in worker.go and invariants in share_history.go
 //	auditor.go      the invariants that clients cannot observe, from what each witness.go reports
 //	machine.go      a host that restarts its broker, with disk.go, network.go and generations.go
 //	guest.go        a fourth machine, which starts as an observer

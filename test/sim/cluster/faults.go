@@ -83,6 +83,7 @@ type plan struct {
 	segmentBytes  string
 	classicGroup  bool
 	reassignments bool
+	deliveryLimit int16   // of the share group, or 0 if there is none
 	faults        []fault // in chronological order
 
 	backends  []*backend // the cluster starts on the first; only the last is bad
@@ -113,6 +114,7 @@ func (p plan) String() string {
 		{p.moves.recycling, "with deletions"},
 		{p.moves.transactions, "with transactions"},
 		{slices.ContainsFunc(p.faults, func(f fault) bool { return f.text == loseDisk.text }), "with a lost disk"},
+		{p.hasShares(), "with shares"},
 	} {
 		if part.applies {
 			text += ", " + part.text
@@ -167,6 +169,9 @@ func planWithoutMoves(s seed) plan {
 		segmentBytes:  oneOf(r, "1000", "1048576"),
 		classicGroup:  r.IntN(2) == 0,
 		reassignments: r.IntN(3) == 0,
+	}
+	if r := s.stream("shares"); r.IntN(6) == 0 {
+		p.addShares(r)
 	}
 	for i, name := range []string{"alpha", "beta", "gamma", "broken"} {
 		p.backends = append(p.backends, newBackend(r, name, peerPort+100*(i+1)))

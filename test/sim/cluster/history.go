@@ -43,6 +43,11 @@ const (
 	deletedStaysGone    invariant = "deleted records stay deleted"
 	transactionsHold    invariant = "transactions are atomic"
 
+	everyRecordIsDelivered invariant = "every record is delivered"
+	acceptedStaysDone      invariant = "accepted records stay done"
+	deliveryCountsGrow     invariant = "delivery counts grow"
+	locksAreExclusive      invariant = "locks are exclusive"
+
 	oneFounding      invariant = "there is one founding"
 	goodDisksResume  invariant = "good disks keep their replicas"
 	othersServe      invariant = "two good disks serve"
