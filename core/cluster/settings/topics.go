@@ -39,8 +39,8 @@ var Topics = dynamic([]Setting{
 		Name: "durability.sync", Type: String, Default: "always", Inherits: from("wal.sync"), valid: words{"always", "interval", "os"},
 		Doc: "When a record may be acknowledged: after it is synced to disk (always), immediately with a periodic sync (interval), or immediately with syncing left to the operating system (os).",
 	}, {
-		Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", valid: only{"false", "there are no share groups"},
-		Doc: "Whether share groups may write undeliverable records to this topic. There are no share groups.",
+		Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", valid: only{"false", "there is no dead-letter topic"},
+		Doc: "Whether share groups may write undeliverable records to this topic. There is no dead-letter topic.",
 	}, {
 		Name: "file.delete.delay.ms", Type: Long, Default: "0", Inherits: from("log.segment.delete.delay.ms"), valid: or{only{"0", "files are removed immediately, and open files stay readable"}, "60000"},
 		Kafka: "60000", Why: "Kafka delays removal to protect readers; here they can still read a removed file.",
