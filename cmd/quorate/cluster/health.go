@@ -46,7 +46,7 @@ func newHealth() *cobra.Command {
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version
   feature-level          warning: the cluster uses the highest level that all brokers support
-  backend-switch         warning: no switch of the consensus backend is wished or running;
+  backend-switch         warning: no switch of the consensus backend is pending or running;
                          otherwise its step, or why it cannot start or was given up
   loglet-members         warning: every member of a loglet keeps up; otherwise its lag
   topic-backends         warning: the backends that topics need run on every broker

@@ -21,8 +21,8 @@ func newStatus(nodes *adminclient.Nodes) *cobra.Command {
 		Use:   "status",
 		Short: "Show the replicas of the metadata log, their plugins, and a switch of backends",
 		Long: `Show the replicas of the metadata log and their plugins. Below the table come the observers
-and, during a switch of backends, what is wished, which step runs, whom it waits for, and why
-it cannot start or was given up.
+and, during a switch of backends, which one is configured, which step runs, which nodes it
+waits for, and why it cannot start or was given up.
 
 Without --admin, the table also has the members that the brokers in ` + cli.BootstrapVariable + ` know.
 JSON and YAML have those only if no other node answers. A node that does not answer is shown

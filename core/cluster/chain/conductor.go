@@ -173,7 +173,7 @@ func (c *conductor) publish(s Status) {
 	case s.Step != "" && time.Since(c.loggedAt) >= max(reminderInterval, c.loggedAt.Sub(c.since)):
 		c.l.log.Warn("the switch of the consensus backend is waiting", "from", s.From, "to", s.To, "step", s.Step, "waiting_for", s.WaitingFor)
 	case s.Blocked != "" && s.Blocked != c.logged.Blocked:
-		c.l.log.Info("another consensus backend is wished, but no switch starts yet", "wishes", s.Wishes, "reason", s.Blocked)
+		c.l.log.Info("another consensus backend is configured, but no switch starts yet", "wishes", s.Wishes, "reason", s.Blocked)
 	case s.Step != "":
 		return
 	}

@@ -98,7 +98,7 @@ func (s situation) start(status *Status) *metadata.Switch {
 	}
 	status.From, status.To = s.current.Backend, ""
 	if len(wished) > 1 {
-		status.Blocked = fmt.Sprintf("the nodes wish different backends (%s): set the same consensus/backend on all of them", strings.Join(wished, ", "))
+		status.Blocked = fmt.Sprintf("the nodes are configured for different backends (%s): set the same consensus/backend on all of them", strings.Join(wished, ", "))
 		return nil
 	}
 	if status.To = wished[0]; status.To == previous.To {
@@ -142,7 +142,7 @@ func (s situation) obstacle(to string) (nodes []int32, reason string) {
 		return nodes, fmt.Sprintf("a switch needs every member of the metadata log: start %s, %s", named(nodes), otherwise)
 	}
 	if nodes = brokers(members, func(m consensus.Member) bool { return s.report(m).Wish.Backend != to }); len(nodes) > 0 {
-		return nodes, fmt.Sprintf("not all members wish %s yet: set consensus/backend on %s, and send SIGHUP or restart", to, named(nodes))
+		return nodes, fmt.Sprintf("%s is not configured on every member yet: set consensus/backend on %s, and send SIGHUP or restart", to, named(nodes))
 	}
 	learners := brokers(members, func(m consensus.Member) bool { return m.Role != consensus.Voter })
 	for _, m := range members {
@@ -211,7 +211,7 @@ func (s situation) trouble() string {
 		case s.down(m):
 			return fmt.Sprintf("node %d stopped or became unreachable", m.BrokerID)
 		case r.Replica != 0 && r.Wish.Backend != attempt.To:
-			return fmt.Sprintf("node %d no longer wishes %s", m.BrokerID, attempt.To)
+			return fmt.Sprintf("node %d is no longer configured for %s", m.BrokerID, attempt.To)
 		}
 	}
 	same := func(a, b consensus.Member) bool { return a.ReplicaID == b.ReplicaID && a.Role == b.Role }

@@ -129,7 +129,7 @@ func TestGivingUp(t *testing.T) {
 	for want, spoil := range map[string]func(*situation){
 		"new on node 2: it crashed":   func(s *situation) { s.change(func(r *report) { r.Problem = "it crashed" }, 2) },
 		"node 3 stopped":              func(s *situation) { s.silent = func(id int32) bool { return id == 3 } },
-		"node 1 no longer wishes":     func(s *situation) { s.change(func(r *report) { r.Wish = Wish{} }, 1) },
+		"node 1 is no longer":         func(s *situation) { s.change(func(r *report) { r.Wish = Wish{} }, 1) },
 		"the members of the metadata": func(s *situation) { s.members.Members[0].Role = consensus.LearnerMember },
 		"within 5s on nodes 1, 2, 3":  func(s *situation) { s.elapsed = 5 * time.Second },
 	} {

@@ -140,7 +140,7 @@ func (s *supervisor) clearAway(name string, img *metadata.Image) error {
 	case err != nil || slices.ContainsFunc(groups, func(g StoredGroup) bool { return !g.removed(img) }):
 		return err
 	case slices.ContainsFunc(groups, func(g StoredGroup) bool { return !s.spent(g) }):
-		s.set.log.Warn("setting aside a backend's logs for topics, because partitions have left them without a seal", "backend", name)
+		s.set.log.Warn("setting aside a backend's logs for topics, because partitions have left them uncleanly", "backend", name)
 		return s.set.node.SetAside(name)
 	}
 	return s.set.node.Discard(name)

@@ -29,7 +29,7 @@ var Steps = []struct{ Name, Meaning string }{
 	{"prepare", "starting the new backend"},
 	{"freeze", "pausing metadata changes"},
 	{"copy", "copying the metadata"},
-	{"hand-over", "sealing the old log"},
+	{"hand-over", "closing the old log"},
 	{"begin", "the new backend takes over"},
 	{"retire", "stopping the old backend"},
 }
