@@ -16,20 +16,23 @@ import (
 
 var update = flag.Bool("update", false, "write what is served into the README and the docs; read the diff")
 
-// feature is a part of Kafka that takes several APIs. While none of them is in the table,
+// feature is a part of Kafka that Quorate lacks, with its APIs if it has any. While none of them is in the table,
 // the pages say why.
 type feature struct {
 	name string
-	// planned features are named in the README while they are missing.
-	planned bool
+	// visible features, whose absence users can notice, are named in the README.
+	visible bool
 	keys    []int16
 	why     string
 }
 
 var features = []feature{
-	{"delegation tokens", false, []int16{38, 39, 40, 41}, "use OAuth tokens instead"},
+	{name: "tiered storage", visible: true},
+	{name: "several data directories on one node", visible: true},
+	{name: "Kerberos", visible: true},
+	{"delegation tokens", true, []int16{38, 39, 40, 41}, "use OAuth tokens instead"},
 	{"the share coordinator", false, []int16{83, 84, 85, 86, 87}, "only Kafka's brokers send it; in Quorate the group's coordinator keeps this [state](operations/share-groups.md)"},
-	{"streams groups", false, []int16{88, 89, 93}, "out of scope: Kafka Streams uses consumer groups"},
+	{"streams groups", true, []int16{88, 89, 93}, "out of scope: Kafka Streams uses consumer groups"},
 	{"UnregisterController", false, []int16{94}, "every node is a broker: `quorate broker unregister`"},
 }
 
@@ -74,7 +77,7 @@ func TestPages(t *testing.T) {
 }
 
 // compatibility returns the table of all APIs that Kafka has on a broker's listener, and the
-// sentence that names planned features that are entirely missing.
+// sentence that names the visible features that are entirely missing.
 func compatibility(t *testing.T) (apis, missing string) {
 	var b strings.Builder
 	b.WriteString("| key | API | Quorate | Kafka 4.4 | |\n|---|---|---|---|---|\n")
@@ -98,12 +101,12 @@ func compatibility(t *testing.T) (apis, missing string) {
 
 	var names []string
 	for _, f := range features {
-		if f.planned && !slices.ContainsFunc(f.keys, func(key int16) bool { return registered.byKey[key] != nil }) {
+		if f.visible && !slices.ContainsFunc(f.keys, func(key int16) bool { return registered.byKey[key] != nil }) {
 			names = append(names, f.name)
 		}
 	}
 	if len(names) > 0 {
-		missing = "Not there yet: " + strings.Join(names, ", ") + ".\n"
+		missing = "Of Kafka's features, Quorate lacks: " + strings.Join(names, ", ") + ".\n"
 	}
 	return b.String(), missing
 }
