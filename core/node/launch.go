@@ -48,7 +48,7 @@ func (n *Node) takePart(ctx context.Context, b *backends) error {
 	}
 	place := &seat{backends: b, node: n.cfg.Node.ID}
 	self := n.entrant()
-	self.AddressFor = place.addressFor
+	self.AddressFor, self.LogDir, self.CanRejoin = place.addressFor, b.dir.LogDirInUse, b.dir.CanSetAsideLogs
 	n.broker.Admin.Starting("looking for this node in the cluster")
 	keeper, err := identity.Enter(ctx, self, place, local, n.log)
 	if err != nil {

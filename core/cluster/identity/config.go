@@ -24,6 +24,10 @@ type Config struct {
 	Advertise string
 	FS        disk.FS // nil: the operating system's
 	DataDir   string
+	// LogDir, if set, returns the directory of the metadata log, which may be on a disk of its own.
+	LogDir func() (string, error)
+	// CanRejoin, if set, returns why Directory.Join would fail to set the logs aside.
+	CanRejoin func() error
 	// Patience is how long a majority waits for the other voters before it starts without them.
 	Patience time.Duration
 }

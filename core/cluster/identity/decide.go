@@ -80,6 +80,8 @@ func (s situation) mayResume() error {
 		return fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
 	case !majority && s.any(func(r reply) bool { return r.standing == foreign && couldMerge(s.self, r.card) }):
 		return s.unanswered()
+	case s.doubted() != nil && count[unasked]+count[silent]+count[down] > 0:
+		return s.doubted()
 	case !majority && count[unasked]+count[silent] > 0:
 		return patienceError{s.unanswered(), minorityPatiences}
 	case s.any(is(unasked)), majority && count[silent]+count[down] > 0:
@@ -121,7 +123,7 @@ func (s situation) mayObserve() (incarnation string, err error) {
 		}
 	}
 	if nodes := s.nodes(is(outdated)); len(nodes) > 0 {
-		return "", fmt.Errorf("nodes %v have old copies of their data directories, and no other member knows of a leader", nodes)
+		return "", fmt.Errorf("nodes %v have old copies of their data directories, and no other member knows of a leader: start them with their newest data directories, or if those are lost, run quorate consensus recover on a voter", nodes)
 	}
 	if s.any(is(current)) && !s.any(is(foreign)) {
 		return "", errors.New("no member of the metadata log knows of a leader")

@@ -5,5 +5,5 @@
 // broker then takes over the cluster listener and runs [Keeper.Run]. [Keeper.Close] comes after the backends have stopped.
 // The other methods may be called concurrently.
 //
-// The package owns the file "identity" in the data directory. DESIGN.md has the rules.
+// The package owns the files "identity" and "identity.spare" in the data directory. DESIGN.md has the rules.
 package identity

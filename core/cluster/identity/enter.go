@@ -40,6 +40,9 @@ func Enter(ctx context.Context, cfg Config, dir Directory, local Local, log *slo
 	} else if err != nil {
 		return nil, err
 	}
+	if f.lost != nil {
+		own.Warn("using the spare copy of the identity file", "error", f.lost)
+	}
 	if err := adopt(f, cfg, local); err != nil {
 		return nil, err
 	}
@@ -304,6 +307,11 @@ func (e *entry) applicant() membership.Node {
 // join gets the directory a new replica id. fault is why it gives up its present one, if it has any. The logs stay in
 // place until the cluster has admitted the node, so that they can still be recovered if no majority is left.
 func (e *entry) join(ctx context.Context, fault error) error {
+	if fault != nil && e.cfg.CanRejoin != nil { // the admission removes the present replica
+		if err := e.cfg.CanRejoin(); err != nil {
+			return refusal("this node must rejoin the cluster (%w), but cannot: %w", fault, err)
+		}
+	}
 	if err := e.file.save(ctx); err != nil {
 		return err
 	}

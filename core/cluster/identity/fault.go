@@ -67,9 +67,23 @@ func (k *Keeper) Again(err error) *RestartError {
 	case matches(membership.ErrRetired, membership.ErrStaleObserver, consensus.ErrAheadOfLog), protocol.CodeOf(err) == protocol.InvalidVoterKey:
 		return &RestartError{Reason: err, Fault: err}
 	case matches(ErrLogUnreadable, consensus.ErrSnapshotInvalid):
-		if free, unknown := w.cfg.FS.Free(w.cfg.DataDir); unknown == nil && free >= rejoinSpace {
+		if w.cfg.hasRoomForLog() {
 			return &RestartError{Reason: err, Fault: err}
 		}
 	}
 	return nil
+}
+
+// hasRoomForLog reports whether the disks of the data directory and of the metadata log are known not to be full.
+func (c Config) hasRoomForLog() bool {
+	hasRoom := func(dir string) bool {
+		free, err := c.FS.Free(dir)
+		return err == nil && free >= rejoinSpace
+	}
+	if c.LogDir != nil {
+		if dir, err := c.LogDir(); err != nil || !hasRoom(dir) {
+			return false
+		}
+	}
+	return hasRoom(c.DataDir)
 }

@@ -20,6 +20,9 @@ import (
 const (
 	fileName    = "identity"
 	fileVersion = 1
+	// spareSuffix names a second copy of the file. Without one, a directory that has lost only the file could not be told
+	// from an older copy or another cluster's.
+	spareSuffix = ".spare"
 )
 
 var errDamaged = errors.New("neither of its two lines has a valid checksum")
@@ -57,6 +60,7 @@ func decode(path string, file []byte) (*state, error) {
 type file struct {
 	fs   disk.FS
 	path string
+	lost error // why the spare was read instead, if it was
 
 	mu         sync.Mutex // orders the changes of now
 	now, saved atomic.Pointer[state]
@@ -67,10 +71,11 @@ type file struct {
 // openFile reads the file of a data directory. If there is none, or the error is errDamaged, the state is zero.
 func openFile(fsys disk.FS, dir string) (*file, error) {
 	f := &file{fs: fsys, path: filepath.Join(dir, fileName), turn: make(chan struct{}, 1)}
-	var s *state
-	content, err := disk.ReadFile(fsys, f.path)
-	if err == nil {
-		s, err = decode(f.path, content)
+	s, err := readState(fsys, f.path)
+	if _, newer := errors.AsType[*wal.VersionError](err); err != nil && !newer {
+		if spare, spareErr := readState(fsys, f.path+spareSuffix); !errors.Is(spareErr, fs.ErrNotExist) && !errors.Is(spareErr, errDamaged) {
+			f.lost, s, err = err, spare, spareErr
+		}
 	}
 	if s == nil {
 		s = &state{}
@@ -81,6 +86,14 @@ func openFile(fsys disk.FS, dir string) (*file, error) {
 		return f, fsys.MkdirAll(dir)
 	}
 	return f, err
+}
+
+func readState(fsys disk.FS, path string) (*state, error) {
+	content, err := disk.ReadFile(fsys, path)
+	if err != nil {
+		return nil, err
+	}
+	return decode(path, content)
 }
 
 // get returns the state, which must not be changed.
@@ -111,6 +124,9 @@ func (f *file) save(ctx context.Context) error {
 	}
 	s := f.get()
 	content, err := encode(s)
+	if err == nil { // first, so that the spare is never older than what a peer has seen
+		err = disk.ReplaceFile(f.fs, f.path+spareSuffix, content)
+	}
 	if err == nil {
 		err = disk.ReplaceFile(f.fs, f.path, content)
 	}
@@ -119,6 +135,18 @@ func (f *file) save(ctx context.Context) error {
 	}
 	f.saved.Store(s)
 	return nil
+}
+
+// LastMembers returns the nodes that a stopped node last knew as members of the metadata log, or none if it has no record.
+func LastMembers(dir string) (nodes []int32, _ error) {
+	f, err := openFile(disk.OS{}, dir)
+	if err != nil && !errors.Is(err, errDamaged) {
+		return nil, err
+	}
+	for _, m := range f.get().Members {
+		nodes = append(nodes, m.Node)
+	}
+	return nodes, nil
 }
 
 // ForgetLog prepares a stopped node's data directory for a metadata log whose positions and members start again within

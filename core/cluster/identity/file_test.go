@@ -2,11 +2,13 @@ package identity
 
 import (
 	"errors"
+	"os"
 	"reflect"
 	"testing"
 
 	"github.com/google/uuid"
 
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
@@ -35,5 +37,22 @@ func TestFileOfANewerVersion(t *testing.T) {
 	_, err := decode("identity", content)
 	if _, newer := errors.AsType[*wal.VersionError](err); !newer {
 		t.Errorf("got %v, want a version error", err)
+	}
+}
+
+func TestFileSurvivesTheLossOfOneCopy(t *testing.T) {
+	garble := func(path string) error { return os.WriteFile(path, []byte("garbage"), 0o600) }
+	for name, lose := range map[string]func(string) error{"removed": os.Remove, "garbled": garble} {
+		for _, suffix := range []string{"", spareSuffix} {
+			dir := t.TempDir()
+			f, err := openFile(disk.OS{}, dir)
+			f.update(func(s *state) { s.Directory, s.History = uuid.New(), s.History.started("a", 0) })
+			if err := errors.Join(err, f.save(t.Context()), lose(f.path+suffix)); err != nil {
+				t.Fatal(err)
+			}
+			if again, err := openFile(disk.OS{}, dir); err != nil || !reflect.DeepEqual(again.get(), f.get()) {
+				t.Errorf("identity%s is %s: got %+v, %v", suffix, name, again.get(), err)
+			}
+		}
 	}
 }

@@ -18,6 +18,8 @@ type card struct {
 	Running  bool `json:"running,omitempty"` // its consensus backends may be running
 	Led      bool `json:"led,omitempty"`     // it knows a leader of the metadata log
 	Retired  bool `json:"retired,omitempty"` // its replica will not be started again
+	// DoubtedBy is an observer that has lately taken its directory for an old copy.
+	DoubtedBy int32 `json:"doubted_by,omitempty"`
 
 	Position position `json:"position,omitzero"`
 	// Lead is an early entry of the node's term, if it leads the metadata log.
@@ -106,13 +108,11 @@ func speaksFor(peer, self card) bool {
 	return peer.Members.has(self.Replica)
 }
 
-// accusation returns why self must give up its replica, given a peer's card, or "".
+// accusation returns why a peer does not accept self's replica, or "".
 func accusation(self, peer card) string {
 	switch {
 	case self.Retired || judge(peer, self) != outdated:
 		return ""
-	case peer.Observer && self.Members.onlyVoter(self.Replica):
-		return "" // there is no better log to copy; the observer refuses to follow this one
 	case !isReplaced(peer, self):
 		return fmt.Sprintf("this data directory is an old copy: node %d has seen replica %d in a later state", peer.Node, self.Replica)
 	case peer.Seen.Replica == self.Replica && peer.Seen.Directory != self.Directory:

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/watched"
@@ -29,6 +30,7 @@ type witness struct {
 	unsaved           atomic.Bool                     // the last save failed
 	broker            atomic.Pointer[func() Progress] // nil unless the broker runs
 	halted            atomic.Pointer[error]           // the first reason to stop that is not in the file
+	doubt             atomic.Pointer[doubt]           // the latest
 	// changed wakes the goroutine that decides and saves: Enter's, and then Run's.
 	changed watched.Value[struct{}]
 }
@@ -40,7 +42,7 @@ func (w *witness) cardFor(peer int32) card {
 		Cluster: w.cfg.ClusterID, origin: s.origin, Address: w.cfg.Advertise, Seen: s.Peers[peer],
 		memory:   memory{Node: s.Node, Directory: s.Directory, Replica: s.Replica, History: w.file.saved.Load().History},
 		Observer: w.observer.Load(), Running: w.running.Load(), Retired: s.Retired != "" || w.faulty.Load(),
-		Position: s.Position, Members: s.Members, Seats: s.Seats,
+		Position: s.Position, Members: s.Members, Seats: s.Seats, DoubtedBy: w.doubt.Load().holder(s.Replica),
 	}
 	if s.Replica == 0 {
 		c.Founders = w.cfg.founders()
@@ -78,13 +80,17 @@ func (w *witness) meet(peer card) {
 	}
 	w.foreigners.remove(peer.Node)
 	reason := accusation(self, peer)
+	if reason != "" && peer.Observer {
+		w.doubt.Store(&doubt{observer: peer.Node, replica: self.Replica, at: time.Now()})
+		reason = ""
+	}
 	w.file.update(func(s *state) {
 		if s.Replica != self.Replica || s.Incarnation != self.Incarnation {
 			return
 		}
 		if reason != "" {
 			s.Retired = reason
-			// Only the file was lost: the incarnation and the replica prove that this is the directory.
+			// Only the file and its spare were lost: the incarnation and the replica prove that this is the directory.
 			if s.Incarnation != "" && peer.Seen.Replica == s.Replica {
 				s.Directory = peer.Seen.Directory
 			}

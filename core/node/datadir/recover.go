@@ -71,7 +71,7 @@ func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, er
 		return nil, "", err
 	}
 	r = &Recovery{Dir: d}
-	if err := cmp.Or(d.belongs(d.id), d.checkRestored()); err != nil {
+	if err := cmp.Or(d.belongs(d.id), d.checkRestored(), d.checkLogsMovable()); err != nil {
 		return nil, "", errors.Join(err, d.Close())
 	}
 	finished, err = r.recovered()
@@ -82,6 +82,15 @@ func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, er
 		return nil, "", errors.Join(err, d.Close())
 	}
 	return r, finished, nil
+}
+
+// checkLogsMovable returns why replaceLogs would fail halfway.
+func (d *Dir) checkLogsMovable() error {
+	dirs, err := d.logDirs()
+	for _, dir := range dirs {
+		err = cmp.Or(err, checkMovable(dir))
+	}
+	return err
 }
 
 // LogDir is the place of generation 0 of the node's metadata log.

@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/chain"
@@ -31,6 +32,41 @@ func (d *Dir) MissingLog() (fault, err error) {
 	return fault, nil
 }
 
+// LogDirInUse returns the directory of the metadata log's current generation.
+func (d *Dir) LogDirInUse() (string, error) {
+	logs, err := GenerationsOf(d.Path)
+	return LogDirOf(d.Path, logs.Current), err
+}
+
+// logDirs returns the directories of all generations, and that of a new log. They need not exist or differ.
+func (d *Dir) logDirs() (dirs []string, _ error) {
+	logs, err := GenerationsOf(d.Path)
+	for _, g := range append(logs.All(), chain.Generation{Backend: d.id.Backend}) {
+		dirs = append(dirs, LogDirOf(d.Path, g))
+	}
+	return dirs, err
+}
+
+// CanSetAsideLogs returns why SetAsideLogs would fail.
+func (d *Dir) CanSetAsideLogs() error {
+	dirs, err := d.logDirs()
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		if used, err := hasLog(dir); err == nil && !used {
+			continue
+		}
+		if err := checkMovable(dir); err != nil {
+			return fmt.Errorf("%w, or move its contents elsewhere", err)
+		}
+		if err := checkWritable(filepath.Dir(dir)); err != nil {
+			return err
+		}
+	}
+	return checkWritable(d.Path)
+}
+
 // SetAsideLogs takes every generation of the metadata log out of use, so that the node can join with a new replica. It
 // returns their new paths. After a crash, the log counts as missing.
 func (d *Dir) SetAsideLogs() (kept []string, err error) {
@@ -41,12 +77,11 @@ func (d *Dir) SetAsideLogs() (kept []string, err error) {
 	if !r.Observes() {
 		r = r.Settled() // an earlier state would start an empty log under the old id
 	}
-	logs, err := GenerationsOf(d.Path)
+	dirs, err := d.logDirs()
 	if err := errors.Join(err, d.SetReplica(r)); err != nil {
 		return nil, err
 	}
-	for _, g := range append(logs.All(), chain.Generation{Backend: d.id.Backend}) {
-		dir := LogDirOf(d.Path, g)
+	for _, dir := range dirs {
 		if used, err := hasLog(dir); err == nil && !used {
 			continue // it may be a mount point
 		}

@@ -11,8 +11,6 @@ import (
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/storage/log"
 )
 
 // Restore is the data directory of a stopped node whose metadata log is about to be replaced, on every
@@ -82,10 +80,7 @@ func (r *Restore) restorable() error {
 	case from != r.id.Backend:
 		return fmt.Errorf("data directory %s belongs to backend %q, but consensus/backend is %q: restore the previous value, or change backends with quorate consensus import", r.Path, from, r.id.Backend)
 	}
-	if dir := r.CurrentLogDir(); !log.IsSymlink(dir) && disk.Separate(disk.OS{}, dir, filepath.Dir(dir)) {
-		return fmt.Errorf("%s is a mount point, so it cannot be set aside: mount the disk at %s instead, with the log in %s below it", dir, filepath.Dir(dir), filepath.Base(dir))
-	}
-	return r.checkRecovered()
+	return cmp.Or(checkMovable(r.CurrentLogDir()), r.checkRecovered())
 }
 
 // NewLogDir makes an empty directory for the new log. No switch may be pending.
