@@ -23,7 +23,7 @@ import (
 )
 
 // TopicLogs reads the backends' logs for topics in the data directory of a node whose loglets do not run. After a
-// crash, they alone have the last acknowledged records.
+// crash, they alone have the last acknowledged records. Call RunAlone or RunWithPeers first.
 type TopicLogs struct {
 	DataDir string
 	BuiltIn map[string]func() consensus.Backend
@@ -32,8 +32,8 @@ type TopicLogs struct {
 	Log    *slog.Logger
 	// Copy, if set, returns a copy of a backend's directory, which is then read in its place.
 	Copy func(dir string) (string, error)
-	// WithPeers, if set, reads the logs of the backends that cannot do so alone.
-	WithPeers func(backend string, groups []loglet.StoredGroup) (loglet.Salvager, error)
+	// external reads the logs of a backend that is not built in. RunAlone or RunWithPeers sets it.
+	external func(backend string, groups []loglet.StoredGroup) (loglet.Salvager, error)
 
 	// Unread is set by Read, and says which logs it had to skip.
 	Unread []string
@@ -97,10 +97,8 @@ func (t *TopicLogs) open(backend string) (found []storedLoglet, _ error) {
 	}
 	read := salvagerAt(t.BuiltIn[backend], dir.Data())
 	switch {
-	case read == nil && t.WithPeers == nil:
-		err = errors.New("this backend's logs cannot be read without its peers")
 	case read == nil:
-		read, err = t.WithPeers(backend, groups)
+		read, err = t.external(backend, groups)
 	case t.Copy != nil:
 		var copied string
 		copied, err = t.Copy(dir.Data())
@@ -129,13 +127,20 @@ func (t *TopicLogs) skip(what string, err error) error {
 	return nil
 }
 
-// RunWithPeers sets WithPeers to run the backends, as the other nodes must at the same time. Their groups have patience
-// to elect leaders. Call stop once every node has read its logs.
+// RunAlone has external backends read beside stand-ins for their peers. The caller has locked the data directory of cfg.
+func (t *TopicLogs) RunAlone(ctx context.Context, cfg configs.Config) {
+	t.external = func(backend string, _ []loglet.StoredGroup) (loglet.Salvager, error) {
+		return readAlone(ctx, cfg, t.DataDir, backend), nil
+	}
+}
+
+// RunWithPeers has external backends run, as the other nodes must at the same time. A group that elects no leader within
+// patience is read alone. Call stop once every node has read its logs.
 func (t *TopicLogs) RunWithPeers(ctx context.Context, cfg configs.Config, dir *datadir.Dir, patience time.Duration, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	node := newTopics(&backends{choice: newChoice(cfg), dir: dir, certs: certificates.NewWatcher(certificates.Interval, log), log: log}, t.BuiltIn)
-	t.WithPeers = func(name string, groups []loglet.StoredGroup) (loglet.Salvager, error) {
+	t.external = func(name string, groups []loglet.StoredGroup) (loglet.Salvager, error) {
 		found, err := survey{cfg: cfg, builtIn: t.BuiltIn}.run(ctx)
 		if err != nil {
 			return nil, err
@@ -159,7 +164,10 @@ func (t *TopicLogs) RunWithPeers(ctx context.Context, cfg configs.Config, dir *d
 			if closed[g] != nil {
 				return closed[g]
 			}
-			return loglet.Drain(ctx, backend, g, deadline, sink)
+			if err := loglet.Drain(ctx, backend, g, deadline, sink); !errors.Is(err, loglet.ErrNoLeader) {
+				return err
+			}
+			return readAlone(ctx, cfg, t.DataDir, name)(g, sink) // the backend stays up for the peers, but takes no proposals
 		}, nil
 	}
 	return func() {
@@ -174,6 +182,7 @@ func (b *backends) keepCommitted() {
 	stored, err := datadir.TopicBackendsOf(b.dir.Path)
 	if len(stored) > 0 {
 		logs := TopicLogs{DataDir: b.dir.Path, BuiltIn: b.builtIn, Log: b.log}
+		logs.RunAlone(context.Background(), b.get().cfg) // not even a stop may skip this
 		err = logs.Replay(b.get().cfg, false)
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,7 +58,10 @@ func (t *topics) Salvager(name string) loglet.Salvager {
 	if err != nil {
 		return func(consensus.GroupID, loglet.Sink) error { return err }
 	}
-	return salvagerAt(t.builtIn[name], dir.Data())
+	if read := salvagerAt(t.builtIn[name], dir.Data()); read != nil {
+		return read
+	}
+	return readAlone(context.Background(), t.choice.get().cfg, t.dir.Path, name)
 }
 
 // salvagerAt reads the groups in a backend's own directory, and may change that as a start would. It returns nil if

@@ -228,11 +228,7 @@ func TestDiskUncleanElectionReadsTheBackendsLog(t *testing.T) {
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
 		must(t, lab.StartNodes(ctx, survivor))
-		must(t, c.SetReplication(ctx, lab.ISR, "a")) // one replica is no majority
-		must(t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
-			out, errs, err := c.Run(ctx, "topic", "elect", "a", "--unclean", "-b", survivor.Client)
-			return err == nil && strings.Contains(out, "1 partition"), out + errs
-		}))
+		c.electUnclean(ctx, survivor, "a")
 		c.write(ctx)
 		c.verify(ctx)
 	})

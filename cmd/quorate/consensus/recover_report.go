@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -74,6 +75,9 @@ func (r recoveryText) losses() []string {
 	}
 	if n := len(r.OnBackend); n > 0 {
 		out = append(out, fmt.Sprintf("The newest records of %s that a consensus backend replicated: a majority acknowledged them, and the survivors keep only what had reached their disks: %s.", phrase.Plural(n, "partition"), some(r.OnBackend)))
+	}
+	for _, node := range slices.Sorted(maps.Keys(r.UnreadTopics)) {
+		out = append(out, fmt.Sprintf("Acknowledged records that only node %d's backend logs hold, as after a crash. These logs cannot be read, and will be set aside. If you can, fix the cause before you recover: %s.", node, some(r.UnreadTopics[node])))
 	}
 	return out
 }

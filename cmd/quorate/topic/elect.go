@@ -28,7 +28,9 @@ This applies to the named topics, or to all. The cluster does the same automatic
 leader.imbalance.check.interval.seconds.
 
 --unclean is for partitions that have permanently lost all in-sync replicas. The most complete
-live replica becomes leader, and the records that it lacks are lost.`,
+live replica becomes leader, and the records that it lacks are lost. Replicas of a consensus topic
+first read their backend's log. If a node logs "cannot read the log of a loglet", fix the cause and
+restart it first: otherwise that log is set aside, and its last records are missing.`,
 		Example: `  quorate topic elect
   quorate topic elect orders --unclean`,
 		Args: cli.Arguments(0, -1),

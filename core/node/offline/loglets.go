@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
@@ -66,14 +67,15 @@ func refuseUnknownBackends(cfg configs.Config, file string, img *metadata.Image,
 }
 
 // surveyCopies returns the partitions of the nodes that keep their data, as they will be once each node has replayed its
-// logs. It leaves their files untouched, and works in scratch.
-func (o Runner) surveyCopies(img *metadata.Image, keeping []survivor, scratch string) (_ map[int32][]replica.Copy, err error) {
-	copies := map[int32][]replica.Copy{}
+// logs, and the logs that cannot be read. It leaves their files untouched, and works in the data directory of cfg.
+func (o Runner) surveyCopies(ctx context.Context, cfg configs.Config, img *metadata.Image, keeping []survivor) (copies map[int32][]replica.Copy, unread map[int32][]string, err error) {
+	copies, unread = map[int32][]replica.Copy{}, map[int32][]string{}
 	for _, s := range keeping {
 		var made []string
 		logs := o.topicLogs(s.dir, img)
+		logs.RunAlone(ctx, cfg)
 		logs.Copy = func(dir string) (string, error) {
-			tmp, err := os.MkdirTemp(scratch, "salvage-*")
+			tmp, err := os.MkdirTemp(cfg.Node.DataDir, "salvage-*")
 			if err == nil {
 				made = append(made, tmp)
 				_, err = copyTree(dir, tmp)
@@ -85,22 +87,32 @@ func (o Runner) surveyCopies(img *metadata.Image, keeping []survivor, scratch st
 			err = errors.Join(err, os.RemoveAll(tmp))
 		}
 		if err != nil {
-			return nil, err
+			return nil, nil, err
+		}
+		if len(logs.Unread) > 0 {
+			unread[s.node] = logs.Unread
 		}
 	}
-	return copies, nil
+	return copies, unread, nil
 }
 
 func (o Runner) topicLogs(dataDir string, images ...*metadata.Image) *node.TopicLogs {
 	return &node.TopicLogs{DataDir: dataDir, BuiltIn: o.BuiltIn, Images: images, Log: o.Log}
 }
 
-// keepCommitted completes a node's partitions before a recovery sets aside its backends' logs.
-func (o Runner) keepCommitted(cfg configs.Config, img *metadata.Image) error {
+// keepCommitted completes a node's partitions before a recovery sets aside its backends' logs. The operator has agreed
+// to do without a number of them.
+func (o Runner) keepCommitted(ctx context.Context, cfg configs.Config, img *metadata.Image, agreed int) error {
 	if stored, err := datadir.TopicBackendsOf(cfg.Node.DataDir); err != nil || len(stored) == 0 {
 		return err
 	}
-	if err := o.topicLogs(cfg.Node.DataDir, img).Replay(cfg, false); err != nil {
+	logs := o.topicLogs(cfg.Node.DataDir, img)
+	logs.RunAlone(ctx, cfg)
+	err := logs.Replay(cfg, false)
+	if err == nil && len(logs.Unread) > agreed {
+		err = errors.New(strings.Join(logs.Unread, "; "))
+	}
+	if err != nil {
 		return fmt.Errorf("complete the partitions from the backends' logs: %w; the metadata was not changed; to recover without their last records, move consensus/*%s out of the data directory", err, datadir.TopicsMark)
 	}
 	return nil

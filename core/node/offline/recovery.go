@@ -6,9 +6,12 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backup"
@@ -77,30 +80,53 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 			report.UnknownOnObservers = append(report.UnknownOnObservers, fmt.Sprintf("%s on node %d", name, o.node))
 		}
 	}
-	copies, err := r.surveyCopies(best.image, append(observers, survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}), cfg.Node.DataDir)
+	copies, unread, err := r.surveyCopies(ctx, cfg, best.image, append(observers, survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}))
+	if err != nil {
+		return nil, refused(err)
+	}
+	report.UnreadTopics = unread
+	discarded, err := discardedNodes(cfg, found, copies)
 	if err != nil {
 		return nil, refused(err)
 	}
 	if confirmed, err := r.Confirm(report); err != nil || !confirmed {
 		return nil, err
 	}
-	img, err := recovered(best.image, copies)
+	img, err := recovered(best.image, copies, discarded)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.keepCommitted(cfg, best.image); err != nil {
+	if err := r.keepCommitted(ctx, cfg, best.image, len(unread[cfg.Node.ID])); err != nil {
 		return nil, err
 	}
 	return r.recover(ctx, cfg, dir, img)
 }
 
+// discardedNodes returns the other members of the metadata log. Unlike observers, they can return only with empty disks.
+func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]replica.Copy) ([]int32, error) {
+	nodes, err := identity.LastMembers(cfg.Node.DataDir)
+	if len(nodes) == 0 {
+		nodes = membership.Founders(cfg.Cluster.Peers)
+	}
+	for _, s := range found {
+		nodes = append(nodes, s.node)
+	}
+	return slices.DeleteFunc(nodes, func(id int32) bool {
+		_, keeps := keeping[id]
+		return keeps
+	}), err
+}
+
 // recovered returns the image that the new log starts with.
-func recovered(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.Image, error) {
+func recovered(img *metadata.Image, copies map[int32][]replica.Copy, discarded []int32) (*metadata.Image, error) {
 	img, err := restore.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
 	if err != nil {
 		return nil, refused(err)
 	}
 	if img, err = restore.PreferComplete(img, copies); err != nil {
+		return nil, err
+	}
+	if img, err = restore.WithoutDiscarded(img, discarded); err != nil {
 		return nil, err
 	}
 	return withBrokersFenced(img)

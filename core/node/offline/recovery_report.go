@@ -31,6 +31,8 @@ type RecoveryReport struct {
 	OutOfSync []string `json:"partitions_out_of_sync"`
 	// OnBackend lists the partitions that a consensus backend replicated.
 	OnBackend []string `json:"partitions_on_a_backend"`
+	// UnreadTopics says, by node, which backend logs for topics cannot be read, and why.
+	UnreadTopics map[int32][]string `json:"unread_topic_logs,omitempty"`
 	// Unknown lists the partitions on this node's disk that the metadata does not
 	// assign to it.
 	Unknown []string `json:"partitions_unknown"`

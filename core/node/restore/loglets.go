@@ -49,6 +49,34 @@ func PreferComplete(img *metadata.Image, copies map[int32][]replica.Copy) (*meta
 	return d.Snapshot(), nil
 }
 
+// WithoutDiscarded returns an image without loglets in which no election waits for nodes whose disks a recovery
+// discards. A partition that has no other candidate keeps them, so that only an unclean election gives it a leader.
+func WithoutDiscarded(img *metadata.Image, discarded []int32) (*metadata.Image, error) {
+	remaining := func(ids []int32) []int32 {
+		return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(discarded, id) })
+	}
+	d := metadata.NewDelta(img)
+	for t := range img.Topics() {
+		for n, p := range t.Partitions {
+			isr, elr := remaining(p.ISR), remaining(p.ELR)
+			if len(isr) == 0 { // an ISR is never empty
+				isr, elr = elr, nil
+			}
+			if len(isr) == 0 || len(isr)+len(elr) == len(p.Candidates()) {
+				continue
+			}
+			rec := metadata.PartitionChangeRecord{TopicID: t.ID, Partition: int32(n), ISR: isr, Leader: new(metadata.NoLeader)}
+			if len(p.ELR) > 0 {
+				rec.ELR = &metadata.Eligible{Replicas: elr}
+			}
+			if err := d.Replay(rec); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return d.Snapshot(), nil
+}
+
 // replicasIn returns the copies that img assigns to their nodes.
 func replicasIn(img *metadata.Image, copies map[int32][]replica.Copy) map[partitionID][]held {
 	own := map[partitionID][]held{}

@@ -100,6 +100,25 @@ func TestPreferComplete(t *testing.T) {
 	}
 }
 
+func TestWithoutDiscarded(t *testing.T) {
+	for name, tt := range map[string]struct {
+		isr, elr []int32
+		want     string
+	}{
+		"the survivor is in sync":  {[]int32{1, 2, 3}, nil, "[3] []"},
+		"an observer may return":   {[]int32{1, 3}, []int32{2, 4}, "[3] [4]"},
+		"the survivor is eligible": {[]int32{1}, []int32{3}, "[3] []"},
+		"no candidate survives":    {[]int32{1}, []int32{2}, "[1] [2]"},
+	} {
+		img, err := WithoutDiscarded(imageOf(t, metadata.TopicRecord{Name: "orders", ID: ordersID},
+			metadata.PartitionRecord{TopicID: ordersID, Replicas: []int32{1, 2, 3, 4}, ISR: tt.isr, ELR: tt.elr, Leader: 1, LeaderEpoch: 7}), []int32{1, 2})
+		must(t, err)
+		if p := img.Partition(ordersID, 0); fmt.Sprint(p.ISR, p.ELR) != tt.want {
+			t.Errorf("%s: ISR and ELR are %v %v, want %s", name, p.ISR, p.ELR, tt.want)
+		}
+	}
+}
+
 func TestImportKeepsLoglets(t *testing.T) {
 	img := imageOf(t, onLoglet(7, 1, 2, 3)...)
 	ahead, err := img.AheadOfLogs(clock)

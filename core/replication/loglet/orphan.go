@@ -110,7 +110,7 @@ func (m *member) search(ctx context.Context, spell *spell, slots []Change) bool 
 		err = errors.Join(err, s.Partition.Sync(ctx, s.Partition.Copy().End))
 	}
 	if spell.complete.Store(err == nil); err != nil && ctx.Err() == nil {
-		m.log.Warn("cannot read the log of a loglet without a leader; an unclean election would go by the partitions alone", "error", err)
+		m.log.Warn("cannot read the log of a loglet without a leader; an unclean election would set it aside, and lose the records that only it has", "error", err)
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package loglet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,9 @@ func Salvage(remains consensus.Remains, sink Sink) error {
 // maxDrain bounds the reading of one group that has a leader.
 const maxDrain = 5 * time.Minute
 
+// ErrNoLeader is returned by Drain if it could pass on only what the member itself knows to be committed.
+var ErrNoLeader = errors.New("its members have elected no leader")
+
 // Drain is like Salvage for a backend that is not a consensus.Salvager. A majority of the members must have opened the
 // group, and elect a leader by the deadline. Drain returns once it has passed on all that earlier leaders have committed.
 func Drain(ctx context.Context, backend Backend, g consensus.GroupID, deadline time.Time, sink Sink) error {
@@ -51,14 +55,23 @@ func Drain(ctx context.Context, backend Backend, g consensus.GroupID, deadline t
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(time.Until(deadline)):
-			return errors.New("its members have elected no leader")
+			status, err := backend.Status(ctx, g)
+			if committed := min(status.CommitIndex, status.LastIndex); err == nil && committed > r.index {
+				err = r.follow(ctx, backend, g, func() bool { return r.index >= committed })
+			}
+			return cmp.Or(err, ErrNoLeader)
 		}
 	}
+	return r.follow(ctx, backend, g, func() bool { return r.gate.Term >= lead.Term })
+}
+
+// follow reads the entries that a backend delivers, until done reports true.
+func (r *batchReader) follow(ctx context.Context, backend Backend, g consensus.GroupID, done func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, maxDrain)
 	defer cancel()
 	drained := errors.New("drained")
 	err := backend.Subscribe(ctx, g, r.index+1, func(b consensus.Batch) error {
-		if err := r.read(b.Entries); err != nil || r.gate.Term < lead.Term {
+		if err := r.read(b.Entries); err != nil || !done() {
 			return err
 		}
 		return drained

@@ -1,0 +1,150 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/cmd/lab"
+)
+
+func (c tally) recoverFrom(ctx context.Context, n *lab.Node) {
+	c.t.Helper()
+	offline(ctx, c.t, []*lab.Node{n}, 0, "recovered", "recover", "--yes", "--i-understand-that-data-may-be-lost")
+	must(c.t, lab.StartNodes(ctx, n))
+}
+
+func (c tally) electUnclean(ctx context.Context, n *lab.Node, topic string) {
+	c.t.Helper()
+	must(c.t, c.SetReplication(ctx, lab.ISR, topic)) // one replica is no majority
+	must(c.t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
+		out, errs, err := c.Run(ctx, "topic", "elect", topic, "--unclean", "-b", n.Client)
+		return err == nil && strings.Contains(out, "1 partition"), out + errs
+	}))
+}
+
+// The survivor may have lost an unsynced tail, but the replicas that could tell will never return.
+func TestDiskRecoveredSurvivorLeadsAlone(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, Kafka: map[string]any{"wal.sync": "interval", "min.insync.replicas": 1}}, func(ctx context.Context, t *testing.T, c tally) {
+		c.create(ctx, "a", lab.ISR, c.Nodes()...)
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		c.recoverFrom(ctx, c.Node(1))
+		c.verify(ctx)
+	})
+}
+
+// The only voter could not rejoin, and has no need to.
+func TestDiskLosesOnlyItsIdentityFile(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 1, Joinable: true}, func(ctx context.Context, t *testing.T, c tally) {
+		voter, observer := c.Node(1), grow(ctx, t, c.Cluster, 1, "observer")[0]
+		c.create(ctx, "only", lab.ISR, observer)
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		must(t, os.Remove(filepath.Join(voter.DataDir(), "identity")))
+		must(t, c.Start(ctx))
+		c.verify(ctx)
+	})
+}
+
+func TestDiskObserverDoesNotRetireTheVoters(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3}, func(ctx context.Context, t *testing.T, c tally) {
+		observer := grow(ctx, t, c.Cluster, 1, "observer")[0]
+		voters := observer.Others()
+		c.create(ctx, "a", lab.ISR, voters...)
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		var backups []func()
+		for _, n := range voters {
+			backups = append(backups, c.snapshot(ctx, n, ""))
+		}
+		must(t, c.Start(ctx))
+		c.stopEach(ctx, observer)
+		endNodes(ctx, t, c.Cluster)
+		for _, rollBack := range backups {
+			rollBack()
+		}
+
+		must(t, observer.Start())
+		must(t, voters[0].Start())
+		c.awaitUnready(ctx, observer, "old copies")
+		must(t, voters[1].Start())
+		c.awaitUnready(ctx, voters[1], "observer 4 has seen")
+		must(t, lab.StartNodes(ctx, voters[2]))
+		wantRefusal(ctx, t, observer, "has gone back without a restore")
+		c.verify(ctx)
+	})
+}
+
+// writeUntilSnapshot writes until a backend's directory has a snapshot, so that its log no longer begins at the start.
+func (c tally) writeUntilSnapshot(ctx context.Context, dir string) {
+	c.t.Helper()
+	must(c.t, lab.Await(ctx, "a snapshot", func(ctx context.Context) (found bool, _ string) {
+		for range 10 {
+			c.write(ctx)
+		}
+		err := fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
+			found = found || err == nil && !d.IsDir() && strings.Contains(path, "snap")
+			return err
+		})
+		return found, fmt.Sprint(err)
+	}))
+}
+
+// withExternalSurvivor runs a test on a killed node whose external backend alone has the last records of the topic "a".
+// The other two members of the loglet are lost.
+func withExternalSurvivor(t *testing.T, test func(ctx context.Context, c tally, p puppet)) {
+	for _, kind := range []string{fixed, "hashicorp-raft"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			p := newPuppet(t, "outsider", kind)
+			c := tally{start(t, lab.Options{
+				Backend: "etcd-raft", Nodes: 1, Joinable: true, Sections: map[string]lab.Section{p.name: p.section},
+				TopicLimits: map[string]any{"checkpoint_interval": "1h", "checkpoint_bytes": 64 << 10},
+				Kafka:       map[string]any{"min.insync.replicas": 1},
+			}), t, map[string]int{}}
+			ctx := within(t, time.Minute)
+			lost := grow(ctx, t, c.Cluster, 2, "observer")
+			c.create(ctx, "a", p.name, lost[0], lost[1], c.Node(1))
+			c.writeUntilSnapshot(ctx, c.Node(1).TopicsDir(p.name))
+			c.stopEach(ctx, lost[1])
+			c.write(ctx)
+			says(ctx, t, c.Cluster, true, "", "consensus", "snapshot", "save", filepath.Join(c.Dir, "metadata.qa"))
+			endNodes(ctx, t, c.Cluster)
+			test(ctx, c, p)
+			c.verify(ctx)
+		})
+	}
+}
+
+func TestDiskUncleanElectionReadsAnExternalLog(t *testing.T) {
+	withExternalSurvivor(t, func(ctx context.Context, c tally, _ puppet) {
+		must(c.t, lab.StartNodes(ctx, c.Node(1)))
+		c.electUnclean(ctx, c.Node(1), "a")
+	})
+}
+
+func TestDiskRecoverReadsAnExternalLog(t *testing.T) {
+	withExternalSurvivor(t, func(ctx context.Context, c tally, p puppet) {
+		p.order(c.t, "no-start")
+		offline(ctx, c.t, c.Nodes()[:1], 0, "cannot be read, and will be set aside", "recover", "--dry-run")
+		p.order(c.t, "")
+		c.recoverFrom(ctx, c.Node(1))
+		must(c.t, c.SetReplication(ctx, lab.ISR, "a"))
+	})
+}
+
+func TestDiskRestoreReadsAnExternalLogWithoutAMajority(t *testing.T) {
+	withExternalSurvivor(t, func(ctx context.Context, c tally, _ puppet) {
+		offline(ctx, c.t, c.Nodes()[:1], 0, "Restored", "snapshot", "restore", "--file", filepath.Join(c.Dir, "metadata.qa"), "--without", "2,3", "--timeout", "30s")
+		must(c.t, lab.StartNodes(ctx, c.Node(1)))
+		must(c.t, c.SetReplication(ctx, lab.ISR, "a"))
+	})
+}
