@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::peers::PeerEvent;
+use crate::peers::{Delivery, PeerEvent, Recipients};
 use crate::storage::Storage;
 use crate::{Error, ErrorCode, Leadership, Progress, Replica, Reply, Result, lock, pb};
 pub use driver::Driver;
@@ -94,10 +94,6 @@ impl Group {
         }
     }
 
-    pub async fn receive(&self, event: PeerEvent) {
-        let _ = self.commands.send(Command::Peer(event)).await; // a closed group ignores its peers
-    }
-
     /// Runs `call` on the group's thread.
     pub async fn call<T: Send + 'static>(
         &self,
@@ -170,5 +166,27 @@ impl Groups {
 
     pub fn remove(&self, id: u64) {
         lock(&self.open).remove(&id);
+    }
+}
+
+impl Recipients for Groups {
+    fn ids(&self) -> Vec<u64> {
+        lock(&self.open).keys().copied().collect()
+    }
+
+    fn address_of(&self, peer: u64) -> Option<String> {
+        self.all().iter().find_map(|group| Some(group.view().member(peer)?.address.clone()))
+    }
+
+    fn storage(&self, group_id: u64) -> Result<Storage> {
+        Ok(self.get(group_id)?.storage.clone())
+    }
+
+    fn deliver(&self, group_id: u64, event: PeerEvent) -> Option<Delivery> {
+        let group = self.get(group_id).ok()?;
+        let command = group.commands.try_send(Command::Peer(event)).err()?.into_inner();
+        Some(Box::pin(async move {
+            let _ = group.commands.send(command).await; // a closed group ignores its peers
+        }))
     }
 }

@@ -125,7 +125,7 @@ async fn receive_snapshot(
     group_id: u64,
     header: SnapshotHeader,
 ) -> Result<StagedSnapshot> {
-    let mut draft = transport.groups.get(group_id)?.storage.draft_snapshot().await?;
+    let mut draft = transport.groups.storage(group_id)?.draft_snapshot().await?;
     while draft.size < header.meta.size {
         let chunk = wire::read(&mut reader, wire::MAX_FRAME_BYTES).await;
         draft = draft.write(chunk.map_err(|error| ErrorCode::Unavailable.because(error))?).await?;

@@ -9,10 +9,10 @@ mod tls;
 mod wire;
 
 use std::collections::BTreeMap;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
-use crate::group::Groups;
-use crate::storage::{Snapshot, StagedSnapshot};
+use crate::storage::{Snapshot, StagedSnapshot, Storage};
 use crate::{Bytes, ErrorCode, Result, lock, pb};
 use outbound::Link;
 use tls::PeerTls;
@@ -27,7 +27,7 @@ pub enum PeerEvent {
         from: u64,
         message: Bytes,
     },
-    /// A snapshot has arrived. Pass it to [`Storage::install`](crate::storage::Storage::install), or drop it.
+    /// A snapshot has arrived. Pass it to [`Storage::install`], or drop it.
     Snapshot {
         from: u64,
         message: Bytes,
@@ -74,9 +74,27 @@ impl Peers {
     }
 }
 
+/// A delivery that waits for room in a group's queue.
+pub(crate) type Delivery = Pin<Box<dyn Future<Output = ()> + Send>>;
+
+/// The open groups, as the transport sees them.
+pub(crate) trait Recipients: Send + Sync {
+    fn ids(&self) -> Vec<u64>;
+
+    /// Returns the address that a group's membership has for a replica.
+    fn address_of(&self, peer: u64) -> Option<String>;
+
+    fn storage(&self, group_id: u64) -> Result<Storage>;
+
+    /// Queues an event, or drops it if the group is not open. If the queue is full, the caller must await the result.
+    /// Only that case allocates a future.
+    #[must_use]
+    fn deliver(&self, group_id: u64, event: PeerEvent) -> Option<Delivery>;
+}
+
 pub(crate) struct Transport {
     identity: Hello,
-    groups: Arc<Groups>,
+    groups: Arc<dyn Recipients>,
     tls: Mutex<Option<Arc<PeerTls>>>,
     /// The addresses that peers announced in their greetings.
     announced: Mutex<BTreeMap<u64, String>>,
@@ -85,7 +103,7 @@ pub(crate) struct Transport {
 
 impl Transport {
     /// Listens on `endpoint`, if it has an address.
-    pub fn start(mut identity: Hello, endpoint: pb::PeerEndpoint, groups: Arc<Groups>) -> Result<Arc<Self>> {
+    pub fn start(mut identity: Hello, endpoint: pb::PeerEndpoint, groups: Arc<dyn Recipients>) -> Result<Arc<Self>> {
         let tls = Mutex::new(endpoint.tls.as_ref().map(PeerTls::new).transpose()?.map(Arc::new));
         let address = &endpoint.listen_address;
         let failed = |error| ErrorCode::Unavailable.because(format!("listen for peers on {address}: {error}"));
@@ -131,7 +149,7 @@ impl Transport {
 
     /// Returns the addresses to try. The announced address helps a replica whose membership is out of date.
     fn addresses_of(&self, peer: u64) -> Vec<String> {
-        let configured = self.groups.all().iter().find_map(|group| Some(group.view().member(peer)?.address.clone()));
+        let configured = self.groups.address_of(peer);
         let mut addresses: Vec<_> = configured.into_iter().chain(lock(&self.announced).get(&peer).cloned()).collect();
         addresses.dedup();
         addresses
@@ -139,8 +157,8 @@ impl Transport {
 
     /// Passes an event to a group, or drops it if the group is not open.
     async fn deliver(&self, group_id: u64, event: PeerEvent) {
-        if let Ok(group) = self.groups.get(group_id) {
-            group.receive(event).await;
+        if let Some(delivery) = self.groups.deliver(group_id, event) {
+            delivery.await;
         }
     }
 }

@@ -59,8 +59,8 @@ async fn run(transport: Arc<Transport>, to: u64, mut frames: mpsc::Receiver<Queu
             log::warn!(peer = to, error:%; "peer is unreachable");
         }
         while frames.try_recv().is_ok() {} // the algorithm resends any that still matter
-        for group in transport.groups.all() {
-            group.receive(PeerEvent::Unreachable { to }).await;
+        for group_id in transport.groups.ids() {
+            transport.deliver(group_id, PeerEvent::Unreachable { to }).await;
         }
         sleep(REDIAL_DELAY).await;
     }
