@@ -2,5 +2,6 @@
 // in dependency order and stops them in reverse.
 //
 // It reaches consensus only through consensus.Client, so a test can run a whole broker
-// without a plugin process.
+// without a plugin process; those tests are in test/broker. The components are in the folders
+// below, whose order docs/architecture.md explains.
 package core

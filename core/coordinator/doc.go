@@ -12,4 +12,6 @@
 //
 // Shards holds all shards of one topic. Its methods are safe for concurrent use. Events run on
 // the shard's goroutine and must not block.
+//
+// State that clients share belongs in this folder: consumer groups (group), transactions (txn) and share groups (share).
 package coordinator
