@@ -48,9 +48,6 @@ func Check(tree Tree) []string {
 
 // whyForbidden returns the reason against an import, or "".
 func whyForbidden(i Import) string {
-	if i.From == "core" && i.To == "core/node/identity" || i.From == "core/cluster/controller" && i.To == "core/replication/loglet" {
-		return "" // these two have yet to be cut
-	}
 	for _, r := range rules {
 		if (r.tests || !i.Test) && r.from.has(i.From) && r.to.has(i.To) {
 			return r.because
