@@ -207,3 +207,10 @@ func TestSwitchFromFixedMembersKeepsAMajority(t *testing.T) {
 	}
 	s.waits(t, "", 2, 3)
 }
+
+func TestOnlyAFailureCausesAPause(t *testing.T) {
+	s := wishing(t)
+	next, _ := s.decide()
+	s.img = apply(t, s.img, metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Wishes: next.Wishes}})
+	s.step(t, StepPrepare)
+}
