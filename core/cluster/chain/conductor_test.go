@@ -2,6 +2,7 @@ package chain
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -117,5 +118,18 @@ func TestOrdinaryRecordWakesNoHeartbeat(t *testing.T) {
 		_, changed := c.node(1).Report()
 		c.wantSettled(0)
 		equal(c, "woken", closed(changed), false)
+	})
+}
+
+func TestWishThatChangesWithAnImageIsReportedAtOnce(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		n := c.node(2)
+		for _, backend := range slices.Repeat([]string{"new", "old"}, 20) {
+			_, changed := n.Report()
+			n.Log.image.Wake()
+			n.wished.Set(backend)
+			synctest.Wait()
+			equal(c, "the heartbeat was woken", closed(changed), true)
+		}
 	})
 }

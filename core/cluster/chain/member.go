@@ -101,16 +101,17 @@ func (m *member) run(ctx context.Context) error {
 		m.other.Load().stop()
 		m.current.stop()
 	}()
+	_, wished := m.l.cfg.Node.Wish() // kept until it fires, so that no other event hides a change
 	m.resume(backends)
 	for ctx.Err() == nil {
 		img, newer := m.l.image.Get()
-		_, wished := m.l.cfg.Node.Wish()
 		if err := m.follow(backends, img.Switch); err != nil && ctx.Err() == nil {
 			return err
 		}
 		select {
 		case <-newer:
 		case <-wished:
+			_, wished = m.l.cfg.Node.Wish()
 			m.l.reported.Wake()
 		case <-m.trial.Load().ended():
 		case j := <-m.joins:
