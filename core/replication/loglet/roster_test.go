@@ -139,3 +139,28 @@ func TestWhyEnd(t *testing.T) {
 	r.round(10, 0, 10)
 	want(0, 0, "broker 2 has been silent")
 }
+
+func TestLagOfAMember(t *testing.T) {
+	r := newLed(1, 2, 3)
+	after := func(rounds int, third uint64, want Lag) {
+		t.Helper()
+		for range rounds {
+			r.round(100, 100, third)
+		}
+		want.Broker = 3
+		equal(t, "lag", r.outlook(r.now).Members[2], want)
+	}
+	after(20, 1, Lag{InSync: true, Bytes: 99, Time: 20 * interval})
+	after(1, 40, Lag{Bytes: 60, Time: 21 * interval})
+	after(1, 100, Lag{InSync: true})
+	after(4, 0, Lag{InSync: true, Silent: 4 * interval})
+	after(1, 0, Lag{Time: 5 * interval, Silent: 5 * interval})
+}
+
+func TestMemberIsInSyncOnceItReachesARecentIndex(t *testing.T) {
+	for late, want := range map[time.Duration]bool{0: true, 1: false} {
+		r := newLed()
+		r.now = r.now.Add(3*interval + late)
+		equal(t, "in sync", slices.Contains(r.round(100, 100, 1), 3), want)
+	}
+}

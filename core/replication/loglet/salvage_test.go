@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -65,4 +66,35 @@ func TestLabelsFormat(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestSalvageStopsAtDamage(t *testing.T) {
+	for want, e := range map[string]consensus.Entry{
+		"entry 2 follows entry 0":         noop(2, 1),
+		"entry 1: operation 9 is unknown": entry(1, 1, 1, op{kind: 9}),
+		"entry 1: broken by the test":     entry(1, 1, 1, appendOf(1, "a")),
+	} {
+		equal(t, "error", Salvage(leftovers{entries: []consensus.Entry{e}}, func(uint32, []byte) error { return errBroken }), want)
+	}
+}
+
+func TestDrainReadsUpToTheNewLeadersTerm(t *testing.T) {
+	onBroker(t, func(b *broker) {
+		backend, err := b.Launch(b.Context(), "raft")
+		is(b, err, nil)
+		drain := func() error {
+			return Drain(b.Context(), backend, theLoglet, time.Now().Add(time.Minute), func(slot uint32, batches []byte) error {
+				return b.partitions[slot].Salvage(batches)
+			})
+		}
+		contains(b, drain(), "no leader")
+		b.elect(2)
+		b.commit(appendOf(1, "a"))
+		b.cluster.Depose()
+		time.AfterFunc(time.Second, func() { b.cluster.Elect(3, 20) })
+		is(b, drain(), nil)
+		b.want("slot 1", "salvage a")
+		b.fail("salvage 1", errBroken)
+		is(b, drain(), errBroken)
+	})
 }

@@ -1,0 +1,134 @@
+package loglet
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// orphan ends the leadership. The operations, if any, are in the backend's log and not applied.
+func (b *broker) orphan(unapplied ...op) {
+	if len(unapplied) > 0 {
+		b.replica().SetPaused(true)
+		b.commit(unapplied...)
+	}
+	b.cluster.Depose()
+	b.change(func(l *metadata.Loglet) { l.Leader = metadata.NoLeader })
+}
+
+func TestOrphanReportsItsCopies(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.commit(appendOf(1, "ab"))
+		b.orphan()
+		b.pass(interval)
+		equal(b, "during an ordinary election", b.standing(), logletstate.Standing{})
+		b.pass(interval)
+		equal(b, "unread at first", b.standing().Unread, true)
+		b.pass(b.cfg.MaxLagTime - 2*interval)
+		equal(b, "standing", b.standing(), logletstate.Standing{
+			Loglet: theLoglet, Terms: 1, Records: 2, Copies: []logletstate.SlotCopy{{Slot: 1, Copy: election.Copy{End: 2, HighWatermark: 2}}, {Slot: 2}},
+		})
+		b.pass(interval)
+		equal(b, "abandoned", b.standing().Abandoned, true)
+		b.want("process") // there was nothing to read
+
+		b.elect(3)
+		b.pass(4 * interval)
+		equal(b, "with a leader", b.standing(), logletstate.Standing{})
+	})
+}
+
+func TestOrphanAppendsWhatItHasNotApplied(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.fence(2, 3)
+		b.orphan(appendOf(1, "abc"), appendOf(7, "unknown"))
+		b.pass(4 * interval)
+		b.want("process", "stop", "read", "launch")
+		b.want("slot 1", "salvage abc", "sync 3")
+		b.wantLogged("unclean election", 0)
+		s := b.standing()
+		equal(b, "unread", s.Unread, false)
+		equal(b, "copy", s.Copies[0].Copy, election.Copy{End: 3})
+	})
+}
+
+func TestOrphanStopsItsBackendOnlyIfAnUncleanElectionIsLikely(t *testing.T) {
+	for name, obstacle := range map[string]func(*broker){
+		"no controller":         func(b *broker) { b.fail("report", errBroken) },
+		"a leader in the image": func(b *broker) { b.change(func(l *metadata.Loglet) { l.Leader = 2 }) },
+	} {
+		ledBy(t, 2, func(b *broker) {
+			b.orphan(appendOf(1, "a"))
+			obstacle(b)
+			b.pass(b.cfg.MaxLagTime)
+			equal(b, name, b.took("process"), "[]")
+		})
+	}
+	ledBy(t, 2, func(b *broker) {
+		b.fence(2) // a majority is left
+		b.orphan(appendOf(1, "a"))
+		b.pass(10 * interval)
+		b.want("process")
+		b.pass(interval)
+		b.want("process", "stop", "read")
+	})
+}
+
+// Invariant 6.
+func TestUncleanElectionKeepsALogWithRecordsOfItsOwn(t *testing.T) {
+	for name, tt := range map[string]struct {
+		operation string
+		err       error
+		copied    int64 // to slot 2
+		want      string
+	}{
+		"all records copied":       {"", nil, 1, "discard"},
+		"a backend without reader": {"read", consensus.ErrUnsupported, 0, "set aside"},
+		"an unreadable log":        {"read", errBroken, 0, "set aside"},
+		"records that do not fit":  {"salvage 1", errBroken, 1, "set aside"},
+		"a failed sync":            {"sync 1", errBroken, 1, "set aside"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ledBy(t, 2, func(b *broker) {
+				b.fail(tt.operation, tt.err)
+				b.orphan(appendOf(1, "a"), appendOf(2, "b"))
+				b.pass(12 * interval)
+				s := b.standing()
+				equal(b, "unread", s.Unread, false)
+				equal(b, "copied", s.Copies[1].End, tt.copied)
+				b.dissolve(true)
+				b.want("disk", tt.want)
+			})
+		})
+	}
+}
+
+func TestLeaderThatLacksAPartitionReportsItsCopies(t *testing.T) {
+	ledBy(t, 1, func(b *broker) {
+		b.fence(2, 3)
+		failCommit(b, ErrIncomplete)
+		b.change(func(l *metadata.Loglet) { l.Leader = metadata.NoLeader })
+		b.pass(2 * interval)
+		if s := b.standing(); !s.Leads || s.Unread || len(s.Copies) != 2 || s.Ending == "" {
+			b.Errorf("got %+v, want a leader with two copies that ends the loglet", s)
+		}
+	})
+}
+
+func TestFormerMemberOnlyReportsItsCopies(t *testing.T) {
+	onBroker(t, func(b *broker) {
+		b.cfg.ReplicaID, b.partitions[2].log.End = 9, 5
+		b.startUnder(2)
+		b.release(1, false)
+		b.pass(interval)
+		equal(b, "with a leader", b.standing(), logletstate.Standing{})
+		b.orphan()
+		b.pass(interval)
+		equal(b, "standing", b.standing(), logletstate.Standing{Loglet: theLoglet, Copies: []logletstate.SlotCopy{{Slot: 2, Copy: election.Copy{End: 5}}}})
+		equal(b, "backends", len(b.set.Backends()), 0)
+		equal(b, "status", b.set.Status(), "[]")
+	})
+}
