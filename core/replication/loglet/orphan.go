@@ -21,7 +21,7 @@ type spell struct {
 	began    time.Time
 	heard    atomic.Bool // by a controller; without one there can be no election
 	searched atomic.Bool // the backend's log has been read, as far as that is possible
-	complete atomic.Bool // and the partitions have all of its records
+	complete atomic.Bool // and the partitions have all of its records durably
 }
 
 // reviewSpell begins or ends a spell. It returns the spell once that is longer than an ordinary election. A leader that
@@ -75,7 +75,7 @@ func (m *member) rescue(now time.Time) {
 			case spell.searched.Load():
 				return
 			case len(slots) == 0 || m.endsAt(ctx, backend, applied):
-				spell.complete.Store(true)
+				spell.complete.Store(syncAll(ctx, slots) == nil) // a partition reports its own failure
 			case !mayStop || !m.search(ctx, spell, slots):
 				return
 			}
@@ -106,13 +106,19 @@ func (m *member) search(ctx context.Context, spell *spell, slots []Change) bool 
 	if !m.feed.process.whileStopped(ctx, func() { err = salvageInto(slots, open, m.id) }) {
 		return false
 	}
-	for _, s := range slots {
-		err = errors.Join(err, s.Partition.Sync(ctx, s.Partition.Copy().End))
-	}
+	err = errors.Join(err, syncAll(ctx, slots))
 	if spell.complete.Store(err == nil); err != nil && ctx.Err() == nil {
 		m.log.Warn("cannot read the log of a loglet without a leader; an unclean election would set it aside, and lose the records that only it has", "error", err)
 	}
 	return true
+}
+
+// syncAll makes the partitions durable, so that the backend's log may be destroyed.
+func syncAll(ctx context.Context, slots []Change) (err error) {
+	for _, s := range slots {
+		err = errors.Join(err, s.Partition.Sync(ctx, s.Partition.Copy().End))
+	}
+	return err
 }
 
 func salvageInto(slots []Change, open Salvager, g consensus.GroupID) error {

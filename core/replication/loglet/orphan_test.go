@@ -132,3 +132,18 @@ func TestFormerMemberOnlyReportsItsCopies(t *testing.T) {
 		equal(b, "status", b.set.Status(), "[]")
 	})
 }
+
+// Invariant 6: applying syncs nothing.
+func TestOrphanSyncsWhatItHasAppliedBeforeItsLogIsDestroyed(t *testing.T) {
+	for want, err := range map[string]error{"discard": nil, "set aside": errBroken} {
+		ledBy(t, 2, func(b *broker) {
+			b.fail("sync 1", err)
+			b.commit(appendOf(1, "ab"))
+			b.orphan()
+			b.pass(3 * interval)
+			b.want("slot 1", "commit ab", "sync 2")
+			b.dissolve(true)
+			b.want("disk", want)
+		})
+	}
+}
