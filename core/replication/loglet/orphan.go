@@ -66,6 +66,8 @@ func (m *member) rescue(now time.Time) {
 		spell.complete.Store(false)
 	case !spell.searched.Load():
 		mayStop := spell.heard.Load() && (hopeless || now.Sub(spell.began) > m.cfg.behindAfter()/2)
+		// A broken member may have stopped within its last entry, and one that lacks a partition has skipped records.
+		broken, lacking := m.broken != nil, m.machine.lack != nil
 		var slots []Change
 		for _, s := range byNumber(m.machine.slots) {
 			slots = append(slots, s.Change)
@@ -74,8 +76,8 @@ func (m *member) rescue(now time.Time) {
 			switch {
 			case spell.searched.Load():
 				return
-			case len(slots) == 0 || m.endsAt(ctx, backend, applied):
-				spell.complete.Store(syncAll(ctx, slots) == nil) // a partition reports its own failure
+			case len(slots) == 0 || !broken && m.endsAt(ctx, backend, applied):
+				spell.complete.Store(syncAll(ctx, slots) == nil && !broken && !lacking) // a partition reports its own failure
 			case !mayStop || !m.search(ctx, spell, slots):
 				return
 			}

@@ -147,3 +147,21 @@ func TestOrphanSyncsWhatItHasAppliedBeforeItsLogIsDestroyed(t *testing.T) {
 		})
 	}
 }
+
+// Invariant 6: the member has reached the end of the log, but its partitions have not.
+func TestOrphanKeepsALogWithRecordsThatItCouldNotApply(t *testing.T) {
+	for _, err := range []error{ErrIncomplete, errBroken} {
+		t.Run(err.Error(), func(t *testing.T) {
+			ledBy(t, 2, func(b *broker) {
+				b.fail("commit 1", err)
+				b.fail("salvage 1", err)
+				b.commit(appendOf(1, "a"), appendOf(2, "b"))
+				b.orphan()
+				b.pass(12 * interval)
+				equal(b, "the end of the other partition", b.standing().Copies[1].End, 1)
+				b.dissolve(true)
+				b.want("disk", "set aside")
+			})
+		})
+	}
+}
