@@ -21,8 +21,6 @@ const (
 	// maxHeadroom caps the space that a copy must leave free, which is otherwise as much as it takes. A full disk would
 	// stop the node.
 	maxHeadroom = 1 << 30
-	// sector is the unit in which a disk fails to read.
-	sector = 4 << 10
 )
 
 // Log is an open partition log. *log.Log implements it.
@@ -145,28 +143,9 @@ func (s *Store) copyFile(w io.Writer, path string) error {
 	}
 	size, err := f.Size()
 	if err == nil {
-		_, err = io.CopyBuffer(w, io.NewSectionReader(forgiving{f}, 0, size), make([]byte, chunk))
+		_, err = io.CopyBuffer(w, io.NewSectionReader(disk.Forgiving(f), 0, size), make([]byte, chunk))
 	}
 	return errors.Join(err, f.Close())
-}
-
-// forgiving reads bad sectors as zeros.
-type forgiving struct{ io.ReaderAt }
-
-func (f forgiving) ReadAt(p []byte, off int64) (int, error) {
-	if n, err := f.ReaderAt.ReadAt(p, off); !disk.IsUnreadable(err) {
-		return n, err
-	}
-	for at := 0; at < len(p); {
-		part := p[at:min(len(p), at+sector-int((off+int64(at))%sector))]
-		if n, err := f.ReaderAt.ReadAt(part, off+int64(at)); disk.IsUnreadable(err) {
-			clear(part)
-		} else if err != nil {
-			return at + n, err
-		}
-		at += len(part)
-	}
-	return len(p), nil
 }
 
 func (s *Store) checkRoom(size int64) error {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol/record"
@@ -55,7 +56,7 @@ func (s *Store) readSegment(page *storage.Page, path string, from int64) (next i
 	if err != nil {
 		return 0, false, err
 	}
-	sc := &logfile.Scanner{File: forgiving{f}, Pos: from, Limit: size, MaxBatch: logfile.DefaultMaxBatch, Verify: true}
+	sc := &logfile.Scanner{File: disk.Forgiving(f), Pos: from, Limit: size, MaxBatch: logfile.DefaultMaxBatch, Verify: true}
 	for sc.Pos < size && sc.Pos-from < chunk {
 		b, err := intactBatch(sc)
 		if err != nil {

@@ -117,6 +117,7 @@ func (p *pruner) install(c *cleaning, r *replacement) error {
 	if err != nil {
 		return p.health.fail("replace compacted segments", err)
 	}
+	p.generation++
 	p.writer.replaceSegments(r.old, s)
 	return closeAll(r.old)
 }

@@ -15,6 +15,20 @@ type Piece struct {
 	Next    int64
 	Epoch   int32 // the leader epoch of the offset before Next
 	Missing bool  // the copy cannot tell what belongs there
+
+	Clean      int64 // the copy is compacted up to this offset
+	Generation int64 // changes whenever the copy removes or replaces records other than its first ones
+}
+
+// edition is the state of a log that a Piece reports.
+type edition struct{ clean, generation int64 }
+
+func (l *Log) edition() (e edition, err error) {
+	err = l.maintain(func(m maintainer) error {
+		e = edition{m.syncer.checkpoint.Clean, m.pruner.generation}
+		return nil
+	})
+	return e, err
 }
 
 // pieceBytes is the size at which a Piece ends.
@@ -23,7 +37,11 @@ const pieceBytes = 1 << 20
 // Piece returns the first piece of the offsets [from, to), for another replica's Repair.
 func (l *Log) Piece(from, to int64) (p Piece, err error) {
 	err = l.reader.stable(func(v *view) error {
-		p = Piece{Next: to, Missing: true}
+		e, err := l.edition() // of v, because stable repeats the call if the view changes
+		if err != nil {
+			return err
+		}
+		p = Piece{Next: to, Missing: true, Clean: e.clean, Generation: e.generation}
 		if from < l.Start() {
 			p.Next = min(to, l.Start())
 			return nil

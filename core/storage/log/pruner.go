@@ -19,6 +19,7 @@ type pruner struct {
 	syncer  *syncer
 
 	truncations int                 // lets a compaction detect that its input is stale
+	generation  int64               // see Piece.Generation; it starts at the time of Open, so that none repeats
 	markers     *compaction.Markers // left by the last compaction; nil if there was none since Open
 }
 
@@ -50,6 +51,7 @@ func (p *pruner) beginShrink(c logfile.Checkpoint) error {
 // view notice and retry.
 func (p *pruner) publishShrunk(v *view, end int64) {
 	p.truncations++
+	p.generation++
 	p.pub.end.Store(end) // first: with the old end, the new view would seem to have lost records
 	p.pub.view.Store(v)
 	p.pub.durable.Store(min(p.pub.durable.Load(), end))

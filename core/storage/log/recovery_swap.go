@@ -15,7 +15,7 @@ import (
 // that starts within its offsets, because compaction keeps the last batch of a group. It returns the
 // names in the directory afterwards.
 func (r *recovery) recoverSwaps() ([]string, error) {
-	names, err := r.dir.fsys.ReadDir(r.dir.path)
+	names, err := r.dir.recoverRecopy()
 	if err != nil {
 		return nil, err
 	}

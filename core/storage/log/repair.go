@@ -26,16 +26,35 @@ func (s Source) or(fallback Source) Source {
 	}
 }
 
+// firstOf returns a source that asks each of sources in turn.
+func firstOf(sources []Source) Source {
+	return func(ctx context.Context, from, to int64) (Piece, error) {
+		for _, s := range sources {
+			p, err := s(ctx, from, to)
+			if err != nil || !p.Missing {
+				return p, err
+			}
+			to = min(to, p.Next) // from there on, it may have the records
+		}
+		return Piece{Next: to, Missing: true}, nil
+	}
+}
+
 // RepairPolicy says how Repair replaces damage.
 type RepairPolicy struct {
-	// Others reads the other replicas.
-	Others Source
+	// Others has a source for each other replica, the best first.
+	Others []Source
 	// Compacted says that the replicas compact their logs.
 	Compacted bool
-	// Skip is nil unless an operator has decided to lose records. It is called for offsets that no replica has. If it
-	// returns true, an empty batch takes their place, and the damaged bytes are dropped.
-	Skip func(d Damage) (bool, error)
+	// Skip is nil unless an operator has decided to lose records. It reports whether that covers the offsets [from, to),
+	// which no replica can replace safely. An empty batch then takes their place, or else what a replica has that is
+	// compacted differently.
+	Skip func(from, to int64) bool
+	// BeforeSkip, if set, is called when a segment's replacement is ready and lacks damaged bytes. Its error keeps the segment.
+	BeforeSkip func(skipped []Damage) error
 }
+
+func (p RepairPolicy) skips(from, to int64) bool { return p.Skip != nil && p.Skip(from, to) }
 
 // Repair rewrites the damaged segments with what other replicas have, and rebuilds damaged indexes. Damage that no
 // replica can replace stays as it is, and is no error. Reads and appends continue. Each segment is replaced atomically
@@ -43,7 +62,10 @@ type RepairPolicy struct {
 func (l *Log) Repair(ctx context.Context, policy RepairPolicy) error {
 	ctx, leave := l.compaction.enter(ctx)
 	defer leave()
-	r := repair{log: l, policy: policy}
+	r := repair{log: l, policy: policy, others: firstOf(policy.Others), mixer: mixer{log: l, policy: policy, plain: none}}
+	if policy.Compacted {
+		r.others = r.mixer.piece
+	}
 	errs := []error{l.RemoveBelowStart(ctx)}
 	for from := int64(0); ctx.Err() == nil && l.Err() == nil; {
 		segments := l.pub.view.Load().segments
@@ -52,10 +74,12 @@ func (l *Log) Repair(ctx context.Context, policy RepairPolicy) error {
 			break
 		}
 		from = segments[i].base + 1
-		if err := r.segment(ctx, segments[i]); !errors.Is(err, errAbandoned) && !isClosed(err) {
-			errs = append(errs, err)
-		}
+		errs = append(errs, r.segment(ctx, segments[i]))
 	}
+	if left := l.Damage(); len(left) > 0 && left[0].From < r.mixer.refused {
+		errs = append(errs, r.recopy(ctx, max(r.mixer.refused, r.mixer.compacted)))
+	}
+	errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, errAbandoned) || isClosed(err) })
 	if l.pub.replay.Load() != nil && (r.changed || len(l.Damage()) == 0) {
 		errs = append(errs, r.change("replay producers", func(m maintainer) error {
 			if err := m.syncer.sync(); err != nil {
@@ -71,7 +95,9 @@ func (l *Log) Repair(ctx context.Context, policy RepairPolicy) error {
 type repair struct {
 	log     *Log
 	policy  RepairPolicy
-	changed bool // a segment has been replaced
+	others  Source
+	mixer   mixer // used only if the log is compacted
+	changed bool  // a segment has been replaced
 }
 
 // change runs f while appends wait. Its error fails the log.
@@ -92,22 +118,27 @@ func (r *repair) segment(ctx context.Context, s *segment) error {
 	if ok, err := r.worthwhile(ctx, s); err != nil || !ok {
 		return err
 	}
-	m, err := r.rewrite(ctx, s, false)
+	m, err := r.rewrite(ctx, s, r.policy, false, func(own Source) Source { return own.or(r.others) })
 	if err != nil {
 		return err
 	}
-	if r.policy.Compacted && r.policy.Skip == nil && (m.sparse || r.log.Gaps()) && m.cleaned.size.Load() != s.size.Load() {
-		if err := m.discard(); err != nil {
-			return err
-		}
-		return r.recopy(ctx, s)
+	if len(m.skipped) > 0 && r.policy.BeforeSkip != nil {
+		err = r.policy.BeforeSkip(m.skipped)
+	}
+	if err == nil && r.mixer.forced {
+		err = r.change("prepare to mix compacted logs", func(mt maintainer) error {
+			return errors.Join(mt.pruner.forgetCleaning(), r.log.writer.requireReplay(s.base, s.base))
+		})
+	}
+	if err != nil {
+		return errors.Join(err, m.discard())
 	}
 	return r.install(m)
 }
 
 // worthwhile reports whether rewriting s would improve it.
 func (r *repair) worthwhile(ctx context.Context, s *segment) (bool, error) {
-	if s.indexDamaged.Load() || r.policy.Skip != nil {
+	if s.indexDamaged.Load() {
 		return true, nil
 	}
 	end := r.log.End()
@@ -131,10 +162,10 @@ func (r *repair) obtainable(ctx context.Context, s *segment, d Damage, bound int
 	if err := own.seek(d.From); err != nil {
 		return false, err
 	}
-	source, start := r.policy.Others.or(own.piece), r.log.Start()
+	source, start := r.others.or(own.piece), r.log.Start()
 	for from := max(d.From, start); from < min(d.To, bound); {
 		p, err := source(ctx, from, d.To)
-		if err != nil || !p.Missing {
+		if err != nil || !p.Missing || r.policy.skips(from, p.Next) {
 			return err == nil, err
 		}
 		from = p.Next
@@ -142,60 +173,32 @@ func (r *repair) obtainable(ctx context.Context, s *segment, d Damage, bound int
 	return d.To <= start, nil
 }
 
-// recopy takes the whole log from the other replicas, because they have compacted the damaged part differently.
-// Mixing the two could pair one's old value with the other's lack of its tombstone, or aborted records with the lack
-// of their marker. The damaged segment comes last, so that an interrupted copy is repeated.
-func (r *repair) recopy(ctx context.Context, damaged *segment) error {
-	segments := r.log.pub.view.Load().segments
-	i := slices.Index(segments, damaged)
-	if i < 0 {
-		return errAbandoned
+// rewrite seals s and writes its replacement under temporary names. source combines the segment with other replicas.
+func (r *repair) rewrite(ctx context.Context, s *segment, policy RepairPolicy, recopy bool, source func(own Source) Source) (*mended, error) {
+	if err := s.checkRoom(2 * s.size.Load()); err != nil {
+		return nil, err
 	}
-	var later []*segment
-	if r.log.Gaps() { // otherwise they still have every tombstone and marker
-		later = slices.Clone(segments[i+1:])
-		slices.Reverse(later)
-	}
-	err := r.change("begin to copy the log", func(m maintainer) error {
-		c := m.syncer.checkpoint
-		c.Clean, m.pruner.markers, r.changed = 0, nil, true
-		return errors.Join(m.syncer.saveCheckpoint(c), r.log.writer.requireReplay(segments[0].base, segments[0].base))
-	})
-	for _, s := range slices.Concat(later, segments[:i+1]) {
-		if err != nil || s.size.Load() == 0 && !s.needsRepair() {
-			continue
-		}
-		var m *mended
-		if m, err = r.rewrite(ctx, s, true); err == nil {
-			err = r.install(m)
-		}
-	}
-	return err
-}
-
-// rewrite seals s and writes its replacement under temporary names.
-func (r *repair) rewrite(ctx context.Context, s *segment, preferOthers bool) (*mended, error) {
-	// A full disk would fail the next append, and with it the node.
-	if free, err := s.dir.fsys.Free(s.dir.path); err == nil && free < 2*s.size.Load() {
-		return nil, fmt.Errorf("rewriting %s needs %d bytes of free space, and the disk has %d", s.name(), 2*s.size.Load(), free)
-	}
-	m := &mended{policy: r.policy, pub: r.log.pub, offset: s.base}
+	m := &mended{policy: policy, pub: r.log.pub, offset: s.base}
 	if err := r.log.maintain(func(mt maintainer) error { return mt.pruner.beginRepair(s, m) }); err != nil {
 		return nil, err
 	}
-	if err := m.chooseStart(preferOthers); err != nil {
+	if err := m.chooseStart(recopy); err != nil {
 		return nil, err
 	}
 	m.own = r.log.pub.ownCopy(s, m.end)
 	defer m.own.release()
-	source := Source(m.own.piece).or(r.policy.Others)
-	if preferOthers {
-		source = r.policy.Others.or(m.own.piece)
-	}
-	if err := m.write(ctx, source); err != nil {
+	if err := m.write(ctx, source(m.own.piece)); err != nil {
 		return nil, errors.Join(err, m.discard())
 	}
 	return m, nil
+}
+
+// checkRoom keeps a rewrite from filling the disk, which would fail the next append, and with it the node.
+func (s *segment) checkRoom(need int64) error {
+	if free, err := s.dir.fsys.Free(s.dir.path); err == nil && free < need {
+		return fmt.Errorf("rewriting %s needs %d bytes of free space, and the disk has %d", s.name(), need, free)
+	}
+	return nil
 }
 
 func (r *repair) install(m *mended) error {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -26,6 +27,8 @@ type mended struct {
 	sparse bool    // some offsets have no record
 	full   bool    // the offsets from offset up to end need a segment of their own
 	kept   *Damage // the last damage whose bytes were carried over
+
+	skipped []Damage
 }
 
 func (m *mended) discard() error {
@@ -60,8 +63,12 @@ func (m *mended) write(ctx context.Context, source Source) error {
 		return err
 	}
 	m.out = bufio.NewWriterSize(io.NewOffsetWriter(s.file, 0), cleanChunk)
+	defer func() { m.out = nil }() // a recopy holds many segments
 	for from := max(s.base, m.freshStart); from < m.end && !m.full; {
 		p, err := source(ctx, from, m.end)
+		if size := s.size.Load(); err == nil && size > old.size.Load() { // the other replica may have far more
+			err = old.checkRoom(size)
+		}
 		switch {
 		case err != nil:
 		case !p.Missing:
@@ -143,16 +150,13 @@ func (m *mended) pad(from, to int64) error {
 }
 
 // lack handles offsets that no replica has. Unless they are skipped, their bytes move to the new file, where they are
-// as damaged as before: most of what they held can still be extracted by hand.
+// as damaged as before: most of what they held can still be extracted by hand. Unreadable sectors become zeros.
 func (m *mended) lack(from, to int64) error {
 	found := m.own.last.damage
 	d := *found
-	if d.From, d.To = from, to; m.policy.Skip != nil {
-		if skip, err := m.policy.Skip(d); err != nil {
-			return err
-		} else if skip {
-			return m.pad(from, to)
-		}
+	if d.From, d.To = from, to; m.policy.skips(from, to) {
+		m.skipped = append(m.skipped, d)
+		return m.pad(from, to)
 	}
 	// Without this, the damage would seem to include a gap before it. The log's start may be inside a batch, though.
 	if from != m.freshStart {
@@ -163,7 +167,7 @@ func (m *mended) lack(from, to int64) error {
 	var n int64
 	if m.kept != found {
 		var err error
-		if n, err = io.Copy(m.out, io.NewSectionReader(m.old[0].file, d.Position, d.Bytes)); err != nil && !isNotExist(err) {
+		if n, err = io.Copy(m.out, io.NewSectionReader(disk.Forgiving(m.old[0].file), d.Position, d.Bytes)); err != nil && !isNotExist(err) {
 			return fmt.Errorf("keep the damaged bytes of %s: %w", d.File, err)
 		}
 	}

@@ -43,32 +43,53 @@ func (w *writer) rollPast(s *segment) (Config, error) {
 
 // installRepair replaces a damaged segment, atomically and durably.
 func (p *pruner) installRepair(m *mended) error {
-	old := m.old[0]
-	if p.truncations != m.truncations || !slices.Contains(p.pub.view.Load().segments, old) {
-		return errors.Join(errAbandoned, m.discard())
-	}
-	if err := p.journal.floor(m.end); err != nil { // positions may differ in the new file
+	if err := p.prepareInstall(m); err != nil {
 		return err
 	}
-	if m.sparse {
-		if err := p.syncer.allowGaps(); err != nil {
+	return p.swapAll(m)
+}
+
+// prepareInstall checks that adjacent segments can still be replaced, and discards their replacements otherwise.
+func (p *pruner) prepareInstall(all ...*mended) (err error) {
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, discardAll(all))
+		}
+	}()
+	for _, m := range all {
+		if p.truncations != m.truncations || !slices.Contains(p.pub.view.Load().segments, m.old[0]) {
+			return errAbandoned
+		}
+		if m.sparse {
+			if err := p.syncer.allowGaps(); err != nil {
+				return err
+			}
+		}
+		if err := m.holdOld(); err != nil && !isNotExist(err) {
 			return err
 		}
 	}
-	if err := m.holdOld(); err != nil && !isNotExist(err) {
-		return err
-	}
-	next, err := p.swapRepaired(m)
-	if err != nil {
-		return p.health.fail("replace a damaged segment", err)
-	}
-	p.writer.replaceSegments(m.old, next...)
-	p.dir.log.Info("rewrote a segment to repair the log", "file", old.name(), "damaged_ranges_before", len(old.damaged()), "damaged_ranges", len(next[0].damaged()))
-	return old.close()
+	return p.journal.floor(all[len(all)-1].end) // positions may differ in the new files
 }
 
-// swapRepaired renames the files. Recovery rebuilds both indexes of a segment that lacks its time index, so that file
-// goes first and returns last. The transaction index holds no positions, and stays.
+// swapAll replaces the files of adjacent segments, and then shows them to readers all at once.
+func (p *pruner) swapAll(all ...*mended) error {
+	var old, next []*segment
+	for _, m := range all {
+		swapped, err := p.swapRepaired(m)
+		if err != nil {
+			return p.health.fail("replace a damaged segment", err)
+		}
+		s := m.old[0]
+		old, next = append(old, s), append(next, swapped...)
+		p.dir.log.Info("rewrote a segment to repair the log", "file", s.name(), "damaged_ranges_before", len(s.damaged()), "damaged_ranges", len(swapped[0].damaged()))
+	}
+	p.generation++
+	p.writer.replaceSegments(old, next...)
+	return closeAll(old)
+}
+
+// swapRepaired puts the files of m in place, and returns its segments under their final names.
 func (p *pruner) swapRepaired(m *mended) ([]*segment, error) {
 	old, s := m.old[0], p.dir.renamed(m.cleaned)
 	s.txns.adopt(old.txns)
@@ -89,13 +110,23 @@ func (p *pruner) swapRepaired(m *mended) ([]*segment, error) {
 		rest.addDamage(Damage{From: m.offset, To: m.end, File: rest.name(), Reason: "the file is missing"})
 		next = append(next, rest)
 	}
-	if err := errors.Join(m.cleaned.close(), disk.RemoveIfThere(p.dir.fsys, s.Path(logfile.TimeIndexSuffix))); err != nil {
+	if err := m.cleaned.close(); err != nil {
 		return nil, err
 	}
+	return next, p.dir.renameRepaired(s.base)
+}
+
+// renameRepaired durably gives a rewritten segment its names. Recovery rebuilds both indexes of a segment that lacks its
+// time index, so that file goes first and returns last. The transaction index holds no positions, and stays.
+func (d *directory) renameRepaired(base int64) error {
+	if err := disk.RemoveIfThere(d.fsys, d.offsetFile(base, logfile.TimeIndexSuffix)); err != nil {
+		return err
+	}
 	for _, suffix := range []string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix} {
-		if err := p.dir.fsys.Rename(m.cleaned.Path(suffix), s.Path(suffix)); err != nil {
-			return nil, err
+		name := d.offsetFile(base, suffix)
+		if err := d.fsys.Rename(name+logfile.CleanedSuffix, name); err != nil {
+			return err
 		}
 	}
-	return next, p.dir.sync()
+	return d.sync()
 }

@@ -74,13 +74,13 @@ func scrubbed(t *testing.T, l *Log) []Damage {
 }
 
 func copyingFrom(own, other *Log) RepairPolicy {
-	return RepairPolicy{Others: func(_ context.Context, from, to int64) (Piece, error) {
+	return RepairPolicy{Others: []Source{func(_ context.Context, from, to int64) (Piece, error) {
 		p, err := other.Piece(from, to)
 		if err == nil && !p.Missing {
 			err = own.CheckPiece(from, p)
 		}
 		return p, err
-	}}
+	}}}
 }
 
 // refused counts the batches that cannot be read. All others must be as they were written.
@@ -244,7 +244,7 @@ func TestDamageWithoutACopyStaysUntilItIsSkipped(t *testing.T) {
 	wantSame(t, "refused batches after the repair", r.refused(), 1)
 
 	policy = copyingFrom(r.own, r.other)
-	policy.Skip = func(d Damage) (bool, error) { return d.From == 2 && d.To == 4, nil }
+	policy.Skip = func(from, to int64) bool { return from == 2 && to == 4 }
 	must(t, r.own.Repair(t.Context(), policy))
 	r.reopen()
 	r.want[1] = record.NewPlaceholder(2, 1, 0)
@@ -366,4 +366,44 @@ func TestDamageBeforeAnExplicitSyncIsNoTornWrite(t *testing.T) {
 	flipByte(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix), 65)
 	l = open(t, "/t", cfg, WithFS(fsys), WithTolerance(Tolerance{}))
 	wantSame(t, "end and damaged ranges", fmt.Sprint(l.End(), len(l.Damage())), "3 1")
+}
+
+func TestAnUnreadableSectorWithoutACopyBlocksNoOtherRepair(t *testing.T) {
+	fsys, others, name := disktest.New(), disktest.New(), logfile.Name("/t", 0, logfile.LogSuffix)
+	own, other := open(t, "/t", DefaultConfig(), WithFS(&badSector{fsys, name})), open(t, "/t", DefaultConfig(), WithFS(others))
+	for range 4 {
+		mustAppend(t, own, 0, batchOf(1, strings.Repeat("r", 2*sectorBytes), 1))
+		mustAppend(t, other, 0, batchOf(1, strings.Repeat("r", 2*sectorBytes), 1))
+	}
+	others.Rot(name, 100, 1)
+	fsys.Rot(name, int(own.Size())-10, 1)
+	wantSame(t, "damaged ranges", len(scrubbed(t, own)), 2)
+	must(t, own.Repair(t.Context(), copyingFrom(own, other)))
+	if left := scrubbed(t, own); len(left) != 1 || left[0].To != 1 {
+		t.Errorf("damage %+v, want only offset 0", left)
+	}
+}
+
+func TestAFailedSkipSetsNothingAside(t *testing.T) {
+	r := newDamageRig(t)
+	r.open()
+	flipByte(t, r.fs, r.segments[0], 70)
+	flipByte(t, r.fs, r.segments[0], 2*int64(len(r.want[0]))+70)
+	wantSame(t, "refused batches", r.refused(), 2)
+	broken, saved := errors.New("interrupted"), 0
+	policy := RepairPolicy{
+		Others: []Source{func(_ context.Context, from, to int64) (Piece, error) {
+			if from > 0 && broken != nil {
+				return Piece{}, broken
+			}
+			return Piece{Next: to, Missing: true}, nil
+		}},
+		Skip:       func(_, _ int64) bool { return true },
+		BeforeSkip: func([]Damage) error { saved++; return nil },
+	}
+	err := r.own.Repair(t.Context(), policy)
+	wantSame(t, "error and copies", fmt.Sprint(err, saved), "interrupted 0")
+	broken = nil
+	must(t, r.own.Repair(t.Context(), policy))
+	wantSame(t, "copies", saved, 1)
 }

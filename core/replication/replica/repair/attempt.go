@@ -30,7 +30,6 @@ type attempt struct {
 
 	others  *others
 	logger  *slog.Logger
-	aside   string // the last file that was set aside
 	skipped []log.Damage
 }
 
@@ -52,13 +51,12 @@ func (a *attempt) run(ctx context.Context, id ID) outcome {
 	if own.Leads && len(damage) > 0 && time.Since(o.resigned) >= resignPause && a.resign(ctx, own, damage) {
 		o.resigned = time.Now()
 	}
-	policy := log.RepairPolicy{Others: a.others.piece, Compacted: own.Compacted}
-	if len(a.skips) > 0 {
-		policy.Skip = a.skip
-	}
-	err := own.Log.Repair(ctx, policy)
+	err := own.Log.Repair(ctx, log.RepairPolicy{Others: a.others.sources(), Compacted: own.Compacted, Skip: a.skip, BeforeSkip: a.beforeSkip})
 	if errors.Is(err, log.ErrFailed) {
 		own.Owner.Failed("repair", err)
+	}
+	if errors.Is(err, log.ErrNoWholeCopy) {
+		err = cmp.Or(a.others.doubt, err) // the replica that has not answered may have one
 	}
 	own.Owner.Rewritten()
 	o.whole = !own.Log.NeedsRepair()
@@ -67,7 +65,7 @@ func (a *attempt) run(ctx context.Context, id ID) outcome {
 		o.obstacle = obstacle.Error()
 	}
 	if ctx.Err() == nil {
-		a.announce(o, err)
+		a.announce(o)
 	}
 	return o
 }
@@ -88,28 +86,29 @@ func (a *attempt) resign(ctx context.Context, own Replica, damage []log.Damage) 
 	return true
 }
 
-// skip implements log.RepairPolicy.Skip. It agrees only if the operator has named all of d, and every replica has
-// said that it lacks it.
-func (a *attempt) skip(d log.Damage) (bool, error) {
-	named := slices.ContainsFunc(a.skips, func(r storage.PartitionRange) bool { return r.First <= d.From && d.To-1 <= r.Last })
-	if !named || a.others.doubt != nil {
-		return false, nil //nolint:nilerr // the doubt becomes the outcome's obstacle
-	}
-	if d.Bytes > 0 && a.aside != d.File {
-		err := a.others.own.Owner.SetAside(d.File, fmt.Sprintf("an operator skipped the damaged offsets %d to %d", d.From, d.To-1))
+// skip implements log.RepairPolicy.Skip. It agrees only if the operator has named all the offsets, and every replica has
+// answered.
+func (a *attempt) skip(from, to int64) bool {
+	return a.others.doubt == nil && slices.ContainsFunc(a.skips, func(r storage.PartitionRange) bool { return r.First <= from && to-1 <= r.Last })
+}
+
+// beforeSkip implements log.RepairPolicy.BeforeSkip.
+func (a *attempt) beforeSkip(skipped []log.Damage) error {
+	if slices.ContainsFunc(skipped, func(d log.Damage) bool { return d.Bytes > 0 }) {
+		first, last := skipped[0], skipped[len(skipped)-1]
+		err := a.others.own.Owner.SetAside(first.File, fmt.Sprintf("an operator skipped the damaged offsets %d to %d", first.From, last.To-1))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return false, err
+			return err
 		}
-		a.aside = d.File
 	}
-	a.skipped = append(a.skipped, d)
-	return true, nil
+	a.skipped = append(a.skipped, skipped...)
+	return nil
 }
 
 // announce logs what has changed since the previous attempt.
-func (a *attempt) announce(o outcome, err error) {
-	if err == nil {
-		for _, d := range a.skipped {
+func (a *attempt) announce(o outcome) {
+	for _, d := range a.skipped {
+		if !slices.ContainsFunc(o.left, func(left log.Damage) bool { return left.From < d.To && d.From < left.To }) {
 			a.metrics.skipped.Add(float64(d.To - d.From))
 			a.logger.Warn("skipped damaged records", "first_offset", d.From, "last_offset", d.To-1)
 		}

@@ -17,6 +17,8 @@ const (
 	lane = "repair"
 	// callTimeout bounds a call, so that a frozen replica does not hold up a repair from the others.
 	callTimeout = 10 * time.Second
+	// maxCompared is how many of its damaged ranges a leader asks a possible successor for.
+	maxCompared = 8
 )
 
 // PieceRequest asks a replica for the first piece of the offsets [From, To).
@@ -35,6 +37,8 @@ type PieceResponse struct {
 	Uncommitted bool  // it is missing only because neither replica knows it to be committed
 	Damaged     bool  // the replica knows of damage anywhere in its log
 	End         int64 // of its log
+	Clean       int64
+	Generation  int64
 }
 
 // Serve answers PieceCall, whatever this replica's role, and even if it is damaged elsewhere.
@@ -48,7 +52,10 @@ func (r *Repairer) Serve(_ context.Context, req PieceRequest) (PieceResponse, []
 		to = min(to, committed)
 	}
 	p, err := own.Log.Piece(req.From, to)
-	resp := PieceResponse{Next: p.Next, Epoch: p.Epoch, Missing: p.Missing, Damaged: len(own.Log.Damage()) > 0, End: own.Log.End()}
+	resp := PieceResponse{
+		Next: p.Next, Epoch: p.Epoch, Missing: p.Missing, Clean: p.Clean, Generation: p.Generation,
+		Damaged: len(own.Log.Damage()) > 0, End: own.Log.End(),
+	}
 	if req.From >= committed && !p.Missing {
 		resp.Missing, resp.Uncommitted, p.Batches = true, true, nil
 	}
@@ -76,10 +83,13 @@ func (s *shared) othersOf(own Replica) *others {
 
 // ask returns a broker's piece if it is missing or fits the own log.
 func (o *others) ask(ctx context.Context, broker int32, from, to int64) (p log.Piece, resp PieceResponse, ok bool) {
+	if !slices.Contains(o.brokers, broker) {
+		return p, resp, false
+	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	batches, err := o.broker.Call(ctx, broker, lane, PieceCall, PieceRequest{o.own.ID, from, to, o.own.Committed}, &resp)
-	p = log.Piece{Batches: batches, Next: resp.Next, Epoch: resp.Epoch, Missing: resp.Missing}
+	p = log.Piece{Batches: batches, Next: resp.Next, Epoch: resp.Epoch, Missing: resp.Missing, Clean: resp.Clean, Generation: resp.Generation}
 	if err == nil && (!p.Missing || p.Next <= from) {
 		err = o.own.Log.CheckPiece(from, p)
 	}
@@ -95,32 +105,40 @@ func (o *others) ask(ctx context.Context, broker int32, from, to int64) (p log.P
 	return p, resp, true
 }
 
-// piece is a log.Source.
-func (o *others) piece(ctx context.Context, from, to int64) (log.Piece, error) {
+// sources returns a log.Source for each replica. One that fails lacks everything.
+func (o *others) sources() (all []log.Source) {
 	for _, broker := range o.brokers {
-		p, _, ok := o.ask(ctx, broker, from, to)
-		if ok && !p.Missing {
-			return p, nil
-		}
-		if ok {
-			to = min(to, p.Next) // from there on, it may have the records
-		}
+		all = append(all, func(ctx context.Context, from, to int64) (log.Piece, error) {
+			p, _, ok := o.ask(ctx, broker, from, to)
+			if ok && !p.Missing {
+				return p, nil
+			}
+			if ok {
+				to = min(to, p.Next)
+			}
+			return log.Piece{Next: to, Missing: true}, context.Cause(ctx)
+		})
 	}
-	return log.Piece{Next: to, Missing: true}, context.Cause(ctx)
+	return all
 }
 
-// successor returns a replica in sync that would be a better leader. Asking makes it read the same records, so a
-// leadership never passes between replicas that are equally damaged.
-func (o *others) successor(ctx context.Context, damage []log.Damage) (broker int32, ok bool) {
-	last := damage[len(damage)-1]
+// successor returns a replica in sync that would be a better leader: one without damage, or else one that has records
+// which this one lacks. Asking makes it read them, so a leadership never passes between replicas with the same damage.
+func (o *others) successor(ctx context.Context, damage []log.Damage) (best int32, found bool) {
 	for _, broker := range o.brokers {
 		if !slices.Contains(o.own.InSync, broker) {
 			continue
 		}
-		// A follower that has not got past the damage never will, and nothing after it is committed.
-		if _, resp, ok := o.ask(ctx, broker, last.From, last.To); ok && (!resp.Damaged || resp.End <= last.From) {
-			return broker, true
+		for _, d := range slices.Backward(damage[max(0, len(damage)-maxCompared):]) {
+			switch _, resp, ok := o.ask(ctx, broker, d.From, d.To); {
+			case !ok:
+			// A follower that has not got past the damage never will, and nothing after it is committed.
+			case !resp.Damaged, resp.End <= d.From:
+				return broker, true
+			case !found && (!resp.Missing || resp.Uncommitted):
+				best, found = broker, true
+			}
 		}
 	}
-	return 0, false
+	return best, found
 }

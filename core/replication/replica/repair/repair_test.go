@@ -37,7 +37,7 @@ type node struct {
 	pace Pace
 	stop func()
 
-	down              atomic.Bool
+	down, compacted   atomic.Bool
 	committed         atomic.Int64
 	successor, asides atomic.Int32
 }
@@ -49,7 +49,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func newNodes(t *testing.T, pace Pace) []*node {
+func emptyNodes(t *testing.T, pace Pace) []*node {
 	all := make([]*node, 3)
 	for i := range all {
 		n := &node{t: t, id: int32(i), all: all, fs: disktest.New(), pace: pace}
@@ -57,6 +57,13 @@ func newNodes(t *testing.T, pace Pace) []*node {
 		n.committed.Store(batches)
 		n.start()
 		t.Cleanup(func() { n.stop() })
+	}
+	return all
+}
+
+func newNodes(t *testing.T, pace Pace) []*node {
+	all := emptyNodes(t, pace)
+	for _, n := range all {
 		for range batches {
 			b := record.NewBuilder()
 			b.Add(1, nil, make([]byte, valueBytes))
@@ -103,7 +110,7 @@ func (n *node) Resign(_ context.Context, _, successor int32) error {
 
 func (n *node) Replica(ID) (Replica, bool) {
 	ids := []int32{0, 1, 2}
-	return Replica{Topic: "t", Log: n.log, Owner: n, Committed: n.committed.Load(), Brokers: ids, InSync: ids, Leads: n.id == 0}, true
+	return Replica{Topic: "t", Log: n.log, Owner: n, Committed: n.committed.Load(), Brokers: ids, InSync: ids, Leads: n.id == 0, Compacted: n.compacted.Load()}, true
 }
 
 func (n *node) Call(ctx context.Context, broker int32, _, _ string, args, result any) (bulk []byte, err error) {
@@ -223,6 +230,24 @@ func TestUnattendedOrdersEnd(t *testing.T) {
 		time.Sleep(5 * orderLease)
 		if s, err := orders.Describe(orders.lastID); err != nil || !s.Done || s.Error != errUnattended.Error() {
 			t.Errorf("got %+v, %v", s, err)
+		}
+	})
+}
+
+func TestALeaderHandsOverDespiteUnrelatedDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newNodes(t, Pace{})
+		for _, n := range nodes {
+			n.rot(6)
+		}
+		nodes[0].stumble(6)
+		nodes[0].wantAfter(time.Minute, "6-6 no-copy")
+		nodes[0].rot(2)
+		nodes[1].rot(2)
+		nodes[0].stumble(2)
+		nodes[0].wantAfter(time.Minute, "6-6 no-copy")
+		if got := nodes[0].successor.Load(); got != 2 {
+			t.Errorf("resigned to %d, want 2, which has the records", got)
 		}
 	})
 }

@@ -26,7 +26,8 @@ const (
 	MetadataFile   = "partition.metadata"
 	CheckpointFile = "log-checkpoint"
 	CleanFile      = "clean-shutdown"
-	AsideFile      = "aside.json" // why the directory was set aside
+	AsideFile      = "aside.json"      // why the directory was set aside
+	RecopyFile     = "recopy-complete" // all .cleaned files are ready to replace their segments
 )
 
 // Name returns Kafka's path for a file named after an offset: 20 digits and the suffix.

@@ -1,0 +1,164 @@
+package repair
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// compactedNodes returns replicas with one segment for each key. "-k" is a tombstone.
+func compactedNodes(t *testing.T, keys string) []*node {
+	nodes := emptyNodes(t, Pace{})
+	for _, n := range nodes {
+		n.compacted.Store(true)
+		for _, key := range strings.Fields(keys) {
+			b := record.NewBuilder()
+			if deleted, ok := strings.CutPrefix(key, "-"); ok {
+				b.Add(1, []byte(deleted), nil)
+			} else {
+				b.Add(1, []byte(key), []byte("value of "+key))
+			}
+			cfg := log.DefaultConfig()
+			cfg.SegmentBytes = 100
+			must(t, n.log.Reconfigure(cfg))
+			_, err := n.log.AppendAsLeader(0, b.Bytes(), log.AppendOptions{})
+			must(t, err)
+		}
+		n.committed.Store(n.log.End())
+	}
+	return nodes
+}
+
+// compact also removes the tombstones before offset upTo-1.
+func (n *node) compact(upTo int64) {
+	for _, upTo := range []int64{upTo - 1, upTo} {
+		_, err := n.log.Clean(n.t.Context(), log.CleanPolicy{UpTo: upTo, MapBytes: 1 << 10})
+		must(n.t, err)
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// rotBatches damages the batches at some offsets, without the log noticing.
+func (n *node) rotBatches(offsets ...int64) {
+	for _, offset := range offsets {
+		b, err := n.log.Read(offset, offset+1, 1, true)
+		must(n.t, err)
+		for name, content := range n.fs.Files() {
+			if at := bytes.Index(content, b); at >= 0 {
+				n.fs.Rot(name, at+len(b)-1, 1)
+			}
+		}
+	}
+}
+
+func (n *node) scrub() {
+	must(n.t, n.log.Scrub(0, n.log.End(), func(log.Scrubbed) error { return nil }))
+}
+
+// wantKeys compares the keys that a consumer ends up with if it seeks past any damage.
+func (n *node) wantKeys(want string) {
+	n.t.Helper()
+	live := map[string]bool{}
+	for offset := range n.log.End() {
+		b, err := n.log.Read(offset, offset+1, 1, true)
+		if err != nil || len(b) == 0 {
+			continue
+		}
+		for r, err := range record.Batch(b).Records(record.DefaultDecompressLimits()) {
+			must(n.t, err)
+			if live[string(r.Key)] = true; r.Value == nil {
+				delete(live, string(r.Key))
+			}
+		}
+	}
+	if got := strings.Join(slices.Sorted(maps.Keys(live)), " "); got != want {
+		n.t.Errorf("node %d has the keys %q, want %q", n.id, got, want)
+	}
+}
+
+func TestAStaleReplicaBringsNoKeyBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := compactedNodes(t, "k a -k b c d")
+		nodes[0].compact(5)
+		nodes[2].compact(5)
+		must(t, nodes[1].log.Truncate(2))
+		nodes[2].down.Store(true)
+		nodes[0].rotBatches(0)
+		nodes[0].scrub()
+		nodes[0].wantAfter(time.Minute, "0-0 waiting")
+		nodes[2].down.Store(false)
+		nodes[0].wantAfter(time.Minute)
+		nodes[0].wantKeys("a b c d")
+	})
+}
+
+func TestReplicasThatAreCompactedAndDamagedDifferentlyHeal(t *testing.T) {
+	const offsets = 6
+	for i := range int64(offsets * offsets * offsets) {
+		places := []int64{i % offsets, i / offsets % offsets, i / offsets / offsets}
+		if len(slices.Compact(slices.Sorted(slices.Values(places)))) < len(places) {
+			continue
+		}
+		synctest.Test(t, func(t *testing.T) {
+			defer func() {
+				if t.Failed() {
+					t.Log("damaged offsets:", places)
+				}
+			}()
+			nodes := compactedNodes(t, "k j -k a -j b c")
+			nodes[0].compact(6)
+			nodes[2].compact(4)
+			for _, n := range nodes {
+				n.rotBatches(places[n.id])
+			}
+			for _, n := range nodes {
+				n.scrub()
+			}
+			for _, n := range nodes {
+				n.wantAfter(time.Minute)
+				n.wantKeys("a b c")
+			}
+		})
+	}
+}
+
+func TestSkippingMixesOnlyTheNamedOffsets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := compactedNodes(t, "k a -k b c d")
+		nodes[0].compact(5)
+		for _, n := range nodes {
+			n.rotBatches(3)
+		}
+		nodes[0].rotBatches(0)
+		nodes[0].scrub()
+		for _, n := range nodes {
+			n.Repairer.Skip(storage.PartitionRange{Topic: "t", First: 3, Last: 3})
+			time.Sleep(time.Minute)
+			nodes[0].wantKeys("a c d")
+		}
+		nodes[0].wantAfter(time.Minute)
+	})
+}
+
+func TestAnOperatorMayAcceptAMix(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := compactedNodes(t, "k a -k b c d")
+		nodes[0].compact(5)
+		must(t, nodes[1].log.Truncate(2))
+		must(t, nodes[2].log.Truncate(2))
+		nodes[0].rotBatches(1)
+		nodes[0].scrub()
+		nodes[0].wantAfter(time.Minute, "1-1 waiting")
+		nodes[0].Repairer.Skip(storage.PartitionRange{Topic: "t", First: 1, Last: 1})
+		nodes[0].wantAfter(time.Minute)
+		nodes[0].wantKeys("a b c d")
+	})
+}
