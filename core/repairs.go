@@ -11,5 +11,6 @@ func (b *Broker) buildRepairs() {
 	repairs := b.replicas.Repairs()
 	repairs.Connect(controller.Resigner{Client: b.decisions, Caller: b.pool})
 	interbroker.HandleBulk(b.calls, repair.PieceCall, repairs.Repairer.Serve)
+	interbroker.Handle(b.calls, repair.VouchCall, repairs.Repairer.Vouch)
 	interbroker.Handle(b.calls, controller.ResignCall, b.controller.Resign)
 }

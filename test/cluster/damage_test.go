@@ -31,9 +31,6 @@ var (
 // remedy is an operator's remedy for a node that refuses to start because of a corrupt file.
 type remedy func(n *lab.Node, file string) error
 
-// removeFile removes the file.
-func removeFile(_ *lab.Node, file string) error { return os.Remove(file) }
-
 // replaceNode brings the node back as if it had lost its disk.
 func replaceNode(n *lab.Node, _ string) error {
 	return errors.Join(os.RemoveAll(n.DataDir()), n.Rejoin(n.Others()...))
@@ -56,7 +53,7 @@ var damageKinds = []struct {
 	{"partition.metadata", "*-0/partition.metadata", nil, nil},
 	{"log-checkpoint", "*-0/log-checkpoint", nil, nil},
 	{"clean-shutdown", "*-0/clean-shutdown", nil, nil},
-	{"replication-offset-checkpoint", "replication-offset-checkpoint", nil, removeFile},
+	{"replication-offset-checkpoint", "replication-offset-checkpoint", nil, nil},
 	{"commit log", "wal/*.ring", nil, replaceNode},
 	{"checkpoint of the commit log", "wal/checkpoint", nil, replaceNode},
 	{"meta.properties", "meta.properties", nil, replaceNode},

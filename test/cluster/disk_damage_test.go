@@ -149,6 +149,7 @@ func TestDiskDamageIsRepaired(t *testing.T) {
 			r.onEveryRunningNode(ctx)
 			r.onEveryStoppedNode(ctx)
 			r.withoutACopy(ctx)
+			r.onTheReplicaThatStays(ctx)
 		})
 	}
 }
@@ -253,4 +254,26 @@ func (r *rotting) withoutACopy(ctx context.Context) {
 		r.command(ctx, true, rotValue(29)+"\n"+rotValue(31), "consume "+topic+" --offset 29 -n 2")
 	}
 	r.awaitCommand(ctx, true, "has set aside", "cluster health")
+}
+
+// onTheReplicaThatStays removes the two good replicas before the damage has been found.
+func (r *rotting) onTheReplicaThatStays(ctx context.Context) {
+	client := r.client()
+	defer client.Close()
+	var moves kadm.AlterPartitionAssignmentsReq
+	for _, topic := range r.topics {
+		r.flip(ctx, r.c.Node(1), topic, rotValue(12))
+		moves.Assign(topic, 0, []int32{1})
+	}
+	moved, err := kadm.NewClient(client).AlterPartitionAssignments(ctx, moves)
+	must(r.T, errors.Join(err, moved.Error()))
+	for _, topic := range r.topics {
+		for _, n := range r.c.Node(1).Others() {
+			must(r.T, lab.Await(ctx, "the space of "+topic+" to be freed", func(context.Context) (bool, string) {
+				left, err := filepath.Glob(filepath.Join(n.DataDir(), topic+"-0*", "partition.metadata"))
+				return len(left) == 0, fmt.Sprint(left, err)
+			}))
+		}
+		r.wantRecords(ctx, topic, 0, 30)
+	}
 }

@@ -30,7 +30,9 @@ func readArrivals(fsys disk.FS, dataDir string) (*arrivals, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return a, nil
 	}
-	if err != nil {
+	if disk.IsUnreadable(err) {
+		b = nil // which does not decode
+	} else if err != nil {
 		return nil, fmt.Errorf("read when partitions were moved here: %w", err)
 	}
 	if epochs, err := decodeCheckpoint(b); err == nil {

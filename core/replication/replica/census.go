@@ -27,7 +27,7 @@ type census struct {
 
 	present    map[partitionKey]bool // assigned, and in its directory
 	leaving    []listed              // own, but not assigned
-	reasons    []string              // for each of leaving; see reasonsToKeep
+	fates      []fate                // for each of leaving
 	squatters  []listed              // not own, under a name that a partition needs
 	bystanders []listed              // neither own nor in the way, and not known to be the operator's copies
 	catchments []string              // entries for the commit log's records of missing partitions
@@ -47,9 +47,9 @@ func takeCensus(t *tenancy, img *metadata.Image, assigned map[partitionKey]assig
 	}
 	departures := make([]departure, len(c.leaving))
 	for i, e := range c.leaving {
-		departures[i] = departure{e.key(), t.arrivals.since(e.key()), func() int32 { return c.lastEpoch(e) }}
+		departures[i] = departure{e.key(), t.arrivals.since(e.key()), func() int32 { return c.lastEpoch(e) }, t.doubts.disputes(e.key().partitionKey())}
 	}
-	c.reasons = reasonsToKeep(img, t.self, departures)
+	c.fates = fatesOf(img, t.self, departures)
 	return c, nil
 }
 
@@ -105,7 +105,7 @@ func (c *census) lastEpoch(e listed) int32 {
 // deleteRecorded marks the partitions for removal that were deleted or moved away while the broker was down.
 func (c *census) deleteRecorded() error {
 	for i, e := range c.leaving {
-		if c.reasons[i] != "" {
+		if c.fates[i].keeps() {
 			continue
 		}
 		c.log.Info("removing a partition that was deleted or moved away", "topic", e.topic, "partition", e.partition, "topic_id", e.id)
@@ -121,7 +121,7 @@ func (c *census) replayTargets() (map[wal.Owner]string, error) {
 	dirs := make(map[wal.Owner]string, len(c.assigned))
 	kept := slices.Clone(c.bystanders)
 	for i, e := range c.leaving {
-		if c.reasons[i] != "" {
+		if c.fates[i].keeps() {
 			kept = append(kept, e)
 		}
 	}
@@ -171,8 +171,8 @@ func (c *census) closeCatchments() (err error) {
 func (c *census) setRestAside() error {
 	var errs []error
 	for i, e := range c.leaving {
-		if c.reasons[i] != "" {
-			errs = append(errs, c.park(e.key(), c.own[e.key()], c.reasons[i]))
+		if c.fates[i].keeps() {
+			errs = append(errs, c.keep(e.key(), c.own[e.key()], c.fates[i]))
 		}
 	}
 	for _, e := range c.squatters {

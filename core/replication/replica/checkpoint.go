@@ -32,6 +32,9 @@ const checkpointFile = "replication-offset-checkpoint"
 
 const checkpointVersion = 2
 
+// errCheckpointVersion marks an intact file of a later release.
+var errCheckpointVersion = errors.New("a later release has written it")
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // checkpointKey identifies a partition. It includes the topic ID so that a recreated topic does not
@@ -125,7 +128,11 @@ func decodeCheckpoint(b []byte) (map[checkpointKey]int64, error) {
 		return nil, err
 	}
 	if version < 0 || version > checkpointVersion {
-		return nil, fmt.Errorf("version is %d; supported versions are 0 to %d", version, checkpointVersion)
+		err := fmt.Errorf("version is %d; supported versions are 0 to %d", version, checkpointVersion)
+		if summed {
+			err = fmt.Errorf("%w: %w", err, errCheckpointVersion)
+		}
+		return nil, err
 	}
 	if version > 1 != summed {
 		return nil, errors.New("its checksum is missing or does not match")

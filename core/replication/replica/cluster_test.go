@@ -35,6 +35,7 @@ type cluster struct {
 	image      atomic.Pointer[metadata.Image]
 	nodes      map[int32]*node
 	restarts   int
+	repairs    repairNetwork
 
 	fetching atomic.Int32 // fetches under way
 	reads    atomic.Int64 // partitions that leaders have read for followers
@@ -99,6 +100,8 @@ func (c *cluster) start(id int32) {
 	n.epoch.Store(epoch)
 	n.metrics = prometheus.NewRegistry()
 	m := NewManager(cfg, nodeImages{c}, peersOf{n}, isrOf{n}, n.epoch.Load, slog.New(slog.DiscardHandler), n.metrics)
+	m.repairs.Connect(&c.repairs)
+	c.repairs.repairers.Store(id, m.repairs.Repairer)
 	if c.listen != nil {
 		c.listen(m)
 	}
@@ -114,6 +117,7 @@ func (c *cluster) start(id int32) {
 
 // halt ends a broker's process cleanly.
 func (n *node) halt() {
+	n.c.repairs.repairers.Delete(n.id)
 	n.dead.Store(true)
 	n.stop()
 	if err := <-n.done; err != nil {

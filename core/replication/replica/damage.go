@@ -27,9 +27,10 @@ type Repairs struct {
 	peers RepairPeers
 }
 
-func newRepairs(b *localBroker, partitions *partitionTable, reg prometheus.Registerer) *Repairs {
+func newRepairs(d *directory, reg prometheus.Registerer) *Repairs {
 	r := &Repairs{}
-	r.Service = repair.New(repair.Config{BrokerID: b.cfg.BrokerID, FS: b.cfg.fs(), DataDir: b.cfg.DataDir}, repairHost{b, partitions, r}, b.log, reg)
+	cfg := repair.Config{BrokerID: d.cfg.BrokerID, FS: d.cfg.fs(), DataDir: d.cfg.DataDir, Aside: d.aside, Files: d.files}
+	r.Service = repair.New(cfg, repairHost{d.localBroker, d.partitions, r}, d.log, reg)
 	return r
 }
 
@@ -86,6 +87,14 @@ func (h repairHost) Replica(id repair.ID) (repair.Replica, bool) {
 func (h repairHost) Assigned(id repair.ID) bool {
 	p := h.images.Current().Partition(id.Topic, id.Partition)
 	return p != nil && slices.Contains(p.Replicas, h.cfg.BrokerID)
+}
+
+func (h repairHost) InSync(id repair.ID) (brokers []int32, deleted bool) {
+	img := h.images.Current()
+	if p := img.Partition(id.Topic, id.Partition); p != nil {
+		return p.ISR, false
+	}
+	return nil, img.TopicDeleted(id.Topic)
 }
 
 func (h repairHost) Pace() repair.Pace {

@@ -152,12 +152,12 @@ func closeAll(parts []*Partition) error {
 	return errors.Join(errs...)
 }
 
-// evict deletes the logs of retired partitions, or sets aside those with a reason to keep them, and publishes the
+// evict deletes the logs of retired partitions, or sets aside those whose fate keeps them, and publishes the
 // remaining partitions.
-func (d *directory) evict(removed []*Partition, reasons []string, remaining partitionMap) {
+func (d *directory) evict(removed []*Partition, fates []fate, remaining partitionMap) {
 	var gone []string
-	for i, reason := range reasons {
-		dirs, err := d.tenancy.evict(removed[i], reason)
+	for i, f := range fates {
+		dirs, err := d.tenancy.evict(removed[i], f)
 		if gone = append(gone, dirs...); err != nil {
 			removed[i].fail(fmt.Errorf("remove %s: %w", removed[i], err))
 		}

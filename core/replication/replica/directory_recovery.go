@@ -28,6 +28,10 @@ func (d *directory) recoverLastRun(img *metadata.Image, assigned map[partitionKe
 		return fmt.Errorf("create data directory: %w", err)
 	}
 	marks, err := readCheckpoint(d.cfg.fs(), d.cfg.DataDir)
+	if isDamaged(err) && !errors.Is(err, errCheckpointVersion) {
+		d.log.Warn("file is damaged; learning the high watermarks from the other replicas", "file", checkpointFile)
+		marks, err = map[checkpointKey]int64{}, nil
+	}
 	if err != nil {
 		return err
 	}

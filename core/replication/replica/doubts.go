@@ -24,12 +24,13 @@ type doubts struct {
 	saving sync.Mutex // orders the writes, and guards header
 	header diskState  // without logs
 
-	mu   sync.Mutex
-	open map[partitionKey]election.Doubt
+	mu       sync.Mutex
+	open     map[partitionKey]election.Doubt
+	disputed map[partitionKey]bool // see rescue.disputed
 }
 
 func newDoubts(cfg *Config, partitions *partitionTable) *doubts {
-	return &doubts{cfg: cfg, partitions: partitions, stale: make(chan struct{}, 1), open: map[partitionKey]election.Doubt{}}
+	return &doubts{cfg: cfg, partitions: partitions, stale: make(chan struct{}, 1), open: map[partitionKey]election.Doubt{}, disputed: map[partitionKey]bool{}}
 }
 
 func (d *doubts) of(key partitionKey) election.Doubt {
@@ -53,6 +54,24 @@ func (d *doubts) note(key partitionKey, doubt election.Doubt) {
 	}
 }
 
+func (d *doubts) disputes(key partitionKey) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.disputed[key]
+}
+
+// noteDispute records whether a replica has committed records that a leader lacked. It leaves saving to the caller.
+func (d *doubts) noteDispute(key partitionKey, disputed bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if disputed {
+		d.disputed[key] = true
+	} else if d.disputed[key] {
+		delete(d.disputed, key)
+		wake(d.stale)
+	}
+}
+
 // update ends the doubts about replicas that have left this broker, or that img shows in sync with a leader. A
 // broker leaves those ISRs when it registers, so it has since been admitted by the leader or by an election.
 func (d *doubts) update(img *metadata.Image, touched []*Partition) {
@@ -64,6 +83,9 @@ func (d *doubts) update(img *metadata.Image, touched []*Partition) {
 	defer d.mu.Unlock()
 	for _, p := range touched {
 		l := p.leadership.Load()
+		if l == nil {
+			delete(d.disputed, p.key)
+		}
 		proven := l != nil && registered && !self.Fenced && !l.onLoglet() && l.leader != metadata.NoLeader && l.inISR(self.ID)
 		if l != nil && !proven {
 			continue
@@ -105,14 +127,21 @@ func (d *doubts) logStates(stopped bool) map[partitionKey]logState {
 	for key, doubt := range d.open {
 		states[key] = logState{doubt: doubt}
 	}
+	for key := range d.disputed {
+		states[key] = logState{doubt: d.open[key], disputed: true}
+	}
 	d.mu.Unlock()
 	for key, p := range d.partitions.Load().All() {
+		s := states[key]
 		switch l := p.leadership.Load(); {
 		case stopped:
-			states[key] = logState{states[key].doubt, p.log.End()}
+			s.end = p.log.End()
 		case l != nil && l.syncsLazily(): // the setting may have changed by then
-			states[key] = logState{doubt: max(states[key].doubt, election.Unsynced)}
+			s.doubt = max(s.doubt, election.Unsynced)
+		default:
+			continue
 		}
+		states[key] = s
 	}
 	return states
 }

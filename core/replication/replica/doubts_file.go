@@ -26,15 +26,16 @@ type diskState struct {
 }
 
 type logState struct {
-	doubt election.Doubt
-	end   int64 // 0 unless stopped
+	doubt    election.Doubt
+	end      int64 // 0 unless stopped
+	disputed bool
 }
 
 func (s diskState) encode() []byte {
 	b := fmt.Appendf(nil, stateHeader, s.stamp, s.replica, s.stopped)
 	for _, key := range slices.SortedFunc(maps.Keys(s.logs), partitionKey.compare) {
 		if l := s.logs[key]; l != (logState{}) {
-			b = fmt.Appendf(b, "%s %d %d %d\n", key.topic, key.partition, l.doubt, l.end)
+			b = fmt.Appendf(b, "%s %d %d %d %t\n", key.topic, key.partition, l.doubt, l.end, l.disputed)
 		}
 	}
 	return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, castagnoli))
@@ -55,7 +56,7 @@ func decodeDiskState(b []byte) (diskState, error) {
 			partition int32
 			l         logState
 		)
-		if _, err := fmt.Fscanf(r, "%x %d %d %d\n", &id, &partition, &l.doubt, &l.end); err != nil || len(id) != len(metadata.UUID{}) {
+		if _, err := fmt.Fscanf(r, "%x %d %d %d %t\n", &id, &partition, &l.doubt, &l.end, &l.disputed); err != nil || len(id) != len(metadata.UUID{}) {
 			return diskState{}, fmt.Errorf("entry %d is malformed", len(s.logs)+1)
 		}
 		s.logs[partitionKey{metadata.UUID(id), partition}] = l

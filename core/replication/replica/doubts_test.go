@@ -82,9 +82,9 @@ func TestNoStateFileBelowItsLevel(t *testing.T) {
 }
 
 func TestStateFileFormat(t *testing.T) {
-	state := diskState{stamp: 12, replica: 3, stopped: true, logs: map[partitionKey]logState{{metadata.UUID{0xab}, 7}: {election.Truncated, 100}}}
+	state := diskState{stamp: 12, replica: 3, stopped: true, logs: map[partitionKey]logState{{metadata.UUID{0xab}, 7}: {election.Truncated, 100, true}}}
 	content := state.encode()
-	if body, _ := withoutChecksum(content); string(body) != "1\nstamp 12\nreplica 3\nstopped true\nab000000000000000000000000000000 7 3 100\n" {
+	if body, _ := withoutChecksum(content); string(body) != "1\nstamp 12\nreplica 3\nstopped true\nab000000000000000000000000000000 7 3 100 true\n" {
 		t.Errorf("got\n%s", content)
 	}
 	if got, err := decodeDiskState(content); err != nil || !reflect.DeepEqual(got, state) {

@@ -13,30 +13,46 @@ type departure struct {
 	since int32
 	// lastEpoch returns the leader epoch of its last record, or -1 if the other replicas are known to have all its records.
 	lastEpoch func() int32
+	// disputed says that a leader has lacked its committed records.
+	disputed bool
 }
 
 func (k checkpointKey) partitionKey() partitionKey { return partitionKey{k.id, k.partition} }
 
-// reasonsToKeep decides the fate of replicas. For each it returns why it must be set aside, or "" if a recorded decision
-// deletes it.
-func reasonsToKeep(img *metadata.Image, self int32, leaving []departure) []string {
+// A fate is what becomes of a departure. The zero value deletes it at once.
+type fate struct {
+	reason string // why it is set aside
+	spare  bool   // it is deleted once a remaining replica is found intact; see aside.Spare
+}
+
+func (f fate) keeps() bool { return f != fate{} }
+
+// fatesOf decides the fate of replicas. Only a recorded decision deletes one.
+func fatesOf(img *metadata.Image, self int32, leaving []departure) []fate {
 	found := newestTombstones(img, self, leaving)
-	reasons := make([]string, len(leaving))
+	fates := make([]fate, len(leaving))
 	for i, d := range leaving {
 		t, recorded := found[tombstoneKey(img, d)]
 		switch p := img.Partition(d.id, d.partition); {
 		case !recorded:
-			reasons[i] = fmt.Sprintf("the metadata %s, and records no deletion or move", whyStray(img, self, d.id, d.topic, d.partition))
+			fates[i].reason = fmt.Sprintf("the metadata %s, and records no deletion or move", whyStray(img, self, d.id, d.topic, d.partition))
 		case t.Partition == metadata.WholeTopic:
 		case t.PartitionEpoch <= d.since:
-			reasons[i] = "the metadata records a move away from this broker, but the replica may be newer"
-		case p != nil && p.UncleanEpoch > 0:
-			if last := d.lastEpoch(); last >= 0 && last < p.UncleanEpoch {
-				reasons[i] = "it was moved away after an election chose a replica that may lack its records"
-			}
+			fates[i].reason = "the metadata records a move away from this broker, but the replica may be newer"
+		case p != nil && p.UncleanEpoch > 0 && d.endsBefore(p.UncleanEpoch):
+			fates[i].reason = "it was moved away after an election chose a replica that may lack its records"
+		case d.disputed:
+			fates[i].reason = "it was moved away while the leader lacked committed records"
+		default:
+			fates[i].spare = img.FeatureLevel >= metadata.DiskSafetyLevel // older releases cannot vouch
 		}
 	}
-	return reasons
+	return fates
+}
+
+func (d departure) endsBefore(epoch int32) bool {
+	last := d.lastEpoch()
+	return last >= 0 && last < epoch
 }
 
 func tombstoneKey(img *metadata.Image, d departure) partitionKey {

@@ -28,7 +28,7 @@ type followerRole struct {
 
 // enterEpoch fences appends from earlier epochs and forgets the previous leader. The caller holds mu.
 func (r *followerRole) enterEpoch(epoch int32) {
-	r.leaderHighWatermark = -1
+	r.leaderHighWatermark, r.rescue.disputed = -1, r.host.doubts.disputes(r.key)
 	r.log.SetEpoch(epoch)
 }
 

@@ -78,8 +78,27 @@ func (r *followerRole) checkLeaderStart(leaderStart int64) error {
 			return err
 		}
 	}
-	r.rescue.disputed = false
+	r.endDispute()
 	return nil
+}
+
+// dispute durably records that the leader lacks committed records. The evidence does not last: the leader may write
+// other records at those offsets, and delete them again. The caller holds mu.
+func (r *followerRole) dispute() error {
+	if r.rescue.disputed {
+		return nil
+	}
+	r.rescue.disputed = true
+	r.host.doubts.noteDispute(r.key, true)
+	return r.host.doubts.save()
+}
+
+// endDispute undoes dispute. The caller holds mu.
+func (r *followerRole) endDispute() {
+	if r.rescue.disputed {
+		r.rescue.disputed = false
+		r.host.doubts.noteDispute(r.key, false)
+	}
 }
 
 func (r *followerRole) save(u *unsavedError) error {

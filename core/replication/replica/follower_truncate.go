@@ -89,6 +89,7 @@ func (r *followerRole) resetTo(leaderStart int64) error {
 	if err := r.log.Reset(leaderStart); err != nil {
 		return err
 	}
+	r.endDispute()
 	r.rescue = rescue{}
 	r.chores.Emptied(leaderStart)
 	r.highWatermark.Store(leaderStart)
@@ -102,7 +103,9 @@ func (r *followerRole) checkDiscard(to int64, all bool) error {
 	mark, l := r.highWatermark.Load(), r.current()
 	switch {
 	case !l.mayLose() && r.lastEpoch() >= l.uncleanEpoch:
-		r.rescue.disputed = true
+		if err := r.dispute(); err != nil {
+			return err
+		}
 		return fmt.Errorf("%w: %s: the leader is missing committed records from offset %d up to %d, and this broker may hold the only copy, in %s; "+
 			"to set them aside and follow the leader, set unclean.leader.election.enable=true on the topic until this broker is in sync",
 			errDiverged, r, to, mark, r.dir)

@@ -36,6 +36,9 @@ func (d *doubts) inspect(img *metadata.Image, assigned map[partitionKey]assignme
 		log.Warn("the data directory is empty or an older copy; its replicas must catch up before they lead",
 			"data_dir", d.cfg.DataDir, "stamp", in.last.stamp, "expected_stamp", self.Stamp)
 	}
+	for key, was := range in.last.logs {
+		d.noteDispute(key, was.disputed)
+	}
 	for key, a := range assigned {
 		d.note(key, in.doubtOf(key, a))
 		if rolledBack {
@@ -63,10 +66,12 @@ func (in *inspection) read(log *slog.Logger) (err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
+	if err == nil {
+		in.last, err = decodeDiskState(content)
+	} else if !disk.IsUnreadable(err) {
 		return fmt.Errorf("read %s: %w", path, err)
 	}
-	if in.last, err = decodeDiskState(content); err != nil {
+	if err != nil {
 		log.Warn("file is damaged; treating the data directory as an older copy", "file", path, "error", err)
 	}
 	return nil
@@ -103,6 +108,11 @@ func (in *inspection) lacks(name string) bool {
 // checkEnds records the logs that end earlier than they did. It must precede the next checkpoint, which would
 // lower their high watermarks.
 func (in *inspection) checkEnds(parts []*Partition, assigned map[partitionKey]assignment, marks map[checkpointKey]int64) error {
+	for key := range in.last.logs {
+		if _, ok := assigned[key]; !ok { // the census has decided its fate
+			in.doubts.noteDispute(key, false)
+		}
+	}
 	lost := false
 	for _, p := range parts {
 		had := max(in.last.logs[p.key].end, highWatermarkOf(marks, p))

@@ -125,7 +125,7 @@ func (rc *reconciler) remove(keys []partitionKey) (removed []*Partition, slots [
 		p.retire()
 		leaving = append(leaving, p.departure(rc.assignments.img))
 	}
-	rc.dir.evict(removed, reasonsToKeep(rc.assignments.img, rc.cfg.BrokerID, leaving), parts)
+	rc.dir.evict(removed, fatesOf(rc.assignments.img, rc.cfg.BrokerID, leaving), parts)
 	return removed, slots
 }
 

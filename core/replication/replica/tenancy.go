@@ -32,6 +32,7 @@ type tenancy struct {
 type doubter interface {
 	note(partitionKey, election.Doubt)
 	raise(partitionKey, election.Doubt) error
+	disputes(partitionKey) bool
 	save() error
 }
 
@@ -44,7 +45,7 @@ func openTenancy(cfg *Config, store *aside.Store, doubts doubter) (t *tenancy, e
 		return nil, err
 	}
 	t.parked, err = store.Parked()
-	return t, err
+	return t, errors.Join(err, store.LoadSpares())
 }
 
 func (k checkpointKey) origin() aside.Origin {
@@ -126,28 +127,34 @@ func (t *tenancy) unpark(key checkpointKey, a assignment, marks map[checkpointKe
 	return err
 }
 
-// park sets aside the directory of a closed log.
-func (t *tenancy) park(key checkpointKey, highWatermark int64, reason string) error {
-	name, err := t.aside.Park(key.origin(), highWatermark, reason)
+// keep sets aside the directory of a closed log.
+func (t *tenancy) keep(key checkpointKey, highWatermark int64, f fate) error {
+	if f.spare {
+		return t.aside.KeepSpare(key.origin(), highWatermark)
+	}
+	name, err := t.aside.Park(key.origin(), highWatermark, f.reason)
 	if err == nil {
 		t.parked[key.origin()] = aside.Parked{Name: name, HighWatermark: highWatermark}
 	}
 	return err
 }
 
-// evict closes a retired partition's log. With a reason to keep it, it is set aside. Otherwise evict returns the
+// evict closes a retired partition's log. If its fate keeps it, it is set aside. Otherwise evict returns the
 // directory to remove once the data directory has been synced.
-func (t *tenancy) evict(p *Partition, reason string) (gone []string, err error) {
+func (t *tenancy) evict(p *Partition, f fate) (gone []string, err error) {
 	delete(t.arrivals.epochs, p.checkpointKey())
-	if reason == "" {
+	if !f.keeps() || f.spare && p.log.Start() == p.log.End() {
 		p.logger.Info("deleting replica", "end", p.log.End())
 		dir := log.GoneName(p.dir)
 		return []string{dir}, p.log.DiscardAs(dir)
 	}
-	if err := p.log.Close(); err != nil {
+	if err := p.log.Close(); err != nil && (!f.spare || !disk.IsFull(err)) { // a move is the cure for a full disk
 		return nil, err
 	}
-	return nil, t.park(p.checkpointKey(), p.highWatermark.Load(), reason)
+	if err := t.keep(p.checkpointKey(), p.highWatermark.Load(), f); err != nil || !f.spare {
+		return nil, err
+	}
+	return nil, p.log.Discard() // the directory has left, so this only makes the commit log forget it
 }
 
 // departure describes an open replica that has lost its assignment in img.
@@ -159,5 +166,5 @@ func (p *Partition) departure(img *metadata.Image) departure {
 			return -1
 		}
 		return p.lastEpoch()
-	}}
+	}, p.host.doubts.disputes(p.key)}
 }

@@ -55,6 +55,9 @@ func (s *Store) List() ([]storage.Aside, error) {
 		}
 		e, ok := known[name]
 		if !ok {
+			if s.unlisted(name) {
+				continue
+			}
 			e = s.describe(name)
 			e.Bytes = s.treeSize(s.path(name))
 		}
@@ -160,6 +163,7 @@ func (s *Store) Detach(name string) (erase func() error, err error) {
 			return nil, fmt.Errorf("remove %s: %w", name, err)
 		}
 		s.Exclude(name)
+		s.forgetSpare(name)
 	}
 	return func() error {
 		if err := errors.Join(s.fs.RemoveAll(s.path(gone)), s.fs.SyncDir(filepath.Dir(s.path(gone)))); err != nil {

@@ -26,8 +26,16 @@ func (s *Store) Park(o Origin, highWatermark int64, reason string) (name string,
 }
 
 func (s *Store) move(o Origin, n note) (string, error) {
-	dir := s.path(o.String())
 	n.Name = log.StrayName(o.String())
+	if err := s.moveAs(o, n); err != nil {
+		return "", err
+	}
+	s.announce(n.Name, n.Reason)
+	return n.Name, nil
+}
+
+func (s *Store) moveAs(o Origin, n note) error {
+	dir := s.path(o.String())
 	if e, err := log.ReadExtent(s.fs, dir); err == nil { // the offsets of a damaged log stay unknown
 		n.Offsets = &storage.Range{Start: e.Start, End: e.End}
 	}
@@ -35,10 +43,9 @@ func (s *Store) move(o Origin, n note) (string, error) {
 		s.log.Warn("cannot record why a partition is set aside", "entry", n.Name, "error", err)
 	}
 	if err := s.rename(o.String(), n.Name); err != nil {
-		return "", fmt.Errorf("set aside %s: %w", o, err)
+		return fmt.Errorf("set aside %s: %w", o, err)
 	}
-	s.announce(n.Name, n.Reason)
-	return n.Name, nil
+	return nil
 }
 
 // Vacate renames whatever has a name that a partition needs. It may be the operator's, so nothing is written into it.
@@ -66,24 +73,34 @@ type Parked struct {
 
 // Parked returns the latest parked replica of each partition.
 func (s *Store) Parked() (map[Origin]Parked, error) {
+	parked := map[Origin]Parked{}
+	err := s.eachReplica(func(o Origin, n note) {
+		if n.HighWatermark != nil {
+			parked[o] = Parked{n.Name, *n.HighWatermark}
+		}
+	})
+	return parked, err
+}
+
+// eachReplica calls f for the whole partitions that have a note, oldest first.
+func (s *Store) eachReplica(f func(Origin, note)) error {
 	names, err := s.fs.ReadDir(s.dir)
 	if err != nil {
-		return nil, fmt.Errorf("list data directory: %w", err)
+		return fmt.Errorf("list data directory: %w", err)
 	}
 	var notes []note
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !isEntry(name) }) {
-		if n, ok := s.readNote(name); ok && n.HighWatermark != nil {
+		if n, ok := s.readNote(name); ok && n.Kind == storage.Partition {
 			notes = append(notes, n)
 		}
 	}
 	slices.SortStableFunc(notes, func(a, b note) int { return a.Time.Compare(b.Time) })
-	parked := map[Origin]Parked{}
 	for _, n := range notes {
 		if id, ok, _ := logfile.ReadTopicID(s.fs, s.path(n.Name)); ok && hex.EncodeToString(id[:]) == n.TopicID {
-			parked[Origin{n.Topic, id, n.Partition}] = Parked{n.Name, *n.HighWatermark}
+			f(Origin{n.Topic, id, n.Partition}, n)
 		}
 	}
-	return parked, nil
+	return nil
 }
 
 // BringBack makes a parked replica the partition's directory again. The error matches fs.ErrNotExist if the entry has

@@ -2,7 +2,8 @@
 //
 // An entry is a directory below the data directory, and is recognised by its name (docs/formats/data-directory.md). It
 // appears atomically and durably, and then stays until an operator removes it or its partition is used again. A caller
-// first sets records aside, and removes them from their log only if that succeeded.
+// first sets records aside, and removes them from their log only if that succeeded. A [Spare] is the exception: its
+// deletion is decided, and only waits for a check.
 package aside
 
 import (
@@ -25,15 +26,19 @@ type Store struct {
 	dir string
 	log *slog.Logger
 
+	spareAdded chan struct{}
+
 	mu        sync.Mutex
 	described map[string]storage.Aside // the result of the last List; replaced, never changed
 	measured  time.Time                // when the oldest part of described was read
 	inPlace   map[string]bool          // see Include
+	spares    map[string]Spare
+	arriving  string // the name that KeepSpare is giving to a directory
 }
 
 // New returns the store of a data directory. It touches no file.
 func New(fsys disk.FS, dataDir string, log *slog.Logger) *Store {
-	return &Store{fs: fsys, dir: dataDir, log: log, inPlace: map[string]bool{}}
+	return &Store{fs: fsys, dir: dataDir, log: log, inPlace: map[string]bool{}, spares: map[string]Spare{}, spareAdded: make(chan struct{}, 1)}
 }
 
 // Origin is the partition that records come from. It is zero for files that belong to no single partition.
@@ -56,6 +61,8 @@ type note struct {
 	storage.Aside
 	// HighWatermark is set if the entry is a replica that may be used again.
 	HighWatermark *int64 `json:"high_watermark,omitempty"`
+	// SpareUpTo is the high watermark of a Spare.
+	SpareUpTo *int64 `json:"spare_up_to,omitempty"`
 }
 
 func newNote(o Origin, kind storage.Kind, reason string) note {

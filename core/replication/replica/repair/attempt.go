@@ -26,6 +26,7 @@ const (
 type attempt struct {
 	*shared
 	skips    []storage.PartitionRange
+	spares   []holder
 	previous outcome
 
 	others  *others
@@ -46,7 +47,7 @@ func (a *attempt) run(ctx context.Context, id ID) outcome {
 	if !ok {
 		return outcome{gone: !a.broker.Assigned(id)}
 	}
-	a.others, a.logger = a.othersOf(own), a.log.With("topic", own.Topic, "partition", id.Partition)
+	a.others, a.logger = a.othersOf(own, a.spares), a.log.With("topic", own.Topic, "partition", id.Partition)
 	o, damage := outcome{resigned: a.previous.resigned}, own.Log.Damage()
 	if own.Leads && len(damage) > 0 && time.Since(o.resigned) >= resignPause && a.resign(ctx, own, damage) {
 		o.resigned = time.Now()

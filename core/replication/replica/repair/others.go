@@ -27,6 +27,7 @@ type PieceRequest struct {
 	From, To int64
 	// Committed is the caller's high watermark, which may be ahead of the replica's. The caller compares the histories.
 	Committed int64
+	Spare     string // see holder
 }
 
 // PieceResponse describes a log.Piece, whose batches are the call's bulk bytes.
@@ -44,7 +45,10 @@ type PieceResponse struct {
 // Serve answers PieceCall, whatever this replica's role, and even if it is damaged elsewhere.
 func (r *Repairer) Serve(_ context.Context, req PieceRequest) (PieceResponse, []byte, error) {
 	own, ok := r.broker.Replica(req.ID)
-	if !ok {
+	if req.Spare != "" {
+		own, ok = r.spares.replica(req.Spare)
+	}
+	if !ok || own.ID != req.ID {
 		return PieceResponse{}, nil, protocol.Errorf(protocol.ReplicaNotAvailable, "its replica is not open")
 	}
 	committed, to := max(own.Committed, req.Committed), req.To
@@ -62,44 +66,51 @@ func (r *Repairer) Serve(_ context.Context, req PieceRequest) (PieceResponse, []
 	return resp, p.Batches, err
 }
 
+// A holder has a copy of a partition.
+type holder struct {
+	broker int32
+	spare  string // the name of a replica that was moved away, or "" for the current one
+}
+
 // others reads a partition's other replicas during one attempt to repair it.
 type others struct {
 	*shared
 	own     Replica
-	brokers []int32 // those in sync first; one that fails is dropped
+	holders []holder // those in sync first; one that fails is dropped
 	// doubt is why a replica might have records that it did not supply.
 	doubt error
 }
 
-func (s *shared) othersOf(own Replica) *others {
+func (s *shared) othersOf(own Replica, spares []holder) *others {
 	o := &others{shared: s, own: own}
 	for _, id := range slices.Concat(own.InSync, own.Brokers) {
-		if id != s.cfg.BrokerID && !slices.Contains(o.brokers, id) {
-			o.brokers = append(o.brokers, id)
+		if h := (holder{broker: id}); id != s.cfg.BrokerID && !slices.Contains(o.holders, h) {
+			o.holders = append(o.holders, h)
 		}
 	}
+	o.holders = append(o.holders, spares...)
 	return o
 }
 
-// ask returns a broker's piece if it is missing or fits the own log.
-func (o *others) ask(ctx context.Context, broker int32, from, to int64) (p log.Piece, resp PieceResponse, ok bool) {
-	if !slices.Contains(o.brokers, broker) {
+// ask returns a holder's piece if it is missing or fits the own log.
+func (o *others) ask(ctx context.Context, h holder, from, to int64) (p log.Piece, resp PieceResponse, ok bool) {
+	if !slices.Contains(o.holders, h) {
 		return p, resp, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	batches, err := o.broker.Call(ctx, broker, lane, PieceCall, PieceRequest{o.own.ID, from, to, o.own.Committed}, &resp)
+	batches, err := o.broker.Call(ctx, h.broker, lane, PieceCall, PieceRequest{o.own.ID, from, to, o.own.Committed, h.spare}, &resp)
 	p = log.Piece{Batches: batches, Next: resp.Next, Epoch: resp.Epoch, Missing: resp.Missing, Clean: resp.Clean, Generation: resp.Generation}
 	if err == nil && (!p.Missing || p.Next <= from) {
 		err = o.own.Log.CheckPiece(from, p)
 	}
 	if err != nil {
-		o.doubt = fmt.Errorf("cannot copy from broker %d: %w", broker, err)
-		o.brokers = slices.DeleteFunc(slices.Clone(o.brokers), func(id int32) bool { return id == broker })
+		o.doubt = fmt.Errorf("cannot copy from broker %d: %w", h.broker, err)
+		o.holders = slices.DeleteFunc(slices.Clone(o.holders), func(other holder) bool { return other == h })
 		return p, resp, false
 	}
 	if resp.Uncommitted {
-		o.doubt = fmt.Errorf("broker %d has offset %d, but it is not committed yet", broker, from)
+		o.doubt = fmt.Errorf("broker %d has offset %d, but it is not committed yet", h.broker, from)
 	}
 	o.metrics.fetched.Add(float64(len(batches)))
 	return p, resp, true
@@ -107,9 +118,9 @@ func (o *others) ask(ctx context.Context, broker int32, from, to int64) (p log.P
 
 // sources returns a log.Source for each replica. One that fails lacks everything.
 func (o *others) sources() (all []log.Source) {
-	for _, broker := range o.brokers {
+	for _, h := range o.holders {
 		all = append(all, func(ctx context.Context, from, to int64) (log.Piece, error) {
-			p, _, ok := o.ask(ctx, broker, from, to)
+			p, _, ok := o.ask(ctx, h, from, to)
 			if ok && !p.Missing {
 				return p, nil
 			}
@@ -125,18 +136,18 @@ func (o *others) sources() (all []log.Source) {
 // successor returns a replica in sync that would be a better leader: one without damage, or else one that has records
 // which this one lacks. Asking makes it read them, so a leadership never passes between replicas with the same damage.
 func (o *others) successor(ctx context.Context, damage []log.Damage) (best int32, found bool) {
-	for _, broker := range o.brokers {
-		if !slices.Contains(o.own.InSync, broker) {
+	for _, h := range o.holders {
+		if h.spare != "" || !slices.Contains(o.own.InSync, h.broker) {
 			continue
 		}
 		for _, d := range slices.Backward(damage[max(0, len(damage)-maxCompared):]) {
-			switch _, resp, ok := o.ask(ctx, broker, d.From, d.To); {
+			switch _, resp, ok := o.ask(ctx, h, d.From, d.To); {
 			case !ok:
 			// A follower that has not got past the damage never will, and nothing after it is committed.
 			case !resp.Damaged, resp.End <= d.From:
-				return broker, true
+				return h.broker, true
 			case !found && (!resp.Missing || resp.Uncommitted):
-				best, found = broker, true
+				best, found = h.broker, true
 			}
 		}
 	}

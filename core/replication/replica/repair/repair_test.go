@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/logfile"
@@ -76,7 +77,7 @@ func newNodes(t *testing.T, pace Pace) []*node {
 
 func (n *node) start() {
 	logger := slog.New(slog.DiscardHandler)
-	n.Service = New(Config{BrokerID: n.id, FS: n.fs, DataDir: "/data"}, n, logger, nil)
+	n.Service = New(Config{BrokerID: n.id, FS: n.fs, DataDir: "/data", Aside: aside.New(n.fs, "/data", logger)}, n, logger, nil)
 	var err error
 	n.log, err = log.Open("/data/t-0", log.DefaultConfig(), logger, log.WithFS(n.fs), log.WithWatcher(n), log.WithTolerance(log.Tolerance{}))
 	must(n.t, err)
@@ -93,6 +94,7 @@ func (n *node) start() {
 func (*node) IDs() iter.Seq[ID]                { return slices.Values([]ID{{}}) }
 func (*node) Assigned(ID) bool                 { return true }
 func (n *node) Pace() Pace                     { return n.pace }
+func (*node) InSync(ID) ([]int32, bool)        { return nil, false }
 func (*node) MayStore() bool                   { return true }
 func (n *node) LogDamaged()                    { n.Repairer.Notice(ID{}) }
 func (*node) Rewritten()                       {}

@@ -25,7 +25,8 @@ const (
 // A Repairer keeps trying to repair every local replica that is damaged.
 type Repairer struct {
 	*shared
-	kick chan struct{}
+	spares *spareKeeper
+	kick   chan struct{}
 
 	mu    sync.Mutex
 	cases map[ID]*repairCase
@@ -37,6 +38,7 @@ type repairCase struct {
 	due     time.Time // zero if there is news since the last attempt began
 	pause   time.Duration
 	skips   []storage.PartitionRange // for the next attempt only
+	offers  []offer
 	last    outcome
 }
 
@@ -111,7 +113,7 @@ func (r *Repairer) startDue(ctx context.Context, attempts *sync.WaitGroup) (wait
 		if c.due.After(now) {
 			return c.due.Sub(now), true
 		}
-		a := &attempt{shared: r.shared, skips: c.skips, previous: c.last}
+		a := &attempt{shared: r.shared, skips: c.skips, spares: c.spares(), previous: c.last}
 		c.running, c.due, c.skips = true, now, nil
 		attempts.Go(func() { r.finish(id, a.run(ctx, id)) })
 	}

@@ -3,6 +3,8 @@
 // The logs notice damage whenever they read, and rewrite their own files. This package makes them read (a paced
 // scrubber, and [Orders] from operators), and connects a damaged log with its other replicas ([Repairer]). It works by
 // offsets and leader epochs, so it is the same for every kind of replication. Its one file, scrub-progress, is a hint.
+//
+// It also deletes the replicas that were moved away, once it knows that they are not the last good copies.
 package repair
 
 import (
@@ -16,8 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/log/filecache"
 )
 
 // ID identifies a partition.
@@ -65,6 +69,8 @@ type Broker interface {
 	Replica(ID) (Replica, bool)
 	// Assigned reports whether the metadata gives this broker the replica, which may still be opening.
 	Assigned(ID) bool
+	// InSync returns the in-sync replicas of any partition, or that its topic is known to be deleted.
+	InSync(ID) (brokers []int32, deleted bool)
 	// Pace returns the current settings of the scrubber.
 	Pace() Pace
 	// MayStore reports whether the cluster's feature level allows scrub-progress.
@@ -78,6 +84,8 @@ type Config struct {
 	BrokerID int32
 	FS       disk.FS
 	DataDir  string
+	Aside    *aside.Store
+	Files    *filecache.Cache // may be nil
 }
 
 // shared is what all parts of a Service share. It never changes.
@@ -98,7 +106,8 @@ type Service struct {
 // New starts nothing. The metrics are registered with reg unless it is nil.
 func New(cfg Config, broker Broker, logger *slog.Logger, reg prometheus.Registerer) *Service {
 	sh := &shared{cfg, broker, logger, newMetrics()}
-	r := &Repairer{shared: sh, cases: map[ID]*repairCase{}, kick: make(chan struct{}, 1)}
+	spares := &spareKeeper{shared: sh, inquiries: map[string]*inquiry{}, open: map[string]Replica{}}
+	r := &Repairer{shared: sh, spares: spares, cases: map[ID]*repairCase{}, kick: make(chan struct{}, 1)}
 	if reg != nil {
 		sh.metrics.register(reg, r)
 	}
@@ -110,6 +119,7 @@ func (s *Service) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.Repairer.run(ctx) })
 	wg.Go(func() { s.Orders.run(ctx) })
+	wg.Go(func() { s.Repairer.spares.run(ctx) })
 	s.scrubber.run(ctx)
 	wg.Wait()
 }

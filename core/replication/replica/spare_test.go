@@ -1,0 +1,143 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica/repair"
+	"github.com/quorate/quorate/core/storage/log/logfile"
+)
+
+// repairNetwork carries the calls of repairs between the brokers of a cluster.
+type repairNetwork struct{ repairers sync.Map }
+
+func (n *repairNetwork) Call(ctx context.Context, broker int32, _, _ string, args, result any) (bulk []byte, err error) {
+	r, ok := n.repairers.Load(broker)
+	if !ok {
+		return nil, errors.New("connection refused")
+	}
+	switch req := args.(type) {
+	case repair.PieceRequest:
+		*result.(*repair.PieceResponse), bulk, err = r.(*repair.Repairer).Serve(ctx, req)
+	case repair.VouchRequest:
+		*result.(*repair.VouchResponse), err = r.(*repair.Repairer).Vouch(ctx, req)
+	}
+	return bulk, err
+}
+
+func (*repairNetwork) Resign(context.Context, metadata.UUID, int32, int32, int32) error {
+	return errors.New("there is no controller")
+}
+
+// twoReplicas adds broker 2, and a topic with one record that it leads and broker 1 follows.
+func (c *cluster) twoReplicas() metadata.UUID {
+	c.commit(metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel})
+	c.nodes[2] = &node{c: c, id: 2, dir: c.root + "/2"}
+	c.start(2)
+	topic := c.topic("t", 1, []int32{2, 1})
+	c.awaitMark(1, topic, c.mustProduce(c.on(2, topic), AcksAll, "precious").End)
+	return topic
+}
+
+func (c *cluster) rot(id int32) {
+	name := logfile.Name(filepath.Join(c.nodes[id].dir, "t-0"), 0, logfile.LogSuffix)
+	flushErr := c.nodes[id].m.files.Flush()
+	b, err := os.ReadFile(name)
+	if err = errors.Join(flushErr, err, os.WriteFile(name, bytes.Replace(b, []byte("precious"), []byte("specious"), 1), 0o600)); err != nil {
+		c.t.Fatalf("damage the log: %v", err)
+	}
+}
+
+func (c *cluster) awaitFreed(id int32) {
+	c.await("the space is freed", func() bool {
+		left, _ := filepath.Glob(filepath.Join(c.nodes[id].dir, "t-0*"))
+		return len(left) == 0
+	})
+}
+
+func TestAMoveKeepsTheLastGoodCopy(t *testing.T) {
+	inEveryState(t, func(t *testing.T, c *cluster, meanwhile func(func())) {
+		topic := c.twoReplicas()
+		c.rot(2)
+		meanwhile(func() { c.commit(movedTo(topic, 2)) })
+		wantAside(t, c.nodes[1].m)
+		c.awaitFreed(1)
+		if got := valuesOf(t, c.on(2, topic), 1); !slices.Equal(got, []string{"precious"}) {
+			t.Errorf("the remaining replica has %q", got)
+		}
+	})
+}
+
+func TestASpareLiesAsideWhileNoReplicaVouches(t *testing.T) {
+	for name, end := range map[string]func(*cluster, metadata.UUID){
+		"the replica returns":  func(c *cluster, _ metadata.UUID) { c.start(2) },
+		"the topic is deleted": func(c *cluster, topic metadata.UUID) { c.commit(metadata.RemoveTopicRecord{ID: topic}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testCluster(t, 1, nil)
+				topic := c.twoReplicas()
+				c.nodes[2].halt()
+				c.commit(movedTo(topic, 2))
+				c.kill(1)
+				c.start(1)
+				pass(time.Minute)
+				wantAside(t, c.nodes[1].m, "t[0]")
+				end(c, topic)
+				c.awaitFreed(1)
+			})
+		})
+	}
+}
+
+func TestADisputeSurvivesARestart(t *testing.T) {
+	for name, end := range map[string]func(*cluster, metadata.UUID){
+		"moved away": func(c *cluster, topic metadata.UUID) { c.commit(movedTo(topic, 2)) },
+		"overtaken": func(c *cluster, topic metadata.UUID) {
+			c.mustProduce(c.on(2, topic), AcksAll, "other")
+			if err := c.on(2, topic).moveStart(c.mustProduce(c.on(2, topic), AcksAll, "records").End); err != nil {
+				c.t.Fatalf("delete records: %v", err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testCluster(t, 1, nil)
+				topic := c.twoReplicas()
+				c.nodes[2].halt()
+				c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(metadata.NoLeader))})
+				c.nodes[2].dir += "-empty"
+				c.start(2)
+				c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(2)), ISR: []int32{2}})
+				pass(5 * time.Second)
+				c.kill(1)
+				end(c, topic)
+				c.start(1)
+				pass(5 * time.Second)
+				wantAside(t, c.nodes[1].m, "t[0]")
+			})
+		})
+	}
+}
+
+func TestDamagedHighWatermarksAreLearnedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 1, nil)
+		topic := c.twoReplicas()
+		c.nodes[1].halt()
+		if err := os.WriteFile(filepath.Join(c.nodes[1].dir, checkpointFile), []byte("3\n?"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c.start(1)
+		c.awaitMark(1, topic, 1)
+	})
+}

@@ -1,0 +1,107 @@
+package aside
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+// A Spare is a replica that a move has taken away. It is kept until a remaining replica has been checked. That is part
+// of every move, so List leaves it out until Reveal is called.
+type Spare struct {
+	Origin
+	Name          string
+	HighWatermark int64
+
+	hidden bool
+}
+
+// KeepSpare is like MovePartition, and adds the entry to Spares. Calls must not overlap.
+func (s *Store) KeepSpare(o Origin, highWatermark int64) error {
+	n := newNote(o, storage.Partition, "it was moved away, and is removed once a remaining replica is found intact")
+	n.Name, n.SpareUpTo = log.StrayName(o.String()), &highWatermark
+	s.mu.Lock()
+	s.arriving = n.Name
+	s.mu.Unlock()
+	if err := s.moveAs(o, n); err != nil {
+		return err
+	}
+	s.addSpare(o, n)
+	return nil
+}
+
+// LoadSpares finds the spares of earlier runs.
+func (s *Store) LoadSpares() error {
+	return s.eachReplica(func(o Origin, n note) {
+		if n.SpareUpTo != nil {
+			s.addSpare(o, n)
+		}
+	})
+}
+
+func (s *Store) addSpare(o Origin, n note) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.spares[n.Name], s.arriving = Spare{o, n.Name, *n.SpareUpTo, true}, ""
+	select {
+	case s.spareAdded <- struct{}{}:
+	default:
+	}
+}
+
+// SpareAdded signals to a single receiver that Spares has grown.
+func (s *Store) SpareAdded() <-chan struct{} { return s.spareAdded }
+
+// Spares returns the spares, sorted by name.
+func (s *Store) Spares() []Spare {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.SortedFunc(maps.Values(s.spares), func(a, b Spare) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// Reveal makes List show a spare, and logs once why it is still needed.
+func (s *Store) Reveal(name, reason string) {
+	s.mu.Lock()
+	spare := s.spares[name]
+	news := spare.hidden
+	if spare.hidden = false; news {
+		s.spares[name] = spare
+	}
+	s.mu.Unlock()
+	if news {
+		s.announce(name, reason)
+	}
+}
+
+// RemoveSpare deletes a spare like any replica, so files that the operator has put there stay.
+func (s *Store) RemoveSpare(spare Spare) error {
+	gone := log.GoneName(spare.String())
+	err := s.rename(spare.Name, gone)
+	if s.forgetSpare(spare.Name); err != nil {
+		return err
+	}
+	return log.RemoveGone(s.fs, s.path(gone))
+}
+
+func (s *Store) forgetSpare(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.spares, name)
+}
+
+// unlisted reports whether a name is that of a hidden spare, or has vanished, as spares do at any time.
+func (s *Store) unlisted(name string) bool {
+	s.mu.Lock()
+	hidden := s.spares[name].hidden || name == s.arriving
+	s.mu.Unlock()
+	if hidden {
+		return true
+	}
+	_, err := s.fs.ReadDir(s.path(name))
+	return errors.Is(err, fs.ErrNotExist) && !log.IsSymlink(s.path(name))
+}
