@@ -43,6 +43,8 @@ type Options struct {
 	Proxies bool
 	// Env is added to the environment of every node.
 	Env []string
+	// WorkDir is the working directory of every node; empty: its own Dir, by which Plugins finds its plugins.
+	WorkDir string
 	// Flags are added to every node's `quorate serve`.
 	Flags []string
 	// Racks puts node N into the rack "rack-N".
@@ -55,6 +57,7 @@ type Cluster struct {
 	nodes   map[int]*Node
 	certs   *Certificates
 	network *network     // empty without proxies
+	temp    string       // the nodes' TMPDIR
 	ports   []*ports.Set // held until Close, even while nodes are down
 }
 
@@ -64,7 +67,7 @@ func New(opts Options) (*Cluster, error) {
 		return nil, fmt.Errorf("no quorate binary: %w (build it with: make build)", err)
 	}
 	opts.Sections = maps.Clone(opts.Sections)
-	c := &Cluster{Options: opts, nodes: make(map[int]*Node, opts.Nodes), network: &network{}}
+	c := &Cluster{Options: opts, nodes: make(map[int]*Node, opts.Nodes), network: newNetwork()}
 	if err := c.found(); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
@@ -73,6 +76,9 @@ func New(opts Options) (*Cluster, error) {
 
 // found creates the initial nodes.
 func (c *Cluster) found() (err error) {
+	if c.temp, err = makeTemp(); err != nil {
+		return err
+	}
 	if c.ClusterTLS {
 		if c.certs, err = newCertificates(filepath.Join(c.Dir, "tls"), c.Options.Nodes); err != nil {
 			return err
@@ -84,7 +90,7 @@ func (c *Cluster) found() (err error) {
 		}
 	}
 	if c.Proxies {
-		if err := c.network.connect(c.Nodes()); err != nil {
+		if err := c.connect(); err != nil {
 			return err
 		}
 	}
@@ -218,16 +224,17 @@ func (c *Cluster) Bootstrap() []string {
 	return out
 }
 
-// Close kills all running nodes. The error lists what could not be stopped.
+// Close kills all running nodes, and removes their temporary files. Dir stays.
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, n := range c.Nodes() {
 		errs = append(errs, n.End())
 	}
+	c.network.proxies.Close()
 	for _, p := range c.ports {
 		errs = append(errs, p.Release())
 	}
-	return errors.Join(append(errs, c.network.close())...)
+	return errors.Join(append(errs, removeTemp(c.temp))...)
 }
 
 // Logs returns the last lines of every node's log, for a failure report.

@@ -21,20 +21,24 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
 )
 
+// outputWait is how long a plugin that outlives its broker may keep writing to Node.Output.
+const outputWait = 15 * time.Second
+
 // Node is one quorate process and its plugin.
 type Node struct {
 	ID                          int
 	Client, Broker, Raft, Admin string // addresses
 	Dir                         string
-	Stderr                      *os.File // the process's stderr; nil: a log file in the cluster's directory
-	Binary                      string   // the node's own executable; empty: the cluster's
+	Stderr                      *os.File  // the process's stderr; nil: a log file in the cluster's directory
+	Output                      io.Writer // receives stdout and stderr instead of the log file, unless it is nil
+	Binary                      string    // the node's own executable; empty: the cluster's
 	cluster                     *Cluster
 	join                        []*Node // the seeds of a joining node; nil for founders
 	raftProxy                   string  // where the other nodes reach Raft; empty without proxies
 	backend, role               string  // as in the config file
 	sections                    map[string]Section
 	endpoints                   map[string]endpoint // by section; they outlive their sections
-	pid                         atomic.Int64        // proxies read it concurrently
+	pid                         atomic.Int64        // PID may be called concurrently
 	cmd                         *exec.Cmd
 	exited                      chan struct{} // closed once cmd has ended
 	waitErr                     error         // result of cmd.Wait, valid once exited is closed
@@ -62,20 +66,25 @@ func (n *Node) start(gate *syncgate.Gate) error {
 		cmd.Args = append(cmd.Args[:1:1], gate.Args(cmd.Path, cmd.Args[1:]...)...)
 	}
 	cmd.Stdout, cmd.Stderr = log, log
+	if n.Output != nil {
+		cmd.Stdout, cmd.Stderr, cmd.WaitDelay = n.Output, n.Output, outputWait
+	}
 	if n.Stderr != nil {
 		cmd.Stderr = n.Stderr
 	}
-	cmd.Dir = n.Dir
+	cmd.Dir = cmp.Or(n.cluster.WorkDir, n.Dir)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORATE_") })
-	cmd.Env = append(cmd.Env, n.cluster.Env...)
+	cmd.Env = slices.Concat(cmd.Env, []string{"TMPDIR=" + n.cluster.temp}, n.cluster.Env)
 	cmd.SysProcAttr = dieWithParent()
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start node %d: %w", n.ID, err)
 	}
 	n.cmd, n.exited = cmd, make(chan struct{})
 	n.pid.Store(int64(cmd.Process.Pid))
+	detach := n.cluster.network.attach(n.ID, cmd.Process.Pid)
 	go func(exited chan struct{}) {
 		n.waitErr = cmd.Wait()
+		detach()
 		close(exited)
 	}(n.exited)
 	return nil
@@ -299,6 +308,14 @@ func (n *Node) AwaitEnd(ctx context.Context) (code int, err error) {
 		return exit.ExitCode(), nil
 	}
 	return 0, n.waitErr
+}
+
+// Ending says how the process ended. The node must not be running.
+func (n *Node) Ending() string {
+	if n.waitErr == nil {
+		return "exit code 0"
+	}
+	return n.waitErr.Error()
 }
 
 // Others returns the other nodes of the cluster.

@@ -12,9 +12,9 @@ import (
 )
 
 // echo echoes every line.
-func echo(t *testing.T) (address string) {
+func echo(t *testing.T, address string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,6 @@ func echo(t *testing.T) (address string) {
 			}()
 		}
 	}()
-	return l.Addr().String()
 }
 
 // caller is a connection through a proxy.
@@ -44,9 +43,9 @@ type caller struct {
 	lines *bufio.Reader
 }
 
-func call(t *testing.T, p *proxy) caller {
+func call(t *testing.T, address string) caller {
 	t.Helper()
-	conn, err := net.Dial("tcp", p.address)
+	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,56 +67,97 @@ func (c caller) ask(t *testing.T, line string, patience time.Duration) (string, 
 	return c.lines.ReadString('\n')
 }
 
-func TestProxy(t *testing.T) {
-	const soon, long = 50 * time.Millisecond, 10 * time.Second
-	p, err := newProxy(echo(t))
+func must(t *testing.T, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := p.close(); err != nil {
-			t.Error(err)
-		}
-	})
-	set := func(d direction, how Traffic) {
-		t.Helper()
-		if err := p.set(d, how); err != nil {
-			t.Fatal(err)
-		}
+}
+
+const soon, long = 50 * time.Millisecond, time.Minute
+
+// echoing returns two nodes with proxies, whose ports echo.
+func echoing(t *testing.T) *Cluster {
+	t.Helper()
+	c, err := New(Options{Binary: os.DevNull, Dir: t.TempDir(), Nodes: 2, Proxies: true})
+	must(t, err)
+	t.Cleanup(func() { must(t, c.Close()) })
+	for _, n := range c.Nodes() {
+		echo(t, n.Broker)
+		echo(t, n.Raft)
 	}
-	old := call(t, p)
-	if got, err := old.ask(t, "hello", long); got != "hello\n" {
-		t.Fatalf("flowing: got %q, %v", got, err)
+	return c
+}
+
+func (c caller) wantEcho(t *testing.T, line string) {
+	t.Helper()
+	if got, err := c.ask(t, line, long); got != line+"\n" {
+		t.Fatalf("%s: got %q, %v", line, got, err)
 	}
-	for _, d := range []direction{requests, answers} {
-		set(d, Frozen)
-		late := call(t, p)
-		for name, c := range map[string]caller{"old": old, "late": late} {
-			if got, err := c.ask(t, "frozen", soon); !errors.Is(err, os.ErrDeadlineExceeded) {
-				t.Errorf("frozen in direction %d, %s connection: got %q, %v", d, name, got, err)
+}
+
+// wantReset checks that a new connection is reset, during or after its handshake.
+func wantReset(t *testing.T, address string) {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err == nil {
+		defer conn.Close()
+		_, err = caller{conn, bufio.NewReader(conn)}.ask(t, "hello", long)
+	}
+	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("got %v, want the connection to be reset", err)
+	}
+}
+
+func TestProxy(t *testing.T) {
+	for _, port := range []string{"broker", "raft", "advertised"} {
+		t.Run(port, func(t *testing.T) {
+			c := echoing(t)
+			c.network.attach(1, os.Getpid())
+			r := c.network.routes[link{1, 2}]
+			address := map[string]string{"broker": r.broker, "raft": r.raft, "advertised": c.Node(2).raftProxy}[port]
+			old, reverse := call(t, address), call(t, c.network.routes[link{2, 1}].broker)
+			old.wantEcho(t, "flowing")
+			for _, l := range []link{{1, 2}, {2, 1}} {
+				must(t, c.Cut(l.from, l.to, Frozen))
+				callers := map[string]caller{"old": old, "late": call(t, address)}
+				for name, c := range callers {
+					if got, err := c.ask(t, "frozen", soon); !errors.Is(err, os.ErrDeadlineExceeded) {
+						t.Errorf("frozen in direction %v, %s connection: got %q, %v", l, name, got, err)
+					}
+				}
+				must(t, c.Cut(l.from, l.to, Flowing))
+				for name, c := range callers {
+					if got, err := c.ask(t, "", long); got != "frozen\n" {
+						t.Errorf("restored in direction %v, %s connection: got %q, %v", l, name, got, err)
+					}
+				}
 			}
-		}
-		set(d, Flowing)
-		for name, c := range map[string]caller{"old": old, "late": late} {
-			if got, err := c.ask(t, "", long); got != "frozen\n" {
-				t.Errorf("restored in direction %d, %s connection: got %q, %v", d, name, got, err)
+			must(t, c.Cut(1, 2, Refused))
+			if _, err := old.ask(t, "refused", long); err == nil {
+				t.Error("refused: the connection is still open")
 			}
-		}
+			if port == "advertised" { // other nodes need it too, so it stays open
+				wantReset(t, address)
+			} else if _, err := net.Dial("tcp", address); !errors.Is(err, syscall.ECONNREFUSED) {
+				t.Errorf("refused: dialling gave %v", err)
+			}
+			must(t, c.Heal())
+			fresh := call(t, address)
+			fresh.wantEcho(t, "restored")
+			c.HangUp(1, 2)
+			if _, err := fresh.ask(t, "", long); !errors.Is(err, syscall.ECONNRESET) {
+				t.Errorf("hung up: got %v", err)
+			}
+			reverse.wantEcho(t, "dialled by the other node")
+		})
 	}
-	set(requests, Refused)
-	if _, err := old.ask(t, "refused", long); err == nil {
-		t.Error("refused: the connection is still open")
-	}
-	if _, err := net.Dial("tcp", p.address); !errors.Is(err, syscall.ECONNREFUSED) {
-		t.Errorf("refused: dialling gave %v", err)
-	}
-	set(requests, Flowing)
-	fresh := call(t, p)
-	if got, err := fresh.ask(t, "again", long); got != "again\n" {
-		t.Errorf("restored: got %q, %v", got, err)
-	}
-	p.hangUp()
-	if _, err := fresh.ask(t, "", long); !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("hung up: got %v", err)
-	}
+}
+
+// No cut would apply to the plugin of a dead node.
+func TestProxyResetsStrangers(t *testing.T) {
+	c := echoing(t)
+	detach := c.network.attach(1, os.Getpid())
+	detach()
+	wantReset(t, c.Node(2).raftProxy)
 }

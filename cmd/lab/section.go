@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+
+	"github.com/quorate/quorate/consensus/consensustest/links"
 )
 
 // Section is a named backend in a config file: consensus/backends/NAME.
@@ -136,12 +138,11 @@ func (n *Node) newEndpoint(offsets ...int) (endpoint, error) {
 	if err != nil {
 		return endpoint{}, err
 	}
+	// After a switch, all nodes dial a backend at its advertised address, so only the process identifies the link.
 	for _, offset := range append([]int{0}, offsets...) {
-		h, err := newHub(loopback(proxy[0]+offset), loopback(listen[0]+offset), n)
-		if err != nil {
+		if err := c.network.proxies.Listen(links.Unknown, uint64(n.ID), loopback(proxy[0]+offset), loopback(listen[0]+offset)); err != nil {
 			return endpoint{}, err
 		}
-		c.network.hubs = append(c.network.hubs, h)
 	}
 	return endpoint{loopback(listen[0]), loopback(proxy[0])}, nil
 }

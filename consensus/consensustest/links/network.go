@@ -1,7 +1,8 @@
 // Package links puts TCP proxies between the replicas of a backend on one machine, so that a test can cut, freeze or
 // delay the traffic between any two of them. Replicas are named by their ids, which are not 0.
 //
-// Call Connect from one goroutine, before Address and Close. The other methods may be called concurrently.
+// Call Connect and Listen from one goroutine, before Address and Close. The other methods may be called
+// concurrently.
 package links
 
 import (
@@ -45,7 +46,11 @@ type Network struct {
 	closed   chan struct{}
 	patience time.Duration // for identifying a dialler
 
+	binding sync.Mutex // serializes the opening and closing of fixed; forwarding never waits for it
+	fixed   []*fixedProxy
+
 	mu        sync.Mutex
+	refused   map[way]bool // from the dialler
 	ways      map[way]Traffic
 	changed   chan struct{}
 	open      map[net.Conn]way // both ends of each forwarded connection, with its direction
@@ -55,13 +60,16 @@ type Network struct {
 // New returns a network without proxies.
 //
 // If pids is not nil, each member has a single address, as the contract requires, and its proxy looks for the dialler
-// among the processes that pids returns by replica id. That works only on Linux. If pids is nil, each replica gets its
-// own proxies to the others, which also works within one process. A replica's proxy to itself is then the address for it
-// to advertise. Any peer may dial that one, so it is cut while any link of the replica is impaired.
+// among the processes that pids returns by replica id. Outside Linux, that is slow and needs lsof and pgrep.
+//
+// If pids is nil, each replica gets its own proxies to the others, which also works within one process. A replica's
+// proxy to itself is then the address for it to advertise. Any peer may dial that one, so it is cut while any link of
+// the replica is impaired.
 func New(pids func() map[uint64]int) *Network {
 	return &Network{
 		pids: pids, proxies: map[way]net.Listener{}, closed: make(chan struct{}), patience: identifyWait,
 		ways: map[way]Traffic{}, changed: make(chan struct{}), open: map[net.Conn]way{}, forwarded: map[way]uint64{},
+		refused: map[way]bool{},
 	}
 }
 
@@ -78,7 +86,7 @@ func (w *Network) Connect(listening map[uint64]string) error {
 				return err
 			}
 			w.proxies[key] = lis
-			w.running.Go(func() { w.accept(lis, key, target) })
+			w.running.Go(func() { w.accept(lis, func(conn net.Conn) { w.forward(conn, key, target) }) })
 		}
 	}
 	return nil
@@ -133,7 +141,7 @@ func (w *Network) Forwarded(from, to uint64) uint64 {
 	return w.forwarded[way{from, to}]
 }
 
-// Heal restores all links.
+// Heal undoes every call of Set.
 func (w *Network) Heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -151,6 +159,17 @@ func (w *Network) HangUp() {
 	}
 }
 
+// HangUpFrom resets the connections that one replica has dialled to another; new ones are let through.
+func (w *Network) HangUpFrom(from, to uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for conn, between := range w.open {
+		if between == (way{from, to}) {
+			reset(conn)
+		}
+	}
+}
+
 func reset(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0) // it may be closed already
@@ -164,18 +183,28 @@ func (w *Network) Close() {
 	for _, p := range w.proxies {
 		_ = p.Close()
 	}
-	w.Heal()
+	w.closeFixed()
 	w.HangUp()
+	w.Heal()
 	w.running.Wait()
 }
 
-func (w *Network) accept(lis net.Listener, key way, target string) {
+func (w *Network) isClosed() bool {
+	select {
+	case <-w.closed:
+		return true
+	default:
+		return false
+	}
+}
+
+func (w *Network) accept(lis net.Listener, serve func(net.Conn)) {
 	for {
 		conn, err := lis.Accept()
 		if err != nil {
 			return // closed
 		}
-		w.running.Go(func() { w.forward(conn, key, target) })
+		w.running.Go(func() { serve(conn) })
 	}
 }
 
@@ -210,7 +239,7 @@ func (w *Network) forward(dialled net.Conn, key way, target string) {
 // identify returns the replica that dialled, or Unknown. ok is false if the network was closed meanwhile.
 func (w *Network) identify(dialled net.Conn) (id uint64, ok bool) {
 	for began := time.Now(); ; {
-		if id = whoDialled(dialled, w.pids()); id != Unknown || diallerInode(dialled) == 0 || time.Since(began) >= w.patience {
+		if id = whoDialled(dialled, w.pids()); id != Unknown || diallerOf(dialled) == nil || time.Since(began) >= w.patience {
 			return id, true
 		}
 		select {
@@ -221,11 +250,11 @@ func (w *Network) identify(dialled net.Conn) (id uint64, ok bool) {
 	}
 }
 
-// admit registers an open connection, unless its link is cut.
+// admit registers an open connection, unless it must be reset.
 func (w *Network) admit(conn net.Conn, between way) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.isCut(between) {
+	if w.isCut(between) || w.refused[between] || w.isClosed() {
 		reset(conn)
 		return false
 	}
