@@ -1,34 +1,24 @@
 package lab
 
 import (
-	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 )
 
 // Certificates is a CA and the certificates it issued, stored as ca.pem plus NAME.pem and NAME.key for each.
 type Certificates struct {
 	dir string
 	// authorities are the CAs in ca.pem, newest first. The newest one signs.
-	authorities []authority
-	serial      int64
-}
-
-type authority struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	authorities []*testcert.Authority
 }
 
 // NewCertificates creates an authority in dir.
@@ -54,22 +44,7 @@ func replicaName(id int) string { return fmt.Sprintf("replica-%d.lab", id) }
 
 // AddAuthority creates a new authority, which signs from now on. Earlier ones remain trusted until DropAuthorities.
 func (c *Certificates) AddAuthority() error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	tmpl := c.template("lab CA")
-	tmpl.IsCA, tmpl.BasicConstraintsValid = true, true
-	tmpl.KeyUsage = x509.KeyUsageCertSign
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	if err != nil {
-		return err
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		return err
-	}
-	c.authorities = append([]authority{{cert, key}}, c.authorities...)
+	c.authorities = slices.Insert(c.authorities, 0, testcert.NewAuthority(testcert.Subject{CommonName: "lab CA"}))
 	return c.writeAuthorities()
 }
 
@@ -80,48 +55,13 @@ func (c *Certificates) DropAuthorities() error {
 }
 
 func (c *Certificates) writeAuthorities() error {
-	var all bytes.Buffer
-	for _, a := range c.authorities {
-		if err := pem.Encode(&all, &pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw}); err != nil {
-			return err
-		}
-	}
-	return replaceFile(c.CA(), all.Bytes())
+	return replaceFile(c.CA(), testcert.Bundle(c.authorities...))
 }
 
 // Issue creates a client and server certificate for a loopback host with the given names. It replaces existing files.
 func (c *Certificates) Issue(name string, names ...string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	tmpl := c.template(name)
-	tmpl.DNSNames = append([]string{"localhost"}, names...)
-	tmpl.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)}
-	tmpl.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
-	by := c.authorities[0]
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, by.cert, key.Public(), by.key)
-	if err != nil {
-		return err
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-	return errors.Join(
-		replaceFile(c.Key(name), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})),
-		replaceFile(c.Cert(name), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
-}
-
-func (c *Certificates) template(name string) *x509.Certificate {
-	c.serial++
-	return &x509.Certificate{
-		SerialNumber: big.NewInt(c.serial),
-		Subject:      pkix.Name{CommonName: name},
-		NotBefore:    time.Now().Add(-time.Hour),
-		NotAfter:     time.Now().Add(24 * time.Hour),
-		KeyUsage:     x509.KeyUsageDigitalSignature,
-	}
+	issued := c.authorities[0].Issue(testcert.Subject{CommonName: name, Names: append([]string{"localhost", "127.0.0.1"}, names...)})
+	return errors.Join(replaceFile(c.Key(name), issued.Key), replaceFile(c.Cert(name), issued.Cert))
 }
 
 // replaceFile replaces a file atomically, by renaming.
@@ -180,7 +120,7 @@ func (c *Certificates) Shown(address, as string) (*x509.Certificate, error) {
 
 // SignedByNewest reports whether the newest authority signed a certificate.
 func (c *Certificates) SignedByNewest(cert *x509.Certificate) bool {
-	return cert.CheckSignatureFrom(c.authorities[0].cert) == nil
+	return cert.CheckSignatureFrom(c.authorities[0].Leaf) == nil
 }
 
 // refusal is how long a listener may take to hang up: it checks a certificate after the client's side of the handshake

@@ -1,84 +1,23 @@
 package peertls
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 )
 
-type authority struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-	pem  []byte
-}
-
-func newAuthority(t *testing.T) authority {
-	t.Helper()
-	key := newKey(t)
-	tmpl := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test ca"}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), KeyUsage: x509.KeyUsageCertSign,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return authority{cert: cert, key: key, pem: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}
-}
-
-func newKey(t *testing.T) *ecdsa.PrivateKey {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
+func newAuthority() *testcert.Authority {
+	return testcert.NewAuthority(testcert.Subject{CommonName: "test ca"})
 }
 
 // issue returns an identity with the names, valid until notAfter.
-func (a authority) issue(t *testing.T, notAfter time.Time, names ...string) *consensus.PeerTLS {
-	t.Helper()
-	key := newKey(t)
-	tmpl := &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "replica-9.common"},
-		NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: notAfter,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
-	}
-	for _, n := range names {
-		if ip := net.ParseIP(n); ip != nil {
-			tmpl.IPAddresses = append(tmpl.IPAddresses, ip)
-		} else {
-			tmpl.DNSNames = append(tmpl.DNSNames, n)
-		}
-	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, a.cert, key.Public(), a.key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &consensus.PeerTLS{
-		CA:   a.pem,
-		Cert: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
-		Key:  pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}),
-	}
+func issue(a *testcert.Authority, notAfter time.Time, names ...string) *consensus.PeerTLS {
+	return a.Issue(testcert.Subject{CommonName: "replica-9.common", Names: names, NotAfter: notAfter}).PeerTLS()
 }
 
 // handshake connects both sides over a pipe, exchanges a byte each way, and
@@ -120,7 +59,7 @@ func exchange(c *tls.Conn) error {
 }
 
 func TestHandshake(t *testing.T) {
-	ca, other := newAuthority(t), newAuthority(t)
+	ca, other := newAuthority(), newAuthority()
 	later, before := time.Now().Add(time.Hour), time.Now().Add(-time.Minute)
 	allow := func(p *consensus.PeerTLS, names ...string) *consensus.PeerTLS {
 		p.AllowedSANs = names
@@ -137,48 +76,48 @@ func TestHandshake(t *testing.T) {
 		wantClient     string
 	}{{
 		name:   "both from the same ca",
-		server: ca.issue(t, later, "127.0.0.1"), client: ca.issue(t, later, "127.0.0.1"),
+		server: issue(ca, later, "127.0.0.1"), client: issue(ca, later, "127.0.0.1"),
 	}, {
 		name:   "a server name instead of the address",
-		server: ca.issue(t, later, "brokers"), client: named(ca.issue(t, later, "brokers"), "brokers"),
+		server: issue(ca, later, "brokers"), client: named(issue(ca, later, "brokers"), "brokers"),
 	}, {
 		name:   "the server has a different name",
-		server: ca.issue(t, later, "elsewhere"), client: ca.issue(t, later, "127.0.0.1"),
+		server: issue(ca, later, "elsewhere"), client: issue(ca, later, "127.0.0.1"),
 		wantServer: "bad certificate", wantClient: "127.0.0.1",
 	}, {
 		name:   "the client is from another ca",
-		server: ca.issue(t, later, "127.0.0.1"), client: &consensus.PeerTLS{},
+		server: issue(ca, later, "127.0.0.1"), client: &consensus.PeerTLS{},
 		wantServer: "unknown authority", wantClient: "unknown certificate authority",
 	}, {
 		name:   "the server is from another ca",
-		server: other.issue(t, later, "127.0.0.1"), client: ca.issue(t, later, "127.0.0.1"),
+		server: issue(other, later, "127.0.0.1"), client: issue(ca, later, "127.0.0.1"),
 		wantServer: "bad certificate", wantClient: "unknown authority",
 	}, {
 		name:   "the client's certificate has expired",
-		server: ca.issue(t, later, "127.0.0.1"), client: ca.issue(t, before, "127.0.0.1"),
+		server: issue(ca, later, "127.0.0.1"), client: issue(ca, before, "127.0.0.1"),
 		wantServer: "expired", wantClient: "expired",
 	}, {
 		name:   "allowed names on both sides",
-		server: allow(ca.issue(t, later, "127.0.0.1", "replica-1.c"), "replica-2.c", "replica-1.c"),
-		client: allow(ca.issue(t, later, "replica-2.c"), "REPLICA-1.c"),
+		server: allow(issue(ca, later, "127.0.0.1", "replica-1.c"), "replica-2.c", "replica-1.c"),
+		client: allow(issue(ca, later, "replica-2.c"), "REPLICA-1.c"),
 	}, {
 		name:   "the client's name is not allowed",
-		server: allow(ca.issue(t, later, "127.0.0.1"), "replica-1.c"), client: ca.issue(t, later, "replica-9.c"),
+		server: allow(issue(ca, later, "127.0.0.1"), "replica-1.c"), client: issue(ca, later, "replica-9.c"),
 		wantServer: ErrNameNotAllowed.Error(), wantClient: "bad certificate",
 	}, {
 		name:   "the server's name is not allowed",
-		server: ca.issue(t, later, "127.0.0.1", "replica-9.c"), client: allow(ca.issue(t, later, "127.0.0.1"), "replica-1.c"),
+		server: issue(ca, later, "127.0.0.1", "replica-9.c"), client: allow(issue(ca, later, "127.0.0.1"), "replica-1.c"),
 		wantServer: "bad certificate", wantClient: ErrNameNotAllowed.Error(),
 	}, {
 		name:   "the common name is ignored",
-		server: allow(ca.issue(t, later, "127.0.0.1"), "replica-9.common"), client: ca.issue(t, later, "x"),
+		server: allow(issue(ca, later, "127.0.0.1"), "replica-9.common"), client: issue(ca, later, "x"),
 		wantServer: ErrNameNotAllowed.Error(), wantClient: "bad certificate",
 	}}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if len(tt.client.CA) == 0 { // trusts the server, but presents a certificate from another CA
-				tt.client = other.issue(t, later, "127.0.0.1")
-				tt.client.CA = ca.pem
+				tt.client = issue(other, later, "127.0.0.1")
+				tt.client.CA = ca.Cert
 			}
 			server, err := Server(tt.server)
 			if err != nil {
@@ -206,8 +145,8 @@ func wantError(t *testing.T, side string, err error, want string) {
 }
 
 func TestRefusesPlaintextAndOldVersions(t *testing.T) {
-	ca := newAuthority(t)
-	id := ca.issue(t, time.Now().Add(time.Hour), "127.0.0.1")
+	ca := newAuthority()
+	id := issue(ca, time.Now().Add(time.Hour), "127.0.0.1")
 	server, err := Server(id)
 	if err != nil {
 		t.Fatal(err)
@@ -228,8 +167,8 @@ func TestRefusesPlaintextAndOldVersions(t *testing.T) {
 }
 
 func TestBadMaterial(t *testing.T) {
-	ca := newAuthority(t)
-	good := ca.issue(t, time.Now().Add(time.Hour), "a")
+	ca := newAuthority()
+	good := issue(ca, time.Now().Add(time.Hour), "a")
 	tests := []struct {
 		name    string
 		tls     *consensus.PeerTLS

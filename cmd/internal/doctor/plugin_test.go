@@ -3,14 +3,12 @@ package doctor
 import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"net"
 	"os"
 	"os/signal"
@@ -18,8 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/sdk"
 	"github.com/quorate/quorate/plugins/solo"
@@ -93,13 +91,7 @@ func pluginIdentity(fault string) (tls.Certificate, error) {
 	if err != nil || fault != "no-localhost" {
 		return id.Pair, err
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"elsewhere"}, NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
+	return testcert.SelfSigned(testcert.Subject{Names: []string{"elsewhere"}}).Pair(), nil
 }
 
 func pluginTLS(fault string, id tls.Certificate) *tls.Config {

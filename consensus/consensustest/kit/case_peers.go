@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 )
 
 var peerCases = []Case{
@@ -19,22 +20,10 @@ var peerCases = []Case{
 }
 
 // withTLS gives every replica a certificate issued by a.
-func withTLS(l *lab, a *authority, trusted ...*authority) {
+func withTLS(l *lab, a *testcert.Authority, trusted ...*testcert.Authority) {
 	for _, n := range l.cluster.nodes {
-		n.tls = mustIssue(l, a, replicaSubject(l.cluster.id, n.id), trusted...)
+		n.tls = issue(a, replicaSubject(l.cluster.id, n.id), trusted...)
 	}
-}
-
-func mustIssue(l *lab, a *authority, s subject, trusted ...*authority) *consensus.PeerTLS {
-	t, err := a.issue(s, trusted...)
-	l.must(err)
-	return t
-}
-
-func mustAuthority(l *lab, name string) *authority {
-	a, err := newAuthority(name)
-	l.must(err)
-	return a
 }
 
 // impostor is an identity that every replica must reject. An impostor without a certificate uses plaintext.
@@ -43,27 +32,27 @@ type impostor struct {
 	tls  *consensus.PeerTLS
 }
 
-func newImpostors(l *lab, ours *authority, id uint64) []impostor {
-	theirs := mustAuthority(l, "somebody else")
+func newImpostors(l *lab, ours *testcert.Authority, id uint64) []impostor {
+	theirs := newAuthority("somebody else")
 	right := replicaSubject(l.cluster.id, id)
 	expired := right
-	expired.begins, expired.ends = time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)
+	expired.NotBefore, expired.NotAfter = time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)
 	early := right
-	early.begins = time.Now().Add(time.Hour)
+	early.NotBefore = time.Now().Add(time.Hour)
 	other := right
-	other.names, other.ips = []string{"www.example.org"}, []net.IP{net.IPv4(192, 0, 2, 1)}
+	other.Names = []string{"www.example.org", "192.0.2.1"}
 	return []impostor{
-		{"a certificate from another authority", mustIssue(l, theirs, right, ours, theirs)},
-		{"a certificate that has expired", mustIssue(l, ours, expired, ours)},
-		{"a certificate for other names", mustIssue(l, ours, other, ours)},
+		{"a certificate from another authority", issue(theirs, right, ours, theirs)},
+		{"a certificate that has expired", issue(ours, expired, ours)},
+		{"a certificate for other names", issue(ours, other, ours)},
 		{"plaintext", nil},
-		{"a certificate that is not valid yet", mustIssue(l, ours, early, ours)},
+		{"a certificate that is not valid yet", issue(ours, early, ours)},
 	}
 }
 
 // impostors restarts a follower with untrusted identities, and also dials every replica with them.
 func impostors(l *lab) {
-	ours := mustAuthority(l, "kit")
+	ours := newAuthority("kit")
 	withTLS(l, ours, ours)
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(20, 4)
@@ -186,19 +175,19 @@ func secured(conn net.Conn, identity *consensus.PeerTLS) (*tls.Conn, error) {
 
 // rotation replaces the CA and the certificates of all replicas under load, in the order an operator would.
 func rotation(l *lab) {
-	old, fresh := mustAuthority(l, "old"), mustAuthority(l, "fresh")
+	old, fresh := newAuthority("old"), newAuthority("fresh")
 	withTLS(l, old, old)
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(20, 4)
 	stop := l.load.start(16)
 	for _, step := range []struct {
 		what    string
-		issuer  *authority
-		trusted []*authority
+		issuer  *testcert.Authority
+		trusted []*testcert.Authority
 	}{
-		{"both authorities are trusted", old, []*authority{old, fresh}},
-		{"new certificates", fresh, []*authority{old, fresh}},
-		{"the old authority is not trusted any more", fresh, []*authority{fresh}},
+		{"both authorities are trusted", old, []*testcert.Authority{old, fresh}},
+		{"new certificates", fresh, []*testcert.Authority{old, fresh}},
+		{"the old authority is not trusted any more", fresh, []*testcert.Authority{fresh}},
 	} {
 		withTLS(l, step.issuer, step.trusted...)
 		for _, n := range l.cluster.nodes {
@@ -215,7 +204,7 @@ func rotation(l *lab) {
 		}
 	}
 	stop()
-	stranger := mustIssue(l, old, replicaSubject(l.cluster.id, 1), old, fresh)
+	stranger := issue(old, replicaSubject(l.cluster.id, 1), old, fresh)
 	for _, n := range l.cluster.nodes {
 		if err := dialPeer(l, n, stranger, dialTime); err == nil {
 			l.giveUp("TLS_RELOAD", "replica %d still accepts certificates from an authority that is no longer trusted", n.id)

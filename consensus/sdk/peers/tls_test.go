@@ -1,31 +1,17 @@
 package peers
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
-	"net"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 )
 
-// certificate returns a self-signed identity for 127.0.0.1 and names, which trusts only itself.
-func certificate(t *testing.T, names ...string) *consensus.PeerTLS {
-	t.Helper()
-	public, key, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{DNSNames: names, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(time.Hour)}
-	der, certErr := x509.CreateCertificate(rand.Reader, template, template, public, key)
-	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
-	if err := errors.Join(certErr, keyErr); err != nil {
-		t.Fatal(err)
-	}
-	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	return &consensus.PeerTLS{CA: cert, Cert: cert, Key: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})}
+// named returns a self-signed identity for 127.0.0.1 and names, which trusts only itself.
+func named(names ...string) *consensus.PeerTLS {
+	return testcert.SelfSigned(testcert.Loopback(names...)).PeerTLS()
 }
 
 func secured(settings *consensus.PeerTLS) func(*Config) {
@@ -42,7 +28,6 @@ func handshake(t *testing.T, from, to *Transport) error {
 
 func TestPeersVerifyEachOther(t *testing.T) {
 	t.Parallel()
-	named := func(names ...string) *consensus.PeerTLS { return certificate(t, names...) }
 	bound := func(names ...string) *consensus.PeerTLS {
 		settings := named(names...)
 		settings.AllowedSANs = []string{"brokers"}
@@ -83,7 +68,7 @@ func TestPeersVerifyEachOther(t *testing.T) {
 // New certificates apply to new connections, and invalid ones change nothing.
 func TestReloadPeerTLS(t *testing.T) {
 	t.Parallel()
-	before, after := certificate(t, "before"), certificate(t, "after")
+	before, after := named("before"), named("after")
 	from, to := listen(t, 1, secured(before)), listen(t, 2, secured(before))
 	for i, step := range []struct {
 		who      *Transport

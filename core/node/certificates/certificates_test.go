@@ -3,15 +3,8 @@ package certificates
 import (
 	"bytes"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"log/slog"
-	"math/big"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,52 +13,20 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 )
 
 // issuer is a test CA.
-type issuer struct {
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
-	pem  []byte
+type issuer struct{ *testcert.Authority }
+
+func newIssuer() issuer {
+	return issuer{testcert.NewAuthority(testcert.Subject{CommonName: "ca", NotAfter: time.Now().Add(1000 * time.Hour)})}
 }
 
-func newIssuer(t *testing.T) issuer {
-	t.Helper()
-	key := newKey(t)
-	tmpl := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "ca"}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(1000 * time.Hour), KeyUsage: x509.KeyUsageCertSign,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	must(t, err)
-	cert, err := x509.ParseCertificate(der)
-	must(t, err)
-	return issuer{cert, key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}
-}
-
-func newKey(t *testing.T) *ecdsa.PrivateKey {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
-	return key
-}
-
-func (i issuer) issue(t *testing.T, from, until time.Duration) Material {
-	t.Helper()
-	key := newKey(t)
-	tmpl := &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "node"}, DNSNames: []string{"node"},
-		NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(until),
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
-	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, i.cert, key.Public(), i.key)
-	must(t, err)
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	must(t, err)
-	return Material{
-		CA: i.pem, Cert: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
-		Key: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}),
-	}
+func (i issuer) issue(from, until time.Duration) Material {
+	c := i.Issue(testcert.Subject{CommonName: "node", Names: []string{"node"}, NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(until)})
+	return Material{CA: c.CA, Cert: c.Cert, Key: c.Key}
 }
 
 func must(t *testing.T, err error) {
@@ -76,19 +37,19 @@ func must(t *testing.T, err error) {
 }
 
 func TestCheckPeer(t *testing.T) {
-	ca, other := newIssuer(t), newIssuer(t)
-	good := ca.issue(t, -time.Hour, time.Hour)
+	ca, other := newIssuer(), newIssuer()
+	good := ca.issue(-time.Hour, time.Hour)
 	tests := []struct {
 		name string
 		m    Material
 		want string // substring of the error, or "" for none
 	}{
 		{"good", good, ""},
-		{"mismatched key", Material{good.CA, good.Cert, ca.issue(t, 0, time.Hour).Key}, "private key does not match"},
+		{"mismatched key", Material{good.CA, good.Cert, ca.issue(0, time.Hour).Key}, "private key does not match"},
 		{"no PEM", Material{good.CA, []byte("x"), good.Key}, "failed to find any PEM data"},
-		{"expired", ca.issue(t, -2*time.Hour, -time.Hour), "expired on"},
-		{"not valid yet", ca.issue(t, time.Hour, 2*time.Hour), "not valid before"},
-		{"untrusted CA", Material{other.pem, good.Cert, good.Key}, "other nodes would refuse"},
+		{"expired", ca.issue(-2*time.Hour, -time.Hour), "expired on"},
+		{"not valid yet", ca.issue(time.Hour, 2*time.Hour), "not valid before"},
+		{"untrusted CA", Material{other.Cert, good.Cert, good.Key}, "other nodes would refuse"},
 		{"no authority in the file", Material{[]byte("x"), good.Cert, good.Key}, "holds no PEM certificate"},
 	}
 	for _, tt := range tests {
@@ -161,11 +122,11 @@ func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		ca := newIssuer(t)
+		ca := newIssuer()
 		dir := t.TempDir()
 		files := Files{filepath.Join(dir, "ca.pem"), filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")}
 		h := &watching{files: files}
-		first := ca.issue(t, -time.Hour, 100*time.Hour)
+		first := ca.issue(-time.Hour, 100*time.Hour)
 		h.write(t, first)
 		h = watch(ctx, t, dir, files)
 		poll := func(n int) { // runs n polls
@@ -179,13 +140,13 @@ func TestWatch(t *testing.T) {
 			}
 		}
 		time.Sleep(Interval / 2) // between two polls
-		second := ca.issue(t, -time.Hour, 200*time.Hour)
+		second := ca.issue(-time.Hour, 200*time.Hour)
 		h.write(t, second)
 		poll(1)
 		uses("new files", second)
 
 		// The certificate comes before its key, and that must not be reported.
-		third := ca.issue(t, -time.Hour, 300*time.Hour)
+		third := ca.issue(-time.Hour, 300*time.Hour)
 		must(t, os.WriteFile(files.Cert, third.Cert, 0o600))
 		poll(1)
 		uses("new certificate, old key", second)
@@ -202,8 +163,8 @@ func TestWatch(t *testing.T) {
 			want string
 		}{
 			{"rubbish", Material{third.CA, []byte("rubbish"), third.Key}, "failed to find any PEM data"},
-			{"expired", ca.issue(t, -2*time.Hour, -time.Hour), "expired on"},
-			{"unknown CA, no key", Material{third.CA, newIssuer(t).issue(t, 0, time.Hour).Cert, nil}, "failed to find any PEM data in key"},
+			{"expired", ca.issue(-2*time.Hour, -time.Hour), "expired on"},
+			{"unknown CA, no key", Material{third.CA, newIssuer().issue(0, time.Hour).Cert, nil}, "failed to find any PEM data in key"},
 		} {
 			h.log.Reset()
 			h.write(t, bad.m)
@@ -236,7 +197,7 @@ func TestWatchSwitchedLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		ca := newIssuer(t)
+		ca := newIssuer()
 		dir := t.TempDir()
 		put := func(version string, m Material) {
 			in := filepath.Join(dir, version)
@@ -247,7 +208,7 @@ func TestWatchSwitchedLink(t *testing.T) {
 			must(t, os.Symlink(version, filepath.Join(dir, "..data_tmp")))
 			must(t, os.Rename(filepath.Join(dir, "..data_tmp"), filepath.Join(dir, "..data")))
 		}
-		first, second := ca.issue(t, -time.Hour, time.Hour), ca.issue(t, -time.Hour, time.Hour)
+		first, second := ca.issue(-time.Hour, time.Hour), ca.issue(-time.Hour, time.Hour)
 		put("..1", first)
 		for _, name := range []string{"ca.crt", "tls.crt", "tls.key"} {
 			must(t, os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)))
@@ -265,7 +226,7 @@ func TestWatchSwitchedLink(t *testing.T) {
 
 // Certificates can be read in the text encodings that Windows uses.
 func TestReadAsSavedByWindows(t *testing.T) {
-	want := newIssuer(t).issue(t, -time.Hour, time.Hour)
+	want := newIssuer().issue(-time.Hour, time.Hour)
 	utf16 := func(b []byte) []byte {
 		out := []byte{0xFF, 0xFE}
 		for _, c := range b {
@@ -293,7 +254,7 @@ func TestReadAsSavedByWindows(t *testing.T) {
 }
 
 func TestReadNamesTheUnusableFile(t *testing.T) {
-	good := newIssuer(t).issue(t, -time.Hour, time.Hour)
+	good := newIssuer().issue(-time.Hour, time.Hour)
 	t.Chdir(t.TempDir())
 	for name, content := range map[string][]byte{"ca": good.CA, "cert": good.Cert, "key": good.Key, "blank": nil} {
 		must(t, os.WriteFile(name, content, 0o600))

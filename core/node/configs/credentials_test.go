@@ -1,30 +1,19 @@
 package configs
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/txtar"
+
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 )
 
 func TestWarningsAboutCredentials(t *testing.T) {
-	public, private, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	expired := &x509.Certificate{NotAfter: time.Date(2020, 1, 2, 0, 0, 0, 0, time.UTC)}
-	cert, certErr := x509.CreateCertificate(rand.Reader, expired, expired, public, private)
-	key, keyErr := x509.MarshalPKCS8PrivateKey(private)
-	if err := errors.Join(certErr, keyErr); err != nil {
-		t.Fatal(err)
-	}
+	end := time.Date(2020, 1, 2, 0, 0, 0, 0, time.UTC)
+	expired := testcert.SelfSigned(testcert.Subject{NotBefore: end.Add(-time.Hour), NotAfter: end})
 	files := txtar.Parse(fmt.Appendf(nil, `
 -- quorate.yaml --
 admin: { tls: { ca: ca.pem, cert: node.pem, key: node.pem } }
@@ -38,7 +27,7 @@ admin
 secret
 -- keys.json --
 {"keys": [{"kid": "one", "kty": "oct"}]}
-`, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+`, expired.Cert, expired.Key))
 	src := source(t, files)
 	if err := txtar.Write(&txtar.Archive{Files: files.Files[1:]}, "."); err != nil {
 		t.Fatal(err)

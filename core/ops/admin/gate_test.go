@@ -2,11 +2,8 @@ package admin
 
 import (
 	"context"
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"net"
 	"net/http"
@@ -15,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
@@ -22,22 +20,8 @@ import (
 // selfSigned returns a client certificate, and the authorities that accept it.
 func selfSigned(t *testing.T) (*x509.Certificate, *x509.CertPool) {
 	t.Helper()
-	public, private, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "alice"}, NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pool := x509.NewCertPool()
-	pool.AddCert(cert)
-	return cert, pool
+	c := testcert.SelfSigned(testcert.Subject{CommonName: "alice"})
+	return c.Leaf, c.Pool()
 }
 
 func tcp(host string) net.Addr {

@@ -1,9 +1,6 @@
 package pemfile
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/pem"
@@ -13,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/quorate/quorate/consensus/consensustest/testcert"
 )
 
 func must[T any](value T, err error) T {
@@ -28,9 +27,8 @@ func block(kind, der string) string {
 
 // issue returns a certificate and its key in DER.
 func issue() (cert, key string) {
-	private := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	template := &x509.Certificate{}
-	return string(must(x509.CreateCertificate(rand.Reader, template, template, private.Public(), private))), string(must(x509.MarshalPKCS8PrivateKey(private)))
+	c := testcert.SelfSigned(testcert.Subject{})
+	return string(c.Leaf.Raw), string(must(x509.MarshalPKCS8PrivateKey(c.Pair().PrivateKey)))
 }
 
 func utf16(text string, bom unicode.BOMPolicy) string {
