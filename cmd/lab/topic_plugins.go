@@ -6,13 +6,15 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/quorate/quorate/cmd/lab/load"
 )
 
 const (
 	// ReplicationSetting is the setting of topics and brokers that names the mechanism of replication.
-	ReplicationSetting = "quorate.replication"
+	ReplicationSetting = load.ReplicationSetting
 	// ISR is its value for in-sync replicas. Any other value names a backend.
-	ISR = "isr"
+	ISR = load.ISR
 )
 
 // topicsSuffix follows a backend's name in the name of its directory for topics.

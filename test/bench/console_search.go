@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/workload"
 )
 
 const (
@@ -29,7 +29,7 @@ func consoleSearch(ctx context.Context, r *runner) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	stream, err := load.OpenStream(ctx, s.client, written.name)
+	stream, err := workload.OpenStream(ctx, s.client, written.name)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (s *server) filledTopic(ctx context.Context) (topic, error) {
 		return t, err
 	}
 	defer producer.Close()
-	_, err = load.Flood(ctx, producer, func(n int) bool { return n < searchedRecords })
+	_, err = workload.Flood(ctx, producer, func(n int) bool { return n < searchedRecords })
 	return t, err
 }
 

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
 )
@@ -21,28 +19,15 @@ func (s *server) cpuOf(run func() error) (time.Duration, error) {
 		}
 		pids = append(plugins, pids...)
 	}
-	before, err := cpuTime(pids)
+	before, err := lab.CPUTime(pids...)
 	if err != nil {
 		return 0, err
 	}
 	if err := run(); err != nil {
 		return 0, err
 	}
-	after, err := cpuTime(pids)
+	after, err := lab.CPUTime(pids...)
 	return after - before, err
-}
-
-// cpuTime reads the processes' CPU clocks, which are finer than the ticks in /proc.
-func cpuTime(pids []int) (total time.Duration, err error) {
-	for _, pid := range pids {
-		const scheduled = 2 // what clock_getcpuclockid(3) adds to the process id
-		var now unix.Timespec
-		if err := unix.ClockGettime(^int32(pid)<<3|scheduled, &now); err != nil {
-			return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
-		}
-		total += time.Duration(now.Nano())
-	}
-	return total, nil
 }
 
 // awaitIdle waits until the servers use less than a third of a core.

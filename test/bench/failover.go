@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -54,6 +55,7 @@ func killLeader(ctx context.Context, c *lab.Cluster, topic string) (gap time.Dur
 	if err != nil {
 		return 0, false, err
 	}
+	defer func() { err = errors.Join(err, w.Stop(ctx)) }()
 	if err := w.AwaitProgress(ctx, 50); err != nil {
 		return 0, false, err
 	}
@@ -65,21 +67,6 @@ func killLeader(ctx context.Context, c *lab.Cluster, topic string) (gap time.Dur
 	if err != nil {
 		return 0, false, err
 	}
-	if err := leader.Kill(); err != nil {
-		return 0, false, err
-	}
-	if err := w.AwaitProgress(ctx, 200); err != nil {
-		return 0, false, err
-	}
-	gap = w.LongestGap()
-	if err := w.Stop(ctx); err != nil {
-		return 0, false, err
-	}
-	if err := leader.Start(); err != nil {
-		return 0, false, err
-	}
-	if err := leader.AwaitReady(ctx); err != nil {
-		return 0, false, err
-	}
-	return gap, controller == leader, leader.AwaitTopic(ctx, topic, 3)
+	gap, err = c.FailLeader(ctx, lab.Killed, topic, w.Load)
+	return gap, controller == leader, err
 }

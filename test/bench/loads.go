@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/workload"
 )
 
 // A scenario is a load: something that applications do.
@@ -107,7 +107,7 @@ func readBacklog(ctx context.Context, t topic, records int) (outcome, error) {
 		return outcome{}, err
 	}
 	defer producer.Close()
-	_, err = load.Flood(ctx, producer, func(n int) bool { return n < records })
+	_, err = workload.Flood(ctx, producer, func(n int) bool { return n < records })
 	if err = errors.Join(err, t.awaitIdle(ctx)); err != nil {
 		return outcome{}, err
 	}
@@ -117,6 +117,6 @@ func readBacklog(ctx context.Context, t topic, records int) (outcome, error) {
 		return outcome{}, err
 	}
 	defer consumer.Close()
-	err = load.Consume(ctx, consumer, records, func(*kgo.Record) {})
-	return outcome{Outcome: load.Outcome{Records: records, Took: time.Since(began)}}, err
+	err = workload.Drain(ctx, consumer, records, func(*kgo.Record) {})
+	return outcome{Outcome: workload.Outcome{Records: records, Took: time.Since(began)}}, err
 }

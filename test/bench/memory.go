@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/workload"
 )
 
 const idlePartitions = 10_000
@@ -55,7 +56,7 @@ func fillPartitions(ctx context.Context, s *server) error {
 		return err
 	}
 	defer producer.Close()
-	_, err = load.Flood(ctx, producer, func(n int) bool { return n < idlePartitions })
+	_, err = workload.Flood(ctx, producer, func(n int) bool { return n < idlePartitions })
 	return err
 }
 

@@ -1,8 +1,12 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,22 +25,23 @@ type Faults struct {
 type ledger struct {
 	mu         sync.Mutex
 	partitions []account
-	faults     Faults
 }
 
 // account is one partition's part of the ledger. Records are identified by their number, which
-// grows within a partition.
+// grows within a partition for each producer.
 type account struct {
 	acked    map[int64]int64 // offset to number: acknowledged, not read yet
 	read     map[int64]int64 // offset to number: read, not acknowledged yet
 	position int64           // the next offset that will be read
-	last     int64           // the largest number that was read
+	last     []int64         // by producer: the largest number that was read
+	faults   Faults
+	first    error // describes the first fault
 }
 
-func newLedger(partitions int) *ledger {
+func newLedger(partitions, producers int) *ledger {
 	l := &ledger{partitions: make([]account, partitions)}
 	for p := range l.partitions {
-		l.partitions[p] = account{acked: map[int64]int64{}, read: map[int64]int64{}, last: -1}
+		l.partitions[p] = account{acked: map[int64]int64{}, read: map[int64]int64{}, last: slices.Repeat([]int64{-1}, producers)}
 	}
 	return l
 }
@@ -51,44 +56,80 @@ func (l *ledger) acknowledge(partition int32, offset, number int64) {
 		return
 	}
 	if offset < a.position { // the offset held a different record, or none
-		l.faults.Lost++
+		a.lose(offset, number)
 		return
 	}
+	a.miss(offset) // an offset that is promised again has lost its first record
 	a.acked[offset] = number
 }
 
-// consume notes that a record was read. Offsets come in ascending order.
+// consume notes that a record was read.
 func (l *ledger) consume(partition int32, offset, number int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	a := &l.partitions[partition]
-	if offset < a.position {
-		return // read again after a change of leader
+	if a := &l.partitions[partition]; offset >= a.position { // or else it is read again after a change of leader
+		a.consume(offset, number)
 	}
+}
+
+// consume notes a record at or after the position.
+func (a *account) consume(offset, number int64) {
 	for ; a.position < offset; a.position++ {
-		l.miss(a)
+		a.miss(a.position)
 	}
-	if number <= a.last {
-		l.faults.Doubled++
+	last := &a.last[number%int64(len(a.last))]
+	if number <= *last {
+		a.faults.Doubled++
+		a.first = cmp.Or(a.first, fmt.Errorf("record %d at offset %d is duplicated or out of order: it follows record %d", number, offset, *last))
 	}
-	a.last = max(a.last, number)
+	*last = max(*last, number)
 	switch promised, ok := a.acked[offset]; {
 	case !ok:
 		a.read[offset] = number
 	case promised != number:
-		l.miss(a)
+		a.miss(offset)
 	default:
 		delete(a.acked, offset)
 	}
 	a.position = offset + 1
 }
 
-// miss records that the acknowledged record at the position is missing.
-func (l *ledger) miss(a *account) {
-	if _, ok := a.acked[a.position]; ok {
-		delete(a.acked, a.position)
-		l.faults.Lost++
+// miss notes that the record acknowledged at an offset, if any, is not there.
+func (a *account) miss(offset int64) {
+	if number, ok := a.acked[offset]; ok {
+		delete(a.acked, offset)
+		a.lose(offset, number)
 	}
+}
+
+func (a *account) lose(offset, number int64) {
+	a.faults.Lost++
+	a.first = cmp.Or(a.first, fmt.Errorf("record %d was acknowledged at offset %d but is missing there", number, offset))
+}
+
+// audit reads a whole partition into a copy of its account, which must not have consumed anything.
+func (l *ledger) audit(partition int32, records []*kgo.Record) error {
+	l.mu.Lock()
+	a := l.partitions[partition]
+	a.acked, a.read, a.last = maps.Clone(a.acked), map[int64]int64{}, slices.Clone(a.last)
+	l.mu.Unlock()
+	for _, r := range records {
+		number, ok := numberOf(r.Value)
+		if !ok {
+			return fmt.Errorf("offset %d holds %q, which the load did not produce", r.Offset, r.Value)
+		}
+		if r.Offset < a.position {
+			return fmt.Errorf("offset %d follows offset %d", r.Offset, a.position-1)
+		}
+		a.consume(r.Offset, number)
+	}
+	for _, offset := range slices.Sorted(maps.Keys(a.acked)) {
+		a.miss(offset)
+	}
+	if a.first != nil {
+		return fmt.Errorf("%w (%d read, %d lost, %d duplicated or out of order)", a.first, len(records), a.faults.Lost, a.faults.Doubled)
+	}
+	return nil
 }
 
 // open returns the number of acknowledged records that have not been read.
@@ -101,10 +142,13 @@ func (l *ledger) open() (n int) {
 	return n
 }
 
-func (l *ledger) broken() Faults {
+func (l *ledger) broken() (f Faults) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.faults
+	for _, a := range l.partitions {
+		f.Lost, f.Doubled = f.Lost+a.faults.Lost, f.Doubled+a.faults.Doubled
+	}
+	return f
 }
 
 // ends returns the current end of each partition's acknowledged records.
@@ -149,15 +193,15 @@ func (l *ledger) settle(ctx context.Context) (Faults, error) {
 }
 
 // follow reads the topic into the ledger until ctx ends.
-func (l *ledger) follow(ctx context.Context, bootstrap []string, topic string) error {
+func (l *ledger) follow(ctx context.Context, cfg Config) error {
 	offsets := map[int32]kgo.Offset{}
 	for p := range l.partitions {
 		offsets[int32(p)] = kgo.NewOffset().AtStart()
 	}
-	client, err := kgo.NewClient(append(clientOptions(bootstrap),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}),
+	client, err := cfg.connect(
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{cfg.Topic: offsets}),
 		kgo.FetchMaxWait(100*time.Millisecond),
-	)...)
+	)
 	if err != nil {
 		return err
 	}
@@ -185,6 +229,6 @@ func (l *ledger) follow(ctx context.Context, bootstrap []string, topic string) e
 func (l *ledger) truncated(lost *kgo.ErrDataLoss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.faults.Lost += int(lost.ConsumedTo - lost.ResetTo)
+	l.partitions[lost.Partition].faults.Lost += int(lost.ConsumedTo - lost.ResetTo)
 	l.partitions[lost.Partition].position = lost.ResetTo
 }

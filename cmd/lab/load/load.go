@@ -2,8 +2,10 @@ package load
 
 import (
 	"context"
-	"slices"
+	"errors"
+	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// recent is the window that Figures covers.
-const recent = 5 * time.Second
+// valuePrefix precedes a record's number. Of n producers, producer i writes the numbers i, i+n, i+2n and so on.
+const valuePrefix = "order "
 
 // Config says what to write, and where.
 type Config struct {
@@ -20,150 +22,126 @@ type Config struct {
 	Topic      string // must exist and contain only this load
 	Partitions int
 	Rate       int // records a second, over all partitions
+	Producers  int // 0: one
+	// Patient clients wait for a silent broker about as long as an application would. Others abandon it within a second
+	// or two, so that their own timeouts add little to an outage.
+	Patient bool
 }
 
-// Load writes records at a steady rate with acks=all, and reads them back. Run does both;
-// the other methods may be called from any goroutine meanwhile.
+// Load writes numbered records at a steady rate, idempotently and with acks=all. Call either Run, or Produce and then
+// Flush. The other methods may be called from any goroutine meanwhile.
 type Load struct {
-	cfg    Config
-	client *kgo.Client
-	ledger *ledger
-
-	mu     sync.Mutex
-	total  int
-	latest []ack // acknowledgements within the recent window
-	last   []time.Time
-	gaps   []time.Duration // longest time without an acknowledgement since Mark
-}
-
-type ack struct {
-	at   time.Time
-	took time.Duration
+	*acks
+	cfg     Config
+	clients []*kgo.Client
+	ledger  *ledger
 }
 
 // New returns a load that has not been started.
 func New(cfg Config) (*Load, error) {
-	client, err := kgo.NewClient(append(clientOptions(cfg.Bootstrap),
-		kgo.DefaultProduceTopic(cfg.Topic),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerLinger(0),
-		kgo.ProduceRequestTimeout(time.Second),
-	)...)
-	if err != nil {
-		return nil, err
+	cfg.Producers = max(1, cfg.Producers)
+	l := &Load{acks: newAcks(cfg.Partitions), cfg: cfg, ledger: newLedger(cfg.Partitions, cfg.Producers)}
+	for range cfg.Producers {
+		client, err := cfg.connect(kgo.DefaultProduceTopic(cfg.Topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+		if err != nil {
+			l.close()
+			return nil, err
+		}
+		l.clients = append(l.clients, client)
 	}
-	return &Load{
-		cfg: cfg, client: client, ledger: newLedger(cfg.Partitions),
-		last: make([]time.Time, cfg.Partitions), gaps: make([]time.Duration, cfg.Partitions),
-	}, nil
+	return l, nil
 }
 
-// clientOptions returns the options for a client that survives any cluster failure and detects it within a second or two. A
-// frozen or isolated node sends nothing, so the client's own timeout adds to the outage.
-func clientOptions(bootstrap []string) []kgo.Opt {
-	d := newDialer()
-	return []kgo.Opt{
-		kgo.Dialer(d.dial), kgo.WithHooks(d),
-		kgo.SeedBrokers(bootstrap...),
+// connect returns a client that survives any failure of the cluster.
+func (c Config) connect(options ...kgo.Opt) (*kgo.Client, error) {
+	options = append(options,
+		kgo.SeedBrokers(c.Bootstrap...),
+		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.AlwaysRetryEOF(), // a killed broker may hang up on the first request
-		kgo.MetadataMinAge(50 * time.Millisecond),
-		kgo.MetadataMaxAge(time.Second),
+		kgo.MetadataMinAge(50*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
-		kgo.RequestTimeoutOverhead(time.Second),
+	)
+	if c.Patient {
+		return kgo.NewClient(append(options, kgo.RequestTimeoutOverhead(5*time.Second))...)
 	}
+	d := newDialer()
+	return kgo.NewClient(append(options, kgo.Dialer(d.dial), kgo.WithHooks(d),
+		kgo.MetadataMaxAge(time.Second), kgo.RequestTimeoutOverhead(time.Second), kgo.ProduceRequestTimeout(time.Second))...)
+}
+
+func (l *Load) close() {
+	for _, client := range l.clients {
+		client.Close()
+	}
+	l.end()
 }
 
 // Run produces and reads until ctx ends. It returns an error if the records cannot be read because
 // of a permanent failure.
 func (l *Load) Run(ctx context.Context) error {
+	defer l.close()
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { l.produce(ctx); return nil })
-	g.Go(func() error { return l.ledger.follow(ctx, l.cfg.Bootstrap, l.cfg.Topic) })
+	for producer := range l.clients {
+		g.Go(func() error { l.produce(ctx, producer, ctx.Done()); return nil })
+	}
+	g.Go(func() error { return l.ledger.follow(ctx, l.cfg) })
 	return g.Wait()
 }
 
-// produce writes until ctx ends. While the cluster is down, pending records are limited by the client's buffer.
-func (l *Load) produce(ctx context.Context) {
-	defer l.client.Close()
-	tick := time.NewTicker(time.Second / time.Duration(l.cfg.Rate))
+// Produce produces until ctx ends, and keeps every acknowledgement for Audit. Records in flight outlive ctx.
+func (l *Load) Produce(ctx context.Context) {
+	var producers sync.WaitGroup
+	for producer := range l.clients {
+		producers.Go(func() { l.produce(context.WithoutCancel(ctx), producer, ctx.Done()) })
+	}
+	producers.Wait()
+}
+
+// Flush waits until every record has been acknowledged or has failed, and closes the clients. A failed record is an
+// error: an idempotent producer retries for as long as its cluster lives.
+func (l *Load) Flush(ctx context.Context) error {
+	var errs []error
+	for _, client := range l.clients {
+		errs = append(errs, client.Flush(ctx))
+	}
+	l.close()
+	return errors.Join(append(errs, l.Failures())...)
+}
+
+// produce writes until stop is closed. While the cluster is down, pending records are limited by the client's buffer.
+func (l *Load) produce(ctx context.Context, producer int, stop <-chan struct{}) {
+	tick := time.NewTicker(time.Second * time.Duration(l.cfg.Producers) / time.Duration(l.cfg.Rate))
 	defer tick.Stop()
-	for n := int64(0); ; n++ {
+	for n := 0; ; n++ {
 		select {
 		case <-tick.C:
-		case <-ctx.Done():
+		case <-stop:
 			return
 		}
-		sent := time.Now()
-		r := &kgo.Record{Partition: int32(n % int64(l.cfg.Partitions)), Value: strconv.AppendInt([]byte("order "), n, 10)}
-		l.client.Produce(ctx, r, func(r *kgo.Record, err error) {
-			if err == nil {
-				l.ledger.acknowledge(r.Partition, r.Offset, n)
-				l.acknowledged(r.Partition, sent, time.Now())
+		number, sent := int64(n*l.cfg.Producers+producer), time.Now()
+		r := &kgo.Record{Partition: int32(n % l.cfg.Partitions), Value: strconv.AppendInt([]byte(valuePrefix), number, 10)}
+		l.clients[producer].Produce(ctx, r, func(r *kgo.Record, err error) {
+			if err != nil {
+				l.fail(fmt.Errorf("record %d: %w", number, err))
+				return
 			}
+			l.ledger.acknowledge(r.Partition, r.Offset, number)
+			l.add(r.Partition, sent)
 		})
 	}
 }
 
 // numberOf returns the number that produce gave to a record.
 func numberOf(value []byte) (int64, bool) {
-	if len(value) < len("order ") {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(string(value[len("order "):]), 10, 64)
-	return n, err == nil
+	digits, ok := strings.CutPrefix(string(value), valuePrefix)
+	n, err := strconv.ParseUint(digits, 10, 63)
+	return int64(n), ok && err == nil
 }
 
-func (l *Load) acknowledged(partition int32, sent, now time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.total++
-	old := 0
-	for old < len(l.latest) && now.Sub(l.latest[old].at) > recent {
-		old++
-	}
-	l.latest = append(l.latest[old:], ack{now, now.Sub(sent)})
-	if last := l.last[partition]; !last.IsZero() {
-		l.gaps[partition] = max(l.gaps[partition], now.Sub(last))
-	}
-	l.last[partition] = now
-}
-
-// Mark restarts the measurement of the longest gap.
-func (l *Load) Mark() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	clear(l.gaps)
-}
-
-// Since reports whether every partition has acknowledged a record since the given time, and returns the longest time
-// without an acknowledgement since Mark.
-func (l *Load) Since(moment time.Time) (longest time.Duration, all bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	all = true
-	for p, last := range l.last {
-		all = all && last.After(moment)
-		longest = max(longest, l.gaps[p])
-	}
-	return longest, all
-}
-
-// Figures returns the records per second and the 99th percentile of the latency over the last few seconds, and how
-// many records were acknowledged since the start.
-func (l *Load) Figures(now time.Time) (perSecond float64, p99 time.Duration, total int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var took []time.Duration
-	for _, a := range l.latest {
-		if now.Sub(a.at) <= recent {
-			took = append(took, a.took)
-		}
-	}
-	if len(took) > 0 {
-		slices.Sort(took)
-		p99 = took[len(took)*99/100]
-	}
-	return float64(len(took)) / recent.Seconds(), p99, l.total
+// Audit compares all records of a partition with the acknowledgements that Produce has received, and returns the first
+// violation. It may be called repeatedly.
+func (l *Load) Audit(partition int32, records []*kgo.Record) error {
+	return l.ledger.audit(partition, records)
 }
 
 // Settle waits until everything acknowledged so far has been read back, and returns the violations found so far.
@@ -174,3 +152,18 @@ func (l *Load) Broken() Faults { return l.ledger.broken() }
 
 // Open returns how many acknowledged records have not been read back yet.
 func (l *Load) Open() int { return l.ledger.open() }
+
+// Pause waits for d, or until ctx ends.
+func Pause(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return ctx.Err()
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -11,5 +11,8 @@
 // library's connections. A complete client would use too much of a machine that it shares with the
 // server. Consume and EndToEnd read with the complete client library.
 //
+// A Stream measures what an application sees instead: it uses the complete client library in both directions,
+// produces idempotently, and keeps its connections from one run to the next.
+//
 // All times come from the monotonic clock of this process.
 package workload

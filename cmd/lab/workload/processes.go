@@ -35,12 +35,6 @@ type usage struct {
 	rss, peak int64
 }
 
-// CPUTime returns the CPU time that the processes and their children have used.
-func CPUTime(pids []int) (time.Duration, error) {
-	u, err := usageOf(pids)
-	return u.cpu, err
-}
-
 // usageOf reads /proc for the processes and their descendants.
 func usageOf(roots []int) (usage, error) {
 	var u usage

@@ -8,9 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // measuresUsage reports whether usageOf works on this system.
@@ -74,7 +73,7 @@ func readProcessors() (p processors, err error) {
 // usageOf adds up the usage of the given processes.
 func usageOf(pids []int) (sum usage, err error) {
 	for _, pid := range pids {
-		cpu, err := cpuTime(pid)
+		cpu, err := lab.CPUTime(pid)
 		if err != nil {
 			return sum, err
 		}
@@ -90,17 +89,6 @@ func usageOf(pids []int) (sum usage, err error) {
 		sum.memory, sum.written = sum.memory+memory<<10, sum.written+written
 	}
 	return sum, nil
-}
-
-// cpuTime reads a process's CPU clock. The times in /proc count in steps of 10 ms, which is all that
-// an idle backend uses in a second.
-func cpuTime(pid int) (time.Duration, error) {
-	var t unix.Timespec
-	clock := int32(^pid<<3 | 2) // what clock_getcpuclockid(3) returns on Linux
-	if err := unix.ClockGettime(clock, &t); err != nil {
-		return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
-	}
-	return time.Duration(t.Nano()), nil
 }
 
 // labelled returns the number after a label at the beginning of a line.

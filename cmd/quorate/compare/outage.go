@@ -15,29 +15,16 @@ import (
 // outageRate is the load's rate during outages, high enough to measure a gap to within a few milliseconds.
 const outageRate = 300
 
-// outage is one way to take the leader's node down and bring it back.
+// outage is a failure of the leader's node, and its measure.
 type outage struct {
 	measure string
 	full    bool // only in the full run
-	begin   func(ctx context.Context, c *lab.Cluster, n *lab.Node) error
-	end     func(c *lab.Cluster, n *lab.Node) error
+	failure lab.Failure
 }
 
-func kill(_ context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Kill() }
+var outageKinds = []outage{{"outage_stop", false, lab.Stopped}, {"outage_pause", true, lab.Paused}, {"outage_kill", false, lab.Killed}}
 
-func startAgain(_ *lab.Cluster, n *lab.Node) error { return n.Start() }
-
-var outageKinds = []outage{
-	{"outage_stop", false, func(ctx context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Stop(ctx) }, startAgain},
-	{"outage_pause", true, func(_ context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Pause() }, func(_ *lab.Cluster, n *lab.Node) error { return n.Resume() }},
-	{"outage_kill", false, kill, startAgain},
-}
-
-var cut = outage{
-	measure: "outage_cut",
-	begin:   func(_ context.Context, c *lab.Cluster, n *lab.Node) error { return c.Isolate(n.ID, lab.Frozen) },
-	end:     func(c *lab.Cluster, _ *lab.Node) error { return c.Heal() },
-}
+var cut = outage{measure: "outage_cut", failure: lab.Isolated}
 
 // measureCut uses a cluster of its own, because it needs proxies between the nodes. They would distort
 // the other measures: a proxy costs CPU, and accepts connections for a dead node.
@@ -72,7 +59,7 @@ func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error
 
 func (r *run) measureOutage(ctx context.Context, v visit, c *lab.Cluster, way outage) error {
 	err := r.underLoad(ctx, v, c, way.measure, outageRate, func(ctx context.Context, l *load.Load) error {
-		gap, err := way.trigger(ctx, c, l)
+		gap, err := c.FailLeader(ctx, way.failure, way.measure, l)
 		if err == nil {
 			r.note(v, way.measure, gap.Seconds())
 		}
@@ -82,34 +69,6 @@ func (r *run) measureOutage(ctx context.Context, v visit, c *lab.Cluster, way ou
 		return fmt.Errorf("%s: %w\n%s", way.measure, err, c.Logs(10))
 	}
 	return nil
-}
-
-// trigger causes the outage and returns the longest time without an acknowledgement.
-func (o outage) trigger(ctx context.Context, c *lab.Cluster, l *load.Load) (time.Duration, error) {
-	leader, err := c.Leader(ctx, c.Node(1), o.measure, 0)
-	if err != nil {
-		return 0, err
-	}
-	l.Mark()
-	if err := o.begin(ctx, c, leader); err != nil {
-		return 0, err
-	}
-	other := leader.Others()[0]
-	err = lab.Await(ctx, "another leader", func(ctx context.Context) (bool, string) {
-		now, err := c.Leader(ctx, other, o.measure, 0)
-		return err == nil && now != leader, fmt.Sprint(err)
-	})
-	if err != nil {
-		return 0, err
-	}
-	gap, err := longestGap(ctx, l)
-	if err != nil {
-		return 0, err
-	}
-	if err := o.end(c, leader); err != nil {
-		return 0, err
-	}
-	return gap, errors.Join(leader.AwaitReady(ctx), leader.AwaitTopic(ctx, o.measure, replicas))
 }
 
 // killController kills the backend's process on the active controller, and measures how long
@@ -142,18 +101,7 @@ func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster, l *lo
 	if err := controller.AwaitReady(ctx); err != nil {
 		return err
 	}
-	gap, err := longestGap(ctx, l)
+	gap, err := lab.AwaitGap(ctx, l)
 	r.note(v, "outage_plugin_records", gap.Seconds())
 	return err
-}
-
-// longestGap waits for the next acknowledgement, and returns the longest time between
-// acknowledgements since the load's mark.
-func longestGap(ctx context.Context, l *load.Load) (gap time.Duration, err error) {
-	now := time.Now()
-	err = lab.Await(ctx, "an acknowledgement", func(context.Context) (acknowledged bool, _ string) {
-		gap, acknowledged = l.Since(now)
-		return acknowledged, "none"
-	})
-	return gap, err
 }

@@ -81,7 +81,7 @@ func (b *testbed) slowFollower(ctx context.Context) error {
 		if err != nil {
 			return 0, err
 		}
-		return longestGap(ctx, l)
+		return lab.AwaitGap(ctx, l)
 	})
 }
 
@@ -116,7 +116,7 @@ func (b *testbed) freezeFollower(ctx context.Context) error {
 		if err := errors.Join(load.Pause(ctx, frozenFor), thaw()); err != nil {
 			return 0, err
 		}
-		return longestGap(ctx, l)
+		return lab.AwaitGap(ctx, l)
 	})
 }
 
@@ -133,7 +133,7 @@ func (b *testbed) killLeader(ctx context.Context) error {
 	}
 	gated := b.victim.PID()
 	err := b.outage(ctx, killTopic, func(ctx context.Context, l *load.Load) (time.Duration, error) {
-		return outage{measure: killTopic, begin: kill, end: startAgain}.trigger(ctx, b.cluster, l)
+		return b.cluster.FailLeader(ctx, lab.Killed, killTopic, l)
 	})
 	if err != nil || b.victim.PID() != gated {
 		return err

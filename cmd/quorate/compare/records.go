@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/cmd/lab/workload"
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
 	"github.com/quorate/quorate/consensus/host"
 )
@@ -169,7 +170,7 @@ func (b *testbed) measureStream(ctx context.Context) error {
 		return err
 	}
 	return b.watched(ctx, streamTopic, []string{"records_mb", "records_p50", "records_p99", "cpu_record", "written_record"}, func() error {
-		s, err := load.OpenStream(ctx, func(options ...kgo.Opt) (*kgo.Client, error) {
+		s, err := workload.OpenStream(ctx, func(options ...kgo.Opt) (*kgo.Client, error) {
 			return kgo.NewClient(append(options, kgo.SeedBrokers(b.cluster.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond))...)
 		}, streamTopic)
 		if err != nil {
@@ -187,7 +188,7 @@ func (b *testbed) measureStream(ctx context.Context) error {
 	})
 }
 
-func (b *testbed) measureFullSpeed(ctx context.Context, s *load.Stream) error {
+func (b *testbed) measureFullSpeed(ctx context.Context, s *workload.Stream) error {
 	if _, err := s.FullSpeed(ctx, streamWarmup); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package load
+package workload
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/lab/load"
 )
 
 // RecordBytes is the size of a Stream's values.
@@ -80,7 +82,7 @@ func (s *Stream) Paced(ctx context.Context, rate, records int) (Outcome, error) 
 		produced, began := kgo.AbortingFirstErrPromise(s.producer), time.Since(s.epoch)
 		for n := range records {
 			due := began + time.Duration(n)*time.Second/time.Duration(rate)
-			if err := Pause(ctx, due-time.Since(s.epoch)); err != nil {
+			if err := load.Pause(ctx, due-time.Since(s.epoch)); err != nil {
 				return 0, err
 			}
 			value, promise := make([]byte, RecordBytes), produced.Promise()
@@ -131,7 +133,7 @@ func (s *Stream) run(ctx context.Context, produce func() (int, error), each func
 	if err := <-failure; err != nil {
 		return Outcome{}, err
 	}
-	err = Consume(ctx, s.consumer, o.Records-consumed, each)
+	err = Drain(ctx, s.consumer, o.Records-consumed, each)
 	o.Took = time.Since(began)
 	return o, err
 }
@@ -154,8 +156,8 @@ func acknowledged(ctx context.Context, producer *kgo.Client, produced *kgo.First
 	return produced.Err()
 }
 
-// Consume passes a number of records to each.
-func Consume(ctx context.Context, consumer *kgo.Client, records int, each func(*kgo.Record)) error {
+// Drain passes a number of records to each.
+func Drain(ctx context.Context, consumer *kgo.Client, records int, each func(*kgo.Record)) error {
 	for records > 0 {
 		fetches := consumer.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
@@ -165,19 +167,4 @@ func Consume(ctx context.Context, consumer *kgo.Client, records int, each func(*
 		records -= fetches.NumRecords()
 	}
 	return nil
-}
-
-// Pause waits for d, or until ctx ends.
-func Pause(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
