@@ -8,5 +8,5 @@
 //	workbench.go   the loop: build, try, restart, wait for the next save
 //	build.go       builds an executable from a module, and finds the folders it is made from
 //	saves.go       reports saved files, once per burst
-//	node.go        a node: its config file and its process
+//	node.go        configures the nodes, which package lab runs
 package workbench

@@ -8,13 +8,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/internal/scratch"
-	"github.com/quorate/quorate/consensus/consensustest/ports"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 // Described is the part of a plugin's description that the workbench needs.
@@ -49,11 +50,11 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	out := &lines{w: cfg.Out}
-	b := &bench{cfg: cfg, module: module{cfg.Dir}, dir: folder.Dir, mark: folder.Env(), out: out, ends: make(chan *node, 1)}
+	b := &bench{cfg: cfg, module: module{cfg.Dir}, dir: folder.Dir, mark: folder.Env(), out: out, ends: make(chan *lab.Node, 1)}
 	defer func() {
 		b.stop()
-		if b.ports != nil {
-			err = errors.Join(err, b.ports.Release())
+		if b.cluster != nil {
+			err = errors.Join(err, b.cluster.Close())
 		}
 		err = errors.Join(err, folder.Remove())
 	}()
@@ -76,9 +77,9 @@ type bench struct {
 	saves  *saves
 
 	plugin  executable // what the nodes run
-	nodes   []*node
-	ports   *ports.Set         // the nodes' ports, kept across builds; nil before the first
-	ends    chan *node         // nodes that exited unexpectedly
+	nodes   []*lab.Node
+	cluster *lab.Cluster       // nil before the first build
+	ends    chan *lab.Node     // nodes that exited unexpectedly
 	waiting context.CancelFunc // ends the wait for the current nodes
 	watches sync.WaitGroup
 }
@@ -103,7 +104,7 @@ func (b *bench) awaitSave(ctx context.Context) bool {
 		case <-b.saves.saved:
 			return true
 		case n := <-b.ends:
-			b.out.say("node %d exited (%s); see its last output above; save a file to start it again", n.id, n.end())
+			b.out.say("node %d exited (%s); see its last output above; save a file to start it again", n.ID, n.Ending())
 		case <-ctx.Done():
 			return false
 		}
@@ -141,11 +142,10 @@ func (b *bench) rebuild(ctx context.Context) error {
 		return errors.Join(err, b.forget(built))
 	}
 	if b.nodes == nil {
-		count := b.count(d)
-		if b.ports, err = ports.Reserve(count * portsPerNode); err != nil {
+		if b.cluster, err = b.newCluster(b.count(d)); err != nil {
 			return errors.Join(err, b.forget(built))
 		}
-		b.nodes = newNodes(count, b.dir, b.ports.Numbers)
+		b.nodes = b.cluster.Nodes()
 	}
 	b.out.say("%s %s: %s", d.Name, d.Version, b.starting())
 	b.stop()
@@ -187,14 +187,7 @@ func (b *bench) starting() string {
 }
 
 func (b *bench) allRunning() bool {
-	for _, n := range b.nodes {
-		select {
-		case <-n.ended:
-			return false
-		default:
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b.nodes, func(n *lab.Node) bool { return !n.Running() })
 }
 
 // start starts every node with a plugin, and reports when they are ready.
@@ -203,15 +196,15 @@ func (b *bench) start(ctx context.Context, plugin executable, d Described) error
 	ctx, b.waiting = context.WithCancel(ctx)
 	for _, n := range b.nodes {
 		if b.cfg.Fresh {
-			if err := os.RemoveAll(n.dir); err != nil {
+			if err := os.RemoveAll(n.DataDir()); err != nil {
 				return err
 			}
 		}
-		config, err := n.configure(b.nodes, plugin, b.cfg.Options, b.cfg.LogLevel)
-		if err != nil {
+		if err := configure(n, plugin, b.cfg.Options, b.cfg.LogLevel); err != nil {
 			return err
 		}
-		if err := n.start(b.cfg.Quorate, config, b.mark, b.out.prefixed(fmt.Sprintf("node %d | ", n.id))); err != nil {
+		n.Output = b.out.prefixed(fmt.Sprintf("node %d | ", n.ID))
+		if err := n.Start(); err != nil {
 			return err
 		}
 		b.watches.Go(func() { b.watchEnd(ctx, n) })
@@ -220,24 +213,22 @@ func (b *bench) start(ctx context.Context, plugin executable, d Described) error
 	return nil
 }
 
-func (b *bench) watchEnd(ctx context.Context, n *node) {
-	select {
-	case <-n.ended:
+func (b *bench) watchEnd(ctx context.Context, n *lab.Node) {
+	if <-n.Watch(ctx, func() {}) {
 		select {
 		case b.ends <- n:
 		case <-ctx.Done():
 		}
-	case <-ctx.Done():
 	}
 }
 
 func (b *bench) reportReady(ctx context.Context, d Described) {
 	var addresses []string
 	for _, n := range b.nodes {
-		if !n.awaitReady(ctx) {
+		if n.AwaitReady(ctx) != nil {
 			return // its exit is reported, or the nodes have been replaced
 		}
-		addresses = append(addresses, n.clients)
+		addresses = append(addresses, n.Client)
 	}
 	at := strings.Join(addresses, ",")
 	create := ""
@@ -265,7 +256,11 @@ func (b *bench) stop() {
 	}
 	var stopping sync.WaitGroup
 	for _, n := range b.nodes {
-		stopping.Go(n.stop)
+		stopping.Go(func() {
+			if err := stopNode(n); err != nil {
+				b.out.say("%v", err)
+			}
+		})
 	}
 	stopping.Wait()
 }

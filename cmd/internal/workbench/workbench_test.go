@@ -153,22 +153,23 @@ func TestSaves(t *testing.T) {
 // A broker accepts the generated config file.
 func TestConfigure(t *testing.T) {
 	for _, count := range []int{1, 3} {
-		numbers := make([]int, count*portsPerNode)
-		for i := range numbers {
-			numbers[i] = 10000 + i
-		}
-		nodes := newNodes(count, t.TempDir(), numbers)
-		plugin := executable{path: "/opt/plugin", sha256: strings.Repeat("ab", 32)}
-		path, err := nodes[0].configure(nodes, plugin, json.RawMessage(`{"profile": "small"}`), "debug")
+		c, err := (&bench{cfg: Config{Quorate: os.DevNull}, dir: t.TempDir()}).newCluster(count)
 		if err != nil {
 			t.Fatal(err)
 		}
-		cfg, err := configs.Load(configs.Source{Path: path})
+		defer c.Close()
+		n := c.Node(1)
+		plugin := executable{path: "/opt/plugin", sha256: strings.Repeat("ab", 32)}
+		err = configure(n, plugin, json.RawMessage(`{"profile": "small"}`), "debug")
+		if err != nil {
+			t.Fatal(err)
+		}
+		cfg, err := configs.Load(configs.Source{Path: n.ConfigFile()})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if cfg.Consensus.Backend != "external" || cfg.Consensus.External.SHA256 != plugin.sha256 || cfg.Log.Level != "debug" ||
-			count == 3 && len(cfg.Cluster.Peers) != 3 || cfg.Listeners[0].Bind != nodes[0].clients {
+			count == 3 && len(cfg.Cluster.Peers) != 3 || cfg.Listeners[0].Bind != n.Client || cfg.Consensus.Options["profile"] != "small" {
 			t.Errorf("%d nodes: unexpected config %+v", count, cfg)
 		}
 	}
