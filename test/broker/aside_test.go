@@ -56,5 +56,5 @@ func TestConsoleShowsWhatLiesAside(t *testing.T) {
 		must(t, errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "file"), make([]byte, 2048), 0o600)))
 	})
 	w.logIn("secret")
-	w.want(http.StatusOK, "has set aside 2.0 KiB of orders-0", "GET /", nil)
+	w.want(http.StatusOK, "has set aside 2 KiB of orders-0", "GET /", nil)
 }

@@ -137,7 +137,7 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 			must(t, lab.Await(ctx, "three moves", func(context.Context) (bool, string) { return moving() >= 3, "fewer" }))
 			must(t, load.AwaitProgress(ctx, 100))
 			must(t, slow.Process.Signal(os.Interrupt))
-			if err := slow.Wait(); slow.ProcessState.ExitCode() != 130 || !strings.Contains(stderr.String(), "3 partitions are still moving, throttled to 1.0 kB/s") {
+			if err := slow.Wait(); slow.ProcessState.ExitCode() != 130 || !strings.Contains(stderr.String(), "3 partitions are still moving, throttled to 1000 B/s") {
 				t.Fatalf("%s: %v\n%s", line, err, stderr)
 			}
 		}

@@ -282,7 +282,7 @@ func (e *execution) describe(ctx context.Context) string {
 	}
 	done := len(e.report.Moves)
 	line := fmt.Sprintf("%d of %s done, %d moving, %s of %s copied", done, phrase.Plural(done+len(e.active)+len(e.queue), "partition"),
-		len(e.active), formatBytes(copied), formatBytes(total))
+		len(e.active), phrase.Bytes(copied), phrase.Bytes(total))
 	if !e.stuckSince.IsZero() {
 		line += "; a broker is down"
 	}

@@ -153,7 +153,7 @@ func (r *run) applyThrottle(ctx context.Context, s *snapshot) error {
 		return r.limit.set(ctx, &s.status, r.throttle.bytes)
 	}
 	if s.rate > 0 {
-		r.warnf("the throttle of an earlier run, %s/s, applies until this run ends; --throttle changes it", formatBytes(s.rate))
+		r.warnf("the throttle of an earlier run, %s/s, applies until this run ends; --throttle changes it", phrase.Bytes(s.rate))
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (r *run) stopped(ctx context.Context, err error) error {
 	case failed != nil:
 		err = fmt.Errorf("%w\nthe moves and the throttle, if any, stay in place", err)
 	case len(s.moving) > 0 && s.rate > 0:
-		err = fmt.Errorf("%w\n%s %s still moving, throttled to %s/s", err, phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)), formatBytes(s.rate))
+		err = fmt.Errorf("%w\n%s %s still moving, throttled to %s/s", err, phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)), phrase.Bytes(s.rate))
 	case len(s.moving) > 0:
 		err = fmt.Errorf("%w\n%s %s still moving", err, phrase.Plural(len(s.moving), "partition"), phrase.IsOrAre(len(s.moving)))
 	}

@@ -22,14 +22,6 @@ func TestRateAsTyped(t *testing.T) {
 	}
 }
 
-func TestFormatBytes(t *testing.T) {
-	for bytes, want := range map[int64]string{0: "0 B", 999: "999 B", 1000: "1.0 kB", 999_999: "1.0 MB", 1_540_000_000: "1.5 GB", 1<<63 - 1: "9.2 EB"} {
-		if got := formatBytes(bytes); got != want {
-			t.Errorf("%d: got %s, want %s", bytes, got, want)
-		}
-	}
-}
-
 func TestProgress(t *testing.T) {
 	for _, tt := range []struct {
 		name    string

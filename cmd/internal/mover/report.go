@@ -81,7 +81,7 @@ func (r *report) printPlan(w io.Writer) error {
 		} else if !m.copies() {
 			note = "leader only"
 		}
-		rows = append(rows, []any{m.Topic, m.Partition, phrase.IDs(m.From), phrase.IDs(m.To), formatBytes(m.Bytes), note})
+		rows = append(rows, []any{m.Topic, m.Partition, phrase.IDs(m.From), phrase.IDs(m.To), phrase.Bytes(m.Bytes), note})
 	}
 	if err := output.Table(w, []string{"topic", "partition", "from", "to", "copy", "note"}, rows); err != nil {
 		return err
@@ -111,7 +111,7 @@ func (r *report) summary(move, change string) string {
 			reordered++
 		}
 	}
-	text := fmt.Sprintf("%s %s (%s)", move, phrase.Plural(replicas, "replica"), formatBytes(r.Bytes))
+	text := fmt.Sprintf("%s %s (%s)", move, phrase.Plural(replicas, "replica"), phrase.Bytes(r.Bytes))
 	if reordered > 0 {
 		text += fmt.Sprintf(" and %s the preferred leader of %s", change, phrase.Plural(reordered, "partition"))
 	}

@@ -3,7 +3,6 @@ package mover
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"regexp"
 	"strconv"
@@ -118,15 +117,3 @@ func (f *rateFlag) String() string {
 }
 
 func (*rateFlag) Type() string { return "bytes" }
-
-// formatBytes rounds a size for people: 512 B, 1.5 MB.
-func formatBytes(bytes int64) string {
-	if bytes < 1000 {
-		return fmt.Sprintf("%d B", bytes)
-	}
-	n, prefixes := float64(bytes)/1000, "kMGTPE"
-	for n >= 999.95 {
-		n, prefixes = n/1000, prefixes[1:]
-	}
-	return fmt.Sprintf("%.1f %cB", n, prefixes[0])
-}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
@@ -104,14 +105,24 @@ func quoteControls(n *yaml.Node) {
 
 // Table writes rows under a header. It leaves no trailing whitespace, because tables are piped and compared.
 func Table(w io.Writer, header []string, rows [][]any) error {
+	return render(w, header, rows, text.FormatUpper)
+}
+
+// Titled is like Table, but keeps the case of a header that holds sentences or names.
+func Titled(w io.Writer, header []string, rows [][]any) error {
+	return render(w, header, rows, text.FormatDefault)
+}
+
+func render(w io.Writer, header []string, rows [][]any, headerCase text.Format) error {
 	t := table.NewWriter()
 	style := table.StyleLight
 	style.Options = table.OptionsNoBordersAndSeparators
 	style.Box.PaddingLeft, style.Box.PaddingRight = "", "  "
+	style.Format.Header = headerCase
 	t.SetStyle(style)
 	head := make(table.Row, len(header))
 	for i, h := range header {
-		head[i] = strings.ToUpper(h)
+		head[i] = h
 	}
 	t.AppendHeader(head)
 	for _, r := range rows {

@@ -3,7 +3,8 @@ package compare
 import (
 	"fmt"
 	"io"
-	"text/tabwriter"
+
+	"github.com/quorate/quorate/cmd/internal/output"
 )
 
 // PrintDiff writes what has changed from one run to a later one, contender by contender. Only
@@ -52,8 +53,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 		_, err := fmt.Fprintln(w, tooFewRounds)
 		return err
 	}
-	t, found := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), 0
-	fmt.Fprintln(t, "backend\tmeasure\tbefore\tafter\tchange")
+	var rows [][]any
 	for i, corrected := range holm(p) {
 		c := changes[i]
 		x, y := median(before.values(c.measure.Key, c.old, both)), median(after.values(c.measure.Key, c.new, both))
@@ -67,17 +67,16 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 		if hollow {
 			continue
 		}
-		found++
 		if c.measure.least == 0 {
 			word = fmt.Sprintf("%+.0f %%, %s", 100*(y/x-1), word)
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", before.label(c.old), c.measure.Label, before.limited(c.measure).value(x), after.limited(c.measure).value(y), word)
+		rows = append(rows, []any{before.label(c.old), c.measure.Label, before.limited(c.measure).value(x), after.limited(c.measure).value(y), word})
 	}
-	if found == 0 {
+	if len(rows) == 0 {
 		_, err := fmt.Fprintf(w, "No difference larger than the noise, in %d comparisons.\n", len(changes))
 		return err
 	}
-	return t.Flush()
+	return output.Titled(w, []string{"backend", "measure", "before", "after", "change"}, rows)
 }
 
 // noise returns the ratio between two halves of the same thing, but no less than negligible. They are the two turns of

@@ -7,35 +7,22 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
+	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // PrintTable writes the findings for a terminal. It ends with the verdict.
 func (r *Result) PrintTable(w io.Writer) error {
 	findings := judge(r)
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	if abilities := r.abilities(); len(abilities) > 0 {
-		fmt.Fprintf(t, "\n%s\t%s\n", whatItCanDo, strings.Join(r.labels(whatItCanDo), "\t"))
-		for _, a := range abilities {
-			fmt.Fprintf(t, "  %s\t%s\n", a.Label, strings.Join(a.Cells, "\t"))
+	for _, t := range r.tables(findings) {
+		for _, row := range t.rows {
+			row[0] = fmt.Sprint("  ", row[0])
 		}
-	}
-	topic := ""
-	for _, f := range findings {
-		if f.Topic != topic {
-			topic = f.Topic
-			fmt.Fprintf(t, "\n%s\t%s\tdifference\n", topic, strings.Join(r.labels(topic), "\t"))
+		fmt.Fprintln(w)
+		if err := output.Titled(w, t.header, t.rows); err != nil {
+			return err
 		}
-		fmt.Fprintf(t, "  %s", f.Label)
-		for _, e := range f.Estimates {
-			fmt.Fprintf(t, "\t%s", f.cell(e))
-		}
-		fmt.Fprintf(t, "\t%s\n", f.difference(r))
-	}
-	if err := t.Flush(); err != nil {
-		return err
 	}
 	fmt.Fprintln(w)
 	for _, line := range r.remarks() {
@@ -45,6 +32,41 @@ func (r *Result) PrintTable(w io.Writer) error {
 		fmt.Fprintln(w, line)
 	}
 	return nil
+}
+
+// grid is the table that answers one question. The question heads the column of labels.
+type grid struct {
+	header []string
+	rows   [][]any
+}
+
+func (g *grid) add(label string, cells []string) {
+	row := []any{label}
+	for _, cell := range cells {
+		row = append(row, cell)
+	}
+	g.rows = append(g.rows, row)
+}
+
+// tables arranges the abilities and the findings by question.
+func (r *Result) tables(findings []Finding) (out []*grid) {
+	under := func(question string, more ...string) *grid {
+		if len(out) == 0 || out[len(out)-1].header[0] != question {
+			out = append(out, &grid{header: slices.Concat([]string{question}, r.labels(question), more)})
+		}
+		return out[len(out)-1]
+	}
+	for _, a := range r.abilities() {
+		under(whatItCanDo).add(a.Label, a.Cells)
+	}
+	for _, f := range findings {
+		var cells []string
+		for _, e := range f.Estimates {
+			cells = append(cells, f.cell(e))
+		}
+		under(f.Topic, "difference").add(f.Label, append(cells, f.difference(r)))
+	}
+	return out
 }
 
 // labels returns the headings of a question's columns.

@@ -3,13 +3,14 @@ package frame
 import (
 	"fmt"
 	"html/template"
-	"math"
 	"reflect"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // unknown stands for a figure that is not known.
@@ -93,10 +94,7 @@ func FormatBytes(n int64) string {
 	if n < 0 {
 		return unknown
 	}
-	if n < 1024 {
-		return strconv.FormatInt(n, 10) + " B"
-	}
-	return scaled(float64(n), 1024, "", " KiB", " MiB", " GiB", " TiB", " PiB", " EiB")
+	return phrase.Bytes(n)
 }
 
 // FormatRate formats a rate roughly: 0.3, 120, 1.2k.
@@ -104,17 +102,7 @@ func FormatRate(v float64) string {
 	if v > 0 && v < 0.05 {
 		return "<0.1"
 	}
-	return scaled(v, 1000, "", "k", "M", "G")
-}
-
-func scaled(v, step float64, units ...string) string {
-	for math.Round(v) >= step && len(units) > 1 {
-		v, units = v/step, units[1:]
-	}
-	if v >= 100 {
-		return strconv.FormatFloat(v, 'f', 0, 64) + units[0]
-	}
-	return strings.TrimSuffix(strconv.FormatFloat(v, 'f', 1, 64), ".0") + units[0]
+	return phrase.Scaled(v, 1000, "", "k", "M", "G")
 }
 
 // FormatDuration formats a duration in at most two units: 1.5 ms, 12 s, 3 min 5 s, 7 d. A negative one is unknown.
@@ -133,7 +121,7 @@ func FormatDuration(d time.Duration) string {
 	case d == 0:
 		return "0 s"
 	case d < time.Minute:
-		return scaled(float64(d)/float64(time.Microsecond), 1000, " µs", " ms", " s")
+		return phrase.Scaled(float64(d)/float64(time.Microsecond), 1000, " µs", " ms", " s")
 	case d < time.Hour:
 		return pair(time.Minute, "min", time.Second, "s")
 	case d < day:
