@@ -148,6 +148,14 @@ func TestReadCommitted(t *testing.T) {
 	})
 }
 
+func TestAnEmptyBatchFits(t *testing.T) {
+	header := record.Batch(make([]byte, record.HeaderSize))
+	header[lengthBytes-1] = record.HeaderSize - lengthBytes
+	if !fits(header, record.HeaderSize, 0, 1) {
+		t.Error("a batch without records is taken for damage")
+	}
+}
+
 func TestALongAbortedTransactionIsPassedInOneFetch(t *testing.T) {
 	withBroker(t, func(b *broker) {
 		b.configure(func(s *Settings) { s.Isolation = replica.ReadCommitted })
@@ -229,5 +237,49 @@ func TestScanStopsAtTheWantedOffsets(t *testing.T) {
 		}
 		_, at, _ := (&excerpt{read.Records, size, size}).File()
 		b.want("the position for sendfile", at, 2*size)
+	})
+}
+
+func TestTheBatchesOfAResponseAscend(t *testing.T) {
+	withBroker(t, func(b *broker) {
+		size := b.produce(0, 2)
+		m, other := b.member("m"), b.member("other")
+		other.fetch()
+		other.acknowledge(acking(0, 0, release))
+		pending := m.begin(minBytes(size + 1))
+		other.acknowledge(acking(1, 1, release))
+		b.produce(0, 1)
+		b.want("a fetch that has passed the released record", <-pending, "0:[{0 0 2} {2 2 1}]")
+		b.want("the next", m.fetch(), "0:[{1 1 2}]")
+	})
+}
+
+func TestAPartitionRecoversDuringAFetch(t *testing.T) {
+	withBroker(t, func(b *broker) {
+		b.produce(0, 1)
+		fail := func(read *replica.ReadResult) error {
+			read.Records.Release()
+			read.Records = nil
+			return protocol.Errorf(protocol.KafkaStorageError, "broken")
+		}
+		m := b.member("m")
+		b.onNextRead(fail)
+		m.fetch()
+		b.onNextRead(fail)
+		pending := m.begin()
+		b.produce(0, 1)
+		b.want("after a known error", <-pending, "0:[{0 1 1}]")
+	})
+}
+
+func TestAnEmptyFetchSavesNothing(t *testing.T) {
+	withBroker(t, func(b *broker) {
+		m, other := b.member("m"), b.member("other")
+		m.fetch()
+		other.fetch()
+		b.store.behave(behavior{})
+		b.want("fetch", m.fetch(), "after 1s")
+		other.hangUp()
+		b.want("calls", b.store.callCount(), 0)
 	})
 }

@@ -279,7 +279,7 @@ func (s shortened) EpochEnd(_, epoch int32) (int32, int64, error) { return epoch
 
 func TestOffsetsThatTheLogHasLostAreDeliveredAgain(t *testing.T) {
 	stored := progress.State{Start: 10, Epoch: 3, Ranges: []progress.Range{{First: 10, Last: 11, Deliveries: 1}, {First: 12, Last: 19}}}
-	for end, want := range map[int64]string{5: "[{5 29 1}]", 15: "[{10 11 2} {15 29 1}]", 20: "[{10 11 2} {20 29 1}]", -1: "[{10 11 2} {20 29 1}]"} {
+	for end, want := range map[int64]string{0: "[{0 29 1}]", 5: "[{5 29 1}]", 15: "[{10 11 2} {15 29 1}]", 20: "[{10 11 2} {20 29 1}]", -1: "[{10 11 2} {20 29 1}]"} {
 		b := newBench(defaults, batch{first: 0, last: 29})
 		b.source = shortened{end: end}
 		if err := b.load(stored); err != nil {
