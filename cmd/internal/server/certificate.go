@@ -29,12 +29,17 @@ func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
 	}
 	advice := fmt.Sprintf("quorate plugin verify %s --level %d --certificate %s", spec.Path, certifiedLevel, filepath.Dir(spec.Path))
 	path := certificate.Path(spec.Path, backend)
-	switch c, err := certificate.Read(path, backend, sum); {
+	var c struct {
+		Level            int
+		Quick            bool
+		Date, Durability string
+	}
+	switch err := certificate.Read(path, backend, sum, &c); {
 	case err != nil:
 		log.Warn("the consensus plugin is not certified", "plugin", backend, "certificate", path, "reason", err.Error(), "advice", advice)
 	case c.Level < certifiedLevel:
 		log.Warn("the consensus plugin is certified only to a low level", "plugin", backend, "certificate", path, "level", c.Level, "wanted", certifiedLevel, "advice", advice)
-	case !c.Durable():
+	case c.Durability != certificate.DurabilityJudged:
 		log.Warn("the consensus plugin's certificate does not cover durability", "plugin", backend, "certificate", path, "reason", cmp.Or(c.Durability, "it predates the durability checks"), "advice", advice)
 	default:
 		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date)

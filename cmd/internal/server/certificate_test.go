@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/internal/checksum"
-	"github.com/quorate/quorate/consensus/consensustest/certificate"
+	"github.com/quorate/quorate/consensus/consensustest/kit"
 	"github.com/quorate/quorate/consensus/host"
 )
 
@@ -22,24 +22,24 @@ func TestWarnUncertified(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	good := certificate.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged"}
+	good := kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged"}
 	tests := []struct {
 		name        string
-		certificate *certificate.Certificate
+		certificate *kit.Certificate
 		backend     string
 		want        string
 	}{
 		{"no certificate", nil, "external", "level=WARN msg=\"the consensus plugin is not certified\""},
-		{"for another executable", &certificate.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "external", "another executable"},
-		{"a low level", &certificate.Certificate{Backend: "my-raft", SHA256: sum, Level: 1}, "external", "certified only to a low level"},
-		{"from a kit without durability checks", &certificate.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "external", "does not cover durability"},
+		{"for another executable", &kit.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "external", "another executable"},
+		{"a low level", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 1}, "external", "certified only to a low level"},
+		{"from a kit without durability checks", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "external", "does not cover durability"},
 		{"valid", &good, "external", "level=INFO msg=\"the consensus plugin is certified\""},
 		{"a built-in backend", nil, "etcd-raft", ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if tt.certificate != nil {
-				if err := tt.certificate.Write(certificate.Path(plugin, "my-raft")); err != nil {
+				if err := tt.certificate.Write(kit.CertificatePath(plugin, "my-raft")); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -5,13 +5,18 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest/certificate"
 )
 
-// Carried holds the largest sizes that a backend handled in cases it passed.
-type Carried = certificate.Carried
+// Carried holds the largest sizes that a backend handled in cases it passed. These are observed values; the declared
+// limits are in consensus.Limits.
+type Carried struct {
+	Members       int `json:"members,omitempty"` // peak size of one group
+	Groups        int `json:"groups,omitempty"`
+	ProposalBytes int `json:"proposal_bytes,omitempty"`
+	SnapshotBytes int `json:"snapshot_bytes,omitempty"`
+}
 
-func largestOf(c, other Carried) Carried {
+func (c Carried) merge(other Carried) Carried {
 	return Carried{
 		Members: max(c.Members, other.Members), Groups: max(c.Groups, other.Groups),
 		ProposalBytes: max(c.ProposalBytes, other.ProposalBytes), SnapshotBytes: max(c.SnapshotBytes, other.SnapshotBytes),
@@ -28,7 +33,7 @@ func (cl *cluster) carried(c Case) Carried {
 // Carried returns the maximum sizes over all cases that passed.
 func (r *Report) Carried() (all Carried) {
 	for _, one := range r.Results {
-		all = largestOf(all, one.Carried)
+		all = all.merge(one.Carried)
 	}
 	return all
 }

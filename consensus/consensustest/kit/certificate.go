@@ -1,24 +1,38 @@
 package kit
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/consensus/consensustest/certificate"
 )
 
-// Certificate records that one version of a backend passed.
-type Certificate = certificate.Certificate
-
-// ErrNoCertificate is returned when the certificate file does not exist.
-var ErrNoCertificate = certificate.ErrMissing
-
-// CertificatePath is [certificate.Path].
-func CertificatePath(executable, backend string) string { return certificate.Path(executable, backend) }
-
-// ReadCertificate is [certificate.Read].
-func ReadCertificate(path, backend, sha256 string) (Certificate, error) {
-	return certificate.Read(path, backend, sha256)
+// Certificate records that one version of a backend passed. It is not signed, so it is only as trustworthy as its
+// source.
+type Certificate struct {
+	Backend  string `json:"backend"`
+	Version  string `json:"version"`
+	SHA256   string `json:"sha256"` // checksum of the tested executable
+	Contract string `json:"contract"`
+	Level    int    `json:"level"`
+	Quick    bool   `json:"quick"`
+	Seed     uint64 `json:"seed"`
+	Date     string `json:"date"` // RFC 3339
+	// Durability is "judged", or the reason why it was not. It is empty in certificates from earlier versions, which
+	// did not check durability.
+	Durability string `json:"durability,omitempty"`
+	// Carried holds the largest sizes that the backend handled.
+	Carried Carried `json:"carried,omitzero"`
+	// NotRun lists the cases of the level that could not be run, with the reason.
+	NotRun []string `json:"not_run,omitempty"`
+	// NotOffered names the optional capabilities whose cases were not run because the backend does not claim them.
+	NotOffered []string `json:"not_offered,omitempty"`
+	// Topics is zero in certificates from earlier versions; see CarriesTopics.
+	Topics TopicsVerdict `json:"topics,omitzero"`
 }
 
 // Certificate returns the certificate that the report earns. It fails unless every case of the level was selected and
@@ -51,4 +65,55 @@ func (r *Report) Certificate() (Certificate, error) {
 		Backend: r.Backend, Version: r.Version, SHA256: r.SHA256, Contract: r.Contract,
 		Level: level, Quick: r.Quick, Seed: r.Seed, Date: r.Finished.UTC().Format(time.RFC3339), NotRun: notRun,
 	}, nil
+}
+
+// CertificatePath returns the path of a backend's certificate, next to its executable.
+func CertificatePath(executable, backend string) string {
+	return certificate.Path(executable, backend)
+}
+
+// ErrNoCertificate is returned when the certificate file does not exist.
+var ErrNoCertificate = certificate.ErrMissing
+
+// ReadCertificate reads the certificate at path and checks it against the given backend and executable checksum. It
+// returns ErrNoCertificate if the file does not exist, and describes the mismatch if the certificate is for another
+// version or backend.
+func ReadCertificate(path, backend, sha256 string) (Certificate, error) {
+	var c Certificate
+	if err := certificate.Read(path, backend, sha256, &c); err != nil {
+		return Certificate{}, err
+	}
+	return c, nil
+}
+
+// Durable reports whether the certificate covers durability: that the backend neither
+// answers nor delivers before a sync.
+func (c Certificate) Durable() bool { return c.Durability == certificate.DurabilityJudged }
+
+// Grade formats the level for tables.
+func (c Certificate) Grade() string {
+	if c.Quick {
+		return fmt.Sprintf("%d (quick)", c.Level)
+	}
+	return fmt.Sprint(c.Level)
+}
+
+// Write atomically writes the certificate to a file.
+func (c Certificate) Write(path string) error {
+	data, err := json.MarshalIndent(c, "", "  ")
+	if err != nil {
+		return err
+	}
+	draft, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
+	if err != nil {
+		return err
+	}
+	_, err = draft.Write(append(data, '\n'))
+	if err = errors.Join(err, draft.Chmod(0o644), draft.Close()); err == nil {
+		err = os.Rename(draft.Name(), path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(draft.Name()))
+	}
+	return nil
 }
