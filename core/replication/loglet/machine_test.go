@@ -150,3 +150,9 @@ func FuzzSnapshot(f *testing.F) {
 		}
 	})
 }
+
+func TestRecordsCountFromTheJoin(t *testing.T) {
+	m, _ := machineWith(t, 2)
+	mustApply(t, m, entry(1, 1, 1, appendOf(1, "a"), appendOf(2, "bc")))
+	equal(t, "records", m.records(), 3)
+}

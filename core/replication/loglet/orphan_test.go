@@ -1,6 +1,7 @@
 package loglet
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
@@ -99,6 +100,9 @@ func TestUncleanElectionKeepsALogWithRecordsOfItsOwn(t *testing.T) {
 				s := b.standing()
 				equal(b, "unread", s.Unread, false)
 				equal(b, "copied", s.Copies[1].End, tt.copied)
+				if errors.Is(tt.err, errBroken) {
+					b.wantLogged("unclean election", 1)
+				}
 				b.dissolve(true)
 				b.want("disk", tt.want)
 			})

@@ -115,3 +115,34 @@ func TestClosingReleasesWaitingProducers(t *testing.T) {
 		backend.wantSequences(t)
 	})
 }
+
+func TestEntriesAndTheWindowFillExactly(t *testing.T) {
+	first := strings.Repeat("a", 100)
+	rest := strings.Repeat("b", 200-len(entry(0, 0, 0, appendOf(1, first), appendOf(1, "")).Data))
+	withPipeline(t, func(t *testing.T, p *Pipeline, backend *recorder) {
+		for range 5 {
+			equal(t, "full early", p.Full() != nil, false)
+			p.propose(appendOf(1, first), appendOf(1, rest))
+		}
+		equal(t, "full", p.Full() != nil, true)
+		p.propose(op{kind: opCheckpoint})
+		backend.wantSequences(t, 1, 2, 3, 4, 5)
+	})
+	withPipeline(t, func(t *testing.T, p *Pipeline, backend *recorder) {
+		p.propose(appendOf(1, first), appendOf(1, rest+"b"))
+		backend.wantSequences(t, 1, 2)
+	})
+}
+
+// The backend may still be reading the second copy when the first is applied.
+func TestMemoryOfARepeatedEntryIsNotReused(t *testing.T) {
+	withPipeline(t, func(t *testing.T, p *Pipeline, backend *recorder) {
+		p.Append(1, []byte("a"), false)
+		repeated := p.drafts[0]
+		backend.decide(0, consensus.Unknown)
+		time.Sleep(time.Second)
+		p.applied(1)
+		equal(t, "sends", repeated.sends, 2)
+		equal(t, "reused", newDraft(1, 2, 0) == repeated, false)
+	})
+}

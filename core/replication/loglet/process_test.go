@@ -109,3 +109,25 @@ func TestNothingRunsBesideAGroupThatIsNewerThanTheMetadata(t *testing.T) {
 		})
 	}
 }
+
+func TestLogletThatWasRemovedDuringAStopIsDiscarded(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.stop()
+		b.dissolve(false)
+		b.start()
+		b.want("disk", "discard")
+		equal(b, "a loglet of the future is removed", StoredGroup{ID: theLoglet + 1}.removed(b.img), false)
+	})
+}
+
+func TestDrainedGroupStaysSpentUntilItIsDestroyed(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.addLoglet()
+		b.orphan()
+		b.pass(3 * interval)
+		b.fail("destroy", errBroken)
+		b.dissolve(true)
+		b.pass(savePause)
+		b.want("disk", "destroy 2", "destroy 2")
+	})
+}

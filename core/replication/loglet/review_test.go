@@ -162,3 +162,25 @@ func TestBackendWithoutTransfersIsRestartedOnlyIfItBlocks(t *testing.T) {
 		b.want("process")
 	})
 }
+
+func TestAppendsCauseNoReports(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.elect(1)
+		equal(b, "leads", b.standing().Leads, true)
+		b.produce(1, "a")
+		equal(b, "standing", b.standing(), logletstate.Standing{})
+	})
+}
+
+func TestOnlyMemberDoesNotHandOver(t *testing.T) {
+	onBroker(t, func(b *broker) {
+		alone := metadata.Loglet{ID: theLoglet + 1, Backend: "raft", Leader: metadata.NoLeader, Members: b.loglet().Members[1:2]}
+		b.dissolve(false)
+		b.record(metadata.LogletRecord{Loglet: alone})
+		b.start()
+		b.elect(1)
+		b.commit(op{kind: 9})
+		contains(b, b.set.Status()[0].Broken, "unknown")
+		b.want("leadership")
+	})
+}

@@ -87,14 +87,26 @@ func TestDrainReadsUpToTheNewLeadersTerm(t *testing.T) {
 				return b.partitions[slot].Salvage(batches)
 			})
 		}
-		contains(b, drain(), "no leader")
+		b.fail("subscribe", errBroken) // a subscription to an empty log might never deliver
+		is(b, drain(), ErrNoLeader)
+		b.fail("subscribe", nil)
 		b.elect(2)
 		b.commit(appendOf(1, "a"))
 		b.cluster.Depose()
+		is(b, drain(), ErrNoLeader)
+		b.want("slot 1", "salvage a") // the member knows that it is committed
 		time.AfterFunc(time.Second, func() { b.cluster.Elect(3, 20) })
 		is(b, drain(), nil)
 		b.want("slot 1", "salvage a")
 		b.fail("salvage 1", errBroken)
 		is(b, drain(), errBroken)
 	})
+}
+
+type unreadable struct{ leftovers }
+
+func (unreadable) Read(uint64) ([]consensus.Entry, error) { return nil, errBroken }
+
+func TestSalvageNamesAnUnreadableEntry(t *testing.T) {
+	equal(t, "error", Salvage(unreadable{}, nil), "read entry 1: broken by the test")
 }

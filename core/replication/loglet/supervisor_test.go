@@ -39,6 +39,8 @@ func TestGroupIsDestroyedOnlyOnARecordedDecision(t *testing.T) {
 	}{
 		"sealed":                     {[]metadata.Record{removed, topic, at(8, 3)}, "discarded"},
 		"deleted":                    {[]metadata.Record{removed, topic, at(7, 0), metadata.RemoveTopicRecord{ID: id}}, "discarded"},
+		"unclean before the join":    {[]metadata.Record{removed, topic, at(8, 7)}, "discarded"},
+		"still in the same epoch":    {[]metadata.Record{removed, topic, at(7, 0)}, "set aside"},
 		"not removed yet":            {[]metadata.Record{exists, topic, at(8, 0)}, "kept"},
 		"after an unclean election":  {[]metadata.Record{removed, topic, at(1008, 1008)}, "set aside"},
 		"the metadata has gone back": {[]metadata.Record{topic, at(8, 0)}, "set aside"},

@@ -98,3 +98,15 @@ func TestSealWaitsBrieflyForTheLastMember(t *testing.T) {
 		equal(b, "sealed", len(b.standing().Sealed), 1)
 	})
 }
+
+func TestCheckpointAfterASealIsAwaitedToo(t *testing.T) {
+	withPipeline(t, func(t *testing.T, p *Pipeline, backend *recorder) {
+		m, _ := machineWith(t, 1)
+		leading := &term{pipeline: p}
+		mustApply(t, m, entry(1, 1, 1, op{kind: opCheckpoint}))
+		leading.checkpoint(m, p.cfg, true, time.Now())
+		mustApply(t, m, entry(2, 1, 2, op{kind: opSeal, slot: 1}))
+		leading.checkpoint(m, p.cfg, false, time.Now())
+		backend.wantSequences(t, 1)
+	})
+}
