@@ -54,6 +54,11 @@ func (c tally) live() (addresses []string) {
 // write adds 100 records to every topic.
 func (c tally) write(ctx context.Context) {
 	c.t.Helper()
+	c.writeMany(ctx, 100)
+}
+
+func (c tally) writeMany(ctx context.Context, added int) {
+	c.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.live()...), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))
 	must(c.t, err)
@@ -61,10 +66,10 @@ func (c tally) write(ctx context.Context) {
 	defer context.AfterFunc(ctx, client.Close)() // an idempotent producer does not give up by itself
 	var records []*kgo.Record
 	for topic, count := range c.written {
-		for n := range 100 {
+		for n := range added {
 			records = append(records, &kgo.Record{Topic: topic, Value: fmt.Append(nil, topic, count+n)})
 		}
-		c.written[topic] += 100
+		c.written[topic] += added
 	}
 	must(c.t, client.ProduceSync(ctx, records...).FirstErr())
 }

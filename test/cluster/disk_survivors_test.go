@@ -87,9 +87,7 @@ func TestDiskObserverDoesNotRetireTheVoters(t *testing.T) {
 func (c tally) writeUntilSnapshot(ctx context.Context, dir string) {
 	c.t.Helper()
 	must(c.t, lab.Await(ctx, "a snapshot", func(ctx context.Context) (found bool, _ string) {
-		for range 10 {
-			c.write(ctx)
-		}
+		c.writeMany(ctx, 2000)
 		err := fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
 			found = found || err == nil && !d.IsDir() && strings.Contains(path, "snap")
 			return err

@@ -62,7 +62,14 @@ func TestUpgradedClustersHaveIdentities(t *testing.T) {
 		must(t, os.CopyFS(n.DataDir(), os.DirFS(n.DataDir()+suffix)))
 	}
 	use(".old")
+	runAll(current, func() { must(t, c.CreateTopicOn(ctx, "only", 1, n)) })
+
+	t.Log("below the feature level, the loss of the identity file does not count as a lost disk")
+	must(t, os.Remove(filepath.Join(n.DataDir(), "identity")))
 	runAll(current, func() {
+		if out, errs, err := c.Run(ctx, "topic", "delete", "only", "-b", n.Client); err != nil { // the copy below lacks it
+			t.Fatal(err, out, errs)
+		}
 		upgrade()
 		must(t, n.AwaitTopic(ctx, "kept", 3))
 	})
