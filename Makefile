@@ -11,19 +11,17 @@ POINTS  ?= 200
 CUTS    ?= 10000
 FUZZ    ?= 60
 VERIFY_SOAK ?= 30m
-MUTATE  ?= core/cluster/metadata core/cluster/controller core/coordinator/txn core/coordinator/group core/coordinator core/replication/replica/isr core/replication/replica/housekeeping core/replication/replica core/storage/log core/storage/log/logfile core/storage/log/filecache core/storage/log/producer core/storage/log/compaction core/storage/wal core/storage/disk core/storage/wal/ring
-# Tests that take seconds each, which is too slow to repeat for every mutant.
-MUTATE_SKIP ?= TestCrash|TestCleanCrash|CommitCrash|DuringConcurrentChanges|TestReadsDuringCompaction|TestCleanModel|TestUnsafeTruncate|TestTransactionIndexIsVerified|TestChurn|TestNoAcknowledgedRecordIsLost|TestLargeRebalanceOnDisk
+MUTATE  ?= core/cluster/metadata core/cluster/controller core/coordinator/txn core/coordinator/group core/coordinator core/replication/replica/isr core/replication/replica/housekeeping core/replication/replica core/storage/log core/storage/log/logfile core/storage/log/filecache core/storage/log/producer core/storage/log/compaction core/storage/wal core/storage/disk core/storage/wal/ring core/replication/loglet core/cluster/chain core/coordinator/share core/ops/delegate
+MUTATE_SKIP ?= $(shell test/run.sh -omitted mutate)
 FLAKES  ?= ./core/... ./consensus/... ./plugins/... ./cmd/...
-# Tests that explore schedules or faults themselves, and take minutes.
-FLAKES_SKIP ?= ^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses)$$
+FLAKES_SKIP ?= $(shell test/run.sh -omitted flakes)
 PKG     ?= ./...
 TRIMPATH ?= -trimpath
 # cgo prevents raising the timer slack, which costs CPU (docs/adr/0014-late-timers.md).
 CGO_ENABLED ?= 0
 GENERATED = '*.pb.go' cmd/quorate/plugin/copies docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml
 
-.PHONY: run build server test test-all unit race integration compat soak chaos switch crash crash-memory supervise verify verify-full lint lint-web console-pictures api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools pack package image image-root release clean
+.PHONY: run build server test test-all test-status cross omnipaxos verify-omnipaxos unit race integration compat soak chaos switch crash crash-memory supervise verify verify-full lint lint-web console-pictures api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools pack package image image-root release clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
@@ -40,13 +38,23 @@ RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -tags grpcnotrace 
 server:
 	$(RELEASE) -o bin/server/quorate ./cmd/quorate
 
-## test: check every guarantee once, in a few minutes: unit tests, a cluster on each backend, the command line, kcat, franz-go; STAGES adds others
+## test: run the quick tier in a few minutes: unit tests, a cluster on each backend, the command line, kcat, franz-go; STAGES=gate adds the gate's
 test:
 	./test/run.sh quick $(STAGES)
 
-## test-all: run all stages, or some with STAGES="race crash"; docs/testing.md lists them
+## test-all: run every test that has not passed on the present code, or those of STAGES="race cluster:long"; see docs/testing.md
 test-all:
-	./test/run.sh $(or $(STAGES),all)
+	./test/run.sh -resume $(or $(STAGES),all)
+
+## test-status: show which stages have passed on the present code; it must succeed before a release
+test-status:
+	./test/run.sh -status $(or $(STAGES),all)
+
+# Nothing runs these executables, so the compiler need not optimize.
+cross:
+	for system in darwin linux; do \
+		CGO_ENABLED=0 GOOS=$$system GOARCH=arm64 $(GO) build $(TRIMPATH) -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o bin/$$system-arm64/ ./cmd/quorate || exit 1; \
+	done
 
 unit:
 	$(GO) test $(PKG)
@@ -55,12 +63,12 @@ race:
 	$(GO) test -race $(PKG)
 
 ## integration: test clusters of real processes and the command line
-integration: build
-	$(GO) test -count=1 -tags=integration -timeout 60m -skip '^TestSlowExamples$$' ./test/cluster/... ./test/cli/...
+integration:
+	./test/run.sh cluster cli:quick cli:gate
 
 ## compat: run kcat, franz-go and the Java client against a cluster
-compat: build
-	$(GO) test -count=1 -tags=integration -timeout 20m ./test/compat/...
+compat:
+	./test/run.sh compat
 
 ## soak: run three nodes under load on each backend; SOAK=6m
 soak: build
@@ -106,6 +114,15 @@ verify: build
 	./bin/quorate plugin verify hashicorp-raft --topics require --level 3 --quick --parallel 2 --seed $(SEED)
 	$(GO) build -trimpath -o bin/replicated ./plugins/examples/replicated
 	./bin/quorate plugin verify bin/replicated --topics require --level 3 --quick --parallel 4 --seed $(SEED)
+
+CARGO_TARGET_DIR ?= $(CURDIR)/bin/cargo
+
+omnipaxos:
+	cargo build --release --locked --target-dir $(CARGO_TARGET_DIR) --manifest-path plugins/examples/omnipaxos/Cargo.toml
+	mkdir -p bin && ln -sf $(abspath $(CARGO_TARGET_DIR))/release/omnipaxos bin/omnipaxos
+
+verify-omnipaxos: build omnipaxos
+	./bin/quorate plugin verify bin/omnipaxos --level 3 --topics require --parallel 2
 
 ## verify-full: verify every built-in backend at level 4, each for about an hour; VERIFY_SOAK=30m, PREVIOUS=path of an earlier quorate
 verify-full: build

@@ -25,6 +25,8 @@ import (
 
 // The test drives `quorate demo` through a terminal: it types each command and reads the result from the screen. The
 // demo must clean up after itself.
+//
+//test:long
 func TestDemo(t *testing.T) {
 	d := startDemo(t)
 	d.await("records/s")
@@ -61,6 +63,8 @@ func TestDemo(t *testing.T) {
 }
 
 // A killed demo leaves nothing behind either.
+//
+//test:long
 func TestDemoKilled(t *testing.T) {
 	d := startDemo(t)
 	d.await("records/s")

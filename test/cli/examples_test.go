@@ -39,6 +39,7 @@ var standIns = []string{
 	"node1:9092", "$HOST:9092", "node2:9092", "$HOST:9192", "node3:9092", "$HOST:9292", "node4:9092", "$HOST:9392",
 }
 
+//test:quick
 func TestEveryExampleIsRun(t *testing.T) {
 	c := examples.Coverage{Printed: append(inPages(t), inHelp(t)...), Exceptions: exceptions}
 	for _, folder := range []string{"node", "cluster", "slow"} {
@@ -69,6 +70,9 @@ func TestExamples(t *testing.T) {
 }
 
 // These take minutes each. Some build plugins, so they need the caller's toolchains and caches.
+//
+//test:long
+//test:alone
 func TestSlowExamples(t *testing.T) {
 	var env []string
 	for _, v := range os.Environ() {

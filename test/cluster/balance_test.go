@@ -95,6 +95,9 @@ func (o operator) awaitBroker(ctx context.Context, id int32, fenced bool) {
 }
 
 // A cluster grows and shrinks under load. Runs are interrupted, and brokers die while partitions move.
+//
+//test:long
+//test:long -topics
 func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 	const partitions, bulkRecords = 12, 40
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

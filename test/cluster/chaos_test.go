@@ -23,6 +23,8 @@ var (
 // TestChaos injects a seeded schedule of faults into three nodes under producer and consumer load, then repairs
 // everything and checks all guarantees. One topic is on in-sync replicas, one is on the backend, and one moves between
 // all mechanisms. Every third step also begins a switch of the metadata log's backend.
+//
+//test:long
 func TestChaos(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { chaos(t, backend) })

@@ -19,6 +19,10 @@ var dumpedRecord = regexp.MustCompile(`(?m)^\| offset: \d+ .* key: "([^"]*)" pay
 // A compacted topic is written while every node in turn is killed and started again.
 // Afterwards all replicas, each compacted by its own node, agree on the last value of
 // every key, and it is the one that was acknowledged last.
+//
+//test:gate /etcd-raft
+//test:long /hashicorp-raft
+//test:long -topics
 func TestCompactionSurvivesKills(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

@@ -79,6 +79,9 @@ func lastOnly(names []string) []string {
 
 // Each kind of file is corrupted in turn while its node is down. The node must then either serve all acknowledged
 // records, or refuse to start, name the file, and recover fully after the steps in docs/operations/durability.md.
+//
+//test:gate /etcd-raft
+//test:long /hashicorp-raft
 func TestDamage(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

@@ -276,6 +276,8 @@ func TestDiskLearnerKeepsItsSeatAcrossARestart(t *testing.T) {
 }
 
 // A founder that starts late gets its seat once, also behind proxies and TLS.
+//
+//test:long
 func TestLateFounder(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3, Proxies: true, ClusterTLS: true}, func(ctx context.Context, t *testing.T, c tally) {
 		endNodes(ctx, t, c.Cluster)
@@ -317,6 +319,8 @@ func TestWitnessOfAnOlderCopyComesLate(t *testing.T) {
 }
 
 // The empty mount point was admitted, so the real directory has a replica that no longer exists.
+//
+//test:long
 func TestVolumeIsMountedLate(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3}, func(ctx context.Context, t *testing.T, c tally) {
 		for _, role := range []string{"voter", "observer"} {

@@ -134,6 +134,7 @@ func TestDiskOlderBackendDirectoryDoesNotVote(t *testing.T) {
 	})
 }
 
+//test:long
 func TestOlderObserverDoesNotVoteInALoglet(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 1, Joinable: true}, func(ctx context.Context, t *testing.T, c tally) {
 		members := grow(ctx, t, c.Cluster, 3, "observer")
@@ -164,6 +165,7 @@ func (c tally) olderCopyDoesNotVote(ctx context.Context, members []*lab.Node, di
 	c.verify(ctx)
 }
 
+//test:long
 func TestLogletFormsAgainAfterDamageToItsBackend(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3, TopicLimits: map[string]any{"max_lag_time": "3s"}}, func(ctx context.Context, t *testing.T, c tally) {
 		c.carriedWithHistory(ctx, "a")
@@ -278,6 +280,8 @@ func TestDiskNewAddresses(t *testing.T) {
 }
 
 // Each stored address now belongs to another member, as when containers get each other's.
+//
+//test:long
 func TestNodesExchangeTheirAddresses(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3, ClusterTLS: true}, func(ctx context.Context, t *testing.T, c tally) {
 		if _, plugin := pluginSections[c.Backend]; !plugin { // so that the files no longer describe the log's configuration

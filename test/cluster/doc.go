@@ -12,7 +12,7 @@
 // or break a switch at a chosen step.
 //
 // The tests named TestTopic cover topics that a backend replicates. With the flag -topics, other tests put their topics
-// on the backend too; test/run.sh lists those that do so in the stage topics.
+// on the backend too.
 //
 // The tests need the integration build tag. Run `make integration`, or `make soak` and `make chaos` for longer runs.
 package cluster

@@ -20,6 +20,10 @@ import (
 
 // TestEverydayOperations covers what the tests with other clients leave out. Each operation returns a check, which must
 // pass at once, with each node dead in turn, and after all nodes were killed.
+//
+//test:gate /etcd-raft
+//test:long /hashicorp-raft
+//test:long -topics
 func TestEverydayOperations(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

@@ -36,6 +36,10 @@ const (
 // TestExactlyOnce runs a chain of three hops in two groups while faults are injected. Under
 // read_committed each record of the first topic is in the last one exactly once. All topics, those of the coordinators
 // included, begin on the backend and then move one by one, so that a transaction spans several mechanisms.
+//
+//test:gate -transactions=8s /etcd-raft
+//test:long -transactions=${CHAIN:-5m}
+//test:long -plugin=omnipaxos -topics -transactions=${CHAIN:-5m} /omnipaxos
 func TestExactlyOnce(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { exactlyOnce(t, backend) })

@@ -41,6 +41,8 @@ func underLoad(t *testing.T, c *lab.Cluster, breakAndRepair func(t *testing.T, w
 	return w
 }
 
+//test:quick
+//test:long -topics
 func TestKillLeader(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
@@ -65,6 +67,8 @@ func TestKillLeader(t *testing.T) {
 	})
 }
 
+//test:gate
+//test:long -plugin=omnipaxos -topics /omnipaxos
 func TestKillPlugin(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
@@ -83,6 +87,9 @@ func TestKillPlugin(t *testing.T) {
 	})
 }
 
+//test:gate
+//test:long -topics
+//test:long -plugin=omnipaxos -topics /omnipaxos
 func TestKillAll(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, _ *lab.Workload) {
@@ -94,6 +101,9 @@ func TestKillAll(t *testing.T) {
 	})
 }
 
+//test:gate
+//test:long -topics
+//test:long -plugin=omnipaxos -topics /omnipaxos
 func TestPauseLeader(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
@@ -109,6 +119,9 @@ func TestPauseLeader(t *testing.T) {
 
 // A hung controller is replaced even though its plugin is alive: the plugin gives up leadership when its host is
 // silent.
+//
+//test:gate
+//test:long -plugin=omnipaxos -topics /omnipaxos
 func TestPauseController(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)

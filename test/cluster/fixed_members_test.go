@@ -38,6 +38,9 @@ func awaitHealthy(ctx context.Context, t *testing.T, c *lab.Cluster) {
 
 // A node that loses its disk returns as an observer. The operator is told the way to its vote, and that way works while
 // a producer writes to a topic on the same backend.
+//
+//test:gate
+//test:long -plugin=omnipaxos
 func TestFixedMembersLoseADisk(t *testing.T) {
 	c, backend := startFixed(t)
 	ctx := within(t, 2*time.Minute)
@@ -84,6 +87,9 @@ func awaitOneGeneration(ctx context.Context, t *testing.T, c *lab.Cluster, backe
 
 // Every change of the members is refused with the way out. On that way, a node that is permanently gone is replaced by
 // one with another id.
+//
+//test:long
+//test:long -plugin=omnipaxos
 func TestFixedMembersAreReplaced(t *testing.T) {
 	c, backend := startFixed(t)
 	ctx, o := within(t, 3*time.Minute), operator{t, c}
@@ -123,6 +129,9 @@ func TestFixedMembersAreReplaced(t *testing.T) {
 }
 
 // Recovery cannot read a plugin's log. The restore that it recommends brings the survivor back with its records.
+//
+//test:long
+//test:long -plugin=omnipaxos
 func TestFixedMembersLoseTheirMajority(t *testing.T) {
 	c, _ := startFixed(t)
 	ctx, survivor := within(t, 2*time.Minute), c.Node(1)
@@ -147,6 +156,8 @@ func TestFixedMembersLoseTheirMajority(t *testing.T) {
 
 // Without a transfer of leadership, the nodes can still be restarted in turn, and commands that would move a leader say
 // that they cannot.
+//
+//test:long
 func TestNoTransferOfLeadership(t *testing.T) {
 	p := newPuppet(t, fixed, fixed)
 	c := start(t, lab.Options{Backend: p.name, Nodes: 3, Sections: map[string]lab.Section{p.name: p.section}})
@@ -169,6 +180,8 @@ func TestNoTransferOfLeadership(t *testing.T) {
 
 // A broker that has lost the controller is fenced, but its backend for topics still leads. Without a transfer, only a
 // restart of that backend gives the partitions a leader that clients can find.
+//
+//test:long
 func TestTopicsLeaveAFencedLeader(t *testing.T) {
 	meta, records := newPuppet(t, "meta", withLearners), newPuppet(t, fixed, fixed)
 	c := start(t, lab.Options{Backend: meta.name, Nodes: 3, Sections: map[string]lab.Section{meta.name: meta.section, records.name: records.section}})
@@ -188,6 +201,8 @@ func TestTopicsLeaveAFencedLeader(t *testing.T) {
 
 // The new log's leader never learns of the hand-over, because its old plugin stays down. It cannot transfer its
 // leadership either, so it has to resign.
+//
+//test:long
 func TestSwitchToALeaderThatCannotBegin(t *testing.T) {
 	from, to := newPuppet(t, "left", withLearners), newPuppet(t, fixed, fixed)
 	c := start(t, lab.Options{Backend: from.name, Nodes: 3, Sections: map[string]lab.Section{from.name: from.section, to.name: to.section}})

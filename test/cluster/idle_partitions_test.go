@@ -19,6 +19,8 @@ import (
 // A broker that lost 2000 idle partitions during a pause leads a new one right after it. A synced
 // write for each of them would stall it for many seconds, so the test counts writes; it only
 // reports the time.
+//
+//test:long
 func TestPausedLeaderOfIdlePartitions(t *testing.T) {
 	const partitions = 2000
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

@@ -15,6 +15,8 @@ import (
 
 // A node joins over TLS after the metadata log has been compacted. It receives a snapshot from another plugin, becomes
 // a voter, takes on partitions, and keeps its data and role across a restart.
+//
+//test:long
 func TestJoinBySnapshotOverTLS(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

@@ -34,6 +34,9 @@ const (
 // Fifty brokers, three of which vote, serve a topic that is spread over all of them. They survive the death of the
 // metadata log's leader together with ten observers, and a switch of backends. The test prints the figures of
 // docs/operations/sizing.md.
+//
+//test:long
+//test:alone
 func TestLargeCluster(t *testing.T) {
 	for i, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

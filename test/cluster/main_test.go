@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ var keep = flag.String("keep", "", "keep the data and logs of failed clusters in
 
 var onBackend = flag.Bool("topics", false, "replicate all topics with the cluster's first backend instead of in-sync replicas")
 
-var pluginPath = flag.String("plugin", "", "the `PATH` of an external plugin to test beside etcd-raft, under its file's name; \"fixed\" is the puppet of that kind")
+var pluginPath = flag.String("plugin", "", "the `PATH` of an external plugin to test beside etcd-raft, under its file's name; \"fixed\" is the puppet of that kind, and \"omnipaxos\" the example")
 
 // pluginSections holds the section of the plugin, which every cluster gets.
 var pluginSections = map[string]lab.Section{}
@@ -37,17 +38,27 @@ var pluginSections = map[string]lab.Section{}
 // usePlugin makes the plugin at path the first backend.
 func usePlugin(path string) (err error) {
 	name, section := filepath.Base(path), lab.Section{}
-	if path == fixed {
+	switch path {
+	case fixed:
 		section.Path, err = buildPuppet()
 		section.Args = []string{name, fixed, filepath.Join(scratch, "no-orders")}
-	} else {
+	case "omnipaxos":
+		section.Path, err = buildOmniPaxos()
+	default:
 		section.Path, err = filepath.Abs(path)
 	}
 	backends, pluginSections[name] = []string{name, "etcd-raft"}, section
 	return err
 }
 
-// TestMain builds the binary, unless QUORATE_BINARY names one.
+func buildOmniPaxos() (string, error) {
+	if out, err := exec.Command("make", "-C", "../..", "omnipaxos").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build Omni-Paxos, which needs cargo: %w\n%s", err, out)
+	}
+	return filepath.Abs("../../bin/omnipaxos")
+}
+
+// TestMain builds the binary, unless QUORATE_BINARY names one that has been built with the same tags.
 func TestMain(m *testing.M) {
 	os.Exit(run(m))
 }
@@ -66,15 +77,25 @@ func run(m *testing.M) int {
 			return 1
 		}
 	}
-	if binary = os.Getenv("QUORATE_BINARY"); binary != "" {
+	if binary = os.Getenv("QUORATE_BINARY"); binary != "" && buildTags() == "integration" {
 		return m.Run()
 	}
 	binary = filepath.Join(dir, "quorate")
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-tags", buildTags(), "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build quorate: %v\n%s", err, out)
 		return 1
 	}
 	return m.Run()
+}
+
+func buildTags() string {
+	info, _ := debug.ReadBuildInfo()
+	for _, s := range info.Settings {
+		if s.Key == "-tags" {
+			return s.Value
+		}
+	}
+	panic("the test binary does not know its build tags")
 }
 
 // forEachBackend runs a test on every backend, each on its own three nodes.

@@ -63,6 +63,9 @@ func loseDisk(t *testing.T, n *lab.Node) {
 
 // Nodes are replaced one by one under load until none of the original disks is left. No acknowledged record is lost,
 // duplicated or reordered.
+//
+//test:long
+//test:long -topics
 func TestReplaceEveryNode(t *testing.T) {
 	seed := *replaceSeed
 	if seed == 0 {
@@ -101,6 +104,9 @@ func TestReplaceEveryNode(t *testing.T) {
 
 // Three nodes are replaced by three with new ids, under load. Each time the new one joins, the replicas move, and the
 // old one is removed and forgotten.
+//
+//test:long
+//test:long -topics
 func TestReplaceByNewBrokers(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 3*time.Minute)
@@ -202,6 +208,10 @@ func TestJoin(t *testing.T) {
 
 // A node that lost its disk must not return as the same replica. It rejoins as a new replica when told to, and its old
 // disk has to do the same if it turns up again.
+//
+//test:gate /hashicorp-raft
+//test:long /etcd-raft
+//test:long -topics
 func TestLostDisk(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {

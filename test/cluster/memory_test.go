@@ -23,6 +23,8 @@ import (
 
 // TestMemoryIsBounded sends a real broker wide produce requests over a hundred connections, while consumers fetch
 // everything and read nothing. Peak memory must follow the broker's budgets, not the offered load.
+//
+//test:long
 func TestMemoryIsBounded(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { memoryIsBounded(t, start(t, lab.Options{Backend: backend, Nodes: 1}), 1000, 5) })
@@ -31,6 +33,8 @@ func TestMemoryIsBounded(t *testing.T) {
 
 // TestMemoryOfPartitionsIsBounded does the same with one-byte records, where memory goes to the state kept for each
 // unacknowledged record.
+//
+//test:long
 func TestMemoryOfPartitionsIsBounded(t *testing.T) {
 	memoryIsBounded(t, start(t, lab.Options{Backend: backends[0], Nodes: 1}), 1, 16)
 }

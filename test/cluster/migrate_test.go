@@ -25,6 +25,8 @@ import (
 
 // A cluster with topics, settings, records and a group moves from one backend to
 // the other and back. Clients find the same topic ids, offsets and positions.
+//
+//test:long
 func TestMoveBetweenBackends(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
 	ctx := within(t, 3*time.Minute)

@@ -25,6 +25,10 @@ func (s *lastSource) OnFetchBatchRead(from kgo.BrokerMetadata, _ string, _ int32
 
 // A consumer reads from the follower in its rack, and from the leader once that follower has
 // fallen out of sync. It misses no record.
+//
+//test:gate /hashicorp-raft
+//test:long /etcd-raft
+//test:long -topics
 func TestNearestReplica(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

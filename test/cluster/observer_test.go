@@ -91,6 +91,8 @@ func wantNoPlugin(t *testing.T, nodes ...*lab.Node) {
 }
 
 // Observers go through every event of a node's life, over TLS and under load.
+//
+//test:long
 func TestObserverLife(t *testing.T) {
 	for i, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -198,6 +200,8 @@ func rejoinsFromOld(ctx context.Context, t *testing.T, n *lab.Node) {
 
 // Ten peers are too many for a backend. The first five found the cluster, and observers take their seats one by one,
 // until the others have outlived every voter that they began with.
+//
+//test:long
 func TestObserversReplaceTheFounders(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 10, Kafka: threeCopies})
 	ctx := within(t, 2*time.Minute)
@@ -225,6 +229,8 @@ func TestObserversReplaceTheFounders(t *testing.T) {
 }
 
 // Nodes that start together with the founders take the two free seats and no more. A sixth voter joins after a switch.
+//
+//test:long
 func TestNodesJoinTogether(t *testing.T) {
 	c, err := lab.New(lab.Options{Binary: binary, Dir: clusterDir(t), Backend: backends[1], Nodes: 3, Kafka: threeCopies})
 	must(t, err)
@@ -258,6 +264,8 @@ func TestNodesJoinTogether(t *testing.T) {
 
 // A member that returns with a copy of its disk from before a switch rejoins instead of waiting for a leader. An observer
 // that runs through an import exits too, and then continues with its partitions.
+//
+//test:long
 func TestOutdatedLogs(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
 	ctx := within(t, 2*time.Minute)

@@ -86,6 +86,8 @@ func filledTopic(ctx context.Context, t *testing.T, c *lab.Cluster, topic string
 }
 
 // Import, restore and recovery each follow a live switch, in a cluster with an observer and a voter that joined later.
+//
+//test:long
 func TestOfflineCommandsAfterASwitch(t *testing.T) {
 	for i, first := range backends {
 		t.Run(first, func(t *testing.T) {
@@ -179,6 +181,8 @@ quorate.generations={"current":{"number":0,"backend":%[1]q},"next":{"number":1,"
 }
 
 // Node 1 has a new log that has begun, node 2 has only the old log, and node 3 has finished the switch.
+//
+//test:long
 func TestOfflineCommandsDuringASwitch(t *testing.T) {
 	for i, from := range backends {
 		t.Run(from, func(t *testing.T) {
@@ -215,6 +219,8 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 
 // Another node has joined a node whose config file lists only itself. The two meet in a restore. Then the observer is
 // listed in both files, and so gets a replica of an imported log.
+//
+//test:long
 func TestOfflineCommandsOnAGrownSingleNode(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 1, Joinable: true})
 	ctx, first := within(t, 2*time.Minute), c.Node(1)

@@ -45,6 +45,8 @@ func savedOnLoglets(ctx context.Context, t *testing.T, c *lab.Cluster, file stri
 }
 
 // Topics on both backends, with replicas on an observer, go through an import, a restore, a recovery and a promotion.
+//
+//test:long
 func TestTopicsThroughOfflineCommands(t *testing.T) {
 	c := start(t, lab.Options{Backend: "etcd-raft", Nodes: 3, Kafka: map[string]any{"min.insync.replicas": 1}})
 	ctx, founders := within(t, 2*time.Minute), c.Nodes()

@@ -25,6 +25,9 @@ import (
 // Two of three nodes are permanently lost with their disks, and the third is recovered. Clients find their topics,
 // records and offsets there, and data held only by the lost nodes is reported as lost. A lost node that does come back
 // is rejected.
+//
+//test:gate /hashicorp-raft
+//test:long /etcd-raft
 func TestRecoverFromLostMajority(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -83,6 +86,8 @@ func TestRecoverFromLostMajority(t *testing.T) {
 
 // Archived metadata is restored over logs that have since advanced. A new producer must not be mistaken for an earlier
 // one with the same id, and no leader epoch may be reused, even if the same archive is restored twice.
+//
+//test:long
 func TestRecoverFromOlderArchive(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 1})
 	ctx := within(t, 2*time.Minute)

@@ -16,6 +16,10 @@ import (
 
 // TestRollingRestart restarts every node in turn, as for an upgrade. The producer continues without errors, and
 // afterwards every partition is led by its first replica again.
+//
+//test:gate
+//test:long -topics
+//test:long -plugin=omnipaxos -topics /omnipaxos
 func TestRollingRestart(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

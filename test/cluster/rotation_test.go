@@ -17,6 +17,9 @@ import (
 // The CA and every node's certificates are rotated under load, in production order: trust a second CA, issue
 // certificates from it, then stop trusting the first. No restart is needed, and nodes that restart later reconnect.
 // Invalid files change nothing.
+//
+//test:gate /etcd-raft
+//test:long /hashicorp-raft
 func TestCertificatesRotate(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

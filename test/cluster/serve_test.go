@@ -22,6 +22,9 @@ import (
 
 // In a healthy cluster, any node can create topics, records reach every disk, clients are redirected to the right node,
 // and every record is readable through every address.
+//
+//test:quick
+//test:long -topics
 func TestServe(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		t.Run("topics through any node", func(t *testing.T) { topicsThroughAnyNode(t, c) })

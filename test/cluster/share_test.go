@@ -31,6 +31,9 @@ const (
 
 // TestShareGroup lets 20 consumers work on 3 partitions while consumers, leaders, coordinators, plugins and the whole
 // cluster are killed. The topic and the group's coordinator move between in-sync replicas and the backend.
+//
+//test:gate -shares=8s /hashicorp-raft
+//test:long -shares=${SHARES:-5m}
 func TestShareGroup(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { shareGroup(t, backend) })

@@ -17,8 +17,12 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 )
 
-// A single node has no replica to copy from, so it recovers every acknowledged record from its own disk. The stage
-// portable runs this test on the fallbacks for macOS.
+// A single node has no replica to copy from, so it recovers every acknowledged record from its own disk. The tag
+// portable selects the fallbacks for macOS.
+//
+//test:gate -tags=portable
+//test:long
+//test:long -topics
 func TestSingleNode(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

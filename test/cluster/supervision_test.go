@@ -26,6 +26,8 @@ var (
 
 // TestSupervisionLoop kills and freezes brokers and plugins in turn. Each time the node must recover with exactly one
 // plugin, leaving no orphan or stale lock. No term may have two leaders.
+//
+//test:long
 func TestSupervisionLoop(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		random := rand.New(rand.NewPCG(*roundSeed, 0))

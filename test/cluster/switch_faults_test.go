@@ -20,6 +20,8 @@ import (
 )
 
 // A node that cannot run the wished backend keeps the switch from starting, and the cluster says which node and why.
+//
+//test:long
 func TestSwitchToUnusableBackend(t *testing.T) {
 	t.Parallel()
 	p := newPuppet(t, "wished", backends[1])
@@ -81,6 +83,9 @@ func awaitLogged(ctx context.Context, t *testing.T, c *lab.Cluster, text string)
 }
 
 // A backend that fails before the commit point costs an attempt and no request. Once it is repaired, the switch succeeds.
+//
+//test:gate /exit_copy
+//test:long
 func TestSwitchToFailingBackend(t *testing.T) {
 	t.Parallel()
 	for i, tt := range []struct{ order, reason string }{
@@ -133,6 +138,8 @@ var switchSteps = []struct {
 
 // Each kind of fault hits each step of a switch, at the leader that is about to record the step. The other nodes keep
 // changing the metadata while the fault lasts, and the switch ends on the wished backend after the repair.
+//
+//test:long
 func TestSwitchWithFaultAtEveryStep(t *testing.T) {
 	t.Parallel()
 	for i, tt := range []struct {

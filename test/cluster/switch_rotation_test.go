@@ -11,6 +11,8 @@ import (
 )
 
 // A backend that a switch has started gets renewed certificates like the first one, and the next one starts with them.
+//
+//test:long
 func TestSwitchThenRotateCertificates(t *testing.T) {
 	t.Parallel()
 	c := start(t, lab.Options{Backend: "etcd-raft", Nodes: 3, ClusterTLS: true})

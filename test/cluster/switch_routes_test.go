@@ -61,6 +61,8 @@ func mustRun(ctx context.Context, t *testing.T, c *lab.Cluster, args ...string) 
 
 // Nodes that restart with another backend in their file keep the old one until the last of them has restarted. The new
 // backend has its own port, with the same TLS.
+//
+//test:long
 func TestSwitchByRollingRestartOverTLS(t *testing.T) {
 	t.Parallel()
 	for i, from := range backends {
@@ -99,6 +101,8 @@ func TestSwitchByRollingRestartOverTLS(t *testing.T) {
 }
 
 // A cluster moves to a plugin, to further plugins and back. A node needs no section for the backend that it leaves.
+//
+//test:long
 func TestSwitchBetweenPlugins(t *testing.T) {
 	t.Parallel()
 	first, second, third := newPuppet(t, "first", backends[1]), newPuppet(t, "second", backends[0]), newPuppet(t, "third", backends[0])
@@ -150,6 +154,8 @@ func TestSwitchBetweenPlugins(t *testing.T) {
 }
 
 // A learner moves with the voters, stays a learner, and can be promoted afterwards.
+//
+//test:long
 func TestSwitchWithLearner(t *testing.T) {
 	t.Parallel()
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
@@ -188,6 +194,8 @@ func TestSwitchOnASingleNode(t *testing.T) {
 
 // A node on solo grows into a cluster, and returns to solo once it is alone again. On the second backend it
 // gets addresses for other nodes only after the switch.
+//
+//test:long
 func TestSwitchFromSoloAndBack(t *testing.T) {
 	t.Parallel()
 	for i, backend := range backends {
@@ -244,6 +252,8 @@ func TestSwitchFromSoloAndBack(t *testing.T) {
 
 // After a switch one node joins and another replaces its disk. They get the copied image from the start of the new log,
 // or from a snapshot once that is gone, and take part in the next switch.
+//
+//test:long
 func TestSwitchThenJoin(t *testing.T) {
 	t.Parallel()
 	for i, from := range backends {
@@ -297,6 +307,8 @@ func awaitCompactedGeneration(ctx context.Context, t *testing.T, c *lab.Cluster)
 }
 
 // The members do not change during a switch, and status says which step is running.
+//
+//test:long
 func TestSwitchRefusesMembershipChanges(t *testing.T) {
 	t.Parallel()
 	p := newPuppet(t, "held", backends[1])

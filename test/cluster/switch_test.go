@@ -24,6 +24,9 @@ var (
 // The cluster switches back and forth under a producer, an exactly-once chain and changes of the metadata. No request
 // fails, nothing is lost or duplicated, and the switches leave neither processes nor directories behind. The test
 // then continues without switches, and prints the slowest requests of both periods.
+//
+//test:gate
+//test:long -switches=${SWITCHES:-50}
 func TestSwitchUnderLoad(t *testing.T) {
 	settings := chainSettings()
 	settings["group.initial.rebalance.delay.ms"] = 0
@@ -69,6 +72,8 @@ func TestSwitchUnderLoad(t *testing.T) {
 }
 
 // A switch copies the whole image while changes wait. The test only reports how long they do.
+//
+//test:long
 func TestSwitchWithManyPartitions(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
 	ctx := within(t, 5*time.Minute)

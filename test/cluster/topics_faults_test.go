@@ -21,6 +21,8 @@ import (
 
 // A member is away for longer than the backend keeps its log, by either limit. Its topics fall back to in-sync replicas,
 // it catches up under load, and the topics return by themselves. The backend's log is bounded throughout.
+//
+//test:long
 func TestTopicsOutliveAMember(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend+"/killed", func(t *testing.T) {
@@ -98,6 +100,9 @@ func changingSize(t *testing.T, dir string) (bytes int64) {
 
 // No timeout can remove the frozen follower in this cluster. A record for in-sync replicas therefore waits until the
 // follower thaws, while records for the backend that are sent after it are acknowledged and read.
+//
+//test:gate /etcd-raft
+//test:long /hashicorp-raft
 func TestTopicsIgnoreAFrozenFollower(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -142,6 +147,9 @@ func TestTopicsIgnoreAFrozenFollower(t *testing.T) {
 
 // A partition without a majority has no leader, whatever the survivor holds. A second member brings it back. If none
 // returns, an unclean election hands the partition to the survivor. Five nodes keep the metadata log working meanwhile.
+//
+//test:gate /hashicorp-raft
+//test:long /etcd-raft
 func TestTopicsNeedAMajority(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

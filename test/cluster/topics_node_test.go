@@ -24,6 +24,7 @@ func onEachBackend(ctx context.Context, t *testing.T, c *lab.Cluster) (loads []*
 	return loads
 }
 
+//test:long
 func TestTopicsRenewCertificates(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3, ClusterTLS: true})
 	ctx, certs := within(t, time.Minute), c.Certificates()

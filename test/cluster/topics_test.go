@@ -16,7 +16,7 @@ import (
 )
 
 // A topic moves to the backend under load, survives the death of its leader and of the next leader's plugin, and moves
-// back. This is the one test of consensus topics under faults that the gate runs.
+// back.
 func TestTopicOnBackend(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)
@@ -54,6 +54,8 @@ func awaitLeader(ctx context.Context, t *testing.T, c *lab.Cluster, topic string
 
 // Topics take each of the six routes between the mechanisms under idempotent producers, groups and an exactly-once chain.
 // No client sees an error, and the moves leave neither processes nor directories behind.
+//
+//test:long
 func TestTopicsMoveUnderLoad(t *testing.T) {
 	settings := chainSettings()
 	settings["group.initial.rebalance.delay.ms"] = 0
@@ -88,6 +90,8 @@ func TestTopicsMoveUnderLoad(t *testing.T) {
 
 // Topics on all three mechanisms work side by side. Switches of the metadata log's backend touch neither their groups nor
 // their processes, and all survive a kill of every node.
+//
+//test:long
 func TestTopicsSideBySide(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3, ClusterTLS: true})
 	mechanisms := allMechanisms()
@@ -132,6 +136,9 @@ func groupsOf(ctx context.Context, t *testing.T, c *lab.Cluster) []uint64 {
 
 // Ten thousand partitions use the groups of the first ten. Each takes a record, keeps it through a kill of a node, and
 // returns to in-sync replicas.
+//
+//test:long
+//test:alone
 func TestTopicsShareGroups(t *testing.T) {
 	const topics, perTopic = 10, 999
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

@@ -55,6 +55,9 @@ func plant(t *testing.T, fault string) string {
 }
 
 // A backend that adds 2 ms to every commit and one that loses a change are both found, by name.
+//
+//test:long
+//test:alone
 func TestPlantedFaults(t *testing.T) {
 	result := filepath.Join(t.TempDir(), "result.json")
 	out, err := exec.Command(binary, "compare", "solo-free-etcd", "etcd-raft").CombinedOutput()
@@ -81,6 +84,8 @@ func TestPlantedFaults(t *testing.T) {
 
 // Records are measured on a built-in backend, on a plugin and on in-sync replicas. A backend that cannot carry topics
 // gets a sentence. The run reports its progress, and warns that one round decides nothing.
+//
+//test:long
 func TestRecords(t *testing.T) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), binary, "compare", "hashicorp-raft", plant(t, "slow"), plant(t, "single"), "--only", "records", "--rounds", "1", "-o", "json")
@@ -119,6 +124,9 @@ func TestRecords(t *testing.T) {
 }
 
 // A backend is no different from itself in at least nine out of ten runs.
+//
+//test:long
+//test:alone
 func TestBackendAgainstItself(t *testing.T) {
 	wrong := 0
 	for range 10 {
@@ -138,6 +146,8 @@ func TestBackendAgainstItself(t *testing.T) {
 
 // One round of the full run takes every measurement, even for an in-process backend. Ctrl-C in the
 // second round keeps the first, and leaves no file.
+//
+//test:long
 func TestFullRunInterrupted(t *testing.T) {
 	dir := t.TempDir()
 	var stdout, stderr bytes.Buffer

@@ -30,6 +30,8 @@ func tryPartial(t *testing.T, exitCode int, backends ...string) (r *compare.Resu
 }
 
 // What Raft does in each scenario follows from the algorithm, so it shows which links were cut.
+//
+//test:long
 func TestPartialFailures(t *testing.T) {
 	const raft, stuck = 0, 1
 	r, table := tryPartial(t, 0, "etcd-raft", plant(t, "stuck"), plant(t, "single"))
@@ -61,6 +63,7 @@ func TestPartialFailures(t *testing.T) {
 	}
 }
 
+//test:long
 func TestDataChangedInPartialFailure(t *testing.T) {
 	_, table := tryPartial(t, 1, "etcd-raft:inprocess", plant(t, "garbling"))
 	for _, want := range []string{"garbling-raft cannot be trusted: ", " with other data", "not measured for etcd-raft:inprocess: "} {

@@ -19,6 +19,9 @@ import (
 
 // Many clients never move past a response without records. So a fetch at the beginning of a
 // compacted topic must return some, even if the first segments have none left.
+//
+//test:gate
+//test:long -topics /etcd-raft
 func TestCompactedTopic(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 2*time.Minute)

@@ -36,6 +36,8 @@ const connectorConfig = `{"connector.class": "CountingSource", "tasks.max": "2",
 
 // TestConnect runs an exactly-once source on two distributed workers while brokers are killed. Then
 // a worker is killed too, and the other one resumes its task.
+//
+//test:long
 func TestConnect(t *testing.T) {
 	classes := t.TempDir()
 	classPath := compile(t, classes, "CountingSource.java")

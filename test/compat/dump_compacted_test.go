@@ -22,6 +22,8 @@ import (
 // Kafka's own dump tool reads what compaction leaves: merged segments, gaps in the offsets, tombstones, batches that
 // stay empty for their producers, transactions that were committed and aborted, over several leader epochs. The test
 // writes to the log directly, so it knows exactly what was compacted.
+//
+//test:long
 func TestDumpLogSegmentsOfCompactedLogs(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

@@ -23,6 +23,9 @@ const dumpLogSegments = "org.apache.kafka.tools.DumpLogSegments"
 // Kafka's own dump tool reads the files of a partition: segments with every codec, indexes, producer snapshots.
 // Checkpoints, which it does not know, are read by Kafka's classes. The test covers the leader and the followers, over
 // several leader epochs.
+//
+//test:long
+//test:long -topics /etcd-raft
 func TestDumpLogSegments(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

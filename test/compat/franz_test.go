@@ -14,6 +14,9 @@ import (
 )
 
 // franz-go: an idempotent producer and a group of two, of which one leaves.
+//
+//test:quick
+//test:long -topics /etcd-raft
 func TestFranzGo(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)

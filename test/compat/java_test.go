@@ -23,6 +23,10 @@ const (
 
 // The Java client through its console tools: an idempotent producer with every codec, a consumer in a group, which also
 // reads what the leaders have compressed.
+//
+//test:gate /etcd-raft
+//test:long /hashicorp-raft
+//test:long -topics /etcd-raft
 func TestJava(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

@@ -15,6 +15,9 @@ import (
 
 // kafka-transactions.sh shows an open transaction and aborts it in its partition, which releases
 // the consumers that wait behind it.
+//
+//test:long
+//test:long -topics /etcd-raft
 func TestTransactionsTool(t *testing.T) {
 	need(t, "java", installJava)
 	jars := javaClient(t)
@@ -47,6 +50,10 @@ func TestTransactionsTool(t *testing.T) {
 }
 
 // Kafka's own copier moves a topic in transactions, of which it aborts some at random.
+//
+//test:gate /etcd-raft
+//test:long /hashicorp-raft
+//test:long -topics /etcd-raft
 func TestJavaTransactions(t *testing.T) {
 	need(t, "java", installJava)
 	jars := javaClient(t)

@@ -17,6 +17,8 @@ import (
 
 const installKcat = "install it with: apt-get install kcat"
 
+//test:quick
+//test:long -topics /etcd-raft
 func TestKcat(t *testing.T) {
 	need(t, "kcat", installKcat)
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

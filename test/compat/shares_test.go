@@ -47,6 +47,8 @@ type scenario struct {
 }
 
 // TestShares runs the same scenarios on Apache Kafka and on Quorate, and compares what the clients have seen.
+//
+//test:long
 func TestShares(t *testing.T) {
 	need(t, "java", installJava)
 	java := shareProgram(append([]string{"java"}, jvmArgs(compile(t, t.TempDir(), "Shares.java"), "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "Shares")...))

@@ -18,6 +18,8 @@ import (
 
 // TestStreams counts words with exactly_once_v2 while brokers are killed. Then the application is
 // killed too, and its successor restores the state from the changelog.
+//
+//test:long
 func TestStreams(t *testing.T) {
 	classPath := compile(t, t.TempDir(), "WordCount.java")
 	words := strings.Fields("to be or not to be that is the question")

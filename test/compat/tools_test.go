@@ -24,6 +24,9 @@ import (
 const toolsTime = 3 * time.Minute
 
 // TestTools runs Kafka's own command line tools as documented.
+//
+//test:long
+//test:long -topics /etcd-raft
 func TestTools(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

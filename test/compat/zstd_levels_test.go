@@ -10,6 +10,8 @@ import (
 )
 
 // From level 20 on, the Java client announces windows of 32 to 128 MiB, however small the batch is.
+//
+//test:long
 func TestJavaZstdLevels(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

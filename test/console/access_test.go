@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+//test:long
 func TestAccess(t *testing.T) {
 	b := visit(t, admin, "access")
 	b.Want("checkout SCRAM-SHA-256", hostileUser)
@@ -23,6 +24,7 @@ func TestAccess(t *testing.T) {
 	b.Check("quotas")
 }
 
+//test:long
 func TestAccessOfARestrictedUser(t *testing.T) {
 	b := visit(t, viewer, "")
 	for _, address := range []string{"access", "access/acls", "access/quotas"} {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 )
 
+//test:long
 func TestConsensusFollowsTheACLs(t *testing.T) {
 	c := shared(t)
 	b := visitAt(t, c.ProxiedRoot, admin, "")
@@ -86,6 +87,7 @@ func (b *browser) awaitEvent(text string, reload bool) {
 	})
 }
 
+//test:long
 func TestConsensusAsItHappens(t *testing.T) {
 	c := startWithConsensusTopics(t)
 	b := newBrowser(t, "http://"+c.Node(1).Admin+"/")

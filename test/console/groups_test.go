@@ -24,6 +24,7 @@ func (c *cluster) commit(t *testing.T, group, topic string, offsets ...int64) {
 	t.Cleanup(func() { _, _ = c.Admin.DeleteGroup(step(t), group) }) // the test may have deleted it
 }
 
+//test:long
 func TestGroups(t *testing.T) {
 	b := visit(t, admin, "groups")
 	equal(t, "the group with the greatest lag", b.Texts("#groups tbody th")[0], "analytics")
@@ -38,12 +39,14 @@ func TestGroups(t *testing.T) {
 	b.Want("classic protocol", "billing-1", "billing-2", "payments 0 – 0 5 5")
 }
 
+//test:long
 func TestGroupHistory(t *testing.T) {
 	b := visit(t, admin, "groups/billing")
 	b.awaitElement("#charts canvas")
 	b.Check("group")
 }
 
+//test:long
 func TestGroupsArePaged(t *testing.T) {
 	c := shared(t)
 	for n := range 55 {
@@ -56,6 +59,7 @@ func TestGroupsArePaged(t *testing.T) {
 	equal(t, "the second page", b.Texts("#groups tbody th"), []string{"batch-50", "batch-51", "batch-52", "batch-53", "batch-54"})
 }
 
+//test:long
 func TestHostileGroup(t *testing.T) {
 	c := shared(t)
 	b := visit(t, admin, "groups")
@@ -80,6 +84,7 @@ func TestHostileGroup(t *testing.T) {
 	}
 }
 
+//test:long
 func TestResetAndDeleteGroup(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "invoices", 2)
@@ -124,6 +129,7 @@ func TestResetAndDeleteGroup(t *testing.T) {
 	equal(t, "the status of the deleted group", b.Try("groups/mailer"), http.StatusNotFound)
 }
 
+//test:long
 func TestTransactions(t *testing.T) {
 	b := visit(t, admin, "transactions")
 	equal(t, "transactions", b.Texts("#transactions tbody th"), []string{"checkout-1", frame.Visible(hostileTxn)})
@@ -131,6 +137,7 @@ func TestTransactions(t *testing.T) {
 	b.Check("transactions")
 }
 
+//test:long
 func TestGroupsAsViewer(t *testing.T) {
 	b := visit(t, viewer, "groups")
 	equal(t, "groups", b.Texts("#groups tbody th"), []string{"billing"})
@@ -147,6 +154,8 @@ func TestGroupsAsViewer(t *testing.T) {
 }
 
 // A member's assignment must not reveal a topic that the user may not describe.
+//
+//test:long
 func TestAssignmentsFollowTheACLs(t *testing.T) {
 	c := shared(t)
 	t.Cleanup(func() { _, _ = c.Admin.DeleteGroup(step(t), "audit") }) // after its member has left
@@ -162,6 +171,7 @@ func TestAssignmentsFollowTheACLs(t *testing.T) {
 	b.WantNot("payments")
 }
 
+//test:long
 func TestGroupsReadOnly(t *testing.T) {
 	b := visitAt(t, shared(t).ReadOnlyRoot, admin, "groups/analytics")
 	b.WantNot("Reset offsets", "Delete")

@@ -21,6 +21,8 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 )
 
+//test:gate
+//test:long
 func TestLoginAndLogout(t *testing.T) {
 	const link = "topics?q=orders&sort=-size"
 	c := shared(t)
@@ -44,6 +46,7 @@ func TestLoginAndLogout(t *testing.T) {
 	b.WantStatus(http.StatusUnauthorized)
 }
 
+//test:long
 func TestSessionsOfNodesOnOneHost(t *testing.T) {
 	c := shared(t)
 	b := newBrowser(t, "http://127.0.0.1")
@@ -60,6 +63,7 @@ func TestSessionsOfNodesOnOneHost(t *testing.T) {
 	}
 }
 
+//test:long
 func TestAnOpenPageNoticesThatItsUserIsDeleted(t *testing.T) {
 	c := shared(t)
 	must(t, c.CreateUser(step(t), "leaver"))
@@ -71,6 +75,7 @@ func TestAnOpenPageNoticesThatItsUserIsDeleted(t *testing.T) {
 	b.Await("Your session has ended")
 }
 
+//test:long
 func TestProxyWithAConfiguredPrefix(t *testing.T) {
 	root := shared(t).ProxiedRoot
 	b := newBrowser(t, root)
@@ -85,6 +90,8 @@ func TestProxyWithAConfiguredPrefix(t *testing.T) {
 }
 
 // The node knows nothing of this prefix, and sees the same request with and without the final slash.
+//
+//test:long
 func TestProxyThatRemovesItsPrefix(t *testing.T) {
 	mux := http.NewServeMux()
 	console := http.StripPrefix("/any/where", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: shared(t).Node(1).Admin}))

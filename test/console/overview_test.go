@@ -11,6 +11,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
+//test:gate
+//test:long
 func TestSmokeOverview(t *testing.T) {
 	b := visit(t, admin, "")
 	b.Reload("The cluster is healthy")
@@ -20,6 +22,7 @@ func TestSmokeOverview(t *testing.T) {
 	b.Check("overview-new")
 }
 
+//test:long
 func TestOverviewUpdatesItself(t *testing.T) {
 	b, c := visit(t, admin, ""), shared(t)
 	b.Want("Topics 6")
@@ -43,6 +46,7 @@ func (b *browser) awaitElement(selector string) {
 }`, selector)
 }
 
+//test:long
 func TestOverviewOfARestrictedUser(t *testing.T) {
 	b := visit(t, viewer, "")
 	b.Reload("Your topics are healthy")
@@ -54,6 +58,7 @@ func TestOverviewOfARestrictedUser(t *testing.T) {
 	b.Check("overview-viewer")
 }
 
+//test:long
 func TestKeyboard(t *testing.T) {
 	b := visit(t, admin, "topics")
 	focused := func() string {
@@ -70,6 +75,7 @@ func TestKeyboard(t *testing.T) {
 	}
 }
 
+//test:long
 func TestUnknownAddresses(t *testing.T) {
 	b := visit(t, admin, "topics/")
 	if b.Address() != "topics" {

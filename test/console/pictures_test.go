@@ -18,6 +18,7 @@ import (
 
 var picturesAfter = flag.Duration("pictures-after", 0, "run TestPictures, which takes the documentation's pictures after this `time` under load")
 
+//test:long
 func TestPictures(t *testing.T) {
 	if *picturesAfter == 0 {
 		t.Skip("make console-pictures runs it")

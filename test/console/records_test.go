@@ -62,6 +62,9 @@ func (b *browser) values() []string { return b.Texts(".records .value") }
 
 // The records of a topic, through a proxy that serves the console under a prefix. The watcher fails the test for any
 // request outside of it.
+//
+//test:gate
+//test:long
 func TestSmokeRecordsBehindProxy(t *testing.T) {
 	c := shared(t)
 	b := visitAt(t, c.ProxiedRoot, admin, "topics/orders/records")
@@ -87,6 +90,7 @@ func TestSmokeRecordsBehindProxy(t *testing.T) {
 	b.Want("billing-1")
 }
 
+//test:long
 func TestBrowse(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "numbers", 4)
@@ -139,6 +143,7 @@ func TestBrowse(t *testing.T) {
 	}
 }
 
+//test:long
 func TestBrowseManyPartitions(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "wide", 103)
@@ -152,6 +157,7 @@ func TestBrowseManyPartitions(t *testing.T) {
 	b.Await("1 match. Finished: 103 of 103 offsets read.")
 }
 
+//test:long
 func TestTransactionalAndCompactedRecords(t *testing.T) {
 	c := shared(t)
 	b := visit(t, admin, "topics/payments/records?partition=0&from=earliest")
@@ -176,6 +182,7 @@ func TestTransactionalAndCompactedRecords(t *testing.T) {
 	b.Want("Compaction has removed")
 }
 
+//test:long
 func TestHostileRecords(t *testing.T) {
 	topic := "topics/" + hostileTopic
 	b := visit(t, admin, topic+"/records?from=0")
@@ -215,6 +222,7 @@ func TestHostileRecords(t *testing.T) {
 	}
 }
 
+//test:long
 func TestSearch(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "haystack", 3)
@@ -242,6 +250,7 @@ func TestSearch(t *testing.T) {
 	equal(t, "the status for bad hex", b.Try("topics/orders/search?q=xyz&match=hex"), http.StatusUnprocessableEntity)
 }
 
+//test:long
 func TestSearchIsCancelledAndContinued(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "bulk", 1)
@@ -265,6 +274,7 @@ func TestSearchIsCancelledAndContinued(t *testing.T) {
 	b.Screenshot("search-cancelled")
 }
 
+//test:long
 func TestTail(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "live", 2)
@@ -295,6 +305,7 @@ func TestTail(t *testing.T) {
 	b.Await("Start again")
 }
 
+//test:long
 func TestTailsAreLimitedAndLoseAccess(t *testing.T) {
 	c := shared(t)
 	must(t, c.CreateUser(step(t), "intern"))
@@ -330,6 +341,7 @@ func TestTailsAreLimitedAndLoseAccess(t *testing.T) {
 	b.Await("Your session has ended")
 }
 
+//test:long
 func TestProduceAndDownload(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "typed", 2, "max.message.bytes", "2000")
@@ -382,6 +394,7 @@ func TestProduceAndDownload(t *testing.T) {
 	equal(t, "a range of one record", string(b.Download("Download")), string(one))
 }
 
+//test:long
 func TestRecordsAsViewer(t *testing.T) {
 	b := visit(t, viewer, "topics/orders/records")
 	b.Want("order-")
@@ -399,6 +412,7 @@ func TestRecordsAsViewer(t *testing.T) {
 	}
 }
 
+//test:long
 func TestRecordsReadOnly(t *testing.T) {
 	b := visitAt(t, shared(t).ReadOnlyRoot, admin, "topics/orders/produce")
 	b.Want("This console is read-only.")

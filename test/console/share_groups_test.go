@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//test:long
 func TestShareGroup(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "jobs", 1)

@@ -9,6 +9,7 @@ import (
 	"testing"
 )
 
+//test:long
 func TestTopicsList(t *testing.T) {
 	b := visit(t, admin, "topics")
 	names := func() []string { return b.Texts("tbody th a") }
@@ -31,6 +32,7 @@ func TestTopicsList(t *testing.T) {
 	b.Want("No topic matches “" + markup)
 }
 
+//test:long
 func TestTopicPages(t *testing.T) {
 	b := visit(t, admin, "topics/orders")
 	b.Want("Partitions 6 in sync", "3 replicas", "of one copy")
@@ -48,6 +50,7 @@ func TestTopicPages(t *testing.T) {
 	b.Want(`There is no topic "absent"`)
 }
 
+//test:long
 func TestLifeOfATopic(t *testing.T) {
 	c := shared(t)
 	b := visitAt(t, c.ProxiedRoot, admin, "topics")
@@ -117,6 +120,7 @@ func changeRetention(b *browser) {
 	b.Want("retention.ms 604800000 (7 d) default")
 }
 
+//test:long
 func TestTopicsOfARestrictedUser(t *testing.T) {
 	b := visit(t, viewer, "topics?internal=1")
 	b.Want("orders", "1 topic")
@@ -141,12 +145,14 @@ func TestTopicsOfARestrictedUser(t *testing.T) {
 	b.Want("Partitions 6")
 }
 
+//test:long
 func TestTopicsOfAUserWithoutPermissions(t *testing.T) {
 	b := visit(t, hostileUser, "topics")
 	b.Want("No topics to show")
 	b.Check("topics-empty")
 }
 
+//test:long
 func TestTopicsInAReadOnlyConsole(t *testing.T) {
 	b := visitAt(t, shared(t).ReadOnlyRoot, admin, "topics")
 	b.Want("Read-only")

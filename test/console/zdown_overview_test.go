@@ -4,6 +4,7 @@ package console
 
 import "testing"
 
+//test:long
 func TestNodeDownOverviewAndTopics(t *testing.T) {
 	b := visit(t, admin, "")
 	killNode(t)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+//test:long
 func TestNodeDownRecords(t *testing.T) {
 	c := nodeDown(t)
 	const missing = "artition 2 is left out"
@@ -38,6 +39,7 @@ func TestNodeDownRecords(t *testing.T) {
 	b.WantNot("missing")
 }
 
+//test:long
 func TestNodeDownGroups(t *testing.T) {
 	c := nodeDown(t)
 	c.commit(t, "thermostat", "sensors", 10, 10, 10)

@@ -6,6 +6,8 @@ import "testing"
 
 // It runs last, because the cluster takes a while to recover. Without a leader, no broker is fenced, so the pages keep
 // being told that the frozen node serves.
+//
+//test:long
 func TestWithoutAMajority(t *testing.T) {
 	c := nodeDown(t)
 	b := visit(t, admin, "")

@@ -78,6 +78,8 @@ func (p *pods) mountSecrets(m *machine) {
 }
 
 // Follows docs/operations/kubernetes.md.
+//
+//test:long
 func TestManualOnKubernetes(t *testing.T) {
 	p := newPods(t)
 	need(t, "the commands in kubernetes.md", "kube-apiserver", "etcd", "kubectl", "git")

@@ -108,6 +108,8 @@ esac
 }
 
 // Follows docs/operations/containers.md.
+//
+//test:long
 func TestManualOnContainers(t *testing.T) {
 	theImage(t) // which also downloads what the build needs
 	need(t, "the commands in containers.md", "podman", "docker-compose", "iptables", "git", "shasum")

@@ -29,6 +29,12 @@ var (
 // TestPowerCuts produces to a node, cuts its power after a random number of changes to its files, restarts it, and
 // expects every acknowledged record exactly once and in order. Unless the backend is solo, the topic begins on the
 // backend, and is moving between the mechanisms during every other cut.
+//
+//test:gate
+//test:gate -crash.backend=etcd-raft
+//test:gate -crash.backend=hashicorp-raft
+//test:long -crash.backend=etcd-raft -crash.points=${POINTS:-24}
+//test:long -crash.backend=hashicorp-raft -crash.points=${POINTS:-24}
 func TestPowerCuts(t *testing.T) {
 	w := newWorld(t, *backend)
 	defer func() {

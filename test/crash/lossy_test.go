@@ -3,6 +3,7 @@
 package crash
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ const page = 4096
 // written again.
 type lossyFS struct {
 	server *fuse.Server
+	dir    string // the backing directory
 
 	mu     sync.Mutex
 	files  map[uint64]*unsynced // by inode number
@@ -49,7 +51,7 @@ type unsynced struct {
 
 // mount mounts dir at point.
 func mount(dir, point string) (*lossyFS, error) {
-	l := &lossyFS{files: map[uint64]*unsynced{}, budget: -1}
+	l := &lossyFS{dir: dir, files: map[uint64]*unsynced{}, budget: -1}
 	var st syscall.Stat_t
 	if err := syscall.Stat(dir, &st); err != nil {
 		return nil, err
@@ -88,6 +90,28 @@ func (l *lossyFS) isOff() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.off
+}
+
+// hasSynced reports whether some file would still contain text after any power cut.
+func (l *lossyFS) hasSynced(text []byte) (found bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_ = filepath.Walk(l.dir, func(path string, info os.FileInfo, _ error) error {
+		if info == nil || info.Size() > 4<<20 { // just removed, or the reserve
+			return nil
+		}
+		content, _ := os.ReadFile(path)
+		if u := l.files[info.Sys().(*syscall.Stat_t).Ino]; u != nil {
+			content = content[:min(int64(len(content)), u.size)]
+			for p, was := range u.pages {
+				now := content[min(p*page, int64(len(content))):min((p+1)*page, int64(len(content)))]
+				clear(now[copy(now, was):])
+			}
+		}
+		found = found || bytes.Contains(content, text)
+		return nil
+	})
+	return found
 }
 
 // step counts a change. mu is held.

@@ -19,6 +19,10 @@ import (
 // TestReplicasLosePower cuts the power of one, two and all of three nodes in turn, under load. One topic stays on the
 // backend and never asks for a sync, so only the backend's log protects its newest records. The other is moving between
 // the mechanisms at every other cut. Nothing that was acknowledged or read may be lost, and all replicas end up equal.
+//
+//test:gate -crash.backend=hashicorp-raft -crash.points=3
+//test:long -crash.backend=etcd-raft -crash.points=${POINTS:-24}
+//test:long -crash.backend=hashicorp-raft -crash.points=${POINTS:-24}
 func TestReplicasLosePower(t *testing.T) {
 	if *backend == "solo" {
 		t.Skip("three nodes need -crash.backend etcd-raft or hashicorp-raft")

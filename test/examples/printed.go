@@ -59,12 +59,11 @@ func (c *collector) add(l Line) {
 func InPage(path, page string) []Line {
 	var found collector
 	var section string
-	var fenced, table bool
+	var fenced bool
 	for i, line := range strings.Split(page, "\n") {
 		switch {
 		case strings.HasPrefix(strings.TrimSpace(line), "```"):
-			fenced, table = !fenced, line == "```stages" // test/run.sh's table, which is prose
-		case table:
+			fenced = !fenced
 		case fenced, strings.HasPrefix(line, "    "), strings.HasPrefix(line, "\t"):
 			found.add(Line{Text: line, Source: path, Number: i + 1, Section: section})
 		case strings.HasPrefix(line, "#"):

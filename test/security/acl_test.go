@@ -94,6 +94,7 @@ func (c *cluster) restartOn(t *testing.T, backend string) {
 	c.admin(t, "cluster", "health", "--wait")
 }
 
+//test:long
 func TestKafkaToolsManageACLsAndQuotas(t *testing.T) {
 	need(t, "java")
 	c := startCluster(t, backends[0], 0)

@@ -44,6 +44,8 @@ var clients = []struct {
 	{"kafkajs", installKafkaJS, "KafkaJSSASLAuthenticationError", "alert"},
 }
 
+//test:gate /etcd-raft/(franz-go|java)
+//test:long
 func TestClients(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -61,6 +63,7 @@ func TestClients(t *testing.T) {
 	}
 }
 
+//test:long
 func TestReauthentication(t *testing.T) {
 	const sessionSeconds = 8
 	c := startCluster(t, backends[0], sessionSeconds*time.Second)

@@ -218,6 +218,8 @@ func (d manualCluster) checkAdminPort(t *testing.T, address string) {
 }
 
 // The client files that quorate init writes work unmodified.
+//
+//test:long
 func TestClientFiles(t *testing.T) {
 	d := followManual(t, backends[0])
 	files := d.dir + "/secure/admin/"

@@ -107,6 +107,8 @@ func TestDeletedUserCannotReauthenticate(t *testing.T) {
 }
 
 // The first user is created even if a founding node is missing and the password file arrives late.
+//
+//test:long
 func TestFirstUserAfterIncompleteStart(t *testing.T) {
 	c := newCluster(t, backends[0], 0)
 	must(t, c.Forget(3))

@@ -140,6 +140,8 @@ func (c *cluster) metered(t *testing.T, user string, u *usage, batchBytes int32)
 	return client
 }
 
+//test:long
+//test:alone
 func TestQuotasHoldTheirRates(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { checkRates(t, startCluster(t, backend, 0)) })

@@ -140,6 +140,8 @@ const allVariants = 6
 var violated = regexp.MustCompile(`invariant ".*" is violated.*`)
 
 // TestGuards tests the simulation: without any one guard, some seed must violate an invariant.
+//
+//test:long
 func TestGuards(t *testing.T) {
 	files := brokerSources(t)
 	switchable := func(name, code, without string) {

@@ -46,8 +46,13 @@ func sweep(text string) suite { return suite{"TestSweep", []string{"-sweep", "-o
 func disks(text string) suite { return suite{"TestDisks", []string{"-disks", "-only", text}} }
 
 // TestDisks founds clusters, and then empties, rolls back, swaps and corrupts their disks.
+//
+//test:gate -seeds=100
+//test:long -seeds=1000
 func TestDisks(t *testing.T) { disks(*only).run(t, *from, *seeds) }
 
+//test:gate -seeds=${SEEDS:-400}
+//test:long
 func TestSeeds(t *testing.T) { randomSeeds(*only).run(t, *from, *seeds) }
 
 // TestSweep interrupts a switch of backends and a move of topics at each step with each fault, and wishes each kind of bad backend.
@@ -98,7 +103,7 @@ func (s suite) search(ctx context.Context, program string, first, count int) err
 
 // worker runs seeds on a single thread, so that goroutines take turns in a repeatable order.
 func (s suite) worker(ctx context.Context, program string, first, count int, args ...string) *exec.Cmd {
-	args = append(slices.Concat(args, s.args), "-test.run=^TestSimulation$", "-test.v", "-test.failfast", "-test.timeout=5m",
+	args = append(slices.Concat(args, s.args), "-test.run=^TestSimulation$", "-test.v", "-test.failfast", "-test.timeout=20m",
 		"-from", strconv.Itoa(first), "-seeds", strconv.Itoa(count))
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Env = append(cmd.Environ(), "GOMAXPROCS=1") // unlike -test.cpu, it is also seen while packages initialize

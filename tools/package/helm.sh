@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the tools that check the chart below bin/, unless they are on the PATH. Prints their directories.
+# Installs the tools that check the chart below bin/, unless they are on the PATH.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 helm=$PWD/bin/helm venv=$PWD/bin/python-kubernetes
@@ -13,4 +13,3 @@ if ! command -v kubernetes-validate >/dev/null && [ ! -x "$venv/bin/kubernetes-v
   python3 -m venv "$venv"
   "$venv/bin/python" -m pip install -q --disable-pip-version-check --no-compile kubernetes-validate==1.37.0 >&2
 fi
-echo "$helm/bin:$venv/bin"

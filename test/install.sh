@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# test/install.sh NEED:TIER... installs the programs that tests need, where that is permitted. A test whose program is
+# still missing says so and is skipped.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# package NAME installs a Debian package.
+package() {
+  local log
+  if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
+    echo "missing: apt-get install $1"
+    return
+  fi
+  echo "installing $1"
+  log=$({ apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$1"; } 2>&1) || tail -3 <<<"$log"
+}
+
+# program NAME [PACKAGE]
+program() { command -v "$1" >/dev/null || package "${2:-$1}"; }
+
+java_client() {
+  program javac default-jdk-headless
+  program mvn maven
+  make -s test/compat/java/target/dependency || echo "missing: Kafka's Java client from Maven"
+}
+
+containers() {
+  for name in skopeo umoci runc; do program $name; done
+  program ip iproute2
+  program python3 python3-venv
+  program promtool prometheus
+  tools/package/helm.sh || echo "missing: helm or kubernetes-validate; see tools/package/helm.sh"
+}
+
+orchestrators() {
+  for name in podman rpm iptables; do program $name; done
+  for name in aardvark-dns netavark; do [ -x /usr/lib/podman/$name ] || package $name; done
+  if command -v micromamba >/dev/null && [ ! -d bin/kubernetes ]; then # Debian has none of these
+    micromamba create -q -y -p "$PWD/bin/kubernetes" -c conda-forge docker-compose etcd kubernetes-client kubernetes-server
+  fi
+}
+
+for need; do
+  case $need in
+  java:quick | python:quick | npm:quick) ;; # make test uses only kcat and franz-go
+  kcat:* | chromium:* | npm:*) program "${need%:*}" ;;
+  pgrep:*) program pgrep procps ;;
+  java:*) java_client ;;
+  python:*)
+    program python3 python3-venv
+    /usr/bin/python3 -c 'import confluent_kafka' 2>/dev/null || package python3-confluent-kafka
+    ;;
+  service:*) program promtool prometheus && program ip iproute2 && program rpm ;;
+  containers:long) containers && orchestrators ;;
+  containers:*) containers ;;
+  *) echo "test/install.sh does not know $need" >&2 && exit 2 ;;
+  esac
+done

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+)
+
+// ledgerFile is checked in, so that every clone knows which jobs have gone longest without a run.
+const ledgerFile = "test/passed.tsv"
+
+const ledgerHeader = "# The last pass of each job, written by make test-all: job, date, commit, checksum of the files, seconds.\n"
+
+// A ledger holds the last pass of each job.
+type ledger struct {
+	path    string
+	present code
+	passes  map[string]pass
+}
+
+type pass struct {
+	code
+	date    string
+	seconds int
+}
+
+// openLedger forgets the jobs that no longer exist.
+func openLedger(path string, jobs []job) (*ledger, error) {
+	text, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	known := map[string]bool{}
+	for _, j := range jobs {
+		known[withoutValues(j.name())] = true
+	}
+	l := &ledger{path: path, passes: map[string]pass{}}
+	for line := range strings.Lines(string(text)) {
+		name, rest, _ := strings.Cut(line, "\t")
+		if !known[withoutValues(name)] {
+			continue
+		}
+		var p pass
+		if _, err := fmt.Sscan(rest, &p.date, &p.commit, &p.sum, &p.seconds); err != nil {
+			return nil, fmt.Errorf("%s: remove the line of %s, which is malformed: %w", path, name, err)
+		}
+		l.passes[name] = p
+	}
+	return l, nil
+}
+
+// withoutValues cuts a job's name at its first value, which a variable may have changed for this run only.
+func withoutValues(name string) string {
+	name, _, _ = strings.Cut(name, "=")
+	return name
+}
+
+// current reports whether j has passed on the present code.
+func (l *ledger) current(j job) bool {
+	p, ok := l.passes[j.name()]
+	return ok && p.sum == l.present.sum
+}
+
+// order puts long jobs last, and among them the stalest first, so that interrupted runs reach all of them in turn.
+// Otherwise the jobs that are hardest to fit come first.
+func (l *ledger) order(jobs []job) {
+	staleness := func(j job) string {
+		if j.tier != long {
+			return ""
+		}
+		return long + l.passes[j.name()].date
+	}
+	slices.SortStableFunc(jobs, func(a, b job) int {
+		return cmp.Or(cmp.Compare(staleness(a), staleness(b)), cmp.Compare(b.load, a.load), cmp.Compare(l.passes[b.name()].seconds, l.passes[a.name()].seconds))
+	})
+}
+
+// recordUnlessEdited ignores r if files have changed since the run began, because it may have tested a mixture.
+func (l *ledger) recordUnlessEdited(ctx context.Context, r result) error {
+	if r.interrupted {
+		return nil
+	}
+	now, err := presentCode(ctx, ".")
+	if err != nil {
+		return err
+	}
+	if now.sum != l.present.sum {
+		return fmt.Errorf("%s is not recorded, because files changed during the run", r.job.name())
+	}
+	return l.record(r)
+}
+
+// record saves a pass at once. A job that has left something untested has not passed.
+func (l *ledger) record(r result) error {
+	if r.err != nil || len(r.untested) > 0 {
+		return nil
+	}
+	l.passes[r.job.name()] = pass{l.present, time.Now().UTC().Format(time.DateOnly), int(r.took.Seconds())}
+	text := []byte(ledgerHeader)
+	for _, name := range slices.Sorted(maps.Keys(l.passes)) {
+		p := l.passes[name]
+		text = fmt.Appendf(text, "%s\t%s\t%s\t%s\t%d\n", name, p.date, p.commit, p.sum, p.seconds)
+	}
+	return os.WriteFile(l.path, text, 0o644)
+}
+
+// status prints a line for each stage and tier, and returns an error unless all jobs have passed on the present code.
+func (l *ledger) status(out io.Writer, jobs []job) error {
+	groups, open := map[string][]job{}, 0
+	for _, j := range jobs {
+		groups[j.group()] = append(groups[j.group()], j)
+	}
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "stage\tjobs\tpassed on this code\ton older code\tnever\toldest pass")
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		var current, older, never int
+		var oldest pass
+		for _, j := range groups[group] {
+			p, ok := l.passes[j.name()]
+			switch {
+			case !ok:
+				never++
+				continue
+			case l.current(j):
+				current++
+			default:
+				older++
+			}
+			if oldest.date == "" || p.date < oldest.date {
+				oldest = p
+			}
+		}
+		open += older + never
+		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%s %s\n", group, len(groups[group]), current, older, never, oldest.date, oldest.commit)
+	}
+	if err := table.Flush(); err != nil || open == 0 {
+		return err
+	}
+	return fmt.Errorf("%d of %d jobs have not passed on the present code; make test-all runs them", open, len(jobs))
+}

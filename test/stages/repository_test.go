@@ -1,0 +1,92 @@
+package main
+
+import (
+	"io/fs"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var repository = os.DirFS("../..")
+
+func read(t *testing.T, name string) string {
+	t.Helper()
+	text, err := fs.ReadFile(repository, name)
+	must(t, err)
+	return string(text)
+}
+
+func repositoryJobs(t *testing.T) []job {
+	t.Helper()
+	tests, err := readTests(repository)
+	must(t, err)
+	for _, v := range variants {
+		_, err := omitted(tests, v)
+		must(t, err)
+	}
+	jobs, err := plan(tests, stages)
+	must(t, err)
+	return jobs
+}
+
+func TestTheManualNamesEveryStage(t *testing.T) {
+	manual := read(t, "docs/testing.md")
+	for _, j := range repositoryJobs(t) {
+		if !strings.Contains(manual, "`"+j.stage.name+"`") {
+			t.Fatalf("docs/testing.md does not describe the stage %s", j.stage.name)
+		}
+	}
+}
+
+var (
+	notProse    = regexp.MustCompile(`(?m)^#.*|^\|.*\n\|---.*|\]\([^)]*\)|[*\[` + "`]")
+	sentenceEnd = regexp.MustCompile(`(?m)\.\s+|\n\n|^- `)
+	tableRow    = regexp.MustCompile(`(?m)^\|.*`)
+)
+
+// statements returns the table rows and the sentences of a page, without markup.
+func statements(page string) (out []string) {
+	page = notProse.ReplaceAllString(page, "")
+	for _, s := range append(tableRow.FindAllString(page, -1), sentenceEnd.Split(tableRow.ReplaceAllString(page, ""), -1)...) {
+		if s = strings.Join(strings.Fields(s), " "); s != "" {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// A promise cannot be added, and its test cannot be renamed or moved to the long tier, without the gate noticing.
+func TestTheGateChecksEveryGuarantee(t *testing.T) {
+	const index = "test/guarantees.txt"
+	inGate := map[string]bool{}
+	for _, j := range repositoryJobs(t) {
+		if j.tier != long && j.stage.name != unit && j.stage.name != "sim" { // the others run real processes
+			for _, name := range j.tests {
+				inGate[j.stage.name+"."+name] = true
+			}
+		}
+	}
+	open := statements(read(t, "docs/guarantees.md"))
+	for line := range strings.Lines(read(t, index)) {
+		start, tests, _ := strings.Cut(strings.TrimSpace(line), " => ")
+		if start == "" || start[0] == '#' {
+			continue
+		}
+		i := slices.IndexFunc(open, func(s string) bool { return strings.HasPrefix(s, start) })
+		if i < 0 {
+			t.Errorf("%s: no sentence begins with %q", index, start)
+			continue
+		}
+		open = slices.Delete(open, i, i+1)
+		for name := range strings.SplitSeq(tests, " ") {
+			if !inGate[name] && tests != "limit" && tests != "context" {
+				t.Errorf("%s: %q is not a test that the gate runs on real processes", index, name)
+			}
+		}
+	}
+	for _, s := range open {
+		t.Errorf("%s does not say which test checks: %s", index, s)
+	}
+}

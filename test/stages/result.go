@@ -1,0 +1,51 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+)
+
+// A result is how a job has ended.
+type result struct {
+	job         job
+	log         string // the file with its output
+	err         error
+	interrupted bool
+	took, cpu   time.Duration
+	outcomes    map[string]int // of tests and subtests: pass, fail and skip
+	untested    []string       // what tests have reported as SKIPPED, because the machine lacks something
+}
+
+// count reads the events of go test -json. It fails if one of the job's tests has not run, which go test would accept.
+func (r *result) count(events string) error {
+	f, err := os.Open(events)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	r.outcomes = map[string]int{}
+	ended := map[string]bool{}
+	for decoder := json.NewDecoder(f); decoder.More(); {
+		var e struct{ Action, Test, Output string }
+		if err := decoder.Decode(&e); err != nil {
+			return fmt.Errorf("read %s: %w", events, err)
+		}
+		if at := strings.Index(e.Output, "SKIPPED"); at >= 0 {
+			r.untested = append(r.untested, strings.TrimSpace(e.Output[at:]))
+		}
+		if e.Test != "" && (e.Action == "pass" || e.Action == "fail" || e.Action == "skip") {
+			r.outcomes[e.Action]++
+			name, _, _ := strings.Cut(e.Test, "/")
+			ended[name] = ended[name] || strings.Count(e.Test, "/") >= strings.Count(r.job.subtests(), "/") || e.Action != "pass"
+		}
+	}
+	for _, name := range r.job.tests {
+		if !ended[name] {
+			return fmt.Errorf("%s%s did not run to its end", name, r.job.subtests())
+		}
+	}
+	return nil
+}

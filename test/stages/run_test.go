@@ -1,0 +1,106 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestJobsShareTheMachine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var jobs []job
+		for i, s := range []stage{{load: heavy}, {load: heavy}, {load: alone}, {load: background}, {load: background}, {}, {}, {lock: "x"}, {lock: "x"}} {
+			jobs = append(jobs, job{stage: s, label: fmt.Sprint(i)})
+		}
+		began, ends := time.Now(), make([]string, len(jobs))
+		schedule(t.Context(), jobs, 3, func(_ context.Context, j job) result {
+			time.Sleep(map[load]time.Duration{heavy: 10, background: 50, light: 11, alone: 1}[j.load])
+			return result{job: j, err: errors.New("a failure stops nothing")}
+		}, func(r result) { ends[slices.Index(names(jobs), r.job.name())] = time.Since(began).String() })
+		same(t, ends, "10ns", "20ns", "51ns", "50ns", "101ns", "11ns", "22ns", "31ns", "42ns")
+	})
+}
+
+func TestAJobPassesOnlyIfItsTestsRan(t *testing.T) {
+	events := filepath.Join(t.TempDir(), "events")
+	must(t, os.WriteFile(events, []byte(`{"Action":"output","Test":"TestA","Output":" a.go:1: SKIPPED: no kcat\n"} {"Action":"pass","Test":"TestA"} {"Action":"pass"}`), 0o600))
+	for _, j := range []job{{tests: []string{"TestB"}}, {tests: []string{"TestA"}, args: []string{"/renamed"}}} {
+		if (&result{job: j}).count(events) == nil {
+			t.Errorf("%v %v passed without running", j.tests, j.args)
+		}
+	}
+	r := result{job: job{tests: []string{"TestA"}}}
+	must(t, r.count(events))
+	same(t, r.untested, "SKIPPED: no kcat")
+}
+
+func TestARunPassesOnlyIfEveryJobDid(t *testing.T) {
+	w := &workshop{}
+	t.Chdir(t.TempDir())
+	must(t, os.MkdirAll(logDir, 0o755))
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, tt := range []struct {
+		result result
+		want   string
+	}{
+		{w.run(t.Context(), job{stage: stage{name: "good", command: "true"}}), "<nil>"},
+		{w.run(t.Context(), job{stage: stage{name: "bad", command: "false"}}), "FAILED:\n  bad"},
+		{w.run(interrupted, job{stage: stage{name: "late", command: "true"}}), "interrupted"},
+	} {
+		p := newReport(io.Discard, 1)
+		p.add(tt.result)
+		if got := fmt.Sprint(p.finish()); !strings.HasPrefix(got, tt.want) {
+			t.Errorf("got %q, want %q", got, tt.want)
+		}
+	}
+}
+
+func TestPassesHoldUntilTheCodeChanges(t *testing.T) {
+	t.Chdir(t.TempDir())
+	commit := func() {
+		out, err := exec.Command("sh", "-c", "git init -q && git add -A && git -c user.name=t -c user.email=t@example.com commit -q --allow-empty -m t").CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	commit()
+	must(t, errors.Join(os.Mkdir("test", 0o755), os.WriteFile("a.go", nil, 0o600)))
+	var jobs []job
+	for _, name := range []string{"passed", "failed", "skipped"} {
+		jobs = append(jobs, job{stage: stage{name: name, tier: long}})
+	}
+	reopen := func() *ledger {
+		l, err := openLedger(ledgerFile, jobs)
+		must(t, err)
+		l.present, err = presentCode(t.Context(), ".")
+		must(t, err)
+		return l
+	}
+	l := reopen()
+	for _, r := range []result{{job: jobs[0]}, {job: jobs[1], err: io.EOF}, {job: jobs[2], untested: []string{"no kcat"}}} {
+		must(t, l.recordUnlessEdited(t.Context(), r))
+	}
+	commit()
+	same(t, names(slices.DeleteFunc(slices.Clone(jobs), reopen().current)), "failed:long", "skipped:long")
+	must(t, reopen().status(io.Discard, jobs[:1]))
+
+	must(t, os.WriteFile("a.go", []byte("changed"), 0o600))
+	if l.recordUnlessEdited(t.Context(), result{job: jobs[1]}) == nil {
+		t.Error("a pass was recorded although the code changed under it")
+	}
+	if reopen().status(io.Discard, jobs[:1]) == nil {
+		t.Error("a pass on older code counts")
+	}
+	reopen().order(jobs)
+	same(t, names(jobs), "failed:long", "skipped:long", "passed:long")
+}

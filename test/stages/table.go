@@ -1,0 +1,65 @@
+package main
+
+// load is how much of the machine a job needs.
+type load int
+
+const (
+	light      load = iota // it mostly waits for real nodes
+	heavy                  // it computes, and has time limits
+	background             // it only computes, so it runs at the lowest priority
+	alone                  // it measures, or rewrites sources
+)
+
+// A stage is a folder of test, or a command. A folder needs an entry only to differ from the zero value.
+type stage struct {
+	name  string
+	load  load
+	needs []string // arguments of test/install.sh
+	lock  string   // jobs with the same lock do not overlap
+	// together lists the tiers whose tests run in one process, because they share an expensive set-up.
+	together []string
+
+	tier    string // of the command
+	command string // for bash; tests is go test, without the tests that omit the stage
+}
+
+var (
+	everyday = []string{quick, gate}
+	clients  = []string{"kcat", "java", "python", "npm"}
+)
+
+const (
+	unit = "unit" // also the stage of the unit tests that declare a tier
+
+	concurrent = " ./core/... ./consensus/... ./plugins/... ./protocol/... ./cmd/... ./test/broker/..."
+	// The storage packages, and the others in which the build tag portable selects a fallback.
+	portable = " ./core/storage/... ./core/node/datadir ./consensus/sdk/seglog ./consensus/sdk/datadir ./cmd/internal/scratch ./cmd/quorate/compare"
+)
+
+var stages = []stage{
+	{name: "cli", together: everyday, needs: []string{"python"}},
+	{name: "compare", needs: []string{"chromium"}},
+	{name: "compat", together: everyday, needs: clients, lock: "clients"},
+	{name: "console", together: tiers, needs: []string{"chromium", "npm"}, lock: "browser"},
+	{name: "container", together: everyday, needs: []string{"containers"}, lock: "packages"},
+	{name: "security", together: everyday, needs: clients, lock: "clients"},
+	{name: "service", together: everyday, needs: []string{"service"}, lock: "packages"},
+	{name: "sim", together: everyday, load: background},
+	{name: "thirdparty", together: everyday, needs: []string{"python"}, lock: "plugins"},
+	{name: "upgrade", together: everyday},
+
+	{name: unit, tier: quick, load: heavy, together: everyday, command: "tests ./..."},
+	{name: "generated", tier: gate, load: alone, command: "make generate-check"},
+	{name: "lint", tier: gate, load: background, needs: []string{"java", "python", "npm"}, command: "make lint lint-web && test/compat/lint.sh"},
+	{name: "api", tier: gate, load: background, command: "make api-check"},
+	{name: "tools", tier: gate, command: "go -C tools test -vet=off ./mutate/... ./apicheck && go -C tools/package test -vet=off ./..."},
+	{name: "cross", tier: gate, load: background, command: "make cross"},
+	{name: "verify", tier: gate, load: heavy, command: "make -o build verify SEED=${SEED:-1}"},
+	{name: "race", tier: gate, load: heavy, command: "CGO_ENABLED=1 tests -race" + concurrent},
+	{name: "portable", tier: gate, load: heavy, needs: []string{"pgrep"}, command: "tests -tags portable" + portable},
+
+	{name: "paxos", tier: long, load: heavy, lock: "plugins", command: "make -o build verify-omnipaxos"},
+	{name: "flakes", tier: long, load: heavy, command: "go -C tools test -vet=off ./flakes && make flakes"},
+	{name: "fuzz", tier: long, load: heavy, command: "make fuzz"},
+	{name: "bench", tier: long, load: alone, command: "go run ./test/bench -only transactions -rounds 1"},
+}

@@ -1,0 +1,142 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// logDir keeps the output of each job's last run.
+const logDir = "bin/test-logs"
+
+// timeouts end a test that hangs. They do not judge speed.
+var timeouts = map[string]string{quick: "30m", gate: "45m", long: "4h"}
+
+// A workshop runs jobs, and compiles each test binary once.
+type workshop struct {
+	dir       string // temporary
+	gotestsum string
+	binaries  sync.Map // func() error, by path
+}
+
+// prepare builds quorate, and installs what the jobs need.
+func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) {
+	var needs []string
+	for _, j := range jobs {
+		for _, need := range j.needs {
+			needs = append(needs, need+":"+j.tier)
+		}
+	}
+	slices.Sort(needs)
+	for _, args := range [][]string{{"make", "build"}, append([]string{"test/install.sh"}, slices.Compact(needs)...)} {
+		if err := command(ctx, out, args...).Run(); err != nil {
+			return nil, fmt.Errorf("%s: %w", strings.Join(args, " "), err)
+		}
+	}
+	var path strings.Builder
+	find := command(ctx, out, "go", "tool", "-n", "-modfile=tools/go.mod", "gotestsum")
+	if err := find.Run(); err != nil { // the first call may name a temporary file
+		return nil, fmt.Errorf("build gotestsum: %w", err)
+	}
+	find = command(ctx, out, find.Args...)
+	find.Stdout = &path
+	if err := errors.Join(find.Run(), os.MkdirAll(logDir, 0o755)); err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp("", "quorate-stages-")
+	return &workshop{dir: dir, gotestsum: strings.TrimSpace(path.String())}, err
+}
+
+func (w *workshop) close() error { return os.RemoveAll(w.dir) }
+
+// command returns a command that ends with ctx, together with its children.
+func command(ctx context.Context, out io.Writer, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	cmd.WaitDelay = 10 * time.Second
+	return cmd
+}
+
+var notInFileNames = regexp.MustCompile(`[^\w.]+`)
+
+func fileName(words ...string) string {
+	return notInFileNames.ReplaceAllString(strings.Join(words, " "), "-")
+}
+
+func (w *workshop) run(ctx context.Context, j job) result {
+	began := time.Now()
+	r := result{job: j, log: filepath.Join(logDir, fileName(j.name())+".log")}
+	r.err = w.fill(ctx, &r)
+	r.took, r.interrupted = time.Since(began), ctx.Err() != nil
+	return r
+}
+
+func (w *workshop) fill(ctx context.Context, r *result) error {
+	events, err := filepath.Abs(strings.TrimSuffix(r.log, ".log") + ".json")
+	if err != nil {
+		return err
+	}
+	log, err := os.Create(r.log)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	cmd, err := w.commandFor(ctx, r.job, log)
+	if err = errors.Join(err, os.WriteFile(events, nil, 0o644)); err != nil {
+		return err
+	}
+	cmd.Env = append(cmd.Environ(), "GOTESTSUM_JSONFILE="+events, "GOTESTSUM_FORMAT=pkgname")
+	err = cmd.Run()
+	if s := cmd.ProcessState; s != nil {
+		r.cpu = s.UserTime() + s.SystemTime()
+	}
+	return errors.Join(err, r.count(events))
+}
+
+// testsFunction leaves vet to the stage lint. Here it would analyze every dependency again for each set of build flags.
+const testsFunction = `sum=$1 timeout=$2 skip=$3; tests() { "$sum" --hide-summary skipped -- -vet=off -ldflags=-w -timeout "$timeout" -skip "$skip" "$@"; }; `
+
+func (w *workshop) commandFor(ctx context.Context, j job, out io.Writer) (*exec.Cmd, error) {
+	var args []string
+	if j.load == background {
+		args = []string{"nice", "-n", "19"}
+	}
+	if j.command != "" {
+		return command(ctx, out, append(args, "bash", "-c", testsFunction+j.command, j.name(), w.gotestsum, timeouts[j.tier], j.skip)...), nil
+	}
+	build, run := j.flags()
+	binary, err := w.compile(ctx, j.dir, build)
+	args = append(args, w.gotestsum, "--hide-summary", "skipped", "--raw-command", "--", "go", "tool", "test2json", "-t", "-p", j.dir,
+		binary, "-test.v=test2json", "-test.paniconexit0", "-test.timeout="+timeouts[j.tier])
+	cmd := command(ctx, out, append(args, run...)...)
+	cmd.Dir = j.dir
+	return cmd, err
+}
+
+func (w *workshop) compile(ctx context.Context, dir string, flags []string) (string, error) {
+	binary := filepath.Join(w.dir, fileName(append([]string{dir}, flags...)...)+".test")
+	once, _ := w.binaries.LoadOrStore(binary, sync.OnceValue(func() error {
+		var out strings.Builder
+		cmd := command(ctx, &out, slices.Concat([]string{"go", "test", "-c", "-vet=off", "-ldflags=-w", "-o", binary}, flags, []string{"./" + dir})...)
+		if slices.Contains(flags, "-race") {
+			cmd.Env = append(cmd.Environ(), "CGO_ENABLED=1")
+		}
+		if err := cmd.Run(); err != nil {
+			return fmt.Errorf("compile the tests of %s: %w\n%s", dir, err, &out)
+		}
+		return nil
+	}))
+	return binary, once.(func() error)() //nolint:errcheck // the map holds nothing else
+}
