@@ -135,6 +135,8 @@ func someProduce(random *rand.Rand, version int16) *kmsg.ProduceRequest {
 }
 
 // TestProduceAgreesWithKmsg reads what kmsg wrote, in every version, both from memory and streamed.
+//
+//test:omit race
 func TestProduceAgreesWithKmsg(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for version := int16(0); version <= new(kmsg.ProduceRequest).MaxVersion(); version++ {
@@ -272,6 +274,8 @@ func someFetch(random *rand.Rand, version int16) *kmsg.FetchRequest {
 }
 
 // TestFetchAgreesWithKmsg reads what kmsg wrote, in every version.
+//
+//test:omit race
 func TestFetchAgreesWithKmsg(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
 	for version := int16(4); version <= new(kmsg.FetchRequest).MaxVersion(); version++ {

@@ -14,6 +14,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/seglog"
 )
 
+//test:quick
+//test:long -race
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	consensustest.Run(t, consensustest.Config{

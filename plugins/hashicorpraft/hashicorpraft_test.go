@@ -13,6 +13,8 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest"
 )
 
+//test:quick
+//test:long -race
 func TestConformance(t *testing.T) {
 	t.Parallel() // it mostly waits for elections
 	onBothStores(t, func(t *testing.T, name string) {

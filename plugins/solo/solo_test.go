@@ -16,6 +16,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/seglog"
 )
 
+//test:quick
+//test:long -race
 func TestConformance(t *testing.T) {
 	consensustest.Run(t, consensustest.Config{New: New})
 }

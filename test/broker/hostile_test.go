@@ -137,6 +137,7 @@ var bombs = []struct {
 	{"a zstd bomb", record.Zstd, false, protocol.MessageTooLarge},
 }
 
+//test:omit race
 func TestBombsRefused(t *testing.T) {
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 1, 1, nil, "orders")
@@ -290,6 +291,8 @@ const wantedRatio = 2
 
 // TestHostileClients checks that well-behaved clients are served and memory stays bounded under attack. The attackers
 // run in another process so that their resource usage is not counted. Timings are logged, not asserted.
+//
+//test:long -idle=5000
 func TestHostileClients(t *testing.T) {
 	if testing.Short() {
 		t.Skip("thousands of connections")

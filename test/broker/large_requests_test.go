@@ -16,6 +16,8 @@ import (
 )
 
 // The large requests that administrators of big clusters send are all answered.
+//
+//test:omit race
 func TestLargeRequests(t *testing.T) {
 	b := startBroker(t, func(c *core.Config) { c.API.AutoCreateTopics = false })
 	const n = 25_000

@@ -121,6 +121,8 @@ func TestProduceToTooManyAppendsNothing(t *testing.T) {
 
 // TestManyPartitionsUseLittleMemory sends requests for partitions that do not exist, all at once, with
 // records that are never read. Their memory stays within the budget, whatever the response is.
+//
+//test:omit race
 func TestManyPartitionsUseLittleMemory(t *testing.T) {
 	const connections, partitions = 20, 40_000
 	b := startBroker(t, nil)

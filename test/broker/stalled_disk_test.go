@@ -89,6 +89,8 @@ func TestStalledDiskPushesBack(t *testing.T) {
 
 // TestStalledDiskPushesBackPartitions does the same with one-byte records. Memory then goes to the broker's
 // per-partition state rather than to the records. That state is charged to the budget, so the total stays within it.
+//
+//test:omit race
 func TestStalledDiskPushesBackPartitions(t *testing.T) {
 	stallDisk(t, stall{clients: 40, requests: 16, recordSize: 1, maxMiB: 64})
 }

@@ -54,6 +54,7 @@ func TestDiskLosesOnlyItsIdentityFile(t *testing.T) {
 	})
 }
 
+//test:long
 func TestDiskObserverDoesNotRetireTheVoters(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3}, func(ctx context.Context, t *testing.T, c tally) {
 		observer := grow(ctx, t, c.Cluster, 1, "observer")[0]
@@ -122,6 +123,7 @@ func withExternalSurvivor(t *testing.T, test func(ctx context.Context, c tally, 
 	}
 }
 
+//test:long
 func TestDiskUncleanElectionReadsAnExternalLog(t *testing.T) {
 	withExternalSurvivor(t, func(ctx context.Context, c tally, _ puppet) {
 		must(c.t, lab.StartNodes(ctx, c.Node(1)))
@@ -139,6 +141,7 @@ func TestDiskRecoverReadsAnExternalLog(t *testing.T) {
 	})
 }
 
+//test:long
 func TestDiskRestoreReadsAnExternalLogWithoutAMajority(t *testing.T) {
 	withExternalSurvivor(t, func(ctx context.Context, c tally, _ puppet) {
 		offline(ctx, c.t, c.Nodes()[:1], 0, "Restored", "snapshot", "restore", "--file", filepath.Join(c.Dir, "metadata.qa"), "--without", "2,3", "--timeout", "30s")

@@ -33,7 +33,7 @@ const (
 
 	concurrent = " ./core/... ./consensus/... ./plugins/... ./protocol/... ./cmd/... ./test/broker/..."
 	// The storage packages, and the others in which the build tag portable selects a fallback.
-	portable = " ./core/storage/... ./core/node/datadir ./consensus/sdk/seglog ./consensus/sdk/datadir ./cmd/internal/scratch ./cmd/quorate/compare"
+	portable = " ./core/storage/... ./core/node/datadir ./consensus/consensustest/links ./consensus/sdk/seglog ./consensus/sdk/datadir ./cmd/internal/scratch ./cmd/quorate/compare"
 )
 
 var stages = []stage{

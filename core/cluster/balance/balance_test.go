@@ -177,6 +177,7 @@ func TestRebalanceExamples(t *testing.T) {
 	}
 }
 
+//test:omit race
 func TestRebalanceOfAnyCluster(t *testing.T) {
 	eachSeed(t, 1500, func(random *rand.Rand) {
 		c := troubledCluster(random)

@@ -17,6 +17,8 @@ import (
 
 // TestEveryImageRoundTrips replays random valid records. Every record must survive encoding, every
 // image must survive a snapshot, and the previous image must not change.
+//
+//test:omit race
 func TestEveryImageRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		img := Empty()

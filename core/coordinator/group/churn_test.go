@@ -171,6 +171,8 @@ func (c *classicClient) end(crash bool) {
 
 // 200 clients join and leave one group for two minutes, while its coordinator moves. No partition is
 // ever consumed by two of them, and in the end all are consumed.
+//
+//test:omit mutate
 func TestChurn(t *testing.T) {
 	const clients, partitionCount = 200, 250
 	for _, tt := range []struct {

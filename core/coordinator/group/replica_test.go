@@ -83,6 +83,8 @@ func TestOnDisk(t *testing.T) {
 
 // One rebalance is one batch, which may exceed max.message.bytes. Long member ids stand in for
 // thousands of members.
+//
+//test:omit mutate
 func TestLargeRebalanceOnDisk(t *testing.T) {
 	const members = 50
 	dir, imgs := t.TempDir(), &images{}

@@ -19,6 +19,8 @@ import (
 // TestNoAcknowledgedRecordIsLost runs a producer against random power cuts, network
 // partitions and leader changes. In the end every record that acks=all
 // acknowledged is present once, and the replicas are equal byte for byte.
+//
+//test:omit mutate
 func TestNoAcknowledgedRecordIsLost(t *testing.T) {
 	lag := max(50*time.Millisecond, 10*slowestSync(t)) // otherwise followers keep leaving the ISR
 	for seed := range uint64(6) {

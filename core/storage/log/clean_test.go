@@ -24,6 +24,8 @@ func (d drawn) IntN(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
 // Under any sequence of writes, compactions, truncations, deletions and reopens, on both a leader and its follower: the
 // newest record of every key keeps its offset, order is preserved, deleted keys stay deleted, producers can
 // continue, aborted records stay hidden, and no transaction hangs.
+//
+//test:omit race portable mutate
 func TestCleanModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newCleanModel(rt.Fatalf, drawn{rt})
@@ -131,6 +133,8 @@ var cleanSeed = flag.Uint64("clean.seed", 0, "the first seed of TestCleanCrash")
 
 // TestCleanCrash runs the same operations, cuts the power at a random file system call and reopens the log. Recovery
 // must work wherever a compaction was interrupted.
+//
+//test:gate -crash.points=${CUTS:-3000}
 func TestCleanCrash(t *testing.T) {
 	for _, committed := range []bool{false, true} {
 		for seed := *cleanSeed; seed < *cleanSeed+*cleanSeeds; seed++ {

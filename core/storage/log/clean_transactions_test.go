@@ -105,6 +105,8 @@ func txnKeyed(id int64, epoch int16, sequence int32, key string) record.Batch {
 }
 
 // After two compactions, nothing on disk depends on the number of transactions, every third of which is aborted.
+//
+//test:omit race portable
 func TestCompactedSizeIsIndependentOfTransactions(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
@@ -225,6 +227,8 @@ func TestMarkerStaysWhileASnapshotNeedsIt(t *testing.T) {
 }
 
 // The power fails at each file system call of a compaction that merges segments and removes their markers.
+//
+//test:omit portable mutate
 func TestCrashWhileMarkersAreRemoved(t *testing.T) {
 	for budget := 0; ; budget++ {
 		l := newTxnLog(t, 600)

@@ -200,6 +200,8 @@ func TestCleanTransactions(t *testing.T) {
 
 // Readers that run during compactions, with fewer open files than segments, see whole batches in order and every record
 // that must survive.
+//
+//test:omit portable mutate
 func TestReadsDuringCompaction(t *testing.T) {
 	cfg := smallConfig()
 	l := open(t, t.TempDir(), cfg, WithFiles(filecache.New(4)))

@@ -15,12 +15,14 @@ import (
 
 // These flags match those in package ring. The default suits everyday runs; use 10000 or more to find rare failures.
 var (
-	crashPoints = flag.Uint64("crash.points", 600, "how many power cuts TestCrash and TestCommitCrash try each")
+	crashPoints = flag.Uint64("crash.points", 600, "how many power cuts TestLogCrash and TestCommitCrash try each")
 	crashSeed   = flag.Uint64("crash.seed", 0, "the seed of the first power cut")
 )
 
 // TestCommitCrash runs random operations on logs that share a commit log, cuts the power at a random file system call
 // and reopens everything. No committed record may be lost, duplicated or reordered.
+//
+//test:gate -crash.points=${CUTS:-3000}
 func TestCommitCrash(t *testing.T) {
 	cuts := uint64(0)
 	for seed := *crashSeed; cuts < *crashPoints; seed++ {
@@ -32,6 +34,8 @@ func TestCommitCrash(t *testing.T) {
 
 // TestBusyCommitCrash is TestCommitCrash with the committer's own goroutines, which run rounds, checkpoints and syncs
 // of many logs concurrently with the appends.
+//
+//test:gate -crash.points=${CUTS:-3000}
 func TestBusyCommitCrash(t *testing.T) {
 	cuts := uint64(0)
 	for seed := *crashSeed; cuts < (*crashPoints+3)/4; seed++ {

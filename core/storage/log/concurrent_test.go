@@ -12,6 +12,8 @@ import (
 
 // TestReadsDuringConcurrentChanges reads during appends, rolls, truncations and deletions. Readers get either whole batches
 // with the right offsets or an error.
+//
+//test:omit portable mutate
 func TestReadsDuringConcurrentChanges(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig(), WithFiles(filecache.New(3)))
 	var stop atomic.Bool

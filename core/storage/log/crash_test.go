@@ -39,9 +39,11 @@ type crashModel struct {
 	sync    func() error // syncs the log and advances acked
 }
 
-// TestCrash appends, syncs, truncates, deletes and closes at random, injects a power cut or disk failure at a random
+// TestLogCrash appends, syncs, truncates, deletes and closes at random, injects a power cut or disk failure at a random
 // file system call, and reopens the log.
-func TestCrash(t *testing.T) {
+//
+//test:gate -crash.points=${CUTS:-3000}
+func TestLogCrash(t *testing.T) {
 	for seed := *crashSeed; seed < *crashSeed+max(1, *crashPoints/cutsPerSeed); seed++ {
 		replayable(t, seed, crashFlags, func() { runCrashSeed(t, seed, nil) })
 	}

@@ -170,6 +170,7 @@ func failEachRecoveryCall(t *testing.T, s *storedLog) {
 	}
 }
 
+//test:omit race portable
 func TestDiskErrorDuringRecoveryLosesNothing(t *testing.T) {
 	s := newStoredLog(t)
 	for _, tt := range append(losslessRecoveries(s), lossyRecoveries(s)...) {

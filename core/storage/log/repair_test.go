@@ -139,6 +139,7 @@ func inEveryState(t *testing.T, name string, harm, check func(*damageRig)) {
 	}
 }
 
+//test:omit race portable
 func TestAFlippedBitCostsOneBatchUntilItIsRepaired(t *testing.T) {
 	sample := newDamageRig(t)
 	for _, name := range sample.segments {

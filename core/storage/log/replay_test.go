@@ -42,6 +42,8 @@ func holds(t *testing.T, promise, count, flags string, run func()) {
 func seedNames(t *testing.T, seed uint64) { cryptotest.SetGlobalRandom(t, seed) }
 
 // TestCrashSeedsRepeat checks that the crash tests are deterministic, as replayable promises.
+//
+//test:gate -crash.points=${CUTS:-3000}
 func TestCrashSeedsRepeat(t *testing.T) {
 	for seed := range uint64(8) {
 		repeats := func(run func(trace io.Writer)) {

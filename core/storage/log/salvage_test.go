@@ -18,6 +18,8 @@ import (
 
 // TestUnsafeTruncate corrupts, shortens or removes files of a cleanly closed log and forces it open. The log keeps the
 // batches before the first corruption, or all of them if no segment was hit, and opens normally afterwards.
+//
+//test:omit race portable mutate
 func TestUnsafeTruncate(t *testing.T) {
 	names, files, want := damagedLog(t)
 	for seed := range uint64(2000) {

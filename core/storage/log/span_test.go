@@ -144,6 +144,8 @@ func TestSpanOutlivesItsSegment(t *testing.T) {
 
 // TestSpansDuringConcurrentChanges is TestReadsDuringConcurrentChanges for spans, without the operations that remove records
 // already promised to readers.
+//
+//test:omit portable mutate
 func TestSpansDuringConcurrentChanges(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig(), WithFiles(filecache.New(3)))
 	var stop atomic.Bool

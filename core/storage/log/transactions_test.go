@@ -289,6 +289,8 @@ func TestDamagedTransactionIndexIsRebuilt(t *testing.T) {
 
 // Entries have no checksum. Whichever bit is flipped, even if the entry still looks valid, reads at every offset report
 // the right aborted transactions and the file is repaired.
+//
+//test:omit race portable mutate
 func TestTransactionIndexIsVerifiedAgainstTheLog(t *testing.T) {
 	_, files, batches := damagedLog(t)
 	for name, index := range files {

@@ -14,6 +14,8 @@ import (
 
 // TestDamageIsNotServed flips a bit in each file of a cleanly closed log. The log must either rebuild its original
 // state from intact data or fail with an error that names a file.
+//
+//test:omit race portable
 func TestDamageIsNotServed(t *testing.T) {
 	names, files, want := damagedLog(t)
 	for _, name := range names {

@@ -19,6 +19,8 @@ var crashPoints = flag.Uint64("crash.points", 400, "how many power cuts TestRing
 var crashSeed = flag.Uint64("crash.seed", 0, "the seed of the first power cut")
 
 // TestRingCrash commits, checkpoints and creates files at random, cuts the power at a random file system call, and replays.
+//
+//test:gate -crash.points=${CUTS:-3000}
 func TestRingCrash(t *testing.T) {
 	for seed := *crashSeed; seed < *crashSeed+*crashPoints; seed++ {
 		runCrash(t, seed, nil)
@@ -28,6 +30,7 @@ func TestRingCrash(t *testing.T) {
 	}
 }
 
+//test:gate -crash.points=${CUTS:-3000}
 func TestCrashSeedsRepeat(t *testing.T) {
 	for seed := range uint64(20) {
 		disktest.WantRepeats(t, func(trace io.Writer) { runCrash(t, seed, trace) })
