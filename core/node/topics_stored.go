@@ -52,6 +52,15 @@ func (t *topics) SetAside(name string) error {
 	return dir.SetAside()
 }
 
+// CopyAside implements loglet.Node.
+func (t *topics) CopyAside(name string) error {
+	dir, err := datadir.TopicsDirOf(t.dir.Path, name)
+	if err != nil {
+		return err
+	}
+	return dir.CopyAside()
+}
+
 // Salvager implements loglet.Node.
 func (t *topics) Salvager(name string) loglet.Salvager {
 	dir, err := datadir.TopicsDirOf(t.dir.Path, name)

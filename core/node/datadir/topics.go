@@ -102,6 +102,15 @@ func (t TopicsDir) SetAside() error {
 	return errors.Join(err, sdkdir.Sync(t.Root))
 }
 
+// CopyAside is like SetAside, but the data also stays in use. A crash may leave a partial copy.
+func (t TopicsDir) CopyAside() error {
+	to := asideName(t.current())
+	if _, err := CopyTree(t.current(), to); err != nil {
+		return errors.Join(err, os.RemoveAll(to))
+	}
+	return errors.Join(syncTree(to), sdkdir.Sync(t.Root))
+}
+
 // TopicBackendsOf returns the names of the backends that have data for topics in a data directory.
 func TopicBackendsOf(path string) (backends []string, err error) {
 	entries, err := os.ReadDir(logPath(path, ""))

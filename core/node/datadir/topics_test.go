@@ -84,3 +84,19 @@ func TestObserverChangesIncarnation(t *testing.T) {
 	step(d.SetReplica(observer), "third")
 	wantTopicBackends(t, path, "a")
 }
+
+func TestCopyTopicsAside(t *testing.T) {
+	dir := storeTopics(t, t.TempDir(), "a")
+	if err := dir.CopyAside(); err != nil {
+		t.Fatal(err)
+	}
+	for _, pattern := range []string{"current", "current.before-*"} {
+		logs, _ := filepath.Glob(filepath.Join(dir.Root, pattern, "data", "log"))
+		if len(logs) != 1 {
+			t.Fatalf("%s: found %v", pattern, logs)
+		}
+		if got, err := os.ReadFile(logs[0]); string(got) != "records" {
+			t.Errorf("%s holds %q: %v", logs[0], got, err)
+		}
+	}
+}

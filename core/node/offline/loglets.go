@@ -78,7 +78,7 @@ func (o Runner) surveyCopies(ctx context.Context, cfg configs.Config, img *metad
 			tmp, err := os.MkdirTemp(cfg.Node.DataDir, "salvage-*")
 			if err == nil {
 				made = append(made, tmp)
-				_, err = copyTree(dir, tmp)
+				_, err = datadir.CopyTree(dir, tmp)
 			}
 			return tmp, err
 		}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -180,7 +179,7 @@ func (o Runner) readByRunning(ctx context.Context, n stopped, own survivor, log 
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
 	spec.Start.DataDir, spec.Groups[0].Mode = tmp, consensus.OpenRecover
-	if own.written, err = copyTree(dir, tmp); err != nil {
+	if own.written, err = datadir.CopyTree(dir, tmp); err != nil {
 		return own, err
 	}
 	err = Runner{Timeout: o.Timeout}.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) (err error) {
@@ -214,7 +213,7 @@ func (n stopped) salvage(who survivor, g chain.Generation) (_ survivor, err erro
 		return who, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
-	if who.written, err = copyTree(log, tmp); err != nil {
+	if who.written, err = datadir.CopyTree(log, tmp); err != nil {
 		return who, err
 	}
 	stored, err := s.Salvage(tmp, options, consensus.Metadata)
@@ -236,55 +235,6 @@ func (n stopped) salvage(who survivor, g chain.Generation) (_ survivor, err erro
 		return who, fmt.Errorf("it belongs to cluster %q, not %q", who.image.ClusterID, n.cfg.Cluster.ID)
 	}
 	return who, nil
-}
-
-// copyTree copies the contents of from into the directory to, and returns the latest modification
-// time of its files.
-func copyTree(from, to string) (written time.Time, err error) {
-	if from, err = filepath.EvalSymlinks(from); err != nil {
-		return written, err
-	}
-	err = filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(from, path)
-		if err != nil {
-			return err
-		}
-		target := filepath.Join(to, rel)
-		switch {
-		case d.IsDir() && (rel == "lost+found" || rel == ".snapshot"):
-			return fs.SkipDir // the file system's own
-		case d.IsDir():
-			return os.MkdirAll(target, 0o700)
-		case !d.Type().IsRegular():
-			return nil // backends store only regular files
-		}
-		info, err := d.Info()
-		if err != nil {
-			return err
-		}
-		if info.ModTime().After(written) && !strings.HasPrefix(rel, "LOCK") {
-			written = info.ModTime()
-		}
-		return copyFile(path, target)
-	})
-	return written, err
-}
-
-func copyFile(from, to string) error {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = out.ReadFrom(in)
-	return errors.Join(err, out.Close())
 }
 
 // furthest returns the survivor with the most up-to-date log. The generation comes first, because a log that has

@@ -110,3 +110,11 @@ func (g StoredGroup) released(img *metadata.Image) bool {
 	}
 	return true
 }
+
+// forsaken reports whether a partition has left the group by an unclean election, while the loglet goes on.
+func (g StoredGroup) forsaken(img *metadata.Image) bool {
+	return !g.removed(img) && slices.ContainsFunc(g.Labels, func(l Label) bool {
+		p := img.Partition(l.Topic, l.Partition)
+		return p != nil && p.UncleanEpoch > l.Epoch
+	})
+}

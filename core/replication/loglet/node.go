@@ -20,6 +20,8 @@ type Node interface {
 	Discard(backend string) error
 	// SetAside is like Discard, but keeps the data for the operator.
 	SetAside(backend string) error
+	// CopyAside is like SetAside, but the directory also stays in use.
+	CopyAside(backend string) error
 	// Groups returns the groups in that directory, by id.
 	Groups(backend string) ([]StoredGroup, error)
 	// Salvager returns nil if a backend's logs cannot be read without its peers.

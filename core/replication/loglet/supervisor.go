@@ -48,7 +48,7 @@ func newSupervisor(set *Set) *supervisor {
 func (s *supervisor) match(ctx context.Context, state *setState) error {
 	last := s.matched.Load()
 	if last == nil {
-		if err := s.setAsideUnborn(state.unborn); err != nil {
+		if err := s.preserve(state); err != nil {
 			return err
 		}
 	}
@@ -108,18 +108,24 @@ func (s *supervisor) stored() []string {
 	return stored
 }
 
-// setAsideUnborn sets aside the directories that hold a group which the metadata has yet to create. The metadata has
-// gone back, and will give that id to another loglet.
-func (s *supervisor) setAsideUnborn(unborn consensus.GroupID) error {
+// preserve saves, before any backend starts, the records that running it would destroy. If the metadata has gone back,
+// it will give a stored group's id to another loglet. If a partition has left a loglet uncleanly, the next checkpoint
+// trims records that a crash may have taken from that partition's own log.
+func (s *supervisor) preserve(state *setState) error {
 	for _, name := range s.stored() {
 		groups, err := s.set.node.Groups(name)
 		if err != nil {
 			return fmt.Errorf("list the loglets of %s: %w", name, err)
 		}
-		if slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.ID >= unborn }) {
+		if slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.ID >= state.unborn }) {
 			s.set.log.Warn("setting aside a backend's logs for topics, which are newer than the metadata", "backend", name)
 			if err := s.set.node.SetAside(name); err != nil {
 				return fmt.Errorf("set aside the loglets of %s: %w", name, err)
+			}
+		} else if slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.forsaken(state.img) }) {
+			s.set.log.Warn("setting aside a copy of a backend's logs for topics, because partitions have left them uncleanly", "backend", name)
+			if err := s.set.node.CopyAside(name); err != nil {
+				return fmt.Errorf("set aside a copy of the logs of %s, which needs free space of their size: %w", name, err)
 			}
 		}
 	}

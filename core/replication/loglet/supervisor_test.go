@@ -24,6 +24,7 @@ func (s *shelf) Stored() ([]string, error) {
 
 func (s *shelf) Groups(string) ([]StoredGroup, error) { return []StoredGroup{s.group}, nil }
 func (s *shelf) Discard(string) error                 { s.fate = "discarded"; return nil }
+func (s *shelf) CopyAside(string) error               { s.fate = "copied"; return nil }
 func (s *shelf) SetAside(string) error                { s.fate = "set aside"; return nil }
 
 func TestGroupIsDestroyedOnlyOnARecordedDecision(t *testing.T) {
@@ -42,6 +43,8 @@ func TestGroupIsDestroyedOnlyOnARecordedDecision(t *testing.T) {
 		"unclean before the join":    {[]metadata.Record{removed, topic, at(8, 7)}, "discarded"},
 		"still in the same epoch":    {[]metadata.Record{removed, topic, at(7, 0)}, "set aside"},
 		"not removed yet":            {[]metadata.Record{exists, topic, at(8, 0)}, "kept"},
+		"forsaken, but still in use": {[]metadata.Record{exists, topic, at(1008, 1008)}, "copied"},
+		"in use since an election":   {[]metadata.Record{exists, topic, at(7, 7)}, "kept"},
 		"after an unclean election":  {[]metadata.Record{removed, topic, at(1008, 1008)}, "set aside"},
 		"the metadata has gone back": {[]metadata.Record{topic, at(8, 0)}, "set aside"},
 		"and has used the id again":  {[]metadata.Record{removed}, "set aside"},

@@ -113,6 +113,8 @@ func (w *world) Groups(string) (groups []StoredGroup, _ error) {
 func (w *world) Discard(string) error  { return w.removeAll("discard") }
 func (w *world) SetAside(string) error { return w.removeAll("set aside") }
 
+func (w *world) CopyAside(string) error { return w.try("disk", "copy aside") }
+
 func (w *world) removeAll(operation string) error {
 	err := w.try("disk", operation)
 	if err == nil {

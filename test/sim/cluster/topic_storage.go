@@ -22,6 +22,11 @@ func (n topicNode) SetAside(name string) error {
 	return n.Discard(name)
 }
 
+func (n topicNode) CopyAside(name string) error {
+	n.m.c.trace.add(n.m.String(), anyPartition, "copies aside its loglets on %s", name)
+	return nil
+}
+
 func (n topicNode) Salvager(name string) loglet.Salvager {
 	return func(g consensus.GroupID, sink loglet.Sink) error {
 		dir, _ := n.m.groups.open(n.m.c.plan.backend(name), loglet.GroupSpec(g))
