@@ -44,13 +44,15 @@ func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) 
 		}
 	}
 	var path strings.Builder
-	find := command(ctx, out, "go", "tool", "-n", "-modfile=tools/go.mod", "gotestsum")
-	if err := find.Run(); err != nil { // the first call may name a temporary file
-		return nil, fmt.Errorf("build gotestsum: %w", err)
+	for range 2 { // the call that builds the tool may name a temporary file
+		path.Reset()
+		find := command(ctx, out, "go", "tool", "-n", "-modfile=tools/go.mod", "gotestsum")
+		find.Stdout = &path
+		if err := find.Run(); err != nil {
+			return nil, fmt.Errorf("build gotestsum: %w", err)
+		}
 	}
-	find = command(ctx, out, find.Args...)
-	find.Stdout = &path
-	if err := errors.Join(find.Run(), os.MkdirAll(logDir, 0o755)); err != nil {
+	if err := os.MkdirAll(logDir, 0o755); err != nil {
 		return nil, err
 	}
 	dir, err := os.MkdirTemp("", "quorate-stages-")
