@@ -48,6 +48,8 @@ func (x *mixer) piece(ctx context.Context, from, to int64) (Piece, error) {
 		x.forced, x.clean = true, 0
 		x.compacted = max(x.compacted, shapeOf(from, *misfit).compacted)
 		return *misfit, nil
+	case next < to && x.policy.skips(from, next): // reported as missing, these offsets would be blanked
+		return x.piece(ctx, from, next)
 	default:
 		x.refused = max(x.refused, next)
 	}
