@@ -23,6 +23,7 @@ func (k checkpointKey) partitionKey() partitionKey { return partitionKey{k.id, k
 type fate struct {
 	reason string // why it is set aside
 	spare  bool   // it is deleted once a remaining replica is found intact; see aside.Spare
+	epoch  int32  // the leader epoch up to which a spare has missed no unclean election
 }
 
 func (f fate) keeps() bool { return f != fate{} }
@@ -43,8 +44,10 @@ func fatesOf(img *metadata.Image, self int32, leaving []departure) []fate {
 			fates[i].reason = "it was moved away after an election chose a replica that may lack its records"
 		case d.disputed:
 			fates[i].reason = "it was moved away while the leader lacked committed records"
-		default:
-			fates[i].spare = img.FeatureLevel >= metadata.DiskSafetyLevel // older releases cannot vouch
+		case img.FeatureLevel >= metadata.DiskSafetyLevel: // older releases cannot vouch
+			if fates[i].spare = true; p != nil {
+				fates[i].epoch = p.LeaderEpoch
+			}
 		}
 	}
 	return fates

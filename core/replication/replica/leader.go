@@ -17,6 +17,7 @@ type leaderRole struct {
 	*isrState
 
 	followers isr.Tracker // guarded by mu; empty unless this broker leads
+	disputed  bool        // guarded by mu; it began to lead with a dispute; see rescue.disputed
 }
 
 func (lr *leaderRole) view(l *leadership, now time.Time) isr.View {
@@ -39,6 +40,7 @@ func (lr *leaderRole) track(prev, next *leadership, now time.Time) {
 	v := lr.view(next, now)
 	if prev == nil || prev.epoch != next.epoch {
 		lr.followers = isr.NewTracker(&v)
+		lr.disputed = lr.host.doubts.disputes(lr.key)
 		return
 	}
 	lr.followers.Update(prev.isr, &v)
@@ -60,6 +62,9 @@ func (lr *leaderRole) decide(now time.Time, propose bool) {
 		return
 	}
 	v := lr.view(l, now)
+	if lr.disputed {
+		lr.settleDispute(l)
+	}
 	d := lr.followers.Decide(&v)
 	moved := lr.raiseHighWatermark(d.HighWatermark)
 	pending := propose && lr.followers.Propose(d, &v)
@@ -72,6 +77,15 @@ func (lr *leaderRole) decide(now time.Time, propose bool) {
 	}
 	if pending {
 		lr.host.isr.pending.add(lr)
+	}
+}
+
+// settleDispute ends the dispute once a follower in sync has all that this replica had when it began to lead. The ISR
+// alone proves nothing: the leader that lacked the records may never have left it. The caller holds mu.
+func (lr *leaderRole) settleDispute(l *leadership) {
+	if slices.ContainsFunc(l.isr, func(id int32) bool { return id != l.leader && lr.followers.Position(id).End >= l.epochStart }) {
+		lr.disputed = false
+		lr.host.doubts.noteDispute(lr.key, false)
 	}
 }
 

@@ -14,7 +14,9 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica/repair"
+	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 // repairNetwork carries the calls of repairs between the brokers of a cluster.
@@ -99,6 +101,102 @@ func TestASpareLiesAsideWhileNoReplicaVouches(t *testing.T) {
 	}
 }
 
+// leadEmpty makes broker 2 lead with an empty disk.
+func (c *cluster) leadEmpty(topic metadata.UUID, unclean bool) {
+	c.nodes[2].halt()
+	c.elect(topic, metadata.NoLeader)
+	c.nodes[2].dir += "-empty"
+	c.start(2)
+	c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(2)), ISR: []int32{2}, Unclean: unclean})
+	pass(5 * time.Second)
+}
+
+// leaveSpare stops broker 1 with a spare for which no replica has vouched.
+func (c *cluster) leaveSpare(topic metadata.UUID) {
+	c.nodes[2].halt()
+	c.commit(movedTo(topic, 2))
+	c.kill(1)
+	c.start(2)
+}
+
+// skipFirst damages offset 0 on some brokers, and skips it.
+func (c *cluster) skipFirst(topic metadata.UUID, ids ...int32) {
+	for _, id := range ids {
+		c.rot(id)
+	}
+	for _, id := range ids {
+		l := c.on(id, topic).log
+		if err := l.Scrub(0, 1, func(log.Scrubbed) error { return nil }); err != nil {
+			c.t.Fatalf("scrub: %v", err)
+		}
+		c.nodes[id].m.repairs.Repairer.Skip(storage.PartitionRange{Topic: "t"})
+		c.await("the damage is skipped", func() bool { return !l.NeedsRepair() })
+	}
+}
+
+func TestASpareStaysIfTheReplicasLoseItsRecords(t *testing.T) {
+	for name, lose := range map[string]func(*cluster, metadata.UUID){
+		"unclean election": func(c *cluster, topic metadata.UUID) { c.leadEmpty(topic, true) },
+		"skip":             func(c *cluster, topic metadata.UUID) { c.skipFirst(topic, 2) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testCluster(t, 1, nil)
+				topic := c.twoReplicas()
+				c.leaveSpare(topic)
+				lose(c, topic)
+				c.mustProduce(c.on(2, topic), AcksAll, "other")
+				c.start(1)
+				pass(5 * time.Second)
+				wantAside(t, c.nodes[1].m, "t[0]")
+				c.nodes[2].halt()
+				c.kill(1)
+				c.start(1)
+				wantAside(t, c.nodes[1].m, "t[0]")
+			})
+		})
+	}
+}
+
+func TestAMoveFreesItsSpaceAfterEarlierTrouble(t *testing.T) {
+	for name, trouble := range map[string]func(*cluster, metadata.UUID){
+		"unclean election": func(c *cluster, topic metadata.UUID) {
+			c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(1)), ISR: []int32{1}, Unclean: true})
+		},
+		"skip": func(c *cluster, topic metadata.UUID) { c.skipFirst(topic, 2, 1) },
+		"dispute": func(c *cluster, topic metadata.UUID) {
+			c.leadEmpty(topic, false)
+			c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(1)), ISR: []int32{1}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testCluster(t, 1, nil)
+				topic := c.twoReplicas()
+				trouble(c, topic)
+				pass(5 * time.Second)
+				c.leaveSpare(topic)
+				c.start(1)
+				c.awaitFreed(1)
+			})
+		})
+	}
+}
+
+func TestADisputeLastsUntilAFollowerHasTheRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 1, nil)
+		topic := c.twoReplicas()
+		c.leadEmpty(topic, false)
+		c.mustProduce(c.on(2, topic), AcksAll, "other")
+		c.isolate(2, true)
+		c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(1)), ISR: []int32{1, 2}})
+		c.commit(movedTo(topic, 2))
+		pass(5 * time.Second)
+		wantAside(t, c.nodes[1].m, "t[0]")
+	})
+}
+
 func TestADisputeSurvivesARestart(t *testing.T) {
 	for name, end := range map[string]func(*cluster, metadata.UUID){
 		"moved away": func(c *cluster, topic metadata.UUID) { c.commit(movedTo(topic, 2)) },
@@ -113,12 +211,7 @@ func TestADisputeSurvivesARestart(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := testCluster(t, 1, nil)
 				topic := c.twoReplicas()
-				c.nodes[2].halt()
-				c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(metadata.NoLeader))})
-				c.nodes[2].dir += "-empty"
-				c.start(2)
-				c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(2)), ISR: []int32{2}})
-				pass(5 * time.Second)
+				c.leadEmpty(topic, false)
 				c.kill(1)
 				end(c, topic)
 				c.start(1)

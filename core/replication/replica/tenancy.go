@@ -130,7 +130,7 @@ func (t *tenancy) unpark(key checkpointKey, a assignment, marks map[checkpointKe
 // keep sets aside the directory of a closed log.
 func (t *tenancy) keep(key checkpointKey, highWatermark int64, f fate) error {
 	if f.spare {
-		return t.aside.KeepSpare(key.origin(), highWatermark)
+		return t.aside.KeepSpare(key.origin(), highWatermark, f.epoch)
 	}
 	name, err := t.aside.Park(key.origin(), highWatermark, f.reason)
 	if err == nil {

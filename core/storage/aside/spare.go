@@ -3,6 +3,7 @@ package aside
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
@@ -17,14 +18,15 @@ type Spare struct {
 	Origin
 	Name          string
 	HighWatermark int64
+	LeaderEpoch   int32 // of the partition when the replica became a spare
 
 	hidden bool
 }
 
 // KeepSpare is like MovePartition, and adds the entry to Spares. Calls must not overlap.
-func (s *Store) KeepSpare(o Origin, highWatermark int64) error {
+func (s *Store) KeepSpare(o Origin, highWatermark int64, leaderEpoch int32) error {
 	n := newNote(o, storage.Partition, "it was moved away, and is removed once a remaining replica is found intact")
-	n.Name, n.SpareUpTo = log.StrayName(o.String()), &highWatermark
+	n.Name, n.SpareUpTo, n.SpareEpoch = log.StrayName(o.String()), &highWatermark, leaderEpoch
 	s.mu.Lock()
 	s.arriving = n.Name
 	s.mu.Unlock()
@@ -47,7 +49,7 @@ func (s *Store) LoadSpares() error {
 func (s *Store) addSpare(o Origin, n note) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.spares[n.Name], s.arriving = Spare{o, n.Name, *n.SpareUpTo, true}, ""
+	s.spares[n.Name], s.arriving = Spare{o, n.Name, *n.SpareUpTo, n.SpareEpoch, true}, ""
 	select {
 	case s.spareAdded <- struct{}{}:
 	default:
@@ -76,6 +78,21 @@ func (s *Store) Reveal(name, reason string) {
 	if news {
 		s.announce(name, reason)
 	}
+}
+
+// Retain durably turns a spare into an ordinary entry, which only an operator removes.
+func (s *Store) Retain(spare Spare, reason string) error {
+	n := newNote(spare.Origin, storage.Partition, reason)
+	n.Name, n.Offsets = spare.Name, s.describe(spare.Name).Offsets
+	if err := s.writeNote(s.path(n.Name), n); err != nil {
+		return fmt.Errorf("%s cannot be marked to stay: %w", n.Name, err)
+	}
+	s.mu.Lock()
+	delete(s.spares, n.Name)
+	s.described = nil // it may have the former reason
+	s.mu.Unlock()
+	s.announce(n.Name, reason)
+	return nil
 }
 
 // RemoveSpare deletes a spare like any replica, so files that the operator has put there stay.

@@ -63,6 +63,8 @@ type note struct {
 	HighWatermark *int64 `json:"high_watermark,omitempty"`
 	// SpareUpTo is the high watermark of a Spare.
 	SpareUpTo *int64 `json:"spare_up_to,omitempty"`
+	// SpareEpoch is Spare.LeaderEpoch.
+	SpareEpoch int32 `json:"spare_epoch,omitempty"`
 }
 
 func newNote(o Origin, kind storage.Kind, reason string) note {

@@ -10,6 +10,7 @@ type Scrubbed struct {
 	Offset int64   // everything before it has been read
 	Bytes  int64   // since the last step
 	Damage *Damage // nil unless the step ends with damage
+	Blank  int64   // how many offsets just before Offset a repair has left without records, as a skip does
 }
 
 // Scrub reads the offsets [from, upTo) from the disk, past the page cache, and adds what it finds to Damage. From time
@@ -57,7 +58,11 @@ func (r *reader) scrub(w *walk, audit abortAudit, from, upTo int64, progress fun
 	var unreported int64
 	reached = from
 	err = w.each(from, func(st stride) (bool, error) {
+		var blank int64
 		if st.damage == nil {
+			if isSkipped(st.batch) {
+				blank = int64(st.batch.LastOffsetDelta()) + 1
+			}
 			unreported += int64(st.batch.Size())
 			if err := audit.check(r, w.s, st.batch, st.at); err != nil {
 				return false, err
@@ -70,10 +75,10 @@ func (r *reader) scrub(w *walk, audit abortAudit, from, upTo int64, progress fun
 			r.report(w.s, *st.damage)
 			unreported += st.damage.Bytes
 		}
-		if reached = w.offset; st.damage == nil && unreported < scrubBytes && reached < min(upTo, w.bound) {
+		if reached = w.offset; st.damage == nil && blank == 0 && unreported < scrubBytes && reached < min(upTo, w.bound) {
 			return true, nil
 		}
-		err := progress(Scrubbed{reached, unreported, st.damage})
+		err := progress(Scrubbed{reached, unreported, st.damage, blank})
 		unreported = 0
 		return reached < upTo && !r.removed(w.s), err
 	})

@@ -41,12 +41,13 @@ type Replica struct {
 	Log   *log.Log
 	Owner Owner
 
-	Committed   int64   // the high watermark
-	Brokers     []int32 // of all replicas
-	InSync      []int32
-	Leads       bool
-	LeaderEpoch int32
-	Compacted   bool
+	Committed    int64   // the high watermark
+	Brokers      []int32 // of all replicas
+	InSync       []int32
+	Leads        bool
+	LeaderEpoch  int32
+	UncleanEpoch int32 // see metadata.Partition
+	Compacted    bool
 }
 
 // Owner is the partition that a log belongs to.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/protocol/record"
 )
 
 const (
@@ -24,19 +25,21 @@ const (
 )
 
 // spareKeeper deletes the replicas that moves have taken from this broker, each once a remaining replica has read its
-// own copy and found it intact. Until then, damaged replicas can repair themselves from the spare.
+// own copy and found it intact. Until then, damaged replicas can repair themselves from the spare. A spare that may
+// have records which that replica has lost stays aside.
 type spareKeeper struct {
 	*shared
 	inquiries map[string]*inquiry // by the spare's name; run owns them
 
 	mu   sync.Mutex
-	open map[string]Replica // the spares that a damaged replica needs; only run changes it
+	open map[string]Replica // the spares that have had to be read; only run changes it
 }
 
 // An inquiry is the search for a replica that vouches for one spare.
 type inquiry struct {
 	broker   int32
 	from, to int64 // what that broker has yet to check
+	skipped  bool  // a replica has skipped records that the spare has
 
 	failures int
 	failing  time.Time // since when
@@ -108,14 +111,55 @@ func (k *spareKeeper) inquire(ctx context.Context, s aside.Spare, q *inquiry) (n
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var resp VouchResponse
-	if _, err := k.broker.Call(ctx, q.broker, spareLane, VouchCall, VouchRequest{id, q.from, q.to, s.HighWatermark, k.cfg.BrokerID, s.Name}, &resp); err != nil {
+	if _, err := k.broker.Call(ctx, q.broker, spareLane, VouchCall, VouchRequest{id, q.from, q.to, s.HighWatermark, s.LeaderEpoch, k.cfg.BrokerID, s.Name}, &resp); err != nil {
 		return false, fmt.Errorf("broker %d cannot check its replica: %w", q.broker, err)
+	}
+	if resp.Unclean {
+		return false, k.retain(s, "it was moved away, and a later election chose a replica that may lack its records")
 	}
 	if resp.Damaged {
 		return false, errors.Join(fmt.Errorf("the replica on broker %d is damaged", q.broker), k.serve(s))
 	}
-	q.from, q.to = resp.Next, resp.To
+	if resp.Blank > 0 && !q.skipped {
+		if q.skipped, err = k.hasRecords(s, resp.Next-resp.Blank, resp.Next); err != nil {
+			return false, fmt.Errorf("it cannot be compared with the replica on broker %d: %w", q.broker, err)
+		}
+	}
+	if q.from, q.to = resp.Next, resp.To; q.from >= q.to && q.skipped { // only now, so that it has served all repairs
+		return false, k.retain(s, "it was moved away, and has records that a remaining replica has skipped")
+	}
 	return q.from >= q.to, nil
+}
+
+// hasRecords reports whether a spare has an intact record among the offsets [from, to).
+func (k *spareKeeper) hasRecords(s aside.Spare, from, to int64) (bool, error) {
+	if err := k.serve(s); err != nil {
+		return false, err
+	}
+	spare, _ := k.replica(s.Name)
+	for from < to {
+		p, err := spare.Log.Piece(from, to)
+		if err != nil {
+			return false, err
+		}
+		if from = max(from+1, p.Next); p.Missing || len(p.Batches) == 0 {
+			continue
+		}
+		for b, err := range record.Split(p.Batches) {
+			if err != nil || b.Count() > 0 {
+				return err == nil, err
+			}
+		}
+	}
+	return false, nil
+}
+
+func (k *spareKeeper) retain(s aside.Spare, reason string) error {
+	err := k.cfg.Aside.Retain(s, reason)
+	if err == nil {
+		k.forget(s.Name)
+	}
+	return err
 }
 
 // serve opens a spare for repairs to read.

@@ -22,40 +22,46 @@ const (
 	maxOffers = 16
 )
 
-var errTimeUp = errors.New("the call has read for long enough")
+var errEnough = errors.New("the call has read enough")
 
 // VouchRequest asks a replica in sync to check the offsets [From, To) on its disk, and offers a spare for its repair.
 type VouchRequest struct {
 	ID        ID
 	From, To  int64
 	Committed int64 // the spare's high watermark
+	Epoch     int32 // see aside.Spare.LeaderEpoch
 	Broker    int32
 	Spare     string
 }
 
-// VouchResponse says that the replica is intact before Next, unless it is Damaged.
+// VouchResponse says that the replica is intact before Next, unless it is Damaged or Unclean.
 type VouchResponse struct {
 	Next, To int64 // To is the request's, or the log's end if that is lower
+	Blank    int64 // how many offsets just before Next may have been skipped
 	Damaged  bool
+	Unclean  bool // an unclean election has followed the request's Epoch, so offsets prove nothing
 }
 
 // Vouch answers VouchCall.
 func (r *Repairer) Vouch(ctx context.Context, req VouchRequest) (VouchResponse, error) {
 	own, ok := r.broker.Replica(req.ID)
+	if ok && own.UncleanEpoch > req.Epoch { // decided here, because the caller's metadata may be older than this log
+		return VouchResponse{Unclean: true}, nil
+	}
 	if !ok || !slices.Contains(own.InSync, r.cfg.BrokerID) || own.Log.End() < req.Committed {
 		return VouchResponse{}, protocol.Errorf(protocol.ReplicaNotAvailable, "its replica is not in sync")
 	}
 	resp, began := VouchResponse{Next: req.From, To: min(req.To, own.Log.End())}, time.Now()
 	if len(own.Log.Damage()) == 0 {
 		err := r.scrub(own, req.From, resp.To, func(step log.Scrubbed) error {
-			if resp.Next = step.Offset; time.Since(began) >= vouchTime {
-				return errTimeUp
+			if resp.Next, resp.Blank = step.Offset, step.Blank; step.Blank > 0 || time.Since(began) >= vouchTime {
+				return errEnough
 			}
 			return ctx.Err()
 		})
 		if err == nil {
 			resp.Next = resp.To
-		} else if !errors.Is(err, errTimeUp) {
+		} else if !errors.Is(err, errEnough) {
 			return resp, err
 		}
 	}
