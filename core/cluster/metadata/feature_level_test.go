@@ -26,7 +26,7 @@ func TestEveryFieldHasALevel(t *testing.T) {
 		first[protoreflect.FullName(name)] = true
 	}
 	known := maps.Clone(first)
-	messages := metadatapb.File_core_metadata_metadatapb_records_proto.Messages()
+	messages := metadatapb.File_core_cluster_metadata_metadatapb_records_proto.Messages()
 	for i := range messages.Len() {
 		fields := messages.Get(i).Fields()
 		for j := range fields.Len() {
