@@ -54,11 +54,11 @@ var stages = []stage{
 	{name: "api", tier: gate, load: background, command: "make api-check"},
 	{name: "tools", tier: gate, command: "go -C tools test -vet=off ./mutate/... ./apicheck && go -C tools/package test -vet=off ./..."},
 	{name: "cross", tier: gate, load: background, command: "make cross"},
-	{name: "verify", tier: gate, load: heavy, command: "make -o build verify SEED=${SEED:-1}"},
+	{name: "verify", tier: gate, command: "make -o build verify SEED=${SEED:-1}"},
 	{name: "race", tier: gate, load: heavy, command: "CGO_ENABLED=1 tests -race" + concurrent},
 	{name: "portable", tier: gate, load: heavy, needs: []string{"pgrep"}, command: "tests -tags portable" + portable},
 
-	{name: "paxos", tier: long, load: heavy, lock: "plugins", command: "make -o build verify-omnipaxos"},
+	{name: "paxos", tier: long, lock: "plugins", command: "make -o build verify-omnipaxos"},
 	{name: "flakes", tier: long, load: heavy, command: "go -C tools test -vet=off ./flakes && make flakes"},
 	{name: "fuzz", tier: long, load: heavy, command: "make fuzz"},
 	{name: "bench", tier: long, load: alone, command: "go run ./test/bench -only transactions -rounds 1"},
