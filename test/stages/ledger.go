@@ -99,9 +99,9 @@ func (l *ledger) recordUnlessEdited(ctx context.Context, r result) error {
 	return l.record(r)
 }
 
-// record saves a pass at once. A job that has left something untested has not passed.
+// record saves a pass at once.
 func (l *ledger) record(r result) error {
-	if r.err != nil || len(r.untested) > 0 {
+	if !r.complete() {
 		return nil
 	}
 	l.passes[r.job.name()] = pass{l.present, time.Now().UTC().Format(time.DateOnly), int(r.took.Seconds())}

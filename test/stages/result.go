@@ -19,6 +19,9 @@ type result struct {
 	untested    []string       // what tests have reported as SKIPPED, because the machine lacks something
 }
 
+// complete reports whether the job has passed, and has left nothing untested.
+func (r *result) complete() bool { return r.err == nil && len(r.untested) == 0 }
+
 // count reads the events of go test -json. It fails if one of the job's tests has not run, which go test would accept.
 func (r *result) count(events string) error {
 	f, err := os.Open(events)

@@ -31,7 +31,8 @@ var (
 const (
 	unit = "unit" // also the stage of the unit tests that declare a tier
 
-	concurrent = " ./core/... ./consensus/... ./plugins/... ./protocol/... ./cmd/... ./test/broker/..."
+	// The packages that records and metadata pass through, in which goroutines share state.
+	concurrent = " ./core/cluster/... ./core/coordinator/... ./core/kafka/... ./core/replication/... ./core/storage/... ./consensus/... ./plugins/... ./test/broker"
 	// The storage packages, and the others in which the build tag portable selects a fallback.
 	portable = " ./core/storage/... ./core/node/datadir ./consensus/consensustest/links ./consensus/sdk/seglog ./consensus/sdk/datadir ./cmd/internal/scratch ./cmd/quorate/compare"
 )
@@ -58,6 +59,7 @@ var stages = []stage{
 	{name: "race", tier: gate, load: heavy, command: "CGO_ENABLED=1 tests -race" + concurrent},
 	{name: "portable", tier: gate, load: heavy, needs: []string{"pgrep"}, command: "tests -tags portable" + portable},
 
+	{name: "race", tier: long, load: heavy, command: "CGO_ENABLED=1 tests -race ./..."},
 	{name: "paxos", tier: long, lock: "plugins", command: "make -o build verify-omnipaxos"},
 	{name: "flakes", tier: long, load: heavy, command: "go -C tools test -vet=off ./flakes && make flakes"},
 	{name: "fuzz", tier: long, load: heavy, command: "make fuzz"},

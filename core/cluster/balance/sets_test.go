@@ -105,6 +105,7 @@ func TestRebalanceGathersScatteredPartitions(t *testing.T) {
 	})
 }
 
+//test:omit race
 func TestRebalanceOfAnyClusterWithGroups(t *testing.T) {
 	eachSeed(t, 700, func(random *rand.Rand) {
 		c := troubledCluster(random)

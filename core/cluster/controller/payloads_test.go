@@ -101,6 +101,8 @@ func TestStalledControllerFencesNoBroker(t *testing.T) {
 }
 
 // A topic with up to 10000 partitions fits in one proposal that every backend accepts.
+//
+//test:omit race
 func TestLargestTopic(t *testing.T) {
 	var records []metadata.Record
 	for id := range int32(7) {

@@ -54,7 +54,7 @@ func TestASilentBrokerIsForgotten(t *testing.T) {
 		c.expect(c.ask(fenced, 0), 0, silent)
 		time.Sleep(remember - 1)
 		c.want("watched before the limit", c.watched(), 1)
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		c.want("watched at the limit", c.watched(), 0)
 	})
 }

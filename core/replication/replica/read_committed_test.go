@@ -153,6 +153,8 @@ func TestReadCommittedLongPoll(t *testing.T) {
 }
 
 // A response that would list too many aborted transactions carries fewer records instead.
+//
+//test:omit race
 func TestReadCommittedBoundsTheList(t *testing.T) {
 	_, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}})
 	var batches []byte

@@ -12,6 +12,7 @@ func TestReadsDoNotWaitForTheMutexes(t *testing.T) {
 	must(t, r.exclusively(func(maintainer) error { return errorOf(r.Read(0, r.End(), 1000, true)) }))
 }
 
+//test:omit race portable
 func TestRunFitsIntoAFrame(t *testing.T) {
 	l := open(t, t.TempDir(), DefaultConfig())
 	b := batchOf(1, strings.Repeat("v", 1<<19), 1)

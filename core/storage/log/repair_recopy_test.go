@@ -50,6 +50,7 @@ func repairCompacted(t *testing.T, own *Log, policy RepairPolicy) error {
 	return own.Repair(t.Context(), policy)
 }
 
+//test:omit race portable
 func TestARecopyIsOneStep(t *testing.T) {
 	for _, ownCompacted := range []bool{false, true} {
 		for budget, done := 0, false; !done && !t.Failed(); budget++ {

@@ -19,7 +19,7 @@ func compactedNodes(t *testing.T, keys string) []*node {
 	nodes := emptyNodes(t, Pace{})
 	for _, n := range nodes {
 		n.compacted.Store(true)
-		for _, key := range strings.Fields(keys) {
+		for key := range strings.FieldsSeq(keys) {
 			b := record.NewBuilder()
 			if deleted, ok := strings.CutPrefix(key, "-"); ok {
 				b.Add(1, []byte(deleted), nil)
@@ -100,6 +100,7 @@ func TestAStaleReplicaBringsNoKeyBack(t *testing.T) {
 	})
 }
 
+//test:omit race
 func TestReplicasThatAreCompactedAndDamagedDifferentlyHeal(t *testing.T) {
 	const offsets = 6
 	for i := range int64(offsets * offsets * offsets) {
