@@ -7,6 +7,7 @@ PATH=$PATH:$PWD/bin/helm/bin:$PWD/bin/python-kubernetes/bin:$PWD/bin/kubernetes/
 export GOFLAGS="${GOFLAGS:-} -trimpath"                                             # one build cache, wherever the checkout is
 export CGO_ENABLED=${CGO_ENABLED:-0}                                                # as in make build, so that packages are compiled once
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/bin/cargo}                         # Rust dependencies compile once
+export GORACE=${GORACE:-atexit_sleep_ms=0}                                          # the default is a second for each process
 export QUORATE_BINARY=$PWD/bin/quorate
 export QUORATE_JAVA_CLIENT=$PWD/test/compat/java/target/dependency
 
