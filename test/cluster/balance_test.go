@@ -145,7 +145,7 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 			}
 		}
 		interrupt("cluster rebalance")
-		if plan := o.run(ctx, "cluster rebalance --dry-run"); strings.Count(plan, "under way") != 3 || !strings.Contains(plan, " MB)") {
+		if plan := o.run(ctx, "cluster rebalance --dry-run"); strings.Count(plan, "under way") != 3 || !strings.Contains(plan, " MiB)") {
 			t.Errorf("the plan lacks the moves under way, or the bytes:\n%s", plan)
 		}
 		o.run(ctx, "cluster rebalance --throttle 20MB")
