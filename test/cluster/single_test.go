@@ -20,8 +20,8 @@ import (
 // A single node has no replica to copy from, so it recovers every acknowledged record from its own disk. The tag
 // portable selects the fallbacks for macOS.
 //
-//test:gate -tags=portable
-//test:long
+//test:gate
+//test:long -tags=portable
 //test:long -topics
 func TestSingleNode(t *testing.T) {
 	for _, backend := range backends {

@@ -47,6 +47,8 @@ func onEveryBroker(t *testing.T, brokers []*kgo.Broker, what string, probe func(
 	t.Logf("%s: on every broker after %v", what, time.Since(begun).Round(time.Millisecond))
 }
 
+//test:gate /hashicorp-raft
+//test:long /etcd-raft
 func TestACLsAndQuotasApplyAndSurvive(t *testing.T) {
 	for i, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

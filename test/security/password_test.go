@@ -40,6 +40,9 @@ func (c *cluster) wantRejected(t *testing.T, dir string) {
 }
 
 // The first user's password is the hard case: the nodes still have a file with the old one.
+//
+//test:gate /hashicorp-raft
+//test:long /etcd-raft
 func TestPasswordChange(t *testing.T) {
 	const old, changed = "right/admin", "wrong/admin"
 	for i, backend := range backends {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -79,8 +80,14 @@ func (l *ledger) order(jobs []job) {
 		}
 		return long + l.passes[j.name()].date
 	}
+	seconds := func(j job) int {
+		if p, ok := l.passes[j.name()]; ok {
+			return p.seconds
+		}
+		return math.MaxInt
+	}
 	slices.SortStableFunc(jobs, func(a, b job) int {
-		return cmp.Or(cmp.Compare(staleness(a), staleness(b)), cmp.Compare(b.load, a.load), cmp.Compare(l.passes[b.name()].seconds, l.passes[a.name()].seconds))
+		return cmp.Or(cmp.Compare(staleness(a), staleness(b)), cmp.Compare(b.load, a.load), cmp.Compare(seconds(b), seconds(a)))
 	})
 }
 
