@@ -66,7 +66,7 @@ func (p *fixedProxy) unbind() {
 // forwardKnown proxies a connection if another replica has dialled it.
 func (w *Network) forwardKnown(conn net.Conn, key way, target string) {
 	if key.from == Unknown {
-		key.from = whoDialled(conn, w.pids())
+		key.from = w.tracer.whoDialled(conn, w.pids())
 	}
 	if key.from == Unknown || key.from == key.to {
 		reset(conn)

@@ -45,6 +45,7 @@ type Network struct {
 	closing  sync.Once
 	closed   chan struct{}
 	patience time.Duration // for identifying a dialler
+	tracer   tracer
 
 	binding sync.Mutex // serializes the opening and closing of fixed; forwarding never waits for it
 	fixed   []*fixedProxy
@@ -239,7 +240,7 @@ func (w *Network) forward(dialled net.Conn, key way, target string) {
 // identify returns the replica that dialled, or Unknown. ok is false if the network was closed meanwhile.
 func (w *Network) identify(dialled net.Conn) (id uint64, ok bool) {
 	for began := time.Now(); ; {
-		if id = whoDialled(dialled, w.pids()); id != Unknown || diallerOf(dialled) == nil || time.Since(began) >= w.patience {
+		if id = w.tracer.whoDialled(dialled, w.pids()); id != Unknown || diallerOf(dialled) == nil || time.Since(began) >= w.patience {
 			return id, true
 		}
 		select {

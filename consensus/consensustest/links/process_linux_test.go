@@ -32,13 +32,14 @@ func TestWhoDialled(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer served.Close()
-		if got := whoDialled(served, map[uint64]int{7: os.Getpid(), 8: bystander.Process.Pid}); got != 7 {
+		var remembering tracer
+		if got := remembering.whoDialled(served, map[uint64]int{7: os.Getpid(), 8: bystander.Process.Pid}); got != 7 {
 			t.Errorf("%s: replica %d dialled, want 7", network, got)
 		}
-		if got := whoDialled(served, map[uint64]int{9: os.Getppid()}); got != 9 {
+		if got := remembering.whoDialled(served, map[uint64]int{9: os.Getppid()}); got != 9 {
 			t.Errorf("replica %d dialled, want 9, whose child holds the socket", got)
 		}
-		if got := whoDialled(served, map[uint64]int{8: bystander.Process.Pid}); got != 0 {
+		if got := remembering.whoDialled(served, map[uint64]int{8: bystander.Process.Pid}); got != 0 {
 			t.Errorf("%s: replica %d dialled, want 0 (unknown)", network, got)
 		}
 		here, there := addrPort(t, served.RemoteAddr()), addrPort(t, served.LocalAddr())
