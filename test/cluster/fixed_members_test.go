@@ -151,6 +151,7 @@ func TestFixedMembersLoseTheirMajority(t *testing.T) {
 	must(t, c.Start(ctx))
 	awaitMembers(ctx, t, c.Nodes(), 1)
 	operator{t, c}.run(ctx, "topic alter orders --config min.insync.replicas=1")
+	must(t, survivor.AwaitPartitions(ctx, "led by the survivor", func(p lab.Partition) bool { return p.Leader == 1 }, "orders"))
 	must(t, w.Verify(ctx, survivor.Client))
 }
 
