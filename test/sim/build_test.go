@@ -45,7 +45,7 @@ func (files sources) replace(t *testing.T, code, with string) {
 		files[path] = strings.ReplaceAll(text, code, with)
 	}
 	if found != 1 {
-		t.Fatalf("%q occurs %d times under core; update the edit in test/sim", code, found)
+		t.Errorf("%q occurs %d times under core; update the edit in test/sim", code, found)
 	}
 }
 

@@ -121,7 +121,7 @@ var diskGuards = []compoundGuard{
 	{"a deletion needs a record", "all metadata logs", []string{"case !recorded:", "case !recorded && OFF: ; $0"}},
 	{"committed records are set aside before a truncation", "two replicas", []string{`case reason == "" || s.from >= s.end`, "$0 || OFF"}},
 	// Elections look at the logs.
-	{"an election compares the logs", "a partition is", []string{"case !e.comparesLogs(p):", "case !e.comparesLogs(p) || OFF:"}},
+	{"an election compares the logs", "a partition is", []string{"case !comparesLogs(e.draft.delta, p):", "case !comparesLogs(e.draft.delta, p) || OFF:"}},
 	{"a replica reports that it has lost records", "a partition is removed", []string{"if doubt > d.open[key]", "$0 && !OFF"}},
 	{"an unsynced tail needs proof", "unsynced records", []string{"func (l *leadership) syncsLazily() bool {", "$0 if OFF { return false };", "if p.log.End() >= had", "$0 || OFF"}},
 	{"eligible replicas lead", "a disk dies", []string{"elr = without(p.Candidates(), rec.ISR)", "if !OFF { $0 }"}},
@@ -139,10 +139,11 @@ const allVariants = 6
 
 var violated = regexp.MustCompile(`invariant ".*" is violated.*`)
 
-// TestGuards tests the simulation: without any one guard, some seed must violate an invariant.
-//
-//test:long
-func TestGuards(t *testing.T) {
+// A change to a guarded line fails here, and not only in the next long run.
+func TestGuardsMatchTheCode(t *testing.T) { guardedSources(t) }
+
+// guardedSources returns the broker with a switch on each guard.
+func guardedSources(t *testing.T) sources {
 	files := brokerSources(t)
 	switchable := func(name, code, without string) {
 		files.replace(t, code, strings.NewReplacer("$0", code, "OFF", fmt.Sprintf("shim.Removed(%q)", name)).Replace(without))
@@ -155,7 +156,14 @@ func TestGuards(t *testing.T) {
 			switchable(g.name, edit[0], edit[1])
 		}
 	}
-	program := build(t, files)
+	return files
+}
+
+// TestGuards tests the simulation: without any one guard, some seed must violate an invariant.
+//
+//test:long
+func TestGuards(t *testing.T) {
+	program := build(t, guardedSources(t))
 	detect := func(name string, s suite, first, count int) {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(shim.RemovedVariable, name)
