@@ -157,6 +157,10 @@ func TestDiskOlderCopyRejoinsWithItsPartitions(t *testing.T) {
 		later := tally{c.Cluster, t, map[string]int{}}
 		later.create(ctx, "later", lab.ISR, older, c.Node(1), c.Node(2))
 		later.write(ctx)
+		// The peers must have recorded a later state: a copy from the last half second before they crash goes unnoticed.
+		c.stopEach(ctx, older)
+		must(t, lab.StartNodes(ctx, older))
+		awaitReplicated(ctx, t, c.Cluster, "later")
 		c.stopEach(ctx, older)
 		endNodes(ctx, t, c.Cluster)
 		rollBack()
