@@ -35,7 +35,6 @@ type segment struct {
 	writtenBack int64 // write-back has been started up to this position; see cached.WriteBack
 
 	indexDamaged atomic.Bool // an entry was wrong, so lookups bypass the indexes
-	fresh        freshness
 
 	// Owned by the maintainer.
 	sealedSynced   bool // sealed, and file and indexes are on stable storage

@@ -81,11 +81,8 @@ func (l *Log) Locate(from, upTo int64, maxBytes int, minOne bool) (*Span, error)
 	return l.span(request{from, upTo, maxBytes, minOne}, false)
 }
 
-// Intact reads and checks a span from Locate, unless it was appended a moment ago. If it returns false, Span finds out
-// what is wrong.
-func (l *Log) Intact(s *Span) bool {
-	return s == nil || s.fresh() || l.reader.intact(&s.fileRange, s.request)
-}
+// Intact reads and checks a span from Locate. If it returns false, Span finds out what is wrong.
+func (l *Log) Intact(s *Span) bool { return s == nil || l.reader.intact(&s.fileRange, s.request) }
 
 func (l *Log) span(q request, check bool) (*Span, error) {
 	from, upTo := q.from, q.upTo
