@@ -1691,6 +1691,16 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_BYTES
             jsonName: directory
+          - name: sidelined
+            number: 13
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: sidelined
+          - name: sidelinings
+            number: 14
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: sidelinings
       - name: BrokerChange
         field:
           - name: id
@@ -1727,9 +1737,22 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_BYTES
             jsonName: directory
+          - name: sidelined
+            number: 7
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            oneofIndex: 2
+            jsonName: sidelined
+            proto3Optional: true
+          - name: sidelinings
+            number: 8
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: sidelinings
         oneofDecl:
           - name: _fenced
           - name: _in_controlled_shutdown
+          - name: _sidelined
       - name: UnregisterBroker
         field:
           - name: id

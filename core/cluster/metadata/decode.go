@@ -65,7 +65,10 @@ func decodeRecord(r *metadatapb.Record) (Record, error) {
 	case *metadatapb.Record_BrokerChange:
 		c := k.BrokerChange
 		directory, err := decodeOptionalUUID(c.GetDirectory())
-		return BrokerChangeRecord{ID: c.GetId(), Epoch: c.GetEpoch(), Fenced: c.Fenced, InControlledShutdown: c.InControlledShutdown, Stamp: c.GetStamp(), Directory: directory}, err
+		return BrokerChangeRecord{
+			ID: c.GetId(), Epoch: c.GetEpoch(), Fenced: c.Fenced, InControlledShutdown: c.InControlledShutdown, Stamp: c.GetStamp(), Directory: directory,
+			Sidelined: c.Sidelined, Sidelinings: c.GetSidelinings(),
+		}, err
 	case *metadatapb.Record_UnregisterBroker:
 		return UnregisterBrokerRecord{ID: k.UnregisterBroker.GetId(), Epoch: k.UnregisterBroker.GetEpoch()}, nil
 	case *metadatapb.Record_BrokerEpoch:
@@ -142,7 +145,7 @@ func decodeRegisterBroker(r *metadatapb.RegisterBroker) (Record, error) {
 	rec := RegisterBrokerRecord{
 		ID: r.GetId(), Epoch: r.GetEpoch(), Incarnation: incarnation, Rack: r.GetRack(),
 		Cluster: decodeEndpoint(r.GetCluster()), Fenced: r.GetFenced(), InControlledShutdown: r.GetInControlledShutdown(),
-		Replica: r.GetReplica(), FeatureLevel: level, Stamp: r.GetStamp(),
+		Replica: r.GetReplica(), FeatureLevel: level, Stamp: r.GetStamp(), Sidelined: r.GetSidelined(), Sidelinings: r.GetSidelinings(),
 	}
 	for _, e := range r.GetListeners() {
 		rec.Listeners = append(rec.Listeners, decodeEndpoint(e))

@@ -154,6 +154,8 @@ func describe(i *Image) map[object]fields {
 			{"fenced", fmt.Sprint(b.Fenced)},
 			{"in controlled shutdown", fmt.Sprint(b.InControlledShutdown)},
 			{"stamp", fmt.Sprint(b.Stamp)},
+			{"sidelined", b.Sidelined},
+			{"sidelinings", fmt.Sprint(b.Sidelinings)},
 		}
 	}
 	for t := range i.Topics() {

@@ -48,7 +48,7 @@ func encodeRecord(rec Record) (*metadatapb.Record, error) {
 	case BrokerChangeRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_BrokerChange{BrokerChange: &metadatapb.BrokerChange{
 			Id: rec.ID, Epoch: rec.Epoch, Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown, Stamp: rec.Stamp,
-			Directory: encodeOptionalUUID(rec.Directory),
+			Directory: encodeOptionalUUID(rec.Directory), Sidelined: rec.Sidelined, Sidelinings: rec.Sidelinings,
 		}}}, nil
 	case UnregisterBrokerRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_UnregisterBroker{UnregisterBroker: &metadatapb.UnregisterBroker{Id: rec.ID, Epoch: rec.Epoch}}}, nil
@@ -108,7 +108,7 @@ func encodeRegisterBroker(rec RegisterBrokerRecord) *metadatapb.RegisterBroker {
 	out := &metadatapb.RegisterBroker{
 		Id: rec.ID, Epoch: rec.Epoch, Incarnation: rec.Incarnation[:], Rack: rec.Rack, Directory: encodeOptionalUUID(rec.Directory),
 		Cluster: encodeEndpoint(rec.Cluster), Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown,
-		Replica: rec.Replica, FeatureLevel: int32(rec.FeatureLevel), Stamp: rec.Stamp,
+		Replica: rec.Replica, FeatureLevel: int32(rec.FeatureLevel), Stamp: rec.Stamp, Sidelined: rec.Sidelined, Sidelinings: rec.Sidelinings,
 	}
 	for _, e := range rec.Listeners {
 		out.Listeners = append(out.Listeners, encodeEndpoint(e))

@@ -44,6 +44,8 @@ const (
 	// DiskSafetyLevel is the first level at which the cluster recognizes empty, foreign and outdated disks, and
 	// elections compare the replicas' logs.
 	DiskSafetyLevel int16 = 6
+	// SidelineLevel is the first level at which the controller sidelines brokers that cannot do their work.
+	SidelineLevel int16 = 6
 )
 
 // FeatureName is the name of the feature level in Kafka's protocol.
@@ -76,6 +78,10 @@ var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.PartitionChange.min_leader_epoch": LogletsLevel,
 	"quorate.metadata.v1.RegisterBroker.stamp":             DiskSafetyLevel,
 	"quorate.metadata.v1.BrokerChange.stamp":               DiskSafetyLevel,
+	"quorate.metadata.v1.RegisterBroker.sidelined":         SidelineLevel,
+	"quorate.metadata.v1.RegisterBroker.sidelinings":       SidelineLevel,
+	"quorate.metadata.v1.BrokerChange.sidelined":           SidelineLevel,
+	"quorate.metadata.v1.BrokerChange.sidelinings":         SidelineLevel,
 	"quorate.metadata.v1.Cluster.founding":                 DiskSafetyLevel,
 	"quorate.metadata.v1.RegisterBroker.directory":         DiskSafetyLevel,
 	"quorate.metadata.v1.BrokerChange.directory":           DiskSafetyLevel,

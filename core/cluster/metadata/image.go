@@ -82,6 +82,10 @@ type Broker struct {
 	// Stamp is the highest value known of a counter that the broker keeps beside its partitions. A disk with a
 	// lower one is an older copy.
 	Stamp uint64
+	// Sidelined is why the broker leads only what no other broker can, or empty. Sidelinings counts how often that
+	// has happened lately. A new registration resets both.
+	Sidelined   string
+	Sidelinings int32
 }
 
 // SameDirectory reports whether the broker is known to have this data directory, and so its partitions.

@@ -35,6 +35,8 @@ type RegisterBrokerRecord struct {
 	FeatureLevel         int16  // the highest level that the broker supports; 0 if not reported
 	Directory            UUID   // zero if not reported
 	Stamp                uint64 // see Broker.Stamp
+	Sidelined            string // empty except in snapshots
+	Sidelinings          int32  // 0 except in snapshots
 }
 
 // BrokerChangeRecord changes a registration. Nil fields stay as they are.
@@ -45,6 +47,8 @@ type BrokerChangeRecord struct {
 	InControlledShutdown *bool
 	Directory            UUID   // zero: unchanged
 	Stamp                uint64 // raises Broker.Stamp
+	Sidelined            *string
+	Sidelinings          int32 // 0: unchanged
 }
 
 // UnregisterBrokerRecord removes a registration.

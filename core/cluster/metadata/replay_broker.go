@@ -37,6 +37,8 @@ func (d *Delta) replayRegisterBroker(rec RegisterBrokerRecord) error {
 		FeatureLevel:         rec.FeatureLevel,
 		Offers:               d.next.Offers(rec.ID),
 		Stamp:                rec.Stamp,
+		Sidelined:            rec.Sidelined,
+		Sidelinings:          rec.Sidelinings,
 	}
 	d.next.NextBrokerEpoch = rec.Epoch + 1
 	d.next.NextReplicaID = max(d.next.NextReplicaID, rec.Replica+1, uint64(rec.ID)+1) // the first replicas use their brokers' ids
@@ -51,6 +53,10 @@ func (d *Delta) replayBrokerChange(rec BrokerChangeRecord) error {
 	changed := *b
 	changed.Directory = cmp.Or(rec.Directory, b.Directory)
 	changed.Stamp = max(b.Stamp, rec.Stamp)
+	changed.Sidelinings = cmp.Or(rec.Sidelinings, b.Sidelinings)
+	if rec.Sidelined != nil {
+		changed.Sidelined = *rec.Sidelined
+	}
 	if rec.Fenced != nil {
 		changed.Fenced = *rec.Fenced
 	}

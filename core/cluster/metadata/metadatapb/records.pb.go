@@ -600,7 +600,11 @@ type RegisterBroker struct {
 	// The highest stamp that the broker's disk is known to have reached.
 	Stamp uint64 `protobuf:"varint,11,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	// Sixteen random bytes that identify its data directory. Empty if not reported.
-	Directory     []byte `protobuf:"bytes,12,opt,name=directory,proto3" json:"directory,omitempty"`
+	Directory []byte `protobuf:"bytes,12,opt,name=directory,proto3" json:"directory,omitempty"`
+	// Why it is sidelined; empty except in snapshots.
+	Sidelined string `protobuf:"bytes,13,opt,name=sidelined,proto3" json:"sidelined,omitempty"`
+	// How often it has been sidelined lately; 0 except in snapshots.
+	Sidelinings   int32 `protobuf:"varint,14,opt,name=sidelinings,proto3" json:"sidelinings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -719,6 +723,20 @@ func (x *RegisterBroker) GetDirectory() []byte {
 	return nil
 }
 
+func (x *RegisterBroker) GetSidelined() string {
+	if x != nil {
+		return x.Sidelined
+	}
+	return ""
+}
+
+func (x *RegisterBroker) GetSidelinings() int32 {
+	if x != nil {
+		return x.Sidelinings
+	}
+	return 0
+}
+
 // BrokerChange changes a registered broker.
 type BrokerChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -733,7 +751,11 @@ type BrokerChange struct {
 	// The stamp of its disk grows at least to this value.
 	Stamp uint64 `protobuf:"varint,5,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	// Its data directory, if it registered without one. Empty: unchanged.
-	Directory     []byte `protobuf:"bytes,6,opt,name=directory,proto3" json:"directory,omitempty"`
+	Directory []byte `protobuf:"bytes,6,opt,name=directory,proto3" json:"directory,omitempty"`
+	// Why it leads only what no other broker can. Empty: it is reinstated. Absent: unchanged.
+	Sidelined *string `protobuf:"bytes,7,opt,name=sidelined,proto3,oneof" json:"sidelined,omitempty"`
+	// How often it has been sidelined lately. 0: unchanged.
+	Sidelinings   int32 `protobuf:"varint,8,opt,name=sidelinings,proto3" json:"sidelinings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -808,6 +830,20 @@ func (x *BrokerChange) GetDirectory() []byte {
 		return x.Directory
 	}
 	return nil
+}
+
+func (x *BrokerChange) GetSidelined() string {
+	if x != nil && x.Sidelined != nil {
+		return *x.Sidelined
+	}
+	return ""
+}
+
+func (x *BrokerChange) GetSidelinings() int32 {
+	if x != nil {
+		return x.Sidelinings
+	}
+	return 0
 }
 
 // UnregisterBroker removes a broker.
@@ -2778,7 +2814,7 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x03 \x01(\x05R\x04port\x12\x1a\n" +
-	"\bsecurity\x18\x04 \x01(\tR\bsecurity\"\xa3\x03\n" +
+	"\bsecurity\x18\x04 \x01(\tR\bsecurity\"\xe3\x03\n" +
 	"\x0eRegisterBroker\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12 \n" +
@@ -2792,16 +2828,22 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\rfeature_level\x18\n" +
 	" \x01(\x05R\ffeatureLevel\x12\x14\n" +
 	"\x05stamp\x18\v \x01(\x04R\x05stamp\x12\x1c\n" +
-	"\tdirectory\x18\f \x01(\fR\tdirectory\"\xe6\x01\n" +
+	"\tdirectory\x18\f \x01(\fR\tdirectory\x12\x1c\n" +
+	"\tsidelined\x18\r \x01(\tR\tsidelined\x12 \n" +
+	"\vsidelinings\x18\x0e \x01(\x05R\vsidelinings\"\xb9\x02\n" +
 	"\fBrokerChange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12\x1b\n" +
 	"\x06fenced\x18\x03 \x01(\bH\x00R\x06fenced\x88\x01\x01\x129\n" +
 	"\x16in_controlled_shutdown\x18\x04 \x01(\bH\x01R\x14inControlledShutdown\x88\x01\x01\x12\x14\n" +
 	"\x05stamp\x18\x05 \x01(\x04R\x05stamp\x12\x1c\n" +
-	"\tdirectory\x18\x06 \x01(\fR\tdirectoryB\t\n" +
+	"\tdirectory\x18\x06 \x01(\fR\tdirectory\x12!\n" +
+	"\tsidelined\x18\a \x01(\tH\x02R\tsidelined\x88\x01\x01\x12 \n" +
+	"\vsidelinings\x18\b \x01(\x05R\vsideliningsB\t\n" +
 	"\a_fencedB\x19\n" +
-	"\x17_in_controlled_shutdown\"8\n" +
+	"\x17_in_controlled_shutdownB\f\n" +
+	"\n" +
+	"_sidelined\"8\n" +
 	"\x10UnregisterBroker\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\"+\n" +
