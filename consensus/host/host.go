@@ -22,6 +22,8 @@ type Host struct {
 	hops      *latency    // latencies of health checks
 	opened    atomic.Bool // the groups have been opened once, so their data must exist from now on
 
+	latest atomic.Pointer[instance] // the one that started last
+
 	first *instance // passed from Launch to Run
 }
 
@@ -61,6 +63,15 @@ func (h *Host) Health() consensus.Health {
 	health.Commits, health.CommitTime = h.commits.totals()
 	health.Hops, health.HopTime = h.hops.totals()
 	return health
+}
+
+// Restart kills the backend's process without waiting for it to exit. Run then starts another, as after a crash.
+func (h *Host) Restart(why error) {
+	i := h.latest.Load()
+	if i.stopping.Load() || !i.killed.CompareAndSwap(nil, new("it was killed: "+why.Error())) {
+		return
+	}
+	_ = i.proc.cmd.Process.Kill() // fails only if it is gone
 }
 
 // fixedGroups returns the groups of the spec. After the first launch, their data must exist.

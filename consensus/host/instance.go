@@ -56,6 +56,7 @@ func (h *Host) startInstance(ctx context.Context) (*instance, *attemptError) {
 	h.state.set(StateRunning, proc.pid())
 	i.log.Info("consensus plugin started")
 	i.startRepair()
+	h.latest.Store(i)
 	go i.run(s)
 	return i, nil
 }

@@ -65,6 +65,17 @@ func TestCrashLoop(t *testing.T) {
 	eventually(t, "the crash loop is over", func() bool { return !h.Health().CrashLoop })
 }
 
+func TestRestartReplacesTheProcess(t *testing.T) {
+	t.Parallel()
+	h := launch(t, with(t, nil))
+	term := leader(t, h, 0).Term
+	h.Restart(errors.New("the test asks for it"))
+	leader(t, h, term)
+	if health := h.Health(); health.Restarts != 1 || !strings.Contains(health.LastExit, "the test asks for it") {
+		t.Errorf("got %+v", health)
+	}
+}
+
 // A long sync marks a plugin as slow. The plugin is killed only if the sync never finishes.
 func TestDiskStall(t *testing.T) {
 	t.Parallel()

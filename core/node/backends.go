@@ -220,6 +220,13 @@ func (r running) Redirect(ctx context.Context, g consensus.GroupID, members []co
 	return consensus.ErrUnsupported
 }
 
+// Restart implements chain.Restarter. A backend that runs in this process is left as it is.
+func (r running) Restart(why error) {
+	if b, ok := r.Backend.(chain.Restarter); ok {
+		b.Restart(why)
+	}
+}
+
 func (r running) Run(ctx context.Context) error {
 	defer r.stopped()
 	return r.Backend.Run(ctx)
