@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 // Shard is one partition of an internal topic and the machine on it. Submit and
@@ -20,6 +22,7 @@ type Shard[M Machine] struct {
 	mailbox chan Event[M]
 	wanted  atomic.Pointer[leadership]
 	wake    chan struct{} // wanted has changed
+	step    vitals.Step   // lasts from each wake-up of Run to its next wait
 
 	stopping sync.RWMutex // held while sending to the mailbox
 	stopped  bool         // the mailbox accepts no more events
@@ -89,21 +92,28 @@ func (s *Shard[M]) put(ev Event[M]) error {
 func (s *Shard[M]) Run(ctx context.Context) {
 	clock := time.NewTimer(0)
 	defer clock.Stop()
+	s.step.Begin()
 	for {
 		s.follow(ctx)
 		s.arm(clock)
+		s.step.End()
 		select {
 		case <-ctx.Done():
 			s.stop()
 			return
 		case <-s.wake:
+			s.step.Begin()
 		case ev := <-s.open():
+			s.step.Begin()
 			s.round(ev)
 		case l := <-s.loaded:
+			s.step.Begin()
 			s.start(l)
 		case a := <-s.awaited:
+			s.step.Begin()
 			s.release(a)
 		case <-clock.C:
+			s.step.Begin()
 			s.fire()
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 )
 
 // Shards holds every shard of one internal topic.
@@ -73,6 +74,16 @@ func (s *Shards[M]) Partitions() []int32 {
 		partitions = append(partitions, p)
 	}
 	return partitions
+}
+
+// OldestStep returns the longest time for which a shard has been busy without returning to its mailbox.
+func (s *Shards[M]) OldestStep() (oldest time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, shard := range s.shards {
+		oldest = max(oldest, shard.step.Age())
+	}
+	return oldest
 }
 
 func (s *Shards[M]) lead(partition int32, leader bool, epoch int32) {

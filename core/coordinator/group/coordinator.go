@@ -174,3 +174,6 @@ func deref(s *string) string {
 	}
 	return *s
 }
+
+// OldestStep is coordinator.Shards.OldestStep.
+func (c *Coordinator) OldestStep() time.Duration { return c.shards.OldestStep() }

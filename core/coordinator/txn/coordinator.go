@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 	"unicode/utf16"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -137,3 +138,6 @@ func (c *Coordinator) codeOf(err error) protocol.ErrorCode {
 		return code
 	}
 }
+
+// OldestStep is coordinator.Shards.OldestStep.
+func (c *Coordinator) OldestStep() time.Duration { return c.shards.OldestStep() }

@@ -45,6 +45,7 @@ func (c *Committer) checkpoint(through uint64) error {
 		}
 	}
 	c.blocked = c.full()
+	c.progress.mark(awaitingRoom, c.blocked)
 	c.admitApplicants()
 	return nil
 }

@@ -61,6 +61,7 @@ type Committer struct {
 	wantCheckpoint chan struct{} // files could be freed
 
 	deferral *deferral
+	progress progress
 }
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {

@@ -49,7 +49,9 @@ func (c *Committer) Commit() error {
 			runtime.Gosched() // as in runRounds
 		}
 		var done int
+		c.progress.mark(committing, true)
 		done, err = c.runRound()
+		c.progress.mark(committing, false)
 		parts -= done
 	}
 	return err
@@ -97,6 +99,7 @@ func (c *Committer) publish(r *round) {
 	}
 	c.queued -= r.bytes
 	c.blocked = c.full()
+	c.progress.mark(awaitingRoom, c.blocked)
 	c.wakeAll()
 	r.recycle()
 	c.mu.Unlock()

@@ -120,9 +120,11 @@ func (c *Committer) runNotifier(ctx context.Context) {
 		case <-c.moved:
 		}
 		logs = c.takePending(logs[:0])
+		c.progress.mark(notifying, true)
 		for _, l := range logs {
 			l.hooks.OnDurable()
 		}
+		c.progress.mark(notifying, false)
 		clear(logs)
 	}
 }

@@ -1,0 +1,114 @@
+package vitals
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// advantage is how many times faster a broker's steps must be for it to do better than another.
+const advantage = 4
+
+// A Member is a broker that is not fenced, as the assessing broker knows it.
+type Member struct {
+	ID                    int32
+	Address               string
+	Controller, Sidelined bool
+	// UpFor is how long it has been seen unfenced, and CalmFor how long not sidelined.
+	UpFor, CalmFor time.Duration
+	// Report is nil if there is no recent one. Age is the time since it arrived.
+	Report *Report
+	Age    time.Duration
+}
+
+// Kind is the kind of a broker's illness.
+type Kind string
+
+// The kinds of illness.
+const (
+	KindStalled     Kind = "stalled"     // a job makes no progress, or very little
+	KindUnreachable Kind = "unreachable" // its links to most peers are down
+	KindLossy       Kind = "lossy"       // its links to most peers are bad, but not all of those are down
+	KindLink        Kind = "link"        // one link stays down, and this end was chosen to give way
+)
+
+// A Finding names an ill broker.
+type Finding struct {
+	Broker    int32
+	Kind      Kind
+	Job       string  // with KindStalled
+	Witnesses []int32 // otherwise: the peers at the other end of the bad links
+	Cause     string  // a sentence for operators
+}
+
+// A Verdict is the outcome of Assess. It must not be changed.
+type Verdict struct {
+	Findings []Finding
+	// Well holds the members that are shown to work. A member may be neither ill nor well.
+	Well map[int32]bool
+	// CalmFor is that of each Member.
+	CalmFor map[int32]time.Duration
+	// Cut holds the peers, fenced or not, whose link to or from the assessing broker is down. Gone holds those that
+	// refuse connections and send nothing; they are not in Cut.
+	Cut, Gone map[int32]bool
+}
+
+// Ill returns the finding about a broker.
+func (v *Verdict) Ill(id int32) (Finding, bool) {
+	at := slices.IndexFunc(v.Findings, func(f Finding) bool { return f.Broker == id })
+	if at < 0 {
+		return Finding{}, false
+	}
+	return v.Findings[at], true
+}
+
+// Assess names the members that should give way. A member is ill only by comparison with others that do better, so a
+// fault that affects most members blames none.
+func Assess(cfg Config, members []Member) *Verdict {
+	v := &Verdict{Well: map[int32]bool{}, CalmFor: map[int32]time.Duration{}}
+	network := connect(cfg, members)
+	ill, slow := map[int32]Finding{}, map[int32]bool{}
+	for _, m := range members {
+		job, behind := outpaced(cfg, m, members)
+		if slow[m.ID] = behind; behind && job.Stalled {
+			cause := fmt.Sprintf("the %s of node %d has been stalled for %s", job.Name, m.ID, job.Behind.Round(time.Second))
+			ill[m.ID] = Finding{Broker: m.ID, Kind: KindStalled, Job: job.Name, Cause: cause}
+		} else if f, found := network.blame(m); found {
+			ill[m.ID] = f
+		}
+	}
+	network.chooseEnds(cfg, members, ill)
+	for _, m := range members {
+		v.CalmFor[m.ID] = m.CalmFor
+		switch f, found := ill[m.ID]; {
+		case found && m.UpFor >= cfg.settle():
+			v.Findings = append(v.Findings, f)
+		case !found && !slow[m.ID] && network.connected(m.ID):
+			v.Well[m.ID] = true
+		}
+	}
+	if 2*len(v.Findings) > len(members) {
+		v.Findings = nil
+	}
+	return v
+}
+
+// outpaced returns the job of m that is furthest behind, if at least half of the other reporting members do better.
+func outpaced(cfg Config, m Member, members []Member) (Job, bool) {
+	if m.Report == nil || len(m.Report.Jobs) == 0 || m.Report.Jobs[0].Behind == 0 {
+		return Job{}, false
+	}
+	job := m.Report.Jobs[0]
+	limit := min(job.Longest/advantage, cfg.StallTimeout/2)
+	others, better := 0, 0
+	for _, other := range members {
+		if other.ID == m.ID || other.Report == nil {
+			continue
+		}
+		others++
+		if !slices.ContainsFunc(other.Report.Jobs, func(j Job) bool { return j.Longest > limit }) {
+			better++
+		}
+	}
+	return job, better > 0 && 2*better >= others
+}

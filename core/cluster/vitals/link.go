@@ -1,0 +1,91 @@
+package vitals
+
+import (
+	"errors"
+	"math/bits"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/interbroker"
+)
+
+const (
+	// A link is lossy if lossyLate of its last lateWindow exchanges were late, and clean with at most cleanLate.
+	lateWindow = 6
+	lossyLate  = 3
+	cleanLate  = 1
+)
+
+// link records the exchanges that this broker starts with one peer.
+type link struct {
+	peer int32
+	stop func()
+
+	mu      sync.Mutex
+	waiting time.Time     // when the first attempt since the last completed exchange began; zero if there is none
+	best    time.Duration // the fastest exchange, which accounts for distance
+	proven  bool          // an exchange has completed
+	late    uint          // a bit for each exchange, the newest lowest
+	failure error         // of the last attempt
+}
+
+func (l *link) begin(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.waiting.IsZero() {
+		l.waiting = now
+	}
+}
+
+// end records an attempt. One that fails at once says nothing about lost packets.
+func (l *link) end(cfg Config, took time.Duration, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.failure = err; err == nil {
+		if !l.proven || took < l.best {
+			l.best = took
+		}
+		l.proven, l.waiting = true, time.Time{}
+	}
+	switch {
+	case took >= l.best+cfg.late():
+		l.late = (l.late<<1 | 1) % (1 << lateWindow)
+	case err == nil:
+		l.late = l.late << 1 % (1 << lateWindow)
+	}
+}
+
+// excuse forgets the delays so far, because this process was not running.
+func (l *link) excuse(now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.late = 0; !l.waiting.IsZero() {
+		l.waiting = now
+	}
+}
+
+func (l *link) describe(cfg Config, now time.Time) Link {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	out := Link{Peer: l.peer, State: Up, Late: bits.OnesCount(l.late)}
+	if !l.waiting.IsZero() {
+		out.For = now.Sub(l.waiting)
+	}
+	if l.failure != nil {
+		out.Error = l.failure.Error()
+	}
+	switch down := out.For >= cfg.SessionTimeout; {
+	case down && errors.Is(l.failure, syscall.ECONNREFUSED):
+		out.State = Refused
+	case down && errors.Is(l.failure, interbroker.ErrUnreachable):
+		out.State = Unreachable
+	case down:
+		out.State = Unanswered
+	case out.Late >= lossyLate:
+		out.State = Lossy
+	case !l.proven || l.failure != nil || out.For >= l.best+cfg.interval():
+		out.State = Waiting
+	}
+	return out
+}
