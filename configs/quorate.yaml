@@ -235,6 +235,7 @@ kafka:
   fetch.max.bytes: 57671680 # Maximum size of a response to a fetch, whatever the client asks for.
   broker.session.timeout.ms: 1500 # A broker that sends no heartbeat for this long is fenced; sooner if its port refuses connections.
   broker.heartbeat.interval.ms: 150 # Time between a broker's heartbeats to the controller.
+  broker.stall.timeout.ms: 5000 # A broker whose disk or other work is stalled for this long gives up its leaderships, if other brokers do better.
   authorizer.enable: false # Whether ACLs are enforced. Replaces Kafka's authorizer.class.name.
   super.users: "" # Principals that may do everything, separated by semicolons: User:admin;User:CN=operator.
   allow.everyone.if.no.acl.found: false # Whether every client may use a resource that has no ACL.

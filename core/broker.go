@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/share"
 	"github.com/quorate/quorate/core/coordinator/txn"
@@ -81,6 +82,7 @@ type Broker struct {
 	roster     *membership.Roster
 	images     *metadata.Loader
 	pool       *interbroker.Pool
+	vitals     *vitals.Monitor
 	replicas   *replica.Manager
 	loglets    *loglet.Set // nil without MetadataLog.Topics
 	groups     *group.Coordinator
@@ -145,6 +147,8 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	}
 	b.roster = membership.NewRoster(client, log)
 	b.images = metadata.NewLoader(client, consensus.Metadata, metadata.DefaultLoaderConfig(), log)
+	b.buildVitals()
+	cfg.Controller.Oversight = b.oversight()
 	b.controller = controller.New(cfg.Controller, client, b.images, b.pool, log)
 	b.decisions = controller.NewClient(cfg.BrokerID, b.controller, b.pool, b.roster.Leader, b.images, log)
 	b.buildMembership()
@@ -173,6 +177,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.images.OnImage("server", b.configure)
 	b.buildStatus()
 	b.registry.MustRegister(exporter.Disks{"data": cfg.DataDir, "wal": cfg.Replica.CommitDir()})
+	b.watchJobs()
 	if err := b.buildServers(); err != nil {
 		return nil, err
 	}

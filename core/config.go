@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/kafka/api"
@@ -81,6 +82,7 @@ type Config struct {
 	Replica     replica.Config
 	Loglets     loglet.Config
 	Controller  controller.Config
+	Vitals      vitals.Config
 	Group       group.Config
 	Txn         txn.Config
 	API         api.Config
@@ -106,6 +108,7 @@ func DefaultConfig() Config {
 		Replica:      replica.DefaultConfig(),
 		Loglets:      loglet.DefaultConfig(),
 		Controller:   controller.DefaultConfig(),
+		Vitals:       vitals.DefaultConfig(),
 		Group:        group.DefaultConfig(),
 		Txn:          txn.DefaultConfig(),
 		API:          api.DefaultConfig(),
@@ -120,6 +123,7 @@ func (c Config) filled() Config {
 	c.Controller.BrokerID, c.Controller.ClusterID = c.BrokerID, c.ClusterID
 	c.Controller.Founders = membership.Founders(c.Peers)
 	c.API.BrokerID, c.Txn.BrokerID, c.Loglets.BrokerID = c.BrokerID, c.BrokerID, c.BrokerID
+	c.Vitals.BrokerID, c.Vitals.SessionTimeout = c.BrokerID, c.Controller.SessionTimeout
 	c.Group.Authorization = c.API.Authorization
 	c.Static = c.described()
 	c.Replica.Static, c.Controller.Static, c.API.Static = c.Static, c.Static, c.Static
@@ -136,5 +140,5 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("%d peers are configured, but no cluster listener", len(c.Peers)))
 	}
 	f := c.filled()
-	return errors.Join(append(errs, f.Replica.Validate(), f.Loglets.Validate(), f.Controller.Validate(), f.Group.Validate(), f.Txn.Validate())...)
+	return errors.Join(append(errs, f.Replica.Validate(), f.Loglets.Validate(), f.Controller.Validate(), f.Vitals.Validate(), f.Group.Validate(), f.Txn.Validate())...)
 }

@@ -31,6 +31,7 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	run(b.txns.Run)
 	run(b.history.Run)
 	run(b.status.WatchEvents)
+	run(b.vitals.Run)
 	run(b.controller.Run)
 	run(registration.Run)
 	if log := b.consensus.Chain; log != nil {

@@ -97,6 +97,7 @@ func applyKafka(c *core.Config, k metadata.BrokerConfig) {
 	c.Controller.NumPartitions = int32(k.Int64("num.partitions"))
 	c.Controller.DefaultReplicationFactor = int16(k.Int64("default.replication.factor"))
 	c.Controller.SessionTimeout = millis("broker.session.timeout.ms")
+	c.Vitals.StallTimeout = millis("broker.stall.timeout.ms")
 	c.Controller.HeartbeatInterval = millis("broker.heartbeat.interval.ms")
 	c.Controller.LeaderBalanceInterval = 0
 	if k.Bool("auto.leader.rebalance.enable") {

@@ -40,11 +40,14 @@ func (d *isrDecider) alterOne(leader int32, topic metadata.UUID, requested kmsg.
 	out.Partition, out.LeaderID = requested.Partition, metadata.NoLeader
 	members := requestedISR(requested)
 	err := checkISR(d.draft.delta, leader, topic, requested, members)
+	isr := make([]int32, len(members))
+	for n, m := range members {
+		isr[n] = m.BrokerID
+	}
 	if err == nil {
-		isr := make([]int32, len(members))
-		for n, m := range members {
-			isr[n] = m.BrokerID
-		}
+		err = d.refuseSidelined(topic, requested.Partition, isr)
+	}
+	if err == nil {
 		rec := metadata.PartitionChangeRecord{TopicID: topic, Partition: requested.Partition, ISR: isr}
 		if p := d.draft.delta.Partition(topic, requested.Partition); len(p.ELR) > 0 && slices.Equal(isr, p.ISR) {
 			rec.ELR = &metadata.Eligible{} // the ISR meets the leader's minimum

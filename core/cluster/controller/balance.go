@@ -38,12 +38,12 @@ func (b *balance) returned(n int, now time.Time) {
 }
 
 // returnLeaders moves the leadership of up to limit partitions back to their preferred replicas and
-// returns the count.
-func (e *elector) returnLeaders(limit int) int {
+// returns the count. Only trusted brokers get any.
+func (e *elector) returnLeaders(limit int, trusted func(broker int32) bool) int {
 	var changes []metadata.PartitionChangeRecord
 	for topic := range e.draft.delta.Topics() {
 		for n, p := range topic.Partitions {
-			if len(changes) < limit && !p.OnLoglet() && p.Leader != p.Replicas[0] && preferredIsReady(e.draft.delta, p) {
+			if len(changes) < limit && !p.OnLoglet() && p.Leader != p.Replicas[0] && trusted(p.Replicas[0]) && preferredIsReady(e.draft.delta, p) {
 				changes = append(changes, metadata.PartitionChangeRecord{TopicID: topic.ID, Partition: int32(n), Leader: &p.Replicas[0]})
 			}
 		}
@@ -52,7 +52,9 @@ func (e *elector) returnLeaders(limit int) int {
 		e.draft.must(rec)
 	}
 	for l := range e.draft.delta.Loglets() {
-		e.loglets.returnLoglet(l)
+		if trusted(l.Members[0].BrokerID) {
+			e.loglets.returnLoglet(l)
+		}
 	}
 	if len(changes) > 0 {
 		e.log.Info("leadership returned to preferred replicas", "partitions", len(changes))
@@ -63,5 +65,5 @@ func (e *elector) returnLeaders(limit int) int {
 // preferredIsReady reports whether the first replica could take over the partition now. Without a leader, its
 // place in the ISR proves nothing.
 func preferredIsReady(d *metadata.Delta, p *metadata.Partition) bool {
-	return p.Leader != metadata.NoLeader && nextLeader(d, p.Replicas[:1], p.ISR) != metadata.NoLeader
+	return p.Leader != metadata.NoLeader && !sidelined(d, p.Replicas[0]) && nextLeader(d, p.Replicas[:1], p.ISR) != metadata.NoLeader
 }

@@ -23,6 +23,8 @@ type cluster struct {
 	t    *testing.T
 	log  *consensustest.FakeCluster
 	node map[int32]*node
+	// overseer is nil if brokers are judged only by their heartbeats.
+	overseer *overseer
 
 	mu   sync.Mutex
 	down map[int32]bool // the process is gone: connections are refused
@@ -43,8 +45,13 @@ type node struct {
 	done         sync.WaitGroup
 }
 
-func newCluster(t *testing.T, n int) *cluster {
+func newCluster(t *testing.T, n int) *cluster { return newOverseenCluster(t, n, nil) }
+
+func newOverseenCluster(t *testing.T, n int, o *overseer) *cluster {
 	c := &cluster{t: t, log: consensustest.NewFakeCluster(n), node: map[int32]*node{}, down: map[int32]bool{}, hung: map[int32]bool{}}
+	if o != nil {
+		c.overseer, o.log = o, c.log
+	}
 	for id := range int32(n) {
 		c.start(id + 1)
 	}
@@ -65,7 +72,11 @@ func (c *cluster) start(id int32) *node {
 	log := slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", id)
 	cfg := testConfig(id)
 	n.images = metadata.NewLoader(n.fake, consensus.Metadata, metadata.DefaultLoaderConfig(), log)
-	n.controller = New(cfg, n.fake, n.images, c, log)
+	backend := consensus.Client(n.fake)
+	if c.overseer != nil {
+		backend = c.overseer.oversee(&cfg, backend)
+	}
+	n.controller = New(cfg, backend, n.images, c, log)
 	n.client = NewClient(id, n.controller, c, n.leader, n.images, log)
 	own := RegistrationConfig{
 		Config:    cfg,

@@ -26,6 +26,8 @@ type Config struct {
 	Chartered bool
 	// Switches is nil if the consensus backend cannot be switched.
 	Switches Switches
+	// Oversight is nil if brokers are judged only by their heartbeats.
+	Oversight *Oversight
 	// Offers returns the backends that this broker can run for topics, even before the metadata lists them. It may
 	// be nil, and must not block.
 	Offers func() []metadata.Offer

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -28,6 +30,10 @@ type Controller struct {
 	prober Prober
 	log    *slog.Logger
 	active atomic.Pointer[term] // nil while another broker is the active controller
+
+	abdication abdication
+	// looping lasts for one iteration of the term's loop, and proposing for one proposal.
+	looping, proposing vitals.Step
 }
 
 // New returns a controller. probe may be nil, in which case a broker is not fenced until
@@ -40,6 +46,13 @@ func New(cfg Config, client consensus.Client, images *metadata.Loader, probe Pro
 // returns nil when ctx ends. An error means that the metadata log belongs to
 // another cluster.
 func (c *Controller) Run(ctx context.Context) error {
+	var overseeing sync.WaitGroup
+	defer overseeing.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if c.cfg.Oversight != nil {
+		overseeing.Go(func() { c.giveWayIfUnfit(ctx) })
+	}
 	for ctx.Err() == nil {
 		lead, changed := c.client.LeaderFor(consensus.Metadata)
 		if lead.Role != consensus.LeaderReady {
@@ -59,6 +72,9 @@ func (c *Controller) Run(ctx context.Context) error {
 	return nil
 }
 
+// OldestStep returns the age of the active controller's proposal or loop iteration, whichever is older.
+func (c *Controller) OldestStep() time.Duration { return max(c.looping.Age(), c.proposing.Age()) }
+
 // lead runs one term, once this replica has applied everything committed in earlier terms.
 func (c *Controller) lead(ctx context.Context, lead consensus.Leadership) error {
 	if !c.catchUp(ctx, lead) {
@@ -76,7 +92,9 @@ func (c *Controller) lead(ctx context.Context, lead consensus.Leadership) error 
 	}
 	c.log.Info("controller active", "term", lead.Term, "index", img.Index)
 	t := newTerm(c, lead, img)
+	c.looping.Begin()
 	t.run(ctx)
+	c.looping.End()
 	c.log.Info("controller resigned", "term", lead.Term)
 	return nil
 }

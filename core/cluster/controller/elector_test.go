@@ -96,7 +96,7 @@ func TestNothingBypassesThePoll(t *testing.T) {
 	b.setFenced(true, 2)
 	b.report(1, 0, election.Truncated)
 	b.report(3, 0, election.None)
-	if b.elector.returnLeaders(1) != 0 || b.elector.electOne("orders", 0, preferredElection, aliveBrokers(b.delta)) == nil {
+	if b.elector.returnLeaders(1, new(bench).trusts) != 0 || b.elector.electOne("orders", 0, preferredElection, aliveBrokers(b.delta)) == nil {
 		t.Error("the preferred replica was elected")
 	}
 	if err := b.reassigner.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: []int32{1, 3}}, true); err != nil {

@@ -151,6 +151,16 @@ func (l *liveness) expired(id int32, now time.Time) bool {
 	return c.refused || now.Sub(c.heard) >= l.cfg.SessionTimeout
 }
 
+// unexplained returns the time since a broker was last heard from, or 0 if its process is known to be gone.
+func (l *liveness) unexplained(id int32, now time.Time) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c := l.contactLocked(id); !c.refused {
+		return now.Sub(c.heard)
+	}
+	return 0
+}
+
 // anyExpired reports whether any broker has to be fenced.
 func (l *liveness) anyExpired(img *metadata.Image, now time.Time) bool {
 	for b := range img.Brokers() {

@@ -55,7 +55,7 @@ func (d *logletDecider) changeLoglet(l *metadata.Loglet, next metadata.Loglet, a
 		next.InSync = l.InSync
 	}
 	next.Formed = next.Formed || len(inSync) == len(l.Members)
-	if preferred := l.Members[0].BrokerID; next.Formed && (next.Leader == preferred || !slices.Contains(inSync, preferred)) {
+	if preferred := l.Members[0].BrokerID; next.Formed && (next.Leader == preferred || !slices.Contains(inSync, preferred) || sidelined(d.draft.delta, preferred)) {
 		next.Returning = false
 	}
 	if next.Terms == l.Terms && next.Leader == l.Leader && slices.Equal(next.InSync, l.InSync) &&
@@ -157,7 +157,7 @@ func sameLogletInputs(last, img *metadata.Image) bool {
 // returnLoglet asks a loglet's leader to hand over to the preferred leader. It reports false if that cannot lead now.
 func (d *logletDecider) returnLoglet(l *metadata.Loglet) bool {
 	preferred := l.Members[0].BrokerID
-	if l.Leader == metadata.NoLeader || !slices.Contains(l.InSync, preferred) || !up(d.draft.delta, preferred) {
+	if l.Leader == metadata.NoLeader || !slices.Contains(l.InSync, preferred) || !up(d.draft.delta, preferred) || sidelined(d.draft.delta, preferred) {
 		return false
 	}
 	if l.Leader != preferred && !l.Returning {

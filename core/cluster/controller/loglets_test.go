@@ -251,7 +251,7 @@ func TestPreferredLeaderOfALoglet(t *testing.T) {
 	s.leads(2, 2, 2, 3)
 	wantCode(t, "out of sync", protocol.CodeOf(s.elector.electOne("orders", 0, preferredElection, aliveBrokers(s.delta))), protocol.PreferredLeaderNotAvailable)
 	s.leads(2, 2, 1, 2, 3)
-	if s.elector.returnLeaders(maxReturned); !returning() {
+	if s.elector.returnLeaders(maxReturned, new(bench).trusts); !returning() {
 		t.Error("the leader is not asked to hand over")
 	}
 	if s.stand(2, logletstate.Standing{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true}); returning() {

@@ -12,7 +12,7 @@ import (
 // placement lists the brokers in the order in which they are assigned replicas.
 type placement struct {
 	alive  []*metadata.Broker // interleaved by rack
-	fenced []*metadata.Broker // used only when there are too few live brokers
+	fenced []*metadata.Broker // the sidelined ones first; used only when there are too few live brokers
 	// cordoned counts the brokers that are in neither list because they accept no new replicas.
 	cordoned int
 	start    int
@@ -23,17 +23,23 @@ type placement struct {
 // topics do not all land on the same broker.
 func newPlacement(d *metadata.Delta, random *rand.Rand) *placement {
 	p := &placement{}
+	var spared []*metadata.Broker
 	for b := range d.Brokers() {
 		switch {
 		case cordoned(d, b.ID):
 			p.cordoned++
+		case up(d, b.ID) && b.Sidelined != "":
+			spared = append(spared, b)
 		case up(d, b.ID):
 			p.alive = append(p.alive, b)
 		default:
 			p.fenced = append(p.fenced, b)
 		}
 	}
-	p.alive, p.fenced = rackOrder(p.alive), rackOrder(p.fenced)
+	if len(p.alive) == 0 {
+		p.alive, spared = spared, nil
+	}
+	p.alive, p.fenced = rackOrder(p.alive), append(rackOrder(spared), rackOrder(p.fenced)...)
 	if n := len(p.alive); n > 0 {
 		p.start, p.shift = random.IntN(n), random.IntN(n)
 	}

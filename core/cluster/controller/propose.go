@@ -39,7 +39,9 @@ type flight struct {
 // propose submits the proposals in order, each once the previous one is committed and visible.
 func (t *term) propose(ctx context.Context, sequence uint64, payloads [][]byte) flight {
 	var f flight
+	defer t.c.proposing.End()
 	for _, payload := range payloads {
+		t.c.proposing.Begin()
 		index, err := t.settle(ctx, sequence, payload, &f.held)
 		if err != nil {
 			f.err = err

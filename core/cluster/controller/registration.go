@@ -50,9 +50,10 @@ type Registration struct {
 	images     *metadata.Loader
 	log        *slog.Logger
 
-	epoch   atomic.Int64
-	fenced  atomic.Bool
-	refusal refusal // since the last accepted registration; owned by Run
+	epoch    atomic.Int64
+	fenced   atomic.Bool
+	answered atomic.Pointer[time.Time]
+	refusal  refusal // since the last accepted registration; owned by Run
 
 	leave     chan struct{} // closed by Leave
 	left      chan struct{} // closed when the controller lets this broker go
@@ -71,6 +72,7 @@ func NewRegistration(cfg RegistrationConfig, client *Client, leadership Leadersh
 	}
 	r.epoch.Store(-1)
 	r.fenced.Store(true)
+	r.answered.Store(new(time.Now()))
 	return r
 }
 
@@ -80,6 +82,9 @@ func (r *Registration) Epoch() int64 { return r.epoch.Load() }
 // Fenced reports whether this broker is fenced as far as it knows: before it is first admitted, and
 // when its controller has told it so.
 func (r *Registration) Fenced() bool { return r.fenced.Load() }
+
+// Answered returns when a controller last accepted a heartbeat, or else when the registration was created.
+func (r *Registration) Answered() time.Time { return *r.answered.Load() }
 
 // Leave asks the controller to move leaderships away from this broker, and returns once the
 // broker can stop without an outage, or with ctx's error. Run must be running, and continues
@@ -312,6 +317,7 @@ func (r *Registration) beat(ctx context.Context) error {
 }
 
 func (r *Registration) applyHeartbeat(answer *kmsg.BrokerHeartbeatResponse) {
+	r.answered.Store(new(time.Now()))
 	r.cfg.switches().Told(switchMessage(&answer.UnknownTags))
 	if r.fenced.Swap(answer.IsFenced) != answer.IsFenced {
 		r.log.Info("fencing changed", "fenced", answer.IsFenced)

@@ -36,10 +36,15 @@ func (r *repairer) repairAll() {
 	for _, rec := range changes {
 		r.draft.must(rec)
 	}
+	spared := sidelinedBrokers(r.draft.delta.Brokers())
 	for _, topic := range topics {
 		topic, _ = r.draft.delta.TopicByID(topic.ID) // with the repairs
 		r.reassigner.finishReassignments(topic)
 		topic, _ = r.draft.delta.TopicByID(topic.ID)
+		if len(spared) > 0 {
+			r.elector.relieve(topic, spared)
+			topic, _ = r.draft.delta.TopicByID(topic.ID)
+		}
 		r.loglets.steer(topic)
 	}
 	*r.last = repaired{r.draft.delta.Snapshot(), alive}
@@ -58,6 +63,7 @@ type repaired struct {
 // something has changed that every repair depends on.
 func (last repaired) suspects(img *metadata.Image, alive map[int32]bool, self int32, static metadata.Static) (topics []*metadata.Topic) {
 	if last.img == nil || !maps.Equal(last.alive, alive) || last.img.FeatureLevel != img.FeatureLevel || !sameLogletInputs(last.img, img) ||
+		!maps.Equal(sidelinedBrokers(last.img.Brokers()), sidelinedBrokers(img.Brokers())) ||
 		!metadata.SameTopicDefaults(last.img.BrokerConfig(self, static), img.BrokerConfig(self, static)) {
 		return slices.Collect(img.Topics())
 	}

@@ -37,8 +37,8 @@ func (e *elector) resign(s *Resignation) error {
 	switch {
 	case p == nil || p.OnLoglet() || p.Leader != s.Leader || p.LeaderEpoch != s.LeaderEpoch:
 		return protocol.Errorf(protocol.FencedLeaderEpoch, "broker %d no longer leads the partition in epoch %d", s.Leader, s.LeaderEpoch)
-	case !slices.Contains(p.ISR, s.Successor) || !up(e.draft.delta, s.Successor):
-		return protocol.Errorf(protocol.EligibleLeadersNotAvailable, "broker %d is not alive or not in sync", s.Successor)
+	case !slices.Contains(p.ISR, s.Successor) || !up(e.draft.delta, s.Successor) || sidelined(e.draft.delta, s.Successor):
+		return protocol.Errorf(protocol.EligibleLeadersNotAvailable, "broker %d is down, sidelined or not in sync", s.Successor)
 	}
 	return e.draft.stage(metadata.PartitionChangeRecord{TopicID: s.Topic, Partition: s.Partition, Leader: &s.Successor})
 }

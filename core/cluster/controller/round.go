@@ -19,6 +19,8 @@ type round struct {
 	replies []reply
 	// returned is how many leaderships went back to preferred replicas.
 	returned int
+	// abdicating is set if the controller is about to give way. The silence of others may then be its own fault.
+	abdicating bool
 }
 
 func newRound(t *term, img *metadata.Image, now time.Time) *round {
@@ -68,7 +70,9 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 func (r *round) reconcile() {
 	r.cluster.recordIdentity()
 	r.cluster.raiseFirstLevel()
-	r.brokers.fenceExpired()
+	if !r.abdicating {
+		r.brokers.fenceExpired()
+	}
 	r.repairer.repairAll()
 }
 

@@ -27,6 +27,7 @@ type term struct {
 	c          *Controller
 	number     uint64
 	readyIndex uint64
+	beganOut   bool // this broker was fenced or sidelined when the term began
 
 	mailbox chan *ask
 	steps   chan *ask     // steps of a switch of backends
@@ -43,6 +44,7 @@ type term struct {
 	landed     chan flight      // the outcome of inFlight
 	registered map[int32]uint64 // log index of each registration in this term
 	balance    balance
+	bench      bench
 	reconciled *metadata.Image // the image that the last round saw
 	repaired   repaired
 	orphans    orphans
@@ -57,6 +59,7 @@ func newTerm(c *Controller, lead consensus.Leadership, img *metadata.Image) *ter
 		c:          c,
 		number:     lead.Term,
 		readyIndex: lead.ReadyIndex,
+		beganOut:   isOut(img, c.cfg.BrokerID),
 		mailbox:    make(chan *ask, mailboxLength),
 		steps:      make(chan *ask),
 		over:       make(chan struct{}),
@@ -89,6 +92,7 @@ func (t *term) run(ctx context.Context) {
 	defer tick.Stop()
 	t.probeSilent(helpers)
 	for {
+		t.c.looping.Begin()
 		t.detectStall(time.Now())
 		newer := t.c.images.Changed()
 		changed, leading := t.leading()
@@ -185,14 +189,18 @@ func (t *term) startRound(ctx context.Context) {
 		t.reconciled, t.repaired = nil, repaired{}
 	}
 	balance, learned := t.balance.due(img, t.live, now), t.live.takeLearned()
-	if len(t.waiting) == 0 && img == t.reconciled && !t.live.anyExpired(img, now) && !balance && !learned {
+	rulings := t.bench.review(t.c.cfg.Oversight, img, now)
+	if len(t.waiting) == 0 && img == t.reconciled && !t.live.anyExpired(img, now) && !balance && !learned && len(rulings) == 0 {
 		return
 	}
 	r := newRound(t, img, now)
+	if r.abdicating = t.c.abdicating(t.number, now); !r.abdicating {
+		r.brokers.sideline(rulings) // first, so that an ill leader cannot drop its followers in this round
+	}
 	t.waiting = r.decideAll(t.waiting)
 	r.reconcile()
 	if balance {
-		r.returned = r.elector.returnLeaders(maxReturned)
+		r.returned = r.elector.returnLeaders(maxReturned, t.bench.trusts)
 		t.balance.returned(r.returned, now)
 	}
 	t.reconciled = img

@@ -420,6 +420,10 @@ var Brokers = []Setting{
 		Kafka: "2000", Why: "Chosen to match broker.session.timeout.ms.",
 		Doc: "Time between a broker's heartbeats to the controller.",
 	},
+	{
+		Name: "broker.stall.timeout.ms", Type: Int, Default: "5000", valid: atLeast(500),
+		Doc: "A broker whose disk or other work is stalled for this long gives up its leaderships, if other brokers do better.",
+	},
 
 	{
 		Name: "authorizer.enable", Type: Boolean, Default: "false",

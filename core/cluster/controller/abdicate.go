@@ -1,0 +1,209 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+const (
+	// freeAttempts is how often a controller gives way on a suspicion before it begins to rest in between.
+	freeAttempts = 2
+	// maxRestDoublings bounds that rest: by default to about six minutes.
+	maxRestDoublings = 8
+	// forgetAfter is how many sessions beyond its rest a controller remembers its attempts: by default a minute.
+	forgetAfter = 40
+)
+
+// seat is what decides whether the leader of the metadata log gives way.
+type seat struct {
+	// ill is the cause, if witnesses show that this broker is at fault.
+	ill string
+	// suspicious allows giving way without witnesses. If every broker is cut off, one of them must stay in the end.
+	suspicious bool
+	others     []voter
+}
+
+// voter is another voter of the metadata log.
+type voter struct {
+	consensus.Member
+	well   bool // it is shown to work, and is not sidelined
+	up     bool // it is not fenced
+	silent bool // it sends no heartbeats or its link is down, although its process is not known to be gone
+}
+
+// A departure is a decision to give way.
+type departure struct {
+	why        string
+	successors []consensus.Member
+	// force allows a restart of the plugin, because the other voters can elect a leader without this one.
+	force bool
+}
+
+// decide returns a departure if another voter would do better. A backend that still leads has a quorum, so if a
+// majority of the voters seems silent, the fault is more likely here.
+func (s seat) decide() (d departure, leave bool) {
+	var well, silent []consensus.Member
+	up, majority := 0, metadata.Majority(len(s.others)+1)
+	for _, v := range s.others {
+		if v.well {
+			well = append(well, v.Member)
+		}
+		if v.silent {
+			silent = append(silent, v.Member)
+		}
+		if v.up {
+			up++
+		}
+	}
+	switch {
+	case s.ill != "" && len(well) > 0:
+		return departure{s.ill, well, up >= majority}, true
+	case s.suspicious && len(silent) >= majority:
+		return departure{"most voters are out of its reach", silent, true}, true
+	}
+	return departure{}, false
+}
+
+// abdication remembers this controller's attempts to give way.
+type abdication struct {
+	mu       sync.Mutex
+	attempts int
+	last     time.Time // when the last one ended
+	failedIn uint64    // the term in which the last one failed
+}
+
+// rest returns the pause that follows the attempts so far. The caller holds mu.
+func (a *abdication) rest(session time.Duration) time.Duration {
+	if a.attempts < freeAttempts {
+		return 0
+	}
+	return session << min(a.attempts-freeAttempts+1, maxRestDoublings)
+}
+
+func (a *abdication) state(term uint64, session time.Duration, now time.Time) (attempts int, rested, failed bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.attempts, now.Sub(a.last) >= a.rest(session), a.failedIn == term
+}
+
+func (a *abdication) note(term uint64, failed bool, session time.Duration, now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if now.Sub(a.last) > a.rest(session)+forgetAfter*session {
+		a.attempts = 0
+	}
+	a.attempts, a.last = a.attempts+1, now
+	if failed {
+		a.failedIn = term
+	}
+}
+
+// seat gathers the facts. A voter is silent after patience without a heartbeat.
+func (c *Controller) seat(rested bool, patience time.Duration, now time.Time) seat {
+	img, verdict, t := c.images.Current(), c.cfg.Oversight.Verdict(), c.active.Load()
+	s := seat{suspicious: rested || t != nil && t.beganOut && !c.failedIn(t.number)}
+	if f, ill := verdict.Ill(c.cfg.BrokerID); ill {
+		s.ill = f.Cause
+	} else if self, ok := img.Broker(c.cfg.BrokerID); ok && !verdict.Well[self.ID] {
+		s.ill = self.Sidelined
+	}
+	for _, m := range c.cfg.Oversight.Voters() {
+		id := m.BrokerID
+		if id == c.cfg.BrokerID {
+			continue
+		}
+		b, registered := img.Broker(id)
+		v := voter{Member: m, up: registered && !b.Fenced, well: verdict.Well[id] && !isOut(img, id)}
+		v.silent = verdict.Cut[id] || v.up && !verdict.Gone[id] && t != nil && t.live.unexplained(id, now) >= patience
+		s.others = append(s.others, v)
+	}
+	return s
+}
+
+func (c *Controller) failedIn(term uint64) bool {
+	_, _, failed := c.abdication.state(term, c.cfg.SessionTimeout, time.Now())
+	return failed
+}
+
+// isOut reports whether a broker is registered, but fenced or sidelined.
+func isOut(img *metadata.Image, id int32) bool {
+	b, ok := img.Broker(id)
+	return ok && (b.Fenced || b.Sidelined != "")
+}
+
+// abdicating reports whether the controller is about to give way. Sessions do not expire at the same instant, so it
+// counts a voter as silent early. A controller that has failed to give way carries on as best it can.
+func (c *Controller) abdicating(term uint64, now time.Time) bool {
+	if c.cfg.Oversight == nil {
+		return false
+	}
+	_, rested, failed := c.abdication.state(term, c.cfg.SessionTimeout, now)
+	_, leave := c.seat(rested, c.cfg.SessionTimeout/2, now).decide()
+	return leave && !failed
+}
+
+// giveWayIfUnfit ends each leadership of this replica that another would fill better, until ctx ends. It does not
+// depend on the term's goroutine or on the loader, either of which may be what is stuck.
+func (c *Controller) giveWayIfUnfit(ctx context.Context) {
+	session := c.cfg.SessionTimeout
+	for last := time.Now(); ctx.Err() == nil; {
+		lead, changed := c.client.LeaderFor(consensus.Metadata)
+		if !leads(lead) {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		now := time.Now()
+		paused := now.Sub(last) > c.cfg.HeartbeatInterval+session/2 // the term may not have noticed yet; see detectStall
+		last = now
+		attempts, rested, _ := c.abdication.state(lead.Term, session, now)
+		if d, leave := c.seat(rested, session, now).decide(); leave && !paused {
+			left := c.giveWay(ctx, lead.Term, d, d.successors[attempts%len(d.successors)])
+			c.abdication.note(lead.Term, !left, session, time.Now())
+			wait(ctx, changed, session)
+		}
+		wait(ctx, changed, c.cfg.HeartbeatInterval)
+	}
+}
+
+func leads(l consensus.Leadership) bool {
+	return l.Role == consensus.Leader || l.Role == consensus.LeaderReady
+}
+
+// giveWay reports whether the leadership in term has ended.
+func (c *Controller) giveWay(ctx context.Context, term uint64, d departure, to consensus.Member) bool {
+	c.log.Warn("controller is giving way", "term", term, "successor", to.BrokerID, "reason", d.why)
+	transfer, cancel := context.WithTimeout(ctx, c.cfg.SessionTimeout*2/3)
+	err := c.client.TransferLeadership(transfer, consensus.Metadata, to.ReplicaID)
+	cancel()
+	if c.awaitEnd(ctx, term, 0) || err == nil && c.awaitEnd(ctx, term, c.cfg.SessionTimeout) {
+		return true
+	}
+	restart := c.cfg.Oversight.Restart
+	if d.force && restart != nil && restart(fmt.Errorf("it did not hand over the metadata log, although %s", d.why)) && c.awaitEnd(ctx, term, c.cfg.SessionTimeout) {
+		return true
+	}
+	c.log.Warn("controller could not give way", "term", term, "error", err)
+	return false
+}
+
+// awaitEnd waits at most d for the leadership in term, or ctx, to end, and reports whether it has.
+func (c *Controller) awaitEnd(ctx context.Context, term uint64, d time.Duration) bool {
+	for deadline := time.Now().Add(d); ; {
+		lead, changed := c.client.LeaderFor(consensus.Metadata)
+		if ctx.Err() != nil || !leads(lead) || lead.Term != term {
+			return true
+		}
+		if !time.Now().Before(deadline) {
+			return false
+		}
+		wait(ctx, changed, time.Until(deadline))
+	}
+}

@@ -1,0 +1,156 @@
+package controller
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/core/cluster/vitals"
+)
+
+const testProbation = 5 * time.Second
+
+// overseer stands in for the vitals and the plugins of a cluster of three.
+type overseer struct {
+	log       *consensustest.FakeCluster
+	transfers bool
+	ill       atomic.Int32 // the broker that every verdict blames, or 0
+	restarts  atomic.Int32
+}
+
+func (o *overseer) verdict() *vitals.Verdict {
+	v := &vitals.Verdict{Well: map[int32]bool{1: true, 2: true, 3: true}}
+	if id := o.ill.Load(); id != 0 {
+		delete(v.Well, id)
+		v.Findings = []vitals.Finding{{Broker: id, Kind: vitals.KindStalled, Cause: "its disk hangs"}}
+	}
+	return v
+}
+
+func (o *overseer) elect(replica uint64) {
+	lead, _ := o.log.Replica(replica).LeaderFor(consensus.Metadata)
+	o.log.Elect(replica, lead.Term+1)
+}
+
+// oversee gives a broker's configuration an Oversight, and returns the broker's backend.
+func (o *overseer) oversee(cfg *Config, backend consensus.Client) consensus.Client {
+	self := uint64(cfg.BrokerID)
+	cfg.Oversight = &Oversight{
+		Verdict: o.verdict, Probation: testProbation,
+		Voters: func() []consensus.Member {
+			return []consensus.Member{{ReplicaID: 1, BrokerID: 1}, {ReplicaID: 2, BrokerID: 2}, {ReplicaID: 3, BrokerID: 3}}
+		},
+		Restart: func(error) bool {
+			o.restarts.Add(1)
+			o.elect(self%3 + 1)
+			return true
+		},
+	}
+	return overseenBackend{backend, o}
+}
+
+type overseenBackend struct {
+	consensus.Client
+	o *overseer
+}
+
+func (b overseenBackend) TransferLeadership(_ context.Context, _ consensus.GroupID, to uint64) error {
+	if !b.o.transfers {
+		return consensus.ErrUnsupported
+	}
+	b.o.elect(to)
+	return nil
+}
+
+func inOverseenCluster(t *testing.T, transfers bool, f func(*testing.T, *cluster, *overseer)) {
+	synctest.Test(t, func(t *testing.T) {
+		o := &overseer{transfers: transfers}
+		c := newOverseenCluster(t, 3, o)
+		c.log.Elect(1, 1)
+		c.awaitUnfenced()
+		f(t, c, o)
+	})
+}
+
+func (c *cluster) leadership() consensus.Leadership {
+	lead, _ := c.node[2].fake.LeaderFor(consensus.Metadata)
+	return lead
+}
+
+func TestIllControllerGivesWay(t *testing.T) {
+	for _, transfers := range []bool{true, false} {
+		inOverseenCluster(t, transfers, func(t *testing.T, c *cluster, o *overseer) {
+			o.ill.Store(1)
+			for range 5 { // however often it wins again
+				c.eventually("another broker leads", time.Second, func() bool { return c.leadership().Leader != 1 })
+				c.eventually("broker 1 is sidelined", time.Second, func() bool { return isOut(c.node[2].images.Current(), 1) })
+				time.Sleep(time.Second)
+				o.elect(1)
+			}
+			if restarted := o.restarts.Load() > 0; restarted == transfers {
+				t.Errorf("transfers = %v, but restarted = %v", transfers, restarted)
+			}
+		})
+	}
+}
+
+func TestUnreachableControllerFencesNoBroker(t *testing.T) {
+	for _, transfers := range []bool{true, false} {
+		inOverseenCluster(t, transfers, func(t *testing.T, c *cluster, _ *overseer) {
+			c.node[2].mustCreate("orders", 3, 3)
+			before := c.node[2].images.Current()
+			c.set(c.hung, 1, true)
+			time.Sleep(time.Minute)
+			if lead := c.leadership(); lead.Leader == 1 || lead.Term != 2 {
+				t.Errorf("got leadership %+v, want one change", lead)
+			}
+			topic, _ := before.Topic("orders")
+			for n, p := range topic.Partitions {
+				if now := c.node[2].partition("orders", n); now.PartitionEpoch != p.PartitionEpoch {
+					t.Errorf("partition %d changed to %+v", n, now)
+				}
+			}
+		})
+	}
+}
+
+func TestOneControllerStaysIfNoneIsReachable(t *testing.T) {
+	inOverseenCluster(t, true, func(t *testing.T, c *cluster, _ *overseer) {
+		for id := range c.node {
+			c.set(c.hung, id, true)
+		}
+		time.Sleep(time.Minute)
+		settled := c.leadership()
+		time.Sleep(10 * time.Minute)
+		if now := c.leadership(); now.Term != settled.Term {
+			t.Errorf("leadership moved on from %+v to %+v", settled, now)
+		}
+	})
+}
+
+func TestSeat(t *testing.T) {
+	well, unproven, silent, dead := voter{well: true, up: true}, voter{up: true}, voter{up: true, silent: true}, voter{}
+	for _, c := range []struct {
+		name         string
+		seat         seat
+		leave, force bool
+	}{
+		{"no fault", seat{suspicious: true, others: []voter{well, well}}, false, false},
+		{"ill", seat{ill: "x", others: []voter{well, unproven}}, true, true},
+		{"ill, and needed for the quorum", seat{ill: "x", others: []voter{well, dead}}, true, false},
+		{"ill, but no other is well", seat{ill: "x", others: []voter{unproven, unproven}}, false, false},
+		{"ill, and the only voter", seat{ill: "x", suspicious: true}, false, false},
+		{"all are silent", seat{suspicious: true, others: []voter{silent, silent}}, true, true},
+		{"all are silent, but giving way has not helped", seat{others: []voter{silent, silent}}, false, false},
+		{"one is silent and one dead", seat{suspicious: true, others: []voter{silent, dead}}, false, false},
+		{"two of five are silent", seat{suspicious: true, others: []voter{silent, silent, well, well}}, false, false},
+	} {
+		if d, leave := c.seat.decide(); leave != c.leave || d.force != c.force {
+			t.Errorf("%s: got leave = %v and force = %v", c.name, leave, d.force)
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package controller
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/protocol"
+)
+
+const (
+	// maxDoublings bounds the growth of a probation: by default to about ten minutes.
+	maxDoublings = 7
+	// forgiveAfter is how many first probations without a relapse cancel one earlier relapse: by default a minute.
+	forgiveAfter = 12
+)
+
+// Oversight lets a controller judge brokers, including its own, by their work. None of the functions may block.
+type Oversight struct {
+	// Verdict returns this broker's latest verdict.
+	Verdict func() *vitals.Verdict
+	// Voters returns the voters of the metadata log.
+	Voters func() []consensus.Member
+	// Restart restarts this broker's consensus plugin, and reports whether it can. It may be nil.
+	Restart func(why error) bool
+	// Probation is how long a broker that is sidelined for the first time must be well to be reinstated.
+	Probation time.Duration
+}
+
+// bench follows the verdicts for one term. The term's goroutine owns it. A new term restarts every probation.
+type bench struct {
+	verdict   *vitals.Verdict // the last one reviewed; nil without Oversight
+	wellSince map[int32]time.Time
+}
+
+// review returns the changes that a new verdict calls for.
+func (b *bench) review(o *Oversight, img *metadata.Image, now time.Time) []metadata.BrokerChangeRecord {
+	if o == nil || o.Verdict() == b.verdict {
+		return nil
+	}
+	b.verdict = o.Verdict()
+	if img.FeatureLevel < metadata.SidelineLevel {
+		return nil
+	}
+	brokers := slices.SortedFunc(img.Brokers(), byID)
+	since, wellFor := map[int32]time.Time{}, map[int32]time.Duration{}
+	for _, broker := range brokers {
+		if broker.Sidelined != "" && b.verdict.Well[broker.ID] {
+			since[broker.ID] = cmp.Or(b.wellSince[broker.ID], now)
+			wellFor[broker.ID] = now.Sub(since[broker.ID])
+		}
+	}
+	b.wellSince = since
+	return rule(brokers, b.verdict, wellFor, o.Probation)
+}
+
+// trusts reports whether leadership may return to a broker.
+func (b *bench) trusts(id int32) bool { return b.verdict == nil || b.verdict.Well[id] }
+
+// rule decides which brokers to sideline and which to reinstate. wellFor has the sidelined brokers that are well.
+//
+// A probation ends early when another broker fails outright, because the recovered one is then needed. Lost packets
+// are different: load can cause them, and would follow the leaderships from broker to broker. They sideline a broker
+// only while no other is sidelined.
+func rule(brokers []*metadata.Broker, v *vitals.Verdict, wellFor map[int32]time.Duration, probation time.Duration) (changes []metadata.BrokerChangeRecord) {
+	taken := slices.ContainsFunc(brokers, func(b *metadata.Broker) bool { return b.Sidelined != "" && !b.Fenced })
+	needed := false
+	for _, b := range brokers {
+		f, ill := v.Ill(b.ID)
+		if !ill || b.Sidelined != "" || b.Fenced || f.Kind == vitals.KindLossy && taken {
+			continue
+		}
+		forgiven := int32(min(v.CalmFor[b.ID]/(forgiveAfter*probation), maxDoublings+1))
+		count := min(max(b.Sidelinings-forgiven, 0), maxDoublings) + 1
+		changes = append(changes, metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Sidelined: &f.Cause, Sidelinings: count})
+		taken, needed = true, needed || f.Kind != vitals.KindLossy
+	}
+	for _, b := range brokers {
+		if well, ok := wellFor[b.ID]; ok && (needed || well >= probation<<max(b.Sidelinings-1, 0)) {
+			changes = append(changes, metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Sidelined: new("")})
+		}
+	}
+	return changes
+}
+
+// sideline stages the changes that rule returned, and moves the partitions accordingly.
+func (d *brokerDecider) sideline(changes []metadata.BrokerChangeRecord) {
+	for _, rec := range changes {
+		if *rec.Sidelined == "" {
+			d.log.Info("broker reinstated", "broker", rec.ID)
+		} else {
+			d.log.Warn("broker sidelined", "broker", rec.ID, "cause", *rec.Sidelined, "times", rec.Sidelinings)
+		}
+		d.draft.must(rec)
+	}
+	if len(changes) > 0 {
+		d.fenceExpired() // a dead broker must not take over
+		d.repairer.repairAll()
+	}
+}
+
+// relieve takes from the sidelined brokers whatever others can do for a topic. Its ISRs must be repaired already.
+func (e *elector) relieve(topic *metadata.Topic, sidelined map[int32]bool) {
+	for n, p := range topic.Partitions {
+		if p.OnLoglet() || !slices.ContainsFunc(p.ISR, func(id int32) bool { return sidelined[id] }) {
+			continue
+		}
+		if rec, changed := relief(p, sidelined, e.draft.minISR(topic.Name, p)); changed {
+			rec.TopicID, rec.Partition = topic.ID, int32(n)
+			e.draft.must(rec)
+		}
+	}
+}
+
+// relief moves the leadership to a member of the ISR that is not sidelined, and drops the sidelined members if minISR
+// others remain. It therefore never makes a partition unwritable.
+func relief(p *metadata.Partition, sidelined map[int32]bool, minISR int) (rec metadata.PartitionChangeRecord, changed bool) {
+	well := without(p.ISR, slices.Collect(maps.Keys(sidelined)))
+	if p.Leader == metadata.NoLeader || len(well) == 0 {
+		return rec, false
+	}
+	if sidelined[p.Leader] {
+		rec.Leader = new(p.Replicas[slices.IndexFunc(p.Replicas, func(id int32) bool { return slices.Contains(well, id) })])
+	}
+	if len(well) >= minISR && len(well) < len(p.ISR) {
+		rec.ISR = well
+	}
+	return rec, rec.Leader != nil || rec.ISR != nil
+}
+
+// refuseSidelined keeps a sidelined broker from joining an ISR that does not need it.
+func (d *isrDecider) refuseSidelined(topicID metadata.UUID, partition int32, isr []int32) error {
+	topic, _ := d.draft.delta.TopicByID(topicID)
+	p, well, joining := topic.Partitions[partition], 0, metadata.NoLeader
+	for _, id := range isr {
+		switch member := slices.Contains(p.ISR, id); {
+		case !sidelined(d.draft.delta, id) && member:
+			well++
+		case sidelined(d.draft.delta, id) && !member:
+			joining = id
+		}
+	}
+	if joining != metadata.NoLeader && well >= d.draft.minISR(topic.Name, p) {
+		return protocol.Errorf(protocol.IneligibleReplica, "broker %d is sidelined", joining)
+	}
+	return nil
+}
+
+func sidelined(d *metadata.Delta, id int32) bool {
+	b, ok := d.Broker(id)
+	return ok && b.Sidelined != ""
+}
+
+// sidelinedBrokers returns the set of sidelined brokers, or nil.
+func sidelinedBrokers(brokers iter.Seq[*metadata.Broker]) (set map[int32]bool) {
+	for b := range brokers {
+		if b.Sidelined == "" {
+			continue
+		}
+		if set == nil {
+			set = map[int32]bool{}
+		}
+		set[b.ID] = true
+	}
+	return set
+}

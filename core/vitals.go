@@ -1,0 +1,74 @@
+package core
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/cluster/vitals"
+)
+
+// buildVitals creates the monitor. Call it before any other component subscribes to the images.
+func (b *Broker) buildVitals() {
+	node := vitals.Node{
+		Address: b.clusterAddress, Image: b.images.Current, Controller: b.roster.Leader,
+		Voters: func() (ids []int32) {
+			for _, m := range b.voters() {
+				ids = append(ids, m.BrokerID)
+			}
+			return ids
+		},
+		Answered: func() time.Time { return b.registration.Load().Answered() },
+		Work: func() uint64 {
+			rounds, _ := b.replicas.CommitProgress()
+			return rounds + b.images.Current().Index
+		},
+	}
+	if b.cfg.ClusterBind != "" {
+		node.Peers = b.pool
+	}
+	b.vitals = vitals.New(b.cfg.Vitals, node, b.log)
+	b.images.OnImage("vitals", b.vitals.BeforeImage)
+	b.registry.MustRegister(b.vitals)
+}
+
+// watchJobs shows the components' progress to the monitor. Call it after all have subscribed to the images.
+func (b *Broker) watchJobs() {
+	b.images.OnImage("vitals", b.vitals.AfterImage)
+	interbroker.Handle(b.calls, vitals.ExchangeCall, b.vitals.Answer)
+	b.vitals.Watch(vitals.JobCommitLog, func() time.Duration {
+		_, oldest := b.replicas.CommitProgress()
+		return oldest
+	})
+	b.vitals.Watch(vitals.JobConsensus, func() time.Duration { return b.consensus.Health().SyncAge })
+	b.vitals.Watch(vitals.JobController, b.controller.OldestStep)
+	b.vitals.Watch(vitals.JobGroups, b.groups.OldestStep)
+	b.vitals.Watch(vitals.JobTransactions, b.txns.OldestStep)
+}
+
+// oversight lets the controller act on the monitor's verdicts.
+func (b *Broker) oversight() *controller.Oversight {
+	o := &controller.Oversight{Verdict: b.vitals.Verdict, Voters: b.voters, Probation: b.cfg.Vitals.StallTimeout}
+	if log := b.consensus.Chain; log != nil {
+		o.Restart = log.Restart
+	}
+	return o
+}
+
+func (b *Broker) voters() (voters []consensus.Member) {
+	for _, m := range b.roster.Members().Members {
+		if m.Role == consensus.Voter {
+			voters = append(voters, m)
+		}
+	}
+	return voters
+}
+
+// clusterAddress returns the address at which a broker is first dialled, or "".
+func (b *Broker) clusterAddress(id int32) string {
+	if addresses := b.peerAddresses(id); len(addresses) > 0 {
+		return addresses[0]
+	}
+	return ""
+}
