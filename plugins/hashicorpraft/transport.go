@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -84,11 +86,16 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 	if err := t.replica.fill(req, last); err != nil {
 		return err
 	}
-	err := t.exchange(id, target, req, resp)
-	t.peers.setPosition(id, req, err == nil && resp.Success)
-	if err != nil {
-		t.awaitReturn(id, req.Term)
-		return err
+	for {
+		err := t.exchange(id, target, req, resp)
+		t.peers.setPosition(id, req, err == nil && resp.Success)
+		if err == nil {
+			break
+		}
+		// A link may carry heartbeats and lose entries. Each timeout would then lengthen the library's pause.
+		if !t.awaitReturn(id, req.Term) || !errors.Is(socketError(err), os.ErrDeadlineExceeded) {
+			return err
+		}
 	}
 	if err := t.replica.awaitDurable(req); err != nil {
 		return err
@@ -107,18 +114,26 @@ func (t *transport) exchange(id raft.ServerID, target raft.ServerAddress, req *r
 	return err
 }
 
+// socketError returns the error behind one from the library's decoder, which has no Unwrap method.
+func socketError(err error) error {
+	if decoding, ok := err.(interface{ Cause() error }); ok { //nolint:errorlint // the library returns it as it is
+		return decoding.Cause()
+	}
+	return err
+}
+
 // memberCheckInterval is how often awaitReturn checks whether the peer was removed.
 const memberCheckInterval = 100 * time.Millisecond
 
 // awaitReturn delays the report of a failed request until the peer answers a heartbeat, or is no longer this
 // leader's concern. The library doubles its pause after every failure, up to 10 s, and would leave a returning
 // peer without entries for that long. Its pause between heartbeats is at most half an election timeout.
-func (t *transport) awaitReturn(id raft.ServerID, term uint64) {
+func (t *transport) awaitReturn(id raft.ServerID, term uint64) (returned bool) {
 	for {
 		silent, answered := t.peers.silent(id)
 		wanted, changed := t.replica.replicatesTo(id, term)
 		if !silent || !wanted {
-			return
+			return wanted
 		}
 		select {
 		case <-answered:
@@ -152,10 +167,10 @@ func skipStale(request func() error) error {
 	return err
 }
 
-// hungUp reports whether err means that the peer closed an established connection.
+// hungUp reports whether err means that an established connection had ended: the peer closed it, or it went silent.
 func hungUp(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
-		return op.Op != "dial" && !op.Timeout()
+		return op.Op != "dial" && (!op.Timeout() || errors.Is(err, syscall.ETIMEDOUT))
 	}
 	return errors.Is(err, io.EOF)
 }

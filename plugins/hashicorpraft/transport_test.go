@@ -1,7 +1,12 @@
 package hashicorpraft
 
 import (
+	"log/slog"
+	"net"
+	"os"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -87,5 +92,52 @@ func TestCandidateAsksAWeakerRivalAgain(t *testing.T) {
 				t.Errorf("got %+v, %v; want granted = %v", resp, err, tt.granted)
 			}
 		})
+	}
+}
+
+// The library pauses for longer after each failure, so it does not hear of entries that time out while heartbeats pass.
+func TestEntriesThatTimeOutAreSentAgain(t *testing.T) {
+	t.Parallel()
+	from, receiver := listenFor(t, "c"), transportOver(t, listenFor(t, "c"))
+	discard := slog.New(slog.DiscardHandler)
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: patientDials{from}, Timeout: 200 * time.Millisecond, Logger: logger{to: discard}})
+	defer network.Close()
+	sender := newTransport(network, "1", from, newPeers(discard), &endlessLog{last: 11}, patience)
+	go func() {
+		heartbeats := time.NewTicker(10 * time.Millisecond)
+		defer heartbeats.Stop()
+		for lost := false; ; {
+			select {
+			case rpc := <-receiver.Consumer():
+				if lost {
+					rpc.Respond(&raft.AppendEntriesResponse{Term: 3, Success: true}, nil)
+				}
+				lost = true
+			case <-heartbeats.C:
+				sender.peers.appended("2", 0, &raft.AppendEntriesRequest{Term: 3}, &raft.AppendEntriesResponse{Term: 3, Success: true}, nil)
+			case <-t.Context().Done():
+				return
+			}
+		}
+	}()
+	req := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10, PrevLogTerm: 3, Entries: []*raft.Log{{Index: 11, Term: 3}}}
+	var resp raft.AppendEntriesResponse
+	if err := sender.AppendEntries("2", receiver.LocalAddr(), req, &resp); err != nil || !resp.Success {
+		t.Errorf("got %+v, %v; want a success", resp, err)
+	}
+}
+
+// patientDials keeps a test's short timeout from applying to dials.
+type patientDials struct{ *layer }
+
+func (l patientDials) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return l.layer.Dial(address, patience)
+}
+
+func TestSilentConnectionIsStale(t *testing.T) {
+	for cause, want := range map[error]bool{syscall.ETIMEDOUT: true, net.ErrClosed: true, os.ErrDeadlineExceeded: false} {
+		if got := hungUp(&net.OpError{Op: "write", Err: cause}); got != want {
+			t.Errorf("%v: got %t, want %t", cause, got, want)
+		}
 	}
 }

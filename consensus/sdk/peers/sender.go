@@ -83,12 +83,12 @@ func (s *sender) send(ctx context.Context, next outgoing) {
 }
 
 func (s *sender) connect(ctx context.Context) bool {
-	t := s.transport
+	t, began := s.transport, time.Now()
 	conn, err := t.dial(ctx, s.peer, messageConn)
 	if err != nil {
 		s.lost(ctx, err)
 		select {
-		case <-time.After(s.backoff):
+		case <-time.After(s.backoff - time.Since(began)): // a dial that hung has waited already
 		case <-s.peer.called:
 		case <-ctx.Done():
 		}

@@ -8,6 +8,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
 )
 
 // Config holds the settings of a Pool. DefaultConfig has the defaults.
@@ -60,14 +62,9 @@ func (c Config) withDefaults() Config {
 	c.MaxPending = cmp.Or(c.MaxPending, d.MaxPending)
 	c.MaxResponseBytes = cmp.Or(c.MaxResponseBytes, d.MaxResponseBytes)
 	if c.Dial == nil {
-		c.Dial = dialTCP
+		c.Dial = tcpwatch.Dial
 	}
 	return c
-}
-
-func dialTCP(ctx context.Context, address string) (net.Conn, error) {
-	var d net.Dialer
-	return d.DialContext(ctx, "tcp", address)
 }
 
 // Validate checks that c is valid for New. Zero values stand for defaults.

@@ -28,6 +28,7 @@ type conn struct {
 	once     sync.Once
 	nextID   atomic.Int32
 	lastRead atomic.Int64 // UnixNano of the last response
+	lastByte atomic.Int64 // UnixNano of the last part of one
 
 	mu      sync.Mutex
 	pending map[int32]*call // sent, not answered; nil when the connection is gone
@@ -173,7 +174,7 @@ func (c *conn) register(k *call) bool {
 
 // read hands each response to its call.
 func (c *conn) read() error {
-	in := bufio.NewReaderSize(c.socket, 64<<10)
+	in := bufio.NewReaderSize(arrivals{c}, 64<<10)
 	for {
 		size, id, err := protocol.ReadResponseHead(in, c.lane.pool.cfg.MaxResponseBytes)
 		if err != nil {

@@ -22,6 +22,7 @@ var errNoAddress = errors.New("its address is not known")
 type lane struct {
 	pool   *Pool
 	broker int32
+	name   string
 	log    *slog.Logger
 
 	mu       sync.Mutex
@@ -133,6 +134,9 @@ func (l *lane) dial(addresses []string, done chan struct{}) {
 		if socket, err = l.pool.dial(l.pool.ctx, address); err == nil {
 			break
 		}
+	}
+	if timedOut(err) {
+		l.pool.dropSilent(l.broker)
 	}
 
 	l.mu.Lock()

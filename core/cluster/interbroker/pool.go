@@ -130,7 +130,7 @@ func (p *Pool) lane(broker int32, name string) (*lane, error) {
 	key := laneKey{broker, name}
 	l := p.lanes[key]
 	if l == nil {
-		l = &lane{pool: p, broker: broker, log: p.log.With("broker", broker, "lane", name)}
+		l = &lane{pool: p, broker: broker, name: name, log: p.log.With("broker", broker, "lane", name)}
 		p.lanes[key] = l
 	}
 	return l, nil

@@ -320,7 +320,7 @@ func TestProbe(t *testing.T) {
 		if address == wrong {
 			return nil, &net.DNSError{Err: "no such host", Name: address, IsNotFound: true}
 		}
-		return dialTCP(ctx, address)
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
 	p := New(Config{Dial: dial}, func(id int32) []string { return tests[id].addresses }, slog.New(slog.DiscardHandler))
 	defer p.Close()

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
 )
 
 // listener is one bound socket.
@@ -91,6 +93,7 @@ func (l *listener) admit(ctx context.Context, socket net.Conn, remote netip.Addr
 	c := newConn(l, socket, remote)
 	c.session.Principal = principal
 	if l.cfg.Kind == Cluster {
+		tcpwatch.Watch(socket)
 		c.peer = c.enter()
 	}
 	wg.Go(func() {

@@ -3,7 +3,8 @@
 //
 // Call [Listen], then [Endpoint.Serve] once, and [Endpoint.Close] at the end. Every connection starts with a greeting
 // of the backend's own, in which the dialer names its replica. Until then it waits in a lobby, with a deadline, so
-// strangers cannot lock out peers. All methods are safe for concurrent use.
+// strangers cannot lock out peers. A connection whose packets no longer arrive ends within seconds; see package
+// tcpwatch. All methods are safe for concurrent use.
 package endpoint
 
 import (
@@ -22,6 +23,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/lobby"
+	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
 )
 
 // MaxStrangers is the number of accepted connections that may be in their greeting at once.
@@ -122,6 +124,7 @@ func (e *Endpoint) accept(greet Greeter) {
 			_ = socket.Close() // nothing was sent
 			continue
 		}
+		tcpwatch.Watch(socket)
 		e.lobby.Enter(socket)
 		e.running.Go(func() { e.welcome(socket, greet) })
 	}

@@ -9,6 +9,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
+use super::watched::Watched;
 use super::wire::{self, Frame, Hello, Socket};
 use super::{PeerEvent, Transport};
 use crate::storage::{SnapshotHeader, StagedSnapshot};
@@ -66,7 +67,7 @@ fn throttled() -> log::Level {
 
 /// Checks the dialler's certificate and greeting, and returns its replica id.
 async fn admit(transport: &Transport, socket: TcpStream) -> io::Result<(Box<dyn Socket>, u64)> {
-    socket.set_nodelay(true)?;
+    let socket = Watched::new(socket)?;
     let mut socket: Box<dyn Socket> = match transport.tls() {
         Some(tls) => Box::new(tls.accept(socket).await?),
         None => Box::new(socket),

@@ -6,6 +6,7 @@
 mod inbound;
 mod outbound;
 mod tls;
+mod watched;
 mod wire;
 
 use std::collections::BTreeMap;

@@ -9,6 +9,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 
+use super::watched::Watched;
 use super::wire::{self, Frame, Hello, Socket};
 use super::{PeerEvent, Transport};
 use crate::process::exit;
@@ -122,8 +123,7 @@ async fn dial(transport: &Transport, to: u64) -> io::Result<Box<dyn Socket>> {
 }
 
 async fn greet(transport: &Transport, to: u64, address: &str) -> io::Result<Box<dyn Socket>> {
-    let socket = TcpStream::connect(address).await?;
-    socket.set_nodelay(true)?;
+    let socket = Watched::new(TcpStream::connect(address).await?)?;
     let mut socket: Box<dyn Socket> = match transport.tls() {
         Some(tls) => Box::new(tls.connect(socket, address).await?),
         None => Box::new(socket),

@@ -3,13 +3,13 @@
 use std::io;
 use std::sync::Arc;
 
-use tokio::net::TcpStream;
 use tokio_rustls::rustls::client::{Resumption, verify_server_name};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject};
 use tokio_rustls::rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, ServerConfig, crypto, version::TLS13};
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
+use super::watched::Watched;
 use crate::{ErrorCode, Result, pb};
 
 pub struct PeerTls {
@@ -58,18 +58,18 @@ impl PeerTls {
         })
     }
 
-    pub async fn connect(&self, socket: TcpStream, address: &str) -> io::Result<TlsStream<TcpStream>> {
+    pub async fn connect(&self, socket: Watched, address: &str) -> io::Result<TlsStream<Watched>> {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = if self.server_name.is_empty() { host } else { &self.server_name };
         let name = ServerName::try_from(name.to_owned()).map_err(io::Error::other)?;
         self.check_names(self.connector.connect(name, socket).await?.into())
     }
 
-    pub async fn accept(&self, socket: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+    pub async fn accept(&self, socket: Watched) -> io::Result<TlsStream<Watched>> {
         self.check_names(self.acceptor.accept(socket).await?.into())
     }
 
-    fn check_names(&self, stream: TlsStream<TcpStream>) -> io::Result<TlsStream<TcpStream>> {
+    fn check_names(&self, stream: TlsStream<Watched>) -> io::Result<TlsStream<Watched>> {
         let leaf = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let leaf = leaf.ok_or_else(|| io::Error::other("the peer sent no certificate"))?;
         let leaf = ParsedCertificate::try_from(leaf).map_err(io::Error::other)?;
