@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -155,6 +156,9 @@ func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, 
 	if err := to.checkPartition(in.Partition); err != nil {
 		return replica.Appended{}, nil, err
 	}
+	if err := pr.api.self.checkContact(to.topic, in.Partition); err != nil {
+		return replica.Appended{}, nil, err
+	}
 	p, err := pr.api.replicas.Partition(to.topic.ID, in.Partition)
 	if err != nil {
 		return replica.Appended{}, nil, pr.api.self.notHere(to.topic, in.Partition, err)
@@ -199,6 +203,9 @@ func (pr *production) answer(ctx context.Context) (protocol.Response, error) {
 	for w := range pr.results.waits.All {
 		if err := w.await(ctx, pr.acks, deadline); err != nil {
 			pr.results.hints.img = pr.api.images.Current() // the leader may have changed during the wait
+			if t, ok := pr.results.hints.img.Topic(w.topic.Name); ok {
+				err = cmp.Or(pr.api.self.checkContact(t, w.out.Partition), err)
+			}
 			*w.out = pr.results.failure(w.topic.Name, w.out.Partition, err)
 		}
 	}

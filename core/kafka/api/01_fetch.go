@@ -169,6 +169,10 @@ func (f *fetching) plan(topics []protocol.FetchTopic) {
 			if err != nil {
 				continue
 			}
+			if f.reader == nil && f.api.self.checkContact(topic, p.Partition) != nil {
+				out.Partitions[len(out.Partitions)-1].ErrorCode, f.failed = int16(errLost.Code), true
+				continue
+			}
 			f.parts = append(f.parts, replica.FetchPart{TopicID: topic.ID, Partition: p.Partition, ReadRequest: f.read(in, p)})
 			f.places = append(f.places, place{ti, len(out.Partitions) - 1})
 		}
@@ -193,7 +197,7 @@ func (f *fetching) checkTerms() {
 	}
 	terms := fetchTerms{
 		version: f.req.Version, isolation: replica.Isolation(f.req.Isolation), host: f.access.client.Host, acls: f.img.ACLs(),
-		follower: replica.Follower{ID: f.req.ReplicaID, Epoch: f.req.ReplicaEpoch},
+		follower: replica.Follower{ID: f.req.ReplicaID, Epoch: f.req.ReplicaEpoch}, lost: f.api.self.isLost(),
 	}
 	if len(f.nearby) > 0 {
 		terms.nearby = fmt.Sprint(slices.Sorted(slices.Values(f.nearby)))
@@ -279,6 +283,7 @@ func (f *fetching) minBytes() int {
 
 func (f *fetching) answer(results []replica.FetchResult) {
 	f.reauthorize(results)
+	f.recheckContact(results)
 	for i := range results {
 		at := f.places[i]
 		t := &f.resp.Topics[at.topic]
@@ -299,6 +304,18 @@ func (f *fetching) reauthorize(results []replica.FetchResult) {
 				results[i].Records.Release()
 			}
 			results[i] = replica.FetchResult{Err: err}
+		}
+	}
+}
+
+// recheckContact sends a consumer on if this broker has lost the cluster during a long poll.
+func (f *fetching) recheckContact(results []replica.FetchResult) {
+	if f.reader != nil || !f.api.self.isLost() {
+		return
+	}
+	for i := range results {
+		if results[i].Records == nil && f.api.self.abandons(f.img.Partition(f.parts[i].TopicID, f.parts[i].Partition)) {
+			results[i] = replica.FetchResult{Err: errLost}
 		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 //
 // Finding a timestamp may require decompressing a batch. As in Kafka, a partition that is listed
 // twice is refused; otherwise a one-megabyte request could cause minutes of decompression.
-func (a *partitionAPI) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
+func (a *partitionAPI) listOffsets(ctx context.Context, s *Session, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrListOffsetsResponse()
 	named := timesNamed(req)
@@ -36,6 +36,8 @@ func (a *partitionAPI) listOffsets(ctx context.Context, _ *Session, req *kmsg.Li
 			part.Offset, part.Timestamp, part.LeaderEpoch = -1, -1, -1
 			err := error(protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", t.Topic))
 			switch {
+			case ok && a.self.dismisses(s) && a.self.checkContact(topic, p.Partition) != nil:
+				err = errLost
 			case ctx.Err() != nil:
 				return nil, ctx.Err() // the client is no longer waiting
 			case named[partitionName{t.Topic, p.Partition}] > 1:

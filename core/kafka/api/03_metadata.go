@@ -23,14 +23,15 @@ const autoCreateTimeout = 5 * time.Second
 //	v0   an empty list of topics means all; from v1, a null list does
 //	v4   allow_auto_topic_creation
 //	v10  topic ids (KIP-516), v12 looks topics up by id
-//	v13  an error of the whole request (KIP-1102), which a broker never has
+//	v13  an error of the whole request (KIP-1102), which a broker never has; see lost.go
 //
 // A partition without a leader is reported with leader -1 and its last epoch. Quorate's own tools ask for more in a
 // tagged field: see package replication.
 func (a *metadataAPI) metadata(ctx context.Context, s *Session, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
 	resp := kmsg.NewPtrMetadataResponse()
 	creates := a.autoCreateTopics && (req.Version < 4 || req.AllowAutoTopicCreation)
-	if creates {
+	dismissed := a.self.dismisses(s)
+	if creates && !dismissed {
 		throttle(resp, a.autoCreate(ctx, s, req))
 	}
 	img := a.images.Current()
@@ -59,6 +60,9 @@ func (a *metadataAPI) metadata(ctx context.Context, s *Session, req *kmsg.Metada
 		if t := &resp.Topics[i]; t.ErrorCode != topicDenied && t.ErrorCode != int16(protocol.UnknownTopicID) {
 			t.AuthorizedOperations = c.operations(req.IncludeTopicAuthorizedOperations, topicNamed(*t.Topic))
 		}
+	}
+	if dismissed {
+		a.self.withdraw(resp, img, s.Listener)
 	}
 	if replication.Requested(req) {
 		a.attachReplication(c, resp)
@@ -144,14 +148,11 @@ func offline(img *metadata.Image, replicas []int32) []int32 {
 }
 
 func aliveBrokers(img *metadata.Image) []*metadata.Broker {
-	var out []*metadata.Broker
-	for b := range img.Brokers() {
-		if !b.Fenced {
-			out = append(out, b)
-		}
-	}
-	slices.SortFunc(out, func(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) })
-	return out
+	return slices.DeleteFunc(sortedBrokers(img), func(b *metadata.Broker) bool { return b.Fenced })
+}
+
+func sortedBrokers(img *metadata.Image) []*metadata.Broker {
+	return slices.SortedFunc(img.Brokers(), func(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 func sortedTopics(img *metadata.Image) []*metadata.Topic {

@@ -38,6 +38,7 @@ func (a *coordinatorAPI) findCoordinator(ctx context.Context, s *Session, req *k
 	resp := kmsg.NewPtrFindCoordinatorResponse()
 	allowed := func(key string) bool { return a.checkCoordinatorKey(s, req.CoordinatorType, key) == nil }
 	switch {
+	case a.self.dismisses(s): // it cannot reach the controller
 	case req.Version < 4 && !allowed(req.CoordinatorKey), req.Version >= 4 && !slices.ContainsFunc(req.CoordinatorKeys, allowed):
 	// A denied client must not create the topic.
 	case req.CoordinatorType == groupCoordinator, req.CoordinatorType == shareCoordinator:
@@ -82,20 +83,25 @@ func (a *coordinatorAPI) coordinatorOf(s *Session, version int16, kind int8, key
 	}
 	img := a.images.Current()
 	var leader int32
+	topic := group.OffsetsTopic
 	switch {
 	case kind == groupCoordinator && key == "":
 		return nowhere, protocol.Errorf(protocol.InvalidGroupID, "the group id is empty")
 	case kind == groupCoordinator:
-		leader, _ = a.leaders.named(img, group.OffsetsTopic, a.groups.PartitionFor(key))
+		leader, _ = a.leaders.named(img, topic, a.groups.PartitionFor(key))
 	case kind == transactionCoordinator && transactional(a.images.Current()) != nil:
 		return nowhere, transactional(a.images.Current())
 	case kind == transactionCoordinator:
-		leader, _ = a.leaders.named(img, txn.StateTopic, a.txns.PartitionFor(key))
+		topic = txn.StateTopic
+		leader, _ = a.leaders.named(img, topic, a.txns.PartitionFor(key))
 	default:
 		return nowhere, protocol.Errorf(protocol.InvalidRequest, "coordinator type %d is not supported; use group (0), transaction (1), or, from version 6, share (2) with GROUP:TOPIC-ID:PARTITION", kind)
 	}
 	if leader < 0 {
 		return nowhere, protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator partition for %q has no leader yet", key)
+	}
+	if leader == a.self.id && a.self.dismisses(s) && a.self.abandonsAny(img, topic) {
+		return nowhere, protocol.Errorf(protocol.CoordinatorNotAvailable, "%s", errLost.Message)
 	}
 	e, ok := endpointOf(img, leader, s.Listener)
 	if !ok {

@@ -116,7 +116,11 @@ func (a *shareAPI) shareRequest(s *Session, id, member *string, epoch int32, ren
 		if !ok {
 			return protocol.Errorf(protocol.UnknownTopicID, "no topic with this id")
 		}
-		return c.require(acl.Read, topicNamed(t.Name))
+		err := c.require(acl.Read, topicNamed(t.Name))
+		if err == nil && a.self.abandonsAny(c.img, t.Name) {
+			return errLost
+		}
+		return err
 	}
 	r := share.Request{Group: *id, Member: *member, Epoch: epoch, Connection: s.ID, MayRenew: renews, Allow: allow}
 	return r, a.auth.access(s, img).require(acl.Read, groupNamed(*id))

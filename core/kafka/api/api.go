@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,7 +66,10 @@ type Controller interface {
 
 // API passes each request to the handler that a family has registered for it. It implements server.Handler, and is
 // safe for concurrent use.
-type API struct{ table *table }
+type API struct {
+	table *table
+	lost  *atomic.Bool
+}
 
 // These are short names for the types in every handler's signature.
 type (

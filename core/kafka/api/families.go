@@ -2,6 +2,7 @@ package api
 
 import (
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/core/cluster/quota"
 	"github.com/quorate/quorate/core/coordinator/group"
@@ -35,7 +36,8 @@ type Components struct {
 // New gives each family of APIs the components and settings that it uses, and registers its handlers.
 func New(cfg Config, c Components, log *slog.Logger) *API {
 	log = log.With("component", "api")
-	self := localBroker{id: cfg.BrokerID, static: cfg.Static}
+	self := localBroker{contact: contact{new(atomic.Bool)}, id: cfg.BrokerID, static: cfg.Static}
+	hinted := self.withoutAbandoned(c.Replicas.Leader)
 	auth := &authorizer{images: c.Images, policy: &cfg.Authorization, log: log}
 	quotas := &throttler{images: c.Images, limiter: quota.NewLimiter()}
 	forward := &forwarder{self: self, images: c.Images, controller: c.Controller, topics: c.Topics, requestTimeout: cfg.RequestTimeout}
@@ -47,11 +49,11 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 	served := &table{byKey: map[int16]*entry{}}
 	families := []family{
 		&produceAPI{
-			self: self, images: c.Images, replicas: c.Replicas, leaders: c.Replicas.Leader, txns: c.Transactions,
+			self: self, images: c.Images, replicas: c.Replicas, leaders: hinted, txns: c.Transactions,
 			auth: auth, quotas: quotas, log: log, requestTimeout: cfg.RequestTimeout,
 		},
 		&fetchAPI{
-			self: self, images: c.Images, replicas: c.Replicas, leaders: c.Replicas.Leader, auth: auth,
+			self: self, images: c.Images, replicas: c.Replicas, leaders: hinted, auth: auth,
 			quotas: quotas, sessions: newFetchSessions(cfg.FetchSessionSlots), log: log, maxFetchBytes: cfg.MaxFetchBytes,
 		},
 		&partitionAPI{self: self, images: c.Images, replicas: c.Replicas, log: log, requestTimeout: cfg.RequestTimeout},
@@ -59,10 +61,10 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 			self: self, images: c.Images, leaders: c.Replicas.Leader, controller: c.Controller, topics: c.Topics,
 			auth: auth, quotas: quotas, creator: creator, log: log, autoCreateTopics: cfg.AutoCreateTopics,
 		},
-		&coordinatorAPI{images: c.Images, leaders: c.Replicas.Leader, groups: c.Groups, txns: c.Transactions, auth: auth, creator: creator},
+		&coordinatorAPI{self: self, images: c.Images, leaders: c.Replicas.Leader, groups: c.Groups, txns: c.Transactions, auth: auth, creator: creator},
 		&groupAPI{images: c.Images, groups: c.Groups, auth: auth},
 		&shareAPI{
-			images: c.Images, leaders: c.Replicas.Leader, groups: c.Groups, shares: c.Shares,
+			self: self, images: c.Images, leaders: hinted, groups: c.Groups, shares: c.Shares,
 			shareEnds: c.ShareEnds, auth: auth, quotas: quotas, maxFetchBytes: cfg.MaxFetchBytes,
 		},
 		&transactionAPI{
@@ -84,5 +86,5 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 	for _, f := range families {
 		served.register(f.entries(p))
 	}
-	return &API{table: served}
+	return &API{table: served, lost: self.lost}
 }

@@ -9,6 +9,7 @@ import (
 
 // coordinatorAPI tells clients which broker coordinates a group or a transaction.
 type coordinatorAPI struct {
+	self    localBroker
 	images  Images
 	leaders leaderFunc
 	groups  *group.Coordinator

@@ -9,6 +9,7 @@ import (
 
 // shareAPI serves the members, records and offsets of share groups.
 type shareAPI struct {
+	self          localBroker
 	images        Images
 	leaders       leaderFunc
 	groups        *group.Coordinator

@@ -35,6 +35,7 @@ type fetchTerms struct {
 	nearby    string // broker ids
 	host      string
 	acls      *acl.Set
+	lost      bool // this broker has lost the cluster
 }
 
 // fetchReader identifies the owner of a session. No other reader may continue or close it, because

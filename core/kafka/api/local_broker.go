@@ -9,6 +9,7 @@ import (
 
 // localBroker is the broker that answers.
 type localBroker struct {
+	contact
 	id     int32
 	static metadata.Static
 }

@@ -35,7 +35,9 @@ func handle[Req kmsg.Request, Resp kmsg.Response](p *pipeline, f func(context.Co
 			ctx = context.WithValue(ctx, waitedKey{}, &waited)
 			resp, err := withoutAmbiguous(req, func() (kmsg.Response, error) {
 				return p.byTopicID(req, func() (kmsg.Response, error) {
-					return p.auth.guarded(s, req, func() (kmsg.Response, error) { return f(ctx, s, req) })
+					return p.auth.guarded(s, req, func() (kmsg.Response, error) {
+						return p.unlessLost(ctx, s, r, func() (kmsg.Response, error) { return f(ctx, s, req) })
+					})
 				})
 			})
 			if err != nil {

@@ -43,6 +43,7 @@ type conn struct {
 	open atomic.Int32
 	// lastDone is when an exchange last left the ring, in Unix nanoseconds.
 	lastDone   atomic.Int64
+	closing    atomic.Bool // see closeSoon
 	mute       mute
 	violations violations
 	// opened is set once the first bytes have been checked. Only the reader uses it.
@@ -122,12 +123,14 @@ func (c *conn) serveRequests(ctx context.Context) {
 	// answers is the context of pending answers: it outlives ctx by DrainTimeout.
 	answers, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
+	waits, release := c.untilHangUp(answers)
+	defer release()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
 		defer closeSocket(c.socket) // wakes the reader
 		defer cancel()
-		c.writeAnswers(answers) // returns after the reader has finished
+		c.writeAnswers(waits) // returns after the reader has finished
 		if c.login != nil && c.login.failure != nil && !c.login.bare {
 			tlsalert.Linger(c.socket) // kafka-python discards a response that arrives together with the close
 		}

@@ -117,7 +117,7 @@ func (r *Request) Delay(ctx context.Context, d time.Duration) error {
 // an error is logged and closes the connection. The response is one of kmsg's or of
 // package protocol. The server releases its records.
 //
-// ctx ends when the connection is gone or the server stops.
+// ctx ends when the connection is gone, or the server stops or hangs up.
 type Answer func(ctx context.Context) (protocol.Response, error)
 
 // Handler processes the requests that the server reads.

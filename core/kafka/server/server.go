@@ -28,6 +28,7 @@ type Server struct {
 
 	addresses *addresses
 	peers     *peers
+	hangUps   hangUps
 	adoptions chan adoption
 	adopting  atomic.Bool // Run receives from adoptions
 

@@ -207,6 +207,11 @@ type harness struct {
 
 func start(t *testing.T, change func(*Config)) *harness {
 	t.Helper()
+	return startWith(t, change, func(fake *fakeHandler) Handler { return fake })
+}
+
+func startWith(t *testing.T, change func(*Config), wrap func(*fakeHandler) Handler) *harness {
+	t.Helper()
 	cfg := DefaultConfig()
 	cfg.Listeners = []ListenerConfig{
 		{Name: "clients", Kind: Client, Bind: "127.0.0.1:0"},
@@ -218,7 +223,7 @@ func start(t *testing.T, change func(*Config)) *harness {
 	}
 	h := &harness{handler: newFakeHandler(), log: &lockedBuffer{}, reg: prometheus.NewRegistry()}
 	var err error
-	h.Server, err = New(cfg, h.handler, slog.New(slog.NewTextHandler(h.log, nil)), h.reg)
+	h.Server, err = New(cfg, wrap(h.handler), slog.New(slog.NewTextHandler(h.log, nil)), h.reg)
 	if err != nil {
 		t.Fatal(err)
 	}
