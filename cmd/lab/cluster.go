@@ -41,6 +41,8 @@ type Options struct {
 	// Proxies puts a proxy into every link between nodes, for Cut and Isolate. A
 	// node that is not running then appears to hang up instead of refusing the connection.
 	Proxies bool
+	// Gated starts every node behind a gate for its syncs, for Node.HangDisk.
+	Gated bool
 	// Env is added to the environment of every node.
 	Env []string
 	// WorkDir is the working directory of every node; empty: its own Dir, by which Plugins finds its plugins.
@@ -229,6 +231,7 @@ func (c *Cluster) Close() error {
 	var errs []error
 	for _, n := range c.Nodes() {
 		errs = append(errs, n.End())
+		n.disk.close()
 	}
 	c.network.proxies.Close()
 	for _, p := range c.ports {

@@ -39,13 +39,19 @@ type Node struct {
 	sections                    map[string]Section
 	endpoints                   map[string]endpoint // by section; they outlive their sections
 	pid                         atomic.Int64        // PID may be called concurrently
+	disk                        gatedDisk
 	cmd                         *exec.Cmd
 	exited                      chan struct{} // closed once cmd has ended
 	waitErr                     error         // result of cmd.Wait, valid once exited is closed
 }
 
 // Start starts the node's process.
-func (n *Node) Start() error { return n.start(nil) }
+func (n *Node) Start() error {
+	if n.cluster.Gated && !n.Running() {
+		return n.start(n.disk.renew())
+	}
+	return n.start(nil)
+}
 
 // start starts the node's process, behind the gate unless that is nil.
 func (n *Node) start(gate *syncgate.Gate) error {

@@ -32,6 +32,10 @@ type link struct{ from, to int }
 // route holds the addresses of a link's proxies.
 type route struct{ broker, raft string }
 
+// clusterPort returns the id by which the proxies know a node's cluster/bind. It differs from the node's own, so that
+// the port can fail alone.
+func clusterPort(node int) uint64 { return 1<<32 | uint64(node) }
+
 // network holds the proxies between all nodes.
 type network struct {
 	proxies *links.Network
@@ -73,10 +77,11 @@ func (c *Cluster) connect() error {
 			}
 			r := route{loopback(numbers[0]), loopback(numbers[1])}
 			c.network.routes[link{from.ID, to.ID}] = r
-			for address, target := range map[string]string{r.broker: to.Broker, r.raft: to.Raft} {
-				if err := c.network.proxies.Listen(uint64(from.ID), uint64(to.ID), address, target); err != nil {
-					return err
-				}
+			err = errors.Join(
+				c.network.proxies.Listen(uint64(from.ID), clusterPort(to.ID), r.broker, to.Broker),
+				c.network.proxies.Listen(uint64(from.ID), uint64(to.ID), r.raft, to.Raft))
+			if err != nil {
+				return err
 			}
 		}
 	}
@@ -100,16 +105,40 @@ func (c *Cluster) peers(of int) (brokers, rafts map[int]string) {
 // must have been made with Options.Proxies.
 func (c *Cluster) Cut(from, to int, how Traffic) error {
 	proxies, a, b := c.network.proxies, uint64(from), uint64(to)
-	switch how {
-	case Refused:
+	if how == Refused {
 		proxies.Refuse(a, b)
-	case Frozen:
-		proxies.Set(a, b, links.Traffic{Frozen: true})
-	case Flowing:
-		proxies.Set(a, b, links.Traffic{})
-		return proxies.Accept(a, b)
+		proxies.Refuse(a, clusterPort(to))
+		return nil
 	}
-	return nil
+	traffic := links.Traffic{Frozen: how == Frozen}
+	proxies.Set(a, b, traffic)
+	proxies.Set(a, clusterPort(to), traffic)   // requests
+	proxies.Set(clusterPort(from), b, traffic) // responses
+	if how == Frozen {
+		return nil
+	}
+	return errors.Join(proxies.Accept(a, b), proxies.Accept(a, clusterPort(to)))
+}
+
+// BlockPort freezes the connections to a node's cluster/bind until Heal, like a firewall that drops their packets. The
+// node still reaches the others, and its backends are not affected.
+func (c *Cluster) BlockPort(id int) {
+	for _, other := range c.Node(id).Others() {
+		c.network.freeze(uint64(other.ID), clusterPort(id))
+	}
+}
+
+// BlockBackends freezes the traffic between a node's backends and those of the others until Heal. The brokers are not
+// affected.
+func (c *Cluster) BlockBackends(id int) {
+	for _, other := range c.Node(id).Others() {
+		c.network.freeze(uint64(other.ID), uint64(id))
+	}
+}
+
+func (w *network) freeze(a, b uint64) {
+	w.proxies.Set(a, b, links.Traffic{Frozen: true})
+	w.proxies.Set(b, a, links.Traffic{Frozen: true})
 }
 
 // Isolate cuts a node off from all others, in both directions.
@@ -124,7 +153,10 @@ func (c *Cluster) Isolate(id int, how Traffic) error {
 }
 
 // HangUp resets the connections that from has dialled to another node.
-func (c *Cluster) HangUp(from, to int) { c.network.proxies.HangUpFrom(uint64(from), uint64(to)) }
+func (c *Cluster) HangUp(from, to int) {
+	c.network.proxies.HangUpFrom(uint64(from), uint64(to))
+	c.network.proxies.HangUpFrom(uint64(from), clusterPort(to))
+}
 
 // Heal restores every link.
 func (c *Cluster) Heal() error {
