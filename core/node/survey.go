@@ -51,11 +51,30 @@ type survey struct {
 // run returns the candidates by their names in quorate.replication. It briefly starts each plugin that is new or has
 // changed.
 func (s survey) run(ctx context.Context) (map[string]candidate, error) {
-	stored, err := datadir.TopicBackendsOf(s.cfg.Node.DataDir)
+	all, known, err := s.candidates()
 	if err != nil {
 		return nil, err
 	}
-	all, known := map[string]candidate{}, map[string]definition{}
+	for name, c := range all {
+		c.offer.Backend = name
+		if !c.removed {
+			if err := s.examine(ctx, &c, known[name]); err != nil {
+				c.offer.Unable = err.Error()
+			}
+		}
+		all[name] = c
+	}
+	return all, ctx.Err()
+}
+
+// candidates returns the candidates with their ports but without offers, and the definitions that their data was
+// written with. It starts nothing.
+func (s survey) candidates() (all map[string]candidate, known map[string]definition, _ error) {
+	stored, err := datadir.TopicBackendsOf(s.cfg.Node.DataDir)
+	if err != nil {
+		return nil, nil, err
+	}
+	all, known = map[string]candidate{}, map[string]definition{}
 	for name, section := range s.cfg.TopicBackends() {
 		d, err := fromFile(s.cfg, chain.Generation{Backend: section})
 		own := s.cfg.Consensus.Backends[section].Topics
@@ -80,16 +99,7 @@ func (s survey) run(ctx context.Context) (map[string]candidate, error) {
 		all[name] = c
 	}
 	assignPorts(all)
-	for name, c := range all {
-		c.offer.Backend = name
-		if !c.removed {
-			if err := s.examine(ctx, &c, known[name]); err != nil {
-				c.offer.Unable = err.Error()
-			}
-		}
-		all[name] = c
-	}
-	return all, ctx.Err()
+	return all, known, nil
 }
 
 func (s survey) remembered(name string) (definitions, error) {

@@ -9,5 +9,5 @@ import (
 
 // NewCommand returns `quorate config`.
 func NewCommand() *cobra.Command {
-	return cli.Parent(&cobra.Command{Use: "config", Short: "Check and explain config files"}, newValidate(), newExplain())
+	return cli.Parent(&cobra.Command{Use: "config", Short: "Check and explain config files"}, newValidate(), newExplain(), newPorts())
 }

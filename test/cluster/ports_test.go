@@ -1,0 +1,103 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/node"
+)
+
+// The ports that the command lists are those on which the node's processes listen, whatever the node goes through. A
+// firewall that was set up from its first output never has to change.
+func TestListedPortsAreTheOpenOnes(t *testing.T) {
+	first, second := backends[0], backends[1]
+	c := start(t, lab.Options{Backend: first, Nodes: 3})
+	ctx := within(t, time.Minute)
+	added, err := c.Grow(1, "observer")
+	must(t, err)
+	nodes := []*lab.Node{c.Node(1), added[0]}
+	firewall := map[*lab.Node][]int{}
+	for _, n := range nodes {
+		firewall[n] = listedPorts(t, n, func(node.Port) bool { return true })
+	}
+	must(t, lab.StartNodes(ctx, added...))
+	check := func(step, carrier string) {
+		t.Helper()
+		for _, n := range nodes {
+			must(t, lab.Await(ctx, fmt.Sprintf("the listed ports of node %d %s", n.ID, step), func(context.Context) (bool, string) {
+				open := openPorts(t, n)
+				if slices.ContainsFunc(open, func(port int) bool { return !slices.Contains(firewall[n], port) }) {
+					t.Fatalf("%s, node %d listens on %v, but the first list was %v", step, n.ID, open, firewall[n])
+				}
+				listed := listedPorts(t, n, func(p node.Port) bool { return p.Use == node.Always || p.Use == node.ForTopics && p.Backend == carrier })
+				return slices.Equal(open, listed), fmt.Sprintf("%v open and %v listed", open, listed)
+			}))
+		}
+	}
+	check("at the start", "")
+	must(t, c.CreateTopicOn(ctx, "orders", 1, c.Node(1), c.Node(2), added[0]))
+	must(t, c.Move(ctx, second, "orders"))
+	check("with a consensus topic", second)
+	must(t, c.Switch(ctx, second))
+	check("after a switch", second)
+}
+
+func listedPorts(t *testing.T, n *lab.Node, keep func(node.Port) bool) (numbers []int) {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), binary, "config", "ports", "--config", n.ConfigFile(), "-o", "json").Output()
+	must(t, err)
+	var ports []node.Port
+	must(t, json.Unmarshal(out, &ports))
+	for _, p := range ports {
+		if keep(p) {
+			numbers = append(numbers, p.Port)
+		}
+	}
+	return numbers
+}
+
+// openPorts asks the kernel on which TCP ports the broker and its plugins listen.
+func openPorts(t *testing.T, n *lab.Node) (ports []int) {
+	t.Helper()
+	plugins, err := n.PluginPIDs()
+	must(t, err)
+	held := map[string]bool{}
+	for _, pid := range append(plugins, n.PID()) {
+		files, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
+		must(t, err)
+		for _, file := range files {
+			if target, err := os.Readlink(file); err == nil { // otherwise it was closed meanwhile
+				held[target] = true
+			}
+		}
+	}
+	tables, err := filepath.Glob("/proc/net/tcp*")
+	must(t, err)
+	for _, table := range tables {
+		content, err := os.ReadFile(table)
+		must(t, err)
+		for line := range strings.Lines(string(content)) {
+			const local, state, inode, listening = 1, 3, 9, "0A"
+			if f := strings.Fields(line); f[state] == listening && held["socket:["+f[inode]+"]"] {
+				_, hex, _ := strings.Cut(f[local], ":")
+				port, err := strconv.ParseUint(hex, 16, 16)
+				must(t, err)
+				ports = append(ports, int(port))
+			}
+		}
+	}
+	slices.Sort(ports)
+	return slices.Compact(ports)
+}
