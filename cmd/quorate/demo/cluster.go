@@ -41,8 +41,8 @@ type cluster struct {
 	backend    backend
 	progress   string // of a running switch
 	conditions map[int]condition
-	resume     map[int]func() error // resumes each paused node
-	isolated   map[int]bool         // nodes that stay cut off until heal, even across restarts
+	resume     map[int]func() error // resumes each node that is paused, or whose disk hangs
+	isolated   map[int]condition    // faults of the network, which stay until heal, even across restarts
 }
 
 // connected returns the nodes that are running and can reach each other.
@@ -57,6 +57,16 @@ func (c *cluster) connected() (out []*lab.Node) {
 	return out
 }
 
+// reachable counts the nodes that may still take part in a majority, if only with some of their links.
+func (c *cluster) reachable() (count int) {
+	for _, n := range c.lab.Nodes() {
+		if now := c.condition(n.ID); now.runs() && now != cutOff {
+			count++
+		}
+	}
+	return count
+}
+
 func (c *cluster) condition(node int) condition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,9 +76,11 @@ func (c *cluster) condition(node int) condition {
 func (c *cluster) setCondition(node int, to condition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.isolated[node] = c.isolated[node] || to == cutOff
-	if to == up && c.isolated[node] {
-		to = cutOff
+	if to.onLinks() {
+		c.isolated[node] = to
+	}
+	if fault := c.isolated[node]; to == up && fault != "" {
+		to = fault
 	}
 	c.conditions[node] = to
 }
@@ -96,13 +108,13 @@ func (c *cluster) kill(ctx context.Context, node int) (string, error) {
 	return report, errors.Join(err, c.setLinksTo(node, lab.Flowing))
 }
 
-// setLinksTo changes the links to a node, except those that a partition has cut.
+// setLinksTo changes the links to a node, except those of a node with a fault of the network.
 func (c *cluster) setLinksTo(node int, how lab.Traffic) (err error) {
 	c.mu.Lock()
 	isolated := maps.Clone(c.isolated)
 	c.mu.Unlock()
 	for _, other := range c.lab.Node(node).Others() {
-		if !isolated[node] && !isolated[other.ID] {
+		if isolated[node] == "" && isolated[other.ID] == "" {
 			err = errors.Join(err, c.lab.Cut(other.ID, node, how))
 		}
 	}
@@ -111,8 +123,11 @@ func (c *cluster) setLinksTo(node int, how lab.Traffic) (err error) {
 
 // pause freezes a node, like a suspended virtual machine.
 func (c *cluster) pause(ctx context.Context, node int) (string, error) {
-	if now := c.condition(node); now == killed || now == paused {
+	if now := c.condition(node); !now.runs() {
 		return "", fmt.Errorf("node %d is already %s", node, now)
+	}
+	if err := c.unfreeze(node); err != nil {
+		return "", err
 	}
 	n := c.lab.Node(node)
 	return c.lose(ctx, node, paused, "is paused", func() error {
@@ -154,7 +169,7 @@ func (c *cluster) lose(ctx context.Context, node int, to condition, what string,
 	}
 	c.setCondition(node, to)
 	subject := fmt.Sprintf("node %d %s", node, what)
-	if len(c.connected()) <= nodes/2 {
+	if c.reachable() <= nodes/2 {
 		return fmt.Sprintf("%s; without a majority nothing is acknowledged until another node is back", subject), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
@@ -229,15 +244,18 @@ func (c *cluster) verdict(ctx context.Context) string {
 	}
 }
 
-// heal restores the links and lets paused nodes continue.
+// heal restores the links and the disks, and lets paused nodes continue.
 func (c *cluster) heal(ctx context.Context) (string, error) {
 	var back []string
-	begun := time.Now()
+	begun, state := time.Now(), " reachable again"
 	if err := c.reconnect(); err != nil {
 		return "", err
 	}
 	for _, n := range c.lab.Nodes() {
-		if now := c.condition(n.ID); now == cutOff || now == paused {
+		if now := c.condition(n.ID); now != up && now != killed {
+			if now == diskHung {
+				state = " working again"
+			}
 			if err := c.unfreeze(n.ID); err != nil {
 				return "", err
 			}
@@ -246,9 +264,9 @@ func (c *cluster) heal(ctx context.Context) (string, error) {
 		}
 	}
 	if back == nil {
-		return "", errors.New("no node is paused or cut off; restart N starts one that was killed")
+		return "", errors.New("no node is paused, cut off or half broken; restart N starts one that was killed")
 	}
-	return c.rejoined(ctx, begun, noun(back)+" reachable again"), nil
+	return c.rejoined(ctx, begun, noun(back)+state), nil
 }
 
 func noun(ids []string) string {
@@ -258,7 +276,7 @@ func noun(ids []string) string {
 	return "nodes " + strings.Join(ids, " and ") + " are"
 }
 
-// unfreeze resumes a node if it is paused.
+// unfreeze resumes a node if it is paused, or its disk if that hangs.
 func (c *cluster) unfreeze(node int) error {
 	c.mu.Lock()
 	resume := c.resume[node]
@@ -290,8 +308,8 @@ func (c *cluster) restart(ctx context.Context, node int) (string, error) {
 		return "", err
 	}
 	c.setCondition(node, up)
-	if c.condition(node) == cutOff {
-		return what + "; it stays cut off until heal", nil
+	if now := c.condition(node); now.onLinks() {
+		return fmt.Sprintf("%s; it stays %s until heal", what, now), nil
 	}
 	return c.rejoined(ctx, begun, what), nil
 }
@@ -325,8 +343,10 @@ func (c *cluster) inSync() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch conditions := slices.Collect(maps.Values(c.conditions)); {
-	case slices.Contains(conditions, cutOff):
+	case slices.ContainsFunc(conditions, condition.onLinks):
 		return "all reachable replicas"
+	case slices.Contains(conditions, diskHung):
+		return "all working replicas"
 	case slices.Contains(conditions, killed), slices.Contains(conditions, paused):
 		return "all running replicas"
 	default:

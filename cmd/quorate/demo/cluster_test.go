@@ -24,11 +24,25 @@ func TestSuccessors(t *testing.T) {
 }
 
 func TestRestartDoesNotHealPartition(t *testing.T) {
-	c := &cluster{conditions: map[int]condition{}, isolated: map[int]bool{}}
+	c := &cluster{conditions: map[int]condition{}, isolated: map[int]condition{}}
 	for _, to := range []condition{cutOff, killed, up} {
 		c.setCondition(3, to)
 	}
 	if got := c.condition(3); got != cutOff {
 		t.Errorf("the node is %v, want %v", got, cutOff)
+	}
+}
+
+func TestMoves(t *testing.T) {
+	before := []partitionState{{leader: 1}, {leader: 2}, {leader: 2}}
+	const wait = "the longest wait for an acknowledgement was 0.25 s"
+	for want, after := range map[string][]partitionState{
+		"no leader changed, and " + wait:            before,
+		"node 2 is replaced as leader, and " + wait: {{leader: 1}, {leader: 3}, {leader: 1}},
+		wait: nil,
+	} {
+		if got := moves(before, after, 250e6); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

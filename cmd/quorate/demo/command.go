@@ -23,8 +23,8 @@ func NewCommand() *cobra.Command {
 		Use:   "demo",
 		Short: "Watch a cluster of three nodes survive the faults that you cause",
 		Long: `Start three nodes on this machine with a steady load, and show throughput, latency,
-leaders and replicas while you kill, pause and cut off nodes or switch the consensus
-backend. After each command one sentence says what happened.
+leaders and replicas while you kill, pause and cut off nodes, break their links and
+disks, or switch the consensus backend. After each command one sentence says what happened.
 
 ` + Manual + `
 
@@ -34,7 +34,8 @@ line.`,
 		Example: `  quorate demo
   quorate demo --backend hashicorp-raft
   quorate demo --replication etcd-raft
-  printf 'kill 2\nrestart 2\n' | quorate demo`,
+  printf 'kill 2\nrestart 2\n' | quorate demo
+  printf 'hang 1\nheal\ncut 1 2\nheal\n' | quorate demo`,
 		Args: cli.Arguments(0, 0),
 	}
 	cmd.Flags().StringVar(&cfg.Backend, "backend", Backends[0], "the consensus backend at the start: "+strings.Join(Backends, ", ")+", or the path of a plugin")

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,13 +34,16 @@ type Config struct {
 }
 
 // Help describes the commands.
-const Help = "kill N · pause N · partition N · heal · restart N · switch BACKEND · replicate BACKEND · help · quit"
+const Help = "kill N · pause N · partition N · cut N M · block N · hang N · heal · restart N · switch BACKEND · replicate BACKEND · help · quit"
 
 // Manual explains the commands.
 const Manual = `  kill N             end node N with SIGKILL
   pause N            freeze node N, like a suspended machine
   partition N        cut node N off from the others; clients still reach it
-  heal               resume and reconnect all nodes
+  cut N M            drop what node N sends to node M, but not the reverse
+  block N            drop the connections to the cluster port of node N, like a firewall
+  hang N             let the disk of node N hang: no sync returns (Linux only)
+  heal               resume and reconnect all nodes, and mend their disks
   restart N          start node N, after stopping it gracefully if it runs
   switch BACKEND     move the metadata to etcd-raft, hashicorp-raft, or the path of your own plugin
   replicate BACKEND  move the topic to such a backend, or to isr (in-sync replicas)
@@ -107,13 +111,13 @@ func startCluster(ctx context.Context, cfg Config, first, carrier backend, folde
 	}
 	l, err := lab.New(lab.Options{
 		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.name, Sections: sections,
-		Nodes: nodes, Proxies: true, Env: []string{folder.Env()},
+		Nodes: nodes, Proxies: true, Gated: true, Env: []string{folder.Env()},
 		Kafka: map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2},
 	})
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{cfg: cfg, lab: l, backend: first, carrier: carrier, conditions: map[int]condition{}, resume: map[int]func() error{}, isolated: map[int]bool{}}
+	c := &cluster{cfg: cfg, lab: l, backend: first, carrier: carrier, conditions: map[int]condition{}, resume: map[int]func() error{}, isolated: map[int]condition{}}
 	if carrier.path != "" {
 		c.carriers++
 	}
@@ -147,7 +151,7 @@ func (c *cluster) do(ctx context.Context, line string) (string, error) {
 		return "", nil
 	}
 	onNode := map[string]func(context.Context, int) (string, error){
-		"kill": c.kill, "pause": c.pause, "partition": c.partition, "restart": c.restart,
+		"kill": c.kill, "pause": c.pause, "partition": c.partition, "block": c.block, "hang": c.hang, "restart": c.restart,
 	}
 	command, args := words[0], words[1:]
 	typed := strings.TrimSpace(line)[len(strings.Fields(line)[0]):] // a path keeps its case and blanks
@@ -156,11 +160,21 @@ func (c *cluster) do(ctx context.Context, line string) (string, error) {
 		if len(args) != 1 {
 			return "", fmt.Errorf("%s which node? For instance: %s 2", command, command)
 		}
-		node, err := strconv.Atoi(args[0])
-		if err != nil || c.lab.Node(node) == nil {
-			return "", fmt.Errorf("there is no node %s; the nodes are 1, 2 and 3", args[0])
+		node, err := c.parseNode(args[0])
+		if err != nil {
+			return "", err
 		}
 		return onNode[command](ctx, node)
+	case command == "cut":
+		if len(args) != 2 {
+			return "", errors.New("cut from which node to which? For instance: cut 1 2")
+		}
+		from, fromErr := c.parseNode(args[0])
+		to, toErr := c.parseNode(args[1])
+		if err := cmp.Or(fromErr, toErr); err != nil {
+			return "", err
+		}
+		return c.cut(ctx, from, to)
 	case command == "heal" && len(args) == 0:
 		return c.heal(ctx)
 	case command == "switch":
@@ -188,4 +202,12 @@ func (c *cluster) do(ctx context.Context, line string) (string, error) {
 	default:
 		return "", fmt.Errorf("unknown command %q; the commands are: %s", line, Help)
 	}
+}
+
+func (c *cluster) parseNode(word string) (int, error) {
+	node, err := strconv.Atoi(word)
+	if err != nil || c.lab.Node(node) == nil {
+		return 0, fmt.Errorf("there is no node %s; the nodes are 1, 2 and 3", word)
+	}
+	return node, nil
 }

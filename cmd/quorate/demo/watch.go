@@ -22,7 +22,17 @@ const (
 	killed condition = "killed"
 	paused condition = "paused"
 	cutOff condition = "cut off"
+	// These leave a node half broken.
+	halfCut  condition = "half cut"
+	blocked  condition = "blocked"
+	diskHung condition = "disk hung"
 )
+
+// onLinks reports whether the condition is a fault of the network, which a restart does not end.
+func (c condition) onLinks() bool { return c == cutOff || c == halfCut || c == blocked }
+
+// runs reports whether a node in this condition answers clients.
+func (c condition) runs() bool { return c != killed && c != paused }
 
 // state is the cluster at one moment, as its view shows it.
 type state struct {
@@ -81,7 +91,7 @@ func (c *cluster) look(ctx context.Context) state {
 	var asking sync.WaitGroup
 	for i := range s.nodes {
 		n := &s.nodes[i]
-		if n.condition == up || n.condition == cutOff {
+		if n.condition.runs() {
 			asking.Go(func() {
 				if status, err := c.lab.Node(n.id).Consensus(ctx); err == nil {
 					n.role, n.term = status.Replica.Role, status.Replica.Term
