@@ -170,7 +170,7 @@ func TestFullRunInterrupted(t *testing.T) {
 	if !r.Interrupted || r.Rounds != 1 || len(r.Faults) > 0 {
 		t.Errorf("interrupted: %t, rounds: %d, faults: %v", r.Interrupted, r.Rounds, r.Faults)
 	}
-	perProcess := regexp.MustCompile(`_broker|_backend|_plugin|cpu_gb|written|^records_|_record$|^partial_`)
+	perProcess := regexp.MustCompile(`_broker|_backend|_plugin|cpu_gb|written|^records_|_record$|^partial_|^half_`)
 	for c, contender := range r.Contenders {
 		for _, m := range compare.Measures {
 			measured := slices.ContainsFunc(r.Samples, func(s compare.Sample) bool { return s.Contender == c && s.Measure == m.Key })

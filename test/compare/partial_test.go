@@ -72,3 +72,25 @@ func TestDataChangedInPartialFailure(t *testing.T) {
 		}
 	}
 }
+
+// Every mechanism resumes writes while each fault lasts, and loses nothing.
+//
+//test:long
+func TestHalfBrokenNodes(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), binary, "compare", "etcd-raft", "hashicorp-raft", "--only", "half-broken", "--rounds", "1", "-o", "json").Output()
+	must(t, err)
+	var r compare.Result
+	must(t, json.Unmarshal(out, &r))
+	var table strings.Builder
+	must(t, r.PrintTable(&table))
+	t.Log(&table)
+	if len(r.Samples) != 3*4 || len(r.Omissions) > 0 {
+		t.Errorf("got %d samples, want four faults on three mechanisms; omissions: %v", len(r.Samples), r.Omissions)
+	}
+	for _, s := range r.Samples {
+		// In-sync replicas wait for a timer on any machine, which shows that the fault took effect.
+		if s.Never || strings.HasPrefix(s.Measure, "isr/") && s.Value < 1 {
+			t.Errorf("%s on %s: %+v", s.Measure, r.Contenders[s.Contender].Label, s)
+		}
+	}
+}

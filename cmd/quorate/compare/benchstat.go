@@ -11,8 +11,8 @@ import (
 //
 //	quorate compare A B -o bench > all.txt && benchstat -col /backend all.txt
 //
-// A time to recover from a partial network failure has a second value with the unit "never". If that is 1, the time is
-// how long the run waited in vain.
+// A time to recover from a partial network failure or a half-broken node has a second value with the unit "never". If that
+// is 1, the time is how long the run waited in vain.
 func (r *Result) PrintBenchmarks(w io.Writer) error {
 	units := map[string]string{}
 	for _, m := range Measures {
@@ -40,7 +40,7 @@ func (r *Result) PrintBenchmarks(w io.Writer) error {
 		}
 		if s.Never {
 			unit += " 1 never"
-		} else if unit == "s" && strings.HasPrefix(key, partialPrefix) {
+		} else if unit == "s" && (strings.HasPrefix(key, partialPrefix) || strings.HasPrefix(key, impairmentPrefix)) {
 			unit += " 0 never"
 		}
 		if _, err := fmt.Fprintf(w, "Benchmark%s/backend=%s 1 %g %s\n", camel(key), name, s.Value, unit); err != nil {

@@ -33,13 +33,14 @@ func NewCommand() *cobra.Command {
 on its own cluster of three nodes, in turn. Every difference that is larger than the noise
 is reported. Topics that each backend replicates are measured beside topics with in-sync
 replicas (isr), to help you choose a value for quorate.replication. Partial network failures,
-in which only some links break, are tried on the backends alone.
+in which only some links break, are tried on the backends alone. Half-broken nodes, with
+a cut link, a blocked port or a hanging disk, are tried through real brokers, on both kinds of topic.
 
 A backend is a built-in name, the path of a plugin, or a built-in name with :inprocess,
 which shows the cost of the process boundary. Append ?option=value for the backend's own
 settings.
 
-The quick run takes at most ten minutes for two backends. Ctrl-C keeps the finished rounds.`,
+The quick run takes about eleven minutes for two backends. Ctrl-C keeps the finished rounds.`,
 		Example: `  quorate compare etcd-raft hashicorp-raft --html report.html
   quorate compare etcd-raft ./my-plugin --full
   quorate compare etcd-raft etcd-raft:inprocess --only commits,cost
@@ -49,7 +50,7 @@ The quick run takes at most ten minutes for two backends. Ctrl-C keeps the finis
 	f := cmd.Flags()
 	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
 	f.IntVar(&cfg.Rounds, "rounds", 0, "number of rounds; 0: as many as fit into the quick run, or 20 with --full")
-	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: records, commits, outages, partial, cost, bytes, scale")
+	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: records, commits, outages, partial, half-broken, cost, bytes, scale")
 	f.StringSliceVar(&cfg.Skip, "skip", nil, "leave out these `questions`; see --only")
 	f.Uint64Var(&cfg.Seed, "seed", 0, "seed of an earlier run, to repeat its order; 0: random")
 	f.StringVar(&page, "html", "", "write a report to this `file` that opens in any browser, offline")

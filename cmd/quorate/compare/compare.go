@@ -46,9 +46,9 @@ func (c Config) asks(question string) bool {
 	}
 }
 
-// asksBesides reports whether the run answers any question other than the given one.
-func (c Config) asksBesides(question string) bool {
-	return slices.ContainsFunc(Measures, func(m Measure) bool { return m.Topic != question && c.asks(m.Topic) })
+// asksBesides reports whether the run answers any question other than the given ones.
+func (c Config) asksBesides(questions ...string) bool {
+	return slices.ContainsFunc(Measures, func(m Measure) bool { return !slices.Contains(questions, m.Topic) && c.asks(m.Topic) })
 }
 
 // limit returns the number of rounds, or 0 for as many as fit into the quick run.
@@ -123,7 +123,7 @@ func (v visit) dir(name string) string { return filepath.Join(v.folder, name) }
 // key returns the key under which the visit stores a measure. The first contender's second turn measures records on
 // in-sync replicas.
 func (v visit) key(measure string) string {
-	if v.again && slices.ContainsFunc(Measures, func(m Measure) bool { return m.Key == measure && m.Topic == records }) {
+	if v.again && slices.ContainsFunc(Measures, func(m Measure) bool { return m.Key == measure && onTopics(m.Topic) }) {
 		return isrPrefix + measure
 	}
 	return measure
@@ -197,15 +197,23 @@ func (r *run) rounds(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	start := r.result.Began // of the time that the rounds share
+	if r.cfg.asks(halfBroken) && !r.cfg.repeatsHalfBroken() {
+		if err := r.measureHalfBroken(ctx, 0); err != nil {
+			return err
+		}
+		start = time.Now()
+		r.progress.began = start
+	}
 	for round := 0; round < cmp.Or(limit, fullRounds); round++ {
-		if used := time.Since(r.result.Began); limit == 0 && round > 0 && used+used/time.Duration(round) > r.cfg.quick() {
+		if used := time.Since(start); limit == 0 && round > 0 && used+used/time.Duration(round) > r.cfg.quick() {
 			break
 		}
 		turns := turnsOf(r.result.Contenders, round)
 		random.Shuffle(len(turns), func(a, b int) { turns[a], turns[b] = turns[b], turns[a] })
 		var deadline time.Time
 		if limit == 0 && round > 0 { // without a first round there is nothing to report
-			deadline = r.result.Began.Add(r.cfg.quick() + overtime)
+			deadline = start.Add(r.cfg.quick() + overtime)
 		}
 		finished, err := r.round(ctx, turns, deadline)
 		if !finished {
@@ -230,7 +238,7 @@ func turnsOf(contenders []Contender, round int) []visit {
 	return turns
 }
 
-// round tries the partial network failures, and then takes the turns in order. If it is still running at the deadline,
+// round tries the failures that run side by side, and then takes the turns in order. If it is still running at the deadline,
 // which may be zero, it stops and discards its samples, so that every contender has the same number.
 func (r *run) round(ctx context.Context, turns []visit, deadline time.Time) (finished bool, err error) {
 	if !deadline.IsZero() {
@@ -250,6 +258,11 @@ func (r *run) round(ctx context.Context, turns []visit, deadline time.Time) (fin
 func (r *run) takeTurns(ctx context.Context, turns []visit) error {
 	if r.cfg.asks(partial) {
 		if err := r.measurePartial(ctx, turns[0].round); err != nil {
+			return err
+		}
+	}
+	if r.cfg.asks(halfBroken) && r.cfg.repeatsHalfBroken() {
+		if err := r.measureHalfBroken(ctx, turns[0].round); err != nil {
 			return err
 		}
 	}
@@ -308,7 +321,7 @@ func (r *run) measure(ctx context.Context, v visit) error {
 		what    string
 		measure func(context.Context, visit) error
 	}{
-		{r.cfg.asksBesides(partial), "commits on " + name, r.measureGroup}, // it also checks that the backend can be trusted
+		{r.cfg.asksBesides(partial, halfBroken), "commits on " + name, r.measureGroup}, // it also checks that the backend can be trusted
 		{r.cfg.asks(commits) || r.cfg.asks(cost) || r.cfg.asks(outages), "brokers on " + name, r.measureCluster},
 		{r.cfg.asks(outages) && r.cfg.Full, "a cut network on " + name, r.measureCut},
 		{r.cfg.asks(records) && hasRecords(r.result.Contenders, v), "records on " + mechanism, r.measureRecords},

@@ -35,7 +35,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 			}
 			for _, m := range Measures {
 				x, y := before.values(m.Key, old, both), after.values(m.Key, now, both)
-				if len(x) == 0 || len(y) == 0 {
+				if !m.comparable(len(x), len(y)) {
 					continue
 				}
 				noise := max(before.noise(m), after.noise(m))

@@ -3,7 +3,8 @@
 // twice: the difference between its two halves is the noise, and a difference between backends that
 // does not exceed it gets no verdict. Records are measured on topics that the backend replicates; the
 // first backend's second turn measures them on in-sync replicas instead, which adds the column "isr".
-// Partial network failures are tried once per round, on all backends side by side.
+// Partial network failures are tried once per round, on all backends side by side. Half-broken
+// nodes are too, but the quick run tries them only once.
 //
 //	command.go     `quorate compare` and its subcommands
 //	measures.go    what is measured, in which unit, and which direction is better
@@ -21,6 +22,7 @@
 //	partial.go     tries them side by side
 //	trial.go       one of them on one backend
 //	timeline.go    when a group committed, and how available that made it
+//	half_broken.go what a client sees of a node with a cut link, a blocked port or a hanging disk
 //	scale.go       thousands of partitions
 //	machine.go     the machine, how busy it was, and what processes use of it
 //	stats.go       medians with their intervals, and which differences are significant

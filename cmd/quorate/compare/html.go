@@ -35,6 +35,7 @@ type report struct {
 	Abilities   []ability
 	Outages     *strips
 	Failures    []failure
+	HalfBroken  *halfBrokenTable
 	Latency     *latencies
 	Topics      []section
 	Settings    []string
@@ -111,7 +112,7 @@ func (r *Result) PrintHTML(w io.Writer) error {
 	page := report{
 		Title: enumerate(r.labels(commits)), Kind: "quick run", Result: r, Verdict: verdict(r, findings), Remarks: r.remarks(),
 		Waits: r.strips(findings, records), Abilities: r.abilities(), Outages: r.strips(findings, outages),
-		Failures: r.failures(findings), Latency: r.latencies(), Settings: r.settings(),
+		Failures: r.failures(findings), HalfBroken: r.halfBrokenTable(findings), Latency: r.latencies(), Settings: r.settings(),
 		Date: r.Began.Format(time.DateOnly), Took: r.Took.Round(time.Second).String(),
 		Data: template.JS(data), //nolint:gosec // json.Marshal escapes what would end the script
 	}
@@ -125,7 +126,7 @@ func (r *Result) PrintHTML(w io.Writer) error {
 		page.Legend = append(page.Legend, lane{Series: r.series(isr), Name: r.label(isr) + " (in-sync replicas)"})
 	}
 	for _, f := range findings {
-		if f.isOutage() || f.Topic == partial {
+		if f.isOutage() || f.Topic == partial || f.Topic == halfBroken {
 			continue // they have their own charts
 		}
 		if f.Topic == records {

@@ -37,18 +37,44 @@ func (r *Result) failures(findings []Finding) (out []failure) {
 		page := failure{Name: s.name, Description: s.description}
 		page.Replicas, page.Links = s.drawing()
 		for _, f := range s.findings(findings) {
-			row := failureRow{Label: strings.TrimPrefix(f.Label, s.name+": "), Difference: f.difference(r)}
-			for _, e := range f.Estimates {
-				median, interval, _ := strings.Cut(strings.TrimSuffix(f.cell(e), ")"), " (")
-				row.Cells = append(row.Cells, failureCell{median, interval})
-			}
-			page.Rows = append(page.Rows, row)
+			page.Rows = append(page.Rows, f.row(r, s.name))
 		}
 		if len(page.Rows) > 0 {
 			out = append(out, page)
 		}
 	}
 	return out
+}
+
+// row returns a finding as a row of a table, under a heading that its label need not repeat.
+func (f Finding) row(r *Result, heading string) failureRow {
+	row := failureRow{Label: strings.TrimPrefix(f.Label, heading+": "), Difference: f.difference(r)}
+	for _, e := range f.Estimates {
+		median, interval, _ := strings.Cut(strings.TrimSuffix(f.cell(e), ")"), " (")
+		row.Cells = append(row.Cells, failureCell{median, interval})
+	}
+	return row
+}
+
+// halfBrokenTable has the outages that half-broken nodes cause.
+type halfBrokenTable struct {
+	Question string
+	Columns  []string
+	Rows     []failureRow
+}
+
+// halfBrokenTable returns nil if no half-broken node was tried.
+func (r *Result) halfBrokenTable(findings []Finding) *halfBrokenTable {
+	t := &halfBrokenTable{Question: halfBroken, Columns: r.labels(halfBroken)}
+	for _, f := range findings {
+		if f.Topic == halfBroken {
+			t.Rows = append(t.Rows, f.row(r, "outage"))
+		}
+	}
+	if t.Rows == nil {
+		return nil
+	}
+	return t
 }
 
 // drawing places the replicas on a circle, with the hub at the top and the leader to its left.

@@ -74,32 +74,40 @@ func judge(r *Result) []Finding {
 	return out
 }
 
-// families splits findings into those about records, about partial network failures, and about the rest of metadata. The
+// families splits findings into those about records, partial network failures, half-broken nodes, and the rest of metadata. The
 // questions are independent, so each is corrected only for its own number of comparisons.
-func families(findings []Finding) [3][]*Finding {
-	var ofRecords, ofPartial, ofMetadata []*Finding
+func families(findings []Finding) [4][]*Finding {
+	var ofRecords, ofPartial, ofHalfBroken, ofMetadata []*Finding
 	for i := range findings {
 		switch f := &findings[i]; f.Topic {
 		case records:
 			ofRecords = append(ofRecords, f)
 		case partial:
 			ofPartial = append(ofPartial, f)
+		case halfBroken:
+			ofHalfBroken = append(ofHalfBroken, f)
 		default:
 			ofMetadata = append(ofMetadata, f)
 		}
 	}
-	return [3][]*Finding{ofRecords, ofPartial, ofMetadata}
+	return [4][]*Finding{ofRecords, ofPartial, ofHalfBroken, ofMetadata}
 }
 
-// pair lists the pairs of columns that both have values.
+// pair lists the pairs of columns that both have enough values.
 func (f *Finding) pair() {
 	for a, x := range f.Estimates {
 		for b := a + 1; b < len(f.Estimates); b++ {
-			if y := f.Estimates[b]; x.Count > 0 && y.Count > 0 {
+			if y := f.Estimates[b]; f.comparable(x.Count, y.Count) {
 				f.Pairs = append(f.Pairs, Pair{A: a, B: b, Winner: -1, Ratio: y.Median / x.Median})
 			}
 		}
 	}
+}
+
+// comparable reports whether two sets of values of the measure are put to a test. A single trial on a half-broken node is
+// only shown, because the quick run has no more however many rounds it takes.
+func (m Measure) comparable(a, b int) bool {
+	return min(a, b) > 1 || min(a, b) == 1 && m.Topic != halfBroken
 }
 
 // decide names the winner of a pair if there is one.
@@ -171,6 +179,7 @@ func verdict(r *Result, findings []Finding) []string {
 		out, subject = append(out, forRecords...), "For metadata, "
 	}
 	out = append(out, partialVerdict(r, findings)...)
+	out = append(out, halfBrokenVerdict(r, findings)...)
 	for _, f := range clearest(findings) {
 		out = append(out, subject+f.sentence(r))
 	}
@@ -203,13 +212,13 @@ func (d difference) sentence(r *Result) string {
 	}
 }
 
-// clearest returns the largest difference of each topic, for every pair and winner. Records and partial network failures
-// have their own sentences.
+// clearest returns the largest difference of each topic, for every pair and winner. Records, partial network failures
+// and half-broken nodes have their own sentences.
 func clearest(findings []Finding) []difference {
 	var out []difference
 	for _, f := range findings {
 		for _, p := range f.Pairs {
-			if p.Winner < 0 || f.Topic == records || f.Topic == partial {
+			if p.Winner < 0 || onTopics(f.Topic) || f.Topic == partial {
 				continue
 			}
 			now := difference{Finding: f, Pair: p}

@@ -23,17 +23,23 @@ type Measure struct {
 
 // The questions, in the order in which they are answered.
 const (
-	records = "Which one for my records?"
-	commits = "How fast do metadata changes commit?"
-	outages = "How long am I down when something dies?"
-	partial = "What if only some links fail?"
-	cost    = "What does it cost?"
-	bytes   = "How fast do bytes go through it?"
-	scale   = "Does it scale?"
+	records    = "Which one for my records?"
+	commits    = "How fast do metadata changes commit?"
+	outages    = "How long am I down when something dies?"
+	partial    = "What if only some links fail?"
+	halfBroken = "What does a client see if a node is half broken?"
+	cost       = "What does it cost?"
+	bytes      = "How fast do bytes go through it?"
+	scale      = "Does it scale?"
 )
 
 // Questions are the short names of the questions, as --only takes them.
-var Questions = map[string]string{"records": records, "commits": commits, "outages": outages, "partial": partial, "cost": cost, "bytes": bytes, "scale": scale}
+var Questions = map[string]string{
+	"records": records, "commits": commits, "outages": outages, "partial": partial, "half-broken": halfBroken, "cost": cost, "bytes": bytes, "scale": scale,
+}
+
+// onTopics reports whether a question is answered on topics, and so has a last column for in-sync replicas.
+func onTopics(question string) bool { return question == records || question == halfBroken }
 
 // usageKey matches the keys of the measures that come from usageOf.
 var usageKey = regexp.MustCompile(`^(cpu_|idle_|memory_|written)`)
@@ -67,7 +73,7 @@ var Measures = slices.Concat([]Measure{
 	{Key: "outage_kill", Topic: outages, Label: "kill -9 of the leader", Unit: "s", Better: "replaces a killed leader faster"},
 	{Key: "outage_pause", Topic: outages, Label: "the leader freezes", Unit: "s", Better: "replaces a frozen leader faster"},
 	{Key: "outage_cut", Topic: outages, Label: "the leader is cut off", Unit: "s", Better: "replaces an unreachable leader faster"},
-}, partialMeasures(), []Measure{
+}, partialMeasures(), halfBrokenMeasures(), []Measure{
 	{Key: "cpu_node", Topic: cost, Label: "CPU per million records, total", Unit: "s", Better: "costs the cluster less CPU per million records"},
 	{Key: "cpu_broker", Topic: cost, Label: "CPU per million records, brokers", Unit: "s", Better: "costs the brokers less CPU"},
 	{Key: "cpu_backend", Topic: cost, Label: "CPU per million records, backend", Unit: "s", Better: "uses less CPU per million records"},

@@ -111,6 +111,9 @@ func plan(cfg Config, contenders []Contender, m Measure, rounds int) Finding {
 	if m.Topic == scale && cfg.Full {
 		rounds = (rounds + 1) / 2
 	}
+	if m.Topic == halfBroken && !cfg.repeatsHalfBroken() {
+		rounds = 1
+	}
 	f := Finding{Measure: m, Estimates: make([]Estimate, len(contenders)+1)}
 	for _, v := range turnsOf(contenders, 0) {
 		switch {
@@ -119,7 +122,7 @@ func plan(cfg Config, contenders []Contender, m Measure, rounds int) Finding {
 			if scenarios[at].skips(contenders[v.contender]) == "" {
 				f.Estimates[v.contender].Count = rounds
 			}
-		case m.Topic != records:
+		case !onTopics(m.Topic):
 			f.Estimates[v.contender].Count += rounds
 		case hasRecords(contenders, v) && v.again:
 			f.Estimates[len(contenders)].Count = rounds

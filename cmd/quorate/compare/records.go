@@ -50,8 +50,9 @@ type testbed struct {
 	ungated error
 }
 
-// measureRecords measures topics on a contender, or on in-sync replicas in the first contender's second turn.
-func (r *run) measureRecords(ctx context.Context, v visit) (err error) {
+// newTestbed returns a testbed without a cluster, and the options for one. Its topics are on the visit's contender, or on
+// in-sync replicas in the first contender's second turn.
+func (r *run) newTestbed(v visit, name string) (*testbed, lab.Options) {
 	contender := r.result.Contenders[v.contender]
 	b := &testbed{run: r, visit: v, mechanism: contender.Backend}
 	if v.again {
@@ -59,10 +60,17 @@ func (r *run) measureRecords(ctx context.Context, v visit) (err error) {
 	} else if contender.Path != "" {
 		b.mechanism = host.External
 	}
-	options := r.clusterOptions(v, "records")
+	options := r.clusterOptions(v, name)
 	options.Kafka[load.ReplicationSetting] = b.mechanism
 	// The default commit log would still be growing, and filling its new files with zeros, when the turn ends.
 	options.Kafka["wal.segment.bytes"], options.Kafka["wal.size.bytes"] = 16<<20, 64<<20
+	return b, options
+}
+
+// measureRecords measures the topics of a testbed.
+func (r *run) measureRecords(ctx context.Context, v visit) (err error) {
+	contender := r.result.Contenders[v.contender]
+	b, options := r.newTestbed(v, "records")
 	if b.cluster, err = newCluster(options); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab/load"
@@ -70,10 +71,10 @@ type Fault struct {
 // isrPrefix marks the keys of what was measured on in-sync replicas.
 const isrPrefix = load.ISR + "/"
 
-// columns returns the number of columns that answer a question: one for each contender, and for records a last one for
+// columns returns the number of columns that answer a question: one for each contender, and on topics a last one for
 // in-sync replicas.
 func (r *Result) columns(question string) int {
-	if question == records {
+	if onTopics(question) {
 		return len(r.Contenders) + 1
 	}
 	return len(r.Contenders)
@@ -122,7 +123,7 @@ func (r *Result) values(measure string, column int, half func(Sample) bool) (out
 
 // limited returns a measure that knows how long this run waited before it noted "never".
 func (r *Result) limited(m Measure) Measure {
-	if at := slices.IndexFunc(r.Samples, func(s Sample) bool { return s.Never && s.Measure == m.Key }); at >= 0 {
+	if at := slices.IndexFunc(r.Samples, func(s Sample) bool { return s.Never && strings.TrimPrefix(s.Measure, isrPrefix) == m.Key }); at >= 0 {
 		m.limit = r.Samples[at].Value
 	}
 	return m

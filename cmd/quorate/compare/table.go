@@ -82,7 +82,7 @@ func (f Finding) cell(e Estimate) string {
 	if e.Count == 0 {
 		return "-"
 	}
-	if math.IsInf(e.Low, 1) {
+	if math.IsInf(e.Low, 1) || e.Count == 1 && f.Topic == halfBroken {
 		return f.value(e.Median)
 	}
 	return fmt.Sprintf("%s (%s to %s)", f.value(e.Median), f.number(e.Low), f.number(e.High))
@@ -94,11 +94,11 @@ func (f Finding) difference(r *Result) string {
 	var out []string
 	if l, ok := f.lead(r); ok && f.Topic == records {
 		out = append(out, l.String())
-	} else if ok && f.Topic == partial {
+	} else if ok && (f.Topic == partial || f.Topic == halfBroken) {
 		out = append(out, l.choices)
 	}
 	for _, p := range f.Pairs {
-		if p.Winner < 0 || f.Topic == records || f.Topic == partial {
+		if p.Winner < 0 || onTopics(f.Topic) || f.Topic == partial {
 			continue
 		}
 		text := fmt.Sprintf("%s, %.1f x", r.label(p.Winner), ratio(p.Ratio, 1))
