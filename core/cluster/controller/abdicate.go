@@ -151,7 +151,9 @@ func (c *Controller) abdicating(term uint64, now time.Time) bool {
 // depend on the term's goroutine or on the loader, either of which may be what is stuck.
 func (c *Controller) giveWayIfUnfit(ctx context.Context) {
 	session := c.cfg.SessionTimeout
-	for last := time.Now(); ctx.Err() == nil; {
+	var term uint64
+	var began, last time.Time // since when it has led without a pause, and the last iteration
+	for ctx.Err() == nil {
 		lead, changed := c.client.LeaderFor(consensus.Metadata)
 		if !leads(lead) {
 			select {
@@ -161,10 +163,15 @@ func (c *Controller) giveWayIfUnfit(ctx context.Context) {
 			continue
 		}
 		now := time.Now()
-		paused := now.Sub(last) > c.cfg.HeartbeatInterval+session/2 // the term may not have noticed yet; see detectStall
+		if lead.Term != term || now.Sub(last) > c.cfg.HeartbeatInterval+session/2 {
+			term, began = lead.Term, now
+		}
 		last = now
-		attempts, rested, _ := c.abdication.state(lead.Term, session, now)
-		if d, leave := c.seat(rested, session, now).decide(); leave && !paused {
+		attempts, rested, _ := c.abdication.state(term, session, now)
+		s := c.seat(rested, session, now)
+		// Links may still show the outage that ended with this election, or a pause of this process.
+		s.suspicious = s.suspicious && now.Sub(began) >= session
+		if d, leave := s.decide(); leave {
 			left := c.giveWay(ctx, lead.Term, d, d.successors[attempts%len(d.successors)])
 			c.abdication.note(lead.Term, !left, session, time.Now())
 			wait(ctx, changed, session)

@@ -200,6 +200,19 @@ func TestFullRingBlocksUntilACheckpoint(t *testing.T) {
 	}, WithManualSteps())
 }
 
+func TestFullRingIsAnUnfinishedStep(t *testing.T) {
+	withMember(t, func(t *testing.T, m *member) {
+		m.commit(0, 1, 2, 3)
+		time.Sleep(time.Minute)
+		rounds, oldest := m.c.Progress()
+		equal(t, "rounds", rounds, 4)
+		equal(t, "while the ring is full", oldest, time.Minute)
+		check(t, m.c.Checkpoint())
+		_, oldest = m.c.Progress()
+		equal(t, "after the checkpoint", oldest, 0)
+	}, WithManualSteps())
+}
+
 func TestCheckpointWaitsForItsIntervalUnlessHalfTheRingIsFull(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		m.commit(0, 1)
