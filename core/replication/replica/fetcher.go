@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -28,6 +29,8 @@ type fetcher struct {
 	asking  atomic.Bool                  // a fetch has been built and not answered, so new progress needs a report
 	reports *partitionSet[*followerRole] // partitions whose durable end has moved
 	changed *partitionSet[*followerRole] // partitions whose position may differ from the session's
+
+	step vitals.Step // the part of run that waits neither for work nor for the leader
 
 	mu   sync.Mutex
 	want map[*followerRole]int32 // partitions to fetch and their leader epochs
@@ -138,11 +141,14 @@ func (f *fetcher) run(ctx context.Context) {
 	var reporting sync.WaitGroup
 	reporting.Go(func() { f.runReports(ctx) })
 	defer reporting.Wait()
+	defer f.step.End()
 	failures := 0
 	for ctx.Err() == nil {
+		f.step.Begin()
 		f.asking.Store(true)
 		now := time.Now()
 		if f.prepare(now); len(f.session.positions) == 0 {
+			f.step.End()
 			rest(ctx, f.nextTry(now, f.set.cfg.BackoffMax), f.kick)
 			continue
 		}
@@ -156,6 +162,7 @@ func (f *fetcher) run(ctx context.Context) {
 			failures++
 			f.session.lost()
 			f.failed(err)
+			f.step.End()
 			rest(ctx, f.set.cfg.backoff(failures), f.kick)
 		case err == nil:
 			failures, f.lastErr = 0, ""
@@ -235,7 +242,9 @@ func (f *fetcher) prepare(now time.Time) {
 func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.set.cfg.FetchMaxWait+f.set.cfg.FetchTimeout)
 	defer cancel()
+	f.step.End()
 	resp, memory, err := f.send(ctx, laneFetches, req, f.buffer.take())
+	f.step.Begin()
 	f.buffer.put(memory)
 	return resp, err
 }

@@ -3,6 +3,8 @@ package replica
 import (
 	"context"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
@@ -18,6 +20,8 @@ type following struct {
 	mu   sync.Mutex
 	by   map[int32]*fetcher
 	kick chan struct{} // a fetcher is new or has no partitions left
+
+	running atomic.Pointer[map[*fetcher]bool] // the last result of prune
 }
 
 func newFollowing(b *localBroker, peers Peers, partitions *partitionTable, ms *metrics) *following {
@@ -65,6 +69,16 @@ func (fs *following) prune() map[*fetcher]bool {
 	return busy
 }
 
+// oldestStep returns how long the busiest fetcher has been working on one request or response.
+func (fs *following) oldestStep() (age time.Duration) {
+	if fetchers := fs.running.Load(); fetchers != nil {
+		for f := range *fetchers {
+			age = max(age, f.step.Age())
+		}
+	}
+	return age
+}
+
 // run keeps one fetcher per leader, and waits for all of them when ctx ends.
 //
 // A fetcher that was stopped may still be handling its last response when a new fetcher for the same
@@ -73,8 +87,10 @@ func (fs *following) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	running := map[*fetcher]context.CancelFunc{}
+	defer fs.vitals.Watch("replica fetcher", fs.oldestStep)()
 	for {
 		busy := fs.prune()
+		fs.running.Store(&busy)
 		for f, stop := range running {
 			if !busy[f] {
 				stop()

@@ -18,6 +18,7 @@ type localBroker struct {
 	brokerEpoch func() int64 // negative while the broker is not registered
 	log         *slog.Logger
 	disk        *diskFailure
+	vitals      Vitals
 }
 
 // host holds what the partitions of a broker share. Its fields are set before the first image.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/replication/replica/isr"
 	"github.com/quorate/quorate/protocol"
 )
@@ -23,6 +24,7 @@ type isrUpdater struct {
 
 	pending *partitionSet[*leaderRole] // those with a change to send
 	delayed *partitionSet[*leaderRole] // see isr.Decision.Delayed
+	step    vitals.Step                // the part of run that waits neither for work nor for the controller
 }
 
 func newISRUpdater(b *localBroker, controller ISRChanger, partitions *partitionTable) *isrUpdater {
@@ -41,23 +43,46 @@ func (u *isrUpdater) run(ctx context.Context) error {
 	defer silent.Stop()
 	retry := time.NewTimer(0)
 	defer retry.Stop()
+	defer u.vitals.Watch("ISR updater", u.step.Age)()
 	for {
+		review, tick := false, false
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-u.pending.kick:
 		case <-retry.C:
 		case <-lagging.C:
-			now := time.Now()
-			for p := range u.partitions.Load().Values() {
-				p.inSync.leader.reviewISR(now)
-			}
+			review = true
 		case <-silent.C:
+			review, tick = u.anyUnreachable(), true
+		}
+		u.step.Begin()
+		if tick {
 			u.advanceDelayed(time.Now())
+		}
+		if review {
+			u.reviewAll(time.Now())
 		}
 		if u.changeISRs(ctx) {
 			retry.Reset(isr.RetryInterval)
 		}
+		u.step.End()
+	}
+}
+
+// anyUnreachable reports whether the link to a broker that may be in an ISR is bad. No event marks a follower going silent.
+func (u *isrUpdater) anyUnreachable() bool {
+	for b := range u.images.Current().Brokers() {
+		if !b.Fenced && b.ID != u.cfg.BrokerID && !u.vitals.Reaches(b.ID) {
+			return true
+		}
+	}
+	return false
+}
+
+func (u *isrUpdater) reviewAll(now time.Time) {
+	for p := range u.partitions.Load().Values() {
+		p.inSync.leader.reviewISR(now)
 	}
 }
 
@@ -69,7 +94,9 @@ func (u *isrUpdater) changeISRs(ctx context.Context) (again bool) {
 	if len(asked) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, isrTimeout)
 		defer cancel()
+		u.step.End()
 		resp, err := u.alterPartition(ctx, req)
+		u.step.Begin()
 		if err != nil {
 			u.log.Warn("cannot change in-sync replicas", "partitions", len(asked), "error", err)
 		} else {

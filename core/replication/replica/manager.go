@@ -27,7 +27,7 @@ type Manager struct {
 // are ignored until one contains that registration. If brokerEpoch is nil, every image is
 // treated as current. The metrics are registered with reg unless it is nil.
 func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger, brokerEpoch func() int64, log *slog.Logger, reg prometheus.Registerer) *Manager {
-	b := &localBroker{cfg: cfg, images: images, brokerEpoch: brokerEpoch, log: log.With("component", "replica"), disk: newDiskFailure()}
+	b := &localBroker{cfg: cfg, images: images, brokerEpoch: brokerEpoch, log: log.With("component", "replica"), disk: newDiskFailure(), vitals: unwatched{}}
 	if brokerEpoch == nil {
 		b.brokerEpoch = func() int64 { return -1 }
 	}

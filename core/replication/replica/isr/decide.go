@@ -12,10 +12,16 @@ type Brokers interface {
 	Broker(id int32) (*metadata.Broker, bool)
 }
 
+// Links reports whether the leader's broker reaches another.
+type Links interface {
+	Reaches(broker int32) bool
+}
+
 // A View is the leader's state at one instant.
 type View struct {
 	Now     time.Time
 	Brokers Brokers
+	Links   Links // nil means that all work
 
 	// The partition as the controller has committed it.
 	Leader         int32
@@ -55,9 +61,12 @@ type Decision struct {
 // To join, a follower must keep up and hold every record that is committed or predates this leader.
 // Reaching the high watermark is not enough: it stands still below MinISR, so a follower that was just
 // removed for silence would rejoin immediately. Expansions take precedence over shrinks.
+//
+// A silent follower leaves before MaxLag only if writes can then continue. A leader of several followers keeps the
+// last one: the fault is then more likely its own, and the controller needs a member to elect.
 func (t *Tracker) Decide(v *View) Decision {
 	replicated, delayed := v.Safe, false
-	var join, leave []int32
+	var join, leave, silent []int32
 	for _, id := range v.Replicas {
 		f := t.followers[id]
 		if f == nil {
@@ -76,7 +85,12 @@ func (t *Tracker) Decide(v *View) Decision {
 			join = append(join, id)
 		case member && !f.caughtUp(v):
 			leave = append(leave, id)
+		case member && f.silent(id, v):
+			silent = append(silent, id)
 		}
+	}
+	if left := len(v.ISR) - len(leave) - len(silent); left >= v.MinISR && (left > 1 || len(v.Replicas) == 2) {
+		leave = append(leave, silent...)
 	}
 	d := Decision{HighWatermark: v.HighWatermark}
 	if len(v.ISR) >= v.MinISR && !v.HasELR {
@@ -105,13 +119,31 @@ func (f *follower) keepsUp(id int32, v *View) bool {
 
 // eligible reports whether a follower has fetched in this leader epoch, from a process that is registered
 // and not shutting down (KIP-903). It must also know the current partition epoch; otherwise it may have
-// been removed and added again, empty, since it fetched.
+// been removed and added again, empty, since it fetched. A sidelined broker is eligible only if writes depend on it.
 func (f *follower) eligible(id int32, v *View) bool {
 	if f.End < 0 || f.PartitionEpoch >= 0 && f.PartitionEpoch < v.PartitionEpoch {
 		return false
 	}
 	b, ok := v.Brokers.Broker(id)
-	return ok && !b.Fenced && !b.InControlledShutdown && (f.BrokerEpoch < 0 || f.BrokerEpoch == b.Epoch)
+	return ok && !b.Fenced && !b.InControlledShutdown && (f.BrokerEpoch < 0 || f.BrokerEpoch == b.Epoch) &&
+		(b.Sidelined == "" || v.wellMembers() < v.MinISR)
+}
+
+// wellMembers counts the members of the ISR that are not sidelined.
+func (v *View) wellMembers() (n int) {
+	for _, id := range v.ISR {
+		if b, ok := v.Brokers.Broker(id); ok && b.Sidelined == "" {
+			n++
+		}
+	}
+	return n
+}
+
+// silent reports whether a follower lacks records, has stopped fetching, and cannot be reached. One that is busy with a
+// response does not fetch either, but its broker still answers.
+func (f *follower) silent(id int32, v *View) bool {
+	return f.safe(v) != v.End && v.Now.Sub(f.lastFetch) > v.MaxSilence && v.Now.Sub(f.lastCaughtUp) > v.MaxSilence &&
+		(f.presence == nil || v.Now.Sub(f.presence.CaughtUp()) > v.MaxSilence) && v.Links != nil && !v.Links.Reaches(id)
 }
 
 // caughtUp reports whether the follower has the leader's whole log, or had it within MaxLag.

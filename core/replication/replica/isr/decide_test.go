@@ -16,6 +16,11 @@ func (bs brokers) Broker(id int32) (*metadata.Broker, bool) {
 	return b, ok
 }
 
+// cut holds the brokers that cannot be reached.
+type cut []int32
+
+func (c cut) Reaches(id int32) bool { return !slices.Contains(c, id) }
+
 // leader is broker 1 with followers 2 and 3, which fetched at offset 10 when that was the log's end.
 // Its log has since grown to 20.
 type leader struct {
@@ -27,7 +32,7 @@ type leader struct {
 func newLeader(isr ...int32) *leader {
 	l := &leader{third: &metadata.Broker{Epoch: 7}}
 	l.View = View{
-		Now: time.Unix(1000, 0), Brokers: brokers{2: {Epoch: 7}, 3: l.third},
+		Now: time.Unix(1000, 0), Brokers: brokers{1: {}, 2: {Epoch: 7}, 3: l.third},
 		Leader: 1, Replicas: []int32{1, 2, 3}, ISR: isr, PartitionEpoch: 4,
 		HighWatermark: 5, Safe: 10, End: 10,
 		MinISR: 1, CountDurable: true, MaxLag: 10 * time.Second, MaxSilence: time.Second,
@@ -56,6 +61,13 @@ func TestDecide(t *testing.T) {
 			l.wait(l.MaxSilence + 1)
 		}
 	}
+	unreachable := func(d time.Duration, then func(*leader)) func(*leader) {
+		return func(l *leader) {
+			l.Links = cut{3}
+			l.wait(l.MaxSilence + d)
+			then(l)
+		}
+	}
 	// Follower 2 has everything; the cases differ in follower 3.
 	tests := []struct {
 		name string
@@ -69,6 +81,16 @@ func TestDecide(t *testing.T) {
 		{"the leader's disk counts", all, func(l *leader) { l.Safe = 7 }, Decision{7, false, nil}},
 		{"a member at the lag limit stays", all, func(l *leader) { l.wait(l.MaxLag) }, Decision{10, false, nil}},
 		{"a member counts until it has left", all, func(l *leader) { l.wait(l.MaxLag + 1); l.propose() }, Decision{10, false, two}},
+		{"a silent member leaves early", all, unreachable(1, func(*leader) {}), Decision{10, false, two}},
+		{"not while it fetches", all, unreachable(0, func(*leader) {}), Decision{10, false, nil}},
+		{"not if it is only slow", all, unreachable(1, func(l *leader) { l.Links = cut{} }), Decision{10, false, nil}},
+		{"not if it lacks nothing", all, func(l *leader) { l.fetch(3, 20, 20); l.Links = cut{3}; l.wait(l.MaxLag) }, Decision{20, false, nil}},
+		{"not if writes would stop", all, unreachable(1, func(l *leader) { l.MinISR = 3 }), Decision{10, false, nil}},
+		{"not if all are silent", all, unreachable(1, func(l *leader) { l.Links, l.End = cut{2, 3}, 30 }), Decision{10, false, nil}},
+		{"not if it is the last of several", []int32{1, 3}, unreachable(1, func(l *leader) { l.End = 30; l.HighWatermark = 25 }), Decision{25, false, nil}},
+		{"the only follower leaves early", []int32{1, 3}, unreachable(1, func(l *leader) { l.Replicas = l.ISR }), Decision{10, false, []int32{1}}},
+		{"sidelined", two, func(l *leader) { l.third.Sidelined = "ill" }, Decision{20, false, nil}},
+		{"sidelined, but needed", two, func(l *leader) { l.third.Sidelined, l.MinISR = "ill", 3 }, Decision{5, false, all}},
 		{"a follower that keeps up joins", two, func(l *leader) { l.wait(l.MaxSilence) }, Decision{10, true, all}},
 		{"at the minimum ISR", all, func(l *leader) { l.MinISR = 3 }, Decision{10, false, nil}},
 		{"below the minimum ISR", two, func(l *leader) { l.MinISR = 3 }, Decision{5, false, all}},

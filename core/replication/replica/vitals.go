@@ -1,0 +1,21 @@
+package replica
+
+import "time"
+
+// Vitals judges this broker and its links. *vitals.Monitor implements it. No method blocks.
+type Vitals interface {
+	// Reaches reports whether the link to another broker works.
+	Reaches(broker int32) bool
+	// Watch has a job judged by the age of its oldest unfinished step, until stop is called.
+	Watch(name string, age func() time.Duration) (stop func())
+}
+
+// UseVitals lets leaders drop followers that have gone silent, and has the manager's loops watched. Call it before Run
+// and before the first image.
+func (m *Manager) UseVitals(v Vitals) { m.vitals = v }
+
+// unwatched is the Vitals of a broker whose links always work.
+type unwatched struct{}
+
+func (unwatched) Reaches(int32) bool                        { return true }
+func (unwatched) Watch(string, func() time.Duration) func() { return func() {} }
