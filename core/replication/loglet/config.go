@@ -67,6 +67,8 @@ func (c Config) Validate() error {
 // silentAfter is how long after its last report a member no longer counts as in sync.
 func (c Config) silentAfter() time.Duration { return 4 * c.ReportInterval }
 
-// behindAfter is how far a member may be behind and count as in sync. It is also how long a leader may fail to commit
-// before it hands over.
+// behindAfter is how far a member may be behind and count as in sync.
 func (c Config) behindAfter() time.Duration { return min(20*c.ReportInterval, c.MaxLagTime) }
+
+// stalledAfter is how long a leader may fail to commit, without a known cause, before it gives way.
+func (c Config) stalledAfter() time.Duration { return min(10*c.ReportInterval, c.MaxLagTime) }

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 // member is this broker's part in one loglet. The goroutine in run applies the log, and decides everything else
@@ -34,6 +35,7 @@ type member struct {
 	outlook     atomic.Pointer[Outlook]  // the last from a leader
 	resignation atomic.Pointer[resignation]
 	status      atomic.Pointer[Status]
+	step        vitals.Step // one turn of run
 
 	// The rest belongs to run.
 	img     *metadata.Image
@@ -110,6 +112,7 @@ func (m *member) run(ctx context.Context) {
 	} else {
 		helpers.Go(func() { m.feed.run(ctx) })
 	}
+	helpers.Go(func() { (&warden{shared: m.shared, member: m, log: m.log}).run(ctx) })
 	helpers.Go(func() { m.outbox.toProcess.run(ctx, maxRescue) })
 	helpers.Go(func() { failed <- m.checkpoints.run(ctx) })
 	for _, e := range []*caller{m.outbox.toLeader, m.outbox.toController, m.outbox.toBackend} {
@@ -118,6 +121,7 @@ func (m *member) run(ctx context.Context) {
 	tick := time.NewTicker(m.cfg.ReportInterval)
 	defer tick.Stop()
 	for review := true; ; {
+		m.step.Begin()
 		lead, changed := m.leadership()
 		review = m.applyPending() || review
 		review = m.follow(ctx, lead) || review
@@ -127,13 +131,16 @@ func (m *member) run(ctx context.Context) {
 			deliveries = nil
 		}
 		review = true
+		m.step.End()
 		select {
 		case <-ctx.Done():
 			return
 		case d := <-deliveries:
+			m.step.Begin()
 			m.take(d)
 			review = len(d.entries) == 0
 		case <-m.inbox.kick:
+			m.step.Begin()
 			m.takeImage()
 		case err := <-failed:
 			m.fail(err)

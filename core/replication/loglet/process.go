@@ -27,6 +27,8 @@ const errandPause = 50 * time.Millisecond
 // members carry on, and the partitions return to in-sync replicas.
 type process struct {
 	name    string
+	cfg     *Config
+	vitals  Vitals
 	node    Node
 	log     *slog.Logger
 	trouble func(err error) // reports a failure, or nil after a launch
@@ -37,6 +39,7 @@ type process struct {
 
 	backend watched.Value[*Backend] // nil while it is not running
 	stop    atomic.Pointer[context.CancelCauseFunc]
+	syncs   syncs
 	removed chan struct{} // a loglet has been removed
 	errands chan func()   // see whileStopped
 }
@@ -72,6 +75,9 @@ func (p *process) run(ctx context.Context) {
 		if time.Since(launched) > maxRelaunchPause {
 			pause = minRelaunchPause
 		}
+		if _, ok := errors.AsType[abdication](err); ok { // its log may be the longest, so it would win again
+			pause = max(pause, p.cfg.silentAfter())
+		}
 		p.log.Error("the consensus backend for topics has failed", "error", err, "retry_in", pause)
 		p.trouble(err)
 		p.runErrands(ctx, pause)
@@ -95,6 +101,8 @@ func (p *process) launch(ctx context.Context) (errand func(), _ error) {
 	p.stop.Store(&cancel)
 	var helpers sync.WaitGroup
 	helpers.Go(func() { p.keepTidy(ctx, backend) })
+	helpers.Go(func() { p.syncs.sample(ctx, backend, p.cfg.ReportInterval/2) })
+	defer p.vitals.Watch(p.name+" sync for topics", p.syncs.age)()
 	helpers.Go(func() {
 		select {
 		case errand = <-p.errands:
@@ -151,6 +159,18 @@ func (p *process) restart(why error) {
 	if stop := p.stop.Load(); stop != nil {
 		(*stop)(why)
 	}
+}
+
+// An abdication is why a backend was stopped to end its leaderships.
+type abdication struct{ error }
+
+// abdicate is like restart, for a backend that may be unable to stop in good order. It stays down while the other members
+// elect a leader.
+func (p *process) abdicate(backend Backend, why error) {
+	if b, ok := backend.(interface{ Restart(why error) }); ok {
+		b.Restart(why)
+	}
+	p.restart(abdication{why})
 }
 
 // keepTidy destroys the groups of loglets that are gone, including those that went while the broker was down.

@@ -43,6 +43,8 @@ type Progress struct {
 	// Fenced is the index of the member's image if that shows the leader as down, which a leader that is cut off
 	// from the metadata cannot see.
 	Fenced uint64 `json:"fenced,omitempty"`
+	// SlowSync is the longest recent sync of the member's backend, or 0 from an earlier version.
+	SlowSync time.Duration `json:"slow_sync,omitempty"`
 }
 
 // An Outlook is the leader's answer.

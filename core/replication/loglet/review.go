@@ -79,7 +79,7 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 func (m *member) progress(synced uint64) Progress {
 	p := Progress{
 		Loglet: m.id, Broker: m.cfg.BrokerID, Replica: m.cfg.ReplicaID, Epoch: m.brokerEpoch(),
-		Applied: m.machine.index, Bytes: m.machine.bytes, Synced: synced,
+		Applied: m.machine.index, Bytes: m.machine.bytes, Synced: synced, SlowSync: m.feed.process.syncs.slowest(),
 	}
 	if m.broken != nil {
 		p.Broken = m.broken.Error()
@@ -122,10 +122,13 @@ func (m *member) reviewAsLeader(own Progress, backlog backlog, orphaned bool, no
 		if lag.InSync && up(m.img, lag.Broker) {
 			inSync = append(inSync, lag.Broker)
 		}
+		if lag.Silent > m.cfg.silentAfter() && m.reportsBlocked(lag.Broker) {
+			m.term.excused = now
+		}
 	}
 	unsavedBytes, unsavedFor := m.machine.bytes-backlog.saved.bytes, time.Duration(0)
 	if !backlog.since.IsZero() {
-		unsavedFor = min(now.Sub(backlog.since), now.Sub(m.term.began))
+		unsavedFor = min(now.Sub(backlog.since), now.Sub(m.term.excused))
 	}
 	// The loglet cannot end while there is no controller, and the backend's log must stay bounded.
 	m.term.pipeline.block(unsavedBytes/2 > m.cfg.MaxLagBytes)
@@ -139,12 +142,18 @@ func (m *member) reviewAsLeader(own Progress, backlog backlog, orphaned bool, no
 	}
 	s.Stays = l.Returning && m.outbox.refusals.Load() >= maxHandOvers
 	if l.Ending == "" {
-		s.Ending = m.roster.whyEnd(o, unsavedBytes, unsavedFor)
+		s.Ending = m.roster.whyEnd(o, unsavedBytes, unsavedFor, now.Sub(m.term.excused))
 	}
 	if l.Terms != s.Terms || l.Leader != m.cfg.BrokerID || !slices.Equal(l.InSync, inSync) || s.Stays || s.Ending != "" || len(s.Sealed) > 0 {
 		m.tellController(s)
 	}
 	return inSync
+}
+
+// reportsBlocked reports whether a member's silence says nothing about its backend: its broker is up, and the link to it
+// is not.
+func (m *member) reportsBlocked(broker int32) bool {
+	return up(m.img, broker) && !m.vitals.Reaches(broker)
 }
 
 // sealed returns the partitions that may return to in-sync replicas. It waits briefly for members beyond the majority,
@@ -173,7 +182,7 @@ func (m *member) tellController(s logletstate.Standing) {
 	})
 }
 
-// handOver gives up the leadership if another member should have it.
+// handOver gives up the leadership if another member should have it. The warden does so if this broker is at fault.
 func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Time) {
 	named := lead.Leader == m.cfg.ReplicaID && len(m.loglet.Members) > 1
 	stuck := since(&m.outbox.stuck, named && m.view.Pipeline == nil && m.machine.index == m.outbox.applied, now)
@@ -188,18 +197,20 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 	}
 	preferred := m.loglet.Members[0]
 	others := slices.DeleteFunc(slices.Clone(inSync), func(id int32) bool { return id == m.cfg.BrokerID })
-	successor, resigns := m.takeResignation(others)
+	fit := slices.DeleteFunc(slices.Clone(others), func(id int32) bool { return !well(m.img, id) })
+	if len(fit) > 0 { // a sidelined member is better only than one that cannot serve at all
+		others = fit
+	}
+	successor, resigns := m.takeResignation(fit)
 	to, why := consensus.NoLeader, "" // without a successor, the loglet is blocked while this member leads
 	switch {
-	case m.broken != nil || stuck > m.cfg.silentAfter():
+	case m.broken != nil || stuck > max(m.cfg.silentAfter(), slowCommit*m.roster.slowSync(m.feed.process.syncs.slowest())):
 		why = "this broker cannot apply the log"
 	case m.view.Pipeline == nil:
 		return
-	case m.view.Pipeline.stalled(now) > m.cfg.behindAfter():
-		why = "proposals are not committed"
 	case resigns:
 		to, why = successor.ReplicaID, "a partition is damaged on this broker"
-	case m.loglet.Returning && slices.Contains(others, preferred.BrokerID):
+	case m.loglet.Returning && slices.Contains(fit, preferred.BrokerID):
 		to, why = preferred.ReplicaID, "it is the preferred leader"
 	case len(others) > 0 && m.machine.lack != nil:
 		other, _ := m.loglet.Member(others[0])

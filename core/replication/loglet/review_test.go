@@ -107,7 +107,7 @@ func TestLeaderThatCommitsNothingHandsOver(t *testing.T) {
 		b.pass(interval)
 		b.replica().SetPaused(true)
 		b.produce(1, "a")
-		b.pass(20 * interval)
+		b.pass(10 * interval)
 		b.want("leadership")
 		b.pass(interval)
 		b.want("leadership", "transfer 0")

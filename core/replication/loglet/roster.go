@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -196,17 +197,59 @@ func (r *roster) fencedAfter(index uint64) bool {
 	return slices.ContainsFunc(r.members, func(p *peer) bool { return p.Fenced > index })
 }
 
-// whyEnd returns why a loglet has to end, or "". unsaved is what the backend keeps for the slowest member.
-func (r *roster) whyEnd(o Outlook, unsavedBytes int64, unsavedFor time.Duration) string {
+// slowSync returns how long the disks that a commit needs have recently taken: the leader's own, and those of the
+// fastest majority.
+func (r *roster) slowSync(own time.Duration) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	syncs := make([]time.Duration, 0, len(r.members))
+	for _, p := range r.members {
+		syncs = append(syncs, p.SlowSync)
+	}
+	slices.Sort(syncs)
+	return max(own, syncs[metadata.Majority(len(syncs))-1])
+}
+
+// successor returns the replica of the other member that is well and has applied most, or consensus.NoLeader. It need not
+// be in sync, which no member is while reports are blocked.
+func (r *roster) successor(well func(broker int32) bool) uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var best *peer
+	for _, p := range r.members {
+		if p != r.own && !p.gone && p.Broken == "" && well(p.Broker) && (best == nil || p.Applied > best.Applied) {
+			best = p
+		}
+	}
+	if best == nil {
+		return consensus.NoLeader
+	}
+	return best.Replica
+}
+
+// whyEnd returns why a loglet has to end, or "". unsaved is what the backend keeps for the slowest member. Silence counts
+// for at most audible, the time for which reports could have arrived.
+//
+// Silence and lag end nothing unless a majority reports. The partitions could neither be sealed nor get an ISR that
+// takes writes, whereas the backend may still commit.
+func (r *roster) whyEnd(o Outlook, unsavedBytes int64, unsavedFor, audible time.Duration) string {
+	var why string
+	reporting := 0
 	for _, lag := range o.Members {
 		switch {
 		case lag.Broken != "":
 			return fmt.Sprintf("broker %d cannot apply the backend's log: %s", lag.Broker, lag.Broken)
-		case lag.Silent > r.cfg.MaxLagTime:
-			return fmt.Sprintf("broker %d has been silent for more than %s", lag.Broker, r.cfg.MaxLagTime)
+		case lag.Silent <= r.cfg.silentAfter():
+			reporting++
+		case min(lag.Silent, audible) > r.cfg.MaxLagTime && why == "":
+			why = fmt.Sprintf("broker %d has been silent for more than %s", lag.Broker, r.cfg.MaxLagTime)
 		}
 	}
 	switch {
+	case reporting < metadata.Majority(len(o.Members)):
+		return ""
+	case why != "":
+		return why
 	case unsavedBytes > r.cfg.MaxLagBytes:
 		return fmt.Sprintf("broker %d is more than %d bytes behind", r.slowest(), r.cfg.MaxLagBytes)
 	case unsavedFor > r.cfg.MaxLagTime:

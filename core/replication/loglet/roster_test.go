@@ -128,7 +128,7 @@ func TestWhyEnd(t *testing.T) {
 	r.round(10, 10, 5)
 	want := func(bytes int64, age time.Duration, why string) {
 		t.Helper()
-		if got := r.whyEnd(r.outlook(r.now), bytes, age); !strings.HasPrefix(got, why) || (got == "") != (why == "") {
+		if got := r.whyEnd(r.outlook(r.now), bytes, age, time.Hour); !strings.HasPrefix(got, why) || (got == "") != (why == "") {
 			t.Errorf("got %q, want %q", got, why)
 		}
 	}
@@ -138,6 +138,9 @@ func TestWhyEnd(t *testing.T) {
 	r.now = r.now.Add(time.Minute)
 	r.round(10, 0, 10)
 	want(0, 0, "broker 2 has been silent")
+	r.now = r.now.Add(time.Minute)
+	r.round(10, 0, 0)
+	want(r.cfg.MaxLagBytes+1, time.Minute, "")
 }
 
 func TestLagOfAMember(t *testing.T) {

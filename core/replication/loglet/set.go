@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// shared is what all parts of a Set share. It never changes.
+// shared is what all parts of a Set share. It never changes once there is an image.
 type shared struct {
 	cfg         Config
 	node        Node
@@ -24,6 +24,7 @@ type shared struct {
 	controller  Controller
 	brokerEpoch func() int64
 	log         *slog.Logger
+	vitals      Vitals
 }
 
 func (s *shared) report(ctx context.Context, r logletstate.Report) error {
@@ -55,7 +56,7 @@ type setState struct {
 // broker's registration.
 func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpoch func() int64, log *slog.Logger) *Set {
 	s := &Set{
-		shared:    shared{cfg, node, peers, controller, brokerEpoch, log.With("component", "loglet")},
+		shared:    shared{cfg, node, peers, controller, brokerEpoch, log.With("component", "loglet"), unwatched{}},
 		kick:      make(chan struct{}, 1),
 		processes: map[string]*process{},
 	}
@@ -102,7 +103,7 @@ func (s *Set) process(backend string) *process {
 	defer s.mu.Unlock()
 	if s.processes[backend] == nil {
 		s.processes[backend] = &process{
-			name: backend, node: s.node, log: s.log.With("backend", backend), removed: make(chan struct{}, 1), errands: make(chan func()),
+			name: backend, cfg: &s.cfg, vitals: s.vitals, node: s.node, log: s.log.With("backend", backend), removed: make(chan struct{}, 1), errands: make(chan func()),
 			trouble: func(err error) { s.offers.note(backend, err) },
 		}
 	}
@@ -116,6 +117,7 @@ func (s *Set) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	offering.Go(func() { s.offers.run(ctx) })
+	defer s.vitals.Watch("loglet member", s.oldestStep)()
 	running := newSupervisor(s)
 	defer running.stop()
 	for {
@@ -128,6 +130,14 @@ func (s *Set) Run(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// oldestStep returns how long the busiest member has been in one turn of its loop.
+func (s *Set) oldestStep() (age time.Duration) {
+	for _, m := range s.state.Load().members {
+		age = max(age, m.step.Age())
+	}
+	return age
 }
 
 // Flush proposes whatever Pipeline.Append has deferred.

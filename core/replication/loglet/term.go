@@ -11,7 +11,8 @@ import (
 type term struct {
 	pipeline *Pipeline
 	stop     func() // ends the pipeline's goroutine, and waits for it
-	began    time.Time
+	// excused is when the term began, or a member's reports were last blocked. Lag counts only from then.
+	excused time.Time
 
 	proposed     position             // where the log was when the last checkpoint was proposed
 	checkpointAt time.Time            // when that was, or since when the log has been idle
@@ -20,7 +21,7 @@ type term struct {
 
 func (m *member) beginTerm(ctx context.Context) {
 	now := time.Now()
-	t := &term{pipeline: newPipeline(m.backend, m.id, m.machine.gate, &m.cfg), began: now, checkpointAt: now, sealing: map[uint32]time.Time{}}
+	t := &term{pipeline: newPipeline(m.backend, m.id, m.machine.gate, &m.cfg), excused: now, checkpointAt: now, sealing: map[uint32]time.Time{}}
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {

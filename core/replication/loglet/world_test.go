@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// world is the Node, the Peers and the Controller of a Set. It notes what the Set does as events of several kinds.
+// world is the Node, the Peers, the Controller and the Vitals of a Set. It notes what the Set does as events of several kinds.
 type world struct {
 	cluster *consensustest.FakeCluster
 
@@ -82,6 +82,10 @@ func (w *world) Call(_ context.Context, broker int32, _, _ string, args, result 
 	w.locked(func() { w.progress, *result.(*Outlook) = args.(Progress), Outlook{Stable: w.stable} })
 	return nil, w.try("peers", "call", broker)
 }
+
+func (w *world) Check(context.Context) error               { return w.fault("vitals") }
+func (w *world) Reaches(id int32) bool                     { return w.fault(fmt.Sprint("link ", id)) == nil }
+func (w *world) Watch(string, func() time.Duration) func() { return func() {} }
 
 func (w *world) Offers() (offers []metadata.Offer, _ <-chan struct{}) {
 	w.locked(func() { offers = w.offered })

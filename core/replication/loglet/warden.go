@@ -1,0 +1,138 @@
+package loglet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+const (
+	// maxDoublings bounds how far a warden's pauses and its patience grow.
+	maxDoublings = 5
+	// slowCommit is how many syncs a commit may take. Both the leader and a follower may be in the middle of one.
+	slowCommit = 4
+)
+
+// A warden makes a member give up a leadership that it cannot use. It has its own goroutine, because the member's may be
+// what is stuck.
+type warden struct {
+	*shared
+	member *member // only the parts that are safe for concurrent use
+	log    *slog.Logger
+
+	unready  time.Time // since when the member has led without having committed the term's first entry
+	attempts int       // to give way, since the last quiet spell
+	failures int       // of those, in a row
+	tried    time.Time // when the last one ended
+}
+
+// A plight is what a warden knows about its leader at one instant.
+type plight struct {
+	stalled   time.Duration // since anything that is pending was committed
+	slowSync  time.Duration // see roster.slowSync
+	unfit     error         // the verdict on this broker, or nil
+	cutOff    bool          // this broker's links reach no majority of the members
+	successor uint64        // the replica that can do better, or consensus.NoLeader
+}
+
+func (w *warden) run(ctx context.Context) {
+	tick := time.NewTicker(w.cfg.ReportInterval / 2)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		backend, _ := w.member.feed.process.backend.Get()
+		if backend == nil {
+			w.unready = time.Time{}
+			continue
+		}
+		now := time.Now()
+		if now.Sub(w.tried) > 2*w.cfg.MaxLagTime {
+			w.attempts, w.failures = 0, 0
+		}
+		p := w.observe(ctx, *backend, now)
+		if why, _ := w.decide(p); why != nil && now.Sub(w.tried) >= w.cfg.ReportInterval<<min(w.attempts, maxDoublings) {
+			w.giveWay(ctx, *backend, p)
+		}
+	}
+}
+
+// observe returns the zero plight unless the member leads.
+func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (p plight) {
+	lead, _ := backend.LeaderFor(w.member.id)
+	named := lead.Leader == w.cfg.ReplicaID
+	if p.stalled = since(&w.unready, named && lead.Role != consensus.LeaderReady, now); !named {
+		return p
+	}
+	if pipeline := w.member.pipeline.Load(); pipeline != nil && pipeline.term == lead.Term {
+		p.stalled = max(p.stalled, pipeline.stalled(now))
+	}
+	img, l := w.member.inbox.newest()
+	reached := 0
+	for _, id := range l.Brokers() {
+		if id == w.cfg.BrokerID || w.vitals.Reaches(id) {
+			reached++
+		}
+	}
+	p.cutOff = reached < metadata.Majority(len(l.Members))
+	p.slowSync = w.member.roster.slowSync(w.member.feed.process.syncs.slowest())
+	p.successor = w.member.roster.successor(func(id int32) bool { return well(img, id) })
+	p.unfit = w.vitals.Check(ctx)
+	return p
+}
+
+// decide returns why the leader has to give way, or nil. blocked reports that the loglet takes no writes meanwhile.
+//
+// A stall that nothing explains may be the followers' fault, or everyone's. It is borne for longer, in proportion to the
+// members' syncs, and for twice as long after each attempt.
+func (w *warden) decide(p plight) (why error, blocked bool) {
+	patience := max(w.cfg.stalledAfter(), slowCommit*p.slowSync) << min(w.attempts, maxDoublings)
+	halted := p.stalled > 2*w.cfg.ReportInterval
+	switch {
+	case p.successor == consensus.NoLeader:
+		return nil, false
+	case p.unfit != nil:
+		return p.unfit, halted
+	case halted && p.cutOff:
+		return errors.New("proposals are not committed, and most members cannot be reached"), true
+	case p.stalled > patience:
+		return errors.New("proposals are not committed"), true
+	}
+	return nil, false
+}
+
+// giveWay asks the backend to transfer the leadership, and restarts it if that does not help. A transfer needs the very
+// disk and links that may be at fault. A restart costs an election in every loglet that the backend leads, so a leader
+// that still commits gets a second chance.
+func (w *warden) giveWay(ctx context.Context, backend Backend, p plight) {
+	why, blocked := w.decide(p)
+	to, limit := p.successor, w.cfg.silentAfter()
+	if blocked { // the backend knows best whose log is longest
+		to, limit = consensus.NoLeader, w.cfg.ReportInterval
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := backend.TransferLeadership(limited, w.member.id, to)
+	still, blocked := w.decide(w.observe(ctx, backend, time.Now()))
+	w.attempts, w.failures, w.tried = w.attempts+1, w.failures+1, time.Now()
+	switch {
+	case err == nil:
+		w.failures = 0
+		w.log.Info("handed over a loglet", "replica", to, "reason", why)
+	case still == nil || ctx.Err() != nil:
+		w.failures = 0
+	case blocked || w.failures > 1:
+		w.failures = 0
+		w.member.feed.process.abdicate(backend, fmt.Errorf("it cannot hand over loglet %d (%w), although %w", w.member.id, err, why))
+	default:
+		w.log.Debug("cannot hand over a loglet", "replica", to, "reason", why, "error", err)
+	}
+}
