@@ -93,6 +93,7 @@ type Broker struct {
 	telemetry  *telemetry.Receiver
 	controller *controller.Controller
 	decisions  *controller.Client
+	apis       *api.API
 	clients    *server.Server // serves clients
 	cluster    *server.Server // serves other brokers; nil for a single node
 
@@ -155,6 +156,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.buildDelegates()
 	b.buildLocator()
 	b.replicas = replica.NewManager(cfg.Replica, b.images, b.pool, b.decisions, b.brokerEpoch, log, b.registry)
+	b.replicas.UseVitals(b.vitals)
 	b.replicas.UseElections(controller.Reporter{Client: b.decisions, Peers: b.pool})
 	interbroker.Handle(b.calls, election.ReportCall, b.controller.HearCopies)
 	b.buildLoglets()
@@ -192,13 +194,14 @@ func (b *Broker) buildLoglets() {
 	}
 	b.loglets = loglet.NewSet(b.cfg.Loglets, b.consensus.Topics, b.pool, controller.Reporter{Client: b.decisions, Peers: b.pool}, b.brokerEpoch, b.log)
 	interbroker.Handle(b.calls, loglet.ProgressCall, b.loglets.Hear)
+	b.loglets.UseVitals(b.vitals)
 	b.replicas.UseLoglets(b.loglets)
 }
 
 // buildServers creates separate servers for clients and brokers. Brokers are served from the
 // start, clients only once this broker is unfenced.
 func (b *Broker) buildServers() (err error) {
-	apis := api.New(b.cfg.API, api.Components{
+	b.apis = api.New(b.cfg.API, api.Components{
 		Images: b.images, Replicas: b.replicas, Groups: b.groups, Shares: b.shares, ShareEnds: b.shareEnds,
 		Transactions: b.txns, Markers: b.markers, Telemetry: b.telemetry,
 		Controller: apiController{b.decisions, b.roster.Leader, b.calls},
@@ -210,7 +213,7 @@ func (b *Broker) buildServers() (err error) {
 	for _, l := range b.cfg.Listeners {
 		own.Listeners = append(own.Listeners, server.ListenerConfig{Name: l.Name, Kind: server.Client, Bind: l.Bind, TLS: l.TLS, SASL: l.SASL})
 	}
-	if b.clients, err = server.New(own, apis, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "client"}, b.registry)); err != nil {
+	if b.clients, err = server.New(own, b.apis, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "client"}, b.registry)); err != nil {
 		return err
 	}
 	b.shareUsers(own.Authentication)
@@ -218,9 +221,9 @@ func (b *Broker) buildServers() (err error) {
 		own.BrokerHungUp, own.Clients = b.controller.Suspect, b.clients
 		own.MaxRequestBytes = max(own.MaxRequestBytes, maxClusterRequestBytes) + envelopeBytes
 		own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: b.cfg.ClusterBind, TLS: b.cfg.ClusterServerTLS}}
-		handler := server.Handler(apis)
+		handler := server.Handler(b.apis)
 		if keeper := b.consensus.Identity; keeper != nil {
-			own.Listen, handler = keeper.Listen, door.Guard(apis, keeper.Calls(), keeper.CheckClient)
+			own.Listen, handler = keeper.Listen, door.Guard(b.apis, keeper.Calls(), keeper.CheckClient)
 		}
 		if b.cluster, err = server.New(own, handler, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {
 			return err
@@ -343,6 +346,7 @@ func (b *Broker) checks() []admin.Check {
 		{Name: "metadata", Func: b.led},
 		{Name: "partitions", Func: b.opened},
 		{Name: "consensus", Func: b.stable},
+		{Name: "vitals", Func: b.vitals.Check},
 		{Name: "caught-up", Func: inSync, OnRequest: true},
 	}
 }

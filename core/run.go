@@ -32,6 +32,7 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	run(b.history.Run)
 	run(b.status.WatchEvents)
 	run(b.vitals.Run)
+	run(b.sendClientsOn)
 	run(b.controller.Run)
 	run(registration.Run)
 	if log := b.consensus.Chain; log != nil {
@@ -102,7 +103,7 @@ func (b *Broker) awaitEntry(ctx context.Context) bool {
 	registration := b.registration.Load()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for registration.Fenced() {
+	for registration.Fenced() || b.isLost() {
 		select {
 		case <-ctx.Done():
 			return false
