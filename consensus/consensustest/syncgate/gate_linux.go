@@ -32,6 +32,7 @@ type Gate struct {
 	problem  error
 	listener int // the filter's descriptor; -1 while there is none
 	shut     bool
+	only     int      // the process that the gate is shut for; 0: all
 	waiting  []uint64 // the syncs that are held back
 	delay    time.Duration
 }
@@ -73,10 +74,13 @@ func (g *Gate) Ready() error {
 }
 
 // Shut holds back every sync that begins from now on.
-func (g *Gate) Shut() {
+func (g *Gate) Shut() { g.ShutFor(0) }
+
+// ShutFor is like Shut for the threads of one process, as if it had a disk of its own. 0 stands for all processes.
+func (g *Gate) ShutFor(pid int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.shut = true
+	g.shut, g.only = true, pid
 }
 
 // Open releases the blocked syncs and lets later ones pass.
@@ -201,7 +205,7 @@ func (g *Gate) ask(listener int) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
-	case g.shut:
+	case g.shut && (g.only == 0 || hasThread(g.only, int(n.pid))):
 		g.waiting = append(g.waiting, n.id)
 	case g.delay > 0:
 		time.AfterFunc(g.delay, func() { // one timer for each blocked thread
@@ -214,6 +218,9 @@ func (g *Gate) ask(listener int) bool {
 	}
 	return true
 }
+
+// hasThread reports whether a thread belongs to a process. The signal 0 is checked but not sent.
+func hasThread(pid, thread int) bool { return unix.Tgkill(pid, thread, 0) == nil }
 
 // passLocked lets a sync proceed. It is not an error if the sync is no longer waiting because its process was killed or
 // interrupted.

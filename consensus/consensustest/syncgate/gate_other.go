@@ -19,6 +19,9 @@ func (*Gate) Ready() error { return ErrUnsupported }
 // Shut does nothing.
 func (*Gate) Shut() {}
 
+// ShutFor does nothing.
+func (*Gate) ShutFor(int) {}
+
 // Open does nothing.
 func (*Gate) Open() {}
 

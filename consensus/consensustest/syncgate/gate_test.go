@@ -94,6 +94,27 @@ func TestGate(t *testing.T) {
 	}
 }
 
+// The shell's children pass a gate that is shut for the shell, until one takes over its process.
+func TestShutForOneProcess(t *testing.T) {
+	g, cmd, lines := behind(t, `read x; sync="dd if=/dev/zero of=$1 count=1 conv=fsync status=none"; $sync; $sync; echo passed; exec $sync`)
+	for g.Waiting() == 0 {
+		time.Sleep(time.Millisecond)
+	}
+	g.ShutFor(cmd.Process.Pid)
+	g.mu.Lock()
+	g.passLocked(g.waiting[0]) // the first child came while the gate was shut for all
+	g.waiting = nil
+	g.mu.Unlock()
+	if got := next(t, lines); got != "passed" {
+		t.Fatalf("got %q", got)
+	}
+	for deadline := time.Now().Add(time.Minute); g.Waiting() == 0; time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the sync of the process itself is not held back")
+		}
+	}
+}
+
 func TestDelay(t *testing.T) {
 	const delay = 100 * time.Millisecond
 	g, _, lines := behind(t, `read x; for i in 1 2 3; do dd if=/dev/zero of="$1" bs=4k count=1 conv=fsync 2>/dev/null; done; echo done`)
