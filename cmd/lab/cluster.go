@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -51,6 +53,9 @@ type Options struct {
 	Flags []string
 	// Racks puts node N into the rack "rack-N".
 	Racks bool
+	// Hosts are the IP addresses of the nodes, by id. A node without one listens on loopback. Nothing is encrypted or
+	// authenticated because of them, so they must belong to a private network namespace. Not for use with Proxies.
+	Hosts map[int]string
 }
 
 // Cluster is a set of nodes that know each other.
@@ -111,9 +116,9 @@ func (c *Cluster) newNode(id int) (*Node, error) {
 	}
 	n := &Node{
 		ID:        id,
-		Client:    loopback(numbers[0]),
-		Broker:    loopback(numbers[1]),
-		Admin:     loopback(numbers[2]),
+		Client:    c.address(id, numbers[0]),
+		Broker:    c.address(id, numbers[1]),
+		Admin:     c.address(id, numbers[2]),
 		Dir:       filepath.Join(c.Dir, fmt.Sprintf("node-%d", id)),
 		cluster:   c,
 		backend:   c.Backend,
@@ -129,6 +134,14 @@ func (c *Cluster) newNode(id int) (*Node, error) {
 	maps.Copy(n.sections, c.Sections)
 	c.nodes[id] = n
 	return n, nil
+}
+
+// address returns the address of a node's port.
+func (c *Cluster) address(id, port int) string {
+	if host, ok := c.Hosts[id]; ok {
+		return net.JoinHostPort(host, strconv.Itoa(port))
+	}
+	return loopback(port)
 }
 
 // reserve reserves ports until Close, each together with the ports at the given offsets.

@@ -43,10 +43,15 @@ func (n *Node) writeConfig() error {
 	if n.cluster.Replication != "" {
 		kafka[ReplicationSetting] = n.cluster.Replication
 	}
+	listener, admin := map[string]any{"name": "clients", "bind": n.Client}, map[string]any{"bind": n.Admin}
+	_, beyondLoopback := n.cluster.Hosts[n.ID]
+	if beyondLoopback {
+		listener["allow_plaintext"], admin["allow_plaintext"] = true, true
+	}
 	file := map[string]any{
 		"node":      map[string]any{"id": n.ID, "data_dir": n.DataDir()},
-		"listeners": []any{map[string]any{"name": "clients", "bind": n.Client}},
-		"admin":     map[string]any{"bind": n.Admin},
+		"listeners": []any{listener},
+		"admin":     admin,
 		"consensus": consensus,
 		"kafka":     kafka,
 	}
@@ -57,6 +62,9 @@ func (n *Node) writeConfig() error {
 		consensus["peer"] = peer
 		if n.cluster.Proxies {
 			cluster["advertise"] = loopback(1) // nothing listens: there is no way around the proxies
+		}
+		if beyondLoopback {
+			cluster["insecure_peers"] = true
 		}
 		if n.join != nil {
 			seeds := map[int]string{}

@@ -123,6 +123,20 @@ func (c *Consumers) AwaitProgress(ctx context.Context, count int64) error {
 	})
 }
 
+// AwaitCommitted waits until the group has committed at least the given offsets, which are listed by partition.
+func (c *Consumers) AwaitCommitted(ctx context.Context, offsets []int64) error {
+	return Await(ctx, fmt.Sprintf("group %s to commit the offsets %v of %s", c.group, offsets, c.topic), func(context.Context) (bool, string) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for p, offset := range offsets {
+			if c.committed[int32(p)] < offset {
+				return false, fmt.Sprint(c.committed)
+			}
+		}
+		return true, ""
+	})
+}
+
 // total returns the sum of the committed offsets.
 func (c *Consumers) total() (sum int64) {
 	c.mu.Lock()

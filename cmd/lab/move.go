@@ -12,7 +12,7 @@ func (c *Cluster) Readdress(nodes ...*Node) error {
 		if err != nil {
 			return err
 		}
-		n.Client, n.Broker, n.Admin, n.Raft = loopback(numbers[0]), loopback(numbers[1]), loopback(numbers[2]), peer.listen
+		n.Client, n.Broker, n.Admin, n.Raft = c.address(n.ID, numbers[0]), c.address(n.ID, numbers[1]), c.address(n.ID, numbers[2]), peer.listen
 		for name, e := range n.endpoints {
 			if e != (endpoint{}) {
 				delete(n.endpoints, name) // writeConfig reserves another

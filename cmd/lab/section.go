@@ -132,7 +132,7 @@ func (n *Node) newEndpoint(offsets ...int) (endpoint, error) {
 		return endpoint{}, err
 	}
 	if !c.Proxies || n.ID > c.Options.Nodes { // joining nodes have no proxies
-		return endpoint{listen: loopback(listen[0])}, nil
+		return endpoint{listen: c.address(n.ID, listen[0])}, nil
 	}
 	proxy, err := c.reserve(1, offsets...)
 	if err != nil {

@@ -25,12 +25,17 @@ type Workload struct {
 // StartWorkload produces about rate records a second, evenly over the
 // partitions of topic, which must exist, and over the given number of producers.
 func StartWorkload(ctx context.Context, bootstrap []string, topic string, partitions int32, rate, producers int) (*Workload, error) {
-	l, err := load.New(load.Config{Bootstrap: bootstrap, Topic: topic, Partitions: int(partitions), Rate: rate, Producers: producers, Patient: true})
+	return StartLoad(ctx, load.Config{Bootstrap: bootstrap, Topic: topic, Partitions: int(partitions), Rate: rate, Producers: producers, Patient: true})
+}
+
+// StartLoad is like StartWorkload for any load.
+func StartLoad(ctx context.Context, cfg load.Config) (*Workload, error) {
+	l, err := load.New(cfg)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	w := &Workload{Load: l, topic: topic, partitions: partitions, stop: cancel}
+	w := &Workload{Load: l, topic: cfg.Topic, partitions: int32(cfg.Partitions), stop: cancel}
 	w.done.Go(func() { l.Produce(ctx) })
 	return w, nil
 }

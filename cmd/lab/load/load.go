@@ -1,9 +1,12 @@
 package load
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,6 +26,7 @@ type Config struct {
 	Partitions int
 	Rate       int // records a second, over all partitions
 	Producers  int // 0: one
+	Padding    int // random bytes after each record's number
 	// Patient clients wait for a silent broker about as long as an application would. Others abandon it within a second
 	// or two, so that their own timeouts add little to an outage.
 	Patient bool
@@ -119,7 +123,7 @@ func (l *Load) produce(ctx context.Context, producer int, stop <-chan struct{}) 
 			return
 		}
 		number, sent := int64(n*l.cfg.Producers+producer), time.Now()
-		r := &kgo.Record{Partition: int32(n % l.cfg.Partitions), Value: strconv.AppendInt([]byte(valuePrefix), number, 10)}
+		r := &kgo.Record{Partition: int32(n % l.cfg.Partitions), Value: valueOf(number, l.cfg.Padding)}
 		l.clients[producer].Produce(ctx, r, func(r *kgo.Record, err error) {
 			if err != nil {
 				l.fail(fmt.Errorf("record %d: %w", number, err))
@@ -131,8 +135,20 @@ func (l *Load) produce(ctx context.Context, producer int, stop <-chan struct{}) 
 	}
 }
 
+// valueOf returns a record's value. The padding is random, so that compression does not remove it.
+func valueOf(number int64, padding int) []byte {
+	value := strconv.AppendInt([]byte(valuePrefix), number, 10)
+	if padding == 0 {
+		return value
+	}
+	random := make([]byte, padding)
+	rand.Read(random)
+	return slices.Concat(value, []byte{0}, random)
+}
+
 // numberOf returns the number that produce gave to a record.
 func numberOf(value []byte) (int64, bool) {
+	value, _, _ = bytes.Cut(value, []byte{0})
 	digits, ok := strings.CutPrefix(string(value), valuePrefix)
 	n, err := strconv.ParseUint(digits, 10, 63)
 	return int64(n), ok && err == nil
@@ -146,6 +162,9 @@ func (l *Load) Audit(partition int32, records []*kgo.Record) error {
 
 // Settle waits until everything acknowledged so far has been read back, and returns the violations found so far.
 func (l *Load) Settle(ctx context.Context) (Faults, error) { return l.ledger.settle(ctx) }
+
+// Ends returns, by partition, the offset after the last acknowledged record.
+func (l *Load) Ends() []int64 { return l.ledger.ends() }
 
 // Broken returns the violations found so far.
 func (l *Load) Broken() Faults { return l.ledger.broken() }
