@@ -128,7 +128,7 @@ func (c *container) spec(n namespace) string {
 	if c.args != nil {
 		process["args"] = slices.Concat(c.image.config.Entrypoint, c.args)
 	}
-	linux["namespaces"] = []map[string]string{{"type": "pid"}, {"type": "ipc"}, {"type": "uts"}, {"type": "mount"}, {"type": "network", "path": n.path()}}
+	linux["namespaces"] = []map[string]string{{"type": "pid"}, {"type": "ipc"}, {"type": "uts"}, {"type": "mount"}, {"type": "network", "path": n.Path()}}
 
 	binds := maps.Clone(c.volumes)
 	for name, content := range map[string]string{"resolv.conf": "nameserver " + gateway.String() + "\n", "hosts": "127.0.0.1 localhost\n"} {

@@ -63,7 +63,7 @@ func (m *machine) serve(server, ready string) {
 	log := filepath.Join(m.t.TempDir(), "log")
 	cmd := m.command("exec " + server + " >" + log + " 2>&1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(m.t, m.host.do(cmd.Start))
+	must(m.t, m.host.Do(cmd.Start))
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
 	m.t.Cleanup(func() {

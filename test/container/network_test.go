@@ -4,14 +4,11 @@ package container
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
-	"os"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -19,75 +16,39 @@ import (
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
-	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/test/netns"
 )
 
 // namespace is a network namespace that lasts as long as its test.
-type namespace struct{ file *os.File }
+type namespace struct{ *netns.Namespace }
 
 func newNamespace(t *testing.T) namespace {
 	t.Helper()
-	var n namespace
-	must(t, onOwnThread(func() (err error) {
-		if err = unix.Unshare(unix.CLONE_NEWNET); err == nil {
-			n.file, err = os.Open("/proc/thread-self/ns/net")
-		}
-		return err
-	}))
-	t.Cleanup(func() { n.file.Close() })
-	n.ip(t, "link set lo up")
-	return n
+	n, err := netns.New()
+	must(t, err)
+	t.Cleanup(func() { n.Close() })
+	return namespace{n}
 }
-
-// onOwnThread calls f, which may change the thread's network namespace, and changes it back.
-func onOwnThread(f func() error) error {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	home, err := os.Open("/proc/thread-self/ns/net")
-	if err != nil {
-		return err
-	}
-	defer home.Close()
-	return errors.Join(f(), unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
-}
-
-// do calls f in the namespace. The sockets that f opens and the processes that it starts stay there.
-func (n namespace) do(f func() error) error {
-	return onOwnThread(func() error {
-		if err := unix.Setns(int(n.file.Fd()), unix.CLONE_NEWNET); err != nil {
-			return err
-		}
-		return f()
-	})
-}
-
-func (n namespace) path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), n.file.Fd()) }
 
 func (n namespace) output(cmd *exec.Cmd) (out string, err error) {
-	err = n.do(func() error {
+	err = n.Do(func() error {
 		out, err = output(cmd)
 		return err
 	})
 	return out, err
 }
 
-// ip runs commands of iproute2.
-func (n namespace) ip(t *testing.T, commands ...string) {
-	t.Helper()
-	cmd := exec.Command("ip", "-batch", "-")
-	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n"))
-	_, err := n.output(cmd)
-	must(t, err)
-}
-
 // dial connects to an IP address.
 func (n namespace) dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	err = n.do(func() error {
+	err = n.Do(func() error {
 		conn, err = new(net.Dialer).DialContext(ctx, network, address)
 		return err
 	})
 	return conn, err
 }
+
+const bridge = "bridge0"
 
 // gateway is the address of a network's host. No route leads out of the network.
 var gateway = netip.MustParseAddr("10.213.0.1")
@@ -106,10 +67,9 @@ type network struct {
 func newNetwork(t *testing.T) *network {
 	t.Helper()
 	w := &network{host: newNamespace(t), last: gateway, names: map[netip.Addr][]string{}}
-	// A bridge without an address of its own takes that of a port, which may go away.
-	w.host.ip(t, "link add bridge0 address 02:00:00:00:00:01 type bridge", "address add "+gateway.String()+"/24 dev bridge0", "link set bridge0 up")
+	must(t, w.host.AddBridge(bridge, gateway))
 	var socket net.PacketConn
-	must(t, w.host.do(func() (err error) {
+	must(t, w.host.Do(func() (err error) {
 		socket, err = net.ListenPacket("udp", gateway.String()+":53")
 		return err
 	}))
@@ -127,12 +87,9 @@ func (w *network) attach(t *testing.T, names []string) (namespace, netip.Addr) {
 	w.names[address] = names
 	w.mu.Unlock()
 	n := newNamespace(t)
-	w.host.ip(t, fmt.Sprintf("link add %s master bridge0 up type veth peer name eth0 netns %s", port(address), n.path()))
-	n.ip(t, "address add "+address.String()+"/24 dev eth0", "link set eth0 up")
+	must(t, w.host.Attach(bridge, n.Namespace, address))
 	return n, address
 }
-
-func port(address netip.Addr) string { return fmt.Sprintf("port%d", address.As4()[3]) }
 
 // detach removes an address and its names.
 func (w *network) detach(t *testing.T, address netip.Addr) {
@@ -140,7 +97,7 @@ func (w *network) detach(t *testing.T, address netip.Addr) {
 	w.mu.Lock()
 	delete(w.names, address)
 	w.mu.Unlock()
-	w.host.ip(t, "link delete "+port(address))
+	must(t, w.host.Detach(address))
 }
 
 // hideNames makes no name resolve until restore is called.
@@ -192,7 +149,7 @@ func (w *network) serveNames(socket net.PacketConn) {
 func (w *network) publish(t *testing.T, published int, name string, target int) {
 	t.Helper()
 	var socket net.Listener
-	must(t, w.host.do(func() (err error) {
+	must(t, w.host.Do(func() (err error) {
 		socket, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", published))
 		return err
 	}))
