@@ -61,7 +61,7 @@ func (c *contest) open(ctx context.Context) error {
 	if c.kafka == "" {
 		return nil
 	}
-	s, err := c.startKafka(ctx, c.nodes)
+	s, err := c.startKafka(ctx, c.nodes, nil)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/test/network"
 )
 
 const kafkaName = "Kafka"
@@ -19,21 +21,27 @@ const kafkaName = "Kafka"
 // kafkaCluster is Apache Kafka's brokers, each with a controller.
 type kafkaCluster struct {
 	dir  string
+	lan  *network.LAN // nil: loopback
 	cmds []*exec.Cmd
 }
 
-// startKafka starts Apache Kafka from the jars of r.kafka, with its default of not syncing.
-func (r *runner) startKafka(ctx context.Context, nodes int) (*server, error) {
+// startKafka starts Apache Kafka from the jars of r.kafka, with its default of not syncing. It runs on the network, or
+// on loopback if that is nil.
+func (r *runner) startKafka(ctx context.Context, nodes int, lan *network.LAN) (*server, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	dir, err := os.MkdirTemp(r.scratch, "")
 	if err != nil {
 		return nil, err
 	}
-	k := &kafkaCluster{dir: dir}
+	k := &kafkaCluster{dir: dir, lan: lan}
 	s := &server{name: kafkaName, stop: k.stop}
+	opts := lab.Options{Binary: r.binary, Dir: dir, Backend: "etcd-raft", Nodes: nodes}
+	if lan != nil {
+		opts.Hosts = lan.Hosts()
+	}
 	// A lab that is never started reserves the ports.
-	ports, err := lab.New(lab.Options{Binary: r.binary, Dir: dir, Backend: "etcd-raft", Nodes: nodes})
+	ports, err := lab.New(opts)
 	if err != nil {
 		return nil, err
 	}
@@ -107,6 +115,18 @@ log.initial.task.delay.ms=200
 		"-cp", r.kafka, "kafka.Kafka", file)
 	cmd.Stdout, cmd.Stderr, cmd.Dir = log, log, n.Dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if k.lan == nil {
+		return k.start(cmd)
+	}
+	err = k.lan.Launch(n, func(gate *syncgate.Gate) (int, error) {
+		cmd.Path, cmd.Args = r.binary, append([]string{r.binary}, gate.Args(cmd.Path, cmd.Args[1:]...)...)
+		pid, err = k.start(cmd)
+		return pid, err
+	})
+	return pid, err
+}
+
+func (k *kafkaCluster) start(cmd *exec.Cmd) (pid int, err error) {
 	if err := cmd.Start(); err != nil {
 		return 0, fmt.Errorf("start Kafka: %w", err)
 	}

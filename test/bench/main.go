@@ -12,6 +12,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/test/network"
 )
 
 // A part of the benchmark yields some rows of the table.
@@ -28,6 +31,7 @@ var parts = []part{
 	{"growth-partitions", recordCost},
 	{"memory", idleMemory},
 	{"failover", failover},
+	{outagesPart, outages},
 	{"transactions", transactionCost},
 	{"security", securityCost},
 	{"consensus-loads", consensusLoads},
@@ -62,8 +66,13 @@ func run() error {
 	flag.TextVar(only, "only", only, "run only the parts whose names match this pattern")
 	flag.TextVar(r.loads, "loads", r.loads, "run only the loads whose names match this pattern")
 	flag.StringVar(&r.profiles, "profiles", "", "save CPU profiles of Quorate's first node in this directory")
+	flag.DurationVar(&r.faultTime, "fault-time", 30*time.Second, "how long each fault of the part outages lasts")
+	flag.StringVar(&r.kafkaOutages, "kafka-outages", "", "keep Kafka's outages in this file, and measure only those that it lacks")
 	dir := flag.String("dir", "", "where to put the data (default: the temporary directory)")
 	flag.Parse()
+	if only.MatchString(outagesPart) {
+		r.site, r.noSite = network.Enter()
+	}
 
 	var err error
 	if r.binary, err = executable(r.binary); err != nil {

@@ -21,6 +21,7 @@ type row struct {
 	theirs    samples
 
 	target    target             // for the ratio if there is a reference, and otherwise for ours
+	limit     target             // for ours, if there is a reference
 	baselines map[string]samples // by executable
 }
 
@@ -37,6 +38,9 @@ func (r row) cells(baselines []string) table.Row {
 	}
 	if r.reference == "" || len(r.theirs) > 0 && ratio != tooNoisy {
 		goal = r.target.verdict(judged, format)
+	}
+	if limit := r.limit.verdict(r.ours.median(), r.format); limit != "" {
+		goal = strings.TrimSuffix(limit+"; "+goal, "; ")
 	}
 	cells := table.Row{r.name, r.ours.text(r.format), reference, ratio, goal}
 	for _, b := range baselines {

@@ -36,6 +36,7 @@ func TestTable(t *testing.T) {
 		{name: "slow", format: "%.0f ms", ours: samples{6}, reference: "Kafka", theirs: samples{8}, target: target{atMost: 0.5}},
 		{name: "without Kafka", format: "%.0f ms", ours: samples{6}, reference: "Kafka", target: target{atMost: 0.5}},
 		{name: "noisy", format: "%.0f ms", ours: samples{9, 10, 99}, reference: "Kafka", theirs: samples{80}, target: target{atMost: 1}, baselines: map[string]samples{"bin/old": {4}}},
+		{name: "outage", format: "%.0f s", ours: samples{6}, reference: "Kafka", theirs: samples{30}, target: target{atMost: 0.4}, limit: target{atMost: 5}},
 		{name: "memory", format: "%.0f MB", ours: samples{40}, target: target{atMost: 45}},
 	}, []string{"bin/old"})
 	got := strings.Join(strings.Fields(out.String()), " ")
@@ -45,6 +46,7 @@ func TestTable(t *testing.T) {
 		"| slow | 6 ms | Kafka: 8 ms | 0.75 x | at most 0.5 x: missed | |",
 		"| noisy | 10 ms ±450 % | Kafka: 80 ms | too noisy | | 4 ms (too noisy) |",
 		"| without Kafka | 6 ms | | | | |",
+		"| outage | 6 s | Kafka: 30 s | 0.20 x | at most 5 s: missed; at most 0.4 x: reached | |",
 		"| memory | 40 MB | | | at most 45 MB: reached | |",
 	} {
 		if err != nil || !strings.Contains(got, want) {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/network"
 )
 
 const (
@@ -36,6 +37,12 @@ type runner struct {
 	profiles  string // directory for CPU profiles, or empty
 	scratch   string
 	log       io.Writer
+
+	// For the part outages:
+	site         *network.Site
+	noSite       error // why site is nil
+	faultTime    time.Duration
+	kafkaOutages string // the file that keeps Kafka's figures, or empty
 }
 
 // server is a running cluster of Quorate or of Kafka.
@@ -77,10 +84,14 @@ func (r *runner) start(ctx context.Context, opts lab.Options) (*server, error) {
 }
 
 func (r *runner) serve(ctx context.Context, c *lab.Cluster) (*server, error) {
+	return r.serveWith(ctx, c, c.Start)
+}
+
+func (r *runner) serveWith(ctx context.Context, c *lab.Cluster, start func(context.Context) error) (*server, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	s := &server{name: c.Binary, bootstrap: c.Bootstrap(), cluster: c, stop: func() { r.discard(c) }}
-	if err := c.Start(ctx); err != nil {
+	if err := start(ctx); err != nil {
 		defer s.stop()
 		return nil, fmt.Errorf("%w\n%s", err, c.Logs(20))
 	}
