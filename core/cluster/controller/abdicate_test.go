@@ -118,6 +118,22 @@ func TestUnreachableControllerFencesNoBroker(t *testing.T) {
 	}
 }
 
+// Restarted brokers send no heartbeats until their old sessions have expired, but they are not out of reach.
+func TestControllerStaysAfterAFullRestart(t *testing.T) {
+	inOverseenCluster(t, true, func(t *testing.T, c *cluster, _ *overseer) {
+		c.log.Depose()
+		for id := range int32(3) {
+			c.kill(id + 1)
+			c.start(id + 1)
+		}
+		c.log.Elect(1, 2)
+		c.awaitUnfenced()
+		if lead := c.leadership(); lead.Term != 2 {
+			t.Errorf("got leadership %+v, want term 2", lead)
+		}
+	})
+}
+
 func TestOneControllerStaysIfNoneIsReachable(t *testing.T) {
 	inOverseenCluster(t, true, func(t *testing.T, c *cluster, _ *overseer) {
 		for id := range c.node {

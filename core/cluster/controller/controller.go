@@ -135,6 +135,11 @@ func (c *Controller) Handle(ctx context.Context, req kmsg.Request) (resp kmsg.Re
 			return resp, 0, nil
 		}
 	}
+	if registration, ok := req.(*kmsg.BrokerRegistrationRequest); ok {
+		if _, known := c.images.Current().Broker(registration.BrokerID); known {
+			t.live.knock(registration.BrokerID, time.Now())
+		}
+	}
 	return t.submit(ctx, req)
 }
 

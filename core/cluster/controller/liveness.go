@@ -23,6 +23,7 @@ type liveness struct {
 // contact is the known state of one broker's process.
 type contact struct {
 	heard   time.Time // last heartbeat or registration; initially the start of the term
+	knocked time.Time // last attempt to register, which does not renew the session of an earlier process
 	probed  time.Time // when the last probe began; zero if never
 	probing bool
 	hungUp  bool   // its heartbeat connection closed, and it has been silent since
@@ -151,12 +152,21 @@ func (l *liveness) expired(id int32, now time.Time) bool {
 	return c.refused || now.Sub(c.heard) >= l.cfg.SessionTimeout
 }
 
-// unexplained returns the time since a broker was last heard from, or 0 if its process is known to be gone.
+// knock notes that some process of a broker has tried to register.
+func (l *liveness) knock(id int32, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := l.contactLocked(id)
+	c.knocked = now
+	l.contacts[id] = c
+}
+
+// unexplained returns the time since any process of a broker was last heard from, or 0 if it is known to be gone.
 func (l *liveness) unexplained(id int32, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c := l.contactLocked(id); !c.refused {
-		return now.Sub(c.heard)
+		return min(now.Sub(c.heard), now.Sub(c.knocked))
 	}
 	return 0
 }
