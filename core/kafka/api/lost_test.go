@@ -157,3 +157,19 @@ func TestLostBrokerRefusesConsumersButNotFollowers(t *testing.T) {
 		}
 	}
 }
+
+func TestLostBrokerRefusesShareConsumers(t *testing.T) {
+	self, img := lostBroker(t)
+	images := published{changed(t, img, metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})}
+	a := &shareAPI{self: self, images: images, auth: &authorizer{images: images, policy: &acl.Policy{}}}
+	r, err := a.shareRequest(&Session{}, new("group"), new("member"), 0, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]protocol.ErrorCode{"mine": protocol.NotLeaderOrFollower, "sole": protocol.None} {
+		topic, _ := img.Topic(name)
+		if got := protocol.CodeOf(r.Allow(topic.ID)); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}
