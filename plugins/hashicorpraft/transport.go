@@ -116,7 +116,7 @@ func (t *transport) exchange(id raft.ServerID, target raft.ServerAddress, req *r
 
 // socketError returns the error behind one from the library's decoder, which has no Unwrap method.
 func socketError(err error) error {
-	if decoding, ok := err.(interface{ Cause() error }); ok { //nolint:errorlint // the library returns it as it is
+	if decoding, ok := err.(interface{ Cause() error }); ok {
 		return decoding.Cause()
 	}
 	return err
