@@ -207,6 +207,7 @@ func (b *Broker) buildServers() (err error) {
 		Controller: apiController{b.decisions, b.roster.Leader, b.calls},
 		Quorum:     status.Quorum{Quorum: b.quorum(), View: b.logView()},
 		Topics:     b.topicsView(),
+		Vitals:     b.status.Vitals,
 	}, b.log)
 	own := b.cfg.Server
 	own.Authentication = b.buildAuthentication()

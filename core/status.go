@@ -1,6 +1,10 @@
 package core
 
-import "github.com/quorate/quorate/core/ops/status"
+import (
+	"path/filepath"
+
+	"github.com/quorate/quorate/core/ops/status"
+)
 
 // Metrics configures the metrics that name topics and groups.
 type Metrics struct {
@@ -15,7 +19,15 @@ func (b *Broker) buildStatus() {
 	b.status = &status.Node{
 		Broker: b.cfg.BrokerID, Log: b.logView(), Topics: b.topicsView(), Members: b.roster.Members, CaughtUp: b.caughtUp.Load,
 		Commits: b.replicas.CommitLatencies,
+		Vitals: status.Vitals{
+			Status: b.vitals.Status, Image: b.images.Current, CommitDir: b.cfg.Replica.CommitDir(),
+			Backends: &status.Backends{
+				Log: b.logView(), Topics: b.topicsView(), Dial: b.cfg.Interbroker.Dial,
+				Dir: filepath.Join(b.cfg.DataDir, "consensus"), StallTimeout: b.cfg.Vitals.StallTimeout,
+			},
+		},
 	}
+	b.registry.MustRegister(b.status.Vitals)
 	b.status.Log.Register(b.registry)
 	b.status.Topics.Register(b.registry)
 	b.consensusPage = b.status.ServePage(b.delegates, b.history)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/health"
 	"github.com/quorate/quorate/core/view/switching"
@@ -31,6 +33,8 @@ func newHealth() *cobra.Command {
 		Use:   "health",
 		Short: "Check whether the cluster is healthy",
 		Long: `Check whether the cluster is healthy, and say why if it is not. Any broker can answer.
+If a node, link, port or disk is at fault, the output begins with that cause and what to do
+about it. The rules below it show the effects.
 
   reachable              a broker answers
   metadata-leader        the metadata log has a leader
@@ -41,6 +45,8 @@ func newHealth() *cobra.Command {
   min-isr                every partition has min.insync.replicas, so that acks=all works
   full-isr               every replica is in sync
   loglet-leaders         every loglet of the consensus topics has a leader, and so a majority
+  nodes-working          no node is half broken: its disk and jobs make progress, and its ports
+                         answer; warning: a bad link or plugin for which no node has given way
   no-damage              no replica has damaged records; otherwise their offsets, and what to do
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas
@@ -108,7 +114,7 @@ func look(ctx context.Context, c *kafka.Connection, client *kgo.Client) health.R
 	if err := client.Ping(ctx); err != nil {
 		return health.Unreachable(c.Unreachable(err))
 	}
-	facts, err := health.Ask(ctx, client)
+	facts, err := health.Ask(ctx, client, nil)
 	if err != nil {
 		return health.Unreachable(failure.Explain(err, ""))
 	}
@@ -116,6 +122,9 @@ func look(ctx context.Context, c *kafka.Connection, client *kgo.Client) health.R
 }
 
 func printHealth(w io.Writer, r health.Report) error {
+	if err := printCauses(w, r.Causes); err != nil {
+		return err
+	}
 	if err := output.Table(w, []string{"rule", "state", "problems"}, healthRows(r)); err != nil {
 		return err
 	}
@@ -126,10 +135,30 @@ func printHealth(w io.Writer, r health.Report) error {
 	return err
 }
 
+// printCauses ends with an empty line, unless there is no cause.
+func printCauses(w io.Writer, all []causes.Cause) error {
+	var text strings.Builder
+	for n, c := range all {
+		if n == shownProblems && len(all) > n+1 {
+			fmt.Fprintf(&text, "and %d other causes; -o json lists all\n", len(all)-n)
+			break
+		}
+		fmt.Fprintf(&text, "cause: %s\n  what to do: %s\n", cli.Printable(c.Text), cli.Printable(c.Advice))
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintln(w, &text)
+	return err
+}
+
 // healthRows gives each problem a line of its own, so that the table fits a terminal.
 func healthRows(r health.Report) (rows [][]any) {
 	for _, f := range r.Findings {
 		lines := f.Problems
+		if f.Rule == health.NodesRule && len(lines) > 0 {
+			lines = []string{"see above"}
+		}
 		if more := len(lines) - shownProblems; more > 1 {
 			lines = append(lines[:shownProblems:shownProblems], fmt.Sprintf("and %d others; -o json lists all", more))
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/health"
 	"github.com/quorate/quorate/core/view/switching"
 )
@@ -23,6 +24,23 @@ full-isr  failed  a
                   and 2 others; -o json lists all
 
 observers: node 4
+`
+	if err != nil || got.String() != want {
+		t.Errorf("got %v and\n%swant\n%s", err, &got, want)
+	}
+}
+
+func TestTheCauseComesFirst(t *testing.T) {
+	var got strings.Builder
+	err := printHealth(&got, health.Report{
+		Causes:   []causes.Cause{{Text: "a disk\x1b hangs", Advice: "replace it"}},
+		Findings: []health.Finding{{Rule: health.NodesRule, State: health.Failed, Problems: []string{"a disk hangs"}}},
+	})
+	want := `cause: a disk\x1b hangs
+  what to do: replace it
+
+RULE           STATE   PROBLEMS
+nodes-working  failed  see above
 `
 	if err != nil || got.String() != want {
 		t.Errorf("got %v and\n%swant\n%s", err, &got, want)

@@ -240,6 +240,7 @@ func (m *Monitor) review(now time.Time) {
 	s.Jobs, s.Starved = m.jobs.sample(m.cfg, now), now.Sub(m.starved) < m.cfg.settle()
 	for n := range s.Links {
 		s.Links[n].Address = m.node.Address(s.Links[n].Peer)
+		_, s.Links[n].Heard = reports[s.Links[n].Peer]
 	}
 	members := m.tenures.members(img, now)
 	controller, led := m.node.Controller()

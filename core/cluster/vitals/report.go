@@ -49,6 +49,7 @@ type Link struct {
 	// The remaining fields are set only in a Status.
 	Address string `json:"-"`
 	Error   string `json:"-"` // of the last attempt
+	Heard   bool   `json:"-"` // a report of the peer has arrived lately, whichever side dialled
 }
 
 // LinkState says whether exchanges complete, or why not.

@@ -30,6 +30,7 @@ type Components struct {
 	Markers      *txn.Markers
 	Quorum       Quorum
 	Topics       ConsensusTopics
+	Vitals       Vitals
 	Telemetry    *telemetry.Receiver
 }
 
@@ -74,7 +75,7 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 		&topicAPI{images: c.Images, quotas: quotas, forwarder: forward, log: log},
 		&configAPI{self: self, images: c.Images, forwarder: forward, log: log},
 		&securityAPI{images: c.Images, forwarder: forward, policy: &cfg.Authorization, log: log},
-		&storageAPI{self: self, images: c.Images, replicas: c.Replicas, auth: auth, log: log},
+		&storageAPI{self: self, images: c.Images, replicas: c.Replicas, vitals: c.Vitals, auth: auth, log: log},
 		&quorumAPI{
 			self: self, images: c.Images, controller: c.Controller,
 			quorum: c.Quorum, log: log, requestTimeout: cfg.RequestTimeout,

@@ -13,6 +13,7 @@ type storageAPI struct {
 	self     localBroker
 	images   Images
 	replicas *replica.Manager
+	vitals   Vitals // may be nil
 	auth     *authorizer
 	log      *slog.Logger
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
 )
@@ -21,6 +22,7 @@ type storageCall struct {
 func (a *storageAPI) calls() []storageCall {
 	return []storageCall{
 		onStorage(storage.Describe, a.describeStorage),
+		onStorage(causes.Describe, a.describeVitals),
 		onStorage(storage.ListAside, a.listAside),
 		onStorage(storage.ReadAside, a.readAside),
 		onStorage(storage.RemoveAside, a.removeAside),

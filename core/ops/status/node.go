@@ -20,6 +20,7 @@ type Node struct {
 	Broker   int32
 	Log      Log
 	Topics   Topics
+	Vitals   Vitals
 	Members  func() consensus.Membership // of the metadata log
 	CaughtUp func() bool                 // reports whether the image is current
 	Commits  func() map[string]replica.CommitLatency

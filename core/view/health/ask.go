@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -29,48 +31,116 @@ const (
 	handOverPause = 100 * time.Millisecond
 )
 
-// Ask gathers the facts from a reachable cluster.
-func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
+// Ask gathers the facts from a reachable cluster. relay is nil if the client dials the brokers itself.
+func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err error) {
+	if f.Brokers, err = askBrokers(ctx, client); err != nil {
+		return f, err
+	}
+	each, err := connectEach(client, f.Brokers, relay)
+	if err != nil {
+		return f, fmt.Errorf("create a client for each broker: %w", err)
+	}
+	defer each.close()
+	f.Evidence = each.views(ctx, relay != nil)
+	// The client would ask any broker, also one that hangs or whose metadata is old.
+	var source kmsg.Requestor = client
+	if freshest, ok := f.Evidence.Freshest(); ok {
+		source = each.broker(freshest.Broker)
+		if f.Brokers, err = askBrokers(ctx, source); err != nil {
+			return f, err
+		}
+	}
+	if f.Topics, f.Replication, err = askTopics(ctx, source); err != nil {
+		return f, fmt.Errorf("list topics: %w", err)
+	}
+	if f.MinISR, err = askMinISR(ctx, source, f.Topics); err != nil {
+		return f, fmt.Errorf("request %s: %w", minISR, err)
+	}
+	broker := func(id int) kmsg.Requestor {
+		if each[int32(id)] == nil { // it has just registered
+			return client.Broker(id)
+		}
+		return each.broker(int32(id))
+	}
+	// Whatever uses up the remaining time is a finding, and must not hide the others.
+	var asked sync.WaitGroup
+	asked.Go(func() { f.Replication.AddLags(ctx, broker) })
+	asked.Go(func() { f.Versions, f.Storage = askLive(ctx, f.Brokers, broker) })
+	q := awaitQuorum(ctx, func() quorumAnswer {
+		if leader, ok := f.Evidence.Leader(); ok { // the others may be unable to forward the request to it
+			if q := askQuorum(ctx, each.broker(leader)); q.err == nil {
+				return q
+			}
+		}
+		return askQuorum(ctx, client)
+	})
+	f.Quorum, f.Log, f.QuorumError, err = q.partition, q.log, q.err, ctx.Err()
+	asked.Wait()
+	return f, err
+}
+
+func askBrokers(ctx context.Context, source kmsg.Requestor) ([]kmsg.DescribeClusterResponseBroker, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
-	cluster, err := req.RequestWith(ctx, client)
+	cluster, err := req.RequestWith(ctx, source)
 	if err == nil {
 		err = kerr.ErrorForCode(cluster.ErrorCode)
 	}
 	if err != nil {
-		return f, fmt.Errorf("list brokers: %w", err)
+		return nil, fmt.Errorf("list brokers: %w", err)
 	}
-	f.Brokers = cluster.Brokers
-	if f.Topics, err = kadm.NewClient(client).ListTopicsWithInternal(ctx); err != nil {
-		return f, fmt.Errorf("list topics: %w", err)
+	return cluster.Brokers, nil
+}
+
+// askTopics returns all topics, internal ones included, and how they are replicated.
+func askTopics(ctx context.Context, source kmsg.Requestor) (kadm.TopicDetails, replication.Report, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	replication.Request(req)
+	resp, err := req.RequestWith(ctx, source)
+	if err != nil {
+		return nil, replication.Report{}, err
 	}
-	if f.MinISR, err = askMinISR(ctx, client, f.Topics); err != nil {
-		return f, fmt.Errorf("request %s: %w", minISR, err)
+	topics := kadm.TopicDetails{}
+	for _, t := range resp.Topics {
+		if t.Topic == nil {
+			continue
+		}
+		d := kadm.TopicDetail{Topic: *t.Topic, IsInternal: t.IsInternal, Partitions: kadm.PartitionDetails{}}
+		for _, p := range t.Partitions {
+			d.Partitions[p.Partition] = kadm.PartitionDetail{Topic: d.Topic, Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
+		}
+		topics[d.Topic] = d
 	}
-	if f.Replication, err = replication.Ask(ctx, client); err != nil {
-		return f, fmt.Errorf("request the replication of topics: %w", err)
-	}
-	f.Replication.AddLags(ctx, func(id int) kmsg.Requestor { return client.Broker(id) })
-	q := awaitQuorum(ctx, func() quorumAnswer { return askQuorum(ctx, client) })
-	f.Quorum, f.Log, f.QuorumError = q.partition, q.log, q.err
-	f.Versions = map[int32]*kmsg.ApiVersionsResponse{}
-	var live []int32
-	for _, b := range f.Brokers {
+	report, err := replication.Read(resp)
+	return topics, report, err
+}
+
+// askLive returns the versions and the storage reports of the brokers that are not fenced.
+func askLive(
+	ctx context.Context, brokers []kmsg.DescribeClusterResponseBroker, broker func(id int) kmsg.Requestor,
+) (map[int32]*kmsg.ApiVersionsResponse, []storage.Report) {
+	versions := map[int32]*kmsg.ApiVersionsResponse{}
+	asking, cancel := patiently(ctx, leaderWait)
+	defer cancel()
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for _, b := range brokers {
 		if b.IsFenced {
 			continue
 		}
-		if v, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client.Broker(int(b.NodeID))); err == nil {
-			f.Versions[b.NodeID] = v // the broker rules will soon report a broker that has since gone down
-			live = append(live, b.NodeID)
-		}
+		asked.Go(func() {
+			if v, err := kmsg.NewPtrApiVersionsRequest().RequestWith(asking, broker(int(b.NodeID))); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				versions[b.NodeID] = v // the broker rules will soon report a broker that has since gone down
+			}
+		})
 	}
-	err = ctx.Err() // a disk that uses up the remaining time is a finding, and does not hide the others
-	slices.Sort(live)
-	f.Storage = storage.Ask(ctx, live, func(id int) kmsg.Requestor { return client.Broker(id) })
-	return f, err
+	asked.Wait()
+	return versions, storage.Ask(ctx, slices.Sorted(maps.Keys(versions)), broker)
 }
 
-func askMinISR(ctx context.Context, client *kgo.Client, topics kadm.TopicDetails) (map[string]int, error) {
+func askMinISR(ctx context.Context, client kmsg.Requestor, topics kadm.TopicDetails) (map[string]int, error) {
 	found := map[string]int{}
 	if len(topics) == 0 {
 		return found, nil
@@ -122,7 +192,7 @@ func awaitQuorum(ctx context.Context, ask func() quorumAnswer) quorumAnswer {
 	}
 }
 
-func askQuorum(ctx context.Context, client *kgo.Client) quorumAnswer {
+func askQuorum(ctx context.Context, client kmsg.Requestor) quorumAnswer {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}

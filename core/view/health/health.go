@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/storage"
@@ -40,6 +41,10 @@ type Finding struct {
 type Report struct {
 	Healthy  bool      `json:"healthy"`
 	Findings []Finding `json:"rules"`
+	// Causes are the faults behind the findings, each before those that it may have caused.
+	Causes []causes.Cause `json:"causes,omitempty"`
+	// Running lists the brokers that are fenced although they run.
+	Running []int32 `json:"fenced_but_running,omitempty"`
 	// Log is nil if the brokers are too old to report it.
 	Log *switching.Overview `json:"metadata_log,omitempty"`
 	// Loglets replicate the consensus topics.
@@ -80,6 +85,8 @@ type Facts struct {
 	Versions map[int32]*kmsg.ApiVersionsResponse
 	// Storage holds the reports of the live brokers, by id.
 	Storage []storage.Report
+	// Evidence holds each broker's own view. The other facts come from the broker with the newest metadata.
+	Evidence causes.Evidence
 }
 
 // rules lists all rules, most urgent first.
@@ -105,6 +112,7 @@ var rules = []struct {
 		return fmt.Sprintf("replicas %s, in sync %s", ids(p.Replicas), ids(p.ISR))
 	})},
 	{"loglet-leaders", Failed, logletLeaders},
+	{NodesRule, Warning, nodesWorking},
 	{"no-damage", Failed, noDamage},
 	{"metadata-learners", Warning, metadataLearners},
 	{"preferred-leaders", Warning, partitions(func(_ Facts, p kadm.PartitionDetail) string {
@@ -125,13 +133,22 @@ var rules = []struct {
 // Judge applies every rule.
 func Judge(f Facts) Report {
 	report := Report{Healthy: true, Log: f.Log, Loglets: f.Replication.Loglets, Storage: f.Storage, Findings: []Finding{{Rule: "reachable", State: OK}}}
+	report.Causes = causes.Diagnose(f.Evidence)
+	for _, b := range f.Brokers {
+		if b.IsFenced && f.Evidence.Runs(b.NodeID) {
+			report.Running = append(report.Running, b.NodeID)
+		}
+	}
 	for _, r := range rules {
 		found := Finding{Rule: r.name, State: OK, Problems: r.check(f)}
 		if len(found.Problems) > 0 {
 			found.State = r.failure
 		}
-		if r.name == votersRule {
+		switch r.name {
+		case votersRule:
 			found = withMargin(found, f)
+		case NodesRule:
+			found = withHarm(found, report.Causes, f.Evidence)
 		}
 		report.Healthy = report.Healthy && found.State != Failed
 		report.Findings = append(report.Findings, found)
@@ -259,7 +276,10 @@ func brokersUnfenced(f Facts) (problems []string) {
 	}
 	for _, b := range f.Brokers {
 		delete(known, b.NodeID)
-		if b.IsFenced {
+		switch {
+		case b.IsFenced && f.Evidence.Runs(b.NodeID):
+			known[b.NodeID] = fmt.Sprintf("broker %d is fenced, although it runs: the controller does not hear it, or it is just starting", b.NodeID)
+		case b.IsFenced:
 			known[b.NodeID] = fmt.Sprintf("broker %d is fenced: it is down, or just starting", b.NodeID)
 		}
 	}

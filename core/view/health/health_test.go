@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/switching"
 )
@@ -124,6 +125,18 @@ func TestJudge(t *testing.T) {
 			"metadata-voters warning: 2 of 3 voters available: no further voter may fail",
 			"brokers-unfenced failed: broker 3 is fenced: it is down, or just starting",
 		}},
+		{"a fenced broker answers", func(f *Facts) {
+			f.Brokers[2].IsFenced, f.Evidence.Views = true, map[int32]causes.View{3: {Broker: 3}}
+		}, false, []string{
+			"metadata-voters warning: 2 of 3 voters available: no further voter may fail",
+			"brokers-unfenced failed: broker 3 is fenced, although it runs: the controller does not hear it, or it is just starting",
+		}},
+		{"a bad link without an effect", func(f *Facts) {
+			f.Evidence.Views = map[int32]causes.View{1: {Broker: 1, Links: []causes.Link{{Peer: 2, Address: "n2:7001", State: causes.Silent}}}}
+		}, true, []string{"nodes-working warning: node 1 cannot reach node 2 at n2:7001"}},
+		{"a disk hangs, and nothing else shows it", func(f *Facts) {
+			f.Evidence.Views = map[int32]causes.View{1: {Broker: 1, Stalls: []causes.Stall{{Job: "the log", Dir: "/data", Millis: 6000}}}}
+		}, false, []string{"nodes-working failed: the disk of node 1 hangs, or is very slow: the log has been waiting for /data for 6s"}},
 		{"two voters", func(f *Facts) { f.Quorum.CurrentVoters = f.Quorum.CurrentVoters[:2] }, true, []string{
 			"metadata-voters warning: 2 of 2 voters available: no further voter may fail",
 		}},

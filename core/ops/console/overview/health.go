@@ -9,7 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/health"
 )
 
@@ -22,9 +25,14 @@ const fullDisk = 90
 // verdict is the cluster's health in words. The zero value means that it is not known.
 type verdict struct {
 	Tone, Title, Text string
-	Findings          []finding // causes before their effects
-	Warnings          []finding // folded away, because Findings has failures
-	Backend           string    // of the metadata log
+	Causes            []causes.Cause
+	// MoreCauses counts those that are not listed.
+	MoreCauses int
+	Findings   []finding // brokers before the effects of their absence
+	Warnings   []finding // folded away, because Findings has failures
+	Backend    string    // of the metadata log
+
+	report health.Report
 }
 
 type finding struct {
@@ -80,6 +88,7 @@ func titles() map[string]string {
 		"min-isr":               "Partitions refuse acks=all",
 		"full-isr":              "Replicas are out of sync",
 		"loglet-leaders":        "Consensus topics have no leader",
+		health.NodesRule:        "Nodes are half broken",
 		"metadata-learners":     "Metadata replicas do not vote",
 		"preferred-leaders":     "Leaders are not the preferred ones",
 		"same-version":          "Versions differ",
@@ -95,7 +104,7 @@ func titles() map[string]string {
 
 // judge applies the rules of 'quorate cluster health'.
 func judge(ctx context.Context, client *kgo.Client) (health.Report, error) {
-	facts, err := health.Ask(ctx, client)
+	facts, err := health.Ask(ctx, client, server.DelegatedEndpoint)
 	// The wait for a leader that does not exist uses up the time, but by then the other facts are known.
 	if err != nil && facts.QuorumError == nil {
 		return health.Report{}, err
@@ -116,13 +125,22 @@ func inWords(report health.Report, whole bool) verdict {
 	if report.Log != nil {
 		v.Backend = report.Log.Backend
 	}
-	failed := map[string]bool{}
+	v.report, v.Causes = report, report.Causes[:min(len(report.Causes), shownProblems)]
+	v.MoreCauses = len(report.Causes) - len(v.Causes)
+	failed, halfBroken := map[string]bool{}, false
 	for _, f := range report.Findings {
+		if f.Rule == health.NodesRule { // the causes say the same
+			halfBroken = f.State != health.OK
+			continue
+		}
 		if !isShown(f, whole) {
 			continue
 		}
 		shown := min(len(f.Problems), shownProblems)
 		row := finding{Rule: f.Rule, Tone: "warn", Title: cmp.Or(titles()[f.Rule], f.Rule), Problems: f.Problems[:shown], More: len(f.Problems) - shown}
+		if f.Rule == brokersRule && len(report.Running) > 0 {
+			row.Title = "Brokers are fenced"
+		}
 		if f.State == health.Failed {
 			row.Tone, failed[f.Rule] = "bad", true
 		}
@@ -133,16 +151,43 @@ func inWords(report health.Report, whole bool) verdict {
 		v.Findings, v.Warnings = v.Findings[:n:n], v.Findings[n:]
 	}
 	switch {
+	case isCutOff(report):
+		v.Tone, v.Title, v.Text = "bad", "This node is cut off", "The rest of the cluster may be working. The figures below may be out of date; open the console of another node."
 	case failed["metadata-leader"]:
 		v.Tone, v.Title, v.Text = "bad", "The cluster has no leader", "No leader can be elected for a partition until a majority of the voters is back. The figures below may be out of date."
 	case failed["no-offline-partitions"] || failed["min-isr"] || failed["loglet-leaders"]:
 		v.Tone, v.Title, v.Text = "bad", "Some partitions are unavailable", "Their producers or consumers get errors."
-	case len(failed) > 0:
+	case len(failed) > 0 || halfBroken:
 		v.Tone, v.Title, v.Text = "warn", "The cluster is degraded", "Every partition is available, but a further failure could change that."
 	case len(v.Findings) > 0:
 		v.Text = "Every partition is available. These findings are not urgent."
 	}
 	return v
+}
+
+// isCutOff reports whether the node that serves the page reaches no other. No other can then name its address.
+func isCutOff(report health.Report) bool {
+	return slices.ContainsFunc(report.Causes, func(c causes.Cause) bool { return c.Kind == causes.Isolated && c.Address == "" })
+}
+
+// stateOf returns the tone and the text of a broker's badge. A fenced broker is called down only if nothing shows that it runs.
+func (v verdict) stateOf(b view.Broker) (tone, text string) {
+	words := map[causes.Kind]string{
+		causes.Disk: "disk hangs", causes.Isolated: "cut off", causes.Blocked: "port blocked", causes.Down: "down",
+		causes.Stuck: "stuck", causes.Sidelined: "sidelined",
+	}
+	for _, c := range v.report.Causes {
+		if c.Node == b.ID && words[c.Kind] != "" {
+			return "bad", words[c.Kind]
+		}
+	}
+	switch {
+	case !b.Fenced:
+		return "ok", "up"
+	case slices.Contains(v.report.Running, b.ID):
+		return "warn", "fenced"
+	}
+	return "bad", "down"
 }
 
 // warnOfDisks adds a finding for the disks that are nearly full.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/health"
 )
 
@@ -56,5 +57,20 @@ func TestTheCauseComesFirst(t *testing.T) {
 	v.warnOfDisks([]broker{{Disk: view.Disk{Total: 100}}})
 	if len(v.Findings) != 3 || v.Findings[0].Rule != brokersRule || len(v.Warnings) != 1 || v.Warnings[0].List() != "problems?q=preferred-leaders" {
 		t.Errorf("got %+v", v)
+	}
+}
+
+func TestARunningBrokerIsNotCalledDown(t *testing.T) {
+	v := inWords(health.Report{
+		Causes: []causes.Cause{{Kind: causes.Blocked, Node: 1}}, Running: []int32{2},
+		Findings: []health.Finding{{Rule: brokersRule, State: health.Failed}, {Rule: health.NodesRule, State: health.Warning}},
+	}, true)
+	if len(v.Causes) != 1 || len(v.Findings) != 1 || len(v.Warnings) != 0 || v.Findings[0].Title != "Brokers are fenced" {
+		t.Errorf("got %+v", v)
+	}
+	for b, want := range map[view.Broker]string{{ID: 1}: "port blocked", {ID: 2, Fenced: true}: "fenced", {ID: 3, Fenced: true}: "down", {ID: 4}: "up"} {
+		if _, got := v.stateOf(b); got != want {
+			t.Errorf("broker %d is %q, want %q", b.ID, got, want)
+		}
 	}
 }

@@ -31,7 +31,7 @@ type page struct {
 	Whole            bool
 	Health           verdict
 	Brokers          frame.Table[broker]
-	Live             int
+	Live, Well       int // brokers that are not fenced, and those of them without a fault
 	Topics, Internal int
 	Partitions       view.Condition
 	Stored           int64 // by all replicas
@@ -89,6 +89,12 @@ func show(ctx context.Context, r *frame.Request, past *history.History) error {
 	p.Now, p.Charts = traffic.Now, frame.TrafficCharts(traffic.Points)
 	p.Disks, p.Rates = len(storage.Disks), len(traffic.Brokers)
 	rows := brokerRows(brokers, controller, layout, storage, traffic)
+	for i, b := range rows {
+		rows[i].Tone, rows[i].State = p.Health.stateOf(b.Broker)
+		if rows[i].Tone == "ok" {
+			p.Well++
+		}
+	}
 	p.Health.warnOfDisks(rows)
 	p.Brokers = brokerTable(r, rows, p.Whole)
 	return r.Render(frame.Page{Template: "overview", Title: "Overview", Live: true, Styles: []string{"overview.css"}, Data: p})

@@ -1,0 +1,96 @@
+package status
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/view/causes"
+)
+
+// Vitals tells operators what this broker sees of its links, its disks and its plugins. It implements api.Vitals.
+type Vitals struct {
+	Status   func() vitals.Status
+	Image    func() *metadata.Image
+	Backends *Backends
+	// CommitDir is the directory of the commit log.
+	CommitDir string
+}
+
+// View implements api.Vitals. It asks no other broker, and waits for no disk.
+func (v Vitals) View(ctx context.Context) causes.View {
+	s, img, plugins := v.Status(), v.Image(), v.Backends.survey(ctx)
+	view := causes.View{
+		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, Lost: s.Lost, Sidelined: map[int32]string{},
+		Backends: plugins.backends,
+	}
+	for b := range img.Brokers() {
+		if b.Sidelined != "" {
+			view.Sidelined[b.ID] = b.Sidelined
+		}
+	}
+	for _, l := range s.Links {
+		if l.State != vitals.Waiting { // it is evidence for nothing yet
+			view.Links = append(view.Links, linkOf(l))
+		}
+	}
+	for _, j := range s.Jobs {
+		if j.Stalled {
+			view.Stalls = append(view.Stalls, v.stallOf(j))
+		}
+	}
+	view.Stalls = append(view.Stalls, plugins.stalls...)
+	return view
+}
+
+func (v Vitals) stallOf(j vitals.Job) causes.Stall {
+	s := causes.Stall{Job: "the job " + strconv.Quote(j.Name), Millis: j.Behind.Milliseconds()}
+	switch j.Name {
+	case vitals.JobCommitLog:
+		s.Job, s.Dir = "the commit log", v.CommitDir
+	case vitals.JobConsensus:
+		s.Job, s.Dir = "the plugin for metadata", v.Backends.Dir
+	}
+	return s
+}
+
+func linkOf(l vitals.Link) causes.Link {
+	out := causes.Link{Peer: l.Peer, Address: l.Address, State: causes.Up, Heard: l.Heard}
+	switch {
+	case l.State == vitals.Refused:
+		out.State = causes.Refused
+	case l.State == vitals.Lossy:
+		out.State = causes.Lossy
+	case l.State.Down():
+		out.State, out.Error = causes.Silent, telling(l.Error)
+	}
+	return out
+}
+
+var peerUnreachable = prometheus.NewDesc("quorate_peer_unreachable",
+	"1 for each port of another node that this one cannot reach; no series otherwise.", []string{"peer", "port", "address"}, nil)
+
+// Describe implements prometheus.Collector.
+func (Vitals) Describe(out chan<- *prometheus.Desc) { out <- peerUnreachable }
+
+// Collect implements prometheus.Collector.
+func (v Vitals) Collect(out chan<- prometheus.Metric) {
+	view, series := v.View(context.Background()), map[[3]string]bool{}
+	add := func(port causes.Port, links []causes.Link) {
+		for _, l := range links {
+			if l.State != causes.Up {
+				series[[3]string{strconv.Itoa(int(l.Peer)), string(port), l.Address}] = true
+			}
+		}
+	}
+	add(causes.ClusterPort, view.Links)
+	for _, b := range view.Backends {
+		add(b.Port, b.Links)
+	}
+	for labels := range series {
+		out <- prometheus.MustNewConstMetric(peerUnreachable, prometheus.GaugeValue, 1, labels[:]...)
+	}
+}

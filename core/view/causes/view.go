@@ -1,0 +1,86 @@
+// Package causes finds the node, link, port or disk that is at fault in a cluster. Each broker gives its own [View]
+// without asking another, so a broken link or a lost controller hides nothing. [Diagnose] is a pure function of the
+// views that could be had.
+package causes
+
+import "github.com/quorate/quorate/core/view/storage"
+
+// Describe returns a broker's View. It touches no disk.
+const Describe storage.Call[struct{}, View] = "vitals"
+
+// View is what one broker knows about itself and its links.
+type View struct {
+	Broker int32 `json:"broker"`
+	// Index is the last entry of the metadata log that it has applied.
+	Index uint64 `json:"index"`
+	// Leads reports that its replica leads the metadata log.
+	Leads bool `json:"leads,omitempty"`
+	// Lost says why it sends clients away, or is empty.
+	Lost string `json:"lost,omitempty"`
+	// Sidelined holds the controller's reason for each broker that is sidelined as of Index.
+	Sidelined map[int32]string `json:"sidelined,omitempty"`
+	// Links lead to the cluster ports of the brokers that it watches.
+	Links    []Link    `json:"links,omitempty"`
+	Stalls   []Stall   `json:"stalls,omitempty"`
+	Backends []Backend `json:"backends,omitempty"`
+}
+
+// Link is a connection that a node dials.
+type Link struct {
+	Peer    int32     `json:"peer"`
+	Address string    `json:"address"`
+	State   LinkState `json:"state"`
+	// Error is the last error, if it says more than State.
+	Error string `json:"error,omitempty"`
+	// Heard reports that the peer's own connections still arrive.
+	Heard bool `json:"heard,omitempty"`
+}
+
+// LinkState says how a link works.
+type LinkState string
+
+// The states of a link.
+const (
+	Up      LinkState = "up"
+	Silent  LinkState = "silent"
+	Refused LinkState = "refused"
+	Lossy   LinkState = "lossy" // many answers are late
+	// Unheard is a backend's peer that accepts connections but has never answered. That is normal for a moment.
+	Unheard LinkState = "unheard"
+)
+
+// Stall is a job that makes no progress.
+type Stall struct {
+	Job string `json:"job"`
+	// Dir is set if the job waits for a disk.
+	Dir    string `json:"dir,omitempty"`
+	Millis int64  `json:"ms"`
+}
+
+// Port names one of the ports on which a node listens for the others.
+type Port string
+
+// The ports between nodes.
+const (
+	ClusterPort  Port = "cluster"
+	MetadataPort Port = "metadata"
+	TopicsPort   Port = "topics"
+)
+
+// Backend is one of a node's plugin processes.
+type Backend struct {
+	Port Port   `json:"port"`
+	Name string `json:"name"`
+	// State is that of consensus.Health.
+	State    string `json:"state"`
+	LastExit string `json:"last_exit,omitempty"`
+	// Syncing reports that it has been waiting for its disk for a while, which explains silence.
+	Syncing bool `json:"syncing,omitempty"`
+	// Leaderless reports that it knows no leader for one of its groups.
+	Leaderless bool `json:"leaderless,omitempty"`
+	// Links holds only those that do not work.
+	Links []Link `json:"links,omitempty"`
+}
+
+// Runs reports whether the process can be expected to answer its peers.
+func (b Backend) Runs() bool { return b.State == "running" || b.State == "slow" }

@@ -1,0 +1,85 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+// viewPatience is how long the brokers have for their views.
+const viewPatience = 2 * time.Second
+
+// Relay returns the address at which a client reaches a broker through another one.
+type Relay func(broker int32) (host string, port int32)
+
+// direct holds a client for each registered broker. An ordinary client knows only the brokers that the one it has asked
+// takes for alive, and that one may be the broker at fault.
+type direct map[int32]*kgo.Client
+
+func connectEach(like *kgo.Client, brokers []kmsg.DescribeClusterResponseBroker, relay Relay) (direct, error) {
+	all := direct{}
+	for _, b := range brokers {
+		if relay != nil {
+			b.Host, b.Port = relay(b.NodeID)
+		}
+		seed := kgo.SeedBrokers(net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+		client, err := kgo.NewClient(append(append([]kgo.Opt{}, like.Opts()...), seed, kgo.DisableClientMetrics())...)
+		if err != nil {
+			all.close()
+			return nil, err
+		}
+		all[b.NodeID] = client
+	}
+	return all, nil
+}
+
+func (d direct) close() {
+	for _, client := range d {
+		client.Close()
+	}
+}
+
+func (d direct) broker(id int32) kmsg.Requestor { return d[id].SeedBrokers()[0] }
+
+// views asks all brokers at once.
+func (d direct) views(ctx context.Context, relayed bool) causes.Evidence {
+	ctx, cancel := patiently(ctx, viewPatience)
+	defer cancel()
+	e := causes.Evidence{Views: map[int32]causes.View{}, Relayed: relayed}
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for id := range d {
+		asked.Go(func() {
+			view, err := causes.Describe.Do(ctx, d.broker(id), struct{}{})
+			_, refused := errors.AsType[*kerr.Error](err)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err == nil && view.Broker == id:
+				e.Views[id] = view
+			case !refused && !errors.Is(err, storage.ErrUnsupported): // also if another broker has taken over its address
+				e.Unanswered = append(e.Unanswered, id)
+			}
+		})
+	}
+	asked.Wait()
+	return e
+}
+
+// patiently limits a step, so that a broker that hangs leaves at least half of the remaining time to the next steps.
+func patiently(ctx context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/2)
+	}
+	return context.WithTimeout(ctx, patience)
+}

@@ -1,0 +1,30 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/core/view/causes"
+)
+
+// NodesRule reports the causes that leave a node running. Its problems repeat the texts of Report.Causes.
+const NodesRule = "nodes-working"
+
+func nodesWorking(f Facts) (problems []string) {
+	for _, c := range causes.Diagnose(f.Evidence) {
+		if c.Kind != causes.Down { // which is for the rule on brokers
+			problems = append(problems, c.Text)
+		}
+	}
+	return problems
+}
+
+// withHarm turns the warning of NodesRule into a failure if a node has stopped doing its work. A link also looks bad for a
+// moment after a restart, or on a starved machine; the rules on its effects fail if it has any.
+func withHarm(found Finding, all []causes.Cause, e causes.Evidence) Finding {
+	freshest, _ := e.Freshest()
+	stalled := slices.ContainsFunc(all, func(c causes.Cause) bool { return c.Kind == causes.Disk || c.Kind == causes.Stuck })
+	if found.State != OK && (stalled || len(freshest.Sidelined) > 0) {
+		found.State = Failed
+	}
+	return found
+}
