@@ -10,6 +10,37 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           action: See the node's log and `quorate cluster health`. Losing a second node may stop the cluster.
+      - alert: QuoratePortUnreachable
+        # A node that is cut off misses all the others, which says nothing about them.
+        expr: >-
+          count by (cluster, namespace, service, job, peer, port, address)
+          (quorate_peer_unreachable unless ignoring (peer, port, address) quorate_cluster_lost == 1)
+        for: 2m
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $value }} of the nodes cannot reach node {{ $labels.peer }} at {{ $labels.address }}, its {{ $labels.port }} port"
+          action: "If the node runs, check the firewalls on the way. `quorate cluster health` names the cause."
+      - alert: QuorateNodeCutOff
+        expr: quorate_cluster_lost == 1
+        for: 30s
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} has lost the cluster, and sends its clients to the other nodes"
+          action: "Check its network. `quorate cluster health` names the link or the port."
+      - alert: QuorateNodeStalled
+        expr: quorate_job_stalled_seconds > 0
+        for: 30s
+        labels: {severity: warn}
+        annotations:
+          summary: "the {{ $labels.task }} on {{ $labels.instance }} has been stalled for {{ $value | humanizeDuration }}"
+          action: "Check its disk first. `quorate cluster health` names the directory."
+      - alert: QuorateNodeSidelined
+        expr: quorate_broker_sidelined == 1
+        for: 15m
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} is half broken, or keeps relapsing, and has given up its partitions"
+          action: "`quorate cluster health` says why. Losing a second node may stop the cluster."
       - alert: QuorateOfflinePartitions
         expr: quorate_replica_offline_partitions > 0
         for: 1m

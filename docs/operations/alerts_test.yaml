@@ -259,3 +259,50 @@ tests:
           - {labels: '{namespace="a", alertname="QuorateReplicationFallback"}', value: 1}
           - {labels: '{namespace="a", alertname="QuorateRecordsDamaged"}', value: 1}
           - {labels: '{namespace="a", alertname="QuorateSlowDisk"}', value: 1}
+  - name: node 1 is cut off, and only it is blamed
+    interval: 1m
+    input_series:
+      - {series: 'quorate_peer_unreachable{instance="a", peer="2", port="cluster", address="b:7001"}', values: 1x20}
+      - {series: 'quorate_peer_unreachable{instance="a", peer="3", port="cluster", address="c:7001"}', values: 1x20}
+      - {series: 'quorate_peer_unreachable{instance="b", peer="1", port="cluster", address="a:7001"}', values: 1x20}
+      - {series: 'quorate_peer_unreachable{instance="c", peer="1", port="cluster", address="a:7001"}', values: 1x20}
+      - {series: 'quorate_cluster_lost{instance="a"}', values: 1x20}
+      - {series: 'quorate_cluster_lost{instance="b"}', values: 0x20}
+      - {series: 'quorate_cluster_lost{instance="c"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: QuoratePortUnreachable, eval_time: 1m, exp_alerts: []} # as in a restart
+      - alertname: QuoratePortUnreachable
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warn, peer: "1", port: cluster, address: "a:7001"}
+            exp_annotations:
+              summary: 2 of the nodes cannot reach node 1 at a:7001, its cluster port
+              action: If the node runs, check the firewalls on the way. `quorate cluster health` names the cause.
+      - alertname: QuorateNodeCutOff
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: a}
+            exp_annotations:
+              summary: a has lost the cluster, and sends its clients to the other nodes
+              action: Check its network. `quorate cluster health` names the link or the port.
+  - name: a disk hangs
+    interval: 1m
+    input_series:
+      - {series: 'quorate_job_stalled_seconds{instance="a", task="commit log"}', values: 0+60x20}
+      - {series: 'quorate_job_stalled_seconds{instance="b", task="commit log"}', values: 0x20}
+      - {series: 'quorate_broker_sidelined{instance="a"}', values: 0 1x20}
+    alert_rule_test:
+      - alertname: QuorateNodeStalled
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: a, task: commit log}
+            exp_annotations:
+              summary: the commit log on a has been stalled for 2m 0s
+              action: Check its disk first. `quorate cluster health` names the directory.
+      - alertname: QuorateNodeSidelined
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: a}
+            exp_annotations:
+              summary: a is half broken, or keeps relapsing, and has given up its partitions
+              action: "`quorate cluster health` says why. Losing a second node may stop the cluster."
