@@ -99,7 +99,13 @@ func outpaced(cfg Config, m Member, members []Member) (Job, bool) {
 		return Job{}, false
 	}
 	job := m.Report.Jobs[0]
-	limit := min(job.Longest/advantage, cfg.StallTimeout/2)
+	var longest time.Duration
+	for _, j := range m.Report.Jobs {
+		if j.Behind > 0 {
+			longest = max(longest, j.Longest)
+		}
+	}
+	limit := min(longest/advantage, cfg.StallTimeout/2)
 	others, better := 0, 0
 	for _, other := range members {
 		if other.ID == m.ID || other.Report == nil {

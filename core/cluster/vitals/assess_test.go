@@ -79,6 +79,12 @@ func TestAssess(t *testing.T) {
 		{"a hang that is over", 3, func(s scene) { s.job(2, 0, time.Minute) }, "", ids(1, 2, 3)},
 		{"a very slow disk", 3, func(s scene) { s.job(2, 6*second, 2*second) }, "2 stalled", ids(1, 3)},
 		{"a hang among busy disks", 3, func(s scene) { s.job(1, 0, 2*second); s.job(2, 8*second, 8*second); s.job(3, 0, 2*second) }, "2 stalled", ids(1, 3)},
+		{"a hang beside a job that has been slow for longer", 3, func(s scene) {
+			s.job(1, 0, second)
+			s.job(2, time.Minute, second)
+			s.job(3, 0, second)
+			s[1].Report.Jobs = append(s[1].Report.Jobs, Job{Behind: 9 * second, Longest: 9 * second, Stalled: true})
+		}, "2 stalled", ids(1, 3)},
 		{"the slowest of busy disks", 3, func(s scene) { s.job(1, 0, second); s.job(2, time.Minute, 2*second); s.job(3, 0, second) }, "", ids(1, 2, 3)},
 		{"every disk is very slow", 3, func(s scene) { s.job(1, 0, 3*second); s.job(2, time.Minute, time.Minute); s.job(3, 0, 3*second) }, "", ids(1, 2, 3)},
 		{"most disks hang", 3, func(s scene) { s.job(1, 9*second, 9*second); s.job(2, 9*second, 9*second) }, "", ids(3)},
