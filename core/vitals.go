@@ -19,7 +19,8 @@ func (b *Broker) buildVitals() {
 			}
 			return ids
 		},
-		Answered: func() time.Time { return b.registration.Load().Answered() },
+		Answered:    func() time.Time { return b.registration.Load().Answered() },
+		SidelinedAt: func() uint64 { return b.registration.Load().SidelinedAt() },
 		Work: func() uint64 {
 			rounds, _ := b.replicas.CommitProgress()
 			return rounds + b.images.Current().Index

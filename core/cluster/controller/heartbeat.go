@@ -12,7 +12,8 @@ import (
 // is nothing to decide, and returns nil otherwise. It may be called from any goroutine: a proposal
 // in flight must not make brokers look dead.
 func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) kmsg.Response {
-	b, ok := t.c.images.Current().Broker(req.BrokerID)
+	img := t.c.images.Current()
+	b, ok := img.Broker(req.BrokerID)
 	if !ok || b.Epoch != req.BrokerEpoch {
 		return nil
 	}
@@ -21,7 +22,7 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 	t.live.noteStamp(req)
 	t.live.support(b.ID, advertisedLevel(req))
 	status := t.c.cfg.switches().Heard(b.ID, switchMessage(&req.UnknownTags))
-	_, unrecorded := newDirectory(t.c.images.Current().FeatureLevel, b, req)
+	_, unrecorded := newDirectory(img.FeatureLevel, b, req)
 	if unrecorded || b.Fenced || b.InControlledShutdown || req.WantFence || req.WantShutdown {
 		return nil
 	}
@@ -29,6 +30,9 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 	resp.SetVersion(req.Version)
 	resp.IsCaughtUp, resp.IsFenced = true, false
 	setSwitchMessage(&resp.UnknownTags, status)
+	if b.Sidelined != "" {
+		setSidelinedAt(resp, img.Index)
+	}
 	return resp
 }
 

@@ -50,10 +50,11 @@ type Registration struct {
 	images     *metadata.Loader
 	log        *slog.Logger
 
-	epoch    atomic.Int64
-	fenced   atomic.Bool
-	answered atomic.Pointer[time.Time]
-	refusal  refusal // since the last accepted registration; owned by Run
+	epoch       atomic.Int64
+	fenced      atomic.Bool
+	answered    atomic.Pointer[time.Time]
+	sidelinedAt atomic.Uint64
+	refusal     refusal // since the last accepted registration; owned by Run
 
 	leave     chan struct{} // closed by Leave
 	left      chan struct{} // closed when the controller lets this broker go
@@ -318,6 +319,7 @@ func (r *Registration) beat(ctx context.Context) error {
 
 func (r *Registration) applyHeartbeat(answer *kmsg.BrokerHeartbeatResponse) {
 	r.answered.Store(new(time.Now()))
+	r.sidelinedAt.Store(sidelinedAt(answer))
 	r.cfg.switches().Told(switchMessage(&answer.UnknownTags))
 	if r.fenced.Swap(answer.IsFenced) != answer.IsFenced {
 		r.log.Info("fencing changed", "fenced", answer.IsFenced)

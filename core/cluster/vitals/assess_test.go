@@ -140,6 +140,8 @@ func TestLost(t *testing.T) {
 		{"the others need this voter", bearings{own: links(Unreachable, Unreachable), voters: ids(1, 2), unanswered: time.Hour}, false},
 		{"a single node", bearings{own: Report{Broker: 1}, voters: ids(1), unanswered: time.Hour}, false},
 		{"replaced in newer metadata", bearings{own: links(Up, Up), heard: replaced, voters: all, lagging: time.Second}, true},
+		{"only heartbeats pass", bearings{own: links(Unanswered, Unanswered), voters: all, sidelinedAt: 9, lagging: time.Second}, true},
+		{"sidelined, and it knows", bearings{own: links(Unanswered, Unanswered), voters: all, sidelinedAt: 7, lagging: time.Second}, false},
 		{"that metadata is on its way", bearings{own: links(Up, Up), heard: replaced, voters: all, lagging: time.Millisecond}, false},
 		{"replaced in older metadata", bearings{own: links(Up, Up), heard: []Report{{Broker: 2, Index: 6, Out: ids(1)}}, lagging: time.Second}, false},
 	} {

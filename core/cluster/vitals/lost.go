@@ -15,6 +15,8 @@ type bearings struct {
 	lagging time.Duration
 	// unanswered is the time since a controller last answered a heartbeat.
 	unanswered time.Duration
+	// sidelinedAt is what Node.SidelinedAt returns.
+	sidelinedAt uint64
 }
 
 // lost returns why the rest of the cluster has probably carried on without this broker, or "". Peers that refuse
@@ -25,6 +27,9 @@ func (b bearings) lost(cfg Config) string {
 		if b.lagging >= cfg.interval() && r.Index > b.own.Index && slices.Contains(r.Out, self) {
 			return fmt.Sprintf("node %d has newer metadata, in which this broker has been replaced", r.Broker)
 		}
+	}
+	if b.lagging >= cfg.interval() && b.sidelinedAt > b.own.Index {
+		return "the controller has newer metadata, in which this broker has been replaced"
 	}
 	silent := 0
 	for _, l := range b.own.Links {

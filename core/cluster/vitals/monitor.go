@@ -29,6 +29,8 @@ type Node struct {
 	Controller func() (id int32, ok bool)
 	// Answered returns when a controller last answered this broker's heartbeat.
 	Answered func() time.Time
+	// SidelinedAt returns the index of an image in which that answer showed this broker as sidelined, or 0.
+	SidelinedAt func() uint64
 	// Work returns a number that changes whenever the broker stores something.
 	Work func() uint64
 }
@@ -253,7 +255,9 @@ func (m *Monitor) review(now time.Time) {
 			member.Report = &s.Report
 		}
 	}
-	b := bearings{own: s.Report, voters: m.node.Voters(), lagging: m.lag.step.Age(), unanswered: now.Sub(m.node.Answered())}
+	sidelinedAt := m.node.SidelinedAt()
+	m.lag.heard(sidelinedAt)
+	b := bearings{own: s.Report, sidelinedAt: sidelinedAt, voters: m.node.Voters(), lagging: m.lag.step.Age(), unanswered: now.Sub(m.node.Answered())}
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		b.heard = append(b.heard, reports[id].Report)
 	}

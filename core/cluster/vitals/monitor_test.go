@@ -72,7 +72,7 @@ func inTrio(t *testing.T, f func(*testing.T, *trio)) {
 			m := New(cfg, Node{
 				Peers: caller{c, id}, Address: func(id int32) string { return fmt.Sprint("h", id) }, Image: func() *metadata.Image { return img },
 				Voters: func() []int32 { return ids(1, 2, 3) }, Controller: func() (int32, bool) { return 1, true },
-				Answered: func() time.Time { return time.Time{} }, Work: func() uint64 { return 0 },
+				Answered: func() time.Time { return time.Time{} }, Work: func() uint64 { return 0 }, SidelinedAt: func() uint64 { return 0 },
 			}, slog.New(slog.DiscardHandler))
 			m.AfterImage(nil, img)
 			c.monitors[id], c.calls[id] = m, interbroker.Calls{}
