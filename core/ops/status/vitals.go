@@ -3,11 +3,13 @@ package status
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -33,7 +35,8 @@ func (v Vitals) View(ctx context.Context) causes.View {
 		}
 	}
 	for _, l := range s.Links {
-		if l.State != vitals.Waiting { // it is evidence for nothing yet
+		// A link that is waiting is evidence for nothing yet, and late answers say little while this process lacks CPU.
+		if l.State != vitals.Waiting && (l.State != vitals.Lossy || !s.Starved) {
 			view.Links = append(view.Links, linkOf(l))
 		}
 	}
@@ -53,6 +56,9 @@ func (v Vitals) stallOf(j vitals.Job) causes.Stall {
 		s.Job, s.Dir = "the commit log", v.CommitDir
 	case vitals.JobConsensus:
 		s.Job, s.Dir = "the plugin for metadata", v.Backends.Dir
+	}
+	if backend, ok := strings.CutSuffix(j.Name, loglet.SyncJob); ok {
+		s.Job, s.Dir = "the plugin for topics on "+backend, v.Backends.Dir
 	}
 	return s
 }

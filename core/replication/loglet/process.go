@@ -14,6 +14,9 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/watched"
 )
 
+// SyncJob follows a backend's name in the name of the job that stalls with its disk.
+const SyncJob = " sync for topics"
+
 // The bounds of the pause before a backend that has failed is launched again.
 const (
 	minRelaunchPause = 500 * time.Millisecond
@@ -102,7 +105,7 @@ func (p *process) launch(ctx context.Context) (errand func(), _ error) {
 	var helpers sync.WaitGroup
 	helpers.Go(func() { p.keepTidy(ctx, backend) })
 	helpers.Go(func() { p.syncs.sample(ctx, backend, p.cfg.ReportInterval/2) })
-	defer p.vitals.Watch(p.name+" sync for topics", p.syncs.age)()
+	defer p.vitals.Watch(p.name+SyncJob, p.syncs.age)()
 	helpers.Go(func() {
 		select {
 		case errand = <-p.errands:

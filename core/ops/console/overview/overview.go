@@ -31,7 +31,7 @@ type page struct {
 	Whole            bool
 	Health           verdict
 	Brokers          frame.Table[broker]
-	Live, Well       int // brokers that are not fenced, and those of them without a fault
+	Live, Well       int // brokers that are not fenced; brokers that are shown as up
 	Topics, Internal int
 	Partitions       view.Condition
 	Stored           int64 // by all replicas

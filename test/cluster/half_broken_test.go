@@ -1,0 +1,134 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/health"
+)
+
+// Whichever node is asked, health names the fault of the controller first, and calls no running node down. So do the
+// consoles and the metrics.
+//
+//test:gate /etcd-raft/port
+//test:long
+func TestHealthNamesTheCause(t *testing.T) {
+	for _, backend := range backends {
+		for _, tt := range []struct {
+			name  string
+			cause func(*lab.Cluster, *lab.Node) error
+			kind  causes.Kind
+			port  causes.Port
+			// own is in the console of the ill node, and metric in the metrics of some node.
+			own, metric string
+		}{
+			{"port", func(c *lab.Cluster, n *lab.Node) error { c.BlockPort(n.ID); return nil }, causes.Blocked, causes.ClusterPort, "its cluster port", `port="cluster"} 1`},
+			{"disk", func(_ *lab.Cluster, n *lab.Node) error { return n.HangDisk() }, causes.Disk, "", "hangs, or is very slow", "quorate_broker_sidelined 1"},
+			{"cut", func(c *lab.Cluster, n *lab.Node) error { return c.Isolate(n.ID, lab.Frozen) }, causes.Isolated, causes.ClusterPort, "This node is cut off", "quorate_cluster_lost 1"},
+			{"backends", func(c *lab.Cluster, n *lab.Node) error { c.BlockBackends(n.ID); return nil }, causes.Blocked, causes.MetadataPort, "its port for topics", `port="topics"} 1`},
+		} {
+			t.Run(backend+"/"+tt.name, func(t *testing.T) {
+				c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, Gated: true})
+				ctx := within(t, time.Minute)
+				keepWriting(ctx, t, c, backend)
+				ill, err := c.AwaitController(ctx)
+				must(t, err)
+				if err := ill.CanHangDisk(); err != nil && tt.kind == causes.Disk {
+					t.Skipf("SKIPPED, and so not tested: a hanging disk: %v", err)
+				}
+				must(t, tt.cause(c, ill))
+				for _, asked := range c.Nodes() {
+					awaitHealth(ctx, t, asked, fmt.Sprint("only the fault of node ", ill.ID), func(r health.Report) bool {
+						others := slices.ContainsFunc(r.Causes, func(c causes.Cause) bool { return int(c.Node) != ill.ID })
+						calledDown := strings.Contains(fmt.Sprint(r.Findings), "it is down")
+						return !r.Healthy && !others && !calledDown && len(r.Causes) > 0 && r.Causes[0].Kind == tt.kind && r.Causes[0].Port == tt.port
+					})
+				}
+				must(t, lab.Await(ctx, "the cause in the first line", func(ctx context.Context) (bool, string) {
+					out, _ := exec.CommandContext(ctx, binary, "cluster", "health", "-b", ill.Client).Output() // it exits with 1
+					first, _, _ := strings.Cut(string(out), "\n")
+					return strings.HasPrefix(first, "cause: ") && strings.Contains(first, fmt.Sprint("node ", ill.ID)), string(out)
+				}))
+				awaitPage(ctx, t, "/", tt.own, ill)
+				awaitPage(ctx, t, "/", "Cause: ", ill.Others()[0])
+				awaitPage(ctx, t, "/metrics", tt.metric, c.Nodes()...)
+				ill.MendDisk()
+				must(t, c.Heal())
+				awaitHealth(ctx, t, ill, "a healthy cluster without causes", func(r health.Report) bool { return r.Healthy && len(r.Causes) == 0 })
+			})
+		}
+	}
+}
+
+// keepWriting loads a topic on in-sync replicas and one on the backend until the test ends.
+func keepWriting(ctx context.Context, t *testing.T, c *lab.Cluster, backend string) {
+	t.Helper()
+	for _, mechanism := range []string{lab.ISR, backend} {
+		must(t, c.CreateTopic(ctx, c.Node(1), mechanism, 3, 3, map[string]*string{lab.ReplicationSetting: &mechanism}))
+		must(t, c.AwaitReplication(ctx, mechanism, mechanism))
+		l, err := load.New(load.Config{Bootstrap: c.Bootstrap(), Topic: mechanism, Partitions: 3, Rate: 15})
+		must(t, err)
+		ended := make(chan error, 1)
+		go func() { ended <- l.Run(t.Context()) }()
+		t.Cleanup(func() { must(t, <-ended) })
+	}
+}
+
+// askPause comes before each question. Starting the command and asking every node is enough work to starve a small
+// machine if it is repeated at once.
+const askPause = 500 * time.Millisecond
+
+// askHealth returns an empty report if the command gave none; text then says why.
+func askHealth(ctx context.Context, n *lab.Node) (report health.Report, text string) {
+	_ = load.Pause(ctx, askPause) // the command fails too if ctx has ended
+	out, err := exec.CommandContext(ctx, binary, "cluster", "health", "-b", n.Client, "-o", "json").Output()
+	if invalid := json.Unmarshal(out, &report); invalid != nil {
+		return health.Report{}, fmt.Sprintf("%v, %v: %s", err, invalid, out)
+	}
+	return report, fmt.Sprintf("%+v\n%+v", report.Causes, report.Findings)
+}
+
+// awaitHealth waits for a report that satisfies ok. A failure shows the last complete one.
+func awaitHealth(ctx context.Context, t *testing.T, n *lab.Node, what string, ok func(health.Report) bool) {
+	t.Helper()
+	var last string
+	must(t, lab.Await(ctx, fmt.Sprintf("node %d to show %s", n.ID, what), func(ctx context.Context) (bool, string) {
+		report, text := askHealth(ctx, n)
+		if ctx.Err() == nil {
+			last = text
+		}
+		return ok(report), last
+	}))
+}
+
+// awaitPage waits until the admin listener of one of the nodes shows a text.
+func awaitPage(ctx context.Context, t *testing.T, path, want string, nodes ...*lab.Node) {
+	t.Helper()
+	attempt := 0
+	must(t, lab.Await(ctx, fmt.Sprintf("%q at %s", want, path), func(ctx context.Context) (bool, string) {
+		attempt++
+		_ = load.Pause(ctx, askPause) // the request fails too if ctx has ended
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+nodes[attempt%len(nodes)].Admin+path, http.NoBody)
+		must(t, err)
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return false, err.Error()
+		}
+		defer resp.Body.Close()
+		page, err := io.ReadAll(resp.Body)
+		return err == nil && strings.Contains(string(page), want), fmt.Sprintf("%.6000s", page)
+	}))
+}
