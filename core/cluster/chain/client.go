@@ -40,13 +40,13 @@ func (l *Log) LeaderFor(g consensus.GroupID) (consensus.Leadership, <-chan struc
 		return consensus.Leadership{}, changed
 	}
 	lead, _ := k.LeaderFor(g)
-	return visible(lead, k, img), changed
+	return l.shown(lead, k, img), changed
 }
 
 // Propose implements consensus.Client.
 func (l *Log) Propose(ctx context.Context, p consensus.Proposal) consensus.Result {
 	k, _ := l.current.Get()
-	if k == nil || l.sealed(k) {
+	if k == nil || l.sealed(k) || l.halted.Load() {
 		return consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrNotLeader}
 	}
 	return k.Propose(ctx, p)
@@ -102,6 +102,8 @@ func (l *Log) ReadIndex(ctx context.Context, g consensus.GroupID) (index, term u
 		switch {
 		case k == nil:
 			return 0, 0, errObserver
+		case l.halted.Load():
+			return 0, 0, consensus.ErrNotLeader
 		case img.Switch.Sealed(k.Number):
 		case k != asked:
 			if index, term, err = k.ReadIndex(ctx, g); err != nil {
@@ -162,7 +164,7 @@ func (l *Log) Status(ctx context.Context, g consensus.GroupID) (consensus.Status
 	}
 	s, err := k.Status(ctx, g)
 	img, _ := l.image.Get()
-	s.Leadership = visible(s.Leadership, k, img)
+	s.Leadership = l.shown(s.Leadership, k, img)
 	return s, err
 }
 
@@ -176,7 +178,7 @@ func (l *Log) ChangeMembers(ctx context.Context, g consensus.GroupID, expectConf
 		return consensus.Membership{}, errSwitching
 	}
 	k, _ := l.current.Get()
-	if k == nil {
+	if k == nil || l.halted.Load() {
 		return consensus.Membership{}, consensus.ErrNotLeader
 	}
 	// A new leader may not have applied its predecessor's steps yet.

@@ -29,6 +29,7 @@ type Log struct {
 	told    atomic.Pointer[Status] // from the last heartbeat's response
 	// changing counts the calls of ChangeMembers in progress.
 	changing atomic.Int32
+	halted   atomic.Bool
 
 	leadership, snapshotWanted, reported signal
 }
@@ -103,6 +104,22 @@ func visible(lead consensus.Leadership, k *link, img *metadata.Image) consensus.
 		return leaderless(lead, img.Term)
 	}
 	return lead
+}
+
+// Halt makes the log behave as if it had lost its majority: it shows no leader and takes no changes. The backend keeps
+// running, and can still be read. It cannot be undone.
+func (l *Log) Halt() {
+	if !l.halted.Swap(true) {
+		l.leadership.Wake()
+	}
+}
+
+// shown returns the leadership that the broker sees.
+func (l *Log) shown(lead consensus.Leadership, k *link, img *metadata.Image) consensus.Leadership {
+	if l.halted.Load() {
+		return leaderless(lead, img.Term)
+	}
+	return visible(lead, k, img)
 }
 
 // sealed reports whether this node has applied a link's hand-over.

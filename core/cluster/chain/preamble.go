@@ -57,7 +57,7 @@ func beginPayload(sealed *metadata.Image) ([]byte, error) {
 	for _, v := range []uint64{sealed.Index, sealed.Term, sealed.Gate.Sequence} {
 		body = binary.BigEndian.AppendUint64(body, v)
 	}
-	return payload(kindBegin, append(body, records...)), err
+	return payload(kindBegin, append(body, sealed.Seal(records)...)), err
 }
 
 // preamble is what has been read from the start of a real log. Copies share only bytes that no longer change.

@@ -75,6 +75,9 @@ var errNoLeader = errors.New("this broker does not know of a leader for the meta
 // try sends the request to the last known controller.
 func (c *Client) try(ctx context.Context, req kmsg.Request) (kmsg.Response, uint64, error) {
 	id, ok := c.leader()
+	if stop, stopped := c.images.Stopped(); stopped {
+		return nil, 0, fmt.Errorf("%w: %v", errNoLeader, stop)
+	}
 	if !ok {
 		return nil, 0, errNoLeader
 	}

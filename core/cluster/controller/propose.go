@@ -42,7 +42,7 @@ func (t *term) propose(ctx context.Context, sequence uint64, payloads [][]byte) 
 	defer t.c.proposing.End()
 	for _, payload := range payloads {
 		t.c.proposing.Begin()
-		index, err := t.settle(ctx, sequence, payload, &f.held)
+		index, err := t.settle(ctx, sequence, t.c.images.Current().Seal(payload), &f.held)
 		if err != nil {
 			f.err = err
 			return f

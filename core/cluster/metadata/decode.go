@@ -11,8 +11,10 @@ import (
 )
 
 // DecodeRecords reads what EncodeRecords wrote. It refuses anything unknown, including fields: a partly
-// understood record would make this replica diverge from its peers. The records own their memory.
+// understood record would make this replica diverge from its peers. The records own their memory. It skips the
+// checksum that Image.Seal has added; Delta.Apply checks that.
 func DecodeRecords(data []byte) ([]Record, error) {
+	_, data = unseal(data)
 	if len(data) > MaxBatchBytes {
 		return nil, fmt.Errorf("decode metadata records: %d bytes, the limit is %d", len(data), MaxBatchBytes)
 	}

@@ -46,6 +46,8 @@ const (
 	DiskSafetyLevel int16 = 6
 	// SidelineLevel is the first level at which the controller sidelines brokers that cannot do their work.
 	SidelineLevel int16 = 6
+	// ChecksumLevel is the first level at which the entries and snapshots of all logs carry a running checksum.
+	ChecksumLevel int16 = 6
 )
 
 // FeatureName is the name of the feature level in Kafka's protocol.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/cluster/quota"
 )
@@ -25,6 +26,10 @@ type Image struct {
 	Index, Term uint64
 	// Gate is the envelope state; it belongs to the replicated state.
 	Gate consensus.Gate
+	// Checksum covers the entries that led to the image, and Lineage names their log. Both are zero until an entry has
+	// carried a checksum.
+	Checksum checksum.Sum
+	Lineage  checksum.Lineage
 
 	ClusterID string
 	// Founding is random, and tells clusters with the same id apart. It is empty below DiskSafetyLevel.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checksum"
 )
 
 // Images provides the newest image. Loader implements it.
@@ -24,6 +25,10 @@ type LoaderConfig struct {
 	// RetryPause is the time between attempts to read or save a snapshot while
 	// the backend is not available. Default 100 ms.
 	RetryPause time.Duration
+	// Findings says whether the log is stopped, and receives the mismatches that the broker with BrokerID finds. If it
+	// is nil, a mismatch ends Run.
+	Findings *checksum.Registry
+	BrokerID int32
 }
 
 // DefaultLoaderConfig returns the defaults.
@@ -46,6 +51,8 @@ type Loader struct {
 	publishers []publisher
 	current    atomic.Pointer[Image]
 	tail       *Tail
+	trail      checksum.Trail
+	refused    atomic.Uint64 // the lineage of a mismatch
 
 	mu      sync.Mutex
 	settled *Image        // the newest image that every publisher has seen
@@ -116,7 +123,7 @@ func (l *Loader) AwaitIndex(ctx context.Context, index uint64) error {
 
 // Run follows the log until ctx ends, and then returns nil. Any other return is final: the log is
 // inconsistent, or the backend failed permanently. The broker must stop then, because its metadata
-// would silently go stale.
+// would silently go stale. A log that is stopped keeps its last image, and does not end Run.
 func (l *Loader) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.follow(ctx) })
@@ -125,21 +132,23 @@ func (l *Loader) Run(ctx context.Context) error {
 }
 
 func (l *Loader) follow(ctx context.Context) error {
-	if err := l.install(ctx); err != nil && !errors.Is(err, consensus.ErrNoSnapshot) {
-		return endOf(ctx, err)
+	err := l.install(ctx)
+	if errors.Is(err, consensus.ErrNoSnapshot) {
+		err = nil
 	}
-	for {
-		err := l.client.Subscribe(ctx, l.group, l.Current().Index+1, l.apply)
+	for err == nil && ctx.Err() == nil {
+		err = l.client.Subscribe(ctx, l.group, l.Current().Index+1, l.apply)
 		switch {
 		case errors.Is(err, consensus.ErrCompacted):
 			err = l.install(ctx)
 		case errors.Is(err, errHandedOver):
 			err = nil
 		}
-		if ctx.Err() != nil || err != nil {
-			return endOf(ctx, err)
-		}
 	}
+	if errors.Is(err, errStopped) {
+		<-ctx.Done()
+	}
+	return endOf(ctx, err)
 }
 
 // endOf returns nil if ctx ended, whatever error that caused.
@@ -156,7 +165,7 @@ func endOf(ctx context.Context, err error) error {
 // subscription continues in the log that takes over.
 var errHandedOver = errors.New("the metadata log has handed over")
 
-// apply replays a batch of entries, up to a hand-over, and publishes the result. Each batch yields one
+// apply replays a batch of entries, up to a hand-over or a stop, and publishes the result. Each batch yields one
 // image; the terms that end within it are tracked entry by entry.
 func (l *Loader) apply(b consensus.Batch) error {
 	if len(b.Entries) == 0 {
@@ -167,21 +176,23 @@ func (l *Loader) apply(b consensus.Batch) error {
 	var ended []consensus.Gate
 	var end error
 	for _, e := range b.Entries {
-		if e.Index != index+1 {
-			return fmt.Errorf("entry %d was delivered after entry %d", e.Index, index)
+		last, before := gate, d.next.Switch.Step
+		if end = l.applyNext(d, &gate, index, e); errors.Is(end, errStopped) {
+			break
+		} else if end != nil {
+			return end
 		}
 		index = e.Index
-		if e.Term > gate.Term {
-			ended = append(ended, gate)
-		}
-		before := d.next.Switch.Step
-		if err := d.applyEntry(&gate, e); err != nil {
-			return fmt.Errorf("apply entry %d of term %d: %w", e.Index, e.Term, err)
+		if gate.Term > last.Term {
+			ended = append(ended, last)
 		}
 		if before != HandedOver && d.next.Switch.Step == HandedOver {
 			end = errHandedOver
 			break
 		}
+	}
+	if index == old.Index {
+		return end
 	}
 	img := d.Image(index, gate.Term, gate)
 	l.tail.advance(img, b.Entries[:index-old.Index])
@@ -189,17 +200,19 @@ func (l *Loader) apply(b consensus.Batch) error {
 	return end
 }
 
-// applyEntry replays the entry's records if the gate admits it.
-func (d *Delta) applyEntry(gate *consensus.Gate, e consensus.Entry) error {
-	payload, ok, err := gate.Admit(e)
-	if err != nil || !ok {
-		return err
+// applyNext applies the entry after index. After errStopped nothing has changed.
+func (l *Loader) applyNext(d *Delta, gate *consensus.Gate, index uint64, e consensus.Entry) error {
+	if !l.mayApply(d.next.Lineage, index+1) {
+		return errStopped
 	}
-	records, err := DecodeRecords(payload)
-	if err != nil {
-		return err
+	if e.Index != index+1 {
+		return l.refuse(d.next.Lineage, d.next.blame(index+1, fmt.Errorf("entry %d was delivered after entry %d", e.Index, index)))
 	}
-	return d.ReplayAll(records)
+	if err := d.Apply(gate, e); err != nil {
+		return l.refuse(d.next.lineage(), fmt.Errorf("apply entry %d of term %d: %w", e.Index, e.Term, err))
+	}
+	l.leaveTrail(&d.next, e.Index, *gate)
+	return nil
 }
 
 // publish makes img the current image, then notifies the publishers and finally the waiters. judge

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checksum"
 )
 
 // install reads the backend's newest snapshot and publishes it if it is ahead
@@ -16,10 +18,15 @@ import (
 func (l *Loader) install(ctx context.Context) error {
 	for {
 		img, err := l.readSnapshot(ctx)
-		switch {
+		switch wrong, isWrong := errors.AsType[*wrongSnapshot](err); {
+		case isWrong:
+			return l.refuse(cmp.Or(l.Current().Lineage, wrong.lineage), err)
+		case err == nil && !l.mayApply(l.Current().Lineage, img.Index):
+			return errStopped
 		case err == nil && img.Index > l.Current().Index:
 			l.log.Info("metadata snapshot installed", "index", img.Index, "term", img.Term)
 			img.witnessed = l.Current().witnessed
+			l.leaveTrail(img, img.Index, img.Gate)
 			l.tail.advance(img, nil)
 			l.publish(l.Current(), img, func() { l.ended.restart(img.Gate) })
 			return nil
@@ -55,22 +62,33 @@ func readSnapshotAs(meta consensus.SnapshotMeta, r io.Reader) (*Image, error) {
 		return nil, fmt.Errorf("metadata snapshot %d has format %q, want %q", meta.Index, meta.Format, SnapshotFormat)
 	}
 	img, err := ReadSnapshot(r)
+	if wrong, ok := errors.AsType[*wrongSnapshot](err); ok {
+		wrong.Index = meta.Index
+	}
 	if err != nil {
 		return nil, err
 	}
-	if img.Index != meta.Index || img.Term != meta.Term {
-		return nil, fmt.Errorf("metadata snapshot of index %d, term %d holds index %d, term %d", meta.Index, meta.Term, img.Index, img.Term)
+	if img.Index == meta.Index && img.Term == meta.Term {
+		return img, nil
 	}
-	return img, nil
+	err = fmt.Errorf("metadata snapshot of index %d, term %d holds index %d, term %d", meta.Index, meta.Term, img.Index, img.Term)
+	if img.Lineage != 0 {
+		err = &wrongSnapshot{checksum.Mismatch{Index: meta.Index, Reason: err.Error()}, img.Lineage}
+	}
+	return nil, err
 }
 
 // saveSnapshots saves the newest image whenever it satisfies the backend's request for a snapshot.
-// Snapshots are saved one at a time, from an immutable image, while the log advances.
+// Snapshots are saved one at a time, from an immutable image, while the log advances. A stopped log gets none, because
+// the backend would then trim it.
 func (l *Loader) saveSnapshots(ctx context.Context) error {
 	saved := uint64(0)
 	for ctx.Err() == nil {
 		wanted, changed := l.client.SnapshotWanted(l.group)
 		img, newer := l.newest()
+		if _, stopped := l.Stopped(); stopped {
+			break
+		}
 		if wanted > saved && img.Index >= wanted {
 			saved = l.trySave(ctx, img, saved)
 			continue

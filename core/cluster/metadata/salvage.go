@@ -29,7 +29,7 @@ func Salvage(r consensus.Remains) (*Image, error) {
 				return nil, fmt.Errorf("salvage metadata: entry %d follows entry %d", e.Index, index)
 			}
 			index = e.Index
-			if err := d.applyEntry(&gate, e); err != nil {
+			if err := d.Apply(&gate, e); err != nil {
 				return nil, fmt.Errorf("salvage metadata: entry %d of term %d: %w", e.Index, e.Term, err)
 			}
 		}

@@ -54,7 +54,7 @@ func TestReadSnapshotRefuses(t *testing.T) {
 		want string
 	}{
 		{"nothing", nil, "header"},
-		{"another version", append([]byte("QUOMETA\x02"), good[8:]...), "it has format version 2: start this node with a newer version"},
+		{"another version", append([]byte("QUOMETA\x03"), good[8:]...), "it has format version 3: start this node with a newer version"},
 		{"no chunks", good[:snapshotHeader], "chunk length"},
 		{"truncated in a chunk", good[:len(good)-9], "chunk of"},
 		{"truncated before its end", good[:len(good)-4], "chunk length"},

@@ -92,13 +92,7 @@ func (a *auditor) applied(m *machine, e consensus.Entry) (before, after *metadat
 
 func replay(img *metadata.Image, e consensus.Entry) (*metadata.Image, error) {
 	d, gate := metadata.NewDelta(img), img.Gate
-	payload, admitted, err := gate.Admit(e)
-	if admitted {
-		var records []metadata.Record
-		if records, err = metadata.DecodeRecords(payload); err == nil {
-			err = d.ReplayAll(records)
-		}
-	}
+	err := d.Apply(&gate, e)
 	return d.Image(e.Index, gate.Term, gate), err
 }
 
