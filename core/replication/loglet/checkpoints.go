@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checksum"
 )
 
 const (
@@ -61,12 +62,14 @@ type checkpoints struct {
 	waiting []checkpoint // not saved yet, oldest first
 	synced  uint64       // this member's partitions are durable up to this index
 	stable  uint64       // and every member's up to this one
+	sum     checksum.Sum // the log's checksum at synced
 	saved   position
 }
 
 // backlog is what the backend has to keep because checkpoints are not saved.
 type backlog struct {
 	synced uint64
+	sum    checksum.Sum // at synced
 	saved  position
 	since  time.Time // when the oldest unsaved checkpoint was applied; zero if there is none
 }
@@ -74,7 +77,7 @@ type backlog struct {
 func (c *checkpoints) backlog() backlog {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b := backlog{synced: c.synced, saved: c.saved}
+	b := backlog{synced: c.synced, sum: c.sum, saved: c.saved}
 	if len(c.waiting) > 0 {
 		b.since = c.waiting[0].at
 	}
@@ -116,8 +119,16 @@ func (c *checkpoints) restored(p position) { c.change(func() { c.forget(p) }) }
 // forget drops the checkpoints that a saved one covers. The caller holds mu.
 func (c *checkpoints) forget(saved position) {
 	if saved.index > c.saved.index {
-		c.saved, c.synced = saved, max(c.synced, saved.index)
+		c.saved = saved
+		c.noteSynced(saved)
 		c.waiting = slices.DeleteFunc(c.waiting, func(w checkpoint) bool { return w.index <= saved.index })
+	}
+}
+
+// noteSynced raises synced. The caller holds mu.
+func (c *checkpoints) noteSynced(p position) {
+	if p.index > c.synced {
+		c.synced, c.sum = p.index, p.sum
 	}
 }
 
@@ -167,7 +178,7 @@ func (c *checkpoints) sync(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	c.change(func() { c.synced = max(c.synced, next.index) })
+	c.change(func() { c.noteSynced(next.position) })
 	c.progress()
 	return nil
 }
@@ -180,7 +191,7 @@ func (c *checkpoints) save(ctx context.Context) error {
 	if !ok || backend == nil || next.partial {
 		return nil
 	}
-	meta := consensus.SnapshotMeta{Index: next.index, Term: next.gate.Term, Format: snapshotFormat}
+	meta := consensus.SnapshotMeta{Index: next.index, Term: next.gate.Term, Format: next.format()}
 	if err := backend.SaveSnapshot(ctx, c.group, meta, bytes.NewReader(next.snapshot)); err != nil && !errors.Is(err, consensus.ErrSnapshotStale) {
 		return err
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/quorate/quorate/core/cluster/checksum"
 )
 
 // maxEntryBytes is the proposal size that every backend accepts (rule P7).
@@ -17,6 +19,8 @@ type Config struct {
 	BrokerID int32
 	// ReplicaID identifies this broker's disk. A broker that has lost its disk is not a member of its old loglets.
 	ReplicaID uint64
+	// Findings says which loglets are stopped, and receives the mismatches that members find. Tests may leave it nil.
+	Findings *checksum.Registry
 
 	// A leader proposes a checkpoint after CheckpointBytes, or CheckpointInterval after anything else was written.
 	// Defaults 32 MiB and 5 s.

@@ -28,6 +28,7 @@ const (
 	opStart                        // the new log start offset
 	opSeal                         // the partition's last operation
 	opCheckpoint                   // ends its entry; slot 0
+	opChecksum                     // begins its entry; slot 0; the log's checksum after this entry
 )
 
 // An op is one operation of an entry.
@@ -94,9 +95,9 @@ func nextOp(ops []byte) (o op, rest []byte, err error) {
 	end := opHeader + int(binary.BigEndian.Uint32(ops[5:]))
 	o = op{kind: opKind(ops[0]), slot: binary.BigEndian.Uint32(ops[1:]), data: ops[opHeader:end]}
 	switch {
-	case o.kind < opAppend || o.kind > opCheckpoint:
+	case o.kind < opAppend || o.kind > opChecksum:
 		return op{}, nil, fmt.Errorf("operation %d is unknown", o.kind)
-	case o.kind == opStart && len(o.data) != 8, o.kind == opCheckpoint && end != len(ops):
+	case (o.kind == opStart || o.kind == opChecksum) && len(o.data) != 8, o.kind == opCheckpoint && end != len(ops):
 		return op{}, nil, fmt.Errorf("operation %d is malformed", o.kind)
 	}
 	return o, ops[end:], nil

@@ -73,6 +73,7 @@ func (d *diary) Salvage(batches []byte) error {
 
 func (d *diary) Copy() election.Copy { return election.Copy{End: d.end} }
 
+func (d *diary) Settled() int64   { return 0 }
 func (d *diary) Committed() int64 { return d.end }
 func (d *diary) Settle(end int64) { d.note("settle %d", end) }
 func (d *diary) Show(v View)      { d.note("show %d leads in %d", v.Leader, v.Terms) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -80,6 +81,8 @@ type lender interface {
 
 // damaged marks an error that retrying cannot fix.
 type damaged struct{ error }
+
+func (d damaged) Unwrap() error { return d.error }
 
 func (f *feed) run(ctx context.Context) {
 	f.next = 1
@@ -169,8 +172,11 @@ func readSnapshot(meta consensus.SnapshotMeta, r io.ReadCloser, err error) (snap
 		return snapshot{}, err
 	}
 	snap, err := decodeSnapshot(data)
-	if err == nil && (meta.Format != snapshotFormat || snap.index != meta.Index) {
+	if err == nil && (meta.Format != snap.format() || snap.index != meta.Index) {
 		err = fmt.Errorf("the snapshot at index %d has format %q and index %d", meta.Index, meta.Format, snap.index)
+	}
+	if err != nil && meta.Format == checkedFormat {
+		err = &checksum.Mismatch{Index: meta.Index, Reason: err.Error()}
 	}
 	if err != nil {
 		return snapshot{}, damaged{err}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -24,6 +25,7 @@ type position struct {
 	gate  consensus.Gate
 	terms int32 // distinct terms up to index
 	bytes int64 // in all proposals up to index; void ones fill the backend's log too
+	sum   checksum.Sum
 }
 
 // slot is a partition's part of the state.
@@ -48,6 +50,7 @@ type machine struct {
 	deleting bool             // a DeleteRecords request waits for the next checkpoint
 	leaving  map[uint32]*slot
 	effects  effects
+	trail    *checksum.Trail
 	lack     error // why the first slot was lacking; from then on the state is no longer that of the other members
 }
 
@@ -58,7 +61,7 @@ type effects struct {
 }
 
 func newMachine() *machine {
-	return &machine{slots: map[uint32]*slot{}, dirty: map[uint32]*slot{}, leaving: map[uint32]*slot{}}
+	return &machine{slots: map[uint32]*slot{}, dirty: map[uint32]*slot{}, leaving: map[uint32]*slot{}, trail: new(checksum.Trail)}
 }
 
 // change takes over what an image says about a slot, and returns the slot if it is new.
@@ -115,23 +118,15 @@ func byNumber(slots map[uint32]*slot) []*slot {
 
 // apply applies the next entry. After errEarly nothing has changed; after any other error the machine is unusable.
 func (m *machine) apply(e consensus.Entry) error {
-	gate := m.gate
-	payload, counts, err := gate.Admit(e)
+	next, highest, ops, err := m.admit(e)
 	if err != nil {
-		return err
+		return fmt.Errorf("entry %d: %w", e.Index, err)
 	}
-	var ops []byte
-	if counts {
-		var highest uint32
-		if highest, ops, err = parseEntry(payload); err != nil {
-			return fmt.Errorf("entry %d: %w", e.Index, err)
-		}
-		if highest > m.known {
-			return errEarly
-		}
+	if highest > m.known {
+		return errEarly
 	}
-	newTerm := gate.Term > m.gate.Term
-	m.index, m.gate, m.bytes = e.Index, gate, m.bytes+int64(len(e.Data))
+	newTerm := next.gate.Term > m.gate.Term
+	m.position = next
 	if newTerm {
 		err = m.beginTerm()
 	}
@@ -144,6 +139,7 @@ func (m *machine) apply(e consensus.Entry) error {
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", e.Index, err)
 	}
+	m.leaveTrail()
 	return nil
 }
 
@@ -188,7 +184,7 @@ func (m *machine) applyOp(o op) (err error) {
 	case o.kind == opAppend:
 		m.dirty[o.slot] = s
 		s.end, err = s.Partition.Commit(o.data)
-		err = m.tolerate(s, err)
+		err = m.blameBatches(o.data, m.tolerate(s, err))
 	case o.kind == opStart:
 		m.dirty[o.slot], m.deleting = s, true
 		err = s.Partition.MoveStart(int64(binary.BigEndian.Uint64(o.data)), m.index)
@@ -233,6 +229,7 @@ func (m *machine) restore(snap snapshot) error {
 		return errEarly
 	}
 	m.position, m.checked, m.run = snap.position, snap.position, nil
+	m.leaveTrail()
 	for _, state := range snap.slots {
 		s := m.slots[state.number]
 		if s == nil {

@@ -108,7 +108,7 @@ func TestFormats(t *testing.T) {
 	if want := strings.ReplaceAll("01 0000000000000002 0000000000000003 01 00000005 01 00000005 00000002 6162 05 00000000 00000000", " ", ""); got != want {
 		t.Errorf("entry is %s, want %s", got, want)
 	}
-	snap := snapshot{position{1, consensus.Gate{Term: 2, Sequence: 3}, 4, 5}, 6, []slotState{{7, 8, 9, 10}}}
+	snap := snapshot{position{1, consensus.Gate{Term: 2, Sequence: 3}, 4, 5, 0}, 6, []slotState{{7, 8, 9, 10}}}
 	want := "0000000000000001 0000000000000002 0000000000000003 00000004 0000000000000005 00000006 00000007 0000000000000008 0000000000000009 0000000a"
 	if got := hex.EncodeToString(snap.encode()); got != strings.ReplaceAll(want, " ", "") {
 		t.Errorf("snapshot is %s, want %s", got, want)

@@ -44,6 +44,7 @@ type member struct {
 	machine *machine
 	pending delivery // what cannot be applied until the image has caught up
 	broken  error    // why nothing more is applied
+	stop    stop
 	view    View
 	term    *term // nil unless this broker has begun to lead the backend's current term
 	outbox  outbox
@@ -109,7 +110,7 @@ func (m *member) run(ctx context.Context) {
 	failed := make(chan error, 1)
 	if m.takeImage(); m.rolledBack() {
 		m.fail(errors.New("its data directory is an older copy"))
-	} else {
+	} else if !m.heedStop() {
 		helpers.Go(func() { m.feed.run(ctx) })
 	}
 	helpers.Go(func() { (&warden{shared: m.shared, member: m, log: m.log}).run(ctx) })
@@ -123,6 +124,7 @@ func (m *member) run(ctx context.Context) {
 	for review := true; ; {
 		m.step.Begin()
 		lead, changed := m.leadership()
+		review = m.heedStop() || review
 		review = m.applyPending() || review
 		review = m.follow(ctx, lead) || review
 		m.lead(lead, review, time.Now())
@@ -166,7 +168,7 @@ func (m *member) leadership() (consensus.Leadership, <-chan struct{}) {
 
 // fail stops applying permanently. The leader hears of it and ends the loglet.
 func (m *member) fail(err error) {
-	if err != nil && m.broken == nil {
+	if err != nil && m.broken == nil && !m.refuse(err) {
 		m.broken, m.pending = err, delivery{}
 		m.log.Error("cannot apply a loglet; this broker stays out of it", "error", err)
 	}
@@ -202,6 +204,7 @@ func (m *member) applyPending() (closed bool) {
 	if snap := m.pending.snapshot; snap != nil {
 		if err = m.machine.restore(*snap); err == nil {
 			m.pending.snapshot = nil
+			m.roster.mark(snap.position)
 			m.checkpoints.restored(snap.position)
 			m.view.Terms = -1 // seals may have been skipped, so follow shows every slot
 		}
@@ -223,6 +226,7 @@ func (m *member) applyPending() (closed bool) {
 		m.show(s)
 	}
 	for _, c := range got.checkpoints {
+		m.roster.mark(c.position)
 		m.checkpoints.add(c, time.Now())
 	}
 	m.roster.advance(m.machine.position)
@@ -250,6 +254,7 @@ func (m *member) follow(ctx context.Context, lead consensus.Leadership) (changed
 		return false
 	}
 	m.view, m.outbox.due = view, true
+	m.stop.caughtUp = m.stop.caughtUp || view.Leader != metadata.NoLeader
 	if m.term != nil {
 		m.term.pipeline.suspend(view.Pipeline == nil)
 	}

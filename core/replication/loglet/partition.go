@@ -36,6 +36,8 @@ type Partition interface {
 	Committed() int64
 	// Settle says that every member has the records before end durably.
 	Settle(end int64)
+	// Settled returns the last end that Restore or Settle was given.
+	Settled() int64
 	// Salvage is like Commit for batches that may not be committed. It leaves the high watermark alone.
 	Salvage(batches []byte) error
 	// Copy describes the log.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checksum"
 )
 
 const (
@@ -33,12 +34,14 @@ type Pipeline struct {
 	full     atomic.Bool   // Admit has to wait; written under mu
 
 	mu        sync.Mutex
-	drafts    []*draft // not applied yet, in sequence
-	sent      int      // how many of them the backend has
-	paused    bool     // nothing is sent until watch has rewound
-	suspended bool     // nor while the backend says that this member does not lead
-	sequence  uint64   // that of the newest draft
-	bytes     int      // in drafts
+	drafts    []*draft     // not applied yet, in sequence
+	sent      int          // how many of them the backend has
+	paused    bool         // nothing is sent until watch has rewound
+	suspended bool         // nor while the backend says that this member does not lead
+	sequence  uint64       // that of the newest draft
+	bytes     int          // in drafts
+	checked   bool         // new drafts carry a checksum
+	sum       checksum.Sum // the log's checksum after the last draft that was sent
 	blocked   bool
 	closed    bool
 	room      chan struct{} // closed when full is cleared
@@ -47,6 +50,13 @@ type Pipeline struct {
 
 func newPipeline(backend Backend, group consensus.GroupID, gate consensus.Gate, cfg *Config) *Pipeline {
 	return &Pipeline{backend: backend, group: group, term: gate.Term, sequence: gate.Sequence, cfg: cfg, sentMore: make(chan struct{}, 1)}
+}
+
+// carryChecksums makes all further entries carry a checksum. sum is the log's checksum before the first of them.
+func (p *Pipeline) carryChecksums(sum checksum.Sum) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.checked, p.sum = true, sum
 }
 
 // Full returns nil if there is room for another append, and otherwise a channel that is closed when there may be.
@@ -109,7 +119,9 @@ func (p *Pipeline) add(o op) {
 	}
 	if d == nil || d.closed {
 		p.sequence++
-		d = newDraft(p.term, p.sequence, p.cfg.EntryBytes)
+		if d = newDraft(p.term, p.sequence, p.cfg.EntryBytes); p.checked {
+			d.reserveChecksum()
+		}
 		p.drafts, p.bytes = append(p.drafts, d), p.bytes+len(d.data)
 	}
 	d.add(o)
@@ -129,6 +141,9 @@ func (p *Pipeline) send(open bool) {
 		d := p.drafts[p.sent]
 		if flying += len(d.data); flying > p.cfg.WindowBytes || !d.closed && (!open || p.sent >= eagerEntries) {
 			return
+		}
+		if d.sends == 0 {
+			p.sum = d.fillChecksum(p.sum)
 		}
 		d.closed, d.sends = true, d.sends+1
 		d.result = p.backend.Enqueue(consensus.Proposal{Group: p.group, Term: p.term, Sequence: d.sequence, Data: d.data})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 )
 
@@ -36,6 +37,8 @@ type Progress struct {
 	Bytes   int64             `json:"bytes"`  // in the entries up to Applied
 	Synced  uint64            `json:"synced"` // its partitions are durable up to this index
 	Broken  string            `json:"broken,omitempty"`
+	// Checksum is the log's checksum at Synced, if it has one.
+	Checksum checksum.Sum `json:"checksum,omitempty"`
 	// Lacks lists, in order, the slots to which Broken applies. If it is empty, Broken applies to all.
 	Lacks []uint32 `json:"lacks,omitempty"`
 	// Epoch is the broker's, or 0 from an earlier version.

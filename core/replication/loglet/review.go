@@ -50,11 +50,14 @@ func since(began *time.Time, holds bool, now time.Time) time.Duration {
 func (m *member) review(lead consensus.Leadership, now time.Time) {
 	backlog := m.checkpoints.backlog()
 	progress := m.progress(backlog.synced)
+	progress.Checksum = backlog.sum
 	due := m.outbox.due || backlog.synced != m.outbox.synced
 	m.outbox.due, m.outbox.synced = false, backlog.synced
 	orphaned := m.reviewSpell(now) != nil
 	var inSync []int32
 	switch {
+	case m.stop.began:
+		m.reviewStopped(due && orphaned, now)
 	case m.view.Pipeline != nil:
 		inSync = m.reviewAsLeader(progress, backlog, orphaned, now)
 	case due:
@@ -184,7 +187,7 @@ func (m *member) tellController(s logletstate.Standing) {
 
 // handOver gives up the leadership if another member should have it. The warden does so if this broker is at fault.
 func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Time) {
-	named := lead.Leader == m.cfg.ReplicaID && len(m.loglet.Members) > 1
+	named := lead.Leader == m.cfg.ReplicaID && len(m.loglet.Members) > 1 && !m.stop.began
 	stuck := since(&m.outbox.stuck, named && m.view.Pipeline == nil && m.machine.index == m.outbox.applied, now)
 	m.outbox.applied = m.machine.index
 	unlisted := !up(m.img, m.cfg.BrokerID) || m.roster.fencedAfter(m.img.Index)

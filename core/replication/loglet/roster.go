@@ -18,10 +18,12 @@ type roster struct {
 	mu      sync.Mutex
 	members []*peer // in the order of metadata.Loglet.Members
 	own     *peer
+	marks   marks
 }
 
 type peer struct {
-	Progress
+	Progress   // Synced is raised only once claim has been found among the marks
+	claim      mark
 	gone       bool  // its disk has been replaced, or its broker unregistered
 	registered int64 // its broker's epoch in the image
 	reported   bool
@@ -99,10 +101,12 @@ func (r *roster) hear(report Progress, now time.Time) bool {
 		return false
 	}
 	p := r.members[n]
+	p.claim, report.Synced = mark{report.Synced, report.Checksum}, 0
 	if report.Epoch == p.Epoch { // after a restart, it has to show again what it holds
-		report.Synced = max(report.Synced, p.Synced)
+		report.Synced = p.Synced
 	}
 	p.Progress, p.reported, p.heard = report, true, now
+	r.credit(p)
 	p.lagBytes = max(0, r.own.Bytes-p.Bytes)
 	switch {
 	case p.Applied >= r.own.Applied:
@@ -115,6 +119,24 @@ func (r *roster) hear(report Progress, now time.Time) bool {
 	p.mark, p.markedAt = r.own.Applied, now
 	p.inSync = p.inSync || now.Sub(p.caughtUp) <= r.cfg.silentAfter()
 	return true
+}
+
+// credit counts a member's last report, if the leader has had the same checkpoint. A member with other entries thus
+// neither lets the backend trim its log nor holds a seal. The caller holds mu.
+func (r *roster) credit(p *peer) {
+	if r.marks.confirm(p.claim) {
+		p.Synced = max(p.Synced, p.claim.index)
+	}
+}
+
+// mark notes a checkpoint that this member has applied or restored.
+func (r *roster) mark(at position) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.marks.add(mark{at.index, at.sum})
+	for _, p := range r.members {
+		r.credit(p)
+	}
 }
 
 // advance notes how far the leader has applied.

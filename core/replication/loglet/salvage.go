@@ -108,14 +108,14 @@ func (r *batchReader) read(entries []consensus.Entry) error {
 }
 
 func (r *batchReader) readEntry(e consensus.Entry) error {
-	if r.index = e.Index; e.Term > r.gate.Term {
-		r.parts = nil
-	}
-	payload, counts, err := r.gate.Admit(e)
-	if err != nil || !counts {
+	next, _, ops, err := r.admit(e)
+	if err != nil {
 		return err
 	}
-	_, ops, err := parseEntry(payload)
+	if next.gate.Term > r.gate.Term {
+		r.parts = nil
+	}
+	r.position = next
 	for len(ops) > 0 && err == nil {
 		var o op
 		switch o, ops, err = nextOp(ops); {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
@@ -55,6 +56,9 @@ type setState struct {
 // NewSet returns a set without members; it starts nothing. cfg must be valid. brokerEpoch returns the epoch of this
 // broker's registration.
 func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpoch func() int64, log *slog.Logger) *Set {
+	if cfg.Findings == nil {
+		cfg.Findings = checksum.NewRegistry(checksum.Findings{})
+	}
 	s := &Set{
 		shared:    shared{cfg, node, peers, controller, brokerEpoch, log.With("component", "loglet"), unwatched{}},
 		kick:      make(chan struct{}, 1),

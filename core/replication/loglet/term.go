@@ -13,6 +13,7 @@ type term struct {
 	stop     func() // ends the pipeline's goroutine, and waits for it
 	// excused is when the term began, or a member's reports were last blocked. Lag counts only from then.
 	excused time.Time
+	checked bool // the pipeline carries checksums
 
 	proposed     position             // where the log was when the last checkpoint was proposed
 	checkpointAt time.Time            // when that was, or since when the log has been idle
@@ -33,6 +34,7 @@ func (m *member) beginTerm(ctx context.Context) {
 		<-done
 	}
 	m.term = t
+	m.beginChecksums()
 	m.pipeline.Store(t.pipeline)
 	m.roster.begin(m.loglet.InSync, m.machine.index, now)
 	m.log.Info("leading a loglet", "term", m.machine.gate.Term, "index", m.machine.index, "partitions", len(m.machine.slots))
@@ -50,6 +52,7 @@ func (m *member) endTerm() {
 // lead proposes what is due. With review, it also looks at everything that need not be done after each entry.
 func (m *member) lead(lead consensus.Leadership, review bool, now time.Time) {
 	if t := m.term; t != nil {
+		m.beginChecksums()
 		t.pipeline.applied(m.machine.gate.Sequence)
 		sealed := review && t.seal(m.machine, now)
 		t.checkpoint(m.machine, &m.cfg, sealed, now)

@@ -76,6 +76,9 @@ func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (p
 		p.stalled = max(p.stalled, pipeline.stalled(now))
 	}
 	img, l := w.member.inbox.newest()
+	if _, stopped := w.cfg.Findings.Current().Stop(img.Lineage, l.ID); stopped { // no other leader would do better
+		return plight{}
+	}
 	reached := 0
 	for _, id := range l.Brokers() {
 		if id == w.cfg.BrokerID || w.vitals.Reaches(id) {

@@ -268,6 +268,7 @@ func (p *fakePartition) MoveStart(offset int64, _ uint64) error  { return p.do("
 func (p *fakePartition) Sync(_ context.Context, end int64) error { return p.do("sync", end, nil) }
 func (p *fakePartition) Settle(end int64)                        { p.do("settle", end, nil) }
 func (p *fakePartition) Show(v View)                             { p.locked(func() { p.view = v }) }
+func (p *fakePartition) Settled() int64                          { return 0 }
 func (p *fakePartition) Committed() int64                        { return p.Copy().HighWatermark }
 
 func (p *fakePartition) Copy() (c election.Copy) {

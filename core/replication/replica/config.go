@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica/repair"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -37,6 +38,8 @@ type Config struct {
 
 	// FS replaces the operating system's file system in tests. It may be nil.
 	FS disk.FS
+	// Findings names the records that stopped loglets have left in doubt. It may be nil.
+	Findings *checksum.Registry
 
 	// ReplicaLagTimeMax is how long a follower may be behind before it leaves the
 	// ISR. Default 10 s. Kafka: replica.lag.time.max.ms.

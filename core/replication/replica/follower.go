@@ -24,6 +24,7 @@ type followerRole struct {
 	reported            reported // the last position sent to the leader
 	leaderHighWatermark int64    // the highest high watermark received in this epoch, or -1
 	rescue              rescue
+	suspectsCut         int32 // the unclean epoch in which the records of a stopped loglet were cut off, or 0
 }
 
 // enterEpoch fences appends from earlier epochs and forgets the previous leader. The caller holds mu.
@@ -59,6 +60,9 @@ func (r *followerRole) position(leader int32) (pos position, ok bool) {
 	pos = position{
 		leader: leader, epoch: l.epoch, partitionEpoch: l.partitionEpoch,
 		offset: r.log.End(), lastEpoch: r.lastEpoch(), start: r.log.Start(), known: r.leaderHighWatermark,
+	}
+	if _, ok := r.suspectsFrom(); ok {
+		pos.lastEpoch = l.uncleanEpoch - 1 // no log has this epoch, so the leader answers that they diverge
 	}
 	pos.safe = min(r.log.Safe(), pos.offset)
 	r.reported = pos.reported()

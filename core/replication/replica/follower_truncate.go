@@ -22,6 +22,10 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	if _, local, ok := r.log.EndOffsetForEpoch(epoch); ok {
 		to = min(to, local)
 	}
+	suspects, hasSuspects := r.suspectsFrom()
+	if hasSuspects {
+		to = min(to, suspects)
+	}
 	mark, reason := r.highWatermark.Load(), r.suspicion()
 	// Compaction may have removed earlier records in favor of the committed ones being truncated.
 	all := to < mark && (to < r.log.Start() || r.log.Gaps())
@@ -41,6 +45,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	if to < mark {
 		r.logger.Warn("discarding committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
 		if all {
+			r.suspectsCut = r.current().uncleanEpoch
 			return r.discardAll(resp.LogStartOffset)
 		}
 		if err := r.lowerHighWatermark(to); err != nil {
@@ -51,6 +56,9 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	r.chores.Truncated(to)
 	if err := r.log.Truncate(to); err != nil {
 		return err
+	}
+	if hasSuspects {
+		r.suspectsCut = r.current().uncleanEpoch
 	}
 	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // End < to after a cut inside a batch
 	r.rescue.saved.end, r.rescue.saved.lastEpoch = min(r.rescue.saved.end, r.log.End()), r.lastEpoch()

@@ -173,3 +173,6 @@ func (c carried) Committed() int64 { return c.r.highWatermark.Load() }
 
 // Settle implements loglet.Partition.
 func (c carried) Settle(end int64) { c.r.settled.Store(end) }
+
+// Settled implements loglet.Partition.
+func (c carried) Settled() int64 { return c.r.settled.Load() }
