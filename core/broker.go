@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/divergence"
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/interbroker"
@@ -104,6 +105,7 @@ type Broker struct {
 	observer  *observer.Client      // nil unless the broker started as an observer
 	candidate *membership.Candidate // likewise
 
+	divergence    *divergence.Watch
 	history       *history.History
 	status        *status.Node
 	consensusPage page.Source
@@ -127,6 +129,9 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	if cfg, err = cfg.withFindings(); err != nil {
+		return nil, err
+	}
 	if metadataLog.Chain != nil {
 		cfg.Controller.Switches = metadataLog.Chain
 	}
@@ -147,7 +152,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 		b.registry = cfg.Admin.Metrics()
 	}
 	b.roster = membership.NewRoster(client, log)
-	b.images = metadata.NewLoader(client, consensus.Metadata, metadata.DefaultLoaderConfig(), log)
+	b.images = metadata.NewLoader(client, consensus.Metadata, cfg.loader(), log)
 	b.buildVitals()
 	cfg.Controller.Oversight = b.oversight()
 	b.controller = controller.New(cfg.Controller, client, b.images, b.pool, log)
@@ -160,6 +165,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.replicas.UseElections(controller.Reporter{Client: b.decisions, Peers: b.pool})
 	interbroker.Handle(b.calls, election.ReportCall, b.controller.HearCopies)
 	b.buildLoglets()
+	b.buildDivergence()
 	b.buildRepairs()
 	b.groups = group.New(cfg.Group, b.images, b.replicas, log)
 	b.buildShares()
@@ -208,6 +214,7 @@ func (b *Broker) buildServers() (err error) {
 		Quorum:     status.Quorum{Quorum: b.quorum(), View: b.logView()},
 		Topics:     b.topicsView(),
 		Vitals:     b.status.Vitals,
+		Stopped:    b.divergence.Stopped,
 	}, b.log)
 	own := b.cfg.Server
 	own.Authentication = b.buildAuthentication()
@@ -379,6 +386,9 @@ func (b *Broker) opened(context.Context) error {
 
 // led fails while this node knows no leader of the metadata log, or its peers have another log.
 func (b *Broker) led(context.Context) error {
+	if stop, stopped := b.images.Stopped(); stopped {
+		return errors.New(stop.String())
+	}
 	if keeper := b.consensus.Identity; keeper != nil {
 		if err := keeper.Check(); err != nil {
 			return err

@@ -21,6 +21,10 @@ func (b *Broker) buildVitals() {
 		},
 		Answered:    func() time.Time { return b.registration.Load().Answered() },
 		SidelinedAt: func() uint64 { return b.registration.Load().SidelinedAt() },
+		Stopped: func() bool {
+			_, stopped := b.images.Stopped()
+			return stopped
+		},
 		Work: func() uint64 {
 			rounds, _ := b.replicas.CommitProgress()
 			return rounds + b.images.Current().Index

@@ -173,6 +173,12 @@ groups:
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} are not compacted"
           action: They grow without limit; the node's log says why.
+      - alert: QuorateLogStopped
+        expr: quorate_stopped_logs > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} knows of a stopped {{ $labels.log }} log, whose replicas differ"
+          action: Do not restart nodes. Run quorate cluster health, and follow docs/operations/stopped-log.md.
       - alert: QuorateRecordsDamaged
         expr: sum by (cluster, namespace, service, job, instance) (quorate_log_damaged_ranges) > 0
         for: 5m

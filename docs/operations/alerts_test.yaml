@@ -211,6 +211,19 @@ tests:
             exp_annotations:
               summary: the lag of some groups is not being watched through a
               action: Start the nodes that are down, and let the scraper describe all groups and topics.
+  - name: a loglet is stopped
+    interval: 1m
+    input_series:
+      - {series: 'quorate_stopped_logs{instance="a",log="metadata"}', values: 0x3}
+      - {series: 'quorate_stopped_logs{instance="a",log="loglet"}', values: 0 0 1 1}
+    alert_rule_test:
+      - alertname: QuorateLogStopped
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: page, instance: a, log: loglet}
+            exp_annotations:
+              summary: a knows of a stopped loglet log, whose replicas differ
+              action: Do not restart nodes. Run quorate cluster health, and follow docs/operations/stopped-log.md.
   - name: one node repairs its damage, and another cannot
     interval: 1m
     input_series:

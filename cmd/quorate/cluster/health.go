@@ -37,6 +37,7 @@ If a node, link, port or disk is at fault, the output begins with that cause and
 about it. The rules below it show the effects.
 
   reachable              a broker answers
+  logs-agree             no log is stopped because its replicas differ; otherwise the backend and the index
   metadata-leader        the metadata log has a leader
   metadata-voters        all its voters answer the leader and keep up;
                          warning: no further voter may fail

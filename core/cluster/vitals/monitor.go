@@ -33,6 +33,8 @@ type Node struct {
 	SidelinedAt func() uint64
 	// Work returns a number that changes whenever the broker stores something.
 	Work func() uint64
+	// Stopped reports whether the metadata log is stopped, so that no broker is expected to catch up. It may be nil.
+	Stopped func() bool
 }
 
 // Monitor keeps one broker's vitals. Its methods may be called concurrently, and only Run blocks.
@@ -73,7 +75,12 @@ func New(cfg Config, node Node, log *slog.Logger) *Monitor {
 	m.links.Store(new([]*link))
 	m.status.Store(&Status{Report: Report{Broker: cfg.BrokerID}})
 	m.verdict.Store(&Verdict{})
-	m.Watch(JobMetadata, func() time.Duration { return max(m.applying.Age(), m.lag.step.Age()) })
+	m.Watch(JobMetadata, func() time.Duration {
+		if node.Stopped != nil && node.Stopped() {
+			return m.applying.Age()
+		}
+		return max(m.applying.Age(), m.lag.step.Age())
+	})
 	return m
 }
 

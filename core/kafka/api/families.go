@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/kafka/telemetry"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 // A family is a set of APIs that use the same components.
@@ -32,6 +33,7 @@ type Components struct {
 	Topics       ConsensusTopics
 	Vitals       Vitals
 	Telemetry    *telemetry.Receiver
+	Stopped      func() []storage.StoppedLog // may be nil
 }
 
 // New gives each family of APIs the components and settings that it uses, and registers its handlers.
@@ -75,7 +77,7 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 		&topicAPI{images: c.Images, quotas: quotas, forwarder: forward, log: log},
 		&configAPI{self: self, images: c.Images, forwarder: forward, log: log},
 		&securityAPI{images: c.Images, forwarder: forward, policy: &cfg.Authorization, log: log},
-		&storageAPI{self: self, images: c.Images, replicas: c.Replicas, vitals: c.Vitals, auth: auth, log: log},
+		&storageAPI{self: self, images: c.Images, replicas: c.Replicas, vitals: c.Vitals, stopped: c.Stopped, auth: auth, log: log},
 		&quorumAPI{
 			self: self, images: c.Images, controller: c.Controller,
 			quorum: c.Quorum, log: log, requestTimeout: cfg.RequestTimeout,

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 // storageAPI describes this broker's data directory, and answers the calls of package storage.
@@ -14,6 +15,7 @@ type storageAPI struct {
 	images   Images
 	replicas *replica.Manager
 	vitals   Vitals // may be nil
+	stopped  func() []storage.StoppedLog
 	auth     *authorizer
 	log      *slog.Logger
 }

@@ -67,6 +67,9 @@ func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, a
 
 func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (storage.Report, error) {
 	report := storage.Report{Broker: a.self.id, Damage: a.damageOf(c, "")}
+	if a.stopped != nil {
+		report.Stopped = a.stopped()
+	}
 	entries, err := a.replicas.Aside().List()
 	if report.Aside = storage.Summarize(entries); err != nil {
 		report.Error = err.Error()

@@ -95,6 +95,7 @@ var rules = []struct {
 	failure State // the state to report if check finds problems
 	check   func(Facts) []string
 }{
+	{"logs-agree", Failed, logsAgree},
 	{"metadata-leader", Failed, metadataLeader},
 	{votersRule, Failed, metadataVoters},
 	{"brokers-unfenced", Failed, brokersUnfenced},

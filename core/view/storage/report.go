@@ -24,6 +24,8 @@ type Report struct {
 
 	Aside  AsideSummary  `json:"aside"`
 	Damage DamageSummary `json:"damage"`
+	// Stopped lists the stopped logs that the broker knows of, which need not be its own.
+	Stopped []StoppedLog `json:"stopped_logs,omitempty"`
 }
 
 // Ask returns the brokers' reports in the given order. It leaves out the brokers that are too old to report, and

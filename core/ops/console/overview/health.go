@@ -81,6 +81,7 @@ func (f finding) rank() int {
 // titles says what the failure of each rule of package health means.
 func titles() map[string]string {
 	return map[string]string{
+		"logs-agree":            "A backend gave its replicas different entries",
 		"metadata-leader":       "Metadata cannot change",
 		"metadata-voters":       "The metadata quorum is at risk",
 		brokersRule:             "Brokers are down",
