@@ -120,7 +120,7 @@ func (c *cluster) exercise(ctx context.Context) {
 			}
 		})
 	}
-	if moves && c.plan.trial == nil {
+	if moves && c.plan.trial == nil && c.plan.lie == nil {
 		mover.begin(ctx)
 		clients.Go(func() { mover.run(faulty) })
 	}
@@ -142,6 +142,8 @@ func (c *cluster) exercise(ctx context.Context) {
 		c.plan.trial.move(ctx, mover)
 	case c.plan.trial != nil:
 		c.plan.trial.run(ctx, s)
+	case c.plan.lie != nil:
+		recovers = c.plan.lie.run(ctx, mover)
 	case c.plan.switching:
 		s.waver(ctx)
 	default:

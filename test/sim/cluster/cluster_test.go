@@ -17,6 +17,7 @@ var (
 	sweep   = flag.Bool("sweep", false, "run cases of the sweep instead of seeds")
 	disks   = flag.Bool("disks", false, "run the series with bad disks instead of seeds")
 	only    = flag.String("only", "", "skip the runs whose description lacks this text")
+	lies    = flag.Bool("lies", false, "run the series with a lying backend instead of seeds")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
 )
 
@@ -27,6 +28,9 @@ func describe(number uint64) string {
 	if *disks {
 		return diskPlan(seed(number)).String()
 	}
+	if *lies {
+		return liePlan(seed(number)).lie.String()
+	}
 	return newPlan(seed(number)).String()
 }
 
@@ -35,6 +39,9 @@ func TestSimulation(t *testing.T) {
 		t.Skip("the tests of package sim build and run the simulation")
 	}
 	run, random := Run, func(number uint64) uint64 { return number }
+	if *lies {
+		run = Lies
+	}
 	if *sweep {
 		run, random = Sweep, func(number uint64) uint64 { return uint64(trialOf(number).seed) }
 	}

@@ -87,6 +87,7 @@ type plan struct {
 	faults        []fault // in chronological order
 
 	backends  []*backend // the cluster starts on the first; only the last is bad
+	lie       *lie       // replaces the faults in the series of Lies
 	learner   int        // the host whose replica does not vote, or 0
 	guest     string     // the role of a fourth node, if there is one
 	switching bool       // an operator keeps changing the wished backend

@@ -182,6 +182,7 @@ func (p *process) takePart(ctx context.Context, n *node.Node, log *slog.Logger) 
 
 // checkLogged notices a member that has given up. The cluster would recover, and so hide the cause.
 func (m *machine) checkLogged(message string) {
+	m.checkAlarm(message)
 	if strings.HasPrefix(message, "cannot apply a loglet") && !m.drive.failed.Load() && !m.spoiled.Load() {
 		m.c.history.violate(membersKeepApplying, anyPartition, "%v cannot apply a loglet although its disk works", m)
 	}

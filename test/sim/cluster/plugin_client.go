@@ -99,7 +99,7 @@ func (p *plugin) Propose(ctx context.Context, request consensus.Proposal) consen
 	}
 }
 
-func (p *plugin) Subscribe(ctx context.Context, _ consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
+func (p *plugin) Subscribe(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
 	for {
 		var batch consensus.Batch
 		var failure error
@@ -118,6 +118,9 @@ func (p *plugin) Subscribe(ctx context.Context, _ consensus.GroupID, from uint64
 		for i, e := range batch.Entries {
 			taken := p.stepsOf(e.Data)
 			steps, batch.Entries[i] = append(steps, taken...), p.backend.defect.misread(p, taken[0], e)
+		}
+		if p.isLoglet() { // lies about the metadata begin above the auditor
+			batch = p.m.c.plan.lie.tell(p.m, g, batch)
 		}
 		err = handle(batch)
 		p.reached(delivered, steps)

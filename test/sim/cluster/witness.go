@@ -36,7 +36,7 @@ func (w *witness) Subscribe(ctx context.Context, g consensus.GroupID, from uint6
 				break // the rest belongs to a sealed log; a broker that applies it shows that in its next entry
 			}
 		}
-		err := handle(b)
+		err := handle(w.m.c.plan.lie.tell(w.m, g, b))
 		w.settled.Store(w.position.Load())
 		return err
 	})
@@ -63,7 +63,7 @@ func (w *witness) SaveSnapshot(ctx context.Context, g consensus.GroupID, meta co
 // check shows a snapshot to the auditor, and returns its content.
 func (w *witness) check(r io.Reader) (io.Reader, error) {
 	content, err := io.ReadAll(r)
-	if err == nil {
+	if err == nil && !w.m.c.plan.lie.misleadsImages() {
 		w.m.c.auditor.shown(w.m, content)
 	}
 	return bytes.NewReader(content), err
