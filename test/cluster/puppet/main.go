@@ -12,8 +12,11 @@
 //	exit STEP    the process exits instead of proposing the step
 //	stop STEP    the process stops itself with SIGSTOP instead of proposing the step
 //	hold STEP    the step and all later proposals wait until the order changes
+//	swap N A B   broker N is given entries with the bytes B in place of A, both in hex
+//	drop N A     broker N is given an internal entry in place of each that contains A
 //
-// When a proposal meets an order, the puppet writes its broker's id and its own process id to FILE.met.
+// When a proposal meets an order, the puppet writes its broker's id and its own process id to FILE.met. For swap and
+// drop, the second number is the entry's index.
 package main
 
 import (
@@ -144,6 +147,13 @@ func (g *group) run() {
 	}
 }
 
+// met reports that an order has been met.
+func (b *backend) met(number uint64) {
+	if err := os.WriteFile(b.control+".met", fmt.Appendln(nil, b.broker, number), 0o600); err != nil {
+		slog.Error("cannot report the order", "error", err)
+	}
+}
+
 // obey carries out the order for a step, if there is one.
 func (b *backend) obey(step string) {
 	order := b.order()
@@ -151,9 +161,7 @@ func (b *backend) obey(step string) {
 	if at != step {
 		return
 	}
-	if err := os.WriteFile(b.control+".met", fmt.Appendln(nil, b.broker, os.Getpid()), 0o600); err != nil {
-		slog.Error("cannot report the order", "error", err)
-	}
+	b.met(uint64(os.Getpid()))
 	switch action {
 	case "exit":
 		os.Exit(consensus.ExitBug)
