@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"sync"
 	"time"
@@ -46,9 +47,11 @@ func InProcess(ctx context.Context, b consensus.Backend, start consensus.StartCo
 		g.Stop()
 		serving.Wait()
 	}
-	conn, err := grpc.NewClient("passthrough:in-process", append(dial,
+	conn, err := grpc.NewClient("passthrough:in-process", append([]grpc.DialOption{
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32), grpc.MaxCallSendMsgSize(math.MaxInt32)), // as go-plugin does
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) }))...)
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) }),
+	}, dial...)...)
 	if err != nil {
 		stopServer()
 		return nil, nil, fmt.Errorf("connect to the backend: %w", err)

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -182,5 +185,43 @@ func TestQueries(t *testing.T) {
 	cancel()
 	if _, _, err := c.ReadIndex(ctx, consensus.Metadata); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled context: got %v", err)
+	}
+}
+
+// largeBackend accepts proposals of 4 MiB, which gRPC by default refuses to deliver.
+type largeBackend struct{ fileBackend }
+
+func (b *largeBackend) Describe() consensus.Description {
+	d := b.fileBackend.Describe()
+	d.Limits.MaxProposalBytes, d.Limits.MaxInflightBytes = 4<<20, 8<<20
+	return d
+}
+
+func TestTheLargestEntryIsDeliveredOrTheSubscriptionFails(t *testing.T) {
+	for want, dial := range map[string][]grpc.DialOption{
+		"delivered":                      nil,
+		"exceeds the connection's limit": {grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(1 << 20))},
+	} {
+		spec := specIn(t.TempDir())
+		c, stop, err := InProcess(t.Context(), &largeBackend{}, spec.Start, spec.Groups, dial...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer stop()
+		r := propose(t, c, leader(t, c, 0).Term, 1, string(make([]byte, 4<<20)))
+		if r.Outcome != consensus.Committed {
+			t.Fatalf("got %s, %v", r.Outcome, r.Err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err = c.Subscribe(ctx, spec.Groups[0].ID, r.Index, func(b consensus.Batch) error {
+			if len(b.Entries) > 0 && len(b.Entries[0].Data) == 4<<20 {
+				return errors.New("delivered")
+			}
+			return nil
+		})
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("the subscription ended with %v, want %q", err, want)
+		}
 	}
 }

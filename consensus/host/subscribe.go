@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensuspb"
@@ -110,6 +114,10 @@ func (sub *subscription) receive(stream consensuspb.Consensus_SubscribeClient) (
 
 // streamError passes on errors that the caller must handle, and treats the rest as a broken stream.
 func (sub *subscription) streamError(err error) error {
+	if s, _ := status.FromError(err); s.Code() == codes.ResourceExhausted && strings.Contains(s.Message(), "larger than max") {
+		// gRPC has no other mark for it. Every new stream would fail on the same message.
+		return fmt.Errorf("group %d: the delivery of entry %d exceeds the connection's limit: %w", sub.group, sub.next, err)
+	}
 	err = wire.FromStatus(err)
 	if sub.state != nil && sub.state.kept.Load() && errors.Is(err, consensus.ErrGroupNotFound) {
 		return fmt.Errorf("%w: %w", errBroken, err) // the group is being reopened
