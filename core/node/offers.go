@@ -1,8 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -46,6 +48,31 @@ func (o *offers) set(candidates map[string]candidate) {
 			list = append(list, c.offer)
 		}
 	}
+	o.publish(list)
+}
+
+// announce adds the backends that a reload has defined, so that a topic is not told that they do not exist while the
+// survey starts them.
+func (o *offers) announce(names iter.Seq[string]) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.list == nil {
+		return // claim waits for the first survey
+	}
+	list := slices.Clone(o.list)
+	for name := range names {
+		if !slices.ContainsFunc(list, func(known metadata.Offer) bool { return known.Backend == name }) {
+			list = append(list, metadata.Offer{Backend: name, Unable: stillChecking})
+		}
+	}
+	slices.SortFunc(list, func(a, b metadata.Offer) int { return cmp.Compare(a.Backend, b.Backend) })
+	o.publish(list)
+}
+
+const stillChecking = "the node is still checking the plugin, so try again in a few seconds"
+
+// publish replaces the list. The caller holds mu.
+func (o *offers) publish(list []metadata.Offer) {
 	if !slices.Equal(list, o.list) {
 		o.list = list
 		close(o.changed)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"time"
@@ -40,7 +41,9 @@ func newTopics(b *backends, builtIn map[string]func() consensus.Backend) *topics
 func (t *topics) keepOffers(ctx context.Context) error {
 	var earlier map[string]candidate
 	for pause := recheckInterval; ; pause = min(2*pause, maxSurveyPause) {
-		found, err := survey{cfg: t.choice.get().cfg, builtIn: t.builtIn, earlier: earlier}.run(ctx)
+		cfg := t.choice.get().cfg
+		t.announce(maps.Keys(cfg.TopicBackends()))
+		found, err := survey{cfg: cfg, builtIn: t.builtIn, earlier: earlier}.run(ctx)
 		again := err != nil
 		if err == nil {
 			for name, c := range found {
