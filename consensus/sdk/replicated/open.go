@@ -100,7 +100,7 @@ func (b *backend[M]) startGroup(spec consensus.GroupSpec) (*group, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &receiver[M]{inbox: l.inbox, store: b.store, stored: stored}
+	r := &receiver[M]{inbox: l.inbox, store: b.store, stored: stored, logger: m.Logger}
 	if r.link, err = b.transport.Open(spec, r); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 
 	"github.com/quorate/quorate/consensus/sdk/logstore"
 	"github.com/quorate/quorate/consensus/sdk/peers"
@@ -16,6 +17,7 @@ type receiver[M any] struct {
 	link      *peers.Link
 	store     *logstore.Store
 	stored    *logstore.Group
+	logger    *slog.Logger
 }
 
 var _ peers.RemovalHandler = (*receiver[struct{}])(nil)
@@ -25,6 +27,9 @@ func (r *receiver[M]) Receive(ctx context.Context, from uint64, data []byte) err
 	body, entries, err := decode[M](data)
 	if err != nil {
 		return err
+	}
+	if r.logger.Enabled(ctx, slog.LevelDebug) {
+		r.logger.Debug("message received", "from", from, "body", fmt.Sprintf("%+v", body), "entries", len(entries))
 	}
 	if len(entries) > 0 {
 		if err := r.store.AwaitRoom(ctx); err != nil {
