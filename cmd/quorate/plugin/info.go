@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,8 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 func newInfo() *cobra.Command {
@@ -111,11 +114,25 @@ func configSection(p catalog.Plugin, args []string) string {
 	if p.Source == catalog.BuiltIn {
 		return fmt.Sprintf("consensus:\n  backend: %s\n", p.Name)
 	}
-	section := fmt.Sprintf("consensus:\n  backend: external\n  external:\n    path: %q\n    sha256: %s\n", p.Source, p.SHA256)
+	section := fmt.Sprintf("consensus:\n  backend: %[1]s # for the metadata; topics choose it with quorate.replication=%[1]s\n"+
+		"  backends:\n    %[1]s:\n      external:\n        path: %[2]q\n        sha256: %[3]s\n", sectionName(p.Name), p.Source, p.SHA256)
 	if len(args) > 0 {
-		section += fmt.Sprintf("    args: [%s]\n", quoted(args))
+		section += fmt.Sprintf("        args: [%s]\n", quoted(args))
 	}
 	return section
+}
+
+// validSection matches names that the config file takes for a section.
+var validSection = regexp.MustCompile(`^[a-z][\w-]{0,63}$`)
+
+// sectionName returns the name for an external plugin's section: its own, unless that is taken or not allowed.
+func sectionName(plugin string) string {
+	plugin = strings.ToLower(plugin) // as in quorate.replication
+	reserved := []string{configs.ExternalBackend, metadata.InSyncReplicas, "null", "true", "false"}
+	if !validSection.MatchString(plugin) || configs.IsBuiltIn(plugin) || slices.Contains(reserved, plugin) {
+		return "my-backend"
+	}
+	return plugin
 }
 
 func quoted(list []string) string {

@@ -2,10 +2,15 @@ package plugin
 
 import (
 	"fmt"
+	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/server"
+	"github.com/quorate/quorate/core/node/configs"
 )
 
 func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {
@@ -27,6 +32,19 @@ func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {
 		}
 		if row := fmt.Sprint(listed(p, false).row()); strings.Contains(row, "7, fixed") != tt.fixed {
 			t.Errorf("%+v: plugin list says %s", tt, row)
+		}
+	}
+}
+
+func TestInfoPrintsANamedSectionThatLoads(t *testing.T) {
+	for plugin, want := range map[string]string{"My-Raft": "my-raft", "etcd-raft": "my-backend", "raft: 2": "my-backend"} {
+		path := filepath.Join(t.TempDir(), "node.yaml")
+		section := configSection(catalog.Plugin{Name: plugin, Source: "/opt/my raft", SHA256: strings.Repeat("ab", 32)}, []string{"-x"})
+		must(t, os.WriteFile(path, []byte("node: {id: 1, data_dir: data}\n"+section), 0o600))
+		cfg, err := server.LoadConfig(configs.Source{Path: path}, io.Discard)
+		must(t, err)
+		if got := cfg.Consensus.Backends[want].External; cfg.Consensus.Backend != want || got.Path != "/opt/my raft" || len(got.Args) != 1 {
+			t.Errorf("%s: want the section %s, got:\n%s", plugin, want, section)
 		}
 	}
 }
