@@ -35,6 +35,8 @@ type Traffic struct {
 	Frozen bool
 	// Delay is added to each read of up to 32 KiB.
 	Delay time.Duration
+	// Held is like Frozen, but [Network.Release] can let some of the bytes pass.
+	Held bool
 }
 
 // Network is the set of proxies between replicas. Members know each other by their proxy addresses.
@@ -53,6 +55,7 @@ type Network struct {
 	mu        sync.Mutex
 	refused   map[way]bool // from the dialler
 	ways      map[way]Traffic
+	released  map[way]allowance
 	changed   chan struct{}
 	open      map[net.Conn]way // both ends of each forwarded connection, with its direction
 	forwarded map[way]uint64
@@ -70,7 +73,7 @@ func New(pids func() map[uint64]int) *Network {
 	return &Network{
 		pids: pids, proxies: map[way]net.Listener{}, closed: make(chan struct{}), patience: identifyWait,
 		ways: map[way]Traffic{}, changed: make(chan struct{}), open: map[net.Conn]way{}, forwarded: map[way]uint64{},
-		refused: map[way]bool{},
+		refused: map[way]bool{}, released: map[way]allowance{},
 	}
 }
 
@@ -113,8 +116,8 @@ func (w *Network) Set(from, to uint64, t Traffic) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ways[way{from, to}] = t
-	close(w.changed)
-	w.changed = make(chan struct{})
+	delete(w.released, way{from, to})
+	w.wake()
 	for conn, between := range w.open {
 		if w.isCut(between) {
 			reset(conn)
@@ -147,6 +150,11 @@ func (w *Network) Heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	clear(w.ways)
+	w.wake()
+}
+
+// wake makes all waiting traffic look at its way again. The caller holds mu.
+func (w *Network) wake() {
 	close(w.changed)
 	w.changed = make(chan struct{})
 }
@@ -211,6 +219,7 @@ func (w *Network) accept(lis net.Listener, serve func(net.Conn)) {
 
 // forward proxies one connection until it closes.
 func (w *Network) forward(dialled net.Conn, key way, target string) {
+	accepted := time.Now()
 	if key.from == Unknown {
 		var ok bool
 		if key.from, ok = w.identify(dialled); !ok {
@@ -222,7 +231,7 @@ func (w *Network) forward(dialled net.Conn, key way, target string) {
 		return
 	}
 	defer w.forget(dialled)
-	w.pass(key, 0)
+	w.pass(key, piece{read: accepted})
 	served, err := net.DialTimeout("tcp", target, time.Second)
 	if err != nil {
 		return // nothing is listening
@@ -270,16 +279,16 @@ func (w *Network) forget(conn net.Conn) {
 	_ = conn.Close()
 }
 
-// pass blocks while the way is frozen, counts the bytes, and applies its delay.
-func (w *Network) pass(on way, bytes int) {
+// pass blocks while the way is frozen or held, counts the bytes, and applies its delay.
+func (w *Network) pass(on way, p piece) {
 	for {
 		w.mu.Lock()
-		t, changed := w.ways[on], w.changed
-		if !t.Frozen {
-			w.forwarded[on] += uint64(bytes)
+		t, changed, passes := w.ways[on], w.changed, w.mayPass(on, p)
+		if passes {
+			w.forwarded[on] += uint64(len(p.data))
 		}
 		w.mu.Unlock()
-		if !t.Frozen {
+		if passes {
 			if t.Delay > 0 {
 				<-time.After(t.Delay)
 			}
@@ -290,20 +299,25 @@ func (w *Network) pass(on way, bytes int) {
 }
 
 func (w *Network) pump(to, from net.Conn, on way) {
-	buf := make([]byte, 32<<10)
+	buf, done := make([]byte, pieceBytes), make(chan struct{})
+	defer close(done)
+	next, ahead := func() piece { return readPiece(from, buf) }, false
 	for {
-		n, err := from.Read(buf)
-		w.pass(on, n)
-		if n > 0 {
-			if _, err := to.Write(buf[:n]); err != nil {
+		p := next()
+		if !ahead && p.err == nil && w.isHeld(on) {
+			next, ahead = w.readAhead(from, done), true
+		}
+		w.pass(on, p)
+		if len(p.data) > 0 {
+			if _, err := to.Write(p.data); err != nil {
 				_ = from.Close()
 				return
 			}
 		}
 		switch {
-		case err == nil:
+		case p.err == nil:
 			continue
-		case errors.Is(err, io.EOF):
+		case errors.Is(p.err, io.EOF):
 			if tcp, ok := to.(*net.TCPConn); ok {
 				_ = tcp.CloseWrite() // the other direction notices a failure
 			}
