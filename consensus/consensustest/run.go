@@ -73,6 +73,9 @@ func Run(t *testing.T, cfg Config) {
 			for _, f := range r.Findings {
 				t.Errorf("%s: %s", f.Rule, f.What)
 			}
+			for _, e := range r.Timeline {
+				t.Log(e)
+			}
 		})
 	}
 	t.Logf("%s\n%s", report.Backend, report.Text())

@@ -32,6 +32,7 @@ func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
 	var c struct {
 		Level            int
 		Quick            bool
+		KitVersion       int `json:"kit_version"`
 		Date, Durability string
 	}
 	switch err := certificate.Read(path, backend, sum, &c); {
@@ -42,6 +43,6 @@ func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
 	case c.Durability != certificate.DurabilityJudged:
 		log.Warn("the consensus plugin's certificate does not cover durability", "plugin", backend, "certificate", path, "reason", cmp.Or(c.Durability, "it predates the durability checks"), "advice", advice)
 	default:
-		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date)
+		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date, "kit_version", max(c.KitVersion, 1))
 	}
 }

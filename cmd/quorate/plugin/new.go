@@ -97,13 +97,18 @@ any machine. "quorate plugin update-sdk" refreshes that copy.`,
 
 var plainWord = regexp.MustCompile(`^[\w./+@:,-]+$`)
 
+// shellWord quotes s for a shell, unless it is plain.
+func shellWord(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
 // nextSteps formats commands that are to be pasted into a shell and run in dir.
 func nextSteps(dir string, commands []string) string {
-	if !plainWord.MatchString(dir) {
-		dir = "'" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
-	}
 	if dir != "." {
-		commands = append([]string{"cd " + dir}, commands...)
+		commands = append([]string{"cd " + shellWord(dir)}, commands...)
 	}
 	return "Next:\n\n  " + strings.Join(commands, "\n  ") + "\n"
 }

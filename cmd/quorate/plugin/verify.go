@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -32,6 +33,7 @@ type verification struct {
 	previous    string
 	topics      string
 	verbose     bool
+	trace       bool
 }
 
 func newVerify() *cobra.Command {
@@ -42,15 +44,16 @@ func newVerify() *cobra.Command {
 		Long: `Check a consensus backend against the rules of the contract.
 
 NAME is a built-in backend, PATH the executable of another one. The real program runs in
-one to three processes on 127.0.0.1, which are killed, frozen and cut off while they work.
+one to five processes on 127.0.0.1, which are killed, frozen and cut off while they work.
 The exit code is 0 only if every case of the level passed.
 
 A case that cannot run here says why. Some inject storage faults, which plugins made with
 the SDK support. One needs root, to mount a file system and fill it. Upgrades need
 --previous, an earlier version.
 
-Levels: 1 a single replica; 2 three replicas and crashes; 3 partitions, frozen processes
-and linearizability; 4 all faults together for a long time.
+Levels: 1 a single replica; 2 three replicas, crashes and contested elections; 3 partitions,
+frozen processes, linearizability and all attacks on the algorithm; 4 all faults together
+for a long time. The last line of the report is the verdict.
 
 From level 2 on, a backend with several groups is also judged on whether it can carry
 topics. That verdict affects the exit code only with --topics require, or if no other
@@ -74,7 +77,8 @@ case is selected.`,
 	f.StringVar(&v.sha256, "sha256", "", "the SHA-256 `checksum` that the executable must have")
 	f.StringVar(&v.certificate, "certificate", "", "write a certificate to this `file` if every case passed; in a directory, it gets the name that brokers look for")
 	f.StringVarP(&v.output, "output", "o", "table", "`format`: table, json, junit or html")
-	f.BoolVarP(&v.verbose, "verbose", "v", false, "show what the plugins log")
+	f.BoolVarP(&v.verbose, "verbose", "v", false, "show the kit's faults and what the plugins log")
+	f.BoolVar(&v.trace, "trace", false, "like --verbose, at debug level, where the Go SDK's package replicated logs every message")
 	return cmd
 }
 
@@ -125,7 +129,8 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 			return err
 		}
 	}
-	v.options.Dir = folder.Dir
+	v.options.Dir, v.options.Log = folder.Dir, front.Log
+	v.options.Repeat = func(c kit.Case) string { return v.repeat(args, c) }
 	out := cmd.OutOrStdout()
 	if v.certificate != "" { // fail now rather than after the cases; only they reveal the backend's own name
 		if _, out, err = cli.OutputFile(cmd, certificateIn(v.certificate, path, front.Plugin.Name), outfile.Public); err != nil {
@@ -158,7 +163,9 @@ func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
 // front returns the backend's launcher and the path of its executable.
 func (v *verification) front(args []string, folder *scratch.Folder) (kit.Binary, string, error) {
 	log := slog.New(slog.DiscardHandler)
-	if v.verbose {
+	if v.trace {
+		log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	} else if v.verbose {
 		log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
 	mark, value := folder.Mark()
@@ -200,11 +207,18 @@ func (v *verification) judge(cmd *cobra.Command, out io.Writer, front kit.Front,
 	if err := v.write(out, report); err != nil {
 		return err
 	}
+	err = v.conclude(cmd, progress, report, what)
+	_, printErr := fmt.Fprintf(progress, "\n%s\n", report.Verdict())
+	return cmp.Or(err, printErr)
+}
+
+// conclude returns why the command fails, or writes the certificate if one was asked for.
+func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *kit.Report, what verifyTarget) error {
 	if report.Idle() {
 		return errors.New("no case was run: see the reasons above")
 	}
 	if !report.Passed() {
-		return errNotConformant
+		return fmt.Errorf("%w, and fails level %d", errNotConformant, report.Level)
 	}
 	if topics := report.CarriesTopics(); v.options.Topics == kit.TopicsRequired && !topics.Earned() {
 		return fmt.Errorf("the backend has not earned the verdict \"can carry topics\": %s", topics.Why)

@@ -20,7 +20,7 @@ import (
 
 // Options controls how strict the kit is, and how the backend is configured.
 type Options struct {
-	// Level selects the cases: 1 tests a single replica; 2 adds three replicas and crashes; 3 adds partitions, pauses
+	// Level selects the cases: 1 tests a single replica; 2 adds three replicas, crashes and contested elections; 3 adds partitions, pauses
 	// and linearizability; 4 runs everything for a long time.
 	Level int
 	// Quick asks for the short form of every case.
@@ -56,6 +56,8 @@ type Options struct {
 	Log *slog.Logger
 	// Topics adds the topic cases at level 2 and above. They run last, and decide only [Report.CarriesTopics].
 	Topics TopicsMode
+	// Repeat, if not nil, returns the command that runs one case again. The report of a failure ends with it.
+	Repeat func(Case) string
 }
 
 // TopicsMode says whether a run seeks the verdict "can carry topics".
@@ -118,7 +120,7 @@ func (c Case) charge(f Finding) Finding {
 // Cases returns every case of the levels, in the order in which they run. [Selected] adds the topic cases.
 func Cases() []Case {
 	all := slices.Concat(lifecycleCases, proposalCases, deliveryCases, durabilityCases, snapshotCases, clusterCases, partitionCases, membershipCases,
-		storageCases, diskCases, peerCases, versionCases, longCases)
+		storageCases, diskCases, peerCases, versionCases, longCases, attackCases)
 	slices.SortStableFunc(all, func(a, b Case) int { return cmp.Or(cmp.Compare(a.Level, b.Level), cmp.Compare(a.Number, b.Number)) })
 	return all
 }
@@ -134,6 +136,10 @@ type Result struct {
 	Carried Carried
 	// LastWords holds the plugins' last errors on stderr, if the case failed.
 	LastWords []string
+	// Timeline holds the last events before the first finding, if the case failed.
+	Timeline []Event
+	// Repeat is the command from Options.Repeat, if the case failed.
+	Repeat string
 
 	told       bool // the findings have been printed
 	unfinished bool // the case was abandoned, so rules without findings are unchecked
@@ -203,8 +209,11 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 		return result
 	}
 	var mu sync.Mutex
+	events := newTimeline(o.Log.With("case", c.String()))
 	report := func(f Finding) {
 		f = c.charge(f)
+		events.note("%s is broken", f.Rule)
+		events.end()
 		o.Log.Error("a rule is broken", "case", c.String(), "rule", f.Rule, "what", f.What)
 		mu.Lock()
 		defer mu.Unlock()
@@ -220,13 +229,17 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 	defer func() { _ = os.RemoveAll(dir) }() // the system cleans up any leftovers
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	t := &trial{ctx: ctx, opts: o, log: o.Log, checks: newChecks(report), figures: result.Figures}
+	t := &trial{ctx: ctx, opts: o, log: o.Log, checks: newChecks(report), timeline: events, figures: result.Figures}
+	t.checks.timeline = events
 	l := newLab(t, newCluster(t, front, dir), c, d)
 	l.runCase(c, cancel)
 	result.Findings = l.cluster.exits.explain(c, result.Findings)
 	result.committed = l.checks.count() > 0
 	if result.Failed() {
-		result.LastWords = l.cluster.lastWords()
+		result.LastWords, result.Timeline = l.cluster.lastWords(), events.list()
+		if o.Repeat != nil {
+			result.Repeat = o.Repeat(c)
+		}
 		result.unfinished, result.leaderless = l.unfinished, l.leaderless
 	} else {
 		result.Skipped = l.skipped

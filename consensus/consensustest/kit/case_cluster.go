@@ -146,7 +146,7 @@ func frozenLeader(l *lab) {
 		l.load.commit(10, 4)
 		leader, at := l.cluster.leader()
 		p := leader.process()
-		l.must(p.Signal(syscall.SIGSTOP))
+		leader.signal(syscall.SIGSTOP)
 		awake := false
 		defer func() { // a frozen process could not be stopped
 			if !awake {
@@ -174,7 +174,7 @@ func frozenLeader(l *lab) {
 			})
 		}
 		l.pause(20 * time.Millisecond) // usually enough for them to be sent
-		l.must(p.Signal(syscall.SIGCONT))
+		leader.signal(syscall.SIGCONT)
 		awake = true
 		for range staleReads {
 			if index := <-indexes; index < highest {

@@ -59,7 +59,23 @@ func gateOf(l *lab, n *node) gate {
 	if err != nil {
 		l.notRun("syncs cannot be held back here: %v", err)
 	}
-	return held
+	return notedGate{held, n}
+}
+
+// notedGate adds a gate's changes to the timeline.
+type notedGate struct {
+	gate
+	n *node
+}
+
+func (g notedGate) Shut() {
+	g.n.t.note("the syncs of replica %d are held back", g.n.id)
+	g.gate.Shut()
+}
+
+func (g notedGate) Open() {
+	g.n.t.note("the syncs of replica %d pass", g.n.id)
+	g.gate.Open()
 }
 
 // faultGate is the gate of a replica in this process, which is asked to wait before

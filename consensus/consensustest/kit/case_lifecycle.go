@@ -86,7 +86,7 @@ func handshake(l *lab) {
 	n.start(consensus.OpenBootstrap)
 	l.load.commit(10, 1)
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
-		l.must(n.process().Signal(sig))
+		n.signal(sig)
 	}
 	l.load.commit(10, 1)
 	l.load.converge()

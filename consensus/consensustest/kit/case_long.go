@@ -113,10 +113,10 @@ func injectRandomFault(l *lab, n *node) {
 		l.pause(time.Duration(l.random.IntN(2000)) * time.Millisecond)
 		l.cluster.links.heal()
 	case 2:
-		if p := n.process(); p != nil {
-			l.must(p.Signal(syscall.SIGSTOP))
+		if n.process() != nil {
+			n.signal(syscall.SIGSTOP)
 			l.pause(time.Duration(l.random.IntN(2000)) * time.Millisecond)
-			l.must(p.Signal(syscall.SIGCONT))
+			n.signal(syscall.SIGCONT)
 		}
 	case 3:
 		_, _ = n.save(0) // a newer snapshot may have come from the leader

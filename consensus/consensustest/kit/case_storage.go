@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +31,7 @@ func (n *node) withFaults() {
 
 // fault injects a fault into one of n's storage operations, or clears it if what is empty.
 func (n *node) fault(operation, what string) {
+	n.t.note("each %s of replica %d now has this fault: %s", operation, n.id, cmp.Or(what, "none"))
 	path := filepath.Join(n.faults, operation)
 	if what == "" {
 		if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {

@@ -94,7 +94,7 @@ func memberAway(l *lab) {
 	leader, _ := g.leader()
 	away := l.cluster.others(leader)[0]
 	if p := away.process(); p != nil {
-		l.must(p.Signal(syscall.SIGSTOP))
+		away.signal(syscall.SIGSTOP)
 		defer func() {
 			if away.process() == p {
 				away.kill() // a frozen process cannot be stopped

@@ -22,6 +22,8 @@ type Certificate struct {
 	Quick    bool   `json:"quick"`
 	Seed     uint64 `json:"seed"`
 	Date     string `json:"date"` // RFC 3339
+	// KitVersion is the Version of the kit that wrote the certificate. It is 0 in those of version 1.
+	KitVersion int `json:"kit_version,omitempty"`
 	// Durability is "judged", or the reason why it was not. It is empty in certificates from earlier versions, which
 	// did not check durability.
 	Durability string `json:"durability,omitempty"`
@@ -31,6 +33,8 @@ type Certificate struct {
 	NotRun []string `json:"not_run,omitempty"`
 	// NotOffered names the optional capabilities whose cases were not run because the backend does not claim them.
 	NotOffered []string `json:"not_offered,omitempty"`
+	// NotShown lists what the certificate does not show; see Report.NotShown.
+	NotShown []string `json:"not_shown,omitempty"`
 	// Topics is zero in certificates from earlier versions; see CarriesTopics.
 	Topics TopicsVerdict `json:"topics,omitzero"`
 }
@@ -45,14 +49,9 @@ func (r *Report) Certificate() (Certificate, error) {
 	case !r.Passed():
 		return Certificate{}, errors.New("not every case passed")
 	}
-	level := r.Level
 	var notRun []string
 	for _, one := range r.Results {
-		switch {
-		case one.Skipped == "":
-		case one.Case.Nodes > r.Members:
-			level = min(level, one.Case.Level-1) // the highest level for a single-node backend
-		default:
+		if one.Skipped != "" && one.Case.Nodes <= r.Members { // the others lower the level
 			notRun = append(notRun, one.Case.String()+": "+one.Skipped)
 		}
 	}
@@ -63,7 +62,8 @@ func (r *Report) Certificate() (Certificate, error) {
 	return Certificate{
 		Durability: durability, Carried: r.Carried(), Topics: r.CarriesTopics(), NotOffered: r.notOffered(),
 		Backend: r.Backend, Version: r.Version, SHA256: r.SHA256, Contract: r.Contract,
-		Level: level, Quick: r.Quick, Seed: r.Seed, Date: r.Finished.UTC().Format(time.RFC3339), NotRun: notRun,
+		KitVersion: Version, NotShown: r.NotShown(),
+		Level: r.levelReached(), Quick: r.Quick, Seed: r.Seed, Date: r.Finished.UTC().Format(time.RFC3339), NotRun: notRun,
 	}, nil
 }
 

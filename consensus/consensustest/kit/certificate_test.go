@@ -37,6 +37,8 @@ func failedReport() *Report {
 	r := sampleReport()
 	r.Results[2].Findings = []Finding{{Rule: "T2", What: `replicas 1 & 2 both lead in term "3" <again>`}, {Rule: "kit", What: "a panic\nof two lines"}}
 	r.Results[2].LastWords = []string{"replica 2: WARN no quorum term=3"}
+	r.Results[2].Timeline = []Event{{0.25, "replica 1 is killed"}, {1.5, "T2 is broken"}}
+	r.Results[2].Repeat = "quorate plugin verify ./my-raft --seed 7 --only '09 elections'"
 	r.TopicResults[0].Findings = []Finding{{Rule: "G1", What: "group 2: no leader was ready for 30s"}}
 	return r
 }

@@ -20,7 +20,8 @@ type Finding struct {
 // checks verifies the invariants of one case across all replicas and restarts. Every mini-host reports all its
 // observations to it.
 type checks struct {
-	report func(Finding)
+	report   func(Finding)
+	timeline *timeline // may be nil
 
 	mu        sync.Mutex
 	found     map[string]int              // rule to number of violations
@@ -40,6 +41,7 @@ type checks struct {
 	diverged  map[life]bool               // replicas that have delivered uncommitted entries
 	order     map[uint64]uint64           // term to the last admitted sequence, in the longest log
 	orderedTo uint64
+	logs      deliveredTerms
 	leaving   map[uint64]bool // the replicas that were removed, or are about to be
 	torn      uint64          // if not 0, the log lost its tail, so entries of higher terms may replace earlier ones
 }
@@ -67,7 +69,7 @@ func newChecks(report func(Finding)) *checks {
 		report: report, found: map[string]int{}, chains: map[uint64]link{}, leaders: map[uint64]life{}, terms: map[uint64]uint64{},
 		firsts: map[uint64]uint64{}, ready: map[uint64]uint64{}, committed: map[string]uint64{},
 		rejected: map[string]consensus.Result{}, delivered: map[string]uint64{}, order: map[uint64]uint64{}, leaving: map[uint64]bool{}, through: map[string]ask{},
-		reached: map[uint64]uint64{}, diverged: map[life]bool{}, begun: map[uint64]bool{},
+		reached: map[uint64]uint64{}, diverged: map[life]bool{}, begun: map[uint64]bool{}, logs: deliveredTerms{},
 	}
 }
 
@@ -82,6 +84,19 @@ func (c *checks) breaksLocked(rule, format string, args ...any) {
 	if c.found[rule]++; c.found[rule] <= maxFindings {
 		c.report(Finding{Rule: rule, What: fmt.Sprintf(format, args...)})
 	}
+}
+
+func (c *checks) anyBroken() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.found) > 0
+}
+
+// hasDiverged reports whether a process has delivered an uncommitted entry in place of a committed one.
+func (c *checks) hasDiverged(who life) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.diverged[who]
 }
 
 // term records a replica's term. Calls must be in the order of observation.
@@ -138,6 +153,7 @@ func (c *checks) leadership(who life, l consensus.Leadership) {
 	switch before, ok := c.leaders[l.Term]; {
 	case !ok:
 		c.leaders[l.Term] = who
+		c.timeline.note("replica %d leads in term %d", who.replica, l.Term)
 	case before.replica != who.replica:
 		c.breaksLocked("T2", "replicas %d and %d both lead in term %d", before.replica, who.replica, l.Term)
 	case before.number != who.number:
@@ -155,6 +171,7 @@ func (c *checks) entry(who life, e consensus.Entry, chain [32]byte) {
 	if c.torn != 0 && e.Term > c.torn || c.diverged[who] {
 		return
 	}
+	c.logs.add(who, e.Index, e.Term)
 	this := link{term: e.Term, chain: chain, by: who}
 	if before, ok := c.chains[e.Index]; ok && (before.term != this.term || before.chain != this.chain) {
 		c.differsLocked(e.Index, before, this)
@@ -180,20 +197,30 @@ func (c *checks) entry(who life, e consensus.Entry, chain [32]byte) {
 	c.commandLocked(e, env)
 }
 
-// differsLocked reports the rule violated by two different entries at one index. If the older term
-// COMMITTED nothing at or beyond that index, its entry should never have been delivered.
+// differsLocked reports two different entries at one index. If the older term COMMITTED nothing at or beyond that index,
+// its entry should never have been delivered. If that happened even before the index was decided, it breaks D1 too.
 func (c *checks) differsLocked(index uint64, before, this link) {
-	stale, valid := before, this
-	if this.term < before.term {
-		stale, valid = this, before
+	table := ""
+	if c.found["D3"] == 0 {
+		table = "; the terms of the delivered entries are:\n" + c.logs.around(index, before.by)
 	}
-	if stale.term == valid.term || max(c.reached[stale.term], c.ready[stale.term]) >= index {
-		c.breaksLocked("D3", "entry %d on replica %d (term %d) differs from the entry previously delivered at that index (term %d)", index, this.by.replica, this.term, before.term)
+	if before.term == this.term {
+		c.breaksLocked("D3", "the log of replica %d up to index %d differs from the one that replica %d had delivered%s", this.by.replica, index, before.by.replica, table)
+		return
+	}
+	c.breaksLocked("D3", "replica %d delivered an entry of term %d at index %d, where replica %d had delivered one of term %d%s",
+		this.by.replica, this.term, index, before.by.replica, before.term, table)
+	stale := before
+	if this.term < before.term {
+		stale = this
+	}
+	if max(c.reached[stale.term], c.ready[stale.term]) >= index {
 		return
 	}
 	c.diverged[stale.by] = true
-	c.breaksLocked("D1", "replica %d delivered an entry of term %d at index %d that was not committed or not on its disk: the log has an entry of term %d at that index",
-		stale.by.replica, stale.term, index, valid.term)
+	if stale == before {
+		c.breaksLocked("D1", "replica %d delivered an entry of term %d at index %d before that index was committed", stale.by.replica, stale.term, index)
+	}
 }
 
 func (c *checks) commandLocked(e consensus.Entry, env consensus.Envelope) {

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
@@ -47,7 +48,7 @@ func TestTornLog(t *testing.T) {
 	}
 }
 
-// An entry that another one replaces was delivered too early, unless it was COMMITTED.
+// Two entries at one index break D3. One that came before the committed one was also delivered too early.
 func TestDeliveredTooEarly(t *testing.T) {
 	early, valid := consensus.Entry{Index: 2, Term: 3, Internal: true}, consensus.Entry{Index: 2, Term: 4, Internal: true}
 	for _, test := range []struct {
@@ -56,8 +57,8 @@ func TestDeliveredTooEarly(t *testing.T) {
 		committed bool
 		want      string
 	}{
-		{"it was delivered first", []consensus.Entry{early, valid}, false, "D1"},
-		{"it was delivered last", []consensus.Entry{valid, early}, false, "D1"},
+		{"it was delivered first", []consensus.Entry{early, valid}, false, "D3 D1"},
+		{"it was delivered last", []consensus.Entry{valid, early}, false, "D3"},
 		{"it was COMMITTED", []consensus.Entry{early, valid}, true, "D3"},
 		{"two entries of the same term", []consensus.Entry{early, early}, false, "D3"},
 	} {
@@ -70,9 +71,31 @@ func TestDeliveredTooEarly(t *testing.T) {
 		for i, e := range test.order {
 			c.entry(life{uint64(i), 1}, e, [32]byte{byte(i)})
 		}
-		if len(found) != 1 || found[0].Rule != test.want {
-			t.Errorf("%s: found %v, want a violation of %s", test.name, found, test.want)
+		var rules []string
+		for _, f := range found {
+			rules = append(rules, f.Rule)
 		}
+		if strings.Join(rules, " ") != test.want {
+			t.Errorf("%s: found %v, want violations of %s", test.name, found, test.want)
+		}
+	}
+}
+
+func TestADifferenceShowsTheTermsAroundIt(t *testing.T) {
+	var found []Finding
+	c := newChecks(func(f Finding) { found = append(found, f) })
+	for replica, terms := range [][]uint64{{2, 2, 4, 4}, {2}, {2, 2, 2}} {
+		for i, term := range terms {
+			c.entry(life{uint64(replica + 1), 1}, consensus.Entry{Index: uint64(i + 1), Term: term, Internal: true}, [32]byte{})
+		}
+	}
+	const want = `replica 3 delivered an entry of term 2 at index 3, where replica 1 had delivered one of term 4; the terms of the delivered entries are:
+index                     1      2      3      4      5      6
+replica 1, start 1        2      2      4      4      -      -
+replica 2, start 1        2      -      -      -      -      -
+replica 3, start 1        2      2      2      -      -      -`
+	if len(found) != 1 || found[0] != (Finding{"D3", want}) {
+		t.Errorf("found %v, want D3: %s", found, want)
 	}
 }
 

@@ -52,7 +52,7 @@ func newCluster(t *trial, front Front, dir string) *cluster {
 func (cl *cluster) form(c Case) {
 	if c.Links {
 		_, processes := cl.front.(commander)
-		cl.links = newNetwork(processes && runtime.GOOS == "linux", cl.pids)
+		cl.links = newNetwork(processes && runtime.GOOS == "linux", cl.pids, cl.t.timeline)
 	}
 	cl.groupless = c.Topics
 	cl.addNodes(c.Nodes)

@@ -35,6 +35,8 @@ func (l *lab) runCase(c Case, cancel func()) {
 		l.cluster.form(c)
 		c.run(l)
 	}()
+	l.note("the case ends")
+	l.timeline.end()
 	if l.cluster.links != nil {
 		l.cluster.links.heal()
 	}

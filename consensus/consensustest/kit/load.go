@@ -131,6 +131,9 @@ func (w *workload) converge() {
 		if missing == "" {
 			continue
 		}
+		if w.t.checks.hasDiverged(lifeOf(n)) {
+			w.t.abandon() // its disk is not to blame
+		}
 		rule := "S1"
 		if !reached && n.applied() < at && w.anyLogHas(at) {
 			rule = "D1"

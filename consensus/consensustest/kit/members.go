@@ -65,6 +65,7 @@ func (r *roster) changeBy(rule string, changes ...consensus.Change) {
 		if isMade(before, changes) {
 			return true
 		}
+		r.t.note("replica %d is asked for the change %+v", n.id, changes)
 		after, err := r.tryChange(n, before.ConfigIndex, changes...)
 		if err == nil {
 			if !isMade(after, changes) || after.Pending || len(after.Outgoing) > 0 || after.ConfigIndex <= before.ConfigIndex {

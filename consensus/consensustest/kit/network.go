@@ -9,19 +9,35 @@ import (
 
 // traffic describes how one direction of a link treats its bytes; see links.Traffic.
 type traffic struct {
-	cut, frozen bool
-	delay       time.Duration
+	cut, frozen, held bool
+	delay             time.Duration
+}
+
+func (t traffic) String() string {
+	switch {
+	case t.cut:
+		return "is cut"
+	case t.frozen || t.held:
+		return "is held back"
+	case t.delay > 0:
+		return "is delayed by " + t.delay.String()
+	default:
+		return "passes"
+	}
 }
 
 // network is the set of proxies between a case's nodes.
-type network struct{ proxies *links.Network }
+type network struct {
+	proxies  *links.Network
+	timeline *timeline
+}
 
 // newNetwork returns a network in which each member has a single address, if shared is set.
-func newNetwork(shared bool, pids func() map[uint64]int) *network {
+func newNetwork(shared bool, pids func() map[uint64]int, tl *timeline) *network {
 	if !shared {
 		pids = nil
 	}
-	return &network{links.New(pids)}
+	return &network{links.New(pids), tl}
 }
 
 // connect creates any missing proxies for nodes.
@@ -40,22 +56,54 @@ func (w *network) address(from, to *node) string {
 
 // set changes how traffic from one node to another is treated.
 func (w *network) set(from, to *node, t traffic) {
-	w.proxies.Set(from.id, to.id, links.Traffic{Cut: t.cut, Frozen: t.frozen, Delay: t.delay})
+	w.timeline.note("traffic from replica %d to %d %s", from.id, to.id, t)
+	w.apply(from, to, t)
+}
+
+func (w *network) apply(from, to *node, t traffic) {
+	w.proxies.Set(from.id, to.id, links.Traffic{Cut: t.cut, Frozen: t.frozen, Held: t.held, Delay: t.delay})
 }
 
 // split sets both ways between two nodes.
 func (w *network) split(a, b *node, t traffic) {
-	w.set(a, b, t)
-	w.set(b, a, t)
+	w.timeline.note("traffic between %s %s", named(a, b), t)
+	w.apply(a, b, t)
+	w.apply(b, a, t)
 }
 
 // isolate sets both ways between n and all others.
 func (w *network) isolate(n *node, t traffic) {
+	w.timeline.note("all traffic of replica %d %s", n.id, t)
 	for _, other := range n.cluster.others(n) {
-		w.split(n, other, t)
+		w.apply(n, other, t)
+		w.apply(other, n, t)
 	}
 }
 
-func (w *network) heal()   { w.proxies.Heal() }
-func (w *network) hangUp() { w.proxies.HangUp() }
-func (w *network) close()  { w.proxies.Close() }
+// release lets held traffic pass; see links.Network.Release.
+func (w *network) release(from, to *node, sentBefore time.Time, maxBytes int) {
+	w.proxies.Release(from.id, to.id, sentBefore, maxBytes)
+}
+
+// discard resets the connections between n and its peers, and so loses what they hold.
+func (w *network) discard(n *node, peers ...*node) {
+	w.timeline.note("the connections between replica %d and %s are reset", n.id, named(peers...))
+	for _, peer := range peers {
+		w.proxies.HangUpFrom(n.id, peer.id)
+		w.proxies.HangUpFrom(peer.id, n.id)
+	}
+}
+
+func (w *network) forwarded(from, to *node) uint64 { return w.proxies.Forwarded(from.id, to.id) }
+
+func (w *network) heal() {
+	w.timeline.note("all traffic passes")
+	w.proxies.Heal()
+}
+
+func (w *network) hangUp() {
+	w.timeline.note("all connections are reset")
+	w.proxies.HangUp()
+}
+
+func (w *network) close() { w.proxies.Close() }

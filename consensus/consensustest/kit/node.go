@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -98,6 +99,7 @@ func (n *node) tryStart(mode consensus.OpenMode) error {
 	}
 	life, cancel := context.WithCancel(n.t.ctx)
 	n.lives++
+	n.t.note("replica %d has started, with an election timeout of %s", n.id, n.cluster.timing.ElectionTimeout)
 	n.mu.Lock()
 	n.replica, n.stop, n.state, n.moved = r, cancel, newMachine(), make(chan struct{})
 	n.ending = &atomic.Bool{}
@@ -147,10 +149,29 @@ func (n *node) said(words []string) {
 	}
 }
 
-func (n *node) kill() { n.end(Replica.Kill) }
+func (n *node) kill() {
+	n.end(func(r Replica) {
+		n.t.note("replica %d is killed", n.id)
+		r.Kill()
+	})
+}
+
+// signal sends a signal to the replica's process. Only the case's own goroutine calls it.
+func (n *node) signal(sig syscall.Signal) {
+	switch sig {
+	case syscall.SIGSTOP:
+		n.t.note("replica %d is suspended", n.id)
+	case syscall.SIGCONT:
+		n.t.note("replica %d is resumed", n.id)
+	default:
+		n.t.note("replica %d gets signal %d", n.id, sig)
+	}
+	n.t.must(n.process().Signal(sig))
+}
 
 func (n *node) shutDown() {
 	n.end(func(r Replica) {
+		n.t.note("replica %d is stopped", n.id)
 		if p, ok := r.(Process); ok && hasExited(p) {
 			n.cluster.exits.note(n.id, p)
 			n.cluster.exits.failCase()

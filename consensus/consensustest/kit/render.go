@@ -25,12 +25,15 @@ type resultJSON struct {
 	Figures  map[string]float64 `json:"figures,omitempty"`
 	// LastWords holds the plugins' last errors on stderr.
 	LastWords []string `json:"last_words,omitempty"`
+	Timeline  []Event  `json:"timeline,omitempty"`
+	Repeat    string   `json:"repeat,omitempty"`
 }
 
 func (r Result) json() resultJSON {
 	out := resultJSON{
 		Number: r.Case.Number, Name: r.Case.Name, Level: r.Case.Level, Rules: r.Case.Rules, Status: "passed",
 		NotRun: r.Skipped, Seconds: r.Duration.Seconds(), Findings: r.Findings, Figures: r.Figures, LastWords: r.LastWords,
+		Timeline: r.Timeline, Repeat: r.Repeat,
 	}
 	switch {
 	case r.Skipped != "":
@@ -61,6 +64,9 @@ type reportJSON struct {
 	Topics   topicsJSON   `json:"topics"`
 
 	NotOffered []string `json:"not_offered,omitempty"`
+	KitVersion int      `json:"kit_version"`
+	NotShown   []string `json:"not_shown"`
+	Verdict    string   `json:"verdict"`
 }
 
 // topicsJSON is the verdict "can carry topics". Its rules and cases are apart from those of the levels, which scripts
@@ -77,6 +83,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Backend: r.Backend, Version: r.Version, Contract: r.Contract, SHA256: r.SHA256, Front: r.Front, Level: r.Level, Quick: r.Quick, Seed: r.Seed,
 		Passed: r.Passed(), Partial: r.Partial, Started: r.Started.UTC(), Finished: r.Finished.UTC(), Carried: r.Carried(), Rules: r.Rules(), Cases: []resultJSON{},
 		Topics: topicsJSON{TopicsVerdict: r.CarriesTopics(), Rules: r.TopicRules()}, NotOffered: r.notOffered(),
+		KitVersion: Version, NotShown: r.NotShown(), Verdict: r.Verdict(),
 	}
 	for _, one := range r.Results {
 		out.Cases = append(out.Cases, one.json())
@@ -196,6 +203,12 @@ func (r Result) junit(backend string) junitCase {
 		for _, words := range r.LastWords {
 			lines = append(lines, "stderr of "+words)
 		}
+		for _, e := range r.Timeline {
+			lines = append(lines, e.String())
+		}
+		if r.Repeat != "" {
+			lines = append(lines, "repeat it: "+r.Repeat)
+		}
 		c.Failure = &junitNote{Message: lines[0], Type: strings.Join(r.BrokenRules(), " "), Text: strings.Join(lines, "\n")}
 	}
 	if r.Skipped != "" {
@@ -227,7 +240,7 @@ func page() *template.Template {
 <style>
 body{font:15px sans-serif;margin:2em;max-width:75em}table{border-collapse:collapse;margin:1em 0}
 td,th{border:1px solid #ccc;padding:.3em .6em;text-align:left;vertical-align:top}
-.bad{background:#fdd}.idle{color:#777}code{overflow-wrap:anywhere}
+.bad{background:#fdd}.idle{color:#777}code{overflow-wrap:anywhere}.lines{white-space:pre-wrap;font-family:monospace}
 </style>
 <h1>{{.Backend}} {{.Version}}: {{verdict .}}, level {{.Level}}{{if .Quick}} (quick){{end}}</h1>
 <p>Contract {{.Contract}}, {{.Front}}, seed {{.Seed}}, {{.Finished.UTC.Format "2006-01-02 15:04"}} UTC{{if .Partial}}, not every case of the level was selected{{end}}.
@@ -235,6 +248,10 @@ SHA-256 <code>{{.SHA256}}</code></p>
 {{- with notOffered .}}
 <p>Not offered: {{.}}</p>
 {{- end}}
+<p>{{.Verdict}}</p>
+{{- if .Passed}}{{range .NotShown}}
+<p class="idle">This run does not show {{.}}.</p>
+{{- end}}{{end}}
 <h2>Rules</h2>
 {{template "rules" .Rules}}
 <h2>Capacity</h2>
@@ -258,7 +275,9 @@ SHA-256 <code>{{.SHA256}}</code></p>
 {{- define "cases"}}<table>
 <tr><th>Case</th><th>Rules</th><th>Time</th><th>Result</th></tr>
 {{range .}}<tr{{if .Failed}} class="bad"{{else if .Skipped}} class="idle"{{end}}><td>{{.Case}}</td><td>{{range .Case.Rules}}{{.}} {{end}}</td><td>{{round .Duration}}</td><td>
-{{- if .Failed}}{{range .Findings}}<p><b>{{.Rule}}</b> {{.What}}</p>{{end}}{{range .LastWords}}<p>stderr of {{.}}</p>{{end}}{{else if .Skipped}}not run: {{.Skipped}}{{else}}ok{{end}}
+{{- if .Failed}}{{range .Findings}}<p class="lines"><b>{{.Rule}}</b> {{.What}}</p>{{end}}{{range .LastWords}}<p>stderr of {{.}}</p>{{end}}
+{{- with .Timeline}}<p class="lines">{{range .}}{{.}}
+{{end}}</p>{{end}}{{with .Repeat}}<p>Repeat it: <code>{{.}}</code></p>{{end}}{{else if .Skipped}}not run: {{.Skipped}}{{else}}ok{{end}}
 {{- $f := .Figures}}{{range names $f}}<br>{{.}} {{index $f . | printf "%.2f"}}{{end}}</td></tr>
 {{end}}</table>{{end}}`))
 }

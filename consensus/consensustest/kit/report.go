@@ -114,6 +114,9 @@ type RuleResult struct {
 	NotJudged string `json:"not_judged,omitempty"`
 	// NotRun lists the distinct reasons why cases that check the rule were skipped.
 	NotRun []string `json:"not_run,omitempty"`
+	// NotOffered reports that the rule is a capability that the backend does not claim. A case may still have checked that
+	// the backend refuses its use.
+	NotOffered bool `json:"not_offered,omitempty"`
 }
 
 // Verdict summarizes the result in a few words.
@@ -121,6 +124,8 @@ func (r RuleResult) Verdict() string {
 	switch {
 	case len(r.Broken) > 0:
 		return "BROKEN in " + strings.Join(r.Broken, "; ")
+	case r.NotOffered:
+		return "not offered"
 	case r.NotJudged != "":
 		return "not judged: " + r.NotJudged
 	case r.Judged == 0:
@@ -164,8 +169,10 @@ func (r *Report) rulesOf(results []Result) []RuleResult {
 		}
 	}
 	var out []RuleResult
+	notOffered := r.notOffered()
 	for _, rule := range slices.Sorted(maps.Keys(byRule)) {
 		one := byRule[rule]
+		one.NotOffered = slices.Contains(notOffered, strings.ReplaceAll(strings.ToLower(rule), "_", "-"))
 		if one.NotJudged = r.diskNotSeen(rule); one.NotJudged != "" {
 			one.Judged = 0
 		}

@@ -40,14 +40,22 @@ func (cl *cluster) persists(rule string, window func() (what string, stalled boo
 // watch polls for d and reports whether this process stalled in the meantime. Only a small part of a stall counts
 // towards d, since nothing could happen during it.
 func (cl *cluster) watch(d time.Duration, look func()) (stalled bool) {
+	_, stalled = cl.watchUntil(d, func() bool { look(); return false })
+	return stalled
+}
+
+// watchUntil is like watch, but ends early once done returns true.
+func (cl *cluster) watchUntil(d time.Duration, done func() bool) (reached, stalled bool) {
 	limit := cl.timing.ElectionTimeout / 4
 	for last := time.Now(); d > 0; {
-		look()
+		if done() {
+			return true, stalled
+		}
 		cl.t.pause(2 * time.Millisecond)
 		gap := time.Since(last)
 		last = last.Add(gap)
 		stalled = stalled || gap >= limit
 		d -= min(gap, limit)
 	}
-	return stalled
+	return false, stalled
 }

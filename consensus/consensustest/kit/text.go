@@ -8,8 +8,10 @@ import (
 	"time"
 )
 
-// Text returns the human-readable report: rules, findings and measurements.
-func (r *Report) Text() string {
+// Text returns the human-readable report: rules, findings and measurements. Its last line is the verdict.
+func (r *Report) Text() string { return r.body() + "\n" + r.Verdict() + "\n" }
+
+func (r *Report) body() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s, %s, level %d, seed %d\n\n", r.Backend, r.Version, r.Front, r.Level, r.Seed)
 	for _, rule := range r.Rules() {
@@ -49,10 +51,13 @@ func (r *Report) Text() string {
 			b.WriteByte('\n')
 		}
 	}
+	if r.Passed() && !r.Partial {
+		fmt.Fprintf(&b, "\nThis run does not show\n  - %s\n", strings.Join(r.NotShown(), "\n  - "))
+	}
 	return b.String()
 }
 
-// Summary returns the rules and measurements, without the findings that [Result.Details] covers.
+// Summary returns the rules and measurements, without the findings that [Result.Details] covers and without the verdict.
 func (r *Report) Summary() string {
 	short := *r
 	short.Results, short.TopicResults = nil, nil
@@ -60,10 +65,11 @@ func (r *Report) Summary() string {
 		one.told = true
 		short.Add(one)
 	}
-	return short.Text()
+	return short.body()
 }
 
-// Details returns the text that follows a case's Line: one line per finding, and the plugins' last errors.
+// Details returns the text that follows a case's Line: its findings, the plugins' last errors, the timeline, and the
+// command that repeats it.
 func (r Result) Details() string {
 	var b strings.Builder
 	for _, f := range r.Findings {
@@ -71,6 +77,15 @@ func (r Result) Details() string {
 	}
 	for _, line := range r.LastWords {
 		fmt.Fprintf(&b, "    stderr of %s\n", line)
+	}
+	if len(r.Timeline) > 0 {
+		b.WriteString("    timeline:\n")
+	}
+	for _, e := range r.Timeline {
+		fmt.Fprintf(&b, "    %s\n", e)
+	}
+	if r.Repeat != "" {
+		fmt.Fprintf(&b, "    repeat it: %s\n", r.Repeat)
 	}
 	return b.String()
 }

@@ -12,15 +12,17 @@ import (
 // trial is one run of one case: its settings, its patience and its verdict. It is to a
 // case what testing.T is to a test, and knows nothing about replicas.
 type trial struct {
-	ctx    context.Context
-	opts   Options
-	log    *slog.Logger
-	checks *checks
+	ctx      context.Context
+	opts     Options
+	log      *slog.Logger
+	checks   *checks
+	timeline *timeline
 
 	// Only the case's goroutine uses these.
-	leaderless bool   // it is waiting for a leader, or gave up waiting
-	unfinished bool   // it ended early, so not all its rules were judged
-	skipped    string // why it cannot be run to its end
+	endsAtFinding bool   // every wait ends it once a rule is broken
+	leaderless    bool   // it is waiting for a leader, or gave up waiting
+	unfinished    bool   // it ended early, so not all its rules were judged
+	skipped       string // why it cannot be run to its end
 
 	mu      sync.Mutex
 	figures map[string]float64
@@ -101,6 +103,9 @@ func (t *trial) within(d time.Duration, done func() bool) bool {
 	poll := time.NewTicker(2 * time.Millisecond)
 	defer poll.Stop()
 	for !done() {
+		if t.endsAtFinding && t.checks.anyBroken() {
+			t.abandon()
+		}
 		select {
 		case <-poll.C:
 		case <-deadline.C:
@@ -130,6 +135,9 @@ func (t *trial) whileProgress(value func() uint64, done func() bool) bool {
 
 // pause lets time pass, for rules that only time can test.
 func (t *trial) pause(d time.Duration) { t.within(d, func() bool { return false }) }
+
+// note adds an event to the timeline.
+func (t *trial) note(format string, args ...any) { t.timeline.note(format, args...) }
 
 // figure records a measurement for the performance card.
 func (t *trial) figure(name string, value float64) {

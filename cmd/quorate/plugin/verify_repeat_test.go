@@ -1,0 +1,23 @@
+package plugin
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/consensus/consensustest/kit"
+)
+
+func TestAShellReadsTheCommandThatRepeatsACase(t *testing.T) {
+	v := verification{options: kit.Options{Level: 3, Quick: true, Seed: 7}, settings: `{"a": "$HOME"}`}
+	command := v.repeat([]string{"./Ann's raft", "", "*"}, kit.Case{Number: 9, Name: "elections"})
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf '%s|' "+command).Output()
+	must(t, err)
+	want := []string{
+		"quorate", "plugin", "verify", "./Ann's raft", "--level", "3", "--quick", "--seed", "7", "--only", "09 elections",
+		"--options", `{"a": "$HOME"}`, "--", "", "*", "",
+	}
+	if string(out) != strings.Join(want, "|") {
+		t.Errorf("a shell reads %s as %s", command, out)
+	}
+}

@@ -1,0 +1,91 @@
+package kit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Version is the version of the kit. It grows when the kit finds a kind of mistake that it did not find before. Version 2
+// attacks the algorithm; the certificates of version 1 name no version.
+const Version = 2
+
+// Verdict returns the outcome of the run in one line.
+func (r *Report) Verdict() string {
+	level := fmt.Sprint("level ", r.Level)
+	quick := ""
+	if r.Quick {
+		quick = " (quick)"
+	}
+	var broken []string
+	failed, unset := 0, 0
+	for _, one := range r.decisive() {
+		if one.Failed() {
+			failed, broken = failed+1, append(broken, one.BrokenRules()...)
+		} else if strings.HasPrefix(one.Skipped, notSetUp) {
+			unset++
+		}
+	}
+	slices.Sort(broken)
+	var verdict string
+	switch {
+	case failed > 0:
+		return fmt.Sprintf("FAILED %s%s: %s broken in %s", level, quick, strings.Join(slices.Compact(broken), " "), countCases(failed))
+	case r.Idle():
+		return fmt.Sprintf("NOT JUDGED at %s%s: no case was run", level, quick)
+	case r.topicsRequired && !r.CarriesTopics().Earned():
+		return fmt.Sprintf("FAILED %s%s with --topics require: %s", level, quick, r.CarriesTopics().Why)
+	case r.Partial:
+		verdict = fmt.Sprintf("PASSED the selected cases of %s%s", level, quick)
+	case r.levelReached() < r.Level:
+		verdict = fmt.Sprintf("PASSED level %d%s; %s needs three replicas", r.levelReached(), quick, level)
+	default:
+		verdict = "PASSED " + level + quick
+	}
+	if unset > 0 {
+		verdict += fmt.Sprintf("; %s could not be set up", countCases(unset))
+	}
+	return verdict
+}
+
+func countCases(n int) string {
+	if n == 1 {
+		return "1 case"
+	}
+	return fmt.Sprintf("%d cases", n)
+}
+
+// levelReached returns the level of the run, or a lower one if the backend supports too few replicas for it.
+func (r *Report) levelReached() int {
+	level := r.Level
+	for _, one := range r.Results {
+		if one.Skipped != "" && one.Case.Nodes > r.Members {
+			level = min(level, one.Case.Level-1)
+		}
+	}
+	return level
+}
+
+// NotShown lists what a pass of this run does not show. Each item continues the words "it does not show".
+func (r *Report) NotShown() []string {
+	level := r.levelReached()
+	if level < 2 {
+		return []string{"anything about replication or elections: level 1 runs one replica"}
+	}
+	list := []string{
+		"that the algorithm is safe: the kit sets up a few known situations with three or four voters, and does not search the orders of messages",
+		"that reads are safe when clocks run at different speeds",
+	}
+	if level < 3 {
+		list = append(list, "that commits, reads and membership changes are safe under partitions and frozen processes: that takes level 3")
+	}
+	if r.Quick {
+		list = append(list, "what only the full form finds: --quick repeats each fault a few times at most")
+	}
+	for _, one := range r.Results {
+		if one.Case.Number == attackNumber && one.Skipped != "" {
+			list = append(list, fmt.Sprintf("that the backend passes %q: %s", one.Case, one.Skipped))
+		}
+	}
+	return list
+}

@@ -1,0 +1,47 @@
+package kit
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestVerdict(t *testing.T) {
+	unset := Result{Case: attackCases[0], Skipped: notSetUp + " in 8 attempts"}
+	for _, tt := range []struct {
+		want   string
+		change func(*Report)
+	}{
+		{"PASSED level 3 (quick)", func(*Report) {}},
+		{"PASSED level 3; 1 case could not be set up", func(r *Report) { r.Quick = false; r.Add(unset) }},
+		{"PASSED the selected cases of level 3 (quick)", func(r *Report) { r.Partial = true }},
+		{"PASSED level 1 (quick); level 3 needs three replicas", func(r *Report) { r.Members, r.Results[2].Skipped = 1, "it needs 3 replicas" }},
+		{"FAILED level 3 (quick): T2 kit broken in 1 case", func(r *Report) { *r = *failedReport() }},
+		{"FAILED level 3 (quick) with --topics require: not every topic case was selected", func(r *Report) { r.topicsRequired = true }},
+		{"NOT JUDGED at level 3 (quick): no case was run", func(r *Report) { r.Results = []Result{unset} }},
+	} {
+		r := sampleReport()
+		tt.change(r)
+		if text := r.Text(); !strings.HasSuffix(text, "\n"+tt.want+"\n") {
+			t.Errorf("want the last line %q:\n%s", tt.want, text)
+		}
+	}
+}
+
+func TestCertificateNamesTheKitAndAnAttackThatWasNotSetUp(t *testing.T) {
+	r := sampleReport()
+	r.Add(Result{Case: attackCases[0], Skipped: notSetUp})
+	c, err := r.Certificate()
+	want := `that the backend passes "36 a long stale tail": ` + notSetUp
+	if err != nil || c.KitVersion != Version || !slices.Contains(c.NotShown, want) {
+		t.Errorf("got %+v, %v; want version %d, and %q among what is not shown", c, err, Version, want)
+	}
+}
+
+// Case 20 checks that a backend without joint consensus refuses it.
+func TestACapabilityThatIsNotClaimedIsNotOK(t *testing.T) {
+	r := &Report{Results: []Result{{Case: Case{Rules: []string{"JOINT_CONSENSUS", "PRE_VOTE"}}}}}
+	if rules := r.Rules(); rules[0].Verdict() != "not offered" || rules[1].Verdict() != "ok, 1 case" {
+		t.Errorf("got %+v", rules)
+	}
+}
