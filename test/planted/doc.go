@@ -1,3 +1,4 @@
-// Package planted plants known Raft bugs in the replicated example, one at a time, and checks that the SDK's simulator
-// finds each in its default run. docs/plugins/simulation.md lists them.
+// Package planted plants known Raft bugs in the replicated example, one at a time. Its tests check that the SDK's
+// simulator finds each in its default run; those of test/attacks run the conformance kit on them.
+// docs/plugins/simulation.md lists them.
 package planted

@@ -41,6 +41,7 @@ const (
 )
 
 var stages = []stage{
+	{name: "attacks", together: everyday, lock: "plugins"},
 	{name: "cli", together: everyday, needs: []string{"python"}},
 	{name: "compare", needs: []string{"chromium"}},
 	{name: "compat", together: everyday, needs: clients, lock: "clients"},

@@ -1,11 +1,9 @@
-//go:build integration
-
 package planted
 
-// bug is a change of the example's algorithm.go.
-type bug struct {
-	name  string
-	rules string   // that a report may name; the same mistake can break several
+// Bug is a change of a source file.
+type Bug struct {
+	Name  string
+	Rules string   // that the simulator's report may name; the same mistake can break several
 	edits []string // pairs of a text that occurs once and its replacement
 }
 
@@ -35,7 +33,8 @@ func medianOf(ids, value string) string {
 
 const everyMember = "append([]uint64{a.ID}, a.Members.Peers()...)"
 
-var bugs = []bug{
+// Bugs are planted in the example's algorithm.go.
+var Bugs = []Bug{
 	// Elections.
 	{"longest-log-wins", "D3", []string{upToDate, "_ = term\nreturn candidate.Index >= index"}},
 	{"only-last-term-compared", "D3", []string{upToDate, "_ = index\nreturn candidate.LogTerm >= term"}},
@@ -90,5 +89,15 @@ var bugs = []bug{
 	{"removed-leader-counts-itself", "S1", []string{stored, medianOf("slices.Compact(slices.Sorted(slices.Values(append([]uint64{a.ID}, a.Members.Voters()...))))", "a.Match")}},
 	{"leader-keeps-its-first-voters", "S1", []string{
 		fields, fields + "voters []uint64\n", "a.Lead()\n", "a.Lead()\na.voters = a.Members.Voters()\n", stored, medianOf("a.voters", "a.Match"),
+	}},
+}
+
+// SDKBugs are planted in the SDK's leader.go, because it changes the members for the algorithm. Only a plugin has them.
+var SDKBugs = []Bug{
+	{Name: "changes-overlap", edits: []string{
+		"case current.Index != l.members.settled.Index:", `case current.Index != l.members.settled.Index && Planted != "changes-overlap":`,
+	}},
+	{Name: "change-before-first-commit", edits: []string{
+		"case err != nil:", `case err != nil && (Planted != "change-before-first-commit" || l.role.is != consensus.Leader):`,
 	}},
 }

@@ -1,0 +1,64 @@
+//go:build integration
+
+package attacks
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const maxRepeats = 3
+
+// An attack that was not set up has shown nothing, so it is repeated.
+//
+//test:long -runs=10 -width=4
+func TestCorrectBackendsWithstandTheAttacks(t *testing.T) {
+	quorate := buildQuorate(t)
+	for _, b := range []struct {
+		name   string
+		plugin func(*testing.T) []string
+	}{
+		{"etcd-raft", func(*testing.T) []string { return []string{"etcd-raft"} }},
+		{"hashicorp-raft", func(*testing.T) []string { return []string{"hashicorp-raft"} }},
+		{"scaffold", func(t *testing.T) []string { return []string{buildPlanted(t), "--", "none"} }},
+		{"raft-rs", func(t *testing.T) []string { return []string{buildRust(t, "rust", "raft-rs")} }},
+		{"omnipaxos", func(t *testing.T) []string { return []string{buildRust(t, "omnipaxos", "omnipaxos")} }},
+	} {
+		t.Run(b.name, func(t *testing.T) {
+			args := append([]string{"--parallel", fmt.Sprint(*width)}, b.plugin(t)...)
+			for run := 1; run <= *runs; run++ {
+				for _, r := range verify(t, quorate, "36 ", args...) {
+					for again := 0; again < maxRepeats && strings.Contains(r.NotRun, "could not be set up"); again++ {
+						t.Logf("run %d: %s: %s", run, r.Name, r.NotRun)
+						for _, repeated := range verify(t, quorate, "36 "+r.Name, args...) {
+							r = repeated
+						}
+					}
+					if fixed := b.name == "omnipaxos" && r.NotRun == "the backend's members are fixed"; r.Status != "passed" && !fixed {
+						t.Errorf("run %d: %+v", run, r)
+					}
+				}
+			}
+		})
+	}
+}
+
+// buildRust builds an example. CARGO_TARGET_DIR keeps the dependencies between runs.
+func buildRust(t *testing.T, example, executable string) string {
+	t.Helper()
+	if _, err := exec.LookPath("cargo"); err != nil {
+		t.Skipf("SKIPPED, and so not tested: %s (missing cargo)", executable)
+	}
+	target := cmp.Or(os.Getenv("CARGO_TARGET_DIR"), t.TempDir())
+	manifest := filepath.Join("../../plugins/examples", example, "Cargo.toml")
+	cargo := exec.CommandContext(t.Context(), "cargo", "build", "--release", "--locked", "--target-dir", target, "--manifest-path", manifest)
+	if out, err := cargo.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", executable, err, out)
+	}
+	return filepath.Join(target, "release", executable)
+}

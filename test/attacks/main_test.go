@@ -1,0 +1,95 @@
+//go:build integration
+
+package attacks
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/quorate/quorate/test/planted"
+)
+
+var (
+	runs  = flag.Int("runs", 3, "run each case `n` times")
+	width = flag.Int("width", 6, "run `n` cases side by side")
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// buildQuorate builds the binary, unless QUORATE_BINARY names one.
+func buildQuorate(t *testing.T) string {
+	t.Helper()
+	if binary := os.Getenv("QUORATE_BINARY"); binary != "" {
+		return binary
+	}
+	binary := filepath.Join(t.TempDir(), "quorate")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
+		t.Fatalf("build quorate: %v\n%s", err, out)
+	}
+	return binary
+}
+
+func buildPlanted(t *testing.T) string {
+	t.Helper()
+	plugin, err := planted.BuildPlugin(t.Context(), t.TempDir())
+	must(t, err)
+	return plugin
+}
+
+// result is one case of a JSON report.
+type result struct {
+	Name, Status string
+	NotRun       string `json:"not_run"`
+	Findings     []finding
+	Timeline     []struct {
+		Seconds float64
+		What    string
+	}
+}
+
+type finding struct{ Rule, What string }
+
+func (r result) breaks(rule string) bool {
+	return slices.ContainsFunc(r.Findings, func(f finding) bool { return f.Rule == rule })
+}
+
+// verify runs the short form of some cases. Any goroutine may call it.
+func verify(t *testing.T, quorate, only string, args ...string) []result {
+	args = append([]string{"plugin", "verify", "--level", "3", "--quick", "--only", only, "-o", "json"}, args...)
+	out, err := exec.CommandContext(t.Context(), quorate, args...).Output()
+	var stderr []byte
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		stderr = exit.Stderr
+	}
+	var report struct{ Cases []result }
+	if bad := json.Unmarshal(out, &report); bad != nil || len(report.Cases) == 0 {
+		t.Errorf("quorate %q reports no case: %v\n%s", args, errors.Join(err, bad), stderr)
+	}
+	return report.Cases
+}
+
+// sideBySide calls run with each number below count, up to -width at a time. The cases mostly wait.
+func sideBySide(count int, run func(i int)) {
+	slots := make(chan struct{}, *width)
+	var running sync.WaitGroup
+	for i := range count {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			run(i)
+		})
+	}
+	running.Wait()
+}
