@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -183,29 +184,22 @@ func TestGroupsInProcess(t *testing.T) {
 	}
 }
 
-func TestOpenedGroupsAreHandedOver(t *testing.T) {
-	for name, cause := range map[string]func(*testing.T, *launched){
-		"stop": func(_ *testing.T, h *launched) { h.stop(); <-h.ended },
-		"slow commits": func(t *testing.T, h *launched) {
-			if !h.handOver(t.Context(), 0) {
-				t.Error("the host led no group")
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			spec := specWithoutGroups(t.TempDir())
-			spec.Start.Options = options(t, map[string]string{"transfer": "works"})
-			h := launch(t, spec)
-			open(t, h.client, 2, 3)
-			leads(t, h.client, 2, 0)
-			leads(t, h.client, 3, 0)
-			cause(t, h)
-			for _, id := range []consensus.GroupID{2, 3} {
-				if _, err := os.Stat(groupFile(spec, id) + "-handed-over"); err != nil {
-					t.Errorf("group %d: %v", id, err)
-				}
-			}
-		})
+func TestOpenedGroupsAreHandedOverOnlyAtAStop(t *testing.T) {
+	spec := specWithoutGroups(t.TempDir())
+	spec.Start.Options = options(t, map[string]string{"transfer": "works"})
+	h := launch(t, spec)
+	open(t, h.client, 2, 3)
+	leads(t, h.client, 2, 0)
+	leads(t, h.client, 3, 0)
+	if h.handOver(t.Context(), time.Second) {
+		t.Error("slow commits moved a group that carries records")
+	}
+	h.stop()
+	<-h.ended
+	for _, id := range []consensus.GroupID{2, 3} {
+		if _, err := os.Stat(groupFile(spec, id) + "-handed-over"); err != nil {
+			t.Errorf("group %d: %v", id, err)
+		}
 	}
 }
 

@@ -42,12 +42,13 @@ func (h *Host) watchCommits(ctx context.Context) {
 	}
 }
 
-// handOver transfers every group that this replica leads, and reports whether there were
-// any.
+// handOver transfers each group of the spec that this replica leads, and reports whether there were any. Groups
+// from OpenGroup carry records, so their latency shows the load rather than a fault; their owner judges them.
 func (h *Host) handOver(ctx context.Context, p99 time.Duration) (led bool) {
 	var transfers sync.WaitGroup
 	defer transfers.Wait()
-	for id := range h.groups.all() {
+	for _, group := range h.spec.Groups {
+		id := group.ID
 		if l, _ := h.LeaderFor(id); l.Role != consensus.LeaderReady {
 			continue
 		}
