@@ -104,6 +104,14 @@ admin:
     mode: on # on, read-only (it changes nothing, whatever the ACLs allow) or off.
     anonymous: auto # Who may use the console without a login, if a Kafka listener needs none. auto: visitors who could reach that listener. local: only those on this machine. none: no visitor.
     path_prefix: "" # The path, such as /kafka, below which a proxy serves the console. Not needed if the proxy removes it from requests.
+    # The registry with which the console decodes Avro, Protobuf and JSON Schema.
+    schema_registry:
+      url: "" # Its address, such as https://registry.example.com:8081; empty: there is none.
+      user: "" # Name for basic authentication. It needs https, except on loopback.
+      password_file: "" # File with that user's password.
+      ca: "" # PEM file of the authorities that sign the registry's certificate; empty: the system's.
+      cert: "" # PEM file of a client certificate, if the registry requires one.
+      key: "" # PEM file of the certificate's key.
   # The metrics that name topics and groups, in /metrics and /metrics/cluster.
   metrics:
     max_topics: 1000 # Number of topics, the largest first, that have series in /metrics; each has four.

@@ -11,14 +11,16 @@ import (
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/view/schemas"
 )
 
 // Console configures the web console.
 type Console struct {
 	Off, ReadOnly bool
-	PathPrefix    string // as in frame.Config
-	Exposure      string // as in frame.Config
-	Version       string // the node's
+	PathPrefix    string            // as in frame.Config
+	Exposure      string            // as in frame.Config
+	Version       string            // the node's
+	Schemas       *schemas.Registry // may be nil
 }
 
 // attachConsole serves the console on the admin listener. The client listeners must be bound.
@@ -46,7 +48,7 @@ func (b *Broker) attachConsole() {
 }
 
 func (b *Broker) consoleSources() console.Sources {
-	return console.Sources{History: b.history, Consensus: b.consensusPage}
+	return console.Sources{History: b.history, Consensus: b.consensusPage, Schemas: b.cfg.Console.Schemas}
 }
 
 // buildDelegates lets the node act for the people who use its console.

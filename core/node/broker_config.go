@@ -42,6 +42,10 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 		Off: cfg.Admin.Console.Mode == "off", ReadOnly: cfg.Admin.Console.Mode == "read-only",
 		PathPrefix: cfg.Admin.Console.PathPrefix, Exposure: cfg.ConsoleExposure(), Version: opts.Version,
 	}
+	var key string
+	if c.Console.Schemas, key, err = cfg.Admin.Console.SchemaRegistry.Open(); err != nil {
+		return c, fmt.Errorf("admin/console/schema_registry/%s: %w", key, err)
+	}
 	c.Metrics = core.Metrics(cfg.Admin.Metrics)
 	c.ReplicaAddress, c.Role = cfg.Consensus.Peer.Advertise, membership.Role(cfg.Consensus.Role)
 	c.Server.Listen, c.Interbroker.Dial, c.Replica.FS = opts.Listen, opts.Dial, opts.FS

@@ -44,6 +44,7 @@ var commands = map[string]func(ts *testscript.TestScript, neg bool, args []strin
 	"shell":        shell,
 	"end":          end,
 	"transaction":  transaction,
+	"registry":     registry,
 }
 
 // patience bounds every wait for a condition.

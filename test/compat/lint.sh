@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Lints and type-checks the programs that drive share groups through the Python and Java clients. The tools are
+# Lints and type-checks the programs that drive the Python and Java clients. The tools are
 # installed below bin/ on first use. QUORATE_JAVA_CLIENT names the folder with Kafka's jars.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-venv=bin/python-lint script=test/compat/testdata/clients/shares.py
+venv=bin/python-lint script="test/compat/testdata/clients/shares.py test/console/testdata/serialize.py"
 [ -x $venv/bin/python ] || python3 -m venv $venv
-$venv/bin/python -m pip install -q --disable-pip-version-check --no-compile confluent-kafka==2.16.1 ruff==0.17.8 mypy==2.5.0
+$venv/bin/python -m pip install -q --disable-pip-version-check --no-compile 'confluent-kafka[avro,json,protobuf]==2.16.1' types-protobuf==7.37.0.20261227 ruff==0.17.8 mypy==2.5.0
 $venv/bin/python -m ruff check --no-cache --line-length 120 --select E,F,I,B,UP,ANN $script
 $venv/bin/python -m mypy --strict --cache-dir $venv/cache $script
 

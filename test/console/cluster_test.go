@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/view/schemas/schemastest"
 )
 
 // The users. They all have the same password.
@@ -38,13 +39,16 @@ const prefix = "/tools/kafka"
 type section = map[string]any
 
 // cluster is the cluster that the tests share. Node 1 has the default console, node 2 is behind a proxy, and node 3 is
-// read-only. The tests run one at a time, and change only what they have created.
+// read-only. Only node 1 has the schema registry. The tests run one at a time, and change only what they have created.
 type cluster struct {
 	*lab.Cluster
 	Kafka *kgo.Client // logged in as admin; it writes to the partition that a record names
 	Admin *kadm.Client
 	// The roots of the consoles, which end with a slash.
 	Root, ProxiedRoot, ReadOnlyRoot string
+
+	Registry    *schemastest.Registry // it has the login of admin
+	RegistryURL string
 
 	keepDown bool
 }
@@ -109,7 +113,13 @@ func nodeDown(t *testing.T) *cluster {
 func (c *cluster) configure(context.Context) error {
 	passwordFile := filepath.Join(workDir, "password")
 	err := os.WriteFile(passwordFile, []byte(password), 0o600)
-	consoles := map[int]section{2: {"path_prefix": prefix}, 3: {"mode": "read-only"}}
+	c.Registry = &schemastest.Registry{User: admin, Password: password}
+	registry := httptest.NewServer(c.Registry)
+	closers, c.RegistryURL = append(closers, func() error { registry.Close(); return nil }), registry.URL
+	consoles := map[int]section{
+		1: {"schema_registry": section{"url": registry.URL, "user": admin, "password_file": passwordFile}},
+		2: {"path_prefix": prefix}, 3: {"mode": "read-only"},
+	}
 	for _, n := range c.Nodes() {
 		err = errors.Join(err, n.Edit(func(file section) {
 			file["first_user"] = section{"name": admin, "password_file": passwordFile}

@@ -117,7 +117,7 @@ func TestBrowse(t *testing.T) {
 
 	b.Fill("partition", " 1 ")
 	b.Fill("from", "38")
-	b.Fill("as", "Hex")
+	b.Fill("value-as", "Hex")
 	b.Follow("Show")
 	equal(t, "from an offset", b.values(), []string{"6e 31 31 35", "6e 31 31 38"})
 
@@ -187,7 +187,7 @@ func TestTransactionalAndCompactedRecords(t *testing.T) {
 func TestHostileRecords(t *testing.T) {
 	topic := "topics/" + hostileTopic
 	b := visit(t, admin, topic+"/records?from=0")
-	equal(t, "keys", b.Texts(".records .key")[:5], []string{markup, "null", "empty", "null", "00 00 00 2a"})
+	equal(t, "keys", b.Texts(".records .key")[:5], []string{markup, "null", "empty", "null", "42"})
 	equal(t, "null and empty", b.values()[2:4], []string{"null", "empty"})
 	b.Want(`invoice\u202efdp.exe \x1b[2J zero\u200bwidth\n`)
 	b.Check("records-hostile")
@@ -203,7 +203,7 @@ func TestHostileRecords(t *testing.T) {
 			equal(t, "the key", string(b.Download("Download the key")), markup)
 		case 1:
 			b.Want(`"id": 18446744073709551615`, `"price": 0.10000000000000000001`, `"id": 1e400`, "</pre><script>")
-			b.Follow("Text")
+			b.Follow("#value .formats a:nth-child(2)")
 			b.Want(string(rec.Value))
 		case 4:
 			b.Want("00 01 ff fe 89 50 4e 47")

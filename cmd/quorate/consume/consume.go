@@ -25,7 +25,7 @@ import (
 
 type consumeFlags struct {
 	conn       kafka.Connection
-	format     string
+	print      printFlags
 	offset     string
 	isolation  string
 	count      int
@@ -45,11 +45,17 @@ func NewCommand() *cobra.Command {
   quorate consume orders -f '%p/%o %k %v\n' -n 10
   quorate consume orders -g billing -e --isolation committed
   quorate consume orders -g billing
-  quorate consume jobs --share workers -n 2`,
+  quorate consume jobs --share workers -n 2
+  quorate consume orders --schema-registry http://127.0.0.1:8081 --search lamp -e`,
 		Long: `Consume prints records as they arrive, until it is interrupted or -n or -e ends it.
 
 The format understands %t topic, %p partition, %o offset, %e leader epoch, %k key,
 %v value, %d timestamp, %h{%k=%v;} headers, and \n and \t.
+
+Keys and values are printed as stored. With --schema-registry, Avro, Protobuf and JSON Schema
+are printed as JSON. --key-as and --value-as choose a format for each: auto goes by the content,
+schema needs a schema id, protobuf shows numbered fields, and integer is big-endian. What
+cannot be decoded is printed as stored, with a warning.
 
 If a partition does not have an offset, the nearest one is used. A group continues where
 it stopped; -o applies to topics in which it has no committed offsets. It commits a record
@@ -69,7 +75,7 @@ stops when the group has finished the records that were there at the start.`,
 		RunE: func(cmd *cobra.Command, topics []string) error { return f.run(cmd, topics) },
 	}
 	f.conn.Register(cmd)
-	cmd.Flags().StringVarP(&f.format, "format", "f", `%v\n`, "how each record is printed")
+	f.print.register(cmd)
 	cmd.Flags().StringVarP(&f.offset, "offset", "o", "start", "`where` to start: start, end, an offset, or -N for the last N records of each partition")
 	cmd.Flags().StringVar(&f.isolation, "isolation", "uncommitted", "`level`: committed, or uncommitted to include open and aborted transactions")
 	cmd.Flags().IntVarP(&f.count, "num", "n", 0, "stop after `N` records")
@@ -115,15 +121,15 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 	if f.count < 0 {
 		return cli.Usagef("--num is %d; it must not be negative", f.count)
 	}
-	formatter, err := kgo.NewRecordFormatter(f.format)
+	printer, err := f.print.newPrinter(cmd)
 	if err != nil {
-		return cli.Usagef("--format %q: %w", f.format, err)
+		return err
 	}
 	if err := f.checkOffset(cmd.Context(), topics, at); err != nil {
 		return cli.Quietly(cmd.Context(), err)
 	}
 	if f.share != "" {
-		return f.runShare(cmd, topics, at, formatter)
+		return f.runShare(cmd, topics, at, printer)
 	}
 	plan := planner{at: at}
 	var spans map[view.PartitionID]span
@@ -141,7 +147,7 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 		cli.Warnf(cmd, "--offset applies only to topics that are new to group %s, so reading begins at the start in %s without a committed offset; quorate group reset chooses another place",
 			f.group, phrase.Plural(n, "partition"))
 	}
-	c := &consumer{group: f.group, limit: f.count, formatter: formatter, timeout: f.conn.Timeout}
+	c := &consumer{group: f.group, limit: f.count, printer: printer, timeout: f.conn.Timeout}
 	if f.exit {
 		client, err := f.conn.NewClient(kgo.BrokerMaxReadBytes(kafka.MaxWireBytes))
 		if err != nil {

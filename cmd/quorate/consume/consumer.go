@@ -21,12 +21,12 @@ import (
 
 // consumer prints records. In a group, it marks records for committing only after they are written.
 type consumer struct {
-	client    *kgo.Client
-	formatter *kgo.RecordFormatter
-	group     string // empty without -g
-	drain     *drain // nil without -e
-	limit     int    // 0 without -n
-	timeout   time.Duration
+	client  *kgo.Client
+	printer *printer
+	group   string // empty without -g
+	drain   *drain // nil without -e
+	limit   int    // 0 without -n
+	timeout time.Duration
 
 	printed    int
 	readerGone atomic.Bool
@@ -77,7 +77,7 @@ func (c *consumer) print(ctx context.Context, out *bufio.Writer) error {
 		if err := lost(fetches); err != nil {
 			return err
 		}
-		if err := c.write(out, fetches.Records()); err != nil {
+		if err := c.write(ctx, out, fetches.Records()); err != nil {
 			return err
 		}
 		if c.drain != nil {
@@ -97,7 +97,7 @@ func (c *consumer) poll(ctx context.Context) kgo.Fetches {
 	return c.client.PollRecords(ctx, max(c.limit-c.printed, 0))
 }
 
-func (c *consumer) write(out *bufio.Writer, records []*kgo.Record) error {
+func (c *consumer) write(ctx context.Context, out *bufio.Writer, records []*kgo.Record) error {
 	if c.drain != nil {
 		records = slices.DeleteFunc(records, func(r *kgo.Record) bool { return !c.drain.read(r) })
 	}
@@ -105,10 +105,13 @@ func (c *consumer) write(out *bufio.Writer, records []*kgo.Record) error {
 		if r.Attrs.IsControl() {
 			continue
 		}
-		if _, err := out.Write(c.formatter.AppendRecord(out.AvailableBuffer(), r)); err != nil {
+		text, printed := c.printer.append(ctx, out.AvailableBuffer(), r)
+		if _, err := out.Write(text); err != nil {
 			return err
 		}
-		c.printed++
+		if printed {
+			c.printed++
+		}
 	}
 	if err := out.Flush(); err != nil {
 		return err

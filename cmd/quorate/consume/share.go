@@ -35,7 +35,7 @@ func (f *consumeFlags) checkShare(cmd *cobra.Command) error {
 }
 
 // runShare consumes as a member of a share group.
-func (f *consumeFlags) runShare(cmd *cobra.Command, topics []string, at position, formatter *kgo.RecordFormatter) error {
+func (f *consumeFlags) runShare(cmd *cobra.Command, topics []string, at position, printer *printer) error {
 	start := &shareStart{cmd: cmd, group: view.GroupRef{Name: f.share, Share: true}, topics: topics, at: at}
 	if err := f.conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 		return kafka.UntilAvailable(ctx, func() error { return start.prepare(ctx, client) })
@@ -53,7 +53,7 @@ func (f *consumeFlags) runShare(cmd *cobra.Command, topics []string, at position
 	defer signal.Stop(pipe)
 
 	member := newShareMember(client, f.share, topics, f.conn.Timeout)
-	w := &worker{cmd: cmd, member: member, formatter: formatter, limit: f.count}
+	w := &worker{cmd: cmd, member: member, printer: printer, limit: f.count}
 	if f.exit {
 		w.ends = start.ends
 	}

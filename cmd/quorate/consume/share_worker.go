@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/view"
@@ -28,11 +27,11 @@ const (
 // rules out the client's own share consumer, which fetches ahead. A worker asks one leader at a time for no more than it
 // needs, and finishes that exchange even if it is interrupted.
 type worker struct {
-	cmd       *cobra.Command
-	member    *shareMember
-	formatter *kgo.RecordFormatter
-	limit     int                        // 0 without -n
-	ends      map[view.PartitionID]int64 // nil without -e
+	cmd     *cobra.Command
+	member  *shareMember
+	printer *printer
+	limit   int                        // 0 without -n
+	ends    map[view.PartitionID]int64 // nil without -e
 
 	printed int
 	checked time.Time // when the group's offsets were last compared with ends
@@ -84,7 +83,7 @@ func (w *worker) exchange(ctx context.Context, s *shareSession, wait time.Durati
 	var text []byte
 	for _, d := range held {
 		for _, r := range d.records {
-			text = w.formatter.AppendRecord(text, r)
+			text, _ = w.printer.append(ctx, text, r) // a share group has no search
 			w.printed++
 		}
 	}

@@ -334,6 +334,7 @@ func (l *loader) checkAdmin(c *Config) {
 	if err := frame.CheckPrefix(c.Admin.Console.PathPrefix); err != nil {
 		l.wrong("admin/console/path_prefix", "%v", err)
 	}
+	l.checkSchemaRegistry(c)
 	authenticated := c.AdminNeedsUser() || c.Admin.TLS.requiresCertificate()
 	switch {
 	case c.Admin.Bind == "":

@@ -183,6 +183,8 @@ type Console struct {
 	Mode       string `koanf:"mode" kind:"choice" of:"on read-only off" doc:"on, read-only (it changes nothing, whatever the ACLs allow) or off."`
 	Anonymous  string `koanf:"anonymous" kind:"choice" of:"auto local none" doc:"Who may use the console without a login, if a Kafka listener needs none. auto: visitors who could reach that listener. local: only those on this machine. none: no visitor."`
 	PathPrefix string `koanf:"path_prefix" kind:"text" doc:"The path, such as /kafka, below which a proxy serves the console. Not needed if the proxy removes it from requests."`
+
+	SchemaRegistry SchemaRegistry `koanf:"schema_registry" doc:"The registry with which the console decodes Avro, Protobuf and JSON Schema."`
 }
 
 // FirstUser is the initial administrator of a new cluster.

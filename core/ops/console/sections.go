@@ -9,12 +9,14 @@ import (
 	"github.com/quorate/quorate/core/ops/console/records"
 	"github.com/quorate/quorate/core/ops/console/topics"
 	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/view/schemas"
 )
 
 // Sources are what the sections read besides the person's Kafka client. No section may use them before a request.
 type Sources struct {
 	History   *history.History
 	Consensus consensus.Source
+	Schemas   *schemas.Registry // may be nil
 }
 
 // sections lists the sections in the order of the navigation.
@@ -22,7 +24,7 @@ func sections(from Sources) []frame.Section {
 	return []frame.Section{
 		overview.Section(from.History),
 		topics.Section(from.History),
-		records.Section(),
+		records.Section(from.Schemas),
 		groups.Section(from.History),
 		consensus.Section(from.Consensus),
 		access.Section(),

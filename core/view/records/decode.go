@@ -28,6 +28,7 @@ type Record struct {
 	Kind       Kind
 	ProducerID int64 // negative if there is none
 	Codec      record.Codec
+	Decoded    Decoded
 }
 
 // Headers are decoded on demand: a header takes two bytes in a batch, but forty in a slice.

@@ -1,6 +1,10 @@
 package records
 
-import "unicode/utf8"
+import (
+	"unicode/utf8"
+
+	"github.com/quorate/quorate/core/view/schemas"
+)
 
 // Clip is a copy of a part of a key, a value or a header.
 type Clip struct {
@@ -10,6 +14,9 @@ type Clip struct {
 	Skipped, Size int
 	// Bytes[MatchFrom:MatchTo] is what a search has found.
 	MatchFrom, MatchTo int
+	// If Form has a Kind, the whole is decoded text. Stored is the number of bytes in the log in either case.
+	Form   schemas.Form
+	Stored int
 }
 
 // Cut reports whether bytes follow the part.
@@ -29,7 +36,14 @@ func clip(b []byte, from, limit int) Clip {
 		from = boundary(from)
 	}
 	to := max(from, boundary(min(from+limit, len(b))))
-	return Clip{Bytes: append([]byte{}, b[from:to]...), Null: b == nil, Skipped: from, Size: len(b)}
+	return Clip{Bytes: append([]byte{}, b[from:to]...), Null: b == nil, Skipped: from, Size: len(b), Stored: len(b)}
+}
+
+// clipDecoded is like clip for the decoded text, if there is one.
+func clipDecoded(stored []byte, decoded schemas.Reading, from, limit int) Clip {
+	c := clip(decoded.Or(stored), from, limit)
+	c.Form, c.Stored = decoded.Form, len(stored)
+	return c
 }
 
 // Header is a header in an Excerpt.
@@ -56,7 +70,8 @@ var rowSizes = Sizes{Key: 80, Value: 240, Header: 40, Headers: 4}
 func (r *Record) Excerpt(s Sizes) Excerpt {
 	e := Excerpt{
 		Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp, Kind: r.Kind,
-		Key: clip(r.Key, 0, s.Key), Value: clip(r.Value, 0, s.Value), HeaderCount: r.Headers.Count,
+		Key: clipDecoded(r.Key, r.Decoded.Key, 0, s.Key), Value: clipDecoded(r.Value, r.Decoded.Value, 0, s.Value),
+		HeaderCount: r.Headers.Count,
 	}
 	for name, value := range r.Headers.All() {
 		if len(e.Headers) == s.Headers {

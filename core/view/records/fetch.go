@@ -77,15 +77,22 @@ func (r *Reader) readBatches(ctx context.Context, p *Partition, fetched *kmsg.Fe
 			next = batch.LastOffset() + 1
 			continue
 		}
+		var stopped error
 		size, err := r.decoder.each(ctx, batch, func(rec *Record) bool {
 			if rec.Offset < next || rec.Offset >= to {
 				return true
 			}
-			rec.Partition, rec.Kind, next = p.ID, kind, rec.Offset+1
+			rec.Partition, rec.Kind = p.ID, kind
+			if stopped = r.decodeContents(ctx, rec); stopped != nil {
+				return false
+			}
+			next = rec.Offset + 1
 			return visit(rec)
 		})
 		r.budget.spend(size)
 		switch {
+		case stopped != nil:
+			return next, stopped
 		case errors.Is(err, record.ErrTooLarge):
 			r.skipped.add(p.ID, batch.BaseOffset(), batch.LastOffset(), fmt.Sprintf("the batch decompresses to more than %d MiB; read it with quorate consume", MaxBatchBytes>>20))
 		case errors.Is(err, record.ErrMalformed):

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/core/view/schemas"
 )
 
 // MaxQueryBytes bounds the text of a search.
@@ -19,20 +21,21 @@ type Query struct {
 	// In is "key", "value", "header", or "" for all of them. A header matches by its name, its value, or name=value.
 	In string
 	// Match is "" (contains the text in any case), "case" (contains it as typed), "equals", or "hex" (contains the bytes).
-	// All but hex see through the escapes and the layout of JSON.
+	// All but hex see through the escapes and the layout of JSON, and look at decoded text as well as the stored bytes.
 	Match string
 }
 
 // Matcher applies a Query. It is not safe for concurrent use.
 type Matcher struct {
 	in      string
+	hex     bool
 	find    finder
 	scratch []byte
 }
 
 // Compile checks the query.
 func (q Query) Compile() (*Matcher, error) {
-	m, text := &Matcher{in: q.In}, []byte(q.Text)
+	m, text := &Matcher{in: q.In, hex: q.Match == "hex"}, []byte(q.Text)
 	switch {
 	case q.In != "" && q.In != "key" && q.In != "value" && q.In != "header":
 		return nil, fmt.Errorf("cannot search in %q, only in key, value or header", q.In)
@@ -113,12 +116,12 @@ func lowerASCII(b []byte) []byte {
 // Find returns an excerpt of a record that matches, in which the match is marked.
 func (m *Matcher) Find(r *Record) (e Excerpt, found bool) {
 	switch {
-	case m.searches("key") && m.has(r.Key):
+	case m.searches("key") && m.hasEither(r.Key, r.Decoded.Key):
 		e = r.Excerpt(rowSizes)
-		e.Key = m.around(r.Key, rowSizes.Key)
-	case m.searches("value") && m.has(r.Value):
+		e.Key = m.around(r.Key, r.Decoded.Key, rowSizes.Key)
+	case m.searches("value") && m.hasEither(r.Value, r.Decoded.Value):
 		e = r.Excerpt(rowSizes)
-		e.Value = m.around(r.Value, rowSizes.Value)
+		e.Value = m.around(r.Value, r.Decoded.Value, rowSizes.Value)
 	case m.searches("header") && m.inHeaders(r.Headers):
 		e = r.Excerpt(rowSizes)
 	default:
@@ -134,14 +137,21 @@ func (m *Matcher) has(b []byte) bool {
 	return at >= 0
 }
 
+func (m *Matcher) hasEither(stored []byte, decoded schemas.Reading) bool {
+	return decoded.Text != nil && !m.hex && m.has(decoded.Text) || m.has(stored)
+}
+
 // around returns a clip that begins shortly before the match, because a row has room for only its beginning.
-func (m *Matcher) around(b []byte, limit int) Clip {
-	at, length := m.find(b)
+func (m *Matcher) around(stored []byte, decoded schemas.Reading, limit int) Clip {
+	at, length := m.find(decoded.Or(stored))
+	if decoded.Text != nil && (at < 0 || m.hex) { // only the stored bytes match, so there is nothing to mark
+		return clipDecoded(stored, decoded, 0, limit)
+	}
 	from := 0
 	if at > limit/5 {
 		from = at - limit/10
 	}
-	c := clip(b, from, limit)
+	c := clipDecoded(stored, decoded, from, limit)
 	c.MatchFrom, c.MatchTo = at-c.Skipped, min(at+length-c.Skipped, len(c.Bytes))
 	return c
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+
+	"github.com/quorate/quorate/core/view/schemas"
 )
 
 func TestMatch(t *testing.T) {
@@ -35,6 +37,26 @@ func TestMatch(t *testing.T) {
 	for _, q := range []Query{{}, {Text: "f", Match: "hex"}, {Text: "a", In: "body"}, {Text: "a", Match: "regexp"}, {Text: long}} {
 		if _, err := q.Compile(); err == nil {
 			t.Errorf("%.20v is accepted", q)
+		}
+	}
+}
+
+func TestMatchInDecodedText(t *testing.T) {
+	r := &Record{Value: []byte("\x00\x54raw"), Decoded: Decoded{Value: schemas.Reading{Text: []byte(`{"n":42}`), Form: schemas.Form{Kind: "Avro"}}}}
+	const none = "no match"
+	for q, want := range map[Query]string{
+		{Text: `"n": 42`}: `"n":42`, {Text: "raw"}: "", {Text: "00 54", Match: "hex"}: "", {Text: "34 32", Match: "hex"}: none, {Text: "42", In: "key"}: none,
+	} {
+		m, err := q.Compile()
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := none
+		if e, found := m.Find(r); found && e.Value.Stored == len(r.Value) && e.Value.Form.Kind == "Avro" {
+			got = string(e.Value.Bytes[e.Value.MatchFrom:e.Value.MatchTo])
+		}
+		if got != want {
+			t.Errorf("%+v: got %q, want %q", q, got, want)
 		}
 	}
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/schemas"
 )
 
 // patience is how long a broker may take to answer one request before its partitions are left out.
@@ -60,12 +61,13 @@ type Reader struct {
 	Partitions []Partition // those in the scope
 	Total      int         // the number of partitions of the topic
 
-	client  *kgo.Client
-	decoder *Decoder
-	budget  *Budget
-	topicID [16]byte
-	silent  map[int32]error // brokers that have failed a request are not waited for again
-	skipped skippedBatches
+	client   *kgo.Client
+	decoder  *Decoder
+	contents *schemas.Decoder // nil to leave keys and values as they are stored
+	budget   *Budget
+	topicID  [16]byte
+	silent   map[int32]error // brokers that have failed a request are not waited for again
+	skipped  skippedBatches
 }
 
 // Open looks up the partitions and their offsets, and checks that the client may read the topic.

@@ -3,9 +3,11 @@ package records_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,6 +22,8 @@ import (
 	"github.com/quorate/quorate/core/node/nodetest"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/core/view/schemas"
+	"github.com/quorate/quorate/core/view/schemas/schemastest"
 )
 
 var ample = records.Limits{Bytes: 1 << 30, Time: time.Hour}
@@ -36,7 +40,7 @@ func TestOnBroker(t *testing.T) {
 	for name, test := range map[string]func(fixture){
 		"paging": testPaging, "transactions": testTransactions, "vacant-offsets": testVacantOffsets, "large-batches": testLargeBatches,
 		"deleted-start": testDeletedStart, "scan": testScan, "tail": testTail, "produce": testProduce, "absent": testAbsent,
-		"unreachable": testUnreachable, "quota": testQuota,
+		"unreachable": testUnreachable, "quota": testQuota, "decoding": testDecoding,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -360,4 +364,30 @@ func testQuota(f fixture) {
 	if len(page.Records) > 1 || page.Limit == nil || page.Newer == nil || r.Notes() != nil {
 		f.Errorf("got %d records, the limit %v, the edge %v and the notes %q", len(page.Records), page.Limit, page.Newer, r.Notes())
 	}
+}
+
+// A few bytes may decode to a great many, so the budget must end a read within a batch.
+func testDecoding(f fixture) {
+	mock := new(schemastest.Registry)
+	server := httptest.NewServer(mock)
+	defer server.Close()
+	registry, err := schemas.NewRegistry(schemas.Config{URL: server.URL})
+	f.must(err)
+	value := append(binary.AppendVarint(mock.Add("nulls", schemastest.Schema{Text: `{"type":"array","items":"null"}`}), 250_000), 0)
+	producer := f.connect(kgo.ManualFlushing())
+	for range 20 {
+		producer.Produce(f.Context(), kgo.SliceRecord(value), nil)
+	}
+	f.must(producer.Flush(f.Context()))
+
+	reader := f.open(records.Scope{}, records.Limits{Bytes: 3 << 20, Time: time.Hour})
+	reader.DecodeWith(schemas.NewDecoder(registry, schemas.Formats{Value: schemas.Auto}, 0))
+	scan := reader.Scan(f.Context(), records.Range{})
+	var sizes []int
+	_, err = scan.Run(f.Context(), func(rec *records.Record) bool {
+		sizes = append(sizes, len(rec.Decoded.Value.Text))
+		return true
+	})
+	_, limited := errors.AsType[*records.LimitError](err)
+	f.equal("limited, sizes and where to resume", []any{limited, sizes, scan.Next}, []any{true, []int{1_250_001, 1_250_001, 1_250_001}, records.Place{Offset: 3}})
 }

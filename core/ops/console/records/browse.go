@@ -16,12 +16,13 @@ type browsePage struct {
 	// Older, Newer, Oldest, Newest and OtherPartitions are addresses, or empty.
 	Older, Newer, Oldest, Newest, OtherPartitions string
 
-	Extent  string   // what the partitions hold
-	Window  string   // which partitions are shown, if they had to be limited
-	Notes   []string // what is missing
-	Remarks []string // what may surprise
-	Vacant  int64
-	Unused  bool // no record was ever written
+	Extent    string   // what the partitions hold
+	Window    string   // which partitions are shown, if they had to be limited
+	Notes     []string // what is missing
+	Remarks   []string // what may surprise
+	Undecoded reasons
+	Vacant    int64
+	Unused    bool // no record was ever written
 }
 
 func (s *section) browse(ctx context.Context, r *frame.Request) error {
@@ -41,6 +42,7 @@ func (s *section) browse(ctx context.Context, r *frame.Request) error {
 	if err := chosen.checkOffsets(reader); err != nil {
 		return r.Render(page(r, "browse", data, err))
 	}
+	s.decode(reader, chosen.As)
 	at, dir, err := data.position(ctx, r, reader)
 	if err != nil {
 		return err
@@ -84,6 +86,9 @@ func (p *browsePage) show(r *frame.Request, found records.Page) {
 		slices.Reverse(found.Records)
 	}
 	p.Rows, p.Vacant = p.rows(found.Records), found.Vacant
+	for _, e := range found.Records {
+		p.Undecoded.add(e.Key.Form, e.Value.Form)
+	}
 	if found.Older != nil {
 		p.Older, p.Oldest = r.Self("before", found.Older, "after", ""), r.Self("from", "earliest", "before", "", "after", "")
 	}

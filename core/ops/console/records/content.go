@@ -38,7 +38,7 @@ func inline(c records.Clip, as string) (spans []span) {
 	case c.Skipped > 0:
 		spans = append(spans, span{"absent", "…"})
 	}
-	if showsHex(c.Bytes, as) {
+	if c.Form.Kind == "" && showsHex(c.Bytes, as) {
 		c.Bytes = c.Bytes[:min(len(c.Bytes), inlineHexBytes)]
 		spans = append(spans, span{"hex", fmt.Sprintf("% x", c.Bytes)})
 	} else {

@@ -2,6 +2,7 @@ package records
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,10 +18,11 @@ var shownSizes = records.Sizes{Key: 4 << 10, Value: 64 << 10, Header: 1 << 10, H
 
 type recordPage struct {
 	records.Excerpt
-	Topic, As, URL string
-	ProducerID     int64
-	Codec          string
-	Parts          []part
+	Topic, URL string
+	As         formats
+	ProducerID int64
+	Codec      string
+	Parts      []part
 	// Previous and Next are the addresses of the neighbouring records, or empty.
 	Previous, Next string
 }
@@ -28,21 +30,24 @@ type recordPage struct {
 // HeadersCut reports whether the page may lack a header, or the end of one.
 func (p recordPage) HeadersCut() bool {
 	return p.HeaderCount > len(p.Headers) || slices.ContainsFunc(p.Headers, func(h records.Header) bool {
-		return h.Name.Cut() || h.Value.Cut() || h.Value.Size > inlineHexBytes && showsHex(h.Value.Bytes, p.As)
+		return h.Name.Cut() || h.Value.Cut() || h.Value.Size > inlineHexBytes && showsHex(h.Value.Bytes, p.As.Headers())
 	})
 }
 
 // part is the key or the value.
 type part struct {
 	Name, Title string
+	As          string // the chosen format
 	records.Clip
 	Format string // json, text or hex
 	Spans  []span
 }
 
 func newPart(name, title string, whole []byte, c records.Clip, as string) part {
-	p := part{Name: name, Title: title, Clip: c}
+	p := part{Name: name, Title: title, As: cmp.Or(as, "auto"), Clip: c}
 	switch {
+	case c.Form.Kind != "":
+		p.Format, p.Spans = "json", indentJSON(c.Bytes)
 	case showsHex(c.Bytes, as):
 		p.Format, p.Spans = "hex", hexDump(c.Bytes)
 	case as != "text" && json.Valid(whole):
@@ -53,8 +58,9 @@ func newPart(name, title string, whole []byte, c records.Clip, as string) part {
 	return p
 }
 
-// withRecord calls use with the record that the address names, and returns the reader of its partition.
-func (s *section) withRecord(ctx context.Context, r *frame.Request, use func(*records.Record)) (*records.Reader, error) {
+// withRecord calls use with the record that the address names, and returns the reader of its partition. If as is nil,
+// the record is not decoded.
+func (s *section) withRecord(ctx context.Context, r *frame.Request, as *formats, use func(*records.Record)) (*records.Reader, error) {
 	at, err := records.ParsePlace(r.Name("partition") + "." + r.Name("offset"))
 	if err != nil {
 		return nil, frame.Errorf(http.StatusNotFound, "the address does not name a partition and an offset")
@@ -62,6 +68,10 @@ func (s *section) withRecord(ctx context.Context, r *frame.Request, use func(*re
 	reader, err := s.openBriefly(ctx, r, records.Scope{Topic: r.Name("topic"), First: at.Partition, Count: 1})
 	if err != nil {
 		return nil, err
+	}
+	if as != nil {
+		s.decode(reader, *as)
+		defer reader.DecodeWith(nil)
 	}
 	return reader, withStatus(reader.Get(ctx, at.Offset, use))
 }
@@ -71,10 +81,10 @@ func recordURL(topic string, partition int32, offset int64) string {
 }
 
 func (s *section) showRecord(ctx context.Context, r *frame.Request) error {
-	p := recordPage{Topic: r.Name("topic"), As: r.Value("as")}
-	reader, err := s.withRecord(ctx, r, func(rec *records.Record) {
+	p := recordPage{Topic: r.Name("topic"), As: formatsOf(r)}
+	reader, err := s.withRecord(ctx, r, &p.As, func(rec *records.Record) {
 		p.Excerpt, p.ProducerID, p.Codec = rec.Excerpt(shownSizes), rec.ProducerID, rec.Codec.String()
-		p.Parts = []part{newPart("key", "Key", rec.Key, p.Key, p.As), newPart("value", "Value", rec.Value, p.Value, p.As)}
+		p.Parts = []part{newPart("key", "Key", rec.Key, p.Key, p.As.Key), newPart("value", "Value", rec.Value, p.Value, p.As.Value)}
 	})
 	if err != nil {
 		return err
@@ -95,13 +105,13 @@ func (p *recordPage) neighbour(ctx context.Context, reader *records.Reader, from
 	if len(found.Records) == 0 {
 		return "", err
 	}
-	return frame.Query(recordURL(p.Topic, p.Partition, found.Records[0].Offset), "as", p.As), nil
+	return p.As.Link(recordURL(p.Topic, p.Partition, found.Records[0].Offset)), nil
 }
 
 // downloadRecord sends the key or the value exactly, or the whole record as a line of an export.
 func (s *section) downloadRecord(ctx context.Context, r *frame.Request) (err error) {
 	topic, part := r.Name("topic"), r.Name("part")
-	if _, readErr := s.withRecord(ctx, r, func(rec *records.Record) {
+	if _, readErr := s.withRecord(ctx, r, nil, func(rec *records.Record) {
 		name := fmt.Sprintf("%s-%d-%d", topic, rec.Partition, rec.Offset)
 		content, known := map[string][]byte{"key": rec.Key, "value": rec.Value}[part]
 		switch {

@@ -62,6 +62,7 @@ func (s *section) search(ctx context.Context, r *frame.Request) error {
 	if err := chosen.checkOffsets(reader); err != nil {
 		return err
 	}
+	s.decode(reader, chosen.As)
 	run := &searching{request: r, chosen: chosen, reader: reader, scan: reader.Scan(ctx, chosen.of)}
 	return run.until(ctx, matcher)
 }
@@ -73,13 +74,15 @@ type searching struct {
 	reader  *records.Reader
 	scan    *records.Scan
 
-	unsent   []records.Excerpt
-	reported time.Time
+	unsent    []records.Excerpt
+	undecoded reasons
+	reported  time.Time
 }
 
 func (s *searching) until(ctx context.Context, matcher *records.Matcher) error {
 	matches, gone := 0, s.report("Searching", true)
 	complete, err := s.scan.Run(ctx, func(rec *records.Record) bool {
+		s.undecoded.add(rec.Decoded.Key.Form, rec.Decoded.Value.Form)
 		if excerpt, found := matcher.Find(rec); found {
 			s.unsent, matches = append(s.unsent, excerpt), matches+1
 		}
@@ -111,6 +114,9 @@ func (s *searching) report(state string, unfinished bool) error {
 	}
 	s.unsent, s.reported = nil, time.Now()
 	now := status{Fraction: 1, Notes: s.reader.Notes()}
+	for _, line := range s.undecoded {
+		now.Notes = append(now.Notes, "the search may miss some, because "+frame.Visible(line))
+	}
 	now.Text = fmt.Sprintf("%s: %s of %s read.", state, frame.FormatNumber(s.scan.Done), frame.Plural(s.scan.Total, "offset"))
 	if unfinished {
 		now.Fraction, now.Resume = float64(s.scan.Done)/float64(max(s.scan.Total, 1)), s.request.Self("resume", s.scan.Next)

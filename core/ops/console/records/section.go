@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/core/view/schemas"
 )
 
 //go:embed templates static
@@ -40,18 +41,19 @@ const (
 
 // section is what the requests of a node share.
 type section struct {
-	decoder *records.Decoder
+	decoder  *records.Decoder
+	registry *schemas.Registry // may be nil
 	// Tails mostly wait, so they would only slow down the scans if they shared a pace.
 	scans, tails records.Pace
 }
 
-// Section returns the pages.
-func Section() frame.Section {
-	s := &section{decoder: records.NewDecoder()}
+// Section returns the pages. registry may be nil.
+func Section(registry *schemas.Registry) frame.Section {
+	s := &section{decoder: records.NewDecoder(), registry: registry}
 	const topic = "/topics/{topic}"
 	return frame.Section{
 		Name: "records", Files: files,
-		Funcs: template.FuncMap{"inline": inline, "millis": fromMillis, "tone": tone},
+		Funcs: template.FuncMap{"inline": inline, "millis": fromMillis, "tone": tone, "reason": reason, "formats": formatChoices},
 		Routes: []frame.Route{
 			{Kind: frame.View, Path: topic + "/records", Handle: s.browse},
 			{Kind: frame.View, Path: topic + "/records/{partition}/{offset}", Handle: s.showRecord},

@@ -16,7 +16,7 @@ import (
 // selection is the parameters that the pages share, as typed and as understood.
 type selection struct {
 	Topic, Partition, From, Until, Resume string
-	As                                    string // text, hex, or "" to choose for each record
+	As                                    formats
 	Committed                             bool
 
 	scope records.Scope
@@ -27,7 +27,7 @@ type selection struct {
 func selectionOf(r *frame.Request) (s selection, err error) {
 	s = selection{
 		Topic: r.Name("topic"), Partition: r.Value("partition"), From: r.Value("from"), Until: r.Value("until"),
-		Resume: r.Value("resume"), As: r.Value("as"), Committed: r.Value("committed") != "",
+		Resume: r.Value("resume"), As: formatsOf(r), Committed: r.Value("committed") != "",
 	}
 	s.scope = records.Scope{Topic: s.Topic, Committed: s.Committed}
 	if s.scope.First, s.scope.Count, err = parsePartitions(s.Partition); err != nil {
@@ -118,7 +118,7 @@ func (s selection) link(address string) string {
 	if s.Committed {
 		committed = "on"
 	}
-	return frame.Query(address, "partition", s.Partition, "committed", committed, "as", s.As)
+	return frame.Query(s.As.Link(address), "partition", s.Partition, "committed", committed)
 }
 
 // openBriefly opens a reader with the budget of a page.
@@ -134,8 +134,9 @@ func (s *section) checkReadable(ctx context.Context, r *frame.Request) error {
 
 // rows is the data of the template with that name.
 type rows struct {
-	Topic, As string
-	Records   []records.Excerpt
+	Topic   string
+	As      formats
+	Records []records.Excerpt
 }
 
 func (s selection) rows(list []records.Excerpt) rows { return rows{s.Topic, s.As, list} }

@@ -35,6 +35,7 @@ func (s *section) tail(ctx context.Context, r *frame.Request) error {
 	if err != nil {
 		return err
 	}
+	s.decode(reader, chosen.As)
 	tail, events := reader.Tail(), r.Events()
 	arrived := records.Arrivals{Notes: reader.Notes()}
 	var sent status
