@@ -44,6 +44,7 @@ func TestConsumeDecodes(t *testing.T) {
 	s.ok(`^{"n":1}\n$`, "consume t -n 1 -g group", registry...)
 	s.ok(`^{"n":1}\n$`, "consume t -n 1 --share queue", registry...)
 	s.ok(`^4\n$`, `consume t -n 1 -f %o\n --search "N":42`, registry...)
+	s.ok(`^4\n$`, `consume t -e -f %o\n --where n>1`, registry...)
 
 	s.ok(`^`+id, "consume t -n 1", registry[:4]...)
 	s.warned("the registry refuses access")

@@ -154,6 +154,17 @@ func TestReadOnlyConsoleRefusesEveryChange(t *testing.T) {
 	w.want(http.StatusOK, "Brokers", "GET /", nil)
 }
 
+func TestConsoleTakesNewPasswordsOnlyInConfidence(t *testing.T) {
+	t.Parallel()
+	w := startWebsite(t, func(*core.Config) {})
+	w.logIn("secret")
+	form := url.Values{"name": {"dana"}, "new-password": {"x"}, "repeated": {"x"}}
+	for _, request := range []string{"GET /access/new-user", "POST /access/new-user", "POST /access/users/root/password"} {
+		w.want(http.StatusForbidden, "unencrypted", request, form, "X-Forwarded-For", "192.0.2.1", "X-Forwarded-Proto", "http")
+	}
+	w.want(http.StatusSeeOther, "", "POST /access/new-user", form, "X-Forwarded-For", "192.0.2.1", "X-Forwarded-Proto", "https")
+}
+
 func TestConsoleSessionsEndWithThePassword(t *testing.T) {
 	t.Parallel()
 	w := startWebsite(t, func(*core.Config) {})

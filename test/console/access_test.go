@@ -12,7 +12,7 @@ func TestAccess(t *testing.T) {
 	b := visit(t, admin, "access")
 	b.Want("checkout SCRAM-SHA-256", hostileUser)
 	b.Check("users")
-	b.Follow("tbody tr:last-child a")
+	b.Follow("tbody tr:last-child a[href*=acls]")
 	b.Want("User:viewer allow read topic orders any")
 	b.WantNot("checkout")
 

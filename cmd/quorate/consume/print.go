@@ -18,7 +18,7 @@ import (
 // printFlags say which records are printed, and how.
 type printFlags struct {
 	format, keyAs, valueAs string
-	search                 string
+	search, where          string
 	registry               configs.SchemaRegistry
 }
 
@@ -30,6 +30,7 @@ func (f *printFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.keyAs, "key-as", "", "`format` of the keys: raw, auto, schema, protobuf or integer (default: raw, or auto with a registry)")
 	flags.StringVar(&f.valueAs, "value-as", "", "`format` of the values, as for --key-as")
 	flags.StringVar(&f.search, "search", "", "print only records whose key or value contains `TEXT`, in any case, after decoding")
+	flags.StringVar(&f.where, "where", "", "print only records whose JSON value meets a `condition`, such as 'customer.name = Ada'")
 	flags.StringVar(&f.registry.URL, registryFlag, "", "decode Avro, Protobuf and JSON Schema with the registry at this `URL`")
 	flags.StringVar(&f.registry.User, registryFlag+"-user", "", "log in to the registry with this `name`")
 	flags.StringVar(&f.registry.PasswordFile, registryFlag+"-password-file", "", "`file` with that user's password")
@@ -69,13 +70,13 @@ func (f *printFlags) newPrinter(cmd *cobra.Command) (*printer, error) {
 // matcher returns nil if every record is to be printed.
 func (f *printFlags) matcher(cmd *cobra.Command) (*records.Matcher, error) {
 	changed := cmd.Flags().Changed
-	if !changed("search") {
+	if !changed("search") && !changed("where") {
 		return nil, nil
 	}
 	if changed("group") || changed("share") {
 		return nil, cli.Usagef("a search cannot be used with --group or --share: the group would lose the records that do not match")
 	}
-	matcher, err := records.Query{Text: f.search}.Compile()
+	matcher, err := records.Query{Text: f.search, Where: f.where}.Compile()
 	if err != nil {
 		return nil, cli.Usagef("%w", err)
 	}

@@ -2,15 +2,12 @@ package quota
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/cluster/quota"
-	"github.com/quorate/quorate/core/parse"
 )
 
 func newSet(conn *kafka.Connection) *cobra.Command {
@@ -36,30 +33,11 @@ func quotaSettings(args []string) (ops []quotaOp, err error) {
 		if err != nil {
 			return nil, err
 		}
-		rate, err := parseQuotaRate(kind, value)
+		rate, err := kind.ParseRate(value)
 		if err != nil {
 			return nil, err
 		}
 		ops = append(ops, quotaOp{Key: kind.String(), Value: rate})
 	}
 	return ops, nil
-}
-
-func parseQuotaRate(kind quota.Kind, value string) (float64, error) {
-	text := strings.ReplaceAll(parse.Clean(value), " ", "")
-	if kind == quota.Produce || kind == quota.Fetch {
-		rate, err := parse.Rate(text)
-		if err != nil {
-			return 0, fmt.Errorf("%s: %w", kind, err)
-		}
-		return float64(rate), kind.Check(float64(rate))
-	}
-	if text = strings.TrimSuffix(strings.ToLower(text), "/s"); kind == quota.Request {
-		text = strings.TrimSuffix(text, "%")
-	}
-	rate, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return 0, fmt.Errorf("%s is %q: use a number", kind, value)
-	}
-	return rate, kind.Check(rate)
 }

@@ -96,10 +96,17 @@ func (g *Gate) Ways(r *http.Request) Ways {
 		Password: kafka.offer(auth.Plain, auth.ScramSHA256, auth.ScramSHA512) || g.guard.cfg.Authenticate && kafka.admitAnonymous(),
 		Token:    kafka.offer(auth.OAuthBearer),
 	}
-	if r.TLS == nil && !from.local && (!from.forwarded || forwardedInPlaintext(r)) {
+	if !g.Confidential(r) {
 		return Ways{Unencrypted: w.Password || w.Token}
 	}
 	return w
+}
+
+// Confidential reports whether a request came over TLS, through loopback, or through a proxy that does not report
+// plain HTTP.
+func (g *Gate) Confidential(r *http.Request) bool {
+	from := g.guard.cfg.originOf(r)
+	return r.TLS != nil || from.local || from.forwarded && !forwardedInPlaintext(r)
 }
 
 // entrances returns the Kafka listeners that the sender could use. If only the admin listener has a login, that login

@@ -2,6 +2,7 @@ package console
 
 import (
 	"github.com/quorate/quorate/core/ops/console/access"
+	"github.com/quorate/quorate/core/ops/console/brokers"
 	"github.com/quorate/quorate/core/ops/console/consensus"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/console/groups"
@@ -23,6 +24,7 @@ type Sources struct {
 func sections(from Sources) []frame.Section {
 	return []frame.Section{
 		overview.Section(from.History),
+		brokers.Section(),
 		topics.Section(from.History),
 		records.Section(from.Schemas),
 		groups.Section(from.History),

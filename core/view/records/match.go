@@ -23,13 +23,17 @@ type Query struct {
 	// Match is "" (contains the text in any case), "case" (contains it as typed), "equals", or "hex" (contains the bytes).
 	// All but hex see through the escapes and the layout of JSON, and look at decoded text as well as the stored bytes.
 	Match string
+	// Where is a condition on a JSON field of the value, or of the key if In says so: a path such as items[0].sku, and
+	// optionally one of = != < <= > >= ~ with an operand. A record must meet both it and Text, of which one may be empty.
+	Where string
 }
 
 // Matcher applies a Query. It is not safe for concurrent use.
 type Matcher struct {
 	in      string
 	hex     bool
-	find    finder
+	find    finder // nil without a text
+	field   finder // nil without a condition
 	scratch []byte
 }
 
@@ -39,12 +43,23 @@ func (q Query) Compile() (*Matcher, error) {
 	switch {
 	case q.In != "" && q.In != "key" && q.In != "value" && q.In != "header":
 		return nil, fmt.Errorf("cannot search in %q, only in key, value or header", q.In)
-	case len(text) > MaxQueryBytes:
-		return nil, fmt.Errorf("the text has %d bytes; search for at most %d", len(text), MaxQueryBytes)
+	case max(len(text), len(q.Where)) > MaxQueryBytes:
+		return nil, fmt.Errorf("the text has %d bytes; search for at most %d", max(len(text), len(q.Where)), MaxQueryBytes)
+	case q.Where != "" && q.In == "header":
+		return nil, errors.New("a JSON field is looked for in the key or the value, not in headers")
 	case q.Match == "hex":
 		var err error
 		if text, err = ParseHex(q.Text); err != nil {
 			return nil, err
+		}
+	}
+	if q.Where != "" {
+		c, err := parseCondition(q.Where)
+		if err != nil {
+			return nil, err
+		}
+		if m.field = c.find; q.Text == "" {
+			return m, nil
 		}
 	}
 	if len(text) == 0 {
@@ -116,18 +131,43 @@ func lowerASCII(b []byte) []byte {
 // Find returns an excerpt of a record that matches, in which the match is marked.
 func (m *Matcher) Find(r *Record) (e Excerpt, found bool) {
 	switch {
+	case m.field != nil && !m.meetsCondition(r):
+		return e, false
+	case m.find == nil && m.in == "key":
+		e = r.Excerpt(rowSizes)
+		e.Key = around(m.field, r.Key, r.Decoded.Key, rowSizes.Key)
+	case m.find == nil:
+		e = r.Excerpt(rowSizes)
+		e.Value = around(m.field, r.Value, r.Decoded.Value, rowSizes.Value)
 	case m.searches("key") && m.hasEither(r.Key, r.Decoded.Key):
 		e = r.Excerpt(rowSizes)
-		e.Key = m.around(r.Key, r.Decoded.Key, rowSizes.Key)
+		e.Key = around(m.marker(r.Decoded.Key), r.Key, r.Decoded.Key, rowSizes.Key)
 	case m.searches("value") && m.hasEither(r.Value, r.Decoded.Value):
 		e = r.Excerpt(rowSizes)
-		e.Value = m.around(r.Value, r.Decoded.Value, rowSizes.Value)
+		e.Value = around(m.marker(r.Decoded.Value), r.Value, r.Decoded.Value, rowSizes.Value)
 	case m.searches("header") && m.inHeaders(r.Headers):
 		e = r.Excerpt(rowSizes)
 	default:
 		return e, false
 	}
 	return e, true
+}
+
+func (m *Matcher) meetsCondition(r *Record) bool {
+	text := r.Decoded.Value.Or(r.Value)
+	if m.in == "key" {
+		text = r.Decoded.Key.Or(r.Key)
+	}
+	at, _ := m.field(text)
+	return at >= 0
+}
+
+// marker returns what finds the match in the text that a row shows.
+func (m *Matcher) marker(decoded schemas.Reading) finder {
+	if m.hex && decoded.Text != nil {
+		return func([]byte) (int, int) { return -1, 0 }
+	}
+	return m.find
 }
 
 func (m *Matcher) searches(part string) bool { return m.in == "" || m.in == part }
@@ -142,9 +182,9 @@ func (m *Matcher) hasEither(stored []byte, decoded schemas.Reading) bool {
 }
 
 // around returns a clip that begins shortly before the match, because a row has room for only its beginning.
-func (m *Matcher) around(stored []byte, decoded schemas.Reading, limit int) Clip {
-	at, length := m.find(decoded.Or(stored))
-	if decoded.Text != nil && (at < 0 || m.hex) { // only the stored bytes match, so there is nothing to mark
+func around(find finder, stored []byte, decoded schemas.Reading, limit int) Clip {
+	at, length := find(decoded.Or(stored))
+	if at < 0 { // only the stored bytes match, so there is nothing to mark
 		return clipDecoded(stored, decoded, 0, limit)
 	}
 	from := 0

@@ -1,4 +1,4 @@
-// Package access is the console's pages that list users, ACLs and quotas.
+// Package access is the console's pages that list and change users, ACLs and quotas.
 package access
 
 import (
@@ -6,6 +6,7 @@ import (
 	"context"
 	"embed"
 	"errors"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,19 +26,72 @@ var files embed.FS
 
 // Section returns the pages about access.
 func Section() frame.Section {
-	return frame.Section{
-		Name: "access", Files: files, Nav: []frame.Link{{Text: "Access", URL: "access"}},
-		Routes: []frame.Route{
-			{Path: "/access", Handle: listUsers, DescribesCluster: true},
-			{Path: "/access/acls", Handle: listACLs, DescribesCluster: true},
-			{Path: "/access/quotas", Handle: listQuotas},
-		},
+	routes := []frame.Route{
+		{Path: "/access", Handle: listUsers, DescribesCluster: true},
+		{Path: "/access/acls", Handle: listACLs, DescribesCluster: true},
+		{Path: "/access/quotas", Handle: listQuotas},
 	}
+	// Each of these shows its form or its confirmation, and takes it.
+	for _, form := range []frame.Route{
+		{Path: "/access/new-user", Handle: newUser},
+		{Path: "/access/users/{user}/password", Handle: changePassword},
+		{Path: "/access/users/{user}/delete", Handle: deleteUser},
+		{Path: "/access/acls/new", Handle: addACLs},
+		{Path: "/access/acls/remove", Handle: removeACLs},
+		{Path: "/access/quotas/set", Handle: setQuota},
+		{Path: "/access/quotas/remove", Handle: removeQuota},
+	} {
+		routes = append(routes, form, frame.Route{Kind: frame.Change, Path: form.Path, Handle: form.Handle})
+	}
+	return frame.Section{Name: "access", Files: files, Nav: []frame.Link{{Text: "Access", URL: "access"}}, Routes: routes}
 }
 
-func render(r *frame.Request, template string, data any) error {
+// checkOffer refuses a form that the person could not submit. It leaves a submitted one to the broker.
+func checkOffer(r *frame.Request, needs acl.Operation) error {
+	switch {
+	case r.ReadOnly():
+		return frame.ErrReadOnly
+	case r.HTTP.Method != http.MethodPost && !r.May(needs, acl.TheCluster):
+		return frame.Errorf(http.StatusForbidden, "that needs the permission %s on the cluster, which %s does not have", needs, r.Principal)
+	}
+	return nil
+}
+
+func invalid(format string, args ...any) error {
+	return frame.Errorf(http.StatusUnprocessableEntity, format, args...)
+}
+
+// described is like failure.Of, and passes on nil.
+func described(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return failure.Of(what, err)
+}
+
+// below returns the page of a form.
+func below(template, title string, data any, problem error) frame.Page {
+	return frame.Page{Template: template, Title: title, Data: data, Problem: problem, Crumbs: []frame.Link{{Text: "Access", URL: "access"}}}
+}
+
+// list is the data of a tab.
+type list[Row any] struct {
+	frame.Table[Row]
+	MayChange bool
+}
+
+// renderList shows a table. If the person has the permission, it adds a column for changes, and a button.
+func renderList[Row any](r *frame.Request, template string, rows []Row, needs acl.Operation, add frame.Link, spec frame.TableSpec[Row]) error {
+	if !r.MayChange(needs, acl.TheCluster) {
+		return render(r, template, list[Row]{Table: frame.NewTable(r, rows, spec)})
+	}
+	spec.Columns, add.Class = append(spec.Columns, frame.Column[Row]{Title: "Actions"}), "primary"
+	return render(r, template, list[Row]{frame.NewTable(r, rows, spec), true}, add)
+}
+
+func render(r *frame.Request, template string, data any, actions ...frame.Link) error {
 	tabs := []frame.Link{{Text: "Users", URL: "access"}, {Text: "ACLs", URL: "access/acls"}, {Text: "Quotas", URL: "access/quotas"}}
-	return r.Render(frame.Page{Template: template, Title: "Access", Tabs: tabs, Data: data})
+	return r.Render(frame.Page{Template: template, Title: "Access", Tabs: tabs, Data: data, Actions: actions})
 }
 
 // user is a user with a password.
@@ -62,10 +116,10 @@ func listUsers(ctx context.Context, r *frame.Request) error {
 		}
 	}
 	name := func(u user) string { return u.Name }
-	return render(r, "users", frame.NewTable(r, users, frame.TableSpec[user]{
+	return renderList(r, "users", users, acl.Alter, frame.Link{Text: "New user", URL: "access/new-user"}, frame.TableSpec[user]{
 		Noun: "user", Sort: "name", Text: name,
 		Columns: []frame.Column[user]{{Title: "User", Key: "name", Compare: frame.By(name)}, {Title: "Mechanisms"}, {Title: "Permissions"}},
-	}))
+	})
 }
 
 // rule is the ACLs that differ only in their operation.
@@ -76,7 +130,8 @@ type rule struct {
 
 type ruleKey struct {
 	Principal, Host string
-	Type, Resource  string
+	Type            acl.ResourceType
+	Resource        string
 	Prefixed, Deny  bool
 }
 
@@ -94,19 +149,19 @@ func listACLs(ctx context.Context, r *frame.Request) error {
 	if err != nil {
 		return failure.Of("list the ACLs", err)
 	}
-	return render(r, "acls", frame.NewTable(r, rules(resp.Resources), frame.TableSpec[rule]{
+	return renderList(r, "acls", rules(resp.Resources), acl.Alter, frame.Link{Text: "New rule", URL: "access/acls/new"}, frame.TableSpec[rule]{
 		Noun: "rule", Sort: "principal",
 		Text: func(x rule) string {
-			return strings.Join(append([]string{x.Principal, x.Type, x.Resource, x.Host}, x.Operations...), " ")
+			return strings.Join(append([]string{x.Principal, x.Type.String(), x.Resource, x.Host}, x.Operations...), " ")
 		},
 		Columns: []frame.Column[rule]{
 			{Title: "Principal", Key: "principal", Compare: frame.By(func(x rule) string { return x.Principal })},
 			{Title: "Effect"},
 			{Title: "Operations"},
-			{Title: "Resource", Key: "resource", Compare: frame.By(func(x rule) string { return x.Type + " " + x.Resource })},
+			{Title: "Resource", Key: "resource", Compare: frame.By(func(x rule) string { return x.Type.String() + " " + x.Resource })},
 			{Title: "From host"},
 		},
-	}))
+	})
 }
 
 func rules(resources []kmsg.DescribeACLsResponseResource) (all []rule) {
@@ -114,7 +169,7 @@ func rules(resources []kmsg.DescribeACLsResponseResource) (all []rule) {
 	for _, res := range resources {
 		for _, a := range res.ACLs {
 			key := ruleKey{
-				Principal: a.Principal, Host: a.Host, Type: acl.ResourceType(res.ResourceType).String(), Resource: res.ResourceName,
+				Principal: a.Principal, Host: a.Host, Type: acl.ResourceType(res.ResourceType), Resource: res.ResourceName,
 				Prefixed: res.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed, Deny: a.PermissionType == kmsg.ACLPermissionTypeDeny,
 			}
 			at, ok := index[key]
@@ -173,7 +228,7 @@ func listQuotas(ctx context.Context, r *frame.Request) error {
 	slices.SortStableFunc(limits, func(a, b limit) int {
 		return cmp.Or(cmp.Compare(a.Client.Name, b.Client.Name), cmp.Compare(a.Key, b.Key))
 	})
-	return render(r, "quotas", frame.NewTable(r, limits, frame.TableSpec[limit]{
+	return renderList(r, "quotas", limits, acl.AlterConfigs, frame.Link{Text: "Set a quota", URL: "access/quotas/set"}, frame.TableSpec[limit]{
 		Noun: "quota", Sort: "user", Text: func(l limit) string { return l.User.Name + " " + l.Client.Name + " " + l.Key },
 		Columns: []frame.Column[limit]{
 			{Title: "User", Key: "user", Compare: frame.By(func(l limit) string { return l.User.Name })},
@@ -181,5 +236,5 @@ func listQuotas(ctx context.Context, r *frame.Request) error {
 			{Title: "Quota"},
 			{Title: "Limit on each broker", Numeric: true},
 		},
-	}))
+	})
 }

@@ -18,6 +18,8 @@ type Confirmation struct {
 	Button      string
 	Type        string // a name that the person must type, if any
 	Cancel      string // the URL to go back to
+	// Seen are further fields of the form. They let a change cover only what the person was shown.
+	Seen url.Values
 }
 
 // Confirmed reports whether the posted form answers the confirmation.
@@ -32,7 +34,9 @@ func (r *Request) Confirm(c Confirmation) error {
 		return ErrReadOnly
 	}
 	r.asked = true
-	fields := maps.Clone(r.HTTP.PostForm)
+	fields := url.Values{}
+	maps.Copy(fields, r.HTTP.PostForm)
+	maps.Copy(fields, c.Seen)
 	status, p := http.StatusOK, Page{Template: "confirm", Title: c.Title}
 	if fields.Has(confirmField) {
 		fields.Del(confirmField)

@@ -3,6 +3,7 @@ package frame
 import (
 	"fmt"
 	"html/template"
+	"math"
 	"reflect"
 	"strconv"
 	"strings"
@@ -131,4 +132,19 @@ func FormatDuration(d time.Duration) string {
 		return pair(time.Hour, "h", time.Minute, "min")
 	}
 	return pair(day, "d", time.Hour, "h")
+}
+
+// SettingInWords explains a setting's value: "7 d" for 604800000. It returns "" if there is nothing to explain.
+func SettingInWords(key, value string) string {
+	n, err := strconv.ParseInt(value, 10, 64)
+	switch {
+	case err != nil:
+	case n == math.MaxInt64, n == -1 && strings.HasPrefix(strings.TrimPrefix(key, "log."), "retention."):
+		return "no limit"
+	case strings.HasSuffix(key, ".ms") && n >= 1000 && n < math.MaxInt64/int64(time.Millisecond):
+		return FormatDuration(time.Duration(n) * time.Millisecond)
+	case strings.HasSuffix(key, ".bytes") && n >= 1024:
+		return FormatBytes(n)
+	}
+	return ""
 }

@@ -66,6 +66,7 @@ type Section struct {
 type Gate interface {
 	CheckHost(*http.Request) error
 	Ways(*http.Request) admin.Ways
+	Confidential(*http.Request) bool
 	LogIn(w http.ResponseWriter, r *http.Request, user, secret string) (admin.Login, error)
 	Identify(http.ResponseWriter, *http.Request) (admin.Login, error)
 	Admit(*http.Request, admin.Login) (admin.Person, error)

@@ -26,8 +26,9 @@ import (
 // anyPassword is a gate that believes every login form.
 type anyPassword struct{}
 
-func (anyPassword) CheckHost(*http.Request) error { return nil }
-func (anyPassword) Ways(*http.Request) admin.Ways { return admin.Ways{Password: true} }
+func (anyPassword) CheckHost(*http.Request) error   { return nil }
+func (anyPassword) Confidential(*http.Request) bool { return true }
+func (anyPassword) Ways(*http.Request) admin.Ways   { return admin.Ways{Password: true} }
 
 func (anyPassword) LogIn(_ http.ResponseWriter, _ *http.Request, user, _ string) (admin.Login, error) {
 	return admin.Login{Identity: auth.Identity{User: user}, Proof: admin.Password, Stamp: auth.Stamp{User: user}}, nil

@@ -109,6 +109,15 @@ func (r *Request) Render(p Page) error {
 	return r.render(status, r.section, p)
 }
 
+// Fragment sends one of the section's templates without the layout, for a script to insert.
+func (r *Request) Fragment(template string, data any) error {
+	body, err := r.section.execute(template, data)
+	if err == nil {
+		r.send(http.StatusOK, "text/html; charset=utf-8", body)
+	}
+	return err
+}
+
 // renderOwn sends one of the frame's pages.
 func (r *Request) renderOwn(status int, p Page) {
 	if err := r.render(status, r.console.own, p); err != nil {

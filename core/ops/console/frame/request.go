@@ -101,6 +101,9 @@ func (r *Request) MayChangeSome(op acl.Operation, on acl.ResourceType) bool {
 // ReadOnly reports whether the console refuses every change.
 func (r *Request) ReadOnly() bool { return r.console.cfg.ReadOnly }
 
+// Confidential reports whether a password may be sent the way this request came.
+func (r *Request) Confidential() bool { return r.console.cfg.Gate.Confidential(r.HTTP) }
+
 func (r *Request) connect() (err error) {
 	if r.Kafka, err = r.NewClient(); err == nil {
 		r.Admin = kadm.NewClient(r.Kafka)

@@ -71,13 +71,21 @@ func readProduceForm(topic string, posted url.Values) produceForm {
 	return f
 }
 
+// parseTarget reads the partition to write to, which may be left empty.
+func parseTarget(text string) (int32, error) {
+	if text == "" {
+		return records.AnyPartition, nil
+	}
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil {
+		return 0, invalid("the partition is %q, which is not a number", text)
+	}
+	return int32(n), nil
+}
+
 func (f produceForm) draft() (d records.Draft, err error) {
-	if d.Partition = records.AnyPartition; f.Partition != "" {
-		n, err := strconv.ParseUint(f.Partition, 10, 31)
-		if err != nil {
-			return d, invalid("the partition is %q, which is not a number", f.Partition)
-		}
-		d.Partition = int32(n)
+	if d.Partition, err = parseTarget(f.Partition); err != nil {
+		return d, err
 	}
 	if d.Key, err = f.Key.bytes("the key"); err != nil {
 		return d, err
@@ -99,7 +107,11 @@ func (f produceForm) draft() (d records.Draft, err error) {
 }
 
 func showProduce(ctx context.Context, r *frame.Request) error {
-	f := produceForm{Topic: r.Name("topic"), Partition: r.Value("partition"), Key: field{As: "null"}}
+	return offerProduce(ctx, r, produceForm{Topic: r.Name("topic"), Partition: r.Value("partition"), Key: field{As: "null"}})
+}
+
+// offerProduce shows the form, or why the person cannot use it.
+func offerProduce(ctx context.Context, r *frame.Request, f produceForm) error {
 	topics, err := view.LookupTopics(ctx, r.Admin, f.Topic)
 	switch {
 	case err != nil:
@@ -124,9 +136,13 @@ func produce(ctx context.Context, r *frame.Request) error {
 	if err != nil {
 		return r.Render(page(r, "produce", f, err))
 	}
-	next := r.Self()
-	if r.May(acl.Read, acl.Resource{Type: acl.Topic, Name: f.Topic}) {
-		next = recordURL(f.Topic, at.Partition, at.Offset)
+	return r.Done(afterWrite(r, f.Topic, at, r.Self()), fmt.Sprintf("Wrote a record to %s, at offset %d of partition %d.", f.Topic, at.Offset, at.Partition))
+}
+
+// afterWrite returns the address of a new record, or otherwise if the person may not read it.
+func afterWrite(r *frame.Request, topic string, at records.Place, otherwise string) string {
+	if r.May(acl.Read, acl.Resource{Type: acl.Topic, Name: topic}) {
+		return recordURL(topic, at.Partition, at.Offset)
 	}
-	return r.Done(next, fmt.Sprintf("Wrote a record to %s, at offset %d of partition %d.", f.Topic, at.Offset, at.Partition))
+	return otherwise
 }

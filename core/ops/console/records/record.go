@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/view/records"
 )
@@ -23,6 +25,8 @@ type recordPage struct {
 	ProducerID int64
 	Codec      string
 	Parts      []part
+	// MayResend is set if the person may write to some topic, and MayCopy if that is this one.
+	MayResend, MayCopy bool
 	// Previous and Next are the addresses of the neighbouring records, or empty.
 	Previous, Next string
 }
@@ -80,16 +84,32 @@ func recordURL(topic string, partition int32, offset int64) string {
 	return frame.Path("topics", topic, "records", partition, offset)
 }
 
-func (s *section) showRecord(ctx context.Context, r *frame.Request) error {
+func (s *section) loadRecord(ctx context.Context, r *frame.Request) (recordPage, *records.Reader, error) {
 	p := recordPage{Topic: r.Name("topic"), As: formatsOf(r)}
 	reader, err := s.withRecord(ctx, r, &p.As, func(rec *records.Record) {
 		p.Excerpt, p.ProducerID, p.Codec = rec.Excerpt(shownSizes), rec.ProducerID, rec.Codec.String()
 		p.Parts = []part{newPart("key", "Key", rec.Key, p.Key, p.As.Key), newPart("value", "Value", rec.Value, p.Value, p.As.Value)}
 	})
+	p.URL = recordURL(p.Topic, p.Partition, p.Offset)
+	p.MayResend = !p.Kind.IsControl() && r.MayChangeSome(acl.Write, acl.Topic)
+	p.MayCopy = p.MayResend && r.May(acl.Write, acl.Resource{Type: acl.Topic, Name: p.Topic}) && !settings.IsInternalTopic(p.Topic)
+	return p, reader, err
+}
+
+// previewRecord sends what open.js shows below a row.
+func (s *section) previewRecord(ctx context.Context, r *frame.Request) error {
+	p, _, err := s.loadRecord(ctx, r)
 	if err != nil {
 		return err
 	}
-	p.URL = recordURL(p.Topic, p.Partition, p.Offset)
+	return r.Fragment("preview", p)
+}
+
+func (s *section) showRecord(ctx context.Context, r *frame.Request) error {
+	p, reader, err := s.loadRecord(ctx, r)
+	if err != nil {
+		return err
+	}
 	if p.Previous, err = p.neighbour(ctx, reader, p.Offset, records.Backward); err != nil {
 		return err
 	}

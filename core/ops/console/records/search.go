@@ -24,7 +24,7 @@ type status struct {
 
 // queryOf keeps the blanks around the text, since they may be what is searched for.
 func queryOf(r *frame.Request) records.Query {
-	return records.Query{Text: r.HTTP.URL.Query().Get("q"), In: r.Value("in"), Match: r.Value("match")}
+	return records.Query{Text: r.HTTP.URL.Query().Get("q"), In: r.Value("in"), Match: r.Value("match"), Where: r.Value("where")}
 }
 
 func (s *section) showSearch(ctx context.Context, r *frame.Request) error {
@@ -37,9 +37,9 @@ func (s *section) showSearch(ctx context.Context, r *frame.Request) error {
 		Query  records.Query
 		Events string
 	}{selection: chosen, Query: queryOf(r)}
-	if q := data.Query; q.Text != "" && problem == nil {
+	if q := data.Query; q.Text+q.Where != "" && problem == nil {
 		if _, problem = q.Compile(); problem == nil {
-			data.Events = frame.Query(chosen.pinned(frame.Path("topics", chosen.Topic, "search", "events")), "q", q.Text, "in", q.In, "match", q.Match)
+			data.Events = frame.Query(chosen.pinned(frame.Path("topics", chosen.Topic, "search", "events")), "q", q.Text, "in", q.In, "match", q.Match, "where", q.Where)
 		}
 	}
 	return r.Render(page(r, "search", data, problem))

@@ -1,4 +1,5 @@
-// Package records is the console's pages for the records of a topic: browse, search, live tail, produce and download.
+// Package records is the console's pages for the records of a topic: browse, search, live tail, produce, send again
+// and download.
 //
 // Package core/view/records does the reading. The contents of a record reach the browser only as HTML that was escaped
 // here, or as an attachment; no script parses them, so 64-bit numbers stay exact.
@@ -57,6 +58,10 @@ func Section(registry *schemas.Registry) frame.Section {
 		Routes: []frame.Route{
 			{Kind: frame.View, Path: topic + "/records", Handle: s.browse},
 			{Kind: frame.View, Path: topic + "/records/{partition}/{offset}", Handle: s.showRecord},
+			{Kind: frame.View, Path: topic + "/records/{partition}/{offset}/preview", Handle: s.previewRecord},
+			{Kind: frame.View, Path: topic + "/records/{partition}/{offset}/copy", Handle: s.editCopy},
+			{Kind: frame.View, Path: topic + "/records/{partition}/{offset}/resend", Handle: s.resend},
+			{Kind: frame.Change, Path: topic + "/records/{partition}/{offset}/resend", Handle: s.resend},
 			{Kind: frame.Stream, Path: topic + "/records/{partition}/{offset}/{part}", Handle: s.downloadRecord},
 			{Kind: frame.View, Path: topic + "/records/download", Handle: s.showExport},
 			{Kind: frame.Stream, Path: topic + "/records.jsonl", Handle: s.export},
@@ -74,7 +79,7 @@ func Section(registry *schemas.Registry) frame.Section {
 func page(r *frame.Request, template string, data any, problem error) frame.Page {
 	p := frame.TopicPage(r.Name("topic"))
 	p.Template, p.Data, p.Problem = template, data, problem
-	p.Styles, p.Scripts = []string{"records.css"}, []string{"../frame/zone.js", "forms.js", "follow.js"}
+	p.Styles, p.Scripts = []string{"records.css"}, []string{"../frame/zone.js", "forms.js", "follow.js", "open.js"}
 	return p
 }
 

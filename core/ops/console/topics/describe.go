@@ -107,7 +107,9 @@ func (p pages) describe(ctx context.Context, r *frame.Request) error {
 		page.Actions = append(page.Actions, frame.Link{Text: "Add partitions", URL: frame.Path("topics", t.Name, "partitions")})
 	}
 	if r.MayChange(acl.Delete, resource(t.Name)) && !t.Internal {
-		page.Actions = append(page.Actions, frame.Link{Text: "Delete", URL: frame.Path("topics", t.Name, "delete"), Class: "danger"})
+		page.Actions = append(page.Actions,
+			frame.Link{Text: "Empty", URL: frame.Path("topics", t.Name, "empty"), Class: "danger"},
+			frame.Link{Text: "Delete", URL: frame.Path("topics", t.Name, "delete"), Class: "danger"})
 	}
 	return r.Render(page)
 }

@@ -32,7 +32,7 @@ func (s setting) Own() bool { return s.Source == kmsg.ConfigSourceDynamicTopicCo
 func (s setting) FromBroker() bool { return !s.Own() && s.Source != kmsg.ConfigSourceDefaultConfig }
 
 // InWords explains one of the setting's values.
-func (s setting) InWords(value string) string { return inWords(s.Name, value) }
+func (s setting) InWords(value string) string { return frame.SettingInWords(s.Name, value) }
 
 // Example returns a value with a unit, if the setting takes one.
 func (s setting) Example() string {

@@ -1,4 +1,4 @@
-// Package topics is the console's pages that list, describe, create, alter and delete topics.
+// Package topics is the console's pages that list, describe, create, alter, empty and delete topics.
 package topics
 
 import (
@@ -30,6 +30,8 @@ func Section(past *history.History) frame.Section {
 			{Path: "/topics/{topic}/settings/{setting}", Kind: frame.Change, Handle: changeSetting},
 			{Path: "/topics/{topic}/partitions", Handle: showGrow},
 			{Path: "/topics/{topic}/partitions", Kind: frame.Change, Handle: grow},
+			{Path: "/topics/{topic}/empty", Handle: empty},
+			{Path: "/topics/{topic}/empty", Kind: frame.Change, Handle: empty},
 			{Path: "/topics/{topic}/delete", Handle: remove},
 			{Path: "/topics/{topic}/delete", Kind: frame.Change, Handle: remove},
 		},

@@ -1,12 +1,9 @@
 package topics
 
 import (
-	"math"
 	"strconv"
 	"strings"
-	"time"
 
-	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -34,19 +31,4 @@ func checkRetention(text string) error {
 		return invalid("the retention %w", &parse.AmbiguousError{Text: text, One: longer, Other: parse.Reading{Meaning: "milliseconds", Spelling: text + "ms"}})
 	}
 	return nil
-}
-
-// inWords explains a setting's value: "7 d" for 604800000. It returns "" if there is nothing to explain.
-func inWords(key, value string) string {
-	n, err := strconv.ParseInt(value, 10, 64)
-	switch {
-	case err != nil:
-	case n == math.MaxInt64, n == -1 && strings.HasPrefix(key, "retention."):
-		return "no limit"
-	case ending(key) == ".ms" && n >= 1000 && n < math.MaxInt64/int64(time.Millisecond):
-		return frame.FormatDuration(time.Duration(n) * time.Millisecond)
-	case ending(key) == ".bytes" && n >= 1024:
-		return frame.FormatBytes(n)
-	}
-	return ""
 }

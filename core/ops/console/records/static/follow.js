@@ -27,9 +27,11 @@ function follow(section) {
   /** @type {(() => void) | null} */
   let cancel = null;
 
+  const listed = () => rows.querySelectorAll(":scope > tr:not(.opened)");
+
   const draw = () => {
     const [one, many] = searching ? ["match", "matches"] : ["record", "records"];
-    const kept = count > rows.children.length ? `; the last ${tailRows} are shown` : "";
+    const kept = count > listed().length ? `; the last ${tailRows} are shown` : "";
     part("#count").textContent = `${count.toLocaleString("en")} ${count === 1 ? one : many}${kept}.`;
     part("#found").hidden = count === 0;
     part("#nothing").hidden = count > 0 || (searching ? resume !== "" : !cancel);
@@ -48,7 +50,8 @@ function follow(section) {
       enhance(row);
       count++;
     }
-    while (!searching && rows.children.length > tailRows) rows.lastElementChild?.remove();
+    const surplus = searching ? undefined : listed()[tailRows];
+    while (surplus?.isConnected) rows.lastElementChild?.remove();
     draw();
   };
 

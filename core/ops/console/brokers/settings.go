@@ -1,0 +1,71 @@
+package brokers
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/core/view/failure"
+)
+
+// setting is a setting with the value that one broker uses.
+type setting struct {
+	Name, Value, Doc string
+	Source           string // as in quorate broker config get
+	Secret, ReadOnly bool
+}
+
+// InWords explains the value, or returns "".
+func (s setting) InWords() string { return frame.SettingInWords(s.Name, s.Value) }
+
+func sourceOf(c kmsg.ConfigSource) string {
+	switch c {
+	case kmsg.ConfigSourceDynamicBrokerConfig:
+		return "broker"
+	case kmsg.ConfigSourceDynamicDefaultBrokerConfig:
+		return "cluster"
+	case kmsg.ConfigSourceStaticBrokerConfig:
+		return "file"
+	}
+	return "default"
+}
+
+// listSettings asks the broker itself, since only it knows its config file.
+func listSettings(ctx context.Context, r *frame.Request) error {
+	b, _, err := lookUp(ctx, r)
+	if err != nil {
+		return err
+	}
+	if b.Fenced {
+		return r.Render(page(b, "down", nil))
+	}
+	name := strconv.Itoa(int(b.ID))
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: name}}
+	resp, err := req.RequestWith(ctx, r.Kafka.Broker(int(b.ID)))
+	if err == nil {
+		err = failure.ExplainCode(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	}
+	if err != nil {
+		return failure.Of("describe the settings of broker "+name, err)
+	}
+	var set, defaults []setting
+	for _, c := range slices.SortedFunc(slices.Values(resp.Resources[0].Configs), frame.By(func(c kmsg.DescribeConfigsResponseResourceConfig) string { return c.Name })) {
+		def, _ := settings.Broker(c.Name) // a newer broker may have others, which then lack a meaning
+		s := setting{Name: c.Name, Value: *cmp.Or(c.Value, new("")), Doc: def.Doc, Source: sourceOf(c.Source), Secret: c.IsSensitive, ReadOnly: c.ReadOnly}
+		if s.Source == "default" {
+			defaults = append(defaults, s)
+		} else {
+			set = append(set, s)
+		}
+	}
+	return r.Render(page(b, "settings", frame.NewTable(r, append(set, defaults...), frame.TableSpec[setting]{
+		Noun: "setting", Text: func(s setting) string { return s.Name + " " + s.Source + " " + s.Doc },
+		Columns: []frame.Column[setting]{{Title: "Setting"}, {Title: "Value"}, {Title: "Source", Class: "wide"}, {Title: "Meaning", Class: "wide"}},
+	})))
+}
