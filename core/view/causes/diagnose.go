@@ -11,6 +11,7 @@ type Kind string
 
 // The kinds of fault.
 const (
+	Diverged  Kind = "diverged"  // a log is stopped because its replicas differ; no node is to blame
 	Disk      Kind = "disk"      // syncs do not return
 	Isolated  Kind = "isolated"  // the node cannot reach most others
 	Blocked   Kind = "port"      // the node runs, but one of its ports does not answer
@@ -24,7 +25,7 @@ const (
 // Cause is a fault, as opposed to its effects.
 type Cause struct {
 	Kind Kind  `json:"kind"`
-	Node int32 `json:"node"`
+	Node int32 `json:"node"` // -1 for Diverged
 	// From are the nodes at the other end of the links that fail.
 	From    []int32 `json:"from,omitempty"`
 	Port    Port    `json:"port,omitempty"`

@@ -28,3 +28,17 @@ func withHarm(found Finding, all []causes.Cause, e causes.Evidence) Finding {
 	}
 	return found
 }
+
+// withStoppedLogs puts the logs that are stopped before the other causes. Brokers look stuck on such a log, and the advice
+// for that would mislead.
+func withStoppedLogs(all []causes.Cause, findings []Finding) []causes.Cause {
+	at := slices.IndexFunc(findings, func(f Finding) bool { return f.Rule == "logs-agree" && f.State != OK })
+	if at < 0 {
+		return all
+	}
+	var stopped []causes.Cause
+	for _, text := range findings[at].Problems {
+		stopped = append(stopped, causes.Cause{Kind: causes.Diverged, Node: -1, Text: text, Advice: "keep every node's data directory, and follow that page"})
+	}
+	return append(stopped, slices.DeleteFunc(all, func(c causes.Cause) bool { return c.Kind == causes.Stuck || c.Kind == causes.Sidelined })...)
+}

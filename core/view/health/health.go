@@ -154,6 +154,7 @@ func Judge(f Facts) Report {
 		report.Healthy = report.Healthy && found.State != Failed
 		report.Findings = append(report.Findings, found)
 	}
+	report.Causes = withStoppedLogs(report.Causes, report.Findings)
 	return report
 }
 
