@@ -208,6 +208,7 @@ package: build-linux-$(ARCH)
 	ln -s ../../bin/quorate $(TREE)/usr/libexec/quorate/quorate # the tarball gets a copy; see ADR 0013
 	install -m 0644 configs/package/quorate.service $(TREE)/usr/lib/systemd/system
 	tools/package/docs.sh $(TREE)/usr/share/doc/quorate
+	$(PACK) copyright $(TREE)/usr/share/doc/quorate/copyright bin/linux-$(ARCH)-release/quorate
 	$(NFPM) --packager deb --target bin/package
 	$(NFPM) --packager rpm --target bin/package
 	$(PACK) archive bin/package/$(TARBALL).tar.gz $(TREE) configs/package/quorate.yaml configs/package/install.sh configs/package/postinstall.sh
@@ -230,7 +231,8 @@ release: $(ARCHS:%=build-darwin-%)
 	rm -rf bin/release && mkdir bin/release
 	for arch in $(ARCHS); do \
 		$(MAKE) package ARCH=$$arch VERSION=$(VERSION) && mv bin/package/* bin/release && \
-		$(PACK) archive bin/release/quorate-$(VERSION)-darwin-$$arch.tar.gz bin/darwin-$$arch-release/quorate LICENSE || exit 1; \
+		$(PACK) copyright bin/darwin-$$arch-release/LICENSE bin/darwin-$$arch-release/quorate && \
+		$(PACK) archive bin/release/quorate-$(VERSION)-darwin-$$arch.tar.gz bin/darwin-$$arch-release/quorate bin/darwin-$$arch-release/LICENSE || exit 1; \
 	done
 	$(PACK) image bin/release/quorate-$(VERSION)-image.tar quorate:$(VERSION) $(ARCHS:%=bin/linux-%-release/quorate)
 	$(PACK) chart bin/release/quorate-$(VERSION:v%=%).tgz configs/helm/quorate

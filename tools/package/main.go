@@ -22,6 +22,7 @@ const usage = `usage:
   pack archive OUT.tar.gz PATH...          files and directories, below a directory named like OUT
   pack chart OUT DIRECTORY                 a Helm chart
   pack sbom OUT EXECUTABLE...              a bill of materials, in CycloneDX
+  pack copyright OUT EXECUTABLE            the licences of all code in it
   pack checksums OUT                       SHA-256 of the other files in its directory`
 
 // release is what all files of a release have in common.
@@ -56,6 +57,8 @@ func run(args []string) error {
 		return r.chart(args[1], args[2])
 	case is("sbom", 2):
 		return r.sbom(args[1], args[2:])
+	case is("copyright", 2):
+		return writeCopyright(args[1], args[2])
 	case is("checksums", 1):
 		return checksums(args[1])
 	default:

@@ -22,9 +22,9 @@ func rootFiles(executable string) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	license, err := os.ReadFile("LICENSE")
+	license, err := copyright(executable)
 	if err != nil {
-		return nil, fmt.Errorf("%w: run pack at the repository's root", err)
+		return nil, err
 	}
 	dir := func(name string) entry { return entry{name: name, mode: 0o755} }
 	file := func(name string, content []byte) entry { return entry{name: name, mode: 0o644, content: content} }
