@@ -116,6 +116,12 @@ func linearizable(l *lab, faults func(*lab)) {
 	}
 	faults(l)
 	l.pause(200 * time.Millisecond)
+	// On a slow machine the faults may have left no time for any answer.
+	l.within(l.opts.Patience, func() bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.ContainsFunc(history, func(o porcupine.Operation) bool { return told(o.Output).known })
+	})
 	cancel()
 	working.Wait()
 	judgeHistory(l, history)
