@@ -121,9 +121,18 @@ func isDirect(req kmsg.Request) bool {
 	return false
 }
 
+// decisionLane keeps requests that wait for a commit from delaying heartbeats. A slow metadata log would otherwise get
+// their senders fenced.
+const decisionLane = "decisions"
+
 // direct sends an internal request.
 func (c *Client) direct(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, uint64, error) {
-	resp, err := c.pool.Request(ctx, id, interbroker.LaneControl, req)
+	lane := interbroker.LaneControl
+	switch req.(type) {
+	case *kmsg.AlterPartitionRequest, *kmsg.AllocateProducerIDsRequest:
+		lane = decisionLane
+	}
+	resp, err := c.pool.Request(ctx, id, lane, req)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -134,8 +143,27 @@ func (c *Client) direct(ctx context.Context, id int32, req kmsg.Request) (kmsg.R
 	return resp, index, nil
 }
 
+// deposedPatience is how long a former controller may take to answer. One that works does so at once, and says whether
+// the request can be repeated.
+const deposedPatience = 500 * time.Millisecond
+
+// cancelIfDeposed ends the wait for a controller that has been replaced, because it may be stuck. It returns when ctx ends.
+func (c *Client) cancelIfDeposed(ctx context.Context, id int32, cancel func()) {
+	for deposed := false; ctx.Err() == nil; {
+		wait(ctx, nil, deposedPatience)
+		now, ok := c.leader()
+		if deposed && ok && now != id {
+			cancel()
+		}
+		deposed = ok && now != id
+	}
+}
+
 // forward sends a client's request in an Envelope (KIP-590).
 func (c *Client) forward(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, uint64, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go c.cancelIfDeposed(ctx, id, cancel)
 	resp, err := c.pool.Request(ctx, id, interbroker.LaneForward, seal(req))
 	if err != nil {
 		return nil, 0, err

@@ -16,7 +16,7 @@ import (
 // The lanes. More may be added; each costs a connection per broker.
 const (
 	LaneFetch   = "fetch"   // follower fetches, which wait at the leader
-	LaneControl = "control" // registration, heartbeats, ISR changes, which must never wait behind anything
+	LaneControl = "control" // registration and heartbeats, which must never wait behind anything
 	LaneForward = "forward" // client requests on their way to the controller
 	LaneTxn     = "txn"     // requests to transaction coordinators, which producers wait for
 	LaneMarkers = "markers" // transaction markers, which wait for replication
