@@ -171,7 +171,8 @@ func (c *Controller) giveWayIfUnfit(ctx context.Context) {
 		s := c.seat(rested, session, now)
 		// Links may still show the outage that ended with this election, or a pause of this process.
 		s.suspicious = s.suspicious && now.Sub(began) >= session
-		if d, leave := s.decide(); leave {
+		// Two voters may each believe that the other is better. They must not pass the leadership to and fro without a pause.
+		if d, leave := s.decide(); leave && (rested || now.Sub(began) >= session) {
 			left := c.giveWay(ctx, lead.Term, d, d.successors[attempts%len(d.successors)])
 			c.abdication.note(lead.Term, !left, session, time.Now())
 			wait(ctx, changed, session)

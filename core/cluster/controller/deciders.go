@@ -21,7 +21,7 @@ type deciders struct {
 func newDeciders(t *term, d *draft) deciders {
 	cfg, log := &t.c.cfg, t.c.log
 	backends := &backendCheck{draft: d, ownOffers: cfg.Offers}
-	loglets := &logletDecider{draft: d, orphans: t.orphans, log: log}
+	loglets := &logletDecider{draft: d, orphans: t.orphans, trusts: t.bench.trusts, log: log}
 	elections := &elector{draft: d, polls: t.polls, loglets: loglets, log: log}
 	reassignments := &reassigner{draft: d, backends: backends}
 	repairs := &repairer{draft: d, last: &t.repaired, elector: elections, reassigner: reassignments, loglets: loglets}

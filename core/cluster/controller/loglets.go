@@ -13,6 +13,7 @@ import (
 type logletDecider struct {
 	draft   *draft
 	orphans orphans
+	trusts  func(broker int32) bool // see bench.trusts
 	log     *slog.Logger
 }
 
@@ -122,7 +123,9 @@ func (d *logletDecider) nextSlot(p *metadata.Partition, backend string, fits boo
 // logletFor returns the loglet for partitions with these replicas, and creates it if the brokers have room.
 func (d *logletDecider) logletFor(backend string, replicas []int32) (id consensus.GroupID, ok bool) {
 	if l, ok := d.draft.delta.OpenLoglet(backend, replicas); ok {
-		d.returnLoglet(l) // joining must not take a partition away from its preferred leader
+		if d.trusts(replicas[0]) { // joining must not take a partition away from its preferred leader
+			d.returnLoglet(l)
+		}
 		return l.ID, true
 	}
 	if d.draft.delta.GroupLimit(backend, replicas) != "" {
