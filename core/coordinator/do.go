@@ -39,6 +39,11 @@ func (r Reply[R]) send(res result[R]) {
 // Do calls run on a partition's machine and waits for its answer through the Reply, or for ctx to
 // end. A late answer is dropped, but the event's effects remain.
 func Do[M Machine, R any](ctx context.Context, s *Shards[M], partition int32, key string, run func(m M, t *Turn, r Reply[R])) (R, error) {
+	var none R
+	deposed := s.tenure(partition)
+	if deposed == nil {
+		return none, ErrNotCoordinator
+	}
 	r := Reply[R]{to: make(chan result[R], 1)}
 	s.Submit(partition, Event[M]{
 		Key:    key,
@@ -48,8 +53,11 @@ func Do[M Machine, R any](ctx context.Context, s *Shards[M], partition int32, ke
 	select {
 	case res := <-r.to:
 		return res.value, res.err
+	case <-deposed: // the shard would say so too, unless it is stuck
+		r.Fail(ErrNotCoordinator)
+		res := <-r.to
+		return res.value, res.err
 	case <-ctx.Done():
-		var none R
 		return none, ctx.Err()
 	}
 }

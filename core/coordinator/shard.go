@@ -21,8 +21,9 @@ type Shard[M Machine] struct {
 
 	mailbox chan Event[M]
 	wanted  atomic.Pointer[leadership]
-	wake    chan struct{} // wanted has changed
-	step    vitals.Step   // lasts from each wake-up of Run to its next wait
+	tenure  atomic.Pointer[chan struct{}] // closed when this broker stops leading, and nil from then on
+	wake    chan struct{}                 // wanted has changed
+	step    vitals.Step                   // lasts from each wake-up of Run to its next wait
 
 	stopping sync.RWMutex // held while sending to the mailbox
 	stopped  bool         // the mailbox accepts no more events
@@ -59,6 +60,11 @@ func newShard[M Machine](cfg Config, partition int32, source Source, newMachine 
 // epoch. Only the latest call counts. It does not block.
 func (s *Shard[M]) Lead(leader bool, epoch int32) {
 	s.wanted.Store(&leadership{leader: leader, epoch: epoch})
+	if leader {
+		s.tenure.CompareAndSwap(nil, new(make(chan struct{})))
+	} else if ended := s.tenure.Swap(nil); ended != nil {
+		close(*ended)
+	}
 	select {
 	case s.wake <- struct{}{}:
 	default: // a wake-up is already pending

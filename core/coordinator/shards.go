@@ -65,6 +65,20 @@ func (s *Shards[M]) Submit(partition int32, ev Event[M]) {
 	shard.Submit(ev)
 }
 
+// tenure returns a channel that is closed when this broker stops leading a partition, or nil if it does not lead it.
+func (s *Shards[M]) tenure(partition int32) <-chan struct{} {
+	s.mu.Lock()
+	shard := s.shards[partition]
+	s.mu.Unlock()
+	if shard == nil {
+		return nil
+	}
+	if ended := shard.tenure.Load(); ended != nil {
+		return *ended
+	}
+	return nil
+}
+
 // Partitions returns the partitions that this broker leads or has led.
 func (s *Shards[M]) Partitions() []int32 {
 	s.mu.Lock()
