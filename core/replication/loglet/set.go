@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -36,8 +37,9 @@ func (s *shared) report(ctx context.Context, r logletstate.Report) error {
 // A Set is this broker's members of loglets, and the backends that they need.
 type Set struct {
 	shared
-	offers offers
-	kick   chan struct{} // members has changed
+	stopping vitals.Step // the supervisor's wait for a member whose loglet is gone
+	offers   offers
+	kick     chan struct{} // members has changed
 
 	// Update replaces these, one call at a time.
 	state atomic.Pointer[setState]
@@ -136,8 +138,9 @@ func (s *Set) Run(ctx context.Context) error {
 	}
 }
 
-// oldestStep returns how long the busiest member has been in one turn of its loop.
+// oldestStep returns how long the busiest member has been in one turn of its loop, or has taken to stop.
 func (s *Set) oldestStep() (age time.Duration) {
+	age = s.stopping.Age()
 	for _, m := range s.state.Load().members {
 		age = max(age, m.step.Age())
 	}

@@ -54,7 +54,9 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 	}
 	for id, t := range s.members {
 		if state.members[id] == nil {
+			s.set.stopping.Begin()
 			t.stop()
+			s.set.stopping.End()
 			delete(s.members, id)
 			if spell := last.members[id].spell; spell != nil && spell.complete.Load() {
 				s.drained.Store(id, true)

@@ -112,6 +112,11 @@ func (w *warden) decide(p plight) (why error, blocked bool) {
 	return nil, false
 }
 
+// allSlow reports whether slow disks are all that is known against the leader. An election might then never finish.
+func (w *warden) allSlow(p plight) bool {
+	return p.unfit == nil && !p.cutOff && p.slowSync > w.cfg.ReportInterval
+}
+
 // giveWay asks the backend to transfer the leadership, and restarts it if that does not help. A transfer needs the very
 // disk and links that may be at fault. A restart costs an election in every loglet that the backend leads, so a leader
 // that still commits gets a second chance.
@@ -132,7 +137,7 @@ func (w *warden) giveWay(ctx context.Context, backend Backend, p plight) {
 		w.log.Info("handed over a loglet", "replica", to, "reason", why)
 	case still == nil || ctx.Err() != nil:
 		w.failures = 0
-	case blocked || w.failures > 1:
+	case (blocked || w.failures > 1) && !w.allSlow(p):
 		w.failures = 0
 		w.member.feed.process.abdicate(backend, fmt.Errorf("it cannot hand over loglet %d (%w), although %w", w.member.id, err, why))
 	default:
