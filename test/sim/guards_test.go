@@ -134,6 +134,38 @@ var diskGuards = []compoundGuard{
 	{"damage is fetched again", "disk rots", []string{"if ok && !p.Missing {", "if ok && !p.Missing && !OFF {"}},
 }
 
+// livenessGuards uphold the rules in core/cluster/vitals/DESIGN.md. The runs of TestLiveness test them.
+var livenessGuards = []compoundGuard{
+	// A broker is judged by its progress.
+	{"a stalled job sidelines its broker", "the broker's syncs hang", []string{"behind && job.Stalled {", "behind && job.Stalled && !OFF {"}},
+	{"stale metadata is a stall", "the metadata log's port of X", []string{"m.lag.heard(r.Index)", "if !OFF { $0 }"}},
+	{"bad links sideline their broker", "the cluster port", []string{"network.blame(m); found", "$0 && !OFF"}},
+	{"one end of a cut link gives way", "the link between", []string{"network.chooseEnds(cfg, members, ill)", "if !OFF { $0 }"}},
+	{"exchanges test large packets", "lose large packets", []string{"const (\n\t// lane keeps exchanges", "func init() { if OFF { padding = \"\" } }; $0"}},
+	// Whoever cannot do a job gives it up.
+	{"an ill controller gives way", "the controller is stuck", []string{"if d, leave := s.decide(); leave", "$0 && !OFF"}},
+	{"a controller that cannot hand over is restarted", "the plugins' syncs hang", []string{"d.force && restart != nil", "$0 && !OFF"}},
+	{"a loglet's leader that cannot hand over is restarted", "syncs hang", []string{"case (blocked || w.failures > 1)", "$0 && !OFF"}},
+	{"a lost broker sends its clients on", "X is cut off", []string{`lost := why != ""`, "$0 && !OFF"}},
+	{"no request waits for a former controller", "the controller is stuck", []string{"if deposed && ok", "$0 && !OFF"}},
+	{"no request waits for a former coordinator", "every coordinator", []string{"case <-deposed:", "case <-map[bool]<-chan struct{}{false: deposed}[OFF]:"}},
+	// The cure is never worse.
+	{"a broker gives way only to a better one", "on all nodes, every disk", []string{
+		"return job, better > 0 && 2*better >= others", "$0 || OFF",
+		"if 2*len(v.Findings) > len(members)", "$0 && !OFF",
+	}},
+	{"a sidelined broker stays out of the ISR", "the disk of X is very slow", []string{
+		`b.Sidelined == "" || v.wellMembers() < v.MinISR`, "$0 || OFF",
+		"if joining != metadata.NoLeader &&", "$0 !OFF &&",
+		"if len(well) >= minISR &&", "$0 !OFF &&",
+	}},
+	{"slow disks restart no backend", "on all nodes, every disk is very slow", []string{"return p.unfit == nil && !p.cutOff", "$0 && !OFF"}},
+	{"heartbeats wait for no commit", "on all nodes, every disk hangs", []string{"lane = decisionLane", "if !OFF { $0 }"}},
+}
+
+// livenessRounds is the number of rounds of TestLiveness that pass with all guards in place.
+const livenessRounds = 2
+
 // allVariants is the number of rounds in which the sweep tries each fault at each moment, short and long.
 const allVariants = 6
 
@@ -151,7 +183,7 @@ func guardedSources(t *testing.T) sources {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards) {
+	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, livenessGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -177,6 +209,9 @@ func TestGuards(t *testing.T) {
 	}
 	for _, g := range switchGuards {
 		detect(g.name, sweep(g.cases), 1, allVariants*cluster.SweepCases())
+	}
+	for _, g := range livenessGuards {
+		detect(g.name, ordeals(g.cases), 1, livenessRounds*cluster.Ordeals())
 	}
 	for _, g := range diskGuards {
 		detect(g.name, disks(g.cases), *from, 2**seeds)

@@ -10,5 +10,5 @@ import "testing"
 //test:gate -seeds=42
 //test:long -seeds=700
 func TestLies(t *testing.T) {
-	suite{"TestLies", []string{"-lies", "-only", *only}}.run(t, *from, *seeds)
+	suite{"TestLies", 50, []string{"-lies", "-only", *only}}.run(t, *from, *seeds)
 }

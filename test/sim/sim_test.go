@@ -20,30 +20,43 @@ import (
 
 var (
 	seeds  = flag.Int("seeds", 2000, "number of seeds to run")
-	rounds = flag.Int("rounds", 1, "number of rounds of the sweep to run")
-	from   = flag.Int("from", 1, "first seed, or first round of the sweep")
-	seed   = flag.Int("seed", 0, "run only this seed or case of the sweep, and print its whole trace")
+	rounds = flag.Int("rounds", 1, "number of rounds of TestSweep or TestLiveness to run")
+	from   = flag.Int("from", 1, "first seed, or first round")
+	seed   = flag.Int("seed", 0, "run only this seed or case, and print its whole trace")
 	only   = flag.String("only", "", `skip the runs whose description lacks this text, such as "with moves" or "when copy"`)
 	keep   = flag.String("keep", "", "write the simulation's executable to this path, for profiling")
 )
 
-// batch is how many seeds one process runs.
-const batch = 50
-
 // suite is a numbered series of runs.
 type suite struct {
-	test string   // the test that repeats a run
-	args []string // of the simulation's executable
+	test  string   // the test that repeats a run
+	batch int      // how many runs share a process
+	args  []string // of the simulation's executable
 }
 
 // randomSeeds is the seeds whose description contains a text.
-func randomSeeds(text string) suite { return suite{"TestSeeds", []string{"-only", text}} }
+func randomSeeds(text string) suite { return suite{"TestSeeds", 50, []string{"-only", text}} }
 
 // sweep is the cases of the sweep whose description contains a text.
-func sweep(text string) suite { return suite{"TestSweep", []string{"-sweep", "-only", text}} }
+func sweep(text string) suite { return suite{"TestSweep", 50, []string{"-sweep", "-only", text}} }
 
 // disks is the runs with bad disks whose description contains a text.
-func disks(text string) suite { return suite{"TestDisks", []string{"-disks", "-only", text}} }
+func disks(text string) suite { return suite{"TestDisks", 50, []string{"-disks", "-only", text}} }
+
+// ordeals is the runs with a lasting fault whose description contains a text.
+func ordeals(text string) suite {
+	return suite{"TestLiveness", 7, []string{"-liveness", "-only", text}}
+}
+
+// TestLiveness leaves one fault in place, and requires the healthy majority to carry on. The first round has each fault
+// by itself, and the later ones beside other features.
+//
+//test:gate
+//test:long -rounds=2
+func TestLiveness(t *testing.T) {
+	round := cluster.Ordeals()
+	ordeals(*only).run(t, 1+(*from-1)*round, *rounds*round)
+}
 
 // TestDisks founds clusters, and then empties, rolls back, swaps and corrupts their disks.
 //
@@ -86,9 +99,9 @@ var lastSeed = regexp.MustCompile(`(?s).*=== RUN +TestSimulation/(\d+)(.*)`)
 func (s suite) search(ctx context.Context, program string, first, count int) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(runtime.GOMAXPROCS(0))
-	for done := 0; done < count && ctx.Err() == nil; done += batch {
+	for done := 0; done < count && ctx.Err() == nil; done += s.batch {
 		g.Go(func() error {
-			out, err := s.worker(ctx, program, first+done, min(batch, count-done)).CombinedOutput()
+			out, err := s.worker(ctx, program, first+done, min(s.batch, count-done)).CombinedOutput()
 			if err == nil {
 				return nil
 			}

@@ -32,8 +32,11 @@ type backend struct {
 	remembersCommit bool          // otherwise a restarted replica learns the commit index from a leader
 	snapshotEvery   uint64        // entries
 	retain          uint64        // entries before the snapshot
-	defect          defect
-	habits          habits
+	// callsPeers makes it like hashicorp-raft: a replica calls the others, and heartbeats have their own connection.
+	// Otherwise it is like etcd-raft, with one stream in each direction.
+	callsPeers bool
+	defect     defect
+	habits     habits
 }
 
 func newBackend(r *rand.Rand, name string, port int) *backend {
@@ -50,8 +53,8 @@ func newBackend(r *rand.Rand, name string, port int) *backend {
 }
 
 func (b *backend) String() string {
-	return fmt.Sprintf("%s: latency %v, election %v, start %v, batches of %d, remembers commit %t, snapshot every %d, retains %d, for loglets %+v",
-		b.name, b.latency, b.election, b.startup, b.batch, b.remembersCommit, b.snapshotEvery, b.retain, b.habits)
+	return fmt.Sprintf("%s: latency %v, election %v, start %v, batches of %d, remembers commit %t, snapshot every %d, retains %d, calls peers %t, for loglets %+v",
+		b.name, b.latency, b.election, b.startup, b.batch, b.remembersCommit, b.snapshotEvery, b.retain, b.callsPeers, b.habits)
 }
 
 // habits are how a backend treats the groups of loglets. The zero value is the most obliging.

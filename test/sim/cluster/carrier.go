@@ -155,7 +155,13 @@ func (c *carrier) Health() consensus.Health {
 	if c.owner.carriers.down.left() > 0 {
 		return consensus.Health{State: "backoff", LastExit: "signal: killed"}
 	}
-	return consensus.Health{State: "running"}
+	h := consensus.Health{State: "running"}
+	for _, p := range c.owner.m.c.quorum.find(func(p *plugin) bool { return p.ailments == &c.owner.carriers && p.backend == c.backend }) {
+		if group := p.Health(); group.SyncAge > h.SyncAge {
+			h = group
+		}
+	}
+	return h
 }
 
 func (c *carrier) LeaderFor(g consensus.GroupID) (consensus.Leadership, <-chan struct{}) {

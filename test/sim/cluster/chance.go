@@ -22,11 +22,16 @@ func (s seed) stream(name string) *rand.Rand {
 // latency returns a duration from most/10 to most. It depends on the keys and the approximate
 // time but not on earlier calls, so the order of goroutines does not affect it.
 func (s seed) latency(most time.Duration, keys ...int) time.Duration {
-	h := uint64(time.Now().UnixMilli() / 100)
+	return most/10 + time.Duration(s.draw(100*time.Millisecond, keys...)%uint64(most-most/10))
+}
+
+// draw returns a random number that is the same for the same keys throughout each interval.
+func (s seed) draw(interval time.Duration, keys ...int) uint64 {
+	h := uint64(time.Now().UnixNano() / int64(interval))
 	for _, key := range keys {
 		h = rand.NewPCG(uint64(s), h+uint64(key)).Uint64()
 	}
-	return most/10 + time.Duration(h%uint64(most-most/10))
+	return h
 }
 
 func between(r *rand.Rand, least, most time.Duration) time.Duration {

@@ -19,6 +19,7 @@ import (
 
 const (
 	requestTimeout = 2500 * time.Millisecond
+	loyalTimeout   = 30 * time.Second // the default of the Java client
 	// burst is how long before a fault clients become busy. Requests are most likely to find a
 	// bug then, and idling in between keeps a seed cheap.
 	burst = 15 * time.Millisecond
@@ -32,6 +33,9 @@ type client struct {
 	rand    *rand.Rand
 	sockets *sockets
 	conns   map[int32]net.Conn
+	// A loyal client waits as long as a real one. It asks only its home for metadata, until that broker hangs up or no
+	// longer lists itself. home is 0 for other clients.
+	home int32
 }
 
 // newClient returns a client whose connections close when ctx ends.
@@ -41,7 +45,27 @@ func (c *cluster) newClient(ctx context.Context, name string) *client {
 	return &client{cluster: c, name: name, rand: c.seed.stream(name), sockets: s, conns: map[int32]net.Conn{}}
 }
 
-func (c *client) anyBroker() int32 { return 1 + c.rand.Int32N(brokers) }
+func (c *client) anyBroker() int32 {
+	if c.home != 0 {
+		return c.home
+	}
+	return 1 + c.rand.Int32N(int32(c.plan.founders))
+}
+
+// leave makes a loyal client turn to the next broker, if this one is its home.
+func (c *client) leave(broker int32) {
+	if broker == c.home && broker > 0 {
+		c.home = 1 + broker%int32(c.plan.founders)
+	}
+}
+
+// timeout returns how long the client waits for a response.
+func (c *client) timeout(req kmsg.Request) time.Duration {
+	if key := kmsg.Key(req.Key()); c.home == 0 || key == kmsg.Metadata || key == kmsg.FindCoordinator {
+		return requestTimeout
+	}
+	return loyalTimeout
+}
 
 // pause waits for up to most, but wakes just before a fault. It reports whether ctx is live.
 func (c *client) pause(ctx context.Context, most time.Duration) bool {
@@ -60,15 +84,32 @@ func call[Response kmsg.Response](ctx context.Context, c *client, broker int32, 
 		defer cancel()
 		conn, err := c.sockets.dial(ctx, address(int(broker), clientPort).String())
 		if err != nil {
+			c.leave(broker)
 			return resp, err
 		}
 		c.conns[broker] = conn
+		if err := c.greet(broker); err != nil {
+			return resp, err
+		}
 	}
-	err := roundTrip(c.conns[broker], req, resp)
+	err := roundTrip(c.conns[broker], req, resp, c.timeout(req))
 	if err != nil {
 		c.hangUp(broker)
+		c.leave(broker)
 	}
 	return resp, err
+}
+
+// greet begins a loyal client's connection as a real client does, and so notices a broker that listens but does not serve yet.
+func (c *client) greet(broker int32) (err error) {
+	if c.home == 0 {
+		return nil
+	}
+	if err = roundTrip(c.conns[broker], &kmsg.ApiVersionsRequest{}, &kmsg.ApiVersionsResponse{}, requestTimeout); err != nil {
+		c.hangUp(broker)
+		c.leave(broker)
+	}
+	return err
 }
 
 // hangUp closes the open connection to a broker.
@@ -79,8 +120,8 @@ func (c *client) hangUp(broker int32) {
 
 var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID("sim"))
 
-func roundTrip(conn net.Conn, req kmsg.Request, resp kmsg.Response) error {
-	if err := conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
+func roundTrip(conn net.Conn, req kmsg.Request, resp kmsg.Response, timeout time.Duration) error {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	if _, err := conn.Write(formatter.AppendRequest(make([]byte, 0, 256), req, 0)); err != nil {
@@ -122,6 +163,9 @@ func (c *client) describe(ctx context.Context, broker int32, name string) ([]kms
 	resp, err := call[*kmsg.MetadataResponse](ctx, c, broker, 9, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}})
 	if err != nil {
 		return nil, err
+	}
+	if !slices.ContainsFunc(resp.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == broker }) {
+		c.leave(broker)
 	}
 	t := resp.Topics[0]
 	for _, p := range t.Partitions {

@@ -52,7 +52,7 @@ func Run(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
 
 func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	ctx, abort := context.WithCancelCause(ctx)
-	c := &cluster{seed: s, plan: p, trace: &trace{began: time.Now()}, history: newHistory(abort), net: newNetwork(s)}
+	c := &cluster{seed: s, plan: p, trace: &trace{began: time.Now()}, history: newHistory(abort), net: newNetwork(s, p.ordeal != nil)}
 	c.trace.add("plan", anyPartition, "seed %d, segments of %s bytes, %v", s, c.plan.segmentBytes, c.plan.settings)
 	for _, b := range p.backends {
 		c.trace.add("plan", anyPartition, "%v", b)
@@ -64,7 +64,7 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	c.quorum, c.auditor = &quorum{net: c.net, trace: c.trace}, newAuditor(c)
 	c.shares = &shareHistory{history: c.history, limit: p.deliveryLimit}
 	var running sync.WaitGroup
-	for host := 1; host <= brokers; host++ {
+	for host := 1; host <= p.founders; host++ {
 		m := newMachine(c, host)
 		c.machines = append(c.machines, m)
 		running.Go(func() { m.run(ctx) })
@@ -120,7 +120,7 @@ func (c *cluster) exercise(ctx context.Context) {
 			}
 		})
 	}
-	if moves && c.plan.trial == nil && c.plan.lie == nil {
+	if moves && c.plan.trial == nil && c.plan.lie == nil && c.plan.ordeal == nil {
 		mover.begin(ctx)
 		clients.Go(func() { mover.run(faulty) })
 	}
@@ -138,6 +138,8 @@ func (c *cluster) exercise(ctx context.Context) {
 	switch {
 	case incident != nil:
 		recovers = incident.run(ctx, s)
+	case c.plan.ordeal != nil:
+		c.plan.ordeal.run(ctx, s)
 	case c.plan.trial != nil && moves:
 		c.plan.trial.move(ctx, mover)
 	case c.plan.trial != nil:

@@ -16,6 +16,7 @@ var (
 	seeds   = flag.Uint64("seeds", 0, "number of seeds to run")
 	sweep   = flag.Bool("sweep", false, "run cases of the sweep instead of seeds")
 	disks   = flag.Bool("disks", false, "run the series with bad disks instead of seeds")
+	live    = flag.Bool("liveness", false, "run the series with a lasting fault instead of seeds")
 	only    = flag.String("only", "", "skip the runs whose description lacks this text")
 	lies    = flag.Bool("lies", false, "run the series with a lying backend instead of seeds")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
@@ -24,6 +25,9 @@ var (
 func describe(number uint64) string {
 	if *sweep {
 		return trialOf(number).String()
+	}
+	if *live {
+		return ordealOf(number).String()
 	}
 	if *disks {
 		return diskPlan(seed(number)).String()
@@ -47,6 +51,9 @@ func TestSimulation(t *testing.T) {
 	}
 	if *disks {
 		run = Disks
+	}
+	if *live {
+		run = Liveness
 	}
 	// Collecting garbage only between seeds keeps the collector from reordering goroutines.
 	debug.SetGCPercent(-1)

@@ -98,7 +98,7 @@ func (c *conn) Write(p []byte) (int, error) {
 }
 
 func (c *conn) send(data []byte) {
-	delay := c.owner.net.delay(c.owner.host, c.peer.owner.host, len(data))
+	delay := c.owner.net.delay(c.owner.host, c.peer.owner.host, c.peer.port, len(data))
 	c.peer.inbox = append(c.peer.inbox, packet{time.Now().Add(delay), data})
 	c.peer.reschedule()
 }

@@ -27,9 +27,18 @@ const (
 // adds the time that syncs take.
 type drive struct {
 	*disktest.FS
-	slow, stalled period
-	broken        period      // each process's first sync in this period fails
-	failed        atomic.Bool // a sync has failed under the current process
+	syncFaults
+	slow   period
+	broken period      // each process's first sync in this period fails
+	failed atomic.Bool // a sync has failed under the current process
+}
+
+// syncFaults hold up the syncs of a broker, or those of its plugins.
+type syncFaults struct{ stalled, crawling period }
+
+// delay returns how much longer than usual a sync takes that begins now. crawl is that of the plan.
+func (f *syncFaults) delay(crawl time.Duration) time.Duration {
+	return max(f.stalled.left(), min(crawl, f.crawling.left()))
 }
 
 func newDrive() *drive {
@@ -44,13 +53,13 @@ func newDrive() *drive {
 }
 
 // mount returns the drive as a process sees it. Its syncs stop waiting when alive ends.
-func (d *drive) mount(alive context.Context, s seed, host int) disk.FS {
+func (d *drive) mount(alive context.Context, s seed, host int, crawl time.Duration) disk.FS {
 	return slowFS{d.FS, func(name string) {
 		most := syncLatency
 		if d.slow.left() > 0 {
 			most = slowSyncLatency
 		}
-		sleep(alive, d.stalled.left()+s.latency(most, host, len(filepath.Ext(name))))
+		sleep(alive, d.delay(crawl)+s.latency(most, host, len(filepath.Ext(name))))
 	}}
 }
 

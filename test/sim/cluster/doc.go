@@ -8,6 +8,8 @@
 //	faults.go       what goes wrong; ambush.go has a switch or a move trigger it
 //	moves.go        the limits and faults of seeds in which mover.go puts topics on backends
 //	sweep.go        every fault at every step of a switch or a move
+//	illness.go      faults that leave a node half working; links.go and plugin_faults.go give them their effect
+//	ordeal.go       one of them lasts, beside features.go; probes.go and leaders.go check that the others carry on
 //	history.go      what clients observed, and the invariants that judge it
 //	shares.go       a share group, whose consumers are in worker.go and invariants in share_history.go
 //	auditor.go      the invariants that clients cannot observe, from what each witness.go reports

@@ -29,10 +29,12 @@ func (e *editor) run(ctx context.Context) {
 	}
 }
 
-func (e *editor) change(ctx context.Context) error {
+func (e *editor) change(ctx context.Context) error { return e.changeOn(ctx, oneOf(e.rand, e.all()...)) }
+
+func (e *editor) changeOn(ctx context.Context, m *machine) error {
 	e.sent++
 	user := fmt.Sprint("u", e.sent)
-	resp, err := call[*kmsg.AlterClientQuotasResponse](ctx, e.client, int32(oneOf(e.rand, e.all()...).host), 1, &kmsg.AlterClientQuotasRequest{
+	resp, err := call[*kmsg.AlterClientQuotasResponse](ctx, e.client, int32(m.host), 1, &kmsg.AlterClientQuotasRequest{
 		Entries: []kmsg.AlterClientQuotasRequestEntry{{
 			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: &user}},
 			Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1 << 20}},

@@ -68,7 +68,7 @@ func onEachPlugin(what string, inject func(*plugin, time.Duration)) (kinds []fau
 	return kinds
 }
 
-func (m *machine) next() *machine { return m.c.machines[m.host%brokers] }
+func (m *machine) next() *machine { return m.c.machines[m.host%len(m.c.machines)] }
 
 // fault is a scheduled fault.
 type fault struct {
@@ -79,12 +79,15 @@ type fault struct {
 
 // plan is what a seed decides before the run.
 type plan struct {
+	founders      int               // brokers, except in the runs of a single node
 	settings      map[string]string // broker settings
+	crawl         time.Duration     // how long each sync of a very slow disk takes
 	segmentBytes  string
 	classicGroup  bool
 	reassignments bool
 	deliveryLimit int16   // of the share group, or 0 if there is none
 	faults        []fault // in chronological order
+	partial       bool    // some of them leave a node half working
 
 	backends  []*backend // the cluster starts on the first; only the last is bad
 	lie       *lie       // replaces the faults in the series of Lies
@@ -95,6 +98,7 @@ type plan struct {
 	moves     moves
 	trial     *trial  // replaces the faults and the switching in a run of the sweep
 	mishap    *mishap // likewise in the series of Disks
+	ordeal    *ordeal // likewise in the series of Liveness
 }
 
 // String returns the description that -only searches.
@@ -116,6 +120,7 @@ func (p plan) String() string {
 		{p.moves.transactions, "with transactions"},
 		{slices.ContainsFunc(p.faults, func(f fault) bool { return f.text == loseDisk.text }), "with a lost disk"},
 		{p.hasShares(), "with shares"},
+		{p.partial, "with partial faults"},
 	} {
 		if part.applies {
 			text += ", " + part.text
@@ -146,12 +151,16 @@ func newPlan(s seed) plan {
 			p.guest = staysObserver
 		}
 	}
+	if r := s.stream("partial faults"); r.IntN(4) == 0 {
+		p.addPartialFaults(r)
+	}
 	return p
 }
 
 func planWithoutMoves(s seed) plan {
 	r := s.stream("plan")
 	p := plan{
+		founders: brokers,
 		settings: map[string]string{
 			"min.insync.replicas":                           oneOf(r, "1", "2", "2"),
 			"replica.lag.time.max.ms":                       oneOf(r, "1000", "2500"),

@@ -129,7 +129,7 @@ func (p *process) Wish() (chain.Wish, <-chan struct{}) {
 // Launch implements chain.Node.
 func (p *process) Launch(ctx context.Context, g chain.Generation, mode consensus.OpenMode) (chain.Backend, error) {
 	m, b := p.m, p.m.c.plan.backend(g.Backend)
-	startup := m.c.seed.latency(b.startup, m.host, int(g.Number))
+	startup := m.pluginSyncs.delay(m.c.plan.crawl) + m.c.seed.latency(b.startup, m.host, int(g.Number))
 	if b.defect.on(m, hangsAtStart) {
 		startup = time.Hour
 	}
@@ -163,7 +163,7 @@ func (p *process) Save(s chain.State) (err error) {
 		if p.alive.Err() == nil {
 			m.c.reached(point{step, at}, m)
 		}
-		sleep(p.alive, m.drive.stalled.left()+m.c.seed.latency(syncLatency, m.host, int(at)))
+		sleep(p.alive, m.drive.delay(m.c.plan.crawl)+m.c.seed.latency(syncLatency, m.host, int(at)))
 		shim.Yield()
 		return p.alive.Err() == nil && m.drive.Fail("sync", "") == nil
 	}

@@ -48,6 +48,10 @@ const (
 	deliveryCountsGrow     invariant = "delivery counts grow"
 	locksAreExclusive      invariant = "locks are exclusive"
 
+	majorityServes invariant = "the healthy majority serves"
+	leadersStay    invariant = "leadership does not flap"
+	nodeRejoins    invariant = "a mended node rejoins"
+
 	oneFounding      invariant = "there is one founding"
 	goodDisksResume  invariant = "good disks keep their replicas"
 	othersServe      invariant = "two good disks serve"

@@ -35,6 +35,9 @@ type machine struct {
 	stored *generations
 	groups *groupStore
 
+	pluginSyncs syncFaults
+	snag        atomic.Pointer[shim.Snag] // the latest one; it also catches the next process
+
 	down           period // the broker is not restarted until this period ends
 	lagging        period // its plugins deliver no metadata
 	logletsLagging period // they deliver no entries of loglets
@@ -70,7 +73,7 @@ func newMachine(c *cluster, host int) *machine {
 	clients, peers := address(host, clientPort).String(), address(host, clusterPort).String()
 	cfg.Listeners[0].Bind, cfg.Listeners[0].Advertise = clients, clients
 	cfg.Cluster.Bind, cfg.Cluster.Advertise, cfg.Cluster.Peers = peers, peers, map[int32]string{}
-	for id := 1; id <= brokers; id++ {
+	for id := 1; id <= c.plan.founders; id++ {
 		cfg.Cluster.Peers[int32(id)] = address(id, clusterPort).String()
 	}
 	cfg.Consensus.Peer.Advertise = address(host, peerPort).String()
@@ -135,18 +138,20 @@ func (m *machine) runBroker(ctx context.Context) error {
 	p.kill = sync.OnceFunc(func() {
 		killed.Store(true)
 		p.Resume()
+		p.Free()
 		m.drive.Cut()
 		die()
 		m.c.quorum.orphan(p)
 		sockets.close()
 	})
+	p.Catch(m.snag.Load())
 	p.reload()
 	m.process.Store(p)
 	defer p.kill()
 	defer context.AfterFunc(ctx, p.kill)()
 
 	opts := node.Options{
-		Listen: sockets.listen, Dial: sockets.dial, FS: m.drive.mount(alive, m.c.seed, m.host),
+		Listen: sockets.listen, Dial: sockets.dial, FS: m.drive.mount(alive, m.c.seed, m.host, m.c.plan.crawl),
 		Ready: func() { m.recovered.Store(true) }, Loglets: m.c.plan.moves.limits,
 	}
 	log := m.c.trace.logger(m.String(), &killed, m.checkLogged)

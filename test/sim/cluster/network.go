@@ -31,27 +31,18 @@ func address(host, port int) *net.TCPAddr {
 type network struct {
 	seed           seed
 	cut            [guestHost + 1][guestHost + 1]period // indexed by sending and receiving host
+	narrow, lossy  [guestHost + 1]period                // a host's links to the other brokers lose large packets, or any
+	blocked        [guestHost + 1][portKinds]period     // other brokers cannot reach these ports of a host
 	refusesClients [guestHost + 1]atomic.Bool
+	backsOff       bool // held data waits for TCP's doubled timer, even after its link has healed
 
 	mu        sync.Mutex // also guards all connections
 	listeners map[string]*listener
 	conns     []*conn // the open ones; a map would order them by their addresses, which vary between runs
 }
 
-func newNetwork(s seed) *network {
-	return &network{seed: s, listeners: map[string]*listener{}}
-}
-
-// delay returns the latency of a packet sent now.
-func (n *network) delay(from, to, size int) time.Duration {
-	if wait := n.cut[from][to].left(); wait > 0 {
-		return wait + n.seed.latency(retransmission, from, to, size)
-	}
-	return n.seed.latency(wireLatency, from, to, size)
-}
-
-func (n *network) connected(a, b int) bool {
-	return a == b || n.cut[a][b].left() == 0 && n.cut[b][a].left() == 0
+func newNetwork(s seed, backsOff bool) *network {
+	return &network{seed: s, backsOff: backsOff, listeners: map[string]*listener{}}
 }
 
 // reset breaks all connections of a host, and discards its data that has not arrived yet.
@@ -111,7 +102,7 @@ func (s *sockets) dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, err
 	}
 	n, host := s.net, int(at.Addr().As4()[3])
-	if !sleep(ctx, max(n.delay(s.host, host, 0), n.delay(host, s.host, 1))) {
+	if !sleep(ctx, max(n.delay(s.host, host, int(at.Port()), 0), n.delay(host, s.host, ephemeralPort, 1))) {
 		return nil, ctx.Err()
 	}
 	n.mu.Lock()

@@ -37,19 +37,25 @@ func (o operator) createTopics(ctx context.Context) error {
 
 // create creates a topic on the machines, and not on the guest. settings has pairs of name and value.
 func (c *client) create(ctx context.Context, name string, count int32, settings ...string) error {
-	t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
+	t := kmsg.CreateTopicsRequestTopic{Topic: name}
 	first := c.anyBroker()
 	for p := range count {
 		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p}
-		for i := range int32(brokers) {
-			assignment.Replicas = append(assignment.Replicas, 1+(first+p+i)%brokers)
+		for i := range int32(c.plan.founders) {
+			assignment.Replicas = append(assignment.Replicas, 1+(first+p+i)%int32(c.plan.founders))
 		}
 		t.ReplicaAssignment = append(t.ReplicaAssignment, assignment)
 	}
+	return c.createTopic(ctx, t, settings...)
+}
+
+// createTopic creates a topic whose replicas are assigned.
+func (c *client) createTopic(ctx context.Context, t kmsg.CreateTopicsRequestTopic, settings ...string) error {
+	t.NumPartitions, t.ReplicationFactor = -1, -1
 	for s := range slices.Chunk(append(settings, "internal.segment.bytes", c.plan.segmentBytes), 2) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: s[0], Value: &s[1]})
 	}
-	c.trace.add(c.name, anyPartition, "creates %s %v", name, settings)
+	c.trace.add(c.name, anyPartition, "creates %s %v", t.Topic, settings)
 	resp, err := call[*kmsg.CreateTopicsResponse](ctx, c, c.anyBroker(), 7, &kmsg.CreateTopicsRequest{TimeoutMillis: 2000, Topics: []kmsg.CreateTopicsRequestTopic{t}})
 	if err != nil {
 		return err
@@ -94,7 +100,7 @@ func (o operator) converged(ctx context.Context) error {
 			return fmt.Errorf("%v: %w", m, err)
 		}
 		for _, p := range described {
-			if len(p.Replicas) < brokers || slices.Contains(p.Replicas, guestHost) {
+			if len(p.Replicas) < o.plan.founders || slices.Contains(p.Replicas, guestHost) {
 				return errors.Join(fmt.Errorf("partition %d is on %v", p.Partition, p.Replicas), o.reassign(ctx, p.Partition, brokers, brokers))
 			}
 		}
@@ -114,7 +120,7 @@ func (o operator) allInSync(ctx context.Context) error {
 				return fmt.Errorf("describe %s on %v: %w", name, m, err)
 			}
 			for _, p := range described {
-				if p.Leader < 0 || len(p.ISR) < brokers {
+				if p.Leader < 0 || len(p.ISR) < o.plan.founders {
 					return fmt.Errorf("%v sees leader %d and ISR %v for %s-%d", m, p.Leader, p.ISR, name, p.Partition)
 				}
 			}

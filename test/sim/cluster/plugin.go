@@ -176,7 +176,7 @@ func (p *plugin) stop() {
 		if p.err == nil {
 			p.q.trace.add(p.m.String(), anyPartition, "%v stops", p)
 		}
-		if p.leads() && !p.frozen() && !p.habits.keepsLead {
+		if p.leads() && !p.frozen() && !p.habits.keepsLead && p.blocked() == 0 {
 			p.transfer(consensus.NoLeader)
 		}
 		p.exit(consensus.ErrShuttingDown)
@@ -187,6 +187,9 @@ func (p *plugin) stop() {
 func (p *plugin) supervise() bool {
 	p.q.mu.Lock()
 	defer p.q.mu.Unlock()
+	if p.syncAge() > stuckSync {
+		p.restart()
+	}
 	if !p.up && p.err == nil && p.down.left() == 0 {
 		p.start()
 	}
@@ -213,6 +216,9 @@ func (p *plugin) want(index uint64) {
 func (p *plugin) accept() {
 	var steps []string
 	p.locked(func() {
+		if p.leads() && slices.ContainsFunc(p.proposals, func(next *proposal) bool { return next.index == 0 }) && !p.synced() {
+			return
+		}
 		var dropped *proposal // the first
 		for _, next := range slices.Clone(p.proposals) {
 			if next.index != 0 || !p.leads() || p.frozen() {

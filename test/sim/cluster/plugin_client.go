@@ -283,6 +283,10 @@ func (p *plugin) TransferLeadership(ctx context.Context, _ consensus.GroupID, to
 	if p.habits.keepsLead {
 		return consensus.ErrUnsupported
 	}
+	var blocked time.Duration
+	if p.locked(func() { blocked = p.blocked() }); blocked > 0 && !sleep(ctx, blocked) {
+		return fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
+	}
 	if p.isLoglet() { // the successor catches up first
 		p.transferring.extend(p.backend.latency)
 		sleep(ctx, p.backend.latency)
@@ -314,6 +318,14 @@ func (p *plugin) Health() consensus.Health {
 		return consensus.Health{State: "failed", LastExit: p.err.Error()}
 	case !p.up:
 		return consensus.Health{State: "backoff", LastExit: p.lastExit}
+	case p.syncAge() > slowSync:
+		return consensus.Health{State: "slow", LastExit: p.lastExit, SyncAge: p.syncAge()}
 	}
-	return consensus.Health{State: "running", LastExit: p.lastExit}
+	return consensus.Health{State: "running", LastExit: p.lastExit, SyncAge: p.syncAge()}
+}
+
+// Restart is that of host.Host.
+func (p *plugin) Restart(why error) {
+	p.q.trace.add(p.m.String(), anyPartition, "restarts %v: %v", p, why)
+	p.locked(p.restart)
 }

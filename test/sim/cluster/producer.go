@@ -109,6 +109,9 @@ func (c *client) produce(ctx context.Context, broker int32, to target, acks int1
 		Acks: acks, TimeoutMillis: oneOf[int32](c.rand, 300, 2000),
 		Topics: []kmsg.ProduceRequestTopic{{Topic: to.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: to.partition, Records: batch.Bytes()}}}},
 	}
+	if c.home != 0 {
+		req.TimeoutMillis = int32(loyalTimeout.Milliseconds())
+	}
 	version := int16(9)
 	if to.topic == ledgerTopic {
 		req.TransactionID, version = new(transactionID), 12

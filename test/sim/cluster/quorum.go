@@ -30,7 +30,7 @@ func (q *quorum) reach(p *plugin) (peers []*plugin) {
 	for _, member := range p.dir.last().members.Members {
 		for _, other := range q.plugins {
 			listens := other.id() == member.ReplicaID && other.address == member.Address && other.owner.founding == p.owner.founding
-			if other != p && listens && other.group == p.group && other.generation == p.generation && other.responsive() && q.net.connected(p.m.host, other.m.host) {
+			if other != p && listens && other.group == p.group && other.generation == p.generation && other.responsive() && p.connects(other) {
 				peers = append(peers, other)
 			}
 		}
@@ -79,6 +79,7 @@ func (q *quorum) loseNextOutcome() {
 type replica struct {
 	leader   uint64
 	commit   uint64
+	sync     syncSpan  // the latest one that a fault has held up
 	heard    time.Time // from the leader; for a leader, from a majority
 	ready    uint64    // a leader's first entry
 	sequence uint64    // of a leader's last proposal
@@ -121,9 +122,9 @@ func (p *plugin) follow(leader, term uint64) {
 func (p *plugin) campaign(chosen bool) bool {
 	voters := slices.DeleteFunc(p.q.reach(p), func(other *plugin) bool {
 		loyal := other.leads() || other.leader != consensus.NoLeader && time.Since(other.heard) < p.backend.election
-		return loyal && !chosen || !other.dir.behind(p.dir)
+		return loyal && !chosen || !other.dir.behind(p.dir) || !other.savesVotes()
 	})
-	if p.role(p.id()) != consensus.Voter || !p.responsive() || !p.majority(voters) || p.backend.defect.kind == electsNoLeader {
+	if p.role(p.id()) != consensus.Voter || !p.responsive() || !p.savesVotes() || !p.majority(voters) || p.backend.defect.kind == electsNoLeader {
 		return false
 	}
 	term := p.dir.term + 1
@@ -150,10 +151,18 @@ func (p *plugin) campaign(chosen bool) bool {
 
 // send copies a leader's log and commit index to its followers, and returns those that took them.
 func (p *plugin) send(followers []*plugin) (reached []*plugin) {
+	var waiting []*plugin // they get only the heartbeat
 	for _, other := range followers {
 		if other.dir.term > p.dir.term {
 			p.follow(consensus.NoLeader, other.dir.term)
 			return nil
+		}
+		if passes := p.entriesPass(other); !passes || !other.dir.holds(p.dir.last()) && !other.synced() {
+			if passes || p.backend.callsPeers {
+				other.follow(p.id(), p.dir.term)
+				waiting = append(waiting, other)
+			}
+			continue
 		}
 		if other.dir.follow(p.dir) && p.isLoglet() {
 			p.m.c.history.violate(noSnapshotIsSent, anyPartition, "%v needs entries of %v that %v has trimmed", other.m, p, p.m)
@@ -161,6 +170,9 @@ func (p *plugin) send(followers []*plugin) (reached []*plugin) {
 		other.learn(max(p.commit, other.dir.snapshot.Index))
 		other.follow(p.id(), p.dir.term)
 		reached = append(reached, other)
+	}
+	if len(waiting) > 0 && p.majority(append(waiting, reached...)) {
+		p.heard = time.Now()
 	}
 	return reached
 }

@@ -31,7 +31,7 @@ func (s seat) local(fault error) identity.Local {
 func (s seat) Found(incarnation string) error {
 	p := s.m.c.plan
 	first := chain.Generation{Backend: p.backends[0].name}
-	for id := 1; id <= brokers; id++ {
+	for id := 1; id <= p.founders; id++ {
 		member := consensus.Member{ReplicaID: uint64(id), BrokerID: int32(id), Address: address(id, peerPort).String(), Role: consensus.Voter}
 		if id == p.learner {
 			member.Role = consensus.LearnerMember

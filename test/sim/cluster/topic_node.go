@@ -28,7 +28,7 @@ func (n topicNode) Offers() (offers []metadata.Offer, changed <-chan struct{}) {
 
 func (n topicNode) Launch(ctx context.Context, name string) (loglet.Backend, error) {
 	m, b := n.m, n.m.c.plan.backend(name)
-	sleep(ctx, m.c.seed.latency(b.startup, m.host, b.port))
+	sleep(ctx, m.pluginSyncs.delay(m.c.plan.crawl)+m.c.seed.latency(b.startup, m.host, b.port))
 	shim.Yield()
 	switch {
 	case ctx.Err() != nil || n.alive.Err() != nil:

@@ -62,8 +62,11 @@ func (p *Process) Resume() {
 // Paused reports whether the process is paused.
 func (p *Process) Paused() bool { return resumption(p.labels) != nil }
 
-// Yield blocks while the caller's process is paused.
+// Yield blocks while the caller's process is paused, or the caller is caught in a snag.
 func Yield() {
+	if snagCount.Load() > 0 {
+		catch()
+	}
 	if pausedCount.Load() == 0 {
 		return
 	}

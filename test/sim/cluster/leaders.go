@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// mostChanges is how often one fault may change a leader: a successor may turn out to be affected too, and then
+// leadership may be balanced.
+const mostChanges = 3
+
+// since returns the images from a position on.
+func (a *auditor) since(index uint64) (images []*metadata.Image) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, at := range a.history[index:] {
+		images = append(images, at.image)
+	}
+	return images
+}
+
+// checkLeaders judges the changes of leadership from a position of the metadata on.
+func (p *patient) checkLeaders(from uint64) {
+	images, most := p.auditor.since(from), mostChanges
+	switch {
+	case p.common():
+		most = 0
+	case p.beside.elects || p.is(erratic):
+		most *= 2
+	}
+	var terms []uint64
+	for _, img := range images {
+		terms = append(terms, img.Term)
+	}
+	if terms = slices.Compact(terms); len(terms)-1 > most && p.text != noController.text {
+		p.history.violate(leadersStay, anyPartition, "the metadata log went through the terms %v", terms)
+	}
+	for t := range images[0].Topics() {
+		if strings.HasPrefix(t.Name, foundedPrefix) { // it may still be on its way to a loglet
+			continue
+		}
+		for i := range int32(len(t.Partitions)) {
+			var leaders []int32
+			for _, img := range images {
+				if leader := img.Partition(t.ID, i).Leader; leader != metadata.NoLeader || p.common() {
+					leaders = append(leaders, leader)
+				}
+			}
+			if leaders = slices.Compact(leaders); len(leaders)-1 > most || p.returns(leaders) {
+				p.history.violate(leadersStay, anyPartition, "while %v was ill, %s-%d had the leaders %v", p.ill, t.Name, i, leaders)
+			}
+		}
+	}
+}
+
+// returns reports whether the ill node has lost a partition and got it back.
+func (p *patient) returns(leaders []int32) bool {
+	first := slices.Index(leaders, int32(p.ill.host))
+	return first >= 0 && slices.Contains(leaders[first+1:], int32(p.ill.host)) && !p.is(ofLink|erratic) && !p.beside.restarts
+}
