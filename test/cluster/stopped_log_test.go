@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -52,17 +53,29 @@ func (d *deceived) create(ctx context.Context, topic, mechanism string, leader *
 func (d *deceived) try(ctx context.Context, topic, value string) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(d.c.Bootstrap()...), kgo.MetadataMinAge(50*time.Millisecond),
 		kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	must(d.T, err)
-	defer client.Close()
-	if err = client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr(); err == nil {
-		d.acked[topic] = append(d.acked[topic], value)
+	if err != nil {
+		return err
 	}
-	return err
+	defer client.Close()
+	return client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr()
 }
 
 func (d *deceived) produce(ctx context.Context, topic, value string) {
 	d.Helper()
 	must(d.T, d.try(ctx, topic, value))
+	d.acked[topic] = append(d.acked[topic], value)
+}
+
+// produceLiedAbout returns the index of the record's entry. The stop may come before the acknowledgement, but the entry
+// is committed, so the record must survive all the same.
+func (d *deceived) produceLiedAbout(ctx context.Context, topic, value string) int {
+	ctx, cancel := context.WithCancel(ctx)
+	var producing sync.WaitGroup
+	defer producing.Wait()
+	defer cancel()
+	producing.Go(func() { _ = d.try(ctx, topic, value) })
+	d.acked[topic] = append(d.acked[topic], value)
+	return d.lieIndex(ctx)
 }
 
 // wantRecords checks that the topics take writes, and that every replica has what was acknowledged and nothing else.
@@ -113,7 +126,7 @@ func (d *deceived) awaitRecorded(ctx context.Context, want bool) {
 	}
 }
 
-// lieIndex returns the index of the entry about which the puppet has lied.
+// lieIndex returns the index of the first entry about which the puppet has lied.
 func (d *deceived) lieIndex(ctx context.Context) int {
 	_, index := d.liar.awaitMet(ctx, d.T, d.c)
 	return index
@@ -249,19 +262,10 @@ func TestLogletStopsWhenReplicasDiffer(t *testing.T) {
 	d.awaitMetric(ctx, `quorate_checksum_matches_total{log="loglet"}`, "[1-9].*")
 
 	d.liar.order(t, fmt.Sprintf("swap %d %x %x", awaitLeader(ctx, t, c, "altered").Others()[0].ID, "pay 100", "pay 999"))
-	acknowledged := func(topic, value string) {
-		stopped, cancel := context.WithTimeout(ctx, 2*time.Second)
-		defer cancel()
-		if d.try(stopped, topic, value) != nil { // the stop came first; the leader has the record nonetheless
-			d.acked[topic] = append(d.acked[topic], value)
-		}
-	}
-	acknowledged("altered", "pay 100")
-	altered := d.lieIndex(ctx)
+	altered := d.produceLiedAbout(ctx, "altered", "pay 100")
 	d.awaitMetric(ctx, `quorate_stopped_logs{log="loglet"}`, "1")
 	d.liar.order(t, fmt.Sprintf("drop %d %x", awaitLeader(ctx, t, c, "withheld").Others()[0].ID, "pay 200"))
-	acknowledged("withheld", "pay 200")
-	withheld := d.lieIndex(ctx)
+	withheld := d.produceLiedAbout(ctx, "withheld", "pay 200")
 	d.awaitMetric(ctx, `quorate_stopped_logs{log="loglet"}`, "2")
 	d.wantUnhealthy(ctx,
 		fmt.Sprintf("(altered) is stopped: the replicas of backend liar differ at index %d.", altered),

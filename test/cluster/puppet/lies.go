@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -30,7 +31,9 @@ func (g *group) Read(from uint64, maxBytes int) (entries []consensus.Entry, comm
 		case words[0] == "drop":
 			entries[i].Data, entries[i].Internal = nil, true
 		}
-		g.b.met(e.Index)
+		if _, err := os.Stat(g.b.control + ".met"); err != nil {
+			g.b.met(e.Index)
+		}
 	}
 	return entries, commit, next, err
 }

@@ -16,7 +16,7 @@
 //	drop N A     broker N is given an internal entry in place of each that contains A
 //
 // When a proposal meets an order, the puppet writes its broker's id and its own process id to FILE.met. For swap and
-// drop, the second number is the entry's index.
+// drop, the second number is the index of the first such entry.
 package main
 
 import (
