@@ -73,7 +73,10 @@ func (l *Log) Subscribe(ctx context.Context, g consensus.GroupID, from uint64, h
 			return refused
 		})
 		stop()
-		if now, _ := l.current.Get(); now == k || refused != nil || ctx.Err() != nil {
+		if refused != nil { // err may only say that the log was replaced while handle ran
+			return refused
+		}
+		if now, _ := l.current.Get(); now == k || ctx.Err() != nil {
 			return err
 		}
 	}

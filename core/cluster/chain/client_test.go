@@ -197,3 +197,23 @@ func TestObserverHasNoLog(t *testing.T) {
 	equal(t, "description", l.Describe(), consensus.Description{})
 	equal(t, "health", l.Health().State, "stopped")
 }
+
+// cancelsFirst is a backend that, like the host, reports the end of its context rather than the handler's error.
+type cancelsFirst struct{ consensus.Client }
+
+func (cancelsFirst) Subscribe(ctx context.Context, _ consensus.GroupID, _ uint64, handle func(consensus.Batch) error) error {
+	_ = handle(consensus.Batch{})
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// The next log may begin while the publishers still work on the hand-over. Any other error would end the broker.
+func TestSubscriptionEndsWithTheHandlersError(t *testing.T) {
+	l := &Log{}
+	l.image.Set(metadata.Empty())
+	l.current.Set(newLink(Generation{}, cancelsFirst{}))
+	is(t, l.Subscribe(t.Context(), consensus.Metadata, 1, func(consensus.Batch) error {
+		l.current.Set(newLink(Generation{Number: 1}, cancelsFirst{}))
+		return consensus.ErrUnsupported
+	}), consensus.ErrUnsupported)
+}
