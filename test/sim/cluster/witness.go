@@ -30,6 +30,9 @@ func (w *witness) Subscribe(ctx context.Context, g consensus.GroupID, from uint6
 	}
 	return w.Client.Subscribe(ctx, g, from, func(b consensus.Batch) error {
 		for _, e := range b.Entries {
+			if w.m.c.plan.lie.misleadsImages() { // a misled controller proposes on its own history
+				break
+			}
 			before, after := w.m.c.auditor.applied(w.m, e)
 			w.position.Store(e.Index)
 			if after.Switch.Step == metadata.HandedOver && before.Switch.Step != metadata.HandedOver {
