@@ -45,6 +45,7 @@ for need; do
   java:quick | python:quick | npm:quick) ;; # make test uses only kcat and franz-go
   kcat:* | chromium:* | npm:*) program "${need%:*}" ;;
   pgrep:*) program pgrep procps ;;
+  firewall:*) program ip iproute2 && program nft nftables ;;
   java:*) java_client ;;
   python:*)
     program python3 python3-venv

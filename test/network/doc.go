@@ -5,5 +5,6 @@
 // and each node a namespace on that bridge. A fault is a rule of nftables in the namespace of the receiver, so the sender
 // learns nothing. Clients reach every node throughout.
 //
-// The tests need the integration build tag and root. Run `test/run.sh network`.
+// The tests need the integration build tag and root. Run `test/run.sh network`. With go test, -artifacts keeps the nodes'
+// logs and data.
 package network

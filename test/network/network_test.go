@@ -1,0 +1,219 @@
+//go:build integration && linux
+
+package network
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/load"
+)
+
+var (
+	only = flag.String("faults", "", "run the faults whose names match this pattern on each backend; empty: a selection")
+	hold = flag.Duration("hold", 0, "keep each fault for at least this long, and then require progress again")
+)
+
+var everyFault = Faults(CutOff, Link, LargePackets, Loss, Port, Deaf, Mute, Inbound, Outbound, BrokerSyncs, Syncs)
+
+// selection has the faults of the gate, by backend.
+var selection = map[string][]Fault{
+	"etcd-raft":      {{CutOff, true}, {Link, false}, {Port, false}, {Mute, false}, {BrokerSyncs, true}},
+	"hashicorp-raft": {{Port, true}, {Link, true}, {LargePackets, false}, {Loss, false}, {Syncs, false}},
+}
+
+// While one node is half broken, every client writes, reads and commits on every partition, and the metadata can be
+// changed. The node says that it is not ready, health names it, and it rejoins afterwards. Nothing is lost.
+//
+// The long run outlasts the timers that end a loglet and that replace a plugin.
+//
+//test:gate
+//test:long -faults=. -hold=45s
+func TestHalfBrokenNode(t *testing.T) {
+	if site == nil {
+		t.Skipf("SKIPPED, and so not tested: faults of the network: %v", noSite)
+	}
+	for backend, faults := range selection {
+		if *only != "" {
+			faults = slices.DeleteFunc(slices.Clone(everyFault), func(f Fault) bool { return !regexp.MustCompile(*only).MatchString(f.String()) })
+		}
+		for some := range slices.Chunk(faults, faultsPerCluster) {
+			t.Run(backend, func(t *testing.T) {
+				t.Parallel()
+				newScene(t, backend).play(t, some)
+			})
+		}
+	}
+}
+
+// faultsPerCluster is small because a node waits twice as long to be trusted again after each relapse.
+const faultsPerCluster = 5
+
+func (s *scene) play(t *testing.T, faults []Fault) {
+	for _, f := range faults {
+		if !t.Run(f.String(), func(t *testing.T) { s.endure(t, f) }) {
+			return // the next fault needs a healthy cluster
+		}
+	}
+	ctx := within(t, time.Minute)
+	must(t, s.each(func(a application) error { return a.finish(ctx) }))
+	must(t, s.cluster.AwaitSameLogs(ctx, s.topics...))
+}
+
+// A scene is a cluster with applications.
+type scene struct {
+	lan          *LAN
+	cluster      *lab.Cluster
+	brokers      Brokers
+	topics       []string // of all applications
+	applications []running
+	lastVictim   int
+}
+
+type running struct {
+	plan
+	application
+}
+
+const offsetsTopic = "__consumer_offsets"
+
+func newScene(t *testing.T, backend string) *scene {
+	ctx := within(t, time.Minute)
+	lan, err := site.NewLAN()
+	must(t, err)
+	t.Cleanup(func() { must(t, lan.Close()) })
+	c, err := lab.New(lab.Options{Binary: binary, Dir: t.ArtifactDir(), Backend: backend, Nodes: Nodes, Hosts: lan.Hosts(), Kafka: map[string]any{
+		"default.replication.factor": Nodes, "offsets.topic.num.partitions": Nodes, "group.initial.rebalance.delay.ms": 0,
+	}})
+	must(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(c.Logs(60))
+		}
+		must(t, c.Close())
+	})
+	must(t, lan.Start(ctx, c))
+	s := &scene{lan: lan, cluster: c, brokers: c.Bootstrap()}
+	mechanisms := []string{lab.ISR, backend}
+	for _, library := range []struct {
+		name  string
+		start func(*testing.T, plan) application
+	}{{"java", startJava}, {"librdkafka", startLibrdkafka}, {"franz-go", startFranz}} {
+		p := newPlan(library.name, s.brokers, mechanisms)
+		for i, topic := range p.topics {
+			must(t, c.CreateTopic(ctx, c.Node(1), topic, Nodes, Nodes, map[string]*string{lab.ReplicationSetting: &mechanisms[i]}))
+		}
+		s.topics = append(s.topics, p.topics...)
+		if a := library.start(t, p); a != nil {
+			s.applications = append(s.applications, running{p, a})
+		}
+	}
+	must(t, s.awaitProgress(ctx))
+	s.awaitWhole(ctx, t)
+	s.wantSpreadCoordinators(ctx, t)
+	return s
+}
+
+func (s *scene) wantSpreadCoordinators(ctx context.Context, t *testing.T) {
+	client, err := lab.Client(s.brokers...)
+	must(t, err)
+	defer client.Close()
+	for _, a := range s.applications {
+		coordinators := map[int32]bool{}
+		for group := range a.groups() {
+			found := kadm.NewClient(client).FindGroupCoordinators(ctx, group)
+			must(t, found.Error())
+			coordinators[found[group].NodeID] = true
+		}
+		if len(coordinators) != Nodes {
+			t.Fatalf("the groups of %s have the coordinators %v, want every node", a.name, coordinators)
+		}
+	}
+}
+
+// each calls do for all applications at once.
+func (s *scene) each(do func(application) error) error {
+	errs := make([]error, len(s.applications))
+	var all sync.WaitGroup
+	for i, a := range s.applications {
+		all.Go(func() {
+			if err := do(a.application); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", a.name, err)
+			}
+		})
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+func (s *scene) awaitProgress(ctx context.Context) error {
+	return s.each(func(a application) error { return a.awaitProgress(ctx) })
+}
+
+// awaitWhole waits until the cluster is healthy, and each node leads a partition of every topic.
+func (s *scene) awaitWhole(ctx context.Context, t *testing.T) {
+	t.Helper()
+	must(t, s.cluster.AwaitWell(ctx))
+	must(t, s.cluster.AwaitSettled(ctx, s.topics...))
+	must(t, s.brokers.AwaitSpread(ctx, append(slices.Clone(s.topics), offsetsTopic)...))
+	must(t, s.awaitHealth(ctx, "no cause", func(r report) bool { return r.Healthy && len(r.Causes) == 0 }))
+	must(t, s.awaitProgress(ctx))
+}
+
+// slowest describes the slowest acknowledgements since the last call.
+func (s *scene) slowest() string {
+	var parts []string
+	for _, a := range s.applications {
+		for _, topic := range a.topics {
+			parts = append(parts, fmt.Sprintf("%s %.1f s", topic, a.takeSlowest(topic).Seconds()))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// endure leaves a fault in place until it has seen everything that the cluster owes during it.
+func (s *scene) endure(t *testing.T, f Fault) {
+	ctx := within(t, 20*time.Second+*hold)
+	controller, err := s.brokers.Controller(ctx)
+	must(t, err)
+	roles, created := f.Cast(controller, s.lastVictim), f.String()
+	s.lastVictim = roles.Victim
+	began := time.Now()
+	step := func(what string, err error) {
+		t.Helper()
+		must(t, err)
+		t.Logf("%s, after %.1f s: %s", time.Now().Format(time.TimeOnly), time.Since(began).Seconds(), what)
+	}
+	s.slowest()
+	step(fmt.Sprintf("broken: %+v", roles), s.lan.Break(f.Kind, roles))
+	step("created a topic", s.brokers.CreateTopic(ctx, created, 2, nil))
+	step("progress", s.awaitProgress(ctx))
+	// Either end of a link may give way. On a busy machine, a broker cannot tell lost packets from a wait for the CPU.
+	if f.Kind != Link && f.Kind != Loss {
+		step("the victim is not ready", s.awaitNotReady(ctx, roles.Victim))
+	}
+	if f.Kind != Loss {
+		step("health names the cause", s.awaitCause(ctx, f.Kind, roles))
+	}
+	must(t, load.Pause(ctx, time.Until(began.Add(*hold))))
+	step("progress", s.awaitProgress(ctx))
+	must(t, s.cluster.Node(roles.Witness).AwaitReady(ctx))
+	t.Log("slowest acknowledgements:", s.slowest())
+
+	ctx = within(t, time.Minute)
+	step("mended", s.lan.Mend())
+	step("the victim follows the metadata", s.brokers.AwaitTopic(ctx, roles.Victim, created))
+	s.awaitWhole(ctx, t)
+	step("whole; slowest acknowledgements: "+s.slowest(), nil)
+}
