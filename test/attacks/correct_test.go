@@ -8,14 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
-const maxRepeats = 3
-
-// An attack that was not set up has shown nothing, so it is repeated.
-//
 //test:long -runs=10 -width=4
 func TestCorrectBackendsWithstandTheAttacks(t *testing.T) {
 	quorate := buildQuorate(t)
@@ -32,13 +27,7 @@ func TestCorrectBackendsWithstandTheAttacks(t *testing.T) {
 		t.Run(b.name, func(t *testing.T) {
 			args := append([]string{"--parallel", fmt.Sprint(*width)}, b.plugin(t)...)
 			for run := 1; run <= *runs; run++ {
-				for _, r := range verify(t, quorate, "36 ", args...) {
-					for again := 0; again < maxRepeats && strings.Contains(r.NotRun, "could not be set up"); again++ {
-						t.Logf("run %d: %s: %s", run, r.Name, r.NotRun)
-						for _, repeated := range verify(t, quorate, "36 "+r.Name, args...) {
-							r = repeated
-						}
-					}
+				for _, r := range attack(t, quorate, "36 ", args...) {
 					if fixed := b.name == "omnipaxos" && r.NotRun == "the backend's members are fixed"; r.Status != "passed" && !fixed {
 						t.Errorf("run %d: %+v", run, r)
 					}

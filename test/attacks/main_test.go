@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -78,6 +79,22 @@ func verify(t *testing.T, quorate, only string, args ...string) []result {
 		t.Errorf("quorate %q reports no case: %v\n%s", args, errors.Join(err, bad), stderr)
 	}
 	return report.Cases
+}
+
+const maxRepeats = 3
+
+// attack is like verify, but repeats the cases that a busy machine kept from being set up: they have shown nothing.
+func attack(t *testing.T, quorate, only string, args ...string) []result {
+	results := verify(t, quorate, only, args...)
+	for i := range results {
+		for again := 0; again < maxRepeats && strings.Contains(results[i].NotRun, "could not be set up"); again++ {
+			t.Logf("%s: %s", results[i].Name, results[i].NotRun)
+			if repeated := verify(t, quorate, "36 "+results[i].Name, args...); len(repeated) == 1 {
+				results[i] = repeated[0]
+			}
+		}
+	}
+	return results
 }
 
 // sideBySide calls run with each number below count, up to -width at a time. The cases mostly wait.

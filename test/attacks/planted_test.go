@@ -52,7 +52,7 @@ func TestKitFindsPlantedBugs(t *testing.T) {
 	results := make([][]result, len(all)**runs)
 	sideBySide(len(results), func(i int) {
 		c := all[i / *runs]
-		results[i] = verify(t, quorate, "36 "+c.attack, plugin, "--", c.bug)
+		results[i] = attack(t, quorate, "36 "+c.attack, plugin, "--", c.bug)
 	})
 	for i, c := range all {
 		misses := slices.DeleteFunc(slices.Concat(results[i**runs:][:*runs]...), func(r result) bool { return r.breaks(c.rule) })
