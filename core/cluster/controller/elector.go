@@ -56,6 +56,12 @@ func (e *elector) elect(topic *metadata.Topic, partition int32, force bool) (rec
 		}
 		return rec, false
 	}
+	if sidelined(e.draft.delta, result.Leader) {
+		relievers := e.relievers(topic.Name, p)
+		if result, elected = poll.Substitute(result, relievers); !elected {
+			e.polls.passOver(pollKey{topic.ID, partition, p.LeaderEpoch + 1}, relievers)
+		}
+	}
 	if result.Unproven {
 		log.Warn("elected the most complete live replica, which may lack committed records",
 			"topic", topic.Name, "partition", partition, "leader", result.Leader, "copies", describeCopies(poll))

@@ -76,6 +76,24 @@ func TestEligibleReplicaLeads(t *testing.T) {
 	b.want(2, []int32{2, 1}, nil)
 }
 
+func TestSidelinedLeaderMakesRoomForTheELR(t *testing.T) {
+	for doubt, want := range map[election.Doubt]struct {
+		leader   int32
+		isr, elr []int32
+	}{election.None: {2, []int32{1, 2}, nil}, election.Crashed: {1, []int32{1}, []int32{2}}} {
+		b := newBallot(t, metadata.SidelineLevel, 1, 1, 2)
+		b.alter(1)
+		b.must(metadata.BrokerChangeRecord{ID: 1, Epoch: 1, Sidelined: new("its port is blocked"), Sidelinings: 1})
+		b.want(metadata.NoLeader, []int32{1}, []int32{2})
+		b.report(1, 9, election.None)
+		b.report(2, 8, doubt)
+		b.report(3, 5, election.None)
+		b.want(want.leader, want.isr, want.elr)
+		b.t.repaired = repaired{}
+		b.want(want.leader, want.isr, want.elr) // a leader without a substitute is not deposed again
+	}
+}
+
 func TestLeaderClearsAnELRThatItDoesNotNeed(t *testing.T) {
 	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
 	b.alter(1)

@@ -68,6 +68,7 @@ type poll struct {
 	seen      []int32   // the replicas that have been live
 	since     time.Time // when the last of them appeared
 	explained bool
+	passed    []int32 // the replicas that could not substitute for the epoch's sidelined leader
 }
 
 type reportedCopy struct {
@@ -140,6 +141,20 @@ func (s *polls) of(d *metadata.Delta, topic metadata.UUID, partition int32, now 
 		}
 	}
 	return out
+}
+
+// passOver notes that none of ids could lead in the key's epoch.
+func (s *polls) passOver(key pollKey, ids []int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pollLocked(key).passed = ids
+}
+
+// passedOver reports whether another election among ids would end like the last.
+func (s *polls) passedOver(key pollKey, ids []int32) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.open[key] != nil && len(without(ids, s.open[key].passed)) == 0
 }
 
 // explain reports whether the reason for a poll's wait has yet to be logged.

@@ -110,11 +110,35 @@ func (e *elector) relieve(topic *metadata.Topic, sidelined map[int32]bool) {
 		if p.OnLoglet() || !slices.ContainsFunc(p.ISR, func(id int32) bool { return sidelined[id] }) {
 			continue
 		}
-		if rec, changed := relief(p, sidelined, e.draft.minISR(topic.Name, p)); changed {
+		rec, changed := relief(p, sidelined, e.draft.minISR(topic.Name, p))
+		if !changed && sidelined[p.Leader] && e.worthAnElection(topic, int32(n)) {
+			rec.Leader, changed = new(metadata.NoLeader), true
+		}
+		if changed {
 			rec.TopicID, rec.Partition = topic.ID, int32(n)
 			e.draft.must(rec)
 		}
 	}
+}
+
+// worthAnElection reports whether the ELR may hold a successor for a sidelined leader that has none in the ISR. Nothing is
+// committed while there is an ELR, and followers that cannot reach the leader would never change that.
+func (e *elector) worthAnElection(topic *metadata.Topic, partition int32) bool {
+	p := topic.Partitions[partition]
+	if len(p.ELR) == 0 {
+		return false
+	}
+	relievers := e.relievers(topic.Name, p)
+	return len(without(p.ELR, relievers)) < len(p.ELR) && !e.polls.passedOver(pollKey{topic.ID, partition, p.LeaderEpoch}, relievers)
+}
+
+// relievers returns the replicas that are up and not sidelined, or nil if they are too few to commit anything.
+func (e *elector) relievers(topic string, p *metadata.Partition) []int32 {
+	well := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !up(e.draft.delta, id) || sidelined(e.draft.delta, id) })
+	if len(well) < e.draft.minISR(topic, p) {
+		return nil
+	}
+	return well
 }
 
 // relief moves the leadership to a member of the ISR that is not sidelined, and drops the sidelined members if minISR

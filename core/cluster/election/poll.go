@@ -67,6 +67,21 @@ func (p Poll) Decide() (Result, bool) {
 	return Result{}, false
 }
 
+// Substitute returns a result in which one of ids leads instead, if one of them has every committed record too. Unlike an
+// election without r's leader, it can use that leader's copy as proof.
+func (p Poll) Substitute(r Result, ids []int32) (Result, bool) {
+	plausible := p.plausible(among(p.Partition.Candidates(), ids))
+	synced := p.where(plausible, func(c Copy) bool { return c.Doubt <= Crashed })
+	proven := p.where(plausible, func(c Copy) bool { return c.Doubt == None || Compare(c, p.Copies[r.Leader]) == 0 })
+	if len(proven) == 0 && len(synced) > 1 {
+		proven = synced
+	}
+	if r.Unproven || len(proven) == 0 {
+		return r, false
+	}
+	return p.elect(p.best(proven), false), true
+}
+
 // Salvage holds an unclean election: the most complete live copy leads, whatever it lacks.
 func (p Poll) Salvage() (Result, bool) {
 	if len(p.Copies) == 0 || !p.Heard() {

@@ -66,6 +66,28 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+func TestSubstitute(t *testing.T) {
+	for name, tt := range map[string]struct {
+		elr    ids
+		copies copies
+		want   Result
+	}{
+		"an intact candidate":                 {ids{2}, copies{1: at(5, None), 2: at(8, None), 3: at(9, None)}, Result{2, ids{2, 3}, nil, false}},
+		"a crashed one with the leader's log": {ids{2}, copies{2: at(9, Crashed), 3: at(9, None)}, Result{2, ids{2, 3}, nil, false}},
+		"the better of two crashed ones":      {ids{1, 2}, copies{1: at(7, Crashed), 2: at(8, Crashed), 3: at(9, None)}, Result{2, ids{2, 3}, ids{1}, false}},
+		"not a crashed one alone":             {ids{2}, copies{1: at(5, None), 2: at(8, Crashed), 3: at(9, None)}, Result{3, ids{3}, ids{2}, false}},
+		"not one below the high watermark":    {ids{2}, copies{2: at(8, None), 3: {4, 9, 9, None}}, Result{3, ids{3}, nil, false}},
+		"not a replica that is no candidate":  {nil, copies{2: at(9, None), 3: at(9, None)}, Result{3, ids{3}, nil, false}},
+	} {
+		p := Poll{Partition: &metadata.Partition{Replicas: ids{1, 2, 3}, ISR: ids{3}, ELR: tt.elr}, Live: slices.Sorted(maps.Keys(tt.copies)), Copies: tt.copies}
+		first, _ := p.Decide()
+		got, replaced := p.Substitute(first, ids{1, 2})
+		if diff := cmp.Diff(tt.want, got); diff != "" || replaced != (got.Leader != 3) {
+			t.Errorf("%s: replaced = %t (-want +got):\n%s", name, replaced, diff)
+		}
+	}
+}
+
 func TestSalvagePicksTheMostCompleteCopy(t *testing.T) {
 	for name, pair := range map[string][2]Copy{
 		"longer":                      {at(5, None), at(9, RolledBack)},
