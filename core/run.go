@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -65,11 +66,25 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 		}
 		return nil
 	})
-	err := g.Wait()
+	err := b.awaitStop(running, g)
 	b.clients.Close() // it is bound, but has not run unless the broker was admitted
 	b.delegates.Close()
 	b.pool.Close()
 	return err
+}
+
+// awaitStop waits for the components. One of them may hang after the others have ended, and the metadata log must not be
+// left with a leader that has no controller.
+func (b *Broker) awaitStop(running context.Context, components *errgroup.Group) error {
+	stopping, stopped := context.WithCancel(context.WithoutCancel(running))
+	var vacating sync.WaitGroup
+	defer vacating.Wait()
+	defer stopped()
+	vacating.Go(func() {
+		<-running.Done()
+		b.controller.Vacate(stopping)
+	})
+	return components.Wait()
 }
 
 // serveClients accepts connections once the controller has unfenced this broker. Until then

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -112,6 +113,7 @@ func (c *Controller) seat(rested bool, patience time.Duration, now time.Time) se
 	} else if self, ok := img.Broker(c.cfg.BrokerID); ok && !verdict.Well[self.ID] {
 		s.ill = self.Sidelined
 	}
+	s.ill = cmp.Or(s.ill, verdict.Stall)
 	for _, m := range c.cfg.Oversight.Voters() {
 		id := m.BrokerID
 		if id == c.cfg.BrokerID {
@@ -120,6 +122,9 @@ func (c *Controller) seat(rested bool, patience time.Duration, now time.Time) se
 		b, registered := img.Broker(id)
 		v := voter{Member: m, up: registered && !b.Fenced, well: verdict.Well[id] && !isOut(img, id)}
 		v.silent = verdict.Cut[id] || v.up && !verdict.Gone[id] && t != nil && t.live.unexplained(id, now) >= patience
+		if verdict.Idle[id] && !v.up && (!registered || b.Sidelined == "") { // it may be waiting for this very controller
+			v.up, v.well = true, true
+		}
 		s.others = append(s.others, v)
 	}
 	return s
@@ -178,6 +183,18 @@ func (c *Controller) giveWayIfUnfit(ctx context.Context) {
 			wait(ctx, changed, session)
 		}
 		wait(ctx, changed, c.cfg.HeartbeatInterval)
+	}
+}
+
+// Vacate keeps this replica from leading the metadata log until ctx ends. It is for a broker whose controller has
+// stopped, but whose plugin runs until the logs are closed. It does nothing if they close in time.
+func (c *Controller) Vacate(ctx context.Context) {
+	o := c.cfg.Oversight
+	for wait(ctx, nil, o.Probation); ctx.Err() == nil; wait(ctx, nil, c.cfg.SessionTimeout) {
+		if lead, _ := c.client.LeaderFor(consensus.Metadata); leads(lead) && len(o.Voters()) > 1 {
+			d := departure{why: "its broker takes long to stop", force: len(o.Voters()) > 2}
+			c.giveWay(ctx, lead.Term, d, consensus.Member{ReplicaID: consensus.NoLeader, BrokerID: metadata.NoLeader})
+		}
 	}
 }
 

@@ -85,8 +85,8 @@ func TestIllControllerGivesWay(t *testing.T) {
 	for _, transfers := range []bool{true, false} {
 		inOverseenCluster(t, transfers, func(t *testing.T, c *cluster, o *overseer) {
 			o.ill.Store(1)
-			for range 5 { // however often it wins again
-				c.eventually("another broker leads", time.Second, func() bool { return c.leadership().Leader != 1 })
+			for range 5 { // however often it wins again; from the third time on, it first waits for a session
+				c.eventually("another broker leads", 3*time.Second, func() bool { return c.leadership().Leader != 1 })
 				c.eventually("broker 1 is sidelined", time.Second, func() bool { return isOut(c.node[2].images.Current(), 1) })
 				time.Sleep(time.Second)
 				o.elect(1)

@@ -51,6 +51,10 @@ type Verdict struct {
 	// Cut holds the peers, fenced or not, whose link to or from the assessing broker is down. Gone holds those that
 	// refuse connections and send nothing; they are not in Cut.
 	Cut, Gone map[int32]bool
+	// Stall is the cause if the assessing broker is stalled while the peers in Idle are not. Unlike Findings, it counts
+	// fenced brokers: after a full stop, none gets unfenced while the controller is stalled.
+	Stall string
+	Idle  map[int32]bool
 }
 
 // Ill returns the finding about a broker.
@@ -71,8 +75,7 @@ func Assess(cfg Config, members []Member) *Verdict {
 	for _, m := range members {
 		job, behind := outpaced(cfg, m, members)
 		if slow[m.ID] = behind; behind && job.Stalled {
-			cause := fmt.Sprintf("the %s of node %d has been stalled for %s", job.Name, m.ID, job.Behind.Round(time.Second))
-			ill[m.ID] = Finding{Broker: m.ID, Kind: KindStalled, Job: job.Name, Cause: cause}
+			ill[m.ID] = Finding{Broker: m.ID, Kind: KindStalled, Job: job.Name, Cause: stallCause(m.ID, job)}
 		} else if f, found := network.blame(m); found {
 			ill[m.ID] = f
 		}
@@ -91,6 +94,28 @@ func Assess(cfg Config, members []Member) *Verdict {
 		v.Findings = nil
 	}
 	return v
+}
+
+func stallCause(broker int32, job Job) string {
+	return fmt.Sprintf("the %s of node %d has been stalled for %s", job.Name, broker, job.Behind.Round(time.Second))
+}
+
+// ownStall returns the fields Stall and Idle of a Verdict.
+func ownStall(cfg Config, own Report, heard []Report) (cause string, idle map[int32]bool) {
+	if len(own.Jobs) == 0 {
+		return "", nil
+	}
+	var peers []Member
+	idle = map[int32]bool{}
+	for _, r := range heard {
+		peers = append(peers, Member{ID: r.Broker, Report: &r})
+		idle[r.Broker] = len(r.Jobs) == 0
+	}
+	job, outdone := outpaced(cfg, Member{ID: own.Broker, Report: &own}, peers)
+	if !outdone || !job.Stalled {
+		return "", nil
+	}
+	return stallCause(own.Broker, job), idle
 }
 
 // outpaced returns the job of m that is furthest behind, if at least half of the other reporting members do better.

@@ -42,6 +42,23 @@ func (s scene) job(id int32, behind, longest time.Duration) {
 
 func ids(all ...int32) []int32 { return all }
 
+func TestOwnStall(t *testing.T) {
+	s := newScene(3)
+	judge := func() string {
+		cause, idle := ownStall(DefaultConfig(), *s[0].Report, []Report{*s[1].Report, *s[2].Report})
+		return fmt.Sprint(cause != "", idle[2], idle[3])
+	}
+	for _, step := range []struct {
+		slow int32
+		age  time.Duration
+		want string
+	}{{1, 2 * time.Second, "false false false"}, {1, 6 * time.Second, "true true true"}, {2, 6 * time.Second, "true false true"}, {3, 6 * time.Second, "false false false"}} {
+		if s.job(step.slow, step.age, step.age); judge() != step.want {
+			t.Errorf("after %v on broker %d: got %s, want %s", step.age, step.slow, judge(), step.want)
+		}
+	}
+}
+
 func TestAssess(t *testing.T) {
 	const second = time.Second
 	cut, longCut := Link{State: Unreachable, For: 2 * second}, Link{State: Unreachable, For: 4 * second}

@@ -270,6 +270,7 @@ func (m *Monitor) review(now time.Time) {
 	}
 	v := Assess(m.cfg, members)
 	v.Cut, v.Gone = b.reach()
+	v.Stall, v.Idle = ownStall(m.cfg, b.own, b.heard)
 	s.Findings, s.Lost = v.Findings, b.lost(m.cfg)
 	if self, ok := img.Broker(m.cfg.BrokerID); ok {
 		s.Sidelined = self.Sidelined

@@ -28,7 +28,6 @@ const (
 	erratic                          // the node still works now and then, and so may keep its roles
 	onController                     // it affects no other node
 	snags                            // a goroutine must get stuck
-	beginsLater                      // the cluster does not get around it if the node starts with it; see Limits in docs/simulation.md
 	slowsDown                        // the node's own partitions still work, slowly
 )
 
@@ -45,7 +44,7 @@ var illnesses = []illness{
 	ofNetwork("BROKER cannot send to NEXT", ofLink, func(m *machine, d time.Duration) { m.cutLink(m.next(), d) }),
 	ofNetwork("the links of BROKER lose large packets", 0, func(m *machine, d time.Duration) { m.c.net.narrow[m.host].extend(d) }),
 	ofNetwork("the links of BROKER lose a fifth of their packets", erratic, func(m *machine, d time.Duration) { m.c.net.lossy[m.host].extend(d) }),
-	ofNetwork("the cluster port of BROKER is blocked", beginsLater, block(brokerPorts)),
+	ofNetwork("the cluster port of BROKER is blocked", 0, block(brokerPorts)),
 	ofNetwork("the metadata log's port of BROKER is blocked", 0, block(metadataPorts)),
 	ofNetwork("the topics' plugin ports of BROKER are blocked", 0, block(topicPorts)),
 
@@ -80,7 +79,7 @@ func ofDisk(text string, t symptom, inject func(*machine, time.Duration)) illnes
 }
 
 func stuck(what string, t symptom, function string) illness {
-	return ofDisk(what+" is stuck on BROKER", t|snags|beginsLater, func(m *machine, d time.Duration) {
+	return ofDisk(what+" is stuck on BROKER", t|snags, func(m *machine, d time.Duration) {
 		m.snag.Store(&shim.Snag{Function: function, Until: time.Now().Add(d)})
 		m.process.Load().Catch(m.snag.Load())
 	})

@@ -67,9 +67,6 @@ func ordealOf(number uint64) ordeal {
 	if round > 0 && !o.common() {
 		o.beside = features[(round+i)%len(features)]
 	}
-	if o.beside.restarts && o.is(beginsLater) {
-		o.beside = features[0]
-	}
 	if round%3 == 2 || o.common() && o.is(slowsDown) {
 		o.lasts = longOrdeal
 	}
