@@ -115,13 +115,18 @@ func (m *Monitor) Reaches(id int32) bool {
 	return !slices.ContainsFunc(m.status.Load().Links, func(l Link) bool { return l.Peer == id && l.State.Bad() })
 }
 
+// Outdoes reports whether a peer, fenced or not, has no slow job while this broker is stalled.
+func (m *Monitor) Outdoes(id int32) bool { return m.Verdict().Idle[id] }
+
 // Check fails while this broker is lost, sidelined or ill.
 func (m *Monitor) Check(context.Context) error {
-	s := m.status.Load()
-	if f, ill := m.Verdict().Ill(m.cfg.BrokerID); ill {
+	s, v := m.status.Load(), m.Verdict()
+	if f, ill := v.Ill(m.cfg.BrokerID); ill {
 		return errors.New(f.Cause)
 	}
 	switch {
+	case v.Stall != "":
+		return errors.New(v.Stall)
 	case s.Lost != "":
 		return errors.New(s.Lost)
 	case s.Sidelined != "":

@@ -14,6 +14,8 @@ type Vitals interface {
 	Check(ctx context.Context) error
 	// Reaches reports whether the link to another broker works.
 	Reaches(broker int32) bool
+	// Outdoes reports whether another broker works while this one is stalled. It holds however old the image is.
+	Outdoes(broker int32) bool
 	// Watch has a job judged by the age of its oldest unfinished step, until stop is called.
 	Watch(name string, age func() time.Duration) (stop func())
 }
@@ -26,6 +28,7 @@ type unwatched struct{}
 
 func (unwatched) Check(context.Context) error               { return nil }
 func (unwatched) Reaches(int32) bool                        { return true }
+func (unwatched) Outdoes(int32) bool                        { return false }
 func (unwatched) Watch(string, func() time.Duration) func() { return func() {} }
 
 // well reports whether a broker is up, and the controller has not sidelined it.

@@ -87,7 +87,7 @@ func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (p
 	}
 	p.cutOff = reached < metadata.Majority(len(l.Members))
 	p.slowSync = w.member.roster.slowSync(w.member.feed.process.syncs.slowest())
-	p.successor = w.member.roster.successor(func(id int32) bool { return well(img, id) })
+	p.successor = w.member.roster.successor(func(id int32) bool { return well(img, id) || !up(img, id) && w.vitals.Outdoes(id) })
 	p.unfit = w.vitals.Check(ctx)
 	return p
 }

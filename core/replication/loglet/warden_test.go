@@ -44,6 +44,21 @@ func TestIllLeaderGivesWayToAWellMember(t *testing.T) {
 	}
 }
 
+// A broker that stalls while the others restart never learns that they are back.
+func TestStalledLeaderDoesNotTrustItsImage(t *testing.T) {
+	ledBy(t, 1, func(b *broker) {
+		for _, id := range []int32{2, 3} {
+			b.record(metadata.BrokerChangeRecord{ID: id, Epoch: int64(id), Fenced: new(true)})
+		}
+		b.fail("vitals", errBroken)
+		b.pass(10 * interval)
+		b.want("leadership")
+		b.fail("stall", errBroken)
+		b.pass(interval)
+		b.want("leadership", "transfer 2")
+	})
+}
+
 func TestLogletDoesNotReturnToASidelinedBroker(t *testing.T) {
 	ledBy(t, 1, func(b *broker) {
 		b.sideline(2)

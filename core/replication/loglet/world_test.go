@@ -84,6 +84,7 @@ func (w *world) Call(_ context.Context, broker int32, _, _ string, args, result 
 }
 
 func (w *world) Check(context.Context) error               { return w.fault("vitals") }
+func (w *world) Outdoes(int32) bool                        { return w.fault("stall") != nil }
 func (w *world) Reaches(id int32) bool                     { return w.fault(fmt.Sprint("link ", id)) == nil }
 func (w *world) Watch(string, func() time.Duration) func() { return func() {} }
 

@@ -156,7 +156,8 @@ func (o ordeal) run(ctx context.Context, s *switcher) {
 	running.Go(func() { p.watch(probing, probes, struck) })
 	sleep(ctx, o.lasts)
 	p.trace.add("FAULT", anyPartition, "the fault is mended")
-	if o.is(snags) && !p.ill.snag.Load().Caught() {
+	// After a restart, another node may have been the controller throughout.
+	if o.is(snags) && !p.ill.snag.Load().Caught() && (!o.beside.restarts || !o.is(onController)) {
 		p.history.abort(fmt.Errorf("no goroutine ran %s; update illness.go", p.ill.snag.Load().Function))
 	}
 	if o.common() { // leaders must survive the end of the fault too
