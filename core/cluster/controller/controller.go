@@ -72,8 +72,15 @@ func (c *Controller) Run(ctx context.Context) error {
 	return nil
 }
 
-// OldestStep returns the age of the active controller's proposal or loop iteration, whichever is older.
-func (c *Controller) OldestStep() time.Duration { return max(c.looping.Age(), c.proposing.Age()) }
+// OldestStep returns the age of the active controller's proposal or loop iteration, whichever is older. A proposal
+// that outlives the leadership waits for the next leader, which is not this broker's fault.
+func (c *Controller) OldestStep() time.Duration {
+	lead, _ := c.client.LeaderFor(consensus.Metadata)
+	if t := c.active.Load(); t == nil || !leads(lead) || lead.Term != t.number {
+		return c.looping.Age()
+	}
+	return max(c.looping.Age(), c.proposing.Age())
+}
 
 // lead runs one term, once this replica has applied everything committed in earlier terms.
 func (c *Controller) lead(ctx context.Context, lead consensus.Leadership) error {

@@ -34,7 +34,8 @@ func (p *patient) checkLeaders(from uint64) {
 	for _, img := range images {
 		terms = append(terms, img.Term)
 	}
-	if terms = slices.Compact(terms); len(terms)-1 > most && p.text != noController.text {
+	relaunched := p.text == allStall.text && p.lasts == longOrdeal // a plugin whose sync hangs for that long is killed
+	if terms = slices.Compact(terms); len(terms)-1 > most && p.text != noController.text && !relaunched {
 		p.history.violate(leadersStay, anyPartition, "the metadata log went through the terms %v", terms)
 	}
 	for t := range images[0].Topics() {
