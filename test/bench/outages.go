@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/cmd/lab"
@@ -78,11 +79,11 @@ func (r *runner) measureOutages(ctx context.Context, name string, figures outage
 			return fmt.Errorf("%s: %w", label, err)
 		}
 		figures[f.String()] = seconds
-		line := label
+		line := []string{label}
 		for _, key := range slices.Sorted(maps.Keys(seconds)) {
-			line += fmt.Sprintf("  %s %.1f s", key, seconds[key])
+			line = append(line, fmt.Sprintf("%s %.1f s", key, seconds[key]))
 		}
-		fmt.Fprintln(r.log, line)
+		fmt.Fprintln(r.log, strings.Join(line, "  "))
 		if name == kafkaName {
 			err = writeOutages(r.kafkaOutages, figures)
 		} else { // Quorate trusts a node less after each relapse, so each fault gets a new cluster

@@ -72,7 +72,8 @@ func leadership(ctx context.Context, t *testing.T, c *lab.Cluster, topics []stri
 // flood writes and reads a topic at full speed.
 func flood(ctx context.Context, t *testing.T, c *lab.Cluster, topic string) error {
 	connect := func(opts ...kgo.Opt) (*kgo.Client, error) {
-		return kgo.NewClient(append(opts, kgo.SeedBrokers(c.Bootstrap()...))...)
+		opts = append(opts, kgo.SeedBrokers(c.Bootstrap()...))
+		return kgo.NewClient(opts...)
 	}
 	producer, err := workload.NewProducer(connect, topic)
 	if err != nil {

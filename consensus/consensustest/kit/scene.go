@@ -11,7 +11,7 @@ import (
 
 // slowdowns holds a factor for the timeouts of each attempt at a situation. Longer timeouts give a slow machine time to
 // act within an election or a leadership.
-var slowdowns = []time.Duration{1, 1, 2, 2, 2, 4, 4, 8}
+var slowdowns = []int{1, 1, 2, 2, 2, 4, 4, 8}
 
 const (
 	// setUpTimeouts is for how many election timeouts a step of the set-up is awaited.
@@ -37,16 +37,16 @@ type scene struct {
 type missed string
 
 // attack returns a case that repeats play until it has set up its situation. pace multiplies the timeouts.
-func attack(pace time.Duration, play func(*scene)) func(*lab) {
+func attack(pace int, play func(*scene)) func(*lab) {
 	return func(l *lab) {
 		l.endsAtFinding = true
 		var played, misses int
 		var why missed
 		for mode := consensus.OpenBootstrap; played < l.scale(1, 3, 10) && misses < len(slowdowns); mode = consensus.OpenRecover {
 			t, factor := l.opts.Timing, pace*slowdowns[misses]
-			s := &scene{lab: l, links: l.cluster.links, timeout: factor * t.ElectionTimeout}
+			s := &scene{lab: l, links: l.cluster.links, timeout: time.Duration(factor) * t.ElectionTimeout}
 			// The longest lease leaves the most time to use a leader that is cut off.
-			l.cluster.timing = consensus.Timing{Heartbeat: factor * t.Heartbeat, ElectionTimeout: s.timeout, LeaderLease: s.timeout}
+			l.cluster.timing = consensus.Timing{Heartbeat: time.Duration(factor) * t.Heartbeat, ElectionTimeout: s.timeout, LeaderLease: s.timeout}
 			if why = s.attempt(mode, play); why == "" {
 				played++
 			} else {

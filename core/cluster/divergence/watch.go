@@ -154,7 +154,7 @@ func (w *Watch) keep(ctx context.Context) error {
 			}
 		}
 		if ending {
-			return nil
+			return nil //nolint:nilerr // the end of ctx is a stop, not a failure
 		}
 		select {
 		case <-ctx.Done():

@@ -214,7 +214,7 @@ func (p *patient) chooseVictim(context.Context) error {
 
 // limits returns how long a client may wait at first, and once the cluster has got around the fault.
 func (p *patient) limits() (first, later time.Duration) {
-	first = p.ordeal.outage + p.beside.delay
+	first = p.outage + p.beside.delay
 	switch {
 	case p.common() && p.is(slowsDown):
 		first = slowOutage(p.plan.crawl)
