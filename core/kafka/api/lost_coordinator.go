@@ -46,7 +46,7 @@ func notCoordinator(req kmsg.Request) kmsg.Response {
 func refuseOffsetCommit(req *kmsg.OffsetCommitRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetCommitResponse()
 	for _, t := range req.Topics {
-		out := kmsg.OffsetCommitResponseTopic{Topic: t.Topic}
+		out := kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			out.Partitions = append(out.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: notCoordinatorCode})
 		}
@@ -58,7 +58,7 @@ func refuseOffsetCommit(req *kmsg.OffsetCommitRequest) kmsg.Response {
 func refuseTxnOffsetCommit(req *kmsg.TxnOffsetCommitRequest) kmsg.Response {
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
 	for _, t := range req.Topics {
-		out := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic}
+		out := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			out.Partitions = append(out.Partitions, kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: notCoordinatorCode})
 		}
