@@ -101,8 +101,8 @@ func (l *lossyFS) cut() {
 	l.off = true
 }
 
-// failNext fails the next op on a file whose path contains part; an empty part disables it. Everything else keeps
-// working, so that error is the only sign of the loss.
+// failNext fails the next op on a file whose path contains part; an empty part disables it. A write fails only as
+// the first since the file's last sync. Everything else keeps working, so that error is the only sign of the loss.
 func (l *lossyFS) failNext(op operation, part string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -394,14 +394,16 @@ func (h *handle) Write(_ context.Context, data []byte, off int64) (uint32, sysca
 	if errno := h.lossy.step(); errno != fs.OK {
 		return 0, errno
 	}
-	if h.lossy.fails(opWrite, h.f) {
+	u, err := h.lossy.of(h.f)
+	if err != nil {
+		return 0, fs.ToErrno(err)
+	}
+	// The kernel splits a large write. If a later piece fails, the caller sees a short write and no error. The first
+	// piece after a sync always begins a call.
+	if len(u.pages) == 0 && h.lossy.fails(opWrite, h.f) {
 		return 0, syscall.EIO
 	}
-	u, err := h.lossy.of(h.f)
-	if err == nil {
-		err = u.keep(off, off+int64(len(data)))
-	}
-	if err != nil {
+	if err := u.keep(off, off+int64(len(data))); err != nil {
 		return 0, fs.ToErrno(err)
 	}
 	n, err := u.backing.WriteAt(data, off)
