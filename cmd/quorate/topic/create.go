@@ -2,10 +2,12 @@ package topic
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
@@ -18,6 +20,7 @@ func newCreate(conn *kafka.Connection) *cobra.Command {
 	var partitions int32
 	var replicas int16
 	var settings []string
+	var ifNotExists bool
 	cmd := &cobra.Command{
 		Use:     "create NAME...",
 		Short:   "Create topics",
@@ -44,6 +47,10 @@ func newCreate(conn *kafka.Connection) *cobra.Command {
 				}
 				return cli.EachName(names, func(name string) error {
 					t := created[name]
+					if ifNotExists && errors.Is(t.Err, kerr.TopicAlreadyExists) {
+						_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s already exists, and is unchanged\n", name)
+						return err
+					}
 					if t.Err != nil {
 						return failure.Of("create topic "+name, failure.Explain(t.Err, t.ErrMessage))
 					}
@@ -56,5 +63,6 @@ func newCreate(conn *kafka.Connection) *cobra.Command {
 	cmd.Flags().Int32VarP(&partitions, "partitions", "p", -1, "`number` of partitions (-1: the broker's num.partitions)")
 	cmd.Flags().Int16VarP(&replicas, "replicas", "r", -1, "`number` of replicas of each partition (-1: the broker's default.replication.factor)")
 	cmd.Flags().StringArrayVarP(&settings, "config", "c", nil, "a setting of the topic, `key=value`; may be repeated")
+	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if a topic already exists; it keeps its partitions, replicas and settings")
 	return cmd
 }
