@@ -111,6 +111,7 @@ func (s *Shard[M]) Run(ctx context.Context) {
 			s.step.Begin()
 		case ev := <-s.open():
 			s.step.Begin()
+			s.follow(ctx) // select may have passed over the wake-up of an earlier Lead
 			s.round(ev)
 		case l := <-s.loaded:
 			s.step.Begin()

@@ -121,6 +121,20 @@ func TestLeadership(t *testing.T) {
 	})
 }
 
+func TestAnUnwrittenPartitionRefusesNothingOnceItIsLed(t *testing.T) {
+	run(t, nil, func(t *testing.T, b *bubble) {
+		for range 200 { // the event races with the shard's wake-up
+			b.Lead(1)
+			_, err := Do(t.Context(), b.shards, 1, "a", func(_ *register, _ *Turn, r Reply[string]) { r.Send("") })
+			if err != nil {
+				t.Fatalf("the first event after Lead: %v", err)
+			}
+			b.Depose(1)
+			synctest.Wait()
+		}
+	})
+}
+
 // A broker that does not know that it was deposed must not write decisions
 // based on its old state.
 func TestAStaleLeaderWritesNothing(t *testing.T) {
@@ -236,9 +250,7 @@ func TestShutdownAnswersEveryEvent(t *testing.T) {
 		early := later(func() error { return b.put(t.Context(), "a", "1") })
 		wantPending(t, "put before Run", early)
 		done := later(func() error { return shards.Run(ctx) })
-		if err := <-early; protocol.CodeOf(err) != protocol.CoordinatorLoadInProgress {
-			wantCode(t, "put before Run", err, protocol.None)
-		}
+		wantCode(t, "put before Run", <-early, protocol.None)
 		b.log.Hold()
 		parked := later(func() error { return b.put(t.Context(), "a", "2") })
 		cancel()

@@ -43,7 +43,7 @@ type parked struct {
 	answers  []func(error)
 }
 
-// begin starts loading.
+// begin starts loading. A partition that was never written is served at once, so that its first client is not refused.
 func (s *Shard[M]) begin(ctx context.Context, epoch int32) {
 	p, err := s.source.Partition(s.partition)
 	if err != nil {
@@ -65,6 +65,10 @@ func (s *Shard[M]) begin(ctx context.Context, epoch int32) {
 	}
 	t.help = func(f func(context.Context)) { t.helpers.Go(func() { f(ctx) }) }
 	s.term = t
+	if _, end := p.Bounds(); end == 0 {
+		s.start(loaded[M]{term: t})
+		return
+	}
 	t.help(func(ctx context.Context) { s.load(ctx, t) })
 }
 

@@ -25,7 +25,7 @@ type topicCreator struct {
 	transactions             InternalTopic
 
 	// creating holds the topics whose automatic creation is under way, so that a herd of Metadata
-	// requests results in a single proposal.
+	// requests results in a single proposal. Each value is a channel that is closed when the attempt ends.
 	creating sync.Map
 }
 
@@ -68,14 +68,29 @@ func (c *topicCreator) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 	return t
 }
 
-// ensureInternal creates an internal topic if it is missing, on the first request that needs it.
+// ensureInternal creates an internal topic if it is missing, on the first request that needs it. Requests that arrive
+// meanwhile wait too, even if the image has the topic already: its partitions open later, and a client that is refused
+// backs off for up to seconds.
 func (c *topicCreator) ensureInternal(ctx context.Context, name string) {
+	defer c.awaitCreation(ctx, name)
 	if _, ok := c.images.Current().Topic(name); ok {
 		return
 	}
-	if _, err := c.createMissing(ctx, []kmsg.CreateTopicsRequestTopic{c.newTopic(name)}); err != nil {
+	// Others may be waiting when this client hangs up. librdkafka does so at once, and asks again on another connection.
+	if _, err := c.createMissing(context.WithoutCancel(ctx), []kmsg.CreateTopicsRequestTopic{c.newTopic(name)}); err != nil {
 		if log, ok := c.quiet.Allow(c.log, "internal "+name); ok {
 			log.Warn("cannot create internal topic", "topic", name, "error", err)
+		}
+	}
+}
+
+// awaitCreation waits for an attempt to create a topic, if one is under way. That takes at most autoCreateTimeout.
+func (c *topicCreator) awaitCreation(ctx context.Context, name string) {
+	attempt, _ := c.creating.Load(name)
+	if ended, underWay := attempt.(chan struct{}); underWay {
+		select {
+		case <-ended:
+		case <-ctx.Done():
 		}
 	}
 }
@@ -85,8 +100,10 @@ func (c *topicCreator) createMissing(ctx context.Context, topics []kmsg.CreateTo
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version = 7
 	create.TimeoutMillis = int32(autoCreateTimeout.Milliseconds())
+	ended := make(chan struct{})
+	defer close(ended)
 	for _, t := range topics {
-		if _, underWay := c.creating.LoadOrStore(t.Topic, struct{}{}); underWay {
+		if _, underWay := c.creating.LoadOrStore(t.Topic, ended); underWay {
 			continue
 		}
 		defer c.creating.Delete(t.Topic)

@@ -1,8 +1,14 @@
 package api
 
 import (
+	"context"
+	"log/slog"
 	"testing"
+	"testing/synctest"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 )
 
@@ -20,4 +26,47 @@ func TestEveryInternalTopicHasItsOwnSettings(t *testing.T) {
 			t.Errorf("%s: %s is not a broker setting", topic.Name, topic.FactorSetting)
 		}
 	}
+}
+
+// slowCreation is a cluster without topics, whose controller answers when done is closed.
+type slowCreation struct {
+	Controller
+	Images
+	done chan struct{}
+}
+
+func (slowCreation) Current() *metadata.Image { return metadata.Empty() }
+
+func (c slowCreation) Do(ctx context.Context, _ kmsg.Request) (kmsg.Response, error) {
+	select {
+	case <-c.done:
+		return kmsg.NewPtrCreateTopicsResponse(), nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func TestRequestsWaitForAnInternalTopicWhoseFirstClientHasHungUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := slowCreation{done: make(chan struct{})}
+		c := &topicCreator{images: cluster, forwarder: &forwarder{images: cluster, controller: cluster}, log: slog.New(slog.DiscardHandler)}
+		first, hangUp := context.WithCancel(t.Context())
+		go c.ensureInternal(first, settings.OffsetsTopic)
+		synctest.Wait()
+		answered := make(chan struct{})
+		go func() {
+			defer close(answered)
+			c.ensureInternal(t.Context(), settings.OffsetsTopic)
+		}()
+		synctest.Wait()
+		hangUp()
+		synctest.Wait()
+		select {
+		case <-answered:
+			t.Error("the second request was answered before the topic was created")
+		default:
+		}
+		close(cluster.done)
+		<-answered
+	})
 }
