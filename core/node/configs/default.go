@@ -1,6 +1,9 @@
 package configs
 
-import "time"
+import (
+	"maps"
+	"time"
+)
 
 // Default returns the default of every key.
 func Default() Config {
@@ -38,8 +41,18 @@ func Dev() Config {
 	return c
 }
 
-// forDevelopment adapts defaults to a development node, where groups do not wait for more members to join.
+// forDevelopment adapts defaults to a development node, whose first group or transaction should not have to wait.
 func forDevelopment(c Config) Config {
-	c.Kafka["group.initial.rebalance.delay.ms"] = "0"
+	maps.Copy(c.Kafka, Kafka{
+		"group.initial.rebalance.delay.ms": "0",
+		// The first request waits while the logs of these partitions are created.
+		"offsets.topic.num.partitions":         "1",
+		"transaction.state.log.num.partitions": "1",
+		// A member learns of a new topic, or of another member, only from its next heartbeat.
+		"group.consumer.heartbeat.interval.ms":     "200",
+		"group.consumer.min.heartbeat.interval.ms": "200",
+		"group.share.heartbeat.interval.ms":        "200",
+		"group.share.min.heartbeat.interval.ms":    "200",
+	})
 	return c
 }
