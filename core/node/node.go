@@ -48,7 +48,7 @@ type Options struct {
 
 	// Launched is called for each consensus plugin once it is running.
 	Launched func(host.Spec, consensus.Description)
-	// Ready is called once the node serves clients.
+	// Ready is called once the node serves clients. Node.Addresses tells where.
 	Ready func()
 
 	// Listen, Dial and FS replace the broker's TCP sockets and the file system of its logs.
@@ -83,6 +83,8 @@ type Node struct {
 	log    *slog.Logger
 	// unbound is why a single node has no cluster listener although its file names one.
 	unbound error
+	// listeners are those of broker, with their bound ports.
+	listeners []core.Listener
 }
 
 // New returns a node for a configuration from configs.Load. It reads certificates, but binds,
@@ -200,7 +202,14 @@ func (n *Node) RunBroker(ctx context.Context, metadata core.MetadataLog) error {
 }
 
 func (n *Node) runBroker(ctx context.Context, metadata core.MetadataLog, serving func(featureLevel int16)) error {
-	b, err := core.New(n.broker, metadata, n.log)
+	ports := freePorts{}
+	defer ports.close()
+	cfg, err := ports.bind(n.broker)
+	if err != nil {
+		return err
+	}
+	n.listeners = cfg.Listeners
+	b, err := core.New(cfg, metadata, n.log)
 	if err != nil {
 		return err
 	}

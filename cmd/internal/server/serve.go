@@ -4,8 +4,6 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 
 	"github.com/spf13/cobra"
@@ -21,7 +19,8 @@ import (
 
 // NewServe returns the serve command. program is how quorate was invoked, for the greeting of --dev.
 func NewServe(program string) *cobra.Command {
-	var path string
+	var path, format string
+	var port uint16
 	var dev, watch, unsafeTruncate, inProcess bool
 	cmd := &cobra.Command{
 		Use:   "serve",
@@ -30,13 +29,19 @@ func NewServe(program string) *cobra.Command {
 
 Its settings come from a config file, the environment and flags, of which the later override
 the earlier. A node needs no file if the environment sets a key under node, cluster or
-listeners, such as QUORATE_NODE__DATA_DIR for node/data_dir.`,
+listeners, such as QUORATE_NODE__DATA_DIR for node/data_dir.
+
+For tests, --dev --port 0 takes free ports and a temporary data directory, which is removed
+when the node ends. With -o json, a node prints its addresses as one line once it serves.`,
 		Example: `  quorate serve --dev
+  quorate serve --dev --port 0 -o json
   quorate serve --config configs/examples/cluster/1.yaml`,
 		Args: cli.Arguments(0, 0),
 	}
 	cmd.Flags().StringVarP(&path, "config", "c", "", "the config `file`")
 	cmd.Flags().BoolVar(&dev, "dev", false, "a single node on 127.0.0.1:9092 with its data under ./data; no config file needed")
+	cmd.Flags().Uint16Var(&port, "port", 9092, "the `port` for clients of --dev; 0 takes free ports, and a temporary directory unless --data-dir is set")
+	cmd.Flags().StringVarP(&format, "output", "o", "text", "`format` of the addresses on standard output: text (only with --dev) or json")
 	cmd.Flags().BoolVar(&watch, "watch", false, "reload the config file when it changes, as on SIGHUP")
 	cmd.Flags().BoolVar(&unsafeTruncate, "unsafe-truncate", false, "truncate a damaged commit log or partition at the damage instead of refusing to start; acknowledged records are lost")
 	cmd.Flags().BoolVar(&inProcess, "backend-in-process", false, "run a built-in consensus backend inside the broker, without supervision; for measurements")
@@ -46,8 +51,16 @@ listeners, such as QUORATE_NODE__DATA_DIR for node/data_dir.`,
 		if err := cli.MutuallyExclusive(cmd, "config", "dev"); err != nil {
 			return err
 		}
+		if err := cli.OneOf("output", format, "text", "json"); err != nil {
+			return err
+		}
 		src := configs.Source{Path: path, Env: cli.SettingsEnvironment(), Flags: cmd.Flags(), Dev: dev}
+		if cmd.Flags().Changed("port") {
+			src.Port = &port
+		}
 		switch {
+		case src.Port != nil && !dev:
+			return cli.Usagef("--port needs --dev; otherwise set listeners/0/bind")
 		case path == "" && !dev && !configs.DescribesNode(src.Env):
 			return cli.Usagef("serve needs --config FILE, or --dev for a single node without one, or settings in the environment")
 		case path == "" && watch:
@@ -64,7 +77,6 @@ listeners, such as QUORATE_NODE__DATA_DIR for node/data_dir.`,
 			if err != nil {
 				return err
 			}
-			opts.Ready = greeting(dev, program, cfg, d.stdout)
 			opts.Reload = func() (configs.Config, error) { return reloadConfig(src) }
 			if inProcess {
 				newBackend, ok := Backends[cfg.Consensus.Backend]
@@ -73,14 +85,17 @@ listeners, such as QUORATE_NODE__DATA_DIR for node/data_dir.`,
 				}
 				opts.InProcess = newBackend()
 			}
-			return serve(cmd.Context(), cfg, src, d, opts)
+			return withDataDir(cfg, src, func(cfg configs.Config) error {
+				a := &addressPrinter{out: d.stdout, json: format == "json", dev: dev, program: program, dataDir: cfg.Node.DataDir}
+				return serve(cmd.Context(), cfg, src, d, opts, a.print)
+			})
 		})
 	}
 	return cmd
 }
 
 // serve runs a node until it fails or ctx ends.
-func serve(ctx context.Context, cfg configs.Config, src configs.Source, d *daemon, opts node.Options) error {
+func serve(ctx context.Context, cfg configs.Config, src configs.Source, d *daemon, opts node.Options, ready func(node.Addresses)) error {
 	log, err := d.logger(cfg.Log)
 	if err != nil {
 		return err
@@ -106,9 +121,10 @@ func serve(ctx context.Context, cfg configs.Config, src configs.Source, d *daemo
 	opts.BuiltIn = Backends
 	opts.KeepGuards, opts.RecordGuards = configs.KeepsSecurity(src.Env)
 	opts.Launched = func(spec host.Spec, plugin consensus.Description) { warnUncertified(spec, plugin.Backend, log) }
+	var n *node.Node
+	opts.Ready = func() { ready(n.Addresses()) }
 	for ctx.Err() == nil {
-		n, err := node.New(cfg, opts, log)
-		if err == nil {
+		if n, err = node.New(cfg, opts, log); err == nil {
 			err = runNode(ctx, n, src, log)
 		}
 		again, ok := errors.AsType[*identity.RestartError](err)
@@ -126,23 +142,4 @@ func runNode(ctx context.Context, n *node.Node, src configs.Source, log *slog.Lo
 		defer answerProbes(n.Readiness(), log)()
 	}
 	return n.Run(ctx)
-}
-
-// greeting returns a function that prints the first steps once a --dev node is serving.
-func greeting(dev bool, program string, cfg configs.Config, w io.Writer) func() {
-	if !dev {
-		return func() {}
-	}
-	return func() {
-		addr, at := cfg.Listeners[0].Advertise, ""
-		if addr != cli.DefaultBootstrap {
-			at = " -b " + addr
-		}
-		fmt.Fprintf(w, "\nquorate serves on %s. In another terminal:\n\n  echo hello | %s produce quickstart%s\n  %s consume quickstart -o start -e%s\n\n",
-			addr, program, at, program, at)
-		fmt.Fprintf(w, "or, with kcat:\n\n\techo hello | kcat -P -b %s -t quickstart\n\tkcat -C -b %s -t quickstart -o beginning -e\n\n", addr, addr)
-		if console := cfg.ConsoleURL(); console != "" {
-			fmt.Fprintf(w, "The web console is at %s\n\n", console)
-		}
-	}
 }

@@ -26,6 +26,8 @@ type Source struct {
 	Flags *pflag.FlagSet
 	// Dev selects the development defaults.
 	Dev bool
+	// Port, if set, replaces the port of the first listener. With 0, the admin listener also defaults to a free port.
+	Port *uint16
 
 	// root replaces the container's file system in tests.
 	root fs.FS
@@ -79,6 +81,7 @@ func (l *loader) load() Config {
 	l.merge(k, l.readFlags())
 
 	cfg := l.unmarshal(k)
+	l.usePort(&cfg)
 	cfg.Origins = l.origins
 	if l.src.Path != "" && fromFile == 0 {
 		cfg.Warnings = append(cfg.Warnings, l.nothingSet())

@@ -226,8 +226,15 @@ func (s *Server) Listen() error {
 	return nil
 }
 
-// Bind returns the configured address.
-func (s *Server) Bind() string { return s.cfg.Bind }
+// Bind returns the configured address. After Listen, it has the bound port in place of port 0.
+func (s *Server) Bind() string {
+	host, port, _ := net.SplitHostPort(s.cfg.Bind) // New has validated it
+	if port != "0" || s.socket == nil {
+		return s.cfg.Bind
+	}
+	_, port, _ = net.SplitHostPort(s.socket.Addr().String())
+	return net.JoinHostPort(host, port)
+}
 
 // Addr returns the address that is bound; Listen must have succeeded.
 func (s *Server) Addr() net.Addr { return s.socket.Addr() }
