@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -20,25 +21,31 @@ const kafkaName = "Kafka"
 
 // kafkaCluster is Apache Kafka's brokers, each with a controller.
 type kafkaCluster struct {
-	dir  string
-	lan  *network.LAN // nil: loopback
-	cmds []*exec.Cmd
+	dir      string
+	lan      *network.LAN // nil: loopback
+	settings string       // further lines of server.properties
+	cmds     []*exec.Cmd
 }
 
 // startKafka starts Apache Kafka from the jars of r.kafka, with its default of not syncing. It runs on the network, or
 // on loopback if that is nil.
 func (r *runner) startKafka(ctx context.Context, nodes int, lan *network.LAN) (*server, error) {
+	return r.launchKafka(ctx, &kafkaCluster{lan: lan}, nodes, awaitKafka)
+}
+
+// launchKafka starts the brokers of k, and calls await for each.
+func (r *runner) launchKafka(ctx context.Context, k *kafkaCluster, nodes int, await func(ctx context.Context, addr string, nodes int) error) (*server, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	dir, err := os.MkdirTemp(r.scratch, "")
 	if err != nil {
 		return nil, err
 	}
-	k := &kafkaCluster{dir: dir, lan: lan}
+	k.dir = dir
 	s := &server{name: kafkaName, stop: k.stop}
 	opts := lab.Options{Binary: r.binary, Dir: dir, Backend: "etcd-raft", Nodes: nodes}
-	if lan != nil {
-		opts.Hosts = lan.Hosts()
+	if k.lan != nil {
+		opts.Hosts = k.lan.Hosts()
 	}
 	// A lab that is never started reserves the ports.
 	ports, err := lab.New(opts)
@@ -56,10 +63,10 @@ func (r *runner) startKafka(ctx context.Context, nodes int, lan *network.LAN) (*
 			k.stop()
 			return nil, err
 		}
-		s.pids, s.bootstrap = append(s.pids, pid), append(s.bootstrap, n.Client)
+		s.pids, s.bootstrap, s.started = append(s.pids, pid), append(s.bootstrap, n.Client), time.Now()
 	}
 	for _, addr := range s.bootstrap {
-		if err := awaitKafka(ctx, addr, nodes); err != nil {
+		if err := await(ctx, addr, nodes); err != nil {
 			k.stop()
 			return nil, err
 		}
@@ -98,7 +105,7 @@ log.segment.delete.delay.ms=200
 log.initial.task.delay.ms=200
 `, n.ID, voters, n.Client, n.Broker, n.Raft, n.Client, n.Broker, filepath.Join(n.Dir, "kafka"), min(2, nodes))
 	file := filepath.Join(n.Dir, "server.properties")
-	if err := os.WriteFile(file, []byte(settings), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(settings+k.settings), 0o644); err != nil {
 		return 0, err
 	}
 	format := exec.CommandContext(ctx, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", r.kafka, "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file)

@@ -27,6 +27,7 @@ var parts = []part{
 	{"one-node", applications(1, oneNodeLoads)},
 	{"three-nodes", applications(3, threeNodeLoads)},
 	{"share-groups", shareGroups},
+	{"first-record", firstRecord},
 	{"growth-topics", changeCost},
 	{"growth-partitions", recordCost},
 	{"memory", idleMemory},

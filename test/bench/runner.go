@@ -53,6 +53,7 @@ type server struct {
 	cluster   *lab.Cluster // nil for Kafka
 	login     []kgo.Opt
 	stop      func()
+	started   time.Time // when its last process was started; set only for Kafka and by startDev
 
 	mechanism string      // quorate.replication of new topics; empty: not set
 	replicas  []*lab.Node // of new topics, the leader first; nil: the cluster chooses
