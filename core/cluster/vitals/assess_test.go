@@ -88,6 +88,8 @@ func TestAssess(t *testing.T) {
 		{"one link of a sidelined broker", 3, func(s scene) { s.set(longCut, ids(3), 2); s[1].Sidelined = true }, "2 link", ids(1, 3)},
 
 		{"lost packets", 3, func(s scene) { s.set(losing, ids(1, 3), 2) }, "2 lossy", ids(1, 3)},
+		{"a sidelined broker still loses some", 3, func(s scene) { s.set(losing, ids(1), 2); s[1].Sidelined = true }, "", ids(1, 3)},
+		{"a sidelined broker beside one that loses them", 3, func(s scene) { s.set(losing, ids(1), 2, 3); s[1].Sidelined = true }, "1 lossy", ids(2, 3)},
 		{"a busy CPU", 3, func(s scene) { s.set(losing, ids(1, 3), 2); s[1].Report.Starved = true }, "", ids(1, 3)},
 		{"lost packets on every link", 3, func(s scene) { s.set(losing, ids(1, 3), 2); s.set(Link{State: Up, Late: 2}, ids(1), 3) }, "", ids(1, 3)},
 

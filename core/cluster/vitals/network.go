@@ -152,6 +152,17 @@ func (n network) connected(id int32) bool {
 	return len(n) == 1 || good > 0 && 2*good >= len(n[id])
 }
 
+// suspects reports whether a member has a bad link to a peer that does better with a third. Lost packets show on one link
+// now and on another later, so a broker that they have sidelined is seldom without one.
+func (n network) suspects(id int32) bool {
+	for peer, q := range n[id] {
+		if q >= lossy && n.hasLink(peer, clean) {
+			return true
+		}
+	}
+	return false
+}
+
 // list formats two or more ids as "1, 2 and 3".
 func list(ids []int32) string {
 	words := make([]string, len(ids))
