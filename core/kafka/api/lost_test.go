@@ -128,6 +128,15 @@ func TestLostBrokerRefusesAsACoordinator(t *testing.T) {
 	}
 }
 
+// The newest versions name a topic only by its id.
+func TestRefusedCommitNamesItsTopics(t *testing.T) {
+	id := [16]byte{7}
+	resp, _ := notCoordinator(&kmsg.OffsetCommitRequest{Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "orders", TopicID: id}}}).(*kmsg.OffsetCommitResponse)
+	if got := resp.Topics[0]; got.Topic != "orders" || got.TopicID != id {
+		t.Errorf("got %+v, want the topic's name and id", got)
+	}
+}
+
 func TestLostBrokerRefusesConsumersButNotFollowers(t *testing.T) {
 	self, img := lostBroker(t)
 	auth := &authorizer{images: published{img}, policy: &acl.Policy{}}
