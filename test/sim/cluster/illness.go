@@ -29,6 +29,7 @@ const (
 	onController                     // it affects no other node
 	snags                            // a goroutine must get stuck
 	slowsDown                        // the node's own partitions still work, slowly
+	ofLoglets                        // the node can still lead a partition that is on no loglet
 )
 
 func (i illness) is(t symptom) bool { return i.symptoms&t != 0 }
@@ -46,7 +47,7 @@ var illnesses = []illness{
 	ofNetwork("the links of BROKER lose a fifth of their packets", erratic, func(m *machine, d time.Duration) { m.c.net.lossy[m.host].extend(d) }),
 	ofNetwork("the cluster port of BROKER is blocked", 0, block(brokerPorts)),
 	ofNetwork("the metadata log's port of BROKER is blocked", 0, block(metadataPorts)),
-	ofNetwork("the topics' plugin ports of BROKER are blocked", 0, block(topicPorts)),
+	ofNetwork("the topics' plugin ports of BROKER are blocked", ofLoglets, block(topicPorts)),
 
 	ofDisk("the broker's syncs hang on BROKER", 0, func(m *machine, d time.Duration) { m.drive.stalled.extend(d) }),
 	ofDisk("the plugins' syncs hang on BROKER", 0, func(m *machine, d time.Duration) { m.pluginSyncs.stalled.extend(d) }),

@@ -43,13 +43,17 @@ func (p *patient) checkLeaders(from uint64) {
 			continue
 		}
 		for i := range int32(len(t.Partitions)) {
-			var leaders []int32
+			var leaders, affected []int32
 			for _, img := range images {
-				if leader := img.Partition(t.ID, i).Leader; leader != metadata.NoLeader || p.common() {
-					leaders = append(leaders, leader)
+				now := img.Partition(t.ID, i)
+				if now.Leader != metadata.NoLeader || p.common() {
+					leaders = append(leaders, now.Leader)
+				}
+				if now.Leader != metadata.NoLeader && (now.OnLoglet() || !p.is(ofLoglets)) {
+					affected = append(affected, now.Leader)
 				}
 			}
-			if leaders = slices.Compact(leaders); len(leaders)-1 > most || p.returns(leaders) {
+			if leaders = slices.Compact(leaders); len(leaders)-1 > most || p.returns(slices.Compact(affected)) {
 				p.history.violate(leadersStay, anyPartition, "while %v was ill, %s-%d had the leaders %v", p.ill, t.Name, i, leaders)
 			}
 		}

@@ -253,9 +253,20 @@ func (f *founder) step(ctx context.Context) (err error) {
 			f.founded++
 			return nil
 		}
+		if f.bornAlone(w.to.topic) {
+			f.founded++
+			break
+		}
 		sleep(ctx, probePace)
 	}
 	return err
+}
+
+// bornAlone reports whether a topic was created while only one broker was up, and has not gained a replica since. No other
+// can lead it, so the guarantees leave it out.
+func (f *founder) bornAlone(name string) bool {
+	t, ok := f.auditor.newest().Topic(name)
+	return ok && t.Partitions[0].PartitionEpoch == 0 && len(t.Partitions[0].Candidates()) == 1
 }
 
 // work is a worker's step that succeeds when it receives records.
