@@ -8,5 +8,6 @@
 // Groups are named in the [Spec], or opened and destroyed at run time with OpenGroup and DestroyGroup. The host reopens
 // both kinds after a restart.
 //
-// [InProcess] provides the same client over the same server code without a process, for tests.
+// [InProcess] provides the same client over the same server code without a process, for tests. [Embed] does so in
+// place of [Launch].
 package host

@@ -173,7 +173,7 @@ func TestGroupsOnDisk(t *testing.T) {
 }
 
 func TestGroupsInProcess(t *testing.T) {
-	c := inProc(t).(*inProcess).client
+	c := inProc(t).(*Embedded).client
 	open(t, c, 2)
 	term := leads(t, c, 2, 0)
 	enqueue(c, 2, term, 1, orderFail)
@@ -205,7 +205,7 @@ func TestOpenedGroupsAreHandedOverOnlyAtAStop(t *testing.T) {
 
 // Each batch is checked when the next one arrives, which is the last moment at which it is valid.
 func TestBorrowedEntriesLastUntilTheNextBatch(t *testing.T) {
-	c := inProc(t).(*inProcess).client
+	c := inProc(t).(*Embedded).client
 	term := leads(t, c, consensus.Metadata, 0)
 	content := func(index uint64) string { return strings.Repeat(string(rune('a'+index%26)), 40_000) }
 	var previous consensus.Entry

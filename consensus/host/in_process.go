@@ -18,14 +18,28 @@ import (
 	"github.com/quorate/quorate/consensus/sdk"
 )
 
-// inProcess is a client whose backend runs in this process.
-type inProcess struct {
+// Embedded is like a [Host], but its backend runs in this process, and is never restarted.
+type Embedded struct {
 	*client
 	since time.Time
+	stop  func()
+}
+
+// Embed is like [Launch], but starts b in this process. Of spec, it uses Label, Start, Groups and GroupsDir. After a
+// successful Embed the caller must call Run, which stops the backend.
+func Embed(ctx context.Context, b consensus.Backend, spec Spec, log *slog.Logger) (*Embedded, error) {
+	return startEmbedded(ctx, b, spec, log.With("plugin", spec.Label))
+}
+
+// Run waits until ctx ends, and stops the backend.
+func (p *Embedded) Run(ctx context.Context) error {
+	<-ctx.Done()
+	p.stop()
+	return nil
 }
 
 // Health implements consensus.Client.
-func (p *inProcess) Health() consensus.Health {
+func (p *Embedded) Health() consensus.Health {
 	state := StateRunning
 	if _, err := p.current(); err != nil {
 		state = StateStopped
@@ -37,7 +51,15 @@ func (p *inProcess) Health() consensus.Health {
 // in-memory connection. stop stops the backend and must be called; it may be called more than once. dial holds extra
 // connection options. The client also has the methods Enqueue, OpenGroup, DestroyGroup and Groups of a [Host].
 func InProcess(ctx context.Context, b consensus.Backend, start consensus.StartConfig, groups []consensus.GroupSpec, dial ...grpc.DialOption) (consensus.Client, func(), error) {
-	s := sdk.NewServer(b)
+	p, err := startEmbedded(ctx, b, Spec{Start: start, Groups: groups}, slog.Default(), dial...)
+	if err != nil {
+		return nil, nil, err
+	}
+	return p, p.stop, nil
+}
+
+func startEmbedded(ctx context.Context, b consensus.Backend, spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*Embedded, error) {
+	s := sdk.NewServer(b, sdk.WithLogger(log))
 	g := grpc.NewServer(s.Options()...)
 	s.Register(g)
 	lis := bufconn.Listen(1 << 20)
@@ -54,15 +76,15 @@ func InProcess(ctx context.Context, b consensus.Backend, start consensus.StartCo
 	}, dial...)...)
 	if err != nil {
 		stopServer()
-		return nil, nil, fmt.Errorf("connect to the backend: %w", err)
+		return nil, fmt.Errorf("connect to the backend: %w", err)
 	}
-	c := newClient(groups, "", slog.Default().With("component", "consensus"))
-	session, err := c.bringUp(ctx, conn, start, groups)
+	c := newClient(spec.Groups, catalog(spec.GroupsDir), log.With("component", "consensus"))
+	session, err := c.bringUp(ctx, conn, spec.Start, spec.Groups)
 	if err != nil {
 		shutErr := s.Shutdown(context.WithoutCancel(ctx), false)
 		connErr := conn.Close()
 		stopServer()
-		return nil, nil, errors.Join(err, shutErr, connErr)
+		return nil, errors.Join(err, shutErr, connErr)
 	}
 	repairing, stopRepair := context.WithCancel(context.WithoutCancel(ctx))
 	serving.Go(func() {
@@ -84,5 +106,5 @@ func InProcess(ctx context.Context, b consensus.Backend, start consensus.StartCo
 			stopServer()
 		})
 	}
-	return &inProcess{client: c, since: time.Now()}, stop, nil
+	return &Embedded{client: c, since: time.Now(), stop: stop}, nil
 }

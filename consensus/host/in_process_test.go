@@ -69,7 +69,7 @@ func TestWindowOverflow(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	results := make(chan consensus.Result, 8)
-	p := c.(*inProcess).session.proposer
+	p := c.(*Embedded).session.proposer
 	for n := range uint64(8) {
 		go func() {
 			results <- c.Propose(ctx, consensus.Proposal{Group: consensus.Metadata, Term: term, Sequence: n + 1, Data: []byte(orderHold)})

@@ -41,7 +41,7 @@ func TestBusyGroupLeavesRoomAndTurns(t *testing.T) {
 
 // The bursts overflow the window, and the backend rejects some proposals in the middle of a burst.
 func TestResendingConverges(t *testing.T) {
-	c := inProc(t).(*inProcess)
+	c := inProc(t).(*Embedded)
 	term, rng := leads(t, c.client, consensus.Metadata, 0), rand.New(rand.NewPCG(1, 2))
 	const total = 300
 	for next, bursts := uint64(1), 0; next <= total; bursts++ {

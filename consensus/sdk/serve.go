@@ -31,12 +31,20 @@ const (
 // Option changes how a backend is served.
 type Option func(*options)
 
-type options struct{ lockWait time.Duration }
+type options struct {
+	lockWait time.Duration
+	log      *slog.Logger
+}
 
 // WithLockWait sets how long to wait for a dying predecessor to unlock the data directory.
 // The default is 10 s.
 func WithLockWait(d time.Duration) Option {
 	return func(o *options) { o.lockWait = d }
+}
+
+// WithLogger makes a [Server] log to log instead of slog.Default.
+func WithLogger(log *slog.Logger) Option {
+	return func(o *options) { o.log = log }
 }
 
 // Serve is a plugin's main. It never returns: the process exits with one of the codes of package consensus. It sets

@@ -53,9 +53,9 @@ type Server struct {
 	failure  error
 }
 
-// NewServer returns a server for b that logs to slog.Default().
+// NewServer returns a server for b that logs to slog.Default(), unless an option says otherwise.
 func NewServer(b consensus.Backend, opts ...Option) *Server {
-	o := options{lockWait: defaultLockWait}
+	o := options{lockWait: defaultLockWait, log: slog.Default()}
 	for _, opt := range opts {
 		opt(&o)
 	}
@@ -65,7 +65,7 @@ func NewServer(b consensus.Backend, opts ...Option) *Server {
 		options:     o,
 		backend:     b,
 		description: d,
-		log:         slog.Default().With("backend", d.Backend),
+		log:         o.log.With("backend", d.Backend),
 		created:     time.Now(),
 		state:       consensuspb.HealthResponse_STATE_STARTING,
 		groups:      make(map[consensus.GroupID]*group),

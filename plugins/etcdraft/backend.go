@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/embedded"
 	"github.com/quorate/quorate/consensus/sdk/groups"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
 	"github.com/quorate/quorate/consensus/sdk/peers"
@@ -38,6 +39,7 @@ var limits = consensus.Limits{
 type Backend struct {
 	exit func(code int)
 	fs   seglog.FS
+	env  embedded.Environment
 
 	groups *groups.Table[*group]
 
@@ -61,6 +63,13 @@ var (
 // New returns a backend that logs to slog.Default and ends the process when its storage fails (exit code 74) or raft
 // detects an internal error (70).
 func New() consensus.Backend { return newBackend(os.Exit, seglog.OS()) }
+
+// NewEmbedded is like New, for a backend that shares its process.
+func NewEmbedded(env embedded.Environment) consensus.Backend {
+	b := newBackend(os.Exit, seglog.OS())
+	b.env = env
+	return b
+}
 
 func newBackend(exit func(int), fs seglog.FS) *Backend {
 	return &Backend{exit: exit, fs: fs, groups: groups.NewTable[*group](maxGroups)}
@@ -103,10 +112,10 @@ func (b *Backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 	if b.timing, err = newTiming(cfg.Timing); err != nil {
 		return err
 	}
-	b.log = slog.Default().With("component", name, "replica", cfg.ReplicaID)
-	b.fatal = &fataler{log: b.log, exit: b.exit}
+	b.log = b.env.Logger().With("component", name, "replica", cfg.ReplicaID)
+	b.fatal = &fataler{log: b.log, exit: b.exit, instead: b.env.Fatal}
 	b.transport, err = peers.Listen(peers.Config{
-		Start: cfg, Protocol: peerMagic, Version: peerProtocol, QueueLength: int(options.PeerQueueLength), Log: b.log,
+		Start: cfg, Protocol: peerMagic, Version: peerProtocol, QueueLength: int(options.PeerQueueLength), Log: b.log, Dial: b.env.Dial,
 	})
 	if err != nil {
 		return err

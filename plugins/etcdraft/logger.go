@@ -47,14 +47,19 @@ type raftPanic string
 
 // fataler ends the process, once.
 type fataler struct {
-	once sync.Once
-	log  *slog.Logger
-	exit func(code int)
+	once    sync.Once
+	log     *slog.Logger
+	exit    func(code int)
+	instead func(why error) // replaces exit, unless it is nil
 }
 
 func (f *fataler) fatal(code int, why error) {
 	f.once.Do(func() {
 		f.log.Error("the backend cannot continue", "error", why, "exit_code", code)
+		if f.instead != nil {
+			f.instead(why)
+			return
+		}
 		f.exit(code)
 	})
 }

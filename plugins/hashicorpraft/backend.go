@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/embedded"
 	"github.com/quorate/quorate/consensus/sdk/groups"
 )
 
@@ -27,6 +28,15 @@ var limits = consensus.Limits{
 // New returns a backend that has not been started.
 func New() consensus.Backend { return newBackend() }
 
+// NewEmbedded is like New, for a backend that shares its process.
+func NewEmbedded(env embedded.Environment) consensus.Backend {
+	b := newBackend()
+	if b.env = env; env.Fatal != nil {
+		b.fatal = env.Fatal
+	}
+	return b
+}
+
 func newBackend() *backend {
 	return &backend{
 		openLog: openLog, groups: groups.NewTable[*group](maxGroups),
@@ -38,6 +48,7 @@ func newBackend() *backend {
 }
 
 type backend struct {
+	env     embedded.Environment
 	fatal   func(error)                              // ends the process; tests replace it
 	openLog func(dir string, o Options) (wal, error) // opens the log of the group in dir; tests replace it
 
@@ -88,10 +99,11 @@ func (b *backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 	if err := emptyTrash(cfg.DataDir); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
-	s, err := listen(cfg)
+	s, err := listen(cfg, b.env)
 	if err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
+	options.log = b.env.Log
 	b.cfg, b.options, b.streams = cfg, options, s
 	return nil
 }

@@ -68,7 +68,7 @@ type group struct {
 
 func newGroup(b *backend, spec consensus.GroupSpec) *group {
 	spec.Tuning.RetainEntries = cmp.Or(spec.Tuning.RetainEntries, defaultRetainEntries)
-	log := slog.Default().With("component", "raft", "consensus_group", uint64(spec.ID))
+	log := b.env.Logger().With("component", "raft", "consensus_group", uint64(spec.ID))
 	g := &group{
 		b: b, spec: spec, dir: groupDir(b.cfg.DataDir, spec.ID), self: serverID(b.cfg.ReplicaID, b.cfg.BrokerID),
 		log: log, peers: newPeers(log),

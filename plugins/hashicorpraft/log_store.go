@@ -47,7 +47,7 @@ func openLog(dir string, o Options) (wal, error) {
 	}
 	var w wal
 	if made == storeRaftWAL {
-		w, err = openRaftWAL(filepath.Join(dir, logFolder), int(o.LogSegmentBytes))
+		w, err = openRaftWAL(filepath.Join(dir, logFolder), int(o.LogSegmentBytes), o.logger())
 	} else {
 		w, err = openSegmentLog(filepath.Join(dir, logFolder), o)
 	}

@@ -1,8 +1,10 @@
 package hashicorpraft
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -25,8 +27,11 @@ type Options struct {
 	// sent in one message. Default 512; 64 costs a fifth of the throughput.
 	MaxAppendEntries int64 `json:"max_append_entries"`
 
-	forTopics bool // see of and openSegmentLog
+	forTopics bool         // see of and openSegmentLog
+	log       *slog.Logger // for the log store; nil: slog.Default
 }
+
+func (o Options) logger() *slog.Logger { return cmp.Or(o.log, slog.Default()) }
 
 // topicSegmentBytes is the largest segment of a group that carries topics.
 const topicSegmentBytes = 16 << 20

@@ -17,11 +17,11 @@ import (
 )
 
 // openRaftWAL opens raft-wal v0.4.0 with workarounds for its known defects.
-func openRaftWAL(dir string, segmentBytes int) (wal, error) {
-	return openRaftWALOn(&metadb.BoltMetaDB{}, dir, segmentBytes)
+func openRaftWAL(dir string, segmentBytes int, log *slog.Logger) (wal, error) {
+	return openRaftWALOn(&metadb.BoltMetaDB{}, dir, segmentBytes, log)
 }
 
-func openRaftWALOn(meta types.MetaStore, dir string, segmentBytes int) (wal, error) {
+func openRaftWALOn(meta types.MetaStore, dir string, segmentBytes int, log *slog.Logger) (wal, error) {
 	if err := rewriteFile(filepath.Join(dir, metadb.FileName)); err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func openRaftWALOn(meta types.MetaStore, dir string, segmentBytes int) (wal, err
 		raftwal.WithSegmentSize(segmentBytes),
 		raftwal.WithMetaStore(meta),
 		raftwal.WithSegmentFiler(filer{segment.NewFiler(dir, fs.New()), dir}),
-		raftwal.WithLogger(logger{to: slog.Default().With("component", "raft-wal")}))
+		raftwal.WithLogger(logger{to: log.With("component", "raft-wal")}))
 	if err != nil {
 		return nil, errors.Join(err, meta.Close())
 	}

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"math"
 	"slices"
@@ -57,7 +56,7 @@ func openSegmentLog(dir string, o Options) (wal, error) {
 		cfg.RandomSequence = true
 		cfg.Spares, cfg.RecycleOnly, cfg.UnconsumedBytes = topicSpares, true, topicUnreadBytes
 	}
-	l, err := seglog.Open(dir, cfg, seglog.OS(), slog.Default().With("component", "seglog"))
+	l, err := seglog.Open(dir, cfg, seglog.OS(), o.logger().With("component", "seglog"))
 	if err != nil {
 		return nil, err
 	}

@@ -86,7 +86,7 @@ func TestRaftWALClosesAfterAWriteInProgress(t *testing.T) {
 		"vote": func(w wal) error { return w.Set([]byte("vote"), []byte("1")) },
 	} {
 		meta := &stalledMeta{writing: make(chan struct{}), closed: make(chan struct{})}
-		w, err := openRaftWALOn(meta, t.TempDir(), 1<<20)
+		w, err := openRaftWALOn(meta, t.TempDir(), 1<<20, Options{}.logger())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/embedded"
 	"github.com/quorate/quorate/consensus/sdk/peers/endpoint"
 )
 
@@ -44,13 +45,13 @@ type addr string
 func (addr) Network() string  { return "tcp" }
 func (a addr) String() string { return string(a) }
 
-func listen(cfg consensus.StartConfig) (*streams, error) {
+func listen(cfg consensus.StartConfig, env embedded.Environment) (*streams, error) {
 	s := &streams{
 		self: cfg.ReplicaID, digest: clusterDigest(cfg.ClusterID), stall: rpcTimeout(cfg.Timing),
 		layers: map[consensus.GroupID]*layer{}, traffic: map[uint64]*traffic{},
 	}
 	var err error
-	if s.endpoint, err = endpoint.Listen(endpoint.Config{Start: cfg, MaxConns: s.maxConns, IgnoreForeignNames: true}); err != nil {
+	if s.endpoint, err = endpoint.Listen(endpoint.Config{Start: cfg, MaxConns: s.maxConns, IgnoreForeignNames: true, Log: env.Log, Dial: env.Dial}); err != nil {
 		return nil, err
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"sync"
@@ -32,6 +33,8 @@ type Config struct {
 	QueueLength int
 	// Log defaults to slog.Default.
 	Log *slog.Logger
+	// Dial opens the connections to peers. It defaults to tcpwatch.Dial.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Transport connects this replica to the others, for all groups of the process.
@@ -64,7 +67,7 @@ func Listen(cfg Config) (*Transport, error) {
 		links: make(map[consensus.GroupID]*Link),
 	}
 	var err error
-	if t.endpoint, err = endpoint.Listen(endpoint.Config{Start: cfg.Start, Log: t.log}); err != nil {
+	if t.endpoint, err = endpoint.Listen(endpoint.Config{Start: cfg.Start, Log: t.log, Dial: cfg.Dial}); err != nil {
 		return nil, err
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())

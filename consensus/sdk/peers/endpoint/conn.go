@@ -7,7 +7,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
 	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 )
 
@@ -57,7 +56,7 @@ func (c *Conn) welcome(ctx context.Context, greet Greeter) (serve func(), err er
 // backend's greeting. The replica is consensus.NoLeader if it is unknown. ctx limits all three steps, but not the life
 // of the connection, which the caller closes.
 func (e *Endpoint) Dial(ctx context.Context, address string, replica uint64, greet func(*Conn) error) (*Conn, error) {
-	socket, err := tcpwatch.Dial(ctx, address)
+	socket, err := e.cfg.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}

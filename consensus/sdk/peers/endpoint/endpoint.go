@@ -46,6 +46,8 @@ type Config struct {
 	IgnoreForeignNames bool
 	// Log defaults to slog.Default.
 	Log *slog.Logger
+	// Dial opens the connections to peers. It defaults to tcpwatch.Dial.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Endpoint is a replica's listener and TLS identity.
@@ -69,6 +71,9 @@ type Endpoint struct {
 // Listen binds the peer address. Invalid certificates yield consensus.ErrInvalidArgument.
 func Listen(cfg Config) (*Endpoint, error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
+	if cfg.Dial == nil {
+		cfg.Dial = tcpwatch.Dial
+	}
 	if cfg.MaxConns == nil {
 		cfg.MaxConns = func() int { return defaultMaxConns }
 	}
