@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -9,6 +10,10 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/firstuser"
 )
+
+// ErrNoHandover, as the cause with which the context of [Broker.Run] ends, makes the broker stop without handing over its
+// partitions. The other brokers see what they would see after a crash.
+var ErrNoHandover = errors.New("stopping without a handover")
 
 // Run serves until ctx ends and then stops cleanly: it hands over its partitions, disconnects
 // clients and closes the logs. After an error the data is safe, but the broker must be
@@ -59,7 +64,9 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	g.Go(func() error {
 		select {
 		case <-ctx.Done():
-			b.leave(running)
+			if !errors.Is(context.Cause(ctx), ErrNoHandover) {
+				b.leave(running)
+			}
 			hangUp()
 			stop()
 		case <-running.Done():

@@ -28,6 +28,7 @@ type backends struct {
 	launched  func(host.Spec, consensus.Description) // may be nil
 	log       *slog.Logger
 	builtIn   map[string]func() consensus.Backend
+	embed     embedder
 	processes processes
 
 	// remembering orders the updates of the definitions' file.
@@ -39,7 +40,9 @@ type starter func(context.Context, host.Spec) (chain.Backend, error)
 
 // Launch implements chain.Node.
 func (b *backends) Launch(ctx context.Context, g chain.Generation, mode consensus.OpenMode) (chain.Backend, error) {
-	return b.launch(ctx, g, mode, func(ctx context.Context, spec host.Spec) (chain.Backend, error) { return host.Launch(ctx, spec, b.log) })
+	return b.launch(ctx, g, mode, func(ctx context.Context, spec host.Spec) (chain.Backend, error) {
+		return b.embed.launch(ctx, spec, b.log)
+	})
 }
 
 func (b *backends) launch(ctx context.Context, g chain.Generation, mode consensus.OpenMode, start starter) (_ chain.Backend, err error) {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/host"
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
@@ -21,7 +21,7 @@ const stampInterval = time.Second
 
 // carrier is a backend that has been launched for topics.
 type carrier struct {
-	*host.Host
+	plugin
 	dir     datadir.TopicsDir
 	stamp   *datadir.Stamp
 	grown   chan struct{} // capacity 1: a log has grown since the last stamp
@@ -37,7 +37,14 @@ func (c *carrier) Run(ctx context.Context) error {
 	stamping.Go(func() { c.keepStamped(ended) })
 	defer stamping.Wait()
 	defer close(ended)
-	return c.Host.Run(ctx)
+	return c.plugin.Run(ctx)
+}
+
+// Restart kills the backend's process, which is then started again. A backend that runs in this process is left as it is.
+func (c *carrier) Restart(why error) {
+	if b, ok := c.plugin.(chain.Restarter); ok {
+		b.Restart(why)
+	}
 }
 
 // keepStamped advances the stamp now, while the logs grow, and once the backend has ended.
@@ -64,7 +71,7 @@ func (c *carrier) keepStamped(ended <-chan struct{}) {
 
 // SubscribeBorrowing is how a loglet's member reads its log.
 func (c *carrier) SubscribeBorrowing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
-	return c.Host.SubscribeBorrowing(ctx, g, from, func(b consensus.Batch) error {
+	return c.plugin.SubscribeBorrowing(ctx, g, from, func(b consensus.Batch) error {
 		if len(b.Entries) > 0 {
 			select {
 			case c.grown <- struct{}{}:
@@ -85,5 +92,5 @@ func (c *carrier) DestroyGroup(ctx context.Context, g consensus.GroupID) error {
 	if err := os.Remove(c.dir.Labels(g)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return c.Host.DestroyGroup(ctx, g)
+	return c.plugin.DestroyGroup(ctx, g)
 }

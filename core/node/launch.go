@@ -15,29 +15,16 @@ import (
 	"github.com/quorate/quorate/core/node/datadir"
 )
 
-// inProcess is the backend of Options.InProcess.
-type inProcess struct {
-	consensus.Client
-	stop func()
-}
-
-func (b inProcess) Run(ctx context.Context) error {
-	<-ctx.Done()
-	b.stop()
-	return nil
-}
-
 // startFirst starts the backend that the node begins with, and reports its progress on the admin listener.
 func (n *Node) startFirst(ctx context.Context, spec host.Spec) (chain.Backend, error) {
 	progress := n.broker.Admin.Starting
 	opening := fmt.Sprintf("the consensus backend %s is opening the metadata log", spec.Label)
 	progress(opening)
 	if n.opts.InProcess != nil && n.opts.InProcess.Describe().Backend == spec.Name {
-		client, stop, err := host.InProcess(ctx, n.opts.InProcess, spec.Start, spec.Groups)
-		return inProcess{client, stop}, err
+		return host.Embed(ctx, n.opts.InProcess, spec, n.log)
 	}
 	spec.Retrying = func(reason error) { progress(fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)) }
-	return host.Launch(ctx, spec, n.log)
+	return embedder(n.opts.Embed).launch(ctx, spec, n.log)
 }
 
 // takePart finds the node's place in the cluster, and runs it there.

@@ -35,6 +35,9 @@ type Options struct {
 	// InProcess, if set, runs in this process and without supervision, if the node starts with that backend.
 	// It exists to measure what the plugin process costs.
 	InProcess consensus.Backend
+	// Embed, if set, constructs the backends of the metadata log and of topics, which then run in this process and
+	// without supervision.
+	Embed func(name string) (consensus.Backend, error)
 	// BuiltIn constructs the backends of this binary, so that the node can query them without a process.
 	BuiltIn map[string]func() consensus.Backend
 	// Hangups makes the node look for renewed certificates immediately, and call Reload.
@@ -147,7 +150,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer release()
 	n.broker.Controller.DiskIgnoresCase = dir.IgnoresCase()
 	err = n.withAdmin(ctx, func(ctx context.Context) error {
-		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, builtIn: n.opts.BuiltIn, log: n.log}
+		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, builtIn: n.opts.BuiltIn, embed: n.opts.Embed, log: n.log}
 		return n.takePart(ctx, b)
 	})
 	if err == nil {

@@ -27,6 +27,7 @@ type topics struct {
 	*offers
 	choice   *choice
 	builtIn  map[string]func() consensus.Backend
+	embed    embedder
 	dir      *datadir.Dir
 	certs    *certificates.Watcher
 	launched func(host.Spec, consensus.Description) // may be nil
@@ -34,7 +35,7 @@ type topics struct {
 }
 
 func newTopics(b *backends, builtIn map[string]func() consensus.Backend) *topics {
-	return &topics{offers: newOffers(), choice: b.choice, builtIn: builtIn, dir: b.dir, certs: b.certs, launched: b.launched, log: b.log}
+	return &topics{offers: newOffers(), choice: b.choice, builtIn: builtIn, embed: b.embed, dir: b.dir, certs: b.certs, launched: b.launched, log: b.log}
 }
 
 // keepOffers keeps the offers up to date until ctx ends.
@@ -124,14 +125,14 @@ func (t *topics) launch(ctx context.Context, name string, d definition) (_ *carr
 	if err := t.prepare(dir, d); err != nil {
 		return nil, nil, err
 	}
-	h, err := host.Launch(ctx, spec, t.log)
+	h, err := t.embed.launch(ctx, spec, t.log)
 	if err != nil {
 		return nil, nil, err
 	}
 	if t.launched != nil {
 		t.launched(spec, h.Describe())
 	}
-	c := &carrier{Host: h, dir: dir, stamp: stamp, grown: make(chan struct{}, 1), log: t.log}
+	c := &carrier{plugin: h, dir: dir, stamp: stamp, grown: make(chan struct{}, 1), log: t.log}
 	return c, watchPluginTLS(d.tlsKey(), peer.TLS, spec.Start.Peer.TLS, t.certs, h), nil
 }
 
