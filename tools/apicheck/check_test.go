@@ -52,6 +52,13 @@ func TestCheckNeedsARelease(t *testing.T) {
 	}
 }
 
+// A folder that has moved would drop out of the next release's record unnoticed.
+func TestPublicFoldersExist(t *testing.T) {
+	if got := patterns("../.."); len(got) != len(public) {
+		t.Errorf("of %q, the repository has only %q", public, got)
+	}
+}
+
 // apiOf returns an API with the declarations in package kit, or an empty API if there are none.
 func apiOf(t *testing.T, declarations string) api {
 	t.Helper()

@@ -10,8 +10,10 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 )
@@ -27,8 +29,21 @@ func main() {
 	}
 }
 
+// public lists the folders whose packages other modules may import.
+var public = []string{"consensus", "protocol", "plugins", "test/quoratetest"}
+
+// patterns returns the patterns of the public packages. An older release lacks some of the folders.
+func patterns(module string) (all []string) {
+	for _, folder := range public {
+		if _, err := os.Stat(filepath.Join(module, folder)); !errors.Is(err, fs.ErrNotExist) {
+			all = append(all, "./"+folder+"/...")
+		}
+	}
+	return all
+}
+
 func run(module, dir, release string) error {
-	current, err := loadAPI(module, "./consensus/...", "./protocol/...", "./plugins/...")
+	current, err := loadAPI(module, patterns(module)...)
 	if err != nil {
 		return err
 	}
