@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/node/nodetest"
+	"github.com/quorate/quorate/test/quoratetest"
 )
 
 // session runs command lines in this process, against a broker of its own.
@@ -28,8 +28,12 @@ type session struct {
 func newSession(t *testing.T, settings ...string) *session {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
-	settings = append(settings, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
-	return &session{t: t, ctx: ctx, server: nodetest.Run(t, settings...)}
+	cfg := quoratetest.Config{Settings: map[string]string{"offsets.topic.num.partitions": "1"}}
+	for _, s := range settings {
+		name, value, _ := strings.Cut(s, "=")
+		cfg.Settings[name] = value
+	}
+	return &session{t: t, ctx: ctx, server: quoratetest.Start(t, cfg).Addrs()[0]}
 }
 
 // run splits line at blanks, and returns the command's output and exit code.

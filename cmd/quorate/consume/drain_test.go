@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/node/nodetest"
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/test/quoratetest"
 )
 
 func TestDrain(t *testing.T) {
@@ -50,7 +50,8 @@ func TestDrainEndsWithoutRemovedRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(nodetest.Run(t, "log.cleaner.backoff.ms=50")), kgo.MetadataMinAge(50*time.Millisecond))
+	cluster := quoratetest.Start(t, quoratetest.Config{Settings: map[string]string{"log.cleaner.backoff.ms": "50"}})
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...), kgo.MetadataMinAge(50*time.Millisecond))
 	must(client, err)
 	defer client.Close()
 	write := func(topic string, values ...string) {

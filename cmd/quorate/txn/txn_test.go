@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core/node/nodetest"
+	"github.com/quorate/quorate/test/quoratetest"
 )
 
 // An operator ends transactions that hold up consumers: one whose producer is gone, and one that no
@@ -18,7 +18,7 @@ import (
 func TestTxnCommands(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	server := nodetest.Run(t)
+	server := quoratetest.Start(t, quoratetest.Config{}).Addrs()[0]
 	client, err := kgo.NewClient(kgo.SeedBrokers(server))
 	if err != nil {
 		t.Fatal(err)

@@ -19,11 +19,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core/node/nodetest"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/records"
 	"github.com/quorate/quorate/core/view/schemas"
 	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/test/quoratetest"
 )
 
 var ample = records.Limits{Bytes: 1 << 30, Time: time.Hour}
@@ -36,7 +36,7 @@ type fixture struct {
 }
 
 func TestOnBroker(t *testing.T) {
-	server := nodetest.Run(t)
+	server := quoratetest.Start(t, quoratetest.Config{}).Addrs()[0]
 	for name, test := range map[string]func(fixture){
 		"paging": testPaging, "transactions": testTransactions, "vacant-offsets": testVacantOffsets, "large-batches": testLargeBatches,
 		"deleted-start": testDeletedStart, "scan": testScan, "tail": testTail, "produce": testProduce, "absent": testAbsent,
