@@ -7,7 +7,7 @@
 // The brokers, their consensus backends, sockets and files are those of `quorate serve`. A test can stop, kill, restart
 // and cut off a [Node] to take its application through a failover.
 //
-// Clusters share nothing, so tests may run in parallel. A cluster handles no signals, never ends the process, and uses
+// Clusters share nothing, so tests may run in parallel. A cluster handles no signals, never exits the process, and uses
 // neither the default logger nor the default Prometheus registry. All methods may be called concurrently.
 //
 // A method that waits gives up when its context ends, or after two minutes, and says what it was waiting for.

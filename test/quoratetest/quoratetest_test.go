@@ -148,8 +148,9 @@ func TestSingleNode(t *testing.T) {
 
 // Each fault hits the partition's leader, on in-sync replicas and on the backend.
 //
-//test:gate
-func TestFailover(t *testing.T) {
+//test:gate /hashicorp-raft
+//test:long
+func TestApplicationSurvivesFaults(t *testing.T) {
 	t.Parallel()
 	cutOff := func(n *quoratetest.Node) error { n.CutOff(); return nil }
 	reconnect := func(n *quoratetest.Node) error { n.Reconnect(); return nil }
@@ -195,7 +196,7 @@ func TestFailover(t *testing.T) {
 
 // The cut must also hold for the backend of a topic, whose leader could otherwise still commit.
 //
-//test:gate
+//test:long
 func TestCutOffLeaderAcknowledgesNothing(t *testing.T) {
 	t.Parallel()
 	for _, backend := range backends {
@@ -226,7 +227,7 @@ func TestCutOffLeaderAcknowledgesNothing(t *testing.T) {
 
 // A node that is cut off cannot hand over, and says so if it has tried.
 //
-//test:gate
+//test:long
 func TestOnlyStopHandsOver(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*quoratetest.Node) error{"stop": (*quoratetest.Node).Stop, "kill": (*quoratetest.Node).Kill} {
@@ -244,7 +245,7 @@ func TestOnlyStopHandsOver(t *testing.T) {
 	}
 }
 
-//test:gate
+//test:long
 func TestRestartOfAllNodes(t *testing.T) {
 	t.Parallel()
 	for _, backend := range backends {
