@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/firstuser"
 )
 
-// ErrNoHandover, as the cause with which the context of [Broker.Run] ends, makes the broker stop without handing over its
-// partitions. The other brokers see what they would see after a crash.
+// ErrNoHandover is a cause for ending the context of [Broker.Run]. The broker then stops without handing over its
+// partitions, so the other brokers see what they would see after a crash.
 var ErrNoHandover = errors.New("stopping without a handover")
 
 // Run serves until ctx ends and then stops cleanly: it hands over its partitions, disconnects

@@ -28,7 +28,8 @@ type Config struct {
 	Backend string
 	// Topics are created at the start. The values are their numbers of partitions.
 	Topics map[string]int
-	// Settings are broker settings by their Kafka names, such as "auto.create.topics.enable".
+	// Settings are broker settings by their Kafka names, such as "auto.create.topics.enable". The defaults are those of
+	// `quorate serve --dev`, with a smaller commit log.
 	Settings map[string]string
 	// Log, if set, receives the log of all nodes, one line at a time. For a test, use t.Output().
 	Log io.Writer
@@ -46,14 +47,8 @@ func (c Config) filled() (Config, error) {
 	return c, nil
 }
 
-// testSettings differ from a node's defaults, so that a cluster starts fast and takes little disk space.
-var testSettings = map[string]string{
-	"group.initial.rebalance.delay.ms":     "0",
-	"offsets.topic.num.partitions":         "3",
-	"transaction.state.log.num.partitions": "3",
-	"wal.segment.bytes":                    "16777216",
-	"wal.size.bytes":                       "67108864",
-}
+// smallFiles keeps the commit log of a node, which is preallocated, at 64 MiB.
+var smallFiles = map[string]string{"wal.segment.bytes": "16777216", "wal.size.bytes": "67108864"}
 
 const backendSegmentBytes = 4 << 20
 
@@ -71,7 +66,7 @@ func (c Config) load(id int, all map[int]addresses, dir string) (configs.Config,
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		return configs.Config{}, err
 	}
-	cfg, err := configs.Load(configs.Source{Path: path})
+	cfg, err := configs.Load(configs.Source{Path: path, Dev: true})
 	problems, ok := errors.AsType[*configs.Problems](err)
 	if !ok {
 		return cfg, err
@@ -84,7 +79,7 @@ func (c Config) load(id int, all map[int]addresses, dir string) (configs.Config,
 }
 
 func (c Config) file(id int, all map[int]addresses, dir string) section {
-	own, kafka := all[id], maps.Clone(testSettings)
+	own, kafka := all[id], maps.Clone(smallFiles)
 	maps.Copy(kafka, c.Settings)
 	consensus := section{"backend": c.Backend, "options": section{"log_segment_bytes": backendSegmentBytes}}
 	file := section{
