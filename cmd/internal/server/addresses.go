@@ -17,6 +17,8 @@ type addressPrinter struct {
 	dev     bool
 	program string // how quorate was invoked
 	dataDir string
+	// announce replaces the addresses, for a program that waits for a fixed text.
+	announce string
 
 	last string
 }
@@ -33,6 +35,8 @@ type serving struct {
 func (a *addressPrinter) print(at node.Addresses) {
 	var text string
 	switch {
+	case a.announce != "":
+		text = a.announce + "\n"
 	case a.json:
 		text = a.line(at)
 	case a.dev:

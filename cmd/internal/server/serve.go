@@ -19,7 +19,7 @@ import (
 
 // NewServe returns the serve command. program is how quorate was invoked, for the greeting of --dev.
 func NewServe(program string) *cobra.Command {
-	var path, format string
+	var path, format, announce string
 	var port uint16
 	var dev, watch, unsafeTruncate, inProcess bool
 	cmd := &cobra.Command{
@@ -46,6 +46,8 @@ when the node ends. With -o json, a node prints its addresses as one line once i
 	cmd.Flags().BoolVar(&unsafeTruncate, "unsafe-truncate", false, "truncate a damaged commit log or partition at the damage instead of refusing to start; acknowledged records are lost")
 	cmd.Flags().BoolVar(&inProcess, "backend-in-process", false, "run a built-in consensus backend inside the broker, without supervision; for measurements")
 	cli.Must(cmd.Flags().MarkHidden("backend-in-process"))
+	cmd.Flags().StringVar(&announce, "announce", "", "print this `line` in place of the addresses once the node serves; for the image's start scripts")
+	cli.Must(cmd.Flags().MarkHidden("announce"))
 	configs.AddFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cli.MutuallyExclusive(cmd, "config", "dev"); err != nil {
@@ -86,7 +88,7 @@ when the node ends. With -o json, a node prints its addresses as one line once i
 				opts.InProcess = newBackend()
 			}
 			return withDataDir(cfg, src, func(cfg configs.Config) error {
-				a := &addressPrinter{out: d.stdout, json: format == "json", dev: dev, program: program, dataDir: cfg.Node.DataDir}
+				a := &addressPrinter{out: d.stdout, json: format == "json", dev: dev, program: program, dataDir: cfg.Node.DataDir, announce: announce}
 				return serve(cmd.Context(), cfg, src, d, opts, a.print)
 			})
 		})
