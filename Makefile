@@ -200,6 +200,10 @@ pack:
 build-%: pack
 	GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(RELEASE) -o bin/$*-release/quorate ./cmd/quorate
 
+# toolbox-arm64 builds the image's shell and scripts, beside the image's quorate.
+toolbox-%:
+	GOOS=linux GOARCH=$* CGO_ENABLED=0 $(GO) -C tools/package build -trimpath -buildvcs=false -ldflags '-s -w' -o ../../bin/linux-$*-release/quorate-toolbox ./toolbox
+
 ## package: build a .deb, an .rpm and a tarball for Linux in bin/package; VERSION=v1.2.3, ARCH=arm64
 package: build-linux-$(ARCH)
 	rm -rf bin/package
@@ -215,18 +219,18 @@ package: build-linux-$(ARCH)
 	rm -r $(TREE)
 
 ## image: write the container image to bin/quorate-image.tar, an OCI archive; ARCHS=amd64, IMAGE=name:tag, VERSION
-image: $(ARCHS:%=build-linux-%)
+image: $(ARCHS:%=build-linux-%) $(ARCHS:%=toolbox-%)
 	$(PACK) image $(ARCHIVE) $(IMAGE) $(ARCHS:%=bin/linux-%-release/quorate)
 
 # The image's files, for the Dockerfile. Only root can give them their owners.
-image-root: build-linux-$(ARCH)
+image-root: build-linux-$(ARCH) toolbox-$(ARCH)
 	rm -rf bin/image-root
 	$(PACK) root bin/image-root bin/linux-$(ARCH)-release/quorate
 
-EXECUTABLES = $(foreach os,linux darwin,$(ARCHS:%=bin/$(os)-%-release/quorate))
+EXECUTABLES = $(foreach os,linux darwin,$(ARCHS:%=bin/$(os)-%-release/quorate)) $(ARCHS:%=bin/linux-%-release/quorate-toolbox)
 
 ## release: write archives, packages, the image, the chart, a bill of materials and checksums to bin/release; VERSION=v1.2.3
-release: $(ARCHS:%=build-darwin-%)
+release: $(ARCHS:%=build-darwin-%) $(ARCHS:%=toolbox-%)
 	$(PACK) check
 	rm -rf bin/release && mkdir bin/release
 	for arch in $(ARCHS); do \

@@ -22,5 +22,5 @@ VOLUME /var/lib/quorate
 EXPOSE 9092 9644
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=5s --start-period=2m --retries=6 CMD ["/usr/bin/quorate", "probe"]
-ENTRYPOINT ["/usr/bin/quorate"]
+ENTRYPOINT ["/usr/bin/quorate-entrypoint"]
 CMD ["serve"]

@@ -15,12 +15,13 @@ import (
 	"strings"
 )
 
-// entry is a file or, if its name ends with a slash, a directory.
+// entry is a file, a symbolic link or, if its name ends with a slash, a directory.
 type entry struct {
 	name    string
 	mode    int64
 	user    int // its group is always 0
 	content []byte
+	link    string // the target
 }
 
 func (e entry) isDir() bool { return strings.HasSuffix(e.name, "/") }
@@ -59,6 +60,9 @@ func (r release) writeTar(w io.Writer, entries []entry) error {
 	out := tar.NewWriter(w)
 	for _, e := range entries {
 		header := &tar.Header{Name: e.name, Mode: e.mode, Uid: e.user, Size: int64(len(e.content)), ModTime: r.time}
+		if e.link != "" {
+			header.Typeflag, header.Linkname = tar.TypeSymlink, e.link
+		}
 		if err := out.WriteHeader(header); err != nil {
 			return err
 		}

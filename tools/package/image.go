@@ -26,7 +26,7 @@ func runConfig() v1.Config {
 		User:         fmt.Sprintf("%d:%[1]d", nodeUser), // numbers, so that Kubernetes can tell that it is not root
 		Env:          []string{"PATH=/usr/local/bin:/usr/bin", "QUORATE_CONTAINER=true"},
 		WorkingDir:   "/tmp",
-		Entrypoint:   []string{"/usr/bin/quorate"},
+		Entrypoint:   []string{entrypoint},
 		Cmd:          []string{"serve"},
 		Volumes:      map[string]struct{}{"/var/lib/quorate": {}},
 		ExposedPorts: map[string]struct{}{"9092/tcp": {}, "9644/tcp": {}},

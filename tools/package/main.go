@@ -17,7 +17,7 @@ import (
 
 const usage = `usage:
   pack check                               check that VERSION suits a release
-  pack image OUT NAME:TAG EXECUTABLE...    an OCI archive, with a platform for each executable
+  pack image OUT NAME:TAG EXECUTABLE...    an OCI archive, with a platform for each executable and the toolbox beside it
   pack root DIRECTORY EXECUTABLE           the image's files
   pack archive OUT.tar.gz PATH...          files and directories, below a directory named like OUT
   pack chart OUT DIRECTORY                 a Helm chart

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"golang.org/x/crypto/x509roots/fallback/bundle"
+	"golang.org/x/sys/unix"
 )
 
 // nodeUser is the id of the image's user and its group. The apache/kafka image has the same, so volumes that were
@@ -22,7 +23,12 @@ func rootFiles(executable string) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	license, err := copyright(executable)
+	toolboxPath := filepath.Join(filepath.Dir(executable), toolboxName)
+	toolbox, err := os.ReadFile(toolboxPath)
+	if err != nil {
+		return nil, err
+	}
+	license, err := copyright(executable, toolboxPath)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +37,7 @@ func rootFiles(executable string) ([]entry, error) {
 	// A new volume inherits this. Group 0 may write because OpenShift runs a container as some user of that group.
 	// There is one wherever compose files for other images mount theirs: see core/node/configs/volumes.go.
 	volume := func(name string) entry { return entry{name: name, mode: 0o770, user: nodeUser} }
-	return []entry{
+	return append([]entry{
 		volume("bitnami/"), volume("bitnami/kafka/"), volume("bitnami/kafka/data/"),
 		dir("etc/"),
 		file("etc/group", fmt.Appendf(nil, "root:x:0:\nquorate:x:%d:\n", nodeUser)),
@@ -47,7 +53,7 @@ func rootFiles(executable string) ([]entry, error) {
 		dir("var/"), dir("var/lib/"),
 		volume("var/lib/kafka/"), volume("var/lib/kafka/data/"), volume("var/lib/kraft-combined-logs/"),
 		volume("var/lib/quorate/"), volume("var/lib/redpanda/"), volume("var/lib/redpanda/data/"),
-	}, nil
+	}, toolboxFiles(toolbox)...), nil
 }
 
 // authorities returns Mozilla's root certificates, with which a node verifies an OAuth provider. A PEM file cannot
@@ -73,6 +79,12 @@ func (r release) root(dir, executable string) error {
 	}
 	for _, e := range files {
 		name := filepath.Join(dir, e.name)
+		if e.link != "" {
+			if err := os.Symlink(e.link, name); err != nil {
+				return err
+			}
+			continue
+		}
 		if e.isDir() {
 			err = os.Mkdir(name, 0o700)
 		} else {
@@ -82,8 +94,9 @@ func (r release) root(dir, executable string) error {
 			return err
 		}
 	}
+	at := unix.NsecToTimeval(r.time.UnixNano())
 	for _, e := range files { // last, because adding a file changes its directory's time
-		if err := os.Chtimes(filepath.Join(dir, e.name), r.time, r.time); err != nil {
+		if err := unix.Lutimes(filepath.Join(dir, e.name), []unix.Timeval{at, at}); err != nil {
 			return err
 		}
 	}

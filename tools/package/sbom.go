@@ -31,13 +31,12 @@ func (r release) sbom(out string, executables []string) error {
 	if err != nil {
 		return err
 	}
-	var product cdx.Component
+	product := component(packageurl.TypeGolang, rootModule, r.version)
 	for _, executable := range executables {
 		info, err := buildinfo.ReadFile(executable)
 		if err != nil {
 			return err
 		}
-		product = component(packageurl.TypeGolang, info.Main.Path, r.version)
 		components = append(components, component(packageurl.TypeGolang, "stdlib", strings.TrimPrefix(info.GoVersion, "go")))
 		for _, m := range info.Deps {
 			components = append(components, component(packageurl.TypeGolang, m.Path, m.Version))
