@@ -40,6 +40,12 @@ orchestrators() {
   fi
 }
 
+testcontainers() {
+  program javac default-jdk-headless
+  program mvn maven
+  test/container/testcontainers.sh || echo "missing: Testcontainers for Java or Python; see test/container/testcontainers.sh"
+}
+
 for need; do
   case $need in
   java:quick | python:quick | npm:quick) ;; # make test uses only kcat and franz-go
@@ -52,7 +58,7 @@ for need; do
     /usr/bin/python3 -c 'import confluent_kafka' 2>/dev/null || package python3-confluent-kafka
     ;;
   service:*) program promtool prometheus && program ip iproute2 && program rpm ;;
-  containers:long) containers && orchestrators ;;
+  containers:long) containers && orchestrators && testcontainers ;;
   containers:*) containers ;;
   *) echo "test/install.sh does not know $need" >&2 && exit 2 ;;
   esac

@@ -29,8 +29,8 @@ func (w *network) compose(t *testing.T, file string, env ...string) (all []*cont
 		if s.Hostname == "" {
 			c.names = []string{"id-of-" + name, name}
 		}
-		if check := s.HealthCheck; check != nil && !slices.Equal(check.Test, []string{"CMD", "quorate", "probe"}) {
-			t.Errorf("the health check of %s is %q", name, check.Test)
+		if c.entrypoint, c.args = s.Entrypoint, s.Command; s.HealthCheck != nil {
+			c.check = s.HealthCheck.Test
 		}
 		for variable, value := range s.Environment {
 			c.env = append(c.env, variable+"="+*value)

@@ -28,9 +28,10 @@ type container struct {
 	network *network
 
 	names []string // the first is its host name
-	args  []string // nil: the image's
-	env   []string
-	user  map[string]any // as in the runtime's configuration; nil: the image's
+	// The entry point, its arguments and the health check; nil: the image's.
+	entrypoint, args, check []string
+	env                     []string
+	user                    map[string]any // as in the runtime's configuration; nil: the image's
 	// volumes maps paths in the container to directories. start adds those that the image declares.
 	volumes map[string]string
 
@@ -125,7 +126,9 @@ func (c *container) spec(n namespace) string {
 	if c.user != nil {
 		process["user"] = c.user
 	}
-	if c.args != nil {
+	if c.entrypoint != nil {
+		process["args"] = slices.Concat(c.entrypoint, c.args)
+	} else if c.args != nil {
 		process["args"] = slices.Concat(c.image.config.Entrypoint, c.args)
 	}
 	linux["namespaces"] = []map[string]string{{"type": "pid"}, {"type": "ipc"}, {"type": "uts"}, {"type": "mount"}, {"type": "network", "path": n.Path()}}
@@ -156,12 +159,20 @@ func (c *container) quorate(args ...string) (string, error) {
 	return c.exec(append([]string{"quorate"}, args...)...)
 }
 
-// awaitHealth waits until the image's health check passes.
+// awaitHealth waits until the health check passes.
 func (c *container) awaitHealth() {
 	c.t.Helper()
+	check := c.check
+	if check == nil {
+		check = c.image.config.Healthcheck.Test
+	}
+	command := check[1:]
+	if check[0] == "CMD-SHELL" {
+		command = []string{"/bin/sh", "-c", check[1]}
+	}
 	eventually(c.t, "the health check of "+c.names[0], func() error {
 		c.mustRun()
-		_, err := c.exec(c.image.config.Healthcheck.Test[1:]...)
+		_, err := c.exec(command...)
 		return err
 	})
 }

@@ -108,6 +108,9 @@ func TestMistakesAreExplained(t *testing.T) {
 		{"a Java key store", func(c *container) {
 			c.env = []string{"KAFKA_ADVERTISED_LISTENERS=SSL://localhost:9093", "KAFKA_SSL_KEYSTORE_FILENAME=kafka.jks"}
 		}, 2, "KAFKA_SSL_KEYSTORE_TYPE=PEM"},
+		{"a ZooKeeper in another container", func(c *container) {
+			c.args, c.env = []string{"/etc/confluent/docker/run"}, []string{"KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181"}
+		}, 2, "there is no ZooKeeper"},
 		{"a mounted server.properties", func(c *container) {
 			c.volumes["/mnt/shared/config"] = publicDir(t)
 			write(t, filepath.Join(c.volumes["/mnt/shared/config"], "server.properties"), "listeners=SSL://:9093\n")

@@ -57,7 +57,7 @@ var stages = []stage{
 
 	{name: unit, tier: quick, load: heavy, together: everyday, command: "tests ./..."},
 	{name: "generated", tier: gate, load: alone, command: "make generate-check"},
-	{name: "lint", tier: gate, load: background, needs: []string{"java", "python", "npm"}, command: lazyGC + "make lint lint-web && test/compat/lint.sh"},
+	{name: "lint", tier: gate, load: background, needs: []string{"java", "python", "npm"}, command: lazyGC + "make lint lint-web && test/compat/lint.sh && test/container/testcontainers.sh lint"},
 	{name: "api", tier: gate, load: background, command: "make api-check"},
 	{name: "tools", tier: gate, command: "go -C tools test -vet=off ./mutate/... ./apicheck && go -C tools/package test -vet=off ./..."},
 	{name: "cross", tier: gate, load: background, command: lazyGC + "make cross"},

@@ -5,6 +5,8 @@ services:
     hostname: kafka
     ports: ["9092:9092", "9101:9101"]
     volumes: ["kafka-data:/var/lib/kafka/data"]
+    healthcheck:
+      test: ["CMD-SHELL", "/opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server kafka:29092 > /dev/null 2>&1 || exit 1"]
     environment:
       CLUSTER_ID: q1Sh-9_ISia_zwGINzRvyQ
       KAFKA_NODE_ID: 1
