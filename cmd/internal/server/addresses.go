@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strings"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/node"
@@ -64,14 +65,17 @@ func (a *addressPrinter) greeting(at node.Addresses) string {
 	if addr != cli.DefaultBootstrap {
 		flag = " -b " + addr
 	}
-	text := fmt.Sprintf("\nquorate serves on %s. In another terminal:\n\n  echo hello | %s produce quickstart%s\n  %s consume quickstart -o start -e%s\n\n",
+	var text strings.Builder
+	fmt.Fprintf(&text, "\nquorate serves on %s. In another terminal:\n\n  echo hello | %s produce quickstart%s\n  %s consume quickstart -o start -e%s\n\n",
 		addr, a.program, flag, a.program, flag)
-	text += fmt.Sprintf("or, with kcat:\n\n\techo hello | kcat -P -b %s -t quickstart\n\tkcat -C -b %s -t quickstart -o beginning -e\n\n", addr, addr)
+	fmt.Fprintf(&text, "or, with kcat:\n\n\techo hello | kcat -P -b %s -t quickstart\n\tkcat -C -b %s -t quickstart -o beginning -e\n\n", addr, addr)
 	for _, l := range at.Listeners[1:] {
-		text += fmt.Sprintf("The listener %s is at %s\n\n", l.Name, l.Advertise)
+		fmt.Fprintf(&text, "The listener %s is at %s\n\n", l.Name, l.Advertise)
 	}
 	if at.Console == "" {
-		return text + fmt.Sprintf("The admin listener is at %s\n\n", at.Admin)
+		fmt.Fprintf(&text, "The admin listener is at %s\n\n", at.Admin)
+	} else {
+		fmt.Fprintf(&text, "The web console is at %s\n\n", at.Console)
 	}
-	return text + fmt.Sprintf("The web console is at %s\n\n", at.Console)
+	return text.String()
 }
