@@ -41,7 +41,7 @@ status.storage.replication.factor = 3
 // another, and propagate a changed setting.
 func TestMirrorMaker(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
-	jars := mirrorJars(t)
+	jars := mavenJars(t, "mirror")
 	ctx := within(t, 3*time.Minute)
 	source, target := shared(t, "etcd-raft"), shared(t, "hashicorp-raft")
 	must(t, source.CreateTopic(ctx, source.Node(1), "mirrored", 2, 3, map[string]*string{
@@ -123,10 +123,10 @@ func startMirror(ctx context.Context, t *testing.T, jars, config string) {
 	})
 }
 
-// mirrorJars is the class path of MirrorMaker, which Maven fetches if it is not there.
-func mirrorJars(t *testing.T) string {
+// mavenJars is the class path of a project in the java directory, which Maven fetches if it is not there.
+func mavenJars(t *testing.T, name string) string {
 	t.Helper()
-	project := filepath.Join("java", "mirror")
+	project := filepath.Join("java", name)
 	dir := filepath.Join(project, "target", "dependency")
 	if jars, err := filepath.Glob(filepath.Join(dir, "*.jar")); err == nil && len(jars) > 0 {
 		return strings.Join(jars, string(os.PathListSeparator))
