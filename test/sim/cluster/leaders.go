@@ -43,6 +43,9 @@ func (p *patient) checkLeaders(from uint64) {
 			continue
 		}
 		for i := range int32(len(t.Partitions)) {
+			if relaunched && t.Partitions[i].OnLoglet() {
+				continue
+			}
 			var leaders, affected []int32
 			for _, img := range images {
 				now := img.Partition(t.ID, i)
