@@ -15,6 +15,9 @@ import (
 // killed, isolated and frozen one of three replicas.
 const certifiedLevel = 3
 
+// attackingKit is the first version of the kit that can tell an unsafe algorithm from a safe one.
+const attackingKit = 2
+
 // warnUncertified logs a warning if the metadata log is about to be entrusted to an external backend
 // that has not been shown to honour the contract. It never blocks the start, because running
 // a custom plugin is a deliberate choice.
@@ -42,7 +45,9 @@ func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
 		log.Warn("the consensus plugin is certified only to a low level", "plugin", backend, "certificate", path, "level", c.Level, "wanted", certifiedLevel, "advice", advice)
 	case c.Durability != certificate.DurabilityJudged:
 		log.Warn("the consensus plugin's certificate does not cover durability", "plugin", backend, "certificate", path, "reason", cmp.Or(c.Durability, "it predates the durability checks"), "advice", advice)
+	case c.KitVersion < attackingKit:
+		log.Warn("the consensus plugin's certificate predates the attacks on its algorithm", "plugin", backend, "certificate", path, "advice", advice)
 	default:
-		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date, "kit_version", max(c.KitVersion, 1))
+		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date, "kit_version", c.KitVersion)
 	}
 }

@@ -22,7 +22,7 @@ func TestWarnUncertified(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	good := kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged"}
+	good := kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged", KitVersion: kit.Version}
 	tests := []struct {
 		name        string
 		certificate *kit.Certificate
@@ -33,6 +33,7 @@ func TestWarnUncertified(t *testing.T) {
 		{"for another executable", &kit.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "external", "another executable"},
 		{"a low level", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 1}, "external", "certified only to a low level"},
 		{"from a kit without durability checks", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "external", "does not cover durability"},
+		{"from a kit without attacks", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged"}, "external", "predates the attacks"},
 		{"valid", &good, "external", "level=INFO msg=\"the consensus plugin is certified\""},
 		{"a built-in backend", nil, "etcd-raft", ""},
 	}

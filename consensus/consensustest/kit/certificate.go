@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/consensus/consensustest/certificate"
@@ -39,9 +40,9 @@ type Certificate struct {
 	Topics TopicsVerdict `json:"topics,omitzero"`
 }
 
-// Certificate returns the certificate that the report earns. It fails unless every case of the level was selected and
-// all runnable cases passed. The certificate's level is lower than the report's if the backend supports too few
-// replicas for that level.
+// Certificate returns the certificate that the report earns. It fails unless every case of the level was selected, all
+// runnable cases passed, and every attack was set up. The certificate's level is lower than the report's if the backend
+// supports too few replicas for that level.
 func (r *Report) Certificate() (Certificate, error) {
 	switch {
 	case r.Partial:
@@ -51,6 +52,9 @@ func (r *Report) Certificate() (Certificate, error) {
 	}
 	var notRun []string
 	for _, one := range r.Results {
+		if strings.HasPrefix(one.Skipped, notSetUp) {
+			return Certificate{}, fmt.Errorf("the attack %q could not be set up; repeat the run on a quieter machine", one.Case)
+		}
 		if one.Skipped != "" && one.Case.Nodes <= r.Members { // the others lower the level
 			notRun = append(notRun, one.Case.String()+": "+one.Skipped)
 		}

@@ -28,11 +28,19 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-func TestCertificateNamesTheKitAndAnAttackThatWasNotSetUp(t *testing.T) {
+func TestAnAttackThatWasNotSetUpEarnsNoCertificate(t *testing.T) {
 	r := sampleReport()
 	r.Add(Result{Case: attackCases[0], Skipped: notSetUp})
+	if _, err := r.Certificate(); err == nil || !strings.Contains(err.Error(), "36 a long stale tail") {
+		t.Errorf("got %v, want a refusal that names the attack", err)
+	}
+}
+
+func TestCertificateNamesTheKitAndAnAttackThatDoesNotApply(t *testing.T) {
+	r := sampleReport()
+	r.Add(Result{Case: attackCases[0], Skipped: "its members are fixed"})
 	c, err := r.Certificate()
-	want := `that the backend passes "36 a long stale tail": ` + notSetUp
+	want := `that the backend passes "36 a long stale tail": its members are fixed`
 	if err != nil || c.KitVersion != Version || !slices.Contains(c.NotShown, want) {
 		t.Errorf("got %+v, %v; want version %d, and %q among what is not shown", c, err, Version, want)
 	}
