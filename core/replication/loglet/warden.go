@@ -37,6 +37,7 @@ type plight struct {
 	slowSync  time.Duration // see roster.slowSync
 	unfit     error         // the verdict on this broker, or nil
 	cutOff    bool          // this broker's links reach no majority of the members
+	needed    bool          // the other members that are up could not elect a leader
 	successor uint64        // the replica that can do better, or consensus.NoLeader
 }
 
@@ -79,12 +80,16 @@ func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (p
 	if _, stopped := w.cfg.Findings.Current().Stop(img.Lineage, l.ID); stopped { // no other leader would do better
 		return plight{}
 	}
-	reached := 0
+	reached, electors := 0, 0
 	for _, id := range l.Brokers() {
 		if id == w.cfg.BrokerID || w.vitals.Reaches(id) {
 			reached++
 		}
+		if id != w.cfg.BrokerID && (up(img, id) || w.vitals.Outdoes(id)) {
+			electors++
+		}
 	}
+	p.needed = electors < metadata.Majority(len(l.Members))
 	p.cutOff = reached < metadata.Majority(len(l.Members))
 	p.slowSync = w.member.roster.slowSync(w.member.feed.process.syncs.slowest())
 	p.successor = w.member.roster.successor(func(id int32) bool { return well(img, id) || !up(img, id) && w.vitals.Outdoes(id) })
@@ -137,7 +142,7 @@ func (w *warden) giveWay(ctx context.Context, backend Backend, p plight) {
 		w.log.Info("handed over a loglet", "replica", to, "reason", why)
 	case still == nil || ctx.Err() != nil:
 		w.failures = 0
-	case (blocked || w.failures > 1) && !w.allSlow(p):
+	case (blocked || w.failures > 1) && !w.allSlow(p) && !p.needed:
 		w.failures = 0
 		w.member.feed.process.abdicate(backend, fmt.Errorf("it cannot hand over loglet %d (%w), although %w", w.member.id, err, why))
 	default:

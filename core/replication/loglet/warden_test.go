@@ -96,6 +96,16 @@ func TestLeaderThatCannotHandOverIsRestartedAndStaysDown(t *testing.T) {
 	}
 }
 
+func TestLeaderThatTheQuorumNeedsIsNotRestarted(t *testing.T) {
+	ledBy(t, 1, func(b *broker) {
+		b.record(metadata.BrokerChangeRecord{ID: 3, Epoch: 3, Fenced: new(true)})
+		b.fail("transfer", consensus.ErrTimeout)
+		b.fail("vitals", errBroken)
+		b.pass(10 * interval)
+		b.want("process")
+	})
+}
+
 func TestLeaderBearsWithSlowDisks(t *testing.T) {
 	for slow, want := range map[int][]string{1: {"transfer 0"}, 2: nil} {
 		ledBy(t, 1, func(b *broker) {
