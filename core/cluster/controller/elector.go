@@ -59,6 +59,9 @@ func (e *elector) elect(topic *metadata.Topic, partition int32, force bool) (rec
 	if sidelined(e.draft.delta, result.Leader) {
 		relievers := e.relievers(topic.Name, p)
 		if result, elected = poll.Substitute(result, relievers); !elected {
+			if poll.Awaits(relievers) { // this election is their only chance
+				return rec, false
+			}
 			e.polls.passOver(pollKey{topic.ID, partition, p.LeaderEpoch + 1}, relievers)
 		}
 	}

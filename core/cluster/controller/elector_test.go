@@ -86,6 +86,8 @@ func TestSidelinedLeaderMakesRoomForTheELR(t *testing.T) {
 		b.must(metadata.BrokerChangeRecord{ID: 1, Epoch: 1, Sidelined: new("its port is blocked"), Sidelinings: 1})
 		b.want(metadata.NoLeader, []int32{1}, []int32{2})
 		b.report(1, 9, election.None)
+		b.now = b.now.Add(b.cfg.SessionTimeout) // the others report late
+		b.want(metadata.NoLeader, []int32{1}, []int32{2})
 		b.report(2, 8, doubt)
 		b.report(3, 5, election.None)
 		b.want(want.leader, want.isr, want.elr)

@@ -142,7 +142,7 @@ func (e *elector) relievers(topic string, p *metadata.Partition) []int32 {
 }
 
 // relief moves the leadership to a member of the ISR that is not sidelined, and drops the sidelined members if minISR
-// others remain. It therefore never makes a partition unwritable.
+// others remain. The ISR therefore never becomes too small.
 func relief(p *metadata.Partition, sidelined map[int32]bool, minISR int) (rec metadata.PartitionChangeRecord, changed bool) {
 	well := without(p.ISR, slices.Collect(maps.Keys(sidelined)))
 	if p.Leader == metadata.NoLeader || len(well) == 0 {

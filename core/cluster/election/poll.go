@@ -82,6 +82,11 @@ func (p Poll) Substitute(r Result, ids []int32) (Result, bool) {
 	return p.elect(p.best(proven), false), true
 }
 
+// Awaits reports whether a candidate among ids may still report.
+func (p Poll) Awaits(ids []int32) bool {
+	return p.Patience < Exhausted && !p.reported(among(p.Partition.Candidates(), ids))
+}
+
 // Salvage holds an unclean election: the most complete live copy leads, whatever it lacks.
 func (p Poll) Salvage() (Result, bool) {
 	if len(p.Copies) == 0 || !p.Heard() {
