@@ -169,6 +169,21 @@ func (d *deceived) run(ctx context.Context, commands string, replace ...string) 
 	return out
 }
 
+// restore follows the page from the stopped nodes to a healthy cluster.
+func (d *deceived) restore(ctx context.Context, file string) {
+	blocks := d.page("The metadata log", 3)
+	g, restoring := errgroup.WithContext(ctx)
+	for _, n := range d.c.Nodes() {
+		g.Go(func() error {
+			_, err := d.shell(restoring, blocks[1], "quorate.yaml", n.ConfigFile(), "node1.qa", file)
+			return err
+		})
+	}
+	must(d.T, g.Wait())
+	must(d.T, d.c.Start(ctx))
+	d.run(ctx, blocks[2])
+}
+
 // wantUnhealthy runs the page's first command.
 func (d *deceived) wantUnhealthy(ctx context.Context, texts ...string) {
 	d.Helper()
@@ -235,16 +250,7 @@ func TestMetadataLogStopsWhenReplicasDiffer(t *testing.T) {
 	}))
 	endNodes(ctx, t, c)
 	must(t, c.Wish(ctx, "etcd-raft"))
-	g, restoring := errgroup.WithContext(ctx)
-	for _, n := range c.Nodes() {
-		g.Go(func() error {
-			_, err := d.shell(restoring, blocks[1], "quorate.yaml", n.ConfigFile(), "node1.qa", fmt.Sprintf("node%d.qa", victim.ID))
-			return err
-		})
-	}
-	must(t, g.Wait())
-	must(t, c.Start(ctx))
-	d.run(ctx, blocks[2])
+	d.restore(ctx, fmt.Sprintf("node%d.qa", victim.ID))
 	must(t, c.AwaitBackend(ctx, "etcd-raft"))
 	d.awaitRecorded(ctx, false)
 	d.create(ctx, "later", lab.ISR, c.Node(3))
@@ -293,4 +299,38 @@ func TestLogletStopsWhenReplicasDiffer(t *testing.T) {
 	d.run(ctx, blocks[2])
 	d.awaitRecorded(ctx, false)
 	d.wantRecords(ctx)
+}
+
+// An import would resume a stopped loglet, and is refused. A restore ends it, and trusts only one of its replicas.
+func TestOfflineCommandsRespectAStoppedLoglet(t *testing.T) {
+	d := newDeceived(t, "etcd-raft", "hashicorp-raft")
+	c, ctx := d.c, within(t, 4*time.Minute)
+	d.create(ctx, "payments", d.liar.name, c.Node(1))
+	d.awaitMetric(ctx, `quorate_checksum_matches_total{log="loglet"}`, "[1-9].*")
+	d.liar.order(t, fmt.Sprintf("swap %d %x %x", awaitLeader(ctx, t, c, "payments").Others()[0].ID, "pay 100", "pay 999"))
+	d.produceLiedAbout(ctx, "payments", "pay 100")
+	for _, n := range c.Nodes() {
+		must(t, lab.Await(ctx, fmt.Sprint("the suspects of node ", n.ID), func(context.Context) (bool, string) {
+			text, err := os.ReadFile(filepath.Join(n.DataDir(), divergence.FileName))
+			return strings.Contains(string(text), "suspects"), fmt.Sprint(err)
+		}))
+	}
+	d.liar.order(t, "")
+	d.run(ctx, d.page("The metadata log", 3)[0])
+	endNodes(ctx, t, c)
+
+	d.run(ctx, "quorate consensus export --config CONFIG --file export", "CONFIG", c.Node(1).ConfigFile())
+	must(t, c.Wish(ctx, "etcd-raft"))
+	out, err := d.shell(ctx, "quorate consensus import --config CONFIG --file export --dry-run", "CONFIG", c.Node(1).ConfigFile())
+	if err == nil || !strings.Contains(out, "is stopped, because the replicas of its backend liar differ") {
+		t.Fatalf("the import ended with %v, want a refusal that names the stop", err)
+	}
+	must(t, c.Wish(ctx, "hashicorp-raft"))
+
+	d.restore(ctx, "node1.qa")
+	d.awaitRecorded(ctx, false)
+	d.wantRecords(ctx)
+	if out := d.run(ctx, "quorate aside list"); !strings.Contains(out, "payments") {
+		t.Error("no replica has set its suspect records aside")
+	}
 }

@@ -36,6 +36,8 @@ type Trail struct {
 	mu    sync.Mutex
 	last  uint64
 	rings [rings][ringSize]Point
+	// left holds the heads before the last snapshot. They are the only trace of a history that the snapshot has replaced.
+	left []Point
 }
 
 // slot returns the place in a ring of the last multiple up to index. The caller holds mu.
@@ -49,6 +51,9 @@ func roundDown(ring int, index uint64) uint64 { return index &^ (1<<(ring*ringSh
 func (t *Trail) Add(p Point) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if p.Index > t.last+1 {
+		t.left = t.heads()
+	}
 	t.last = p.Index
 	for ring := 0; ring < rings && roundDown(ring, p.Index) == p.Index; ring++ {
 		*t.slot(ring, p.Index) = p
@@ -62,10 +67,16 @@ func (t *Trail) Last() uint64 {
 	return t.last
 }
 
-// Heads returns the newest point of each ring, newest first. These are the points that a peer is most likely to have.
-func (t *Trail) Heads() (heads []Point) {
+// Heads returns the newest point of each ring, newest first, and then those from before the last snapshot. These are the
+// points that a peer is most likely to have.
+func (t *Trail) Heads() []Point {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	return append(t.heads(), t.left...)
+}
+
+// heads returns the newest point of each ring. The caller holds mu.
+func (t *Trail) heads() (heads []Point) {
 	for ring := range rings {
 		if p := *t.slot(ring, t.last); p.Index != 0 && p.Index == roundDown(ring, t.last) {
 			heads = append(heads, p)
@@ -115,6 +126,9 @@ func (t *Trail) find(index uint64) (Point, bool) {
 		if p := *t.slot(ring, index); p.Index == index && index != 0 {
 			return p, true
 		}
+	}
+	if at := slices.IndexFunc(t.left, func(p Point) bool { return p.Index == index }); at >= 0 {
+		return t.left[at], true
 	}
 	return Point{}, false
 }

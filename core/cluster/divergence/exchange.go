@@ -50,7 +50,7 @@ func (w *Watch) answer(_ context.Context, s statement) (reply, error) {
 		return reply{}, nil
 	}
 	w.adopt(s.Lineage, s.Stops)
-	r, trails := reply{Settled: true, Stops: w.stops(), Trails: map[consensus.GroupID][]checksum.Point{}}, w.trails()
+	r, trails := reply{Settled: true, Stops: w.binding(), Trails: map[consensus.GroupID][]checksum.Point{}}, w.trails()
 	for g, heads := range s.Heads {
 		trail := trails[g]
 		if trail == nil || len(heads) == 0 {
@@ -67,6 +67,16 @@ func (w *Watch) answer(_ context.Context, s statement) (reply, error) {
 		r.Settled = r.Settled && reached && r.Trails[g] == nil
 	}
 	return r, nil
+}
+
+// binding returns the stops that peers have to obey. An observer's own finding about the metadata is none of them: it may
+// be ahead of voters that were all put back from older copies, and the members compare that log among themselves.
+func (w *Watch) binding() []checksum.Stop {
+	members := w.membersOf(w.cfg.Metadata.Current(), consensus.Metadata)
+	observes := len(members) > 0 && !slices.Contains(members, w.cfg.BrokerID)
+	return slices.DeleteFunc(w.stops(), func(s checksum.Stop) bool {
+		return observes && s.Group == consensus.Metadata && s.Broker == w.cfg.BrokerID
+	})
 }
 
 // adopt takes over a peer's stops. A replica that is behind may still apply what the finder has found no fault with.
@@ -112,7 +122,7 @@ func (w *Watch) locate(lineage checksum.Lineage, peer int32, others map[consensu
 // statements returns what this broker has to tell each peer. Members of a log compare it among themselves. An observer
 // only asks them for stops, because it reads its entries from each of them in turn. A stop goes to every broker.
 func (w *Watch) statements() map[int32]statement {
-	lineage, img, stops := w.cfg.Metadata.Lineage(), w.cfg.Metadata.Current(), w.stops()
+	lineage, img, stops := w.cfg.Metadata.Lineage(), w.cfg.Metadata.Current(), w.binding()
 	if lineage == 0 {
 		return nil
 	}

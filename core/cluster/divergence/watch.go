@@ -129,7 +129,7 @@ func (w *Watch) prune(img *metadata.Image) {
 	}, func(s checksum.Suspect) bool {
 		p := img.Partition(s.Topic, s.Partition)
 		settled := p == nil || !slices.Contains(p.Replicas, w.cfg.BrokerID) || slices.Contains(p.ISR, w.cfg.BrokerID)
-		return s.Lineage != img.Lineage || removed(img, s.Group) && settled
+		return settled && (s.Lineage != img.Lineage || removed(img, s.Group))
 	})
 }
 

@@ -178,6 +178,24 @@ func TestTwoLeadersStopEveryBroker(t *testing.T) {
 	})
 }
 
+func TestSnapshotDoesNotHideASplit(t *testing.T) {
+	inCluster(t, func(c *cluster, b []*broker) {
+		apply(1, 40, &b[3].metadata)
+		apply(2, 45, &b[3].metadata)
+		apply(1, 200, &b[1].metadata, &b[2].metadata)
+		b[3].metadata.Add(b[1].metadata.Heads()[0])
+		c.want("for-metadata 41", b[1:]...)
+	})
+}
+
+func TestObserverStopsOnlyItself(t *testing.T) {
+	inCluster(t, func(c *cluster, b []*broker) {
+		b[4].cfg.Findings.Add(checksum.Stop{Lineage: 1, Group: consensus.Metadata, Backend: "for-metadata", Broker: 4, Index: 9})
+		c.want("for-metadata 9", b[4])
+		c.want("", b[1:4]...)
+	})
+}
+
 // The other replica reaches the index only later, and then nothing more happens.
 func TestLastEntryBeforeSilence(t *testing.T) {
 	inCluster(t, func(c *cluster, b []*broker) {

@@ -9,11 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/cluster/divergence"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/storage/disk"
 )
 
 // checkLoglets refuses an import that would set the loglets back. The backends' logs for topics stay in use, and they
@@ -22,6 +24,9 @@ import (
 func (o Runner) checkLoglets(ctx context.Context, cfg configs.Config, file string, img *metadata.Image) error {
 	stored, err := datadir.TopicBackendsOf(cfg.Node.DataDir)
 	if err != nil || len(stored) == 0 && !img.HasLoglets() {
+		return err
+	}
+	if err := refuseStopped(cfg, img); err != nil {
 		return err
 	}
 	n, err := o.inspect(ctx, cfg)
@@ -41,6 +46,20 @@ func (o Runner) checkLoglets(ctx context.Context, cfg configs.Config, file strin
 	case isLater(own.image, img) && !own.image.SameLoglets(img):
 		return fmt.Errorf("%s is older than node %d's metadata, and topics that a consensus backend replicates have changed since: import a new export of the stopped cluster; to go back to this file, use quorate consensus snapshot restore",
 			file, cfg.Node.ID)
+	}
+	return nil
+}
+
+// refuseStopped keeps an import from resuming a stopped loglet, whose stop would end with the lineage.
+func refuseStopped(cfg configs.Config, img *metadata.Image) error {
+	findings, err := divergence.File{FS: disk.OS{}, DataDir: cfg.Node.DataDir}.Load()
+	if err != nil {
+		return err
+	}
+	for _, stop := range findings.Current().Stops {
+		if _, ok := img.Loglet(stop.Group); ok {
+			return fmt.Errorf("%v: start the cluster on its present backend, follow docs/operations/stopped-log.md, and export again", stop)
+		}
 	}
 	return nil
 }

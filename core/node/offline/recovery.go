@@ -129,6 +129,9 @@ func recovered(img *metadata.Image, copies map[int32][]replica.Copy, discarded [
 	if img, err = restore.WithoutDiscarded(img, discarded); err != nil {
 		return nil, err
 	}
+	if img, err = restore.ChooseHistories(img, copies); err != nil {
+		return nil, err
+	}
 	return withBrokersFenced(img)
 }
 

@@ -22,6 +22,30 @@ func LeaveLoglets(img *metadata.Image, copies map[int32][]replica.Copy) *metadat
 	})
 }
 
+// ChooseHistories returns an image without loglets in which each partition of a stopped loglet has had an unclean
+// election. Its copies may differ at the same offsets and epochs, so only one of them is in sync, and the others set their
+// suspect records aside. img must be ahead of the logs.
+func ChooseHistories(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.Image, error) {
+	d := metadata.NewDelta(img)
+	for id, own := range replicasIn(img, copies) {
+		if !slices.ContainsFunc(own, func(c held) bool { return c.Suspect }) {
+			continue
+		}
+		p := img.Partition(id.topic, id.partition)
+		rec := metadata.PartitionChangeRecord{
+			TopicID: id.topic, Partition: id.partition, Leader: new(metadata.NoLeader), ELR: &metadata.Eligible{},
+			MinLeaderEpoch: p.LeaderEpoch + 1, Unclean: true, // followers need an unused epoch before it
+		}
+		if at := slices.IndexFunc(own, func(c held) bool { return slices.Contains(p.ISR, c.node) }); at >= 0 {
+			rec.ISR = []int32{own[at].node}
+		}
+		if err := d.Replay(rec); err != nil {
+			return nil, err
+		}
+	}
+	return d.Snapshot(), nil
+}
+
 // PreferComplete returns an image without loglets in which only the most complete of the copies may lead. The image may
 // be older than they are. A partition without a candidate among them waits for one, or for an unclean election.
 func PreferComplete(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.Image, error) {

@@ -53,6 +53,17 @@ func TestRestoreEndsLoglets(t *testing.T) {
 	}
 }
 
+func TestRestoreChoosesOneHistoryOfAStoppedLoglet(t *testing.T) {
+	img, suspect := imageOf(t, onLoglet(7, 1, 2, 3)...), own(3, 7, 9)
+	suspect.Suspect = true
+	plan, err := NewPlan(Input{File: img, Surveys: surveysOf(t, []int32{1, 2, 3}, img, own(1, 7, 8), own(2, 7, 9), suspect)})
+	must(t, err)
+	wantInSyncReplicas(t, plan.Image, 7, 2)
+	if p := plan.Image.Partition(ordersID, 0); p.UncleanEpoch <= 8 || p.UncleanEpoch > p.LeaderEpoch {
+		t.Errorf("got %+v, want an unclean election after an epoch that no log has", p)
+	}
+}
+
 func TestLeaveLoglets(t *testing.T) {
 	for _, tt := range []struct {
 		inSync []int32

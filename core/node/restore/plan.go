@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // Input is what a plan depends on. Equal inputs yield equal plans.
@@ -196,6 +197,13 @@ func (p *Plan) build(records []metadata.Record) error {
 	}
 	img, err := d.Image(0, 0, consensus.Gate{}).AheadOfLogs(p.now())
 	if err != nil {
+		return err
+	}
+	copies := map[int32][]replica.Copy{}
+	for _, s := range p.in.Surveys {
+		copies[s.Node] = s.Copies
+	}
+	if img, err = ChooseHistories(img, copies); err != nil {
 		return err
 	}
 	var b bytes.Buffer

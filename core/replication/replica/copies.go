@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 
+	"github.com/quorate/quorate/core/cluster/divergence"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
@@ -20,6 +21,7 @@ type Copy struct {
 	TopicID   metadata.UUID
 	Own       bool  // the broker had this replica in its last run
 	Aside     bool  // the directory was set aside
+	Suspect   bool  // it ends with records of a stopped loglet; see checksum.Suspect
 	Committed int64 // the checkpointed high watermark; 0 unless Own
 	Bytes     int64
 	log.Extent
@@ -37,6 +39,10 @@ func Copies(dataDir string, images ...*metadata.Image) ([]Copy, error) {
 		return nil, err
 	}
 	marks, err := readCheckpoint(disk.OS{}, dataDir)
+	if err != nil {
+		return nil, err
+	}
+	findings, err := divergence.File{FS: disk.OS{}, DataDir: dataDir}.Load()
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +71,9 @@ func Copies(dataDir string, images ...*metadata.Image) ([]Copy, error) {
 		}
 		if c.Extent, err = log.ReadExtent(disk.OS{}, e.dir); err == nil {
 			c.Bytes, err = sizeOf(e.dir)
+		}
+		if s, ok := findings.Current().Suspect(e.id, e.partition); ok {
+			c.Suspect = c.LastEpoch <= s.Epoch
 		}
 		if err == nil {
 			copies = append(copies, c)
