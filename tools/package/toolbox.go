@@ -13,7 +13,7 @@ const (
 )
 
 var (
-	utilities = []string{"bash", "cat", "cub", "cut", "env", "grep", "hostname", "nc", "sed", "seq", "sh", "sleep", "timeout"}
+	utilities = []string{"bash", "cat", "cub", "cut", "env", "grep", "hostname", "nc", "sed", "seq", "sh", "sleep", "tail", "timeout"}
 	// kafkaScripts includes those that only name the quorate command to use instead.
 	kafkaScripts = []string{
 		"kafka-acls", "kafka-broker-api-versions", "kafka-cluster", "kafka-configs", "kafka-console-consumer", "kafka-console-producer",

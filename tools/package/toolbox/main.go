@@ -11,8 +11,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/pflag"
 )
@@ -29,7 +31,7 @@ var commands = map[string]func(call) error{
 	"quorate-entrypoint": entrypoint, "run": launch, "launch": launch,
 	"sh": shell, "bash": shell,
 	"cat": cat, "cut": cut, "grep": grep, "sed": sed,
-	"env": env, "seq": seq, "sleep": sleep, "timeout": timeout,
+	"env": env, "seq": seq, "sleep": sleep, "tail": tail, "timeout": timeout,
 	"hostname": hostname, "nc": netcat,
 	"kafka-topics": kafkaTopics, "kafka-broker-api-versions": kafkaAPIVersions, "kafka-cluster": kafkaCluster, "cub": cub,
 	"kafka-storage": kafkaStorage, "zookeeper-server-start": zookeeper,
@@ -43,6 +45,7 @@ var replacements = map[string]string{
 }
 
 func main() {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // it is meant for the node, and a container may end with any command
 	os.Exit(run(call{filepath.Base(os.Args[0]), os.Args[1:], os.Stdin, os.Stdout, os.Stderr}))
 }
 

@@ -64,6 +64,20 @@ func sleep(c call) error {
 	return nil
 }
 
+// tail has only the form with which scripts keep a container running.
+func tail(c call) error {
+	o := c.options("-f " + os.DevNull)
+	follow := o.BoolP("follow", "f", false, "")
+	if err := o.parse(1, 1); err != nil {
+		return err
+	}
+	if !*follow || o.Arg(0) != os.DevNull {
+		return o.unsupported("it reads no files")
+	}
+	<-time.After(forever)
+	return nil
+}
+
 func timeout(c call) error {
 	o := c.options("SECONDS COMMAND [ARGUMENT...]")
 	o.SetInterspersed(false)

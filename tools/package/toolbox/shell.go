@@ -91,7 +91,7 @@ func shell(c call) error {
 	if f, ok := source.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		return shellError(converse(runner, c))
 	}
-	script, err := syntax.NewParser().Parse(source, name)
+	script, err := parseScript(source, name)
 	if err != nil {
 		return exitError{2, err}
 	}
@@ -99,7 +99,7 @@ func shell(c call) error {
 }
 
 func newRunner(c call, params []string) (*interp.Runner, error) {
-	return interp.New(interp.StdIO(c.stdin, c.stdout, c.stderr), interp.Params(params...), interp.OpenHandler(open),
+	return interp.New(interp.StdIO(c.stdin, c.stdout, c.stderr), interp.Params(params...), interp.OpenHandler(open), interp.CallHandler(skipStopTraps),
 		interp.ExecHandlers(func(interp.ExecHandlerFunc) interp.ExecHandlerFunc { return execute }))
 }
 
@@ -175,7 +175,7 @@ func execute(ctx context.Context, args []string) error {
 		cmd.Args, cmd.Dir, cmd.Env = args, h.Dir, exported(h.Env)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = h.Stdin, h.Stdout, h.Stderr
 		cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-		err := cmd.Run()
+		err := runWithHangUps(cmd)
 		return cmd.ProcessState, err
 	}
 	state, err := runAs(path, args)
@@ -192,6 +192,25 @@ func execute(ctx context.Context, args []string) error {
 		return interp.ExitStatus(exitCode(state))
 	}
 	return nil
+}
+
+// runWithHangUps passes SIGHUP on, with which a node reloads its config. The shell stays its parent even after exec.
+func runWithHangUps(cmd *exec.Cmd) error {
+	hangUps, ended := make(chan os.Signal, 1), make(chan error)
+	signal.Notify(hangUps, syscall.SIGHUP)
+	defer signal.Stop(hangUps)
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	go func() { ended <- cmd.Wait() }()
+	for {
+		select {
+		case s := <-hangUps:
+			_ = cmd.Process.Signal(s) // it may just have ended
+		case err := <-ended:
+			return err
+		}
+	}
 }
 
 // exitCode returns a process's exit code as a shell reports it.
