@@ -20,7 +20,7 @@ import (
 // firstRecord measures what a test of an application waits for: from the start of a new broker's process until a group
 // has read a record. Quorate's time includes creating its data directory. Kafka's storage is formatted beforehand.
 func firstRecord(ctx context.Context, r *runner) ([]row, error) {
-	names := append([]string{r.binary}, r.baselines...)
+	names := []string{r.binary} // no baseline, because released builds cannot print their ports
 	if r.kafka != "" {
 		names = append(names, kafkaName)
 	}
@@ -39,7 +39,7 @@ func firstRecord(ctx context.Context, r *runner) ([]row, error) {
 	}
 	return []row{{
 		name: "one node, from its start to a group's first record", format: "%.2f s", ours: seconds[r.binary],
-		reference: kafkaName, theirs: seconds[kafkaName], target: target{atMost: 0.1}, baselines: seconds,
+		reference: kafkaName, theirs: seconds[kafkaName], target: target{atMost: 0.1},
 	}}, nil
 }
 
