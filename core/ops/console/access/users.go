@@ -74,7 +74,7 @@ func (f passwordForm) serve(ctx context.Context, r *frame.Request) error {
 		return err
 	}
 	if !r.Confidential() {
-		return frame.Errorf(http.StatusForbidden, "the password would cross the network unencrypted; set admin/tls on this node, open the console through localhost, or use quorate user")
+		return frame.Errorf(http.StatusForbidden, "the password would cross the network unencrypted; set admin/tls on this node, open the console through localhost (a container's published port does not count), or use quorate user")
 	}
 	if r.HTTP.Method != http.MethodPost {
 		return r.Render(f.page(nil))
