@@ -9,10 +9,14 @@ import (
 )
 
 func (c Config) findingsFile() divergence.File {
+	return divergence.File{FS: c.fileSystem(), DataDir: c.DataDir}
+}
+
+func (c Config) fileSystem() disk.FS {
 	if c.Replica.FS == nil {
-		return divergence.File{FS: disk.OS{}, DataDir: c.DataDir}
+		return disk.OS{}
 	}
-	return divergence.File{FS: c.Replica.FS, DataDir: c.DataDir}
+	return c.Replica.FS
 }
 
 // withFindings returns c with the logs that an earlier run has found stopped.

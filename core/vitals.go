@@ -1,12 +1,15 @@
 package core
 
 import (
+	"errors"
+	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/storage/disk"
 )
 
 // buildVitals creates the monitor. Call it before any other component subscribes to the images.
@@ -25,6 +28,7 @@ func (b *Broker) buildVitals() {
 			_, stopped := b.images.Stopped()
 			return stopped
 		},
+		Probe: b.probeDisk,
 		Work: func() uint64 {
 			rounds, _ := b.replicas.CommitProgress()
 			return rounds + b.images.Current().Index
@@ -36,6 +40,11 @@ func (b *Broker) buildVitals() {
 	b.vitals = vitals.New(b.cfg.Vitals, node, b.log)
 	b.images.OnImage("vitals", b.vitals.BeforeImage)
 	b.registry.MustRegister(b.vitals)
+}
+
+func (b *Broker) probeDisk() error {
+	path := filepath.Join(b.cfg.DataDir, "probe"+disk.TmpSuffix)
+	return errors.Join(disk.WriteFile(b.cfg.fileSystem(), path, []byte{0}, true), disk.RemoveIfThere(b.cfg.fileSystem(), path))
 }
 
 // watchJobs shows the components' progress to the monitor. Call it after all have subscribed to the images.

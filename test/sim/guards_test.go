@@ -152,6 +152,7 @@ var livenessGuards = []compoundGuard{
 	// The cure is never worse.
 	{"a broker gives way only to a better one", "on all nodes, every disk", []string{
 		"return job, better > 0 && 2*better >= others", "$0 || OFF",
+		"job.Stalled && 2*(alike+1) <= others+1", "$0 || OFF && job.Stalled",
 		"if 2*len(v.Findings) > len(members)", "$0 && !OFF",
 	}},
 	{"a sidelined broker stays out of the ISR", "the disk of X is very slow", []string{

@@ -119,6 +119,7 @@ func ownStall(cfg Config, own Report, heard []Report) (cause string, idle map[in
 }
 
 // outpaced returns the job of m that is furthest behind, if at least half of the other reporting members do better.
+// The job does not count as stalled if most members share the trouble, because every quorum then includes one of them.
 func outpaced(cfg Config, m Member, members []Member) (Job, bool) {
 	if m.Report == nil || len(m.Report.Jobs) == 0 || m.Report.Jobs[0].Behind == 0 {
 		return Job{}, false
@@ -131,7 +132,7 @@ func outpaced(cfg Config, m Member, members []Member) (Job, bool) {
 		}
 	}
 	limit := min(longest/advantage, cfg.StallTimeout/2)
-	others, better := 0, 0
+	others, better, alike := 0, 0, 0
 	for _, other := range members {
 		if other.ID == m.ID || other.Report == nil {
 			continue
@@ -139,7 +140,19 @@ func outpaced(cfg Config, m Member, members []Member) (Job, bool) {
 		others++
 		if !slices.ContainsFunc(other.Report.Jobs, func(j Job) bool { return j.Longest > limit }) {
 			better++
+		} else if sharesTrouble(other.Report, m.Report, limit) {
+			alike++
 		}
 	}
+	job.Stalled = job.Stalled && 2*(alike+1) <= others+1
 	return job, better > 0 && 2*better >= others
+}
+
+// sharesTrouble reports whether peer has steps above limit in a job in which ill is behind too. The metadata does not
+// count, because a stalled controller holds that of its peers back.
+func sharesTrouble(peer, ill *Report, limit time.Duration) bool {
+	return slices.ContainsFunc(peer.Jobs, func(j Job) bool {
+		return j.Behind > 0 && j.Longest > limit && j.Name != JobMetadata &&
+			slices.ContainsFunc(ill.Jobs, func(same Job) bool { return same.Name == j.Name && same.Behind > 0 })
+	})
 }

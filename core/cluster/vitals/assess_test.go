@@ -52,10 +52,16 @@ func TestOwnStall(t *testing.T) {
 		slow int32
 		age  time.Duration
 		want string
-	}{{1, 2 * time.Second, "false false false"}, {1, 6 * time.Second, "true true true"}, {2, 6 * time.Second, "true false true"}, {3, 6 * time.Second, "false false false"}} {
+	}{{1, 2 * time.Second, "false false false"}, {1, 6 * time.Second, "true true true"}, {2, 6 * time.Second, "false false false"}, {2, time.Second, "true false true"}} {
 		if s.job(step.slow, step.age, step.age); judge() != step.want {
 			t.Errorf("after %v on broker %d: got %s, want %s", step.age, step.slow, judge(), step.want)
 		}
+	}
+	for _, m := range s[:2] {
+		m.Report.Jobs = []Job{{Name: JobMetadata, Behind: time.Minute, Longest: time.Minute, Stalled: true}}
+	}
+	if want := "true false true"; judge() != want {
+		t.Errorf("beside a peer that waits for metadata: got %s, want %s", judge(), want)
 	}
 }
 
@@ -107,6 +113,7 @@ func TestAssess(t *testing.T) {
 		{"the slowest of busy disks", 3, func(s scene) { s.job(1, 0, second); s.job(2, time.Minute, 2*second); s.job(3, 0, second) }, "", ids(1, 2, 3)},
 		{"every disk is very slow", 3, func(s scene) { s.job(1, 0, 3*second); s.job(2, time.Minute, time.Minute); s.job(3, 0, 3*second) }, "", ids(1, 2, 3)},
 		{"most disks hang", 3, func(s scene) { s.job(1, 9*second, 9*second); s.job(2, 9*second, 9*second) }, "", ids(3)},
+		{"the first of two slow disks", 3, func(s scene) { s.job(1, 6*second, 3*second); s.job(2, 3*second, 3*second) }, "", ids(3)},
 		{"a single node", 1, func(s scene) { s.job(1, time.Minute, time.Minute) }, "", ids(1)},
 		{"peers of an earlier release", 3, func(s scene) { s.job(1, time.Minute, time.Minute); s[1].Report, s[2].Report = nil, nil }, "", ids(1, 2, 3)},
 	} {
@@ -145,6 +152,11 @@ func TestLost(t *testing.T) {
 	links := func(a, b LinkState) Report {
 		return Report{Broker: 1, Index: 7, Links: []Link{{Peer: 2, State: a}, {Peer: 3, State: b}}}
 	}
+	among := func(silent ...int32) Report {
+		s := newScene(9)
+		s.set(Link{State: Unreachable}, ids(1), silent...)
+		return *s[0].Report
+	}
 	replaced, all := []Report{{Broker: 2, Index: 9, Out: ids(1)}}, ids(1, 2, 3)
 	for _, c := range []struct {
 		name string
@@ -153,6 +165,9 @@ func TestLost(t *testing.T) {
 	}{
 		{"cut off", bearings{own: links(Unreachable, Unanswered), voters: all, unanswered: time.Hour}, true},
 		{"an observer that is cut off", bearings{own: links(Unreachable, Unreachable), voters: ids(2), unanswered: time.Hour}, true},
+		{"its zone is cut off", bearings{own: among(2, 3, 9), voters: all, unanswered: time.Hour}, true},
+		{"another zone is cut off", bearings{own: among(3, 8, 9), voters: all, unanswered: time.Hour}, false},
+		{"only voters are silent", bearings{own: among(2, 3), voters: all, unanswered: time.Hour}, false},
 		{"the controller still answers", bearings{own: links(Unreachable, Unreachable), voters: all}, false},
 		{"no controller anywhere", bearings{own: links(Up, Up), voters: all, unanswered: time.Hour}, false},
 		{"one peer is dead, so the other has no quorum", bearings{own: links(Refused, Unreachable), voters: all, unanswered: time.Hour}, false},

@@ -20,7 +20,7 @@ const (
 	paddingBytes = 9 << 10
 	// padEvery is how often an idle broker pads an exchange on a good link.
 	padEvery = 10
-	// maxNeighbours bounds the peers that a broker tests, besides the controller.
+	// maxNeighbours bounds the peers that a broker tests, besides the controller or the voters.
 	maxNeighbours = 6
 )
 
@@ -83,13 +83,12 @@ func (m *Monitor) exchange(ctx context.Context, l *link, padded bool) {
 	l.end(m.cfg, time.Since(began), err)
 }
 
-// neighbours returns the peers that self tests: those next to it in a ring of the sorted ids, and the controller, which
-// needs every report.
-func neighbours(ids []int32, self, controller int32) (peers []int32) {
+// neighbours returns the peers that self tests: those next to it in a ring of the sorted ids, and those in also.
+func neighbours(ids []int32, self int32, also ...int32) (peers []int32) {
 	at, _ := slices.BinarySearch(ids, self)
 	for n, id := range ids {
 		distance := max(n-at, at-n)
-		if id != self && (id == controller || min(distance, len(ids)-distance) <= maxNeighbours/2) {
+		if id != self && (slices.Contains(also, id) || min(distance, len(ids)-distance) <= maxNeighbours/2) {
 			peers = append(peers, id)
 		}
 	}

@@ -31,18 +31,26 @@ func (b bearings) lost(cfg Config) string {
 	if b.lagging >= cfg.interval() && b.sidelinedAt > b.own.Index {
 		return "the controller has newer metadata, in which this broker has been replaced"
 	}
-	silent := 0
+	silent, silentVoters := 0, 0
 	for _, l := range b.own.Links {
 		if l.State.Down() && l.State != Refused {
 			silent++
+			if slices.Contains(b.voters, l.Peer) {
+				silentVoters++
+			}
 		}
 	}
 	otherVoters := len(b.voters)
 	if slices.Contains(b.voters, self) {
 		otherVoters--
 	}
-	if b.unanswered >= cfg.SessionTimeout && 2*silent > len(b.own.Links) && 2*otherVoters > len(b.voters) {
+	switch {
+	case b.unanswered < cfg.SessionTimeout:
+	case 2*silent > len(b.own.Links) && 2*otherVoters > len(b.voters):
 		return "this broker reaches neither a controller nor most other brokers"
+	// A whole zone may be cut off. If only voters are silent, they are more likely down, and no leader has changed.
+	case 2*silentVoters > len(b.voters) && silent > silentVoters:
+		return "this broker reaches neither a controller nor most voters"
 	}
 	return ""
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// Node is the broker around a Monitor. None of the functions may block.
+// Node is the broker around a Monitor. Only Probe may block.
 type Node struct {
 	// Peers is nil on a broker without a cluster listener.
 	Peers interbroker.Caller
@@ -33,6 +33,8 @@ type Node struct {
 	SidelinedAt func() uint64
 	// Work returns a number that changes whenever the broker stores something.
 	Work func() uint64
+	// Probe writes to the disk and syncs it.
+	Probe func() error
 	// Stopped reports whether the metadata log is stopped, so that no broker is expected to catch up. It may be nil.
 	Stopped func() bool
 }
@@ -59,6 +61,7 @@ type Monitor struct {
 
 	// These belong to Run's goroutine.
 	tenures tenures
+	probe   probe
 	starved time.Time // when a tick last came late
 	testing sync.WaitGroup
 }
@@ -68,7 +71,7 @@ type received struct {
 	at time.Time
 }
 
-// New returns a monitor that watches the job JobMetadata. It starts nothing.
+// New returns a monitor that watches the jobs JobMetadata and JobProbe. It starts nothing.
 func New(cfg Config, node Node, log *slog.Logger) *Monitor {
 	m := &Monitor{cfg: cfg, node: node, log: log.With("component", "vitals")}
 	m.applied.Store(metadata.Empty())
@@ -81,6 +84,7 @@ func New(cfg Config, node Node, log *slog.Logger) *Monitor {
 		}
 		return max(m.applying.Age(), m.lag.step.Age())
 	})
+	m.Watch(JobProbe, m.probe.step.Age)
 	return m
 }
 
@@ -183,12 +187,13 @@ func (m *Monitor) choosePeers(ctx context.Context) {
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
 	m.expect(ids)
-	controller, ok := m.node.Controller()
-	if !ok {
-		controller = m.cfg.BrokerID
+	// The controller needs every report. While none answers, the voters show whether this broker is cut off from them.
+	also := m.node.Voters()
+	if controller, ok := m.node.Controller(); ok && time.Since(m.node.Answered()) < m.cfg.SessionTimeout {
+		also = []int32{controller}
 	}
 	old, links := *m.links.Load(), []*link(nil)
-	for _, id := range neighbours(ids, m.cfg.BrokerID, controller) {
+	for _, id := range neighbours(ids, m.cfg.BrokerID, also...) {
 		if at := slices.IndexFunc(old, func(l *link) bool { return l.peer == id }); at >= 0 {
 			links = append(links, old[at])
 			continue
@@ -272,6 +277,9 @@ func (m *Monitor) review(now time.Time) {
 	b := bearings{own: s.Report, sidelinedAt: sidelinedAt, voters: m.node.Voters(), lagging: m.lag.step.Age(), unanswered: now.Sub(m.node.Answered())}
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		b.heard = append(b.heard, reports[id].Report)
+	}
+	if m.probe.due(m.cfg, b.heard, m.node.Work(), now) {
+		m.testing.Go(func() { m.probe.run(m.node.Probe, m.log) })
 	}
 	v := Assess(m.cfg, members)
 	v.Cut, v.Gone = b.reach()

@@ -25,6 +25,14 @@ type trio struct {
 	calls    map[int32]interbroker.Calls
 	fault    atomic.Pointer[fault]
 	bytes    atomic.Int64
+	syncTime atomic.Int64 // of every disk
+	probes   atomic.Int64
+}
+
+func (c *trio) probe() error {
+	c.probes.Add(1)
+	time.Sleep(time.Duration(c.syncTime.Load()))
+	return nil
 }
 
 type caller struct {
@@ -71,7 +79,7 @@ func inTrio(t *testing.T, f func(*testing.T, *trio)) {
 			cfg.BrokerID = id
 			m := New(cfg, Node{
 				Peers: caller{c, id}, Address: func(id int32) string { return fmt.Sprint("h", id) }, Image: func() *metadata.Image { return img },
-				Voters: func() []int32 { return ids(1, 2, 3) }, Controller: func() (int32, bool) { return 1, true },
+				Voters: func() []int32 { return ids(1, 2, 3) }, Controller: func() (int32, bool) { return 1, true }, Probe: c.probe,
 				Answered: func() time.Time { return time.Time{} }, Work: func() uint64 { return 0 }, SidelinedAt: func() uint64 { return 0 },
 			}, slog.New(slog.DiscardHandler))
 			m.AfterImage(nil, img)
@@ -158,6 +166,48 @@ func TestMonitorsFindAStalledJob(t *testing.T) {
 		}
 		stop()
 		c.expect(t, 2*time.Second, "", 1, 2, 3)
+	})
+}
+
+func TestIdleDisksAreNotTakenForFastOnes(t *testing.T) {
+	inTrio(t, func(t *testing.T, c *trio) {
+		const syncTime = 2 * time.Second
+		c.syncTime.Store(int64(syncTime))
+		var step Step
+		stop := c.monitors[2].Watch("test", step.Age)
+		for range 30 {
+			step.Begin()
+			c.expect(t, syncTime, "", 1, 2, 3)
+		}
+		stop()
+		c.expect(t, 2*syncTime, "", 1, 2, 3)
+		c.probes.Store(0)
+		if time.Sleep(time.Minute); c.probes.Load() != 0 {
+			t.Errorf("an idle cluster has probed its disks %d times", c.probes.Load())
+		}
+	})
+}
+
+func TestOneStuckStepAmongManyIsAStall(t *testing.T) {
+	inTrio(t, func(t *testing.T, c *trio) {
+		var steps Steps
+		c.monitors[2].Watch("test", steps.Age)
+		current := steps.Begin()
+		overlap := func(d time.Duration) {
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+				next := steps.Begin()
+				steps.End(current)
+				current = next
+			}
+		}
+		overlap(time.Minute)
+		c.expect(t, 0, "", 1, 2, 3)
+		stuck := steps.Begin()
+		overlap(7 * time.Second)
+		c.expect(t, 0, "2 stalled", 1, 2, 3)
+		steps.End(stuck)
+		overlap(3 * time.Second)
+		c.expect(t, 0, "", 1, 2, 3)
 	})
 }
 

@@ -19,6 +19,7 @@ type Report struct {
 // The names of the jobs that every broker has.
 const (
 	JobCommitLog    = "commit log"
+	JobProbe        = "disk probe"
 	JobMetadata     = "metadata"
 	JobConsensus    = "consensus sync"
 	JobController   = "controller"

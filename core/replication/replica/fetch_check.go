@@ -37,7 +37,13 @@ func (f *longPoll) check() {
 // checkPart replaces a doubtful result by the records before the damage, or by an error.
 func (f *longPoll) checkPart(i int) {
 	part, res := &f.parts[i], &f.results[i]
-	if res.Records == nil || part.p.log.Intact(res.Records) {
+	if res.Records == nil {
+		return
+	}
+	if steps := &part.p.host.leaderSteps; part.Replica != nil {
+		defer steps.End(steps.Begin())
+	}
+	if part.p.log.Intact(res.Records) {
 		return
 	}
 	r := part.ReadRequest

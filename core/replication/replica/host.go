@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/log/filecache"
@@ -43,6 +44,9 @@ type host struct {
 	meters   meters
 
 	commitTimes commitTimes
+	// leaderSteps times what acknowledgements wait for: appends, and reads for followers. Consumers' reads do not count,
+	// because those of old records are slow on any broker.
+	leaderSteps vitals.Steps
 }
 
 func (h *host) startDeferredSync() {

@@ -72,6 +72,7 @@ func (r *inSyncReplicas) Append(l *leadership, batches []byte, opts log.AppendOp
 		return log.Appended{}, err
 	}
 	defer r.writing.Add(-1)
+	defer r.host.leaderSteps.End(r.host.leaderSteps.Begin())
 	a, err := r.log.AppendAsLeader(l.epoch, batches, opts)
 	if err != nil {
 		return a, r.logError("append to", err)

@@ -26,6 +26,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		return ReadResult{}, err
 	}
 	if r.Replica != nil {
+		defer p.host.leaderSteps.End(p.host.leaderSteps.Begin())
 		if err := p.followers().checkFollower(l, *r.Replica); err != nil {
 			return ReadResult{}, err
 		}

@@ -11,6 +11,7 @@ import (
 // ends; then it closes every log. An error means that this broker's storage can no longer be trusted.
 // Call it only once.
 func (m *Manager) Run(ctx context.Context) error {
+	defer m.vitals.Watch("partition leader", m.leaderSteps.Age)()
 	g, gctx := errgroup.WithContext(ctx)
 	for _, run := range []func(context.Context) error{
 		m.disk.await,

@@ -58,6 +58,7 @@ var illnesses = []illness{
 	stuck("the controller", onController, "controller.(*term).run"),
 	stuck("the heartbeat", 0, "controller.(*Registration).Run"),
 	stuck("the commit log", 0, "wal.(*Committer).runRound"),
+	stuck("every append as a leader", 0, "log.(*Log).AppendAsLeader"),
 	stuck("every fetcher", 0, "replica.(*fetcher).apply"),
 	stuck("every member of a loglet", 0, "loglet.(*member).run"),
 	stuck("every coordinator", 0, "coordinator.(*Shard[...]).Run"),
