@@ -169,17 +169,22 @@ func (d *deceived) run(ctx context.Context, commands string, replace ...string) 
 	return out
 }
 
-// restore follows the page from the stopped nodes to a healthy cluster.
-func (d *deceived) restore(ctx context.Context, file string) {
-	blocks := d.page("The metadata log", 3)
-	g, restoring := errgroup.WithContext(ctx)
+// onEveryNode runs commands at the same time with each node's config file in place of quorate.yaml.
+func (d *deceived) onEveryNode(ctx context.Context, commands string) {
+	g, ctx := errgroup.WithContext(ctx)
 	for _, n := range d.c.Nodes() {
 		g.Go(func() error {
-			_, err := d.shell(restoring, blocks[1], "quorate.yaml", n.ConfigFile(), "node1.qa", file)
+			_, err := d.shell(ctx, commands, "quorate.yaml", n.ConfigFile())
 			return err
 		})
 	}
 	must(d.T, g.Wait())
+}
+
+// restore follows the page from the stopped nodes to a healthy cluster.
+func (d *deceived) restore(ctx context.Context, file string) {
+	blocks := d.page("The metadata log", 3)
+	d.onEveryNode(ctx, strings.ReplaceAll(blocks[1], "node1.qa", file))
 	must(d.T, d.c.Start(ctx))
 	d.run(ctx, blocks[2])
 }
@@ -319,9 +324,9 @@ func TestOfflineCommandsRespectAStoppedLoglet(t *testing.T) {
 	d.run(ctx, d.page("The metadata log", 3)[0])
 	endNodes(ctx, t, c)
 
-	d.run(ctx, "quorate consensus export --config CONFIG --file export", "CONFIG", c.Node(1).ConfigFile())
+	d.onEveryNode(ctx, "quorate consensus export --config quorate.yaml --file quorate.yaml.export")
 	must(t, c.Wish(ctx, "etcd-raft"))
-	out, err := d.shell(ctx, "quorate consensus import --config CONFIG --file export --dry-run", "CONFIG", c.Node(1).ConfigFile())
+	out, err := d.shell(ctx, "quorate consensus import --config CONFIG --file CONFIG.export --dry-run", "CONFIG", c.Node(1).ConfigFile())
 	if err == nil || !strings.Contains(out, "is stopped, because the replicas of its backend liar differ") {
 		t.Fatalf("the import ended with %v, want a refusal that names the stop", err)
 	}
