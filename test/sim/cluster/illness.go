@@ -24,12 +24,13 @@ type illness struct {
 type symptom int
 
 const (
-	ofLink       symptom = 1 << iota // between BROKER and NEXT; either of them may give way
-	erratic                          // the node still works now and then, and so may keep its roles
-	onController                     // it affects no other node
-	snags                            // a goroutine must get stuck
-	slowsDown                        // the node's own partitions still work, slowly
-	ofLoglets                        // the node can still lead a partition that is on no loglet
+	ofLink        symptom = 1 << iota // between BROKER and NEXT; either of them may give way
+	erratic                           // the node still works now and then, and so may keep its roles
+	onController                      // it affects no other node
+	snags                             // a goroutine must get stuck
+	slowsDown                         // the node's own partitions still work, slowly
+	ofLoglets                         // the node can still lead a partition that is on no loglet
+	onCoordinator                     // it affects no other node
 )
 
 func (i illness) is(t symptom) bool { return i.symptoms&t != 0 }
@@ -61,7 +62,7 @@ var illnesses = []illness{
 	stuck("every append as a leader", 0, "log.(*Log).AppendAsLeader"),
 	stuck("every fetcher", 0, "replica.(*fetcher).apply"),
 	stuck("every member of a loglet", 0, "loglet.(*member).run"),
-	stuck("every coordinator", 0, "coordinator.(*Shard[...]).Run"),
+	stuck("every coordinator", onCoordinator, "coordinator.(*Shard[...]).Run"),
 }
 
 // These strike all nodes alike, so that none can do better than another.

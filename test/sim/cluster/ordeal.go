@@ -152,12 +152,14 @@ func (o ordeal) run(ctx context.Context, s *switcher) {
 	sleep(ctx, lead)
 
 	before, struck := p.auditor.newest().Index, time.Now()
+	// After a restart, another node may be the controller throughout. A loglet's backend may have chosen another coordinator.
+	offsets, _ := p.auditor.newest().Topic(offsetsTopic)
+	spared := o.is(onController) && o.beside.restarts || o.is(onCoordinator) && offsets.Partitions[0].Leader != int32(p.ill.host)
 	p.strike(o.faultKind, p.ill, o.lasts)
 	running.Go(func() { p.watch(probing, probes, struck) })
 	sleep(ctx, o.lasts)
 	p.trace.add("FAULT", anyPartition, "the fault is mended")
-	// After a restart, another node may have been the controller throughout.
-	if o.is(snags) && !p.ill.snag.Load().Caught() && (!o.beside.restarts || !o.is(onController)) {
+	if o.is(snags) && !p.ill.snag.Load().Caught() && !spared {
 		p.history.abort(fmt.Errorf("no goroutine ran %s; update illness.go", p.ill.snag.Load().Function))
 	}
 	if o.common() { // leaders must survive the end of the fault too
