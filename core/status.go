@@ -20,7 +20,7 @@ func (b *Broker) buildStatus() {
 		Broker: b.cfg.BrokerID, Log: b.logView(), Topics: b.topicsView(), Members: b.roster.Members, CaughtUp: b.caughtUp.Load,
 		Commits: b.replicas.CommitLatencies,
 		Vitals: status.Vitals{
-			Status: b.vitals.Status, Image: b.images.Current, CommitDir: b.cfg.Replica.CommitDir(), DataDir: b.cfg.DataDir,
+			Status: b.vitals.Status, Image: b.images.Current, CommitDir: b.cfg.Replica.CommitDir(),
 			Backends: &status.Backends{
 				Log: b.logView(), Topics: b.topicsView(), Dial: b.cfg.Interbroker.Dial,
 				Dir: filepath.Join(b.cfg.DataDir, "consensus"), StallTimeout: b.cfg.Vitals.StallTimeout,

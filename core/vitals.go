@@ -28,7 +28,8 @@ func (b *Broker) buildVitals() {
 			_, stopped := b.images.Stopped()
 			return stopped
 		},
-		Probe: b.probeDisk,
+		Probe:  b.probeDisk,
+		HangUp: func() { b.clients.HangUp() },
 		Work: func() uint64 {
 			rounds, _ := b.replicas.CommitProgress()
 			return rounds + b.images.Current().Index

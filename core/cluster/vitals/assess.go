@@ -109,7 +109,7 @@ func ownStall(cfg Config, own Report, heard []Report) (cause string, idle map[in
 	idle = map[int32]bool{}
 	for _, r := range heard {
 		peers = append(peers, Member{ID: r.Broker, Report: &r})
-		idle[r.Broker] = len(r.Jobs) == 0
+		idle[r.Broker] = !slices.ContainsFunc(r.Jobs, func(j Job) bool { return j.Longest >= cfg.slow() })
 	}
 	job, outdone := outpaced(cfg, Member{ID: own.Broker, Report: &own}, peers)
 	if !outdone || !job.Stalled {

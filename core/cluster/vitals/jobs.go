@@ -25,7 +25,7 @@ func (js *jobs) watch(name string, age func() time.Duration) (stop func()) {
 	}
 }
 
-// sample returns the jobs that have been slow lately, the one that is furthest behind first.
+// sample returns the jobs that have had a long step lately, the one that is furthest behind first.
 func (js *jobs) sample(cfg Config, now time.Time) (slow []Job) {
 	js.mu.Lock()
 	watched := slices.Clone(js.watched)
@@ -61,12 +61,13 @@ func (j *job) observe(cfg Config, age time.Duration, now time.Time) Job {
 			j.runBegan = now.Add(-age)
 		}
 		running, j.lastSlow = true, now
-		if age >= j.longest/2 {
-			j.longest, j.longestAt = max(j.longest, age), now
-		}
+	}
+	// A step that is not slow itself may still show that this broker would do no better than a stalled one.
+	if age >= max(cfg.slow()/advantage, j.longest/2) {
+		j.longest, j.longestAt = max(j.longest, age), now
 	}
 	found := Job{Name: j.name, Longest: j.longest}
-	if running {
+	if running && j.name != JobProbe { // nothing waits for a probe
 		found.Behind = j.lastSlow.Sub(j.runBegan)
 		found.Stalled = found.Behind >= cfg.StallTimeout
 	}

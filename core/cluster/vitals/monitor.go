@@ -35,6 +35,8 @@ type Node struct {
 	Work func() uint64
 	// Probe writes to the disk and syncs it.
 	Probe func() error
+	// HangUp closes the connections of clients.
+	HangUp func()
 	// Stopped reports whether the metadata log is stopped, so that no broker is expected to catch up. It may be nil.
 	Stopped func() bool
 }
@@ -63,6 +65,7 @@ type Monitor struct {
 	tenures tenures
 	probe   probe
 	starved time.Time // when a tick last came late
+	hungUp  bool      // since this broker was sidelined
 	testing sync.WaitGroup
 }
 
@@ -290,6 +293,18 @@ func (m *Monitor) review(now time.Time) {
 	}
 	m.verdict.Store(v)
 	m.announce(m.status.Swap(s), s)
+	m.freeClients(s)
+}
+
+// freeClients hangs up once if a sidelined broker holds requests in stuck appends, which a change of leader does not end.
+func (m *Monitor) freeClients(s *Status) {
+	switch {
+	case s.Sidelined == "":
+		m.hungUp = false
+	case !m.hungUp && slices.ContainsFunc(s.Jobs, func(j Job) bool { return j.Name == JobLeader && j.Behind > 0 }):
+		m.hungUp = true
+		m.node.HangUp()
+	}
 }
 
 // announce logs what has changed, and wakes the callers of Lost.

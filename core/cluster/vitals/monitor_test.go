@@ -188,6 +188,19 @@ func TestIdleDisksAreNotTakenForFastOnes(t *testing.T) {
 	})
 }
 
+// A controller's step takes several syncs, so it is slow before any disk is.
+func TestDisksThatAreAlmostSlowDoNoBetter(t *testing.T) {
+	inTrio(t, func(t *testing.T, c *trio) {
+		c.syncTime.Store(int64(900 * time.Millisecond))
+		var step Step
+		c.monitors[2].Watch(JobController, step.Age)
+		for range 30 {
+			step.Begin()
+			c.expect(t, 1800*time.Millisecond, "", 1, 2, 3)
+		}
+	})
+}
+
 func TestOneStuckStepAmongManyIsAStall(t *testing.T) {
 	inTrio(t, func(t *testing.T, c *trio) {
 		var steps Steps

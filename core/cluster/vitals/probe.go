@@ -23,8 +23,7 @@ func (p *probe) due(cfg Config, heard []Report, work uint64, now time.Time) bool
 	if work != p.work {
 		p.work, p.used = work, now
 	}
-	// A probe that counted would keep the brokers probing each other.
-	behind := func(j Job) bool { return j.Behind > 0 && j.Name != JobProbe }
+	behind := func(j Job) bool { return j.Behind > 0 }
 	wanted := slices.ContainsFunc(heard, func(r Report) bool { return slices.ContainsFunc(r.Jobs, behind) })
 	if !wanted || now.Sub(p.used) < 2*cfg.slow() || p.running.Swap(true) {
 		return false

@@ -9,7 +9,7 @@ type Report struct {
 	Index uint64 `json:"index"`
 	// Out lists the brokers that are fenced or sidelined at that index.
 	Out []int32 `json:"out,omitempty"`
-	// Jobs lists the jobs that have had a slow step lately.
+	// Jobs lists the jobs that have had a long step lately.
 	Jobs  []Job  `json:"jobs,omitempty"`
 	Links []Link `json:"links,omitempty"`
 	// Starved reports that the process has lately waited for a CPU, which explains late exchanges.
@@ -20,6 +20,7 @@ type Report struct {
 const (
 	JobCommitLog    = "commit log"
 	JobProbe        = "disk probe"
+	JobLeader       = "partition leader"
 	JobMetadata     = "metadata"
 	JobConsensus    = "consensus sync"
 	JobController   = "controller"

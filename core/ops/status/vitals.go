@@ -20,7 +20,6 @@ type Vitals struct {
 	Backends *Backends
 	// CommitDir is the directory of the commit log.
 	CommitDir string
-	DataDir   string
 }
 
 // View implements api.Vitals. It asks no other broker, and waits for no disk.
@@ -55,8 +54,6 @@ func (v Vitals) stallOf(j vitals.Job) causes.Stall {
 	switch j.Name {
 	case vitals.JobCommitLog:
 		s.Job, s.Dir = "the commit log", v.CommitDir
-	case vitals.JobProbe:
-		s.Job, s.Dir = "a probe", v.DataDir
 	case vitals.JobConsensus:
 		s.Job, s.Dir = "the plugin for metadata", v.Backends.Dir
 	}
