@@ -131,15 +131,15 @@ kafka:
   max.request.partition.size.limit: 2000 # Maximum number of partitions in one page of DescribeTopicPartitions.
   telemetry.max.bytes: 1048576 # Maximum size of the metrics that a client pushes at once, after decompression.
   log.retention.hours: 168 # Age at which records are deleted; -1 is never.
-  log.retention.minutes: -2 # The same in minutes. Overrides log.retention.hours.
-  log.retention.ms: -2 # The same in milliseconds. Overrides log.retention.minutes and log.retention.hours.
+  log.retention.minutes: -2 # Like log.retention.hours, in minutes, and overrides it.
+  log.retention.ms: -2 # Like log.retention.hours, in milliseconds. Overrides it and log.retention.minutes.
   log.retention.bytes: -1 # Size above which a partition's oldest segments are deleted; -1 is no limit.
   log.retention.check.interval.ms: 300000 # Time between checks for segments to delete.
   log.segment.bytes: 1073741824 # Size at which a segment is rolled.
   log.roll.hours: 168 # Age at which a segment is rolled.
-  log.roll.ms: null # The same in milliseconds. Overrides log.roll.hours.
+  log.roll.ms: null # Like log.roll.hours, in milliseconds, and overrides it.
   log.roll.jitter.hours: 0 # Maximum random time subtracted from a segment's roll age, so that segments do not roll together.
-  log.roll.jitter.ms: null # The same in milliseconds. Overrides log.roll.jitter.hours.
+  log.roll.jitter.ms: null # Like log.roll.jitter.hours, in milliseconds, and overrides it.
   log.index.interval.bytes: 4096 # Distance between the entries of a segment's offset index.
   log.index.size.max.bytes: 10485760 # Size of a segment's offset index at which the segment is rolled.
   log.cleanup.policy: delete # What happens to old segments: delete removes them by age and size, compact keeps the newest record of each key. Both may be set; with neither, everything is kept.
@@ -153,7 +153,7 @@ kafka:
   log.cleaner.max.compaction.lag.ms: 9223372036854775807 # Longest time that a record may stay uncompacted.
   log.flush.interval.messages: 9223372036854775807 # Number of records after which the log is synced even if no producer waits for it; 1 syncs before each acknowledgement.
   log.flush.interval.ms: null # Time after which the log is synced even if no producer waits for it; 0 syncs before each acknowledgement. Overrides log.flush.scheduler.interval.ms.
-  log.flush.scheduler.interval.ms: 9223372036854775807 # The same; log.flush.interval.ms overrides it.
+  log.flush.scheduler.interval.ms: 9223372036854775807 # Like log.flush.interval.ms, which overrides it.
   log.message.timestamp.type: CreateTime # Which clock sets a record's timestamp: the producer's (CreateTime) or the broker's (LogAppendTime).
   log.message.timestamp.before.max.ms: 9223372036854775807 # How far a record's timestamp may be behind the broker's clock.
   log.message.timestamp.after.max.ms: 3600000 # How far a record's timestamp may be ahead of the broker's clock.

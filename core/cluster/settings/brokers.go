@@ -43,11 +43,11 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.retention.minutes", Type: Int, wide: true, Unset: "-2", valid: atLeast(-1),
-		Doc: "The same in minutes. Overrides log.retention.hours.",
+		Doc: "Like log.retention.hours, in minutes, and overrides it.",
 	},
 	{
 		Name: "log.retention.ms", Type: Long, Unset: "-2", valid: except{atLeast(-1), "0", "it would delete the records of every topic immediately"}, Dynamic: true,
-		Doc: "The same in milliseconds. Overrides log.retention.minutes and log.retention.hours.",
+		Doc: "Like log.retention.hours, in milliseconds. Overrides it and log.retention.minutes.",
 	},
 	inherited("retention.bytes"),
 	{
@@ -61,7 +61,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.roll.ms", Type: Long, valid: atLeast(1), Dynamic: true,
-		Doc: "The same in milliseconds. Overrides log.roll.hours.",
+		Doc: "Like log.roll.hours, in milliseconds, and overrides it.",
 	},
 	{
 		Name: "log.roll.jitter.hours", Type: Int, Default: "0", valid: atLeast(0),
@@ -69,7 +69,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.roll.jitter.ms", Type: Long, valid: atLeast(0), Dynamic: true,
-		Doc: "The same in milliseconds. Overrides log.roll.jitter.hours.",
+		Doc: "Like log.roll.jitter.hours, in milliseconds, and overrides it.",
 	},
 	inherited("index.interval.bytes"),
 	inherited("segment.index.bytes"),
@@ -101,7 +101,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.flush.scheduler.interval.ms", Type: Long, Default: maxLong, valid: atLeast(0),
-		Doc: "The same; log.flush.interval.ms overrides it.",
+		Doc: "Like log.flush.interval.ms, which overrides it.",
 	},
 	inherited("message.timestamp.type"),
 	inherited("message.timestamp.before.max.ms"),
@@ -497,7 +497,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.dir", Type: String, Key: "node/data_dir",
-		Doc: "The same.",
+		Doc: "Another name for log.dirs.",
 	},
 	{
 		Name: "listeners", Type: List, Key: "listeners",
