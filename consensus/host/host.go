@@ -38,7 +38,7 @@ func Launch(ctx context.Context, spec Spec, log *slog.Logger) (*Host, error) {
 	pluginLog := log.With("plugin", spec.Label)
 	log = pluginLog.With("component", "consensus")
 	h := &Host{client: newClient(spec.Groups, catalog(spec.GroupsDir), log), spec: spec, log: log, pluginLog: pluginLog, hops: newLatency()}
-	go h.state.setSHA256(spec.Checksum())
+	go func() { h.state.setSHA256(spec.Checksum()) }() // it can take longer than the rest of a start
 	if spec.Name == External && spec.SHA256 == "" {
 		log.Warn("the external consensus plugin is run without a checksum", "path", spec.Path)
 	}
