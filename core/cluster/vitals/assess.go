@@ -86,7 +86,7 @@ func Assess(cfg Config, members []Member) *Verdict {
 		switch f, found := ill[m.ID]; {
 		case found && m.UpFor >= cfg.settle():
 			v.Findings = append(v.Findings, f)
-		case !found && !slow[m.ID] && network.connected(m.ID) && !(m.Sidelined && network.suspects(m.ID)):
+		case !found && !slow[m.ID] && network.connected(m.ID) && (!m.Sidelined || !network.suspects(m.ID)):
 			v.Well[m.ID] = true
 		}
 	}
