@@ -37,6 +37,8 @@ type Promotion struct {
 	Fenced    func() bool  // reports whether this broker is fenced
 	Settled   func() error // records durably that the promotion is over
 	Log       *slog.Logger
+
+	promoted bool
 }
 
 // Run returns nil when the replica has its final role or ctx ends. It fails only if Settled
@@ -79,8 +81,10 @@ func (p *Promotion) step(ctx context.Context) (done bool, err error) {
 	switch {
 	case self.Role == 0:
 		return false, errors.New("this node's replica is not a member of the metadata log")
-	case self.Role != consensus.Voter && p.Role != Observer && (voters < maxVoters || p.Role == Voter):
-		return false, p.promote(ctx, self)
+	case self.Role != consensus.Voter && !p.promoted && p.Role != Observer && (voters < maxVoters || p.Role == Voter):
+		err = p.promote(ctx, self)
+		p.promoted = err == nil
+		return false, err
 	case len(former) > 0:
 		return false, p.remove(ctx, former[0])
 	}

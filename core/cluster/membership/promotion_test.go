@@ -20,6 +20,7 @@ import (
 type fakeLeader struct {
 	members []consensus.Member
 	refuse  int // number of promotion requests to refuse
+	demote  int // number of promotions that an operator undoes at once
 	asked   []string
 }
 
@@ -34,6 +35,10 @@ func (l *fakeLeader) request(_ context.Context, req kmsg.Request) (kmsg.Response
 		if l.refuse > 0 {
 			l.refuse--
 			resp.ErrorCode = int16(protocol.RequestTimedOut)
+			return resp, nil
+		}
+		if l.demote > 0 {
+			l.demote--
 			return resp, nil
 		}
 		at := slices.IndexFunc(l.members, func(m consensus.Member) bool { return m.ReplicaID == id })
@@ -81,10 +86,12 @@ func TestPromotion(t *testing.T) {
 		name    string
 		members []consensus.Member
 		refuse  int
+		demote  int
 		want    []string
 	}{
 		{name: "is promoted", members: append(voters(2, 3), learner7), want: []string{"promote 7 at node1:7101"}},
 		{name: "retries until it is promoted", members: append(voters(2, 3), learner7), refuse: 2, want: []string{"promote 7 at node1:7101", "promote 7 at node1:7101", "promote 7 at node1:7101"}},
+		{name: "stays demoted", members: append(voters(2, 3), learner7), demote: 1, want: []string{"promote 7 at node1:7101"}},
 		{name: "is a voter already", members: append(voters(2, 3), voter7)},
 		{name: "takes the place of its former replica", members: append(voters(1, 2, 3), learner7), want: []string{"promote 7 at node1:7101", "remove 1"}},
 		{name: "the sixth stays a learner", members: append(voters(2, 3, 4, 5, 6), learner7)},
@@ -94,7 +101,7 @@ func TestPromotion(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				leader := &fakeLeader{members: slices.Clone(tt.members), refuse: tt.refuse}
+				leader := &fakeLeader{members: slices.Clone(tt.members), refuse: tt.refuse, demote: tt.demote}
 				settled, fenced := 0, 3
 				l := &Promotion{
 					Self:      consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101"},
