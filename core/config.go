@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/storage/bucket"
 )
 
 // Listener configures a client listener.
@@ -45,6 +46,9 @@ type Config struct {
 	DataDir   string
 	// Static holds the config file's values for the settings in package settings.
 	Static metadata.Static
+
+	// Bucket holds the old records of tiered topics; nil: there is no object store.
+	Bucket bucket.Store
 
 	Listeners []Listener
 	// Tokens verifies OAuth tokens; nil: none are accepted.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/kafka/server"
 )
 
@@ -60,6 +61,9 @@ func (c Config) described() metadata.Static {
 		if value != "" {
 			static[name] = value
 		}
+	}
+	if c.Bucket != nil {
+		static[settings.RemoteStorageSystem] = "true"
 	}
 	if c.Admin != nil {
 		static["admin.listener"] = c.Admin.Bind()

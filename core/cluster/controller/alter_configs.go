@@ -86,6 +86,9 @@ func (d *settingsDecider) alterConfig(resource metadata.ConfigResource, changes 
 		err = d.checkGroupSettings(resource, records)
 	}
 	if err == nil {
+		err = d.checkTieringChange(resource, records)
+	}
+	if err == nil {
 		records, err = d.backends.checkReplicationChange(resource, records)
 	}
 	if err != nil || validateOnly {

@@ -59,7 +59,7 @@ func (d *topicDecider) createTopic(topic kmsg.CreateTopicsRequestTopic, validate
 	values, invalid := newTopicConfig(topic)
 	config := d.draft.topicConfig(topic.Topic).With(values)
 	partitions, err := d.newPartitions(id, topic, config)
-	if err := cmp.Or(err, invalid); err != nil {
+	if err := cmp.Or(err, invalid, checkTieringSettings(d.draft, false, config)); err != nil {
 		return err
 	}
 	if err := d.backends.checkNewPartitions(config, partitions); err != nil {

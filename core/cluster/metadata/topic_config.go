@@ -175,8 +175,11 @@ func (c TopicConfig) TimestampBeforeMaxMillis() int64 {
 // TimestampAfterMaxMillis is how far in the future a record's time may be.
 func (c TopicConfig) TimestampAfterMaxMillis() int64 { return c.long("message.timestamp.after.max.ms") }
 
-// Compacts reports whether the log keeps the last record of every key.
-func (c TopicConfig) Compacts() bool { return slices.Contains(c.list("cleanup.policy"), "compact") }
+// Compacts reports whether the log keeps the last record of every key. A tiered topic is never compacted, even if
+// the brokers' default changes, because its objects are immutable.
+func (c TopicConfig) Compacts() bool {
+	return slices.Contains(c.list("cleanup.policy"), "compact") && !c.Tiered()
+}
 
 // Deletes reports whether old segments are deleted.
 func (c TopicConfig) Deletes() bool { return slices.Contains(c.list("cleanup.policy"), "delete") }

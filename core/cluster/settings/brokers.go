@@ -12,6 +12,9 @@ const (
 	ReassignmentRate = "reassignment.throttled.rate"
 )
 
+// RemoteStorageSystem is the name of the setting by which a broker reports that it has an object store.
+const RemoteStorageSystem = "remote.log.storage.system.enable"
+
 // Brokers lists all broker settings, in the order of the config file.
 var Brokers = []Setting{
 	{
@@ -118,6 +121,30 @@ var Brokers = []Setting{
 	inherited("local.retention.bytes"),
 	inherited("remote.copy.lag.ms"),
 	inherited("remote.copy.lag.bytes"),
+	{
+		Name: "remote.log.manager.task.interval.ms", Type: Long, Default: "30000", valid: atLeast(1),
+		Doc: "Time between checks for segments to upload and objects to delete.",
+	},
+	{
+		Name: "remote.log.manager.copier.thread.pool.size", Type: Int, Default: "10", valid: within{1, 256},
+		Doc: "Maximum number of concurrent uploads.",
+	},
+	{
+		Name: "remote.log.roll.ms", Type: Long, Default: "900000", valid: atLeast(1),
+		Doc: "Age at which the segment of a tiered partition is rolled, so that it can be uploaded.",
+	},
+	{
+		Name: "remote.log.delete.delay.ms", Type: Long, Default: "3600000", valid: atLeast(0),
+		Doc: "How long an object stays in the store after its records have been deleted.",
+	},
+	{
+		Name: "remote.log.reader.threads", Type: Int, Default: "10", valid: within{1, 256},
+		Doc: "Maximum number of concurrent downloads.",
+	},
+	{
+		Name: "remote.log.reader.cache.bytes", Type: Long, Default: "134217728", valid: atLeast(16 << 20),
+		Doc: "Memory for records that are read from the object store, for all consumers together.",
+	},
 	{
 		Name: "log.max.open.files", Type: Int, Default: "0", valid: within{0, 10_000_000},
 		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.",
@@ -528,8 +555,8 @@ var Brokers = []Setting{
 		Doc: "Whether a broker transfers partition leadership before it stops. It always does.",
 	},
 	{
-		Name: "remote.log.storage.system.enable", Type: Boolean, Default: "false", valid: only{"false", "there is no remote storage"},
-		Doc: "Whether there is remote storage. There is none.",
+		Name: RemoteStorageSystem, Type: Boolean, Default: "false", valid: only{"false", "set tiering/url instead"},
+		Doc: "Whether the broker has an object store. Setting it has no effect: a broker reports true if tiering/url is set.",
 	},
 	{
 		Name: "group.coordinator.rebalance.protocols", Type: List, Default: "classic,consumer", valid: only{"classic,consumer", "both are always served"},

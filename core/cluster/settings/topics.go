@@ -15,6 +15,9 @@ const (
 // consensus backend.
 const Replication = "quorate.replication"
 
+// RemoteStorage is the name of the setting that makes a topic tiered.
+const RemoteStorage = "remote.storage.enable"
+
 // Topics lists all topic settings, in alphabetical order.
 var Topics = dynamic([]Setting{
 	{
@@ -64,11 +67,11 @@ var Topics = dynamic([]Setting{
 		Name: "leader.replication.throttled.replicas", Type: List, valid: throttledReplicas{},
 		Doc: "Replicas whose outgoing replication is limited by leader.replication.throttled.rate: * for all, or partition:broker pairs.",
 	}, {
-		Name: "local.retention.bytes", Type: Long, Default: "-2", Inherits: from("log.local.retention.bytes"), valid: only{"-2", "there is no remote storage, so all records are local"},
-		Doc: "Has no effect without remote storage; -2 stands for retention.bytes.",
+		Name: "local.retention.bytes", Type: Long, Default: "-2", Inherits: from("log.local.retention.bytes"), valid: atLeast(-2),
+		Doc: "Local size above which a tiered partition's uploaded segments are deleted from the brokers' disks; -1 is no limit, and -2 stands for retention.bytes.",
 	}, {
-		Name: "local.retention.ms", Type: Long, Default: "-2", Inherits: from("log.local.retention.ms"), valid: only{"-2", "there is no remote storage, so all records are local"},
-		Doc: "Has no effect without remote storage; -2 stands for retention.ms.",
+		Name: "local.retention.ms", Type: Long, Default: "-2", Inherits: from("log.local.retention.ms"), valid: atLeast(-2),
+		Doc: "Age at which a tiered partition's uploaded segments are deleted from the brokers' disks; -1 is never, and -2 stands for retention.ms.",
 	}, {
 		Name: "max.compaction.lag.ms", Type: Long, Default: maxLong, Inherits: from("log.cleaner.max.compaction.lag.ms"), valid: atLeast(1),
 		Doc: "Longest time that a record may stay uncompacted.",
@@ -103,20 +106,20 @@ var Topics = dynamic([]Setting{
 		Name: Replication, Type: String, Default: "isr", Inherits: from(Replication), valid: mechanism{}, folded: true,
 		Doc: "What replicates the topic: in-sync replicas (isr), or the consensus backend of that name.",
 	}, {
-		Name: "remote.copy.lag.bytes", Type: Long, Default: "-1", Inherits: from("log.remote.copy.lag.bytes"), valid: or{only{"-1", "there is no remote storage"}, "0"},
-		Doc: "Has no effect without remote storage.",
+		Name: "remote.copy.lag.bytes", Type: Long, Default: "-1", Inherits: from("log.remote.copy.lag.bytes"), valid: atLeast(-1),
+		Doc: "A closed segment is uploaded once this many newer bytes follow it, or after remote.copy.lag.ms; -1 stands for local.retention.bytes.",
 	}, {
-		Name: "remote.copy.lag.ms", Type: Long, Default: "0", Inherits: from("log.remote.copy.lag.ms"), valid: or{only{"0", "there is no remote storage"}, "-1"},
-		Doc: "Has no effect without remote storage.",
+		Name: "remote.copy.lag.ms", Type: Long, Default: "0", Inherits: from("log.remote.copy.lag.ms"), valid: atLeast(-1),
+		Doc: "A closed segment is uploaded once its newest record is this old, or after remote.copy.lag.bytes; -1 stands for local.retention.ms.",
 	}, {
-		Name: "remote.log.copy.disable", Type: Boolean, Default: "false", valid: only{"false", "there is no remote storage"},
-		Doc: "Has no effect without remote storage.",
+		Name: "remote.log.copy.disable", Type: Boolean, Default: "false",
+		Doc: "Stops the uploads of a tiered topic. Uploaded records stay readable.",
 	}, {
-		Name: "remote.log.delete.on.disable", Type: Boolean, Default: "false", valid: only{"false", "there is no remote storage"},
-		Doc: "Has no effect without remote storage.",
+		Name: "remote.log.delete.on.disable", Type: Boolean, Default: "false",
+		Doc: "Allows turning remote.storage.enable off, which deletes the records that are only in the object store.",
 	}, {
-		Name: "remote.storage.enable", Type: Boolean, Default: "false", valid: only{"false", "there is no remote storage"},
-		Doc: "Whether old segments move to remote storage. There is none.",
+		Name: RemoteStorage, Type: Boolean, Default: "false",
+		Doc: "Whether the topic is tiered: closed segments are uploaded to the object store that tiering/url names.",
 	}, {
 		Name: "retention.bytes", Type: Long, Default: "-1", Inherits: from("log.retention.bytes"),
 		Doc: "Size above which a partition's oldest segments are deleted; -1 is no limit.",

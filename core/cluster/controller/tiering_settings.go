@@ -1,0 +1,48 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/protocol"
+)
+
+// checkTieringChange is checkTieringSettings for the records that change a resource's settings.
+func (d *settingsDecider) checkTieringChange(resource metadata.ConfigResource, records []metadata.Record) error {
+	if resource.Type != metadata.TopicResource || len(records) == 0 {
+		return nil
+	}
+	values := map[string]string{}
+	maps.Copy(values, d.draft.delta.Config(resource))
+	for _, rec := range records {
+		if c, _ := rec.(metadata.ConfigRecord); c.Value != nil {
+			values[c.Name] = *c.Value
+		} else {
+			delete(values, c.Name)
+		}
+	}
+	now := d.draft.topicConfig(resource.Name)
+	return checkTieringSettings(d.draft, now.Tiered(), now.With(values))
+}
+
+// checkTieringSettings returns an error if a topic must not get the settings in next.
+func checkTieringSettings(d *draft, wasTiered bool, next metadata.TopicConfig) error {
+	var err error
+	switch level := d.delta.FeatureLevel(); {
+	case !next.Tiered() && wasTiered && !next.Tiering().DeleteOnDisable:
+		return protocol.Errorf(protocol.InvalidConfig, "Turning %s off deletes the records that are only in the object store. To confirm that, also set remote.log.delete.on.disable=true. To keep them and stop the uploads, set remote.log.copy.disable=true instead.", settings.RemoteStorage)
+	case !next.Tiered():
+	case level < metadata.TieringLevel:
+		err = fmt.Errorf("it requires feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", metadata.TieringLevel, level)
+	case !wasTiered && !d.brokerConfig().Bool(settings.RemoteStorageSystem):
+		err = fmt.Errorf("broker %d has no object store; set tiering/url in the config file of every node", d.self)
+	default:
+		err = next.CheckTiering()
+	}
+	if err != nil {
+		return protocol.Errorf(protocol.InvalidConfig, "Cannot use %s=true: %v.", settings.RemoteStorage, err)
+	}
+	return nil
+}
