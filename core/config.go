@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/bucket"
 )
@@ -78,6 +79,8 @@ type Config struct {
 	Console Console
 	// Metrics configures what Admin serves about topics and groups.
 	Metrics Metrics
+	// Sources are the clusters that may be mirrored, by name.
+	Sources map[string]source.Config
 	// LeaveTimeout bounds how long shutdown waits for leadership transfers. Default 5 s.
 	LeaveTimeout time.Duration
 

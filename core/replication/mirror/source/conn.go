@@ -1,0 +1,58 @@
+// Package source reads another cluster through Kafka's protocol. It sends only requests that change nothing there.
+package source
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+// DefaultRefresh is the default of Config.Refresh.
+const DefaultRefresh = 5 * time.Second
+
+// Config is a source in a node's config file.
+type Config struct {
+	// Refresh is how often topics, settings, offsets and ACLs are read.
+	Refresh time.Duration
+	// Connect returns a new Conn, without waiting for the source.
+	Connect func() (Conn, error)
+}
+
+// AnyBroker makes a Conn route a request as a client would.
+const AnyBroker int32 = -1
+
+// Conn carries requests to a source's brokers, and chooses their versions. It is safe for concurrent use.
+type Conn interface {
+	// Request may return a part of the response with an error, if it had to ask several brokers.
+	Request(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
+	Close()
+}
+
+// maxResponseBytes leaves room for the largest batch that a log takes.
+const maxResponseBytes = 128 << 20
+
+// Dial returns a Conn to the cluster that opts name, with their TLS and SASL.
+func Dial(opts ...kgo.Opt) (Conn, error) {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9) // later ones do not name topics
+	client, err := kgo.NewClient(append([]kgo.Opt{
+		kgo.ClientID("quorate-mirror"), kgo.MaxVersions(versions), kgo.BrokerMaxReadBytes(maxResponseBytes),
+		kgo.DisableClientMetrics(), kgo.RequestRetries(3), kgo.RetryTimeout(5 * time.Second),
+	}, opts...)...)
+	if err != nil {
+		return nil, err
+	}
+	return kafkaConn{client}, nil
+}
+
+type kafkaConn struct{ *kgo.Client }
+
+func (c kafkaConn) Request(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
+	if broker == AnyBroker {
+		return c.Client.Request(ctx, req)
+	}
+	return c.Broker(int(broker)).Request(ctx, req)
+}
