@@ -1603,6 +1603,27 @@ file:
             typeName: .quorate.metadata.v1.Tombstone
             oneofIndex: 0
             jsonName: tombstone
+          - name: tier
+            number: 23
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.Tier
+            oneofIndex: 0
+            jsonName: tier
+          - name: tier_era
+            number: 24
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.TierEra
+            oneofIndex: 0
+            jsonName: tierEra
+          - name: tier_purge
+            number: 25
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.TierPurge
+            oneofIndex: 0
+            jsonName: tierPurge
         oneofDecl:
           - name: kind
       - name: Endpoint
@@ -2359,6 +2380,106 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_INT32
             jsonName: partitionEpoch
+      - name: Tier
+        field:
+          - name: topic_id
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: topicId
+          - name: partition
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: partition
+          - name: era
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: era
+          - name: version
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: version
+          - name: off
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: off
+          - name: start
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: start
+          - name: end
+            number: 7
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: end
+          - name: chunk
+            number: 8
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: chunk
+          - name: data_bytes
+            number: 9
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: dataBytes
+          - name: trailer_bytes
+            number: 10
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: trailerBytes
+          - name: bytes
+            number: 11
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: bytes
+          - name: newest
+            number: 12
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: newest
+          - name: epochs
+            number: 13
+            label: LABEL_REPEATED
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.Tier.Epoch
+            jsonName: epochs
+        nestedType:
+          - name: Epoch
+            field:
+              - name: epoch
+                number: 1
+                label: LABEL_OPTIONAL
+                type: TYPE_INT32
+                jsonName: epoch
+              - name: start
+                number: 2
+                label: LABEL_OPTIONAL
+                type: TYPE_INT64
+                jsonName: start
+      - name: TierEra
+        field:
+          - name: era
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: era
+      - name: TierPurge
+        field:
+          - name: topic_id
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: topicId
+          - name: done
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: done
     options:
       goPackage: github.com/quorate/quorate/core/cluster/metadata/metadatapb
     syntax: proto3

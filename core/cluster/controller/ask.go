@@ -15,9 +15,10 @@ import (
 // ask is one request on its way through a term.
 type ask struct {
 	req         kmsg.Request
-	step        *metadata.Switch    // instead of req
-	report      *logletstate.Report // likewise
-	resignation *Resignation        // likewise
+	step        *metadata.Switch      // instead of req
+	report      *logletstate.Report   // likewise
+	resignation *Resignation          // likewise
+	tiers       *metadata.TierChanges // likewise
 	state       atomic.Int32
 	answer      chan answer // capacity 1
 }

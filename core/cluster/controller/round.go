@@ -54,6 +54,8 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 		switch {
 		case a.report != nil:
 			d.err = r.loglets.takeReport(a.report)
+		case a.tiers != nil:
+			d.err = tierDecider{r.draft}.change(a.tiers)
 		case a.resignation != nil:
 			d.err = r.elector.resign(a.resignation)
 		default:

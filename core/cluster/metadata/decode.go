@@ -128,6 +128,13 @@ func decodeTopicRecord(r *metadatapb.Record) (Record, error) {
 		}
 		resource := ConfigResource{Type: ResourceType(c.GetResourceType()), Name: c.GetResourceName()}
 		return ConfigRecord{Resource: resource, Name: c.GetName(), Value: c.Value}, nil
+	case *metadatapb.Record_Tier:
+		return decodeTier(k.Tier)
+	case *metadatapb.Record_TierEra:
+		return TierEraRecord{Era: k.TierEra.GetEra()}, nil
+	case *metadatapb.Record_TierPurge:
+		id, err := decodeUUID(k.TierPurge.GetTopicId())
+		return TierPurgeRecord{Topic: id, Done: k.TierPurge.GetDone()}, err
 	case *metadatapb.Record_Tombstone:
 		return decodeTombstone(k.Tombstone)
 	default:

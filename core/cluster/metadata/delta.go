@@ -82,6 +82,12 @@ func (d *Delta) Replay(rec Record) error {
 		return d.replayRemoveTopic(rec)
 	case TombstoneRecord:
 		return d.replayTombstone(rec)
+	case TierRecord:
+		return d.replayTier(rec)
+	case TierEraRecord:
+		return d.replayTierEra(rec)
+	case TierPurgeRecord:
+		return d.replayTierPurge(rec)
 	case ConfigRecord:
 		return d.replayConfig(rec)
 	case ProducerIDsRecord:

@@ -97,6 +97,12 @@ func encodeTopicRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_Config{Config: &metadatapb.Config{
 			ResourceType: int32(rec.Resource.Type), ResourceName: rec.Resource.Name, Name: rec.Name, Value: rec.Value,
 		}}}, nil
+	case TierRecord:
+		return encodeTier(rec), nil
+	case TierEraRecord:
+		return &metadatapb.Record{Kind: &metadatapb.Record_TierEra{TierEra: &metadatapb.TierEra{Era: rec.Era}}}, nil
+	case TierPurgeRecord:
+		return &metadatapb.Record{Kind: &metadatapb.Record_TierPurge{TierPurge: &metadatapb.TierPurge{TopicId: rec.Topic[:], Done: rec.Done}}}, nil
 	case TombstoneRecord:
 		return encodeTombstone(rec), nil
 	default:

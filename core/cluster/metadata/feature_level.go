@@ -91,6 +91,9 @@ var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.Partition.birth":                  DiskSafetyLevel,
 	"quorate.metadata.v1.PartitionChange.elr":              DiskSafetyLevel,
 	"quorate.metadata.v1.Eligible.replicas":                DiskSafetyLevel,
+	"quorate.metadata.v1.Record.tier":                      TieringLevel,
+	"quorate.metadata.v1.Record.tier_era":                  TieringLevel,
+	"quorate.metadata.v1.Record.tier_purge":                TieringLevel,
 	"quorate.metadata.v1.Record.tombstone":                 DiskSafetyLevel,
 }
 

@@ -44,6 +44,7 @@ func (i *Image) content() []Record {
 	records = i.appendLoglets(records)
 	records = i.appendTopics(records)
 	records = i.appendTombstones(records)
+	records = i.appendTiers(records)
 	records = i.appendConfigs(records)
 	records = i.appendSecurity(records)
 	if i.NextProducerID > 0 {

@@ -9,7 +9,7 @@ import (
 )
 
 // Record is one change to the metadata, as it is decided, committed and replayed. This file defines
-// every record type. Slices in a record belong to the image once the record has been replayed, and
+// most record types. Slices in a record belong to the image once the record has been replayed, and
 // must not be changed.
 type Record interface{ isRecord() }
 

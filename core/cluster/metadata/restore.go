@@ -22,7 +22,7 @@ var leaderEpochsSince = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 // fewer than a million producer ids and one leader change per partition per second. An error means
 // that the clock is implausible.
 //
-// The new log is generation 0, so the result has no Switch. It begins another lineage.
+// The new log is generation 0, so the result has no Switch. It begins another lineage, and has no TierEra.
 //
 // A partition on a loglet keeps its leader epoch, which the loglet's log determines. Unless the image is known to
 // have the loglets' latest state, call WithoutLoglets first.
@@ -33,6 +33,7 @@ func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 	}
 	d := NewDelta(i)
 	d.next.Switch, d.next.Checksum, d.next.Lineage = Switch{}, 0, 0
+	d.endTierEra()
 	for id := range i.topics.All() {
 		partitions := d.mutableTopic(id).Partitions
 		for n, old := range partitions {

@@ -102,6 +102,9 @@ type Record struct {
 	//	*Record_RemoveLoglet
 	//	*Record_LogletId
 	//	*Record_Tombstone
+	//	*Record_Tier
+	//	*Record_TierEra
+	//	*Record_TierPurge
 	Kind          isRecord_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -342,6 +345,33 @@ func (x *Record) GetTombstone() *Tombstone {
 	return nil
 }
 
+func (x *Record) GetTier() *Tier {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_Tier); ok {
+			return x.Tier
+		}
+	}
+	return nil
+}
+
+func (x *Record) GetTierEra() *TierEra {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_TierEra); ok {
+			return x.TierEra
+		}
+	}
+	return nil
+}
+
+func (x *Record) GetTierPurge() *TierPurge {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_TierPurge); ok {
+			return x.TierPurge
+		}
+	}
+	return nil
+}
+
 type isRecord_Kind interface {
 	isRecord_Kind()
 }
@@ -456,6 +486,21 @@ type Record_Tombstone struct {
 	Tombstone *Tombstone `protobuf:"bytes,22,opt,name=tombstone,proto3,oneof"`
 }
 
+type Record_Tier struct {
+	// A partition's pointer into the object store was set.
+	Tier *Tier `protobuf:"bytes,23,opt,name=tier,proto3,oneof"`
+}
+
+type Record_TierEra struct {
+	// The cluster drew the number that marks its objects.
+	TierEra *TierEra `protobuf:"bytes,24,opt,name=tier_era,json=tierEra,proto3,oneof"`
+}
+
+type Record_TierPurge struct {
+	// A deleted topic has objects, or no longer has any.
+	TierPurge *TierPurge `protobuf:"bytes,25,opt,name=tier_purge,json=tierPurge,proto3,oneof"`
+}
+
 func (*Record_RegisterBroker) isRecord_Kind() {}
 
 func (*Record_BrokerChange) isRecord_Kind() {}
@@ -499,6 +544,12 @@ func (*Record_RemoveLoglet) isRecord_Kind() {}
 func (*Record_LogletId) isRecord_Kind() {}
 
 func (*Record_Tombstone) isRecord_Kind() {}
+
+func (*Record_Tier) isRecord_Kind() {}
+
+func (*Record_TierEra) isRecord_Kind() {}
+
+func (*Record_TierPurge) isRecord_Kind() {}
 
 // Endpoint is the advertised address of a listener.
 type Endpoint struct {
@@ -2549,6 +2600,261 @@ func (x *Tombstone) GetPartitionEpoch() int32 {
 	return 0
 }
 
+// Tier creates or replaces the pointer to a partition's records in the object store.
+type Tier struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic's id.
+	TopicId []byte `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
+	// The partition.
+	Partition int32 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	// The era in which the pointer was written, or -1 if that is unknown.
+	Era int64 `protobuf:"varint,3,opt,name=era,proto3" json:"era,omitempty"`
+	// Grows whenever end, chunk or off changes.
+	Version int64 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
+	// Tiering has been turned off.
+	Off bool `protobuf:"varint,5,opt,name=off,proto3" json:"off,omitempty"`
+	// The log start that clients see.
+	Start int64 `protobuf:"varint,6,opt,name=start,proto3" json:"start,omitempty"`
+	// The offset after the tiered records.
+	End int64 `protobuf:"varint,7,opt,name=end,proto3" json:"end,omitempty"`
+	// The name of the newest chunk; empty if start equals end.
+	Chunk string `protobuf:"bytes,8,opt,name=chunk,proto3" json:"chunk,omitempty"`
+	// The size of that chunk's batches.
+	DataBytes int64 `protobuf:"varint,9,opt,name=data_bytes,json=dataBytes,proto3" json:"data_bytes,omitempty"`
+	// The size of the rest of that chunk.
+	TrailerBytes int64 `protobuf:"varint,10,opt,name=trailer_bytes,json=trailerBytes,proto3" json:"trailer_bytes,omitempty"`
+	// The size of the batches in all chunks.
+	Bytes int64 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// At least their largest timestamp, in milliseconds.
+	Newest int64 `protobuf:"varint,12,opt,name=newest,proto3" json:"newest,omitempty"`
+	// Their last leader epochs, oldest first.
+	Epochs        []*Tier_Epoch `protobuf:"bytes,13,rep,name=epochs,proto3" json:"epochs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Tier) Reset() {
+	*x = Tier{}
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tier) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tier) ProtoMessage() {}
+
+func (x *Tier) ProtoReflect() protoreflect.Message {
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tier.ProtoReflect.Descriptor instead.
+func (*Tier) Descriptor() ([]byte, []int) {
+	return file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *Tier) GetTopicId() []byte {
+	if x != nil {
+		return x.TopicId
+	}
+	return nil
+}
+
+func (x *Tier) GetPartition() int32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *Tier) GetEra() int64 {
+	if x != nil {
+		return x.Era
+	}
+	return 0
+}
+
+func (x *Tier) GetVersion() int64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Tier) GetOff() bool {
+	if x != nil {
+		return x.Off
+	}
+	return false
+}
+
+func (x *Tier) GetStart() int64 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
+func (x *Tier) GetEnd() int64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
+func (x *Tier) GetChunk() string {
+	if x != nil {
+		return x.Chunk
+	}
+	return ""
+}
+
+func (x *Tier) GetDataBytes() int64 {
+	if x != nil {
+		return x.DataBytes
+	}
+	return 0
+}
+
+func (x *Tier) GetTrailerBytes() int64 {
+	if x != nil {
+		return x.TrailerBytes
+	}
+	return 0
+}
+
+func (x *Tier) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Tier) GetNewest() int64 {
+	if x != nil {
+		return x.Newest
+	}
+	return 0
+}
+
+func (x *Tier) GetEpochs() []*Tier_Epoch {
+	if x != nil {
+		return x.Epochs
+	}
+	return nil
+}
+
+// TierEra sets the number in the names of the objects that the cluster uploads.
+type TierEra struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Random and positive.
+	Era           int64 `protobuf:"varint,1,opt,name=era,proto3" json:"era,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TierEra) Reset() {
+	*x = TierEra{}
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TierEra) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TierEra) ProtoMessage() {}
+
+func (x *TierEra) ProtoReflect() protoreflect.Message {
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TierEra.ProtoReflect.Descriptor instead.
+func (*TierEra) Descriptor() ([]byte, []int) {
+	return file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *TierEra) GetEra() int64 {
+	if x != nil {
+		return x.Era
+	}
+	return 0
+}
+
+// TierPurge tracks the deletion of a deleted topic's objects.
+type TierPurge struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic's id.
+	TopicId []byte `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
+	// No object is left. False only in snapshots.
+	Done          bool `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TierPurge) Reset() {
+	*x = TierPurge{}
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TierPurge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TierPurge) ProtoMessage() {}
+
+func (x *TierPurge) ProtoReflect() protoreflect.Message {
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TierPurge.ProtoReflect.Descriptor instead.
+func (*TierPurge) Descriptor() ([]byte, []int) {
+	return file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *TierPurge) GetTopicId() []byte {
+	if x != nil {
+		return x.TopicId
+	}
+	return nil
+}
+
+func (x *TierPurge) GetDone() bool {
+	if x != nil {
+		return x.Done
+	}
+	return false
+}
+
 // Member is a replica of the metadata log.
 type Switch_Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2566,7 +2872,7 @@ type Switch_Member struct {
 
 func (x *Switch_Member) Reset() {
 	*x = Switch_Member{}
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[28]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +2884,7 @@ func (x *Switch_Member) String() string {
 func (*Switch_Member) ProtoMessage() {}
 
 func (x *Switch_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[28]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2643,7 +2949,7 @@ type Offers_Offer struct {
 
 func (x *Offers_Offer) Reset() {
 	*x = Offers_Offer{}
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[29]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2655,7 +2961,7 @@ func (x *Offers_Offer) String() string {
 func (*Offers_Offer) ProtoMessage() {}
 
 func (x *Offers_Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[29]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2728,7 +3034,7 @@ type Loglet_Member struct {
 
 func (x *Loglet_Member) Reset() {
 	*x = Loglet_Member{}
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[30]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2740,7 +3046,7 @@ func (x *Loglet_Member) String() string {
 func (*Loglet_Member) ProtoMessage() {}
 
 func (x *Loglet_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[30]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2777,13 +3083,68 @@ func (x *Loglet_Member) GetAddress() string {
 	return ""
 }
 
+// Epoch is a leader epoch that has tiered records.
+type Tier_Epoch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The leader epoch.
+	Epoch int32 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// Its first known offset.
+	Start         int64 `protobuf:"varint,2,opt,name=start,proto3" json:"start,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Tier_Epoch) Reset() {
+	*x = Tier_Epoch{}
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tier_Epoch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tier_Epoch) ProtoMessage() {}
+
+func (x *Tier_Epoch) ProtoReflect() protoreflect.Message {
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tier_Epoch.ProtoReflect.Descriptor instead.
+func (*Tier_Epoch) Descriptor() ([]byte, []int) {
+	return file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP(), []int{28, 0}
+}
+
+func (x *Tier_Epoch) GetEpoch() int32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *Tier_Epoch) GetStart() int64 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
 var File_core_cluster_metadata_metadatapb_records_proto protoreflect.FileDescriptor
 
 const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\n" +
 	".core/cluster/metadata/metadatapb/records.proto\x12\x13quorate.metadata.v1\"D\n" +
 	"\vRecordBatch\x125\n" +
-	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\xcd\v\n" +
+	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\xfa\f\n" +
 	"\x06Record\x12N\n" +
 	"\x0fregister_broker\x18\x01 \x01(\v2#.quorate.metadata.v1.RegisterBrokerH\x00R\x0eregisterBroker\x12H\n" +
 	"\rbroker_change\x18\x02 \x01(\v2!.quorate.metadata.v1.BrokerChangeH\x00R\fbrokerChange\x12T\n" +
@@ -2808,7 +3169,11 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x06loglet\x18\x13 \x01(\v2\x1b.quorate.metadata.v1.LogletH\x00R\x06loglet\x12H\n" +
 	"\rremove_loglet\x18\x14 \x01(\v2!.quorate.metadata.v1.RemoveLogletH\x00R\fremoveLoglet\x12<\n" +
 	"\tloglet_id\x18\x15 \x01(\v2\x1d.quorate.metadata.v1.LogletIdH\x00R\blogletId\x12>\n" +
-	"\ttombstone\x18\x16 \x01(\v2\x1e.quorate.metadata.v1.TombstoneH\x00R\ttombstoneB\x06\n" +
+	"\ttombstone\x18\x16 \x01(\v2\x1e.quorate.metadata.v1.TombstoneH\x00R\ttombstone\x12/\n" +
+	"\x04tier\x18\x17 \x01(\v2\x19.quorate.metadata.v1.TierH\x00R\x04tier\x129\n" +
+	"\btier_era\x18\x18 \x01(\v2\x1c.quorate.metadata.v1.TierEraH\x00R\atierEra\x12?\n" +
+	"\n" +
+	"tier_purge\x18\x19 \x01(\v2\x1e.quorate.metadata.v1.TierPurgeH\x00R\ttierPurgeB\x06\n" +
 	"\x04kind\"b\n" +
 	"\bEndpoint\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -2992,7 +3357,31 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x11R\tpartition\x12\x16\n" +
 	"\x06broker\x18\x03 \x01(\x05R\x06broker\x12'\n" +
-	"\x0fpartition_epoch\x18\x04 \x01(\x05R\x0epartitionEpochB=Z;github.com/quorate/quorate/core/cluster/metadata/metadatapbb\x06proto3"
+	"\x0fpartition_epoch\x18\x04 \x01(\x05R\x0epartitionEpoch\"\x9b\x03\n" +
+	"\x04Tier\x12\x19\n" +
+	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x10\n" +
+	"\x03era\x18\x03 \x01(\x03R\x03era\x12\x18\n" +
+	"\aversion\x18\x04 \x01(\x03R\aversion\x12\x10\n" +
+	"\x03off\x18\x05 \x01(\bR\x03off\x12\x14\n" +
+	"\x05start\x18\x06 \x01(\x03R\x05start\x12\x10\n" +
+	"\x03end\x18\a \x01(\x03R\x03end\x12\x14\n" +
+	"\x05chunk\x18\b \x01(\tR\x05chunk\x12\x1d\n" +
+	"\n" +
+	"data_bytes\x18\t \x01(\x03R\tdataBytes\x12#\n" +
+	"\rtrailer_bytes\x18\n" +
+	" \x01(\x03R\ftrailerBytes\x12\x14\n" +
+	"\x05bytes\x18\v \x01(\x03R\x05bytes\x12\x16\n" +
+	"\x06newest\x18\f \x01(\x03R\x06newest\x127\n" +
+	"\x06epochs\x18\r \x03(\v2\x1f.quorate.metadata.v1.Tier.EpochR\x06epochs\x1a3\n" +
+	"\x05Epoch\x12\x14\n" +
+	"\x05epoch\x18\x01 \x01(\x05R\x05epoch\x12\x14\n" +
+	"\x05start\x18\x02 \x01(\x03R\x05start\"\x1b\n" +
+	"\aTierEra\x12\x10\n" +
+	"\x03era\x18\x01 \x01(\x03R\x03era\":\n" +
+	"\tTierPurge\x12\x19\n" +
+	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x12\n" +
+	"\x04done\x18\x02 \x01(\bR\x04doneB=Z;github.com/quorate/quorate/core/cluster/metadata/metadatapbb\x06proto3"
 
 var (
 	file_core_cluster_metadata_metadatapb_records_proto_rawDescOnce sync.Once
@@ -3006,7 +3395,7 @@ func file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP() []byte {
 	return file_core_cluster_metadata_metadatapb_records_proto_rawDescData
 }
 
-var file_core_cluster_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_core_cluster_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_core_cluster_metadata_metadatapb_records_proto_goTypes = []any{
 	(*RecordBatch)(nil),      // 0: quorate.metadata.v1.RecordBatch
 	(*Record)(nil),           // 1: quorate.metadata.v1.Record
@@ -3036,9 +3425,13 @@ var file_core_cluster_metadata_metadatapb_records_proto_goTypes = []any{
 	(*LogletId)(nil),         // 25: quorate.metadata.v1.LogletId
 	(*Slot)(nil),             // 26: quorate.metadata.v1.Slot
 	(*Tombstone)(nil),        // 27: quorate.metadata.v1.Tombstone
-	(*Switch_Member)(nil),    // 28: quorate.metadata.v1.Switch.Member
-	(*Offers_Offer)(nil),     // 29: quorate.metadata.v1.Offers.Offer
-	(*Loglet_Member)(nil),    // 30: quorate.metadata.v1.Loglet.Member
+	(*Tier)(nil),             // 28: quorate.metadata.v1.Tier
+	(*TierEra)(nil),          // 29: quorate.metadata.v1.TierEra
+	(*TierPurge)(nil),        // 30: quorate.metadata.v1.TierPurge
+	(*Switch_Member)(nil),    // 31: quorate.metadata.v1.Switch.Member
+	(*Offers_Offer)(nil),     // 32: quorate.metadata.v1.Offers.Offer
+	(*Loglet_Member)(nil),    // 33: quorate.metadata.v1.Loglet.Member
+	(*Tier_Epoch)(nil),       // 34: quorate.metadata.v1.Tier.Epoch
 }
 var file_core_cluster_metadata_metadatapb_records_proto_depIdxs = []int32{
 	1,  // 0: quorate.metadata.v1.RecordBatch.records:type_name -> quorate.metadata.v1.Record
@@ -3064,21 +3457,25 @@ var file_core_cluster_metadata_metadatapb_records_proto_depIdxs = []int32{
 	24, // 20: quorate.metadata.v1.Record.remove_loglet:type_name -> quorate.metadata.v1.RemoveLoglet
 	25, // 21: quorate.metadata.v1.Record.loglet_id:type_name -> quorate.metadata.v1.LogletId
 	27, // 22: quorate.metadata.v1.Record.tombstone:type_name -> quorate.metadata.v1.Tombstone
-	2,  // 23: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
-	2,  // 24: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
-	9,  // 25: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	26, // 26: quorate.metadata.v1.Partition.slot:type_name -> quorate.metadata.v1.Slot
-	9,  // 27: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	26, // 28: quorate.metadata.v1.PartitionChange.slot:type_name -> quorate.metadata.v1.Slot
-	8,  // 29: quorate.metadata.v1.PartitionChange.elr:type_name -> quorate.metadata.v1.Eligible
-	28, // 30: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
-	29, // 31: quorate.metadata.v1.Offers.offers:type_name -> quorate.metadata.v1.Offers.Offer
-	30, // 32: quorate.metadata.v1.Loglet.members:type_name -> quorate.metadata.v1.Loglet.Member
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	28, // 23: quorate.metadata.v1.Record.tier:type_name -> quorate.metadata.v1.Tier
+	29, // 24: quorate.metadata.v1.Record.tier_era:type_name -> quorate.metadata.v1.TierEra
+	30, // 25: quorate.metadata.v1.Record.tier_purge:type_name -> quorate.metadata.v1.TierPurge
+	2,  // 26: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
+	2,  // 27: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
+	9,  // 28: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	26, // 29: quorate.metadata.v1.Partition.slot:type_name -> quorate.metadata.v1.Slot
+	9,  // 30: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	26, // 31: quorate.metadata.v1.PartitionChange.slot:type_name -> quorate.metadata.v1.Slot
+	8,  // 32: quorate.metadata.v1.PartitionChange.elr:type_name -> quorate.metadata.v1.Eligible
+	31, // 33: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
+	32, // 34: quorate.metadata.v1.Offers.offers:type_name -> quorate.metadata.v1.Offers.Offer
+	33, // 35: quorate.metadata.v1.Loglet.members:type_name -> quorate.metadata.v1.Loglet.Member
+	34, // 36: quorate.metadata.v1.Tier.epochs:type_name -> quorate.metadata.v1.Tier.Epoch
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_core_cluster_metadata_metadatapb_records_proto_init() }
@@ -3109,6 +3506,9 @@ func file_core_cluster_metadata_metadatapb_records_proto_init() {
 		(*Record_RemoveLoglet)(nil),
 		(*Record_LogletId)(nil),
 		(*Record_Tombstone)(nil),
+		(*Record_Tier)(nil),
+		(*Record_TierEra)(nil),
+		(*Record_TierPurge)(nil),
 	}
 	file_core_cluster_metadata_metadatapb_records_proto_msgTypes[4].OneofWrappers = []any{}
 	file_core_cluster_metadata_metadatapb_records_proto_msgTypes[10].OneofWrappers = []any{}
@@ -3119,7 +3519,7 @@ func file_core_cluster_metadata_metadatapb_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_core_cluster_metadata_metadatapb_records_proto_rawDesc), len(file_core_cluster_metadata_metadatapb_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
