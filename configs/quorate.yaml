@@ -117,6 +117,15 @@ admin:
     max_topics: 1000 # Number of topics, the largest first, that have series in /metrics; each has four.
     show_all_names: false # Shows every topic and group to any scraper. Otherwise a scraper sees those that its ACLs let it describe.
 
+# The object store for topics with remote.storage.enable=true. All nodes need the same one.
+tiering:
+  url: "" # s3://BUCKET/PREFIX, or file:///DIR for a directory that all nodes share; empty: there is no store.
+  endpoint: "" # Address of an S3-compatible service, such as https://s3.example.com; empty: AWS_ENDPOINT_URL, or else Amazon S3.
+  region: "" # The bucket's region; empty: AWS_REGION, or else the service is asked.
+  ca: "" # PEM file of the authorities that sign the service's certificate; empty: the system's.
+  credentials_file: "" # File with aws_access_key_id and aws_secret_access_key; empty: the keys or the web identity in the AWS_ variables.
+  instance_credentials: false # Allows asking the metadata service of EC2, ECS or EKS for credentials, if there are no others.
+
 # A user that is created at startup if the cluster has none.
 first_user:
   name: "" # The user's name. List it in kafka/super.users to make it an administrator.
@@ -163,6 +172,16 @@ kafka:
   compression.gzip.level: -1 # Level for compression.type gzip; -1 is the codec's default.
   compression.lz4.level: 9 # Level for compression.type lz4.
   compression.zstd.level: 3 # Level for compression.type zstd.
+  log.local.retention.ms: -2 # Age at which a tiered partition's uploaded segments are deleted from the brokers' disks; -1 is never, and -2 stands for retention.ms.
+  log.local.retention.bytes: -2 # Local size above which a tiered partition's uploaded segments are deleted from the brokers' disks; -1 is no limit, and -2 stands for retention.bytes.
+  log.remote.copy.lag.ms: 0 # A closed segment is uploaded once its newest record is this old, or after remote.copy.lag.bytes; -1 stands for local.retention.ms.
+  log.remote.copy.lag.bytes: -1 # A closed segment is uploaded once this many newer bytes follow it, or after remote.copy.lag.ms; -1 stands for local.retention.bytes.
+  remote.log.manager.task.interval.ms: 1000 # Time between checks for segments to upload and objects to delete.
+  remote.log.manager.copier.thread.pool.size: 10 # Maximum number of concurrent uploads.
+  remote.log.upload.interval.ms: 900000 # Time after which a tiered partition's new records are uploaded, even if their segment is still open.
+  remote.log.delete.delay.ms: 3600000 # How long an object stays in the store after its records have been deleted.
+  remote.log.reader.threads: 10 # Maximum number of concurrent downloads.
+  remote.log.reader.cache.bytes: 134217728 # Memory for records that are read from the object store, for all consumers together.
   log.max.open.files: 0 # Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.
   producer.id.expiration.ms: 86400000 # How long an idle producer's sequence numbers are kept, so that its retries are not stored twice.
   produce.check.records: true # Whether every record is validated before it is stored, including compressed ones. Otherwise a broken producer can store records that consumers cannot read.

@@ -41,6 +41,7 @@ import (
 	"github.com/quorate/quorate/core/ops/status"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/storage/bucket"
 )
 
 // clusterListener is the name of the listener for brokers.
@@ -84,6 +85,7 @@ type Broker struct {
 	images     *metadata.Loader
 	pool       *interbroker.Pool
 	vitals     *vitals.Monitor
+	store      *bucket.Monitor
 	replicas   *replica.Manager
 	loglets    *loglet.Set // nil without MetadataLog.Topics
 	groups     *group.Coordinator
@@ -122,6 +124,11 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	if err != nil {
 		return nil, err
 	}
+	registry := prometheus.NewRegistry()
+	if cfg.Admin != nil {
+		registry = cfg.Admin.Metrics()
+	}
+	cfg, store := cfg.monitored(log, registry)
 	cfg = cfg.filled().within(limit, log).identified(metadataLog.Identity)
 	if cfg.Controller.Incarnation == (metadata.UUID{}) {
 		cfg.Controller.Incarnation = metadata.UUID(uuid.New())
@@ -142,15 +149,12 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 			return offers
 		}
 	}
-	b := &Broker{cfg: cfg, consensus: metadataLog, log: log, registry: prometheus.NewRegistry()}
+	b := &Broker{cfg: cfg, consensus: metadataLog, log: log, registry: registry, store: store}
 	b.pool = interbroker.New(cfg.Interbroker, b.peerAddresses, log)
 	if metadataLog.Observer != nil {
 		b.observe(metadataLog.Observer)
 	}
 	client := b.consensus.Client
-	if cfg.Admin != nil {
-		b.registry = cfg.Admin.Metrics()
-	}
 	b.roster = membership.NewRoster(client, log)
 	b.images = metadata.NewLoader(client, consensus.Metadata, cfg.loader(), log)
 	b.buildVitals()

@@ -32,6 +32,7 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	run(b.roster.Run)
 	run(b.images.Run)
 	run(b.divergence.Run)
+	run(b.store.Run)
 	run(b.replicas.Run)
 	run(b.groups.Run)
 	run(b.shares.Run)

@@ -46,6 +46,11 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	if c.Console.Schemas, key, err = cfg.Admin.Console.SchemaRegistry.Open(); err != nil {
 		return c, fmt.Errorf("admin/console/schema_registry/%s: %w", key, err)
 	}
+	if c.Bucket = opts.Bucket; c.Bucket == nil {
+		if c.Bucket, err = OpenStore(cfg.Tiering); err != nil {
+			return c, err
+		}
+	}
 	c.Metrics = core.Metrics(cfg.Admin.Metrics)
 	c.ReplicaAddress, c.Role = cfg.Consensus.Peer.Advertise, membership.Role(cfg.Consensus.Role)
 	c.Server.Listen, c.Interbroker.Dial, c.Replica.FS = opts.Listen, opts.Dial, opts.FS

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -58,6 +59,8 @@ type Options struct {
 	Listen func(address string) (net.Listener, error)
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
 	FS     disk.FS
+	// Bucket replaces the object store of the configuration.
+	Bucket bucket.Store
 	// Loglets replaces all limits of loglets, including those that the configuration cannot set.
 	Loglets *loglet.Config
 }

@@ -15,6 +15,9 @@ const (
 // RemoteStorageSystem is the name of the setting by which a broker reports that it has an object store.
 const RemoteStorageSystem = "remote.log.storage.system.enable"
 
+// DeleteInherited is the name of the setting that lets a restored cluster delete its predecessor's objects.
+const DeleteInherited = "remote.log.delete.inherited"
+
 // Brokers lists all broker settings, in the order of the config file.
 var Brokers = []Setting{
 	{
@@ -122,7 +125,8 @@ var Brokers = []Setting{
 	inherited("remote.copy.lag.ms"),
 	inherited("remote.copy.lag.bytes"),
 	{
-		Name: "remote.log.manager.task.interval.ms", Type: Long, Default: "30000", valid: atLeast(1),
+		Name: "remote.log.manager.task.interval.ms", Type: Long, Default: "1000", valid: atLeast(1),
+		Kafka: "30000", Why: "A check is cheap, and a broker's disk is freed sooner.",
 		Doc: "Time between checks for segments to upload and objects to delete.",
 	},
 	{
@@ -130,12 +134,16 @@ var Brokers = []Setting{
 		Doc: "Maximum number of concurrent uploads.",
 	},
 	{
-		Name: "remote.log.roll.ms", Type: Long, Default: "900000", valid: atLeast(1),
-		Doc: "Age at which the segment of a tiered partition is rolled, so that it can be uploaded.",
+		Name: "remote.log.upload.interval.ms", Type: Long, Default: "900000", valid: atLeast(1),
+		Doc: "Time after which a tiered partition's new records are uploaded, even if their segment is still open.",
 	},
 	{
 		Name: "remote.log.delete.delay.ms", Type: Long, Default: "3600000", valid: atLeast(0),
 		Doc: "How long an object stays in the store after its records have been deleted.",
+	},
+	{
+		Name: DeleteInherited, Type: String, Dynamic: true, Scope: AllBrokers, folded: true,
+		Doc: "Lets a restored or recovered cluster delete the objects that were written before. Set it to the value that quorate cluster health shows, once the original cluster is permanently gone.",
 	},
 	{
 		Name: "remote.log.reader.threads", Type: Int, Default: "10", valid: within{1, 256},

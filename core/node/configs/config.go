@@ -12,6 +12,7 @@ type Config struct {
 	Cluster   Cluster    `koanf:"cluster"   doc:"The brokers of the cluster. A single node does not need this section."`
 	Consensus Consensus  `koanf:"consensus" doc:"The backend that keeps the metadata log."`
 	Admin     Admin      `koanf:"admin"     doc:"HTTP for operators."`
+	Tiering   Tiering    `koanf:"tiering"   doc:"The object store for topics with remote.storage.enable=true. All nodes need the same one."`
 	FirstUser FirstUser  `koanf:"first_user" doc:"A user that is created at startup if the cluster has none."`
 	Kafka     Kafka      `koanf:"kafka"     doc:"Kafka's broker settings, by Kafka's names."`
 	Log       Log        `koanf:"log"       doc:"The broker's log, on stderr."`

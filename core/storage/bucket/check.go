@@ -1,0 +1,77 @@
+package bucket
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The folders that do not hold records.
+const (
+	checkFolder = "check/"
+	markFolder  = "id/"
+)
+
+// Check tries each kind of request on a small object of its own, and returns the first failure.
+func Check(ctx context.Context, s Store) error {
+	content := rand.Text()
+	folder := checkFolder + content + "/"
+	name := folder + "probe"
+	if err := s.Put(ctx, name, strings.NewReader(content)); err != nil {
+		return err
+	}
+	err := checkObject(ctx, s, folder, name, content)
+	if deleteErr := s.Delete(ctx, name); err == nil {
+		err = deleteErr
+	}
+	return err
+}
+
+func checkObject(ctx context.Context, s Store, folder, name, content string) error {
+	got := make([]byte, len(content)-2)
+	if err := s.ReadAt(ctx, name, got, 1); err != nil {
+		return err
+	}
+	if string(got) != content[1:len(content)-1] {
+		return fmt.Errorf("read %s: the store returned other bytes than were written", name)
+	}
+	listed, err := firstNames(ctx, s, folder)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(listed, name) {
+		return errors.New("the store does not list an object that was just written; use one with consistent listings")
+	}
+	return s.AbortUploads(ctx, folder, time.Time{})
+}
+
+// Marks returns the names of the objects that identify a store, and creates one if there is none. Brokers that start
+// together may each create one, but any two that use the same store have a mark in common.
+func Marks(ctx context.Context, s Store) ([]string, error) {
+	if marks, err := firstNames(ctx, s, markFolder); err != nil || len(marks) > 0 {
+		return marks, err
+	}
+	const note = "Quorate's brokers compare the name of this object to tell whether they use the same store.\n"
+	if err := s.Put(ctx, markFolder+rand.Text(), strings.NewReader(note)); err != nil {
+		return nil, err
+	}
+	return firstNames(ctx, s, markFolder)
+}
+
+// firstNames lists a folder that should be almost empty.
+func firstNames(ctx context.Context, s Store, folder string) (names []string, _ error) {
+	const limit = 256
+	for o, err := range s.List(ctx, folder) {
+		if err != nil {
+			return nil, err
+		}
+		if names = append(names, o.Name); len(names) == limit {
+			break
+		}
+	}
+	return names, nil
+}

@@ -1,0 +1,168 @@
+package bucket
+
+import (
+	"context"
+	"errors"
+	"io"
+	"iter"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+const (
+	checkTimeout = 20 * time.Second
+	// A store is checked rarely while its requests succeed, because services charge for each.
+	checkInterval = 5 * time.Minute
+	// After a failure, the pause between checks doubles from the first of these to the second.
+	minCheckPause, maxCheckPause = time.Second, 16 * time.Second
+)
+
+// Monitor is a Store that counts the requests to another, and finds out why they fail.
+type Monitor struct {
+	store   Store
+	log     *slog.Logger
+	suspect chan struct{}
+	state   atomic.Pointer[storage.ObjectStore] // written by Run
+
+	seconds       *prometheus.HistogramVec
+	errors, bytes *prometheus.CounterVec
+	failing       prometheus.Gauge
+}
+
+// NewMonitor returns a monitor. If store is nil, only Run and State may be called.
+func NewMonitor(store Store, log *slog.Logger, registry prometheus.Registerer) *Monitor {
+	metrics, labels := promauto.With(registry), []string{"operation"}
+	m := &Monitor{
+		store: store, log: log.With("component", "tiering"), suspect: make(chan struct{}, 1),
+		seconds: metrics.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "quorate_object_store_request_seconds", Help: "Duration of operations on the object store.", Buckets: prometheus.ExponentialBuckets(0.004, 4, 8),
+		}, labels),
+		errors:  metrics.NewCounterVec(prometheus.CounterOpts{Name: "quorate_object_store_errors_total", Help: "Operations on the object store that failed."}, labels),
+		bytes:   metrics.NewCounterVec(prometheus.CounterOpts{Name: "quorate_object_store_bytes_total", Help: "Bytes written to the object store, or read from it."}, labels),
+		failing: metrics.NewGauge(prometheus.GaugeOpts{Name: "quorate_object_store_failing", Help: "1 if the node's latest check of the object store failed."}),
+	}
+	if store != nil {
+		m.state.Store(&storage.ObjectStore{})
+	}
+	return m
+}
+
+// State returns the result of the latest check, or nil if there is no store.
+func (m *Monitor) State() *storage.ObjectStore { return m.state.Load() }
+
+// Run checks the store immediately, periodically, and after failed requests. A failing store does not end it.
+func (m *Monitor) Run(ctx context.Context) error {
+	for pause := minCheckPause; m.store != nil && ctx.Err() == nil; {
+		works := m.check(ctx)
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+		if pause = min(2*pause, maxCheckPause); !works || len(m.suspect) > 0 {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+		case <-m.suspect:
+		case <-time.After(checkInterval):
+		}
+		pause = minCheckPause
+	}
+	return nil
+}
+
+func (m *Monitor) check(ctx context.Context) (works bool) {
+	select {
+	case <-m.suspect:
+	default:
+	}
+	checking, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	marks, err := Marks(checking, m.store)
+	if err == nil {
+		err = Check(checking, m.store)
+	}
+	switch worked := m.State().Error == ""; {
+	case ctx.Err() != nil:
+	case err != nil:
+		m.state.Store(&storage.ObjectStore{Marks: marks, Error: err.Error()})
+		if m.failing.Set(1); worked {
+			m.log.Error("cannot use the object store; tiered topics keep their new records on disk", "error", err)
+		}
+	default:
+		m.state.Store(&storage.ObjectStore{Marks: marks})
+		if m.failing.Set(0); !worked {
+			m.log.Info("the object store works again")
+		}
+	}
+	return err == nil
+}
+
+func (m *Monitor) observe(operation string, began time.Time, bytes int64, err error) error {
+	m.seconds.WithLabelValues(operation).Observe(time.Since(began).Seconds())
+	switch {
+	case err == nil && bytes > 0:
+		m.bytes.WithLabelValues(operation).Add(float64(bytes))
+	case err != nil && !errors.Is(err, context.Canceled):
+		m.errors.WithLabelValues(operation).Inc()
+		select {
+		case m.suspect <- struct{}{}:
+		default:
+		}
+	}
+	return err
+}
+
+type countingReader struct {
+	io.Reader
+	bytes int64
+}
+
+func (r *countingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	r.bytes += int64(n)
+	return n, err
+}
+
+// Put implements Store.
+func (m *Monitor) Put(ctx context.Context, name string, body io.Reader) error {
+	began, counted := time.Now(), &countingReader{Reader: body}
+	err := m.store.Put(ctx, name, counted)
+	return m.observe("write", began, counted.bytes, err)
+}
+
+// ReadAt implements Store.
+func (m *Monitor) ReadAt(ctx context.Context, name string, p []byte, offset int64) error {
+	return m.observe("read", time.Now(), int64(len(p)), m.store.ReadAt(ctx, name, p, offset))
+}
+
+// List implements Store.
+func (m *Monitor) List(ctx context.Context, folder string) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		began, failure := time.Now(), error(nil)
+		for o, err := range m.store.List(ctx, folder) {
+			if failure = err; err != nil || !yield(o, nil) {
+				break
+			}
+		}
+		if err := m.observe("list", began, 0, failure); err != nil {
+			yield(Object{}, err)
+		}
+	}
+}
+
+// Delete implements Store.
+func (m *Monitor) Delete(ctx context.Context, name string) error {
+	return m.observe("delete", time.Now(), 0, m.store.Delete(ctx, name))
+}
+
+// AbortUploads implements Store.
+func (m *Monitor) AbortUploads(ctx context.Context, folder string, before time.Time) error {
+	return m.observe("abort", time.Now(), 0, m.store.AbortUploads(ctx, folder, before))
+}

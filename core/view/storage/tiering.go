@@ -1,0 +1,108 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ListTiered returns the partitions of a tiered topic that the broker leads.
+const ListTiered Call[string, []TieredPartition] = "tiering.list"
+
+// MaxUploadLag is how long an upload may be due before the partition counts as troubled.
+const MaxUploadLag = 15 * time.Minute
+
+// ObjectStore is the result of a broker's latest check of its store.
+type ObjectStore struct {
+	// Marks identify the store. Two brokers that use the same one have a mark in common, if both report any.
+	Marks []string `json:"marks,omitempty"`
+	Error string   `json:"error,omitempty"`
+}
+
+// TieredPartition says where a partition's records are, as its leader knows it. The offsets from LocalStart up to
+// RemoteEnd are in both places.
+type TieredPartition struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	LocalStart  int64  `json:"local_start"`
+	RemoteEnd   int64  `json:"remote_end"`
+	LocalBytes  int64  `json:"local_bytes"`
+	RemoteBytes int64  `json:"remote_bytes"`
+	// LagBytes is the size of the closed segments that are due for upload, and LagMillis how long the oldest has been.
+	LagBytes  int64 `json:"upload_lag_bytes"`
+	LagMillis int64 `json:"upload_lag_ms"`
+	// Error says why the partition cannot be uploaded or read.
+	Error string `json:"error,omitempty"`
+}
+
+// Lag returns LagMillis in whole seconds.
+func (p TieredPartition) Lag() time.Duration {
+	return (time.Duration(p.LagMillis) * time.Millisecond).Round(time.Second)
+}
+
+// Tiering sums up tiered partitions.
+type Tiering struct {
+	// Store is nil if the broker has none.
+	Store       *ObjectStore `json:"store,omitempty"`
+	Partitions  int          `json:"partitions"`
+	LocalBytes  int64        `json:"local_bytes"`
+	RemoteBytes int64        `json:"remote_bytes"`
+	LagBytes    int64        `json:"upload_lag_bytes"`
+	LagMillis   int64        `json:"upload_lag_ms"` // the longest
+	// Troubled counts the partitions that have an error or exceed MaxUploadLag. Worst lists a few of them.
+	Troubled int               `json:"troubled_partitions"`
+	Worst    []TieredPartition `json:"worst,omitempty"`
+}
+
+// SumTiered adds up partitions.
+func SumTiered(all []TieredPartition) (t Tiering) {
+	for _, p := range all {
+		t.LocalBytes += p.LocalBytes
+		t.RemoteBytes += p.RemoteBytes
+		t.LagBytes += p.LagBytes
+		t.LagMillis = max(t.LagMillis, p.LagMillis)
+		if p.Error != "" || p.Lag() > MaxUploadLag {
+			t.Worst = append(t.Worst, p)
+		}
+	}
+	slices.SortFunc(t.Worst, func(a, b TieredPartition) int {
+		return cmp.Or(cmp.Compare(b.LagBytes, a.LagBytes), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	t.Partitions, t.Troubled, t.Worst = len(all), len(t.Worst), t.Worst[:min(len(t.Worst), summarized)]
+	return t
+}
+
+// AskTiered asks the leaders of a topic, which are given by partition. It returns what they answered in the order of
+// partitions, even with an error. The list is empty if the topic is not tiered.
+func AskTiered(ctx context.Context, topic string, leaders map[int32]int32, dial func(id int) kmsg.Requestor) ([]TieredPartition, error) {
+	ctx, cancel := context.WithTimeout(ctx, reportPatience)
+	defer cancel()
+	var brokers []int32
+	for _, id := range leaders {
+		if id >= 0 && !slices.Contains(brokers, id) {
+			brokers = append(brokers, id)
+		}
+	}
+	slices.Sort(brokers)
+	answers, errs := make([][]TieredPartition, len(brokers)), make([]error, len(brokers))
+	var wg sync.WaitGroup
+	for i, id := range brokers {
+		wg.Go(func() {
+			list, err := ListTiered.Do(ctx, dial(int(id)), topic)
+			if err != nil && !errors.Is(err, ErrUnsupported) {
+				errs[i] = fmt.Errorf("broker %d: %w", id, err)
+			}
+			answers[i] = slices.DeleteFunc(list, func(p TieredPartition) bool { return leaders[p.Partition] != id })
+		})
+	}
+	wg.Wait()
+	all := slices.Concat(answers...)
+	slices.SortFunc(all, func(a, b TieredPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+	return all, cmp.Or(errs...)
+}
