@@ -63,3 +63,50 @@ func NewSkip(baseOffset int64, lastOffsetDelta, leaderEpoch int32) Batch {
 func (b Batch) IsSkip() bool {
 	return b.IsPlaceholder() && b.FirstTimestamp() == 0 && b.MaxTimestamp() == NoTimestamp
 }
+
+// RemoveProducer takes the batch out of its producer's sequence and transaction, in place. Producer ids mean nothing in
+// another cluster.
+func (b Batch) RemoveProducer() {
+	if !b.HasProducerID() {
+		return
+	}
+	binary.BigEndian.PutUint16(b[attributesAt:], uint16(b.Attributes()&^transactionalBit))
+	for i := producerIDAt; i < countAt; i++ {
+		b[i] = 0xff
+	}
+	b.sign()
+}
+
+// IsCopiedMarker reports whether the batch is a transaction marker after RemoveProducer. It only takes up an offset.
+func (b Batch) IsCopiedMarker() bool {
+	if !b.IsControl() || b.HasProducerID() || b.Codec() != None || b.Count() != 1 {
+		return false
+	}
+	r, _, err := b.nextRecord(b.Payload())
+	return err == nil && len(r.Key) >= markerKeySize && binary.BigEndian.Uint16(r.Key[2:]) <= uint16(Commit)
+}
+
+// AppendFrom appends to dst a batch that starts at an offset within b, and has b's records from there on. It appends nothing if
+// there are none. The errors are those of AppendWithHorizon.
+func (b Batch) AppendFrom(dst []byte, offset int64, limits DecompressLimits) ([]byte, error) {
+	r := rewrite{base: b.FirstTimestamp(), attributes: b.Attributes(), max: NoTimestamp}
+	for record, err := range b.Records(limits) {
+		if err != nil {
+			return dst, err
+		}
+		if record.Offset >= offset {
+			r.kept = append(r.kept, record)
+		}
+	}
+	if len(r.kept) == 0 {
+		return dst, nil
+	}
+	header := append(Batch(nil), b[:HeaderSize]...)
+	header.SetBaseOffset(offset)
+	binary.BigEndian.PutUint32(header[lastOffsetDeltaAt:], uint32(b.LastOffset()-offset))
+	out, err := r.appendTo(dst, header)
+	if err != nil {
+		return dst, err
+	}
+	return out, nil
+}

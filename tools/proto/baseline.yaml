@@ -1624,6 +1624,34 @@ file:
             typeName: .quorate.metadata.v1.TierPurge
             oneofIndex: 0
             jsonName: tierPurge
+          - name: mirror
+            number: 26
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.Mirror
+            oneofIndex: 0
+            jsonName: mirror
+          - name: mirror_topic
+            number: 27
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.MirrorTopic
+            oneofIndex: 0
+            jsonName: mirrorTopic
+          - name: mirror_position
+            number: 28
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.MirrorPosition
+            oneofIndex: 0
+            jsonName: mirrorPosition
+          - name: mirror_mark
+            number: 29
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.MirrorMark
+            oneofIndex: 0
+            jsonName: mirrorMark
         oneofDecl:
           - name: kind
       - name: Endpoint
@@ -2480,6 +2508,159 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_BOOL
             jsonName: done
+      - name: Mirror
+        field:
+          - name: source
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: source
+          - name: cluster_id
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: clusterId
+          - name: topics
+            number: 3
+            label: LABEL_REPEATED
+            type: TYPE_STRING
+            jsonName: topics
+          - name: exclude
+            number: 4
+            label: LABEL_REPEATED
+            type: TYPE_STRING
+            jsonName: exclude
+          - name: groups
+            number: 5
+            label: LABEL_REPEATED
+            type: TYPE_STRING
+            jsonName: groups
+          - name: acls
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: acls
+          - name: paused
+            number: 7
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: paused
+          - name: bytes_per_second
+            number: 8
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: bytesPerSecond
+          - name: replication_factor
+            number: 9
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: replicationFactor
+          - name: remove
+            number: 10
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: remove
+      - name: MirrorTopic
+        field:
+          - name: topic_id
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: topicId
+          - name: source
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: source
+          - name: source_id
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: sourceId
+          - name: paused
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: paused
+          - name: settings
+            number: 5
+            label: LABEL_REPEATED
+            type: TYPE_STRING
+            jsonName: settings
+          - name: remove
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: remove
+      - name: MirrorPosition
+        field:
+          - name: topic_id
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: topicId
+          - name: partition
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: partition
+          - name: from
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: from
+          - name: epoch
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: epoch
+          - name: earlier_epoch
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: earlierEpoch
+          - name: epoch_start
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: epochStart
+          - name: complete_at
+            number: 7
+            label: LABEL_OPTIONAL
+            type: TYPE_INT64
+            jsonName: completeAt
+          - name: stopped
+            number: 8
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: stopped
+          - name: loss_accepted
+            number: 9
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: lossAccepted
+      - name: MirrorMark
+        field:
+          - name: source
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: source
+          - name: kind
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: kind
+          - name: name
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: name
+          - name: remove
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: remove
     options:
       goPackage: github.com/quorate/quorate/core/cluster/metadata/metadatapb
     syntax: proto3

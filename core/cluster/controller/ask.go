@@ -19,6 +19,7 @@ type ask struct {
 	report      *logletstate.Report   // likewise
 	resignation *Resignation          // likewise
 	tiers       *metadata.TierChanges // likewise
+	mirror      *mirrorAsk            // likewise
 	state       atomic.Int32
 	answer      chan answer // capacity 1
 }

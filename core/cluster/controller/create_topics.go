@@ -43,7 +43,7 @@ func (d *topicDecider) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateT
 		out.Topic, out.NumPartitions, out.ReplicationFactor = topic.Topic, -1, -1
 		err := error(protocol.Errorf(protocol.InvalidRequest, "Duplicate topic name."))
 		if count[topic.Topic] == 1 {
-			err = d.createTopic(topic, req.ValidateOnly, &out)
+			err = d.createTopic(topic, req.ValidateOnly, &out, nil)
 		}
 		out.ErrorCode, out.ErrorMessage = result(err)
 		resp.Topics = append(resp.Topics, out)
@@ -51,7 +51,7 @@ func (d *topicDecider) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateT
 	return resp
 }
 
-func (d *topicDecider) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bool, out *kmsg.CreateTopicsResponseTopic) error {
+func (d *topicDecider) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bool, out *kmsg.CreateTopicsResponseTopic, mirror *metadata.MirrorTopic) error {
 	if err := d.checkNewName(topic.Topic); err != nil {
 		return err
 	}
@@ -69,6 +69,10 @@ func (d *topicDecider) createTopic(topic kmsg.CreateTopicsRequestTopic, validate
 	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: topic.Topic}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		records = append(records, metadata.ConfigRecord{Resource: resource, Name: name, Value: new(values[name])})
+	}
+	if mirror != nil {
+		mirror.TopicID = id
+		records = append(records, metadata.MirrorTopicRecord{MirrorTopic: *mirror})
 	}
 	first, _ := partitions[0].(metadata.PartitionRecord)
 	out.NumPartitions, out.ReplicationFactor = int32(len(partitions)), int16(len(first.Replicas))

@@ -56,6 +56,8 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 			d.err = r.loglets.takeReport(a.report)
 		case a.tiers != nil:
 			d.err = tierDecider{r.draft}.change(a.tiers)
+		case a.mirror != nil:
+			d.err = r.changeMirror(a.mirror)
 		case a.resignation != nil:
 			d.err = r.elector.resign(a.resignation)
 		default:

@@ -135,6 +135,14 @@ func decodeTopicRecord(r *metadatapb.Record) (Record, error) {
 	case *metadatapb.Record_TierPurge:
 		id, err := decodeUUID(k.TierPurge.GetTopicId())
 		return TierPurgeRecord{Topic: id, Done: k.TierPurge.GetDone()}, err
+	case *metadatapb.Record_Mirror:
+		return decodeMirror(k.Mirror), nil
+	case *metadatapb.Record_MirrorTopic:
+		return decodeMirrorTopic(k.MirrorTopic)
+	case *metadatapb.Record_MirrorPosition:
+		return decodeMirrorPosition(k.MirrorPosition)
+	case *metadatapb.Record_MirrorMark:
+		return decodeMirrorMark(k.MirrorMark), nil
 	case *metadatapb.Record_Tombstone:
 		return decodeTombstone(k.Tombstone)
 	default:

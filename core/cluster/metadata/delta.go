@@ -106,6 +106,8 @@ func (d *Delta) Replay(rec Record) error {
 		return d.replayRemoveLoglet(rec)
 	case LogletIDRecord:
 		return d.replayLogletID(rec)
+	case mirrorChange:
+		return rec.replay(&d.next)
 	default:
 		return fmt.Errorf("replay: unknown record %T", rec)
 	}

@@ -183,6 +183,7 @@ func describe(i *Image) map[object]fields {
 	}
 	describeSecurity(i, out)
 	describeLoglets(i, out)
+	describeMirrors(i, out)
 	describeTiers(i, out)
 	return out
 }

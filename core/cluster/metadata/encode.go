@@ -103,6 +103,8 @@ func encodeTopicRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_TierEra{TierEra: &metadatapb.TierEra{Era: rec.Era}}}, nil
 	case TierPurgeRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_TierPurge{TierPurge: &metadatapb.TierPurge{TopicId: rec.Topic[:], Done: rec.Done}}}, nil
+	case mirrorChange:
+		return rec.encode(), nil
 	case TombstoneRecord:
 		return encodeTombstone(rec), nil
 	default:

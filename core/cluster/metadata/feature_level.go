@@ -94,6 +94,10 @@ var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.Record.tier":                      TieringLevel,
 	"quorate.metadata.v1.Record.tier_era":                  TieringLevel,
 	"quorate.metadata.v1.Record.tier_purge":                TieringLevel,
+	"quorate.metadata.v1.Record.mirror":                    MirrorLevel,
+	"quorate.metadata.v1.Record.mirror_topic":              MirrorLevel,
+	"quorate.metadata.v1.Record.mirror_position":           MirrorLevel,
+	"quorate.metadata.v1.Record.mirror_mark":               MirrorLevel,
 	"quorate.metadata.v1.Record.tombstone":                 DiskSafetyLevel,
 }
 

@@ -51,6 +51,7 @@ type Image struct {
 	topicConfigs, groupConfigs, otherConfigs configs
 	// witnessed holds the tombstones from below DiskSafetyLevel. No snapshot has them, so they differ between nodes.
 	tombstones, witnessed *tombstones
+	mirrors               mirrors
 	tiers                 tiers
 
 	// NextProducerID is the first unallocated producer id.

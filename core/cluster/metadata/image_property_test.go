@@ -86,9 +86,11 @@ func drawRecord(t *rapid.T, img *Image) Record {
 		kinds = append(kinds, "change", "unregister")
 	}
 	if len(topics) > 0 {
-		kinds = append(kinds, "partition", "partition change", "partition", "partition change", "config", "remove")
+		kinds = append(kinds, "partition", "partition change", "partition", "partition change", "config", "remove", "mirror", "mirror")
 	}
 	switch kind := rapid.SampledFrom(kinds).Draw(t, "kind"); kind {
+	case "mirror":
+		return drawMirror(t, img, rapid.SampledFrom(topics).Draw(t, "topic"))
 	case "register":
 		return drawRegistration(t, img)
 	case "topic":

@@ -47,6 +47,7 @@ func (i *Image) content() []Record {
 	records = i.appendTiers(records)
 	records = i.appendConfigs(records)
 	records = i.appendSecurity(records)
+	records = i.appendMirrors(records)
 	if i.NextProducerID > 0 {
 		records = append(records, ProducerIDsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.NextProducerID})
 	}

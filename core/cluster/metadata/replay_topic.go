@@ -146,6 +146,7 @@ func (d *Delta) replayRemoveTopic(rec RemoveTopicRecord) error {
 	d.next.topics, d.next.names = d.next.topics.Without(t.ID), d.next.names.Without(topicName(t.Name))
 	d.putConfig(ConfigResource{Type: TopicResource, Name: t.Name}, nil)
 	d.removeTiers(t)
+	d.next.mirrors.forget(t)
 	d.addTombstone(TombstoneRecord{TopicID: t.ID, Partition: WholeTopic})
 	return nil
 }

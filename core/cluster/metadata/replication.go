@@ -97,6 +97,9 @@ func (i *Image) Replication(c TopicConfig, p *Partition) (now, why string) {
 	case l != nil:
 		return InSyncReplicas, whyJoining(l)
 	}
+	if t, ok := i.Topic(c.name); ok && i.IsMirrored(t.ID) {
+		return InSyncReplicas, "it is a mirror, and joins " + want + " once it is promoted"
+	}
 	for _, why := range []string{p.WhyUnfit(c.MinISR()), i.WhyNotJoin(want, p), i.GroupLimit(want, p.Replicas)} {
 		if why != "" {
 			return InSyncReplicas, why

@@ -45,6 +45,7 @@ func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 			partitions[n] = &p
 		}
 	}
+	d.next.mirrors.forgetEpochs()
 	d.next.NextProducerID = max(i.NextProducerID, now.UnixMicro())
 	d.next.NextBrokerEpoch = max(i.NextBrokerEpoch, now.UnixMicro())
 	return d.Image(i.Index, i.Term, i.Gate), nil
@@ -127,6 +128,9 @@ func withoutRaised(records []Record) []Record {
 		switch rec := rec.(type) {
 		case PartitionRecord:
 			rec.LeaderEpoch = 0
+			records[n] = rec
+		case MirrorPositionRecord:
+			rec.MirrorPosition = rec.WithoutEpochs()
 			records[n] = rec
 		case BrokerEpochRecord:
 			records[n] = BrokerEpochRecord{}

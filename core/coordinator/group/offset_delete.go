@@ -33,7 +33,7 @@ type retention struct {
 // hasExpired reports whether an offset has outlived its own expiry time or, if it has none, period.
 func (r retention) hasExpired(topic string, o offset, now time.Time, period time.Duration) bool {
 	switch {
-	case r.kept.has(topic):
+	case r.kept.has(topic), o.copied:
 		return false
 	case !o.expires.IsZero():
 		return !now.Before(o.expires)

@@ -22,6 +22,7 @@ const (
 const (
 	birthTag  = 10000 // of an offset, and of a share group's progress
 	expiryTag = 10001 // replaces expiringOffsetValue, which has neither a topic id nor tags
+	copiedTag = 10002 // empty; from metadata.MirrorLevel on
 )
 
 func offsetKey(group string, tp topicPartition) []byte {
@@ -37,6 +38,9 @@ func offsetValue(o offset, featureLevel int16) []byte {
 	v.CommitTimestamp = o.committed.UnixMilli()
 	if o.birth != 0 {
 		v.UnknownTags.Set(birthTag, kbin.AppendInt64(nil, o.birth))
+	}
+	if o.copied {
+		v.UnknownTags.Set(copiedTag, []byte{})
 	}
 	switch {
 	case o.expires.IsZero():
@@ -78,6 +82,8 @@ func offsetOf(k groupPartition, value []byte) (offset, error) {
 		switch r := (kbin.Reader{Src: value}); tag {
 		case birthTag:
 			o.birth = r.Int64()
+		case copiedTag:
+			o.copied = true
 		case expiryTag:
 			o.expires = time.UnixMilli(r.Int64())
 		}

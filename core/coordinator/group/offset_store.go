@@ -30,6 +30,7 @@ type offset struct {
 	expires     time.Time     // zero if the broker's retention decides
 	topicID     metadata.UUID // zero if the record is too old to have one
 	birth       int64         // of the partition; see metadata.Partition
+	copied      bool          // by a mirror; it does not expire
 }
 
 func compareTopicPartitions(a, b topicPartition) int {

@@ -86,7 +86,7 @@ func NewPlan(in Input) (*Plan, error) {
 	for _, t := range topics {
 		records = append(records, p.topicRecords(t)...)
 	}
-	if err := p.build(slices.Concat(records, p.tierRecords(topics), otherRecords(in.File), p.balancingRecords())); err != nil {
+	if err := p.build(slices.Concat(records, p.tierRecords(topics), p.mirrorRecords(records), otherRecords(in.File), p.balancingRecords())); err != nil {
 		return nil, err
 	}
 	return p, nil
@@ -153,14 +153,15 @@ func (p *Plan) clusterRecords() []metadata.Record {
 }
 
 // otherRecords returns what a restore takes from the file unchanged: everything but brokers, topics,
-// loglets, tiers, tombstones and counters. Brokers repeat their offers when they start.
+// loglets, tiers, mirrors, tombstones and counters. Brokers repeat their offers when they start.
 func otherRecords(file *metadata.Image) []metadata.Record {
 	return slices.DeleteFunc(file.Records(), func(rec metadata.Record) bool {
 		switch rec := rec.(type) {
 		case metadata.ClusterRecord, metadata.FeatureLevelRecord, metadata.RegisterBrokerRecord, metadata.BrokerEpochRecord,
 			metadata.ReplicaIDRecord, metadata.ProducerIDsRecord, metadata.TopicRecord, metadata.PartitionRecord, metadata.SwitchRecord,
 			metadata.OffersRecord, metadata.LogletRecord, metadata.LogletIDRecord, metadata.TombstoneRecord,
-			metadata.TierRecord, metadata.TierEraRecord, metadata.TierPurgeRecord:
+			metadata.TierRecord, metadata.TierEraRecord, metadata.TierPurgeRecord,
+			metadata.MirrorRecord, metadata.MirrorTopicRecord, metadata.MirrorPositionRecord, metadata.MirrorMarkRecord:
 			return true
 		case metadata.ConfigRecord:
 			return rec.Resource.Type == metadata.TopicResource || isBalancing(rec)

@@ -13,6 +13,7 @@ type assignment struct {
 	part     *metadata.Partition
 	settings *settings
 	terms    int32 // those of the partition's loglet
+	mirrored bool
 }
 
 // assignments compares each image with the previous one. reconciler.turn guards it.
@@ -77,7 +78,7 @@ func (as *assignments) compare(r *reassignment, before, after *metadata.Topic, r
 		switch {
 		case !reconfigured && i < min(len(was), len(is)) && was[i] == is[i]:
 		case i < len(is) && slices.Contains(is[i].Replicas, as.cfg.BrokerID):
-			r.changed[partitionKey{after.ID, int32(i)}] = assignment{after, is[i], as.settings(after), as.terms(is[i])}
+			r.changed[partitionKey{after.ID, int32(i)}] = assignment{after, is[i], as.settings(after), as.terms(is[i]), as.img.IsMirrored(after.ID)}
 		case i < len(was) && slices.Contains(was[i].Replicas, as.cfg.BrokerID):
 			r.removed = append(r.removed, partitionKey{before.ID, int32(i)})
 		}

@@ -20,13 +20,16 @@ const lowWatermarkPoll = 200 * time.Millisecond
 // resolved. An offset at or before the start changes nothing. AwaitLowWatermark waits until the replicas
 // have advanced theirs durably; files are removed in the background.
 //
-// The errors are NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION if the topic is only compacted,
+// The errors are NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION if the topic is only compacted or a mirror,
 // OFFSET_OUT_OF_RANGE for an offset that is negative or above the high watermark, and
 // KAFKA_STORAGE_ERROR.
 func (p *Partition) DeleteRecords(ctx context.Context, offset int64) (before int64, err error) {
 	l, err := p.leading(-1)
 	if err != nil {
 		return -1, err
+	}
+	if l.mirrored {
+		return -1, p.readOnly()
 	}
 	if l.settings.compacts && !l.settings.deletes {
 		return -1, protocol.Errorf(protocol.PolicyViolation, "records of %s cannot be deleted: cleanup.policy is compact; add delete to the policy first", p)
@@ -38,8 +41,7 @@ func (p *Partition) DeleteRecords(ctx context.Context, offset int64) (before int
 	if offset < 0 || offset > mark {
 		return -1, protocol.Errorf(protocol.OffsetOutOfRange, "records of %s can be deleted up to the high watermark, %d, not to %d", p, mark, offset)
 	}
-	deadline, _ := ctx.Deadline()
-	if _, err := p.write(l, nil, deadline, func(l *leadership) error { return l.via.DeleteRecords(l, offset) }); err != nil {
+	if err := p.raiseStart(ctx, l, offset); err != nil {
 		return -1, err
 	}
 	level := slog.LevelInfo
@@ -48,6 +50,13 @@ func (p *Partition) DeleteRecords(ctx context.Context, offset int64) (before int
 	}
 	p.logger.Log(ctx, level, "deleted records", "before", offset, "start", max(offset, p.log.Start()))
 	return offset, nil
+}
+
+// raiseStart starts to move the log start to a committed offset.
+func (p *Partition) raiseStart(ctx context.Context, l *leadership, offset int64) error {
+	deadline, _ := ctx.Deadline()
+	_, err := p.write(l, nil, deadline, func(l *leadership) error { return l.via.DeleteRecords(l, offset) })
+	return err
 }
 
 // DeleteRecords moves the leader's start durably. Followers move theirs when they fetch.

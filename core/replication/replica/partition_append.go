@@ -14,8 +14,8 @@ import (
 //
 // The error is a *protocol.Error: NOT_LEADER_OR_FOLLOWER; NOT_ENOUGH_REPLICAS if acks is -1 and the
 // ISR is below min.insync.replicas; CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_RECORD or
-// INVALID_TIMESTAMP, where a *record.RejectedError names the records; a producer sequence error; or
-// KAFKA_STORAGE_ERROR. Only the last may leave a partial write.
+// INVALID_TIMESTAMP, where a *record.RejectedError names the records; a producer sequence error;
+// POLICY_VIOLATION on a mirror; or KAFKA_STORAGE_ERROR. Only the last may leave a partial write.
 func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appended, error) {
 	l, err := p.leading(-1)
 	if err != nil {
@@ -23,6 +23,9 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 	}
 	if opts.LeaderEpoch != nil && *opts.LeaderEpoch != l.epoch {
 		return Appended{}, p.notLeader()
+	}
+	if l.mirrored && !p.endsTransaction(opts) {
+		return p.refuseOnMirror(l, opts)
 	}
 	if err := l.via.Admit(l, acks); err != nil {
 		return Appended{}, err

@@ -20,6 +20,8 @@ type Appended struct {
 type AppendOptions struct {
 	Guard     *TransactionGuard // if not nil, transactional batches and markers are checked against it
 	DeferSync bool              // see wal.Reservation.DeferSync
+	// Copied batches come from another cluster. They keep their timestamps and their offsets, which must continue the log.
+	Copied bool
 }
 
 // AppendAsLeader assigns offsets to the batches and writes them in the caller's leader epoch. The
@@ -32,6 +34,11 @@ type AppendOptions struct {
 // OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE or, for markers,
 // INVALID_RECORD and TRANSACTION_COORDINATOR_FENCED. A disk error is ErrFailed.
 func (l *Log) AppendAsLeader(epoch int32, batches []byte, opts AppendOptions) (Appended, error) {
+	if opts.Copied {
+		if err := l.expectGaps(batches); err != nil {
+			return Appended{}, err
+		}
+	}
 	res, err := l.Reserve(len(batches), nil)
 	if err != nil {
 		return Appended{}, err
@@ -40,7 +47,7 @@ func (l *Log) AppendAsLeader(epoch int32, batches []byte, opts AppendOptions) (A
 	if opts.DeferSync {
 		res.DeferSync()
 	}
-	return l.writer.appendAsLeader(epoch, batches, opts.Guard, &res)
+	return l.writer.appendAsLeader(epoch, batches, opts, &res)
 }
 
 // Reserve waits until the commit log has space for n bytes, which may take until the disk has caught up.
@@ -71,12 +78,18 @@ func (l *Log) AppendAsFollower(batches []byte, res *wal.Reservation) (Appended, 
 			}
 		}
 	}
-	if !l.pub.gaps.Load() && hasGap(batches, l.pub.end.Load()) {
-		if err := l.maintain(func(m maintainer) error { return m.syncer.allowGaps() }); err != nil {
-			return Appended{}, err
-		}
+	if err := l.expectGaps(batches); err != nil {
+		return Appended{}, err
 	}
 	return l.writer.appendAsFollower(batches, res)
+}
+
+// expectGaps durably notes that offsets may be missing, before the first batches that lack some.
+func (l *Log) expectGaps(batches []byte) error {
+	if l.pub.gaps.Load() || !hasGap(batches, l.pub.end.Load()) {
+		return nil
+	}
+	return l.maintain(func(m maintainer) error { return m.syncer.allowGaps() })
 }
 
 // hasGap reports whether any offset from end on is missing before, between or within batches,

@@ -48,13 +48,13 @@ func (w *writer) checkEpoch(epoch int32) error {
 	return nil
 }
 
-func (w *writer) appendAsLeader(epoch int32, batches []byte, guard *TransactionGuard, res *wal.Reservation) (Appended, error) {
+func (w *writer) appendAsLeader(epoch int32, batches []byte, opts AppendOptions, res *wal.Reservation) (Appended, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.checkEpoch(epoch); err != nil {
 		return Appended{}, err
 	}
-	a, err := w.assign(epoch, batches, guard)
+	a, err := w.assign(epoch, batches, opts)
 	if err != nil || a.Duplicate {
 		return a, err
 	}
@@ -77,7 +77,7 @@ func (w *writer) storable(b record.Batch) (producer.Marker, error) {
 }
 
 // assign validates the batches against the producer state and assigns their offsets.
-func (w *writer) assign(epoch int32, batches []byte, guard *TransactionGuard) (Appended, error) {
+func (w *writer) assign(epoch int32, batches []byte, opts AppendOptions) (Appended, error) {
 	now := w.dir.now()
 	a := Appended{First: w.pub.end.Load(), End: w.pub.end.Load(), LogStart: w.pub.start.Load(), MaxTimestamp: record.NoTimestamp, AppendTime: record.NoTimestamp}
 	w.producers.Begin()
@@ -92,7 +92,7 @@ func (w *writer) assign(epoch int32, batches []byte, guard *TransactionGuard) (A
 			return Appended{}, err
 		}
 		if b.HasProducerID() {
-			original, err := w.producers.Check(b, m, guard, now)
+			original, err := w.producers.Check(b, m, opts.Guard, now)
 			if err != nil {
 				return Appended{}, err
 			}
@@ -100,9 +100,12 @@ func (w *writer) assign(epoch int32, batches []byte, guard *TransactionGuard) (A
 				return w.duplicate(original, a.LogStart), nil
 			}
 		}
+		if opts.Copied && b.BaseOffset() != a.End {
+			return Appended{}, protocol.Errorf(protocol.InvalidRecord, "a copied batch starts at offset %d, but the log ends at %d", b.BaseOffset(), a.End)
+		}
 		b.SetBaseOffset(a.End)
 		b.SetLeaderEpoch(epoch)
-		if w.cfg.LogAppendTime {
+		if w.cfg.LogAppendTime && !opts.Copied {
 			a.AppendTime = now.UnixMilli()
 			b.SetLogAppendTime(a.AppendTime)
 		}

@@ -105,6 +105,10 @@ type Record struct {
 	//	*Record_Tier
 	//	*Record_TierEra
 	//	*Record_TierPurge
+	//	*Record_Mirror
+	//	*Record_MirrorTopic
+	//	*Record_MirrorPosition
+	//	*Record_MirrorMark
 	Kind          isRecord_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -372,6 +376,42 @@ func (x *Record) GetTierPurge() *TierPurge {
 	return nil
 }
 
+func (x *Record) GetMirror() *Mirror {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_Mirror); ok {
+			return x.Mirror
+		}
+	}
+	return nil
+}
+
+func (x *Record) GetMirrorTopic() *MirrorTopic {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_MirrorTopic); ok {
+			return x.MirrorTopic
+		}
+	}
+	return nil
+}
+
+func (x *Record) GetMirrorPosition() *MirrorPosition {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_MirrorPosition); ok {
+			return x.MirrorPosition
+		}
+	}
+	return nil
+}
+
+func (x *Record) GetMirrorMark() *MirrorMark {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_MirrorMark); ok {
+			return x.MirrorMark
+		}
+	}
+	return nil
+}
+
 type isRecord_Kind interface {
 	isRecord_Kind()
 }
@@ -501,6 +541,26 @@ type Record_TierPurge struct {
 	TierPurge *TierPurge `protobuf:"bytes,25,opt,name=tier_purge,json=tierPurge,proto3,oneof"`
 }
 
+type Record_Mirror struct {
+	// A mirror was created, changed or removed.
+	Mirror *Mirror `protobuf:"bytes,26,opt,name=mirror,proto3,oneof"`
+}
+
+type Record_MirrorTopic struct {
+	// A topic is mirrored, or was promoted.
+	MirrorTopic *MirrorTopic `protobuf:"bytes,27,opt,name=mirror_topic,json=mirrorTopic,proto3,oneof"`
+}
+
+type Record_MirrorPosition struct {
+	// A mirrored partition's leader noted how far it has come.
+	MirrorPosition *MirrorPosition `protobuf:"bytes,28,opt,name=mirror_position,json=mirrorPosition,proto3,oneof"`
+}
+
+type Record_MirrorMark struct {
+	// A mirror remembers or forgets something that it has done.
+	MirrorMark *MirrorMark `protobuf:"bytes,29,opt,name=mirror_mark,json=mirrorMark,proto3,oneof"`
+}
+
 func (*Record_RegisterBroker) isRecord_Kind() {}
 
 func (*Record_BrokerChange) isRecord_Kind() {}
@@ -550,6 +610,14 @@ func (*Record_Tier) isRecord_Kind() {}
 func (*Record_TierEra) isRecord_Kind() {}
 
 func (*Record_TierPurge) isRecord_Kind() {}
+
+func (*Record_Mirror) isRecord_Kind() {}
+
+func (*Record_MirrorTopic) isRecord_Kind() {}
+
+func (*Record_MirrorPosition) isRecord_Kind() {}
+
+func (*Record_MirrorMark) isRecord_Kind() {}
 
 // Endpoint is the advertised address of a listener.
 type Endpoint struct {
@@ -2855,6 +2923,415 @@ func (x *TierPurge) GetDone() bool {
 	return false
 }
 
+// Mirror says what is copied from another cluster.
+type Mirror struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The source's name in the config files.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// The source's cluster id.
+	ClusterId string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// Patterns of the topics to copy.
+	Topics []string `protobuf:"bytes,3,rep,name=topics,proto3" json:"topics,omitempty"`
+	// Patterns of the topics to leave out.
+	Exclude []string `protobuf:"bytes,4,rep,name=exclude,proto3" json:"exclude,omitempty"`
+	// Patterns of the groups whose offsets are copied.
+	Groups []string `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
+	// Whether ACLs and quotas are copied.
+	Acls bool `protobuf:"varint,6,opt,name=acls,proto3" json:"acls,omitempty"`
+	// Whether all copying rests.
+	Paused bool `protobuf:"varint,7,opt,name=paused,proto3" json:"paused,omitempty"`
+	// The limit for all brokers together, or 0.
+	BytesPerSecond int64 `protobuf:"varint,8,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"`
+	// For new topics, or 0 to go by the source's.
+	ReplicationFactor int32 `protobuf:"varint,9,opt,name=replication_factor,json=replicationFactor,proto3" json:"replication_factor,omitempty"`
+	// Removes the mirror and its marks.
+	Remove        bool `protobuf:"varint,10,opt,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Mirror) Reset() {
+	*x = Mirror{}
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Mirror) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Mirror) ProtoMessage() {}
+
+func (x *Mirror) ProtoReflect() protoreflect.Message {
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Mirror.ProtoReflect.Descriptor instead.
+func (*Mirror) Descriptor() ([]byte, []int) {
+	return file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Mirror) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *Mirror) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *Mirror) GetTopics() []string {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+func (x *Mirror) GetExclude() []string {
+	if x != nil {
+		return x.Exclude
+	}
+	return nil
+}
+
+func (x *Mirror) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *Mirror) GetAcls() bool {
+	if x != nil {
+		return x.Acls
+	}
+	return false
+}
+
+func (x *Mirror) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+func (x *Mirror) GetBytesPerSecond() int64 {
+	if x != nil {
+		return x.BytesPerSecond
+	}
+	return 0
+}
+
+func (x *Mirror) GetReplicationFactor() int32 {
+	if x != nil {
+		return x.ReplicationFactor
+	}
+	return 0
+}
+
+func (x *Mirror) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
+// MirrorTopic makes a topic a read-only copy.
+type MirrorTopic struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id here, 16 bytes.
+	TopicId []byte `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
+	// The mirror.
+	Source string `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
+	// The id at the source, 16 bytes; zeros if it has none.
+	SourceId []byte `protobuf:"bytes,3,opt,name=source_id,json=sourceId,proto3" json:"source_id,omitempty"`
+	// Whether copying rests.
+	Paused bool `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"`
+	// The source's settings as last copied, as KEY=VALUE.
+	Settings []string `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty"`
+	// Makes it an ordinary topic.
+	Remove        bool `protobuf:"varint,6,opt,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MirrorTopic) Reset() {
+	*x = MirrorTopic{}
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MirrorTopic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MirrorTopic) ProtoMessage() {}
+
+func (x *MirrorTopic) ProtoReflect() protoreflect.Message {
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MirrorTopic.ProtoReflect.Descriptor instead.
+func (*MirrorTopic) Descriptor() ([]byte, []int) {
+	return file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *MirrorTopic) GetTopicId() []byte {
+	if x != nil {
+		return x.TopicId
+	}
+	return nil
+}
+
+func (x *MirrorTopic) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *MirrorTopic) GetSourceId() []byte {
+	if x != nil {
+		return x.SourceId
+	}
+	return nil
+}
+
+func (x *MirrorTopic) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+func (x *MirrorTopic) GetSettings() []string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *MirrorTopic) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
+// MirrorPosition is what a mirrored partition's next leader needs to know.
+type MirrorPosition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The id here, 16 bytes.
+	TopicId []byte `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
+	// The partition.
+	Partition int32 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	// The source's log start when copying began.
+	From int64 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
+	// The source's leader epoch from epoch_start on, or -1.
+	Epoch int32 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The source's leader epoch before epoch_start, or -1.
+	EarlierEpoch int32 `protobuf:"varint,5,opt,name=earlier_epoch,json=earlierEpoch,proto3" json:"earlier_epoch,omitempty"`
+	// The log's end when epoch was recorded.
+	EpochStart int64 `protobuf:"varint,6,opt,name=epoch_start,json=epochStart,proto3" json:"epoch_start,omitempty"`
+	// When the copy lacked no tombstone, in Unix milliseconds.
+	CompleteAt int64 `protobuf:"varint,7,opt,name=complete_at,json=completeAt,proto3" json:"complete_at,omitempty"`
+	// Why nothing more is copied, or empty.
+	Stopped string `protobuf:"bytes,8,opt,name=stopped,proto3" json:"stopped,omitempty"`
+	// Whether an operator has accepted that the source deleted uncopied records.
+	LossAccepted  bool `protobuf:"varint,9,opt,name=loss_accepted,json=lossAccepted,proto3" json:"loss_accepted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MirrorPosition) Reset() {
+	*x = MirrorPosition{}
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MirrorPosition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MirrorPosition) ProtoMessage() {}
+
+func (x *MirrorPosition) ProtoReflect() protoreflect.Message {
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MirrorPosition.ProtoReflect.Descriptor instead.
+func (*MirrorPosition) Descriptor() ([]byte, []int) {
+	return file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *MirrorPosition) GetTopicId() []byte {
+	if x != nil {
+		return x.TopicId
+	}
+	return nil
+}
+
+func (x *MirrorPosition) GetPartition() int32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *MirrorPosition) GetFrom() int64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *MirrorPosition) GetEpoch() int32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *MirrorPosition) GetEarlierEpoch() int32 {
+	if x != nil {
+		return x.EarlierEpoch
+	}
+	return 0
+}
+
+func (x *MirrorPosition) GetEpochStart() int64 {
+	if x != nil {
+		return x.EpochStart
+	}
+	return 0
+}
+
+func (x *MirrorPosition) GetCompleteAt() int64 {
+	if x != nil {
+		return x.CompleteAt
+	}
+	return 0
+}
+
+func (x *MirrorPosition) GetStopped() string {
+	if x != nil {
+		return x.Stopped
+	}
+	return ""
+}
+
+func (x *MirrorPosition) GetLossAccepted() bool {
+	if x != nil {
+		return x.LossAccepted
+	}
+	return false
+}
+
+// MirrorMark is something that a mirror has done.
+type MirrorMark struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The mirror.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// One of "promoted", "acl" and "quota".
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The topic, or the ACL or quota as JSON.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// Forgets the mark.
+	Remove        bool `protobuf:"varint,4,opt,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MirrorMark) Reset() {
+	*x = MirrorMark{}
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MirrorMark) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MirrorMark) ProtoMessage() {}
+
+func (x *MirrorMark) ProtoReflect() protoreflect.Message {
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MirrorMark.ProtoReflect.Descriptor instead.
+func (*MirrorMark) Descriptor() ([]byte, []int) {
+	return file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *MirrorMark) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *MirrorMark) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *MirrorMark) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *MirrorMark) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
 // Member is a replica of the metadata log.
 type Switch_Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2872,7 +3349,7 @@ type Switch_Member struct {
 
 func (x *Switch_Member) Reset() {
 	*x = Switch_Member{}
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[31]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +3361,7 @@ func (x *Switch_Member) String() string {
 func (*Switch_Member) ProtoMessage() {}
 
 func (x *Switch_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[31]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2949,7 +3426,7 @@ type Offers_Offer struct {
 
 func (x *Offers_Offer) Reset() {
 	*x = Offers_Offer{}
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[32]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2961,7 +3438,7 @@ func (x *Offers_Offer) String() string {
 func (*Offers_Offer) ProtoMessage() {}
 
 func (x *Offers_Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[32]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3034,7 +3511,7 @@ type Loglet_Member struct {
 
 func (x *Loglet_Member) Reset() {
 	*x = Loglet_Member{}
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[33]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3046,7 +3523,7 @@ func (x *Loglet_Member) String() string {
 func (*Loglet_Member) ProtoMessage() {}
 
 func (x *Loglet_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[33]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3096,7 +3573,7 @@ type Tier_Epoch struct {
 
 func (x *Tier_Epoch) Reset() {
 	*x = Tier_Epoch{}
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[34]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3108,7 +3585,7 @@ func (x *Tier_Epoch) String() string {
 func (*Tier_Epoch) ProtoMessage() {}
 
 func (x *Tier_Epoch) ProtoReflect() protoreflect.Message {
-	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[34]
+	mi := &file_core_cluster_metadata_metadatapb_records_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3144,7 +3621,7 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\n" +
 	".core/cluster/metadata/metadatapb/records.proto\x12\x13quorate.metadata.v1\"D\n" +
 	"\vRecordBatch\x125\n" +
-	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\xfa\f\n" +
+	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\x8c\x0f\n" +
 	"\x06Record\x12N\n" +
 	"\x0fregister_broker\x18\x01 \x01(\v2#.quorate.metadata.v1.RegisterBrokerH\x00R\x0eregisterBroker\x12H\n" +
 	"\rbroker_change\x18\x02 \x01(\v2!.quorate.metadata.v1.BrokerChangeH\x00R\fbrokerChange\x12T\n" +
@@ -3173,7 +3650,12 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x04tier\x18\x17 \x01(\v2\x19.quorate.metadata.v1.TierH\x00R\x04tier\x129\n" +
 	"\btier_era\x18\x18 \x01(\v2\x1c.quorate.metadata.v1.TierEraH\x00R\atierEra\x12?\n" +
 	"\n" +
-	"tier_purge\x18\x19 \x01(\v2\x1e.quorate.metadata.v1.TierPurgeH\x00R\ttierPurgeB\x06\n" +
+	"tier_purge\x18\x19 \x01(\v2\x1e.quorate.metadata.v1.TierPurgeH\x00R\ttierPurge\x125\n" +
+	"\x06mirror\x18\x1a \x01(\v2\x1b.quorate.metadata.v1.MirrorH\x00R\x06mirror\x12E\n" +
+	"\fmirror_topic\x18\x1b \x01(\v2 .quorate.metadata.v1.MirrorTopicH\x00R\vmirrorTopic\x12N\n" +
+	"\x0fmirror_position\x18\x1c \x01(\v2#.quorate.metadata.v1.MirrorPositionH\x00R\x0emirrorPosition\x12B\n" +
+	"\vmirror_mark\x18\x1d \x01(\v2\x1f.quorate.metadata.v1.MirrorMarkH\x00R\n" +
+	"mirrorMarkB\x06\n" +
 	"\x04kind\"b\n" +
 	"\bEndpoint\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -3381,7 +3863,45 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x03era\x18\x01 \x01(\x03R\x03era\":\n" +
 	"\tTierPurge\x12\x19\n" +
 	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x12\n" +
-	"\x04done\x18\x02 \x01(\bR\x04doneB=Z;github.com/quorate/quorate/core/cluster/metadata/metadatapbb\x06proto3"
+	"\x04done\x18\x02 \x01(\bR\x04done\"\xa6\x02\n" +
+	"\x06Mirror\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12\x16\n" +
+	"\x06topics\x18\x03 \x03(\tR\x06topics\x12\x18\n" +
+	"\aexclude\x18\x04 \x03(\tR\aexclude\x12\x16\n" +
+	"\x06groups\x18\x05 \x03(\tR\x06groups\x12\x12\n" +
+	"\x04acls\x18\x06 \x01(\bR\x04acls\x12\x16\n" +
+	"\x06paused\x18\a \x01(\bR\x06paused\x12(\n" +
+	"\x10bytes_per_second\x18\b \x01(\x03R\x0ebytesPerSecond\x12-\n" +
+	"\x12replication_factor\x18\t \x01(\x05R\x11replicationFactor\x12\x16\n" +
+	"\x06remove\x18\n" +
+	" \x01(\bR\x06remove\"\xa9\x01\n" +
+	"\vMirrorTopic\x12\x19\n" +
+	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x1b\n" +
+	"\tsource_id\x18\x03 \x01(\fR\bsourceId\x12\x16\n" +
+	"\x06paused\x18\x04 \x01(\bR\x06paused\x12\x1a\n" +
+	"\bsettings\x18\x05 \x03(\tR\bsettings\x12\x16\n" +
+	"\x06remove\x18\x06 \x01(\bR\x06remove\"\x99\x02\n" +
+	"\x0eMirrorPosition\x12\x19\n" +
+	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\x03R\x04from\x12\x14\n" +
+	"\x05epoch\x18\x04 \x01(\x05R\x05epoch\x12#\n" +
+	"\rearlier_epoch\x18\x05 \x01(\x05R\fearlierEpoch\x12\x1f\n" +
+	"\vepoch_start\x18\x06 \x01(\x03R\n" +
+	"epochStart\x12\x1f\n" +
+	"\vcomplete_at\x18\a \x01(\x03R\n" +
+	"completeAt\x12\x18\n" +
+	"\astopped\x18\b \x01(\tR\astopped\x12#\n" +
+	"\rloss_accepted\x18\t \x01(\bR\flossAccepted\"d\n" +
+	"\n" +
+	"MirrorMark\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
+	"\x06remove\x18\x04 \x01(\bR\x06removeB=Z;github.com/quorate/quorate/core/cluster/metadata/metadatapbb\x06proto3"
 
 var (
 	file_core_cluster_metadata_metadatapb_records_proto_rawDescOnce sync.Once
@@ -3395,7 +3915,7 @@ func file_core_cluster_metadata_metadatapb_records_proto_rawDescGZIP() []byte {
 	return file_core_cluster_metadata_metadatapb_records_proto_rawDescData
 }
 
-var file_core_cluster_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_core_cluster_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_core_cluster_metadata_metadatapb_records_proto_goTypes = []any{
 	(*RecordBatch)(nil),      // 0: quorate.metadata.v1.RecordBatch
 	(*Record)(nil),           // 1: quorate.metadata.v1.Record
@@ -3428,10 +3948,14 @@ var file_core_cluster_metadata_metadatapb_records_proto_goTypes = []any{
 	(*Tier)(nil),             // 28: quorate.metadata.v1.Tier
 	(*TierEra)(nil),          // 29: quorate.metadata.v1.TierEra
 	(*TierPurge)(nil),        // 30: quorate.metadata.v1.TierPurge
-	(*Switch_Member)(nil),    // 31: quorate.metadata.v1.Switch.Member
-	(*Offers_Offer)(nil),     // 32: quorate.metadata.v1.Offers.Offer
-	(*Loglet_Member)(nil),    // 33: quorate.metadata.v1.Loglet.Member
-	(*Tier_Epoch)(nil),       // 34: quorate.metadata.v1.Tier.Epoch
+	(*Mirror)(nil),           // 31: quorate.metadata.v1.Mirror
+	(*MirrorTopic)(nil),      // 32: quorate.metadata.v1.MirrorTopic
+	(*MirrorPosition)(nil),   // 33: quorate.metadata.v1.MirrorPosition
+	(*MirrorMark)(nil),       // 34: quorate.metadata.v1.MirrorMark
+	(*Switch_Member)(nil),    // 35: quorate.metadata.v1.Switch.Member
+	(*Offers_Offer)(nil),     // 36: quorate.metadata.v1.Offers.Offer
+	(*Loglet_Member)(nil),    // 37: quorate.metadata.v1.Loglet.Member
+	(*Tier_Epoch)(nil),       // 38: quorate.metadata.v1.Tier.Epoch
 }
 var file_core_cluster_metadata_metadatapb_records_proto_depIdxs = []int32{
 	1,  // 0: quorate.metadata.v1.RecordBatch.records:type_name -> quorate.metadata.v1.Record
@@ -3460,22 +3984,26 @@ var file_core_cluster_metadata_metadatapb_records_proto_depIdxs = []int32{
 	28, // 23: quorate.metadata.v1.Record.tier:type_name -> quorate.metadata.v1.Tier
 	29, // 24: quorate.metadata.v1.Record.tier_era:type_name -> quorate.metadata.v1.TierEra
 	30, // 25: quorate.metadata.v1.Record.tier_purge:type_name -> quorate.metadata.v1.TierPurge
-	2,  // 26: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
-	2,  // 27: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
-	9,  // 28: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	26, // 29: quorate.metadata.v1.Partition.slot:type_name -> quorate.metadata.v1.Slot
-	9,  // 30: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	26, // 31: quorate.metadata.v1.PartitionChange.slot:type_name -> quorate.metadata.v1.Slot
-	8,  // 32: quorate.metadata.v1.PartitionChange.elr:type_name -> quorate.metadata.v1.Eligible
-	31, // 33: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
-	32, // 34: quorate.metadata.v1.Offers.offers:type_name -> quorate.metadata.v1.Offers.Offer
-	33, // 35: quorate.metadata.v1.Loglet.members:type_name -> quorate.metadata.v1.Loglet.Member
-	34, // 36: quorate.metadata.v1.Tier.epochs:type_name -> quorate.metadata.v1.Tier.Epoch
-	37, // [37:37] is the sub-list for method output_type
-	37, // [37:37] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	31, // 26: quorate.metadata.v1.Record.mirror:type_name -> quorate.metadata.v1.Mirror
+	32, // 27: quorate.metadata.v1.Record.mirror_topic:type_name -> quorate.metadata.v1.MirrorTopic
+	33, // 28: quorate.metadata.v1.Record.mirror_position:type_name -> quorate.metadata.v1.MirrorPosition
+	34, // 29: quorate.metadata.v1.Record.mirror_mark:type_name -> quorate.metadata.v1.MirrorMark
+	2,  // 30: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
+	2,  // 31: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
+	9,  // 32: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	26, // 33: quorate.metadata.v1.Partition.slot:type_name -> quorate.metadata.v1.Slot
+	9,  // 34: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	26, // 35: quorate.metadata.v1.PartitionChange.slot:type_name -> quorate.metadata.v1.Slot
+	8,  // 36: quorate.metadata.v1.PartitionChange.elr:type_name -> quorate.metadata.v1.Eligible
+	35, // 37: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
+	36, // 38: quorate.metadata.v1.Offers.offers:type_name -> quorate.metadata.v1.Offers.Offer
+	37, // 39: quorate.metadata.v1.Loglet.members:type_name -> quorate.metadata.v1.Loglet.Member
+	38, // 40: quorate.metadata.v1.Tier.epochs:type_name -> quorate.metadata.v1.Tier.Epoch
+	41, // [41:41] is the sub-list for method output_type
+	41, // [41:41] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_core_cluster_metadata_metadatapb_records_proto_init() }
@@ -3509,6 +4037,10 @@ func file_core_cluster_metadata_metadatapb_records_proto_init() {
 		(*Record_Tier)(nil),
 		(*Record_TierEra)(nil),
 		(*Record_TierPurge)(nil),
+		(*Record_Mirror)(nil),
+		(*Record_MirrorTopic)(nil),
+		(*Record_MirrorPosition)(nil),
+		(*Record_MirrorMark)(nil),
 	}
 	file_core_cluster_metadata_metadatapb_records_proto_msgTypes[4].OneofWrappers = []any{}
 	file_core_cluster_metadata_metadatapb_records_proto_msgTypes[10].OneofWrappers = []any{}
@@ -3519,7 +4051,7 @@ func file_core_cluster_metadata_metadatapb_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_core_cluster_metadata_metadatapb_records_proto_rawDesc), len(file_core_cluster_metadata_metadatapb_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   35,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -61,7 +61,7 @@ func (w *waiting) add(marker record.Batch, notBefore int64) {
 func (p *Pass) Survey(b record.Batch, header bool) Garbage {
 	p.end = b.LastOffset() + 1
 	own, marker := Garbage{Offset: b.BaseOffset()}, isMarker(b)
-	if !header && (b.IsPlaceholder() && !b.IsSkip() || marker && p.expired(b)) {
+	if !header && (b.IsPlaceholder() && !b.IsSkip() || b.IsCopiedMarker() || marker && p.expired(b)) {
 		own.Bytes = len(b)
 	}
 	if !marker {
@@ -129,7 +129,7 @@ func (p *Pass) expired(b record.Batch) bool {
 
 func (p *Pass) live(producerID int64) bool { return p.cfg.Live == nil || p.cfg.Live(producerID) }
 
-// isMarker reports whether b ends a transaction. Other control batches are always kept.
+// isMarker reports whether b ends a transaction. Control batches of unknown kinds are always kept.
 func isMarker(b record.Batch) bool {
 	_, ok, err := b.Marker()
 	return ok && err == nil

@@ -106,6 +106,8 @@ func (p *Pass) filter(dst []byte, b record.Batch, header bool) (out []byte, kept
 	switch {
 	case b.LastOffset() < p.end && isMarker(b):
 		return p.filterMarker(dst, b, header)
+	case b.LastOffset() < p.end && b.IsCopiedMarker() && !header:
+		return dst, 0, nil
 	case b.LastOffset() >= p.end || b.IsControl():
 		return append(dst, b...), b.Count(), nil
 	case b.IsSkip(): // as a gap it would tell a broker with the last good copy that compaction has removed the records

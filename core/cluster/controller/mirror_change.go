@@ -1,0 +1,113 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// MirrorCall is the name of the call that takes a MirrorChange to the controller. Controller.ChangeMirror answers it.
+const MirrorCall = "mirror.change"
+
+const mirrorLane = "mirror-changes"
+
+// MirrorChange changes one mirror. Besides Source, one field is set.
+type MirrorChange struct {
+	Source    string
+	Put       *metadata.Mirror `json:",omitempty"`
+	Topics    []SourceTopic    `json:",omitempty"`
+	Positions []PositionChange `json:",omitempty"`
+	Pause     *MirrorPause     `json:",omitempty"`
+	Promote   []PromotedTopic  `json:",omitempty"`
+	Rules     []MirroredRule   `json:",omitempty"`
+	Delete    *MirrorDeletion  `json:",omitempty"`
+}
+
+// SourceTopic is a topic as the source has it. The controller creates its copy, or brings that up to date.
+type SourceTopic struct {
+	Name                 string
+	ID                   metadata.UUID
+	Partitions, Replicas int32
+	Settings             []string // see metadata.MirrorTopic
+}
+
+// PositionChange is ignored unless the partition still has LeaderEpoch and the position Was.
+type PositionChange struct {
+	Topic                  metadata.UUID
+	Partition, LeaderEpoch int32
+	Was, Now               metadata.MirrorPosition
+}
+
+// MirrorPause pauses or resumes some topics, or without any the whole mirror.
+type MirrorPause struct {
+	Topics             []string
+	Paused, AcceptLoss bool
+}
+
+// PromotedTopic names a topic to make writable. LeaderEpochs are those in which its partitions were found complete, or nil.
+type PromotedTopic struct {
+	ID           metadata.UUID
+	LeaderEpochs []int32
+}
+
+// MirroredRule adds or removes an ACL or a quota, and the mark that makes it the mirror's.
+type MirroredRule struct {
+	Mark  string
+	ACL   *metadata.ACLRecord         `json:",omitempty"`
+	Quota *metadata.ClientQuotaRecord `json:",omitempty"`
+}
+
+// MirrorDeletion removes a mirror, and its remaining topics if Topics is set.
+type MirrorDeletion struct{ Topics bool }
+
+// MirrorOutcome is the result of a MirrorChange.
+type MirrorOutcome struct {
+	Index   uint64   // at which it is visible
+	Refused []string // why some of its Topics were left as they are
+}
+
+type mirrorAsk struct {
+	change  MirrorChange
+	refused []string
+}
+
+// ChangeMirror decides on a change. The errors are those of Handle, and refusals.
+func (c *Controller) ChangeMirror(ctx context.Context, change MirrorChange) (MirrorOutcome, error) {
+	t := c.active.Load()
+	if t == nil {
+		return MirrorOutcome{}, errNotController()
+	}
+	a := &ask{mirror: &mirrorAsk{change: change}, answer: make(chan answer, 1)}
+	if _, err := t.post(ctx, a); err != nil {
+		return MirrorOutcome{}, err
+	}
+	got := t.await(ctx, a)
+	if got.err != nil {
+		return MirrorOutcome{}, got.err
+	}
+	return MirrorOutcome{Index: got.index, Refused: a.mirror.refused}, nil
+}
+
+// ChangeMirror looks for the controller until ctx ends, and returns once this broker's image shows the outcome.
+func (r Reporter) ChangeMirror(ctx context.Context, change MirrorChange) (out MirrorOutcome, err error) {
+	for {
+		switch id, ok := r.leader(); {
+		case !ok:
+			err = errNoLeader
+		case id == r.self:
+			out, err = r.controller.ChangeMirror(ctx, change)
+		default:
+			_, err = r.Peers.Call(ctx, id, mirrorLane, MirrorCall, change, &out)
+		}
+		if err == nil {
+			return out, r.images.AwaitIndex(ctx, out.Index)
+		}
+		if !canRetry(nil, err) {
+			return out, asAnswer(err)
+		}
+		if wait(ctx, nil, retryPause); ctx.Err() != nil {
+			return out, fmt.Errorf("%w: %w", ErrNoController, err)
+		}
+	}
+}

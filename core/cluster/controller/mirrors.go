@@ -1,0 +1,125 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// mirrorDecider decides one MirrorChange.
+type mirrorDecider struct {
+	deciders
+	draft  *draft
+	img    *metadata.Image // before the change
+	mirror metadata.Mirror
+}
+
+func (r *round) changeMirror(a *mirrorAsk) error {
+	c, img := a.change, r.draft.delta.Snapshot()
+	mirror, exists := img.Mirror(c.Source)
+	d := mirrorDecider{deciders: r.deciders, draft: r.draft, img: img, mirror: mirror}
+	switch {
+	case c.Put != nil:
+		return r.draft.stage(metadata.MirrorRecord{Mirror: *c.Put})
+	case !exists:
+		return protocol.Errorf(protocol.InvalidRequest, "there is no mirror of %q; 'quorate mirror status' lists the mirrors", c.Source)
+	case c.Pause != nil:
+		return d.pause(*c.Pause)
+	case c.Promote != nil:
+		return d.promote(c.Promote)
+	case c.Rules != nil:
+		return d.copyRules(c.Rules)
+	case c.Delete != nil:
+		return d.remove(c.Delete.Topics)
+	case c.Topics != nil:
+		a.refused = d.followTopics(c.Topics)
+		return nil
+	}
+	return d.notePositions(c.Positions)
+}
+
+func (d mirrorDecider) notePositions(changes []PositionChange) error {
+	for _, c := range changes {
+		p := d.img.Partition(c.Topic, c.Partition)
+		if p == nil || p.LeaderEpoch != c.LeaderEpoch || !d.img.IsMirrored(c.Topic) || d.img.MirrorPosition(c.Topic, c.Partition) != c.Was {
+			continue
+		}
+		if err := d.draft.stage(metadata.MirrorPositionRecord{TopicID: c.Topic, Partition: c.Partition, MirrorPosition: c.Now}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d mirrorDecider) pause(p MirrorPause) error {
+	var records []metadata.Record
+	whole, named := len(p.Topics) == 0, map[string]bool{}
+	for _, name := range p.Topics {
+		named[name] = true
+	}
+	if whole {
+		d.mirror.Paused = p.Paused
+		records = append(records, metadata.MirrorRecord{Mirror: d.mirror})
+	} else if d.mirror.Paused && !p.Paused {
+		return protocol.Errorf(protocol.InvalidRequest, "the whole mirror is paused; run 'quorate mirror resume %s'", d.mirror.Source)
+	}
+	for t, how := range d.img.MirrorTopics(d.mirror.Source) {
+		if !whole && !named[t.Name] {
+			continue
+		}
+		delete(named, t.Name)
+		if paused := p.Paused && !whole; how.Paused != paused {
+			how.Paused = paused
+			records = append(records, metadata.MirrorTopicRecord{MirrorTopic: how})
+		}
+		for n := range int32(len(t.Partitions)) {
+			if at := d.img.MirrorPosition(t.ID, n); at.Stopped != "" && !p.Paused {
+				at.Stopped, at.LossAccepted = "", p.AcceptLoss
+				records = append(records, metadata.MirrorPositionRecord{TopicID: t.ID, Partition: n, MirrorPosition: at})
+			}
+		}
+	}
+	if len(named) > 0 {
+		return protocol.Errorf(protocol.InvalidRequest, "topic %q is not mirrored from %s", slices.Sorted(maps.Keys(named))[0], d.mirror.Source)
+	}
+	return d.draft.stage(records...)
+}
+
+// promote hands topics to clients in one step. The new leader epochs fence the mirror's late appends.
+func (d mirrorDecider) promote(topics []PromotedTopic) error {
+	var records []metadata.Record
+	sameEpoch := func(p *metadata.Partition, epoch int32) bool { return p.LeaderEpoch == epoch }
+	for _, each := range topics {
+		if how, _ := d.img.MirrorTopic(each.ID); how.Source != d.mirror.Source {
+			return protocol.Errorf(protocol.InvalidRequest, "a topic has just been promoted or deleted; see 'quorate mirror status'")
+		}
+		t, _ := d.img.TopicByID(each.ID)
+		if each.LeaderEpochs != nil && !slices.EqualFunc(t.Partitions, each.LeaderEpochs, sameEpoch) {
+			return protocol.Errorf(protocol.PolicyViolation, "nothing was promoted: a leader of %s has just changed; try again", t.Name)
+		}
+		records = append(records,
+			metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: t.ID, Source: d.mirror.Source}, Remove: true},
+			d.mark(metadata.PromotedMark, t.Name, false))
+		for n, p := range t.Partitions {
+			records = append(records, metadata.PartitionChangeRecord{TopicID: t.ID, Partition: int32(n), MinLeaderEpoch: p.LeaderEpoch + 1})
+		}
+	}
+	return d.draft.stage(records...)
+}
+
+func (d mirrorDecider) mark(kind, name string, remove bool) metadata.MirrorMarkRecord {
+	return metadata.MirrorMarkRecord{MirrorMark: metadata.MirrorMark{Source: d.mirror.Source, Kind: kind, Name: name}, Remove: remove}
+}
+
+func (d mirrorDecider) remove(withTopics bool) error {
+	var records []metadata.Record
+	for t := range d.img.MirrorTopics(d.mirror.Source) {
+		if !withTopics {
+			return protocol.Errorf(protocol.PolicyViolation, "mirror %s still has topics, such as %s: keep them with 'quorate mirror promote', or add --delete-topics", d.mirror.Source, t.Name)
+		}
+		records = append(records, metadata.RemoveTopicRecord{ID: t.ID})
+	}
+	return d.draft.stage(append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: d.mirror.Source}, Remove: true})...)
+}

@@ -1,0 +1,54 @@
+package restore
+
+import "github.com/quorate/quorate/core/cluster/metadata"
+
+// mirrorRecords returns the mirrors, for the topics and partitions in restored. Where the present metadata knows a mirror or a
+// topic, it outranks the file, so that a restore does not undo a promotion.
+func (p *Plan) mirrorRecords(restored []metadata.Record) (records []metadata.Record) {
+	file, present := p.in.File, p.present()
+	for _, img := range []*metadata.Image{file, present} {
+		for _, rec := range img.Records() {
+			switch rec := rec.(type) {
+			case metadata.MirrorRecord:
+				records = append(records, rec)
+			case metadata.MirrorMarkRecord:
+				if img == file || rec.Kind == metadata.PromotedMark { // ACLs and quotas come from the file
+					records = append(records, rec)
+				}
+			}
+		}
+	}
+	mirrored := map[metadata.UUID]*metadata.Image{}
+	for _, rec := range restored {
+		switch rec := rec.(type) {
+		case metadata.TopicRecord:
+			if how, from := p.mirrorOf(rec); from != nil {
+				mirrored[rec.ID] = from
+				records = append(records, metadata.MirrorTopicRecord{MirrorTopic: how})
+			}
+		case metadata.PartitionRecord:
+			if from := mirrored[rec.TopicID]; from != nil {
+				records = append(records, metadata.MirrorPositionRecord{
+					TopicID: rec.TopicID, Partition: rec.Partition, MirrorPosition: from.MirrorPosition(rec.TopicID, rec.Partition),
+				})
+			}
+		}
+	}
+	return records
+}
+
+// mirrorOf returns how a topic is mirrored, and the image that says so, or nil.
+func (p *Plan) mirrorOf(t metadata.TopicRecord) (how metadata.MirrorTopic, from *metadata.Image) {
+	from = p.in.File
+	if _, exists := p.present().TopicByID(t.ID); exists {
+		from = p.present()
+	}
+	how, mirrored := from.MirrorTopic(t.ID)
+	if !mirrored || p.present().HasMirrorMark(metadata.MirrorMark{Source: how.Source, Kind: metadata.PromotedMark, Name: t.Name}) {
+		return how, nil
+	}
+	if saved, ok := p.in.File.MirrorTopic(t.ID); ok {
+		how.Settings = saved.Settings // the topic's settings go back too, and have to be copied again
+	}
+	return how, from
+}
