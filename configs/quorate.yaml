@@ -131,6 +131,10 @@ first_user:
   name: "" # The user's name. List it in kafka/super.users to make it an administrator.
   password_file: "" # File with the password. It can be deleted once the user exists.
 
+# Other clusters, whose topics "quorate mirror" copies with the same offsets.
+mirror:
+  sources: {} # Clusters by name, each with its bootstrap, tls, sasl and refresh. Every broker needs the same ones.
+
 # Kafka's broker settings, by Kafka's names.
 kafka:
   num.partitions: 1 # Default number of partitions for a new topic.

@@ -51,6 +51,9 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 			return c, err
 		}
 	}
+	if c.Sources, err = cfg.Mirror.Open(); err != nil {
+		return c, err
+	}
 	c.Metrics = core.Metrics(cfg.Admin.Metrics)
 	c.ReplicaAddress, c.Role = cfg.Consensus.Peer.Advertise, membership.Role(cfg.Consensus.Role)
 	c.Server.Listen, c.Interbroker.Dial, c.Replica.FS = opts.Listen, opts.Dial, opts.FS

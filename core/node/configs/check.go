@@ -18,7 +18,7 @@ func (l *loader) check(c *Config) {
 	l.valueProblems = len(l.problems.List)
 	for _, f := range []func(*Config){
 		l.checkNode, l.checkListeners, l.checkSockets, l.checkPeers, l.checkOwnPorts, l.checkPlaintextPeers, l.checkConsensus,
-		l.checkChoice, l.checkBackends, l.checkTopics, l.checkKafka, l.checkAdmin, l.checkTiering, l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses, l.warnOfCredentials, l.warnIfClosed,
+		l.checkChoice, l.checkBackends, l.checkTopics, l.checkKafka, l.checkAdmin, l.checkTiering, l.checkSASL, l.checkFirstUser, l.checkMirror, l.checkAuthSettings, l.warnOfBypasses, l.warnOfCredentials, l.warnIfClosed,
 	} {
 		f(c)
 	}

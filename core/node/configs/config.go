@@ -14,6 +14,7 @@ type Config struct {
 	Admin     Admin      `koanf:"admin"     doc:"HTTP for operators."`
 	Tiering   Tiering    `koanf:"tiering"   doc:"The object store for topics with remote.storage.enable=true. All nodes need the same one."`
 	FirstUser FirstUser  `koanf:"first_user" doc:"A user that is created at startup if the cluster has none."`
+	Mirror    Mirror     `koanf:"mirror"    doc:"Other clusters, whose topics \"quorate mirror\" copies with the same offsets."`
 	Kafka     Kafka      `koanf:"kafka"     doc:"Kafka's broker settings, by Kafka's names."`
 	Log       Log        `koanf:"log"       doc:"The broker's log, on stderr."`
 

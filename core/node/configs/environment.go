@@ -118,7 +118,7 @@ func split(key string) (parent, name string) {
 }
 
 // envKey returns the key that the parts of a variable's name stand for. Names that the
-// operator chooses keep their case, except for those of backends.
+// operator chooses keep their case, except for those of backends and sources.
 func (l *loader) envKey(parts []string) string {
 	key, at := "", schema
 	for _, part := range parts {
@@ -126,6 +126,8 @@ func (l *loader) envKey(parts []string) string {
 		switch {
 		case key == "consensus/backends":
 			name = l.envBackend(name)
+		case key == sourcesKey:
+			name = l.envSection(key, name)
 		case at != nil && at.kind == dictionary && !at.numbered && at.elem.kind != free:
 			name = part
 		case at != nil && at.kind == section:
@@ -145,8 +147,13 @@ func (l *loader) envBackend(part string) string {
 	if name := strings.ReplaceAll(part, "_", "-"); IsBuiltIn(name) {
 		return name
 	}
+	return l.envSection("consensus/backends", part)
+}
+
+// envSection returns the name under which the file has a section of a dictionary, or else part.
+func (l *loader) envSection(dictionary, part string) string {
 	for _, key := range slices.Sorted(maps.Keys(l.sections)) {
-		if parent, name := split(key); parent == "consensus/backends" && envName(name) == envName(part) {
+		if parent, name := split(key); parent == dictionary && envName(name) == envName(part) {
 			return name
 		}
 	}

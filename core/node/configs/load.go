@@ -99,6 +99,7 @@ func (l *loader) load() Config {
 		l.resolveContainer(&cfg)
 	}
 	cfg.resolve()
+	cfg.Mirror.resolve()
 	l.check(&cfg)
 	if InContainer(l.src.Env) {
 		l.checkContainer(&cfg)

@@ -1,0 +1,131 @@
+package configs
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	saslplain "github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/cluster/auth/pemfile"
+)
+
+// sourceDialTimeout includes the TLS handshake.
+const sourceDialTimeout = 10 * time.Second
+
+// SourceTLS secures the connections to a source. Its files are read for each connection, so renewing them needs no restart.
+type SourceTLS struct {
+	Enable     bool   `koanf:"enable"      kind:"bool" doc:"Turns TLS on if no other key does."`
+	CA         string `koanf:"ca"          kind:"file" doc:"PEM file of the authorities that sign the source's certificates; empty: the system's."`
+	Cert       string `koanf:"cert"        kind:"file" doc:"PEM file of a client certificate, if the source requires one."`
+	Key        string `koanf:"key"         kind:"file" doc:"PEM file of the certificate's key."`
+	ServerName string `koanf:"server_name" kind:"text" doc:"Name that the source's certificates must have; empty: the host of each broker."`
+}
+
+func (t SourceTLS) read() (_ *tls.Config, key string, err error) {
+	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
+	if t.CA != "" {
+		ca, err := pemfile.Read(t.CA)
+		if err == nil {
+			c.RootCAs, err = ca.Pool()
+		}
+		if err != nil {
+			return nil, "ca", err
+		}
+	}
+	switch {
+	case t.Cert == "" && t.Key == "":
+		return c, "", nil
+	case t.Cert == "":
+		return nil, "cert", errors.New("is empty, but there is a key")
+	case t.Key == "":
+		return nil, "key", errors.New("is empty, but there is a certificate")
+	}
+	pair, err := pemfile.ReadPair(t.Cert, t.Key)
+	c.Certificates = []tls.Certificate{pair}
+	return c, "cert", err
+}
+
+func (t SourceTLS) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	c, key, err := t.read()
+	if err != nil {
+		return nil, fmt.Errorf("tls/%s: %w", key, err)
+	}
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: sourceDialTimeout}, Config: c}
+	return dialer.DialContext(ctx, network, address)
+}
+
+// SourceSASL is the login at a source. Its files are read for each login.
+type SourceSASL struct {
+	Mechanism    string `koanf:"mechanism"     kind:"text" doc:"SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER; the last two need tls. Empty: the first that the source offers."`
+	User         string `koanf:"user"          kind:"text" doc:"The user's name."`
+	PasswordFile string `koanf:"password_file" kind:"file" doc:"File with that user's password."`
+	TokenFile    string `koanf:"token_file"    kind:"file" doc:"File with an OAuth token, instead of a user and password. Another program must keep it fresh."`
+}
+
+// mechanisms returns those to try, best first.
+func (s SourceSASL) mechanisms(encrypted bool) (_ []sasl.Mechanism, key string, err error) {
+	if s == (SourceSASL{}) {
+		return nil, "", nil
+	}
+	if s.Mechanism != "" {
+		if s.Mechanism, err = auth.ParseMechanism(s.Mechanism); err != nil {
+			return nil, "mechanism", err
+		}
+	}
+	if key, err := s.check(encrypted); err != nil {
+		return nil, key, err
+	}
+	if s.TokenFile != "" {
+		_, err := auth.ReadSecretFile(s.TokenFile)
+		return []sasl.Mechanism{oauth.Oauth(s.token)}, "token_file", err
+	}
+	all := []sasl.Mechanism{scram.Sha512(s.scram), scram.Sha256(s.scram)}
+	if encrypted {
+		all = append(all, saslplain.Plain(s.plain))
+	}
+	_, err = auth.ReadSecretFile(s.PasswordFile)
+	return slices.DeleteFunc(all, func(m sasl.Mechanism) bool { return s.Mechanism != "" && m.Name() != s.Mechanism }), "password_file", err
+}
+
+func (s SourceSASL) check(encrypted bool) (key string, err error) {
+	forPassword := s.User != "" || s.PasswordFile != "" || s.Mechanism != "" && s.Mechanism != auth.OAuthBearer
+	switch {
+	case s.TokenFile != "" && forPassword:
+		return "token_file", errors.New("log in with either a token or a user and password, not both")
+	case s.TokenFile == "" && s.Mechanism == auth.OAuthBearer:
+		return "token_file", errors.New("is empty, but OAUTHBEARER needs a token")
+	case forPassword && s.User == "":
+		return "user", errors.New("is empty, but the login needs a user")
+	case forPassword && s.PasswordFile == "":
+		return "password_file", errors.New("is empty, but there is a user")
+	case !encrypted && s.TokenFile != "":
+		return "token_file", errors.New("the token would not be encrypted: set the source's tls/ca or tls/enable")
+	case !encrypted && s.Mechanism == auth.Plain:
+		return "mechanism", errors.New("the password would not be encrypted: set the source's tls/ca or tls/enable")
+	}
+	return "", nil
+}
+
+func (s SourceSASL) token(context.Context) (oauth.Auth, error) {
+	token, err := auth.ReadSecretFile(s.TokenFile)
+	return oauth.Auth{Token: token}, err
+}
+
+func (s SourceSASL) scram(context.Context) (scram.Auth, error) {
+	password, err := auth.ReadSecretFile(s.PasswordFile)
+	return scram.Auth{User: s.User, Pass: password}, err
+}
+
+func (s SourceSASL) plain(context.Context) (saslplain.Auth, error) {
+	password, err := auth.ReadSecretFile(s.PasswordFile)
+	return saslplain.Auth{User: s.User, Pass: password}, err
+}
