@@ -36,6 +36,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/demo"
 	"github.com/quorate/quorate/cmd/quorate/group"
 	"github.com/quorate/quorate/cmd/quorate/log"
+	"github.com/quorate/quorate/cmd/quorate/mirror"
 	"github.com/quorate/quorate/cmd/quorate/plugin"
 	"github.com/quorate/quorate/cmd/quorate/produce"
 	"github.com/quorate/quorate/cmd/quorate/quota"
@@ -66,7 +67,7 @@ func rootFor(args []string) *cobra.Command {
 	}
 	return cli.NewRoot(serve, server.NewProbe(), setup.NewInit(), setup.NewCertificate(), config.NewCommand(),
 		topic.NewCommand(), produce.NewCommand(), consume.NewCommand(), group.NewCommand(), txn.NewCommand(),
-		user.NewCommand(), acl.NewCommand(), quota.NewCommand(),
+		user.NewCommand(), acl.NewCommand(), quota.NewCommand(), mirror.NewCommand(),
 		broker.NewCommand(), cluster.NewCommand(), consensus.NewCommand(), log.NewCommand(), aside.NewCommand(),
 		plugin.NewCommand(), bench.NewCommand(), demo.NewCommand(), compare.NewCommand(), cli.NewVersion())
 }

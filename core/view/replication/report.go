@@ -10,8 +10,8 @@ const InSyncReplicas = "isr"
 
 // Report is what one broker knows.
 type Report struct {
-	// Topics leaves out those that only ask for in-sync replicas and have them. So does a broker that is too old
-	// to know another mechanism.
+	// Topics leaves out those that only ask for in-sync replicas and have them, unless they are mirrored. So does a broker
+	// that is too old to know another mechanism.
 	Topics map[string]Topic `json:"topics,omitempty"`
 	// Loglets are those that the topics are on or are joining, by id.
 	Loglets []Loglet `json:"loglets,omitempty"`
@@ -23,6 +23,8 @@ type Report struct {
 type Topic struct {
 	Wanted string  `json:"wanted"` // the topic's quorate.replication
 	Shares []Share `json:"shares"`
+	// Mirror names the source of a mirrored topic. Such a topic wants in-sync replicas until it is promoted.
+	Mirror string `json:"mirror,omitempty"`
 }
 
 // Share lists the partitions of a topic that are in the same state.

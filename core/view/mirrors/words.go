@@ -1,0 +1,95 @@
+package mirrors
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// TimeLeft formats SecondsLeft. It is empty if there is no estimate, or nothing to wait for.
+func (p Progress) TimeLeft() string {
+	const longest = 10_000 * time.Hour
+	if p.Lag <= 0 || p.SecondsLeft < 0 || p.SecondsLeft > longest.Seconds() {
+		return ""
+	}
+	return (time.Duration(math.Ceil(p.SecondsLeft)) * time.Second).String()
+}
+
+// Obstacle says what holds the partition back, if anything does.
+func (p Partition) Obstacle() string {
+	switch {
+	case p.Reason != "":
+		return fmt.Sprintf("%s: %s", p.State, p.Reason)
+	case p.State == Waiting || p.State == Stopped:
+		return string(p.State)
+	case p.State == Following && p.SourceStable != Unknown && p.SourceStable < p.SourceEnd:
+		return "a transaction is open at the source; the records after its start are copied when it ends"
+	}
+	return ""
+}
+
+// Obstacles returns one line for each distinct obstacle of the partitions that pass the filter, stopped ones first.
+func (s Status) Obstacles(filter func(Partition) bool) (lines []string) {
+	for _, state := range []State{Stopped, Waiting, Following} {
+		var order []string
+		first, count := map[string]string{}, map[string]int{}
+		for _, t := range s.Topics {
+			for _, p := range t.Partitions {
+				if p.State != state || filter != nil && !filter(p) {
+					continue
+				}
+				why := p.Obstacle()
+				if count[why]++; count[why] == 1 && why != "" {
+					order, first[why] = append(order, why), fmt.Sprintf("%s-%d", t.Name, p.Partition)
+				}
+			}
+		}
+		for _, why := range order {
+			if count[why] > 1 {
+				first[why] += fmt.Sprintf(" and %d more", count[why]-1)
+			}
+			lines = append(lines, first[why]+": "+why)
+		}
+	}
+	return lines
+}
+
+// Advice says what the group's state means for moving its consumers.
+func (g Group) Advice() string {
+	switch {
+	case g.Reason != "":
+		return g.Reason
+	case g.State == Moved && g.Active:
+		return "has moved, but also has members at the source"
+	case g.State == Moved:
+		return "consumes here"
+	case g.Active:
+		return "has members at the source"
+	case g.State == Copied:
+		return "ready to move"
+	case g.State == Behind:
+		return "waits for records to be copied"
+	}
+	return ""
+}
+
+// Scope says in one line what the mirror copies.
+func (s Status) Scope() string {
+	text := "topics " + strings.Join(s.TopicPatterns, ", ")
+	if len(s.Exclude) > 0 {
+		text += " except " + strings.Join(s.Exclude, ", ")
+	}
+	if len(s.GroupPatterns) > 0 {
+		text += "; groups " + strings.Join(s.GroupPatterns, ", ")
+	}
+	if s.ACLs {
+		text += "; ACLs and quotas"
+	}
+	if s.Throttle > 0 {
+		text += "; at most " + phrase.Bytes(s.Throttle) + "/s"
+	}
+	return text
+}
