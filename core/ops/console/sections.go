@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/core/ops/console/consensus"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/console/groups"
+	"github.com/quorate/quorate/core/ops/console/mirroring"
 	"github.com/quorate/quorate/core/ops/console/overview"
 	"github.com/quorate/quorate/core/ops/console/records"
 	"github.com/quorate/quorate/core/ops/console/topics"
@@ -28,6 +29,7 @@ func sections(from Sources) []frame.Section {
 		topics.Section(from.History),
 		records.Section(from.Schemas),
 		groups.Section(from.History),
+		mirroring.Section(),
 		consensus.Section(from.Consensus),
 		access.Section(),
 	}
