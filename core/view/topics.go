@@ -74,6 +74,7 @@ type Topic struct {
 	// Replication is the mechanism that the topic asks for.
 	Replication string               `json:"replication"`
 	Loglets     []replication.Loglet `json:"loglets,omitempty"`
+	Tiers       *Tiers               `json:"tiering,omitempty"` // nil unless the topic is tiered
 	// Reasons sums up the partitions' Why.
 	Reasons []replication.Reason `json:"-"`
 }
@@ -105,7 +106,9 @@ func DescribeTopic(ctx context.Context, client *kgo.Client, name string) (Topic,
 		}
 		d.Partitions = append(d.Partitions, row)
 	}
-	return d, topicSettings(ctx, adm, name, d.Configs)
+	err = topicSettings(ctx, adm, name, d.Configs)
+	d.Tiers = askTiers(ctx, client, d)
+	return d, err
 }
 
 // topicSettings fills in the settings set on the topic itself.

@@ -60,6 +60,8 @@ about it. The rules below it show the effects.
   topic-replication      warning: every partition is on the mechanism that quorate.replication
                          asks for; otherwise why it is not
   nothing-aside          warning: no broker has set records aside; otherwise which, and their size
+  object-store           warning: all brokers have the same object store, or none, and can use it
+  tiered-uploads         warning: no upload of a tiered partition fails or is 15 minutes late
 
 Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --timeout;
 2 wrong usage.`,

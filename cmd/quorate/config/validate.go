@@ -26,6 +26,7 @@ a node's settings, FILE can be left out.`,
 		cmd.Args = cli.Arguments(0, 1)
 	}
 	configs.AddFlags(cmd.Flags())
+	cmd.Flags().Bool(checkStoreFlag, false, "also write, read, list and delete a small object in the object store")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return validate(cmd, "")
@@ -48,7 +49,7 @@ func validate(cmd *cobra.Command, file string) error {
 		return err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %d of cluster %s, backend %s\n", cmp.Or(file, "the configuration"), cfg.Node.ID, cfg.Cluster.ID, cfg.Consensus.Backend)
-	return nil
+	return checkStore(cmd, cfg.Tiering)
 }
 
 // validateOptions has the backend itself check its options.

@@ -27,7 +27,10 @@ func newDescribe(conn *kafka.Connection) *cobra.Command {
 
 If quorate.replication names a consensus backend, the command also shows which mechanism
 replicates each partition now, why that is not the backend, and the lag of each member of the
-topic's loglets.`,
+topic's loglets.
+
+For a tiered topic, a second table shows how much of each partition is on its leader's disk and
+in the object store, and how far the upload is behind.`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
@@ -50,6 +53,9 @@ func printTopic(w io.Writer, d view.Topic) error {
 	}
 	header, rows := partitionTable(d)
 	if err := output.Table(w, header, rows); err != nil {
+		return err
+	}
+	if err := printTiers(w, d.Tiers); err != nil {
 		return err
 	}
 	if len(d.Reasons) > 0 {

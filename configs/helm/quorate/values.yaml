@@ -24,6 +24,17 @@ storage:
   size: 20Gi # of new volumes; Kubernetes does not let this value change
   class: "" # empty: the default class
 
+# The object store for topics with remote.storage.enable=true; see docs/operations/tiered-storage.md.
+tiering:
+  url: "" # s3://BUCKET/PREFIX
+  endpoint: "" # such as https://s3.example.com; empty: Amazon S3
+  region: ""
+  # A secret with the key credentials, in the format of ~/.aws/credentials. A change needs no restart.
+  # Without it, use a web identity through serviceAccountName, or AWS_ variables in extraEnv.
+  secret: ""
+  caSecret: "" # a secret with ca.crt, if a private authority signs the service's certificate
+  instanceCredentials: false # allows asking the metadata service, as EKS Pod Identity requires
+
 resources:
   requests: {cpu: 500m, memory: 1Gi}
 
@@ -101,6 +112,7 @@ nodeSelector: {}
 tolerations: []
 affinity: {} # empty: the pods prefer different machines
 priorityClassName: ""
+serviceAccountName: "" # of an existing account
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

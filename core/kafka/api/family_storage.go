@@ -15,6 +15,7 @@ type storageAPI struct {
 	images   Images
 	replicas *replica.Manager
 	vitals   Vitals // may be nil
+	tiers    Tiers  // may be nil
 	stopped  func() []storage.StoppedLog
 	auth     *authorizer
 	log      *slog.Logger

@@ -30,6 +30,7 @@ func (a *storageAPI) calls() []storageCall {
 		onStorage(storage.DescribeScrub, a.describeScrub),
 		onStorage(storage.ListDamage, a.listDamage),
 		onStorage(storage.SkipDamage, a.skipDamage),
+		onStorage(storage.ListTiered, a.listTiered),
 	}
 }
 
@@ -66,7 +67,7 @@ func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, a
 }
 
 func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (storage.Report, error) {
-	report := storage.Report{Broker: a.self.id, Damage: a.damageOf(c, "")}
+	report := storage.Report{Broker: a.self.id, Damage: a.damageOf(c, ""), Tiering: a.tieringOf(c)}
 	if a.stopped != nil {
 		report.Stopped = a.stopped()
 	}

@@ -129,6 +129,8 @@ var rules = []struct {
 	{"topic-backends", Warning, topicBackends},
 	{"topic-replication", Warning, topicReplication},
 	{"nothing-aside", Warning, nothingAside},
+	{"object-store", Warning, objectStore},
+	{"tiered-uploads", Warning, tieredUploads},
 }
 
 // Judge applies every rule.

@@ -22,8 +22,9 @@ type Report struct {
 	// Error says why the report is incomplete.
 	Error string `json:"error,omitempty"`
 
-	Aside  AsideSummary  `json:"aside"`
-	Damage DamageSummary `json:"damage"`
+	Aside   AsideSummary  `json:"aside"`
+	Damage  DamageSummary `json:"damage"`
+	Tiering Tiering       `json:"tiering,omitzero"`
 	// Stopped lists the stopped logs that the broker knows of, which need not be its own.
 	Stopped []StoppedLog `json:"stopped_logs,omitempty"`
 }

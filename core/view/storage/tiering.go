@@ -34,7 +34,7 @@ type TieredPartition struct {
 	RemoteEnd   int64  `json:"remote_end"`
 	LocalBytes  int64  `json:"local_bytes"`
 	RemoteBytes int64  `json:"remote_bytes"`
-	// LagBytes is the size of the closed segments that are due for upload, and LagMillis how long the oldest has been.
+	// LagBytes is the size of the records after RemoteEnd. LagMillis is how long an upload has been due.
 	LagBytes  int64 `json:"upload_lag_bytes"`
 	LagMillis int64 `json:"upload_lag_ms"`
 	// Error says why the partition cannot be uploaded or read.
@@ -58,6 +58,8 @@ type Tiering struct {
 	// Troubled counts the partitions that have an error or exceed MaxUploadLag. Worst lists a few of them.
 	Troubled int               `json:"troubled_partitions"`
 	Worst    []TieredPartition `json:"worst,omitempty"`
+	// Withheld is set while the broker keeps expired objects, and is the remote.log.delete.inherited that frees them.
+	Withheld string `json:"withheld,omitempty"`
 }
 
 // SumTiered adds up partitions.

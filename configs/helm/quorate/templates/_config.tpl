@@ -35,6 +35,21 @@ admin:
   {{- if .Values.tls.secret }}
   tls: {cert: /etc/quorate/tls/tls.crt, key: /etc/quorate/tls/tls.key}
   {{- end }}
+{{- if (.Values.tiering).url }}
+{{- with .Values.tiering }}
+tiering:
+  url: {{ quote .url }}
+  endpoint: {{ .endpoint | default "" | quote }}
+  region: {{ .region | default "" | quote }}
+  instance_credentials: {{ .instanceCredentials | default false }}
+  {{- if .secret }}
+  credentials_file: /etc/quorate/store/credentials
+  {{- end }}
+  {{- if .caSecret }}
+  ca: /etc/quorate/store-ca/ca.crt
+  {{- end }}
+{{- end }}
+{{- end }}
 {{- if .Values.auth.secret }}
 first_user:
   name: {{ .Values.auth.user | quote }}

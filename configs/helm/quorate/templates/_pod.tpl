@@ -21,7 +21,7 @@ imagePullSecrets:
   - name: {{ quote . }}
   {{- end }}
 {{- end }}
-{{- range $key, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+{{- range $key, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" }}
 {{- if $value }}
 {{ $key }}: {{ toJson $value }}
 {{- end }}
@@ -44,7 +44,7 @@ securityContext:
 
 {{/* The secrets by the names of their volumes, as JSON. Those that are not used are empty. */}}
 {{- define "quorate.secrets" -}}
-{{ dict "tls" .Values.tls.secret "user" .Values.auth.secret "external-tls" (ternary .Values.external.tlsSecret "" .Values.external.enabled) | toJson }}
+{{ dict "tls" .Values.tls.secret "user" .Values.auth.secret "external-tls" (ternary .Values.external.tlsSecret "" .Values.external.enabled) "store" ((.Values.tiering).secret | default "") "store-ca" ((.Values.tiering).caSecret | default "") | toJson }}
 {{- end -}}
 
 {{- define "quorate.mounts" -}}

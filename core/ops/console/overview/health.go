@@ -100,6 +100,8 @@ func titles() map[string]string {
 		"topic-replication":     "Topics are changing their replication",
 		"no-damage":             "Records are damaged",
 		"nothing-aside":         "Records were set aside",
+		"object-store":          "The object store needs attention",
+		"tiered-uploads":        "Uploads are late or failing",
 	}
 }
 

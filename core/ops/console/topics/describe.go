@@ -20,6 +20,7 @@ type topic struct {
 	summary
 	ID      string
 	Rows    []partition
+	Tiers   tiers
 	Records int64 // the distance between start and end offsets; compaction and transactions make it an upper bound
 	Partial bool  // Records lacks some partitions
 }
@@ -51,12 +52,14 @@ func load(ctx context.Context, r *frame.Request, rates *map[string]history.Rate,
 	var storage view.Storage
 	var ranges view.LogRanges
 	var listErr error
+	var tiered tiers
+	parts = append(parts, tiersPart(r, name, own.Partitions, &tiered))
 	r.Gather(ctx, append(parts, sizesPart(r, layout, []kmsg.DescribeLogDirsRequestTopic{wanted}, &storage), frame.Part{What: "Offsets", Ask: func(ctx context.Context) error {
 		ranges, listErr = view.ListRanges(ctx, r.Admin, []string{name})
 		return listErr
 	}})...)
 
-	t := topic{summary: summarize(own, layout, storage, *rates), ID: base64.RawURLEncoding.EncodeToString(own.TopicID[:])}
+	t := topic{summary: summarize(own, layout, storage, *rates), Tiers: tiered, ID: base64.RawURLEncoding.EncodeToString(own.TopicID[:])}
 	for _, p := range own.Partitions {
 		id := view.PartitionID{Topic: name, Partition: p.Partition}
 		row := partition{MetadataResponseTopicPartition: p, State: t.Replication.Of(p.Partition), Start: -1, End: -1, Size: -1}
@@ -90,7 +93,7 @@ func (p pages) describe(ctx context.Context, r *frame.Request) error {
 		return err
 	}
 	data := topicPage{topic: t, Charts: frame.TrafficCharts(p.past.TopicThroughput(r.Identity(), t.Name)), MayRead: r.May(acl.Read, resource(t.Name))}
-	data.Table = frame.NewTable(r, t.Rows, frame.TableSpec[partition]{Noun: "partition", Sort: "partition", Columns: []frame.Column[partition]{
+	data.Table = frame.NewTable(r, t.Rows, frame.TableSpec[partition]{Noun: "partition", Sort: "partition", Columns: append([]frame.Column[partition]{
 		{Title: "Partition", Key: "partition", Compare: frame.By(func(p partition) int32 { return p.Partition })},
 		{Title: "Leader", Key: "leader", Compare: frame.By(func(p partition) int32 { return p.Leader })},
 		{Title: "Replicas", Key: "sync", Compare: frame.By(func(p partition) int { return len(p.ISR) - len(p.Replicas) })},
@@ -99,7 +102,7 @@ func (p pages) describe(ctx context.Context, r *frame.Request) error {
 		{Title: "End offset", Numeric: true, Class: "wide"},
 		{Title: "Records", Key: "records", Numeric: true, Compare: frame.By(partition.Records)},
 		{Title: "Size", Key: "size", Numeric: true, Class: "wide", Compare: frame.By(func(p partition) int64 { return p.Size })},
-	}})
+	}, t.Tiers.columns()...)})
 	page := frame.TopicPage(t.Name)
 	page.Template, page.Data, page.Live = "topic", data, true
 	page.Actions = []frame.Link{{Text: "Consumer groups", URL: frame.Query("groups", "topic", t.Name)}}

@@ -1,0 +1,34 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+// Tiers describes this broker's part in tiered storage.
+type Tiers interface {
+	// Partitions returns the tiered partitions that the broker leads. The caller owns the list.
+	Partitions() []storage.TieredPartition
+	Summary() storage.Tiering
+}
+
+func (a *storageAPI) listTiered(_ context.Context, c access, topic string) ([]storage.TieredPartition, error) {
+	if err := c.require(acl.Describe, topicNamed(topic)); err != nil {
+		return nil, err
+	}
+	if img := a.images.Current(); a.tiers == nil || !img.TopicConfig(topic, a.self.config(img)).Tiered() {
+		return nil, nil
+	}
+	return slices.DeleteFunc(a.tiers.Partitions(), func(p storage.TieredPartition) bool { return p.Topic != topic }), nil
+}
+
+func (a *storageAPI) tieringOf(c access) (t storage.Tiering) {
+	if a.tiers != nil {
+		t = a.tiers.Summary()
+		t.Worst = slices.DeleteFunc(t.Worst, func(p storage.TieredPartition) bool { return c.hides(p.Topic) })
+	}
+	return t
+}

@@ -1,0 +1,41 @@
+package health
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+func TestTieringRules(t *testing.T) {
+	marked := func(marks ...string) storage.Tiering {
+		return storage.Tiering{Store: &storage.ObjectStore{Marks: marks}}
+	}
+	leading := func(p storage.TieredPartition) storage.Tiering {
+		p.Topic = "orders"
+		sum := storage.SumTiered([]storage.TieredPartition{p})
+		sum.Store = &storage.ObjectStore{}
+		return sum
+	}
+	for name, tt := range map[string]struct {
+		one, two storage.Tiering
+		want     string
+	}{
+		"no store":         {},
+		"started together": {marked("a"), marked("b", "a"), ""},
+		"not checked yet":  {marked(), marked("a"), ""},
+		"two stores":       {marked("a"), marked("b"), "brokers 1 and 2 do not see the same objects"},
+		"one has none":     {storage.Tiering{}, marked("a"), "broker 1 has no object store"},
+		"failing":          {marked("a"), storage.Tiering{Store: &storage.ObjectStore{Error: "denied"}}, "broker 2 cannot use the object store: denied"},
+		"restored":         {storage.Tiering{Withheld: "0a"}, storage.Tiering{Withheld: "0a"}, "inherited=0a"},
+		"slightly late":    {marked(), leading(storage.TieredPartition{LagMillis: 60_000}), ""},
+		"late":             {marked(), leading(storage.TieredPartition{LagMillis: 3_600_000}), "is 1h0m0s late"},
+		"upload fails":     {marked(), leading(storage.TieredPartition{Error: "refused"}), "in the store: refused"},
+	} {
+		f := Facts{Storage: []storage.Report{{Broker: 1, Tiering: tt.one}, {Broker: 2, Tiering: tt.two}, {Broker: 3, Error: "timeout"}}}
+		got := append(objectStore(f), tieredUploads(f)...)
+		if len(got) != min(1, len(tt.want)) || !strings.Contains(strings.Join(got, ""), tt.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
