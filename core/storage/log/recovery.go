@@ -245,7 +245,7 @@ func (r *recovery) create() error {
 			Reason: fmt.Sprintf("records up to offset %d were on stable storage, but no segment exists", known),
 		}
 	}
-	if err := r.writer.forgetProducers(); err != nil {
+	if err := r.writer.keepSeed(start); err != nil {
 		return err
 	}
 	if err := disk.RemoveIfThere(r.dir.fsys, r.dir.file(logfile.CleanFile)); err != nil {

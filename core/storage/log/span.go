@@ -7,18 +7,17 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 )
 
 // Span is a range of whole batches in a segment file. The file stays open until Release, even if the
-// segment is deleted.
+// segment is deleted. SpanOf makes one that has no segment.
 //
 // A nil *Span is empty and supports all methods except Release.
 type Span struct {
 	fileRange
 	request request
-	file    *filecache.Handle
+	file    spanFile
 	done    atomic.Bool
 }
 
@@ -82,7 +81,9 @@ func (l *Log) Locate(from, upTo int64, maxBytes int, minOne bool) (*Span, error)
 }
 
 // Intact reads and checks a span from Locate. If it returns false, Span finds out what is wrong.
-func (l *Log) Intact(s *Span) bool { return s == nil || l.reader.intact(&s.fileRange, s.request) }
+func (l *Log) Intact(s *Span) bool {
+	return s == nil || s.segment == nil || l.reader.intact(&s.fileRange, s.request)
+}
 
 func (l *Log) span(q request, check bool) (*Span, error) {
 	from, upTo := q.from, q.upTo

@@ -157,7 +157,10 @@ func (p *pruner) shortened(s *segment, at, end int64) (*segment, error) {
 }
 
 // reset implements Log.Reset. The caller holds writer.mu.
-func (p *pruner) reset(start int64) error {
+func (p *pruner) reset(start int64) error { return p.resetWith(start, nil) }
+
+// resetWith implements Log.Seed. The caller holds writer.mu.
+func (p *pruner) resetWith(start int64, producers *producer.State) error {
 	// A crash may leave some segments, and the removed ones may hold the only trace of a producer; see
 	// moveStart.
 	if err := p.syncer.sync(); err != nil {
@@ -185,7 +188,7 @@ func (p *pruner) reset(start int64) error {
 	if err := p.dir.removeSegments(old.segments[first:]); err != nil {
 		return err
 	}
-	if err := p.writer.forgetProducers(); err != nil {
+	if err := p.writer.seedProducers(start, producers); err != nil {
 		return err
 	}
 	if err := p.dir.sync(); err != nil {
