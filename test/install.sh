@@ -46,6 +46,12 @@ testcontainers() {
   test/container/testcontainers.sh || echo "missing: Testcontainers for Java or Python; see test/container/testcontainers.sh"
 }
 
+seaweedfs() {
+  if command -v weed >/dev/null || [ -x bin/seaweedfs/bin/weed ]; then return; fi
+  { command -v micromamba >/dev/null && micromamba create -q -y -p "$PWD/bin/seaweedfs" -c conda-forge seaweedfs=4.18; } || # Debian has none
+    echo "missing: SeaweedFS; put weed or micromamba on the PATH"
+}
+
 for need; do
   case $need in
   java:quick | python:quick | npm:quick) ;; # make test uses only kcat and franz-go
@@ -58,6 +64,8 @@ for need; do
     /usr/bin/python3 -c 'import confluent_kafka' 2>/dev/null || package python3-confluent-kafka
     ;;
   service:*) program promtool prometheus && program ip iproute2 && program rpm ;;
+  seaweedfs:long) seaweedfs ;;
+  seaweedfs:*) ;; # the other tiers use a directory
   containers:long) containers && orchestrators && testcontainers ;;
   containers:*) containers ;;
   *) echo "test/install.sh does not know $need" >&2 && exit 2 ;;

@@ -53,6 +53,7 @@ var stages = []stage{
 	{name: "service", together: everyday, needs: []string{"service"}, lock: "packages"},
 	{name: "sim", together: everyday, load: background},
 	{name: "thirdparty", together: everyday, needs: []string{"python"}, lock: "plugins"},
+	{name: "tiering", needs: []string{"seaweedfs", "kcat", "java"}},
 	{name: "upgrade", together: everyday},
 
 	{name: unit, tier: quick, load: heavy, together: everyday, command: "tests ./..."},

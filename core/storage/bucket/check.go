@@ -21,6 +21,10 @@ func Check(ctx context.Context, s Store) error {
 	content := rand.Text()
 	folder := checkFolder + content + "/"
 	name := folder + "probe"
+	// Some services create a missing bucket on the first write, which would hide a mistyped name.
+	if _, err := firstNames(ctx, s, folder); err != nil {
+		return err
+	}
 	if err := s.Put(ctx, name, strings.NewReader(content)); err != nil {
 		return err
 	}

@@ -72,9 +72,14 @@ func (d Dir) put(ctx context.Context, name string, body io.Reader) error {
 
 // create retries, because a concurrent Delete removes directories while they are still empty.
 func (d Dir) create(name string) (f *os.File, err error) {
+	root, err := os.OpenRoot(string(d))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = root.Close() }() // nothing was written through it
 	for range 100 {
-		if err = os.MkdirAll(d.path(path.Dir(name)), 0o750); err == nil {
-			f, err = os.OpenFile(d.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
+		if err = root.MkdirAll(path.Dir(name), 0o750); err == nil {
+			f, err = root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
 		}
 		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) {
 			break
@@ -151,7 +156,7 @@ func (d Dir) walk(ctx context.Context, folder string, visit func(Object) error) 
 		}
 		switch err = cmp.Or(ctx.Err(), err); {
 		case errors.Is(err, fs.ErrNotExist): // deleted meanwhile
-			return nil
+			return d.checkRoot()
 		case name == "lost+found": // only root may read it
 			return fs.SkipDir
 		case err != nil || !info.Mode().IsRegular() || !strings.HasPrefix(name, folder):
