@@ -75,6 +75,8 @@ type Topic struct {
 	Replication string               `json:"replication"`
 	Loglets     []replication.Loglet `json:"loglets,omitempty"`
 	Tiers       *Tiers               `json:"tiering,omitempty"` // nil unless the topic is tiered
+	// Mirror names the source of a mirrored topic.
+	Mirror string `json:"mirror,omitempty"`
 	// Reasons sums up the partitions' Why.
 	Reasons []replication.Reason `json:"-"`
 }
@@ -97,7 +99,7 @@ func DescribeTopic(ctx context.Context, client *kgo.Client, name string) (Topic,
 	}
 	report.AddLags(ctx, func(id int) kmsg.Requestor { return client.Broker(id) })
 	own := report.Topics[name]
-	d := Topic{Name: name, ID: topicID(t.ID), Configs: map[string]string{}, Replication: own.Mechanism(), Loglets: report.Loglets, Reasons: own.Reasons()}
+	d := Topic{Name: name, ID: topicID(t.ID), Configs: map[string]string{}, Replication: own.Mechanism(), Loglets: report.Loglets, Mirror: own.Mirror, Reasons: own.Reasons()}
 	for _, p := range t.Partitions.Sorted() {
 		state := own.Of(p.Partition)
 		row := Partition{p.Partition, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR, -1, -1, state.Now, state.Why, state.Loglet}

@@ -59,6 +59,8 @@ about it. The rules below it show the effects.
   topic-backends         warning: the backends that topics need run on every broker
   topic-replication      warning: every partition is on the mechanism that quorate.replication
                          asks for; otherwise why it is not
+  mirrors-following      warning: no mirrored partition is stopped or has waited for a minute, and
+                         topics, settings, offsets and ACLs can be copied
   nothing-aside          warning: no broker has set records aside; otherwise which, and their size
   object-store           warning: all brokers have the same object store, or none, and can use it
   tiered-uploads         warning: no upload of a tiered partition fails or is 15 minutes late

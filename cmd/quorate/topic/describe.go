@@ -48,6 +48,9 @@ in the object store, and how far the upload is behind.`,
 
 func printTopic(w io.Writer, d view.Topic) error {
 	fmt.Fprintf(w, "topic %s, id %s\n", d.Name, d.ID)
+	if d.Mirror != "" {
+		fmt.Fprintf(w, "a mirror of %s: read-only and on in-sync replicas until it is promoted; see quorate mirror status\n", cli.Printable(d.Mirror))
+	}
 	for _, k := range slices.Sorted(maps.Keys(d.Configs)) {
 		fmt.Fprintf(w, "  %s\n", cli.Printable(k+"="+d.Configs[k]))
 	}

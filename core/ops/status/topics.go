@@ -69,6 +69,10 @@ func (v Topics) Report(img *metadata.Image, topics []*metadata.Topic) replicatio
 	report := replication.Report{Topics: map[string]replication.Topic{}, Troubles: troubles(img)}
 	broker, used := img.BrokerConfig(v.Broker, v.Static), map[uint64]bool{}
 	for _, t := range topics {
+		if m, ok := img.MirrorTopic(t.ID); ok {
+			report.Topics[t.Name] = replication.Topic{Wanted: replication.InSyncReplicas, Mirror: m.Source}
+			continue
+		}
 		config := img.TopicConfig(t.Name, broker)
 		if !involvesBackend(config, t) {
 			continue

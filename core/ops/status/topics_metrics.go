@@ -114,6 +114,9 @@ func (c topicsMetrics) countPartitions(img *metadata.Image, values gauges) {
 	for t := range img.Topics() {
 		config := img.TopicConfig(t.Name, broker)
 		wanted := config.Replication()
+		if img.IsMirrored(t.ID) { // it joins a backend only after its promotion
+			wanted = metadata.InSyncReplicas
+		}
 		for _, p := range t.Partitions {
 			switch {
 			case p.Leader != c.view.Broker:

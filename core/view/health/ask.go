@@ -76,6 +76,10 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 	})
 	f.Quorum, f.Log, f.QuorumError, err = q.partition, q.log, q.err, ctx.Err()
 	asked.Wait()
+	// Last, because a slow answer would hold up the other requests on its connection.
+	if freshest, ok := f.Evidence.Freshest(); ok {
+		f.Mirrors, f.MirrorsError = askMirrors(ctx, each.broker(freshest.Broker), f.Replication.Topics)
+	}
 	return f, err
 }
 

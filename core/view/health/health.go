@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/storage"
@@ -85,6 +86,9 @@ type Facts struct {
 	Versions map[int32]*kmsg.ApiVersionsResponse
 	// Storage holds the reports of the live brokers, by id.
 	Storage []storage.Report
+	// Mirrors is empty if the client may not describe them, or if there is a MirrorsError.
+	Mirrors      []mirrors.Status
+	MirrorsError error
 	// Evidence holds each broker's own view. The other facts come from the broker with the newest metadata.
 	Evidence causes.Evidence
 }
@@ -128,6 +132,7 @@ var rules = []struct {
 	{"loglet-members", Warning, logletMembers},
 	{"topic-backends", Warning, topicBackends},
 	{"topic-replication", Warning, topicReplication},
+	{"mirrors-following", Warning, mirrorsFollowing},
 	{"nothing-aside", Warning, nothingAside},
 	{"object-store", Warning, objectStore},
 	{"tiered-uploads", Warning, tieredUploads},

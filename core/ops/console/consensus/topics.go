@@ -93,7 +93,7 @@ type topicRow struct {
 func topicsTable(r *frame.Request, topics []*metadata.Topic, report replication.Report) frame.Table[topicRow] {
 	var rows []topicRow
 	for _, t := range topics {
-		if described, ok := report.Topics[t.Name]; ok {
+		if described, ok := report.Topics[t.Name]; ok && described.Mirror == "" {
 			wanted := described.Mechanism()
 			rows = append(rows, topicRow{t.Name, wanted, len(t.Partitions), placement(t, report)[wanted], described.Reasons()})
 		}

@@ -55,6 +55,8 @@ func (f finding) Page() string {
 		return "topics?internal=1&sort=state"
 	case "metadata-leader", "metadata-voters", "metadata-learners", "backend-switch", "loglet-leaders", "loglet-members", "topic-backends":
 		return "consensus"
+	case "mirrors-following":
+		return "mirrors"
 	}
 	return f.List()
 }
@@ -99,6 +101,7 @@ func titles() map[string]string {
 		"topic-backends":        "Backends for topics fail",
 		"topic-replication":     "Topics are changing their replication",
 		"no-damage":             "Records are damaged",
+		"mirrors-following":     "Mirrors do not follow their source",
 		"nothing-aside":         "Records were set aside",
 		"object-store":          "The object store needs attention",
 		"tiered-uploads":        "Uploads are late or failing",

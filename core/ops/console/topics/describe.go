@@ -81,9 +81,10 @@ func load(ctx context.Context, r *frame.Request, rates *map[string]history.Rate,
 // topicPage is the data of the template "topic".
 type topicPage struct {
 	topic
-	Table   frame.Table[partition]
-	Charts  []frame.Chart
-	MayRead bool
+	Table  frame.Table[partition]
+	Charts []frame.Chart
+
+	MayRead, MayDescribeCluster bool
 }
 
 func (p pages) describe(ctx context.Context, r *frame.Request) error {
@@ -93,6 +94,7 @@ func (p pages) describe(ctx context.Context, r *frame.Request) error {
 		return err
 	}
 	data := topicPage{topic: t, Charts: frame.TrafficCharts(p.past.TopicThroughput(r.Identity(), t.Name)), MayRead: r.May(acl.Read, resource(t.Name))}
+	data.MayDescribeCluster = r.May(acl.Describe, acl.TheCluster)
 	data.Table = frame.NewTable(r, t.Rows, frame.TableSpec[partition]{Noun: "partition", Sort: "partition", Columns: append([]frame.Column[partition]{
 		{Title: "Partition", Key: "partition", Compare: frame.By(func(p partition) int32 { return p.Partition })},
 		{Title: "Leader", Key: "leader", Compare: frame.By(func(p partition) int32 { return p.Leader })},
@@ -106,13 +108,15 @@ func (p pages) describe(ctx context.Context, r *frame.Request) error {
 	page := frame.TopicPage(t.Name)
 	page.Template, page.Data, page.Live = "topic", data, true
 	page.Actions = []frame.Link{{Text: "Consumer groups", URL: frame.Query("groups", "topic", t.Name)}}
-	if r.MayChange(acl.Alter, resource(t.Name)) && !t.Internal {
+	writable := !t.Internal && t.Replication.Mirror == ""
+	if r.MayChange(acl.Alter, resource(t.Name)) && writable {
 		page.Actions = append(page.Actions, frame.Link{Text: "Add partitions", URL: frame.Path("topics", t.Name, "partitions")})
 	}
+	if r.MayChange(acl.Delete, resource(t.Name)) && writable {
+		page.Actions = append(page.Actions, frame.Link{Text: "Empty", URL: frame.Path("topics", t.Name, "empty"), Class: "danger"})
+	}
 	if r.MayChange(acl.Delete, resource(t.Name)) && !t.Internal {
-		page.Actions = append(page.Actions,
-			frame.Link{Text: "Empty", URL: frame.Path("topics", t.Name, "empty"), Class: "danger"},
-			frame.Link{Text: "Delete", URL: frame.Path("topics", t.Name, "delete"), Class: "danger"})
+		page.Actions = append(page.Actions, frame.Link{Text: "Delete", URL: frame.Path("topics", t.Name, "delete"), Class: "danger"})
 	}
 	return r.Render(page)
 }
