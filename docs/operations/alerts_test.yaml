@@ -172,6 +172,45 @@ tests:
               summary: a has set records aside, which may be their only copy
               action: "`quorate aside list` says why. Produce again what is missing, then remove the entries."
       - {alertname: QuorateRecordsAside, eval_time: 3m, exp_alerts: []}
+  - name: mirrors do not follow, except for one that is catching up
+    interval: 1m
+    input_series:
+      - {series: 'quorate_mirror_partitions{source="old", state="stopped"}', values: 0 1x30}
+      - {series: 'quorate_mirror_partitions{source="old", state="waiting"}', values: 0 1x30}
+      - {series: 'quorate_mirror_problems{source="old"}', values: 0 1x30}
+      - {series: 'quorate_mirror_lag_offsets{source="old"}', values: 200000+1000x30}
+      - {series: 'quorate_mirror_partitions{source="new", state="following"}', values: 1x30}
+      - {series: 'quorate_mirror_lag_offsets{source="new"}', values: 900000-1000x30}
+    alert_rule_test:
+      - {alertname: QuorateMirrorWaiting, eval_time: 3m, exp_alerts: []}
+      - alertname: QuorateMirrorStopped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warn, source: old, state: stopped}
+            exp_annotations:
+              summary: partitions of mirror old have stopped
+              action: "`quorate mirror status` gives the reason and the remedy."
+      - alertname: QuorateMirrorWaiting
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warn, source: old, state: waiting}
+            exp_annotations:
+              summary: partitions of mirror old are not being copied
+              action: "`quorate mirror status` says why. Act before the source deletes the records."
+      - alertname: QuorateMirrorProblems
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warn, source: old}
+            exp_annotations:
+              summary: mirror old cannot copy some topics, settings, offsets or ACLs
+              action: "`quorate mirror status` lists the problems."
+      - alertname: QuorateMirrorFallsBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warn, source: old}
+            exp_annotations:
+              summary: the lag of mirror old keeps growing
+              action: "Raise its throttle, or end the transaction that is open at the source."
   - name: a group falls behind, as two nodes report
     interval: 1m
     input_series:
