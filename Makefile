@@ -164,14 +164,16 @@ generate-check: generate
 
 KAFKA_JARS = test/compat/java/target/dependency
 
-$(KAFKA_JARS): test/compat/java/pom.xml
+MIRROR_MAKER_JARS = test/compat/java/mirror/target/dependency
+$(KAFKA_JARS) $(MIRROR_MAKER_JARS): %/target/dependency: %/pom.xml
 	@command -v mvn >/dev/null || { echo "fetching Apache Kafka needs Maven and a JDK: apt-get install maven default-jdk-headless" >&2; exit 1; }
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$@"
 	touch "$@"
 
 ## bench: measure what applications do, beside Apache Kafka; BENCH='-only PATTERN' selects parts
-bench: build $(KAFKA_JARS)
-	CGO_ENABLED=$(CGO_ENABLED) $(GO) run ./test/bench -binary bin/quorate -kafka '$(CURDIR)/$(KAFKA_JARS)/*' $(BENCH)
+bench: build $(KAFKA_JARS) $(MIRROR_MAKER_JARS)
+	CGO_ENABLED=$(CGO_ENABLED) $(GO) run ./test/bench -binary bin/quorate -kafka '$(CURDIR)/$(KAFKA_JARS)/*' \
+		-mirror-maker '$(CURDIR)/$(MIRROR_MAKER_JARS)/*' $(BENCH)
 
 ## bench-consensus: measure the failover time of both backends
 bench-consensus: build

@@ -30,6 +30,8 @@ var parts = []part{
 	{"first-record", firstRecord},
 	{"growth-topics", changeCost},
 	{"growth-partitions", recordCost},
+	{"growth-mirrored", mirroredRecordCost},
+	{"mirror-backlog", mirrorBacklog},
 	{"memory", idleMemory},
 	{"failover", failover},
 	{outagesPart, outages},
@@ -63,6 +65,7 @@ func run() error {
 	})
 	flag.StringVar(&r.backend, "backend", "etcd-raft", "the backend that keeps the metadata")
 	flag.StringVar(&r.kafka, "kafka", "", "the class path of Apache Kafka's broker (make bench fetches it)")
+	flag.StringVar(&r.mirrorMaker, "mirror-maker", "", "the class path of MirrorMaker 2 (make bench fetches it)")
 	flag.IntVar(&r.rounds, "rounds", 3, "the number of turns that each server gets")
 	flag.TextVar(only, "only", only, "run only the parts whose names match this pattern")
 	flag.TextVar(r.loads, "loads", r.loads, "run only the loads whose names match this pattern")

@@ -38,6 +38,8 @@ type runner struct {
 	scratch   string
 	log       io.Writer
 
+	mirrorMaker string // its class path, or empty
+
 	// For the part outages:
 	site         *network.Site
 	noSite       error // why site is nil
