@@ -136,6 +136,11 @@ func applyKafka(c *core.Config, k metadata.BrokerConfig) {
 	c.Replica.RetentionInterval = millis("log.retention.check.interval.ms")
 	c.Replica.Log.ProducerExpiry = millis("producer.id.expiration.ms")
 
+	tiers := &c.Replica.Tiering
+	tiers.Interval, tiers.UploadAge = millis("remote.log.manager.task.interval.ms"), millis("remote.log.upload.interval.ms")
+	tiers.DeleteDelay, tiers.Uploaders = millis("remote.log.delete.delay.ms"), number("remote.log.manager.copier.thread.pool.size")
+	tiers.Readers, tiers.CacheBytes = number("remote.log.reader.threads"), k.Int64("remote.log.reader.cache.bytes")
+
 	c.Group.InitialRebalanceDelay = millis("group.initial.rebalance.delay.ms")
 	c.Group.MinSessionTimeout = millis("group.min.session.timeout.ms")
 	c.Group.MaxSessionTimeout = millis("group.max.session.timeout.ms")

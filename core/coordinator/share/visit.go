@@ -123,7 +123,7 @@ func (f *fetch) read(q *queue, offsets int64) (yield, error) {
 		CurrentLeaderEpoch: q.epoch, LastFetchedEpoch: -1, MaxOffsets: max(a.records, offsets),
 	})
 	if read.Records == nil {
-		if from < read.LastStable { // its segment was being replaced
+		if from < read.LastStable { // its segment was being replaced, or is being downloaded
 			return nothingTaken, err
 		}
 		return nothingThere, err

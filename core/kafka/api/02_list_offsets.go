@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -15,9 +17,9 @@ import (
 //	timestamp -1  the latest offset visible at the isolation level
 //	          -2  the earliest offset
 //	          -3  the offset of the largest timestamp (v7, KIP-734)
-//	          -4  the earliest local offset (v8, KIP-405): the same as -2 here
-//	          -5  the last offset in remote storage (v9, KIP-1005): there is none
-//	          -6  the first offset to be copied there (v11, KIP-1023): there is none
+//	          -4  the earliest local offset (v8, KIP-405)
+//	          -5  the last offset in remote storage (v9, KIP-1005)
+//	          -6  the first offset to be copied there (v11, KIP-1023)
 //	    0 and up  the first offset with a timestamp at or after it
 //
 // Finding a timestamp may require decompressing a batch. As in Kafka, a partition that is listed
@@ -26,11 +28,12 @@ func (a *partitionAPI) listOffsets(ctx context.Context, s *Session, req *kmsg.Li
 	img := a.images.Current()
 	resp := kmsg.NewPtrListOffsetsResponse()
 	named := timesNamed(req)
-	for _, t := range req.Topics {
+	var downloads []tieredLookup
+	for i, t := range req.Topics {
 		out := kmsg.NewListOffsetsResponseTopic()
 		out.Topic = t.Topic
 		topic, ok := img.Topic(t.Topic)
-		for _, p := range t.Partitions {
+		for j, p := range t.Partitions {
 			part := kmsg.NewListOffsetsResponseTopicPartition()
 			part.Partition = p.Partition
 			part.Offset, part.Timestamp, part.LeaderEpoch = -1, -1, -1
@@ -45,13 +48,68 @@ func (a *partitionAPI) listOffsets(ctx context.Context, s *Session, req *kmsg.Li
 			case ok:
 				err = a.listOffset(topic, req, &p, &part)
 			}
-			part.ErrorCode, _ = verdict(a.log, "list offsets", err)
-			part.ErrorCode = listOffsetsCode(part.ErrorCode, req.Version)
+			if a.settleLookup(req, &part, err) {
+				downloads = append(downloads, tieredLookup{topic, i, j})
+			}
 			out.Partitions = append(out.Partitions, part)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
+	if len(downloads) > 0 {
+		a.awaitLookups(ctx, req, resp, downloads)
+	}
 	return resp, nil
+}
+
+// settleLookup sets a partition's error code, and reports whether the lookup is waiting for the object store.
+func (a *partitionAPI) settleLookup(req *kmsg.ListOffsetsRequest, out *kmsg.ListOffsetsResponseTopicPartition, err error) (waits bool) {
+	code, _ := verdict(a.log, "list offsets", err)
+	out.ErrorCode = listOffsetsCode(code, req.Version)
+	return errors.Is(err, replica.ErrDownloading)
+}
+
+// maxLookupWait is how long a request waits for the object store. The downloads continue, so a retry gets further.
+const maxLookupWait = 10 * time.Second
+
+// tieredLookup locates a partition in a request and in its response.
+type tieredLookup struct {
+	topic *metadata.Topic
+	i, j  int
+}
+
+// awaitLookups repeats lookups as their downloads arrive, so that all partitions wait at the same time (KIP-1075).
+func (a *partitionAPI) awaitLookups(ctx context.Context, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse, lookups []tieredLookup) {
+	wait := maxLookupWait
+	if req.Version >= 10 && req.TimeoutMillis > 0 {
+		wait = min(wait, time.Duration(req.TimeoutMillis)*time.Millisecond)
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	list, waiting := replica.NewWatchlist(), map[*replica.Watched]tieredLookup{}
+	for _, l := range lookups {
+		waiting[list.Add(nil)] = l
+	}
+	for len(waiting) > 0 && ctx.Err() == nil {
+		select {
+		case <-list.Changed():
+		case <-ctx.Done():
+		}
+		for _, w := range list.Take() {
+			l := waiting[w]
+			in, out := &req.Topics[l.i].Partitions[l.j], &resp.Topics[l.i].Partitions[l.j]
+			if p, err := a.replicas.Partition(l.topic.ID, in.Partition); err == nil {
+				p.Watch(w)
+			}
+			if w.Idle(); !a.settleLookup(req, out, a.listOffset(l.topic, req, in, out)) {
+				w.Remove()
+				delete(waiting, w)
+			}
+		}
+		list.Finish()
+	}
+	for w := range waiting {
+		w.Remove()
+	}
 }
 
 // listOffsetsCode returns the error code that clients of that version understand (KIP-207).

@@ -33,6 +33,9 @@ func (o logOwner) FlushPolicy() (housekeeping.FlushPolicy, bool) {
 // again. It follows the leader's log start instead.
 func (o logOwner) RetentionPolicy() (log.RetentionPolicy, bool) {
 	l := o.inUse()
+	if l != nil && (l.settings.tiering.Enabled || o.tier.pointer.Load() != nil) {
+		return o.localRetention(l)
+	}
 	if l == nil || !l.settings.deletes || !l.mine && !l.inISR(o.host.cfg.BrokerID) {
 		return log.RetentionPolicy{}, false
 	}
@@ -41,7 +44,7 @@ func (o logOwner) RetentionPolicy() (log.RetentionPolicy, bool) {
 
 func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
 	l := o.inUse()
-	if l == nil || !l.settings.compacts {
+	if l == nil || !l.settings.compacts || o.tier.pointer.Load() != nil { // a tombstone could not reach tiered records
 		return log.CleanPolicy{}, false
 	}
 	s, mark := l.settings, o.highWatermark.Load()

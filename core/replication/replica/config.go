@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica/repair"
+	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/pagecache"
@@ -35,6 +36,9 @@ type Config struct {
 
 	// PageCache configures write-back and eviction.
 	PageCache pagecache.Config
+
+	// Tiering configures the use of the object store.
+	Tiering tiering.Config
 
 	// FS replaces the operating system's file system in tests. It may be nil.
 	FS disk.FS
@@ -99,6 +103,7 @@ func DefaultConfig() Config {
 		Log:                    log.DefaultConfig(),
 		Commit:                 wal.DefaultCommitConfig(),
 		PageCache:              pagecache.DefaultConfig(),
+		Tiering:                tiering.DefaultConfig(),
 		ReplicaLagTimeMax:      10 * time.Second,
 		FetchMaxWait:           500 * time.Millisecond,
 		FetchTimeout:           5 * time.Second,
@@ -188,5 +193,5 @@ func (c Config) Validate() error {
 	} {
 		check(n.value > 0, "%s is %d; it must be positive", n.name, n.value)
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, c.Tiering.Validate())...)
 }

@@ -81,6 +81,7 @@ func (h repairHost) Replica(id repair.ID) (repair.Replica, bool) {
 	return repair.Replica{
 		ID: id, Topic: p.topic, Log: p.log, Owner: logOwner{p}, Committed: p.highWatermark.Load(),
 		Brokers: l.replicas, InSync: l.isr, Leads: l.mine, LeaderEpoch: l.epoch, UncleanEpoch: l.uncleanEpoch, Compacted: l.settings.compacts,
+		Tiered: p.tieredPieces(),
 	}, true
 }
 

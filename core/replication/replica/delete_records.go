@@ -48,12 +48,15 @@ func (p *Partition) DeleteRecords(ctx context.Context, offset int64) (before int
 	if strings.HasSuffix(p.topic, "-repartition") { // Kafka Streams purges these every 30 seconds
 		level = slog.LevelDebug
 	}
-	p.logger.Log(ctx, level, "deleted records", "before", offset, "start", max(offset, p.log.Start()))
+	p.logger.Log(ctx, level, "deleted records", "before", offset, "start", max(offset, p.start()))
 	return offset, nil
 }
 
 // raiseStart starts to move the log start to a committed offset.
 func (p *Partition) raiseStart(ctx context.Context, l *leadership, offset int64) error {
+	if err := p.deleteTiered(ctx, offset); err != nil {
+		return err
+	}
 	deadline, _ := ctx.Deadline()
 	_, err := p.write(l, nil, deadline, func(l *leadership) error { return l.via.DeleteRecords(l, offset) })
 	return err
@@ -83,7 +86,10 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 	defer tick.Stop()
 	for {
 		low, err := p.via().LowWatermark()
-		if err != nil || low >= offset {
+		if err == nil && low >= offset && p.start() < offset { // the partition has become tiered meanwhile
+			err = p.deleteTiered(ctx, offset)
+		}
+		if low = min(low, p.start()); err != nil || low >= offset {
 			return low, err
 		}
 		select {

@@ -14,10 +14,10 @@ type Extent struct {
 func (m *Manager) Extents() (all []Extent) {
 	for key, p := range m.partitions.Load().All() {
 		l := p.leadership.Load()
-		if l == nil || !l.mine || p.failure.Load() != nil {
+		if l == nil || !l.mine || l.withheld || p.failure.Load() != nil {
 			continue
 		}
-		start := p.log.Start()
+		start := p.start()
 		if mark := p.highWatermark.Load(); mark >= l.epochStart { // see ListOffset
 			all = append(all, Extent{key.topic, key.partition, l.epoch, start, mark})
 		}
@@ -31,7 +31,7 @@ func (m *Manager) TimeAt(topic metadata.UUID, partition int32, offset int64) (ti
 	if err != nil {
 		return 0, false, err
 	}
-	return p.log.TimeAt(offset, p.highWatermark.Load())
+	return p.timeAt(offset)
 }
 
 // Sizes returns the bytes that the replicas of each topic take on this broker.

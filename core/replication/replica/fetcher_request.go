@@ -99,11 +99,14 @@ func (f *fetcher) settle(p *followerRole, pos position, err error) {
 		return
 	}
 	tries := f.pauses[p].tries + 1
+	if protocol.CodeOf(err) == protocol.OffsetMovedToTieredStorage {
+		tries = min(tries, 3) // after a long pause, the tiered records would end somewhere else again
+	}
 	f.pauses[p] = pause{until: time.Now().Add(f.set.cfg.backoff(tries)), tries: tries, epoch: pos.epoch}
 	f.changed.keep(p)
 	switch protocol.CodeOf(err) {
 	case protocol.NotLeaderOrFollower, protocol.FencedLeaderEpoch, protocol.UnknownLeaderEpoch,
-		protocol.UnknownTopicID, protocol.UnknownTopicOrPartition:
+		protocol.UnknownTopicID, protocol.UnknownTopicOrPartition, protocol.OffsetMovedToTieredStorage:
 		p.logger.Debug("leader does not serve the partition", "leader", f.leader, "error", err)
 	default:
 		if tries&(tries-1) == 0 { // powers of two, so that a lasting error does not flood the log

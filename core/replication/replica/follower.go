@@ -153,6 +153,9 @@ func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicP
 		defer r.subscribers.notifyAll() // consumers in this rack may lose their position
 		return unmoved, r.resetTo(resp.LogStartOffset)
 	case code != protocol.None:
+		if t := r.tier.task.Load(); t != nil && code == protocol.OffsetMovedToTieredStorage {
+			t.SkipTiered()
+		}
 		return unmoved, protocol.Errorf(code, "the leader refused a fetch of %s", r)
 	case resp.DivergingEpoch.EndOffset >= 0:
 		defer r.subscribers.notifyAll()

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/wal"
@@ -32,6 +33,7 @@ type host struct {
 	doubts      *doubts
 	checkpoints *checkpointer
 	repairs     *Repairs
+	tiers       *tiering.Service // nil without UseTiering
 
 	isr       *isrUpdater
 	joining   *partitionSet[*inSyncReplicas] // the joiner's queue

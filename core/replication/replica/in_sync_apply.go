@@ -49,12 +49,17 @@ func (r *inSyncReplicas) Apply(next *leadership, now time.Time) {
 func (r *inSyncReplicas) enterEpoch(prev, next *leadership, newEpoch bool) error {
 	switch {
 	case !newEpoch:
-		next.epochStart = prev.epochStart
+		next.epochStart, next.withheld = prev.epochStart, prev.withheld
 		return nil
 	case !next.mine:
 		r.follower.enterEpoch(next.epoch)
 		return nil
 	}
+	if next.withheld = r.awaitsTier(); next.withheld {
+		r.log.SetEpoch(next.epoch)
+		return nil
+	}
+	r.commitTiered()
 	if err := r.log.StartEpoch(next.epoch); err != nil {
 		return fmt.Errorf("begin leader epoch %d of %s: %w", next.epoch, r, err)
 	}

@@ -121,7 +121,7 @@ func (r *inSyncReplicas) advanceJoin(j *join, img *metadata.Image, mayHold bool,
 	if j.partitionEpoch != l.partitionEpoch {
 		*j = join{partitionEpoch: l.partitionEpoch}
 	}
-	if target, ok := img.Loglet(l.slot.Loglet); !l.held && ok && target.Ready() && mayHold && !now.Before(j.notBefore) && r.leader.followersKnow(l) {
+	if target, ok := img.Loglet(l.slot.Loglet); !l.held && !l.withheld && ok && target.Ready() && mayHold && !now.Before(j.notBefore) && r.leader.followersKnow(l) {
 		j.heldSince, l = now, r.hold(l, true)
 	}
 	switch end, drained := r.drained(l); {
@@ -150,7 +150,7 @@ func (r *inSyncReplicas) drained(l *leadership) (end int64, ok bool) {
 	if r.writing.Load() > 0 { // first: a write that starts later sees the hold
 		return 0, false
 	}
-	start, end := r.log.Start(), r.log.End()
+	start, end := r.start(), r.log.End()
 	behind := func(id int32) bool {
 		f := r.leader.followers.Position(id)
 		return id != l.leader && (f.Durable != end || f.Start < start)

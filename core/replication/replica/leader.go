@@ -57,7 +57,7 @@ func (lr *leaderRole) reviewISR(now time.Time) { lr.decide(now, true) }
 func (lr *leaderRole) decide(now time.Time, propose bool) {
 	lr.mu.Lock()
 	l := lr.current()
-	if l == nil || !l.mine {
+	if l == nil || !l.mine || l.withheld {
 		lr.mu.Unlock()
 		return
 	}
@@ -132,11 +132,11 @@ func (lr *leaderRole) checkFollower(l *leadership, r Follower) error {
 	return nil
 }
 
-// lacksAll reports whether a follower has an empty log that starts after the leader's, as a crash
+// lacksAll reports whether a follower has an empty log that starts after the leader's and after the tiered records, as a crash
 // during a reset leaves it. It must copy the earlier records before it counts. A current or proposed
 // ISR member is exempt: it has deleted them legitimately.
 func (lr *leaderRole) lacksAll(r ReadRequest) bool {
-	if r.LogStart != r.Offset || r.LogStart <= lr.log.Start() {
+	if r.LogStart != r.Offset || r.LogStart <= lr.bounds().needed() {
 		return false
 	}
 	lr.mu.Lock()

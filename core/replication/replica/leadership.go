@@ -22,7 +22,9 @@ type leadership struct {
 	mirrored       bool    // a mirror writes in this epoch, and clients do not
 	// epochStart is the log's end when this broker became the leader, or 0 on a follower.
 	epochStart int64
-	settings   *settings
+	// withheld means that this broker leads, but serves nothing until its log continues the tiered records.
+	withheld bool
+	settings *settings
 
 	via   replication    // the replication that published this leadership
 	slot  *metadata.Slot // nil unless the partition is on a loglet or joining one

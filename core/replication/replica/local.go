@@ -25,6 +25,7 @@ type localReplica struct {
 	log    *log.Log
 	chores *housekeeping.Chores
 	logger *slog.Logger
+	tier   tierState
 
 	// mu guards both kinds of replication, so that a change of leadership cannot interleave with their work. It is
 	// taken before the log's locks. The next two fields are written under it and read without it.
@@ -76,6 +77,8 @@ func (r *localReplica) checkEpoch(l *leadership, currentEpoch int32) (*leadershi
 		return nil, protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d of %s is stale; the current epoch is %d", currentEpoch, r, l.epoch)
 	case currentEpoch > l.epoch:
 		return nil, protocol.Errorf(protocol.UnknownLeaderEpoch, "leader epoch %d of %s is not known here yet; the current epoch is %d", currentEpoch, r, l.epoch)
+	case l.withheld:
+		return nil, protocol.Errorf(protocol.NotLeaderOrFollower, "%s is catching up with the object store", r)
 	}
 	return l, nil
 }
@@ -112,6 +115,7 @@ func (r *localReplica) moveStart(offset int64) error {
 // caller holds mu, which keeps a partition's events in order.
 func (r *localReplica) setLeadership(next *leadership) {
 	prev := r.leadership.Swap(next)
+	r.tier.changed()
 	if led := prev != nil && prev.mine; led != next.mine || led && prev.epoch != next.epoch {
 		r.host.listeners.tell(r.topic, r.key.partition, next.mine, next.epoch)
 	}
@@ -147,6 +151,9 @@ func (r *localReplica) raiseHighWatermark(to int64) bool {
 	r.highWatermark.Store(to)
 	r.log.DecideTransactions(to)
 	r.noteCommit(to)
+	if t := r.tier.task.Load(); t != nil {
+		t.Grew()
+	}
 	return true
 }
 
@@ -161,7 +168,7 @@ func (r *localReplica) highWatermarkMoved(mark int64) {
 func (r *localReplica) logError(doing string, err error) error {
 	switch {
 	case errors.Is(err, log.ErrOffsetOutOfRange):
-		return protocol.Errorf(protocol.OffsetOutOfRange, "offset is outside of %s, [%d, %d]", r, r.log.Start(), r.log.End())
+		return protocol.Errorf(protocol.OffsetOutOfRange, "offset is outside of %s, [%d, %d]", r, r.start(), r.log.End())
 	case errors.Is(err, log.ErrFencedEpoch), errors.Is(err, log.ErrClosed):
 		return r.notLeader()
 	}

@@ -171,7 +171,7 @@ func (r *FetchResult) urgent() bool { return r.Err != nil || r.Diverging != nil 
 func (part *polled) same(res *FetchResult, room int) bool {
 	p := part.p
 	now := readState{p.leadership.Load(), p.readable(part.ReadRequest)}
-	if now != part.seen || p.failure.Load() != nil || res.Records.Size() > room {
+	if now != part.seen || res.Downloading || p.failure.Load() != nil || res.Records.Size() > room {
 		return false
 	}
 	aborted := res.Aborted
@@ -192,7 +192,7 @@ func (part *polled) cutShort(res *FetchResult) bool {
 
 // compareStart reports whether a follower should be answered now because the log start has moved.
 func (part *polled) compareStart() (news bool) {
-	start := part.p.log.Start()
+	start := part.p.start()
 	if part.read {
 		return start != part.start
 	}

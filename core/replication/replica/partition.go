@@ -39,12 +39,12 @@ func (p *Partition) State() PartitionState {
 		LeaderID:      metadata.NoLeader,
 		LeaderEpoch:   -1,
 		HighWatermark: p.highWatermark.Load(),
-		Start:         p.log.Start(),
+		Start:         p.start(),
 		End:           p.log.End(),
 		Durable:       p.log.Durable(),
 	}
 	if l := p.leadership.Load(); l != nil {
-		s.Leader, s.LeaderID, s.LeaderEpoch, s.PartitionEpoch = l.mine, l.leader, l.epoch, l.partitionEpoch
+		s.Leader, s.LeaderID, s.LeaderEpoch, s.PartitionEpoch = l.mine && !l.withheld, l.leader, l.epoch, l.partitionEpoch
 		s.Replicas, s.ISR = l.replicas, l.isr
 	}
 	return s

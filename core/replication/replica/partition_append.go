@@ -53,6 +53,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 		p.countProduced(len(batches), a.Last+1-a.First)
 		p.timeCommit(l, a.Last+1, arrived.Add(validating))
 	}
+	a.LogStart = p.start()
 	return appended(a, l.epoch), nil
 }
 

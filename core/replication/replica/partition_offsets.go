@@ -16,7 +16,7 @@ const (
 // of the special timestamps selects. It only considers records visible at the isolation level, and
 // returns offset -1 if there is none. currentEpoch is -1 if the client does not know it.
 //
-// The errors are those of Read, and OFFSET_NOT_AVAILABLE while the answer depends on a high watermark
+// The errors are those of Read, ErrDownloading, and OFFSET_NOT_AVAILABLE while the answer depends on a high watermark
 // that a new leader has not yet recovered (KIP-207).
 func (p *Partition) ListOffset(timestamp int64, currentEpoch int32, isolation Isolation) (offset, foundTimestamp int64, epoch int32, err error) {
 	l, err := p.leading(currentEpoch)
@@ -25,14 +25,16 @@ func (p *Partition) ListOffset(timestamp int64, currentEpoch int32, isolation Is
 	}
 	mark := p.highWatermark.Load()
 	switch timestamp {
-	case EarliestTimestamp, EarliestLocalTimestamp:
-		return p.at(p.log.Start())
-	case LatestTieredTimestamp, EarliestPendingUploadTimestamp: // there is no remote storage
-		return -1, -1, -1, nil
+	case EarliestTimestamp:
+		return p.at(p.start())
+	case EarliestLocalTimestamp:
+		return p.at(max(p.start(), p.log.Start()))
+	case LatestTieredTimestamp, EarliestPendingUploadTimestamp:
+		return p.tieredOffset(timestamp)
 	case LatestTimestamp:
 		offset, foundTimestamp, epoch, err = p.at(p.fetchable(isolation))
 	default:
-		offset, foundTimestamp, epoch, err = p.atTimestamp(timestamp, p.fetchable(isolation))
+		offset, foundTimestamp, epoch, err = p.findTime(timestamp, p.fetchable(isolation))
 	}
 	if err == nil && mark < l.epochStart && (offset < 0 || timestamp == LatestTimestamp) {
 		err = protocol.Errorf(protocol.OffsetNotAvailable, "the high watermark of %s, %d, has not reached the start of leader epoch %d, %d", p, mark, l.epoch, l.epochStart)
@@ -43,11 +45,11 @@ func (p *Partition) ListOffset(timestamp int64, currentEpoch int32, isolation Is
 
 // at returns an offset with its epoch and no timestamp.
 func (p *Partition) at(offset int64) (int64, int64, int32, error) {
-	return offset, -1, p.log.EpochAt(offset), nil
+	return offset, -1, p.epochAt(offset), nil
 }
 
-// atTimestamp finds a record by its timestamp, below end.
-func (p *Partition) atTimestamp(timestamp, end int64) (offset, foundTimestamp int64, epoch int32, err error) {
+// atTimestamp finds a record by its timestamp in the local log.
+func (p *Partition) atTimestamp(timestamp int64) (offset, foundTimestamp int64, epoch int32, err error) {
 	var found bool
 	if timestamp == MaxTimestamp {
 		offset, foundTimestamp, epoch, found, err = p.log.MaxTimestamp()
@@ -57,7 +59,7 @@ func (p *Partition) atTimestamp(timestamp, end int64) (offset, foundTimestamp in
 	switch {
 	case err != nil:
 		return -1, -1, -1, p.logError("look up a timestamp in", err)
-	case !found || offset >= end:
+	case !found:
 		return -1, -1, -1, nil
 	}
 	return offset, foundTimestamp, epoch, nil
@@ -74,7 +76,7 @@ func (p *Partition) EpochEnd(currentEpoch, epoch int32) (largest int32, end int6
 	if epoch == l.epoch {
 		return epoch, p.log.End(), nil // even if it has no records yet
 	}
-	largest, end, ok := p.log.EndOffsetForEpoch(epoch)
+	largest, end, ok := p.endOfEpoch(epoch)
 	if !ok || epoch > l.epoch {
 		return -1, -1, nil
 	}

@@ -13,7 +13,7 @@ import (
 //
 // The error is a *protocol.Error: NOT_LEADER_OR_FOLLOWER, also for an unassigned or replaced follower;
 // FENCED_LEADER_EPOCH; UNKNOWN_LEADER_EPOCH; OFFSET_OUT_OF_RANGE, with the log start in the result;
-// KAFKA_STORAGE_ERROR; or INVALID_RECORD for damage that no replica can repair.
+// OFFSET_MOVED_TO_TIERED_STORAGE for a follower; KAFKA_STORAGE_ERROR; or INVALID_RECORD for damage that no replica can repair.
 func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
 	return p.read(r, true)
 }
@@ -55,9 +55,17 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		res.Diverging = diverging
 		return res, err
 	}
+	if r.Replica != nil && p.bounds().skips(r) {
+		return p.result(nil), p.movedToTier(r)
+	}
 	if r.Replica != nil && record {
 		p.followers().followerFetched(l, r, time.Now())
 	}
+	return p.readRecords(r)
+}
+
+// readLog reads from the local log.
+func (p *Partition) readLog(r ReadRequest) (_ ReadResult, err error) {
 	end := p.readable(r)
 	if r.Replica == nil {
 		if r.Offset, err = p.log.NextRecord(r.Offset, end); err != nil {
@@ -83,7 +91,7 @@ func (p *Partition) readable(r ReadRequest) int64 {
 func (p *Partition) fetchable(isolation Isolation) int64 {
 	mark := p.highWatermark.Load()
 	if isolation == ReadCommitted {
-		return p.log.LastStable(mark)
+		return max(p.log.LastStable(mark), min(p.start(), mark))
 	}
 	return mark
 }
@@ -108,15 +116,15 @@ func (p *Partition) spanUpTo(r ReadRequest, end int64) (*log.Span, error) {
 
 // result combines records with the current offsets.
 func (p *Partition) result(records *log.Span) ReadResult {
-	start := p.log.Start() // first, so that the last stable offset is not below it
+	start := p.start() // first, so that the last stable offset is not below it
 	mark := p.highWatermark.Load()
-	return ReadResult{Records: records, HighWatermark: mark, LastStable: p.log.LastStable(mark), LogStart: start}
+	return ReadResult{Records: records, HighWatermark: mark, LastStable: max(p.log.LastStable(mark), min(start, mark)), LogStart: start}
 }
 
 // checkRange refuses offsets outside the log. As in Kafka, an offset above the high watermark is
 // valid, because a new leader's high watermark may trail its predecessor's.
 func (p *Partition) checkRange(offset int64) error {
-	start, end := p.log.Start(), p.log.End()
+	start, end := p.start(), p.log.End()
 	if offset >= start && offset <= end {
 		return nil
 	}
@@ -127,11 +135,11 @@ func (p *Partition) checkRange(offset int64) error {
 // must exist here and extend at least as far (KIP-320, KIP-595). Offsets before the log start cannot
 // be compared.
 func (p *Partition) diverging(r ReadRequest) *EpochEnd {
-	start := p.log.Start()
+	start := p.start()
 	if r.LastFetchedEpoch < 0 || r.Offset < start {
 		return nil
 	}
-	epoch, end, ok := p.log.EndOffsetForEpoch(r.LastFetchedEpoch)
+	epoch, end, ok := p.endOfEpoch(r.LastFetchedEpoch)
 	switch {
 	case !ok && r.Offset > start:
 		// The logs share nothing after the start.

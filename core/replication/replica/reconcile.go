@@ -71,12 +71,14 @@ func (rc *reconciler) reconcile(img *metadata.Image) {
 		return
 	}
 	rc.host.quotas.set(rc.cfg.brokerConfig(img))
+	old := rc.assignments.img
 	r := rc.assignments.advance(img)
 	removed, slots := rc.remove(r.removed) // before opening: a recreated topic has the same directory
 	if err := rc.dir.open(rc.host, img, r.changed); err != nil {
 		rc.disk.fail(err)
 		return
 	}
+	rc.updateTiers(old, img, r.changed, removed)
 	now := time.Now()
 	var changed []*Partition
 	for key, a := range r.changed {

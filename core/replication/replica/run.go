@@ -22,6 +22,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		m.checkpoints.run,
 		m.dir.runHousekeeping,
 		func(ctx context.Context) error { return m.repairs.runAfter(ctx, m.Ready()) },
+		m.runTiering,
 		m.dir.runPageCache,
 		m.reconciler.runAdoption,
 	} {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica/housekeeping"
+	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -23,6 +24,7 @@ type settings struct {
 	timestampAfter  int64 // how far in the future a timestamp may be, in milliseconds
 	retention       time.Duration
 	retentionBytes  int64
+	tiering         tiering.Policy
 	flush           housekeeping.FlushPolicy
 	unclean         bool // unclean.leader.election.enable
 	wantsBackend    bool // quorate.replication names one
@@ -62,6 +64,7 @@ func (c *Config) settingsOf(img *metadata.Image, topic string) *settings {
 		timestampAfter:  t.TimestampAfterMaxMillis(),
 		retention:       millis(t.RetentionMillis()),
 		retentionBytes:  t.RetentionBytes(),
+		tiering:         tierPolicyOf(t),
 		unclean:         t.UncleanLeaderElection(),
 		wantsBackend:    img.FeatureLevel >= metadata.LogletsLevel && t.Replication() != metadata.InSyncReplicas,
 		log:             c.Log,

@@ -118,7 +118,7 @@ type EpochEnd struct {
 // ReadResult is the answer to a ReadRequest. The offsets are also set along with an
 // OFFSET_OUT_OF_RANGE error.
 type ReadResult struct {
-	// Records locates whole batches on disk, and is nil if there are none. The caller must release it.
+	// Records locates whole batches, and is nil if there are none. The caller must release it.
 	Records       *log.Span
 	HighWatermark int64
 	LastStable    int64
@@ -126,6 +126,9 @@ type ReadResult struct {
 	// Aborted lists the aborted transactions that overlap Records, in marker order. It is nil unless
 	// the isolation is ReadCommitted.
 	Aborted []log.AbortedTransaction
+	// Downloading means that the records are on their way from the object store. A Watched entry of the partition is
+	// touched when the read should be repeated.
+	Downloading bool
 	// Diverging is set if the reader's log is not a prefix of this one: it has to truncate to their
 	// common prefix. Records is then empty.
 	Diverging *EpochEnd

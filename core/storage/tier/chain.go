@@ -49,6 +49,15 @@ func (c Chain) Walk(load Loader, enter func(Entry) bool) iter.Seq2[Entry, error]
 	}
 }
 
+// First returns the first chunk that Walk yields, or a zero Entry.
+func (c Chain) First(load Loader, enter func(Entry) bool) (first Entry, err error) {
+	c.Walk(load, enter)(func(e Entry, failed error) bool {
+		first, err = e, failed
+		return false
+	})
+	return first, err
+}
+
 // Measure returns the size of the chain's batches, and the largest Newest among its chunks.
 func (c Chain) Measure(load Loader) (bytes, newest int64, err error) {
 	add := func(e Entry) { bytes, newest = bytes+e.Bytes, max(newest, e.Newest) }

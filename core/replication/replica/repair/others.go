@@ -131,7 +131,25 @@ func (o *others) sources() (all []log.Source) {
 			return lack, context.Cause(ctx)
 		})
 	}
+	if o.own.Tiered != nil {
+		all = append(all, o.fromStore)
+	}
 	return all
+}
+
+// fromStore is the log.Source of last resort. Like a replica, a store that fails lacks everything.
+func (o *others) fromStore(ctx context.Context, from, to int64) (log.Piece, error) {
+	if o.own.Tiered != nil {
+		limited, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		p, err := o.own.Tiered(limited, from, to)
+		if err == nil {
+			o.metrics.fetched.Add(float64(len(p.Batches)))
+			return p, nil
+		}
+		o.own.Tiered, o.doubt = nil, fmt.Errorf("cannot copy from the object store: %w", err)
+	}
+	return log.Piece{Next: to, Missing: true}, context.Cause(ctx)
 }
 
 // successor returns a replica in sync that would be a better leader: one without damage, or else one that has records

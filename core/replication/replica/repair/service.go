@@ -48,6 +48,7 @@ type Replica struct {
 	LeaderEpoch  int32
 	UncleanEpoch int32 // see metadata.Partition
 	Compacted    bool
+	Tiered       log.Source // reads the object store; nil unless the partition is tiered
 }
 
 // Owner is the partition that a log belongs to.

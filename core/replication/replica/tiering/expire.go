@@ -1,0 +1,78 @@
+package tiering
+
+import (
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/tier"
+)
+
+// expirer applies retention.ms and retention.bytes to both tiers. It remembers the oldest chunk, so that it reads the
+// catalog only when that has expired.
+type expirer struct {
+	oldest tier.Entry // zero if it is unknown
+	start  int64      // the pointer's Start and the leader epoch when oldest was found
+	epoch  int32
+}
+
+// next returns the pointer without the expired records, or nil if it stays. tail is the log after the pointer's end, so
+// no byte counts twice.
+func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) {
+	p, local := t.pointer, sizeOf(tail)
+	if p.Start == p.End || t.expired(p.Newest, local) {
+		*x = expirer{}
+		return t.expireTail(tail), nil
+	}
+	known := x.oldest != tier.Entry{} && x.start == p.Start && x.epoch == t.replica.LeaderEpoch
+	if known && !t.expired(x.oldest.Newest, p.Bytes+local-x.oldest.Bytes) {
+		return nil, nil
+	}
+	*x = expirer{}
+	// DeleteRecords does not read the catalog, so the pointer's own count may be too high.
+	bytes, newest, err := t.Chain(&p).Measure(t.load)
+	if err != nil {
+		return nil, t.explain(err)
+	}
+	start := p.Start
+	keeps := func(e tier.Entry) bool {
+		if e.Base < p.Start && e.Bytes != e.DataBytes { // bytes does not include all of this page
+			return true
+		}
+		if !t.expired(e.Newest, bytes+local-e.Bytes) {
+			return true
+		}
+		start, bytes = e.End, bytes-e.Bytes
+		return false
+	}
+	oldest, err := t.Chain(&p).First(t.load, keeps)
+	if err != nil {
+		return nil, t.explain(err)
+	}
+	if start == p.Start && bytes == p.Bytes {
+		*x = expirer{oldest, start, t.replica.LeaderEpoch}
+		return nil, nil
+	}
+	p.Bytes, p.Newest = bytes, newest
+	return new(withStart(p, start, t.replica.Log)), nil
+}
+
+// expired reports whether records have expired, given their newest time and the bytes that follow them.
+func (t *turn) expired(newest, rest int64) bool {
+	p := t.replica.Policy
+	return p.RetentionMillis >= 0 && newest >= 0 && t.now.UnixMilli()-newest > p.RetentionMillis || p.RetentionBytes >= 0 && rest >= p.RetentionBytes
+}
+
+// expireTail returns a pointer without any chunk and without the expired segments after them, or nil if that changes
+// nothing. It does not need the store, so retention bounds the disks even while that fails.
+func (t *turn) expireTail(tail []log.SegmentInfo) *metadata.Tier {
+	start, rest := t.pointer.End, sizeOf(tail)
+	for _, s := range tail {
+		if rest -= s.Bytes; s.End > min(t.replica.Committed, t.replica.Settled) || !t.expired(s.Newest, rest) {
+			break
+		}
+		start = s.End
+	}
+	if start == t.pointer.Start {
+		return nil
+	}
+	return new(withStart(t.pointer, start, t.replica.Log))
+}

@@ -1,0 +1,90 @@
+package tiering
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// leader moves a partition's pointer while this broker leads it. Each step moves it at most once, and the image that
+// shows the move causes the next step.
+type leader struct {
+	*partition
+	uploader uploader
+	expirer  expirer
+	sweeper  sweeper
+	failures backoff
+
+	listens atomic.Bool // new records should cause a step
+	failure atomic.Pointer[failure]
+}
+
+func (l *leader) step(ctx context.Context) (wait time.Duration) {
+	l.listens.Store(true) // before the high watermark is read
+	t := l.begin(ctx)
+	if t == nil {
+		l.listens.Store(false)
+		l.failure.Store(nil)
+		l.uploader.rest()
+		return never
+	}
+	wait, err := l.decide(ctx, t)
+	if err == nil {
+		l.failures = 0
+		l.failure.Store(nil)
+		return wait
+	}
+	if !errors.Is(err, errOutdated) && t.check() == nil && ctx.Err() == nil {
+		if l.failure.Store(&failure{err, time.Now()}); l.uploads.allow() {
+			l.logger.Warn("tiered storage is failing; records stay on the disks meanwhile", "error", err)
+		}
+	}
+	l.listens.Store(false)
+	return l.failures.next()
+}
+
+func (l *leader) decide(ctx context.Context, t *turn) (wait time.Duration, err error) {
+	p, policy, log := t.pointer, t.replica.Policy, t.replica.Log
+	switch {
+	case p.Off && policy.Enabled && log.End() > 0:
+		return never, t.activate(ctx)
+	case p.Off:
+		l.uploader.rest()
+		return l.sweeper.step(ctx, t)
+	case !policy.Enabled && policy.DeleteOnDisable:
+		t.owner.Trim(ctx) // the local start is about to become the log start
+		return never, t.commit(ctx, metadata.Tier{Version: p.Version + 1, Off: true, Start: p.End, End: p.End})
+	case t.restored():
+		return never, t.verify(ctx)
+	case t.replica.Withheld:
+		return never, nil
+	case log.Start() > p.End:
+		l.sweeper.suspect()
+		return never, t.closeGap(ctx)
+	}
+	return l.maintain(ctx, t)
+}
+
+// maintain does the everyday work. A failure of one part does not hold up the others.
+func (l *leader) maintain(ctx context.Context, t *turn) (time.Duration, error) {
+	tail, err := t.replica.Log.SegmentsFrom(t.pointer.End)
+	if err != nil {
+		return 0, err
+	}
+	end, untilUpload := l.uploader.plan(t, tail)
+	untilSweep, sweepErr := l.sweeper.step(ctx, t)
+	next, expiryErr := l.expirer.next(t, tail)
+	switch {
+	case next != nil:
+		err = t.commit(ctx, *next)
+	case end > t.pointer.End:
+		if err = l.uploader.upload(ctx, t, end); err != nil {
+			l.sweeper.suspect()
+		}
+	}
+	return min(untilUpload, untilSweep), cmp.Or(err, expiryErr, sweepErr)
+}

@@ -1,0 +1,79 @@
+package tiering
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/tier"
+)
+
+// maxPurged bounds the memory for one listing of a topic.
+const maxPurged = 100_000
+
+// purger deletes the objects of deleted topics. It touches only the folders that the metadata names as deleted, never
+// one that is merely unknown. Every broker has one, and they step in one after the other, by id.
+type purger struct {
+	*shared
+	topics map[metadata.UUID]purge
+}
+
+type purge struct {
+	noticed   time.Time
+	inherited bool // only objects of other eras are left
+}
+
+func (p *purger) step(ctx context.Context) {
+	img, known := p.Images.Current(), p.topics
+	p.topics = map[metadata.UUID]purge{}
+	for _, id := range img.TierPurges() {
+		state, ok := known[id]
+		if !ok {
+			state.noticed = time.Now()
+		}
+		if time.Since(state.noticed) >= p.delay(img) && (!state.inherited || ownsInherited(img)) {
+			var err error
+			if state.inherited, err = p.purge(ctx, img, id); err != nil && ctx.Err() == nil && p.leftovers.allow() {
+				p.Log.Warn("cannot delete the objects of a deleted topic; retrying", "topic_id", id.String(), "error", err)
+			}
+		}
+		p.topics[id] = state
+	}
+}
+
+func (p *purger) delay(img *metadata.Image) time.Duration {
+	delay := max(p.cfg.DeleteDelay, p.cfg.Interval) // for uploads that are still under way
+	for b := range img.Brokers() {
+		if !b.Fenced && b.ID < p.ID {
+			delay += min(10*p.cfg.Interval, never-delay)
+		}
+	}
+	return delay
+}
+
+// purge deletes what it may, and records that the topic is gone once a listing finds nothing.
+func (p *purger) purge(ctx context.Context, img *metadata.Image, topic metadata.UUID) (onlyInherited bool, err error) {
+	folder, all := tier.TopicFolder(topic), ownsInherited(img)
+	var garbage []listed
+	err = p.eachChunk(ctx, folder, func(c listed) bool {
+		if all || c.Era == img.TierEra() {
+			garbage = append(garbage, c)
+		} else {
+			onlyInherited = true
+		}
+		return len(garbage) < maxPurged
+	})
+	switch {
+	case err != nil:
+		return false, err
+	case len(garbage) > 0:
+		return false, p.deleteAll(ctx, garbage)
+	case onlyInherited:
+		p.warnOfInherited(img, folder)
+		return true, nil
+	}
+	if err := p.abortUploads(ctx, folder, time.Now()); err != nil {
+		return false, err
+	}
+	return false, p.commits.change(ctx, metadata.TierChanges{Purged: []metadata.UUID{topic}})
+}

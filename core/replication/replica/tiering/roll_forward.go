@@ -1,0 +1,141 @@
+package tiering
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/tier"
+)
+
+// activate gives a partition a pointer. That precedes the first upload, so the metadata knows every folder with objects.
+func (t *turn) activate(ctx context.Context) error {
+	start := t.replica.Log.Start()
+	if start > t.pointer.End { // a restore may have removed the pointer together with the setting
+		if found, err := t.rollForward(ctx); found || err != nil {
+			return err
+		}
+	}
+	return t.commit(ctx, emptyAt(t.pointer.Version+1, start, -1))
+}
+
+// verify brings a restored pointer up to date with the store, and into the present era.
+func (t *turn) verify(ctx context.Context) error {
+	if found, err := t.rollForward(ctx); found || err != nil {
+		return err
+	}
+	next := t.pointer
+	next.Version++
+	return t.commit(ctx, next)
+}
+
+// closeGap handles a log that starts after the pointer's end. Either the pointer was turned back, or this replica has
+// applied the topic's retention just before it learned of the pointer, or it has lost the records.
+func (t *turn) closeGap(ctx context.Context) error {
+	if found, err := t.rollForward(ctx); found || err != nil {
+		return err
+	}
+	start := t.replica.Log.Start()
+	if t.pointer.Start == t.pointer.End {
+		return t.commit(ctx, emptyAt(t.pointer.Version+1, start, -1))
+	}
+	// Raising the log start instead would delete all earlier chunks. The epochs in the gap are unknown, so it has none.
+	next, err := t.putChunk(ctx, &tier.Trailer{Gaps: true}, start, func(int64) ([]byte, error) { return nil, nil })
+	if err == nil {
+		err = t.commit(ctx, next)
+	}
+	if err == nil {
+		t.logger.Error("records are neither in the object store nor on the leader; consumers skip them", "first_offset", t.pointer.End, "last_offset", start-1)
+	}
+	return err
+}
+
+// rollForward moves the pointer to the latest chunk in the store that fits the partition's history, if there is one.
+func (t *turn) rollForward(ctx context.Context) (found bool, err error) {
+	chunks, err := t.list(ctx)
+	if err != nil {
+		return false, err
+	}
+	slices.SortFunc(chunks, func(a, b listed) int {
+		return cmp.Or(cmp.Compare(b.LeaderEpoch, a.LeaderEpoch), cmp.Compare(b.Version, a.Version), cmp.Compare(b.End, a.End))
+	})
+	for _, c := range chunks {
+		if !t.mayAdopt(c) {
+			continue
+		}
+		trailer, err := t.loadListed(ctx, c)
+		if isLost(err) {
+			t.logger.Warn("ignoring a chunk that cannot be read", "error", err)
+			continue
+		}
+		if err != nil {
+			return false, err
+		}
+		next := pointerTo(trailer, max(t.pointer.Version, c.Version)+1)
+		if t.fits(&next) && (trailer.Birth == t.birth || t.sameEra(c)) {
+			return true, t.adopt(ctx, next, chunks)
+		}
+	}
+	return false, nil
+}
+
+// sameEra reports whether a chunk comes from the cluster that wrote a restored pointer.
+func (t *turn) sameEra(c listed) bool {
+	return t.restored() && (c.Era == t.pointer.Era || t.pointer.Era == metadata.UnknownEra)
+}
+
+// mayAdopt judges a chunk by its name.
+func (t *turn) mayAdopt(c listed) bool {
+	p, l := t.pointer, t.replica.Log
+	switch {
+	case c.End <= p.End: // the pointer's own chunk shows how much of its catalog is left
+		return t.restored() && path.Base(c.object.Name) == p.Chunk.Name
+	case c.Version <= p.Version:
+		return false
+	case t.sameEra(c):
+		return t.replica.Withheld || c.End <= t.replica.Settled
+	}
+	// It may come from a rehearsal of a restore, so it counts only if the log needs it and reaches it.
+	return l.Start() > p.End && l.Start() <= c.End && c.End <= l.End() && (t.replica.Withheld || c.End <= t.replica.Committed)
+}
+
+// fits reports whether a chain has the same history as the pointer and the log.
+func (t *turn) fits(next *metadata.Tier) bool {
+	if next.Chunk == t.pointer.Chunk {
+		return true
+	}
+	had, has := EpochAt(&t.pointer, t.pointer.End-1), EpochAt(next, t.pointer.End-1)
+	l := t.replica.Log
+	// A log that contradicts even the old pointer is about to be restarted, and is no evidence.
+	return (had < 0 || has < 0 || had == has) && (!contradicts(l, next) || t.replica.Withheld && contradicts(l, &t.pointer))
+}
+
+// adopt commits a chain without its leading chunks that are gone. A trailer cannot know of deletions after its upload.
+func (t *turn) adopt(ctx context.Context, next metadata.Tier, chunks []listed) error {
+	present := map[string]bool{}
+	for _, c := range chunks {
+		present[path.Base(c.object.Name)] = true
+	}
+	if !t.pointer.Off {
+		next.Start = max(next.Start, t.pointer.Start)
+	}
+	exists := func(e tier.Entry) bool {
+		if !present[e.Name] {
+			next.Start = e.End
+		}
+		return present[e.Name]
+	}
+	_, err := t.Chain(&next).First(t.load, exists)
+	if err == nil {
+		next.Bytes, next.Newest, err = t.Chain(&next).Measure(t.load)
+	}
+	if err == nil {
+		err = t.commit(ctx, trimmed(next))
+	}
+	if err == nil && (next.Start != t.pointer.Start || next.End != t.pointer.End) {
+		t.logger.Info("brought the tiered offsets up to date with the object store", "start", next.Start, "end", next.End, "previous_start", t.pointer.Start, "previous_end", t.pointer.End)
+	}
+	return err
+}

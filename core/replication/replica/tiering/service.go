@@ -1,0 +1,167 @@
+package tiering
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/tier"
+)
+
+// localWorkers is how many replicas are trimmed or restarted at a time.
+const localWorkers = 16
+
+// Broker is what a Service knows about the broker that it runs in.
+type Broker struct {
+	ID      int32
+	Images  interface{ Current() *metadata.Image }
+	Cluster Cluster
+	// Store is nil if the broker has none. It can then still follow tiered partitions, and serve their local records.
+	Store             bucket.Store
+	RetentionInterval time.Duration
+	Log               *slog.Logger
+}
+
+// shared is what all tasks use.
+type shared struct {
+	Broker
+	cfg     Config
+	reader  *tier.Reader
+	commits *committer
+	// Each kind of warning has its own limit, so that none hides another.
+	uploads, reads, restarts, leftovers complaints
+	keepsInherited                      atomic.Bool // it has found unused objects of another era
+}
+
+// Service runs a broker's tasks.
+type Service struct {
+	shared *shared
+	// Uploads may take all workers of the remote lane, so whatever availability depends on has a lane of its own.
+	remote, local *lane
+
+	mu    sync.Mutex
+	tasks map[metadata.TierKey]*Task
+}
+
+// New returns a service without tasks. cfg must be valid.
+func New(cfg Config, b Broker) *Service {
+	b.Store = cmp.Or[bucket.Store](b.Store, noStore{})
+	s := &shared{Broker: b, cfg: cfg, reader: tier.NewReader(b.Store, cfg.CacheBytes, cfg.Readers), commits: newCommitter(b)}
+	return &Service{shared: s, remote: newLane(cfg.Uploaders), local: newLane(localWorkers), tasks: map[metadata.TierKey]*Task{}}
+}
+
+// Run works until ctx ends. Call it once the broker's image is current. No failure of the store ends it.
+func (s *Service) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, run := range []func(context.Context){s.remote.run, s.local.run, s.shared.reader.Run, s.shared.commits.run} {
+		wg.Go(func() { run(ctx) })
+	}
+	if s.shared.Store != (noStore{}) {
+		p := &purger{shared: s.shared}
+		wg.Go(func() { every(ctx, s.shared.cfg.Interval, func() { p.step(ctx) }) })
+	}
+	every(ctx, s.shared.RetentionInterval, func() {
+		for _, t := range s.all() {
+			if r, ok := t.owner.Replica(); ok && r.Leads {
+				t.remote.within(0)
+			}
+		}
+	})
+}
+
+func every(ctx context.Context, interval time.Duration, f func()) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			f()
+		}
+	}
+}
+
+// Add returns the task of a replica. It does nothing until Task.Changed is called.
+func (s *Service) Add(key metadata.TierKey, owner Owner, log *slog.Logger) *Task {
+	t := &Task{partition: partition{shared: s.shared, key: key, folder: tier.Folder(key.Topic, key.Partition), owner: owner, logger: log}}
+	t.leader.partition, t.keeper.partition = &t.partition, &t.partition
+	t.remote, t.local = job{lane: s.remote, step: t.leader.step}, job{lane: s.local, step: t.keeper.step}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.tasks[key] = t
+	return t
+}
+
+// Remove forgets the task of a replica that is no longer in use.
+func (s *Service) Remove(t *Task) {
+	t.Changed() // its last steps stop its timers
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.tasks, t.key)
+}
+
+func (s *Service) all() []*Task {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.tasks))
+}
+
+// ownsInherited reports whether an operator has allowed the cluster to delete the objects of other eras. The setting
+// names the era, so a cluster that is restored from this one's metadata does not inherit the permission.
+func ownsInherited(img *metadata.Image) bool {
+	value := img.Config(metadata.ConfigResource{Type: metadata.BrokerResource})[settings.DeleteInherited]
+	return value == eraName(img)
+}
+
+func eraName(img *metadata.Image) string { return fmt.Sprintf("%016x", img.TierEra()) }
+
+func (s *shared) warnOfInherited(img *metadata.Image, folder string) {
+	if !s.keepsInherited.Swap(true) {
+		s.Log.Warn("keeping unused objects from before a restore; if no other cluster reads them, apply this setting to all brokers",
+			"folder", folder, "setting", settings.DeleteInherited+"="+eraName(img))
+	}
+}
+
+// Withheld returns the value that settings.DeleteInherited needs, if this broker is keeping unused objects from before
+// a restore, or else "".
+func (s *Service) Withheld() string {
+	if img := s.shared.Images.Current(); s.shared.keepsInherited.Load() && !ownsInherited(img) {
+		return eraName(img)
+	}
+	return ""
+}
+
+// complaints limits a warning to one in ten seconds, because a failing store fails for every partition.
+type complaints struct{ last atomic.Int64 }
+
+func (c *complaints) allow() bool {
+	last, now := c.last.Load(), time.Now().Unix()
+	return (now >= last+10 || now < last) && c.last.CompareAndSwap(last, now)
+}
+
+var errNoStore = errors.New("this broker has no object store; set tiering/url as on the other brokers")
+
+type noStore struct{}
+
+func (noStore) Put(context.Context, string, io.Reader) error          { return errNoStore }
+func (noStore) ReadAt(context.Context, string, []byte, int64) error   { return errNoStore }
+func (noStore) Delete(context.Context, string) error                  { return errNoStore }
+func (noStore) AbortUploads(context.Context, string, time.Time) error { return errNoStore }
+
+func (noStore) List(context.Context, string) iter.Seq2[bucket.Object, error] {
+	return func(yield func(bucket.Object, error) bool) { yield(bucket.Object{}, errNoStore) }
+}

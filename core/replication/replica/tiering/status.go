@@ -1,0 +1,70 @@
+package tiering
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// readFailureShown is how long Status reports a failed read.
+const readFailureShown = time.Minute
+
+type failure struct {
+	err error
+	at  time.Time
+}
+
+// Status describes a tiered partition on its leader.
+type Status struct {
+	Topic     string
+	TopicID   metadata.UUID
+	Partition int32
+	// The store has the offsets from Start up to TieredEnd, and the leader's disk those from LocalStart on.
+	Start, LocalStart, TieredEnd int64
+	LocalBytes, RemoteBytes      int64
+	// LagBytes and LagRecords are not uploaded yet.
+	LagBytes, LagRecords int64
+	// Overdue is how long the next upload has been due.
+	Overdue time.Duration
+	// Err is why the last attempt to upload or delete has failed, or a read in the last minute. It is usually empty.
+	Err string
+}
+
+// Status describes the tiered partitions that this broker leads, sorted by topic and partition. It does not use the store.
+func (s *Service) Status() (all []Status) {
+	for _, t := range s.all() {
+		if r, ok := t.owner.Replica(); ok && r.Leads && (r.Pointer != nil || r.Policy.Enabled) {
+			all = append(all, t.status(r))
+		}
+	}
+	slices.SortFunc(all, func(a, b Status) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return all
+}
+
+func (t *Task) status(r Replica) Status {
+	local := r.Log.Start()
+	p := cmp.Or(r.Pointer, &metadata.Tier{Start: local, End: local})
+	s := Status{
+		Topic: r.Topic, TopicID: t.key.Topic, Partition: t.key.Partition, Start: p.Start, LocalStart: max(local, p.Start), TieredEnd: p.End,
+		LocalBytes: r.Log.Size(), RemoteBytes: p.Bytes, LagRecords: max(0, r.Committed-p.End),
+	}
+	tail, err := r.Log.SegmentsFrom(p.End)
+	if s.LagBytes = sizeOf(tail); err != nil {
+		s.Err = err.Error()
+	}
+	if due := t.leader.uploader.due.Load(); due != 0 {
+		s.Overdue = max(0, time.Since(time.UnixMilli(due)))
+	}
+	read := t.readFailure.Load()
+	if read != nil && time.Since(read.at) > readFailureShown {
+		read = nil
+	}
+	if f := cmp.Or(t.keeper.failure.Load(), t.leader.failure.Load(), read); f != nil {
+		s.Err = f.err.Error()
+	}
+	return s
+}

@@ -1,0 +1,119 @@
+package tiering
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/tier"
+)
+
+// partition is what the parts of a Task share. It is immutable.
+type partition struct {
+	*shared
+	key    metadata.TierKey
+	folder string
+	owner  Owner
+	logger *slog.Logger
+}
+
+// Task does the work for one replica. Its methods may be called from any goroutine, and those without a context under any lock.
+type Task struct {
+	partition
+	leader        leader // the steps of remote own it
+	keeper        keeper // the steps of local own it
+	remote, local job
+	readFailure   atomic.Pointer[failure]
+}
+
+// Changed must be called after the pointer, the leadership or the settings have changed.
+func (t *Task) Changed() {
+	t.local.within(0)
+	t.remote.within(0)
+}
+
+// Grew must be called after the high watermark has moved. It nearly always costs one atomic load.
+func (t *Task) Grew() {
+	if t.leader.listens.Load() && t.leader.listens.Swap(false) {
+		t.remote.within(t.cfg.Interval)
+	}
+}
+
+// SkipTiered makes a follower continue at the end of the tiered records.
+func (t *Task) SkipTiered() {
+	if !t.keeper.skips.Swap(true) {
+		t.local.within(0)
+	}
+}
+
+// Reader returns the broker's reader.
+func (t *Task) Reader() *tier.Reader { return t.reader }
+
+// Chain returns the chunks that a pointer leads to.
+func (p *partition) Chain(to *metadata.Tier) tier.Chain {
+	return tier.Chain{Folder: p.folder, Start: to.Start, Head: tier.Ref(to.Chunk)}
+}
+
+// ReadFailed tells the operator about an error that a client was given.
+func (t *Task) ReadFailed(err error) {
+	t.readFailure.Store(&failure{err, time.Now()})
+	if t.reads.allow() {
+		t.logger.Warn("cannot read tiered records; clients retry", "error", err)
+	}
+}
+
+// Piece is like log.Log.Piece for the tiered records. It waits for the store.
+func (t *Task) Piece(ctx context.Context, p *metadata.Tier, from, to int64) (log.Piece, error) {
+	switch {
+	case from >= p.End:
+		return log.Piece{Next: to, Missing: true}, nil
+	case from < p.Start:
+		return log.Piece{Next: min(to, p.Start), Missing: true}, nil
+	}
+	q, ready := tier.Query{From: from, UpTo: min(to, p.End), MaxBytes: t.cfg.BlockBytes, MinOne: true}, make(signal, 1)
+	for {
+		x, err := t.reader.Read(t.Chain(p), q, ready)
+		if x != nil {
+			x.Release() // a repair holds one piece at a time
+			return log.Piece{Batches: x.Batches, Next: x.End}, nil
+		}
+		if !errors.Is(err, tier.ErrPending) {
+			return log.Piece{Next: q.UpTo}, err
+		}
+		select {
+		case <-ready:
+		case <-ctx.Done():
+			return log.Piece{}, ctx.Err()
+		}
+	}
+}
+
+// signal is a tier.Waiter for one goroutine.
+type signal chan struct{}
+
+func (s signal) Downloaded() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// loader downloads trailers past the cache, so that consumers cannot delay uploads. It remembers the first one, which
+// is where every walk begins.
+func (p *partition) loader(ctx context.Context) tier.Loader {
+	var first *tier.Trailer
+	return func(ref tier.Ref) (*tier.Trailer, error) {
+		if first != nil && first.Ref == ref {
+			return first, nil
+		}
+		t, err := tier.Load(ctx, p.Store, p.folder, ref)
+		if first == nil {
+			first = t
+		}
+		return t, err
+	}
+}

@@ -1,0 +1,196 @@
+package tiering
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/tier"
+)
+
+const (
+	// A chunk expires as a whole, so segments share one only if they are this close in time, and together at most this
+	// share of retention.bytes.
+	mergeMillis = int64(time.Hour / time.Millisecond)
+	mergeShare  = 8
+	// maxAborted is the number of aborted transactions at which a chunk ends early, which bounds its trailer.
+	maxAborted = 1 << 15
+	// stallTime is how long a store may take no bytes. It may be sending a buffered part meanwhile.
+	stallTime = 2 * time.Minute
+)
+
+var errStalled = fmt.Errorf("the store has taken no bytes for %s", stallTime)
+
+// uploader appends chunks to the chain.
+type uploader struct {
+	waiting time.Time    // since when there have been records to upload
+	due     atomic.Int64 // since when an upload has been due, in milliseconds, or 0
+	// unrecorded leads to a chunk that is in the store, while the controller does not answer.
+	unrecorded      *metadata.Tier
+	unrecordedEpoch int32
+}
+
+func (u *uploader) rest() {
+	u.waiting, u.unrecorded = time.Time{}, nil
+	u.due.Store(0)
+}
+
+// plan returns where the next chunk ends, or else how long it takes until one may be due without any new records.
+func (u *uploader) plan(t *turn, tail []log.SegmentInfo) (end int64, wait time.Duration) {
+	r := &t.replica
+	if len(tail) == 0 || !r.Policy.Enabled || r.Policy.CopyDisabled {
+		u.rest()
+		return 0, never
+	}
+	if u.waiting.IsZero() {
+		u.waiting = t.now
+	}
+	// Every transaction in a chunk is decided, and no replica in sync will ask for its records.
+	limit := min(r.Log.LastStable(r.Committed), r.Settled)
+	wait = t.uploadAge() - t.now.Sub(u.waiting)
+	if end = t.chunkEnd(tail, limit, wait <= 0); end > t.pointer.End {
+		u.due.CompareAndSwap(0, t.now.UnixMilli())
+		return end, never
+	}
+	if u.due.Store(0); wait <= 0 || r.Settled < r.Committed { // no event marks the end of these waits
+		wait = t.cfg.Interval
+	}
+	return 0, wait
+}
+
+// uploadAge returns how long records wait for their segment to fill up. They cannot leave the disk before that.
+func (t *turn) uploadAge() time.Duration {
+	if local := t.replica.Policy.LocalRetentionMillis; local >= 0 {
+		return min(t.cfg.UploadAge, max(metadata.Duration(local, time.Millisecond), t.RetentionInterval))
+	}
+	return t.cfg.UploadAge
+}
+
+// chunkEnd returns the end of the segments that are due, or 0. If impatient is set, a part of a segment will do.
+func (t *turn) chunkEnd(tail []log.SegmentInfo, limit int64, impatient bool) (end int64) {
+	policy, room, newer := t.replica.Policy, t.cfg.MergeBytes, sizeOf(tail)
+	if policy.RetentionBytes >= 0 {
+		room = min(room, policy.RetentionBytes/mergeShare)
+	}
+	for i, s := range tail {
+		room, newer = room-s.Bytes, newer-s.Bytes
+		switch {
+		case !policy.CopyDue(t.now.UnixMilli()-s.Newest, newer), i > 0 && (room < 0 || s.Newest-tail[0].Newest > mergeMillis):
+			return end
+		case s.Sealed && s.End <= limit:
+			end = s.End
+		case impatient:
+			return min(s.End, limit)
+		default:
+			return end
+		}
+	}
+	return end
+}
+
+func sizeOf(segments []log.SegmentInfo) (bytes int64) {
+	for _, s := range segments {
+		bytes += s.Bytes
+	}
+	return bytes
+}
+
+func (u *uploader) upload(ctx context.Context, t *turn, end int64) error {
+	if u.unrecorded == nil || u.unrecorded.Version != t.pointer.Version+1 || u.unrecordedEpoch != t.replica.LeaderEpoch {
+		next, err := t.copyUpTo(ctx, end)
+		if err != nil {
+			return err
+		}
+		u.unrecorded, u.unrecordedEpoch = &next, t.replica.LeaderEpoch
+	}
+	err := t.commit(ctx, *u.unrecorded)
+	if err == nil {
+		t.logger.Debug("uploaded records", "from", t.pointer.End, "end", u.unrecorded.End, "chunk", u.unrecorded.Chunk.Name)
+		u.rest()
+	}
+	return err
+}
+
+// copyUpTo uploads the records from the pointer's end up to at most end, and returns the pointer that includes them.
+func (t *turn) copyUpTo(ctx context.Context, end int64) (metadata.Tier, error) {
+	l := t.replica.Log
+	aborted, end, err := abortedIn(l, t.pointer.End, end)
+	if err != nil {
+		return metadata.Tier{}, err
+	}
+	trailer := &tier.Trailer{Gaps: l.Gaps(), Aborted: aborted}
+	for _, e := range t.pointer.Epochs {
+		trailer.Epochs = append(trailer.Epochs, tier.Epoch(e))
+	}
+	var block []byte
+	return t.putChunk(ctx, trailer, end, func(from int64) (_ []byte, err error) {
+		block, err = l.AppendRead(block[:0], from, end, t.cfg.BlockBytes, true)
+		return block, err
+	})
+}
+
+// abortedIn returns the aborted transactions that overlap the offsets from from on. It lowers end if there are too many.
+func abortedIn(l *log.Log, from, end int64) (_ []log.AbortedTransaction, newEnd int64, err error) {
+	stride := max(maxAborted, (end-from)>>12) // an empty batch may span billions of offsets
+	for at, count := from, 0; at < end; at += stride {
+		some, err := l.AbortedTransactions(at, min(at+stride, end))
+		if err != nil {
+			return nil, 0, err
+		}
+		if count += len(some); count > maxAborted {
+			end = min(end, some[len(some)-1].Last+1) // a marker ends a batch
+			break
+		}
+	}
+	all, err := l.AbortedTransactions(from, end)
+	return all, end, err
+}
+
+// putChunk completes a trailer, uploads its chunk under a new name, and returns the pointer that includes it.
+func (t *turn) putChunk(ctx context.Context, trailer *tier.Trailer, end int64, source tier.Source) (next metadata.Tier, err error) {
+	p := t.pointer
+	name := tier.Name{End: end, LeaderEpoch: t.replica.LeaderEpoch, Version: p.Version + 1, Era: p.Era, Random: rand.Uint64()}
+	trailer.Entry = tier.Entry{Ref: tier.Ref{Name: name.String()}, Base: p.End, End: end, Newest: t.now.UnixMilli()}
+	trailer.Folder, trailer.Birth, trailer.Start = t.folder, t.birth, p.Start
+	if p.Start < p.End {
+		previous, err := t.load(tier.Ref(p.Chunk))
+		if err != nil {
+			return next, t.explain(err)
+		}
+		trailer.Continue(previous, t.cfg.PageChunks)
+	}
+	if trailer.Producers, err = t.replica.Log.ProducersAt(end); err != nil {
+		return next, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(stallTime, func() { cancel(errStalled) })
+	defer stalled.Stop()
+	err = tier.Upload(ctx, t.Store, trailer, func(from int64) ([]byte, error) {
+		stalled.Reset(stallTime)
+		block, err := source(from)
+		return block, errors.Join(t.check(), err) // afterwards, because a deposed leader's log may be truncated
+	})
+	if err != nil {
+		return next, errors.Join(err, context.Cause(ctx))
+	}
+	next = pointerTo(trailer, name.Version)
+	next.Bytes, next.Newest = p.Bytes+trailer.Bytes, max(p.Newest, trailer.Newest)
+	if !Continues(t.replica.Log, &next) { // every later leader would discard its log
+		return next, fmt.Errorf("the leader epochs %v of the uploaded records differ from those of the log", next.Epochs)
+	}
+	return next, nil
+}
+
+// explain adds the way out to the error for a catalog that cannot be read.
+func (t *turn) explain(err error) error {
+	if !isLost(err) {
+		return err
+	}
+	return fmt.Errorf("%w; check that all brokers have the same tiering/url, and put the object back, or else delete the records before offset %d", err, t.pointer.End)
+}
