@@ -50,6 +50,8 @@ type cluster struct {
 	Registry    *schemastest.Registry // it has the login of admin
 	RegistryURL string
 
+	Source *lab.Cluster // the source "old" of mirrors; it is not running
+
 	keepDown bool
 }
 
@@ -66,7 +68,7 @@ var startShared = sync.OnceValues(func() (*cluster, error) {
 	}
 	closers = append(closers, nodes.Close)
 	c := &cluster{Cluster: nodes}
-	for _, do := range []func(context.Context) error{c.configure, c.Start, c.connect, c.seed} {
+	for _, do := range []func(context.Context) error{c.configure, c.configureSource, c.Start, c.connect, c.seed} {
 		if err := do(ctx); err != nil {
 			return nil, fmt.Errorf("%w\n%s", err, c.Logs(15))
 		}
