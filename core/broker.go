@@ -189,7 +189,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.images.OnImage("group", b.groups.OnImage)
 	b.images.OnImage("server", b.configure)
 	b.buildStatus()
-	b.registry.MustRegister(exporter.Disks{"data": cfg.DataDir, "wal": cfg.Replica.CommitDir()})
+	b.registry.MustRegister(exporter.Disks{"data": cfg.DataDir, "wal": cfg.Replica.CommitDir()}, exporter.Tiering(b.tiersView().Summary))
 	b.watchJobs()
 	if err := b.buildServers(); err != nil {
 		return nil, err
@@ -219,6 +219,7 @@ func (b *Broker) buildServers() (err error) {
 		Quorum:     status.Quorum{Quorum: b.quorum(), View: b.logView()},
 		Topics:     b.topicsView(),
 		Vitals:     b.status.Vitals,
+		Tiers:      b.tiersView(),
 		Stopped:    b.divergence.Stopped,
 	}, b.log)
 	own := b.cfg.Server

@@ -5,7 +5,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 // monitored returns c with a monitor in front of its object store, if it has one.
@@ -15,4 +17,28 @@ func (c Config) monitored(log *slog.Logger, registry prometheus.Registerer) (Con
 		c.Bucket = monitor
 	}
 	return c, monitor
+}
+
+// tiersView describes tiered storage to operators. It implements api.Tiers.
+type tiersView struct {
+	service *tiering.Service
+	store   *bucket.Monitor
+}
+
+func (b *Broker) tiersView() tiersView { return tiersView{b.replicas.Tiering(), b.store} }
+
+func (v tiersView) Partitions() (all []storage.TieredPartition) {
+	for _, s := range v.service.Status() {
+		all = append(all, storage.TieredPartition{
+			Topic: s.Topic, Partition: s.Partition, LocalStart: s.LocalStart, RemoteEnd: s.TieredEnd,
+			LocalBytes: s.LocalBytes, RemoteBytes: s.RemoteBytes, LagBytes: s.LagBytes, LagMillis: s.Overdue.Milliseconds(), Error: s.Err,
+		})
+	}
+	return all
+}
+
+func (v tiersView) Summary() storage.Tiering {
+	sum := storage.SumTiered(v.Partitions())
+	sum.Store, sum.Withheld = v.store.State(), v.service.Withheld()
+	return sum
 }

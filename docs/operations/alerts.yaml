@@ -219,6 +219,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found damage on its disk"
           action: Run quorate cluster scrub, and check the disk.
+      - alert: QuorateObjectStoreFailing
+        expr: quorate_object_store_failing > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the object store"
+          action: Run quorate cluster health, which says why. The disks fill meanwhile.
+      - alert: QuorateTieringBehind
+        expr: quorate_tiered_troubled_partitions > 0
+        for: 10m
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $value }} tiered partitions on {{ $labels.instance }} are uploaded late, or cannot be read"
+          action: Run quorate cluster health, which names them.
       - alert: QuorateFileDescriptors
         expr: process_open_fds{job="quorate"} / process_max_fds{job="quorate"} > 0.8
         for: 5m

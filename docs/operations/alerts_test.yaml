@@ -358,3 +358,24 @@ tests:
             exp_annotations:
               summary: a is half broken, or keeps relapsing, and has given up its partitions
               action: "`quorate cluster health` says why. Losing a second node may stop the cluster."
+  - name: the object store fails, on one node only briefly
+    interval: 1m
+    input_series:
+      - {series: 'quorate_object_store_failing{instance="a"}', values: 0 1x20}
+      - {series: 'quorate_object_store_failing{instance="b"}', values: 0x4 1 1 1 0x10}
+      - {series: 'quorate_tiered_troubled_partitions{instance="a"}', values: 0 3x20}
+    alert_rule_test:
+      - alertname: QuorateObjectStoreFailing
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: a}
+            exp_annotations:
+              summary: a cannot use the object store
+              action: Run quorate cluster health, which says why. The disks fill meanwhile.
+      - alertname: QuorateTieringBehind
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: a}
+            exp_annotations:
+              summary: 3 tiered partitions on a are uploaded late, or cannot be read
+              action: Run quorate cluster health, which names them.

@@ -21,7 +21,7 @@ import (
 
 func newDump() *cobra.Command {
 	var opts inspect.Options
-	var format string
+	var format, config string
 	cmd := &cobra.Command{
 		Use:   "dump DIR...",
 		Short: "Print the content of partition directories, commit logs or whole data directories",
@@ -29,6 +29,9 @@ func newDump() *cobra.Command {
 aborted transactions), commit logs (frames, checkpoint) or whole data directories, which
 have all of these and the high watermarks. The command only reads. Files that a running
 node is writing may look damaged.
+
+A name that ends in .chunk is an object of tiered storage. It is a local file, or with
+--config an object in that node's store.
 
 --verify checks every checksum, the order of offsets, the targets of index entries and the
 chain of frames in the commit log. It reads everything, names each problem with its file
@@ -38,7 +41,7 @@ and byte, and then exits with an error if it found any.`,
 		PreRunE: func(*cobra.Command, []string) error { return cli.OneOf("output", format, "text", "json") },
 		RunE: func(cmd *cobra.Command, named []string) error {
 			opts.JSON = format == "json"
-			dumps, err := dumpsOf(named)
+			dumps, err := dumpsOf(cmd, config, named)
 			if err != nil {
 				return err
 			}
@@ -60,6 +63,7 @@ and byte, and then exits with an error if it found any.`,
 	cmd.Flags().BoolVar(&opts.Records, "records", false, "also print the records of each batch")
 	cmd.Flags().BoolVar(&opts.Indexes, "indexes", false, "also print the entries of the indexes")
 	cmd.Flags().BoolVar(&opts.Verify, "verify", false, "check checksums, indexes and continuity")
+	cmd.Flags().StringVarP(&config, "config", "c", "", "read objects from the store that this config `file` names")
 	cmd.Flags().StringVarP(&format, "output", "o", "text", "`format`: text or json, one object per line")
 	return cmd
 }
@@ -77,9 +81,16 @@ var (
 	commitLogName = regexp.MustCompile(`^[0-9]{4,}\.ring$`)
 )
 
-// dumpsOf finds the files to dump in the given directories.
-func dumpsOf(named []string) (dumps []dump, err error) {
+// dumpsOf finds the files to dump in the given directories, or the objects in the store of a config file.
+func dumpsOf(cmd *cobra.Command, config string, named []string) (dumps []dump, err error) {
+	if config != "" {
+		return storedChunks(cmd, config, named)
+	}
 	for _, dir := range named {
+		if filepath.Ext(dir) == ".chunk" {
+			dumps = append(dumps, chunkFile(dir))
+			continue
+		}
 		if d, ok, err := dumpOf(dir); err != nil {
 			return nil, fmt.Errorf("%s: %s; name a partition's directory, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir, failure.Reason(err))
 		} else if ok {

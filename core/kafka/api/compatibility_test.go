@@ -27,7 +27,6 @@ type feature struct {
 }
 
 var features = []feature{
-	{name: "tiered storage", visible: true},
 	{name: "several data directories on one node", visible: true},
 	{name: "Kerberos", visible: true},
 	{"delegation tokens", true, []int16{38, 39, 40, 41}, "use OAuth tokens instead"},
