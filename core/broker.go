@@ -40,6 +40,7 @@ import (
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/ops/status"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/bucket"
 )
@@ -88,6 +89,7 @@ type Broker struct {
 	store      *bucket.Monitor
 	replicas   *replica.Manager
 	loglets    *loglet.Set // nil without MetadataLog.Topics
+	mirrors    *mirror.Service
 	groups     *group.Coordinator
 	shares     *share.Manager
 	shareEnds  share.Ends
@@ -174,6 +176,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.buildTiers()
 	b.groups = group.New(cfg.Group, b.images, b.replicas, log)
 	b.buildShares()
+	b.buildMirrors()
 	b.buildHistory()
 	b.markers = txn.NewMarkers(b.images, b.replicas, map[string]txn.Offsets{group.OffsetsTopic: b.groups})
 	b.txns = txn.New(cfg.Txn, b.images, b.replicas, b.pool, b.markers, b.decisions, log, b.registry)
@@ -214,7 +217,7 @@ func (b *Broker) buildLoglets() {
 func (b *Broker) buildServers() (err error) {
 	b.apis = api.New(b.cfg.API, api.Components{
 		Images: b.images, Replicas: b.replicas, Groups: b.groups, Shares: b.shares, ShareEnds: b.shareEnds,
-		Transactions: b.txns, Markers: b.markers, Telemetry: b.telemetry,
+		Transactions: b.txns, Markers: b.markers, Telemetry: b.telemetry, Mirrors: b.mirrors,
 		Controller: apiController{b.decisions, b.roster.Leader, b.calls},
 		Quorum:     status.Quorum{Quorum: b.quorum(), View: b.logView()},
 		Topics:     b.topicsView(),

@@ -37,6 +37,7 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	run(b.groups.Run)
 	run(b.shares.Run)
 	run(b.txns.Run)
+	run(b.mirrors.Run)
 	run(b.history.Run)
 	run(b.status.WatchEvents)
 	run(b.vitals.Run)

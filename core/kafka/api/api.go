@@ -67,8 +67,9 @@ type Controller interface {
 // API passes each request to the handler that a family has registered for it. It implements server.Handler, and is
 // safe for concurrent use.
 type API struct {
-	table *table
-	lost  *atomic.Bool
+	table   *table
+	creator *topicCreator
+	lost    *atomic.Bool
 }
 
 // These are short names for the types in every handler's signature.

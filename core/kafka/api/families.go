@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator/share"
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/kafka/telemetry"
+	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/storage"
 )
@@ -29,6 +30,7 @@ type Components struct {
 	ShareEnds    share.Ends
 	Transactions *txn.Coordinator
 	Markers      *txn.Markers
+	Mirrors      *mirror.Service
 	Quorum       Quorum
 	Topics       ConsensusTopics
 	Vitals       Vitals
@@ -78,7 +80,7 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 		&topicAPI{images: c.Images, quotas: quotas, forwarder: forward, log: log},
 		&configAPI{self: self, images: c.Images, forwarder: forward, log: log},
 		&securityAPI{images: c.Images, forwarder: forward, policy: &cfg.Authorization, log: log},
-		&storageAPI{self: self, images: c.Images, replicas: c.Replicas, vitals: c.Vitals, tiers: c.Tiers, stopped: c.Stopped, auth: auth, log: log},
+		&storageAPI{self: self, images: c.Images, replicas: c.Replicas, mirrors: c.Mirrors, vitals: c.Vitals, tiers: c.Tiers, stopped: c.Stopped, auth: auth, log: log},
 		&quorumAPI{
 			self: self, images: c.Images, controller: c.Controller,
 			quorum: c.Quorum, log: log, requestTimeout: cfg.RequestTimeout,
@@ -90,5 +92,5 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 	for _, f := range families {
 		served.register(f.entries(p))
 	}
-	return &API{table: served, lost: self.lost}
+	return &API{table: served, lost: self.lost, creator: creator}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/storage"
 )
@@ -14,6 +15,7 @@ type storageAPI struct {
 	self     localBroker
 	images   Images
 	replicas *replica.Manager
+	mirrors  *mirror.Service
 	vitals   Vitals // may be nil
 	tiers    Tiers  // may be nil
 	stopped  func() []storage.StoppedLog

@@ -50,7 +50,7 @@ func onStorage[Req, Resp any](call storage.Call[Req, Resp], f func(context.Conte
 
 // answerStorage answers an unknown call with an empty body, as an older broker does.
 func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, args []byte) *kmsg.DescribeLogDirsResponse {
-	for _, call := range a.calls() {
+	for _, call := range append(a.calls(), a.mirrorCalls()...) {
 		if call.name != name {
 			continue
 		}

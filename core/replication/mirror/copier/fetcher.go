@@ -1,0 +1,180 @@
+package copier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/core/replication/replica"
+)
+
+const (
+	fetchBytes     = 8 << 20
+	partitionBytes = 2 << 20
+	// windowBytes is shared among a fetcher's partitions. At most twice as much is uncommitted, unless there are very many.
+	windowBytes  = 64 << 20
+	minimumBytes = 64 << 10
+
+	longestWait       = 500 * time.Millisecond
+	controllerTimeout = 2 * time.Second
+	// replicaPatience is how long a commit may take before the status mentions it.
+	replicaPatience = 5 * time.Second
+	// maxChanges keeps the positions of one request within a proposal.
+	maxChanges = 500
+)
+
+// fetcher copies the partitions that one of the source's brokers leads. While it runs, its goroutine owns them.
+type fetcher struct {
+	*reach
+	session    *source.Session
+	partitions []*partition
+	stop       func() // waits for the goroutine
+	work       round  // reused
+}
+
+// round is what the partitions need next.
+type round struct {
+	record, check, fetch []*partition
+	wants                []source.Want
+	uncommitted          *partition    // the latest to wait for its followers
+	wait                 time.Duration // until another partition may be ready
+}
+
+func (f *fetcher) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		f.step(ctx)
+	}
+}
+
+func (f *fetcher) step(ctx context.Context) {
+	r := f.plan(time.Now())
+	if len(r.record) > 0 {
+		f.record(ctx, r.record[:min(len(r.record), maxChanges)])
+	}
+	if len(r.check) > 0 {
+		f.check(ctx, r.check)
+	}
+	switch {
+	case len(r.fetch) > 0:
+		f.fetch(ctx, r)
+	case r.uncommitted != nil:
+		ctx, cancel := context.WithTimeout(ctx, r.wait)
+		defer cancel()
+		if a, _ := r.uncommitted.awaited(); r.uncommitted.log.AwaitAcks(ctx, a, replica.AcksAll) != nil {
+			<-ctx.Done() // the status says so if it lasts
+		}
+	default:
+		sleep(ctx, r.wait)
+	}
+}
+
+func (f *fetcher) plan(now time.Time) *round {
+	r := &f.work
+	*r = round{record: r.record[:0], check: r.check[:0], fetch: r.fetch[:0], wants: r.wants[:0], wait: longestWait}
+	img := f.cfg.Images.Current()
+	for _, p := range f.partitions {
+		if at := img.MirrorPosition(p.to.Topic, p.to.Partition); at != p.recorded {
+			p.checked = p.checked && p.wanted != nil && *p.wanted == at
+			p.recorded, p.wanted = at, nil
+		}
+		switch _, waits := p.awaited(); {
+		case p.recorded.Stopped != "":
+		case now.Before(p.retry.until):
+			r.wait = min(r.wait, p.retry.until.Sub(now))
+		case waits:
+			r.hold(p, now)
+		case p.wanted != nil:
+			r.record, r.wait = append(r.record, p), 0
+		case !p.checked:
+			r.check, r.wait = append(r.check, p), 0
+		default:
+			r.fetch = append(r.fetch, p)
+		}
+	}
+	return r
+}
+
+// hold leaves out a partition that waits for its followers. The longer it has, the less often it is looked at.
+func (r *round) hold(p *partition, now time.Time) {
+	waited := now.Sub(p.appended)
+	if r.wait = min(r.wait, max(waited, 2*time.Millisecond)); r.uncommitted == nil || p.appended.After(r.uncommitted.appended) {
+		r.uncommitted = p
+	}
+	if waited > replicaPatience {
+		p.meter.wait("the other replicas here have not stored the copied records; see 'quorate cluster health'")
+	}
+}
+
+// record asks the controller for the positions that partitions want. The next plan finds them in the image.
+func (f *fetcher) record(ctx context.Context, partitions []*partition) {
+	changes := make([]controller.PositionChange, len(partitions))
+	for i, p := range partitions {
+		changes[i] = controller.PositionChange{Topic: p.to.Topic, Partition: p.to.Partition, LeaderEpoch: p.epoch, Was: p.recorded, Now: *p.wanted}
+	}
+	err := f.recordPositions(ctx, changes)
+	for _, p := range partitions {
+		if f.cfg.Images.Current().MirrorPosition(p.to.Topic, p.to.Partition) != p.recorded {
+			continue
+		}
+		if p.retry.delay(); err != nil && p.wanted.Stopped == "" && ctx.Err() == nil {
+			p.meter.wait(fmt.Sprint("record the position in the metadata: ", err))
+		}
+	}
+}
+
+func (f *fetcher) fetch(ctx context.Context, r *round) {
+	most := f.throttle.admit(ctx)
+	each := int32(min(max(windowBytes/len(f.partitions), minimumBytes), partitionBytes))
+	for _, p := range r.fetch {
+		r.wants = append(r.wants, source.Want{Partition: p.from, Offset: p.position, MaxBytes: each})
+	}
+	if slices.ContainsFunc(r.fetch, func(p *partition) bool { return !p.theirs.known }) {
+		f.session.Reset() // or it would not repeat offsets that have not changed
+	}
+	sent := time.Now()
+	fetched, failed := f.session.Fetch(ctx, r.wants, r.wait, most)
+	for _, p := range r.fetch {
+		got, err := fetched[p.from.Key], failed
+		if got != nil && len(got.RecordBatches) > 0 {
+			if f.throttle.charge(len(got.RecordBatches)); isPaused(f.cfg.Images.Current(), p.to.Topic) {
+				err = errPaused
+			}
+		}
+		if err == nil {
+			err = p.take(ctx, got, sent)
+		}
+		if err != nil {
+			f.fail(ctx, p, err)
+		} else if p.wanted == nil && (got == nil || p.appended.After(sent)) {
+			p.retry = backoff{}
+		}
+	}
+}
+
+// errPaused discards records that arrive before the link has noticed a pause.
+var errPaused = errors.New("the mirror was paused")
+
+func (f *fetcher) fail(ctx context.Context, p *partition, err error) {
+	if ctx.Err() != nil { // the link is dealing the partitions again
+		p.checked, p.wanted = false, nil
+		return
+	}
+	p.fail(err)
+	f.doubt.Store(true)
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	if d <= 0 {
+		return
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	}
+}

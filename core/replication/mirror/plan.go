@@ -1,0 +1,151 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/mirror/copier"
+	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/core/view/mirrors"
+)
+
+// planner finds out what a mirror would copy. It changes nothing.
+type planner struct {
+	*visit
+	mirrors.Plan
+}
+
+func (v *visit) plan(ctx context.Context) (mirrors.Plan, error) {
+	p := planner{v, mirrors.Plan{Source: v.mirror.Source, ClusterID: v.mirror.ClusterID}}
+	p.addTopics(ctx)
+	p.checkPatterns(ctx)
+	p.addGroups(ctx)
+	p.addUsers(ctx)
+	if v.mirror.ACLs {
+		if err := p.addRules(ctx); err != nil {
+			return p.Plan, err
+		}
+	}
+	for _, err := range v.failures {
+		if denied, ok := errors.AsType[*source.DeniedError](err); ok {
+			p.Missing = append(p.Missing, denied.Permission)
+		} else {
+			p.warn("%s", text(err))
+		}
+	}
+	slices.Sort(p.Missing)
+	p.Missing, p.Skipped, p.Warnings = slices.Compact(p.Missing), v.skipped, shortened(p.Warnings)
+	if ctx.Err() != nil {
+		return p.Plan, fmt.Errorf("source %s has not answered in time: %w", v.mirror.Source, errors.Join(v.failures[:min(1, len(v.failures))]...))
+	}
+	return p.Plan, nil
+}
+
+func (p *planner) warn(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (p *planner) addTopics(ctx context.Context) {
+	topics := p.selected()
+	for _, t := range p.layout.Topics { // so that one run names all their missing permissions
+		if _, here := p.cfg.Images.Current().Topic(t.Name); t.Unreadable && !here && !t.Internal && p.matches(t.Name) {
+			topics = append(topics, t)
+		}
+	}
+	var partitions []source.Partition
+	for _, t := range topics {
+		partitions = append(partitions, t.Partitions...)
+	}
+	starts, ends, sizes := p.client.Offsets(ctx, partitions, source.Start), p.client.Offsets(ctx, partitions, source.End), p.client.Sizes(ctx, partitions)
+	for _, t := range p.describe(ctx, topics, true) {
+		own := p.layout.Topics[t.Name].Partitions
+		planned := mirrors.PlannedTopic{Name: t.Name, Partitions: len(own), Offsets: mirrors.Unknown, Bytes: sum(own, sizes), Settings: settingsMap(t.Settings)}
+		if start, end := sum(own, starts), sum(own, ends); min(start, end) >= 0 {
+			planned.Offsets = end - start
+		}
+		if life, compacted := copier.TombstoneLife(t.Settings); compacted && life < copier.MinTombstoneLife {
+			p.warn("topic %s keeps tombstones for only %v, so the copy may miss some unnoticed; run 'quorate mirror verify' before you promote it", t.Name, life)
+		}
+		p.Topics = append(p.Topics, planned)
+	}
+}
+
+func sum(partitions []source.Partition, values map[source.Key]source.Offset) (total int64) {
+	for _, p := range partitions {
+		if values[p.Key].Err != nil {
+			return mirrors.Unknown
+		}
+		total += values[p.Key].Offset
+	}
+	return total
+}
+
+// checkPatterns looks into the patterns that match nothing. The source hides the topics that the login may not describe.
+func (p *planner) checkPatterns(ctx context.Context) {
+patterns:
+	for i, pattern := range p.mirror.Topics {
+		for name := range p.layout.Topics {
+			if p.topics[i].MatchString(name) {
+				continue patterns
+			}
+		}
+		if metadata.IsTopicName(pattern) {
+			layout, err := p.client.Layout(ctx, []string{pattern})
+			if denied, ok := errors.AsType[*source.DeniedError](layout.Topics[pattern].Err); p.fail(err) || ok && p.fail(denied) {
+				continue
+			}
+		}
+		p.warn("%q matches no topic that the login may describe at the source", pattern)
+	}
+}
+
+func (p *planner) addGroups(ctx context.Context) {
+	if len(p.groups) == 0 {
+		return
+	}
+	planned := map[string]bool{}
+	for _, t := range p.Topics {
+		planned[t.Name] = true
+	}
+	groups, err := p.client.Groups(ctx, p.groups.Match, false)
+	p.fail(err)
+	for _, g := range groups {
+		if !p.fail(g.Err) && slices.ContainsFunc(g.Commits, func(c source.Commit) bool { return planned[c.Topic] }) {
+			p.Groups = append(p.Groups, g.Name)
+		}
+	}
+}
+
+func (p *planner) addUsers(ctx context.Context) {
+	theirs, err := p.client.Users(ctx)
+	if _, denied := errors.AsType[*source.DeniedError](err); denied {
+		p.warn("%v, so sizes and users are unknown, and groups that it may not describe are left out unnoticed", err)
+	} else if err != nil {
+		p.warn("the source's users are unknown: %v", err)
+	}
+	ours := p.cfg.Images.Current().ScramUsers()
+	p.Users = slices.DeleteFunc(slices.Sorted(slices.Values(theirs)), func(name string) bool {
+		_, exists := slices.BinarySearch(ours, name)
+		return exists
+	})
+}
+
+// addRules fails if the ACLs cannot be copied for another reason than a permission, because no topic would be created then.
+func (p *planner) addRules(ctx context.Context) error {
+	bindings, err := p.acls(ctx)
+	if _, denied := errors.AsType[*source.DeniedError](err); p.fail(err) && !denied {
+		return err
+	}
+	for _, b := range bindings {
+		if err := checkACL(b); err != nil {
+			return fmt.Errorf("the source has a denial that cannot be expressed here, and its other ACLs would allow too much without it: %v: %w; change it there, or use --acls=false", b, err)
+		}
+	}
+	quotas, err := p.quotas(ctx)
+	p.fail(err)
+	p.ACLs, p.Quotas = len(bindings), len(quotas)
+	return nil
+}

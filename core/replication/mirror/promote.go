@@ -1,0 +1,138 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/mirror/copier"
+	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/protocol"
+)
+
+// promotion makes topics of one mirror writable.
+type promotion struct {
+	*overseer
+	img     *metadata.Image // when it began
+	mirror  metadata.Mirror
+	names   []string
+	topics  []*metadata.Topic
+	reports map[copier.ID]copier.Report // of those topics
+	result  mirrors.Promoted
+}
+
+func (s *Service) promote(ctx context.Context, order mirrors.Promotion) (done outcome[mirrors.Promoted], err error) {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	p, err := s.newPromotion(order.Topics)
+	if err != nil {
+		return done, refusal(err)
+	}
+	if order.Force {
+		p.askLeaders(ctx)
+		err = p.commit(ctx, false)
+	} else {
+		err = p.checkAndCommit(ctx)
+	}
+	return outcome[mirrors.Promoted]{p.result, s.cfg.Images.Current().Index}, refusal(err)
+}
+
+func (s *Service) newPromotion(names []string) (*promotion, error) {
+	p := &promotion{img: s.cfg.Images.Current(), names: slices.Compact(slices.Sorted(slices.Values(names)))}
+	for _, name := range p.names {
+		t, how, err := findTopic(p.img, name)
+		if err != nil {
+			return nil, err
+		}
+		if len(p.topics) > 0 && how.Source != p.mirror.Source {
+			return nil, fmt.Errorf("topics %s and %s have different sources; promote them separately", p.names[0], name)
+		}
+		p.topics = append(p.topics, t)
+		p.mirror, _ = p.img.Mirror(how.Source)
+	}
+	if len(p.topics) == 0 {
+		return nil, errors.New("name the topics to promote")
+	}
+	p.overseer, p.result.Source = s.overseer(p.mirror.Source), p.mirror.Source
+	return p, nil
+}
+
+func (p *promotion) askLeaders(ctx context.Context) {
+	all := p.Service.reports(ctx, p.img, p.name)
+	p.reports = map[copier.ID]copier.Report{}
+	for _, t := range p.topics {
+		for n := range t.Partitions {
+			id := copier.ID{Topic: t.ID, Partition: int32(n)}
+			p.reports[id] = all[id]
+		}
+	}
+}
+
+// checkAndCommit promotes the topics if nothing is missing, and then looks whether the source has stayed still.
+func (p *promotion) checkAndCommit(ctx context.Context) error {
+	release, err := p.take(ctx)
+	if err != nil {
+		return unreadable(err)
+	}
+	defer release()
+	before, err := p.readEnds(ctx)
+	if err != nil {
+		return unreadable(err)
+	}
+	if missing := p.awaitCopies(ctx, before); len(missing) > 0 {
+		return notPromoted(missing)
+	}
+	before.copyTopics(ctx, before.selected(), false)
+	if p.result.Groups = before.copyOffsets(ctx, p.reports, true); len(before.failures) > 0 {
+		return notPromoted(before.failureTexts())
+	}
+	if moved := p.movedSince(ctx, before); len(moved) > 0 {
+		return notPromoted(append(moved, "stop the producers at the source first"))
+	}
+	if err := p.commit(ctx, true); err != nil {
+		return err
+	}
+	for _, g := range p.result.Groups {
+		if g.Active {
+			p.result.Warnings = append(p.result.Warnings, fmt.Sprintf("group %s still has members at the source; what they commit for these topics is no longer copied", g.Name))
+		}
+	}
+	p.result.Late = shortened(p.movedSince(ctx, before))
+	return nil
+}
+
+// commit has the controller promote the topics. If checked is set, their leaders must be those that have reported.
+func (p *promotion) commit(ctx context.Context, checked bool) error {
+	change := controller.MirrorChange{Source: p.name}
+	for _, t := range p.topics {
+		promoted := controller.PromotedTopic{ID: t.ID}
+		for n := 0; checked && n < len(t.Partitions); n++ {
+			promoted.LeaderEpochs = append(promoted.LeaderEpochs, p.reports[copier.ID{Topic: t.ID, Partition: int32(n)}].LeaderEpoch)
+		}
+		change.Promote = append(change.Promote, promoted)
+		p.result.Topics = append(p.result.Topics, p.topicStatus(p.img, t, p.reports))
+		p.result.Warnings = append(p.result.Warnings, writeDenials(p.img, p.name, t.Name)...)
+	}
+	slices.Sort(p.result.Warnings)
+	p.result.Warnings = slices.Compact(p.result.Warnings)
+	out, err := p.cfg.Controller.ChangeMirror(ctx, change)
+	if protocol.CodeOf(err) == protocol.RequestTimedOut {
+		return protocol.Errorf(protocol.RequestTimedOut, "%s; 'quorate mirror status' shows whether the topics were promoted", text(err))
+	}
+	if err == nil {
+		p.announce(ctx, p.name, out.Index)
+	}
+	return err
+}
+
+func notPromoted(reasons []string) error {
+	return fmt.Errorf("nothing was promoted: %s", strings.Join(shortened(reasons), "; "))
+}
+
+func unreadable(err error) error {
+	return notPromoted([]string{text(err), "if the source is lost, use --force"})
+}

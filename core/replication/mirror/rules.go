@@ -1,0 +1,158 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/quota"
+)
+
+const rulesPerChange = 500
+
+// aclMark and quotaMark name the marks of copied rules. The names are stored, so they must not change.
+func aclMark(b acl.Binding) string {
+	return fmt.Sprintf("%d %d %+q %+q %+q %d %d", b.Pattern.Type, b.Pattern.Kind, b.Pattern.Name, b.Principal, b.Host, b.Operation, b.Permission)
+}
+
+func quotaMark(q metadata.ClientQuotaRecord) string {
+	return fmt.Sprintf("%d %+q %d %+q %d", q.Entity.User.Scope, q.Entity.User.Value, q.Entity.ClientID.Scope, q.Entity.ClientID.Value, q.Kind)
+}
+
+func parseACLMark(mark string) (b acl.Binding, err error) {
+	_, err = fmt.Sscanf(mark, "%d %d %q %q %q %d %d", &b.Pattern.Type, &b.Pattern.Kind, &b.Pattern.Name, &b.Principal, &b.Host, &b.Operation, &b.Permission)
+	return b, err
+}
+
+func parseQuotaMark(mark string) (q metadata.ClientQuotaRecord, err error) {
+	_, err = fmt.Sscanf(mark, "%d %q %d %q %d", &q.Entity.User.Scope, &q.Entity.User.Value, &q.Entity.ClientID.Scope, &q.Entity.ClientID.Value, &q.Kind)
+	return q, err
+}
+
+// acls returns the source's ACLs that belong here. It includes denials that cannot be expressed, at which the controller stops.
+func (v *visit) acls(ctx context.Context) (copied []acl.Binding, err error) {
+	all, err := v.client.ACLs(ctx)
+	for _, b := range all {
+		p, allows := b.Pattern, b.Permission == acl.Allow
+		switch invalid := checkACL(b); {
+		case p.Type == acl.Cluster && b.Operation != acl.IdempotentWrite:
+			v.skip("acl", b.String(), "permissions on the source's cluster do not carry over")
+		case !slices.Contains([]acl.ResourceType{acl.Topic, acl.Group, acl.TransactionalID, acl.Cluster}, p.Type):
+			v.skip("acl", b.String(), "Quorate has no such resources")
+		case allows && p.Type == acl.Topic && p.Kind == acl.Literal && p.Name != acl.Wildcard && !v.matches(p.Name):
+		case allows && invalid != nil:
+			v.skip("acl", b.String(), invalid.Error())
+		default:
+			copied = append(copied, b)
+		}
+	}
+	return copied, err
+}
+
+func checkACL(b acl.Binding) error {
+	if !strings.HasPrefix(b.Principal, acl.UserPrefix) {
+		return errors.New("only users can be principals here")
+	}
+	return b.Check()
+}
+
+// quotas returns the source's quotas that exist here.
+func (v *visit) quotas(ctx context.Context) (copied []metadata.ClientQuotaRecord, err error) {
+	entries, err := v.client.Quotas(ctx)
+	for _, e := range entries {
+		var entity quota.Entity
+		var names []string
+		var invalid error
+		for _, part := range e.Entity {
+			invalid = cmp.Or(invalid, entity.Set(part.Type, part.Name))
+			names = append(names, part.Type+" "+*cmp.Or(part.Name, new("(default)")))
+		}
+		for _, value := range e.Values {
+			kind, unknown := quota.ParseKind(value.Key)
+			if unknown == nil {
+				unknown = kind.Check(value.Value)
+			}
+			if err := cmp.Or(invalid, unknown); err != nil {
+				v.skip("quota", strings.Join(names, ", ")+": "+value.Key, err.Error())
+			} else if len(names) > 0 {
+				copied = append(copied, metadata.ClientQuotaRecord{Entity: entity, Kind: kind, Rate: value.Value})
+			}
+		}
+	}
+	return copied, err
+}
+
+// copyRules copies ACLs and quotas, and reports whether all ACLs are in place.
+func (v *visit) copyRules(ctx context.Context) bool {
+	if quotas, err := v.quotas(ctx); !v.fail(err) {
+		v.apply(ctx, v.quotaChanges(quotas))
+	}
+	bindings, err := v.acls(ctx)
+	return !v.fail(err) && v.apply(ctx, v.aclChanges(bindings))
+}
+
+func (v *visit) apply(ctx context.Context, rules []controller.MirroredRule) bool {
+	for some := range slices.Chunk(rules, rulesPerChange) {
+		if _, err := v.cfg.Controller.ChangeMirror(ctx, controller.MirrorChange{Source: v.mirror.Source, Rules: some}); v.fail(err) {
+			return false
+		}
+	}
+	return true
+}
+
+// aclChanges puts what restricts before what permits, so that no client may do more at any step than before or after.
+func (v *visit) aclChanges(theirs []acl.Binding) []controller.MirroredRule {
+	img, wanted := v.cfg.Images.Current(), map[string]bool{}
+	added, removed := map[bool][]controller.MirroredRule{}, map[bool][]controller.MirroredRule{} // by whether they allow
+	for _, b := range theirs {
+		mark, allows := aclMark(b), b.Permission == acl.Allow
+		if wanted[mark] = true; b.CheckTypes() != nil || !img.ACLs().Has(b) {
+			added[allows] = append(added[allows], controller.MirroredRule{Mark: mark, ACL: &metadata.ACLRecord{Binding: b}})
+		}
+	}
+	for _, mark := range img.MirrorMarks(v.mirror.Source, metadata.ACLMark) {
+		if wanted[mark] {
+			continue
+		}
+		if b, err := parseACLMark(mark); !v.fail(err) {
+			allows := b.Permission == acl.Allow
+			removed[allows] = append(removed[allows], controller.MirroredRule{Mark: mark, ACL: &metadata.ACLRecord{Binding: b, Remove: true}})
+		}
+	}
+	return slices.Concat(removed[true], added[false], added[true], removed[false])
+}
+
+func (v *visit) quotaChanges(theirs []metadata.ClientQuotaRecord) (rules []controller.MirroredRule) {
+	img, wanted := v.cfg.Images.Current(), map[string]bool{}
+	for _, q := range theirs {
+		mark, ours := quotaMark(q), img.Quotas()[q.Entity][q.Kind]
+		wanted[mark] = true
+		if ours == 0 || ours != q.Rate && img.HasMirrorMark(metadata.MirrorMark{Source: v.mirror.Source, Kind: metadata.QuotaMark, Name: mark}) {
+			rules = append(rules, controller.MirroredRule{Mark: mark, Quota: &q})
+		}
+	}
+	for _, mark := range img.MirrorMarks(v.mirror.Source, metadata.QuotaMark) {
+		if q, err := parseQuotaMark(mark); !wanted[mark] && !v.fail(err) {
+			rules = append(rules, controller.MirroredRule{Mark: mark, Quota: &q})
+		}
+	}
+	return rules
+}
+
+// writeDenials describes the copied ACLs that keep producers from a topic. They may have been meant only for the source.
+func writeDenials(img *metadata.Image, source, topic string) (warnings []string) {
+	filter := acl.AnyBinding()
+	filter.Type, filter.Kind, filter.Name, filter.Permission = acl.Topic, acl.Match, &topic, acl.Deny
+	for _, b := range img.ACLs().Find(filter) {
+		if (b.Operation == acl.Write || b.Operation == acl.All) && img.HasMirrorMark(metadata.MirrorMark{Source: source, Kind: metadata.ACLMark, Name: aclMark(b)}) {
+			warnings = append(warnings, fmt.Sprintf("an ACL copied from the source also applies here: %v", b))
+		}
+	}
+	return warnings
+}

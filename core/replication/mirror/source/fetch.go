@@ -1,0 +1,136 @@
+package source
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// Want is one partition of a fetch.
+type Want struct {
+	Partition
+	Offset   int64
+	MaxBytes int32
+}
+
+// Fetched is the answer to a Want.
+type Fetched = kmsg.FetchResponseTopicPartition
+
+// Session fetches committed records from one broker, and names only the partitions that have changed (KIP-227). It belongs to
+// one goroutine at a time.
+type Session struct {
+	client    *Client
+	broker    int32
+	id, epoch int32
+	round     uint64
+	sent      map[Key]*sentWant
+	names     map[metadata.UUID]string
+}
+
+type sentWant struct {
+	Want
+	round uint64 // the last that wanted it
+}
+
+// Session returns a new session with a broker.
+func (c *Client) Session(broker int32) *Session {
+	return &Session{client: c, broker: broker, sent: map[Key]*sentWant{}, names: map[metadata.UUID]string{}}
+}
+
+// Read fetches one partition without a session.
+func (c *Client) Read(ctx context.Context, w Want) (*Fetched, error) {
+	if err := w.CheckLeader(); err != nil {
+		return nil, err
+	}
+	s := c.Session(w.Leader)
+	s.epoch = -1
+	all, err := s.Fetch(ctx, []Want{w}, time.Second, w.MaxBytes) // an object store may take that long
+	if err != nil {
+		return nil, err
+	}
+	if all[w.Key] == nil {
+		return nil, errNoAnswer
+	}
+	return all[w.Key], nil
+}
+
+// Reset makes the next fetch name, and the source answer, every partition.
+func (s *Session) Reset() {
+	s.epoch = 0
+	clear(s.sent)
+	clear(s.names)
+}
+
+// Fetch waits up to wait for records. The result may lack partitions that have none and whose offsets have not changed.
+func (s *Session) Fetch(ctx context.Context, wants []Want, wait time.Duration, maxBytes int32) (map[Key]*Fetched, error) {
+	req := s.request(wants)
+	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 1, maxBytes
+	resp, err := ask[*kmsg.FetchResponse](ctx, s.client, s.broker, req)
+	if err != nil {
+		s.Reset()
+		return nil, err
+	}
+	if code := protocol.ErrorCode(resp.ErrorCode); code != protocol.None {
+		if s.Reset(); req.SessionEpoch > 0 { // the source has dropped the session
+			return s.Fetch(ctx, wants, wait, maxBytes)
+		}
+		return nil, ErrorFor(resp.ErrorCode, "Read", "a fetch")
+	}
+	found := map[Key]*Fetched{}
+	for _, t := range resp.Topics {
+		if t.Topic == "" {
+			t.Topic = s.names[t.TopicID]
+		}
+		for i, p := range t.Partitions {
+			found[Key{t.Topic, p.Partition}] = &t.Partitions[i]
+		}
+	}
+	if s.id, s.epoch = resp.SessionID, s.epoch%math.MaxInt32+1; s.id == 0 {
+		s.Reset()
+	}
+	return found, nil
+}
+
+func (s *Session) request(wants []Want) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.IsolationLevel, req.SessionID, req.SessionEpoch = readCommitted, s.id, s.epoch
+	s.round++
+	for i := range wants {
+		w := wants[(i+int(s.round%math.MaxInt32))%len(wants)] // the first partitions may fill the response
+		if known := s.sent[w.Key]; known != nil && known.Want == w {
+			known.round = s.round
+			continue
+		}
+		s.sent[w.Key], s.names[w.TopicID] = &sentWant{w, s.round}, w.Topic
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != w.Topic {
+			req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: w.Topic, TopicID: w.TopicID})
+		}
+		t, p := &req.Topics[len(req.Topics)-1], kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = w.Number, w.LeaderEpoch, w.Offset, w.MaxBytes
+		t.Partitions = append(t.Partitions, p)
+	}
+	if len(s.sent) > len(wants) {
+		req.ForgottenTopics = s.forget()
+	}
+	return req
+}
+
+// forget drops the partitions that this round does not want.
+func (s *Session) forget() (topics []kmsg.FetchRequestForgottenTopic) {
+	var gone []Partition
+	for key, w := range s.sent {
+		if w.round != s.round {
+			gone = append(gone, w.Partition)
+			delete(s.sent, key)
+		}
+	}
+	for name, some := range byTopic(gone) {
+		topics = append(topics, kmsg.FetchRequestForgottenTopic{Topic: name, TopicID: some[0].TopicID, Partitions: numbers(some)})
+	}
+	return topics
+}

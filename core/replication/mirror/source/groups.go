@@ -1,0 +1,123 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/protocol"
+)
+
+// perRequest is how many groups or topics one request describes.
+const perRequest = 200
+
+// Group is a group at the source. If Err is set, its commits may be incomplete.
+type Group struct {
+	Name    string
+	Share   bool
+	Active  bool
+	Commits []Commit
+	Err     error
+}
+
+// Commit is a committed offset, or a share group's start offset.
+type Commit struct {
+	Key
+	Offset   int64
+	Metadata string
+	Unstable bool // an open transaction may change it, so Offset is not set
+}
+
+// Groups returns the matching groups that the login can see, sorted by name. With an error, some may be missing.
+// If stable is set, offsets in open transactions are reported as such.
+func (c *Client) Groups(ctx context.Context, match func(string) bool, stable bool) ([]*Group, error) {
+	resp, err := ask[*kmsg.ListGroupsResponse](ctx, c, AnyBroker, kmsg.NewPtrListGroupsRequest())
+	if resp == nil {
+		return nil, err
+	}
+	var all, consumers []*Group
+	for _, g := range resp.Groups {
+		if match(g.Group) {
+			idle := slices.Contains([]string{"", "Empty", "Dead"}, g.GroupState)
+			all = append(all, &Group{Name: g.Group, Share: strings.EqualFold(g.GroupType, "share"), Active: !idle})
+		}
+	}
+	slices.SortFunc(all, func(a, b *Group) int { return cmp.Compare(a.Name, b.Name) })
+	all = slices.CompactFunc(all, func(a, b *Group) bool { return a.Name == b.Name }) // its coordinator may be moving
+	for _, g := range all {
+		if g.Share {
+			c.readStarts(ctx, g)
+		} else {
+			consumers = append(consumers, g)
+		}
+	}
+	for some := range slices.Chunk(consumers, perRequest) {
+		c.readCommits(ctx, some, stable)
+	}
+	return all, cmp.Or(err, ErrorFor(resp.ErrorCode, "Describe", "the cluster"))
+}
+
+func (c *Client) readCommits(ctx context.Context, groups []*Group, stable bool) {
+	req, byName := &kmsg.OffsetFetchRequest{RequireStable: stable}, map[string]*Group{}
+	for _, g := range groups {
+		req.Groups, byName[g.Name] = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: g.Name, MemberEpoch: -1}), g
+	}
+	resp, err := ask[*kmsg.OffsetFetchResponse](ctx, c, AnyBroker, req)
+	for _, in := range cmp.Or(resp, &kmsg.OffsetFetchResponse{}).Groups {
+		g := byName[in.Group]
+		if delete(byName, in.Group); g == nil {
+			continue
+		}
+		g.fail(in.ErrorCode)
+		for _, t := range in.Topics {
+			for _, p := range t.Partitions {
+				g.add(Commit{Key: Key{t.Topic, p.Partition}, Offset: p.Offset, Metadata: *cmp.Or(p.Metadata, new(""))}, p.ErrorCode)
+			}
+		}
+	}
+	for _, g := range byName {
+		g.Err = explain(cmp.Or(err, errNoAnswer), g)
+	}
+}
+
+func (c *Client) readStarts(ctx context.Context, g *Group) {
+	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: g.Name}}}
+	resp, err := ask[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, AnyBroker, req)
+	if err != nil || len(resp.Groups) != 1 {
+		g.Err = explain(cmp.Or(err, errNoAnswer), g)
+		return
+	}
+	g.fail(resp.Groups[0].ErrorCode)
+	for _, t := range resp.Groups[0].Topics {
+		for _, p := range t.Partitions {
+			g.add(Commit{Key: Key{t.Topic, p.Partition}, Offset: p.StartOffset}, p.ErrorCode)
+		}
+	}
+}
+
+func (g *Group) add(c Commit, code int16) {
+	if c.Unstable = protocol.ErrorCode(code) == protocol.UnstableOffsetCommit; c.Unstable || code == 0 && c.Offset >= 0 {
+		g.Commits = append(g.Commits, c)
+	} else {
+		g.fail(code)
+	}
+}
+
+func (g *Group) fail(code int16) {
+	if protocol.ErrorCode(code) != protocol.GroupIDNotFound { // deleted since it was listed
+		g.Err = cmp.Or(g.Err, ErrorFor(code, "Describe", "group "+g.Name))
+	}
+}
+
+// explain names the permission if the search for a group's coordinator was denied.
+func explain(err error, g *Group) error {
+	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return &DeniedError{"Describe on group " + g.Name}
+	}
+	return err
+}

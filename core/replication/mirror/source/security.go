@@ -1,0 +1,56 @@
+package source
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/protocol"
+)
+
+// ACLs returns all of the source's ACLs, whether or not they are valid here.
+func (c *Client) ACLs(ctx context.Context) (all []acl.Binding, err error) {
+	resp, err := ask[*kmsg.DescribeACLsResponse](ctx, c, AnyBroker, &kmsg.DescribeACLsRequest{
+		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if protocol.ErrorCode(resp.ErrorCode) == protocol.SecurityDisabled {
+		return nil, errors.New("the source has no authorizer, so it has no ACLs to copy; use --acls=false")
+	}
+	for _, r := range resp.Resources {
+		pattern := acl.Pattern{Type: acl.ResourceType(r.ResourceType), Kind: acl.PatternType(r.ResourcePatternType), Name: r.ResourceName}
+		for _, a := range r.ACLs {
+			all = append(all, acl.Binding{
+				Pattern: pattern, Principal: a.Principal, Host: acl.CanonicalHost(a.Host),
+				Operation: acl.Operation(a.Operation), Permission: acl.Permission(a.PermissionType),
+			})
+		}
+	}
+	return all, ErrorFor(resp.ErrorCode, "Describe", "the cluster")
+}
+
+// Quotas returns all of the source's client quotas.
+func (c *Client) Quotas(ctx context.Context) ([]kmsg.DescribeClientQuotasResponseEntry, error) {
+	resp, err := ask[*kmsg.DescribeClientQuotasResponse](ctx, c, AnyBroker, kmsg.NewPtrDescribeClientQuotasRequest())
+	if err != nil {
+		return nil, err
+	}
+	return resp.Entries, ErrorFor(resp.ErrorCode, "DescribeConfigs", "the cluster")
+}
+
+// Users returns the names of the users that have a SCRAM password.
+func (c *Client) Users(ctx context.Context) (names []string, err error) {
+	resp, err := ask[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, AnyBroker, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest())
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range resp.Results {
+		names = append(names, r.User)
+	}
+	return names, ErrorFor(resp.ErrorCode, "Describe", "the cluster")
+}

@@ -1,0 +1,142 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/controller"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/replication/mirror/source"
+)
+
+// topicsPerChange keeps the controller's rounds short.
+const topicsPerChange = 100
+
+// copiedSettings follow with the value in effect at the source: a default here could delete what the source's default keeps.
+// They are sorted.
+var copiedSettings = []string{
+	"cleanup.policy", "compression.type", "delete.retention.ms", "max.compaction.lag.ms", "max.message.bytes",
+	"message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.type",
+	"min.cleanable.dirty.ratio", "min.compaction.lag.ms", "retention.bytes", "retention.ms", "segment.bytes", "segment.ms",
+}
+
+// vitalSettings decide which records are deleted. A topic is not created without them.
+var vitalSettings = []string{"cleanup.policy", "retention.bytes", "retention.ms"}
+
+func (v *visit) matches(topic string) bool { return v.topics.Match(topic) && !v.exclude.Match(topic) }
+
+// selected returns the source's topics that are or should be mirrored, sorted. A mirrored topic stays one if the patterns change.
+func (v *visit) selected() (topics []source.Topic) {
+	img := v.cfg.Images.Current()
+	for _, name := range slices.Sorted(maps.Keys(v.layout.Topics)) {
+		theirs := v.layout.Topics[name]
+		_, taken := img.Topic(name)
+		switch ours, how, err := findTopic(img, name); {
+		case err == nil && how.Source == v.mirror.Source:
+			if _, err := v.layout.Original(v.mirror, ours, how); err == nil { // its partitions report the error
+				topics = append(topics, theirs)
+			}
+		case !v.matches(name), img.HasMirrorMark(metadata.MirrorMark{Source: v.mirror.Source, Kind: metadata.PromotedMark, Name: name}):
+		case theirs.Internal || settings.IsInternalTopic(name) || name == "__remote_log_metadata":
+			if slices.Contains(v.mirror.Topics, name) {
+				v.skip("topic", name, "it is internal to its cluster")
+			}
+		case taken:
+			v.skip("topic", name, "a topic here has that name; delete it, or leave it out with --exclude")
+		case theirs.Unreadable:
+			v.fail(&source.DeniedError{Permission: "Read on topic " + name})
+		case !v.fail(theirs.Err):
+			topics = append(topics, theirs)
+		}
+	}
+	return topics
+}
+
+// describe adds the settings to topics, and leaves out those whose settings cannot be read. With listOthers, it notes the
+// overrides that are not copied.
+func (v *visit) describe(ctx context.Context, topics []source.Topic, listOthers bool) (all []controller.SourceTopic) {
+	names, wanted := make([]string, len(topics)), copiedSettings
+	for i, t := range topics {
+		names[i] = t.Name
+	}
+	if listOthers {
+		wanted = nil
+	}
+	found, err := v.client.Settings(ctx, names, wanted)
+	if v.fail(err) {
+		return nil
+	}
+	for _, t := range topics {
+		if values, err := v.settingsOf(t.Name, found[t.Name]); !v.fail(err) {
+			all = append(all, controller.SourceTopic{Name: t.Name, ID: t.ID, Partitions: int32(len(t.Partitions)), Replicas: t.Replicas, Settings: values})
+		}
+	}
+	return all
+}
+
+func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []string, err error) {
+	if theirs.Err != nil {
+		return nil, theirs.Err
+	}
+	skip := func(name, reason string) {
+		v.skip("setting", fmt.Sprintf("%s: %s=%s", topic, name, theirs.Values[name]), reason)
+	}
+	for _, name := range copiedSettings {
+		def, _ := settings.Topic(name)
+		text, reported := theirs.Values[name]
+		switch value, err := def.Check(text); {
+		case reported && err == nil:
+			copied = append(copied, name+"="+value)
+		case slices.Contains(vitalSettings, name):
+			return nil, fmt.Errorf("topic %s: the source reports %s=%q, which is not valid here; set it at the source", topic, name, text)
+		case reported:
+			skip(name, err.Error())
+		}
+	}
+	for _, name := range theirs.Overridden {
+		switch _, known := settings.Topic(name); {
+		case slices.Contains(copiedSettings, name):
+		case known:
+			skip(name, "it depends on the cluster; set it here if you need it")
+		default:
+			skip(name, "Quorate has no such setting")
+		}
+	}
+	return copied, nil
+}
+
+// copyTopics brings the topics here up to date, and with create adds the missing ones.
+func (v *visit) copyTopics(ctx context.Context, topics []source.Topic, create bool) {
+	described := v.describe(ctx, topics, false)
+	img := v.cfg.Images.Current()
+	changed := slices.DeleteFunc(described, func(theirs controller.SourceTopic) bool {
+		ours, how, err := findTopic(img, theirs.Name)
+		if err != nil {
+			return !create
+		}
+		return how.Paused || how.SourceID == theirs.ID && len(ours.Partitions) >= int(theirs.Partitions) && slices.Equal(how.Settings, theirs.Settings)
+	})
+	for some := range slices.Chunk(changed, topicsPerChange) {
+		out, err := v.cfg.Controller.ChangeMirror(ctx, controller.MirrorChange{Source: v.mirror.Source, Topics: some})
+		if v.fail(err) {
+			return
+		}
+		for _, reason := range out.Refused {
+			v.fail(errors.New(reason))
+		}
+	}
+}
+
+func settingsMap(list []string) map[string]string {
+	values := make(map[string]string, len(list))
+	for _, s := range list {
+		name, value, _ := strings.Cut(s, "=")
+		values[name] = value
+	}
+	return values
+}
