@@ -25,7 +25,7 @@ type sources map[string]string
 
 // brokerSources reads the packages under core. It makes the parts of a switch's copy so small that
 // the simulation's metadata needs several. An observer that did not answer is offered a seat again within the
-// time that the simulation allows for recovery.
+// time that the simulation allows for recovery. Tiered chunks have several blocks, and their catalogs several pages.
 func brokerSources(t *testing.T) sources {
 	t.Helper()
 	root, err := filepath.Abs("../../core")
@@ -33,6 +33,7 @@ func brokerSources(t *testing.T) sources {
 	files := readSources(t, root)
 	files.replace(t, "partBytes = 512 << 10", "partBytes = 300")
 	files.replace(t, "declinedPause = time.Minute", "declinedPause = 20 * time.Second")
+	files.replace(t, "BlockBytes: 1 << 20, MergeBytes: 64 << 20, PageChunks: 128", "BlockBytes: 400, MergeBytes: 3000, PageChunks: 3")
 	return files
 }
 

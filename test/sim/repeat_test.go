@@ -20,6 +20,7 @@ func TestRepeat(t *testing.T) {
 	program := build(t, brokerSources(t))
 	randomSeeds("").repeat(t, program, *from, *repeats)
 	sweep("").repeat(t, program, *from, *repeats/4)
+	tiers("").repeat(t, program, *from, *repeats/4)
 	ordeals("").repeat(t, program, *from, *repeats/10)
 }
 

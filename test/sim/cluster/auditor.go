@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"cmp"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"time"
@@ -84,6 +83,9 @@ func (a *auditor) applied(m *machine, e consensus.Entry) (before, after *metadat
 	}
 	e.Data = slices.Clone(e.Data)
 	a.history = append(a.history, position{entry: e, image: next})
+	if a.c.tiers != nil {
+		a.c.tiers.audit(last, next)
+	}
 	a.audit(last, next)
 	a.auditSwitch(last, next)
 	a.traceLoglets(last, next)
@@ -137,7 +139,7 @@ func (a *auditor) audit(before, after *metadata.Image) {
 		}
 		for _, m := range a.c.all() {
 			if m.mustBeComplete(is) || !m.spoiled.Load() && m.mustBeComplete(was) {
-				a.auditReplica(m, p)
+				a.auditReplica(after, m, p)
 			}
 		}
 	}
@@ -155,12 +157,13 @@ func (m *machine) mustBeComplete(p *metadata.Partition) bool {
 	}
 }
 
-func (a *auditor) auditReplica(m *machine, p int32) {
+func (a *auditor) auditReplica(img *metadata.Image, m *machine, p int32) {
 	if !m.recovered.Load() {
 		return // its files may be torn
 	}
-	log, err := m.drive.entries(filepath.Join(dataDir, target{topic, p}.String()))
-	if err != nil {
+	batches, err := m.batches(img, target{topic, p})
+	log, damaged := decodeEntries(batches)
+	if err := cmp.Or(err, damaged); err != nil {
 		a.c.history.violate(inSyncIsComplete, p, "partition %d is unreadable on %v: %v", p, m, err)
 	}
 	if offset, lost, ok := a.c.history.firstMissing(p, log); ok {

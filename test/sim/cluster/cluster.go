@@ -33,6 +33,7 @@ type cluster struct {
 	net           *network
 	quorum        *quorum
 	auditor       *auditor
+	tiers         *tierAuditor // nil unless the topics are tiered
 	machines      []*machine
 	guest         *machine // or nil
 	guestMayStart chan struct{}
@@ -62,6 +63,7 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 		c.trace.add("plan", anyPartition, "%v", p.moves)
 	}
 	c.quorum, c.auditor = &quorum{net: c.net, trace: c.trace}, newAuditor(c)
+	c.tiers = newTierAuditor(ctx, c)
 	c.shares = &shareHistory{history: c.history, limit: p.deliveryLimit}
 	var running sync.WaitGroup
 	for host := 1; host <= p.founders; host++ {
@@ -106,7 +108,7 @@ func (c *cluster) exercise(ctx context.Context) {
 		o.insist(ctx, o.createShareGroup)
 	}
 
-	actors := c.actors(ctx)
+	actors := append(c.actors(ctx), c.tierActors(ctx)...)
 	moves := c.plan.moves.planned()
 	switches := c.plan.switching || c.plan.trial != nil && !moves
 	mover := mover{c.newClient(ctx, "mover")}
@@ -158,6 +160,7 @@ func (c *cluster) exercise(ctx context.Context) {
 		return
 	}
 
+	o.mendStore(ctx)
 	if moves {
 		o.insist(ctx, o.converged)
 		mover.insist(ctx, mover.carried)
@@ -182,6 +185,9 @@ func (c *cluster) exercise(ctx context.Context) {
 		o.insist(ctx, o.drainShareGroup)
 	}
 	o.insist(ctx, o.converged) // the producers have now retried their last batches
+	if c.tiers != nil {
+		o.insist(ctx, c.tiers.settled)
+	}
 	if moves {
 		mover.insist(ctx, mover.settled)
 	}

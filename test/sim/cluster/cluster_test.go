@@ -19,6 +19,7 @@ var (
 	live    = flag.Bool("liveness", false, "run the series with a lasting fault instead of seeds")
 	only    = flag.String("only", "", "skip the runs whose description lacks this text")
 	lies    = flag.Bool("lies", false, "run the series with a lying backend instead of seeds")
+	tiered  = flag.Bool("tiers", false, "run the series with tiered topics instead of seeds")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
 )
 
@@ -34,6 +35,10 @@ func describe(number uint64) string {
 	}
 	if *lies {
 		return liePlan(seed(number)).lie.String()
+	}
+	if *tiered {
+		p := tieredPlan(seed(number))
+		return p.String() + p.tiers.String()
 	}
 	return newPlan(seed(number)).String()
 }
@@ -54,6 +59,9 @@ func TestSimulation(t *testing.T) {
 	}
 	if *live {
 		run = Liveness
+	}
+	if *tiered {
+		run = Tiers
 	}
 	// Collecting garbage only between seeds keeps the collector from reordering goroutines.
 	debug.SetGCPercent(-1)

@@ -12,6 +12,7 @@
 //	ordeal.go       one of them lasts, beside features.go; probes.go and leaders.go check that the others carry on
 //	history.go      what clients observed, and the invariants that judge it
 //	shares.go       a share group, whose consumers are in worker.go and invariants in share_history.go
+//	tiers.go        tiered topics on store.go; auditor_tiers.go, historian.go and archivist.go check them
 //	auditor.go      the invariants that clients cannot observe, from what each witness.go reports
 //	machine.go      a host that restarts its broker, with disk.go, network.go and generations.go
 //	guest.go        a fourth machine, which starts as an observer

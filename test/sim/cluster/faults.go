@@ -96,9 +96,10 @@ type plan struct {
 	switching bool       // an operator keeps changing the wished backend
 	ambushes  []ambush
 	moves     moves
-	trial     *trial  // replaces the faults and the switching in a run of the sweep
-	mishap    *mishap // likewise in the series of Disks
-	ordeal    *ordeal // likewise in the series of Liveness
+	tiers     *tierPlan // set in the series of Tiers
+	trial     *trial    // replaces the faults and the switching in a run of the sweep
+	mishap    *mishap   // likewise in the series of Disks
+	ordeal    *ordeal   // likewise in the series of Liveness
 }
 
 // String returns the description that -only searches.

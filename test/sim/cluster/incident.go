@@ -68,8 +68,8 @@ func (i *incident) prepare(ctx context.Context, s *switcher, inspector *inspecto
 		s.insist(ctx, s.settled)
 	}
 	sleep(ctx, between(i.rand, time.Second, 2*time.Second))
-	if entries, err := i.machines[0].drive.entries(i.partitionDir()); err == nil {
-		i.replicated = int64(len(entries))
+	if entries, err := i.machines[0].drive.entries(i.partitionDir()); err == nil && len(entries) > 0 {
+		i.replicated = entries[len(entries)-1].offset + 1
 	}
 	var resting []*machine
 	if i.is(outdates|fatal) && i.rand.IntN(2) == 0 {

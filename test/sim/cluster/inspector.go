@@ -91,10 +91,10 @@ func (in *inspector) survivors() (left []survivor) {
 	return left
 }
 
-// checkKept verifies that each batch is still in some partition, or lies aside. The commit log counts only on a
+// checkKept verifies that each batch is still in some partition or the store, or lies aside. The commit log counts only on a
 // machine whose broker has not replayed it.
 func (in *inspector) checkKept(left []survivor) {
-	var all []byte
+	all := in.tiers.contents()
 	for _, m := range in.machines {
 		for name, content := range m.drive.Files() {
 			if strings.HasSuffix(name, ".log") || strings.Contains(name, "aside") || !m.recovered.Load() {

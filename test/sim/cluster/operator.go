@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,6 +51,9 @@ func (c *client) create(ctx context.Context, name string, count int32, settings 
 // createTopic creates a topic whose replicas are assigned.
 func (c *client) createTopic(ctx context.Context, t kmsg.CreateTopicsRequestTopic, settings ...string) error {
 	t.NumPartitions, t.ReplicationFactor = -1, -1
+	if c.plan.tiers != nil {
+		settings = append(settings, c.plan.tiers.settings...)
+	}
 	for s := range slices.Chunk(append(settings, "internal.segment.bytes", c.plan.segmentBytes), 2) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: s[0], Value: &s[1]})
 	}
@@ -175,7 +177,7 @@ func (o operator) checkDisks() error {
 func (c *cluster) commonLog(partition target, start int64) (first []entry, err error) {
 	var firstBytes []byte
 	for i, m := range c.machines {
-		batches, err := m.drive.batches(filepath.Join(dataDir, partition.String()))
+		batches, err := m.batches(c.auditor.newest(), partition)
 		batches = batchesFrom(batches, start)
 		log, damaged := decodeEntries(batches)
 		if err := cmp.Or(err, damaged); err != nil {
