@@ -30,7 +30,10 @@ func newResume(conn *kafka.Connection) *cobra.Command {
 		Use:   "resume SOURCE [TOPIC...]",
 		Short: "Resume a mirror, or some of its topics",
 		Long: `Resume a mirror, or some of its topics. Stopped partitions try again, and stop again if the reason
-still holds; see quorate mirror status.`,
+still holds; see quorate mirror status.
+
+If the source has deleted records before they were copied, --accept-loss continues at the start of
+its log, and deletes the earlier records here too.`,
 		Example: `  quorate mirror resume old
   quorate mirror resume old orders --accept-loss`,
 	}
