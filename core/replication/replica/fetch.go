@@ -74,6 +74,9 @@ func (s *fetchService) serve(ctx context.Context, plan FetchPlan) []FetchResult 
 		plan.Watchlist.begin(f.began)
 	}
 	done := f.read() || plan.MaxWait <= 0
+	if done && f.onlyDownloads() {
+		f.plan.MinBytes, f.plan.MaxWait, done = 1, downloadWait, false
+	}
 	looked := time.Now()
 	stages.read.Observe(looked.Sub(f.began).Seconds())
 	if !done {
@@ -87,4 +90,20 @@ func (s *fetchService) serve(ctx context.Context, plan FetchPlan) []FetchResult 
 		f.countFetched()
 	}
 	return f.results
+}
+
+// downloadWait is how long a fetch that does not wait for new records waits for tiered ones, like Kafka's
+// remote.fetch.max.wait.ms. Its client would take an empty response to mean that there are none.
+const downloadWait = 2 * time.Second
+
+// onlyDownloads reports whether the response would be empty, although records are on their way from the object store.
+func (f *longPoll) onlyDownloads() (pending bool) {
+	for i := range f.results {
+		res := &f.results[i]
+		if res.Records != nil || res.urgent() {
+			return false
+		}
+		pending = pending || res.Downloading
+	}
+	return pending
 }
