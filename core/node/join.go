@@ -44,7 +44,7 @@ func (n *Node) local(dir *datadir.Dir) (l identity.Local, err error) {
 	if err != nil {
 		return l, err
 	}
-	l = identity.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing)}
+	l = identity.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing), Stamp: datadir.LogStamp{Dir: dir}}
 	if l.Observer {
 		l.Addresses, _ = dir.Members() // only a hint; observe reports the error
 	}

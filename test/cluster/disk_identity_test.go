@@ -190,9 +190,7 @@ func TestDiskMetadataLogIsRepairedFromTheOthers(t *testing.T) {
 
 		endNodes(ctx, t, c.Cluster)
 		rollBack()
-		must(t, n.Start()) // first, because a leader could refill the log before the node has checked it
-		c.awaitLog(ctx, n, "is an old copy, or was cut short")
-		must(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
+		must(t, c.Start(ctx))
 		replica := c.wantRejoined(ctx, n, 3)
 
 		for _, spoil := range []func(string) error{spoilSegments, os.RemoveAll} {

@@ -51,6 +51,9 @@ func Enter(ctx context.Context, cfg Config, dir Directory, local Local, log *slo
 			return nil, err
 		}
 	}
+	if local.Fault == nil && !local.Observer {
+		local.Fault = olderLog(f.get(), cfg.DataDir, local.Stamp)
+	}
 	k := newKeeper(cfg, f, local, own)
 	if cfg.OpenDoor != nil {
 		if k.door, err = cfg.OpenDoor(ctx, k.Calls()); err != nil {
@@ -84,7 +87,7 @@ func adopt(f *file, cfg Config, local Local) error {
 			s.enter(local.Incarnation)
 		}
 		if s.StoredBy != local.Backend {
-			s.StoredBy = ""
+			s.StoredBy, s.LogStamp = "", 0
 		}
 	})
 	return nil

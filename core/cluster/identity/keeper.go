@@ -30,13 +30,16 @@ type Keeper struct {
 	witness *witness
 	greeter *greeter
 	door    Door // nil without a cluster listener
+
+	stamp      LogStamp
+	stampFails bool // belongs to Run
 }
 
 func newKeeper(cfg Config, f *file, local Local, log *slog.Logger) *Keeper {
 	w := &witness{cfg: cfg, file: f, log: log, foreigners: &foreigners{log: log, heard: map[int32]time.Time{}}}
 	w.observer.Store(local.Observer)
 	w.faulty.Store(local.Fault != nil)
-	return &Keeper{witness: w, greeter: newGreeter(w, local.Addresses)}
+	return &Keeper{witness: w, greeter: newGreeter(w, local.Addresses), stamp: local.Stamp}
 }
 
 // Identity is what a broker tells others about its data directory.
@@ -131,6 +134,7 @@ func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
 		}
 		p, before := progress(), w.file.get()
 		w.file.update(func(s *state) { s.note(p, last) })
+		k.stampLog()
 		now := w.file.get()
 		news := p.Leadership != last.Leadership || now.Position != before.Position || now.History.Count != before.History.Count
 		if last = p; p.led() {

@@ -24,6 +24,7 @@ type state struct {
 
 	Position position `json:"position,omitzero"`
 	StoredBy string   `json:"stored_by,omitempty"`
+	LogStamp uint64   `json:"log_stamp,omitempty"`
 
 	Members members          `json:"members,omitempty"`
 	Peers   map[int32]memory `json:"peers,omitempty"`
@@ -95,6 +96,7 @@ func (s *state) become(replica uint64) {
 	if s.Replica != replica {
 		s.Former, s.Replica = cmp.Or(s.Former, s.Replica), replica
 		s.Position, s.StoredBy, s.Retired, s.Vote, s.Beside = position{}, "", "", acceptor{}, false
+		s.LogStamp = 0
 	}
 }
 

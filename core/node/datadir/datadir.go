@@ -314,7 +314,9 @@ func hasLog(dir string) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" && e.Name() != ".snapshot" }), err
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return e.Name() != "lost+found" && e.Name() != ".snapshot" && !strings.Contains(e.Name(), logStampFile)
+	}), err
 }
 
 // begin stamps a directory that has no owner yet.

@@ -16,6 +16,7 @@ type directory struct {
 	image    []byte // the snapshot's content
 	commit   uint64 // read at a restart only by a backend that remembers it
 	retain   uint64 // entries before the snapshot, if the group was opened with a limit
+	stamp    uint64 // the broker's
 }
 
 // stored is an entry, with the membership that holds from it on.

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/observer"
 )
 
-// seat implements identity.Directory.
+// seat implements identity.Directory and identity.LogStamp.
 type seat struct{ *process }
 
 // local returns what the disk says about itself. fault is that of the previous process.
@@ -24,8 +24,26 @@ func (s seat) local(fault error) identity.Local {
 	}
 	return identity.Local{
 		Replica: g.replicaID, Observer: g.standing == observing, Incarnation: g.incarnation,
-		Backend: g.state.Current.Backend, Addresses: g.members, Fault: fault,
+		Backend: g.state.Current.Backend, Addresses: g.members, Fault: fault, Stamp: s,
 	}
+}
+
+func (s seat) Read() uint64 {
+	g := s.m.stored
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if dir := g.directories[g.state.Current.Number]; dir != nil {
+		return dir.stamp
+	}
+	return 0
+}
+
+func (s seat) Write(position uint64) error {
+	return s.record(func() {
+		if dir := s.m.stored.directories[s.m.stored.state.Current.Number]; dir != nil {
+			dir.stamp = position
+		}
+	})
 }
 
 func (s seat) Found(incarnation string) error {

@@ -1,0 +1,28 @@
+package identity
+
+import "testing"
+
+type fixedStamp uint64
+
+func (s fixedStamp) Read() uint64     { return uint64(s) }
+func (fixedStamp) Write(uint64) error { return nil }
+
+func TestOlderLogShowsByItsStamp(t *testing.T) {
+	three := members{{Replica: 1, Voter: true}, {Replica: 2, Voter: true}, {Replica: 3, Voter: true}}
+	for name, tt := range map[string]struct {
+		found   fixedStamp
+		members members
+		older   bool
+	}{
+		"an older copy":                 {9, three, true},
+		"a restart":                     {10, three, false},
+		"a crash between the two files": {11, three, false},
+		"an earlier release's log":      {0, three, false},
+		"the only voter":                {9, three[:1], false},
+	} {
+		s := &state{Replica: 1, StoredBy: "raft", LogStamp: 10, Members: tt.members}
+		if err := olderLog(s, "data", tt.found); (err != nil) != tt.older {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
