@@ -38,7 +38,7 @@ type securedBroker struct {
 	broker      *core.Broker
 }
 
-func startSecured(t *testing.T) *securedBroker {
+func startSecured(t *testing.T, changes ...func(*core.Config)) *securedBroker {
 	t.Helper()
 	fake := consensustest.NewFake()
 	fake.Elect(1)
@@ -46,6 +46,9 @@ func startSecured(t *testing.T) *securedBroker {
 	cfg.API.Authorization = acl.Policy{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
 	cfg.Group.ConsumerHeartbeatInterval = 50 * time.Millisecond
 	cfg.Listeners = append(cfg.Listeners, core.Listener{Name: "users", Bind: "127.0.0.1:0", Host: "127.0.0.1", SASL: []string{"SCRAM-SHA-256"}})
+	for _, change := range changes {
+		change(&cfg)
+	}
 	b := &securedBroker{ctx: within(t, time.Minute)}
 	b.open.addr = runBrokerWith(t, cfg, fake, func(shown *core.Broker) { b.broker = shown })
 	b.users.addr = b.broker.Addr("users").String()

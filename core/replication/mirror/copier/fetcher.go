@@ -82,7 +82,7 @@ func (f *fetcher) plan(now time.Time) *round {
 			p.recorded, p.wanted = at, nil
 		}
 		switch _, waits := p.awaited(); {
-		case p.recorded.Stopped != "":
+		case p.recorded.Stopped != "", !p.checked && isPaused(img, p.to.Topic):
 		case now.Before(p.retry.until):
 			r.wait = min(r.wait, p.retry.until.Sub(now))
 		case waits:
