@@ -52,7 +52,7 @@ test-status:
 
 # Nothing runs these executables, so the compiler need not optimize.
 cross:
-	for system in darwin linux; do \
+	for system in $(or $(SYSTEMS),darwin linux); do \
 		CGO_ENABLED=0 GOOS=$$system GOARCH=arm64 $(GO) build $(TRIMPATH) -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o bin/$$system-arm64/ ./cmd/quorate || exit 1; \
 	done
 

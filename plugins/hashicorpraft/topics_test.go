@@ -78,6 +78,8 @@ func countSegments(t testing.TB, g *group) int {
 
 // A member that missed many large entries gets them in bounded messages, and reopens its log without reading
 // them. A snapshot then releases their segments.
+//
+//test:omit race:gate
 func TestLongLogOfLargeEntries(t *testing.T) {
 	t.Parallel()
 	var late meter

@@ -24,7 +24,7 @@ const (
 var tiers = []string{quick, gate, long}
 
 // variants are the ways in which the unit tests are repeated.
-var variants = []string{"race", "portable", "mutate", "flakes"}
+var variants = []string{"race", "race:gate", "portable", "mutate", "flakes"}
 
 // A test is a top-level test function, with what its //test: comments declare.
 type test struct {
@@ -138,13 +138,13 @@ func variable(reference string) string {
 	return fallback
 }
 
-// omitted returns a pattern for go test's -skip: the unit tests that declare a tier, or omit the variant.
-func omitted(tests []test, variant string) (string, error) {
+// omitted returns a pattern for go test's -skip: the unit tests that declare a tier, or omit the variant by one of its names.
+func omitted(tests []test, variant ...string) (string, error) {
 	left, kept := map[string]string{}, map[string]string{}
 	for _, t := range tests {
 		switch {
 		case t.integration:
-		case len(t.runs) > 0 || slices.Contains(t.omit, variant):
+		case len(t.runs) > 0 || slices.ContainsFunc(t.omit, func(v string) bool { return slices.Contains(variant, v) }):
 			left[t.name] = t.dir
 		default:
 			kept[t.name] = t.dir

@@ -32,7 +32,7 @@ func plan(tests []test, stages []stage) (jobs []job, err error) {
 		if s.command == "" {
 			continue
 		}
-		skip, err := omitted(tests, s.name)
+		skip, err := omitted(tests, s.name, s.name+":"+s.tier)
 		if err != nil {
 			return nil, err
 		}

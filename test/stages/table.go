@@ -61,11 +61,12 @@ var stages = []stage{
 	{name: "lint", tier: gate, load: background, needs: []string{"java", "python", "npm"}, command: lazyGC + "make lint lint-web && test/compat/lint.sh && test/container/testcontainers.sh lint"},
 	{name: "api", tier: gate, load: background, command: "make api-check"},
 	{name: "tools", tier: gate, command: "go -C tools test -vet=off ./mutate/... ./apicheck && go -C tools/package test -vet=off ./..."},
-	{name: "cross", tier: gate, load: background, command: lazyGC + "make cross"},
+	{name: "cross", tier: gate, load: background, command: lazyGC + "make cross SYSTEMS=darwin"},
 	{name: "verify", tier: gate, command: "make -o build verify SEED=${SEED:-1}"},
 	{name: "race", tier: gate, load: heavy, command: "CGO_ENABLED=1 tests -race" + concurrent},
 
 	{name: "race", tier: long, load: heavy, command: "CGO_ENABLED=1 tests -race ./..."},
+	{name: "cross", tier: long, load: background, command: lazyGC + "make cross"},
 	{name: "portable", tier: long, load: heavy, needs: []string{"pgrep"}, command: "tests -tags portable" + portable},
 	{name: "paxos", tier: long, lock: "plugins", command: "make -o build verify-omnipaxos"},
 	{name: "flakes", tier: long, load: heavy, command: "go -C tools test -vet=off ./flakes && make flakes"},

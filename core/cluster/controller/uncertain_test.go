@@ -244,6 +244,7 @@ func TestEnvelopeAcceptsOnlyClientRequests(t *testing.T) {
 	})
 }
 
+//test:omit race:gate
 func TestFailoverOfManyPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)

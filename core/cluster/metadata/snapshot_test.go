@@ -25,6 +25,7 @@ func snapshotBytes(t testing.TB, img *Image) []byte {
 	return b.Bytes()
 }
 
+//test:omit race:gate
 func TestSnapshotOfManyChunks(t *testing.T) {
 	records := baseRecords()
 	for n := range 8000 {

@@ -107,6 +107,7 @@ func (c *trio) expect(t *testing.T, d time.Duration, want string, judges ...int3
 	}
 }
 
+//test:omit race:gate
 func TestMonitorsFindTheIllBroker(t *testing.T) {
 	when := func(delay time.Duration, err error, hit func(from, to int32, bytes int) bool) fault {
 		return func(from, to int32, bytes int) (time.Duration, error) {

@@ -173,6 +173,7 @@ func (c *classicClient) end(crash bool) {
 // ever consumed by two of them, and in the end all are consumed.
 //
 //test:omit mutate
+//test:omit race:gate
 func TestChurn(t *testing.T) {
 	const clients, partitionCount = 200, 250
 	for _, tt := range []struct {

@@ -21,6 +21,8 @@ func (b *broker) threeBatches() int {
 }
 
 // Each byte of the second batch is damaged in turn. Every fetch also checks the bytes that it returns.
+//
+//test:omit race:gate
 func TestDamageIsNeitherDeliveredNorSkipped(t *testing.T) {
 	for at, size := 0, 1; at < size && !t.Failed(); at++ {
 		withBroker(t, func(b *broker) {

@@ -270,6 +270,8 @@ func TestShortFileClosesConnection(t *testing.T) {
 }
 
 // Consumers that do not read hold no memory while their socket buffers are full.
+//
+//test:omit race:gate
 func TestSlowConsumerUsesLittleMemory(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.RequestMemory = 16 << 20 })

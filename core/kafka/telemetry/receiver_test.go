@@ -181,6 +181,7 @@ func TestDecodingIsRateLimited(t *testing.T) {
 	}
 }
 
+//test:omit race:gate
 func TestOneSenderCannotFillTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := subscribed(t, map[string]string{"metrics": "*", "interval.ms": "1000"})
@@ -216,6 +217,7 @@ func TestOddNamesKeepThePageValid(t *testing.T) {
 	f.shows("a_b client_id=? 2", "c client_id=? name__=x 3")
 }
 
+//test:omit race:gate
 func TestRefusedPushes(t *testing.T) {
 	expanding, err := record.Compress(nil, record.Zstd, make([]byte, 2*limit))
 	if err != nil {

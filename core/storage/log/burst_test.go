@@ -118,6 +118,7 @@ func TestSlowWritesStayCached(t *testing.T) {
 	})
 }
 
+//test:omit race:gate
 func TestLaggingReaderKeepsItsLogCached(t *testing.T) {
 	read := func(l *Log, from int64) error {
 		_, err := l.Read(from, l.End(), 1, true)

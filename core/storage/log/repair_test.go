@@ -291,6 +291,7 @@ func TestAPieceOfAnotherHistoryIsRefused(t *testing.T) {
 	}
 }
 
+//test:omit race:gate
 func TestRepairSurvivesAPowerCut(t *testing.T) {
 	for budget, done := 0, false; !done; budget++ {
 		r := newDamageRig(t)

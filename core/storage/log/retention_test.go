@@ -203,6 +203,8 @@ func TestDeletionLocksNothing(t *testing.T) {
 
 // TestInterruptedDeletion cuts the power at every call during a deletion. The log keeps all required records and leaves
 // no orphaned files.
+//
+//test:omit race:gate
 func TestInterruptedDeletion(t *testing.T) {
 	for name, deletion := range deletions {
 		for budget, done := 0, false; !done; budget++ {
@@ -244,6 +246,8 @@ func TestInterruptedDeletion(t *testing.T) {
 
 // TestInterruptedReset cuts the power at every call during a Reset. The log may be unchanged, empty or in between, but
 // never has records whose producers it has forgotten.
+//
+//test:omit race:gate
 func TestInterruptedReset(t *testing.T) {
 	for budget, done := 0, false; !done; budget++ {
 		for seed := range uint64(20) {

@@ -238,6 +238,7 @@ func (r *rig) readInSpans(maxBytes, minBytes int) {
 	}
 }
 
+//test:omit race:gate
 func TestLargeSpansAreWholeAndNearlyFull(t *testing.T) {
 	for _, valueBytes := range []int{100, 8000, 100_000} {
 		r := largeLog(t, valueBytes)
@@ -257,6 +258,7 @@ func (r *rig) endsAtIndexEntry(maxBytes int) bool {
 	return s.End()%2 == 1
 }
 
+//test:omit race:gate
 func TestLargeSpanReadsNoHeaderAtItsEnd(t *testing.T) {
 	const firstPage, secondPage, rest = 1 << 20, 3 << 20, 5800 << 10
 	r := largeLog(t, pagedValueBytes)
@@ -282,6 +284,7 @@ func TestLargeSpanReadsNoHeaderAtItsEnd(t *testing.T) {
 // pagedValueBytes gives every batch of a largeLog an index entry, and its index two pages in the file.
 const pagedValueBytes = 2500
 
+//test:omit race:gate
 func TestLargeSpansSurviveDamageToTheRunningIndex(t *testing.T) {
 	for field, damage := range map[string]func(entry []byte){
 		"position": func(entry []byte) { entry[7] ^= 1 },

@@ -56,6 +56,7 @@ func expectBurst(t *testing.T, l *Log, end int64) {
 	}
 }
 
+//test:omit race:gate
 func TestBurstKeepsABacklogUntilItIsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := disktest.New()

@@ -91,6 +91,7 @@ func TestMistakesAreExplained(t *testing.T) {
 	}
 }
 
+//test:omit race:gate
 func TestUnrepeatableAlgorithmIsStillChecked(t *testing.T) {
 	for name, tick := range map[string]func(*viewstamped){
 		"random": func(a *viewstamped) { a.quiet += rand.N(2); a.Tick() },

@@ -102,6 +102,7 @@ func TestFilesAreReused(t *testing.T) {
 	wantFrames(t, got, since)
 }
 
+//test:omit race:gate
 func TestGrowsByDoubling(t *testing.T) {
 	fsys := disktest.New()
 	cfg := Config{SegmentBytes: 4 * firstBytes, SizeBytes: 16 * firstBytes}
@@ -233,6 +234,8 @@ func flip(t *testing.T, fsys *disktest.FS, name string, at int64, bit int) {
 
 // TestFlippedBits flips every bit in the frames of committed rounds. A flip in the last round ends the log there; in
 // any earlier round it must be reported.
+//
+//test:omit race:gate
 func TestFlippedBits(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
