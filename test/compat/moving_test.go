@@ -168,7 +168,7 @@ func (m *move) nameSource(ctx context.Context) error {
 }
 
 func (m *move) plan(ctx context.Context) error {
-	m.want(ctx, "! quorate mirror create old --topics '*' --acls", "Read on topic orders", "DescribeConfigs on topic orders", "Describe on .*cluster")
+	m.want(ctx, "! quorate mirror create old --topics '*' --acls", "Read on topic orders", "DescribeConfigs on topic orders", "Describe on the cluster", "sizes and users are unknown")
 	for range 3 {
 		m.want(ctx, m.next("--allow-principal"))
 	}

@@ -45,7 +45,9 @@ func (c *Client) Quotas(ctx context.Context) ([]kmsg.DescribeClientQuotasRespons
 
 // Users returns the names of the users that have a SCRAM password.
 func (c *Client) Users(ctx context.Context) (names []string, err error) {
-	resp, err := ask[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, AnyBroker, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest())
+	// Null also means all users, but Kafka 4.4 does not answer that if it denies the request.
+	all := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{}}
+	resp, err := ask[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, AnyBroker, all)
 	if err != nil {
 		return nil, err
 	}
