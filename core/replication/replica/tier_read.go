@@ -216,7 +216,7 @@ func (p *Partition) findTieredTime(b bounds, timestamp, local int64) (at tier.Po
 func (p *Partition) timeAt(offset int64) (timestamp int64, found bool, err error) {
 	if b := p.bounds(); b.remote(max(offset, b.start)) {
 		task := p.tier.task.Load()
-		if timestamp, found, err := task.Reader().TimeNear(task.Chain(b.pointer), offset, tierOwner{p}); found && err == nil {
+		if timestamp, found, err := task.Reader().TimeNear(task.Chain(b.pointer), offset); found && err == nil {
 			return timestamp, true, nil
 		}
 	}

@@ -113,13 +113,30 @@ func (c *cache[V]) get(d download[V], w Waiter) (*item[V], error) {
 	return nil, ErrPending
 }
 
-// prefetch starts a download if that keeps no reader waiting.
-func (c *cache[V]) prefetch(d download[V]) {
+// peek returns a value if it is there.
+func (c *cache[V]) peek(at place) (value V, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.items[d.place] == nil {
-		c.start(d, cap(c.queue)/2, time.Now())
+	it := c.items[at]
+	if it == nil || !it.done || it.err != nil {
+		return value, false
 	}
+	it.used = time.Now()
+	c.order.MoveToBack(it.element)
+	return it.value, true
+}
+
+// prefetch returns a value that is there already. Otherwise it starts the download, if that keeps no reader waiting.
+func (c *cache[V]) prefetch(d download[V]) (value V, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch it := c.items[d.place]; {
+	case it == nil:
+		c.start(d, cap(c.queue)/2, time.Now())
+	case it.done:
+		return it.value, it.err
+	}
+	return value, ErrPending
 }
 
 // start returns nil if there is no room. The caller holds mu.

@@ -2,6 +2,7 @@ package tier
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -97,9 +98,17 @@ func named(name string, t *Trailer, err error) (*Trailer, error) {
 		err = fmt.Errorf("%w: it was uploaded as %s%s", ErrDamaged, t.Folder, t.Name)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
+		return nil, naming(name, err)
 	}
 	return t, nil
+}
+
+// naming adds an object's name to an error of this package. Those of a store have it already.
+func naming(name string, err error) error {
+	if errors.Is(err, ErrDamaged) {
+		return fmt.Errorf("read %s: %w", name, err)
+	}
+	return err
 }
 
 // Patience returns how long a request that transfers that many bytes may take.

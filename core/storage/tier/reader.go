@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// readAhead is how many blocks are downloaded before a sequential reader needs them.
-	readAhead = 4
+	// blocksAhead is how many blocks are downloaded before a sequential reader needs them.
+	blocksAhead = 4
 	// decodedCost is about how much larger a trailer is in memory.
 	decodedCost = 3
 )
@@ -26,11 +26,15 @@ type Reader struct {
 	// A read needs a trailer to find its block, so blocks must not evict trailers.
 	trailers *cache[*Trailer]
 	blocks   *cache[[]byte]
+	quests   *quests
 }
 
 // NewReader returns a reader that downloads at most that many blocks, and as many trailers, at a time.
 func NewReader(store bucket.Store, cacheBytes int64, downloads int) *Reader {
-	return &Reader{store, newCache[*Trailer](cacheBytes/4, downloads), newCache[[]byte](cacheBytes-cacheBytes/4, downloads)}
+	return &Reader{
+		store: store, trailers: newCache[*Trailer](cacheBytes/4, downloads), blocks: newCache[[]byte](cacheBytes-cacheBytes/4, downloads),
+		quests: &quests{limit: questsPerDownload * downloads, open: map[Waiter]*quest{}},
+	}
 }
 
 // Run downloads until ctx ends.
@@ -61,8 +65,10 @@ type Excerpt struct {
 }
 
 // Read returns batches of one block, or nil if the chain has none that the query selects.
-func (r *Reader) Read(c Chain, q Query, w Waiter) (*Excerpt, error) {
-	for t, err := range r.chunks(c, w, func(e Entry) bool { return e.End > q.From && e.Base < q.UpTo }) {
+func (r *Reader) Read(chain Chain, q Query, w Waiter) (_ *Excerpt, err error) {
+	c := r.call(chain, w)
+	defer c.finish(&err)
+	for t, err := range c.chunks(c.load, func(e Entry) bool { return e.End > q.From && e.Base < q.UpTo }) {
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +76,11 @@ func (r *Reader) Read(c Chain, q Query, w Waiter) (*Excerpt, error) {
 			if q.SkipEmpty && t.Gaps && !t.Blocks[i].Records {
 				continue
 			}
-			if x, err := r.readBlock(t, i, q, w); x != nil || err != nil {
+			x, err := c.readBlock(t, i, q)
+			if x != nil && x.End == t.Blocks[i].End {
+				r.readAhead(chain, x.End, q.UpTo)
+			}
+			if x != nil || err != nil {
 				return x, err
 			}
 		}
@@ -78,8 +88,8 @@ func (r *Reader) Read(c Chain, q Query, w Waiter) (*Excerpt, error) {
 	return nil, nil
 }
 
-func (r *Reader) readBlock(t *Trailer, i int, q Query, w Waiter) (*Excerpt, error) {
-	it, err := r.blocks.get(r.block(t, i), w)
+func (c *call) readBlock(t *Trailer, i int, q Query) (*Excerpt, error) {
+	it, err := c.getBlock(t, i)
 	if err != nil {
 		return nil, err
 	}
@@ -88,16 +98,31 @@ func (r *Reader) readBlock(t *Trailer, i int, q Query, w Waiter) (*Excerpt, erro
 		rest = rest[record.Batch(rest).Size():]
 	}
 	if len(rest) == 0 || record.Batch(rest).BaseOffset() >= q.UpTo {
-		r.blocks.release(it, false) // the same query will pass through it again
+		c.blocks.release(it, false) // the same query will pass through it again
 		return nil, nil
 	}
 	from := max(q.From, record.Batch(rest).BaseOffset())
 	size, end := q.take(rest, from)
 	spent := size == len(rest)
-	for next := i + 1; spent && next <= min(i+readAhead, len(t.Blocks)-1); next++ {
-		r.blocks.prefetch(r.block(t, next))
+	return &Excerpt{rest[:size], end, t.abortedIn(from, end), func() { c.blocks.release(it, spent) }}, nil
+}
+
+// readAhead starts to download what follows an offset. It crosses chunks, because those of a quiet partition have one block.
+func (r *Reader) readAhead(c Chain, from, upTo int64) {
+	peek, left := r.prefetcher(c.Folder), blocksAhead
+	for e, err := range c.Walk(peek, func(e Entry) bool { return left > 0 && e.End > from && e.Base < upTo }) {
+		if err != nil {
+			return
+		}
+		t, err := peek(e.Ref)
+		if err != nil {
+			left--
+			continue
+		}
+		for i := t.blockAt(from); i < len(t.Blocks) && left > 0; i, left = i+1, left-1 {
+			_, _ = r.blocks.prefetch(r.block(t, i)) // the read that needs it gets the result
+		}
 	}
-	return &Excerpt{rest[:size], end, t.abortedIn(from, end), func() { r.blocks.release(it, spent) }}, nil
 }
 
 // passes reports whether the result starts after the first of some batches.
@@ -132,9 +157,8 @@ func (q Query) take(batches []byte, from int64) (size int, end int64) {
 }
 
 // chunks is like Chain.Walk, but yields trailers.
-func (r *Reader) chunks(c Chain, w Waiter, enter func(Entry) bool) iter.Seq2[*Trailer, error] {
+func (c Chain) chunks(load Loader, enter func(Entry) bool) iter.Seq2[*Trailer, error] {
 	return func(yield func(*Trailer, error) bool) {
-		load := r.loader(c.Folder, w)
 		for e, err := range c.Walk(load, enter) {
 			var t *Trailer
 			if err == nil {
@@ -147,18 +171,15 @@ func (r *Reader) chunks(c Chain, w Waiter, enter func(Entry) bool) iter.Seq2[*Tr
 	}
 }
 
-func (r *Reader) loader(folder string, w Waiter) Loader {
-	return func(ref Ref) (*Trailer, error) {
-		run := func(ctx context.Context) (*Trailer, error) { return Load(ctx, r.store, folder, ref) }
-		// A read needs up to three trailers at once, so they must fit together however large they are.
-		cost := min(decodedCost*ref.TrailerBytes, r.trailers.budget/4)
-		it, err := r.trailers.get(download[*Trailer]{place{folder, ref.Name, ref.DataBytes}, cost, run}, w)
-		if err != nil {
-			return nil, err
-		}
-		r.trailers.release(it, false)
-		return it.value, nil
-	}
+// prefetcher returns a Loader for a caller that does not wait for its downloads.
+func (r *Reader) prefetcher(folder string) Loader {
+	return func(ref Ref) (*Trailer, error) { return r.trailers.prefetch(r.trailer(folder, ref)) }
+}
+
+func (r *Reader) trailer(folder string, ref Ref) download[*Trailer] {
+	return download[*Trailer]{place{folder, ref.Name, ref.DataBytes}, decodedCost * ref.TrailerBytes, func(ctx context.Context) (*Trailer, error) {
+		return Load(ctx, r.store, folder, ref)
+	}}
 }
 
 // block returns the download of a block. Its value consists of whole batches.
@@ -167,10 +188,12 @@ func (r *Reader) block(t *Trailer, i int) download[[]byte] {
 	return download[[]byte]{place{t.Folder, t.Name, b.At}, b.Size, func(ctx context.Context) ([]byte, error) {
 		data, err := b.read(object(ctx, r.store, t.Folder+t.Name))
 		for rest := data; err == nil && len(rest) > 0; {
-			_, rest, err = record.Next(rest)
+			if _, rest, err = record.Next(rest); err != nil {
+				err = fmt.Errorf("%w: %w", ErrDamaged, err)
+			}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read %s%s: %w", t.Folder, t.Name, err)
+			return nil, naming(t.Folder+t.Name, err)
 		}
 		return data, nil
 	}}

@@ -9,8 +9,10 @@ type Position struct {
 }
 
 // OffsetForTime returns the first record whose timestamp is ts or later. It ignores the chunks from offset upTo on.
-func (r *Reader) OffsetForTime(c Chain, ts, upTo int64, w Waiter) (p Position, found bool, err error) {
-	for t, err := range r.chunks(c, w, func(e Entry) bool { return e.MaxTime >= ts && e.Base < upTo }) {
+func (r *Reader) OffsetForTime(chain Chain, ts, upTo int64, w Waiter) (p Position, found bool, err error) {
+	c := r.call(chain, w)
+	defer c.finish(&err)
+	for t, err := range c.chunks(c.load, func(e Entry) bool { return e.MaxTime >= ts && e.Base < upTo }) {
 		if err != nil {
 			return p, false, err
 		}
@@ -18,7 +20,7 @@ func (r *Reader) OffsetForTime(c Chain, ts, upTo int64, w Waiter) (p Position, f
 			if t.Blocks[i].MaxTime < ts {
 				continue
 			}
-			err := r.search(t, i, c.Start, w, func(b record.Batch) bool {
+			err := c.search(t, i, func(b record.Batch) bool {
 				if b.MaxTimestamp() >= ts {
 					p, found = firstSince(b, c.Start, ts)
 				}
@@ -33,10 +35,12 @@ func (r *Reader) OffsetForTime(c Chain, ts, upTo int64, w Waiter) (p Position, f
 }
 
 // LargestTime returns the largest timestamp in a chain, or record.NoTimestamp.
-func (r *Reader) LargestTime(c Chain, w Waiter) (int64, error) {
-	largest, load := record.NoTimestamp, r.loader(c.Folder, w)
+func (r *Reader) LargestTime(chain Chain, w Waiter) (_ int64, err error) {
+	c := r.call(chain, w)
+	defer c.finish(&err)
+	largest := record.NoTimestamp
 	var first Entry
-	for e, err := range c.straddling(load, func(e Entry) { largest = max(largest, e.MaxTime) }) {
+	for e, err := range c.straddling(c.load, func(e Entry) { largest = max(largest, e.MaxTime) }) {
 		if err != nil {
 			return 0, err
 		}
@@ -45,7 +49,7 @@ func (r *Reader) LargestTime(c Chain, w Waiter) (int64, error) {
 	if first == (Entry{}) || first.MaxTime <= largest {
 		return largest, nil
 	}
-	t, err := load(first.Ref)
+	t, err := c.load(first.Ref)
 	if err != nil {
 		return 0, err
 	}
@@ -54,7 +58,7 @@ func (r *Reader) LargestTime(c Chain, w Waiter) (int64, error) {
 		largest = max(largest, b.MaxTime)
 	}
 	if i < len(t.Blocks) && t.Blocks[i].MaxTime > largest {
-		err = r.search(t, i, c.Start, w, func(b record.Batch) bool {
+		err = c.search(t, i, func(b record.Batch) bool {
 			largest = max(largest, largestFrom(b, c.Start))
 			return false
 		})
@@ -64,8 +68,8 @@ func (r *Reader) LargestTime(c Chain, w Waiter) (int64, error) {
 
 // TimeNear returns the largest timestamp of the first block that has records from an offset on. It downloads no
 // batches, so the result is good enough only for monitoring.
-func (r *Reader) TimeNear(c Chain, offset int64, w Waiter) (timestamp int64, found bool, err error) {
-	for t, err := range r.chunks(c, w, func(e Entry) bool { return e.End > offset && e.MaxTime >= 0 }) {
+func (r *Reader) TimeNear(c Chain, offset int64) (timestamp int64, found bool, err error) {
+	for t, err := range c.chunks(r.prefetcher(c.Folder), func(e Entry) bool { return e.End > offset && e.MaxTime >= 0 }) {
 		if err != nil {
 			return 0, false, err
 		}
@@ -78,18 +82,18 @@ func (r *Reader) TimeNear(c Chain, offset int64, w Waiter) (timestamp int64, fou
 	return 0, false, nil
 }
 
-// search calls f for the batches of a block that have records from offset start on, until it reports a match.
-func (r *Reader) search(t *Trailer, i int, start int64, w Waiter, f func(record.Batch) bool) error {
-	it, err := r.blocks.get(r.block(t, i), w)
+// search calls f for the batches of a block that have records from the log start on, until it reports a match.
+func (c *call) search(t *Trailer, i int, f func(record.Batch) bool) error {
+	it, err := c.getBlock(t, i)
 	if err != nil {
 		return err
 	}
 	found := false
 	for rest := it.value; len(rest) > 0 && !found; {
 		b := record.Batch(rest[:record.Batch(rest).Size()])
-		found, rest = b.Count() > 0 && b.LastOffset() >= start && f(b), rest[len(b):]
+		found, rest = b.Count() > 0 && b.LastOffset() >= c.Start && f(b), rest[len(b):]
 	}
-	r.blocks.release(it, found)
+	c.blocks.release(it, found)
 	return nil
 }
 

@@ -20,7 +20,7 @@ type Source func(from int64) ([]byte, error)
 func Upload(ctx context.Context, store bucket.Store, t *Trailer, source Source) error {
 	t.MaxTime = record.NoTimestamp
 	if err := store.Put(ctx, t.Folder+t.Name, &body{trailer: t, source: source, next: t.Base}); err != nil {
-		return fmt.Errorf("upload %s%s: %w", t.Folder, t.Name, err)
+		return err
 	}
 	_, err := Load(ctx, store, t.Folder, t.Ref)
 	return err
@@ -82,6 +82,9 @@ func (b *body) index(batches []byte) error {
 			return fmt.Errorf("the batch with offsets %d to %d does not continue the chunk at offset %d", batch.BaseOffset(), last, b.next)
 		}
 		if n, epoch := len(t.Epochs), batch.LeaderEpoch(); epoch >= 0 && (n == 0 || epoch > t.Epochs[n-1].Epoch) {
+			if n == 0 { // no other epoch can claim a leading gap
+				first = t.Base
+			}
 			t.Epochs = append(t.Epochs, Epoch{epoch, first})
 		}
 		if batch.Count() > 0 {

@@ -103,8 +103,26 @@ func (in *inspector) checkKept(left []survivor) {
 		}
 	}
 	for _, s := range left {
-		if !bytes.Contains(all, s.Batch) {
+		if !bytes.Contains(all, s.Batch) && !s.retriedIn(all) {
 			in.history.abort(&violation{survivorsAreKept, s.traced(), fmt.Sprintf("no disk has offset %d of %v in epoch %d any more", s.BaseOffset(), s.target, s.LeaderEpoch())})
+		}
+	}
+}
+
+// retriedIn reports whether files have a retry of the batch at the same offset, from a later epoch. It was then the retry that
+// was acknowledged.
+func (s survivor) retriedIn(files []byte) bool {
+	own, _ := decodeEntries(s.Batch) // survivors has checked it
+	for offset := s.Batch[:8]; ; files = files[1:] {
+		at := bytes.Index(files, offset)
+		if at < 0 {
+			return false
+		}
+		files = files[at:]
+		if b, _, err := record.Next(files); err == nil && b.LeaderEpoch() > s.LeaderEpoch() {
+			if other, _ := decodeEntries(b); len(other) > 0 && other[0].value == own[0].value {
+				return true
+			}
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"time"
@@ -27,7 +26,7 @@ func (s *shared) eachChunk(ctx context.Context, folder string, f func(listed) (m
 	defer stalled.Stop()
 	for o, err := range s.Store.List(ctx, folder) {
 		if err != nil {
-			return fmt.Errorf("list %s: %w", folder, err)
+			return err
 		}
 		if name, ok := tier.ParseName(path.Base(o.Name)); ok && !f(listed{name, o}) {
 			return nil
@@ -55,7 +54,7 @@ func (s *shared) deleteAll(ctx context.Context, chunks []listed) error {
 		limited, cancel := context.WithTimeout(ctx, tier.Patience(0))
 		err := s.Store.Delete(limited, c.object.Name)
 		if cancel(); err != nil {
-			return fmt.Errorf("delete %s: %w", c.object.Name, err)
+			return err
 		}
 	}
 	return nil
@@ -66,10 +65,7 @@ func byEnd(a, b listed) int { return cmp.Compare(a.End, b.End) }
 func (s *shared) abortUploads(ctx context.Context, folder string, before time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, tier.Patience(0))
 	defer cancel()
-	if err := s.Store.AbortUploads(ctx, folder, before); err != nil {
-		return fmt.Errorf("abort unfinished uploads in %s: %w", folder, err)
-	}
-	return nil
+	return s.Store.AbortUploads(ctx, folder, before)
 }
 
 // isLost reports whether the store has answered, but without the object's bytes.

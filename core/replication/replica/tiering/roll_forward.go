@@ -39,6 +39,7 @@ func (t *turn) closeGap(ctx context.Context) error {
 	}
 	start := t.replica.Log.Start()
 	if t.pointer.Start == t.pointer.End {
+		t.logger.Warn("the object store has no records before the local log; the partition starts there", "start", start, "previous_start", t.pointer.Start)
 		return t.commit(ctx, emptyAt(t.pointer.Version+1, start, -1))
 	}
 	// Raising the log start instead would delete all earlier chunks. The epochs in the gap are unknown, so it has none.
@@ -121,6 +122,7 @@ func (t *turn) adopt(ctx context.Context, next metadata.Tier, chunks []listed) e
 	if !t.pointer.Off {
 		next.Start = max(next.Start, t.pointer.Start)
 	}
+	known := next.Start
 	exists := func(e tier.Entry) bool {
 		if !present[e.Name] {
 			next.Start = e.End
@@ -134,7 +136,10 @@ func (t *turn) adopt(ctx context.Context, next metadata.Tier, chunks []listed) e
 	if err == nil {
 		err = t.commit(ctx, trimmed(next))
 	}
-	if err == nil && (next.Start != t.pointer.Start || next.End != t.pointer.End) {
+	if err == nil && next.Start > known {
+		t.logger.Warn("the oldest chunks are no longer in the object store; the partition starts after them", "start", next.Start, "previous_start", known)
+	}
+	if err == nil && next.End != t.pointer.End {
 		t.logger.Info("brought the tiered offsets up to date with the object store", "start", next.Start, "end", next.End, "previous_start", t.pointer.Start, "previous_end", t.pointer.End)
 	}
 	return err

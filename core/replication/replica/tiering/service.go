@@ -124,7 +124,7 @@ func (s *Service) all() []*Task {
 // names the era, so a cluster that is restored from this one's metadata does not inherit the permission.
 func ownsInherited(img *metadata.Image) bool {
 	value := img.Config(metadata.ConfigResource{Type: metadata.BrokerResource})[settings.DeleteInherited]
-	return value == eraName(img)
+	return img.TierEra() != 0 && value == eraName(img)
 }
 
 func eraName(img *metadata.Image) string { return fmt.Sprintf("%016x", img.TierEra()) }

@@ -62,7 +62,7 @@ func (s *sweeper) sweep(ctx context.Context, t *turn) (done bool, err error) {
 	if err != nil {
 		return false, t.explain(err)
 	}
-	var garbage, orphans []listed
+	var garbage, orphans, unsettled []listed
 	for _, c := range chunks {
 		switch s.judge(t, c, catalog) {
 		case released:
@@ -70,15 +70,22 @@ func (s *sweeper) sweep(ctx context.Context, t *turn) (done bool, err error) {
 		case orphaned:
 			orphans = append(orphans, c)
 		case undecided:
+			if c.Version > t.pointer.Version && c.Era == t.pointer.Era {
+				unsettled = append(unsettled, c)
+			}
 			s.suspect()
 		case inherited:
 			t.warnOfInherited(t.img, t.folder)
 		}
 	}
-	if orphans, err = t.unlessForked(ctx, orphans, catalog); err != nil {
+	forked, err := t.forked(ctx, slices.Concat(orphans, unsettled), catalog)
+	if err != nil {
 		return false, err
 	}
-	garbage = slices.SortedFunc(slices.Values(append(garbage, orphans...)), byEnd)
+	if !forked {
+		garbage = append(garbage, orphans...)
+	}
+	slices.SortFunc(garbage, byEnd)
 	if err := t.deleteAll(ctx, garbage[:min(len(garbage), maxDeletions)]); err != nil || len(garbage) > maxDeletions {
 		return false, err
 	}
@@ -121,6 +128,8 @@ func (s *sweeper) judge(t *turn, c listed, all catalog) verdict {
 	switch {
 	case all.names[path.Base(c.object.Name)]:
 		return needed
+	case !own && c.LeaderEpoch > t.replica.LeaderEpoch: // of a cluster that was restored from this one
+		return needed
 	case !own && !ownsInherited(t.img):
 		return inherited
 	case own && c.Version > t.pointer.Version && c.LeaderEpoch >= t.replica.LeaderEpoch:
@@ -135,21 +144,24 @@ func (s *sweeper) judge(t *turn, c listed, all catalog) verdict {
 	return orphaned
 }
 
-// unlessForked returns orphans, or none if one of them continues another. A leader builds only on recorded chunks, so the
+// forked reports whether an unrecorded chunk continues another one. A leader builds only on recorded chunks, so the
 // metadata must then have gone back without a restore, or a copy of this cluster is using the same store.
-func (t *turn) unlessForked(ctx context.Context, orphans []listed, all catalog) ([]listed, error) {
-	for _, c := range orphans {
+func (t *turn) forked(ctx context.Context, unrecorded []listed, all catalog) (bool, error) {
+	for _, c := range unrecorded {
 		trailer, err := t.loadListed(ctx, c)
 		if isLost(err) {
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return false, err
 		}
 		if lines := slices.Concat(trailer.Pages, trailer.Chunks); len(lines) > 0 && trailer.Base > t.pointer.Start && !all.names[lines[len(lines)-1].Name] {
+			if err := t.check(); err != nil { // a later leader has recorded it
+				return false, err
+			}
 			t.logger.Error("keeping tiered records that the metadata does not know; was the cluster started from copies of its disks?", "object", c.object.Name)
-			return nil, nil
+			return true, nil
 		}
 	}
-	return orphans, nil
+	return false, nil
 }

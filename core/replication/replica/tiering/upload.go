@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/protocol/record"
 )
 
 const (
@@ -129,9 +130,21 @@ func (t *turn) copyUpTo(ctx context.Context, end int64) (metadata.Tier, error) {
 	}
 	var block []byte
 	return t.putChunk(ctx, trailer, end, func(from int64) (_ []byte, err error) {
-		block, err = l.AppendRead(block[:0], from, end, t.cfg.BlockBytes, true)
+		block, err = readBlock(l, block[:0], from, end, t.cfg.BlockBytes)
 		return block, err
 	})
+}
+
+// readBlock is like log.Log.AppendRead to an empty block, but continues across small segments.
+func readBlock(l *log.Log, block []byte, from, end int64, maxBytes int) (_ []byte, err error) {
+	for had := -1; had < len(block) && 2*len(block) < maxBytes && err == nil; {
+		had = len(block)
+		block, err = l.AppendRead(block, from, end, maxBytes-had, had == 0)
+		for rest := block[had:]; len(rest) > 0; rest = rest[record.Batch(rest).Size():] {
+			from = record.Batch(rest).LastOffset() + 1
+		}
+	}
+	return block, err
 }
 
 // abortedIn returns the aborted transactions that overlap the offsets from from on. It lowers end if there are too many.

@@ -1,0 +1,30 @@
+package restore
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+func TestTiersAreNotRolledBack(t *testing.T) {
+	tieredTo := func(end int64, more ...metadata.Record) *metadata.Image {
+		records := append(orders(0, []int32{1}, 1), metadata.FeatureLevelRecord{Level: metadata.TieringLevel}, metadata.TierEraRecord{Era: 7},
+			metadata.TierRecord{TierKey: metadata.TierKey{Topic: ordersID}, Tier: metadata.Tier{Era: 7, End: end, Chunk: metadata.TierChunk{Name: "c"}}})
+		return imageOf(t, append(records, more...)...)
+	}
+	for name, tt := range map[string]struct {
+		present *metadata.Image
+		end     int64
+	}{
+		"later uploads":        {tieredTo(20), 20},
+		"no readable metadata": {nil, 10},
+		"a deleted topic":      {tieredTo(20, metadata.RemoveTopicRecord{ID: ordersID}), 0},
+	} {
+		plan, err := NewPlan(Input{File: tieredTo(10), Surveys: surveysOf(t, []int32{1, 2, 3}, tt.present)})
+		must(t, err)
+		img := plan.Image
+		if got := img.Tier(ordersID, 0); got.End != tt.end || got.Era != 7 || img.TierEra() != 0 || img.TierPurges() != nil {
+			t.Errorf("%s: got %+v in era %d, and the purges %v", name, got, img.TierEra(), img.TierPurges())
+		}
+	}
+}

@@ -1,0 +1,377 @@
+package replica
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+var untieredSettings = tieredSettings[:6:6]
+
+// Transactions span chunks, timestamps are out of order, leaders change, and the log starts inside a batch.
+func TestBothTiersAnswerAlike(t *testing.T) {
+	c, r := newTieredCluster(t, 1), rand.New(rand.NewPCG(1, 2))
+	plain, tiered := c.topic("plain", 1, []int32{1}, untieredSettings...), c.topic("tiered", 2, []int32{1}, tieredSettings...)
+	both := func(f func(metadata.UUID)) { f(plain); f(tiered) }
+	end := func(producer int64) {
+		marker := record.NewMarker(record.Marker{Type: record.MarkerType(r.IntN(2))}, producer, 0, 1)
+		both(func(id metadata.UUID) { c.append(id, marker) })
+	}
+	var sequences [3]int32
+	for i := range int64(60) {
+		b, producer := record.NewBuilder(), r.Int64N(3)
+		b.SetProducer(producer, 0, sequences[producer])
+		b.SetTransactional()
+		for range 3 {
+			b.Add(min(i, 60-i)+r.Int64N(30), nil, []byte("v"))
+		}
+		sequences[producer] += 3
+		both(func(id metadata.UUID) { c.append(id, b.Bytes()) })
+		if r.IntN(3) == 0 {
+			end(producer)
+		}
+		if i%13 == 12 {
+			both(func(id metadata.UUID) { c.elect(id, metadata.NoLeader); c.elect(id, 1) })
+		}
+	}
+	for producer := range int64(3) {
+		end(producer)
+	}
+	c.awaitOffloaded(tiered)
+	last := c.leader(plain).State().End
+	for _, start := range []int64{0, 1, 50, 101, 102, 150, last - 1} {
+		both(func(id metadata.UUID) {
+			_, err := c.leader(id).DeleteRecords(t.Context(), start)
+			c.must(err)
+		})
+		if diff := cmp.Diff(c.answers(plain, last+2, 62), c.answers(tiered, last+2, 62)); diff != "" {
+			t.Fatalf("from offset %d (-local +tiered):\n%s", start, diff)
+		}
+	}
+}
+
+// A topic that was once compacted has gaps at the ends of chunks (KAFKA-15388), and a mirror has empty batches.
+func TestTieredLogWithGaps(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, untieredSettings...)
+	l := c.leader(id).log
+	for i := range int64(40) {
+		batch := record.NewPlaceholder(5*i+2, 1, 0)
+		if i < 10 || i == 30 {
+			b := record.NewBuilder()
+			b.Add(i, nil, nil)
+			batch = b.Bytes()
+			batch.SetBaseOffset(5*i + 2)
+			batch.SetLeaderEpoch(0)
+		}
+		room, err := l.Reserve(len(batch), nil)
+		c.must(err)
+		_, err = l.AppendAsFollower(batch, &room)
+		c.must(err)
+	}
+	c.write(id, 1)
+	want := c.answers(id, 202, 40)
+	c.set("orders", "local.retention.bytes", "0")
+	c.set("orders", "remote.storage.enable", "true")
+	c.awaitOffloaded(id)
+	if diff := cmp.Diff(want, c.answers(id, 202, 40)); diff != "" {
+		t.Errorf("-local +tiered:\n%s", diff)
+	}
+}
+
+func TestSpecialOffsetsOfATieredLog(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, append(tieredSettings, "local.retention.bytes", "500")...)
+	c.write(id, 14)
+	c.await("the upload", func() bool { return c.leader(id).bounds().needed() == 12 && c.leader(id).log.Start() == 8 })
+	for timestamp, want := range map[int64]int64{EarliestTimestamp: 0, EarliestLocalTimestamp: 8, LatestTieredTimestamp: 11, EarliestPendingUploadTimestamp: 12} {
+		if got, _, epoch, err := c.leader(id).ListOffset(timestamp, -1, ReadUncommitted); got != want || epoch != 0 {
+			t.Errorf("timestamp %d: got offset %d in epoch %d, %v; want %d", timestamp, got, epoch, err, want)
+		}
+	}
+}
+
+// The new leader has everything locally too, and the tiered end lies inside one of its segments. It must not count those
+// bytes twice (KAFKA-20732), upload them again (KAFKA-16511, redpanda#1784), or announce deleted records (KAFKA-15351).
+func TestNewLeaderContinuesTheChunks(t *testing.T) {
+	c := newTieredCluster(t, 2)
+	id := c.topic("orders", 1, []int32{1, 2}, append(tieredSettings, "local.retention.bytes", "-1", "retention.bytes", "3000")...)
+	c.leader(id)
+	var follower *Partition
+	c.await("the follower", func() bool {
+		follower, _ = c.nodes[2].manager().Partition(id, 0)
+		return follower != nil && follower.leadership.Load() != nil
+	})
+	cfg := follower.leadership.Load().logConfig()
+	cfg.SegmentBytes = 700
+	c.must(follower.log.Reconfigure(cfg))
+	c.write(id, 41)
+	c.await("retention", func() bool { return c.pointer(id).Start == 8 && c.pointer(id).End == 40 })
+
+	c.elect(id, 2)
+	c.await("the high watermark", func() bool { return follower.State().HighWatermark == 41 })
+	c.wantOffsets(id, 8, 41)
+	c.write(id, 9)
+	c.await("retention under the new leader", func() bool { return c.pointer(id).Start >= 20 && c.pointer(id).End == 49 })
+	c.await("the sweep", func() bool { return len(c.objects(id)) <= 7 })
+	c.wantOffsets(id, 20, 50)
+	if got := c.pointer(id).Bytes; got != 2900 {
+		t.Errorf("got %d tiered bytes, want 2900", got)
+	}
+}
+
+// Each attempt has its own name, so the sweep cannot take the only copy (redpanda#9618). It also aborts unfinished uploads.
+func TestRepeatedUploadsAreSwept(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	c.store.lostAnswers.Store(3)
+	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+	c.write(id, 5)
+	c.awaitOffloaded(id)
+	c.await("the sweep", func() bool { return len(c.objects(id)) == 1 && c.store.sweeps.Load() > 0 })
+	c.wantOffsets(id, 0, 5)
+}
+
+// One fetch serves several tiered partitions (KAFKA-14915), whatever another one waits for.
+func TestFetchOfSeveralTieredPartitions(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	plan := FetchPlan{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Hour}
+	for i, name := range []string{"hangs", "first", "second"} {
+		id := c.topic(name, byte(i+1), []int32{1}, tieredSettings...)
+		c.write(id, 9)
+		c.awaitOffloaded(id)
+		plan.Parts = append(plan.Parts, FetchPart{TopicID: id, ReadRequest: ReadRequest{MaxBytes: 1 << 20, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1}})
+	}
+	c.store.hanging.Store(&c.objects(plan.Parts[0].TopicID)[0].Name)
+	c.await("a response with both", func() bool {
+		var sizes []int
+		for _, res := range c.nodes[1].m.Fetch(t.Context(), plan) {
+			c.must(res.Err)
+			if sizes = append(sizes, res.Records.Size()); res.Records != nil {
+				res.Records.Release()
+			}
+		}
+		return slices.Equal(sizes, []int{0, 200, 200})
+	})
+}
+
+func TestLostChunk(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+	c.write(id, 9)
+	c.awaitOffloaded(id)
+	lost := c.objects(id)[1].Name
+	c.must(c.store.Delete(t.Context(), lost))
+	_, _, err := c.read(id, 5, ReadUncommitted)
+	wantCode(t, err, protocol.KafkaStorageError)
+
+	c.write(id, 4)
+	c.await("the advice", func() bool {
+		s := c.nodes[1].m.Tiering().Status()[0]
+		return strings.Contains(s.Err, lost) && strings.Contains(s.Err, "delete the records before offset 8") && s.Overdue > 0 && s.LagBytes == 500
+	})
+	_, err = c.leader(id).DeleteRecords(t.Context(), 8)
+	c.must(err)
+	c.awaitOffloaded(id)
+	c.wantOffsets(id, 8, 13)
+}
+
+func TestRetentionWorksWithoutTheStore(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, append(tieredSettings, "retention.bytes", "1000")...)
+	c.write(id, 9)
+	c.awaitOffloaded(id)
+	c.store.down.Store(true)
+	c.write(id, 20)
+	c.set("orders", "retention.bytes", "1001") // ends the pause after the failures
+	c.await("retention", func() bool { return c.leader(id).log.Start() == 16 })
+	c.wantOffsets(id, 16, 29)
+}
+
+func TestChunksExpireByAge(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+	old := record.NewBuilder()
+	old.Add(1, nil, make([]byte, 32))
+	for range 20 {
+		c.append(id, old.Bytes())
+	}
+	c.write(id, 21)
+	c.awaitOffloaded(id)
+	c.set("orders", "retention.ms", "3600000")
+	c.await("the sweep", func() bool { return len(c.objects(id)) == 5 })
+	c.wantOffsets(id, 20, 41)
+}
+
+func TestDamageIsRepairedFromTheStore(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, append(tieredSettings, "local.retention.bytes", "-1")...)
+	c.write(id, 9)
+	c.await("the upload", func() bool { return c.pointer(id).End == 8 })
+	file := logfile.Name(c.leader(id).dir, 0, logfile.LogSuffix)
+	want, err := os.ReadFile(file)
+	c.must(err)
+	c.must(os.WriteFile(file, slices.Concat(want[:180], []byte{1}, want[181:]), 0o600))
+	c.await("the repair", func() bool {
+		_, _, err := c.read(id, 1, ReadUncommitted)
+		got, _ := os.ReadFile(file)
+		return err == nil && bytes.Equal(got, want)
+	})
+}
+
+func TestRestoreRollsThePointerForward(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		saved     int // batches before the archive
+		emptyDisk bool
+		end       int64
+	}{
+		{"an older pointer", 9, false, 41},
+		{"no pointer yet", 0, false, 41},
+		{"an empty disk", 9, true, 40},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			c := newTieredCluster(t, 1)
+			id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+			c.write(id, tt.saved)
+			c.awaitOffloaded(id)
+			archive := c.image.Load()
+			c.write(id, 41-tt.saved)
+			c.awaitOffloaded(id)
+			_, err := c.leader(id).DeleteRecords(t.Context(), 16) // no trailer knows of it
+			c.must(err)
+			c.await("the sweep", func() bool { return len(c.objects(id)) == 6 })
+			c.restore(archive, func() {
+				if tt.emptyDisk {
+					c.must(os.RemoveAll(c.nodes[1].dir))
+				}
+			})
+			c.write(id, 8)
+			c.awaitOffloaded(id)
+			c.wantOffsets(id, 16, tt.end+8)
+
+			c.restore(archive, func() {}) // the newest chunks are now of an era that the archive does not know
+			c.write(id, 1)
+			c.wantOffsets(id, 16, tt.end+9)
+		})
+	}
+}
+
+// The only surviving log has other records than the store from offset 9 on.
+func TestRestorePassesNoChunkThatContradictsTheLog(t *testing.T) {
+	c := newTieredCluster(t, 2)
+	id := c.topic("orders", 1, []int32{1, 2}, tieredSettings...)
+	c.write(id, 9)
+	c.awaitOffloaded(id)
+	archive := c.image.Load()
+	c.nodes[2].halt()
+	_, err := produce(c.leader(id), AcksLeader, "only on broker 1")
+	c.must(err)
+	c.mu.Lock()
+	c.cut[[2]int32{1, 2}] = true
+	c.mu.Unlock()
+	c.commit(metadata.PartitionChangeRecord{TopicID: id, Leader: new(int32(2)), ISR: []int32{2}})
+	c.start(2)
+	c.write(id, 12)
+	c.awaitOffloaded(id)
+	c.nodes[2].halt()
+
+	c.restore(archive, func() {})
+	c.await("the sweep", func() bool { return c.nodes[1].m.Tiering().Withheld() != "" })
+	if end, tiered, objects := c.leader(id).State().End, c.pointer(id).End, len(c.objects(id)); end != 10 || tiered != 8 || objects != 5 {
+		t.Errorf("the log ends at %d and its chunks at %d, among %d objects; want 10, 8 and 5", end, tiered, objects)
+	}
+}
+
+func TestRestoredClusterDeletesOnlyWhatItMay(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	trimmed, deleted := c.topic("trimmed", 1, []int32{1}, tieredSettings...), c.topic("deleted", 2, []int32{1}, tieredSettings...)
+	allow := func(era string) {
+		c.commit(metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "remote.log.delete.inherited", Value: &era})
+	}
+	allow("0000000000000001")
+	archive := c.image.Load()
+	unknown := c.topic("unknown", 3, []int32{1}, tieredSettings...)
+	fill := func(ids ...metadata.UUID) {
+		for _, id := range ids {
+			c.write(id, 9)
+			c.awaitOffloaded(id)
+		}
+	}
+	fill(trimmed, deleted, unknown)
+	c.must(c.store.Memory.Put(t.Context(), tier.Folder(deleted, 0)+"notes.txt", strings.NewReader("an operator's")))
+	inherited := c.store.Objects("")
+
+	c.restore(archive, func() {})
+	fill(trimmed, deleted)
+	_, err := c.leader(trimmed).DeleteRecords(t.Context(), HighWatermarkOffset)
+	c.must(err)
+	c.commit(metadata.RemoveTopicRecord{ID: deleted})
+	c.await("only the inherited objects to be left", func() bool { return slices.Equal(c.store.Objects(""), inherited) })
+
+	allow(c.nodes[1].m.Tiering().Withheld())
+	c.await("the sweep", func() bool { return len(c.objects(trimmed)) == 0 && len(c.image.Load().TierPurges()) == 0 })
+	if len(c.objects(deleted)) != 1 || len(c.objects(unknown)) != 2 {
+		t.Errorf("got %v, want the operator's file and the unknown topic", c.store.Objects(""))
+	}
+}
+
+// All disks are put back without a restore, so the later chunks look like failed uploads.
+func TestOldDisksDeleteNoChunks(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+	c.write(id, 5)
+	c.awaitOffloaded(id)
+	c.nodes[1].halt()
+	old, copied := c.image.Load(), filepath.Join(c.root, "copy")
+	c.must(os.CopyFS(copied, os.DirFS(c.nodes[1].dir)))
+	c.start(1)
+	c.write(id, 8)
+	c.awaitOffloaded(id)
+	c.nodes[1].halt()
+
+	c.nodes[1].dir = copied
+	c.image.Store(old)
+	c.start(1)
+	c.write(id, 12)
+	c.awaitOffloaded(id)
+	for range 2 { // the first may have begun earlier
+		sweeps := c.store.sweeps.Load()
+		c.elect(id, metadata.NoLeader)
+		c.elect(id, 1)
+		c.await("a sweep", func() bool { return c.store.sweeps.Load() > sweeps })
+	}
+	if got := c.objects(id); len(got) != 6 {
+		t.Errorf("got %v, want four chunks and two of the forgotten history", got)
+	}
+}
+
+// The only replica has lost records that were not uploaded. That must not cost the earlier ones.
+func TestGapAfterTheChunks(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+	c.write(id, 5)
+	c.awaitOffloaded(id)
+	c.store.down.Store(true)
+	c.write(id, 8)
+	c.must(c.leader(id).log.SetStart(8))
+	c.store.down.Store(false)
+	c.awaitOffloaded(id)
+	for offset, want := range map[int64]int64{0: 0, 3: 3, 4: 8, 9: 9} {
+		if b, _, err := c.read(id, offset, ReadCommitted); b == nil || b.BaseOffset() != want {
+			t.Errorf("offset %d: got %x, %v; want the batch at %d", offset, b, err, want)
+		}
+	}
+}
