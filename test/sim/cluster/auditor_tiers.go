@@ -25,7 +25,7 @@ type tierAuditor struct {
 	breakdown *time.Timer // begins the outage
 
 	mu     sync.Mutex
-	names  map[string]bool            // all that were ever uploaded
+	names  map[string]bool            // all that were ever uploaded; true if a sweep must find it
 	chains map[string][]recordedChunk // by folder
 }
 
@@ -64,12 +64,26 @@ func (a *tierAuditor) needs(name string) bool {
 
 func (a *tierAuditor) uploading(m *machine, name string) {
 	a.c.trace.add(m.String(), otherPartition, "uploads %s", name)
+	// The sweep after an election or a deletion may be over before a leader that has not heard of it uploads.
+	chunk, _ := tier.ParseName(path.Base(name))
+	timely := false
+	for t := range a.c.auditor.newest().Topics() {
+		for i, p := range t.Partitions {
+			timely = timely || strings.HasPrefix(name, tier.Folder(t.ID, int32(i))) && p.LeaderEpoch == chunk.LeaderEpoch
+		}
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.names[name] {
+	if _, used := a.names[name]; used {
 		a.c.history.violate(chunksAreKept, anyPartition, "%v uses the name %s again", m, name)
 	}
-	a.names[name] = true
+	a.names[name] = timely
+}
+
+func (a *tierAuditor) wasTimely(name string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.names[name]
 }
 
 func (a *tierAuditor) deleting(m *machine, name string) {
@@ -200,7 +214,7 @@ func (a *tierAuditor) settled(context.Context) error {
 		}
 	}
 	for _, o := range a.store.Objects("") {
-		if isChunk(o.Name) && !a.needs(o.Name) {
+		if a.wasTimely(o.Name) && !a.needs(o.Name) {
 			return &violation{storeIsFreed, otherPartition, fmt.Sprintf("the store still has %s", o.Name)}
 		}
 	}
