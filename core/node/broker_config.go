@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"strconv"
 	"time"
@@ -63,6 +64,7 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	c.Loglets.MaxLagBytes, c.Loglets.MaxLagTime = t.MaxLagBytes, t.MaxLagTime
 	c.Static = cfg.Static()
 	applyKafka(&c, cfg.Kafka.Values())
+	maps.Copy(c.Sources, opts.Sources)
 	if opts.Loglets != nil {
 		c.Loglets = *opts.Loglets
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/disk"
 )
@@ -61,6 +62,8 @@ type Options struct {
 	FS     disk.FS
 	// Bucket replaces the object store of the configuration.
 	Bucket bucket.Store
+	// Sources are added to those of the configuration.
+	Sources map[string]source.Config
 	// Loglets replaces all limits of loglets, including those that the configuration cannot set.
 	Loglets *loglet.Config
 }

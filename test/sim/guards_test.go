@@ -184,7 +184,7 @@ func guardedSources(t *testing.T) sources {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards) {
+	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, mirrorGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -216,6 +216,9 @@ func TestGuards(t *testing.T) {
 	}
 	for _, g := range tierGuards {
 		detect(g.name, tiers(g.cases), *from, *seeds)
+	}
+	for _, g := range mirrorGuards {
+		detect(g.name, mirrors(g.cases), *from, *seeds)
 	}
 	for _, g := range diskGuards {
 		detect(g.name, disks(g.cases), *from, 2**seeds)

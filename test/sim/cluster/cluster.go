@@ -36,6 +36,7 @@ type cluster struct {
 	tiers         *tierAuditor // nil unless the topics are tiered
 	machines      []*machine
 	guest         *machine // or nil
+	origin        *origin  // or nil
 	guestMayStart chan struct{}
 	ambushes      ambushes
 	faulty        period // some fault lasts
@@ -65,6 +66,9 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	c.quorum, c.auditor = &quorum{net: c.net, trace: c.trace}, newAuditor(c)
 	c.tiers = newTierAuditor(ctx, c)
 	c.shares = &shareHistory{history: c.history, limit: p.deliveryLimit}
+	if p.mirror != "" {
+		c.origin = newOrigin(c)
+	}
 	var running sync.WaitGroup
 	for host := 1; host <= p.founders; host++ {
 		m := newMachine(c, host)
@@ -219,6 +223,9 @@ func (c *cluster) actors(ctx context.Context) []actor {
 			w := &worker{client: c.newClient(ctx, fmt.Sprint("worker ", i))}
 			all = append(all, actor{w.client, 400 * time.Millisecond, w.step, nil})
 		}
+	}
+	if c.origin != nil {
+		all = append(all, c.mirrorActors(ctx)...)
 	}
 	if c.plan.moves.recycling {
 		r := &recycler{client: c.newClient(ctx, "recycler"), gone: map[string]bool{}}

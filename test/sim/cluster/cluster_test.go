@@ -20,6 +20,7 @@ var (
 	only    = flag.String("only", "", "skip the runs whose description lacks this text")
 	lies    = flag.Bool("lies", false, "run the series with a lying backend instead of seeds")
 	tiered  = flag.Bool("tiers", false, "run the series with tiered topics instead of seeds")
+	copying = flag.Bool("mirrors", false, "run the series with a mirror instead of seeds")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
 )
 
@@ -39,6 +40,10 @@ func describe(number uint64) string {
 	if *tiered {
 		p := tieredPlan(seed(number))
 		return p.String() + p.tiers.String()
+	}
+	if *copying {
+		p := mirrorPlan(seed(number))
+		return fmt.Sprintf("%s, %v", p.mirror, p)
 	}
 	return newPlan(seed(number)).String()
 }
@@ -62,6 +67,9 @@ func TestSimulation(t *testing.T) {
 	}
 	if *tiered {
 		run = Tiers
+	}
+	if *copying {
+		run = Mirrors
 	}
 	// Collecting garbage only between seeds keeps the collector from reordering goroutines.
 	debug.SetGCPercent(-1)

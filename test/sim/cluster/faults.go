@@ -100,6 +100,7 @@ type plan struct {
 	trial     *trial    // replaces the faults and the switching in a run of the sweep
 	mishap    *mishap   // likewise in the series of Disks
 	ordeal    *ordeal   // likewise in the series of Liveness
+	mirror    fate      // empty outside the series of Mirrors
 }
 
 // String returns the description that -only searches.

@@ -152,7 +152,7 @@ func (m *machine) runBroker(ctx context.Context) error {
 
 	opts := node.Options{
 		Listen: sockets.listen, Dial: sockets.dial, FS: m.drive.mount(alive, m.c.seed, m.host, m.c.plan.crawl),
-		Ready: func() { m.recovered.Store(true) }, Loglets: m.c.plan.moves.limits, Bucket: p.store(),
+		Ready: func() { m.recovered.Store(true) }, Loglets: m.c.plan.moves.limits, Sources: m.c.origin.sources(m), Bucket: p.store(),
 	}
 	log := m.c.trace.logger(m.String(), &killed, m.checkLogged)
 	n, err := node.New(m.cfg, opts, log)

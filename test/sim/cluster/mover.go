@@ -89,6 +89,9 @@ func configOf(img *metadata.Image, name string) metadata.TopicConfig {
 func (m mover) carried(context.Context) error {
 	img := m.auditor.newest()
 	for t := range img.Topics() {
+		if img.IsMirrored(t.ID) {
+			continue
+		}
 		config := configOf(img, t.Name)
 		want := config.Replication()
 		for i, p := range t.Partitions {
