@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -76,7 +77,7 @@ func (r *runner) measureChanges(ctx context.Context, topics int) (map[string]sam
 	defer s.stop()
 	costs := map[string]samples{}
 	return costs, s.admin(func(admin *kadm.Client) error {
-		err := errors.Join(createTopics(ctx, admin, topics), s.cluster.CreateTopicOn(ctx, "changing", 1, s.cluster.Nodes()...), s.awaitIdle(ctx))
+		err := errors.Join(s.createTopics(ctx, admin, topics), s.cluster.CreateTopicOn(ctx, "changing", 1, s.cluster.Nodes()...), s.awaitIdle(ctx))
 		if err != nil {
 			return err
 		}
@@ -101,14 +102,16 @@ func (r *runner) measureChanges(ctx context.Context, topics int) (map[string]sam
 }
 
 // createTopics creates idle topics with one partition, three replicas and a setting each.
-func createTopics(ctx context.Context, admin *kadm.Client, count int) error {
+func (s *server) createTopics(ctx context.Context, admin *kadm.Client, count int) error {
 	const perRequest = 100
+	settings := map[string]*string{"retention.ms": new("-1")}
+	maps.Copy(settings, s.settings)
 	for from := 0; from < count; from += perRequest {
 		var names []string
 		for n := from; n < min(count, from+perRequest); n++ {
 			names = append(names, fmt.Sprint("idle.", n))
 		}
-		created, err := admin.CreateTopics(ctx, 1, 3, map[string]*string{"retention.ms": new("-1")}, names...)
+		created, err := admin.CreateTopics(ctx, 1, 3, settings, names...)
 		if err = errors.Join(err, created.Error()); err != nil {
 			return err
 		}

@@ -40,6 +40,10 @@ type runner struct {
 
 	mirrorMaker string // its class path, or empty
 
+	// For the parts with an object store:
+	env      []string           // of Quorate's nodes
+	settings map[string]*string // of new topics
+
 	// For the part outages:
 	site         *network.Site
 	noSite       error // why site is nil
@@ -57,13 +61,14 @@ type server struct {
 	stop      func()
 	started   time.Time // when its last process was started; set only for Kafka and by startDev
 
-	mechanism string      // quorate.replication of new topics; empty: not set
-	replicas  []*lab.Node // of new topics, the leader first; nil: the cluster chooses
+	settings  map[string]*string // of new topics
+	mechanism string             // quorate.replication of new topics; empty: not set
+	replicas  []*lab.Node        // of new topics, the leader first; nil: the cluster chooses
 }
 
 // options returns the description of a cluster with the default settings.
 func (r *runner) options(nodes int) lab.Options {
-	return lab.Options{Binary: r.binary, Backend: r.backend, Nodes: nodes, Kafka: map[string]any{
+	return lab.Options{Binary: r.binary, Backend: r.backend, Nodes: nodes, Env: r.env, Kafka: map[string]any{
 		"default.replication.factor": nodes, "min.insync.replicas": min(2, nodes),
 		"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3,
 	}}
@@ -93,7 +98,7 @@ func (r *runner) serve(ctx context.Context, c *lab.Cluster) (*server, error) {
 func (r *runner) serveWith(ctx context.Context, c *lab.Cluster, start func(context.Context) error) (*server, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	s := &server{name: c.Binary, bootstrap: c.Bootstrap(), cluster: c, stop: func() { r.discard(c) }}
+	s := &server{name: c.Binary, bootstrap: c.Bootstrap(), cluster: c, settings: r.settings, stop: func() { r.discard(c) }}
 	if err := start(ctx); err != nil {
 		defer s.stop()
 		return nil, fmt.Errorf("%w\n%s", err, c.Logs(20))

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -38,6 +39,7 @@ func (t topic) create(ctx context.Context) error {
 		return t.cluster.SetReplication(ctx, t.mechanism, t.name)
 	}
 	settings := map[string]*string{}
+	maps.Copy(settings, t.settings)
 	if t.mechanism != "" {
 		settings[load.ReplicationSetting] = &t.mechanism
 	}
