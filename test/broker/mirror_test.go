@@ -35,7 +35,7 @@ func startMirrored(t *testing.T, settings map[string]*string) mirrored {
 	m := mirrored{old: old, t: t, securedBroker: startSecured(t, func(c *core.Config) {
 		connect := func() (source.Conn, error) { return source.Dial(kgo.SeedBrokers(old.open.addr)) }
 		c.Sources = map[string]source.Config{"old": {Refresh: 50 * time.Millisecond, Connect: connect}}
-		c.Replica.CleanerBackoff = 10 * time.Millisecond
+		c.Replica.CleanerBackoff, c.Replica.RetentionInterval = 10*time.Millisecond, 10*time.Millisecond
 	})}
 	must(t, order(m, mirrors.Create, mirrors.Order{Source: "old", Topics: []string{"*"}, ACLs: new(true)}))
 	m.await(m.status, "orders-0 following 1/1")
@@ -132,10 +132,27 @@ func TestOvertakenMirrorWaitsForAnOperator(t *testing.T) {
 	m.refused(order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}}), "has stopped")
 	must(t, order(m, mirrors.Resume, mirrors.Selection{Source: "old", AcceptLoss: true}))
 	m.await(m.status, "orders-0 following 4/4")
-	m.await(func() string {
-		starts, err := m.adm.ListStartOffsets(m.ctx, "orders")
-		return fmt.Sprint(starts["orders"][0].Offset, err)
-	}, "3 <nil>")
+	m.await(m.start("orders"), "3 <nil>")
+}
+
+func (m mirrored) start(topic string) func() string {
+	return func() string {
+		starts, err := m.adm.ListStartOffsets(m.ctx, topic)
+		return fmt.Sprint(starts[topic][0].Offset, err)
+	}
+}
+
+func TestMirrorKeepsWhatTheSourceKeeps(t *testing.T) {
+	m := startMirrored(t, nil)
+	m.write(t, "own")
+	_, err := m.adm.AlterTopicConfigs(m.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new("1")}}, "orders", "own")
+	must(t, err)
+	m.await(m.start("own"), "1 <nil>")
+	m.write(t, "own")
+	m.await(m.start("own"), "2 <nil>") // so a whole pass has been made
+	m.await(m.start("orders"), "0 <nil>")
+	must(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: true}))
+	m.await(m.start("orders"), "1 <nil>")
 }
 
 func TestMirrorCopiesSettingsThatChange(t *testing.T) {
@@ -176,7 +193,8 @@ func TestMirrorRemovesOnlyItsOwnRules(t *testing.T) {
 	shared := rule(acl.Allow, acl.Read, acl.Topic, "orders")
 	m.setACLs(t, shared)
 	limit(m.securedBroker, "alice", false)
-	m.old.setACLs(t, shared, rule(acl.Allow, acl.Read, acl.Group, `the "ü" group`), rule(acl.Allow, acl.Alter, acl.Cluster, acl.TheCluster.Name))
+	m.write(t, "own")
+	m.old.setACLs(t, shared, rule(acl.Allow, acl.Read, acl.Topic, "own"), rule(acl.Allow, acl.Read, acl.Group, `the "ü" group`), rule(acl.Allow, acl.Alter, acl.Cluster, acl.TheCluster.Name))
 	limit(m.old, "alice", false)
 	limit(m.old, "bob", false)
 	m.await(rules, "2 ACLs, 2 quotas")

@@ -72,6 +72,14 @@ type mirrorAsk struct {
 	refused []string
 }
 
+// ActiveTerm returns the term in which this controller decides, if it does.
+func (c *Controller) ActiveTerm() (term uint64, active bool) {
+	if t := c.active.Load(); t != nil {
+		return t.number, true
+	}
+	return 0, false
+}
+
 // ChangeMirror decides on a change. The errors are those of Handle, and refusals.
 func (c *Controller) ChangeMirror(ctx context.Context, change MirrorChange) (MirrorOutcome, error) {
 	t := c.active.Load()

@@ -32,7 +32,8 @@ func (d mirrorDecider) copyACL(rec metadata.ACLRecord, mark metadata.MirrorMarkR
 	case d.draft.delta.ACLs().Len() >= maxSecurityEntries:
 		return errTooMany("ACLs")
 	}
-	if err := checkBinding(rec.Binding, users); err != nil {
+	// A denial of a resource that cannot exist has no effect at the source either.
+	if err := checkBinding(rec.Binding, users); err != nil && (rec.Binding.Check() != nil || rec.Binding.CheckResource() == nil) {
 		return protocol.Errorf(protocol.InvalidRequest, "no further ACLs are copied until this one can be: %v: %v", rec.Binding, err)
 	}
 	return d.draft.stage(rec, mark)

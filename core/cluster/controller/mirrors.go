@@ -22,7 +22,9 @@ func (r *round) changeMirror(a *mirrorAsk) error {
 	d := mirrorDecider{deciders: r.deciders, draft: r.draft, img: img, mirror: mirror}
 	switch {
 	case c.Put != nil:
-		return r.draft.stage(metadata.MirrorRecord{Mirror: *c.Put})
+		next := *c.Put
+		next.Paused = mirror.Paused // it may have changed while the source was read
+		return r.draft.stage(metadata.MirrorRecord{Mirror: next})
 	case !exists:
 		return protocol.Errorf(protocol.InvalidRequest, "there is no mirror of %q; 'quorate mirror status' lists the mirrors", c.Source)
 	case c.Pause != nil:

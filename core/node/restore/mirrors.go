@@ -10,6 +10,9 @@ func (p *Plan) mirrorRecords(restored []metadata.Record) (records []metadata.Rec
 		for _, rec := range img.Records() {
 			switch rec := rec.(type) {
 			case metadata.MirrorRecord:
+				if _, exists := present.Mirror(rec.Source); p.Present != nil && !exists {
+					rec.Paused = true // it was deleted, probably after the move
+				}
 				records = append(records, rec)
 			case metadata.MirrorMarkRecord:
 				if img == file || rec.Kind == metadata.PromotedMark { // ACLs and quotas come from the file

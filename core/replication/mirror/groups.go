@@ -35,7 +35,12 @@ func (v *visit) copyOffsets(ctx context.Context, reports map[copier.ID]copier.Re
 	if len(v.groups) == 0 {
 		return nil
 	}
-	reading := offsets.Reading{Source: v.mirror.Source, Term: v.cfg.Images.Current().Term, Number: v.readings.Add(1)}
+	term, active := v.cfg.ActiveTerm()
+	if !active {
+		v.fail(errors.New("the controller has just changed; try again"))
+		return nil
+	}
+	reading := offsets.Reading{Source: v.mirror.Source, Term: term, Number: v.readings.Add(1)}
 	theirs, err := v.client.Groups(ctx, v.groups.Match, final)
 	v.fail(err)
 	var all []*groupCopy
@@ -53,6 +58,9 @@ func (v *visit) copyOffsets(ctx context.Context, reports map[copier.ID]copier.Re
 	for _, c := range all {
 		if c.err != nil {
 			c.status.State, c.status.Reason = mirrors.Failed, text(c.err)
+			if _, denied := errors.AsType[*source.DeniedError](c.err); denied {
+				c.status.Reason += "; grant it, or leave the group out with 'quorate mirror create --groups'"
+			}
 			v.fail(fmt.Errorf("group %s: %s", c.status.Name, c.status.Reason))
 		}
 		groups = append(groups, c.status)
@@ -65,15 +73,14 @@ func (v *visit) translate(g *source.Group, reports map[copier.ID]copier.Report) 
 	c := &groupCopy{status: mirrors.Group{Name: g.Name, Active: g.Active}, offsets: offsets.Group{Name: g.Name, Share: g.Share}, err: g.Err}
 	img := v.cfg.Images.Current()
 	for _, commit := range g.Commits {
-		t, exists := img.Topic(commit.Topic)
-		if !exists {
-			continue
-		}
-		r, reported := reports[copier.ID{Topic: t.ID, Partition: commit.Number}]
+		t, how, _ := findTopic(img, commit.Topic)
+		r, reported := reports[copier.ID{Topic: how.TopicID, Partition: commit.Number}]
 		if !reported {
+			if _, listed := v.layout.Topics[commit.Topic]; listed && v.owns(img, commit.Topic) && !v.promoted(img, commit.Topic) {
+				c.status.State, c.status.Reason = mirrors.Behind, fmt.Sprintf("%v does not exist here yet", commit.Key)
+			}
 			continue
 		}
-		how, _ := img.MirrorTopic(t.ID)
 		_, replaced := v.layout.Original(v.mirror, t, how)
 		c.status.State = cmp.Or(c.status.State, mirrors.Copied)
 		switch {

@@ -44,7 +44,7 @@ func (o *overseer) run(ctx context.Context) {
 	interval := cmp.Or(o.cfg.Sources[o.name].Refresh, source.DefaultRefresh)
 	for pause := time.Duration(0); sleep(ctx, pause); {
 		began := time.Now()
-		if id, known := o.cfg.ControllerID(); known && id == o.cfg.BrokerID {
+		if _, active := o.cfg.ActiveTerm(); active {
 			o.refresh(ctx)
 			pause = max(interval, min(time.Since(began), 3*interval)) // a large source gets a rest
 		} else {
@@ -135,13 +135,14 @@ type visit struct {
 
 	topics, exclude, groups mirrors.Patterns
 
+	tiered   map[string]bool // at the source, of the topics that have been described
 	skipped  []mirrors.Skipped
 	failures []error
 }
 
 // visit reads the layout of the named topics, or of all. A new mirror gets its cluster id.
 func (o *overseer) visit(ctx context.Context, mirror metadata.Mirror, names []string) (v *visit, err error) {
-	v = &visit{Service: o.Service, mirror: mirror}
+	v = &visit{Service: o.Service, mirror: mirror, tiered: map[string]bool{}}
 	var errs [4]error
 	v.topics, errs[0] = mirrors.ParsePatterns(mirror.Topics)
 	v.exclude, errs[1] = mirrors.ParsePatterns(mirror.Exclude)

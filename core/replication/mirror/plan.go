@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/view/mirrors"
@@ -28,6 +31,8 @@ func (v *visit) plan(ctx context.Context) (mirrors.Plan, error) {
 		if err := p.addRules(ctx); err != nil {
 			return p.Plan, err
 		}
+	} else if len(v.cfg.Images.Current().MirrorMarks(v.mirror.Source, metadata.ACLMark)) > 0 {
+		p.warn("the copied ACLs stay as they are, so topics that are created at the source from now on get no denials here")
 	}
 	for _, err := range v.failures {
 		if denied, ok := errors.AsType[*source.DeniedError](err); ok {
@@ -68,6 +73,11 @@ func (p *planner) addTopics(ctx context.Context) {
 		}
 		if life, compacted := copier.TombstoneLife(t.Settings); compacted && life < copier.MinTombstoneLife {
 			p.warn("topic %s keeps tombstones for only %v, so the copy may miss some unnoticed; run 'quorate mirror verify' before you promote it", t.Name, life)
+		}
+		if p.tiered[t.Name] {
+			if planned.Bytes = mirrors.Unknown; !p.hasStore() {
+				p.warn("topic %s is tiered at the source, and all of it will be on the disks here; set tiering/url to avoid that", t.Name)
+			}
 		}
 		p.Topics = append(p.Topics, planned)
 	}
@@ -141,11 +151,36 @@ func (p *planner) addRules(ctx context.Context) error {
 	}
 	for _, b := range bindings {
 		if err := checkACL(b); err != nil {
-			return fmt.Errorf("the source has a denial that cannot be expressed here, and its other ACLs would allow too much without it: %v: %w; change it there, or use --acls=false", b, err)
+			return fmt.Errorf("the source has an ACL that cannot be expressed here, and its other ACLs would allow too much without it: %v: %w; change it there, or use --acls=false", b, err)
 		}
 	}
+	p.warnOfReach(bindings)
 	quotas, err := p.quotas(ctx)
 	p.fail(err)
 	p.ACLs, p.Quotas = len(bindings), len(quotas)
 	return nil
+}
+
+// warnOfReach warns if copied ACLs would have no effect, or would open this cluster's own topics.
+func (p *planner) warnOfReach(bindings []acl.Binding) {
+	if len(bindings) > 0 && !p.cfg.Authorization.Enabled {
+		p.warn("this cluster does not enforce ACLs, so every client can read the copied records; set authorizer.enable")
+		return
+	}
+	img := p.cfg.Images.Current()
+	var others []string
+	for t := range img.Topics() {
+		if !p.owns(img, t.Name) && !settings.IsInternalTopic(t.Name) {
+			others = append(others, t.Name)
+		}
+	}
+	slices.Sort(others)
+	for _, b := range bindings {
+		if on := b.Pattern; b.Permission == acl.Allow && on.Type == acl.Topic && (on.Kind == acl.Prefixed || on.Name == acl.Wildcard) {
+			prefix := strings.TrimSuffix(on.Name, acl.Wildcard)
+			if i, _ := slices.BinarySearch(others, prefix); i < len(others) && strings.HasPrefix(others[i], prefix) {
+				p.warn("an ACL also covers topics that are not from this source, such as %s: %v", others[i], b)
+			}
+		}
+	}
 }

@@ -45,8 +45,8 @@ func (v *visit) acls(ctx context.Context) (copied []acl.Binding, err error) {
 			v.skip("acl", b.String(), "permissions on the source's cluster do not carry over")
 		case !slices.Contains([]acl.ResourceType{acl.Topic, acl.Group, acl.TransactionalID, acl.Cluster}, p.Type):
 			v.skip("acl", b.String(), "Quorate has no such resources")
-		case allows && p.Type == acl.Topic && p.Kind == acl.Literal && p.Name != acl.Wildcard && !v.matches(p.Name):
-		case allows && invalid != nil:
+		case allows && p.Type == acl.Topic && p.Kind == acl.Literal && p.Name != acl.Wildcard && !v.owns(v.cfg.Images.Current(), p.Name):
+		case allows && invalid != nil && !v.cfg.Authorization.AllowIfNoACL: // otherwise it also keeps the others out
 			v.skip("acl", b.String(), invalid.Error())
 		default:
 			copied = append(copied, b)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
@@ -21,12 +22,15 @@ import (
 // Config connects a Service to its broker.
 type Config struct {
 	copier.Config
-	Static metadata.Static
-	Peers  interbroker.Caller
+	Static        metadata.Static
+	Authorization acl.Policy
+	Peers         interbroker.Caller
 	// Ready is closed once the images are current and the logs are open.
 	Ready <-chan struct{}
 	// ControllerID returns the broker whose controller is active, if it is known.
 	ControllerID func() (int32, bool)
+	// ActiveTerm returns the term of this broker's controller, if that is active.
+	ActiveTerm func() (uint64, bool)
 	// Coordinator returns a group's coordinator, or -1. It creates the offsets topic if necessary.
 	Coordinator func(ctx context.Context, group string) int32
 	// CopyOffsets stores offsets with this broker's coordinator.

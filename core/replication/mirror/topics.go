@@ -18,17 +18,30 @@ import (
 const topicsPerChange = 100
 
 // copiedSettings follow with the value in effect at the source: a default here could delete what the source's default keeps.
-// They are sorted.
 var copiedSettings = []string{
 	"cleanup.policy", "compression.type", "delete.retention.ms", "max.compaction.lag.ms", "max.message.bytes",
 	"message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.type",
 	"min.cleanable.dirty.ratio", "min.compaction.lag.ms", "retention.bytes", "retention.ms", "segment.bytes", "segment.ms",
 }
 
+// tierSettings follow for a tiered topic, if this cluster has an object store.
+var tierSettings = []string{"local.retention.bytes", "local.retention.ms", settings.RemoteStorage}
+
 // vitalSettings decide which records are deleted. A topic is not created without them.
 var vitalSettings = []string{"cleanup.policy", "retention.bytes", "retention.ms"}
 
 func (v *visit) matches(topic string) bool { return v.topics.Match(topic) && !v.exclude.Match(topic) }
+
+func (v *visit) promoted(img *metadata.Image, topic string) bool {
+	return img.HasMirrorMark(metadata.MirrorMark{Source: v.mirror.Source, Kind: metadata.PromotedMark, Name: topic})
+}
+
+// owns reports whether the topic with a name here comes, or will come, from the source.
+func (v *visit) owns(img *metadata.Image, topic string) bool {
+	_, exists := img.Topic(topic)
+	_, how, _ := findTopic(img, topic)
+	return how.Source == v.mirror.Source || v.promoted(img, topic) || !exists && v.matches(topic) && !settings.IsInternalTopic(topic)
+}
 
 // selected returns the source's topics that are or should be mirrored, sorted. A mirrored topic stays one if the patterns change.
 func (v *visit) selected() (topics []source.Topic) {
@@ -41,7 +54,7 @@ func (v *visit) selected() (topics []source.Topic) {
 			if _, err := v.layout.Original(v.mirror, ours, how); err == nil { // its partitions report the error
 				topics = append(topics, theirs)
 			}
-		case !v.matches(name), img.HasMirrorMark(metadata.MirrorMark{Source: v.mirror.Source, Kind: metadata.PromotedMark, Name: name}):
+		case !v.matches(name), v.promoted(img, name):
 		case theirs.Internal || settings.IsInternalTopic(name) || name == "__remote_log_metadata":
 			if slices.Contains(v.mirror.Topics, name) {
 				v.skip("topic", name, "it is internal to its cluster")
@@ -60,7 +73,7 @@ func (v *visit) selected() (topics []source.Topic) {
 // describe adds the settings to topics, and leaves out those whose settings cannot be read. With listOthers, it notes the
 // overrides that are not copied.
 func (v *visit) describe(ctx context.Context, topics []source.Topic, listOthers bool) (all []controller.SourceTopic) {
-	names, wanted := make([]string, len(topics)), copiedSettings
+	names, wanted := make([]string, len(topics)), slices.Concat(copiedSettings, tierSettings)
 	for i, t := range topics {
 		names[i] = t.Name
 	}
@@ -86,7 +99,11 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 	skip := func(name, reason string) {
 		v.skip("setting", fmt.Sprintf("%s: %s=%s", topic, name, theirs.Values[name]), reason)
 	}
-	for _, name := range copiedSettings {
+	names := copiedSettings
+	if v.tiered[topic] = theirs.Values[settings.RemoteStorage] == "true"; v.tiered[topic] && v.hasStore() {
+		names = slices.Concat(names, tierSettings)
+	}
+	for _, name := range slices.Sorted(slices.Values(names)) {
 		def, _ := settings.Topic(name)
 		text, reported := theirs.Values[name]
 		switch value, err := def.Check(text); {
@@ -100,7 +117,7 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 	}
 	for _, name := range theirs.Overridden {
 		switch _, known := settings.Topic(name); {
-		case slices.Contains(copiedSettings, name):
+		case slices.Contains(names, name):
 		case known:
 			skip(name, "it depends on the cluster; set it here if you need it")
 		default:
@@ -109,6 +126,8 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 	}
 	return copied, nil
 }
+
+func (s *Service) hasStore() bool { return s.cfg.Static[settings.RemoteStorageSystem] == "true" }
 
 // copyTopics brings the topics here up to date, and with create adds the missing ones.
 func (v *visit) copyTopics(ctx context.Context, topics []source.Topic, create bool) {

@@ -44,7 +44,7 @@ func (as *assignments) advance(img *metadata.Image) reassignment {
 		clear(as.overridden)
 	}
 	for before, after := range img.ChangedTopics(old) {
-		reconfigured := before == nil || after == nil || !maps.Equal(overrides(old, before), overrides(img, after))
+		reconfigured := before == nil || after == nil || !maps.Equal(overrides(old, before), overrides(img, after)) || old.IsMirrored(before.ID) != img.IsMirrored(after.ID)
 		if before != nil && reconfigured {
 			delete(as.overridden, before.ID)
 		}
@@ -98,11 +98,16 @@ func (as *assignments) settings(t *metadata.Topic) *settings {
 	if s := as.overridden[t.ID]; s != nil {
 		return s
 	}
-	if len(overrides(as.img, t)) == 0 {
+	mirrored := as.img.IsMirrored(t.ID)
+	if len(overrides(as.img, t)) == 0 && !mirrored {
 		return as.inherited
 	}
-	as.overridden[t.ID] = as.cfg.settingsOf(as.img, t.Name)
-	return as.overridden[t.ID]
+	s := as.cfg.settingsOf(as.img, t.Name)
+	if mirrored { // it follows the source's log start, and must not delete what the source keeps
+		s.retention, s.retentionBytes, s.tiering.RetentionMillis, s.tiering.RetentionBytes = millis(-1), -1, -1, -1
+	}
+	as.overridden[t.ID] = s
+	return s
 }
 
 func overrides(img *metadata.Image, t *metadata.Topic) map[string]string {

@@ -65,7 +65,7 @@ type PlannedTopic struct {
 	Name       string            `json:"name"`
 	Partitions int               `json:"partitions"`
 	Offsets    int64             `json:"offsets"` // at least as many as it has records; -1 if unknown
-	Bytes      int64             `json:"bytes"`   // of one replica, on the source's own disks; -1 if unknown
+	Bytes      int64             `json:"bytes"`   // of one replica; -1 if unknown
 	Settings   map[string]string `json:"settings"`
 }
 

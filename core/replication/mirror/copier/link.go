@@ -55,6 +55,7 @@ type link struct {
 	meters   *meters
 	fetchers map[int32]*fetcher
 	replaced map[metadata.UUID]time.Time // since when
+	known    source.Layout
 	away     bool
 }
 
@@ -89,12 +90,17 @@ func (l *link) look(ctx context.Context, img *metadata.Image) {
 	l.throttle.set(float64(mirror.BytesPerSecond) / float64(max(leaders, 1)))
 	l.meters.keep(duties)
 	layout, err := l.layout(ctx, duties)
+	if err == nil { // after a failure the fetchers go on, because only one of the source's brokers may be away
+		l.known = layout
+	}
 	tasks, replaced := map[int32][]task{}, map[metadata.UUID]time.Time{}
 	var stops []controller.PositionChange
 	var resting []task
 	for _, d := range duties {
-		t, trouble := d.task(mirror, layout)
-		trouble = cmp.Or(err, trouble)
+		t, trouble := d.task(mirror, l.known)
+		if trouble != nil && err != nil {
+			trouble = err
+		}
 		gone, isGone := errors.AsType[*source.ReplacedError](trouble)
 		switch {
 		case d.rests && trouble == nil:
