@@ -246,7 +246,7 @@ func (d *Dir) belongs(id Identity) error {
 		return &wal.VersionError{File: file, Version: version, Newest: metaVersion}
 	}
 	if isKafkas(d.Path) {
-		return fmt.Errorf("data directory %s belongs to Apache Kafka, whose metadata cannot be read: start with an empty directory, and copy the topics with MirrorMaker 2", d.Path)
+		return fmt.Errorf("data directory %s belongs to Apache Kafka, whose metadata cannot be read: start with an empty directory, and copy the topics with quorate mirror create", d.Path)
 	}
 	for _, p := range []struct{ key, owner, want, setting, fix string }{
 		{"cluster.id", "cluster", id.ClusterID, "cluster/id", "restore the previous value, or set node/data_dir to another directory"},
