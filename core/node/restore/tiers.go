@@ -2,8 +2,11 @@ package restore
 
 import (
 	"cmp"
+	"maps"
+	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 // tierRecords returns the latest known pointers into the object store. They describe records, so like the logs they are not
@@ -33,4 +36,29 @@ func (p *Plan) tierRecords(topics []topic) (records []metadata.Record) {
 		}
 	}
 	return records
+}
+
+// stillTiered gives a topic that has become tiered since the file was saved its present retention and tiering. The
+// file's settings were meant for the disks alone, and would delete the history.
+func (p *Plan) stillTiered(t topic) topic {
+	now, ok := p.present().TopicByID(t.id)
+	if !ok || t.config[settings.RemoteStorage] == "true" {
+		return t
+	}
+	present := topicOf(p.present(), now).config
+	if present[settings.RemoteStorage] != "true" {
+		return t
+	}
+	decidesHistory := func(name string) bool {
+		return name == "cleanup.policy" || strings.HasPrefix(name, "remote.") || strings.HasPrefix(strings.TrimPrefix(name, "local."), "retention.")
+	}
+	merged := maps.Clone(present)
+	maps.DeleteFunc(merged, func(name, _ string) bool { return !decidesHistory(name) })
+	for name, value := range t.config {
+		if !decidesHistory(name) {
+			merged[name] = value
+		}
+	}
+	t.config = merged
+	return t
 }

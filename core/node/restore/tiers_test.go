@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -26,5 +27,23 @@ func TestTiersAreNotRolledBack(t *testing.T) {
 		if got := img.Tier(ordersID, 0); got.End != tt.end || got.Era != 7 || img.TierEra() != 0 || img.TierPurges() != nil {
 			t.Errorf("%s: got %+v in era %d, and the purges %v", name, got, img.TierEra(), img.TierPurges())
 		}
+	}
+}
+
+func TestTopicThatWasTieredLaterKeepsItsRetention(t *testing.T) {
+	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
+	with := func(config map[string]string) *metadata.Image {
+		records := orders(0, []int32{1}, 1)
+		for name, value := range config {
+			records = append(records, metadata.ConfigRecord{Resource: resource, Name: name, Value: &value})
+		}
+		return imageOf(t, records...)
+	}
+	file := with(map[string]string{"remote.log.delete.on.disable": "true", "retention.bytes": "5", "segment.ms": "1"})
+	present := with(map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "segment.ms": "2"})
+	plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, present)})
+	must(t, err)
+	if got, want := plan.Image.Config(resource), map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "segment.ms": "1"}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

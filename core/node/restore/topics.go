@@ -26,7 +26,7 @@ func topicOf(img *metadata.Image, t *metadata.Topic) topic {
 func (p *Plan) topics() ([]topic, error) {
 	byName := map[string]topic{}
 	for t := range p.in.File.Topics() {
-		byName[t.Name] = topicOf(p.in.File, t)
+		byName[t.Name] = p.stillTiered(topicOf(p.in.File, t))
 	}
 	// Internal topics are created on first use, so a file may lack them, or have ones that were deleted since. They are
 	// always kept: without them the restored topics would lose their committed offsets and open transactions would never end.

@@ -33,7 +33,7 @@ func (o logOwner) FlushPolicy() (housekeeping.FlushPolicy, bool) {
 // again. It follows the leader's log start instead.
 func (o logOwner) RetentionPolicy() (log.RetentionPolicy, bool) {
 	l := o.inUse()
-	if l != nil && (l.settings.tiering.Enabled || o.tier.pointer.Load() != nil) {
+	if l != nil && o.tier.pointer.Load() != nil {
 		return o.localRetention(l)
 	}
 	if l == nil || !l.settings.deletes || !l.mine && !l.inISR(o.host.cfg.BrokerID) {

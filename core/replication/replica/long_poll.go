@@ -111,7 +111,7 @@ func (f *longPoll) watchAll() (stop func()) {
 
 // read checks every partition and reports whether the response is ready.
 func (f *longPoll) read() (done bool) {
-	total := 0
+	total, blocks := 0, 0
 	f.throttled = quotaBytes{}
 	for i := range f.parts {
 		part, res := &f.parts[i], &f.results[i]
@@ -121,7 +121,11 @@ func (f *longPoll) read() (done bool) {
 		}
 		room := max(0, f.plan.MaxBytes-total)
 		if !part.read || !part.same(res, room) {
+			part.blocks = blocks
 			f.readPart(part, res, room, total == 0)
+		}
+		if res.tiered {
+			blocks++
 		}
 		total += res.Records.Size()
 		f.throttled.add(part.limited, res.Records.Size())
@@ -174,9 +178,9 @@ func (part *polled) same(res *FetchResult, room int) bool {
 	if now != part.seen || res.Downloading || p.failure.Load() != nil || res.Records.Size() > room {
 		return false
 	}
-	aborted := res.Aborted
+	aborted, tiered := res.Aborted, res.tiered
 	res.ReadResult = p.result(res.Records)
-	res.Aborted = aborted
+	res.Aborted, res.tiered = aborted, tiered
 	return true
 }
 

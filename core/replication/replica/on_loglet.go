@@ -159,9 +159,10 @@ func (r *onLoglet) Acked(a Appended, _ int16) (done bool, err error) {
 // Compactable leaves alone what a member may still lack. If the loglet ends, that member copies it from this log.
 func (r *onLoglet) Compactable() int64 { return r.settled.Load() }
 
-// NearbyFollower does not know the followers' offsets. One that lacks the offset sends the consumer back.
+// NearbyFollower does not know the followers' offsets. One that lacks the offset sends the consumer back. It may
+// lack tiered records permanently.
 func (r *onLoglet) NearbyFollower(l *leadership, req ReadRequest) *int32 {
-	if req.Offset < r.log.Start() || req.Offset > r.highWatermark.Load() {
+	if req.Offset < r.bounds().needed() || req.Offset > r.highWatermark.Load() {
 		return nil
 	}
 	for _, id := range req.Nearby {

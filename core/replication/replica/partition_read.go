@@ -154,13 +154,16 @@ func (p *Partition) diverging(r ReadRequest) *EpochEnd {
 
 // ReadLocal reads whole batches up to the log's end, regardless of leadership and the high watermark.
 // Coordinators use it to load their state. The first batch may exceed maxBytes. An offset outside the
-// log is OFFSET_OUT_OF_RANGE.
+// log is OFFSET_OUT_OF_RANGE, and one that only the object store has is ErrDownloading at first.
 func (p *Partition) ReadLocal(from int64, maxBytes int) ([]byte, error) {
 	if p.failure.Load() != nil {
 		return nil, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", p)
 	}
 	if err := p.checkRange(from); err != nil {
 		return nil, err
+	}
+	if b := p.bounds(); b.remote(from) {
+		return p.copyTiered(b, from, maxBytes)
 	}
 	end := p.log.End()
 	if from >= end {

@@ -22,10 +22,12 @@ import (
 // flakyStore counts sweeps, and fails on demand.
 type flakyStore struct {
 	bucket.Memory
-	down        atomic.Bool
-	lostAnswers atomic.Int32 // of the next uploads
-	hanging     atomic.Pointer[string]
-	sweeps      atomic.Int32
+	down         atomic.Bool
+	writeOnly    atomic.Bool
+	refusedReads atomic.Int32
+	lostAnswers  atomic.Int32 // of the next uploads
+	hanging      atomic.Pointer[string]
+	sweeps       atomic.Int32
 }
 
 var errStoreDown = errors.New("the store is down")
@@ -44,10 +46,18 @@ func (s *flakyStore) ReadAt(ctx context.Context, name string, p []byte, at int64
 	if hanging := s.hanging.Load(); hanging != nil && *hanging == name {
 		<-ctx.Done()
 	}
-	if s.down.Load() {
+	if s.down.Load() || s.writeOnly.Load() {
+		s.refusedReads.Add(1)
 		return errStoreDown
 	}
 	return s.Memory.ReadAt(ctx, name, p, at)
+}
+
+func (s *flakyStore) Delete(ctx context.Context, name string) error {
+	if s.lostAnswers.Load() > 0 || s.writeOnly.Load() {
+		return errStoreDown
+	}
+	return s.Memory.Delete(ctx, name)
 }
 
 func (s *flakyStore) AbortUploads(context.Context, string, time.Time) error {

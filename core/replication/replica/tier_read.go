@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
@@ -106,7 +107,7 @@ func (p *Partition) movedToTier(r ReadRequest) error {
 
 // readTiered serves a consumer from the store, without waiting. done is false if its next record is in the local log.
 func (p *Partition) readTiered(r ReadRequest, b bounds) (res ReadResult, done bool, err error) {
-	if r.MaxBytes <= 0 && !r.MinOne {
+	if r.MaxBytes <= 0 && !r.MinOne || r.blocks >= p.host.cfg.blocksPerResponse() {
 		return p.noRecords(r), true, nil
 	}
 	task, end := p.tier.task.Load(), p.readable(r)
@@ -130,11 +131,38 @@ func (p *Partition) readTiered(r ReadRequest, b bounds) (res ReadResult, done bo
 	case len(x.Batches) == 0:
 		x.Release()
 	default:
-		if res.Records = log.SpanOf(x.Batches, x.End, x.Release); r.Isolation == ReadCommitted {
+		if res.Records, res.tiered = log.SpanOf(x.Batches, x.End, x.Release), true; r.Isolation == ReadCommitted {
 			res.Aborted = x.Aborted
 		}
 	}
 	return res, true, nil
+}
+
+// copyTiered is ReadLocal for the store.
+func (p *Partition) copyTiered(b bounds, from int64, maxBytes int) ([]byte, error) {
+	task := p.tier.task.Load()
+	x, err := task.Reader().Read(task.Chain(b.pointer), tier.Query{From: from, UpTo: b.local, MaxBytes: maxBytes, MinOne: true}, tierOwner{p})
+	if err != nil {
+		return nil, p.tierError(err)
+	}
+	if x == nil {
+		return nil, nil
+	}
+	defer x.Release()
+	return slices.Clone(x.Batches), nil
+}
+
+// isTiered reports whether the store has all records before an offset, and at least one.
+func (p *Partition) isTiered(offset int64) bool {
+	t := p.tier.pointer.Load()
+	return t != nil && t.Start < offset && offset <= t.End
+}
+
+// blocksPerResponse returns how many downloaded blocks one response may hold. A client that stops reading keeps them until
+// its connection times out.
+func (c *Config) blocksPerResponse() int {
+	const share = 16 // of the cache
+	return max(1, int(c.Tiering.CacheBytes/share)/c.Tiering.BlockBytes)
 }
 
 // checkComplete returns an error if the chunks do not reach the local log. The leader is then searching the store.

@@ -165,6 +165,13 @@ func TestFetchOfSeveralTieredPartitions(t *testing.T) {
 		}
 		return slices.Equal(sizes, []int{0, 200, 200})
 	})
+
+	cfg := &c.nodes[1].m.cfg.Tiering
+	cfg.CacheBytes = 16 * int64(cfg.BlockBytes)
+	results := c.nodes[1].m.Fetch(t.Context(), plan)
+	if results[1].Records.Release(); results[2].Records != nil {
+		t.Error("one response holds more than its share of the cache")
+	}
 }
 
 func TestLostChunk(t *testing.T) {
@@ -328,7 +335,7 @@ func TestRestoredClusterDeletesOnlyWhatItMay(t *testing.T) {
 	}
 }
 
-// All disks are put back without a restore, so the later chunks look like failed uploads.
+// All disks are put back without a restore, so the later chunk looks like a failed upload.
 func TestOldDisksDeleteNoChunks(t *testing.T) {
 	c := newTieredCluster(t, 1)
 	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
@@ -338,7 +345,7 @@ func TestOldDisksDeleteNoChunks(t *testing.T) {
 	old, copied := c.image.Load(), filepath.Join(c.root, "copy")
 	c.must(os.CopyFS(copied, os.DirFS(c.nodes[1].dir)))
 	c.start(1)
-	c.write(id, 8)
+	c.write(id, 4)
 	c.awaitOffloaded(id)
 	c.nodes[1].halt()
 
@@ -353,8 +360,8 @@ func TestOldDisksDeleteNoChunks(t *testing.T) {
 		c.elect(id, 1)
 		c.await("a sweep", func() bool { return c.store.sweeps.Load() > sweeps })
 	}
-	if got := c.objects(id); len(got) != 6 {
-		t.Errorf("got %v, want four chunks and two of the forgotten history", got)
+	if got := c.objects(id); len(got) != 5 {
+		t.Errorf("got %v, want four chunks and one of the forgotten history", got)
 	}
 }
 
@@ -373,5 +380,63 @@ func TestGapAfterTheChunks(t *testing.T) {
 		if b, _, err := c.read(id, offset, ReadCommitted); b == nil || b.BaseOffset() != want {
 			t.Errorf("offset %d: got %x, %v; want the batch at %d", offset, b, err, want)
 		}
+	}
+}
+
+func TestFailingReadBackRepeatsNoUpload(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	c.store.writeOnly.Store(true)
+	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+	c.write(id, 5)
+	c.await("several attempts", func() bool { return c.store.refusedReads.Load() >= 3 })
+	if got := c.objects(id); len(got) != 1 || c.pointer(id).End != 0 {
+		t.Errorf("got %v and the pointer %+v, want one unrecorded chunk", got, c.pointer(id))
+	}
+	c.store.writeOnly.Store(false)
+	c.awaitOffloaded(id)
+	c.await("a mirror's read of the last batch", func() bool {
+		b, err := c.leader(id).ReadLocal(3, 1)
+		return err == nil && record.Batch(b).BaseOffset() == 3
+	})
+}
+
+func TestOpenTransactionMakesTheUploadOverdue(t *testing.T) {
+	c := newTieredCluster(t, 1)
+	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+	b := record.NewBuilder()
+	b.SetProducer(1, 0, 0)
+	b.SetTransactional()
+	b.Add(time.Now().UnixMilli(), nil, nil)
+	c.append(id, b.Bytes())
+	c.write(id, 8)
+	c.await("the warning", func() bool { return c.nodes[1].m.Tiering().Status()[0].Overdue > 10*time.Millisecond })
+	if got := c.objects(id); len(got) > 0 {
+		t.Errorf("got %v while the transaction is open", got)
+	}
+}
+
+// The partition takes writes, skips no record, and has all of them again once the object is back.
+func TestRestoreWithABadChunk(t *testing.T) {
+	for name, bad := range map[string]int{"a missing page": 2, "a truncated newest chunk": 5} {
+		t.Run(name, func(t *testing.T) {
+			c := newTieredCluster(t, 1)
+			id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+			archive := c.image.Load()
+			c.write(id, 25)
+			c.awaitOffloaded(id)
+			o := c.objects(id)[bad]
+			intact := make([]byte, o.Size)
+			c.must(c.store.ReadAt(t.Context(), o.Name, intact, 0))
+			c.restore(archive, func() {
+				if c.must(c.store.Delete(t.Context(), o.Name)); bad == 5 {
+					c.must(c.store.Put(t.Context(), o.Name, bytes.NewReader(intact[:100])))
+				}
+			})
+			c.write(id, 1)
+			c.await("the error", func() bool { return strings.Contains(c.nodes[1].m.Tiering().Status()[0].Err, o.Name) })
+			c.must(c.store.Put(t.Context(), o.Name, bytes.NewReader(intact)))
+			c.await("the newest chunk", func() bool { return c.pointer(id).End == 24 })
+			c.wantOffsets(id, 0, 26)
+		})
 	}
 }

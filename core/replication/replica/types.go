@@ -107,6 +107,7 @@ type ReadRequest struct {
 	MaxOffsets int64
 
 	unchecked bool // the caller checks the records; see longPoll.check
+	blocks    int  // how many earlier results of the response are tiered
 }
 
 // EpochEnd is an epoch and the offset after its last record.
@@ -134,6 +135,8 @@ type ReadResult struct {
 	Diverging *EpochEnd
 	// ReadFrom is set if the consumer should read from that replica. Records is then empty.
 	ReadFrom *int32
+
+	tiered bool // Records holds a block of the cache
 }
 
 // PartitionState is a snapshot of a partition's state.

@@ -18,8 +18,8 @@ const (
 	// claimTime is how long a download is kept for the reader that asked for it. Otherwise, too many readers would evict
 	// each other's downloads before any had been used.
 	claimTime = 2 * time.Second
-	// idleTime is how long unused memory is kept.
-	idleTime = time.Minute
+	// idleTime is how long unused memory is kept. A consumer may take five minutes between two fetches.
+	idleTime = 6 * time.Minute
 	// retryPause follows a failed download. It also keeps clients, which retry at once, from flooding the store.
 	retryPause = 200 * time.Millisecond
 	attempts   = 3
@@ -92,7 +92,7 @@ func (c *cache[V]) get(d download[V], w Waiter) (*item[V], error) {
 	defer c.mu.Unlock()
 	it, now := c.items[d.place], time.Now()
 	if it != nil && it.err != nil {
-		if c.remove(it); now.Before(it.claimed) {
+		if c.remove(it); !it.claimed.IsZero() { // a reader has asked for it
 			return nil, it.err
 		}
 		it = nil

@@ -125,6 +125,9 @@ func readRange(chunk io.ReaderAt, at, size int64) ([]byte, error) {
 	}
 	data := make([]byte, size)
 	if n, err := chunk.ReadAt(data, at); n < len(data) {
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			err = fmt.Errorf("%w: it ends before byte %d", ErrDamaged, at+size)
+		}
 		return nil, err
 	}
 	return data, nil

@@ -14,16 +14,12 @@ import (
 // returns nothing at the chunk's end. The bytes stay valid until the next call.
 type Source func(from int64) ([]byte, error)
 
-// Upload stores a chunk, with one block in memory at a time, and reads its trailer back. The caller fills in t, except
+// Upload stores a chunk, with one block in memory at a time. The caller fills in t, except
 // for what depends on the batches: Upload sets Blocks, MaxTime and the sizes, extends Epochs, and replaces Newest if a
 // record has a timestamp. After an error, the object may exist or appear later, so its name must not be used again.
 func Upload(ctx context.Context, store bucket.Store, t *Trailer, source Source) error {
 	t.MaxTime = record.NoTimestamp
-	if err := store.Put(ctx, t.Folder+t.Name, &body{trailer: t, source: source, next: t.Base}); err != nil {
-		return err
-	}
-	_, err := Load(ctx, store, t.Folder, t.Ref)
-	return err
+	return store.Put(ctx, t.Folder+t.Name, &body{trailer: t, source: source, next: t.Base})
 }
 
 // body produces the bytes of a chunk.

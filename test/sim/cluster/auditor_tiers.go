@@ -65,13 +65,8 @@ func (a *tierAuditor) needs(name string) bool {
 func (a *tierAuditor) uploading(m *machine, name string) {
 	a.c.trace.add(m.String(), otherPartition, "uploads %s", name)
 	// The sweep after an election or a deletion may be over before a leader that has not heard of it uploads.
-	chunk, _ := tier.ParseName(path.Base(name))
-	timely := false
-	for t := range a.c.auditor.newest().Topics() {
-		for i, p := range t.Partitions {
-			timely = timely || strings.HasPrefix(name, tier.Folder(t.ID, int32(i))) && p.LeaderEpoch == chunk.LeaderEpoch
-		}
-	}
+	chunk, part, _ := a.owner(name)
+	timely := part != nil && part.LeaderEpoch == chunk.LeaderEpoch
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if _, used := a.names[name]; used {
@@ -80,7 +75,25 @@ func (a *tierAuditor) uploading(m *machine, name string) {
 	a.names[name] = timely
 }
 
-func (a *tierAuditor) wasTimely(name string) bool {
+// owner returns the present state of a chunk's partition, or nil if that is deleted.
+func (a *tierAuditor) owner(name string) (tier.Name, *metadata.Partition, *metadata.Tier) {
+	chunk, _ := tier.ParseName(path.Base(name))
+	img := a.c.auditor.newest()
+	for t := range img.Topics() {
+		for i, p := range t.Partitions {
+			if strings.HasPrefix(name, tier.Folder(t.ID, int32(i))) {
+				return chunk, p, img.Tier(t.ID, int32(i))
+			}
+		}
+	}
+	return chunk, nil, nil
+}
+
+// mustBeSwept reports whether an unneeded chunk has to go. That of an earlier leader may stay until the log start passes it.
+func (a *tierAuditor) mustBeSwept(name string) bool {
+	if chunk, part, pointer := a.owner(name); pointer != nil && chunk.LeaderEpoch != part.LeaderEpoch && chunk.End > pointer.Start {
+		return false
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.names[name]
@@ -214,7 +227,7 @@ func (a *tierAuditor) settled(context.Context) error {
 		}
 	}
 	for _, o := range a.store.Objects("") {
-		if a.wasTimely(o.Name) && !a.needs(o.Name) {
+		if a.mustBeSwept(o.Name) && !a.needs(o.Name) {
 			return &violation{storeIsFreed, otherPartition, fmt.Sprintf("the store still has %s", o.Name)}
 		}
 	}

@@ -30,7 +30,7 @@ func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) 
 	// DeleteRecords does not read the catalog, so the pointer's own count may be too high.
 	bytes, newest, err := t.Chain(&p).Measure(t.load)
 	if err != nil {
-		return nil, t.explain(err)
+		return nil, err
 	}
 	start := p.Start
 	keeps := func(e tier.Entry) bool {
@@ -45,7 +45,7 @@ func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) 
 	}
 	oldest, err := t.Chain(&p).First(t.load, keeps)
 	if err != nil {
-		return nil, t.explain(err)
+		return nil, err
 	}
 	if start == p.Start && bytes == p.Bytes {
 		*x = expirer{oldest, start, t.replica.LeaderEpoch}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/tier"
 )
 
 // leader moves a partition's pointer while this broker leads it. Each step moves it at most once, and the image that
@@ -38,6 +39,9 @@ func (l *leader) step(ctx context.Context) (wait time.Duration) {
 		l.failure.Store(nil)
 		return wait
 	}
+	if t.attempt != (tier.Name{}) {
+		l.sweeper.noteFailed(t.attempt)
+	}
 	if !errors.Is(err, errOutdated) && t.check() == nil && ctx.Err() == nil {
 		if l.failure.Store(&failure{err, time.Now()}); l.uploads.allow() {
 			l.logger.Warn("tiered storage is failing; records stay on the disks meanwhile", "error", err)
@@ -63,7 +67,6 @@ func (l *leader) decide(ctx context.Context, t *turn) (wait time.Duration, err e
 	case t.replica.Withheld:
 		return never, nil
 	case log.Start() > p.End:
-		l.sweeper.suspect()
 		return never, t.closeGap(ctx)
 	}
 	return l.maintain(ctx, t)
@@ -82,9 +85,7 @@ func (l *leader) maintain(ctx context.Context, t *turn) (time.Duration, error) {
 	case next != nil:
 		err = t.commit(ctx, *next)
 	case end > t.pointer.End:
-		if err = l.uploader.upload(ctx, t, end); err != nil {
-			l.sweeper.suspect()
-		}
+		err = l.uploader.upload(ctx, t, end)
 	}
 	return min(untilUpload, untilSweep), cmp.Or(err, expiryErr, sweepErr)
 }

@@ -3,6 +3,7 @@ package tiering
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path"
 	"slices"
 
@@ -23,7 +24,8 @@ func (t *turn) activate(ctx context.Context) error {
 
 // verify brings a restored pointer up to date with the store, and into the present era.
 func (t *turn) verify(ctx context.Context) error {
-	if found, err := t.rollForward(ctx); found || err != nil {
+	// An unreadable chunk must not keep the partition offline. If the log needs it, closeGap reports it.
+	if found, err := t.rollForward(ctx); found || err != nil && !isLost(err) {
 		return err
 	}
 	next := t.pointer
@@ -38,12 +40,15 @@ func (t *turn) closeGap(ctx context.Context) error {
 		return err
 	}
 	start := t.replica.Log.Start()
-	if t.pointer.Start == t.pointer.End {
-		t.logger.Warn("the object store has no records before the local log; the partition starts there", "start", start, "previous_start", t.pointer.Start)
+	if t.pointer.Start == t.pointer.End || t.expired(t.pointer.Newest, t.replica.Log.Size()) {
+		t.logger.Warn("the object store has no records to retain before the local log; the partition starts there", "start", start, "previous_start", t.pointer.Start)
 		return t.commit(ctx, emptyAt(t.pointer.Version+1, start, -1))
 	}
 	// Raising the log start instead would delete all earlier chunks. The epochs in the gap are unknown, so it has none.
 	next, err := t.putChunk(ctx, &tier.Trailer{Gaps: true}, start, func(int64) ([]byte, error) { return nil, nil })
+	if err == nil {
+		err = t.readBack(ctx, next.Chunk)
+	}
 	if err == nil {
 		err = t.commit(ctx, next)
 	}
@@ -53,7 +58,8 @@ func (t *turn) closeGap(ctx context.Context) error {
 	return err
 }
 
-// rollForward moves the pointer to the latest chunk in the store that fits the partition's history, if there is one.
+// rollForward moves the pointer to the latest chunk in the store that fits the partition's history. If there is none, but
+// one that cannot be read, the error says so.
 func (t *turn) rollForward(ctx context.Context) (found bool, err error) {
 	chunks, err := t.list(ctx)
 	if err != nil {
@@ -62,24 +68,28 @@ func (t *turn) rollForward(ctx context.Context) (found bool, err error) {
 	slices.SortFunc(chunks, func(a, b listed) int {
 		return cmp.Or(cmp.Compare(b.LeaderEpoch, a.LeaderEpoch), cmp.Compare(b.Version, a.Version), cmp.Compare(b.End, a.End))
 	})
+	var unreadable error
 	for _, c := range chunks {
 		if !t.mayAdopt(c) {
 			continue
 		}
 		trailer, err := t.loadListed(ctx, c)
 		if isLost(err) {
-			t.logger.Warn("ignoring a chunk that cannot be read", "error", err)
+			unreadable = fmt.Errorf("%w; put the object back, or delete it to do without its records", err)
 			continue
 		}
 		if err != nil {
 			return false, err
 		}
 		next := pointerTo(trailer, max(t.pointer.Version, c.Version)+1)
-		if t.fits(&next) && (trailer.Birth == t.birth || t.sameEra(c)) {
+		if t.fits(&next) && (trailer.Birth >= t.birth || t.sameEra(c)) { // a restore may not know the birth
 			return true, t.adopt(ctx, next, chunks)
 		}
 	}
-	return false, nil
+	if unreadable == nil && t.pointer.Version == 0 && len(chunks) > 0 {
+		t.logger.Error("the object store has chunks of the partition that do not lead up to its log; leaving them unused", "folder", t.folder, "chunks", len(chunks))
+	}
+	return false, unreadable
 }
 
 // sameEra reports whether a chunk comes from the cluster that wrote a restored pointer.
@@ -93,7 +103,7 @@ func (t *turn) mayAdopt(c listed) bool {
 	switch {
 	case c.End <= p.End: // the pointer's own chunk shows how much of its catalog is left
 		return t.restored() && path.Base(c.object.Name) == p.Chunk.Name
-	case c.Version <= p.Version:
+	case c.Version <= p.Version && (p.Off || c.Era == p.Era):
 		return false
 	case t.sameEra(c):
 		return t.replica.Withheld || c.End <= t.replica.Settled
@@ -115,23 +125,25 @@ func (t *turn) fits(next *metadata.Tier) bool {
 
 // adopt commits a chain without its leading chunks that are gone. A trailer cannot know of deletions after its upload.
 func (t *turn) adopt(ctx context.Context, next metadata.Tier, chunks []listed) error {
-	present := map[string]bool{}
-	for _, c := range chunks {
-		present[path.Base(c.object.Name)] = true
-	}
 	if !t.pointer.Off {
 		next.Start = max(next.Start, t.pointer.Start)
 	}
 	known := next.Start
-	exists := func(e tier.Entry) bool {
-		if !present[e.Name] {
+	oldest := next.End
+	for _, c := range chunks {
+		if c.End > known {
+			oldest = min(oldest, c.End)
+		}
+	}
+	_, err := t.Chain(&next).First(t.load, func(e tier.Entry) (exists bool) {
+		if e.End < oldest {
 			next.Start = e.End
 		}
-		return present[e.Name]
-	}
-	_, err := t.Chain(&next).First(t.load, exists)
-	if err == nil {
-		next.Bytes, next.Newest, err = t.Chain(&next).Measure(t.load)
+		return e.End >= oldest
+	})
+	if err == nil || isLost(err) { // a lost page must not keep the partition offline
+		// Measuring from offset 0 needs only the newest trailer. The expirer corrects the size before it deletes anything.
+		next.Bytes, next.Newest, err = t.Chain(&metadata.Tier{Chunk: next.Chunk}).Measure(t.load)
 	}
 	if err == nil {
 		err = t.commit(ctx, trimmed(next))

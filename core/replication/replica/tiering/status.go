@@ -2,6 +2,7 @@ package tiering
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,6 +11,9 @@ import (
 
 // readFailureShown is how long Status reports a failed read.
 const readFailureShown = time.Minute
+
+// longTransaction is how long a transaction may hold up the uploads before Status names it.
+const longTransaction = 5 * time.Minute
 
 type failure struct {
 	err error
@@ -58,6 +62,9 @@ func (t *Task) status(r Replica) Status {
 	}
 	if due := t.leader.uploader.due.Load(); due != 0 {
 		s.Overdue = max(0, time.Since(time.UnixMilli(due)))
+	}
+	if stable := r.Log.LastStable(r.Committed); s.Overdue > longTransaction && stable <= p.End && stable < r.Committed {
+		s.Err = fmt.Sprintf("uploads wait for the transaction that is open at offset %d; abort it if it hangs", stable)
 	}
 	read := t.readFailure.Load()
 	if read != nil && time.Since(read.at) > readFailureShown {

@@ -20,7 +20,8 @@ type sweeper struct {
 	mark     *metadata.Tier // nil unless a sweep is pending
 	markedAt time.Time
 	due      time.Time
-	failure  error // of the last attempt
+	failure  error       // of the last attempt
+	failed   []tier.Name // the latest uploads of this process that may not have been recorded
 }
 
 // An occasion has everything whose change may leave garbage.
@@ -30,7 +31,16 @@ type occasion struct {
 	leaderEpoch          int32
 }
 
-// suspect causes a sweep, because an upload may have left a chunk that no pointer leads to.
+// maxFailed bounds the uploads that a sweeper remembers.
+const maxFailed = 64
+
+// noteFailed causes a sweep for a chunk to which no pointer may lead.
+func (s *sweeper) noteFailed(name tier.Name) {
+	s.failed = append(s.failed[max(0, len(s.failed)+1-maxFailed):], name)
+	s.suspect()
+}
+
+// suspect causes another sweep.
 func (s *sweeper) suspect() { s.seen = occasion{} }
 
 func (s *sweeper) step(ctx context.Context, t *turn) (wait time.Duration, err error) {
@@ -60,30 +70,18 @@ func (s *sweeper) sweep(ctx context.Context, t *turn) (done bool, err error) {
 	}
 	catalog, err := t.catalog()
 	if err != nil {
-		return false, t.explain(err)
+		return false, err
 	}
-	var garbage, orphans, unsettled []listed
+	var garbage []listed
 	for _, c := range chunks {
 		switch s.judge(t, c, catalog) {
 		case released:
 			garbage = append(garbage, c)
-		case orphaned:
-			orphans = append(orphans, c)
 		case undecided:
-			if c.Version > t.pointer.Version && c.Era == t.pointer.Era {
-				unsettled = append(unsettled, c)
-			}
 			s.suspect()
 		case inherited:
 			t.warnOfInherited(t.img, t.folder)
 		}
-	}
-	forked, err := t.forked(ctx, slices.Concat(orphans, unsettled), catalog)
-	if err != nil {
-		return false, err
-	}
-	if !forked {
-		garbage = append(garbage, orphans...)
 	}
 	slices.SortFunc(garbage, byEnd)
 	if err := t.deleteAll(ctx, garbage[:min(len(garbage), maxDeletions)]); err != nil || len(garbage) > maxDeletions {
@@ -116,15 +114,14 @@ func everything(tier.Entry) bool { return true }
 type verdict int
 
 const (
-	needed    verdict = iota
-	undecided         // it may yet be recorded, or was released only recently
-	inherited         // unused, but another cluster may need it
-	released          // its records were deleted at least DeleteDelay ago
-	orphaned          // it was never recorded, and can no longer be
+	needed    verdict = iota // by this cluster, or perhaps by a copy of it
+	undecided                // it may yet be recorded, or was released only recently
+	inherited                // unused, but the cluster from before a restore may need it
+	released                 // its records were deleted at least DeleteDelay ago, or its upload has failed
 )
 
 func (s *sweeper) judge(t *turn, c listed, all catalog) verdict {
-	own := c.Era == t.img.TierEra()
+	own, failed := c.Era == t.img.TierEra(), slices.Contains(s.failed, c.Name)
 	switch {
 	case all.names[path.Base(c.object.Name)]:
 		return needed
@@ -138,30 +135,10 @@ func (s *sweeper) judge(t *turn, c listed, all catalog) verdict {
 		return released
 	case c.End <= t.pointer.Start:
 		return undecided
-	case !own || c.Version < all.firstVersion: // of an earlier chain
+	case failed, !own, c.Version < all.firstVersion: // the last two are of an earlier chain
 		return released
 	}
-	return orphaned
-}
-
-// forked reports whether an unrecorded chunk continues another one. A leader builds only on recorded chunks, so the
-// metadata must then have gone back without a restore, or a copy of this cluster is using the same store.
-func (t *turn) forked(ctx context.Context, unrecorded []listed, all catalog) (bool, error) {
-	for _, c := range unrecorded {
-		trailer, err := t.loadListed(ctx, c)
-		if isLost(err) {
-			continue
-		}
-		if err != nil {
-			return false, err
-		}
-		if lines := slices.Concat(trailer.Pages, trailer.Chunks); len(lines) > 0 && trailer.Base > t.pointer.Start && !all.names[lines[len(lines)-1].Name] {
-			if err := t.check(); err != nil { // a later leader has recorded it
-				return false, err
-			}
-			t.logger.Error("keeping tiered records that the metadata does not know; was the cluster started from copies of its disks?", "object", c.object.Name)
-			return true, nil
-		}
-	}
-	return false, nil
+	// Another process may have failed to record it. But it looks the same if this cluster runs on copies of disks, and the
+	// original has recorded it, so it stays until the log start passes it.
+	return needed
 }

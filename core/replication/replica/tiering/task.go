@@ -3,6 +3,7 @@ package tiering
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -111,6 +112,9 @@ func (p *partition) loader(ctx context.Context) tier.Loader {
 			return first, nil
 		}
 		t, err := tier.Load(ctx, p.Store, p.folder, ref)
+		if name, _ := tier.ParseName(ref.Name); isLost(err) {
+			err = fmt.Errorf("%w; check that all brokers have the same tiering/url, and put the object back, or else delete the records before offset %d", err, name.End)
+		}
 		if first == nil {
 			first = t
 		}

@@ -25,6 +25,7 @@ type turn struct {
 	birth   int64
 	now     time.Time
 	load    tier.Loader
+	attempt tier.Name // of the chunk that it has begun to upload, or zero
 }
 
 // begin returns nil unless this broker leads.

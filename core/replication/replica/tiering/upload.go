@@ -31,9 +31,10 @@ var errStalled = fmt.Errorf("the store has taken no bytes for %s", stallTime)
 type uploader struct {
 	waiting time.Time    // since when there have been records to upload
 	due     atomic.Int64 // since when an upload has been due, in milliseconds, or 0
-	// unrecorded leads to a chunk that is in the store, while the controller does not answer.
+	// unrecorded leads to a chunk that is in the store, so that a failure after the upload does not repeat that.
 	unrecorded      *metadata.Tier
 	unrecordedEpoch int32
+	offered         bool // the controller may have heard of it
 }
 
 func (u *uploader) rest() {
@@ -58,7 +59,12 @@ func (u *uploader) plan(t *turn, tail []log.SegmentInfo) (end int64, wait time.D
 		u.due.CompareAndSwap(0, t.now.UnixMilli())
 		return end, never
 	}
-	if u.due.Store(0); wait <= 0 || r.Settled < r.Committed { // no event marks the end of these waits
+	if t.chunkEnd(tail, r.Committed, wait <= 0) > t.pointer.End { // it is held up, and the disk fills meanwhile
+		u.due.CompareAndSwap(0, t.now.UnixMilli())
+	} else {
+		u.due.Store(0)
+	}
+	if wait <= 0 || r.Settled < r.Committed { // no event marks the end of these waits
 		wait = t.cfg.Interval
 	}
 	return 0, wait
@@ -107,8 +113,17 @@ func (u *uploader) upload(ctx context.Context, t *turn, end int64) error {
 		if err != nil {
 			return err
 		}
-		u.unrecorded, u.unrecordedEpoch = &next, t.replica.LeaderEpoch
+		u.unrecorded, u.unrecordedEpoch, u.offered = &next, t.replica.LeaderEpoch, false
 	}
+	if !u.offered {
+		if err := t.readBack(ctx, u.unrecorded.Chunk); err != nil {
+			if isLost(err) {
+				u.unrecorded = nil
+			}
+			return err
+		}
+	}
+	u.offered = true
 	err := t.commit(ctx, *u.unrecorded)
 	if err == nil {
 		t.logger.Debug("uploaded records", "from", t.pointer.End, "end", u.unrecorded.End, "chunk", u.unrecorded.Chunk.Name)
@@ -173,24 +188,30 @@ func (t *turn) putChunk(ctx context.Context, trailer *tier.Trailer, end int64, s
 	if p.Start < p.End {
 		previous, err := t.load(tier.Ref(p.Chunk))
 		if err != nil {
-			return next, t.explain(err)
+			return next, err
 		}
 		trailer.Continue(previous, t.cfg.PageChunks)
 	}
 	if trailer.Producers, err = t.replica.Log.ProducersAt(end); err != nil {
 		return next, err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
+	t.attempt = name
+	defer func() {
+		if err != nil {
+			t.discard(ctx, trailer.Name)
+		}
+	}()
+	moving, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stalled := time.AfterFunc(stallTime, func() { cancel(errStalled) })
 	defer stalled.Stop()
-	err = tier.Upload(ctx, t.Store, trailer, func(from int64) ([]byte, error) {
+	err = tier.Upload(moving, t.Store, trailer, func(from int64) ([]byte, error) {
 		stalled.Reset(stallTime)
 		block, err := source(from)
 		return block, errors.Join(t.check(), err) // afterwards, because a deposed leader's log may be truncated
 	})
 	if err != nil {
-		return next, errors.Join(err, context.Cause(ctx))
+		return next, errors.Join(err, context.Cause(moving))
 	}
 	next = pointerTo(trailer, name.Version)
 	next.Bytes, next.Newest = p.Bytes+trailer.Bytes, max(p.Newest, trailer.Newest)
@@ -200,10 +221,20 @@ func (t *turn) putChunk(ctx context.Context, trailer *tier.Trailer, end int64, s
 	return next, nil
 }
 
-// explain adds the way out to the error for a catalog that cannot be read.
-func (t *turn) explain(err error) error {
-	if !isLost(err) {
-		return err
+// readBack checks that the store returns the trailer of a new chunk. It discards a chunk that is lost.
+func (t *turn) readBack(ctx context.Context, c metadata.TierChunk) error {
+	_, err := insist(func() (*tier.Trailer, error) { return tier.Load(ctx, t.Store, t.folder, tier.Ref(c)) })
+	if isLost(err) {
+		t.discard(ctx, c.Name)
 	}
-	return fmt.Errorf("%w; check that all brokers have the same tiering/url, and put the object back, or else delete the records before offset %d", err, t.pointer.End)
+	return err
+}
+
+// discard deletes a chunk that the controller has never heard of, so that repeated failures do not fill the store.
+func (t *turn) discard(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := t.Store.Delete(ctx, t.folder+name); err != nil {
+		t.logger.Debug("leaving a failed upload to the sweep", "error", err)
+	}
 }
