@@ -134,7 +134,9 @@ func (r *runner) startMirrorMaker(jvm *kafkaCluster, from topic, to *server) err
 	}
 	// The heap and collector settings are those of connect-mirror-maker.sh.
 	cmd := exec.Command("java", "-Xms256m", "-Xmx2g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
-		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", r.mirrorMaker, "org.apache.kafka.connect.mirror.MirrorMaker", file)
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+		"-Dorg.slf4j.simpleLogger.log.org.apache.kafka.connect.mirror.MirrorHerder=off", // it calls disabled checkpoints an error
+		"-cp", r.mirrorMaker, "org.apache.kafka.connect.mirror.MirrorMaker", file)
 	cmd.Stderr, cmd.SysProcAttr = r.log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	pid, err := jvm.start(cmd)
 	to.pids = append(to.pids, pid)
@@ -177,6 +179,9 @@ func (r *runner) measureMirrored(ctx context.Context, partitions int) (costs sam
 	}
 	defer source.stop()
 	t, err := source.newTopic(ctx, partitions)
+	if err == nil {
+		err = t.writeToEach(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -216,4 +221,18 @@ func (s *server) awaitCaughtUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return errors.Join(s.cluster.AwaitMirror(ctx, "no lag", func(m mirrors.Status) bool { return m.State == mirrors.Following && m.Lag == 0 }), s.awaitIdle(ctx))
+}
+
+// writeToEach gives each partition a record. The first of each of the source's leader epochs costs a mirror a metadata change.
+func (t topic) writeToEach(ctx context.Context) error {
+	client, err := t.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	records := make([]*kgo.Record, t.partitions)
+	for i := range records {
+		records[i] = &kgo.Record{Topic: t.name, Partition: int32(i)}
+	}
+	return client.ProduceSync(ctx, records...).FirstErr()
 }

@@ -32,6 +32,7 @@ type fetcher struct {
 	*reach
 	session    *source.Session
 	partitions []*partition
+	roster     roster
 	stop       func() // waits for the goroutine
 	work       round  // reused
 }
@@ -59,7 +60,7 @@ func (f *fetcher) step(ctx context.Context) {
 		f.check(ctx, r.check)
 	}
 	switch {
-	case len(r.fetch) > 0:
+	case len(r.fetch)+f.roster.Len() > 0:
 		f.fetch(ctx, r)
 	case r.uncommitted != nil:
 		ctx, cancel := context.WithTimeout(ctx, r.wait)
@@ -76,7 +77,7 @@ func (f *fetcher) plan(now time.Time) *round {
 	r := &f.work
 	*r = round{record: r.record[:0], check: r.check[:0], fetch: r.fetch[:0], wants: r.wants[:0], wait: longestWait}
 	img := f.cfg.Images.Current()
-	for _, p := range f.partitions {
+	for _, p := range f.roster.due(f.partitions, now) {
 		if at := img.MirrorPosition(p.to.Topic, p.to.Partition); at != p.recorded {
 			p.checked = p.checked && p.wanted != nil && *p.wanted == at
 			p.recorded, p.wanted = at, nil
@@ -136,7 +137,17 @@ func (f *fetcher) fetch(ctx context.Context, r *round) {
 		f.session.Reset() // or it would not repeat offsets that have not changed
 	}
 	sent := time.Now()
-	fetched, failed := f.session.Fetch(ctx, r.wants, r.wait, most)
+	fetched, failed := f.session.Fetch(ctx, r.wants, &f.roster, r.wait, most)
+	if f.session.Len() < len(r.wants)+f.roster.Len() { // a new session lacks the idle partitions
+		f.roster.swept = time.Time{}
+	}
+	for _, p := range f.roster.wake(fetched, failed) {
+		if f.cfg.Images.Current().MirrorPosition(p.to.Topic, p.to.Partition) == p.recorded {
+			r.fetch = append(r.fetch, p)
+		} else {
+			p.checked = false // it was stopped or resumed while it was idle
+		}
+	}
 	for _, p := range r.fetch {
 		got, err := fetched[p.from.Key], failed
 		if got != nil && len(got.RecordBatches) > 0 {
@@ -150,7 +161,9 @@ func (f *fetcher) fetch(ctx context.Context, r *round) {
 		if err != nil {
 			f.fail(ctx, p, err)
 		} else if p.wanted == nil && (got == nil || p.appended.After(sent)) {
-			p.retry = backoff{}
+			if p.retry = (backoff{}); got == nil && p.theirs.known && p.anchor == nil {
+				f.roster.park(p)
+			}
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (c *Client) Read(ctx context.Context, w Want) (*Fetched, error) {
 	}
 	s := c.Session(w.Leader)
 	s.epoch = -1
-	all, err := s.Fetch(ctx, []Want{w}, time.Second, w.MaxBytes) // an object store may take that long
+	all, err := s.Fetch(ctx, []Want{w}, nil, time.Second, w.MaxBytes) // an object store may take that long
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +66,19 @@ func (s *Session) Reset() {
 	clear(s.names)
 }
 
+// Idle is a set of partitions that are still wanted as in an earlier fetch.
+type Idle interface {
+	Len() int
+	Has(Key) bool
+}
+
+// Len returns the number of partitions in the session.
+func (s *Session) Len() int { return len(s.sent) }
+
 // Fetch waits up to wait for records. The result may lack partitions that have none and whose offsets have not changed.
-func (s *Session) Fetch(ctx context.Context, wants []Want, wait time.Duration, maxBytes int32) (map[Key]*Fetched, error) {
-	req := s.request(wants)
+// The idle ones stay in the session, unless it has to start over. idle is nil only for a first fetch.
+func (s *Session) Fetch(ctx context.Context, wants []Want, idle Idle, wait time.Duration, maxBytes int32) (map[Key]*Fetched, error) {
+	req := s.request(wants, idle)
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 1, maxBytes
 	resp, err := ask[*kmsg.FetchResponse](ctx, s.client, s.broker, req)
 	if err != nil {
@@ -77,7 +87,7 @@ func (s *Session) Fetch(ctx context.Context, wants []Want, wait time.Duration, m
 	}
 	if code := protocol.ErrorCode(resp.ErrorCode); code != protocol.None {
 		if s.Reset(); req.SessionEpoch > 0 { // the source has dropped the session
-			return s.Fetch(ctx, wants, wait, maxBytes)
+			return s.Fetch(ctx, wants, idle, wait, maxBytes)
 		}
 		return nil, ErrorFor(resp.ErrorCode, "Read", "a fetch")
 	}
@@ -96,7 +106,7 @@ func (s *Session) Fetch(ctx context.Context, wants []Want, wait time.Duration, m
 	return found, nil
 }
 
-func (s *Session) request(wants []Want) *kmsg.FetchRequest {
+func (s *Session) request(wants []Want, idle Idle) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.IsolationLevel, req.SessionID, req.SessionEpoch = readCommitted, s.id, s.epoch
 	s.round++
@@ -114,17 +124,17 @@ func (s *Session) request(wants []Want) *kmsg.FetchRequest {
 		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = w.Number, w.LeaderEpoch, w.Offset, w.MaxBytes
 		t.Partitions = append(t.Partitions, p)
 	}
-	if len(s.sent) > len(wants) {
-		req.ForgottenTopics = s.forget()
+	if idle != nil && len(s.sent) > len(wants)+idle.Len() {
+		req.ForgottenTopics = s.forget(idle)
 	}
 	return req
 }
 
 // forget drops the partitions that this round does not want.
-func (s *Session) forget() (topics []kmsg.FetchRequestForgottenTopic) {
+func (s *Session) forget(idle Idle) (topics []kmsg.FetchRequestForgottenTopic) {
 	var gone []Partition
 	for key, w := range s.sent {
-		if w.round != s.round {
+		if w.round != s.round && !idle.Has(key) {
 			gone = append(gone, w.Partition)
 			delete(s.sent, key)
 		}
