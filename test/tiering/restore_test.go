@@ -136,7 +136,7 @@ func TestRestoreFromBeforeTiering(t *testing.T) {
 
 	s.restore(archive, "--keep", "newer")
 	newer.verify()
-	t.Log("start without the setting:", older.listOffset(0, -2))
+	older.verify()
 	s.alter("older", "remote.storage.enable=true")
 	s.awaitTiered("older")
 	older.verify()
@@ -163,4 +163,40 @@ func TestRecoveryFromOneSurvivor(t *testing.T) {
 	s.alter("orders", "min.insync.replicas=1", "unclean.leader.election.enable=true")
 	l.verify()
 	st.wantKept(t, chunks)
+}
+
+// The store is ahead of both the disk and the metadata.
+//
+//test:long
+func TestBackupOfTheDisk(t *testing.T) {
+	st := directory(t)
+	s := newSite(t, st, lab.Options{Nodes: 1}).started()
+	s.createTiered("orders")
+	l := s.ledger("orders")
+	l.write(4)
+	s.awaitTiered("orders")
+	archive, backup, data := s.save(), t.TempDir(), s.Node(1).DataDir()
+	s.stop()
+	must(t, os.CopyFS(backup, os.DirFS(data)))
+	s.started()
+	for range 2 {
+		l.write(3)
+		s.awaitTiered("orders")
+	}
+	chunks := st.chunks(t)
+	unpack := func() {
+		s.stop()
+		must(t, os.RemoveAll(data))
+		must(t, os.CopyFS(data, os.DirFS(backup)))
+	}
+
+	t.Log("started by mistake without a restore, it deletes nothing")
+	unpack()
+	s.started().churn(st, "other")
+	st.wantKept(t, chunks)
+
+	t.Log("a restore finds the later records")
+	unpack()
+	s.restore(archive)
+	l.verify()
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"io"
+	"net/http"
 	"strings"
 	"time"
 
@@ -20,10 +21,12 @@ const (
 	partBytes = 8 << 20
 	// abortTimeout delays a broker that stops during an upload.
 	abortTimeout = 2 * time.Second
+	// SeaweedFS compresses a part that has no type, and then decompresses all of it for each ranged read.
+	contentType = "application/x-quorate"
 )
 
 // The signature covers Content-MD5, so the body needs no second hash.
-var putOptions = minio.PutObjectOptions{ContentType: "application/octet-stream", DisableContentSha256: true}
+var putOptions = minio.PutObjectOptions{ContentType: contentType, DisableContentSha256: true}
 
 // Put implements bucket.Store. The service verifies the checksum of each part.
 func (s *Store) Put(ctx context.Context, name string, body io.Reader) error {
@@ -57,7 +60,7 @@ func (s *Store) put(ctx context.Context, key string, p *parts) error {
 func (s *Store) putParts(ctx context.Context, key, id string, p *parts) error {
 	var done []minio.CompletePart
 	for number := 1; len(p.data) > 0; number++ {
-		opts := minio.PutObjectPartOptions{Md5Base64: p.checksum(), DisableContentSha256: true}
+		opts := minio.PutObjectPartOptions{Md5Base64: p.checksum(), DisableContentSha256: true, CustomHeader: http.Header{"Content-Type": {contentType}}}
 		part, err := s.client.PutObjectPart(ctx, s.bucket, key, id, number, bytes.NewReader(p.data), int64(len(p.data)), opts)
 		if err != nil {
 			return err
