@@ -145,6 +145,33 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has set records aside, which may be their only copy"
           action: "`quorate aside list` says why. Produce again what is missing, then remove the entries."
+      - alert: QuorateMirrorStopped
+        expr: quorate_mirror_partitions{state="stopped"} > 0
+        labels: {severity: warn}
+        annotations:
+          summary: "partitions of mirror {{ $labels.source }} have stopped"
+          action: "`quorate mirror status` gives the reason and the remedy."
+      - alert: QuorateMirrorWaiting
+        expr: quorate_mirror_partitions{state="waiting"} > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: "partitions of mirror {{ $labels.source }} are not being copied"
+          action: "`quorate mirror status` says why. Act before the source deletes the records."
+      - alert: QuorateMirrorProblems
+        expr: quorate_mirror_problems > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: "mirror {{ $labels.source }} cannot copy some topics, settings, offsets or ACLs"
+          action: "`quorate mirror status` lists the problems."
+      - alert: QuorateMirrorFallsBehind
+        expr: quorate_mirror_lag_offsets > 100000 and delta(quorate_mirror_lag_offsets[10m]) > 0
+        for: 15m
+        labels: {severity: warn}
+        annotations:
+          summary: "the lag of mirror {{ $labels.source }} keeps growing"
+          action: "Raise its throttle, or end the transaction that is open at the source."
       - alert: QuorateConsumerLag
         # The age already says for how long a group has been behind; the range ignores a moment's lag on old records.
         expr: max without (instance) (min_over_time(quorate_consumergroup_lag_seconds[5m])) > 600
