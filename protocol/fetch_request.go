@@ -19,6 +19,8 @@ type FetchRequest struct {
 	Topics                  []FetchTopic
 	Forgotten               []ForgottenTopic
 	Rack                    string
+	// Early means that a Quorate follower has not awaited the session's earlier responses.
+	Early bool
 
 	memory, limit int // bytes used by the lists so far, and their limit
 }
@@ -54,6 +56,9 @@ type FetchPartition struct {
 // FollowerTag is the tag of a partition's DurableEnd and KnownMark, an int64 each, and its
 // PartitionEpoch, an int32. Kafka has no such field: only Quorate brokers send and read it.
 const FollowerTag = 10000
+
+// EarlyTag is the empty tag of a request that sets FetchRequest.Early. Kafka has no such field either.
+const EarlyTag = 10001
 
 // ForgottenTopic lists partitions that leave a session.
 type ForgottenTopic struct {
@@ -116,6 +121,7 @@ func decodeFetch(version int16, b *body) (*FetchRequest, error) {
 // tag reads a tagged field at the end of the request: the replica, from v15 on. The cluster's id
 // (tag 0) is ignored.
 func (r *FetchRequest) tag(tag uint32, field *body) {
+	r.Early = r.Early || tag == EarlyTag
 	if tag == 1 && r.Version >= 15 {
 		r.ReplicaID, r.ReplicaEpoch = field.int32(), field.int64()
 		field.tags(nil)

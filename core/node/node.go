@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"runtime/debug"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -60,6 +61,8 @@ type Options struct {
 	Listen func(address string) (net.Listener, error)
 	Dial   func(ctx context.Context, address string) (net.Conn, error)
 	FS     disk.FS
+	// Near replaces interbroker.Config.Near, unless it is 0.
+	Near time.Duration
 	// Bucket replaces the object store of the configuration.
 	Bucket bucket.Store
 	// Sources are added to those of the configuration.

@@ -108,7 +108,7 @@ func (g *group) launch() error {
 	suspected := make(suspicion, 1)
 	layer := g.b.streams.open(g.spec.ID, g.book.owner, suspected.raise)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		ServerAddressProvider: g.book, Logger: log, Stream: layer, MaxPool: maxPool,
+		ServerAddressProvider: g.book, Logger: log, Stream: layer, MaxPool: maxPool, MaxRPCsInFlight: maxInFlight,
 		Timeout: rpcTimeout(g.b.cfg.Timing), MsgpackUseNewTimeFormat: true,
 	})
 	g.transport = newTransport(network, g.self, layer, g.peers, g, g.b.cfg.Timing.ElectionTimeout)

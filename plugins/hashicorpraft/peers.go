@@ -45,6 +45,7 @@ type peer struct {
 	failing   bool // the last request failed
 	state     string
 	silence   silence
+	trip      roundTrip
 	position  raft.AppendEntriesRequest // continues the last request outside a pipeline; zero unless that succeeded
 
 	failures, snapshots uint64
@@ -104,6 +105,18 @@ func (p *peers) matched(id raft.ServerID, req *raft.AppendEntriesRequest) {
 		one.agreed, one.match = true, max(one.match, req.Entries[n-1].Index)
 		p.notifyLocked()
 	}
+}
+
+func (p *peers) noteRoundTrip(id raft.ServerID, d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.peerLocked(id).trip.add(d)
+}
+
+func (p *peers) inFlight(id raft.ServerID) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.peerLocked(id).trip.inFlight()
 }
 
 // setPosition records whether a peer accepted a request that was sent outside a pipeline.

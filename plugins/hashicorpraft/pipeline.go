@@ -16,7 +16,7 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 		return nil, err
 	}
 	p := &pipeline{
-		AppendPipeline: inner, id: id, peers: t.peers, gate: t.gate, replica: t.replica,
+		AppendPipeline: inner, id: id, peers: t.peers, gate: t.gate, replica: t.replica, window: newWindow(),
 		answers: make(chan raft.AppendFuture), closed: make(chan struct{}), next: t.peers.position(id),
 	}
 	t.peers.setState(id, stateReplicate)
@@ -52,6 +52,7 @@ type pipeline struct {
 	once    sync.Once
 	closed  chan struct{} // closed by the sender
 	replica replica
+	window  *window
 
 	sending sync.Mutex                // gives the library's sender and announceCommits turns on the connection
 	next    raft.AppendEntriesRequest // empty; continues the last request and has its commit index
@@ -60,9 +61,11 @@ type pipeline struct {
 
 // relay forwards responses in order until one fails or the pipeline is closed.
 func (p *pipeline) relay() {
+	defer p.window.close()
 	for {
 		select {
 		case f := <-p.AppendPipeline.Consumer():
+			p.window.answered()
 			last := f.Response().Term > f.Request().Term || !f.Response().Success
 			if !last {
 				p.peers.matched(p.id, f.Request())
@@ -126,6 +129,7 @@ func (p *pipeline) sendLocked(message raft.AppendEntriesRequest, last uint64) ([
 	if _, err := p.AppendPipeline.AppendEntries(&message, new(raft.AppendEntriesResponse)); err != nil {
 		return nil, err
 	}
+	p.window.sent(p.peers.inFlight(p.id))
 	p.next, p.sentAt = successor(&message), time.Now()
 	return message.Entries, nil
 }

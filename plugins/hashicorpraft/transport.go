@@ -109,7 +109,11 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 // exchange sends a complete request and records the result.
 func (t *transport) exchange(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	round := t.peers.round.Load() // read before sending; see group.confirm
+	began := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, req, resp)
+	if err == nil && isHeartbeat(req) {
+		t.peers.noteRoundTrip(id, time.Since(began))
+	}
 	t.peers.appended(id, round, req, resp, err)
 	return err
 }

@@ -36,6 +36,8 @@ type Config struct {
 	MaxPending int
 	// MaxResponseBytes bounds a response. Default 256 MiB.
 	MaxResponseBytes int
+	// Near is the longest round trip at which a broker has the zero Pace. Default 1.5 ms.
+	Near time.Duration
 }
 
 // DefaultConfig returns the defaults.
@@ -48,6 +50,7 @@ func DefaultConfig() Config {
 		BackoffMax:       time.Second,
 		MaxPending:       1024,
 		MaxResponseBytes: 256 << 20,
+		Near:             1500 * time.Microsecond,
 	}
 }
 
@@ -61,6 +64,7 @@ func (c Config) withDefaults() Config {
 	c.BackoffMax = max(cmp.Or(c.BackoffMax, d.BackoffMax), c.BackoffMin)
 	c.MaxPending = cmp.Or(c.MaxPending, d.MaxPending)
 	c.MaxResponseBytes = cmp.Or(c.MaxResponseBytes, d.MaxResponseBytes)
+	c.Near = cmp.Or(c.Near, d.Near)
 	if c.Dial == nil {
 		c.Dial = tcpwatch.Dial
 	}

@@ -75,6 +75,15 @@ func (c *conn) start() bool {
 
 // roundTrip sends req and waits for the frame that answers it.
 func (c *conn) roundTrip(ctx context.Context, req kmsg.Request, buffer []byte) ([]byte, error) {
+	k, err := c.enqueue(ctx, req, buffer)
+	if err != nil {
+		return nil, err
+	}
+	return c.await(ctx, k)
+}
+
+// enqueue hands req to the writer.
+func (c *conn) enqueue(ctx context.Context, req kmsg.Request, buffer []byte) (*call, error) {
 	select {
 	case c.slots <- struct{}{}:
 	case <-c.dead:
@@ -86,7 +95,10 @@ func (c *conn) roundTrip(ctx context.Context, req kmsg.Request, buffer []byte) (
 	header := protocol.RequestHeader{CorrelationID: id, ClientID: &c.lane.pool.cfg.ClientID}
 	k := &call{id: id, frame: protocol.AppendRequest(nil, header, req), buffer: buffer, answer: make(chan []byte, 1)}
 	c.queue <- k // never blocks: a slot is held
+	return k, nil
+}
 
+func (c *conn) await(ctx context.Context, k *call) ([]byte, error) {
 	select {
 	case frame := <-k.answer:
 		return frame, nil

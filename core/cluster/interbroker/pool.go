@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -41,9 +42,10 @@ type Pool struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu     sync.Mutex
-	lanes  map[laneKey]*lane
-	closed bool
+	mu        sync.Mutex
+	lanes     map[laneKey]*lane
+	distances map[int32]*distance
+	closed    bool
 }
 
 type laneKey struct {
@@ -57,12 +59,13 @@ type laneKey struct {
 func New(cfg Config, resolve func(id int32) []string, log *slog.Logger) *Pool {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Pool{
-		cfg:     cfg.withDefaults(),
-		resolve: resolve,
-		log:     log.With("component", "interbroker"),
-		ctx:     ctx,
-		cancel:  cancel,
-		lanes:   make(map[laneKey]*lane),
+		cfg:       cfg.withDefaults(),
+		resolve:   resolve,
+		log:       log.With("component", "interbroker"),
+		ctx:       ctx,
+		cancel:    cancel,
+		lanes:     make(map[laneKey]*lane),
+		distances: make(map[int32]*distance),
 	}
 }
 
@@ -82,7 +85,33 @@ func (p *Pool) Request(ctx context.Context, broker int32, lane string, req kmsg.
 // may be passed to the next Fetch once they are no longer needed. The call takes ownership of
 // buffer and does not give it back on failure.
 func (p *Pool) Fetch(ctx context.Context, broker int32, lane string, req *kmsg.FetchRequest, buffer []byte) (*kmsg.FetchResponse, []byte, error) {
-	resp, frame, err := p.request(ctx, broker, lane, req, buffer)
+	return asFetch(p.request(ctx, broker, lane, req, buffer))
+}
+
+// A StartedFetch waits for the results of Fetch. It may be called once.
+type StartedFetch func(context.Context) (*kmsg.FetchResponse, []byte, error)
+
+// StartFetch is like Fetch, but returns once the request has its place in the lane.
+func (p *Pool) StartFetch(ctx context.Context, broker int32, lane string, req *kmsg.FetchRequest, buffer []byte) (StartedFetch, error) {
+	l, err := p.lane(broker, lane)
+	if err = errors.Join(err, pin(req)); err != nil {
+		return nil, err
+	}
+	c, err := l.connection(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	k, err := c.enqueue(ctx, req, buffer)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context) (*kmsg.FetchResponse, []byte, error) {
+		frame, err := c.await(ctx, k)
+		return asFetch(parseResponse(broker, req, frame, err))
+	}, nil
+}
+
+func asFetch(resp kmsg.Response, frame []byte, err error) (*kmsg.FetchResponse, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,7 +126,16 @@ func (p *Pool) request(ctx context.Context, broker int32, lane string, req kmsg.
 	if err != nil {
 		return nil, nil, err
 	}
+	began := time.Now()
 	frame, err := l.roundTrip(ctx, req, buffer)
+	if err == nil && measures(req) {
+		p.distanceTo(broker).add(time.Since(began), time.Now())
+	}
+	return parseResponse(broker, req, frame, err)
+}
+
+// parseResponse takes the result of a round trip.
+func parseResponse(broker int32, req kmsg.Request, frame []byte, err error) (kmsg.Response, []byte, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s to broker %d: %w", kmsg.NameForKey(req.Key()), broker, err)
 	}

@@ -48,6 +48,8 @@ const (
 	SidelineLevel int16 = 6
 	// ChecksumLevel is the first level at which the entries and snapshots of all logs carry a running checksum.
 	ChecksumLevel int16 = 6
+	// EarlyFetchLevel is the first level at which a follower may fetch again before it has a response.
+	EarlyFetchLevel int16 = 6
 )
 
 // FeatureName is the name of the feature level in Kafka's protocol.

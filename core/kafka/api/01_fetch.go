@@ -36,9 +36,13 @@ const maxFetchWait = 5 * time.Minute
 //	v16  the endpoints of leaders (KIP-951)
 //	v18  a follower's high watermark (KIP-1166), which Quorate's brokers send in a tag of their own
 func (a *fetchAPI) beginFetch(_ context.Context, s *Session, r *Request) Answer {
+	arrived := time.Now()
 	return func(ctx context.Context) (protocol.Response, error) {
 		if r.Fetch == nil {
 			return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
+		}
+		if r.Fetch.Early { // otherwise the waits of a follower's queued fetches would add up
+			r.Fetch.MaxWaitMillis = max(r.Fetch.MaxWaitMillis, 0) - int32(time.Since(arrived).Milliseconds())
 		}
 		img := a.images.Current()
 		resp := a.meteredFetch(ctx, s, r.Fetch)
@@ -252,12 +256,18 @@ func (f *fetching) readable(t *metadata.Topic) error {
 
 func (f *fetching) read(t *protocol.FetchTopic, p *protocol.FetchPartition) replica.ReadRequest {
 	var watched *replica.Watched
+	var sent int64
 	if f.session != nil {
-		watched = f.session.byKey[fetchKey{t.Name, t.ID, p.Partition}].watched
+		known := f.session.byKey[fetchKey{t.Name, t.ID, p.Partition}]
+		if !f.req.Early || f.reader == nil { // the reader may have discarded what was sent
+			known.sent = 0
+		}
+		watched, sent = known.watched, known.sent
 	}
 	return replica.ReadRequest{
 		Watched:            watched,
 		Offset:             p.Offset,
+		Sent:               sent,
 		MaxBytes:           int(max(p.MaxBytes, 0)),
 		CurrentLeaderEpoch: p.CurrentLeaderEpoch,
 		LastFetchedEpoch:   p.LastFetchedEpoch,

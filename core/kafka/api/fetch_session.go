@@ -59,6 +59,7 @@ type sessionPartition struct {
 	key            fetchKey
 	ask            protocol.FetchPartition
 	mark, logStart int64  // last sent to the reader; -1: none, or an error
+	sent           int64  // where an early fetch continues, or 0
 	turn           uint64 // read order; partitions that returned records move to the end
 	watched        *replica.Watched
 }
@@ -181,6 +182,9 @@ func (p *sessionPartition) note(answer *protocol.FetchedPartition) bool {
 	news := answer.Records != nil || answer.ErrorCode != 0 || answer.DivergingEnd != -1 || answer.ReadFrom != nil ||
 		answer.HighWatermark != p.mark || answer.LogStart != p.logStart
 	p.mark, p.logStart = answer.HighWatermark, answer.LogStart
+	if records, ok := answer.Records.(interface{ End() int64 }); ok {
+		p.sent = records.End()
+	}
 	if answer.ErrorCode != 0 {
 		p.mark, p.logStart = -1, -1
 	}

@@ -10,10 +10,11 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/interbroker"
 )
 
 const (
-	// eagerEntries is how many entries may be in flight before the next waits to fill up.
+	// eagerEntries is how many entries may be in flight before the next waits to fill up, or for its turn in the pace.
 	eagerEntries = 2
 	// draftOverhead is more than the headers of an entry with one operation.
 	draftOverhead = 64
@@ -46,6 +47,9 @@ type Pipeline struct {
 	closed    bool
 	room      chan struct{} // closed when full is cleared
 	waiting   time.Time     // since when the first draft has been the first
+	pace      interbroker.Pace
+	sentAt    time.Time
+	turn      *time.Timer // sends the last draft when the pace allows it; nil until it is needed
 }
 
 func newPipeline(backend Backend, group consensus.GroupID, gate consensus.Gate, cfg *Config) *Pipeline {
@@ -119,7 +123,11 @@ func (p *Pipeline) add(o op) {
 	}
 	if d == nil || d.closed {
 		p.sequence++
-		if d = newDraft(p.term, p.sequence, p.cfg.EntryBytes); p.checked {
+		capacity := p.cfg.EntryBytes
+		if p.pace.Distant() { // there are many drafts, and most stay small
+			capacity = draftOverhead + len(o.data)
+		}
+		if d = newDraft(p.term, p.sequence, capacity); p.checked {
 			d.reserveChecksum()
 		}
 		p.drafts, p.bytes = append(p.drafts, d), p.bytes+len(d.data)
@@ -130,7 +138,7 @@ func (p *Pipeline) add(o op) {
 	p.measure()
 }
 
-// send hands drafts to the backend, within the window. The last one goes only if open is set and few are in flight,
+// send hands drafts to the backend, within the window. The last one goes only if open is set and it has its turn,
 // so entries grow with the load. The caller holds mu.
 func (p *Pipeline) send(open bool) {
 	flying := 0
@@ -139,16 +147,39 @@ func (p *Pipeline) send(open bool) {
 	}
 	for ; !p.paused && !p.suspended && p.sent < len(p.drafts); p.sent++ {
 		d := p.drafts[p.sent]
-		if flying += len(d.data); flying > p.cfg.WindowBytes || !d.closed && (!open || p.sent >= eagerEntries) {
+		if flying += len(d.data); flying > p.cfg.WindowBytes || !d.closed && (!open || !p.hasTurn()) {
 			return
 		}
 		if d.sends == 0 {
 			p.sum = d.fillChecksum(p.sum)
 		}
-		d.closed, d.sends = true, d.sends+1
+		d.closed, d.sends, p.sentAt = true, d.sends+1, time.Now()
 		d.result = p.backend.Enqueue(consensus.Proposal{Group: p.group, Term: p.term, Sequence: d.sequence, Data: d.data})
 		wake(p.sentMore)
 	}
+}
+
+// hasTurn reports whether a draft that is not full may be sent. The caller holds mu.
+func (p *Pipeline) hasTurn() bool {
+	if p.sent < eagerEntries || p.sent >= p.pace.Depth {
+		return p.sent < eagerEntries
+	}
+	wait := p.pace.Gap - time.Since(p.sentAt)
+	switch {
+	case wait <= 0:
+		return true
+	case p.turn == nil:
+		p.turn = time.AfterFunc(wait, func() { p.propose() })
+	default:
+		p.turn.Reset(wait)
+	}
+	return false
+}
+
+func (p *Pipeline) setPace(pace interbroker.Pace) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.pace = pace
 }
 
 // measure updates full. The caller holds mu.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/interbroker"
 )
 
 // withPipeline runs f in a bubble, on a pipeline of term 1 with entries of 200 bytes and a window of 1000.
@@ -144,5 +145,24 @@ func TestMemoryOfARepeatedEntryIsNotReused(t *testing.T) {
 		p.applied(1)
 		equal(t, "sends", repeated.sends, 2)
 		equal(t, "reused", newDraft(1, 2, 0) == repeated, false)
+	})
+}
+
+func TestEntriesAreSpreadOverALongRoundTrip(t *testing.T) {
+	withPipeline(t, func(t *testing.T, p *Pipeline, backend *recorder) {
+		p.setPace(interbroker.Pace{Depth: 4, Gap: time.Millisecond})
+		for range 4 {
+			p.Append(1, []byte("a"), false)
+		}
+		backend.wantSequences(t, 1, 2)
+		time.Sleep(2 * time.Millisecond)
+		backend.wantSequences(t, 1, 2, 3)
+		p.Append(1, []byte("b"), false)
+		backend.wantSequences(t, 1, 2, 3, 4)
+		p.Append(1, []byte("c"), false)
+		time.Sleep(time.Second)
+		backend.wantSequences(t, 1, 2, 3, 4)
+		p.applied(1)
+		backend.wantSequences(t, 1, 2, 3, 4, 5)
 	})
 }

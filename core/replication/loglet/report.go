@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 )
 
@@ -26,6 +27,7 @@ const progressLane = "loglet"
 // Peers makes calls to other brokers. *interbroker.Pool implements it.
 type Peers interface {
 	Call(ctx context.Context, broker int32, lane, name string, args, result any) (bulk []byte, err error)
+	Pace(broker int32) interbroker.Pace
 }
 
 // Progress is a member's report to its leader.

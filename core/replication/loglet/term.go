@@ -1,10 +1,13 @@
 package loglet
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/interbroker"
 )
 
 // term is what a member keeps while it leads.
@@ -54,12 +57,29 @@ func (m *member) lead(lead consensus.Leadership, review bool, now time.Time) {
 	if t := m.term; t != nil {
 		m.beginChecksums()
 		t.pipeline.applied(m.machine.gate.Sequence)
+		if review {
+			t.pipeline.setPace(m.pace())
+		}
 		sealed := review && t.seal(m.machine, now)
 		t.checkpoint(m.machine, &m.cfg, sealed, now)
 	}
 	if review {
 		m.review(lead, now)
 	}
+}
+
+// pace returns that of the farthest member that a commit needs.
+func (m *member) pace() interbroker.Pace {
+	paces := []interbroker.Pace{{}} // its own
+	for _, id := range m.loglet.InSync {
+		if id != m.cfg.BrokerID {
+			paces = append(paces, m.peers.Pace(id))
+		}
+	}
+	slices.SortFunc(paces, func(a, b interbroker.Pace) int {
+		return cmp.Or(cmp.Compare(a.Depth, b.Depth), cmp.Compare(a.Gap, b.Gap))
+	})
+	return paces[min(len(m.loglet.Members)/2, len(paces)-1)]
 }
 
 // seal proposes the seals of leaving partitions, which take no more appends. It reports whether any are new to this term.

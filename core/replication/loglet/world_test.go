@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
@@ -276,3 +277,5 @@ func (p *fakePartition) Copy() (c election.Copy) {
 	p.locked(func() { c = p.log })
 	return c
 }
+
+func (*world) Pace(int32) interbroker.Pace { return interbroker.Pace{} }

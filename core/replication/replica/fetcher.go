@@ -15,7 +15,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// fetcher copies all partitions that this broker follows from one leader, one fetch at a time.
+// fetcher copies all partitions that this broker follows from one leader: one fetch at a time, unless the leader
+// is distant (fetcher_early.go).
 //
 // It fetches from the log's end, which may not be on disk yet, and sends the durable end separately
 // for acks=all. Progress made while a fetch waits is sent as a report (report.go).
@@ -154,6 +155,10 @@ func (f *fetcher) run(ctx context.Context) {
 		}
 		resp, err := f.fetch(ctx, f.request(now))
 		f.asking.Store(false)
+		if err == nil {
+			failures, f.lastErr = 0, ""
+			err = f.proceed(ctx, resp)
+		}
 		f.link.answered(err, f.set.cfg.FetchMaxBytes)
 		switch {
 		case f.session.sessionOver(err):
@@ -164,12 +169,19 @@ func (f *fetcher) run(ctx context.Context) {
 			f.failed(err)
 			f.step.End()
 			rest(ctx, f.set.cfg.backoff(failures), f.kick)
-		case err == nil:
-			failures, f.lastErr = 0, ""
-			f.session.answered(resp)
-			f.apply(f.session.positions, resp).awaitDurable(ctx)
 		}
 	}
+}
+
+// proceed applies a response, and returns when the next ordinary fetch is due.
+func (f *fetcher) proceed(ctx context.Context, resp *kmsg.FetchResponse) error {
+	f.session.answered(resp)
+	c := f.apply(f.session.positions, resp)
+	if c.bytes > 0 && f.pace().Distant() {
+		return f.fetchEarly(ctx)
+	}
+	c.awaitDurable(ctx)
+	return nil
 }
 
 // failed logs a failed fetch, unless the error repeats the previous one.
@@ -215,7 +227,9 @@ func (c Config) backoff(failures int) time.Duration {
 }
 
 // prepare brings the session up to date with the partitions that have changed.
-func (f *fetcher) prepare(now time.Time) {
+func (f *fetcher) prepare(now time.Time) { f.prepareWith(now, (*followerRole).position) }
+
+func (f *fetcher) prepareWith(now time.Time, positionOf func(*followerRole, int32) (position, bool)) {
 	for p := range f.changed.take() {
 		epoch, wanted := f.wanted(p)
 		if !wanted || f.pauses[p].epoch != epoch {
@@ -226,7 +240,7 @@ func (f *fetcher) prepare(now time.Time) {
 			f.changed.keep(p) // no event marks the end of the wait
 			continue
 		}
-		pos, ok := p.position(f.leader)
+		pos, ok := positionOf(p, f.leader)
 		if !wanted || !ok {
 			f.session.drop(p)
 			continue
@@ -252,10 +266,15 @@ func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.Fetc
 // send performs one round trip.
 func (f *fetcher) send(ctx context.Context, lane string, req *kmsg.FetchRequest, buffer []byte) (*kmsg.FetchResponse, []byte, error) {
 	resp, memory, err := f.set.peers.Fetch(ctx, f.leader, lane, req, buffer)
+	return resp, memory, f.refusal(resp, err)
+}
+
+// refusal returns err, or else the error of a whole response.
+func (f *fetcher) refusal(resp *kmsg.FetchResponse, err error) error {
 	if err == nil && resp.ErrorCode != 0 {
-		err = protocol.Errorf(protocol.ErrorCode(resp.ErrorCode), "broker %d refused a fetch", f.leader)
+		return protocol.Errorf(protocol.ErrorCode(resp.ErrorCode), "broker %d refused a fetch", f.leader)
 	}
-	return resp, memory, err
+	return err
 }
 
 // fetchBuffer reuses the memory of the last response, whose records have been copied into the logs. It

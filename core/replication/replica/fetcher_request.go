@@ -82,13 +82,22 @@ func sorted(positions map[*followerRole]position, turn int) []*followerRole {
 func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchResponse) (c copied) {
 	var lag int64
 	f.eachAnswer(positions, resp, func(p *followerRole, part *kmsg.FetchResponseTopicPartition) {
-		p.countCopied(len(part.RecordBatches))
-		f.settle(p, positions[p], p.follow(positions[p], part))
+		f.applyPart(p, positions[p], part)
 		c.add(p.log, len(part.RecordBatches))
 		lag = max(lag, part.HighWatermark-p.log.End())
 	})
 	f.set.metrics.setFetchLag(f.leader, lag)
 	return c
+}
+
+func (f *fetcher) applyPart(p *followerRole, pos position, part *kmsg.FetchResponseTopicPartition) {
+	p.countCopied(len(part.RecordBatches))
+	err := p.follow(pos, part)
+	f.settle(p, pos, err)
+	// Early fetches would overdraw a quota by a whole window.
+	if err != nil || !continues(part, pos.offset) || len(part.RecordBatches) > 0 && (p.log.End() == pos.offset || p.boundByQuota()) {
+		f.session.unconfirmed[p] = true
+	}
 }
 
 // settle resumes a partition, or pauses it after an error. Errors that new metadata will resolve are

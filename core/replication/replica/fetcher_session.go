@@ -17,16 +17,25 @@ type session struct {
 	positions map[*followerRole]position // every partition of the next request, named or not
 	changed   map[*followerRole]position // those that the leader has yet to be told
 	dropped   map[partitionKey]string    // partitions that it has yet to forget, with their topics' names
+	// unconfirmed has the partitions whose logs the leader has to compare with its own before any early fetch.
+	unconfirmed map[*followerRole]bool
 }
 
 func newSession() session {
-	return session{positions: map[*followerRole]position{}, changed: map[*followerRole]position{}, dropped: map[partitionKey]string{}}
+	return session{
+		positions: map[*followerRole]position{}, changed: map[*followerRole]position{},
+		dropped: map[partitionKey]string{}, unconfirmed: map[*followerRole]bool{},
+	}
 }
 
 // set adds a partition, or changes its position.
 func (s *session) set(p *followerRole, pos position) {
-	if before, ok := s.positions[p]; !ok || before.moved(pos) {
+	before, ok := s.positions[p]
+	if !ok || before.moved(pos) {
 		s.changed[p] = pos
+	}
+	if !ok || before.epoch != pos.epoch || before.offset > pos.offset {
+		s.unconfirmed[p] = true
 	}
 	s.positions[p] = pos
 }
@@ -52,6 +61,9 @@ func (s *session) fill(req *kmsg.FetchRequest, turn int, maxBytes int32) {
 	}
 	// Replace the maps: a cleared map keeps its size, which makes every later iteration slow.
 	s.changed, s.dropped = map[*followerRole]position{}, map[partitionKey]string{}
+	if len(s.unconfirmed) > 0 {
+		s.unconfirmed = map[*followerRole]bool{}
+	}
 }
 
 // moved reports whether the new position, now, has to be sent to the leader.
@@ -79,14 +91,16 @@ func (s *session) forget(req *kmsg.FetchRequest) {
 }
 
 // answered advances the session. If the leader grants no session, every request is a full request.
-func (s *session) answered(resp *kmsg.FetchResponse) {
+func (s *session) answered(resp *kmsg.FetchResponse) { s.advance(resp.SessionID) }
+
+func (s *session) advance(id int32) {
 	switch {
-	case resp.SessionID == 0:
+	case id == 0:
 		s.id, s.epoch = 0, 0
 	case s.epoch == math.MaxInt32:
-		s.id, s.epoch = resp.SessionID, 1
+		s.id, s.epoch = id, 1
 	default:
-		s.id, s.epoch = resp.SessionID, s.epoch+1
+		s.id, s.epoch = id, s.epoch+1
 	}
 }
 

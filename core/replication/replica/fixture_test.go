@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -154,6 +155,14 @@ func (f peerFunc) Fetch(ctx context.Context, _ int32, lane string, req *kmsg.Fet
 	resp, err := f(ctx, lane, req)
 	return resp, nil, err
 }
+
+func (f peerFunc) StartFetch(_ context.Context, broker int32, lane string, req *kmsg.FetchRequest, _ []byte) (interbroker.StartedFetch, error) {
+	return func(ctx context.Context) (*kmsg.FetchResponse, []byte, error) {
+		return f.Fetch(ctx, broker, lane, req, nil)
+	}, nil
+}
+
+func (peerFunc) Pace(int32) interbroker.Pace { return interbroker.Pace{} }
 
 // wholeResponse wraps the response for a fixture's partition.
 func wholeResponse(part *kmsg.FetchResponseTopicPartition) *kmsg.FetchResponse {

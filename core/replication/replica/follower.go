@@ -53,6 +53,20 @@ type position struct {
 func (r *followerRole) position(leader int32) (pos position, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if pos, ok = r.positionLocked(leader); ok {
+		r.reported = pos.reported()
+	}
+	return pos, ok
+}
+
+// earlyPosition is position for an early fetch, which may queue at the leader and so replaces no report.
+func (r *followerRole) earlyPosition(leader int32) (pos position, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.positionLocked(leader)
+}
+
+func (r *followerRole) positionLocked(leader int32) (pos position, ok bool) {
 	l := r.current()
 	if l == nil || l.mine || l.leader != leader || r.failure.Load() != nil {
 		return position{}, false
@@ -65,7 +79,6 @@ func (r *followerRole) position(leader int32) (pos position, ok bool) {
 		pos.lastEpoch = l.uncleanEpoch - 1 // no log has this epoch, so the leader answers that they diverge
 	}
 	pos.safe = min(r.log.Safe(), pos.offset)
-	r.reported = pos.reported()
 	return pos, true
 }
 

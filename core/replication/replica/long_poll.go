@@ -187,7 +187,7 @@ func (part *polled) same(res *FetchResult, room int) bool {
 // cutShort reports whether a partition has records beyond its result, because they do not fit or are
 // in the next segment. Waiting would not add them.
 func (part *polled) cutShort(res *FetchResult) bool {
-	end := part.Offset
+	end := part.from()
 	if res.Records != nil {
 		end = res.Records.End()
 	}

@@ -61,6 +61,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 	if r.Replica != nil && record {
 		p.followers().followerFetched(l, r, time.Now())
 	}
+	r.Offset = r.from()
 	return p.readRecords(r)
 }
 

@@ -2,18 +2,21 @@ package replica
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
 )
 
 // A report sends a follower's safe end to its leader while a fetch is waiting there. On the wire it is
-// a Fetch for zero bytes, on its own connection. One report is in flight at a time, and the next covers
-// all progress made meanwhile. If no fetch is waiting, the next fetch carries the safe end instead.
+// a Fetch for zero bytes, on its own connection. Unless the leader is distant, one report is in flight at a time. The next
+// covers all progress made meanwhile. If no fetch is waiting, the next fetch carries the safe end instead.
 
 // The connections to a leader. Responses on a connection are ordered, so a report must not share one with
 // the fetch that is waiting.
@@ -80,7 +83,10 @@ func (r *followerRole) forgetReport() {
 
 // runReports sends reports until ctx ends.
 func (f *fetcher) runReports(ctx context.Context) {
-	failures := 0
+	var failures atomic.Int32
+	var overlapping sync.WaitGroup
+	defer overlapping.Wait()
+	slots := make(chan struct{}, interbroker.MaxDepth)
 	for {
 		select {
 		case <-ctx.Done():
@@ -94,20 +100,35 @@ func (f *fetcher) runReports(ctx context.Context) {
 		if len(positions) == 0 {
 			continue
 		}
-		f.set.metrics.reports.Inc()
-		if err := f.report(ctx, positions); err == nil {
-			failures = 0
-			continue
-		} else if ctx.Err() == nil {
-			f.log.Debug("cannot report durable offsets", "error", err) // a lasting problem also fails the fetches, which log it
+		if pace := f.set.peers.Pace(f.leader); pace.Distant() && failures.Load() == 0 {
+			slots <- struct{}{}
+			answered := make(chan struct{})
+			overlapping.Go(func() {
+				f.deliverReport(ctx, positions, &failures)
+				close(answered)
+				<-slots
+			})
+			rest(ctx, pace.Gap, answered)
+		} else if failed := f.deliverReport(ctx, positions, &failures); failed > 0 {
+			rest(ctx, f.set.cfg.backoff(failed), nil)
 		}
-		for p := range positions {
-			p.forgetReport()
-			f.reports.add(p)
-		}
-		failures++
-		rest(ctx, f.set.cfg.backoff(failures), nil)
 	}
+}
+
+// deliverReport sends a report, or schedules another. It updates and returns the number of consecutive failures.
+func (f *fetcher) deliverReport(ctx context.Context, positions map[*followerRole]position, failures *atomic.Int32) int {
+	f.set.metrics.reports.Inc()
+	if err := f.report(ctx, positions); err == nil {
+		failures.Store(0)
+		return 0
+	} else if ctx.Err() == nil {
+		f.log.Debug("cannot report durable offsets", "error", err) // a lasting problem also fails the fetches, which log it
+	}
+	for p := range positions {
+		p.forgetReport()
+		f.reports.add(p)
+	}
+	return int(failures.Add(1))
 }
 
 // unreported takes the partitions whose durable end the leader does not know.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/storage/log"
 )
 
@@ -13,6 +14,8 @@ import (
 // buffer; the memory that it returns holds the response's records and can be the next buffer.
 type Peers interface {
 	Fetch(ctx context.Context, broker int32, lane string, req *kmsg.FetchRequest, buffer []byte) (resp *kmsg.FetchResponse, memory []byte, err error)
+	StartFetch(ctx context.Context, broker int32, lane string, req *kmsg.FetchRequest, buffer []byte) (interbroker.StartedFetch, error)
+	Pace(broker int32) interbroker.Pace
 }
 
 // ISRChanger sends AlterPartition requests to the active controller. controller.Client implements it.
@@ -76,7 +79,9 @@ type Follower struct {
 // ReadRequest is one partition of a Fetch. Its zero value is not useful: the
 // epochs are -1 when unknown.
 type ReadRequest struct {
-	Offset   int64
+	Offset int64
+	// Sent is the end of the records that are on their way to a follower, or 0. The result continues them.
+	Sent     int64
 	MaxBytes int
 	// MinOne returns the first batch whole even if it is above MaxBytes (KIP-74).
 	MinOne bool
@@ -109,6 +114,9 @@ type ReadRequest struct {
 	unchecked bool // the caller checks the records; see longPoll.check
 	blocks    int  // how many earlier results of the response are tiered
 }
+
+// from returns the first offset to read.
+func (r *ReadRequest) from() int64 { return max(r.Offset, r.Sent) }
 
 // EpochEnd is an epoch and the offset after its last record.
 type EpochEnd struct {

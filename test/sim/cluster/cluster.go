@@ -54,7 +54,7 @@ func Run(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
 
 func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	ctx, abort := context.WithCancelCause(ctx)
-	c := &cluster{seed: s, plan: p, trace: &trace{began: time.Now()}, history: newHistory(abort), net: newNetwork(s, p.ordeal != nil)}
+	c := &cluster{seed: s, plan: p, trace: &trace{began: time.Now()}, history: newHistory(abort), net: newNetwork(s, p)}
 	c.trace.add("plan", anyPartition, "seed %d, segments of %s bytes, %v", s, c.plan.segmentBytes, c.plan.settings)
 	for _, b := range p.backends {
 		c.trace.add("plan", anyPartition, "%v", b)

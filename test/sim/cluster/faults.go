@@ -82,6 +82,7 @@ type plan struct {
 	founders      int               // brokers, except in the runs of a single node
 	settings      map[string]string // broker settings
 	crawl         time.Duration     // how long each sync of a very slow disk takes
+	distance      time.Duration     // between brokers, one way; followers then fetch early
 	segmentBytes  string
 	classicGroup  bool
 	reassignments bool
@@ -122,6 +123,7 @@ func (p plan) String() string {
 		{p.moves.transactions, "with transactions"},
 		{slices.ContainsFunc(p.faults, func(f fault) bool { return f.text == loseDisk.text }), "with a lost disk"},
 		{p.hasShares(), "with shares"},
+		{p.distance > 0, "with distance"},
 		{p.partial, "with partial faults"},
 	} {
 		if part.applies {
@@ -156,7 +158,16 @@ func newPlan(s seed) plan {
 	if r := s.stream("partial faults"); r.IntN(4) == 0 {
 		p.addPartialFaults(r)
 	}
+	p.distance = distanceOf(s)
 	return p
+}
+
+// distanceOf is 0 for nine seeds in ten.
+func distanceOf(s seed) time.Duration {
+	if r := s.stream("distance"); r.IntN(10) == 0 {
+		return between(r, 3*wireLatency, 15*wireLatency)
+	}
+	return 0
 }
 
 func planWithoutMoves(s seed) plan {

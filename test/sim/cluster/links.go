@@ -32,7 +32,10 @@ func (n *network) delay(from, to, port, size int) time.Duration {
 	}
 	switch {
 	case wait == 0:
-		return n.losses(from, to, size) + n.seed.latency(wireLatency, from, to, size)
+		if betweenBrokers(from, to) {
+			wait = n.distance
+		}
+		return wait + n.losses(from, to, size) + n.seed.latency(wireLatency, from, to, size)
 	case n.backsOff:
 		resent := firstTimeout
 		for resent < wait {

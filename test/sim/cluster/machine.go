@@ -151,7 +151,7 @@ func (m *machine) runBroker(ctx context.Context) error {
 	defer context.AfterFunc(ctx, p.kill)()
 
 	opts := node.Options{
-		Listen: sockets.listen, Dial: sockets.dial, FS: m.drive.mount(alive, m.c.seed, m.host, m.c.plan.crawl),
+		Listen: sockets.listen, Dial: sockets.dial, Near: 3 * wireLatency, FS: m.drive.mount(alive, m.c.seed, m.host, m.c.plan.crawl),
 		Ready: func() { m.recovered.Store(true) }, Loglets: m.c.plan.moves.limits, Sources: m.c.origin.sources(m), Bucket: p.store(),
 	}
 	log := m.c.trace.logger(m.String(), &killed, m.checkLogged)

@@ -34,15 +34,16 @@ type network struct {
 	narrow, lossy  [guestHost + 1]period                // a host's links to the other brokers lose large packets, or any
 	blocked        [guestHost + 1][portKinds]period     // other brokers cannot reach these ports of a host
 	refusesClients [guestHost + 1]atomic.Bool
-	backsOff       bool // held data waits for TCP's doubled timer, even after its link has healed
+	distance       time.Duration // added to each packet between brokers
+	backsOff       bool          // held data waits for TCP's doubled timer, even after its link has healed
 
 	mu        sync.Mutex // also guards all connections
 	listeners map[string]*listener
 	conns     []*conn // the open ones; a map would order them by their addresses, which vary between runs
 }
 
-func newNetwork(s seed, backsOff bool) *network {
-	return &network{seed: s, backsOff: backsOff, listeners: map[string]*listener{}}
+func newNetwork(s seed, p plan) *network {
+	return &network{seed: s, distance: p.distance, backsOff: p.ordeal != nil, listeners: map[string]*listener{}}
 }
 
 // reset breaks all connections of a host, and discards its data that has not arrived yet.

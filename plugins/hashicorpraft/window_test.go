@@ -1,0 +1,47 @@
+package hashicorpraft
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestWindowFollowsTheDistance(t *testing.T) {
+	var r roundTrip
+	for _, step := range []struct {
+		name             string
+		trip             time.Duration
+		heartbeats, want int
+	}{
+		{"unknown", 0, 0, minInFlight},
+		{"nearby", 200 * time.Microsecond, 1, minInFlight},
+		{"a queue", time.Second, tripMemory, minInFlight},
+		{"very far", time.Second, tripMemory, maxInFlight},
+		{"far", 40 * time.Millisecond, 1, 42},
+	} {
+		for range step.heartbeats {
+			r.add(step.trip)
+		}
+		if got := r.inFlight(); got != step.want {
+			t.Errorf("%s: got %d, want %d", step.name, got, step.want)
+		}
+	}
+}
+
+func TestFullWindowHoldsTheSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, sent := newWindow(), new(atomic.Int32)
+		go func() {
+			for sent.Add(1) < 5 {
+				w.sent(3)
+			}
+		}()
+		for i, step := range []func(){func() {}, w.answered, w.close} {
+			step()
+			if synctest.Wait(); int(sent.Load()) != 3+i {
+				t.Errorf("step %d: %d requests, want %d", i, sent.Load(), 3+i)
+			}
+		}
+	})
+}
