@@ -1,7 +1,11 @@
 package datadir
 
 import (
+	"errors"
+	"io/fs"
+	"os"
 	"path/filepath"
+	"strings"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 )
@@ -28,4 +32,18 @@ func (s LogStamp) Write(position uint64) error {
 		return err
 	}
 	return sdkdir.WriteFile(filepath.Join(dir, logStampFile), counter{"position", position}.appendTo(nil))
+}
+
+// removeLogStamp removes what "mv DIR/*" leaves behind. A backend starts no new log beside a file that it does not know.
+func removeLogStamp(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		if strings.Contains(e.Name(), logStampFile) {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())), sdkdir.Sync(dir))
+		}
+	}
+	return err
 }

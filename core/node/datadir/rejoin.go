@@ -83,6 +83,9 @@ func (d *Dir) SetAsideLogs() (kept []string, err error) {
 	}
 	for _, dir := range dirs {
 		if used, err := hasLog(dir); err == nil && !used {
+			if err := removeLogStamp(dir); err != nil {
+				return kept, unusable(d.Path, err)
+			}
 			continue // it may be a mount point
 		}
 		to, err := moveAside(dir)

@@ -1,0 +1,24 @@
+package datadir_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/quorate/quorate/core/node/datadir"
+)
+
+func TestStampOfAnEmptiedLogIsRemoved(t *testing.T) {
+	d, err := datadir.Open(t.TempDir(), datadir.Identity{ClusterID: "prod", NodeID: 3, Backend: "etcd-raft"})
+	must(t, err)
+	defer d.Close()
+	must(t, d.SetReplica(datadir.Replica{ID: 3, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled}))
+	dir, err := d.LogDirInUse()
+	must(t, err)
+	must(t, os.MkdirAll(dir, 0o700))
+	must(t, datadir.LogStamp{Dir: d}.Write(5))
+	_, err = d.SetAsideLogs()
+	must(t, err)
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("got %v, %v; want an empty directory", left, err)
+	}
+}
