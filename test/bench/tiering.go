@@ -24,7 +24,7 @@ func withStore(measure func(context.Context, *runner, bucket.Store) ([]row, erro
 		program, err := seaweed.Find(".")
 		if err != nil {
 			fmt.Fprintln(r.log, "skipped:", err)
-			return nil, nil //nolint:nilerr // the other parts do not need it
+			return nil, nil // the other parts do not need it
 		}
 		dir, err := os.MkdirTemp(r.scratch, "")
 		if err != nil {

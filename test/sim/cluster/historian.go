@@ -74,7 +74,10 @@ func (h *historian) findTime(ctx context.Context, q inquiry) error {
 	if err != nil || h.deleted(q) || got >= 0 && got < q.pointer.Start { // the leader may not know of the start yet
 		return err
 	}
-	for b := range record.Split(q.batches) { // the records of a batch have the same time
+	for b, err := range record.Split(q.batches) { // the records of a batch have the same time
+		if err != nil {
+			return err
+		}
 		if b.MaxTimestamp() >= timestamp {
 			if got != b.BaseOffset() {
 				h.history.violate(tiersAgree, q.traced(), "broker %d finds time %d at offset %d of %v instead of %d", q.part.Leader, timestamp, got, q.target, b.BaseOffset())
@@ -97,7 +100,10 @@ func (h *historian) findEpoch(ctx context.Context, q inquiry) error {
 		return err
 	}
 	got := resp.Topics[0].Partitions[0]
-	for b := range record.Split(q.batches) {
+	for b, err := range record.Split(q.batches) {
+		if err != nil {
+			return err
+		}
 		if b.LeaderEpoch() > epoch {
 			if got.ErrorCode == 0 && (got.LeaderEpoch != epoch || got.EndOffset != b.BaseOffset()) {
 				h.history.violate(tiersAgree, q.traced(), "broker %d ends epoch %d of %v at offset %d instead of %d", q.part.Leader, epoch, q.target, got.EndOffset, b.BaseOffset())

@@ -105,7 +105,10 @@ func (r *copyReader) read(ctx context.Context, p int32) (got reading, err error)
 		if f.ErrorCode != 0 {
 			return reading{}, errorOf(f.ErrorCode)
 		}
-		for b := range record.Split(withoutPartialBatch(f.RecordBatches)) {
+		for b, err := range record.Split(withoutPartialBatch(f.RecordBatches)) {
+			if err != nil {
+				return reading{}, err
+			}
 			r.add(&got, b)
 			next = b.LastOffset() + 1
 		}

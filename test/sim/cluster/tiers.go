@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/protocol/record"
@@ -59,7 +60,7 @@ func tieredPlan(s seed) plan {
 }
 
 func (t *tierPlan) String() string {
-	text := ""
+	var text strings.Builder
 	for _, part := range []struct {
 		applies bool
 		text    string
@@ -70,10 +71,10 @@ func (t *tierPlan) String() string {
 		{slices.Contains(t.moods, storeLosesAnswers), "with lost answers"},
 	} {
 		if part.applies {
-			text += ", " + part.text
+			text.WriteString(", " + part.text)
 		}
 	}
-	return text
+	return text.String()
 }
 
 // tierActors returns the clients that only runs with tiered topics have.
