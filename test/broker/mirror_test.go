@@ -27,7 +27,7 @@ type mirrored struct {
 }
 
 // startMirrored returns once the one record of the topic "orders" has been copied.
-func startMirrored(t *testing.T, settings map[string]*string) mirrored {
+func startMirrored(t *testing.T, settings map[string]*string, changes ...func(*core.Config)) mirrored {
 	t.Helper()
 	old := startSecured(t)
 	_, err := old.adm.CreateTopic(old.ctx, 1, 1, settings, "orders")
@@ -36,6 +36,9 @@ func startMirrored(t *testing.T, settings map[string]*string) mirrored {
 		connect := func() (source.Conn, error) { return source.Dial(kgo.SeedBrokers(old.open.addr)) }
 		c.Sources = map[string]source.Config{"old": {Refresh: 50 * time.Millisecond, Connect: connect}}
 		c.Replica.CleanerBackoff, c.Replica.RetentionInterval = 10*time.Millisecond, 10*time.Millisecond
+		for _, change := range changes {
+			change(c)
+		}
 	})}
 	must(t, order(m, mirrors.Create, mirrors.Order{Source: "old", Topics: []string{"*"}, ACLs: new(true)}))
 	m.await(m.status, "orders-0 following 1/1")

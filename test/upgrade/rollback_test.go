@@ -42,6 +42,9 @@ func TestThirdReleaseOpensWhatThisVersionLeaves(t *testing.T) {
 			r.skipFirst(ctx, "skipped")
 			r.write(ctx, "carried", "moved", "skipped")
 			levels(ctx, t, r.c, 5)
+			if _, errs, _ := r.c.Run(ctx, "mirror", "create", "old", "--topics", "*", "--bootstrap", r.c.Node(1).Client); !strings.Contains(errs, "require feature level 6") {
+				t.Errorf("mirror create printed %q", errs)
+			}
 			for _, pattern := range []string{"identity", "identity.spare", "moved-here", "*@topics.stamp", "consensus/*@topics/current/groups/*.labels", "*-aside/aside.json"} {
 				if found, _ := filepath.Glob(filepath.Join(r.c.Node(1).DataDir(), pattern)); len(found) == 0 {
 					t.Errorf("node 1 has no %s, so the rollback does not meet one", pattern)

@@ -60,16 +60,30 @@ func (d mirrorDecider) update(ours *metadata.Topic, theirs SourceTopic) error {
 			return err
 		}
 	}
-	alter := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: ours.Name}
+	return d.copySettings(ours.Name, how, theirs)
+}
+
+// refusedSetting precedes a second copy of a setting in MirrorTopic.Settings that has yet to take effect here.
+const refusedSetting = "refused:"
+
+// copySettings records the source's settings even if they are refused, because the copier must know whether the source compacts.
+func (d mirrorDecider) copySettings(topic string, how metadata.MirrorTopic, theirs SourceTopic) (refusal error) {
+	alter := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}
+	var marks []string
 	for _, setting := range theirs.Settings {
-		if name, value, _ := strings.Cut(setting, "="); !slices.Contains(how.Settings, setting) {
+		if name, value, _ := strings.Cut(setting, "="); !slices.Contains(how.Settings, setting) || slices.Contains(how.Settings, refusedSetting+setting) {
 			alter.Configs = append(alter.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+			marks = append(marks, refusedSetting+setting)
 		}
 	}
 	resp := d.settings.incrementalAlterConfigs(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{alter}})
 	if r := resp.Resources[0]; r.ErrorCode != 0 {
-		return protocol.Errorf(protocol.ErrorCode(r.ErrorCode), "copy its settings: %s", *cmp.Or(r.ErrorMessage, new("refused")))
+		refusal = protocol.Errorf(protocol.ErrorCode(r.ErrorCode), "its settings at the source conflict with those here; alter one of them: %s", *cmp.Or(r.ErrorMessage, new("refused")))
+		theirs.Settings = slices.Concat(theirs.Settings, marks)
+	}
+	if how.SourceID == theirs.ID && slices.Equal(how.Settings, theirs.Settings) {
+		return refusal
 	}
 	how.SourceID, how.Settings = theirs.ID, theirs.Settings
-	return d.draft.stage(metadata.MirrorTopicRecord{MirrorTopic: how})
+	return cmp.Or(d.draft.stage(metadata.MirrorTopicRecord{MirrorTopic: how}), refusal)
 }

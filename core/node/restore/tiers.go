@@ -38,11 +38,11 @@ func (p *Plan) tierRecords(topics []topic) (records []metadata.Record) {
 	return records
 }
 
-// stillTiered gives a topic that has become tiered since the file was saved its present retention and tiering. The
-// file's settings were meant for the disks alone, and would delete the history.
+// stillTiered gives a tiered topic its present retention and tiering. The file's settings may keep less, and would
+// delete the history.
 func (p *Plan) stillTiered(t topic) topic {
 	now, ok := p.present().TopicByID(t.id)
-	if !ok || t.config[settings.RemoteStorage] == "true" {
+	if !ok {
 		return t
 	}
 	present := topicOf(p.present(), now).config

@@ -30,7 +30,7 @@ func TestTiersAreNotRolledBack(t *testing.T) {
 	}
 }
 
-func TestTopicThatWasTieredLaterKeepsItsRetention(t *testing.T) {
+func TestTieredTopicKeepsItsRetention(t *testing.T) {
 	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
 	with := func(config map[string]string) *metadata.Image {
 		records := orders(0, []int32{1}, 1)
@@ -39,11 +39,13 @@ func TestTopicThatWasTieredLaterKeepsItsRetention(t *testing.T) {
 		}
 		return imageOf(t, records...)
 	}
-	file := with(map[string]string{"remote.log.delete.on.disable": "true", "retention.bytes": "5", "segment.ms": "1"})
-	present := with(map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "segment.ms": "2"})
-	plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, present)})
-	must(t, err)
-	if got, want := plan.Image.Config(resource), map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "segment.ms": "1"}; !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	for _, was := range []string{"false", "true"} {
+		file := with(map[string]string{"remote.storage.enable": was, "remote.log.delete.on.disable": "true", "retention.bytes": "5", "segment.ms": "1"})
+		present := with(map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "segment.ms": "2"})
+		plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, present)})
+		must(t, err)
+		if got, want := plan.Image.Config(resource), map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "segment.ms": "1"}; !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
 	}
 }

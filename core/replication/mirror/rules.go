@@ -125,6 +125,9 @@ func (v *visit) aclChanges(theirs []acl.Binding) []controller.MirroredRule {
 			removed[allows] = append(removed[allows], controller.MirroredRule{Mark: mark, ACL: &metadata.ACLRecord{Binding: b, Remove: true}})
 		}
 	}
+	if v.cfg.Authorization.AllowIfNoACL { // a resource that loses its last ACL is open to all
+		return slices.Concat(added[false], added[true], removed[true], removed[false])
+	}
 	return slices.Concat(removed[true], added[false], added[true], removed[false])
 }
 

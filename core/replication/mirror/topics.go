@@ -25,7 +25,10 @@ var copiedSettings = []string{
 }
 
 // tierSettings follow for a tiered topic, if this cluster has an object store.
-var tierSettings = []string{"local.retention.bytes", "local.retention.ms", settings.RemoteStorage}
+var (
+	localRetention = []string{"local.retention.bytes", "local.retention.ms"}
+	tierSettings   = append([]string{settings.RemoteStorage}, localRetention...)
+)
 
 // vitalSettings decide which records are deleted. A topic is not created without them.
 var vitalSettings = []string{"cleanup.policy", "retention.bytes", "retention.ms"}
@@ -102,6 +105,8 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 	names := copiedSettings
 	if v.tiered[topic] = theirs.Values[settings.RemoteStorage] == "true"; v.tiered[topic] && v.hasStore() {
 		names = slices.Concat(names, tierSettings)
+	} else if _, how, _ := findTopic(v.cfg.Images.Current(), topic); settingsMap(how.Settings)[localRetention[0]] != "" {
+		names = slices.Concat(names, localRetention) // it stays tiered here, and these must fit its retention
 	}
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		def, _ := settings.Topic(name)

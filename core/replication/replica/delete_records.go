@@ -28,7 +28,7 @@ func (p *Partition) DeleteRecords(ctx context.Context, offset int64) (before int
 	if err != nil {
 		return -1, err
 	}
-	if l.mirrored && !p.isTiered(offset) { // that is the way past a lost chunk
+	if l.mirrored && !p.passesLostChunk(offset) {
 		return -1, p.readOnly()
 	}
 	if l.settings.compacts && !l.settings.deletes {

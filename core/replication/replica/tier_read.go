@@ -152,10 +152,10 @@ func (p *Partition) copyTiered(b bounds, from int64, maxBytes int) ([]byte, erro
 	return slices.Clone(x.Batches), nil
 }
 
-// isTiered reports whether the store has all records before an offset, and at least one.
-func (p *Partition) isTiered(offset int64) bool {
+// passesLostChunk reports whether a deletion of tiered records may be an operator's way past a lost chunk.
+func (p *Partition) passesLostChunk(offset int64) bool {
 	t := p.tier.pointer.Load()
-	return t != nil && t.Start < offset && offset <= t.End
+	return t != nil && t.Start < offset && offset <= t.End && p.tier.task.Load().HasLostChunk()
 }
 
 // blocksPerResponse returns how many downloaded blocks one response may hold. A client that stops reading keeps them until

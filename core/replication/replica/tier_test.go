@@ -180,9 +180,13 @@ func TestLostChunk(t *testing.T) {
 	c.write(id, 9)
 	c.awaitOffloaded(id)
 	lost := c.objects(id)[1].Name
+	before := c.leader(id).passesLostChunk(8)
 	c.must(c.store.Delete(t.Context(), lost))
 	_, _, err := c.read(id, 5, ReadUncommitted)
 	wantCode(t, err, protocol.KafkaStorageError)
+	if after := c.leader(id).passesLostChunk(8); before || !after {
+		t.Errorf("a mirror would allow the deletion before the loss is known: %t; afterwards: %t", before, after)
+	}
 
 	c.write(id, 4)
 	c.await("the advice", func() bool {

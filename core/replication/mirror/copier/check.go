@@ -67,10 +67,22 @@ func (p *partition) open(logs Logs) (err error) {
 	if len(producers) > 0 {
 		return stop("clients have written here, so a restore has undone a promotion; repeat it with 'quorate mirror promote --force'")
 	}
+	return p.findAnchor()
+}
+
+// anchorPatience is how long the last record may be unreadable before the epochs alone decide. It may be in an object store
+// that is down, and the source could overtake the mirror meanwhile.
+const anchorPatience = 10 * time.Second
+
+func (p *partition) findAnchor() error {
 	last, err := p.log.ReadLocal(p.end-1, 1)
 	if err != nil && protocol.CodeOf(err) != protocol.OffsetOutOfRange {
-		return err
+		p.unreadable = cmp.Or(p.unreadable, time.Now())
+		if time.Since(p.unreadable) < anchorPatience || p.recorded.EpochBefore(p.end) < 0 || p.from.LeaderEpoch < 0 {
+			return err
+		}
 	}
+	p.unreadable = time.Time{}
 	b, _, err := record.Next(last)
 	if b != nil {
 		p.anchor = lastUpTo(b, p.end)

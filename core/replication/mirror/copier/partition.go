@@ -32,13 +32,14 @@ type partition struct {
 	wanted   *metadata.MirrorPosition // must be recorded before anything else happens
 	retry    backoff
 
-	checked  bool    // the source's start and epochs fit the log
-	anchor   *anchor // has yet to be compared
-	end      int64   // of the log
-	position int64   // the next offset to fetch; after aborted records it is beyond end
-	trimmed  int64   // the source's log start, as far as it has been followed
-	theirs   bounds
-	complete completeness
+	checked    bool      // the source's start and epochs fit the log
+	anchor     *anchor   // has yet to be compared
+	unreadable time.Time // since when the anchor cannot be read
+	end        int64     // of the log
+	position   int64     // the next offset to fetch; after aborted records it is beyond end
+	trimmed    int64     // the source's log start, as far as it has been followed
+	theirs     bounds
+	complete   completeness
 
 	// The fetch for a third append waits until the first is committed, so that followers stay in sync.
 	appends  [2]replica.Appended

@@ -75,3 +75,9 @@ func (t *Task) status(r Replica) Status {
 	}
 	return s
 }
+
+// HasLostChunk reports whether the leader's work, or a read in the last hour, has met a missing or damaged chunk.
+func (t *Task) HasLostChunk() bool {
+	lost := func(f *failure) bool { return f != nil && isLost(f.err) && time.Since(f.at) < time.Hour }
+	return lost(t.leader.failure.Load()) || lost(t.readFailure.Load())
+}
