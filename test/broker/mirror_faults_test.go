@@ -17,8 +17,45 @@ import (
 	"github.com/quorate/quorate/core/view/mirrors"
 )
 
+// rewriter changes the requests to a source, and its responses.
+type rewriter struct {
+	source.Conn
+	change func(message any)
+}
+
+func (c rewriter) Request(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
+	c.change(req)
+	resp, err := c.Conn.Request(ctx, broker, req)
+	if err == nil {
+		c.change(resp)
+	}
+	return resp, err
+}
+
+func rewriting(change func(message any)) func(*core.Config) {
+	return func(c *core.Config) {
+		old, connect := c.Sources["old"], c.Sources["old"].Connect
+		old.Connect = func() (source.Conn, error) {
+			conn, err := connect()
+			return rewriter{conn, change}, err
+		}
+		c.Sources["old"] = old
+	}
+}
+
+// withGroups turns the principals User:@NAME into groups, which only Kafka can store.
+func withGroups(message any) {
+	if resp, ok := message.(*kmsg.DescribeACLsResponse); ok {
+		for _, r := range resp.Resources {
+			for i, a := range r.ACLs {
+				r.ACLs[i].Principal = strings.Replace(a.Principal, "User:@", "Group:", 1)
+			}
+		}
+	}
+}
+
 func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
-	m := startMirrored(t, nil, func(c *core.Config) { c.API.Authorization.AllowIfNoACL = true })
+	m := startMirrored(t, nil, rewriting(withGroups), func(c *core.Config) { c.API.Authorization.AllowIfNoACL = true })
 	bob := m.as(t, "bob")
 	bobSees := func() string {
 		resp, err := (&kmsg.MetadataRequest{}).RequestWith(m.ctx, bob.SeedBrokers()[0])
@@ -27,7 +64,7 @@ func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
 	}
 	m.await(bobSees, "true")
 	forAlice, forBob, denial := rule(acl.Allow, acl.Read, acl.Topic, "orders"), rule(acl.Allow, acl.Read, acl.Topic, "orders"), rule(acl.Deny, acl.Read, acl.Topic, "*")
-	forBob.Principal, denial.Principal = "User:bob", "Group:first"
+	forBob.Principal, denial.Principal = "User:bob", "User:@first"
 	m.old.addACLs(t, forAlice)
 	m.await(bobSees, "false")
 
@@ -40,14 +77,14 @@ func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
 		must(t, err)
 	}
 	remove("User:alice")
-	denial.Principal = "Group:second" // its report shows that the mirror has seen the changes
+	denial.Principal = "User:@second" // its report shows that the mirror has seen the changes
 	m.old.addACLs(t, denial)
-	remove("Group:first")
+	remove("User:@first")
 	if m.await(m.status, "Group:second"); bobSees() != "false" || strings.Contains(m.status(), "refunds-0") {
 		t.Fatalf("bob sees the topic: %s; the status is %s", bobSees(), m.status())
 	}
 
-	remove("Group:second")
+	remove("User:@second")
 	m.await(bobSees, "true")
 	m.await(m.status, "refunds-0 following 1/1")
 	forBob.Permission, forBob.Operation = acl.Deny, acl.All
@@ -55,30 +92,14 @@ func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
 	m.await(bobSees, "false")
 }
 
-// forgetful makes a source drop each fetch session at its fourth request.
-type forgetful struct {
-	source.Conn
-	dropped *atomic.Int32
-}
-
-func (c forgetful) Request(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
-	if fetch, ok := req.(*kmsg.FetchRequest); ok && fetch.SessionEpoch == 3 {
-		fetch.SessionID ^= 1
-		c.dropped.Add(1)
-	}
-	return c.Conn.Request(ctx, broker, req)
-}
-
 func TestIdlePartitionsOutliveTheirFetchSession(t *testing.T) {
 	var dropped atomic.Int32
-	m := startMirrored(t, nil, func(c *core.Config) {
-		old, connect := c.Sources["old"], c.Sources["old"].Connect
-		old.Connect = func() (source.Conn, error) {
-			conn, err := connect()
-			return forgetful{conn, &dropped}, err
+	m := startMirrored(t, nil, rewriting(func(message any) {
+		if fetch, ok := message.(*kmsg.FetchRequest); ok && fetch.SessionEpoch == 3 {
+			fetch.SessionID ^= 1
+			dropped.Add(1)
 		}
-		c.Sources["old"] = old
-	})
+	}))
 	for n := 1; dropped.Load() < 3; n++ {
 		m.old.write(t, "refunds")
 		m.await(m.status, fmt.Sprintf("refunds-0 following %d/", n))
@@ -91,6 +112,8 @@ func TestMirrorIsNoFasterThanItsThrottle(t *testing.T) {
 	const rate, records = 256 << 10, 16
 	m := startMirrored(t, nil)
 	must(t, order(m, mirrors.Create, mirrors.Order{Source: "old", BytesPerSecond: new(int64(rate))}))
+	m.old.write(t, "refunds")
+	m.await(m.status, "refunds-0 following 1/1") // so the copier has seen the throttle too
 	producer, began := m.old.open.client(t, kgo.ProducerBatchCompression(kgo.NoCompression())), time.Now()
 	for range records {
 		must(t, producer.ProduceSync(m.ctx, &kgo.Record{Topic: "orders", Value: make([]byte, rate/4)}).FirstErr())

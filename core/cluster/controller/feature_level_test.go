@@ -23,6 +23,8 @@ const (
 
 var emptyLoglet = metadata.Loglet{ID: metadata.FirstLoglet, Backend: "b", Members: []consensus.Member{{BrokerID: 1}}, Leader: metadata.NoLeader}
 
+var mirroredOrders = metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: orders, Source: "old"}}
+
 // everyRecord returns a record of each kind with all its fields set.
 func everyRecord() map[string]metadata.Record {
 	name := metadata.Endpoint{Name: "n", Host: "h", Port: 1, Security: "SSL"}
@@ -57,6 +59,13 @@ func everyRecord() map[string]metadata.Record {
 		"slot":                metadata.PartitionChangeRecord{TopicID: orders, Slot: joining},
 		"no slot":             metadata.PartitionChangeRecord{TopicID: orders, Slot: &metadata.Slot{}},
 		"leader epoch":        metadata.PartitionChangeRecord{TopicID: orders, MinLeaderEpoch: 7},
+		"mirror":              metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "other"}},
+		"mirrored topic":      mirroredOrders,
+		"mirror position":     metadata.MirrorPositionRecord{TopicID: orders, MirrorPosition: metadata.MirrorPosition{From: 1}},
+		"mirror mark":         metadata.MirrorMarkRecord{MirrorMark: metadata.MirrorMark{Source: "old", Kind: metadata.PromotedMark, Name: "t"}},
+		"tier":                metadata.TierRecord{TierKey: metadata.TierKey{Topic: orders}, Tier: metadata.Tier{Version: 1}},
+		"tier era":            metadata.TierEraRecord{Era: 7},
+		"tier purge":          metadata.TierPurgeRecord{Topic: metadata.UUID{9}},
 		"feature level":       metadata.FeatureLevelRecord{Level: latest},
 	}
 }
@@ -96,6 +105,9 @@ func TestRecordsNeedTheirLevel(t *testing.T) {
 			}
 			if level >= metadata.LogletsLevel {
 				records = append(records, metadata.LogletRecord{Loglet: emptyLoglet})
+			}
+			if level >= metadata.MirrorLevel {
+				records = append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}}, mirroredOrders)
 			}
 			r := testRound(image(t, records...))
 			err := r.stage(rec)

@@ -156,10 +156,8 @@ func (f peerFunc) Fetch(ctx context.Context, _ int32, lane string, req *kmsg.Fet
 	return resp, nil, err
 }
 
-func (f peerFunc) StartFetch(_ context.Context, broker int32, lane string, req *kmsg.FetchRequest, _ []byte) (interbroker.StartedFetch, error) {
-	return func(ctx context.Context) (*kmsg.FetchResponse, []byte, error) {
-		return f.Fetch(ctx, broker, lane, req, nil)
-	}, nil
+func (peerFunc) StartFetch(context.Context, int32, string, *kmsg.FetchRequest, []byte) (interbroker.StartedFetch, error) {
+	panic("an early fetch from a leader nearby")
 }
 
 func (peerFunc) Pace(int32) interbroker.Pace { return interbroker.Pace{} }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -32,6 +33,12 @@ var errCut = errors.New("no route to broker")
 
 // peersOf is the Peers of one node.
 type peersOf struct{ *node }
+
+func (peersOf) Pace(int32) interbroker.Pace { return interbroker.Pace{} }
+
+func (peersOf) StartFetch(context.Context, int32, string, *kmsg.FetchRequest, []byte) (interbroker.StartedFetch, error) {
+	panic("an early fetch from a leader nearby")
+}
 
 // Fetch reuses buffer for the records, as a real connection does.
 func (p peersOf) Fetch(ctx context.Context, broker int32, _ string, fetch *kmsg.FetchRequest, buffer []byte) (*kmsg.FetchResponse, []byte, error) {
