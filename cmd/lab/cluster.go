@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 )
 
@@ -43,6 +44,8 @@ type Options struct {
 	// Proxies puts a proxy into every link between nodes, for Cut and Isolate. A
 	// node that is not running then appears to hang up instead of refusing the connection.
 	Proxies bool
+	// Distance delays all traffic between the initial nodes, but not that of clients. It implies Proxies.
+	Distance distance.Layout
 	// Gated starts every node behind a gate for its syncs, for Node.HangDisk.
 	Gated bool
 	// Env is added to the environment of every node.
@@ -74,6 +77,7 @@ func New(opts Options) (*Cluster, error) {
 		return nil, fmt.Errorf("no quorate binary: %w (build it with: make build)", err)
 	}
 	opts.Sections = maps.Clone(opts.Sections)
+	opts.Proxies = opts.Proxies || !opts.Distance.IsZero()
 	c := &Cluster{Options: opts, nodes: make(map[int]*Node, opts.Nodes), network: newNetwork()}
 	if err := c.found(); err != nil {
 		return nil, errors.Join(err, c.Close())
@@ -247,6 +251,7 @@ func (c *Cluster) Close() error {
 		n.disk.close()
 	}
 	c.network.proxies.Close()
+	c.network.line.Stop()
 	for _, p := range c.ports {
 		errs = append(errs, p.Release())
 	}

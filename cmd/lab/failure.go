@@ -17,7 +17,10 @@ type Failure struct {
 
 // The failures of a node. Isolated needs Options.Proxies.
 var (
-	Killed   = Failure{func(_ context.Context, n *Node) error { return n.Kill() }, (*Node).Start}
+	Killed = Failure{
+		func(_ context.Context, n *Node) error { return errors.Join(n.setDistantLinks(Refused), n.Kill()) },
+		func(n *Node) error { return errors.Join(n.setDistantLinks(Flowing), n.Start()) },
+	}
 	Stopped  = Failure{func(ctx context.Context, n *Node) error { return n.Stop(ctx) }, (*Node).Start}
 	Paused   = Failure{func(_ context.Context, n *Node) error { return n.Pause() }, (*Node).Resume}
 	Isolated = Failure{
@@ -25,6 +28,18 @@ var (
 		func(n *Node) error { return n.cluster.Heal() },
 	}
 )
+
+// setDistantLinks changes the links to the node in a cluster with Options.Distance. Peers notice a dead node by its
+// refused connections, so proxies that only stand for distance must refuse them too.
+func (n *Node) setDistantLinks(how Traffic) (err error) {
+	if n.cluster.Distance.IsZero() {
+		return nil
+	}
+	for _, other := range n.Others() {
+		err = errors.Join(err, n.cluster.Cut(other.ID, n.ID, how))
+	}
+	return err
+}
 
 // FailLeader makes the leader of a topic under load fail, and returns the longest time without an acknowledgement once
 // the node is back in sync. The topic must have one partition, with a replica on every node.

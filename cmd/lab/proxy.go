@@ -5,6 +5,7 @@ import (
 	"maps"
 	"sync"
 
+	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/consensus/consensustest/links"
 )
 
@@ -40,6 +41,7 @@ func clusterPort(node int) uint64 { return 1<<32 | uint64(node) }
 type network struct {
 	proxies *links.Network
 	routes  map[link]route // constant once the nodes run
+	line    *distance.Line // nil without Options.Distance
 
 	mu   sync.Mutex
 	pids map[uint64]int // of the running nodes
@@ -85,7 +87,18 @@ func (c *Cluster) connect() error {
 			}
 		}
 	}
-	return nil
+	return c.delay()
+}
+
+// delay applies Options.Distance to the brokers' and the backends' links.
+func (c *Cluster) delay() (err error) {
+	var all []distance.Link
+	for l := range c.network.routes {
+		from, rtt := uint64(l.from), c.Distance.Between(l.from, l.to)
+		all = append(all, distance.Link{A: from, B: uint64(l.to), RTT: rtt}, distance.Link{A: from, B: clusterPort(l.to), RTT: rtt})
+	}
+	c.network.line, err = distance.Start(c.network.proxies, all...)
+	return err
 }
 
 // peers returns the addresses of every node as seen from one of them.
@@ -110,7 +123,7 @@ func (c *Cluster) Cut(from, to int, how Traffic) error {
 		proxies.Refuse(a, clusterPort(to))
 		return nil
 	}
-	traffic := links.Traffic{Frozen: how == Frozen}
+	traffic := c.network.line.Traffic(a, b, how == Frozen)
 	proxies.Set(a, b, traffic)
 	proxies.Set(a, clusterPort(to), traffic)   // requests
 	proxies.Set(clusterPort(from), b, traffic) // responses

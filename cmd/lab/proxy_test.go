@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/cmd/lab/distance"
 )
 
 // echo echoes every line.
@@ -151,6 +153,29 @@ func TestProxy(t *testing.T) {
 			}
 			reverse.wantEcho(t, "dialled by the other node")
 		})
+	}
+}
+
+func TestDistanceOutlastsFaults(t *testing.T) {
+	const rtt = 20 * time.Millisecond
+	c, err := New(Options{Binary: os.DevNull, Dir: t.TempDir(), Nodes: 3, Distance: distance.Layout{Far: rtt}})
+	must(t, err)
+	t.Cleanup(func() { must(t, c.Close()) })
+	far, r := c.Node(distance.FarNode), c.network.routes[link{1, distance.FarNode}]
+	echo(t, far.Broker)
+	echo(t, far.Raft)
+	c.network.attach(1, os.Getpid())
+	for _, when := range []string{"at first", "after healing"} {
+		for port, address := range map[string]string{"broker": r.broker, "raft": r.raft, "advertised": far.raftProxy} {
+			conn := call(t, address)
+			conn.wantEcho(t, "connected")
+			began := time.Now()
+			conn.wantEcho(t, when)
+			if took := time.Since(began); took < rtt*9/10 {
+				t.Errorf("%s, the %s port answered after %v, want about %v or more", when, port, took, rtt)
+			}
+		}
+		must(t, errors.Join(c.Isolate(far.ID, Frozen), c.Heal()))
 	}
 }
 
