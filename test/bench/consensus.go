@@ -33,6 +33,33 @@ func (s *server) on(mechanism string) *server {
 	return &view
 }
 
+// onEach returns the cluster as one server for each mechanism. Their names end in suffix.
+func (s *server) onEach(suffix string) (views []*server) {
+	for _, m := range mechanisms {
+		view := s.on(m)
+		view.name += suffix
+		views = append(views, view)
+	}
+	return views
+}
+
+// variant returns the name of a server that has a mechanism, or "".
+func (s *server) variant() string {
+	if s.mechanism == "" {
+		return ""
+	}
+	return s.name
+}
+
+// topicRow returns the row of a mechanism's turns, without a reference.
+func topicRow(mechanism, name string, f figure, turns []outcome) row {
+	r := row{name: fmt.Sprintf("%s topic, %s: %s", mechanism, name, f.name), format: f.format, ours: f.values(turns), target: f.target}
+	if at := slices.IndexFunc(turns, func(o outcome) bool { return o.fellBack != "" }); at >= 0 {
+		r.name += " (fell back to in-sync replicas: " + turns[at].fellBack + ")"
+	}
+	return r
+}
+
 // besideISR returns a row for each backend that has outcomes.
 func besideISR(name string, f figure, outcomes map[string][]outcome) (rows []row) {
 	for _, backend := range backends {
@@ -40,13 +67,8 @@ func besideISR(name string, f figure, outcomes map[string][]outcome) (rows []row
 		if len(turns) == 0 {
 			continue
 		}
-		r := row{
-			name: fmt.Sprintf("%s topic, %s: %s", backend, name, f.name), format: f.format, ours: f.values(turns),
-			reference: load.ISR, theirs: f.values(outcomes[load.ISR]), target: f.target,
-		}
-		if at := slices.IndexFunc(turns, func(o outcome) bool { return o.fellBack != "" }); at >= 0 {
-			r.name += " (fell back to in-sync replicas: " + turns[at].fellBack + ")"
-		}
+		r := topicRow(backend, name, f, turns)
+		r.reference, r.theirs = load.ISR, f.values(outcomes[load.ISR])
 		rows = append(rows, r)
 	}
 	return rows
@@ -54,10 +76,7 @@ func besideISR(name string, f figure, outcomes map[string][]outcome) (rows []row
 
 // onMechanisms runs the selected loads on one cluster, with a topic for each mechanism.
 func (r *runner) onMechanisms(ctx context.Context, s *server, loads []scenario) (rows []row, err error) {
-	c := &contest{runner: r, nodes: 3}
-	for _, m := range mechanisms {
-		c.servers = append(c.servers, s.on(m))
-	}
+	c := &contest{runner: r, nodes: 3, servers: s.onEach("")}
 	for _, l := range loads {
 		if !r.loads.MatchString(l.name) {
 			continue

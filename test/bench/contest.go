@@ -17,38 +17,43 @@ const kafkaWarmup = time.Minute
 type contest struct {
 	*runner
 	nodes   int
-	warmup  []scenario // what Kafka runs before it is measured; nil: producers and consumers
+	rtt     time.Duration // between the nodes that open starts
+	warmup  []scenario    // what Kafka runs before it is measured; nil: producers and consumers
 	servers []*server
 }
 
 // applications returns the part that runs loads on clusters of a size.
 func applications(nodes int, loads []scenario) func(context.Context, *runner) ([]row, error) {
-	return func(ctx context.Context, r *runner) (rows []row, err error) {
-		loads := slices.DeleteFunc(slices.Clone(loads), func(l scenario) bool { return !r.loads.MatchString(l.name) })
-		if len(loads) == 0 {
-			return nil, nil
-		}
-		c := &contest{runner: r, nodes: nodes}
-		defer c.close()
-		if err := c.open(ctx); err != nil {
-			return nil, err
-		}
-		for _, l := range loads {
-			outcomes, err := c.run(ctx, l)
-			if err != nil {
-				return rows, fmt.Errorf("%s: %w", l.name, err)
-			}
-			rows = append(rows, c.rows(l, outcomes)...)
-		}
-		return rows, nil
+	return func(ctx context.Context, r *runner) ([]row, error) {
+		return (&contest{runner: r, nodes: nodes}).hold(ctx, loads...)
 	}
+}
+
+// hold starts the servers, runs the selected loads on them, and stops them.
+func (c *contest) hold(ctx context.Context, loads ...scenario) (rows []row, err error) {
+	loads = slices.DeleteFunc(slices.Clone(loads), func(l scenario) bool { return !c.loads.MatchString(l.name) })
+	if len(loads) == 0 {
+		return nil, nil
+	}
+	defer c.close()
+	if err := c.open(ctx); err != nil {
+		return nil, err
+	}
+	for _, l := range loads {
+		outcomes, err := c.run(ctx, l)
+		if err != nil {
+			return rows, fmt.Errorf("%s: %w", l.name, err)
+		}
+		rows = append(rows, c.rows(l, outcomes)...)
+	}
+	return rows, nil
 }
 
 // open starts the servers and warms them up. Quorate needs one turn, in which it creates its commit log's files.
 func (c *contest) open(ctx context.Context) error {
 	for _, binary := range append([]string{c.binary}, c.baselines...) {
 		opts := c.options(c.nodes)
-		opts.Binary = binary
+		opts.Binary, opts.Distance.RTT = binary, c.rtt
 		s, err := c.start(ctx, opts)
 		if err != nil {
 			return err
@@ -61,7 +66,7 @@ func (c *contest) open(ctx context.Context) error {
 	if c.kafka == "" {
 		return nil
 	}
-	s, err := c.startKafka(ctx, c.nodes, nil)
+	s, err := c.launchKafka(ctx, &kafkaCluster{rtt: c.rtt}, c.nodes, awaitKafka)
 	if err != nil {
 		return err
 	}
@@ -112,7 +117,7 @@ func (c *contest) run(ctx context.Context, l scenario) (map[string][]outcome, er
 				return err
 			}
 		}
-		saveProfile := c.profile(ctx, s, strings.TrimSpace(fmt.Sprint(c.nodes, " ", l.name, " ", s.mechanism)))
+		saveProfile := c.profile(ctx, s, strings.TrimSpace(fmt.Sprint(c.nodes, " ", l.name, " ", s.variant())))
 		o, err := t.watched(ctx, func() (outcome, error) { return l.run(ctx, t) })
 		if saveProfile(); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)

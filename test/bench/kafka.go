@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/consensus/consensustest/links"
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
 	"github.com/quorate/quorate/test/network"
 )
@@ -25,6 +27,11 @@ type kafkaCluster struct {
 	lan      *network.LAN // nil: loopback
 	settings string       // further lines of server.properties
 	cmds     []*exec.Cmd
+
+	rtt     time.Duration // between nodes on loopback; the fields below are nil if it is 0
+	proxies *links.Network
+	proxied map[string]string // the proxies' addresses, by those of the listeners
+	line    *distance.Line
 }
 
 // startKafka starts Apache Kafka from the jars of r.kafka, with its default of not syncing. It runs on the network, or
@@ -53,9 +60,13 @@ func (r *runner) launchKafka(ctx context.Context, k *kafkaCluster, nodes int, aw
 		return nil, err
 	}
 	defer func() { _ = ports.Close() }() // nothing was started
+	if err := k.delay(ports.Nodes()); err != nil {
+		k.stop()
+		return nil, err
+	}
 	var voters []string
 	for _, n := range ports.Nodes() {
-		voters = append(voters, fmt.Sprintf("%d@%s", n.ID, n.Raft))
+		voters = append(voters, fmt.Sprintf("%d@%s", n.ID, k.advertised(n.Raft)))
 	}
 	for _, n := range ports.Nodes() {
 		pid, err := r.startKafkaNode(ctx, k, n, strings.Join(voters, ","), nodes)
@@ -92,7 +103,7 @@ func (r *runner) startKafkaNode(ctx context.Context, k *kafkaCluster, n *lab.Nod
 node.id=%d
 controller.quorum.voters=%s
 listeners=CLIENTS://%s,BROKERS://%s,CONTROLLER://%s
-advertised.listeners=CLIENTS://%s,BROKERS://%s
+advertised.listeners=CLIENTS://%s,BROKERS://%s,CONTROLLER://%s
 controller.listener.names=CONTROLLER
 inter.broker.listener.name=BROKERS
 listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT
@@ -103,7 +114,7 @@ offsets.topic.replication.factor=1
 transaction.state.log.num.partitions=3
 log.segment.delete.delay.ms=200
 log.initial.task.delay.ms=200
-`, n.ID, voters, n.Client, n.Broker, n.Raft, n.Client, n.Broker, filepath.Join(n.Dir, "kafka"), min(2, nodes))
+`, n.ID, voters, n.Client, n.Broker, n.Raft, n.Client, k.advertised(n.Broker), k.advertised(n.Raft), filepath.Join(n.Dir, "kafka"), min(2, nodes))
 	file := filepath.Join(n.Dir, "server.properties")
 	if err := os.WriteFile(file, []byte(settings+k.settings), 0o644); err != nil {
 		return 0, err
@@ -145,6 +156,10 @@ func (k *kafkaCluster) stop() {
 	for _, cmd := range k.cmds {
 		_ = cmd.Process.Kill() // it may have ended
 		_ = cmd.Wait()         // killed
+	}
+	if k.proxies != nil {
+		k.proxies.Close()
+		k.line.Stop()
 	}
 	os.RemoveAll(k.dir)
 }

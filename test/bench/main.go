@@ -26,6 +26,9 @@ type part struct {
 var parts = []part{
 	{"one-node", applications(1, oneNodeLoads)},
 	{"three-nodes", applications(3, threeNodeLoads)},
+	{"java-client", javaDefaults},
+	{"distance-zones", acrossZones},
+	{"distance-regions", acrossRegions},
 	{"share-groups", shareGroups},
 	{"first-record", firstRecord},
 	{"growth-topics", changeCost},

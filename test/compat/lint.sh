@@ -10,7 +10,7 @@ $venv/bin/python -m pip install -q --disable-pip-version-check --no-compile 'con
 $venv/bin/python -m ruff check --no-cache --line-length 120 --select E,F,I,B,UP,ANN $script
 $venv/bin/python -m mypy --strict --cache-dir $venv/cache $script
 
-javac -Xlint:all,-path,-try -proc:none -Werror -cp "$QUORATE_JAVA_CLIENT/*" -d bin/java-lint test/compat/java/Shares.java test/network/testdata/Traffic.java
+javac -Xlint:all,-path,-try -proc:none -Werror -cp "$QUORATE_JAVA_CLIENT/*" -d bin/java-lint test/compat/java/Shares.java test/network/testdata/Traffic.java test/bench/testdata/FullSpeed.java
 
 junit=test/compat/java/junit
 [ -d $junit/target/dependency ] || mvn -q -B -f $junit dependency:copy-dependencies
