@@ -16,10 +16,11 @@ const kafkaWarmup = time.Minute
 // A contest runs loads on several servers in turns. The servers stay up in between, so that Kafka stays warm.
 type contest struct {
 	*runner
-	nodes   int
-	rtt     time.Duration // between the nodes that open starts
-	warmup  []scenario    // what Kafka runs before it is measured; nil: producers and consumers
-	servers []*server
+	nodes      int
+	rtt        time.Duration // between the nodes that open starts
+	warmup     []scenario    // what Kafka runs before it is measured; nil: producers and consumers
+	moreWarmup time.Duration // beyond kafkaWarmup
+	servers    []*server
 }
 
 // applications returns the part that runs loads on clusters of a size.
@@ -74,7 +75,7 @@ func (c *contest) open(ctx context.Context) error {
 	if c.warmup == nil {
 		c.warmup = []scenario{fullSpeed, atRate(5000, usualPartitions, target{}), atRate(1000, usualPartitions, target{})}
 	}
-	for began := time.Now(); time.Since(began) < kafkaWarmup && err == nil; {
+	for began := time.Now(); time.Since(began) < kafkaWarmup+c.moreWarmup && err == nil; {
 		err = warm(ctx, s, c.warmup...)
 	}
 	return err

@@ -31,7 +31,8 @@ func javaDefaults(ctx context.Context, r *runner) ([]row, error) {
 	l := fullSpeed
 	l.name, l.run = "Java client with its defaults, full speed", client.fullSpeed
 	l.figures = []figure{throughput(target{atLeast: 1}), {"CPU per GB", "%.2f s", outcome.cpuPerGigabyte, target{atMost: 0.5}}}
-	c := &contest{runner: r, nodes: 3, warmup: []scenario{l}}
+	// Four JVMs compile on the same cores, so the usual warm-up is too short.
+	c := &contest{runner: r, nodes: 3, warmup: []scenario{l}, moreWarmup: 2 * kafkaWarmup}
 	return c.hold(ctx, l)
 }
 
@@ -47,7 +48,7 @@ func (r *runner) startJava() (*javaClient, error) {
 	if err := os.WriteFile(source, fullSpeedSource, 0o644); err != nil {
 		return nil, err
 	}
-	cmd := exec.Command("java", "-Xms512m", "-Xmx512m", "-cp", r.kafka, source)
+	cmd := exec.Command("java", "-Xms512m", "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", r.kafka, source)
 	cmd.Stderr, cmd.SysProcAttr = r.log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	in, err := cmd.StdinPipe()
 	if err != nil {
