@@ -63,7 +63,7 @@ func everyRecord() map[string]metadata.Record {
 		"mirrored topic":      mirroredOrders,
 		"mirror position":     metadata.MirrorPositionRecord{TopicID: orders, MirrorPosition: metadata.MirrorPosition{From: 1}},
 		"mirror mark":         metadata.MirrorMarkRecord{MirrorMark: metadata.MirrorMark{Source: "old", Kind: metadata.PromotedMark, Name: "t"}},
-		"tier":                metadata.TierRecord{TierKey: metadata.TierKey{Topic: orders}, Tier: metadata.Tier{Version: 1}},
+		"tier":                metadata.TierRecord{TierKey: metadata.TierKey{Topic: orders}, Tier: metadata.Tier{Version: 1, Era: 7}},
 		"tier era":            metadata.TierEraRecord{Era: 7},
 		"tier purge":          metadata.TierPurgeRecord{Topic: metadata.UUID{9}},
 		"feature level":       metadata.FeatureLevelRecord{Level: latest},
