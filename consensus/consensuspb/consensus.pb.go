@@ -3761,8 +3761,11 @@ type SubscribeRequest struct {
 	// The maximum bytes of entries per message, though at least one entry is always sent;
 	// 0 = 1 MiB.
 	MaxBatchBytes uint32 `protobuf:"varint,3,opt,name=max_batch_bytes,json=maxBatchBytes,proto3" json:"max_batch_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The host still has its proposals of at least this size, so the plugin may abridge such entries of
+	// the term in which it leads; 0 = none. A plugin is free to ignore this.
+	AbridgeFromBytes uint32 `protobuf:"varint,4,opt,name=abridge_from_bytes,json=abridgeFromBytes,proto3" json:"abridge_from_bytes,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *SubscribeRequest) Reset() {
@@ -3812,6 +3815,13 @@ func (x *SubscribeRequest) GetFromIndex() uint64 {
 func (x *SubscribeRequest) GetMaxBatchBytes() uint32 {
 	if x != nil {
 		return x.MaxBatchBytes
+	}
+	return 0
+}
+
+func (x *SubscribeRequest) GetAbridgeFromBytes() uint32 {
+	if x != nil {
+		return x.AbridgeFromBytes
 	}
 	return 0
 }
@@ -3913,8 +3923,13 @@ type Entry struct {
 	Term uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
 	// The entry's origin.
 	Kind EntryKind `protobuf:"varint,3,opt,name=kind,proto3,enum=consensus.v1.EntryKind" json:"kind,omitempty"`
-	// The proposed data.
-	Data          []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	// The proposed data, or its first 64 bytes if the entry is abridged.
+	Data []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	// How many bytes an abridged entry lacks; otherwise 0.
+	OmittedBytes uint32 `protobuf:"varint,5,opt,name=omitted_bytes,json=omittedBytes,proto3" json:"omitted_bytes,omitempty"`
+	// Their CRC-32 (IEEE), as the log has them. If the host has no such proposal, it subscribes
+	// again without abridge_from_bytes.
+	OmittedCrc    uint32 `protobuf:"fixed32,6,opt,name=omitted_crc,json=omittedCrc,proto3" json:"omitted_crc,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3975,6 +3990,20 @@ func (x *Entry) GetData() []byte {
 		return x.Data
 	}
 	return nil
+}
+
+func (x *Entry) GetOmittedBytes() uint32 {
+	if x != nil {
+		return x.OmittedBytes
+	}
+	return 0
+}
+
+func (x *Entry) GetOmittedCrc() uint32 {
+	if x != nil {
+		return x.OmittedCrc
+	}
+	return 0
 }
 
 // EntryBatch is a run of committed entries.
@@ -5287,21 +5316,25 @@ const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"\x10SequencePosition\x12\x19\n" +
 	"\bgroup_id\x18\x01 \x01(\x04R\agroupId\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12#\n" +
-	"\rlast_sequence\x18\x03 \x01(\x04R\flastSequence\"t\n" +
+	"\rlast_sequence\x18\x03 \x01(\x04R\flastSequence\"\xa2\x01\n" +
 	"\x10SubscribeRequest\x12\x19\n" +
 	"\bgroup_id\x18\x01 \x01(\x04R\agroupId\x12\x1d\n" +
 	"\n" +
 	"from_index\x18\x02 \x01(\x04R\tfromIndex\x12&\n" +
-	"\x0fmax_batch_bytes\x18\x03 \x01(\rR\rmaxBatchBytes\"\x87\x01\n" +
+	"\x0fmax_batch_bytes\x18\x03 \x01(\rR\rmaxBatchBytes\x12,\n" +
+	"\x12abridge_from_bytes\x18\x04 \x01(\rR\x10abridgeFromBytes\"\x87\x01\n" +
 	"\x11SubscribeResponse\x120\n" +
 	"\x05batch\x18\x01 \x01(\v2\x18.consensus.v1.EntryBatchH\x00R\x05batch\x128\n" +
 	"\bsnapshot\x18\x02 \x01(\v2\x1a.consensus.v1.SnapshotMetaH\x00R\bsnapshotB\x06\n" +
-	"\x04item\"r\n" +
+	"\x04item\"\xb8\x01\n" +
 	"\x05Entry\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12+\n" +
 	"\x04kind\x18\x03 \x01(\x0e2\x17.consensus.v1.EntryKindR\x04kind\x12\x12\n" +
-	"\x04data\x18\x04 \x01(\fR\x04data\"^\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\x12#\n" +
+	"\romitted_bytes\x18\x05 \x01(\rR\fomittedBytes\x12\x1f\n" +
+	"\vomitted_crc\x18\x06 \x01(\aR\n" +
+	"omittedCrc\"^\n" +
 	"\n" +
 	"EntryBatch\x12-\n" +
 	"\aentries\x18\x01 \x03(\v2\x13.consensus.v1.EntryR\aentries\x12!\n" +

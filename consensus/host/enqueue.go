@@ -10,6 +10,11 @@ func (c *client) Enqueue(p consensus.Proposal) <-chan consensus.Result {
 	if err != nil {
 		return decided(err)
 	}
+	if g := c.groups.all()[p.Group]; g != nil && len(p.Data) >= abridgeBytes {
+		if o := g.originals.Load(); o != nil {
+			o.add(p) // first, because the entry may be delivered at once
+		}
+	}
 	e, err := s.proposer.enqueue(p)
 	if err != nil {
 		return decided(err)

@@ -15,8 +15,9 @@ type groupState struct {
 	fixed      bool
 	leadership *latest[consensus.Leadership]
 	wanted     *latest[uint64]
-	opened     *latest[struct{}] // woken when the group has been opened, or is being destroyed
-	kept       atomic.Bool       // it has been opened and not destroyed, so the host reopens it
+	opened     *latest[struct{}]         // woken when the group has been opened, or is being destroyed
+	kept       atomic.Bool               // it has been opened and not destroyed, so the host reopens it
+	originals  atomic.Pointer[originals] // set while SubscribeSharing runs
 
 	turn  chan struct{} // cap 1: held while the group is opened, closed or destroyed; guards the fields below
 	spec  consensus.GroupSpec

@@ -21,6 +21,9 @@ const resubscribePause = 200 * time.Millisecond
 // errBroken marks a delivery that a new stream can resume.
 var errBroken = errors.New("the delivery was interrupted")
 
+// errRenew ends a stream that has to be opened with another request.
+var errRenew = errors.New("the subscription has changed")
+
 // subscription is a position in a group's log that outlives sessions.
 type subscription struct {
 	group  consensus.GroupID
@@ -30,6 +33,9 @@ type subscription struct {
 	handle func(consensus.Batch) error
 	borrow bool
 	lent   wire.Delivery // the last one with entries, if they are borrowed
+
+	originals *originals // nil unless entries may be abridged
+	missed    uint64     // the term of an abridged entry without an original, or 0; its entries must come whole
 }
 
 // Subscribe implements consensus.Client.
@@ -41,6 +47,17 @@ func (c *client) Subscribe(ctx context.Context, g consensus.GroupID, from uint64
 // has returned nil for the next batch that has entries.
 func (c *client) SubscribeBorrowing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
 	return c.subscribe(ctx, &subscription{group: g, next: from, handle: handle, borrow: true})
+}
+
+// SubscribeSharing is like SubscribeBorrowing, but an entry may be the very memory that was passed to Enqueue. That must
+// not change until the entry has been handled, and never if it was enqueued twice.
+func (c *client) SubscribeSharing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
+	sub, o := &subscription{group: g, next: from, handle: handle, borrow: true}, &originals{}
+	if state := c.groups.all()[g]; state != nil && state.originals.CompareAndSwap(nil, o) {
+		defer state.originals.Store(nil)
+		sub.originals = o
+	}
+	return c.subscribe(ctx, sub)
 }
 
 func (c *client) subscribe(ctx context.Context, sub *subscription) error {
@@ -58,6 +75,9 @@ func (c *client) subscribe(ctx context.Context, sub *subscription) error {
 		err = sub.deliver(ctx, s)
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if errors.Is(err, errRenew) {
+			continue
 		}
 		if !errors.Is(err, errBroken) {
 			return err
@@ -77,7 +97,11 @@ func (sub *subscription) deliver(ctx context.Context, s *session) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	stream, err := s.rpc.Subscribe(ctx, &consensuspb.SubscribeRequest{GroupId: uint64(sub.group), FromIndex: sub.next}, wire.DeliveryCodec())
+	req := &consensuspb.SubscribeRequest{GroupId: uint64(sub.group), FromIndex: sub.next}
+	if sub.abridges() {
+		req.AbridgeFromBytes = abridgeBytes
+	}
+	stream, err := s.rpc.Subscribe(ctx, req, wire.DeliveryCodec())
 	if err != nil {
 		return sub.streamError(err)
 	}
@@ -88,6 +112,9 @@ func (sub *subscription) deliver(ctx context.Context, s *session) error {
 		}
 		if m := d.Response.GetSnapshot(); m != nil {
 			return fmt.Errorf("subscribe to group %d from %d: %w (the snapshot is at index %d)", sub.group, sub.next, consensus.ErrCompacted, m.GetIndex())
+		}
+		if err := sub.complete(d.Response.GetBatch().GetEntries()); err != nil {
+			return err
 		}
 		batch := wire.BatchFromProto(d.Response.GetBatch())
 		if err := sub.check(batch.Entries); err != nil {
@@ -100,7 +127,27 @@ func (sub *subscription) deliver(ctx context.Context, s *session) error {
 			sub.lent.Release()
 			sub.lent = d
 		}
+		if sub.missed > 0 && sub.term > sub.missed {
+			sub.missed = 0
+			return errRenew
+		}
 	}
+}
+
+func (sub *subscription) abridges() bool { return sub.originals != nil && sub.missed == 0 }
+
+// complete restores the abridged entries. If one differs from its proposal, the caller gets what the backend really has.
+func (sub *subscription) complete(entries []*consensuspb.Entry) error {
+	for _, e := range entries {
+		if e.GetOmittedBytes() > 0 && !sub.abridges() {
+			return fmt.Errorf("group %d: the backend has abridged entry %d, although abridge_from_bytes is 0", sub.group, e.GetIndex())
+		}
+		if sub.originals != nil && !sub.originals.complete(e) {
+			sub.missed = max(e.GetTerm(), 1)
+			return errRenew
+		}
+	}
+	return nil
 }
 
 func (sub *subscription) receive(stream consensuspb.Consensus_SubscribeClient) (d wire.Delivery, err error) {

@@ -45,7 +45,9 @@ func (s *Server) deliver(g *group, req *consensuspb.SubscribeRequest, stream con
 		case err != nil:
 			return s.ending(g, err)
 		case len(entries) > 0 || progress.due(commit):
-			if err := stream.Send(batchItem(consensus.Batch{Entries: entries, Commit: commit})); err != nil {
+			batch := wire.BatchToProto(consensus.Batch{Entries: entries, Commit: commit})
+			g.abridge(batch, int(req.GetAbridgeFromBytes()))
+			if err := wire.SendBatch(stream, batch); err != nil {
 				return err
 			}
 			progress.sent(commit)
@@ -75,8 +77,13 @@ func batchBytes(asked uint32) int {
 	return int(min(asked, maxBatchBytes))
 }
 
-func batchItem(b consensus.Batch) *consensuspb.SubscribeResponse {
-	return &consensuspb.SubscribeResponse{Item: &consensuspb.SubscribeResponse_Batch{Batch: wire.BatchToProto(b)}}
+// abridge shortens the large entries that this replica's own host has proposed.
+func (g *group) abridge(batch *consensuspb.EntryBatch, from int) {
+	for _, e := range batch.Entries {
+		if from > 0 && len(e.Data) >= from && g.sequence.position(e.Term) > 0 {
+			wire.Abridge(e)
+		}
+	}
 }
 
 // sendSnapshotItem tells the host to fetch the snapshot; the stream ends after it.

@@ -69,9 +69,9 @@ func (c *carrier) keepStamped(ended <-chan struct{}) {
 	}
 }
 
-// SubscribeBorrowing is how a loglet's member reads its log.
-func (c *carrier) SubscribeBorrowing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
-	return c.plugin.SubscribeBorrowing(ctx, g, from, func(b consensus.Batch) error {
+// SubscribeSharing is how a loglet's member reads its log.
+func (c *carrier) SubscribeSharing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
+	return c.plugin.SubscribeSharing(ctx, g, from, func(b consensus.Batch) error {
 		if len(b.Entries) > 0 {
 			select {
 			case c.grown <- struct{}{}:

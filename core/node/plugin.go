@@ -12,7 +12,7 @@ import (
 // plugin is a launched backend: a *host.Host or a *host.Embedded.
 type plugin interface {
 	loglet.Backend
-	SubscribeBorrowing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error
+	SubscribeSharing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error
 }
 
 // embedder is Options.Embed.

@@ -104,7 +104,7 @@ func consensusLoads(ctx context.Context, r *runner) ([]row, error) {
 	}
 	full := fullSpeed
 	full.noisy, full.figures = false, slices.Clone(full.figures) // six turns of three mechanisms would add minutes
-	full.figures[0].target, full.figures[1].target = target{atLeast: 0.7}, target{atMost: 2}
+	full.figures[0].target, full.figures[1].target = target{atLeast: 0.85}, target{atMost: 1.6}
 	// Full speed comes first, because the topics of the other loads stay, and their idle plugins would count as its CPU.
 	return r.onMechanisms(ctx, s, []scenario{full, medianAt(200), medianAt(5000)})
 }

@@ -844,6 +844,11 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_UINT32
             jsonName: maxBatchBytes
+          - name: abridge_from_bytes
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_UINT32
+            jsonName: abridgeFromBytes
       - name: SubscribeResponse
         field:
           - name: batch
@@ -885,6 +890,16 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_BYTES
             jsonName: data
+          - name: omitted_bytes
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_UINT32
+            jsonName: omittedBytes
+          - name: omitted_crc
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_FIXED32
+            jsonName: omittedCrc
       - name: EntryBatch
         field:
           - name: entries

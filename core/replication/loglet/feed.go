@@ -74,9 +74,10 @@ func (f *feed) misdirected() bool {
 }
 
 // A lender is a Backend that can reuse a batch's memory once the next batch has been accepted. That is safe because
-// feed.out is unbuffered, and the member takes a delivery only when it has applied the previous one.
+// feed.out is unbuffered, and the member takes a delivery only when it has applied the previous one. A leader's entries
+// may be its own drafts, which the pipeline releases only after that too.
 type lender interface {
-	SubscribeBorrowing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error
+	SubscribeSharing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error
 }
 
 // damaged marks an error that retrying cannot fix.
@@ -120,7 +121,7 @@ func (f *feed) follow(ctx context.Context, running *Backend) error {
 	}
 	subscribe := backend.Subscribe
 	if b, ok := backend.(lender); ok {
-		subscribe = b.SubscribeBorrowing
+		subscribe = b.SubscribeSharing
 	}
 	for err == nil {
 		// Loading the snapshot even if the log reaches further back keeps a restart short.

@@ -162,9 +162,9 @@ func newPlan(s seed) plan {
 	return p
 }
 
-// distanceOf is 0 for nine seeds in ten.
+// distanceOf is 0 for all but one seed in twenty, because early fetches make a run slow.
 func distanceOf(s seed) time.Duration {
-	if r := s.stream("distance"); r.IntN(10) == 0 {
+	if r := s.stream("distance"); r.IntN(20) == 0 {
 		return between(r, 3*wireLatency, 15*wireLatency)
 	}
 	return 0

@@ -10,10 +10,12 @@ use super::stream::Sink;
 use crate::group::Group;
 use crate::pb::{self, EntryKind, subscribe_response::Item};
 use crate::storage::Entry;
-use crate::{Bytes, ErrorCode, Progress, Result, blocking, or_default};
+use crate::{Bytes, ErrorCode, Leadership, Progress, Result, blocking, or_default};
 
 const DEFAULT_BATCH_BYTES: u64 = 1 << 20;
 const MAX_BATCH_BYTES: u64 = 4 << 20;
+/// What an abridged entry keeps of its data.
+const HEAD_BYTES: usize = 64;
 /// The minimum delay before sending a batch that carries only a commit index (D6).
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -46,7 +48,9 @@ pub async fn deliver(
             }
         };
         next += entries.len() as u64;
-        let batch = pb::EntryBatch { entries: entries.into_iter().map(for_broker).collect(), commit_index: committed };
+        let mut entries: Vec<_> = entries.into_iter().map(for_broker).collect();
+        abridge(&mut entries, &group.view().leadership, request.abridge_from_bytes as usize);
+        let batch = pb::EntryBatch { entries, commit_index: committed };
         sink.send(pb::SubscribeResponse { item: Some(Item::Batch(batch)) }).await;
         group.delivered.fetch_max(deliverable.min(next - 1), Relaxed);
         (reported, report_at) = (committed, Instant::now() + PROGRESS_INTERVAL);
@@ -60,5 +64,39 @@ pub async fn deliver(
 fn for_broker(Entry { index, term, kind, data }: Entry) -> pb::Entry {
     let (kind, data) =
         if kind == Entry::PROPOSAL { (EntryKind::Data, data) } else { (EntryKind::Internal, Bytes::new()) };
-    pb::Entry { index, term, kind: kind.into(), data }
+    pb::Entry { index, term, kind: kind.into(), data, ..Default::default() }
+}
+
+/// Shortens the large entries that this replica's own broker has proposed.
+fn abridge(entries: &mut [pb::Entry], leadership: &Leadership, from: usize) {
+    if from == 0 || leadership.role != pb::Role::LeaderReady {
+        return;
+    }
+    for entry in entries.iter_mut().filter(|e| e.term == leadership.term && e.data.len() >= from.max(HEAD_BYTES)) {
+        let rest = entry.data.split_off(HEAD_BYTES);
+        (entry.omitted_bytes, entry.omitted_crc) = (rest.len() as u32, crc32fast::hash(&rest));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn abridges_only_what_its_broker_has() {
+        let data = Bytes::from([&[0; HEAD_BYTES][..], b"123456789"].concat());
+        let (leader, follower) = (pb::Role::LeaderReady, pb::Role::Follower);
+        let (whole, abridged) = ((73, 0, 0), (HEAD_BYTES, 9, 0xcbf4_3926));
+        for (role, term, from, want) in [
+            (leader, 2, 73, abridged),
+            (leader, 2, 74, whole),
+            (leader, 2, 0, whole),
+            (leader, 3, 73, whole),
+            (follower, 2, 73, whole),
+        ] {
+            let mut entries = [pb::Entry { term: 2, data: data.clone(), ..Default::default() }];
+            abridge(&mut entries, &Leadership { term, leader: None, role, ready_index: 0 }, from);
+            assert_eq!((entries[0].data.len(), entries[0].omitted_bytes, entries[0].omitted_crc), want);
+        }
+    }
 }
