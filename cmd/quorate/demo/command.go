@@ -25,6 +25,7 @@ func NewCommand() *cobra.Command {
 		Long: `Start three nodes on this machine with a steady load, and show throughput, latency,
 leaders and replicas while you kill, pause and cut off nodes, break their links and
 disks, or switch the consensus backend. After each command one sentence says what happened.
+--rtt and --far put a distance between the nodes.
 
 ` + Manual + `
 
@@ -34,13 +35,18 @@ line.`,
 		Example: `  quorate demo
   quorate demo --backend hashicorp-raft
   quorate demo --replication etcd-raft
+  quorate demo --rtt 2ms --far 40ms
   printf 'kill 2\nrestart 2\n' | quorate demo
   printf 'hang 1\nheal\ncut 1 2\nheal\n' | quorate demo`,
 		Args: cli.Arguments(0, 0),
 	}
 	cmd.Flags().StringVar(&cfg.Backend, "backend", Backends[0], "the consensus backend at the start: "+strings.Join(Backends, ", ")+", or the path of a plugin")
 	cmd.Flags().StringVar(&cfg.Replication, "replication", lab.ISR, "what replicates the topic at the start: isr (in-sync replicas), or a backend as in --backend")
+	cfg.Distance.AddFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := cfg.Distance.CheckFlags(); err != nil {
+			return cli.Usagef("%w", err)
+		}
 		self, err := os.Executable()
 		if err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/cmd/lab/load"
 )
 
@@ -26,6 +27,7 @@ type Config struct {
 	Backend string // one of Backends, or the path of a plugin
 	// Replication is what replicates the topic: like Backend, or lab.ISR. Empty means lab.ISR.
 	Replication string
+	Distance    distance.Layout
 	// Describe starts the plugin at a path to ask for its description.
 	Describe func(ctx context.Context, path string) (Plugin, error)
 	In       io.Reader
@@ -68,6 +70,9 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, folder.Remove()) }()
 	fmt.Fprintf(cfg.Out, "starting three nodes on %s\n", first.name)
+	if !cfg.Distance.IsZero() {
+		fmt.Fprintln(cfg.Out, "the network has", cfg.Distance)
+	}
 	if carrier.name != lab.ISR {
 		fmt.Fprintf(cfg.Out, "%s replicates the topic %s\n", carrier.name, topic)
 	}
@@ -111,7 +116,7 @@ func startCluster(ctx context.Context, cfg Config, first, carrier backend, folde
 	}
 	l, err := lab.New(lab.Options{
 		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.name, Sections: sections,
-		Nodes: nodes, Proxies: true, Gated: true, Env: []string{folder.Env()},
+		Nodes: nodes, Proxies: true, Gated: true, Distance: cfg.Distance, Env: []string{folder.Env()},
 		Kafka: map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2},
 	})
 	if err != nil {

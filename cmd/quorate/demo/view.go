@@ -16,6 +16,15 @@ var (
 	alarm = lipgloss.NewStyle().Bold(true).Foreground(lipgloss.Red)
 )
 
+// latency formats the 99th percentile, also in round trips if the nodes are apart.
+func (s state) latency() string {
+	text := fmt.Sprintf("p99 %.1f ms", float64(s.p99.Microseconds())/1e3)
+	if s.rtt > 0 {
+		text += fmt.Sprintf(" (%.1f round trips)", s.p99.Seconds()/s.rtt.Seconds())
+	}
+	return text
+}
+
 // summary formats a state as one line.
 func summary(s state) string {
 	var behind []string
@@ -24,7 +33,7 @@ func summary(s state) string {
 			behind = append(behind, fmt.Sprint(p))
 		}
 	}
-	text := fmt.Sprintf("%s: %.0f records/s, p99 %.1f ms", s.backend, s.perSecond, float64(s.p99.Microseconds())/1e3)
+	text := fmt.Sprintf("%s: %.0f records/s, %s", s.backend, s.perSecond, s.latency())
 	if behind != nil {
 		text += ", replicas missing in partitions " + strings.Join(behind, " ")
 	}
@@ -41,7 +50,7 @@ func render(s state) string {
 	if s.faults != (load.Faults{}) {
 		kept = alarm.Render(fmt.Sprintf("%d lost, %d duplicated", s.faults.Lost, s.faults.Doubled))
 	}
-	line("%.0f records/s   p99 %.1f ms   %d acknowledged, %s", s.perSecond, float64(s.p99.Microseconds())/1e3, s.total, kept)
+	line("%.0f records/s   %s   %d acknowledged, %s", s.perSecond, s.latency(), s.total, kept)
 	if at := slices.IndexFunc(s.nodes, func(n nodeState) bool { return n.condition == up }); at >= 0 {
 		line("Console: %s", s.nodes[at].console)
 	}

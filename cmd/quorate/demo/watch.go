@@ -40,6 +40,7 @@ type state struct {
 	progress   string // of a running switch
 	perSecond  float64
 	p99        time.Duration
+	rtt        time.Duration // the longest between two nodes; 0 without a delay
 	total      int
 	faults     load.Faults
 	nodes      []nodeState
@@ -80,7 +81,7 @@ func consoleOf(n *lab.Node) string { return "http://" + n.Admin + "/" }
 func (c *cluster) look(ctx context.Context) state {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	s := state{faults: c.load.Broken()}
+	s := state{faults: c.load.Broken(), rtt: c.cfg.Distance.Longest()}
 	s.perSecond, s.p99, s.total = c.load.Figures(time.Now())
 	c.mu.Lock()
 	s.backend, s.progress = c.backend.name, c.progress
