@@ -28,7 +28,9 @@ func (f Finding) lead(r *Result) (lead, bool) {
 	}
 	var choices []string
 	for c, e := range f.Estimates {
-		if e.Count > 0 && !beaten(c) {
+		// As in its summary, a focused run does not name a column that is merely open.
+		proven := !r.Focused || slices.ContainsFunc(won, func(p Pair) bool { return p.Winner == c })
+		if e.Count > 0 && !beaten(c) && proven {
 			choices = append(choices, r.label(c))
 		}
 	}

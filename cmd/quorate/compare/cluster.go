@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/cmd/lab/load"
 )
 
@@ -27,7 +28,7 @@ func (r *run) clusterOptions(v visit, name string) lab.Options {
 	contender := r.result.Contenders[v.contender]
 	options := lab.Options{
 		Binary: r.cfg.Quorate, Dir: v.dir(name), Backend: contender.Backend, BackendOptions: contender.Options, Nodes: replicas,
-		Env:   []string{r.folder.Env()},
+		Env: []string{r.folder.Env()}, Distance: r.cfg.Distance,
 		Kafka: map[string]any{"default.replication.factor": replicas, "min.insync.replicas": 2, "auto.leader.rebalance.enable": false},
 	}
 	if contender.Path != "" {
@@ -56,10 +57,22 @@ func (r *run) startCluster(ctx context.Context, v visit, name string, proxies bo
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := c.Start(ctx); err != nil {
+	if err := startNearFirst(ctx, c); err != nil {
 		return nil, errors.Join(fmt.Errorf("start three brokers: %w\n%s", err, c.Logs(10)), c.Close())
 	}
 	return c, nil
+}
+
+// startNearFirst starts a far node last, so that it is not the controller in some rounds only.
+func startNearFirst(ctx context.Context, c *lab.Cluster) error {
+	if c.Distance.Far == 0 {
+		return c.Start(ctx)
+	}
+	far := c.Node(distance.FarNode)
+	if err := lab.StartNodes(ctx, far.Others()...); err != nil {
+		return err
+	}
+	return lab.StartNodes(ctx, far)
 }
 
 // measureCluster measures three brokers on a contender.
@@ -69,6 +82,9 @@ func (r *run) measureCluster(ctx context.Context, v visit) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
+	if r.cfg.Focused {
+		return r.measureOutage(ctx, v, c, killed)
+	}
 	perSecond, err := createTopics(ctx, c)
 	if err != nil {
 		return err

@@ -29,27 +29,32 @@ func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "compare BACKEND BACKEND [BACKEND...]",
 		Short: "Measure consensus backends side by side",
-		Long: `Measure consensus backends side by side: commits, outages, cost and throughput. Each runs
-on its own cluster of three nodes, in turn. Every difference that is larger than the noise
-is reported. Topics that each backend replicates are measured beside topics with in-sync
-replicas (isr), to help you choose a value for quorate.replication. Partial network failures,
-in which only some links break, are tried on the backends alone. Half-broken nodes, with
-a cut link, a blocked port or a hanging disk, are tried through real brokers, on both kinds of topic.
+		Long: `Measure consensus backends side by side, each on its own cluster of three nodes, in turn.
+Topics that each backend replicates are measured beside topics with in-sync replicas
+(isr), to help you choose a value for quorate.replication.
+
+By default, throughput, latency, CPU and outages are measured until they are decided, for
+about five minutes with two backends. A summary says which to pick for what, what is equal
+and what is still open. --all takes about eleven minutes, and adds partial network failures,
+half-broken nodes, cost and bytes. --rtt and --far put a distance between the nodes.
 
 A backend is a built-in name, the path of a plugin, or a built-in name with :inprocess,
 which shows the cost of the process boundary. Append ?option=value for the backend's own
 settings.
 
-The quick run takes about eleven minutes for two backends. Ctrl-C keeps the finished rounds.`,
+Ctrl-C keeps the finished rounds.`,
 		Example: `  quorate compare etcd-raft hashicorp-raft --html report.html
+  quorate compare etcd-raft hashicorp-raft --rtt 2ms
   quorate compare etcd-raft ./my-plugin --full
   quorate compare etcd-raft etcd-raft:inprocess --only commits,cost
   quorate compare hashicorp-raft 'hashicorp-raft?log_store=raft-wal' --only bytes -o markdown`,
 		Args: cli.Arguments(2, maxContenders),
 	}
 	f := cmd.Flags()
+	cfg.Distance.AddFlags(f)
+	f.BoolVar(&cfg.All, "all", false, "answer every question except scale, in as many rounds as fit into about ten minutes")
 	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
-	f.IntVar(&cfg.Rounds, "rounds", 0, "number of rounds; 0: as many as fit into the quick run, or 20 with --full")
+	f.IntVar(&cfg.Rounds, "rounds", 0, "take this many rounds of every question, decided or not; 0: as many as fit, or 20 with --full")
 	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: records, commits, outages, partial, half-broken, cost, bytes, scale")
 	f.StringSliceVar(&cfg.Skip, "skip", nil, "leave out these `questions`; see --only")
 	f.Uint64Var(&cfg.Seed, "seed", 0, "seed of an earlier run, to repeat its order; 0: random")
@@ -68,6 +73,13 @@ The quick run takes about eleven minutes for two backends. Ctrl-C keeps the fini
 		if !slices.ContainsFunc(slices.Collect(maps.Values(Questions)), cfg.asks) {
 			return cli.Usagef("--skip leaves no question to answer")
 		}
+		if err := cfg.Distance.CheckFlags(); err != nil {
+			return cli.Usagef("%w", err)
+		}
+		if cfg.All && len(cfg.Only) > 0 {
+			return cli.Usagef("--all and --only contradict each other; use one of them")
+		}
+		cfg.Focused = cfg.canFocus()
 		report, out, err := reportFile(cmd, page) // fail now rather than after minutes of measuring
 		if err != nil {
 			return cli.Usagef("--html: %w", err)

@@ -22,11 +22,14 @@ func (p percentile) of(sorted []float64) float64 {
 func (r *run) measureGroup(ctx context.Context, v visit) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*stepTimeout)
 	defer cancel()
-	g, err := r.source.startGroup(ctx, r.result.Contenders[v.contender], layout{dir: v.dir("group"), members: replicas}, r.cfg.Seed)
+	g, err := r.source.startGroup(ctx, r.result.Contenders[v.contender], layout{dir: v.dir("group"), members: replicas, distance: r.cfg.Distance}, r.cfg.Seed)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, g.stop()) }()
+	if r.cfg.Distance.Far > 0 && !g.leadNearby(ctx) && ctx.Err() == nil {
+		r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("%s did not move its leader to a near node in round %d, which slows its commits", r.result.label(v.contender), v.round+1))
+	}
 	err = r.measureCommits(ctx, v, g)
 	if err == nil && (r.cfg.asks(bytes) || r.cfg.asks(cost)) {
 		err = errors.Join(r.measureBytes(ctx, v, g, 1, 256), r.measureBytes(ctx, v, g, largeKilobytes, largeInFlight))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/internal/scratch"
+	"github.com/quorate/quorate/cmd/lab/distance"
 )
 
 // Config says what to compare, and how thoroughly.
@@ -27,6 +28,10 @@ type Config struct {
 	Rounds    int      // 0: as many as fit into the quick run, or 20
 	Only      []string // keys of Questions; empty: all, and scale only in the full run
 	Skip      []string // keys of Questions that are left out
+	All       bool     // the quick run was asked for by name
+	// Focused measures only the headlines, each until it is decided. It excludes All, Full, Rounds and Only.
+	Focused  bool
+	Distance distance.Layout
 	// Progress receives the progress, and a warning if the run has too few rounds. If it is a Terminal, the progress is
 	// one line that is redrawn.
 	Progress io.Writer
@@ -39,6 +44,8 @@ func (c Config) asks(question string) bool {
 	switch {
 	case slices.ContainsFunc(c.Skip, names):
 		return false
+	case c.Focused:
+		return hasHeadline(question)
 	case len(c.Only) == 0:
 		return c.Full || question != scale
 	default:
@@ -59,9 +66,12 @@ func (c Config) limit() int {
 	return c.Rounds
 }
 
-// quick is the time that the quick run's rounds must fit into. It grows with the number of
+// quick is the time that the rounds of a quick or focused run must fit into. It grows with the number of
 // backends, because fewer rounds would decide nothing.
 func (c Config) quick() time.Duration {
+	if c.Focused {
+		return focusShare * time.Duration(len(c.Arguments)+1)
+	}
 	share := quickShare
 	if c.asks(records) && c.asksBesides(records) {
 		share += recordsShare
@@ -98,7 +108,8 @@ type run struct {
 	folder   *scratch.Folder
 	result   *Result
 	progress *progress
-	notes    // collected during the current visit
+	notes             // collected during the current visit
+	agenda   []string // keys of what a focused run measures in this round
 	failed   map[int]int
 	busy     []float64 // share of the CPUs that other programs used before each turn
 }
@@ -148,7 +159,7 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	defer func() { err = errors.Join(err, folder.Remove()) }()
 	r := &run{cfg: cfg, source: cfg.Source, folder: folder, failed: map[int]int{}, result: &Result{
 		Format: format, Command: command(cfg), Quorate: cfg.Version, Full: cfg.Full, Seed: cfg.Seed, Began: time.Now(),
-		Machine: describeMachine(folder.Dir), Contenders: contenders,
+		Machine: describeMachine(folder.Dir), Contenders: contenders, Focused: cfg.Focused, Distance: cfg.Distance,
 	}}
 	r.progress = newProgress(cfg, r.result.Began, roundsNeeded(cfg, contenders))
 	defer r.progress.end()
@@ -176,6 +187,15 @@ func command(cfg Config) string {
 	words = append(words, fmt.Sprint("--seed ", cfg.Seed))
 	if cfg.Full {
 		words = append(words, "--full")
+	}
+	if cfg.All {
+		words = append(words, "--all")
+	}
+	if cfg.Distance.RTT > 0 {
+		words = append(words, fmt.Sprint("--rtt ", cfg.Distance.RTT))
+	}
+	if cfg.Distance.Far > 0 {
+		words = append(words, fmt.Sprint("--far ", cfg.Distance.Far))
 	}
 	if len(cfg.Only) > 0 {
 		words = append(words, "--only "+strings.Join(cfg.Only, ","))
@@ -205,16 +225,23 @@ func (r *run) rounds(ctx context.Context) error {
 		start = time.Now()
 		r.progress.began = start
 	}
-	for round := 0; round < cmp.Or(limit, fullRounds); round++ {
-		if used := time.Since(start); limit == 0 && round > 0 && used+used/time.Duration(round) > r.cfg.quick() {
-			break
+	var before time.Duration // used when the previous round began
+	for round := range cmp.Or(limit, fullRounds) {
+		used := time.Since(start)
+		var deadline time.Time
+		if r.cfg.Focused {
+			if r.agenda, before = r.cfg.agenda(r.result, used, used-before), used; len(r.agenda) == 0 {
+				break
+			}
+			r.progress.open = len(r.agenda)
+		} else if limit == 0 && round > 0 { // without a first round there is nothing to report
+			if used+used/time.Duration(round) > r.cfg.quick() {
+				break
+			}
+			deadline = start.Add(r.cfg.quick() + overtime)
 		}
 		turns := turnsOf(r.result.Contenders, round)
 		random.Shuffle(len(turns), func(a, b int) { turns[a], turns[b] = turns[b], turns[a] })
-		var deadline time.Time
-		if limit == 0 && round > 0 { // without a first round there is nothing to report
-			deadline = start.Add(r.cfg.quick() + overtime)
-		}
 		finished, err := r.round(ctx, turns, deadline)
 		if !finished {
 			return err
@@ -316,15 +343,18 @@ func (r *run) measure(ctx context.Context, v visit) error {
 	if v.again {
 		mechanism = r.result.label(len(r.result.Contenders))
 	}
+	metadata := !r.cfg.Focused || !v.again // the focused run takes its noise from the spread of the rounds
+	alone := r.cfg.asksBesides(partial, halfBroken) && (v.round == 0 || r.wants("commit_p50"))
+	brokers := (r.cfg.asks(commits) || r.cfg.asks(cost) || r.cfg.asks(outages)) && r.wants("outage_kill")
 	for _, step := range []struct {
 		wanted  bool
 		what    string
 		measure func(context.Context, visit) error
 	}{
-		{r.cfg.asksBesides(partial, halfBroken), "commits on " + name, r.measureGroup}, // it also checks that the backend can be trusted
-		{r.cfg.asks(commits) || r.cfg.asks(cost) || r.cfg.asks(outages), "brokers on " + name, r.measureCluster},
+		{metadata && alone, "commits on " + name, r.measureGroup}, // it also checks that the backend can be trusted
+		{metadata && brokers, "brokers on " + name, r.measureCluster},
 		{r.cfg.asks(outages) && r.cfg.Full, "a cut network on " + name, r.measureCut},
-		{r.cfg.asks(records) && hasRecords(r.result.Contenders, v), "records on " + mechanism, r.measureRecords},
+		{r.wantsRecords() && hasRecords(r.result.Contenders, v), "records on " + mechanism, r.measureRecords},
 		{r.cfg.asks(scale) && (!r.cfg.Full || v.round%2 == 0), "many partitions on " + name, r.measureScale},
 	} {
 		if step.wanted && !r.result.broken(v.contender) {

@@ -38,7 +38,7 @@ func TestSkip(t *testing.T) {
 	if cfg.asks(partial) || !cfg.asks(commits) || cfg.asks(scale) || !strings.HasSuffix(command(cfg), " --skip partial") {
 		t.Errorf("%s does not leave out just the partial network failures", command(cfg))
 	}
-	for flags, want := range map[string]string{"--only partial --skip PARTIAL": "leaves no question", "--skip parts": "partial"} {
+	for flags, want := range map[string]string{"--only partial --skip PARTIAL": "leaves no question", "--skip parts": "partial", "--all --only cost": "use one", "--rtt 2s": "use a time"} {
 		cmd := NewCommand()
 		cmd.SilenceErrors, cmd.SilenceUsage = true, true
 		cmd.SetArgs(strings.Fields("one two " + flags))

@@ -14,6 +14,9 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 		fmt.Fprintf(w, "Note: the runs are from different machines (%s, %d cores, %s; %s, %d cores, %s)\n",
 			before.Machine.CPU, before.Machine.Cores, before.Machine.Disk, after.Machine.CPU, after.Machine.Cores, after.Machine.Disk)
 	}
+	if before.Distance != after.Distance {
+		fmt.Fprintf(w, "Note: the runs had different networks (%v; %v)\n", before.Distance, after.Distance)
+	}
 	for _, line := range before.violations() {
 		fmt.Fprintln(w, "Before:", line)
 	}

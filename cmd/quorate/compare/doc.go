@@ -6,13 +6,18 @@
 // Partial network failures are tried once per round, on all backends side by side. Half-broken
 // nodes are too, but the quick run tries them only once.
 //
+// The default is the focused run. It measures only what users choose by, drops each figure once
+// it is decided, and uses the second turn for in-sync replicas alone.
+//
 //	command.go     `quorate compare` and its subcommands
 //	measures.go    what is measured, in which unit, and which direction is better
 //	contender.go   a backend: its name and how to run it
 //	abilities.go   what a backend can do, and its conformance level
 //	compare.go     rounds, their time limit, and which samples are kept
+//	focus.go       what the focused run measures next, and when it ends
 //	progress.go    how far a run is, and whether its rounds can decide anything
 //	group.go       a backend without brokers: commits, bytes, the round trip to the plugin
+//	group_network.go   the proxies and the distance between its replicas
 //	witness.go     checks that committed proposals are delivered everywhere
 //	cluster.go     brokers on a backend: topics, load, cost
 //	outage.go      how long nothing is acknowledged after a failure
@@ -26,8 +31,11 @@
 //	scale.go       thousands of partitions
 //	machine.go     the machine, how busy it was, and what processes use of it
 //	stats.go       medians with their intervals, and which differences are significant
+//	sequential.go  the focused run's tests, which allow a look after every round
 //	result.go      a run as data
 //	judge.go       the findings of a run, as data and as sentences
+//	summary.go     what to pick, what is equal and what is open
+//	distance.go    latency in round trips, and what suits a network
 //	advice.go      which mechanism to choose for records
 //	partial_verdict.go   what the partial network failures showed, in sentences
 //	table.go, markdown.go, benchstat.go, html.go, html_partial.go   output formats

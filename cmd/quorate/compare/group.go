@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest/links"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
@@ -28,6 +29,7 @@ type group struct {
 	pids    []int // plugin pids; empty for an in-process backend
 	stops   []func() error
 	network *links.Network // nil without proxies
+	line    *distance.Line // nil without a distance
 
 	leader   consensus.Client
 	term     uint64
@@ -38,9 +40,10 @@ type group struct {
 
 // layout says where a group keeps its data, and how its replicas are connected.
 type layout struct {
-	dir     string
-	members int
-	proxies bool
+	dir      string
+	members  int
+	proxies  bool
+	distance distance.Layout // implies proxies
 }
 
 // startGroup starts the replicas. It does not wait for a leader.
@@ -60,10 +63,10 @@ func (s Source) startGroup(ctx context.Context, c Contender, l layout, seed uint
 		members[i] = consensus.Member{ReplicaID: uint64(i + 1), BrokerID: int32(i + 1), Address: fmt.Sprintf("127.0.0.1:%d", reserved.Numbers[i]), Role: consensus.Voter}
 		listening[members[i].ReplicaID] = members[i].Address
 	}
-	if l.proxies {
+	if l.proxies || !l.distance.IsZero() {
 		launched := make(chan struct{})
 		defer close(launched)
-		if err := g.connect(listening, launched); err != nil {
+		if err := errors.Join(g.connect(listening, c.InProcess, launched), g.delay(l)); err != nil {
 			return g, err
 		}
 		for i, m := range members {
@@ -87,7 +90,7 @@ func (s Source) startGroup(ctx context.Context, c Contender, l layout, seed uint
 		if err := os.MkdirAll(start.DataDir, 0o700); err != nil {
 			return g, err
 		}
-		groups := []consensus.GroupSpec{{ID: consensus.Metadata, Name: "metadata", Mode: consensus.OpenBootstrap, Members: members, Tuning: consensus.GroupTuning{RetainEntries: 2000}}}
+		groups := []consensus.GroupSpec{{ID: consensus.Metadata, Name: "metadata", Mode: consensus.OpenBootstrap, Members: g.seenBy(m.ReplicaID, members), Tuning: consensus.GroupTuning{RetainEntries: 2000}}}
 		if err := g.add(ctx, s, c, start, groups); err != nil {
 			return g, fmt.Errorf("start replica %d: %w", m.ReplicaID, err)
 		}
@@ -99,21 +102,6 @@ func (s Source) startGroup(ctx context.Context, c Contender, l layout, seed uint
 	}
 	g.stops = append(g.stops, func() error { stop(); return watches.Wait() })
 	return g, nil
-}
-
-// connect puts a proxy in front of each replica. A replica may dial before its pid is known, so the proxies hold
-// connections until launched is closed.
-func (g *group) connect(listening map[uint64]string, launched <-chan struct{}) error {
-	g.network = links.New(func() map[uint64]int {
-		<-launched
-		pids := map[uint64]int{}
-		for n, client := range g.clients {
-			pids[uint64(n+1)] = client.Health().PID
-		}
-		return pids
-	})
-	g.stops = append(g.stops, func() error { g.network.Close(); return nil })
-	return g.network.Connect(listening)
 }
 
 // add starts one replica: either in its own process or in this process.

@@ -114,7 +114,7 @@ func (r *run) impairCluster(ctx context.Context, v visit, list []impairment) (do
 	defer func() { err = errors.Join(err, b.close(), os.RemoveAll(options.Dir)) }()
 	starting, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := b.cluster.Start(starting); err != nil {
+	if err := startNearFirst(starting, b.cluster); err != nil {
 		return 0, fmt.Errorf("start three brokers: %w", err)
 	}
 	if b.client, err = lab.Client(b.cluster.Bootstrap()...); err != nil {

@@ -28,6 +28,7 @@ type report struct {
 	Title, Kind string
 	Result      *Result
 	Verdict     []string
+	Summary     []list
 	Remarks     []string
 	Legend      []lane
 	Records     []barRow
@@ -112,12 +113,14 @@ func (r *Result) PrintHTML(w io.Writer) error {
 	page := report{
 		Title: enumerate(r.labels(commits)), Kind: "quick run", Result: r, Verdict: verdict(r, findings), Remarks: r.remarks(),
 		Waits: r.strips(findings, records), Abilities: r.abilities(), Outages: r.strips(findings, outages),
-		Failures: r.failures(findings), HalfBroken: r.halfBrokenTable(findings), Latency: r.latencies(), Settings: r.settings(),
+		Failures: r.failures(findings), HalfBroken: r.halfBrokenTable(findings), Latency: r.latencies(), Settings: r.settings(), Summary: summary(r, findings),
 		Date: r.Began.Format(time.DateOnly), Took: r.Took.Round(time.Second).String(),
 		Data: template.JS(data), //nolint:gosec // json.Marshal escapes what would end the script
 	}
 	if r.Full {
 		page.Kind = "full run"
+	} else if r.Focused {
+		page.Kind = "focused run"
 	}
 	for c := range r.Contenders {
 		page.Legend = append(page.Legend, lane{Series: c, Name: r.label(c)})

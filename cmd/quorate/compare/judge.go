@@ -30,7 +30,12 @@ type Pair struct {
 	P     float64 // corrected for the number of comparisons
 	// Winner is the better column, or -1 if the difference is within the noise.
 	Winner int
+	// Equal reports that the difference is known to be within the margin. Only a focused run tests that.
+	Equal bool
 }
+
+// open reports whether the pair has no outcome.
+func (p Pair) open() bool { return p.Winner < 0 && !p.Equal }
 
 // loser returns the other column of a pair that has a winner.
 func (p Pair) loser() int { return p.A + p.B - p.Winner }
@@ -52,6 +57,12 @@ func judge(r *Result) []Finding {
 			f.pair()
 			out = append(out, f)
 		}
+	}
+	if r.Focused {
+		for i := range out {
+			out[i].decideSequentially(r)
+		}
+		return out
 	}
 	for _, family := range families(out) {
 		var p []float64
@@ -172,9 +183,13 @@ func decidable(findings []Finding) bool {
 
 const tooFewRounds = "Too few rounds to decide every comparison: measure with --rounds 10."
 
-// verdict summarizes a run in sentences, most important first.
+// verdict summarizes a run in sentences, most important first. A focused run leaves its differences to summary.
 func verdict(r *Result, findings []Finding) []string {
-	out, subject := r.violations(), ""
+	out, subject := append(r.violations(), distanceVerdict(r, findings)...), ""
+	if r.Focused {
+		return out
+	}
+	preface := len(out)
 	if forRecords := advice(r, findings); len(forRecords) > 0 {
 		out, subject = append(out, forRecords...), "For metadata, "
 	}
@@ -186,8 +201,8 @@ func verdict(r *Result, findings []Finding) []string {
 	if len(r.Faults) == 0 && !decidable(findings) {
 		return append(out, tooFewRounds)
 	}
-	if len(out) == 0 {
-		return []string{"No difference larger than the noise."}
+	if len(r.Faults) == 0 && len(out) == preface {
+		return append(out, "No difference larger than the noise.")
 	}
 	return out
 }

@@ -13,6 +13,9 @@ func (r *Result) PrintMarkdown(w io.Writer) error {
 	for _, line := range verdict(r, findings) {
 		fmt.Fprintf(&b, "- %s\n", line)
 	}
+	for _, l := range summary(r, findings) {
+		fmt.Fprintf(&b, "- **%s**\n  - %s\n", l.Title, strings.Join(l.Items, "\n  - "))
+	}
 	for _, t := range r.tables(findings) {
 		fmt.Fprintf(&b, "\n| %s |\n|%s\n", strings.Join(t.header, " | "), strings.Repeat("---|", len(t.header)))
 		for _, row := range t.rows {

@@ -22,7 +22,9 @@ type outage struct {
 	failure lab.Failure
 }
 
-var outageKinds = []outage{{"outage_stop", false, lab.Stopped}, {"outage_pause", true, lab.Paused}, {"outage_kill", false, lab.Killed}}
+var outageKinds = []outage{{"outage_stop", false, lab.Stopped}, {"outage_pause", true, lab.Paused}, killed}
+
+var killed = outage{measure: "outage_kill", failure: lab.Killed}
 
 var cut = outage{measure: "outage_cut", failure: lab.Isolated}
 

@@ -81,7 +81,7 @@ func (r *run) runTrials(ctx context.Context, trials []*trial, folder string) err
 	}
 	each(2*runtime.NumCPU(), func(t *trial) (err error) {
 		dir := filepath.Join(folder, fmt.Sprintf("%d-%s", t.visit.contender, t.key))
-		t.group, err = r.source.startGroup(ctx, r.result.Contenders[t.visit.contender], layout{dir: dir, members: t.members, proxies: true}, r.cfg.Seed)
+		t.group, err = r.source.startGroup(ctx, r.result.Contenders[t.visit.contender], layout{dir: dir, members: t.members, proxies: true, distance: r.cfg.Distance}, r.cfg.Seed)
 		return err
 	})
 	trials = slices.DeleteFunc(slices.Clone(trials), func(t *trial) bool { return t.failed != nil })

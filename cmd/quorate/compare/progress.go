@@ -16,6 +16,7 @@ type progress struct {
 	began  time.Time
 	needed int // rounds
 	turns  int // those that have ended
+	open   int // figures that a focused run still measures
 	warned bool
 	drawn  bool // the terminal's cursor is at the end of a bar
 }
@@ -43,7 +44,7 @@ func (p *progress) check(rounds int, subject string) {
 // turnEnded counts a turn. The quick run's number of rounds is known only once a whole round has been timed.
 func (p *progress) turnEnded(now time.Time) {
 	p.turns++
-	if p.cfg.limit() == 0 && p.turns%p.turnsPerRound() == 0 {
+	if !p.cfg.Focused && p.cfg.limit() == 0 && p.turns%p.turnsPerRound() == 0 {
 		rounds, _ := p.forecast(now)
 		p.check(rounds, "on this machine the quick run has time for")
 	}
@@ -65,7 +66,13 @@ func (p *progress) step(now time.Time, what string) {
 	const width = 20
 	round, filled := p.turns/p.turnsPerRound()+1, 0
 	text := fmt.Sprintf("round %d: %s", round, what)
-	if p.turns > 0 {
+	if p.cfg.Focused {
+		used, left := min(now.Sub(p.began), p.cfg.quick()), "finishing"
+		if used < p.cfg.quick() {
+			left = fmt.Sprint((p.cfg.quick() - used).Round(time.Second), " left")
+		}
+		text, filled = fmt.Sprintf("round %d, %d open, %s: %s", round, p.open, left, what), int(width*used/p.cfg.quick())
+	} else if p.turns > 0 {
 		rounds, left := p.forecast(now)
 		rounds = max(rounds, round)
 		text = fmt.Sprintf("round %d of %d, about %v left: %s", round, rounds, left.Round(time.Second), what)

@@ -120,7 +120,6 @@ func (b *testbed) freezeFollower(ctx context.Context) error {
 	})
 }
 
-// killLeader also takes the victim out from behind its gate, which would add to the time of every later sync.
 func (b *testbed) killLeader(ctx context.Context) error {
 	if err := b.await(ctx, freezeTopic); err != nil { // the victim has recovered
 		return err
@@ -131,15 +130,21 @@ func (b *testbed) killLeader(ctx context.Context) error {
 	if _, err := b.leader(ctx, killTopic, b.victim); err != nil {
 		return err
 	}
-	gated := b.victim.PID()
-	err := b.outage(ctx, killTopic, func(ctx context.Context, l *load.Load) (time.Duration, error) {
+	return b.outage(ctx, killTopic, func(ctx context.Context, l *load.Load) (time.Duration, error) {
 		return b.cluster.FailLeader(ctx, lab.Killed, killTopic, l)
 	})
-	if err != nil || b.victim.PID() != gated {
-		return err
+}
+
+// restoreVictim waits until the victim has recovered from the outages. If it is still behind its gate, which would add
+// to the time of every sync, it is restarted first.
+func (b *testbed) restoreVictim(ctx context.Context) error {
+	if b.victim.PID() == b.gatedPID {
+		if err := b.victim.Stop(ctx); err != nil {
+			return err
+		}
+		if err := lab.StartNodes(ctx, b.victim); err != nil {
+			return err
+		}
 	}
-	if err := b.victim.Stop(ctx); err != nil {
-		return err
-	}
-	return lab.StartNodes(ctx, b.victim)
+	return b.await(ctx, freezeTopic)
 }

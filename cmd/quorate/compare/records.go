@@ -46,8 +46,9 @@ type testbed struct {
 
 	controller, bystander, victim *lab.Node
 	// gate slows the victim's syncs down. If there is none, ungated says why.
-	gate    *syncgate.Gate
-	ungated error
+	gate     *syncgate.Gate
+	ungated  error
+	gatedPID int // the victim's process behind the gate, or 0
 }
 
 // newTestbed returns a testbed without a cluster, and the options for one. Its topics are on the visit's contender, or on
@@ -86,9 +87,17 @@ func (r *run) measureRecords(ctx context.Context, v visit) (err error) {
 		return nil
 	}
 	// The outages come first, because the disk is still busy for a while after the stream.
-	for _, step := range []func(context.Context) error{b.slowFollower, b.freezeFollower, b.killLeader, b.measureStream} {
-		if err == nil && !r.result.broken(v.contender) {
-			err = step(ctx)
+	for _, step := range []struct {
+		wanted bool
+		take   func(context.Context) error
+	}{
+		{r.wants(slowTopic), b.slowFollower},
+		{r.wants(freezeTopic), b.freezeFollower},
+		{r.wants(killTopic), b.killLeader},
+		{r.wants("records_p50", "records_mb", "cpu_record"), b.measureStream},
+	} {
+		if step.wanted && err == nil && !r.result.broken(v.contender) {
+			err = step.take(ctx)
 		}
 	}
 	if err != nil {
@@ -106,10 +115,12 @@ func (b *testbed) start(ctx context.Context) (err error) {
 	if err := lab.StartNodes(ctx, b.controller, b.bystander); err != nil {
 		return err
 	}
-	if b.gate, b.ungated = syncgate.New(); b.ungated != nil {
+	if !b.run.wants(slowTopic) {
+		err = b.victim.Start()
+	} else if b.gate, b.ungated = syncgate.New(); b.ungated != nil {
 		err = b.victim.Start()
 	} else if err = b.victim.StartBehind(b.gate); err == nil {
-		b.ungated = b.gate.Ready()
+		b.gatedPID, b.ungated = b.victim.PID(), b.gate.Ready()
 	}
 	if err != nil {
 		return err
@@ -174,10 +185,17 @@ func (b *testbed) watched(ctx context.Context, topic string, measures []string, 
 
 // measureStream measures the latency at a steady rate, and then throughput and cost at full speed.
 func (b *testbed) measureStream(ctx context.Context) error {
+	if err := b.restoreVictim(ctx); err != nil {
+		return err
+	}
 	if err := b.cluster.CreateTopic(ctx, b.controller, streamTopic, streamPartitions, replicas, nil); err != nil {
 		return err
 	}
-	return b.watched(ctx, streamTopic, []string{"records_mb", "records_p50", "records_p99", "cpu_record", "written_record"}, func() error {
+	measures, fullSpeed := []string{"records_p50", "records_p99"}, b.run.wants("records_mb", "cpu_record")
+	if fullSpeed {
+		measures = append(measures, "records_mb", "cpu_record", "written_record")
+	}
+	return b.watched(ctx, streamTopic, measures, func() error {
 		s, err := workload.OpenStream(ctx, func(options ...kgo.Opt) (*kgo.Client, error) {
 			return kgo.NewClient(append(options, kgo.SeedBrokers(b.cluster.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond))...)
 		}, streamTopic)
@@ -192,6 +210,9 @@ func (b *testbed) measureStream(ctx context.Context) error {
 		slices.Sort(paced.Latencies)
 		b.run.note(b.visit, "records_p50", middle(paced.Latencies))
 		b.run.note(b.visit, "records_p99", percentile(99).of(paced.Latencies))
+		if !fullSpeed {
+			return nil
+		}
 		return b.measureFullSpeed(ctx, s)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/core/parse"
 )
@@ -32,6 +33,10 @@ type Result struct {
 	Samples     []Sample      `json:"samples"`
 	Faults      []Fault       `json:"faults,omitempty"`
 	Warnings    []string      `json:"warnings,omitempty"`
+	// Focused reports that the run stopped measuring what was decided, so that its samples need the sequential tests.
+	Focused bool `json:"focused,omitempty"`
+	// Distance is the delay that the run put between the nodes.
+	Distance distance.Layout `json:"distance,omitzero"`
 	// Omissions are values that could not be measured.
 	Omissions []Remark `json:"omissions,omitempty"`
 	// Fallbacks are values that were measured while the topic had fallen back to in-sync replicas.

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-
-	"github.com/quorate/quorate/consensus/consensustest/links"
 )
 
 // scenario is a partial network failure from Ng, Haridi and Carbone, "Omni-Paxos: Breaking the Barriers of
@@ -58,12 +56,13 @@ func without(replica uint64) topology {
 
 // apply silences the links that do not work, and only then restores the others, so that no byte passes on a path that
 // neither the old nor the new topology has.
-func (works topology) apply(network *links.Network, members int) {
+func (works topology) apply(g *group) {
+	members := len(g.clients)
 	for _, restore := range []bool{false, true} {
 		for _, a := range replicaIDs(members) {
 			for _, b := range replicaIDs(members) {
 				if a != b && works(a, b) == restore {
-					network.Set(a, b, links.Traffic{Frozen: !restore})
+					g.network.Set(a, b, g.line.Traffic(a, b, !restore))
 				}
 			}
 		}

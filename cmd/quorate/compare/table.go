@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// PrintTable writes the findings for a terminal. It ends with the verdict.
+// PrintTable writes the findings for a terminal. It ends with the verdict and the summary.
 func (r *Result) PrintTable(w io.Writer) error {
 	findings := judge(r)
 	for _, t := range r.tables(findings) {
@@ -30,6 +30,9 @@ func (r *Result) PrintTable(w io.Writer) error {
 	}
 	for _, line := range verdict(r, findings) {
 		fmt.Fprintln(w, line)
+	}
+	for _, l := range summary(r, findings) {
+		fmt.Fprintf(w, "\n%s:\n  %s\n", l.Title, strings.Join(l.Items, "\n  "))
 	}
 	return nil
 }
@@ -65,6 +68,7 @@ func (r *Result) tables(findings []Finding) (out []*grid) {
 			cells = append(cells, f.cell(e))
 		}
 		under(f.Topic, "difference").add(f.Label, append(cells, f.difference(r)))
+		under(f.Topic).addRoundTrips(r, f)
 	}
 	return out
 }
@@ -107,6 +111,9 @@ func (f Finding) difference(r *Result) string {
 		}
 		out = append(out, text)
 	}
+	if f.allEqual() {
+		out = append(out, "equal")
+	}
 	if len(out) == 0 && len(f.Pairs) > 0 {
 		out = append(out, "~")
 	}
@@ -137,7 +144,9 @@ func (f Finding) caveats(r *Result) (out []string) {
 // remarks returns the caveats to show before the verdict.
 func (r *Result) remarks() []string {
 	var out []string
-	if !r.Full {
+	if r.Focused {
+		out = append(out, "--all also measures partial network failures, half-broken nodes, cost and bytes")
+	} else if !r.Full {
 		out = append(out, fmt.Sprintf("this was the quick run (rounds: %d); --full measures more and for longer", r.Rounds))
 	}
 	if r.Interrupted {

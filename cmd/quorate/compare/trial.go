@@ -48,7 +48,7 @@ func (t *trial) run(ctx context.Context) error {
 		running.Go(func() { t.propose(ctx, client) })
 		running.Go(func() { t.watchLeadership(ctx, client) })
 	}
-	defer t.group.network.Heal()
+	defer t.group.heal()
 	if err := t.cut(ctx); err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (t *trial) run(ctx context.Context) error {
 		return err
 	}
 	healed, leaked := time.Now(), t.sentBy(links.Unknown) > anonymous
-	t.group.network.Heal()
+	t.group.heal()
 	t.recovered = t.awaitEverywhere(ctx, healed, healLimit)
 	t.availability, t.recovery = t.timeline.between(began, healed), time.Since(healed)
 	for n, client := range t.group.clients {
@@ -75,7 +75,7 @@ func (t *trial) run(ctx context.Context) error {
 func (t *trial) cut(ctx context.Context) error {
 	g := t.group
 	for range tries {
-		g.network.Heal()
+		g.heal()
 		if !t.awaitEverywhere(ctx, time.Now(), settleLimit) {
 			return fmt.Errorf("behind TCP proxies, %d replicas did not deliver a proposal within %v", t.members, settleLimit)
 		}
@@ -92,7 +92,7 @@ func (t *trial) cut(ctx context.Context) error {
 				return err
 			}
 		}
-		t.topology(leader, hub).apply(g.network, t.members)
+		t.topology(leader, hub).apply(g)
 		if _, now := t.leader(); now == term {
 			return nil
 		}
@@ -102,7 +102,7 @@ func (t *trial) cut(ctx context.Context) error {
 
 // outdate cuts the hub off for just one commit. That is too short for any replica to suspect a failure.
 func (t *trial) outdate(ctx context.Context, hub uint64) error {
-	without(hub).apply(t.group.network, t.members)
+	without(hub).apply(t.group)
 	var missed uint64
 	since := time.Now()
 	if !await(ctx, settleLimit, func() bool { missed = t.timeline.firstSince(since); return missed > 0 }) {
