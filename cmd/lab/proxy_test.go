@@ -179,6 +179,20 @@ func TestDistanceOutlastsFaults(t *testing.T) {
 	}
 }
 
+// A backend that is not refused waits for its election timeout, which would count as the outage of a killed leader.
+func TestDistantNodeRefusesAtItsAdvertisedAddress(t *testing.T) {
+	c := echoing(t)
+	c.Distance.RTT = time.Millisecond
+	c.network.attach(1, os.Getpid())
+	n := c.Node(2)
+	must(t, n.setDistantLinks(Refused))
+	if _, err := net.Dial("tcp", n.raftProxy); !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("dialling gave %v, want a refusal", err)
+	}
+	must(t, n.setDistantLinks(Flowing))
+	call(t, n.raftProxy).wantEcho(t, "restarted")
+}
+
 // No cut would apply to the plugin of a dead node.
 func TestProxyResetsStrangers(t *testing.T) {
 	c := echoing(t)
