@@ -8,8 +8,6 @@ package distance
 import (
 	"fmt"
 	"time"
-
-	"github.com/spf13/pflag"
 )
 
 // FarNode is the id of the node that Layout.Far moves away.
@@ -57,11 +55,11 @@ func (l Layout) String() string {
 	}
 }
 
-// AddFlags adds --rtt and --far. Call CheckFlags once they are parsed.
-func (l *Layout) AddFlags(flags *pflag.FlagSet) {
-	flags.DurationVar(&l.RTT, "rtt", 0, "add this round-trip time between nodes, such as 2ms; clients are not delayed")
-	flags.DurationVar(&l.Far, "far", 0, fmt.Sprintf("put node %d at this round-trip time from the others, such as 40ms", FarNode))
-}
+// The help of the flags --rtt and --far.
+const (
+	RTTUsage = "add this round-trip time between nodes, such as 2ms; clients are not delayed"
+	FarUsage = "put node 3 at this round-trip time from the others, such as 40ms"
+)
 
 // CheckFlags returns an error that names the flag to change, or nil.
 func (l Layout) CheckFlags() error {

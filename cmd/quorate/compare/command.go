@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
+	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/core/node/outfile"
 )
 
@@ -51,7 +52,8 @@ Ctrl-C keeps the finished rounds.`,
 		Args: cli.Arguments(2, maxContenders),
 	}
 	f := cmd.Flags()
-	cfg.Distance.AddFlags(f)
+	cli.DurationVar(f, &cfg.Distance.RTT, "rtt", 0, distance.RTTUsage)
+	cli.DurationVar(f, &cfg.Distance.Far, "far", 0, distance.FarUsage)
 	f.BoolVar(&cfg.All, "all", false, "answer every question except scale, in as many rounds as fit into about ten minutes")
 	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
 	f.IntVar(&cfg.Rounds, "rounds", 0, "take this many rounds of every question, decided or not; 0: as many as fit, or 20 with --full")

@@ -37,7 +37,7 @@ func TestAgenda(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		result  *Result
-		minutes time.Duration
+		minutes int
 		want    string
 	}{
 		{"before the first look", focused(2), 9, "records_mb records_p50 cpu_record records_kill records_freeze records_slow commit_p50 outage_kill"},
@@ -48,7 +48,7 @@ func TestAgenda(t *testing.T) {
 		{"out of extra time", focused(3, "cpu_record"), 8, ""},
 		{"no look is left", focused(lastLook, "commit_p50"), 2, ""},
 	} {
-		if got := strings.Join(cfg.agenda(tt.result, tt.minutes*time.Minute, 30*time.Second), " "); got != tt.want {
+		if got := strings.Join(cfg.agenda(tt.result, time.Duration(tt.minutes)*time.Minute, 30*time.Second), " "); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}

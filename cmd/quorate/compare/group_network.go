@@ -32,7 +32,7 @@ func (g *group) connect(listening map[uint64]string, inProcess bool, launched <-
 func (g *group) delay(l layout) (err error) {
 	var all []distance.Link
 	for _, a := range replicaIDs(l.members) {
-		for b := uint64(links.Unknown); b < a; b++ {
+		for b := range a { // from 0, which is links.Unknown
 			all = append(all, distance.Link{A: a, B: b, RTT: l.distance.Between(int(a), int(b))})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/cmd/lab/distance"
 	"github.com/quorate/quorate/consensus/host"
 )
 
@@ -42,7 +43,8 @@ line.`,
 	}
 	cmd.Flags().StringVar(&cfg.Backend, "backend", Backends[0], "the consensus backend at the start: "+strings.Join(Backends, ", ")+", or the path of a plugin")
 	cmd.Flags().StringVar(&cfg.Replication, "replication", lab.ISR, "what replicates the topic at the start: isr (in-sync replicas), or a backend as in --backend")
-	cfg.Distance.AddFlags(cmd.Flags())
+	cli.DurationVar(cmd.Flags(), &cfg.Distance.RTT, "rtt", 0, distance.RTTUsage)
+	cli.DurationVar(cmd.Flags(), &cfg.Distance.Far, "far", 0, distance.FarUsage)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cfg.Distance.CheckFlags(); err != nil {
 			return cli.Usagef("%w", err)
