@@ -143,6 +143,9 @@ func (r *runner) measureRecords(ctx context.Context, partitions int) (costs samp
 	}
 	defer s.stop()
 	t, err := s.newTopic(ctx, partitions)
+	if err == nil && r.settings != nil {
+		err = t.writeToEach(ctx)
+	}
 	if err = errors.Join(err, s.awaitIdle(ctx)); err != nil {
 		return nil, err
 	}

@@ -223,7 +223,7 @@ func (s *server) awaitCaughtUp(ctx context.Context) error {
 	return errors.Join(s.cluster.AwaitMirror(ctx, "no lag", func(m mirrors.Status) bool { return m.State == mirrors.Following && m.Lag == 0 }), s.awaitIdle(ctx))
 }
 
-// writeToEach gives each partition a record. The first of each of the source's leader epochs costs a mirror a metadata change.
+// writeToEach gives each partition a record. The first one costs a mirrored or tiered partition a metadata change.
 func (t topic) writeToEach(ctx context.Context) error {
 	client, err := t.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {

@@ -66,7 +66,7 @@ func TestTieredMirrorOfATieredTopic(t *testing.T) {
 	target.awaitCopy(l, -2)
 
 	t.Log("a new leader continues, although its last record is in a store that is down")
-	target.alter("orders", "local.retention.ms=1")
+	target.alter("orders", "local.retention.bytes=0")
 	await(t, "empty local logs", func(context.Context) (bool, any) {
 		return onDisk(target.Node(1), "orders", 0)+onDisk(target.Node(2), "orders", 0)+onDisk(target.Node(3), "orders", 0) == 0, nil
 	})
