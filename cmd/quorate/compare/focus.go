@@ -28,7 +28,7 @@ func hasHeadline(question string) bool {
 
 // canFocus reports whether the flags leave it to the run what to measure, and for how long.
 func (c Config) canFocus() bool {
-	return !c.All && !c.Full && c.Rounds == 0 && len(c.Only) == 0 && len(c.agenda(&Result{}, 0, 0)) > 0
+	return !c.All && !c.Full && c.Rounds == 0 && len(c.Only) == 0 && len(c.Skip) == 0
 }
 
 // agenda returns the keys of what the focused run measures in its next round, given the time that it has used and that

@@ -55,12 +55,12 @@ func TestAgenda(t *testing.T) {
 }
 
 func TestFlagsThatEndTheFocus(t *testing.T) {
-	for _, cfg := range []Config{{All: true}, {Full: true}, {Rounds: 3}, {Only: []string{"records"}}, {Skip: []string{"records", "commits", "outages"}}} {
+	for _, cfg := range []Config{{All: true}, {Full: true}, {Rounds: 3}, {Only: []string{"records"}}, {Skip: []string{"records"}}} {
 		if cfg.canFocus() {
 			t.Errorf("%s is focused", command(cfg))
 		}
 	}
-	if cfg := (Config{Skip: []string{"records"}}); !cfg.canFocus() {
+	if cfg := (Config{}); !cfg.canFocus() {
 		t.Errorf("%s is not focused", command(cfg))
 	}
 }

@@ -71,7 +71,7 @@ func (r *Result) paired(m Measure, p Pair) (a, b []float64) {
 	for round := range min(r.Rounds, lastLook) {
 		in := func(s Sample) bool { return s.Round == round }
 		x, y := r.values(m.Key, p.A, in), r.values(m.Key, p.B, in)
-		if len(x) > 0 && len(y) > 0 && x[0] > 0 && y[0] > 0 {
+		if len(x) > 0 && len(y) > 0 && (m.isOutage() || x[0] > 0 && y[0] > 0) {
 			a, b = append(a, m.scaled(x[0])), append(b, m.scaled(y[0]))
 		}
 	}

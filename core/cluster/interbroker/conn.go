@@ -49,6 +49,8 @@ type call struct {
 	state  atomic.Int32
 	sentAt time.Time   // set by the writer before another goroutine sees the state sent
 	answer chan []byte // capacity 1
+
+	awaitedAt time.Time // belongs to the caller, who may first await the calls before this one
 }
 
 func newConn(l *lane, socket net.Conn) *conn {
@@ -99,6 +101,7 @@ func (c *conn) enqueue(ctx context.Context, req kmsg.Request, buffer []byte) (*c
 }
 
 func (c *conn) await(ctx context.Context, k *call) ([]byte, error) {
+	k.awaitedAt = time.Now()
 	select {
 	case frame := <-k.answer:
 		return frame, nil
@@ -135,11 +138,11 @@ func (c *conn) giveUp(ctx context.Context, k *call) ([]byte, error) {
 	return nil, fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
 }
 
-// silentSince reports whether no response has arrived since k was sent. k must have been sent.
+// silentSince reports whether no response has arrived since k was sent and awaited. k must have been sent.
 func (c *conn) silentSince(k *call) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pending[k.id] == k && c.lastRead.Load() < k.sentAt.UnixNano()
+	return c.pending[k.id] == k && c.lastRead.Load() < max(k.sentAt.UnixNano(), k.awaitedAt.UnixNano())
 }
 
 // write sends what is queued, and flushes when the queue is empty.

@@ -43,6 +43,7 @@ type fetcher struct {
 	turns   int
 	link    link
 	lastErr string
+	gapAt   time.Time // when an early response last began after a gap
 }
 
 // link adapts the response size to a slow connection. A response that times out is lost entirely, and
@@ -248,6 +249,9 @@ func (f *fetcher) prepareWith(now time.Time, positionOf func(*followerRole, int3
 		// The next fetch may learn of a sync before its callback runs, and no event marks the end of a quota.
 		if f.session.set(p, pos); pos.safe < pos.offset || p.boundByQuota() {
 			f.changed.keep(p)
+		}
+		if p.boundByQuota() { // early fetches would overdraw it by a whole window
+			f.session.unconfirmed[p] = true
 		}
 	}
 }

@@ -21,6 +21,8 @@ const (
 	earlyBytes = 32 << 20
 	// earlyFor is how long early fetches continue after the last record.
 	earlyFor = time.Second
+	// gapPause follows a gap. A compacted log has many, and each would waste a window.
+	gapPause = 5 * time.Second
 	// minEarlyWait keeps a lull on a short link from causing many empty responses.
 	minEarlyWait = 20 * time.Millisecond
 )
@@ -28,7 +30,8 @@ const (
 // pace returns the zero Pace unless the next fetch may be early.
 func (f *fetcher) pace() interbroker.Pace {
 	s := &f.session
-	if s.id == 0 || len(s.positions) == 0 || len(s.unconfirmed) > 0 || f.link.halved > 0 || f.set.images.Current().FeatureLevel < metadata.EarlyFetchLevel {
+	if s.id == 0 || len(s.positions) == 0 || len(s.unconfirmed) > 0 || f.link.halved > 0 ||
+		time.Since(f.gapAt) < gapPause || f.set.images.Current().FeatureLevel < metadata.EarlyFetchLevel {
 		return interbroker.Pace{}
 	}
 	return f.set.peers.Pace(f.leader)
@@ -103,6 +106,9 @@ func (f *fetcher) applyEarly(resp *kmsg.FetchResponse) (copied bool) {
 	f.eachAnswer(s.positions, resp, func(p *followerRole, part *kmsg.FetchResponseTopicPartition) {
 		pos := s.positions[p]
 		if pos.offset = p.log.End(); s.unconfirmed[p] || !continues(part, pos.offset) {
+			if !s.unconfirmed[p] && len(part.RecordBatches) > 0 {
+				f.gapAt = time.Now()
+			}
 			s.unconfirmed[p], s.changed[p] = true, s.positions[p] // the leader repeats its news for a partition that is named
 			return
 		}

@@ -101,8 +101,10 @@ func TestOlderLeaderGetsNoEarlyFetch(t *testing.T) {
 func TestEarlyResponsesAreOnlyAppended(t *testing.T) {
 	type part = kmsg.FetchResponseTopicPartition
 	for name, change := range map[string]func(distantLeader, *part){
-		"a gap":        func(_ distantLeader, p *part) { record.Batch(p.RecordBatches).SetBaseOffset(2) },
-		"an error":     func(_ distantLeader, p *part) { p.ErrorCode, p.LogStartOffset = int16(protocol.OffsetOutOfRange), 9 },
+		"a gap": func(_ distantLeader, p *part) { record.Batch(p.RecordBatches).SetBaseOffset(2) },
+		"an error": func(_ distantLeader, p *part) {
+			*p = part{ErrorCode: int16(protocol.OffsetOutOfRange), LogStartOffset: 9}
+		},
 		"a divergence": func(l distantLeader, p *part) { *p = *l.divergence(0) },
 		"a new epoch": func(l distantLeader, p *part) {
 			l.elect(metadata.NoLeader, 2)
@@ -116,8 +118,8 @@ func TestEarlyResponsesAreOnlyAppended(t *testing.T) {
 			for range testDepth - 1 {
 				l.answer(later)
 			}
-			if s := l.State(); s.End != 1 || s.HighWatermark != 0 || l.answer(l.response(1, 0)) || !l.answer(l.response(1, 0)) {
-				t.Errorf("after %s: got %+v, want an unchanged log, one ordinary fetch, and then early ones", name, s)
+			if s := l.State(); s.End != 1 || s.HighWatermark != 0 || l.answer(l.response(1, 0)) || l.answer(l.response(1, 0)) == (name == "a gap") {
+				t.Errorf("after %s: got %+v, want an unchanged log, one ordinary fetch, and early ones unless more gaps may follow", name, s)
 			}
 		}, "cleanup.policy", "compact")
 	}

@@ -94,8 +94,7 @@ func (f *fetcher) applyPart(p *followerRole, pos position, part *kmsg.FetchRespo
 	p.countCopied(len(part.RecordBatches))
 	err := p.follow(pos, part)
 	f.settle(p, pos, err)
-	// Early fetches would overdraw a quota by a whole window.
-	if err != nil || !continues(part, pos.offset) || len(part.RecordBatches) > 0 && (p.log.End() == pos.offset || p.boundByQuota()) {
+	if err != nil || !continues(part, pos.offset) || len(part.RecordBatches) > 0 && p.log.End() == pos.offset {
 		f.session.unconfirmed[p] = true
 	}
 }
