@@ -152,6 +152,8 @@ func (m *machine) mustBeComplete(p *metadata.Partition) bool {
 		return false
 	case !m.spoiled.Load():
 		return slices.Contains(p.Candidates(), id)
+	case m.foundDamage.Load(): // as when the commit log continues an older copy; it may lead while it is repaired (ADR 0026)
+		return false
 	default:
 		return !m.c.plan.mishap.is(rots|blocks) && p.Leader != metadata.NoLeader && slices.Contains(p.ISR, id)
 	}

@@ -43,9 +43,10 @@ type machine struct {
 	logletsLagging period // they deliver no entries of loglets
 	disturbed      period // a fault may get the broker fenced
 	powerLost      atomic.Bool
-	held           atomic.Bool             // the operator keeps the broker from starting
-	busy           atomic.Bool             // a process runs, or is winding down
-	spoiled        atomic.Bool             // a mishap has struck its disk
+	held           atomic.Bool // the operator keeps the broker from starting
+	busy           atomic.Bool // a process runs, or is winding down
+	spoiled        atomic.Bool // a mishap has struck its disk
+	foundDamage    atomic.Bool
 	fault          error                   // why the next process must give up its replica
 	doomed         atomic.Bool             // its disk is replaced before the next start
 	recovered      atomic.Bool             // the latest process has replayed its commit log
@@ -188,6 +189,9 @@ func (p *process) takePart(ctx context.Context, n *node.Node, log *slog.Logger) 
 // checkLogged notices a member that has given up. The cluster would recover, and so hide the cause.
 func (m *machine) checkLogged(message string) {
 	m.checkAlarm(message)
+	if strings.HasPrefix(message, "records are damaged") {
+		m.foundDamage.Store(true)
+	}
 	if strings.HasPrefix(message, "cannot apply a loglet") && !m.drive.failed.Load() && !m.spoiled.Load() {
 		m.c.history.violate(membersKeepApplying, anyPartition, "%v cannot apply a loglet although its disk works", m)
 	}
