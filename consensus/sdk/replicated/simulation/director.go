@@ -133,7 +133,8 @@ func (d *director) isSettled() bool {
 }
 
 func (d *director) show(c cue, actor uint64) {
-	if c == d.awaited && !d.cued {
+	// One turn may send several snapshots, in the order of a map.
+	if c == d.awaited && (!d.cued || c == onSnapshot && actor < d.actor) {
 		d.cued, d.actor = true, actor
 	}
 }

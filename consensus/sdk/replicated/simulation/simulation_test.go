@@ -188,3 +188,15 @@ func TestRulesAreThoseOfTheContract(t *testing.T) {
 		t.Error("rules.go declares no rules")
 	}
 }
+
+func TestOrderOfSnapshotsChoosesNoActor(t *testing.T) {
+	for _, order := range [][]uint64{{2, 3}, {3, 2}} {
+		d := director{awaited: onSnapshot}
+		for _, to := range order {
+			d.show(onSnapshot, to)
+		}
+		if d.actor != 2 {
+			t.Errorf("snapshots for %v make replica %d the actor, want 2", order, d.actor)
+		}
+	}
+}
