@@ -213,7 +213,7 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 		return
 	case resigns:
 		to, why = successor.ReplicaID, "a partition is damaged on this broker"
-	case m.loglet.Returning && slices.Contains(fit, preferred.BrokerID):
+	case m.loglet.Returning && slices.Contains(fit, preferred.BrokerID) && !now.Before(m.term.stays):
 		to, why = preferred.ReplicaID, "it is the preferred leader"
 	case len(others) > 0 && m.machine.lack != nil:
 		other, _ := m.loglet.Member(others[0])

@@ -102,6 +102,17 @@ func TestLeaderHandsOver(t *testing.T) {
 	}
 }
 
+func TestPreferredLeaderDoesNotGetALostLogletBackAtOnce(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.elect(1)
+		returning(b)
+		b.pass(7 * interval)
+		b.want("leadership")
+		b.pass(interval)
+		b.want("leadership", "transfer 2")
+	})
+}
+
 func TestLeaderThatCommitsNothingHandsOver(t *testing.T) {
 	ledBy(t, 1, func(b *broker) {
 		b.pass(interval)

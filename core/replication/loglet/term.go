@@ -16,6 +16,9 @@ type term struct {
 	stop     func() // ends the pipeline's goroutine, and waits for it
 	// excused is when the term began, or a member's reports were last blocked. Lag counts only from then.
 	excused time.Time
+	// stays is until when it does not hand back to a preferred leader that has just lost the loglet. That broker may be
+	// ill, which takes a few seconds to show.
+	stays   time.Time
 	checked bool // the pipeline carries checksums
 
 	proposed     position             // where the log was when the last checkpoint was proposed
@@ -35,6 +38,9 @@ func (m *member) beginTerm(ctx context.Context) {
 	t.stop = func() {
 		cancel()
 		<-done
+	}
+	if m.loglet.Leader == m.loglet.Members[0].BrokerID {
+		t.stays = now.Add(2 * m.cfg.silentAfter())
 	}
 	m.term = t
 	m.beginChecksums()
