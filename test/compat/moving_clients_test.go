@@ -18,6 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 var movingWords = strings.Fields("mirrors keep every offset")
@@ -89,9 +91,7 @@ var movingGroups = map[string]func(ctx context.Context, t *testing.T, bootstrap 
 		return command(ctx, nil, "java", jvmArgs(javaClient(t), consoleConsumer, "--bootstrap-server", strings.Join(bootstrap, ","), "--group", "java",
 			"--include", "orders|payments", "--isolation-level", "read_committed", "--from-beginning", "--max-messages", fmt.Sprint(count), "--timeout-ms", "60000")...)
 	},
-	"librdkafka": func(ctx context.Context, _ *testing.T, bootstrap []string, count int) ([]string, error) {
-		return command(ctx, nil, "kcat", "-b", strings.Join(bootstrap, ","), "-X", "auto.offset.reset=earliest", "-c", fmt.Sprint(count), "-G", "librdkafka", "orders", "payments")
-	},
+	"librdkafka": consumeWithKcat,
 	"franz-go": func(ctx context.Context, t *testing.T, bootstrap []string, count int) (values []string, _ error) {
 		client := patientClient(t, bootstrap, kgo.ConsumerGroup("franz-go"), kgo.ConsumeTopics("orders", "payments"), kgo.DisableAutoCommit())
 		defer client.Close()
@@ -104,6 +104,31 @@ var movingGroups = map[string]func(ctx context.Context, t *testing.T, bootstrap 
 		}
 		return values, client.CommitUncommittedOffsets(ctx)
 	},
+}
+
+// consumeWithKcat commits for kcat. When that exits, it may commit past transactional records that it has fetched but not
+// printed, on Kafka too.
+func consumeWithKcat(ctx context.Context, t *testing.T, bootstrap []string, count int) (values []string, _ error) {
+	lines, err := command(ctx, nil, "kcat", "-b", strings.Join(bootstrap, ","), "-X", "auto.offset.reset=earliest", "-X", "enable.auto.offset.store=false",
+		"-f", `%t,%p,%o,%s\n`, "-c", fmt.Sprint(count), "-G", "librdkafka", "orders", "payments")
+	if err != nil {
+		return nil, err
+	}
+	var read kadm.Offsets
+	for _, line := range lines {
+		var r kgo.Record
+		if _, err := fmt.Sscan(strings.ReplaceAll(line, ",", " "), &r.Topic, &r.Partition, &r.Offset, &r.Value); err != nil {
+			return nil, fmt.Errorf("kcat printed %q: %w", line, err)
+		}
+		read.AddOffset(r.Topic, r.Partition, r.Offset+1, -1)
+		values = append(values, string(r.Value))
+	}
+	admin := kadm.NewClient(patientClient(t, bootstrap))
+	defer admin.Close()
+	return values, lab.Await(ctx, "kcat to leave its group", func(ctx context.Context) (bool, string) {
+		err := admin.CommitAllOffsets(ctx, "librdkafka", read)
+		return err == nil, fmt.Sprint(err)
+	})
 }
 
 // committedRecords reads topics that have no open transaction, up to their end.
