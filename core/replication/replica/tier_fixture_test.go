@@ -78,12 +78,15 @@ var tieredSettings = []string{
 	"internal.segment.bytes", "400", "durability.sync", "os", "retention.ms", "-1", "local.retention.bytes", "0", "remote.storage.enable", "true",
 }
 
-func newTieredCluster(t *testing.T, brokers int32) *tieredCluster {
+func newTieredCluster(t *testing.T, brokers int32, changes ...func(*Config)) *tieredCluster {
 	root := t.TempDir()
 	c := &tieredCluster{t: t, cluster: newCluster(t, root, 0, func(cfg *Config) {
 		cfg.RetentionInterval, cfg.ReplicaLagTimeMax = 20*time.Millisecond, time.Minute
 		cfg.Tiering.Interval, cfg.Tiering.DeleteDelay = 2*time.Millisecond, 0
 		cfg.Tiering.BlockBytes, cfg.Tiering.MergeBytes, cfg.Tiering.PageChunks = 200, 0, 3
+		for _, change := range changes {
+			change(cfg)
+		}
 	})}
 	c.listen = func(m *Manager) { m.UseTiering(&c.store, c) }
 	for id := int32(1); id <= brokers; id++ {

@@ -165,12 +165,19 @@ func TestFetchOfSeveralTieredPartitions(t *testing.T) {
 		}
 		return slices.Equal(sizes, []int{0, 200, 200})
 	})
+}
 
-	cfg := &c.nodes[1].m.cfg.Tiering
-	cfg.CacheBytes = 16 * int64(cfg.BlockBytes)
-	results := c.nodes[1].m.Fetch(t.Context(), plan)
-	if results[1].Records.Release(); results[2].Records != nil {
-		t.Error("one response holds more than its share of the cache")
+func TestResponseHoldsOnlyItsShareOfTheCache(t *testing.T) {
+	c := newTieredCluster(t, 1, func(cfg *Config) { cfg.Tiering.BlockBytes, cfg.Tiering.CacheBytes = 1<<20, 16<<20 })
+	id := c.topic("orders", 1, []int32{1}, tieredSettings...)
+	c.write(id, 9)
+	c.awaitOffloaded(id)
+	part := FetchPart{TopicID: id, ReadRequest: ReadRequest{MaxBytes: 1 << 20, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1}}
+	_, _, err := c.read(id, 0, ReadUncommitted) // fills the cache
+	c.must(err)
+	results := c.nodes[1].m.Fetch(t.Context(), FetchPlan{Parts: []FetchPart{part, part}, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Hour})
+	if results[0].Records.Release(); results[1].Records != nil {
+		t.Error("one response holds two blocks")
 	}
 }
 
