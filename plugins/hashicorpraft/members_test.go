@@ -3,6 +3,7 @@ package hashicorpraft
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -77,6 +78,12 @@ func TestReplaceEveryNodeUnderLoad(t *testing.T) {
 		leader, _ := c.leader()
 		leader.save()
 		c.add(fresh)
+		c.eventually("it keeps up, or the library would not tell it", func() bool {
+			leader, _ := c.leader()
+			return leader == old || slices.ContainsFunc(leader.group.Status().Peers, func(p consensus.PeerStatus) bool {
+				return p.ReplicaID == id && p.State == stateReplicate && p.Match >= leader.group.Members().ConfigIndex
+			})
+		})
 		c.remove(old)
 		c.eventually("the replica learns of its removal", old.is(consensus.Removed))
 		old.end()

@@ -129,7 +129,7 @@ func (p *pipeline) sendLocked(message raft.AppendEntriesRequest, last uint64) ([
 	if _, err := p.AppendPipeline.AppendEntries(&message, new(raft.AppendEntriesResponse)); err != nil {
 		return nil, err
 	}
-	p.window.sent(p.peers.inFlight(p.id))
+	p.window.sent(limitAfter(message.Entries, p.peers.inFlight(p.id)))
 	p.next, p.sentAt = successor(&message), time.Now()
 	return message.Entries, nil
 }

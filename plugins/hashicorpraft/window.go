@@ -1,8 +1,11 @@
 package hashicorpraft
 
 import (
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 const (
@@ -34,6 +37,15 @@ func (r *roundTrip) add(d time.Duration) {
 // inFlight returns how many requests may be unanswered.
 func (r *roundTrip) inFlight() int {
 	return int(min(minInFlight+min(r.present, r.last)/requestGap, maxInFlight))
+}
+
+// limitAfter narrows the window after a configuration. The library closes the connection as soon as it has sent a peer its
+// removal, and a peer that can no longer answer an earlier request does not read the later ones.
+func limitAfter(entries []*raft.Log, usual int) int {
+	if slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }) {
+		return minInFlight
+	}
+	return usual
 }
 
 // window counts a pipeline's unanswered requests.

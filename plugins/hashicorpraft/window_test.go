@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 func TestWindowFollowsTheDistance(t *testing.T) {
@@ -44,4 +46,12 @@ func TestFullWindowHoldsTheSender(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestConfigurationWaitsForTheRequestsBeforeIt(t *testing.T) {
+	for kind, want := range map[raft.LogType]int{raft.LogCommand: maxInFlight, raft.LogConfiguration: minInFlight} {
+		if got := limitAfter([]*raft.Log{{}, {Type: kind}, {}}, maxInFlight); got != want {
+			t.Errorf("%v: got %d, want %d", kind, got, want)
+		}
+	}
 }
