@@ -70,7 +70,7 @@ func (f keyFile) Retrieve() (credentials.Value, error) {
 		return credentials.Value{}, fmt.Errorf("read credentials: %w", err)
 	}
 	values, inDefault := map[string]string{}, true
-	for line := range strings.Lines(string(content)) {
+	for line := range strings.Lines(strings.TrimPrefix(string(content), "\ufeff")) {
 		if line = strings.TrimSpace(line); strings.HasPrefix(line, "[") {
 			inDefault = line == "[default]"
 		} else if key, value, ok := strings.Cut(line, "="); ok && inDefault {
