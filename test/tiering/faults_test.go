@@ -24,7 +24,9 @@ import (
 
 func onBothKindsOfTopic(t *testing.T, test func(t *testing.T, opts lab.Options)) {
 	t.Run("isr", func(t *testing.T) { test(t, lab.Options{Nodes: 3}) })
-	t.Run("consensus", func(t *testing.T) { test(t, lab.Options{Nodes: 3, Replication: "etcd-raft"}) })
+	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
+		t.Run(backend, func(t *testing.T) { test(t, lab.Options{Nodes: 3, Backend: backend, Replication: backend}) })
+	}
 }
 
 //test:long

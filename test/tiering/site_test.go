@@ -3,6 +3,7 @@
 package tiering
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,7 @@ func newSite(t *testing.T, st store, opts lab.Options) site {
 		"remote.log.manager.task.interval.ms": 100, "remote.log.upload.interval.ms": 1000, "remote.log.delete.delay.ms": 500,
 	}
 	maps.Copy(settings, opts.Kafka)
-	opts.Binary, opts.Dir, opts.Backend, opts.Kafka = binary, t.TempDir(), "etcd-raft", settings
+	opts.Binary, opts.Dir, opts.Backend, opts.Kafka = binary, t.TempDir(), cmp.Or(opts.Backend, "etcd-raft"), settings
 	opts.TopicLimits = map[string]any{"checkpoint_interval": "500ms"}
 	c, err := lab.New(opts)
 	must(t, err)
