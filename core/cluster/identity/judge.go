@@ -30,6 +30,11 @@ type card struct {
 	Founders []int32 `json:"founders,omitempty"`
 }
 
+// justLed reports whether a member has found a leader, and has yet to note with which members.
+func (c card) justLed() bool {
+	return c.Led && !c.Observer && (len(c.Members) == 0 || !c.History.latest().Led)
+}
+
 // standing is what a node makes of a peer.
 type standing int
 
@@ -113,6 +118,8 @@ func accusation(self, peer card) string {
 	switch {
 	case self.Retired || judge(peer, self) != outdated:
 		return ""
+	case !isReplaced(peer, self) && !peer.Led && self.justLed():
+		return "" // the peer waits meanwhile; a retired copy could no longer tell it that the cluster has continued
 	case !isReplaced(peer, self):
 		return fmt.Sprintf("this data directory is an old copy: node %d has seen replica %d in a later state", peer.Node, self.Replica)
 	case peer.Seen.Replica == self.Replica && peer.Seen.Directory != self.Directory:
