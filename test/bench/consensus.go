@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
@@ -68,15 +69,26 @@ func besideISR(name string, f figure, outcomes map[string][]outcome) (rows []row
 			continue
 		}
 		r := topicRow(backend, name, f, turns)
-		r.reference, r.theirs = load.ISR, f.values(outcomes[load.ISR])
+		r.reference, r.theirs, r.baselines = load.ISR, f.values(outcomes[load.ISR]), map[string]samples{}
+		for server, turns := range outcomes {
+			if build, ok := strings.CutPrefix(server, backend+inBuild); ok {
+				r.baselines[build] = f.values(turns)
+			}
+		}
 		rows = append(rows, r)
 	}
 	return rows
 }
 
-// onMechanisms runs the selected loads on one cluster, with a topic for each mechanism.
-func (r *runner) onMechanisms(ctx context.Context, s *server, loads []scenario) (rows []row, err error) {
+// inBuild separates a backend from a baseline in the name of a server.
+const inBuild = " in "
+
+// onMechanisms runs the selected loads on one cluster, with a topic for each mechanism, and on the backends of baselines.
+func (r *runner) onMechanisms(ctx context.Context, s *server, loads []scenario, baselines ...*server) (rows []row, err error) {
 	c := &contest{runner: r, nodes: 3, servers: s.onEach("")}
+	for _, b := range baselines {
+		c.servers = append(c.servers, slices.DeleteFunc(b.onEach(inBuild+b.name), func(s *server) bool { return s.mechanism == load.ISR })...)
+	}
 	for _, l := range loads {
 		if !r.loads.MatchString(l.name) {
 			continue
@@ -94,19 +106,16 @@ func (r *runner) onMechanisms(ctx context.Context, s *server, loads []scenario) 
 
 // consensusLoads compares the mechanisms in a healthy cluster.
 func consensusLoads(ctx context.Context, r *runner) ([]row, error) {
-	s, err := r.start(ctx, r.options(3))
-	if err != nil {
-		return nil, err
-	}
-	defer s.stop()
-	if err := warm(ctx, s, fullSpeed); err != nil {
+	builds := &contest{runner: r, nodes: 3}
+	defer builds.close()
+	if err := builds.openBuilds(ctx); err != nil {
 		return nil, err
 	}
 	full := fullSpeed
 	full.noisy, full.figures = false, slices.Clone(full.figures) // six turns of three mechanisms would add minutes
 	full.figures[0].target, full.figures[1].target = target{atLeast: 0.85}, target{atMost: 1.6}
 	// Full speed comes first, because the topics of the other loads stay, and their idle plugins would count as its CPU.
-	return r.onMechanisms(ctx, s, []scenario{full, medianAt(200), medianAt(5000)})
+	return r.onMechanisms(ctx, builds.servers[0], []scenario{full, medianAt(200), medianAt(5000)}, builds.servers[1:]...)
 }
 
 func medianAt(rate int) scenario {

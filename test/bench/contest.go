@@ -50,8 +50,8 @@ func (c *contest) hold(ctx context.Context, loads ...scenario) (rows []row, err 
 	return rows, nil
 }
 
-// open starts the servers and warms them up. Quorate needs one turn, in which it creates its commit log's files.
-func (c *contest) open(ctx context.Context) error {
+// openBuilds starts Quorate and the baselines. Each warms up for one turn, in which it creates its commit log's files.
+func (c *contest) openBuilds(ctx context.Context) error {
 	for _, binary := range append([]string{c.binary}, c.baselines...) {
 		opts := c.options(c.nodes)
 		opts.Binary, opts.Distance.RTT = binary, c.rtt
@@ -64,8 +64,13 @@ func (c *contest) open(ctx context.Context) error {
 			return err
 		}
 	}
-	if c.kafka == "" {
-		return nil
+	return nil
+}
+
+// open starts the servers and warms them up.
+func (c *contest) open(ctx context.Context) error {
+	if err := c.openBuilds(ctx); err != nil || c.kafka == "" {
+		return err
 	}
 	s, err := c.launchKafka(ctx, &kafkaCluster{rtt: c.rtt}, c.nodes, awaitKafka)
 	if err != nil {
