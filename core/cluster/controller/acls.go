@@ -36,7 +36,7 @@ func invalidRequest(err error) error { return protocol.Errorf(protocol.InvalidRe
 func (d *securityDecider) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse {
 	resp := kmsg.NewPtrCreateACLsResponse()
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
-	var records []metadata.Record
+	var records, claims []metadata.Record
 	var pending []*kmsg.CreateACLsResponseResult
 	users := d.userNames()
 	for i, c := range req.Creations {
@@ -49,16 +49,29 @@ func (d *securityDecider) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateAC
 			out.ErrorCode, out.ErrorMessage = result(invalidRequest(err))
 		} else if !d.draft.delta.ACLs().Has(b) {
 			records, pending = append(records, metadata.ACLRecord{Binding: b}), append(pending, out)
+		} else if marks := d.claimDenial(b); len(marks) > 0 {
+			claims, pending = append(claims, marks...), append(pending, out)
 		}
 	}
 	err := errTooMany("ACLs")
 	if d.draft.delta.ACLs().Len()+len(records) <= maxSecurityEntries {
-		err = d.draft.stage(records...)
+		err = d.draft.stage(append(records, claims...)...)
 	}
 	for _, out := range pending {
 		out.ErrorCode, out.ErrorMessage = result(err)
 	}
 	return resp
+}
+
+// claimDenial makes a copied denial the operator's own, so that it stays when the source drops it.
+func (d *securityDecider) claimDenial(b acl.Binding) (records []metadata.Record) {
+	img := d.draft.delta.Snapshot()
+	for _, m := range img.Mirrors() {
+		if mark := metadata.MarkOfACL(m.Source, b); b.Permission == acl.Deny && img.HasMirrorMark(mark) {
+			records = append(records, metadata.MirrorMarkRecord{MirrorMark: mark, Remove: true})
+		}
+	}
+	return records
 }
 
 // checkBinding refuses a deny rule that would apply to no request, because its author would believe

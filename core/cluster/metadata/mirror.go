@@ -2,9 +2,11 @@ package metadata
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"slices"
 
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
@@ -74,6 +76,18 @@ const (
 	ACLMark      = "acl"      // the mirror has created the ACL, and may remove it
 	QuotaMark    = "quota"    // likewise
 )
+
+// MarkOfACL returns the mark of an ACL that was copied from a source. Its name is stored, so it must not change.
+func MarkOfACL(source string, b acl.Binding) MirrorMark {
+	name := fmt.Sprintf("%d %d %+q %+q %+q %d %d", b.Pattern.Type, b.Pattern.Kind, b.Pattern.Name, b.Principal, b.Host, b.Operation, b.Permission)
+	return MirrorMark{Source: source, Kind: ACLMark, Name: name}
+}
+
+// ParseACLMark returns the ACL that a mark's name stands for.
+func ParseACLMark(mark string) (b acl.Binding, err error) {
+	_, err = fmt.Sscanf(mark, "%d %d %q %q %q %d %d", &b.Pattern.Type, &b.Pattern.Kind, &b.Pattern.Name, &b.Principal, &b.Host, &b.Operation, &b.Permission)
+	return b, err
+}
 
 // Hash implements trie.Key.
 func (m MirrorMark) Hash() uint64 { return topicName(m.Name).Hash() }

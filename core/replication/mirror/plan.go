@@ -155,10 +155,22 @@ func (p *planner) addRules(ctx context.Context) error {
 		}
 	}
 	p.warnOfReach(bindings)
+	p.warnOfOwnGrants(bindings)
 	quotas, err := p.quotas(ctx)
 	p.fail(err)
 	p.ACLs, p.Quotas = len(bindings), len(quotas)
 	return nil
+}
+
+// warnOfOwnGrants names the source's grants that an operator or a deleted mirror has made here.
+func (p *planner) warnOfOwnGrants(bindings []acl.Binding) {
+	img := p.cfg.Images.Current()
+	own := slices.DeleteFunc(slices.Clone(bindings), func(b acl.Binding) bool {
+		return b.Permission != acl.Allow || !img.ACLs().Has(b) || img.HasMirrorMark(metadata.MarkOfACL(p.mirror.Source, b))
+	})
+	if len(own) > 0 {
+		p.warn("this cluster already has %d of the source's grants, such as %v, and keeps them if the source revokes them; to have them follow, remove them here", len(own), own[0])
+	}
 }
 
 // warnOfReach warns if copied ACLs would have no effect, or would open this cluster's own topics.

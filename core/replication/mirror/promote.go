@@ -86,6 +86,9 @@ func (p *promotion) checkAndCommit(ctx context.Context) error {
 	if missing := p.awaitCopies(ctx, before); len(missing) > 0 {
 		return notPromoted(missing)
 	}
+	if p.mirror.ACLs {
+		before.copyRules(ctx)
+	}
 	before.copyTopics(ctx, before.selected(), false)
 	if p.result.Groups = before.copyOffsets(ctx, p.reports, true); len(before.failures) > 0 {
 		return notPromoted(before.failureTexts())

@@ -16,18 +16,9 @@ import (
 
 const rulesPerChange = 500
 
-// aclMark and quotaMark name the marks of copied rules. The names are stored, so they must not change.
-func aclMark(b acl.Binding) string {
-	return fmt.Sprintf("%d %d %+q %+q %+q %d %d", b.Pattern.Type, b.Pattern.Kind, b.Pattern.Name, b.Principal, b.Host, b.Operation, b.Permission)
-}
-
+// quotaMark names the mark of a copied quota. The name is stored, so it must not change.
 func quotaMark(q metadata.ClientQuotaRecord) string {
 	return fmt.Sprintf("%d %+q %d %+q %d", q.Entity.User.Scope, q.Entity.User.Value, q.Entity.ClientID.Scope, q.Entity.ClientID.Value, q.Kind)
-}
-
-func parseACLMark(mark string) (b acl.Binding, err error) {
-	_, err = fmt.Sscanf(mark, "%d %d %q %q %q %d %d", &b.Pattern.Type, &b.Pattern.Kind, &b.Pattern.Name, &b.Principal, &b.Host, &b.Operation, &b.Permission)
-	return b, err
 }
 
 func parseQuotaMark(mark string) (q metadata.ClientQuotaRecord, err error) {
@@ -38,6 +29,7 @@ func parseQuotaMark(mark string) (q metadata.ClientQuotaRecord, err error) {
 // acls returns the source's ACLs that belong here. It includes denials that cannot be expressed, at which the controller stops.
 func (v *visit) acls(ctx context.Context) (copied []acl.Binding, err error) {
 	all, err := v.client.ACLs(ctx)
+	img := v.cfg.Images.Current()
 	for _, b := range all {
 		p, allows := b.Pattern, b.Permission == acl.Allow
 		switch invalid := checkACL(b); {
@@ -45,7 +37,10 @@ func (v *visit) acls(ctx context.Context) (copied []acl.Binding, err error) {
 			v.skip("acl", b.String(), "permissions on the source's cluster do not carry over")
 		case !slices.Contains([]acl.ResourceType{acl.Topic, acl.Group, acl.TransactionalID, acl.Cluster}, p.Type):
 			v.skip("acl", b.String(), "Quorate has no such resources")
-		case allows && p.Type == acl.Topic && p.Kind == acl.Literal && p.Name != acl.Wildcard && !v.owns(v.cfg.Images.Current(), p.Name):
+		case v.isSettled(img, b):
+		case v.cfg.Authorization.AllowIfNoACL && invalid == nil && img.ACLs().Has(b): // it may be all that keeps the others out
+			copied = append(copied, b)
+		case allows && namesOneTopic(b) && !v.owns(img, p.Name):
 		case allows && invalid != nil && !v.cfg.Authorization.AllowIfNoACL: // otherwise it also keeps the others out
 			v.skip("acl", b.String(), invalid.Error())
 		default:
@@ -53,6 +48,15 @@ func (v *visit) acls(ctx context.Context) (copied []acl.Binding, err error) {
 		}
 	}
 	return copied, err
+}
+
+func namesOneTopic(b acl.Binding) bool {
+	return b.Pattern.Type == acl.Topic && b.Pattern.Kind == acl.Literal && b.Pattern.Name != acl.Wildcard
+}
+
+// isSettled reports whether an ACL belongs to a promoted topic, over which the source has no more say.
+func (v *visit) isSettled(img *metadata.Image, b acl.Binding) bool {
+	return namesOneTopic(b) && v.promoted(img, b.Pattern.Name)
 }
 
 func checkACL(b acl.Binding) error {
@@ -111,7 +115,7 @@ func (v *visit) aclChanges(theirs []acl.Binding) []controller.MirroredRule {
 	img, wanted := v.cfg.Images.Current(), map[string]bool{}
 	added, removed := map[bool][]controller.MirroredRule{}, map[bool][]controller.MirroredRule{} // by whether they allow
 	for _, b := range theirs {
-		mark, allows := aclMark(b), b.Permission == acl.Allow
+		mark, allows := metadata.MarkOfACL(v.mirror.Source, b).Name, b.Permission == acl.Allow
 		if wanted[mark] = true; b.CheckTypes() != nil || !img.ACLs().Has(b) {
 			added[allows] = append(added[allows], controller.MirroredRule{Mark: mark, ACL: &metadata.ACLRecord{Binding: b}})
 		}
@@ -120,7 +124,7 @@ func (v *visit) aclChanges(theirs []acl.Binding) []controller.MirroredRule {
 		if wanted[mark] {
 			continue
 		}
-		if b, err := parseACLMark(mark); !v.fail(err) {
+		if b, err := metadata.ParseACLMark(mark); !v.fail(err) && !v.isSettled(img, b) {
 			allows := b.Permission == acl.Allow
 			removed[allows] = append(removed[allows], controller.MirroredRule{Mark: mark, ACL: &metadata.ACLRecord{Binding: b, Remove: true}})
 		}
@@ -153,7 +157,7 @@ func writeDenials(img *metadata.Image, source, topic string) (warnings []string)
 	filter := acl.AnyBinding()
 	filter.Type, filter.Kind, filter.Name, filter.Permission = acl.Topic, acl.Match, &topic, acl.Deny
 	for _, b := range img.ACLs().Find(filter) {
-		if (b.Operation == acl.Write || b.Operation == acl.All) && img.HasMirrorMark(metadata.MirrorMark{Source: source, Kind: metadata.ACLMark, Name: aclMark(b)}) {
+		if (b.Operation == acl.Write || b.Operation == acl.All) && img.HasMirrorMark(metadata.MarkOfACL(source, b)) {
 			warnings = append(warnings, fmt.Sprintf("an ACL copied from the source also applies here: %v", b))
 		}
 	}
