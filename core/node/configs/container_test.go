@@ -296,3 +296,14 @@ func TestDescribesNode(t *testing.T) {
 		}
 	}
 }
+
+func TestListenerNameHidesNoSecurity(t *testing.T) {
+	for _, listener := range []string{"SASL_CLIENT", "SASL_LOGIN", "SSL_ENDPOINT"} {
+		name := "KAFKA_LISTENER_NAME_" + listener + "_SSL_CLIENT_AUTH"
+		_, err := inImage(t, "", pemKeystore+"KAFKA_LISTENERS="+listener+"://:9092 KAFKA_LISTENER_SECURITY_PROTOCOL_MAP="+listener+":SASL_SSL "+
+			"KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512 "+name+"=required")
+		if err == nil || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s is not refused: %v", name, err)
+		}
+	}
+}

@@ -31,5 +31,10 @@ func isHarmless(v variable) bool {
 		return slices.Contains(v.list(), "TLSv1.2") // the oldest that a node speaks
 	}
 	return slices.Contains([]string{"none", "false", "plaintext"}, strings.ToLower(v.value)) ||
-		v.value == securityDefaults[v.setting] || otherService.MatchString(v.setting) || detail.MatchString(v.setting)
+		v.value == securityDefaults[v.setting] || otherService.MatchString(v.setting) || isDetail(v.setting)
+}
+
+// isDetail looks only at the last setting that a name contains, because a listener may be called SASL_CLIENT.
+func isDetail(setting string) bool {
+	return detail.MatchString(setting[max(0, strings.LastIndex(setting, ".ssl."), strings.LastIndex(setting, ".sasl.")):])
 }
