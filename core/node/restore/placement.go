@@ -116,6 +116,10 @@ func complete(copies []held, present *metadata.Partition) []int32 {
 		return nil
 	}
 	best := copies[0]
+	// If an emptied copy has seen the latest epoch, what the others have beyond it is a deposed leader's.
+	if latest := slices.MaxFunc(copies, func(a, b held) int { return cmp.Compare(a.MaxEpoch, b.MaxEpoch) }); latest.LastEpoch < 0 && latest.End > 0 && latest.End >= committed && latest.End < best.End {
+		best = latest
+	}
 	// A deposed leader's unacknowledged records may have a later epoch than the records that its successor
 	// acknowledged at the same offsets. Only the ISR and the ELR tell those apart. A loglet's leader has every
 	// committed record before it appends, whereas a member in sync may have yet to apply them.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -86,7 +87,7 @@ func NewPlan(in Input) (*Plan, error) {
 	for _, t := range topics {
 		records = append(records, p.topicRecords(t)...)
 	}
-	if err := p.build(slices.Concat(records, p.tierRecords(topics), p.mirrorRecords(records), otherRecords(in.File), p.balancingRecords())); err != nil {
+	if err := p.build(slices.Concat(records, p.tierRecords(topics), p.mirrorRecords(records), otherRecords(in.File), p.settingRecords())); err != nil {
 		return nil, err
 	}
 	return p, nil
@@ -152,34 +153,37 @@ func (p *Plan) clusterRecords() []metadata.Record {
 	return records
 }
 
-// otherRecords returns what a restore takes from the file unchanged: everything but brokers, topics,
+// otherRecords returns what a restore takes from the file unchanged: everything but brokers, topics, settings,
 // loglets, tiers, mirrors, tombstones and counters. Brokers repeat their offers when they start.
 func otherRecords(file *metadata.Image) []metadata.Record {
 	return slices.DeleteFunc(file.Records(), func(rec metadata.Record) bool {
-		switch rec := rec.(type) {
+		switch rec.(type) {
 		case metadata.ClusterRecord, metadata.FeatureLevelRecord, metadata.RegisterBrokerRecord, metadata.BrokerEpochRecord,
 			metadata.ReplicaIDRecord, metadata.ProducerIDsRecord, metadata.TopicRecord, metadata.PartitionRecord, metadata.SwitchRecord,
 			metadata.OffersRecord, metadata.LogletRecord, metadata.LogletIDRecord, metadata.TombstoneRecord,
-			metadata.TierRecord, metadata.TierEraRecord, metadata.TierPurgeRecord,
+			metadata.TierRecord, metadata.TierEraRecord, metadata.TierPurgeRecord, metadata.ConfigRecord,
 			metadata.MirrorRecord, metadata.MirrorTopicRecord, metadata.MirrorPositionRecord, metadata.MirrorMarkRecord:
 			return true
-		case metadata.ConfigRecord:
-			return rec.Resource.Type == metadata.TopicResource || isBalancing(rec)
 		}
 		return false
 	})
 }
 
-func isBalancing(rec metadata.ConfigRecord) bool {
-	return rec.Name == settings.Cordon || rec.Name == settings.ReassignmentRate
-}
-
-// balancingRecords returns the cordons and the throttle. Like the brokers and the assignments, they are not rolled back.
-func (p *Plan) balancingRecords() []metadata.Record {
-	return slices.DeleteFunc(cmp.Or(p.Present, p.in.File).Records(), func(rec metadata.Record) bool {
-		c, ok := rec.(metadata.ConfigRecord)
-		return !ok || !isBalancing(c)
-	})
+// settingRecords returns the settings of all but topics. Like the brokers and the assignments, the cordons and the throttle are
+// not rolled back. Nor are the defaults that tiered topics inherit, because the file's could delete their history.
+func (p *Plan) settingRecords() []metadata.Record {
+	tiered := hasTieredTopic(p.present())
+	stays := func(name string) bool {
+		inherited, isDefault := strings.CutPrefix(name, "log.")
+		return name == settings.Cordon || name == settings.ReassignmentRate || tiered && isDefault && decidesHistory(inherited)
+	}
+	from := func(img *metadata.Image, staying bool) []metadata.Record {
+		return slices.DeleteFunc(img.Records(), func(rec metadata.Record) bool {
+			c, ok := rec.(metadata.ConfigRecord)
+			return !ok || c.Resource.Type == metadata.TopicResource || stays(c.Name) != staying
+		})
+	}
+	return append(from(p.in.File, false), from(cmp.Or(p.Present, p.in.File), true)...)
 }
 
 // featureLevel returns the highest level that the cluster is known to have had.

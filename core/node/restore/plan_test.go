@@ -99,6 +99,8 @@ func TestPlacement(t *testing.T) {
 		{"a deposed leader of a later epoch", orders(0, all, 1), orders(3, all, 1), all, []held{own(1, 1, 9), own(2, 2, 9), own(3, 1, 8)}, "[1 2 3] [1]"},
 		{"the present metadata is stale", orders(0, all, 1), orders(1, all, 1), all, []held{own(1, 1, 9), own(2, 2, 12), own(3, 1, 9)}, "[1 2 3] [2]"},
 		{"retention emptied the best replica", orders(0, all, 1), nil, all, []held{own(1, 0, 5), own(2, -1, 9, func(c *replica.Copy) { c.Start = 9 })}, "[1 2 3] [2]"},
+		{"an offloaded replica of a later epoch", orders(0, all, 1), nil, all, []held{own(1, 0, 15), own(2, -1, 12, func(c *replica.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [2]"},
+		{"an offloaded replica that is behind", orders(0, all, 1), nil, all, []held{own(1, 1, 15), own(2, -1, 12, func(c *replica.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [1]"},
 		{"the disk of the ISR is lost", orders(0, all, 1), orders(0, all, 1), all, []held{own(2, 0, 5), own(3, 0, 4)}, "[1 2 3] [2] behind"},
 		{"a replica is lost, and another was in sync", orders(0, all, 1), orders(0, all, 1, 2), all, []held{own(2, 0, 5), own(3, 0, 4)}, "[1 2 3] [2]"},
 		{"the ISR was a lost disk and a lost node", orders(0, all, 1), orders(0, all, 1, 3), []int32{1, 2}, []held{own(2, 0, 5)}, "[1 2 3] [2] behind"},

@@ -49,9 +49,6 @@ func (p *Plan) stillTiered(t topic) topic {
 	if present[settings.RemoteStorage] != "true" {
 		return t
 	}
-	decidesHistory := func(name string) bool {
-		return name == "cleanup.policy" || strings.HasPrefix(name, "remote.") || strings.HasPrefix(strings.TrimPrefix(name, "local."), "retention.")
-	}
 	merged := maps.Clone(present)
 	maps.DeleteFunc(merged, func(name, _ string) bool { return !decidesHistory(name) })
 	for name, value := range t.config {
@@ -61,4 +58,17 @@ func (p *Plan) stillTiered(t topic) topic {
 	}
 	t.config = merged
 	return t
+}
+
+func decidesHistory(name string) bool {
+	return name == "cleanup.policy" || strings.HasPrefix(name, "remote.") || strings.HasPrefix(strings.TrimPrefix(name, "local."), "retention.")
+}
+
+func hasTieredTopic(img *metadata.Image) bool {
+	for t := range img.Topics() {
+		if topicOf(img, t).config[settings.RemoteStorage] == "true" {
+			return true
+		}
+	}
+	return false
 }

@@ -49,3 +49,18 @@ func TestTieredTopicKeepsItsRetention(t *testing.T) {
 		}
 	}
 }
+
+func TestTieredTopicKeepsInheritedRetention(t *testing.T) {
+	with := func(name, value string) *metadata.Image {
+		return imageOf(t, append(orders(0, []int32{1}, 1),
+			metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}, Name: "remote.storage.enable", Value: new("true")},
+			metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: name, Value: &value})...)
+	}
+	plan, err := NewPlan(Input{File: with("log.retention.bytes", "1000"), Surveys: surveysOf(t, []int32{1, 2, 3}, with("log.retention.ms", "-1"))})
+	must(t, err)
+	for _, name := range []string{"retention.ms", "retention.bytes"} {
+		if got, _, _ := plan.Image.TopicConfig("orders", plan.Image.BrokerConfig(1, nil)).Value(name); got != "-1" {
+			t.Errorf("%s is %s, want -1", name, got)
+		}
+	}
+}

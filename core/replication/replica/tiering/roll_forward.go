@@ -65,8 +65,16 @@ func (t *turn) rollForward(ctx context.Context) (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	// A rehearsal of a restore has higher leader epochs than production will ever have.
+	start := t.replica.Log.Start()
+	rank := func(c listed) int {
+		if t.sameEra(c) && c.End >= start {
+			return 0
+		}
+		return 1
+	}
 	slices.SortFunc(chunks, func(a, b listed) int {
-		return cmp.Or(cmp.Compare(b.LeaderEpoch, a.LeaderEpoch), cmp.Compare(b.Version, a.Version), cmp.Compare(b.End, a.End))
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(b.LeaderEpoch, a.LeaderEpoch), cmp.Compare(b.Version, a.Version), cmp.Compare(b.End, a.End))
 	})
 	var unreadable error
 	for _, c := range chunks {
