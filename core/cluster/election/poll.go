@@ -121,7 +121,9 @@ func (p Poll) committed() (offset int64) {
 func (p Poll) longestWith(id int32) int32 {
 	own := p.Copies[id]
 	longer := p.where(p.Partition.Replicas, func(c Copy) bool {
-		return c.End > own.End && c.LastEpoch >= 0 && (c.LastEpoch == own.LastEpoch || own.End == 0)
+		// A log that retention or tiering has emptied has no epoch, but all that it had was committed.
+		continues := own.End == 0 || own.LastEpoch < 0 && c.HighWatermark >= own.End && c.LastEpoch >= p.Partition.UncleanEpoch
+		return c.End > own.End && c.LastEpoch >= 0 && (c.LastEpoch == own.LastEpoch || continues)
 	})
 	if own.Doubt == None || len(longer) == 0 {
 		return id

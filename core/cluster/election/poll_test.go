@@ -30,6 +30,7 @@ func TestDecide(t *testing.T) {
 		want     Result
 	}{
 		{"an intact member leads alone", ids{3}, ids{2}, copies{3: at(9, None)}, nil, Fresh, Result{3, ids{3}, ids{2}, false}},
+		{"a log that continues an emptied one", ids{3}, nil, copies{1: {4, 9, 7, Crashed}, 3: {-1, 7, 7, Unsynced}}, nil, Settled, Result{1, ids{1}, ids{3}, false}},
 		{"an eligible replica leads alone", ids{3}, ids{2}, copies{1: at(5, None), 2: at(9, None)}, nil, Settled, Result{2, ids{2}, ids{3}, false}},
 		{"a replica that is no candidate does not", ids{3}, ids{2}, copies{1: at(9, None)}, nil, never, Result{}},
 		{"a member that has lost records stops being a candidate", ids{3}, ids{2}, copies{2: at(9, None), 3: empty}, nil, Fresh, Result{2, ids{2}, nil, false}},
