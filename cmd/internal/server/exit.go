@@ -16,6 +16,8 @@ import (
 func nodeError(err error) error {
 	_, misconfigured := errors.AsType[*node.ConfigError](err)
 	switch {
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EIO):
+		return cli.Exit(consensus.ExitStorage, err) // these can pass, even if they have kept the node from starting
 	case misconfigured, membership.Excluded(err), errors.Is(err, identity.ErrRefused), isNewer(err), errors.Is(err, wal.ErrDamaged):
 		return cli.Exit(consensus.ExitConfig, err) // a restart would fail the same way
 	case errors.Is(err, wal.ErrFailed), diskFailed(err):

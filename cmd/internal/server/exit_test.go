@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
@@ -30,6 +31,7 @@ func TestExitCode(t *testing.T) {
 		{"damaged backend storage", WithExitCode(&host.ExitError{Code: 74, Reason: "damage in 1.seg", Err: consensus.ErrStorageFailed}), 74, "quorate: damage in 1.seg; if a file is damaged and a majority of the nodes is alive, move consensus/ out of the data directory and start again; otherwise see quorate consensus recover and quorate consensus snapshot restore\n"},
 		{"backend failure", WithExitCode(fmt.Errorf("run: %w", &host.FailedError{ExitCode: 74, Reason: "the disk failed"})), 74, "quorate: the disk failed\n"},
 		{"a broken disk", nodeError(&os.PathError{Op: "write", Path: "x.tmp", Err: syscall.EIO}), 74, "quorate: write x.tmp: input/output error\n"},
+		{"a full disk at the start", nodeError(&node.ConfigError{Err: syscall.ENOSPC}), 74, "quorate: no space left on device\n"},
 		{"a disk that became read-only", nodeError(&os.PathError{Op: "open", Path: "x.tmp", Err: syscall.EROFS}), 74, "quorate: open x.tmp: read-only file system\n"},
 		{"a log that has failed", nodeError(fmt.Errorf("append: %w", wal.ErrFailed)), 74, "quorate: append: log has failed\n"},
 		{"a log that fails on a damaged file", nodeError(fmt.Errorf("%w: compact: %w", wal.ErrFailed, wal.ErrDamaged)), 78, "quorate: log has failed: compact: damaged file\n"},
