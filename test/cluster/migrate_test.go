@@ -78,6 +78,25 @@ func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	}
 }
 
+// The nodes have founded a cluster of their own before they import, and a node that joins knows only the imported one.
+//
+//test:long
+func TestImportOnNewMachines(t *testing.T) {
+	old, c := start(t, lab.Options{Backend: backends[0], Nodes: 3}), start(t, lab.Options{Backend: backends[0], Nodes: 3})
+	ctx, file := within(t, 0), filepath.Join(t.TempDir(), "metadata.qa")
+	says(ctx, t, old, true, "", "consensus", "snapshot", "save", file)
+	endNodes(ctx, t, old)
+	endNodes(ctx, t, c)
+	must(t, c.SetBackend(backends[1]))
+	onEveryNode(ctx, t, c, func(*lab.Node) []string { return []string{"import", "--file", file} })
+	must(t, lab.StartNodes(ctx, c.Nodes()...))
+	added := grow(ctx, t, c, 1, "voter")[0]
+	for _, n := range []*lab.Node{added, c.Node(1)} {
+		must(t, n.Stop(ctx))
+		must(t, lab.StartNodes(ctx, n))
+	}
+}
+
 // move stops the cluster, migrates its metadata and restarts it on the given backend. The metadata must be unchanged
 // apart from higher epochs and producer ids, and an export that predates a topic must be rejected.
 func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {

@@ -161,3 +161,17 @@ func ForgetLog(ctx context.Context, dir string) error {
 	})
 	return f.save(ctx)
 }
+
+// ForgetFounding has a stopped node learn its founding anew, if imported metadata has another one. Nodes that join later
+// take theirs from the metadata, and would count as foreign.
+func ForgetFounding(ctx context.Context, dir, imported string) error {
+	f, err := openFile(disk.OS{}, dir)
+	if err != nil && !errors.Is(err, errDamaged) {
+		return err
+	}
+	if own := f.get().Founding; own == "" || imported == "" || own == imported {
+		return nil
+	}
+	f.update(func(s *state) { s.Founding = "" })
+	return f.save(ctx)
+}

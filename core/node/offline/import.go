@@ -59,6 +59,11 @@ func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dry
 	if err != nil {
 		return refused(err)
 	}
+	if !dryRun {
+		if err := identity.ForgetFounding(ctx, cfg.Node.DataDir, img.Founding); err != nil {
+			return err
+		}
+	}
 	report := ImportReport{Inventory: backup.Inventory(img), Voters: importingNodes(cfg, img)}
 	if had == cfg.Consensus.Backend {
 		report.Outcome = AlreadyImported
