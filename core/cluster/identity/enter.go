@@ -22,6 +22,9 @@ const (
 	logInterval = 10 * time.Second
 	// widePatiences is how long an observer asks only the members and the founders, before it asks all of its peers.
 	widePatiences = 5
+	// rereadPatiences is how long a node whose log was unreadable waits to rejoin, before it tries that log again. The error
+	// may have passed, and the cluster may have no majority without the log.
+	rereadPatiences = 20
 )
 
 // Enter finds a data directory's place in the cluster. An empty one founds a cluster or joins one. Any other resumes
@@ -320,12 +323,22 @@ func (e *entry) join(ctx context.Context, fault error) error {
 	}
 	self := e.applicant()
 	self.Spare = !e.cfg.Join && fault == nil
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
 	if fault != nil {
 		e.log.Warn("this node's replica of the metadata log cannot be used; rejoining with a new one, and keeping the partitions", "reason", fault, "advice", rejoinAdvice)
 		self.Interbroker.ClientID, self.Elsewhere = e.file.get().clientID(), e.greeter.known
-		self.Waiting = func(reason error) { e.waiting(fmt.Errorf("%w; %s: %w", fault, rejoinAdvice, reason)) }
+		self.Waiting = func(reason error) {
+			e.waiting(fmt.Errorf("%w; %s: %w", fault, rejoinAdvice, reason))
+			if errors.Is(fault, ErrLogUnreadable) && time.Since(e.begun) > rereadPatiences*e.cfg.Patience {
+				giveUp(&RestartError{Reason: fault})
+			}
+		}
 	}
 	admission, err := membership.Join(ctx, self, e.joinLog)
+	if again, ok := errors.AsType[*RestartError](context.Cause(ctx)); ok && err != nil {
+		return again
+	}
 	if err != nil {
 		return cmp.Or(ctx.Err(), refusal("%w", err))
 	}
