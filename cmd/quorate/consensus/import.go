@@ -34,7 +34,7 @@ that joined later becomes an observer. On an observer the command only checks th
 so run it there first. A running cluster can change backends without an export: change
 consensus/backend, and reload the nodes.
 
-When a node starts, it removes partitions from its disk that the metadata does not assign
+When a node starts, it sets aside the partitions that the metadata does not assign
 to it. Therefore an export that lacks a partition on this node's disk is refused, for
 example one that is older than the topic. Topics that a consensus backend replicates stay on
 it, so an export from before their latest change is refused too.

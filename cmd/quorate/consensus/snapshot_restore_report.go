@@ -111,9 +111,9 @@ func (r restoreText) printNextSteps(w io.Writer) {
 	if voters := len(r.Nodes) - len(r.Observers); voters > restore.UsualVoters {
 		fmt.Fprintf(w, "%d nodes vote now; quorate consensus demote makes learners of those beyond %d.\n", voters, restore.UsualVoters)
 	}
-	who := "Start the nodes once all have finished. Nodes that join later need"
+	who := "Start the nodes once all have finished. Below feature level 4, nodes that join later need"
 	if r.Pinned {
-		who = "Before it starts, this node needs, like nodes that join later,"
+		who = "Before it starts, this node needs"
 	}
 	fmt.Fprintf(w, "%s this in the config file:\n\n  consensus:\n    incarnation: %q\n", who, r.Incarnation)
 }
