@@ -268,12 +268,19 @@ func TestSparesArePreallocatedAndReused(t *testing.T) {
 		defer l.spares.mu.Unlock()
 		return len(l.spares.ready) == 1
 	}
+	first, next := l.active, uint64(1)
+	for ; l.active == first; next++ {
+		if ready() {
+			t.Fatal("a spare was prepared before a segment was full")
+		}
+		mustAppend(t, l, Write{Group: 1, Entries: []Entry{entry(next, 1, "y")}})
+	}
 	for deadline := time.Now().Add(time.Minute); !ready(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("no spare was prepared")
 		}
 	}
-	for i := uint64(1); i <= 100; i++ {
+	for i := next; i <= 200; i++ {
 		mark := &Mark{Index: i, Term: 1, CompactedIndex: i, CompactedTerm: 1}
 		mustAppend(t, l, Write{Group: 1, Entries: []Entry{entry(i, 1, strings.Repeat("y", 200))}})
 		mustAppend(t, l, Write{Group: 1, Mark: mark})
@@ -286,8 +293,8 @@ func TestSparesArePreallocatedAndReused(t *testing.T) {
 		t.Errorf("got files %v, %v; want at most 4", names, err)
 	}
 	l = mustOpen(t, dir, testConfig(), OS())
-	if info, _ := l.Info(1); info.Mark.Index != 100 {
-		t.Errorf("after recovery: got %+v, want a mark at 100", info)
+	if info, _ := l.Info(1); info.Mark.Index != 200 {
+		t.Errorf("after recovery: got %+v, want a mark at 200", info)
 	}
 }
 

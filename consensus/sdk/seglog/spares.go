@@ -111,7 +111,8 @@ func (s *spares) put(l *Log, seg *segment) error {
 	return nil
 }
 
-// start fills spares in the background, at the configured pace.
+// start fills spares in the background, at the configured pace. Only a full segment asks for one: most logs never fill
+// their first, and under large writes the zeros would be wasted.
 func (s *spares) start(l *Log) {
 	if l.cfg.Spares == 0 || l.cfg.RecycleOnly {
 		return
@@ -125,7 +126,6 @@ func (s *spares) start(l *Log) {
 			}
 		}
 	})
-	s.want()
 }
 
 func (s *spares) want() {
