@@ -83,7 +83,7 @@ func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 //test:long
 func TestImportOnNewMachines(t *testing.T) {
 	old, c := start(t, lab.Options{Backend: backends[0], Nodes: 3}), start(t, lab.Options{Backend: backends[0], Nodes: 3})
-	ctx, file := within(t, 0), filepath.Join(t.TempDir(), "metadata.qa")
+	ctx, file := within(t, 30*time.Second), filepath.Join(t.TempDir(), "metadata.qa")
 	says(ctx, t, old, true, "", "consensus", "snapshot", "save", file)
 	endNodes(ctx, t, old)
 	endNodes(ctx, t, c)
