@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -25,12 +24,13 @@ var errNoController = errors.New("the cluster has no controller right now; try a
 
 // Controller returns the id of the controller's broker, or an error if there is none.
 func Controller(ctx context.Context, client *kgo.Client) (int32, error) {
-	cluster, err := kadm.NewClient(client).BrokerMetadata(ctx)
+	// kadm would answer from the client's cache of brokers, which does not expire.
+	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, client)
 	if err != nil {
 		return 0, failure.Explain(err, "")
 	}
-	if !slices.Contains(cluster.Brokers.NodeIDs(), cluster.Controller) {
+	if !slices.ContainsFunc(cluster.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == cluster.ControllerID }) {
 		return 0, errNoController
 	}
-	return cluster.Controller, nil
+	return cluster.ControllerID, nil
 }
