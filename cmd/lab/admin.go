@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,20 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client returns a Kafka client that bootstraps from the given addresses.
-func Client(bootstrap ...string) (*kgo.Client, error) {
-	return kgo.NewClient(
-		kgo.SeedBrokers(bootstrap...),
-		kgo.AlwaysRetryEOF(), // a killed broker may hang up on the first request
-		kgo.MetadataMinAge(10*time.Millisecond),
-		kgo.RetryTimeout(20*time.Second),
-	)
-}
-
 // CreateTopic creates a topic and waits until every running node shows it with leaders, and on the backend of
 // Options.Replication if that is set.
 func (c *Cluster) CreateTopic(ctx context.Context, via *Node, topic string, partitions int32, replicas int16, configs map[string]*string) error {
-	client, err := Client(via.Client)
+	client, err := c.Connect(via.Client)
 	if err != nil {
 		return err
 	}
@@ -48,7 +37,7 @@ func (c *Cluster) CreateTopic(ctx context.Context, via *Node, topic string, part
 // AwaitTopic waits until the node shows every partition of the topic with a
 // leader and isr in-sync replicas.
 func (n *Node) AwaitTopic(ctx context.Context, topic string, isr int) error {
-	client, err := Client(n.Client)
+	client, err := n.cluster.Connect(n.Client)
 	if err != nil {
 		return err
 	}
@@ -82,7 +71,7 @@ func (n *Node) describe(ctx context.Context, client *kgo.Client, topic string) (
 
 // Leader returns the node that leads a partition, as the given node knows it.
 func (c *Cluster) Leader(ctx context.Context, via *Node, topic string, partition int32) (*Node, error) {
-	client, err := Client(via.Client)
+	client, err := c.Connect(via.Client)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +109,7 @@ func endOffset(ctx context.Context, client *kgo.Client, topic string, partition 
 // Leaders returns "leader/epoch" of every partition of a topic, as the given
 // node knows them.
 func (c *Cluster) Leaders(ctx context.Context, via *Node, topic string) (map[int32]string, error) {
-	client, err := Client(via.Client)
+	client, err := c.Connect(via.Client)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +128,7 @@ func (c *Cluster) Leaders(ctx context.Context, via *Node, topic string) (map[int
 // Controller returns the id of the active controller, as the given node knows it. It fails during an election, which
 // AwaitController waits out.
 func (c *Cluster) Controller(ctx context.Context, via *Node) (int, error) {
-	client, err := Client(via.Client)
+	client, err := c.Connect(via.Client)
 	if err != nil {
 		return 0, err
 	}
@@ -154,7 +143,7 @@ func (c *Cluster) Controller(ctx context.Context, via *Node) (int, error) {
 // CreateTopicOn creates a topic whose partitions all have the given replicas, with the first as leader.
 // It waits for any fenced replicas.
 func (c *Cluster) CreateTopicOn(ctx context.Context, topic string, partitions int32, replicas ...*Node) error {
-	client, err := Client(c.Bootstrap()...)
+	client, err := c.Connect(c.Bootstrap()...)
 	if err != nil {
 		return err
 	}
@@ -185,7 +174,7 @@ func (c *Cluster) CreateTopicOn(ctx context.Context, topic string, partitions in
 // AwaitController waits until the cluster has an active controller.
 func (c *Cluster) AwaitController(ctx context.Context) (n *Node, err error) {
 	err = Await(ctx, "a controller", func(ctx context.Context) (bool, string) {
-		id, err := c.Controller(ctx, c.Node(1))
+		id, err := c.Controller(ctx, c.Nodes()[0])
 		n = c.Node(id)
 		return n != nil, fmt.Sprint(err)
 	})

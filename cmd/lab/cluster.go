@@ -59,6 +59,12 @@ type Options struct {
 	// Hosts are the IP addresses of the nodes, by id. A node without one listens on loopback. Nothing is encrypted or
 	// authenticated because of them, so they must belong to a private network namespace. Not for use with Proxies.
 	Hosts map[int]string
+	// Launch, if set, surrounds each Node.Start, for example to call start in the node's network namespace.
+	Launch func(n *Node, start func() error) error
+	// Amend, if set, changes a node's config file whenever that is written from scratch.
+	Amend func(n *Node, file map[string]any)
+	// Login is needed if Amend secures the listeners.
+	Login Login
 }
 
 // Cluster is a set of nodes that know each other.

@@ -79,6 +79,9 @@ func (n *Node) writeConfig() error {
 		}
 		file["cluster"] = cluster
 	}
+	if amend := n.cluster.Amend; amend != nil {
+		amend(n, file)
+	}
 	return n.saveConfig(file)
 }
 

@@ -28,7 +28,7 @@ func (n *Node) getConsensus(ctx context.Context, into any) error {
 	if err != nil {
 		return err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := (&http.Client{Transport: n.cluster.Login.Admin}).Do(req)
 	if err != nil {
 		return err
 	}
@@ -48,6 +48,7 @@ func (c *Cluster) Run(ctx context.Context, args ...string) (stdout, stderr strin
 	}
 	cmd := exec.CommandContext(ctx, c.Binary, args...)
 	cmd.Env = append(cmd.Environ(), "QUORATE_ADMIN="+strings.Join(addresses, ","))
+	cmd.Env = append(cmd.Env, c.Login.Env...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err = cmd.Run()

@@ -17,6 +17,7 @@ import (
 // offset below the committed offset, or a record changes after it was read.
 type Consumers struct {
 	group, topic string
+	options      []kgo.Opt
 	stop         func()
 	done         sync.WaitGroup
 
@@ -28,11 +29,11 @@ type Consumers struct {
 
 // StartConsumers starts the members of a group. Their session outlasts any node pause, because a
 // coordinator that is paused for longer may answer from stale state.
-func StartConsumers(ctx context.Context, bootstrap []string, group, topic string, members int) (*Consumers, error) {
+func StartConsumers(ctx context.Context, bootstrap []string, group, topic string, members int, options ...kgo.Opt) (*Consumers, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &Consumers{group: group, topic: topic, stop: cancel, committed: map[int32]int64{}, seen: map[int32]map[int64]string{}}
+	c := &Consumers{group: group, topic: topic, options: options, stop: cancel, committed: map[int32]int64{}, seen: map[int32]map[int64]string{}}
 	for range members {
-		client, err := kgo.NewClient(
+		client, err := NewClient(options,
 			kgo.SeedBrokers(bootstrap...),
 			kgo.AlwaysRetryEOF(), // a killed broker may hang up on the first request
 			kgo.ConsumerGroup(group),
@@ -149,7 +150,7 @@ func (c *Consumers) total() (sum int64) {
 
 // Await waits until the group has committed everything up to the topic's end.
 func (c *Consumers) Await(ctx context.Context, bootstrap ...string) error {
-	client, err := Client(bootstrap...)
+	client, err := ClientWith(c.options, bootstrap...)
 	if err != nil {
 		return err
 	}
@@ -183,7 +184,7 @@ func (c *Consumers) Stop() error {
 // Verify checks through the given brokers that every acknowledged offset commit is in place, and
 // that every offset holds the record that the members read there.
 func (c *Consumers) Verify(ctx context.Context, bootstrap ...string) error {
-	client, err := Client(bootstrap...)
+	client, err := ClientWith(c.options, bootstrap...)
 	if err != nil {
 		return err
 	}
@@ -207,7 +208,7 @@ func (c *Consumers) Verify(ctx context.Context, bootstrap ...string) error {
 }
 
 func (c *Consumers) compare(ctx context.Context, bootstrap []string, p int32, seen map[int64]string) error {
-	records, err := ReadPartition(ctx, bootstrap, c.topic, p)
+	records, err := ReadPartition(ctx, bootstrap, c.topic, p, c.options...)
 	if err != nil {
 		return err
 	}

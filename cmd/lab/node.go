@@ -47,6 +47,13 @@ type Node struct {
 
 // Start starts the node's process.
 func (n *Node) Start() error {
+	if launch := n.cluster.Launch; launch != nil {
+		return launch(n, n.startHere)
+	}
+	return n.startHere()
+}
+
+func (n *Node) startHere() error {
 	if n.cluster.Gated && !n.Running() {
 		return n.start(n.disk.renew())
 	}
@@ -260,7 +267,7 @@ func (n *Node) Ready(ctx context.Context) (bool, string) {
 	if err != nil {
 		return false, err.Error()
 	}
-	resp, err := (&http.Client{Timeout: time.Second}).Do(req)
+	resp, err := (&http.Client{Transport: n.cluster.Login.Admin, Timeout: time.Second}).Do(req)
 	if err != nil {
 		return false, err.Error()
 	}

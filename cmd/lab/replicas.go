@@ -15,7 +15,7 @@ import (
 // AwaitSameLogs waits until the segments of each partition of the topics hold the same bytes on all its replicas. Nothing
 // may be producing, and neither retention nor compaction may have begun.
 func (c *Cluster) AwaitSameLogs(ctx context.Context, topics ...string) error {
-	client, err := Client(c.Bootstrap()...)
+	client, err := c.Connect(c.Bootstrap()...)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (c *Cluster) compareLogs(partition string, replicas []int32) error {
 		if n == nil {
 			return fmt.Errorf("%s has a replica on node %d, which the cluster has forgotten", partition, id)
 		}
-		log, err := n.readSegments(partition)
+		log, err := n.ReadSegments(partition)
 		switch {
 		case err != nil:
 			return err
@@ -58,8 +58,8 @@ func (c *Cluster) compareLogs(partition string, replicas []int32) error {
 	return nil
 }
 
-// readSegments returns the batches of a partition, whichever way the node has divided them into files.
-func (n *Node) readSegments(partition string) (batches []byte, err error) {
+// ReadSegments returns the batches of a partition, whichever way the node has divided them into files.
+func (n *Node) ReadSegments(partition string) (batches []byte, err error) {
 	dir := filepath.Join(n.DataDir(), partition)
 	files, err := os.ReadDir(dir) // sorted, and so by offset
 	if err != nil {

@@ -49,7 +49,7 @@ func (c *Cluster) SetReplication(ctx context.Context, mechanism string, topics .
 func (n *Node) alterConfigs(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	client, err := Client(n.Client)
+	client, err := n.cluster.Connect(n.Client)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (n *Node) alterConfigs(ctx context.Context, req *kmsg.IncrementalAlterConfi
 
 // Replication asks the node how the topics are replicated; all topics if none is named.
 func (n *Node) Replication(ctx context.Context, topics ...string) (replication.Report, error) {
-	client, err := Client(n.Client)
+	client, err := n.cluster.Connect(n.Client)
 	if err != nil {
 		return replication.Report{}, err
 	}
@@ -105,7 +105,7 @@ func (c *Cluster) AwaitPartitions(ctx context.Context, what string, ok func(Part
 
 // AwaitPartitions is like Cluster.AwaitPartitions for one node.
 func (n *Node) AwaitPartitions(ctx context.Context, what string, ok func(Partition) bool, topics ...string) error {
-	client, err := Client(n.Client)
+	client, err := n.cluster.Connect(n.Client)
 	if err != nil {
 		return err
 	}

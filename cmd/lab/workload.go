@@ -18,6 +18,7 @@ type Workload struct {
 	*load.Load
 	topic      string
 	partitions int32
+	options    []kgo.Opt
 	stop       func()
 	done       sync.WaitGroup
 }
@@ -35,7 +36,7 @@ func StartLoad(ctx context.Context, cfg load.Config) (*Workload, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	w := &Workload{Load: l, topic: cfg.Topic, partitions: int32(cfg.Partitions), stop: cancel}
+	w := &Workload{Load: l, topic: cfg.Topic, partitions: int32(cfg.Partitions), options: cfg.Options, stop: cancel}
 	w.done.Go(func() { l.Produce(ctx) })
 	return w, nil
 }
@@ -71,7 +72,7 @@ func (w *Workload) Stop(ctx context.Context) error {
 func (w *Workload) Verify(ctx context.Context, bootstrap ...string) error {
 	var errs []error
 	for p := range w.partitions {
-		records, err := ReadPartition(ctx, bootstrap, w.topic, p)
+		records, err := ReadPartition(ctx, bootstrap, w.topic, p, w.options...)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("read %s-%d: %w", w.topic, p, err))
 			continue
@@ -84,8 +85,8 @@ func (w *Workload) Verify(ctx context.Context, bootstrap ...string) error {
 }
 
 // ReadPartition reads a partition from its start to its current end.
-func ReadPartition(ctx context.Context, bootstrap []string, topic string, partition int32) ([]*kgo.Record, error) {
-	client, err := kgo.NewClient(
+func ReadPartition(ctx context.Context, bootstrap []string, topic string, partition int32, options ...kgo.Opt) ([]*kgo.Record, error) {
+	client, err := NewClient(options,
 		kgo.SeedBrokers(bootstrap...),
 		kgo.AlwaysRetryEOF(), // a killed broker may hang up on the first request
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}),

@@ -30,6 +30,8 @@ type Config struct {
 	// Patient clients wait for a silent broker about as long as an application would. Others abandon it within a second
 	// or two, so that their own timeouts add little to an outage.
 	Patient bool
+	// Options are added to those of every client, for example to log in. Only patient clients take a dialer.
+	Options []kgo.Opt
 }
 
 // Load writes numbered records at a steady rate, idempotently and with acks=all. Call either Run, or Produce and then
@@ -65,6 +67,7 @@ func (c Config) connect(options ...kgo.Opt) (*kgo.Client, error) {
 		kgo.MetadataMinAge(50*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
 	)
+	options = append(options, c.Options...)
 	if c.Patient {
 		return kgo.NewClient(append(options, kgo.RequestTimeoutOverhead(5*time.Second))...)
 	}
