@@ -73,7 +73,12 @@ const toListener = "tcp dport < 32768"
 
 // Break begins a fault, which lasts until Mend.
 func (l *LAN) Break(kind Kind, r Roles) error {
-	victim, peers := l.hosts[r.Victim], []*host{l.hosts[r.Peer], l.hosts[r.Witness]}
+	victim, peers := l.hosts[r.Victim], []*host{l.hosts[r.Peer]}
+	for id, h := range l.hosts {
+		if id != r.Victim && id != r.Peer {
+			peers = append(peers, h)
+		}
+	}
 	const all = "counter"
 	var in, out string // match the packets that are lost on the way to and from the victim
 	switch kind {

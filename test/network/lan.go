@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/test/netns"
 )
 
-// Nodes is the size of a cluster. Its nodes have the ids 1 to Nodes.
+// Nodes is the size of a cluster on a new LAN. Its nodes have the ids 1 to Nodes.
 const Nodes = 3
 
 // Site is the namespace of a program that tests networks.
@@ -42,7 +42,12 @@ func Enter() (*Site, error) {
 }
 
 // LAN is the network and the disks of one cluster. Its methods must not be called concurrently.
-type LAN struct{ hosts map[int]*host }
+type LAN struct {
+	site      *Site
+	bridge    string
+	own, last netip.Addr // the site's address, and the highest one that has been given out
+	hosts     map[int]*host
+}
 
 // host is the machine of one node.
 type host struct {
@@ -60,20 +65,47 @@ func (s *Site) NewLAN() (*LAN, error) {
 	if number > 255 {
 		return nil, errors.New("the site has no addresses left")
 	}
-	l, bridge, address := &LAN{hosts: map[int]*host{}}, fmt.Sprint("bridge", number), netip.AddrFrom4([4]byte{10, 214, byte(number), 10})
-	err := s.namespace.AddBridge(bridge, address)
+	own := netip.AddrFrom4([4]byte{10, 214, byte(number), 10})
+	l := &LAN{site: s, bridge: fmt.Sprint("bridge", number), own: own, last: own, hosts: map[int]*host{}}
+	err := s.namespace.AddBridge(l.bridge, own)
 	for id := 1; id <= Nodes && err == nil; id++ {
-		address = address.Next()
-		if l.hosts[id], err = newHost(address); err != nil {
-			delete(l.hosts, id)
-			break
-		}
-		err = s.namespace.Attach(bridge, l.hosts[id].namespace, address)
+		_, err = l.Place(id)
 	}
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil
+}
+
+// SiteAddress returns the address at which the nodes reach the test program. No fault affects it.
+func (l *LAN) SiteAddress() string { return l.own.String() }
+
+// Place gives a new or stopped node a new host, and returns its address. The former address no longer answers.
+func (l *LAN) Place(id int) (address string, err error) {
+	if l.last.As4()[3] == 254 {
+		return "", errors.New("the network has no addresses left")
+	}
+	if err := l.Remove(id); err != nil {
+		return "", err
+	}
+	l.last = l.last.Next()
+	h, err := newHost(l.last)
+	if err != nil {
+		return "", err
+	}
+	l.hosts[id] = h
+	return h.address.String(), l.site.namespace.Attach(l.bridge, h.namespace, h.address)
+}
+
+// Remove takes a stopped node's host off the network, if it has one.
+func (l *LAN) Remove(id int) error {
+	h := l.hosts[id]
+	if h == nil {
+		return nil
+	}
+	delete(l.hosts, id)
+	h.disk.Close()
+	return errors.Join(l.site.namespace.Detach(h.address), h.namespace.Close())
 }
 
 func newHost(address netip.Addr) (*host, error) {
