@@ -7,14 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/releases"
 )
 
 // The released commits.
@@ -47,55 +46,18 @@ func run(m *testing.M) int {
 		return m.Run()
 	}
 	current = filepath.Join(dir, "current")
-	if err := build("../..", current); err != nil {
+	if err := releases.Build("../..", current); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return m.Run()
 }
 
-func build(source, binary string) error {
-	cmd := exec.Command("go", "build", "-trimpath", "-o", binary, "./cmd/quorate")
-	cmd.Dir = source
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build quorate in %s: %w\n%s", source, err, out)
-	}
-	return nil
-}
-
-// errNoHistory means that the repository does not have the released commit.
-var errNoHistory = errors.New("the released commit is not in this repository")
-
 // releasedBinaries builds each release once.
 var releasedBinaries = map[string]func() (string, error){
-	firstRelease:  sync.OnceValues(func() (string, error) { return buildReleased(firstRelease) }),
-	secondRelease: sync.OnceValues(func() (string, error) { return buildReleased(secondRelease) }),
-	thirdRelease:  sync.OnceValues(func() (string, error) { return buildReleased(thirdRelease) }),
-}
-
-// buildReleased builds a released version from its commit.
-func buildReleased(release string) (string, error) {
-	if err := exec.Command("git", "cat-file", "-e", release+"^{commit}").Run(); err != nil {
-		return "", fmt.Errorf("%w: %w", errNoHistory, err)
-	}
-	source := filepath.Join(scratch, release+"-source")
-	if err := os.Mkdir(source, 0o755); err != nil {
-		return "", err
-	}
-	root, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
-	if err != nil {
-		return "", err
-	}
-	// git archive is limited to the current directory unless it runs at the root.
-	archive := exec.Command("git", "-C", strings.TrimSpace(string(root)), "archive", "-o", source+".tar", release)
-	if out, err := archive.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("git archive %s: %w\n%s", release, err, out)
-	}
-	if out, err := exec.Command("tar", "xf", source+".tar", "-C", source).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("extract %s: %w\n%s", release, err, out)
-	}
-	binary := filepath.Join(scratch, release)
-	return binary, build(source, binary)
+	firstRelease:  sync.OnceValues(func() (string, error) { return releases.Binary(firstRelease, scratch) }),
+	secondRelease: sync.OnceValues(func() (string, error) { return releases.Binary(secondRelease, scratch) }),
+	thirdRelease:  sync.OnceValues(func() (string, error) { return releases.Binary(thirdRelease, scratch) }),
 }
 
 // released returns the binary of a released version, or skips the test loudly if the
@@ -103,7 +65,7 @@ func buildReleased(release string) (string, error) {
 func released(t *testing.T, release string) string {
 	t.Helper()
 	binary, err := releasedBinaries[release]()
-	if errors.Is(err, errNoHistory) {
+	if errors.Is(err, releases.ErrNoHistory) {
 		t.Logf("SKIPPED, and so not tested: upgrades from %s: its commit is not in this clone: git fetch --unshallow", release)
 		t.SkipNow()
 	}
