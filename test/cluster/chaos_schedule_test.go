@@ -189,7 +189,7 @@ const (
 // killCoordinator kills the node that coordinates a group or a transactional id when the fault begins.
 func killCoordinator(c *lab.Cluster, kind int8, key string) fault {
 	return fault{name: "kill the coordinator of " + key, do: func(ctx context.Context) (func(context.Context) error, error) {
-		client, err := lab.Client(c.Bootstrap()...)
+		client, err := c.Connect(c.Bootstrap()...)
 		if err != nil {
 			return nil, err
 		}

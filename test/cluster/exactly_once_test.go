@@ -6,6 +6,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -105,10 +106,10 @@ const (
 
 // chain holds the test's clients and their state.
 type chain struct {
-	bootstrap []string
-	hopped    atomic.Int64 // committed transactions of the hops
-	failed    atomic.Int64 // transactions of the feeder and the hops that ended with an error
-	arrived   atomic.Bool  // the last hop has committed
+	application
+	hopped  atomic.Int64 // committed transactions of the hops
+	failed  atomic.Int64 // transactions of the feeder and the hops that ended with an error
+	arrived atomic.Bool  // the last hop has committed
 
 	stopFeeders, stopHops func()
 
@@ -129,6 +130,11 @@ func chainSettings() map[string]any {
 // startChain creates the topics and starts the clients.
 func startChain(ctx context.Context, t *testing.T, c *lab.Cluster) *chain {
 	t.Helper()
+	return anonymous(c).startChain(ctx, t, c)
+}
+
+func (a application) startChain(ctx context.Context, t *testing.T, c *lab.Cluster) *chain {
+	t.Helper()
 	for _, topic := range append([]string{zombieTopic}, chainTopics...) {
 		must(t, c.CreateTopic(ctx, c.Node(1), topic, chainPartitions, 3, nil))
 	}
@@ -137,7 +143,7 @@ func startChain(ctx context.Context, t *testing.T, c *lab.Cluster) *chain {
 	feeding, full := context.WithCancel(working)
 	var feeders, hops sync.WaitGroup
 	ch := &chain{
-		bootstrap: c.Bootstrap(), outcome: map[int]string{},
+		application: a, outcome: map[int]string{},
 		stopFeeders: func() { full(); feeders.Wait() },
 		stopHops:    func() { stop(); hops.Wait() },
 	}
@@ -162,10 +168,10 @@ func (ch *chain) finish(ctx context.Context, t *testing.T) {
 }
 
 func (ch *chain) opts(id string, more ...kgo.Opt) []kgo.Opt {
-	return append([]kgo.Opt{
+	return slices.Concat(ch.login(), []kgo.Opt{
 		kgo.SeedBrokers(ch.bootstrap...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(50 * time.Millisecond), kgo.TransactionalID(id),
 		kgo.TransactionTimeout(transactionTimeout), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RetryTimeout(15 * time.Second),
-	}, more...)
+	}, more)
 }
 
 // awaitCommit waits until a hop commits another transaction.
@@ -192,7 +198,7 @@ func (ch *chain) feed(ctx context.Context) {
 			if healthy = outcome != unknown; !healthy {
 				ch.failed.Add(1)
 			}
-			pause(ctx, 50*time.Millisecond)
+			pause(ctx, ch.pace)
 		}
 		client.Close()
 	}
@@ -302,14 +308,14 @@ func (ch *chain) runZombies(ctx context.Context) {
 		_ = young.EndTransaction(ctx, kgo.TryCommit) // it may fail: faults are being injected
 		zombie.Close()
 		young.Close()
-		pause(ctx, 500*time.Millisecond)
+		pause(ctx, 10*ch.pace)
 	}
 }
 
 // settle resolves the transactions with unknown outcomes. Each must be complete or entirely absent.
 func (ch *chain) settle(ctx context.Context, t *testing.T) {
 	t.Helper()
-	client, err := lab.Client(ch.bootstrap...)
+	client, err := lab.ClientWith(ch.login(), ch.bootstrap...)
 	must(t, err)
 	defer client.Close()
 	must(t, lab.Await(ctx, "the end of the first transactions (stuck transaction)", func(ctx context.Context) (bool, string) {
@@ -337,7 +343,7 @@ func (ch *chain) settle(ctx context.Context, t *testing.T) {
 // awaitEnd waits until every record committed to the first topic is in the last one.
 func (ch *chain) awaitEnd(ctx context.Context, t *testing.T) {
 	t.Helper()
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(ch.bootstrap...), kgo.ConsumeTopics(chainTopics[len(chainTopics)-1]),
+	consumer, err := lab.NewClient(ch.login(), kgo.SeedBrokers(ch.bootstrap...), kgo.ConsumeTopics(chainTopics[len(chainTopics)-1]),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	must(t, err)
 	defer consumer.Close()
@@ -376,7 +382,7 @@ func (ch *chain) verify(ctx context.Context, t *testing.T) {
 	if len(ch.zombies) > 0 {
 		t.Errorf("zombie commit: acknowledged to fenced producers %v", ch.zombies)
 	}
-	client, err := lab.Client(ch.bootstrap...)
+	client, err := lab.ClientWith(ch.login(), ch.bootstrap...)
 	must(t, err)
 	defer client.Close()
 	must(t, ch.awaitStable(ctx, kadm.NewClient(client)))
@@ -439,7 +445,7 @@ func isStable(ctx context.Context, admin *kadm.Client, topics ...string) (ok boo
 // readCommitted reads a topic as transactional consumers see it. Each partition ends with a marker.
 func (ch *chain) readCommitted(ctx context.Context, t *testing.T, topic string) (records []*kgo.Record) {
 	t.Helper()
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(ch.bootstrap...), kgo.ConsumeTopics(topic), kgo.KeepControlRecords(),
+	consumer, err := lab.NewClient(ch.login(), kgo.SeedBrokers(ch.bootstrap...), kgo.ConsumeTopics(topic), kgo.KeepControlRecords(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	must(t, err)
 	defer consumer.Close()

@@ -51,12 +51,9 @@ func shareGroup(t *testing.T, backend string) {
 			t.Logf("repeat with -shares %v -seed %d; timeline:\n%v", *shareTime, seed, events)
 		}
 	})
-	c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, TopicLimits: shortLimits(), Kafka: map[string]any{
-		"group.share.session.timeout.ms": 8000, "group.share.heartbeat.interval.ms": 500,
-		"group.share.record.lock.duration.ms": 8000, "group.share.delivery.count.limit": queueAttempts,
-	}})
+	c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, TopicLimits: shortLimits(), Kafka: queueSettings()})
 	ctx := within(t, *shareTime+4*time.Minute)
-	q := startQueue(ctx, t, c)
+	q := anonymous(c).startQueue(ctx, t, c, queueWorkers)
 	s := newSchedule(c, seed)
 	aimed := []fault{killCoordinator(c, groupCoordinator, queueGroup), killQueueLeader(c), killAll(c), killPlugin(c.Node(1))}
 	for _, st := range s.opening(aimed[0]) {
@@ -99,7 +96,7 @@ func killQueueLeader(c *lab.Cluster) fault {
 
 // queue holds the test's clients and what they have seen.
 type queue struct {
-	bootstrap                 []string
+	application
 	admin                     *kgo.Client
 	stopProducer, stopWorkers func()
 
@@ -115,11 +112,19 @@ type place struct {
 	offset    int64
 }
 
-func startQueue(ctx context.Context, t *testing.T, c *lab.Cluster) *queue {
+// queueSettings returns the settings that a cluster needs for a queue.
+func queueSettings() map[string]any {
+	return map[string]any{
+		"group.share.session.timeout.ms": 8000, "group.share.heartbeat.interval.ms": 500,
+		"group.share.record.lock.duration.ms": 8000, "group.share.delivery.count.limit": queueAttempts,
+	}
+}
+
+func (a application) startQueue(ctx context.Context, t *testing.T, c *lab.Cluster, consumers int) *queue {
 	t.Helper()
 	must(t, c.CreateTopic(ctx, c.Node(1), queueTopic, queuePartitions, 3, nil))
 	must(t, c.CreateTopic(ctx, c.Node(1), "bystander", 3, 3, nil)) // stays on the backend, so that its plugins can be killed
-	admin, err := lab.Client(c.Bootstrap()...)
+	admin, err := c.Connect(a.bootstrap...)
 	must(t, err)
 	t.Cleanup(admin.Close)
 	set, err := (&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
@@ -136,13 +141,13 @@ func startQueue(ctx context.Context, t *testing.T, c *lab.Cluster) *queue {
 	producing, enough := context.WithCancel(working)
 	var producer, workers sync.WaitGroup
 	q := &queue{
-		bootstrap: c.Bootstrap(), admin: admin, histories: map[place]history{},
+		application: a, admin: admin, histories: map[place]history{},
 		stopProducer: func() { enough(); producer.Wait() }, stopWorkers: func() { stop(); workers.Wait() },
 	}
 	t.Cleanup(q.stopWorkers)
 	t.Cleanup(q.stopProducer)
 	producer.Go(func() { q.produce(producing, working) })
-	for range queueWorkers {
+	for range consumers {
 		workers.Go(func() {
 			for working.Err() == nil {
 				q.work(working)
@@ -154,7 +159,7 @@ func startQueue(ctx context.Context, t *testing.T, c *lab.Cluster) *queue {
 
 // produce writes until ctx ends. Its last records may take until flushing ends.
 func (q *queue) produce(ctx, flushing context.Context) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(q.bootstrap...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(50*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := lab.NewClient(q.login(), kgo.SeedBrokers(q.bootstrap...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(50*time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		panic(err) // the options are wrong
 	}
@@ -172,7 +177,7 @@ func (q *queue) produce(ctx, flushing context.Context) {
 			}
 		}
 		q.mu.Unlock()
-		pause(ctx, 50*time.Millisecond)
+		pause(ctx, q.pace)
 	}
 }
 

@@ -67,13 +67,15 @@ func verdictOn(r *kgo.Record) kgo.AckStatus {
 
 // sockets lets a consumer end as a killed process does: without a word to the brokers.
 type sockets struct {
+	connect dialFunc
+
 	mu   sync.Mutex
 	open []net.Conn
 	dead bool
 }
 
 func (s *sockets) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, network, address)
+	conn, err := s.connect(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
@@ -99,10 +101,10 @@ func (q *queue) work(ctx context.Context) {
 	var mu sync.Mutex
 	answers := map[int32]bool{} // by partition: whether all answers since the last poll were successes
 	life, die := context.WithCancel(ctx)
-	connections, self := new(sockets), &inbox{q}
+	connections, self := &sockets{connect: q.dial}, &inbox{q}
 	client, err := kgo.NewClient(
 		kgo.WithContext(life), kgo.SeedBrokers(q.bootstrap...), kgo.Dialer(connections.dial), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond),
-		kgo.WithHooks(self), kgo.ShareGroup(queueGroup), kgo.ConsumeTopics(queueTopic), kgo.ShareMaxRecords(8), kgo.FetchMaxWait(200*time.Millisecond),
+		kgo.SASL(q.sasl...), kgo.WithHooks(self), kgo.ShareGroup(queueGroup), kgo.ConsumeTopics(queueTopic), kgo.ShareMaxRecords(8), kgo.FetchMaxWait(200*time.Millisecond),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			mu.Lock()
 			defer mu.Unlock()
