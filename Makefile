@@ -4,6 +4,7 @@ TOOL    := $(GO) tool -modfile=tools/go.mod
 BACKEND ?= etcd-raft
 SOAK    ?= 6m
 CHAOS   ?= 10m
+YEAR    ?= 20m
 ROUNDS  ?= 200
 SWITCHES ?= 50
 SEED    ?= 0
@@ -21,7 +22,7 @@ TRIMPATH ?= -trimpath
 CGO_ENABLED ?= 0
 GENERATED = '*.pb.go' cmd/quorate/plugin/copies docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml
 
-.PHONY: run build server test test-all test-status cross omnipaxos verify-omnipaxos unit race integration compat soak chaos switch crash crash-memory supervise verify verify-full lint lint-web console-pictures api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools pack package image image-root release clean
+.PHONY: run build server test test-all test-status cross omnipaxos verify-omnipaxos unit race integration compat soak chaos year switch crash crash-memory supervise verify verify-full lint lint-web console-pictures api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools pack package image image-root release clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
@@ -81,6 +82,10 @@ supervise: build
 ## chaos: inject random faults into three nodes on each backend; CHAOS=10m, SEED=1 repeats a schedule
 chaos: build
 	$(GO) test -count=1 -tags=integration -timeout 120m -run TestChaos ./test/cluster/... -chaos $(CHAOS) -seed $(SEED) -v
+
+## year: upgrade a secure cluster under every workload, then mix the operators' procedures with faults; needs root; YEAR=20m, SEED, BACKEND, STEPS=grow,kill
+year: build
+	QUORATE_BINARY=$(CURDIR)/bin/quorate $(GO) test -count=1 -tags=integration -timeout 0 -v -run '^TestYear$$' ./test/cluster -year $(YEAR) -seed $(SEED) -year.backend $(BACKEND) -year.steps '$(STEPS)'
 
 ## switch: switch the backend under load, and print how long clients waited; SWITCHES=50
 switch: build

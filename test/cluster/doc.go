@@ -8,6 +8,9 @@
 // refuses and resets connections between nodes. The test name and seed reproduce the faults, but not their exact
 // timing.
 //
+// TestYear runs every kind of workload on one secure cluster, while the operators' procedures and faults take turns.
+// Its files begin with year_, and year_steps_test.go lists the steps.
+//
 // The tests named TestSwitch change the backend of a running cluster. The plugin in the directory puppet lets them hold
 // or break a switch at a chosen step.
 //

@@ -60,8 +60,13 @@ func buildOmniPaxos() (string, error) {
 
 // TestMain builds the binary, unless QUORATE_BINARY names one that has been built with the same tags.
 func TestMain(m *testing.M) {
+	flag.Parse()
+	prepare()
 	os.Exit(run(m))
 }
+
+// prepare runs before anything else, because it may start the program again in another network namespace.
+var prepare = func() {}
 
 func run(m *testing.M) int {
 	dir, err := os.MkdirTemp("", "quorate-cluster-test-")
@@ -71,7 +76,7 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	scratch = dir
-	if flag.Parse(); *pluginPath != "" {
+	if *pluginPath != "" {
 		if err := usePlugin(*pluginPath); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
@@ -109,6 +114,14 @@ func forEachBackend(t *testing.T, test func(t *testing.T, c *lab.Cluster)) {
 // logs are shown.
 func start(t *testing.T, opts lab.Options) *lab.Cluster {
 	t.Helper()
+	c := newCluster(t, opts)
+	must(t, c.Start(within(t, time.Minute)))
+	return c
+}
+
+// newCluster is like start, but starts no node.
+func newCluster(t *testing.T, opts lab.Options) *lab.Cluster {
+	t.Helper()
 	opts.Binary, opts.Dir = binary, clusterDir(t)
 	if *onBackend {
 		opts.Replication = opts.Backend
@@ -136,9 +149,6 @@ func start(t *testing.T, opts lab.Options) *lab.Cluster {
 			t.Error(err)
 		}
 	})
-	if err := c.Start(within(t, time.Minute)); err != nil {
-		t.Fatal(err)
-	}
 	return c
 }
 

@@ -104,7 +104,7 @@ func (q *queue) work(ctx context.Context) {
 	connections, self := &sockets{connect: q.dial}, &inbox{q}
 	client, err := kgo.NewClient(
 		kgo.WithContext(life), kgo.SeedBrokers(q.bootstrap...), kgo.Dialer(connections.dial), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond),
-		kgo.SASL(q.sasl...), kgo.WithHooks(self), kgo.ShareGroup(queueGroup), kgo.ConsumeTopics(queueTopic), kgo.ShareMaxRecords(8), kgo.FetchMaxWait(200*time.Millisecond),
+		kgo.SASL(q.sasl...), kgo.WithHooks(self), kgo.ShareGroup(queueGroup), kgo.ConsumeTopics(queueTopic), kgo.ShareMaxRecords(8), kgo.FetchMaxWait(min(4*q.pace, time.Second)),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			mu.Lock()
 			defer mu.Unlock()

@@ -43,6 +43,7 @@ const (
 var stages = []stage{
 	{name: "attacks", together: everyday, lock: "plugins"},
 	{name: "cli", together: everyday, needs: []string{"python"}},
+	{name: "cluster", needs: []string{"firewall"}},
 	{name: "compare", needs: []string{"chromium"}},
 	{name: "compat", together: everyday, needs: clients, lock: "clients"},
 	{name: "console", together: tiers, needs: []string{"chromium", "npm", "python"}, lock: "browser"},

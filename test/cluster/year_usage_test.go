@@ -1,0 +1,102 @@
+//go:build integration && linux
+
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/cluster/audit"
+)
+
+// The resources. Files are counted by kind, so that large ones do not hide the growth of others.
+const (
+	memory        = "memory-KiB"
+	goroutines    = "goroutines"
+	descriptors   = "descriptors"
+	consensusLogs = "consensus-KiB"
+	commitLog     = "wal-KiB"
+	tieredTail    = "tiered-KiB"
+	compactedLogs = "compacted-KiB"
+	otherFiles    = "other-files-KiB"
+)
+
+// usage is what all nodes use together, by resource.
+type usage map[string]int64
+
+// measure notes the cluster's usage. Only samples of five nodes are kept, because others are not comparable.
+func (y *year) measure(ctx context.Context) {
+	processes := costOf(y.t, y.c.Nodes())
+	u := usage{memory: processes.kib, descriptors: processes.files}
+	for _, n := range y.c.Nodes() {
+		u[goroutines] += y.countGoroutines(ctx, n)
+		entries, err := os.ReadDir(n.DataDir())
+		y.must(err)
+		for _, e := range entries {
+			if use := useOf(e.Name()); use != "" {
+				u[use] += changingSize(y.t, filepath.Join(n.DataDir(), e.Name())) >> 10
+			}
+		}
+	}
+	y.note("%d nodes use %v", len(y.c.Nodes()), u)
+	if len(y.c.Nodes()) == yearNodes {
+		y.usage = append(y.usage, u)
+	}
+}
+
+// useOf returns the resource that an entry of a data directory counts towards, or "" if it is meant to grow.
+func useOf(entry string) string {
+	topic := entry[:max(0, strings.LastIndex(entry, "-"))]
+	switch {
+	case slices.Contains(completeTopics(), topic):
+		return ""
+	case entry == "consensus":
+		return consensusLogs
+	case entry == "wal":
+		return commitLog
+	case topic == tieredTopic:
+		return tieredTail
+	case slices.Contains(compactedTopics, topic):
+		return compactedLogs
+	}
+	return otherFiles
+}
+
+// countGoroutines returns the broker's count. Plugins do not export theirs.
+func (y *year) countGoroutines(ctx context.Context, n *lab.Node) (count int64) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/metrics", http.NoBody)
+	y.must(err)
+	resp, err := y.c.Login.Admin.RoundTrip(req)
+	y.must(err)
+	page, err := io.ReadAll(resp.Body)
+	y.must(errors.Join(err, resp.Body.Close()))
+	_, rest, _ := strings.Cut(string(page), "\ngo_goroutines ")
+	if _, err := fmt.Sscan(rest, &count); err != nil {
+		y.t.Fatalf("node %d has no go_goroutines: %s: %.200s", n.ID, resp.Status, page)
+	}
+	return count
+}
+
+func (y *year) wantLevel(period string, samples []usage, resources ...string) {
+	if *yearTime < 5*tombstoneTime {
+		y.t.Logf("SKIPPED, and so not tested: whether usage levels off %s, which needs -year=%v", period, 5*tombstoneTime)
+		return
+	}
+	for _, resource := range resources {
+		var series []int64
+		for _, u := range samples {
+			series = append(series, u[resource])
+		}
+		if err := audit.LevelsOff(series); err != nil {
+			y.t.Errorf("%s, %s %v", period, resource, err)
+		}
+	}
+}
