@@ -340,6 +340,12 @@ func (d *Dir) stamp() error {
 func (d *Dir) stampAnew(id Identity, r Replica) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
+	// No later switch would remove a retired log that is no longer recorded, so the operator has to learn of it.
+	if old, err := GenerationsOf(d.Path); err == nil && old.retired != "" {
+		if _, err := moveAside(logPath(d.Path, old.retired+retiredSuffix)); err != nil {
+			return unusable(d.Path, err)
+		}
+	}
 	return d.writeMeta(id, r, firstGeneration(id.Backend))
 }
 

@@ -173,3 +173,16 @@ func TestJoinerTakesTheClustersGeneration(t *testing.T) {
 		t.Errorf("got %+v, %v, want generation 2 of toy as the first", g, err)
 	}
 }
+
+// A rejoin, like a restore, a recovery and an import, starts the record of generations again.
+func TestRetiredLogIsNotForgotten(t *testing.T) {
+	d := founded(t)
+	must(t, d.SetGenerations(chain.State{Current: zero, Next: &one, Highest: 1}))
+	fillLog(t, d, "toy@1")
+	must(t, d.SetGenerations(chain.State{Current: one, Highest: 1}))
+	must(t, d.Tidy())
+	wantLogs(t, d, "etcd-raft.retired toy@1")
+	_, err := d.SetAsideLogs()
+	must(t, err)
+	wantLogs(t, d, "etcd-raft.retired.before toy@1.before")
+}
