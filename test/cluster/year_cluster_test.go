@@ -108,7 +108,7 @@ func (y *year) place(id int) {
 
 func (y *year) amend(n *lab.Node, file map[string]any) {
 	y.keys.secure(n, file)
-	small := map[string]any{"options": map[string]any{"log_segment_bytes": 1 << 20}} // preallocation would hide growth
+	small := map[string]any{"options": map[string]any{"log_segment_bytes": consensusSegmentBytes}} // preallocation would hide growth
 	consensus := file["consensus"].(map[string]any)
 	consensus["timing"] = map[string]any{"heartbeat": "250ms", "election_timeout": "1500ms"}
 	consensus["backends"] = map[string]any{"etcd-raft": small, "hashicorp-raft": small}

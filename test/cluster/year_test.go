@@ -104,7 +104,7 @@ func (y *year) takeDecks(begun time.Time) {
 	for c := range deal(y.seed, liveSteps, time.Now().Add(*yearTime/4)) {
 		y.take(c)
 	}
-	y.wantLevel("over the whole run", y.usage, goroutines, descriptors, consensusLogs, commitLog, tieredTail, compactedLogs, otherFiles)
+	y.wantLevel("over the whole run", y.usage, goroutines, descriptors, consensusSegments, commitLog, tieredTail, compactedLogs, otherFiles)
 	// A heap takes minutes to reach its size, so memory is comparable only without restarts.
 	y.wantLevel("since the last restart", y.usage[restless:], goroutines, descriptors, memory)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,14 +20,15 @@ import (
 
 // The resources. Files are counted by kind, so that large ones do not hide the growth of others.
 const (
-	memory        = "memory-KiB"
-	goroutines    = "goroutines"
-	descriptors   = "descriptors"
-	consensusLogs = "consensus-KiB"
-	commitLog     = "wal-KiB"
-	tieredTail    = "tiered-KiB"
-	compactedLogs = "compacted-KiB"
-	otherFiles    = "other-files-KiB"
+	memory            = "memory-KiB"
+	goroutines        = "goroutines"
+	descriptors       = "descriptors"
+	consensusLogs     = "consensus-KiB"
+	consensusSegments = "consensus-segments"
+	commitLog         = "wal-KiB"
+	tieredTail        = "tiered-KiB"
+	compactedLogs     = "compacted-KiB"
+	otherFiles        = "other-files-KiB"
 )
 
 // usage is what all nodes use together, by resource.
@@ -38,6 +40,7 @@ func (y *year) measure(ctx context.Context) {
 	u := usage{memory: processes.kib, descriptors: processes.files}
 	for _, n := range y.c.Nodes() {
 		u[goroutines] += y.countGoroutines(ctx, n)
+		u[consensusSegments] += y.countSegments(n)
 		entries, err := os.ReadDir(n.DataDir())
 		y.must(err)
 		for _, e := range entries {
@@ -47,9 +50,40 @@ func (y *year) measure(ctx context.Context) {
 		}
 	}
 	y.note("%d nodes use %v", len(y.c.Nodes()), u)
+	if u[consensusLogs]<<10 > u[consensusSegments]*filesPerSegment*consensusSegmentBytes {
+		y.t.Errorf("the backends use %d KiB for %d segments", u[consensusLogs], u[consensusSegments])
+	}
 	if len(y.c.Nodes()) == yearNodes {
 		y.usage = append(y.usage, u)
 	}
+}
+
+// A backend preallocates its segments and keeps spare ones, so its bytes jump severalfold with the age of its logs. The
+// number of segments must level off instead, and it bounds the bytes.
+const (
+	consensusSegmentBytes = 1 << 20
+	filesPerSegment       = 3 // itself and two spares
+)
+
+// countSegments returns the number of segments in a node's consensus logs. It allows for one retired log.
+func (y *year) countSegments(n *lab.Node) (count int64) {
+	var retired []string
+	y.must(filepath.WalkDir(filepath.Join(n.DataDir(), "consensus"), func(path string, _ fs.DirEntry, err error) error {
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // the node is removing it
+			return nil
+		case filepath.Ext(path) == ".retired":
+			retired = append(retired, path)
+			return fs.SkipDir
+		case filepath.Ext(path) == ".seg":
+			count++
+		}
+		return err
+	}))
+	if len(retired) > 1 {
+		y.t.Errorf("node %d keeps several retired logs: %v", n.ID, retired)
+	}
+	return count
 }
 
 // useOf returns the resource that an entry of a data directory counts towards, or "" if it is meant to grow.
