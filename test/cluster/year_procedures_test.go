@@ -91,6 +91,7 @@ func (y *year) drain(ctx context.Context) {
 	replica, votes := y.awaitVoters(ctx)[n.ID]
 	y.stop(ctx, n)
 	y.must(errors.Join(y.c.Forget(n.ID), y.lan.Remove(n.ID), os.RemoveAll(n.DataDir())))
+	y.keys.brokers.Store(new(y.c.Bootstrap()))
 	if votes {
 		y.quorate(ctx, "consensus remove %d", replica)
 	}
