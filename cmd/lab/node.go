@@ -157,7 +157,12 @@ func (n *Node) Stop(ctx context.Context) error {
 func (n *Node) Signal(s syscall.Signal) error { return n.cmd.Process.Signal(s) }
 
 // Pause stops the broker with SIGSTOP; Resume lets it continue.
-func (n *Node) Pause() error { return n.cmd.Process.Signal(syscall.SIGSTOP) }
+func (n *Node) Pause() error {
+	if err := n.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	return awaitStopped(n.PID())
+}
 
 // Resume lets a paused broker continue.
 func (n *Node) Resume() error { return n.cmd.Process.Signal(syscall.SIGCONT) }

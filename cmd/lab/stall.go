@@ -24,7 +24,10 @@ func (n *Node) Freeze() (thaw func() error, err error) {
 		}
 		return err
 	}
-	if err := signal(syscall.SIGSTOP); err != nil {
+	if err = signal(syscall.SIGSTOP); err == nil {
+		err = awaitStopped(pids...)
+	}
+	if err != nil {
 		return nil, errors.Join(err, signal(syscall.SIGCONT))
 	}
 	return func() error { return signal(syscall.SIGCONT) }, nil
