@@ -13,10 +13,13 @@ const stopPatience = 30 * time.Second
 // awaitStopped waits until a SIGSTOP has taken effect. The kernel hands the signal to one thread, and the others work on
 // until that one gets a CPU or returns from a sync. Without /proc it does not wait.
 func awaitStopped(pids ...int) error {
-	deadline := time.Now().Add(stopPatience)
+	tick, deadline := time.NewTicker(time.Millisecond), time.After(stopPatience)
+	defer tick.Stop()
 	for _, pid := range pids {
-		for ; isWorking(pid); time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
+		for isWorking(pid) {
+			select {
+			case <-tick.C:
+			case <-deadline:
 				return fmt.Errorf("process %d still runs %v after SIGSTOP", pid, stopPatience)
 			}
 		}
