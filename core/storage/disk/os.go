@@ -146,6 +146,10 @@ func (f osFile) Forget(off, n int64) error { return datadir.Forget(f.File, off, 
 const maxPieces = 1024
 
 func (f osFile) WritevAt(pieces [][]byte, off int64) (written int64, err error) {
+	// An empty piece gets an unaligned address, for which Linux may refuse a direct write.
+	if empty := func(p []byte) bool { return len(p) == 0 }; slices.ContainsFunc(pieces, empty) {
+		pieces = slices.DeleteFunc(slices.Clone(pieces), empty)
+	}
 	for len(pieces) > 0 {
 		now := pieces[:min(len(pieces), maxPieces)]
 		var n int
