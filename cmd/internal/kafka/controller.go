@@ -24,13 +24,26 @@ var errNoController = errors.New("the cluster has no controller right now; try a
 
 // Controller returns the id of the controller's broker, or an error if there is none.
 func Controller(ctx context.Context, client *kgo.Client) (int32, error) {
-	// kadm would answer from the client's cache of brokers, which does not expire.
-	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, client)
+	brokers, controller, err := Brokers(ctx, client)
 	if err != nil {
 		return 0, failure.Explain(err, "")
 	}
-	if !slices.ContainsFunc(cluster.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == cluster.ControllerID }) {
+	if !slices.Contains(brokers, controller) {
 		return 0, errNoController
 	}
-	return cluster.ControllerID, nil
+	return controller, nil
+}
+
+// Brokers asks for the ids of the live brokers, in order, and of the controller. kadm would answer from the client's cache
+// of brokers, which does not expire.
+func Brokers(ctx context.Context, client *kgo.Client) (ids []int32, controller int32, err error) {
+	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, client)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, b := range cluster.Brokers {
+		ids = append(ids, b.NodeID)
+	}
+	slices.Sort(ids)
+	return ids, cluster.ControllerID, nil
 }

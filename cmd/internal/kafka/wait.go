@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/view/failure"
@@ -50,7 +49,7 @@ const (
 // the controller, and the next command may ask any of them. Slow brokers are reported to w; that is not an error,
 // because the change is committed.
 func SeenEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, seen func(ctx context.Context, broker int32) bool) error {
-	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
+	brokers, _, err := Brokers(ctx, client)
 	if err != nil {
 		return failure.Explain(err, "")
 	}
@@ -58,15 +57,15 @@ func SeenEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, seen f
 	defer cancel()
 	late := make([]bool, len(brokers))
 	var asked sync.WaitGroup
-	for i, b := range brokers {
-		asked.Go(func() { late[i] = !PollUntil(ctx, func() bool { return seen(ctx, b.NodeID) }) })
+	for i, id := range brokers {
+		asked.Go(func() { late[i] = !PollUntil(ctx, func() bool { return seen(ctx, id) }) })
 	}
 	asked.Wait()
-	for i, b := range brokers {
+	for i, id := range brokers {
 		if !late[i] {
 			continue
 		}
-		if _, err := fmt.Fprintf(w, "broker %d has not seen the change yet\n", b.NodeID); err != nil {
+		if _, err := fmt.Fprintf(w, "broker %d has not seen the change yet\n", id); err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -55,11 +54,11 @@ func (c cluster) broker(ctx context.Context) (found *kgo.Broker, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	err := kafka.UntilAvailable(ctx, func() error {
-		m, err := kadm.NewClient(c.client).BrokerMetadata(ctx)
+		brokers, controller, err := kafka.Brokers(ctx, c.client)
 		if err != nil {
 			return err
 		}
-		for _, id := range append([]int32{m.Controller}, m.Brokers.NodeIDs()...) {
+		for _, id := range append([]int32{controller}, brokers...) {
 			if found = c.client.Broker(int(id)); answers(ctx, found) {
 				return nil
 			}
