@@ -224,12 +224,15 @@ func (n *Node) PausePlugin() (resume func() error, err error) {
 }
 
 func pausePlugin(pid int) (resume func() error, err error) {
+	if err = syscall.Kill(pid, syscall.SIGSTOP); err == nil {
+		err = awaitStopped(pid)
+	}
 	return func() error {
 		if err := syscall.Kill(pid, syscall.SIGCONT); !errors.Is(err, syscall.ESRCH) {
 			return err
 		}
 		return nil
-	}, syscall.Kill(pid, syscall.SIGSTOP)
+	}, err
 }
 
 // Plugins returns the process ids of every plugin running in the cluster's directory, including orphans.
