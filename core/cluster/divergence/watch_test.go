@@ -193,6 +193,16 @@ func TestObserverStopsOnlyItself(t *testing.T) {
 		b[4].cfg.Findings.Add(checksum.Stop{Lineage: 1, Group: consensus.Metadata, Backend: "for-metadata", Broker: 4, Index: 9})
 		c.want("for-metadata 9", b[4])
 		c.want("", b[1:4]...)
+
+		b[4].stop()
+		file := b[4].cfg.File
+		restarted := c.start(4, file.DataDir)
+		c.want("for-metadata 9", restarted)
+		restarted.stop()
+		if err := os.Remove(file.path()); err != nil { // the remedy in stopped-log.md
+			c.Fatal(err)
+		}
+		c.want("", c.start(4, file.DataDir), b[1], b[2], b[3])
 	})
 }
 
