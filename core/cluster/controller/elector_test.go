@@ -76,6 +76,19 @@ func TestEligibleReplicaLeads(t *testing.T) {
 	b.want(2, []int32{2, 1}, nil)
 }
 
+func TestElectionThatIsOverIsForgotten(t *testing.T) {
+	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b.setFenced(true, 1, 2, 3)
+	for id := int32(1); id <= 3; id++ {
+		b.report(id, 9, election.None)
+	}
+	b.want(metadata.NoLeader, []int32{3}, []int32{2})
+	b.setFenced(false, 1, 2, 3)
+	if due := b.t.polls.due(b.delta.Snapshot(), b.now); due || len(b.t.polls.open) > 0 {
+		t.Errorf("broker %d leads, but %d polls are open; due: %v", b.partition().Leader, len(b.t.polls.open), due)
+	}
+}
+
 func TestSidelinedLeaderMakesRoomForTheELR(t *testing.T) {
 	for doubt, want := range map[election.Doubt]struct {
 		leader   int32

@@ -52,10 +52,11 @@ func (r Reporter) ReportCopies(ctx context.Context, report election.Report) (ter
 type polls struct {
 	session time.Duration
 
-	mu   sync.Mutex
-	open map[pollKey]*poll
-	news bool      // a copy has arrived since due
-	next time.Time // when the patience of some poll changes; zero if never
+	mu    sync.Mutex
+	open  map[pollKey]*poll
+	news  bool      // a copy has arrived since due
+	next  time.Time // when the patience of some poll changes; zero if never
+	swept *metadata.Image
 }
 
 type pollKey struct {
@@ -96,14 +97,22 @@ func (s *polls) hear(report election.Report) {
 	}
 }
 
-// due reports whether an election may turn out differently than at the last call, and then drops those that are over.
+// due drops the elections that are over, and reports whether one may turn out differently than at the last call.
 func (s *polls) due(img *metadata.Image, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.open) > 0 && (s.news || img != s.swept) {
+		s.sweepLocked(img)
+	}
+	s.swept = img
 	if !s.news && (s.next.IsZero() || now.Before(s.next)) {
 		return false
 	}
 	s.news, s.next = false, time.Time{}
+	return len(s.open) > 0
+}
+
+func (s *polls) sweepLocked(img *metadata.Image) {
 	maps.DeleteFunc(s.open, func(key pollKey, _ *poll) bool {
 		p := img.Partition(key.topic, key.partition)
 		return p == nil || p.LeaderEpoch > key.leaderEpoch
@@ -111,7 +120,6 @@ func (s *polls) due(img *metadata.Image, now time.Time) bool {
 	if len(s.open) == 0 {
 		s.open = map[pollKey]*poll{} // a map never shrinks, and a start polls every partition
 	}
-	return len(s.open) > 0
 }
 
 // of returns the state of a partition's election.

@@ -81,6 +81,7 @@ func (d *doubts) update(img *metadata.Image, touched []*Partition) {
 	self, registered := img.Broker(d.cfg.BrokerID)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	had := len(d.open)
 	for _, p := range touched {
 		l := p.leadership.Load()
 		if l == nil {
@@ -94,6 +95,9 @@ func (d *doubts) update(img *metadata.Image, touched []*Partition) {
 			wake(d.stale)
 		}
 		delete(d.open, p.key)
+	}
+	if had > 0 && len(d.open) == 0 {
+		d.open = map[partitionKey]election.Doubt{} // a map does not shrink, and a crash puts every replica in doubt
 	}
 }
 

@@ -100,6 +100,9 @@ func (r *leaderless) untold() (parts []*Partition, entries []election.Entry) {
 			parts, entries = append(parts, p), append(entries, entry)
 		}
 	}
+	if len(r.told) == 0 {
+		r.told = map[*Partition]election.Entry{} // a map does not shrink, and a restart may have filled it with every partition
+	}
 	return parts, entries
 }
 
