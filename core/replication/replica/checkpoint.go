@@ -63,19 +63,24 @@ func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) er
 
 // sortedKeys returns the keys in name order.
 func sortedKeys(marks map[checkpointKey]int64) []checkpointKey {
-	return slices.SortedFunc(maps.Keys(marks), func(a, b checkpointKey) int {
-		return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition), slices.Compare(a.id[:], b.id[:]))
+	keys := slices.AppendSeq(make([]checkpointKey, 0, len(marks)), maps.Keys(marks))
+	slices.SortFunc(keys, func(a, b checkpointKey) int {
+		return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition), bytes.Compare(a.id[:], b.id[:]))
 	})
+	return keys
 }
 
+// encodeCheckpoint avoids fmt for the entries, because a busy broker encodes all of them every few seconds.
 func encodeCheckpoint(marks map[checkpointKey]int64) []byte {
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "%d\n%d\n", checkpointVersion, len(marks))
+	const usualLineBytes = 64
+	b := fmt.Appendf(make([]byte, 0, (len(marks)+1)*usualLineBytes), "%d\n%d\n", checkpointVersion, len(marks))
 	for _, k := range sortedKeys(marks) {
-		fmt.Fprintf(&b, "%s %d %d %s\n", k.topic, k.partition, marks[k], k.id)
+		b = append(append(b, k.topic...), ' ')
+		b = append(strconv.AppendInt(b, int64(k.partition), 10), ' ')
+		b = append(strconv.AppendInt(b, marks[k], 10), ' ')
+		b = append(hex.AppendEncode(b, k.id[:]), '\n')
 	}
-	fmt.Fprintf(&b, "crc %08x\n", crc32.Checksum(b.Bytes(), castagnoli))
-	return b.Bytes()
+	return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, castagnoli))
 }
 
 // DumpHighWatermarks prints a data directory's high watermarks in the format of package inspect. It
