@@ -62,7 +62,7 @@ func changeCost(ctx context.Context, r *runner) (rows []row, err error) {
 	for _, c := range changes {
 		rows = append(rows, row{
 			name: fmt.Sprintf("three nodes, %s beside %d topics: CPU", c.name, manyTopics), format: "%.1f ms", ours: many[c.name],
-			reference: "beside none", theirs: none[c.name], target: target{atMost: 2},
+			reference: "beside none", theirs: none[c.name], target: target{atMost: 1.5},
 		})
 	}
 	return rows, nil

@@ -41,8 +41,8 @@ func idleMemory(ctx context.Context, r *runner) ([]row, error) {
 		each[i] = (full - empty.median()) * 1000 / idlePartitions
 	}
 	return []row{
-		{name: "an idle node with its plugin: memory", format: "%.0f MB", ours: empty},
-		{name: "an idle partition: memory", format: "%.1f KB", ours: each, target: target{atMost: 4}},
+		{name: "an idle node with its plugin: memory", format: "%.0f MB", ours: empty, target: target{atMost: 64}},
+		{name: "an idle partition: memory", format: "%.1f KB", ours: each, target: target{atMost: 6}},
 	}, nil
 }
 

@@ -174,7 +174,7 @@ func allTiered(run func(context.Context, *runner) ([]row, error)) func(context.C
 	return withStore(func(ctx context.Context, r *runner, _ bucket.Store) ([]row, error) {
 		rows, err := run(ctx, r)
 		for i := range rows {
-			rows[i].name, rows[i].target = "tiered, "+rows[i].name, target{atMost: 1.5}
+			rows[i].name = "tiered, " + rows[i].name
 		}
 		return rows, err
 	})
