@@ -46,6 +46,9 @@ func Enter(ctx context.Context, cfg Config, dir Directory, local Local, log *slo
 	if f.lost != nil {
 		own.Warn("using the spare copy of the identity file", "error", f.lost)
 	}
+	if err := f.settle(); err != nil { // a node must be able to start on a full disk
+		own.Warn("cannot sync the data directory; after a power cut, it may be taken for an old copy", "error", err)
+	}
 	if err := adopt(f, cfg, local); err != nil {
 		return nil, err
 	}

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/storage/disk/disktest"
 )
 
 func TestRejoinIsCheckedBeforeTheClusterIsAsked(t *testing.T) {
@@ -38,4 +42,46 @@ func TestUnreadableLogIsTriedAgain(t *testing.T) {
 			t.Fatalf("got %v, want a start without a fault", err)
 		}
 	})
+}
+
+// nothingSurvives makes a power cut lose all that is not synced.
+type nothingSurvives struct{}
+
+func (nothingSurvives) IntN(int) int { return 0 }
+
+// A save is killed at each step. The next process loses power as soon as peers can see its history.
+func TestHistoryOfAKilledProcessIsDurableBeforePeersSeeIt(t *testing.T) {
+	for steps, killed := 0, true; killed; steps++ {
+		fsys := disktest.New()
+		open := func() *file {
+			f, err := openFile(fsys, "/data")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return f
+		}
+		f := open()
+		f.update(func(s *state) {
+			*s = state{Node: 1, Replica: 1, Directory: uuid.New(), History: s.History.started("a", 0)}
+		})
+		if err := f.save(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		f.update(func(s *state) { s.History = s.History.advanced(true) })
+		fsys.Budget = steps
+		killed = f.save(t.Context()) != nil
+		fsys.Kill()
+
+		powerCut := errors.New("power cut")
+		cfg := Config{FS: fsys, DataDir: "/data", OpenDoor: func(context.Context, interbroker.Calls) (Door, error) { return nil, powerCut }}
+		cfg.BrokerID, cfg.Interbroker = 1, interbroker.DefaultConfig()
+		if _, err := Enter(t.Context(), cfg, nil, Local{Replica: 1}, slog.New(slog.DiscardHandler)); !errors.Is(err, powerCut) {
+			t.Fatalf("got %v, want %v", err, powerCut)
+		}
+		shown := open().get().History
+		fsys.Crash(nothingSurvives{})
+		if left := open().get().History; !reflect.DeepEqual(left, shown) {
+			t.Errorf("killed after %d steps: peers may have seen %+v, but the disk has %+v", steps, shown, left)
+		}
+	}
 }

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/google/uuid"
+
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/wal"
 )
@@ -94,6 +96,14 @@ func readState(fsys disk.FS, path string) (*state, error) {
 		return nil, err
 	}
 	return decode(path, content)
+}
+
+// settle makes what openFile has read durable. The last process may have been killed between a rename and its sync.
+func (f *file) settle() error {
+	if f.get().Directory == uuid.Nil {
+		return nil
+	}
+	return f.fs.SyncDir(filepath.Dir(f.path))
 }
 
 // get returns the state, which must not be changed.
