@@ -15,6 +15,8 @@ const (
 	defaultEvents = 2_200_000
 	// repeatedRuns is how many schedules run twice, to notice an algorithm that is not repeatable.
 	repeatedRuns = 10
+	// A failure within shortEvents draws few random numbers, so it must come again shortRepeats times to rule out chance.
+	shortEvents, shortRepeats = 5000, 20
 )
 
 // subject is the backend under test.
@@ -51,6 +53,15 @@ func (s *subject) search(seed uint64, events int) (r result) {
 }
 
 func (s *subject) repeats(w *world) bool {
-	again := s.run(w.schedule, new(trace))
-	return again.trace.digest() == w.trace.digest() && (again.failure == nil) == (w.failure == nil)
+	times := 1
+	if w.failure != nil && w.events < shortEvents {
+		times = shortRepeats
+	}
+	for range times {
+		again := s.run(w.schedule, new(trace))
+		if again.trace.digest() != w.trace.digest() || (again.failure == nil) != (w.failure == nil) {
+			return false
+		}
+	}
+	return true
 }
