@@ -320,6 +320,10 @@ func TestWitnessOfAnOlderCopyComesLate(t *testing.T) {
 		must(t, lab.StartNodes(ctx, behind, older))
 		must(t, witness.Start())
 		wantRefusal(ctx, t, witness, "has continued from an old copy")
+		log, err := witness.Log()
+		if must(t, err); strings.Count(log, "backend started") != 1 {
+			t.Fatal("the witness started its backend, whose log the other history can overwrite")
+		}
 
 		endNodes(ctx, t, c.Cluster)
 		offline(ctx, t, []*lab.Node{witness}, 0, "recovered", "recover", "--yes", "--i-understand-that-data-may-be-lost")

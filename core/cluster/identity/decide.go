@@ -74,6 +74,9 @@ func (s situation) mayResume() error {
 	}
 	count := s.countVoters()
 	switch majority := s.hasMajority(); {
+	case s.any(vouches) && count[unasked] > 0:
+		// The cluster may rest on an older copy, which only that voter's card shows. Its leader would overwrite this log.
+		return patienceError{s.unanswered(), 1}
 	case s.any(vouches):
 		return nil
 	case !majority && s.any(func(r reply) bool { return r.standing == foreign && r.card.Led && r.card.rebuilt() }) && len(s.self.Members) > 0:

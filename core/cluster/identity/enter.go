@@ -134,7 +134,7 @@ func (e *entry) run(ctx context.Context) (err error) {
 	e.save(ctx)
 	e.greeter.aim(ctx, e.targets())
 	e.greeter.announce(ctx, e.cfg.Patience)
-	return nil
+	return e.stranded() // these were the last answers before the backend can change the log
 }
 
 // await calls decide whenever there is news, until it returns nil or a refusal.

@@ -110,6 +110,7 @@ func TestMayResume(t *testing.T) {
 	}{
 		"all answer":                  {among(current, current, nil), "now"},
 		"a working cluster":           {among(current, silent, func(c *card) { c.Led = true }), "now"},
+		"an answer is on its way":     {among(current, unasked, func(c *card) { c.Led = true }), "after 1"},
 		"an earlier release":          {among(earlier, down, nil), "now"},
 		"a bare majority":             {among(current, down, nil), "after 1"},
 		"the first to start":          {among(down, down, nil), "now"},

@@ -151,10 +151,18 @@ func (w *witness) answered(sent, peer card) standing {
 
 func (w *witness) halt(reason error) { w.halted.CompareAndSwap(nil, &reason) }
 
-// objection returns why this node must not run, whatever its replica is.
-func (w *witness) objection() error {
+// stranded returns a refusal if the cluster has continued without what this node has.
+func (w *witness) stranded() error {
 	if reason := w.file.get().Stranded; reason != "" {
 		return refusal("%s", reason)
+	}
+	return nil
+}
+
+// objection returns why this node must not run, whatever its replica is.
+func (w *witness) objection() error {
+	if err := w.stranded(); err != nil {
+		return err
 	}
 	if reason := w.halted.Load(); reason != nil {
 		return *reason
