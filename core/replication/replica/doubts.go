@@ -126,8 +126,8 @@ func (d *doubts) write(stopped bool) error {
 
 // logStates returns what the next start must assume if this is the last write.
 func (d *doubts) logStates(stopped bool) map[partitionKey]logState {
-	states := map[partitionKey]logState{}
 	d.mu.Lock()
+	states := make(map[partitionKey]logState, len(d.open))
 	for key, doubt := range d.open {
 		states[key] = logState{doubt: doubt}
 	}

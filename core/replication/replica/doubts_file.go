@@ -2,11 +2,13 @@ package replica
 
 import (
 	"bytes"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -31,11 +33,19 @@ type logState struct {
 	disputed bool
 }
 
+// encode avoids fmt for the entries: after a crash, every partition on a loglet has one at every checkpoint.
 func (s diskState) encode() []byte {
-	b := fmt.Appendf(nil, stateHeader, s.stamp, s.replica, s.stopped)
-	for _, key := range slices.SortedFunc(maps.Keys(s.logs), partitionKey.compare) {
+	const usualLineBytes = 56
+	b := fmt.Appendf(make([]byte, 0, (len(s.logs)+2)*usualLineBytes), stateHeader, s.stamp, s.replica, s.stopped)
+	keys := slices.AppendSeq(make([]partitionKey, 0, len(s.logs)), maps.Keys(s.logs))
+	slices.SortFunc(keys, partitionKey.compare)
+	for _, key := range keys {
 		if l := s.logs[key]; l != (logState{}) {
-			b = fmt.Appendf(b, "%s %d %d %d %t\n", key.topic, key.partition, l.doubt, l.end, l.disputed)
+			b = append(hex.AppendEncode(b, key.topic[:]), ' ')
+			for _, n := range []int64{int64(key.partition), int64(l.doubt), l.end} {
+				b = append(strconv.AppendInt(b, n, 10), ' ')
+			}
+			b = append(strconv.AppendBool(b, l.disputed), '\n')
 		}
 	}
 	return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, castagnoli))
