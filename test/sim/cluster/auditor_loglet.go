@@ -32,6 +32,9 @@ func (a *auditor) traceLoglets(before, after *metadata.Image) {
 func (a *auditor) keptPromise(partition int32, from uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if from >= uint64(len(a.history)) { // a new cluster has been founded meanwhile
+		return false
+	}
 	for _, at := range a.history[from:] {
 		p := at.image.Partition(a.c.topicID, partition)
 		if p == nil || len(p.Replicas)-len(p.Adding) != brokers || configOf(at.image, topic).Replication() == isr {
