@@ -3,12 +3,14 @@
 package scratch
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,12 +27,36 @@ func processesOf(dir string) (pids []int) {
 		if n, err := fmt.Sscanf(e.Name(), "%d", &pid); n != 1 || err != nil || pid == os.Getpid() {
 			continue
 		}
-		environment, err := os.ReadFile(filepath.Join("/proc", e.Name(), "environ"))
-		if err == nil && strings.Contains("\x00"+string(environment)+"\x00", mark) {
+		if strings.Contains("\x00"+environmentOf(filepath.Join("/proc", e.Name()))+"\x00", mark) {
 			pids = append(pids, pid)
 		}
 	}
 	return pids
+}
+
+// loadTimeout bounds the wait for a process to load its program.
+const loadTimeout = 10 * time.Second
+
+// environmentOf returns the environment in a directory of /proc, or "" if it cannot be read. A process that has just been
+// started shows none until its program is loaded.
+func environmentOf(process string) string {
+	tick := time.NewTicker(time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(loadTimeout); ; <-tick.C {
+		loading := isLoading(process) // first, or it could finish between the two reads
+		environment, err := os.ReadFile(filepath.Join(process, "environ"))
+		if err != nil || len(environment) > 0 || !loading || time.Now().After(deadline) {
+			return string(environment)
+		}
+	}
+}
+
+// isLoading reports whether a process has memory, but no code in it yet. Other users' processes show their code at address 1.
+func isLoading(process string) bool {
+	const size, code = 20, 23 // vsize and startcode of proc_pid_stat(5), counted from the field after the name
+	stat, err := os.ReadFile(filepath.Join(process, "stat"))
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	return err == nil && len(fields) > code && fields[size] != "0" && fields[code] == "0"
 }
 
 // unmountBelow unmounts everything mounted under dir, innermost first.

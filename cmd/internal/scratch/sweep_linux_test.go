@@ -3,6 +3,7 @@
 package scratch
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,5 +36,23 @@ func TestUnmounts(t *testing.T) {
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil || strings.Contains(string(table), f.Dir) {
 		t.Errorf("the tmpfs is still mounted: %v", err)
+	}
+}
+
+func TestProcessIsRecognisedRightAfterItsStart(t *testing.T) {
+	f := &Folder{Dir: t.TempDir()}
+	for range 200 {
+		cmd := sleeper(f)
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		environment := environmentOf(fmt.Sprint("/proc/", cmd.Process.Pid))
+		if err := cmd.Process.Kill(); err != nil {
+			t.Fatal(err)
+		}
+		_ = cmd.Wait() // it was killed
+		if !strings.Contains(environment, f.Env()) {
+			t.Fatalf("its environment of %d bytes lacks %s", len(environment), f.Env())
+		}
 	}
 }
