@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
@@ -44,6 +45,9 @@ func (o *checkedOutput) Write(p []byte) (int, error) {
 	return n, err
 }
 
+// addTemplateFuncs runs once, because cobra keeps them in an unguarded map for all commands.
+var addTemplateFuncs = sync.OnceFunc(func() { cobra.AddTemplateFunc("flags", flagUsages) })
+
 // NewRoot returns the quorate command with these subcommands.
 func NewRoot(commands ...*cobra.Command) *cobra.Command {
 	root := &cobra.Command{
@@ -59,7 +63,7 @@ follows the contract can take their place.
 		SilenceErrors: true,
 	}
 	root.SetFlagErrorFunc(flagError)
-	cobra.AddTemplateFunc("flags", flagUsages)
+	addTemplateFuncs()
 	root.SetUsageTemplate(usageTemplate)
 	root.SetHelpTemplate("{{with or .Long .Short}}{{.}}\n\n{{end}}{{.UsageString}}")
 	Parent(root, commands...)
