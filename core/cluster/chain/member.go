@@ -244,6 +244,7 @@ func (m *member) try(ctx context.Context, next Generation, pause time.Duration, 
 	})
 	m.other.Store(p)
 	m.trial.Store(startTrial(ctx, m.l, p))
+	m.l.reported.Wake() // the trial may have made progress before Report could find it
 }
 
 // promote makes the next generation the current one. That is saved first, because the report of it allows the
