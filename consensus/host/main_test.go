@@ -52,6 +52,12 @@ func impatient() Supervision {
 	return s
 }
 
+// patientWithDeaths is for tests of why a process ended. Three impatient health checks can fail before its exit is noticed.
+func patientWithDeaths(s Spec) Spec {
+	s.Supervision.HealthMisses = 1000
+	return s
+}
+
 func specIn(dir string) Spec {
 	data := dir + "/data"
 	if err := os.MkdirAll(data, 0o700); err != nil {

@@ -134,7 +134,7 @@ func TestCrash(t *testing.T) {
 // code 70.
 func TestPanic(t *testing.T) {
 	t.Parallel()
-	h := launch(t, specIn(t.TempDir()))
+	h := launch(t, patientWithDeaths(specIn(t.TempDir())))
 	term := leader(t, h, 0).Term
 	if r := propose(t, h, term, 1, orderPanic); r.Outcome != consensus.Unknown {
 		t.Errorf("got %+v", r)

@@ -44,7 +44,7 @@ func order(t *testing.T, h *launched, term, sequence uint64, what string) {
 
 func TestCrashLoop(t *testing.T) {
 	t.Parallel()
-	h := launch(t, with(t, nil, func(s *Spec) { s.Supervision.CrashLimit, s.Supervision.BackoffReset = 2, 2*time.Second }))
+	h := launch(t, patientWithDeaths(with(t, nil, func(s *Spec) { s.Supervision.CrashLimit, s.Supervision.BackoffReset = 2, 2*time.Second })))
 	term := uint64(0)
 	for range 3 {
 		term = leader(t, h, term).Term
