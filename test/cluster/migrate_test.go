@@ -17,7 +17,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -88,7 +87,7 @@ func TestImportOnNewMachines(t *testing.T) {
 	endNodes(ctx, t, old)
 	endNodes(ctx, t, c)
 	must(t, c.SetBackend(backends[1]))
-	onEveryNode(ctx, t, c, func(*lab.Node) []string { return []string{"import", "--file", file} })
+	lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", file)
 	must(t, lab.StartNodes(ctx, c.Nodes()...))
 	added := grow(ctx, t, c, 1, "voter")[0]
 	for _, n := range []*lab.Node{added, c.Node(1)} {
@@ -104,15 +103,16 @@ func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 	for _, n := range c.Nodes() {
 		must(t, n.Stop(ctx))
 	}
-	file := func(n *lab.Node) string { return filepath.Join(c.Dir, fmt.Sprintf("export-%d-to-%s", n.ID, to)) }
-	onEveryNode(ctx, t, c, func(n *lab.Node) []string { return []string{"export", "--file", file(n)} })
+	name := "export-to-" + to
+	file := func(n *lab.Node) string { return filepath.Join(n.Dir, name) }
+	lingering(ctx, t, c.Nodes(), "exported to", "export", "--file", name)
 	must(t, c.SetBackend(to))
 	refusesOlder(ctx, t, c, c.Node(1), older)
 	dryRun(ctx, t, c.Node(1), file(c.Node(1)), "would import into "+to+": ")
-	onEveryNode(ctx, t, c, func(n *lab.Node) []string { return []string{"import", "--file", file(n)} })
+	lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", name)
 	dryRun(ctx, t, c.Node(1), file(c.Node(1)), "node 1 already uses "+to)
 	again := func(n *lab.Node) string { return file(n) + "-again" }
-	onEveryNode(ctx, t, c, func(n *lab.Node) []string { return []string{"export", "--file", again(n)} })
+	lingering(ctx, t, c.Nodes(), "exported to", "export", "--file", name+"-again")
 	for _, n := range c.Nodes() {
 		if out, errs, err := c.Run(ctx, "consensus", "diff", again(c.Node(1)), again(n)); err != nil {
 			t.Errorf("node %d's metadata on %s differs from node 1's: %v\n%s%s", n.ID, to, err, out, errs)
@@ -167,24 +167,6 @@ func dryRun(ctx context.Context, t *testing.T, n *lab.Node, file, want string) {
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
 		t.Errorf("import --dry-run: %v\n%s, want %q", err, out, want)
 	}
-}
-
-// onEveryNode runs a `quorate consensus` command for every node at once.
-func onEveryNode(ctx context.Context, t *testing.T, c *lab.Cluster, args func(*lab.Node) []string) {
-	t.Helper()
-	var g errgroup.Group
-	for _, n := range c.Nodes() {
-		g.Go(func() error {
-			all := append([]string{"consensus"}, args(n)...)
-			cmd := exec.CommandContext(ctx, binary, append(all, "--config", n.ConfigFile(), "--linger", "3s")...)
-			cmd.Dir = n.Dir
-			if out, err := cmd.CombinedOutput(); err != nil {
-				return fmt.Errorf("node %d: %v: %w\n%s", n.ID, all, err, out)
-			}
-			return nil
-		})
-	}
-	must(t, g.Wait())
 }
 
 // whatClientsSee returns a topic's id, setting and end offsets, a broker's settings, and a group's positions.

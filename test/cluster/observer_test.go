@@ -14,7 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -288,24 +287,11 @@ func TestOutdatedLogs(t *testing.T) {
 	for _, m := range members {
 		must(t, m.Stop(ctx))
 	}
-	onMembers := func(verb string) {
-		var g errgroup.Group
-		for _, m := range members {
-			g.Go(func() error {
-				out, errs, err := c.Run(ctx, "consensus", verb, "--config", m.ConfigFile(), "--linger", "3s", "--file", filepath.Join(m.Dir, "export.qa"))
-				if err != nil {
-					return fmt.Errorf("%s on node %d: %w\n%s%s", verb, m.ID, err, out, errs)
-				}
-				return nil
-			})
-		}
-		must(t, g.Wait())
-	}
-	onMembers("export")
+	lingering(ctx, t, members, "exported to", "export", "--file", "export.qa")
 	for _, m := range members {
 		must(t, m.SetBackend(backends[0]))
 	}
-	onMembers("import")
+	lingering(ctx, t, members, "imported into", "import", "--file", "export.qa")
 	must(t, lab.StartNodes(ctx, members...))
 	code, err := observer.AwaitEnd(ctx)
 	must(t, err)

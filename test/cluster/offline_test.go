@@ -122,12 +122,12 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 			endNodes(ctx, t, c)
 			must(t, c.Wish(ctx, first))
 			export := filepath.Join(c.Dir, "metadata.export")
-			offline(ctx, t, founders, 0, "4 topics", "export", "--file", export, "--linger", "2s")
+			lingering(ctx, t, founders, "4 topics", "export", "--file", export)
 			offline(ctx, t, observer, 78, "is an observer", "export", "--file", export)
 			offline(ctx, t, founders[:1], 78, "already uses "+second, "import", "--file", export, "--backend", second)
 			leftOver := filepath.Join(c.Node(1).DataDir(), "consensus", first)
 			must(t, os.Rename(leftOver+".retired", leftOver))
-			offline(ctx, t, founders, 0, "imported into "+first, "import", "--file", export, "--linger", "2s")
+			lingering(ctx, t, founders, "imported into "+first, "import", "--file", export)
 			offline(ctx, t, observer, 78, "switched-0, topic id", "import", "--file", older)
 			offline(ctx, t, observer, 0, "needs no import", "import", "--file", export)
 			offline(ctx, t, joiner, 0, "is now an observer", "import", "--file", export)
@@ -243,7 +243,7 @@ func TestOfflineCommandsOnAGrownSingleNode(t *testing.T) {
 			file["consensus"] = map[string]any{"backend": backends[1], "incarnation": incarnation, "peers": map[int]string{1: first.Raft, 2: added[0].Raft}}
 		}))
 	}
-	offline(ctx, t, c.Nodes(), 0, "voters are nodes 1,2", "import", "--file", backup, "--linger", "2s", "--timeout", "30s")
+	lingering(ctx, t, c.Nodes(), "voters are nodes 1,2", "import", "--file", backup)
 	must(t, c.Start(ctx))
 	awaitMembers(ctx, t, c.Nodes(), 1, 2)
 	must(t, load.Verify(ctx, c.Bootstrap()...))
