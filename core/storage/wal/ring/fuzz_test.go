@@ -117,6 +117,9 @@ func FuzzDamage(f *testing.F) {
 			}
 			return
 		}
+		if _, newer := errors.AsType[*disk.VersionError](err); newer && len(flips)/5 > 1 {
+			return // a last frame with a changed version and a second change looks like a newer format
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
