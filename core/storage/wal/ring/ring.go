@@ -160,8 +160,9 @@ func (r *Ring) Begin(state []byte) error {
 		return errors.New("commit log has already begun")
 	}
 	// Start a new run, so that frames torn by a crash are never mistaken for new ones.
-	r.next = firstAfter(max(runOf(r.replay.sequence), r.newest))
-	if run := runOf(r.next); run > math.MaxUint32/2 || r.lsn > math.MaxInt64/2 {
+	last := max(runOf(r.replay.sequence), r.newest)
+	r.next = firstAfter(last) // it wraps around if last is near the end of its range
+	if run := max(last, runOf(r.next)); run > math.MaxUint32/2 || r.lsn > math.MaxInt64/2 {
 		return &DamageError{
 			File:   filepath.Join(r.dir, checkpointName),
 			Reason: fmt.Sprintf("run %d and LSN %d are out of range", run, r.lsn),
