@@ -28,7 +28,7 @@ type instance struct {
 	log      *slog.Logger
 	started  time.Time
 	stopping atomic.Bool
-	killed   atomic.Pointer[string] // the reason, if the supervisor killed it
+	killed   atomic.Pointer[string] // the first reason to kill it; later ones follow from its death
 
 	watched       context.Context // ends when the process no longer needs monitoring
 	cancelMonitor context.CancelFunc
@@ -69,7 +69,7 @@ func (i *instance) startMonitor() {
 		if why == "" {
 			return
 		}
-		i.killed.Store(new("it hung and was killed: " + why))
+		i.killed.CompareAndSwap(nil, new("it hung and was killed: "+why))
 		i.host.state.set(StateHung, i.proc.pid())
 		i.log.Error("consensus plugin is hung: killing it", "reason", why)
 		i.proc.killHung(i.host.spec.Supervision.DumpGrace)
@@ -84,7 +84,7 @@ func (i *instance) startRepair() {
 		if why == "" || i.stopping.Load() {
 			return
 		}
-		i.killed.Store(new("it was killed: " + why))
+		i.killed.CompareAndSwap(nil, new("it was killed: "+why))
 		i.log.Error("consensus plugin is unusable: killing it", "reason", why)
 		i.proc.kill()
 	})

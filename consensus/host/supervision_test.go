@@ -76,6 +76,22 @@ func TestRestartReplacesTheProcess(t *testing.T) {
 	}
 }
 
+// A killed process that is slow to exit also misses its health checks. That must not hide why it was killed.
+func TestFirstReasonToKillIsReported(t *testing.T) {
+	t.Parallel()
+	h := launch(t, with(t, nil))
+	term := leader(t, h, 0).Term
+	const first = "it was killed: a group failed"
+	h.latest.Load().killed.Store(new(first))
+	if err := syscall.Kill(h.Health().PID, syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	leader(t, h, term)
+	if got := h.Health().LastExit; got != first {
+		t.Errorf("LastExit = %q, want %q", got, first)
+	}
+}
+
 // A long sync marks a plugin as slow. The plugin is killed only if the sync never finishes.
 func TestDiskStall(t *testing.T) {
 	t.Parallel()
