@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensustest/ports"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -167,7 +168,10 @@ func TestTopicsOutliveTheirSection(t *testing.T) {
 
 func TestTopicsKeepTheirAddressWhileTheyRun(t *testing.T) {
 	s := newSite(t)
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	reserved, err := ports.Reserve(1)
+	s.must(err)
+	t.Cleanup(func() { s.must(reserved.Release()) })
+	taken, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", reserved.Numbers[0]))
 	s.must(err)
 	defer taken.Close()
 	file := func(listen any, more string) string {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/consensus/consensustest/ports"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/membership"
@@ -21,13 +21,13 @@ import (
 	"github.com/quorate/quorate/core/cluster/observer"
 )
 
-// freeAddress returns an address that nothing listens on.
+// freeAddress reserves an address that nothing listens on, until the test ends.
 func freeAddress(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	set, err := ports.Reserve(1)
 	must(t, err)
-	must(t, l.Close())
-	return l.Addr().String()
+	t.Cleanup(func() { must(t, set.Release()) })
+	return fmt.Sprint("127.0.0.1:", set.Numbers[0])
 }
 
 // startJoinable starts a single broker whose backend supports that many members.
