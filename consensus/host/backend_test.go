@@ -43,6 +43,9 @@ const (
 	orderFail    = "fail-group"      // the group fails, the process does not
 )
 
+// hostStderr is the stream that the host reads. go-plugin replaces os.Stderr.
+var hostStderr = os.Stderr
+
 // windowKey is the environment variable that overrides the small default limit on proposals in flight.
 const windowKey = "FILE_BACKEND_WINDOW"
 
@@ -77,6 +80,10 @@ func (b *fileBackend) Start(_ context.Context, cfg consensus.StartConfig) error 
 	switch b.options.StartError {
 	case "storage":
 		return fmt.Errorf("%w: the disk is on fire", consensus.ErrStorageFailed)
+	case "unanswered": // as if the exit had overtaken the answer
+		_, _ = hostStderr.WriteString(`{"@level":"error","@message":"giving up","error":"the data is foreign"}` + "\n" +
+			`{"@level":"warn","@message":"a peer has left"}` + "\n")
+		os.Exit(consensus.ExitConfig)
 	case "port":
 		return errors.New("listen on 127.0.0.1:9193: address already in use")
 	}

@@ -69,7 +69,10 @@ func (i *instance) startMonitor() {
 		if why == "" {
 			return
 		}
-		i.killed.CompareAndSwap(nil, new("it hung and was killed: "+why))
+		if !i.killed.CompareAndSwap(nil, new("it hung and was killed: "+why)) {
+			i.proc.kill() // it is dying, not hung
+			return
+		}
 		i.host.state.set(StateHung, i.proc.pid())
 		i.log.Error("consensus plugin is hung: killing it", "reason", why)
 		i.proc.killHung(i.host.spec.Supervision.DumpGrace)
@@ -84,10 +87,15 @@ func (i *instance) startRepair() {
 		if why == "" || i.stopping.Load() {
 			return
 		}
-		i.killed.CompareAndSwap(nil, new("it was killed: "+why))
-		i.log.Error("consensus plugin is unusable: killing it", "reason", why)
-		i.proc.kill()
+		i.killUnusable(why)
 	})
+}
+
+func (i *instance) killUnusable(why string) {
+	if i.killed.CompareAndSwap(nil, new("it was killed: "+why)) {
+		i.log.Error("consensus plugin is unusable: killing it", "reason", why)
+	}
+	i.proc.kill()
 }
 
 func (i *instance) answered(took, loop, sync time.Duration) {
@@ -120,7 +128,7 @@ func (i *instance) abort(ctx context.Context, err error) *attemptError {
 		return &attemptError{err: ctx.Err(), code: exitFailure}
 	}
 	if errors.Is(err, consensus.ErrUnavailable) {
-		err = fmt.Errorf("%w (%s)", err, i.proc.cmd.ProcessState)
+		err = i.proc.unanswered(err)
 	}
 	return judge(err, exit)
 }
@@ -162,8 +170,7 @@ func (i *instance) reopen(attempt int) *session {
 		i.log.Warn("the streams to the consensus plugin could not be opened again", "error", err)
 	}
 	if !i.proc.hasExited(exitWait) && !i.stopping.Load() {
-		i.log.Error("consensus plugin is unusable: killing it")
-		i.proc.kill()
+		i.killUnusable("its streams keep breaking")
 	}
 	return nil
 }

@@ -141,6 +141,15 @@ func (p *process) startFailure(spec Spec, err error) error {
 	return judge(fmt.Errorf("the consensus plugin %s %s: %w", name, how, err), p.exitCode())
 }
 
+// unanswered explains a call that failed because the process ended. gRPC does not tell a server that its answer has
+// left, so on a busy machine a plugin's exit can overtake the answer that gives the reason. Its log still has it.
+func (p *process) unanswered(err error) error {
+	if said := p.stderr.lastError(); said != "" {
+		return fmt.Errorf("%w (%s); its last error: %s", err, p.cmd.ProcessState, said)
+	}
+	return fmt.Errorf("%w (%s)", err, p.cmd.ProcessState)
+}
+
 // firstWords reduces go-plugin's error to one line, dropping its usually wrong guesses
 // about the file.
 func firstWords(complaint string) string {

@@ -198,6 +198,7 @@ func TestLaunchErrors(t *testing.T) {
 		{"another major version", external(future, ""), consensus.ExitConfig, "speaks version 9 of the contract, this broker version 1: install"},
 		{"not a plugin", external(script, fileSum(script)), 1, "Unrecognized remote plugin message: a banner"},
 		{"storage fails", with(func(s *Spec) { s.Start.Options = options(t, map[string]string{"start_error": "storage"}) }), consensus.ExitStorage, "the disk is on fire"},
+		{"the answer is lost", with(func(s *Spec) { s.Start.Options = options(t, map[string]string{"start_error": "unanswered"}) }), consensus.ExitConfig, "(exit status 78); its last error: giving up error=the data is foreign"},
 		{"port in use", with(func(s *Spec) { s.Start.Options = options(t, map[string]string{"start_error": "port"}) }), 1, "address already in use"},
 		{"bad options", with(func(s *Spec) { s.Start.Options = options(t, map[string]int{"nonsense": 1}) }), consensus.ExitConfig, "option nonsense: is not an option; option other: is bad too"},
 		{"capability missing", with(func(s *Spec) { s.Start.Required = []consensus.Capability{consensus.CapWitness} }), consensus.ExitConfig, "CAPABILITY_WITNESS"},

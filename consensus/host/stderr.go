@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -27,6 +28,7 @@ type stderrLog struct {
 	line     []byte
 	panicked bool
 	crash    string   // the first line of a panic
+	failure  string   // the last line of level error, in human-readable form
 	tail     []string // at most tailLines, oldest first
 	worst    []string // at most worstLines warnings and errors, in human-readable form
 }
@@ -93,6 +95,13 @@ func (s *stderrLog) crashed() string {
 	return s.crash
 }
 
+// lastError returns the first line of a panic, or else the last error that was logged; empty if there was neither.
+func (s *stderrLog) lastError() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.crash, s.failure)
+}
+
 func (s *stderrLog) take(line []byte) {
 	if len(bytes.TrimSpace(line)) == 0 {
 		return
@@ -104,6 +113,10 @@ func (s *stderrLog) take(line []byte) {
 	if level, message, attrs, ok := parseHclog(line); ok {
 		if level > slog.LevelInfo {
 			s.complain(readable(level, message, attrs))
+		}
+		if level == slog.LevelError {
+			text := strings.TrimPrefix(readable(level, message, attrs), level.String()+" ")
+			s.failure = text[:min(len(text), maxTailBytes)]
 		}
 		s.log.LogAttrs(context.Background(), level, message, attrs...) //nolint:sloglint // the plugin's message, passed on
 		return

@@ -423,5 +423,8 @@ func TestStreamBreaks(t *testing.T) {
 	}
 	s.cancel()
 	eventually(t, "a restart", func() bool { return h.Health().Restarts == 1 })
+	if why := h.Health().LastExit; why != "it was killed: its streams keep breaking" {
+		t.Errorf("unexpected LastExit %q", why)
+	}
 	leader(t, h, term)
 }
