@@ -41,7 +41,7 @@ func (p *pair) lags(t *testing.T) (lags history.Lags) {
 func TestHistoryOfTwoBrokers(t *testing.T) {
 	t.Parallel()
 	p := startPair(t, metadata.DelegationLevel, nil)
-	h, written := p.brokers[0].History(), time.Now().Add(-time.Hour)
+	h, written := p.brokers[0].History(), time.Now().Add(-time.Hour).Truncate(time.Millisecond) // as in a record: no monotonic reading
 	p.fill(t, "orders", 5, written)
 	p.fill(t, "secret", 1, written.Add(-time.Hour))
 	p.setACLs(t, rule(acl.Allow, acl.Describe, acl.Topic, "orders"), rule(acl.Allow, acl.Describe, acl.Group, "billing"))
@@ -49,7 +49,7 @@ func TestHistoryOfTwoBrokers(t *testing.T) {
 	p.commit(t, "billing", "secret", 0)
 	p.commit(t, "audit\xff", "orders", 5, 9)
 	isAge := func(age time.Duration, of time.Time) bool {
-		return age >= written.Add(time.Hour).Sub(of) && age <= time.Since(of)+time.Millisecond
+		return age >= written.Add(time.Hour).Sub(of) && age <= time.Since(of)
 	}
 
 	t.Run("rates", func(t *testing.T) {
