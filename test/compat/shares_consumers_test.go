@@ -27,11 +27,16 @@ var consumerScenarios = []scenario{
 	{name: "compressed", play: readCompressed},
 	{name: "latest", play: beginAtTheEnd},
 	{name: "by-duration", play: beginByDuration},
-	{name: "two-members", play: shareAPartition},
+	{name: "closed", play: closeWhileHolding},
 	{name: "resubscribe", play: resubscribe},
 	{name: "topic-recreated", play: recreateTopic(false)},
 	{name: "topic-recreated-under-member", play: recreateTopic(true), except: "franz-go"}, // it keeps the old topic id
 	{name: "id-taken", play: joinAConsumerGroup, except: "franz-go"},                      // it retries without reporting the error
+
+	// franz-go may start one more fetch as a poll returns, which takes the records that are meant for the second member.
+	{name: "two-members", play: shareAPartition, except: "franz-go"},
+	{name: "two-members-whole-batches", play: acquireInTurns("batch_optimized", "0-9#1", "10-12#1"), except: "franz-go"},
+	{name: "two-members-record-limit", play: acquireInTurns("record_limit", "0-3#1", "4-7#1"), except: "franz-go python"},
 }
 
 func acknowledgeImplicitly(s *scene) {
@@ -98,8 +103,19 @@ func exhaustDeliveries(s *scene) {
 	m.drains()
 }
 
-// acquireIn has two members ask for four records each.
+// acquireIn has a member ask for four records twice.
 func acquireIn(mode, first, second string) func(*scene) {
+	return func(s *scene) {
+		s.begin()
+		s.produce(10, 3)
+		m := s.joinWith(s.client.connect(s), "explicit", mode, 4)
+		m.settle(m.holds(first), "accept")
+		m.holds(second)
+	}
+}
+
+// acquireInTurns has two members ask for four records each.
+func acquireInTurns(mode, first, second string) func(*scene) {
 	return func(s *scene) {
 		s.begin()
 		s.produce(10, 3)
@@ -212,6 +228,18 @@ func shareAPartition(s *scene) {
 	a.do("ack", 0, "accept")
 	a.do("close")
 	s.awaitMembers(1)
+	b.accepts(2, "1-2#2")
+	b.drains()
+}
+
+func closeWhileHolding(s *scene) {
+	s.begin()
+	s.produce(3)
+	a := s.join()
+	a.holds("0-2#1")
+	a.do("ack", 0, "accept")
+	a.do("close")
+	b := s.join()
 	b.accepts(2, "1-2#2")
 	b.drains()
 }

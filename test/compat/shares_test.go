@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -43,7 +44,7 @@ type target struct {
 type scenario struct {
 	name   string
 	play   func(*scene)
-	except string // the client that cannot do it
+	except string // the clients that cannot do it, separated by blanks
 }
 
 // TestShares runs the same scenarios on Apache Kafka and on Quorate, and compares what the clients have seen.
@@ -108,7 +109,7 @@ func compare(t *testing.T, client shareClient, scenarios []scenario, kafka targe
 	defer all.Wait()
 	running := make(chan struct{}, 8)
 	for _, sc := range scenarios {
-		if strings.HasSuffix(t.Name(), "/"+sc.except) {
+		if slices.Contains(strings.Fields(sc.except), path.Base(t.Name())) {
 			continue
 		}
 		running <- struct{}{}
