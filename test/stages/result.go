@@ -36,7 +36,8 @@ func (r *result) count(events string) error {
 		if err := decoder.Decode(&e); err != nil {
 			return fmt.Errorf("read %s: %w", events, err)
 		}
-		if at := strings.Index(e.Output, "SKIPPED"); at >= 0 {
+		echoed := strings.HasPrefix(strings.TrimSpace(e.Output), "> ") // testscript logs a line even if its condition is false
+		if at := strings.Index(e.Output, "SKIPPED"); at >= 0 && !echoed {
 			r.untested = append(r.untested, strings.TrimSpace(e.Output[at:]))
 		}
 		if e.Test != "" && (e.Action == "pass" || e.Action == "fail" || e.Action == "skip") {

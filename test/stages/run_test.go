@@ -43,6 +43,15 @@ func TestAJobPassesOnlyIfItsTestsRan(t *testing.T) {
 	same(t, r.untested, "SKIPPED: no kcat")
 }
 
+func TestAnEchoedScriptLineIsNoSkip(t *testing.T) {
+	events := filepath.Join(t.TempDir(), "events")
+	must(t, os.WriteFile(events, []byte(`{"Output":"    > [!exec:sh] skip 'SKIPPED: no sh'\n"}
+		{"Output":"    > [!exec:cargo] skip 'SKIPPED: no cargo'\n"} {"Output":"  cmd.go:1: SKIPPED: no cargo\n"}`), 0o600))
+	var r result
+	must(t, r.count(events))
+	same(t, r.untested, "SKIPPED: no cargo")
+}
+
 func TestARunPassesOnlyIfEveryJobDid(t *testing.T) {
 	w := &workshop{}
 	t.Chdir(t.TempDir())
