@@ -69,11 +69,11 @@ func (i *instance) startMonitor() {
 		if why == "" {
 			return
 		}
+		i.host.state.set(StateHung, i.proc.pid())
 		if !i.killed.CompareAndSwap(nil, new("it hung and was killed: "+why)) {
-			i.proc.kill() // it is dying, not hung
+			i.proc.kill() // the first reason stands
 			return
 		}
-		i.host.state.set(StateHung, i.proc.pid())
 		i.log.Error("consensus plugin is hung: killing it", "reason", why)
 		i.proc.killHung(i.host.spec.Supervision.DumpGrace)
 	})

@@ -92,6 +92,22 @@ func TestFirstReasonToKillIsReported(t *testing.T) {
 	}
 }
 
+// A hanging disk can keep a killed process from exiting. It must not be shown as running.
+func TestKilledProcessThatStaysIsHung(t *testing.T) {
+	t.Parallel()
+	h := launch(t, with(t, nil))
+	h.stop()
+	<-h.ended
+	silent, exited := *h.first.proc, make(chan struct{})
+	silent.exited = exited
+	i := &instance{host: h.Host, proc: &silent, log: discard()}
+	i.killed.Store(new("it was killed: a group failed"))
+	i.startMonitor()
+	defer i.background.Wait()
+	defer close(exited)
+	eventually(t, "hung", func() bool { return h.Health().State == StateHung })
+}
+
 // A long sync marks a plugin as slow. The plugin is killed only if the sync never finishes.
 func TestDiskStall(t *testing.T) {
 	t.Parallel()
