@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -131,7 +131,7 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 	if err != nil {
 		return err
 	}
-	if err := n.RunBroker(ctx, core.MetadataLog{}); !errors.Is(err, errBuilt) {
+	if err := n.RunBroker(ctx, broker.MetadataLog{}); !errors.Is(err, errBuilt) {
 		return err
 	}
 	if strings.HasPrefix(key, "kafka/") {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 )
 
 // Addresses are where a node serves. They have the bound port where the configuration has port 0.
@@ -41,7 +41,7 @@ func (n *Node) Addresses() Addresses {
 type freePorts map[string]net.Listener
 
 // bind returns cfg with a bound port in place of each port 0. The broker takes over the sockets when it listens.
-func (p freePorts) bind(cfg core.Config) (core.Config, error) {
+func (p freePorts) bind(cfg broker.Config) (broker.Config, error) {
 	listen := cfg.Server.Listen
 	if listen == nil {
 		listen = func(address string) (net.Listener, error) { return net.Listen("tcp", address) }

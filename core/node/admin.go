@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/ops/admin"
@@ -28,7 +28,7 @@ func adminServer(cfg configs.Config, opts Options, certs *certificates.Watcher, 
 		c.Visitors = admin.NoVisitors
 	}
 	var err error
-	if c.MaxConnections, err = core.MaxAdminConnections(); err != nil {
+	if c.MaxConnections, err = broker.MaxAdminConnections(); err != nil {
 		return nil, err
 	}
 	if cfg.Admin.TLS.Enabled() {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
@@ -19,8 +19,8 @@ import (
 
 // brokerConfig returns the broker's complete, validated configuration, and adds its
 // certificate files to certs.
-func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher, log *slog.Logger) (core.Config, error) {
-	c := core.DefaultConfig()
+func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher, log *slog.Logger) (broker.Config, error) {
+	c := broker.DefaultConfig()
 	c.BrokerID, c.ClusterID = cfg.Node.ID, cfg.Cluster.ID
 	c.Rack, c.DataDir = cfg.Node.Rack, cfg.Node.DataDir
 	for _, l := range cfg.Listeners {
@@ -39,7 +39,7 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	if c.Admin, err = adminServer(cfg, opts, certs, log); err != nil {
 		return c, err
 	}
-	c.Console = core.Console{
+	c.Console = broker.Console{
 		Off: cfg.Admin.Console.Mode == "off", ReadOnly: cfg.Admin.Console.Mode == "read-only",
 		PathPrefix: cfg.Admin.Console.PathPrefix, Exposure: cfg.ConsoleExposure(), Version: opts.Version,
 	}
@@ -55,7 +55,7 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	if c.Sources, err = cfg.Mirror.Open(); err != nil {
 		return c, err
 	}
-	c.Metrics = core.Metrics(cfg.Admin.Metrics)
+	c.Metrics = broker.Metrics(cfg.Admin.Metrics)
 	c.ReplicaAddress, c.Role = cfg.Consensus.Peer.Advertise, membership.Role(cfg.Consensus.Role)
 	c.Server.Listen, c.Interbroker.Dial, c.Replica.FS = opts.Listen, opts.Dial, opts.FS
 	c.Interbroker.Near = opts.Near
@@ -75,8 +75,8 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	return c, c.Validate()
 }
 
-func clientListener(l configs.Listener, certs *certificates.Watcher) (core.Listener, error) {
-	out := core.Listener{Name: l.Name, Bind: l.Bind, SASL: l.SASL}
+func clientListener(l configs.Listener, certs *certificates.Watcher) (broker.Listener, error) {
+	out := broker.Listener{Name: l.Name, Bind: l.Bind, SASL: l.SASL}
 	host, port, err := net.SplitHostPort(l.Advertise)
 	if err != nil {
 		return out, err
@@ -92,7 +92,7 @@ func clientListener(l configs.Listener, certs *certificates.Watcher) (core.Liste
 	return out, err
 }
 
-func joinCluster(c *core.Config, cluster configs.Cluster, certs *certificates.Watcher) error {
+func joinCluster(c *broker.Config, cluster configs.Cluster, certs *certificates.Watcher) error {
 	c.ClusterBind, c.ClusterAdvertise, c.Peers = cluster.Bind, cluster.Advertise, cluster.Peers
 	return clusterTLS(c, cluster, certs)
 }
@@ -105,7 +105,7 @@ func cappedDuration(n int64, unit time.Duration) time.Duration {
 }
 
 // applyKafka copies Kafka's settings to the components that use them.
-func applyKafka(c *core.Config, k metadata.BrokerConfig) {
+func applyKafka(c *broker.Config, k metadata.BrokerConfig) {
 	number := func(name string) int { return int(k.Int64(name)) }
 	millis := func(name string) time.Duration { return cappedDuration(k.Int64(name), time.Millisecond) }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
@@ -115,8 +115,8 @@ func (s *seat) Join(a membership.Admission) error {
 }
 
 // metadataLog describes an opened replica, or an observer, to the broker.
-func (b *backends) metadataLog(log *chain.Log, replica datadir.Replica) (l core.MetadataLog, err error) {
-	l = core.MetadataLog{Client: log, Chain: log, ReplicaID: replica.ID}
+func (b *backends) metadataLog(log *chain.Log, replica datadir.Replica) (l broker.MetadataLog, err error) {
+	l = broker.MetadataLog{Client: log, Chain: log, ReplicaID: replica.ID}
 	if replica.State == datadir.ReplicaLearner || replica.Observes() {
 		l.Settled = func() error { return b.dir.SetReplica(replica.Settled()) }
 	}

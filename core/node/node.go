@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/node/certificates"
@@ -90,13 +90,13 @@ type Node struct {
 	cfg    configs.Config
 	choice *choice
 	opts   Options
-	broker core.Config
+	broker broker.Config
 	certs  *certificates.Watcher
 	log    *slog.Logger
 	// unbound is why a single node has no cluster listener although its file names one.
 	unbound error
 	// listeners are those of broker, with their bound ports.
-	listeners []core.Listener
+	listeners []broker.Listener
 }
 
 // New returns a node for a configuration from configs.Load. It reads certificates, but binds,
@@ -209,11 +209,11 @@ func (n *Node) serve(ctx context.Context, b *backends, keeper *identity.Keeper, 
 }
 
 // RunBroker is like Run, but runs only the broker, on a metadata log that the caller provides.
-func (n *Node) RunBroker(ctx context.Context, metadata core.MetadataLog) error {
+func (n *Node) RunBroker(ctx context.Context, metadata broker.MetadataLog) error {
 	return n.runBroker(ctx, metadata, func(int16) {})
 }
 
-func (n *Node) runBroker(ctx context.Context, metadata core.MetadataLog, serving func(featureLevel int16)) error {
+func (n *Node) runBroker(ctx context.Context, metadata broker.MetadataLog, serving func(featureLevel int16)) error {
 	ports := freePorts{}
 	defer ports.close()
 	cfg, err := ports.bind(n.broker)
@@ -221,7 +221,7 @@ func (n *Node) runBroker(ctx context.Context, metadata core.MetadataLog, serving
 		return err
 	}
 	n.listeners = cfg.Listeners
-	b, err := core.New(cfg, metadata, n.log)
+	b, err := broker.New(cfg, metadata, n.log)
 	if err != nil {
 		return err
 	}

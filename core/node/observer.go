@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/observer"
 	"github.com/quorate/quorate/core/node/datadir"
@@ -17,7 +17,7 @@ import (
 )
 
 // observe describes a node without a replica to its broker.
-func (b *backends) observe(log *chain.Log, replica datadir.Replica) (*core.Observer, error) {
+func (b *backends) observe(log *chain.Log, replica datadir.Replica) (*broker.Observer, error) {
 	hasPartitions, err := b.dir.HasPartitions()
 	if err != nil {
 		return nil, configError(err)
@@ -26,7 +26,7 @@ func (b *backends) observe(log *chain.Log, replica datadir.Replica) (*core.Obser
 	if err != nil {
 		b.log.Warn("looking for the cluster only through cluster/peers", "component", "observer", "error", err)
 	}
-	return &core.Observer{
+	return &broker.Observer{
 		HasPartitions: hasPartitions, Remembered: remembered, Remember: b.dir.SetMembers,
 		Enter: func(incarnation string) error { return b.enter(incarnation, hasPartitions) },
 		Check: b.canJoin,

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/settings"
@@ -13,14 +13,14 @@ import (
 )
 
 // applySecurity translates the settings for authentication and authorization.
-func applySecurity(c *core.Config, cfg configs.Config, log *slog.Logger) (err error) {
+func applySecurity(c *broker.Config, cfg configs.Config, log *slog.Logger) (err error) {
 	k := cfg.Kafka.Values()
 	millis := func(name string) time.Duration { return cappedDuration(k.Int64(name), time.Millisecond) }
 	text := func(name string) string {
 		value, _ := k.Value(name)
 		return value
 	}
-	c.FirstUser = core.FirstUser(cfg.FirstUser)
+	c.FirstUser = broker.FirstUser(cfg.FirstUser)
 	c.API.Authorization = acl.Policy{
 		Enabled:      k.Bool("authorizer.enable"),
 		SuperUsers:   cfg.Kafka.SuperUsers(),

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/certificates"
@@ -60,7 +60,7 @@ func ReplayCommitLog(cfg configs.Config, unsafeTruncate bool, log *slog.Logger, 
 }
 
 func stoppedReplicas(cfg configs.Config, unsafeTruncate bool) replica.Config {
-	c := core.DefaultConfig()
+	c := broker.DefaultConfig()
 	applyKafka(&c, cfg.Kafka.Values())
 	c.Replica.DataDir, c.Replica.Commit.UnsafeTruncate = cfg.Node.DataDir, unsafeTruncate
 	return c.Replica
@@ -69,7 +69,7 @@ func stoppedReplicas(cfg configs.Config, unsafeTruncate bool) replica.Config {
 // ClusterTLS returns both sides of the TLS between brokers, for commands that use a stopped node's
 // cluster listener. Both are nil if cluster/tls is off.
 func ClusterTLS(cfg configs.Config) (server, client *tls.Config, err error) {
-	var c core.Config
+	var c broker.Config
 	unwatched := certificates.NewWatcher(certificates.Interval, slog.New(slog.DiscardHandler))
 	if err := clusterTLS(&c, cfg.Cluster, unwatched); err != nil {
 		return nil, nil, fmt.Errorf("cluster/tls: %w", err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
 )
@@ -75,7 +75,7 @@ func newest(current *atomic.Pointer[tls.Config]) *tls.Config {
 
 // clusterTLS secures the traffic between brokers, if the config says so. The files
 // are watched.
-func clusterTLS(c *core.Config, cluster configs.Cluster, certs *certificates.Watcher) error {
+func clusterTLS(c *broker.Config, cluster configs.Cluster, certs *certificates.Watcher) error {
 	if !cluster.TLS.Enabled() {
 		return nil
 	}

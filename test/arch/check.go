@@ -69,7 +69,7 @@ func whyForbidden(i Import) string {
 
 // rank returns the position of a package's folder in order, or -1.
 func rank(path string) int {
-	return slices.IndexFunc(order, func(folder string) bool { return path == folder || folder != "core" && under(path, folder) })
+	return slices.IndexFunc(order, func(folder string) bool { return under(path, folder) })
 }
 
 // childOf returns the name of the child of folder that contains path, or "".

@@ -1,10 +1,10 @@
 package arch
 
 // order lists the folders, lowest first. A package imports only from its own folder and from those before it, so each
-// folder can be read without those after it. "core" stands for the files at the top of core.
+// folder can be read without those after it.
 var order = []string{
 	"docs", "protocol", "consensus", "plugins",
-	"core/parse", "core/view", "core/storage", "core/cluster", "core/replication", "core/coordinator", "core/kafka", "core/ops", "core", "core/node",
+	"core/parse", "core/view", "core/storage", "core/cluster", "core/replication", "core/coordinator", "core/kafka", "core/ops", "core/broker", "core/node",
 	"cmd", "test",
 }
 

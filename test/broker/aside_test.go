@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/view/storage"
 )
@@ -51,7 +51,7 @@ func TestAsideFollowsACLs(t *testing.T) {
 
 func TestConsoleShowsWhatLiesAside(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(cfg *core.Config) {
+	w := startWebsite(t, func(cfg *broker.Config) {
 		dir := filepath.Join(cfg.DataDir, "orders-0.0123456789abcdef-aside")
 		must(t, errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "file"), make([]byte, 2048), 0o600)))
 	})

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 )
 
@@ -35,22 +35,22 @@ type securedBroker struct {
 	ctx         context.Context
 	root        *kgo.Client
 	adm         *kadm.Client
-	broker      *core.Broker
+	broker      *broker.Broker
 }
 
-func startSecured(t *testing.T, changes ...func(*core.Config)) *securedBroker {
+func startSecured(t *testing.T, changes ...func(*broker.Config)) *securedBroker {
 	t.Helper()
 	fake := consensustest.NewFake()
 	fake.Elect(1)
 	cfg := testConfig(t, int32(fake.ID()))
 	cfg.API.Authorization = acl.Policy{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
 	cfg.Group.ConsumerHeartbeatInterval = 50 * time.Millisecond
-	cfg.Listeners = append(cfg.Listeners, core.Listener{Name: "users", Bind: "127.0.0.1:0", Host: "127.0.0.1", SASL: []string{"SCRAM-SHA-256"}})
+	cfg.Listeners = append(cfg.Listeners, broker.Listener{Name: "users", Bind: "127.0.0.1:0", Host: "127.0.0.1", SASL: []string{"SCRAM-SHA-256"}})
 	for _, change := range changes {
 		change(&cfg)
 	}
 	b := &securedBroker{ctx: within(t, time.Minute)}
-	b.open.addr = runBrokerWith(t, cfg, fake, func(shown *core.Broker) { b.broker = shown })
+	b.open.addr = runBrokerWith(t, cfg, fake, func(shown *broker.Broker) { b.broker = shown })
 	b.users.addr = b.broker.Addr("users").String()
 	b.root = b.open.client(t, kgo.AllowAutoTopicCreation(), kgo.DisableIdempotentWrite()) // so that its batches can be sent again
 	b.adm = kadm.NewClient(b.root)

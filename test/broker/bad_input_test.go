@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -79,7 +79,7 @@ func corrupted(records []byte) []byte {
 }
 
 func TestProduceRefused(t *testing.T) {
-	b := startBroker(t, func(c *core.Config) { c.API.AutoCreateTopics = false })
+	b := startBroker(t, func(c *broker.Config) { c.API.AutoCreateTopics = false })
 	ctx := within(t, 30*time.Second)
 	client := b.client(t)
 	_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, map[string]*string{"max.message.bytes": new("1000")}, "small")

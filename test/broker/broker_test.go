@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 )
 
 // testBroker is a whole broker in this process, over real sockets and files, on a consensus fake that the test
@@ -25,7 +25,7 @@ type testBroker struct {
 
 // startBroker starts a single broker that leads its metadata in term 1; it ends
 // with the test.
-func startBroker(t *testing.T, change func(*core.Config)) *testBroker {
+func startBroker(t *testing.T, change func(*broker.Config)) *testBroker {
 	t.Helper()
 	fake := consensustest.NewFake()
 	fake.Elect(1)
@@ -36,11 +36,11 @@ func startBroker(t *testing.T, change func(*core.Config)) *testBroker {
 	return &testBroker{addr: runBroker(t, cfg, fake), log: fake}
 }
 
-func testConfig(t *testing.T, id int32) core.Config {
+func testConfig(t *testing.T, id int32) broker.Config {
 	t.Helper()
-	cfg := core.DefaultConfig()
+	cfg := broker.DefaultConfig()
 	cfg.BrokerID, cfg.ClusterID, cfg.DataDir = id, "test", t.TempDir()
-	cfg.Listeners = []core.Listener{{Name: "clients", Bind: "127.0.0.1:0", Host: "127.0.0.1"}}
+	cfg.Listeners = []broker.Listener{{Name: "clients", Bind: "127.0.0.1:0", Host: "127.0.0.1"}}
 	cfg.Group.InitialRebalanceDelay = 0
 	cfg.API.OffsetsPartitions, cfg.API.OffsetsReplicationFactor = 2, 1
 	cfg.API.Transactions.Partitions, cfg.API.Transactions.ReplicationFactor = 2, 1
@@ -48,20 +48,20 @@ func testConfig(t *testing.T, id int32) core.Config {
 }
 
 // runBroker runs a broker until the test ends and returns its client address.
-func runBroker(t *testing.T, cfg core.Config, fake *consensustest.Fake) string {
+func runBroker(t *testing.T, cfg broker.Config, fake *consensustest.Fake) string {
 	t.Helper()
-	return runBrokerWith(t, cfg, fake, func(*core.Broker) {})
+	return runBrokerWith(t, cfg, fake, func(*broker.Broker) {})
 }
 
 // runBrokerWith is like runBroker, but lets the caller access the broker before it runs.
-func runBrokerWith(t *testing.T, cfg core.Config, fake *consensustest.Fake, show func(*core.Broker)) string {
+func runBrokerWith(t *testing.T, cfg broker.Config, fake *consensustest.Fake, show func(*broker.Broker)) string {
 	t.Helper()
 	return runUntilCleanup(t, cfg, fake, show).Addr("clients").String()
 }
 
-func runUntilCleanup(t *testing.T, cfg core.Config, fake *consensustest.Fake, show ...func(*core.Broker)) *core.Broker {
+func runUntilCleanup(t *testing.T, cfg broker.Config, fake *consensustest.Fake, show ...func(*broker.Broker)) *broker.Broker {
 	t.Helper()
-	b, err := core.New(cfg, core.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
+	b, err := broker.New(cfg, broker.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +148,7 @@ func TestProduceAndConsume(t *testing.T) {
 func TestAutoCreateTopics(t *testing.T) {
 	for _, enabled := range []bool{true, false} {
 		t.Run(fmt.Sprint(enabled), func(t *testing.T) {
-			b := startBroker(t, func(c *core.Config) { c.API.AutoCreateTopics = enabled })
+			b := startBroker(t, func(c *broker.Config) { c.API.AutoCreateTopics = enabled })
 			ctx := within(t, 10*time.Second)
 			client := b.client(t, kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(3))
 			err := client.ProduceSync(ctx, &kgo.Record{Topic: "made-up", Value: []byte("x")}).FirstErr()
@@ -207,7 +207,7 @@ func TestPortInUse(t *testing.T) {
 	fake := consensustest.NewFake()
 	cfg := testConfig(t, int32(fake.ID()))
 	cfg.Listeners[0].Bind = l.Addr().String()
-	b, err := core.New(cfg, core.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
+	b, err := broker.New(cfg, broker.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
 	must(t, err)
 	err = b.Listen()
 	if err == nil {

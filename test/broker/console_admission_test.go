@@ -8,13 +8,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 )
 
 func TestProxyOpensNoRouteToAnonymousVisitors(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(c *core.Config) { c.Listeners[0].SASL, c.API.Authorization = nil, acl.Policy{} })
+	w := startWebsite(t, func(c *broker.Config) { c.Listeners[0].SASL, c.API.Authorization = nil, acl.Policy{} })
 	for _, mark := range [][]string{{"X-Forwarded-For", "192.0.2.7"}, {"Host", "192.0.2.1:8080"}} {
 		for _, request := range everyRoute(t, "") {
 			w.want(http.StatusUnauthorized, "admin/forwarded_is_local: true", request, url.Values{"confirm": {"x"}}, mark...)
@@ -31,7 +31,7 @@ func TestProxyOpensNoRouteToAnonymousVisitors(t *testing.T) {
 
 func TestConsoleTakesColonsInNamesAndPasswords(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(*core.Config) {})
+	w := startWebsite(t, func(*broker.Config) {})
 	basic := func(joined string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(joined)) }
 	users := map[string]string{"team": "shop:a", "team:shop": "b:c", "arn:x::1:app": "d"}
 	for user, password := range users {

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console"
@@ -30,7 +30,7 @@ type website struct {
 }
 
 // startWebsite starts a broker whose Kafka listener needs a password, although its admin listener does not.
-func startWebsite(t *testing.T, change func(*core.Config)) *website {
+func startWebsite(t *testing.T, change func(*broker.Config)) *website {
 	t.Helper()
 	listenerConfig := admin.DefaultConfig()
 	listenerConfig.Bind = "127.0.0.1:0"
@@ -118,7 +118,7 @@ func everyRoute(t *testing.T, prefix string) (requests []string) {
 
 func TestConsoleGuardsEveryRoute(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(*core.Config) {})
+	w := startWebsite(t, func(*broker.Config) {})
 	for _, request := range everyRoute(t, "") {
 		headers := w.want(http.StatusUnauthorized, `type="password"`, request, nil)
 		if policy := headers.Get("Content-Security-Policy"); !strings.Contains(policy, "default-src 'none'") || strings.Contains(policy, "unsafe") {
@@ -146,7 +146,7 @@ func TestConsoleGuardsEveryRoute(t *testing.T) {
 
 func TestReadOnlyConsoleRefusesEveryChange(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(c *core.Config) { c.Console.ReadOnly = true })
+	w := startWebsite(t, func(c *broker.Config) { c.Console.ReadOnly = true })
 	w.logIn("secret")
 	for _, request := range everyRoute(t, "POST") {
 		w.want(http.StatusForbidden, "This console is read-only", request, url.Values{"confirm": {"x"}})
@@ -156,7 +156,7 @@ func TestReadOnlyConsoleRefusesEveryChange(t *testing.T) {
 
 func TestConsoleTakesNewPasswordsOnlyInConfidence(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(*core.Config) {})
+	w := startWebsite(t, func(*broker.Config) {})
 	w.logIn("secret")
 	form := url.Values{"name": {"dana"}, "new-password": {"x"}, "repeated": {"x"}}
 	for _, request := range []string{"GET /access/new-user", "POST /access/new-user", "POST /access/users/root/password"} {
@@ -167,7 +167,7 @@ func TestConsoleTakesNewPasswordsOnlyInConfidence(t *testing.T) {
 
 func TestConsoleSessionsEndWithThePassword(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(*core.Config) {})
+	w := startWebsite(t, func(*broker.Config) {})
 	w.want(http.StatusUnauthorized, "password is wrong", "POST /login", url.Values{"user": {"root"}, "password": {"guess"}})
 	w.want(http.StatusOK, `listener="admin"`, "GET /metrics", nil)
 	w.logIn("secret")
@@ -184,7 +184,7 @@ func TestConsoleSessionsEndWithThePassword(t *testing.T) {
 
 func TestConsoleWithoutLogin(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(c *core.Config) { c.Listeners[0].SASL, c.API.Authorization = nil, acl.Policy{} })
+	w := startWebsite(t, func(c *broker.Config) { c.Listeners[0].SASL, c.API.Authorization = nil, acl.Policy{} })
 	w.want(http.StatusOK, "all up", "GET /", nil)
 	w.want(http.StatusOK, "ACLs are turned off", "GET /access/acls", nil)
 	w.want(http.StatusOK, "No quotas", "GET /access/quotas", nil)
@@ -198,7 +198,7 @@ func TestConsoleWithoutLogin(t *testing.T) {
 
 func TestConsolePagesCreateNoTopic(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(c *core.Config) { c.API.OffsetsPartitions, c.API.OffsetsReplicationFactor = 1, 1 })
+	w := startWebsite(t, func(c *broker.Config) { c.API.OffsetsPartitions, c.API.OffsetsReplicationFactor = 1, 1 })
 	w.logIn("secret")
 	for _, request := range []string{"GET /groups/x", "GET /groups/x/reset", "GET /groups/x/delete", "POST /groups/x/reset", "POST /groups/x/delete"} {
 		w.want(http.StatusNotFound, "There is no group", request, url.Values{"confirm": {"yes"}})
@@ -214,7 +214,7 @@ func TestConsolePagesCreateNoTopic(t *testing.T) {
 
 func TestConsoleSaysWhatAnInternalTopicHolds(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(*core.Config) {})
+	w := startWebsite(t, func(*broker.Config) {})
 	w.logIn("secret")
 	for topic, holds := range map[string]string{"__consumer_offsets": "the progress of all consumer groups", "__transaction_state": "the state of all transactions"} {
 		_, err := w.adm.CreateTopic(t.Context(), 1, 1, nil, topic)
@@ -225,7 +225,7 @@ func TestConsoleSaysWhatAnInternalTopicHolds(t *testing.T) {
 
 func TestConsoleCanBeTurnedOff(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(c *core.Config) { c.Console.Off = true })
+	w := startWebsite(t, func(c *broker.Config) { c.Console.Off = true })
 	for _, request := range append(everyRoute(t, ""), "GET /login", "GET /static/frame/page.js") {
 		if request == "GET /consensus" {
 			w.want(http.StatusOK, `"node":`, request, nil)

@@ -12,13 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 )
 
 // franz-go consumers using the new protocol (KIP-848): a second one joins, the first one leaves, and every record is
 // read. A classic member then joins the same group. Offsets can be deleted once all members have left.
 func TestConsumerProtocol(t *testing.T) {
-	b := startBroker(t, func(c *core.Config) { c.Group.ConsumerHeartbeatInterval = 200 * time.Millisecond })
+	b := startBroker(t, func(c *broker.Config) { c.Group.ConsumerHeartbeatInterval = 200 * time.Millisecond })
 	ctx := within(t, time.Minute)
 	adm := kadm.NewClient(b.client(t))
 	_, err := adm.CreateTopics(ctx, 4, 1, nil, "shared")

@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -34,12 +34,12 @@ var (
 // need a password, so only delegated clients can use them.
 type pair struct {
 	securedBroker
-	brokers [2]*core.Broker
+	brokers [2]*broker.Broker
 	// While frozen is set, whatever broker 1 sends to broker 2 is lost. While dead is set, it cannot connect.
 	frozen, dead atomic.Bool
 }
 
-func startPair(t *testing.T, level int16, change func(*core.Config)) *pair {
+func startPair(t *testing.T, level int16, change func(*broker.Config)) *pair {
 	t.Helper()
 	log := consensustest.NewFakeCluster(2)
 	log.Elect(1, 1)
@@ -53,7 +53,7 @@ func startPair(t *testing.T, level int16, change func(*core.Config)) *pair {
 	for i, name := range []string{"one", "two"} {
 		cfg := testConfig(t, int32(i+1))
 		cfg.ClusterBind, cfg.ClusterAdvertise, cfg.Peers = peers[cfg.BrokerID], peers[cfg.BrokerID], peers
-		cfg.Listeners = []core.Listener{{Name: name, Bind: "127.0.0.1:0", Host: "kafka.invalid", Port: 9092, SASL: []string{"SCRAM-SHA-256"}}}
+		cfg.Listeners = []broker.Listener{{Name: name, Bind: "127.0.0.1:0", Host: "kafka.invalid", Port: 9092, SASL: []string{"SCRAM-SHA-256"}}}
 		cfg.API.Authorization = acl.Policy{Enabled: true, SuperUsers: []string{root.Principal}}
 		cfg.LeaveTimeout = time.Millisecond
 		if i == 0 {
@@ -264,7 +264,7 @@ func (s fetchSent) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 
 func TestDelegatedClientsHaveQuotasAndLimits(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, metadata.DelegationLevel, func(c *core.Config) { c.Server.MaxConnectionsPerIP = 20 })
+	p := startPair(t, metadata.DelegationLevel, func(c *broker.Config) { c.Server.MaxConnectionsPerIP = 20 })
 	p.fill(t, "orders", 1, time.Now())
 	_, err := p.adm.AlterClientQuotas(p.ctx, []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("root")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1}},

@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
 func TestDescribeTopicPartitions(t *testing.T) {
-	client := startBroker(t, func(c *core.Config) { c.Static = metadata.Static{"max.request.partition.size.limit": "4"} }).client(t)
+	client := startBroker(t, func(c *broker.Config) { c.Static = metadata.Static{"max.request.partition.size.limit": "4"} }).client(t)
 	ctx := within(t, 30*time.Second)
 	_, err := kadm.NewClient(client).CreateTopics(ctx, 3, 1, nil, "c", "a")
 	must(t, err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 )
 
 // A broker adapts to its process's descriptor limit.
@@ -17,7 +17,7 @@ func TestBrokerRespectsFileLimit(t *testing.T) {
 	cfg := testConfig(t, 1)
 	cfg.Server.MaxConnections = int(min(limit.Cur, 1<<31-1))
 	var log strings.Builder
-	if _, err := core.New(cfg, core.MetadataLog{Client: consensustest.NewFake()}, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+	if _, err := broker.New(cfg, broker.MetadataLog{Client: consensustest.NewFake()}, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 		t.Fatal(err)
 	}
 	if n := strings.Count(log.String(), "raise ulimit -n"); n != 1 {

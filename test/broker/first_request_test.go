@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -37,7 +37,7 @@ func TestFirstClientsOfACoordinatorAreNotRefused(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			b := startBroker(t, func(c *core.Config) { c.API.OffsetsPartitions, c.API.Transactions.Partitions = 8, 8 })
+			b := startBroker(t, func(c *broker.Config) { c.API.OffsetsPartitions, c.API.Transactions.Partitions = 8, 8 })
 			ctx := within(t, 10*time.Second)
 			var brokers []*kgo.Broker // a request to one of these is not retried
 			for range 8 {

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -60,7 +60,7 @@ func TestGroupSettings(t *testing.T) {
 
 func TestShareLocksExpireUpToTheDeliveryLimit(t *testing.T) {
 	t.Parallel()
-	j := openJobs(t, startBroker(t, func(c *core.Config) { c.Static = metadata.Static{"group.share.min.record.lock.duration.ms": "1000"} }))
+	j := openJobs(t, startBroker(t, func(c *broker.Config) { c.Static = metadata.Static{"group.share.min.record.lock.duration.ms": "1000"} }))
 	j.mustSet("share.record.lock.duration.ms", "1000")
 	j.mustSet("share.delivery.count.limit", "2")
 	j.add(1)

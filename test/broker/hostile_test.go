@@ -32,7 +32,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -304,7 +304,7 @@ func TestHostileClients(t *testing.T) {
 		t.Logf("only %d idle connections: RLIMIT_NOFILE is %d", room, limit.Cur)
 		idle = max(room, 0)
 	}
-	b := startBroker(t, func(c *core.Config) { c.Server.ReadTimeout = 2 * time.Second })
+	b := startBroker(t, func(c *broker.Config) { c.Server.ReadTimeout = 2 * time.Second })
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 1, 1, nil, "orders", "calm", "stormy")
 	must(t, err)
 	filler := bytes.Repeat([]byte("0123456789abcdef"), 32<<10)

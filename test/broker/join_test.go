@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -64,8 +64,8 @@ func TestObserver(t *testing.T) {
 	if !admission.Observer || admission.Replica != 2 || admission.Generation.Backend != "fake" {
 		t.Fatalf("got %+v, want an observer with replica id 2", admission)
 	}
-	node := &core.Observer{Remember: func(map[int32]string) error { return nil }}
-	b, err := core.New(cfg, core.MetadataLog{Client: consensustest.NewFake(), ReplicaID: admission.Replica, Observer: node}, testLogger(t))
+	node := &broker.Observer{Remember: func(map[int32]string) error { return nil }}
+	b, err := broker.New(cfg, broker.MetadataLog{Client: consensustest.NewFake(), ReplicaID: admission.Replica, Observer: node}, testLogger(t))
 	must(t, err)
 	must(t, b.Listen())
 	running, stop := context.WithCancel(ctx)

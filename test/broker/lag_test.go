@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view"
 )
@@ -38,7 +38,7 @@ func (s *scraped) wantLag(t *testing.T, group string, want int64) {
 
 func TestEveryViewHasTheSameLag(t *testing.T) {
 	t.Parallel()
-	s := startScraped(t, func(c *core.Config, _ *admin.Config) { c.Metrics.ShowAllNames = true })
+	s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Metrics.ShowAllNames = true })
 	s.fill(t, "t", 6, time.Now().Add(-time.Hour))
 	at := func(first, second int64) kadm.Offsets {
 		return kadm.Offsets{"t": {0: {Topic: "t", At: first}, 1: {Topic: "t", Partition: 1, At: second}}}

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -19,7 +19,7 @@ import (
 //
 //test:omit race
 func TestLargeRequests(t *testing.T) {
-	b := startBroker(t, func(c *core.Config) { c.API.AutoCreateTopics = false })
+	b := startBroker(t, func(c *broker.Config) { c.API.AutoCreateTopics = false })
 	const n = 25_000
 	names := make([]string, n)
 	for i := range names {

@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 )
 
 func TestLogDirs(t *testing.T) {
 	var dir string
-	b := startBroker(t, func(c *core.Config) { dir = c.DataDir })
+	b := startBroker(t, func(c *broker.Config) { dir = c.DataDir })
 	ctx := within(t, time.Minute)
 	client := b.client(t, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	_, err := kadm.NewClient(client).CreateTopics(ctx, 2, 1, nil, "orders", "other")

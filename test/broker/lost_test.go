@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 )
 
 // A client that knows only a broker that is cut off finds the others, and so does one whose request waits there.
@@ -23,7 +23,7 @@ func TestLostBrokerSendsClientsOn(t *testing.T) {
 	log.Elect(2, 1)
 	peers := map[int32]string{1: freeAddress(t), 2: freeAddress(t), 3: freeAddress(t)}
 	var cut atomic.Bool
-	var brokers []*core.Broker
+	var brokers []*broker.Broker
 	for id := int32(1); id <= 3; id++ {
 		cfg := testConfig(t, id)
 		cfg.ClusterBind, cfg.ClusterAdvertise, cfg.Peers, cfg.LeaveTimeout = peers[id], peers[id], peers, time.Millisecond

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/view/mirrors"
 )
@@ -74,7 +74,7 @@ func TestPromotionNeedsTheACLs(t *testing.T) {
 }
 
 func TestCreatingATopicKeepsItClosed(t *testing.T) {
-	m := startMirrored(t, nil, func(c *core.Config) { c.API.Authorization.AllowIfNoACL = true })
+	m := startMirrored(t, nil, func(c *broker.Config) { c.API.Authorization.AllowIfNoACL = true })
 	m.old.addACLs(t, rule(acl.Allow, acl.All, acl.Topic, "payroll"))
 	m.refresh()
 	m.write(t, "payroll")

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/view/mirrors"
@@ -32,8 +32,8 @@ func (c rewriter) Request(ctx context.Context, broker int32, req kmsg.Request) (
 	return resp, err
 }
 
-func rewriting(change func(message any)) func(*core.Config) {
-	return func(c *core.Config) {
+func rewriting(change func(message any)) func(*broker.Config) {
+	return func(c *broker.Config) {
 		old, connect := c.Sources["old"], c.Sources["old"].Connect
 		old.Connect = func() (source.Conn, error) {
 			conn, err := connect()
@@ -55,7 +55,7 @@ func withGroups(message any) {
 }
 
 func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
-	m := startMirrored(t, nil, rewriting(withGroups), func(c *core.Config) { c.API.Authorization.AllowIfNoACL = true })
+	m := startMirrored(t, nil, rewriting(withGroups), func(c *broker.Config) { c.API.Authorization.AllowIfNoACL = true })
 	bob := m.as(t, "bob")
 	bobSees := func() string {
 		resp, err := (&kmsg.MetadataRequest{}).RequestWith(m.ctx, bob.SeedBrokers()[0])

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/view/mirrors"
@@ -27,12 +27,12 @@ type mirrored struct {
 }
 
 // startMirrored returns once the one record of the topic "orders" has been copied.
-func startMirrored(t *testing.T, settings map[string]*string, changes ...func(*core.Config)) mirrored {
+func startMirrored(t *testing.T, settings map[string]*string, changes ...func(*broker.Config)) mirrored {
 	t.Helper()
 	old := startSecured(t)
 	_, err := old.adm.CreateTopic(old.ctx, 1, 1, settings, "orders")
 	must(t, errors.Join(err, old.root.ProduceSync(old.ctx, keyed()).FirstErr()))
-	m := mirrored{old: old, t: t, securedBroker: startSecured(t, func(c *core.Config) {
+	m := mirrored{old: old, t: t, securedBroker: startSecured(t, func(c *broker.Config) {
 		connect := func() (source.Conn, error) { return source.Dial(kgo.SeedBrokers(old.open.addr)) }
 		c.Sources = map[string]source.Config{"old": {Refresh: 50 * time.Millisecond, Connect: connect}}
 		c.Replica.CleanerBackoff, c.Replica.RetentionInterval = 10*time.Millisecond, 10*time.Millisecond

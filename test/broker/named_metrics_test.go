@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
@@ -23,9 +23,9 @@ type scraped struct {
 	admins []string
 }
 
-func startScraped(t *testing.T, change func(*core.Config, *admin.Config)) *scraped {
+func startScraped(t *testing.T, change func(*broker.Config, *admin.Config)) *scraped {
 	s := &scraped{}
-	s.pair = startPair(t, metadata.DelegationLevel, func(c *core.Config) {
+	s.pair = startPair(t, metadata.DelegationLevel, func(c *broker.Config) {
 		cfg := admin.DefaultConfig()
 		cfg.Bind = "127.0.0.1:0"
 		change(c, &cfg)
@@ -81,7 +81,7 @@ func (s *scraped) expect(t *testing.T, node int, path string, change func(*http.
 
 func TestMetricsOfTopicsAndGroups(t *testing.T) {
 	t.Parallel()
-	s := startScraped(t, func(c *core.Config, _ *admin.Config) { c.Metrics = core.Metrics{MaxTopics: 2, ShowAllNames: true} })
+	s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Metrics = broker.Metrics{MaxTopics: 2, ShowAllNames: true} })
 	for node := 1; node <= 2; node++ {
 		s.expect(t, node, "/metrics/cluster", nil, http.StatusOK,
 			`kafka_brokers 2`, `kafka_broker_info{address="kafka.invalid:9092",id="2"} 1`, `kafka_topic_partitions{topic="orders"} 2`,
@@ -128,21 +128,23 @@ func TestScrapersSeeWhatTheyMayDescribe(t *testing.T) {
 	}
 	t.Run("an open listener, where Kafka clients must log in", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(_ *core.Config, a *admin.Config) { a.Authorize = true })
+		s := startScraped(t, func(_ *broker.Config, a *admin.Config) { a.Authorize = true })
 		s.setACLs(t, allow("User:*")...)
 		s.expect(t, 1, "/metrics", nil, http.StatusOK, `!orders`, `quorate_omitted_topics{reason="hidden"} 3`)
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusOK, `kafka_brokers 2`, `!orders`, `!billing`)
 	})
 	t.Run("the same without ACLs", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(c *core.Config, _ *admin.Config) { c.API.Authorization = acl.Policy{} })
+		s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.API.Authorization = acl.Policy{} })
 		s.expect(t, 1, "/metrics", nil, http.StatusOK, `!orders`)
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusOK, `kafka_brokers 2`, `!orders`, `!billing`, `quorate_cluster_hidden_topics 3`,
 			`quorate_cluster_scrape_complete 0`, unsurveyed)
 	})
 	t.Run("anonymous clients", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(c *core.Config, a *admin.Config) { c.Listeners[0].SASL, a.Authorize, a.Anonymous = nil, true, true })
+		s := startScraped(t, func(c *broker.Config, a *admin.Config) {
+			c.Listeners[0].SASL, a.Authorize, a.Anonymous = nil, true, true
+		})
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusOK, `!orders`, unsurveyed)
 		s.setACLs(t, allow("User:ANONYMOUS")[1:]...) // not the cluster
 		s.expect(t, 1, "/metrics", nil, http.StatusOK, `quorate_topic_produced_records_total{topic="orders"} 3`, `!quorate_topic_size_bytes`)
@@ -151,7 +153,7 @@ func TestScrapersSeeWhatTheyMayDescribe(t *testing.T) {
 	})
 	t.Run("users", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(_ *core.Config, a *admin.Config) { a.Authenticate = true })
+		s := startScraped(t, func(_ *broker.Config, a *admin.Config) { a.Authenticate = true })
 		s.addUsers(t)
 		s.setACLs(t, allow(alice.Principal)...)
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusUnauthorized)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -162,7 +162,7 @@ func TestManyPartitionsUseLittleMemory(t *testing.T) {
 		close(stop)
 		sampled.Wait()
 		t.Logf("%s: the heap grew from %d to %d MiB", topic, before, most)
-		if budget := int(core.DefaultConfig().Server.RequestMemory >> 20); most-before > budget {
+		if budget := int(broker.DefaultConfig().Server.RequestMemory >> 20); most-before > budget {
 			t.Errorf("%s: the heap grew by %d MiB, the budget is %d", topic, most-before, budget)
 		}
 	}

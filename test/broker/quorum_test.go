@@ -7,11 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 )
 
 func TestQuorum(t *testing.T) {
-	b := startBroker(t, func(c *core.Config) { c.API.RequestTimeout = 2 * time.Second })
+	b := startBroker(t, func(c *broker.Config) { c.API.RequestTimeout = 2 * time.Second })
 	ctx := within(t, 30*time.Second)
 	client := b.client(t)
 	describe := func() kmsg.DescribeQuorumResponseTopicPartition {

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -69,7 +69,7 @@ func runInBubble(t *testing.T, name string, test func(*testing.T, *bubbleBroker)
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := &bubbleBroker{listener: newPipeListener()}
-			b.testBroker = startBroker(t, func(cfg *core.Config) {
+			b.testBroker = startBroker(t, func(cfg *broker.Config) {
 				cfg.Server.Listen = func(string) (net.Listener, error) { return b.listener, nil }
 			})
 			b.admin = b.rawClient(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol/record"
@@ -117,9 +117,9 @@ func consumeUpTo(ctx context.Context, t *testing.T, b *testBroker, end int64, op
 }
 
 // runBrokerItself is like runBroker, but also returns the broker.
-func runBrokerItself(t *testing.T, cfg core.Config, fake *consensustest.Fake) (*core.Broker, string) {
+func runBrokerItself(t *testing.T, cfg broker.Config, fake *consensustest.Fake) (*broker.Broker, string) {
 	t.Helper()
-	var broker *core.Broker
-	addr := runBrokerWith(t, cfg, fake, func(b *core.Broker) { broker = b })
-	return broker, addr
+	var running *broker.Broker
+	addr := runBrokerWith(t, cfg, fake, func(b *broker.Broker) { running = b })
+	return running, addr
 }

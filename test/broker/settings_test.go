@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
@@ -38,7 +38,7 @@ func describe(ctx context.Context, t *testing.T, client kmsg.Requestor, kind kms
 // A topic reports the correct source for each value.
 func TestTopicSources(t *testing.T) {
 	for _, static := range []metadata.Static{nil, {"log.retention.hours": "24"}} {
-		b := startBroker(t, func(c *core.Config) { c.Static = static })
+		b := startBroker(t, func(c *broker.Config) { c.Static = static })
 		ctx, client := within(t, 30*time.Second), b.client(t)
 		_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, nil, "orders")
 		must(t, err)
@@ -63,7 +63,7 @@ func TestTopicSources(t *testing.T) {
 
 // A broker reports every setting with its effective value.
 func TestBrokerSettings(t *testing.T) {
-	b := startBroker(t, func(c *core.Config) { c.Static = metadata.Static{"num.partitions": "7", "log.cleaner.threads": "2"} })
+	b := startBroker(t, func(c *broker.Config) { c.Static = metadata.Static{"num.partitions": "7", "log.cleaner.threads": "2"} })
 	ctx, client := within(t, 30*time.Second), b.client(t)
 	alter := func(broker, name string, value *string) {
 		t.Helper()

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/protocol"
 )
@@ -111,7 +111,7 @@ func stallDisk(t *testing.T, s stall) {
 	const partitions = 1000
 	g := &gate{}
 	t.Cleanup(g.open)
-	b := startBroker(t, func(c *core.Config) { c.Replica.FS = stallingFS{gate: g} })
+	b := startBroker(t, func(c *broker.Config) { c.Replica.FS = stallingFS{gate: g} })
 	ctx := within(t, 5*time.Minute)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(ctx, partitions, 1, nil, "wide")
 	must(t, err)

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -46,7 +46,7 @@ func (n *Node) Stop() error {
 func (n *Node) Kill() error {
 	n.changing.Lock()
 	defer n.changing.Unlock()
-	return n.end(core.ErrNoHandover)
+	return n.end(broker.ErrNoHandover)
 }
 
 // Restart starts the node again, after a Stop if it is running. It does not wait for the node to serve clients, which
@@ -84,7 +84,7 @@ func (n *Node) close() error {
 	n.changing.Lock()
 	defer n.changing.Unlock()
 	n.closed = true
-	return n.end(core.ErrNoHandover)
+	return n.end(broker.ErrNoHandover)
 }
 
 // end stops the node if it is running, and returns its failure. The caller holds changing.
@@ -93,7 +93,7 @@ func (n *Node) end(cause error) error {
 	if r == nil {
 		return nil
 	}
-	n.log.Info("the test stops the node", "handover", !errors.Is(cause, core.ErrNoHandover))
+	n.log.Info("the test stops the node", "handover", !errors.Is(cause, broker.ErrNoHandover))
 	r.stop(cause)
 	<-r.ended
 	n.network.down(n.id)

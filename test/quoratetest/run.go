@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/embedded"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
@@ -81,7 +81,7 @@ func (r *run) serve(ctx context.Context, cfg configs.Config, opts node.Options, 
 // fail ends the node where a server would end its process.
 func (r *run) fail(why error) {
 	r.failed.CompareAndSwap(nil, &why)
-	r.stop(core.ErrNoHandover)
+	r.stop(broker.ErrNoHandover)
 }
 
 func (r *run) failure() error {

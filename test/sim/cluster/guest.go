@@ -5,7 +5,7 @@ import (
 	"errors"
 	"maps"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/observer"
 )
@@ -53,11 +53,11 @@ func (o operator) admitGuest(ctx context.Context) {
 }
 
 // observe returns what a broker without a replica needs from its node.
-func (p *process) observe(metadata *chain.Log) *core.Observer {
+func (p *process) observe(metadata *chain.Log) *broker.Observer {
 	g := p.m.stored
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return &core.Observer{
+	return &broker.Observer{
 		Remembered: maps.Clone(g.members),
 		Remember: func(members map[int32]string) error {
 			return p.record(func() { g.members = maps.Clone(members) })

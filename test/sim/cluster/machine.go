@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/watched"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/node"
@@ -217,7 +217,7 @@ func (p *process) serve(ctx context.Context, n *node.Node, keeper *identity.Keep
 	}, log)
 	w := &witness{Client: metadata, chain: metadata, m: p.m}
 	p.metadata.Store(w)
-	replica := core.MetadataLog{Client: w, Chain: metadata, ReplicaID: p.replicaID, Topics: topicNode{p}, Identity: keeper, Incarnation: p.founding}
+	replica := broker.MetadataLog{Client: w, Chain: metadata, ReplicaID: p.replicaID, Topics: topicNode{p}, Identity: keeper, Incarnation: p.founding}
 	if !p.m.c.auditor.follows(p) {
 		replica.Client = metadata
 	}

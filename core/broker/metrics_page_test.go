@@ -1,4 +1,4 @@
-package core
+package broker
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/core/ops/admin"
 )
 
-const metricsPage = "../docs/operations/metrics.md"
+const metricsPage = "../../docs/operations/metrics.md"
 
 // shown is a metric's entry on the page.
 type shown struct {
@@ -56,7 +56,7 @@ func TestMetricsPage(t *testing.T) {
 // The dashboard and the alert rules refer only to existing metrics.
 func TestMonitoringFiles(t *testing.T) {
 	got, _ := shownBy(t, brokerAfterTraffic(t))
-	for _, file := range []string{"../docs/operations/grafana.json", "../docs/operations/alerts.yaml", "../docs/operations/alerts_test.yaml"} {
+	for _, file := range []string{"../../docs/operations/grafana.json", "../../docs/operations/alerts.yaml", "../../docs/operations/alerts_test.yaml"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-package core
+package broker
 
 import (
 	"os"
@@ -13,7 +13,7 @@ func TestMonitoringKeepsClustersApart(t *testing.T) {
 		{"alerts.yaml", `\b(sum|min|max|avg|count|topk)( by)? ?\([^)]*`, "by (cluster, namespace, service, job"},
 		{"grafana.json", `"expr": .*`, `{cluster=\"$cluster\",namespace=\"$namespace\",service=\"$service\",job=`},
 	} {
-		text, err := os.ReadFile("../docs/operations/" + tt.file)
+		text, err := os.ReadFile("../../docs/operations/" + tt.file)
 		found := regexp.MustCompile(tt.each).FindAllString(string(text), -1)
 		if len(found) == 0 {
 			t.Fatalf("%s has no queries: %v", tt.file, err)
