@@ -206,7 +206,8 @@ func (b *body) tags(known func(tag uint32, field *body)) {
 			b.skip(size)
 		} else {
 			field := body{src: b.take(size)}
-			if known(tag, &field); field.err != nil {
+			known(tag, &field)
+			if field.err != nil {
 				b.fail(field.err)
 			}
 		}

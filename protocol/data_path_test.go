@@ -180,7 +180,8 @@ func TestProduceSkips(t *testing.T) {
 			for _, topic := range want.Topics {
 				for i := range topic.Partitions {
 					skip := random.IntN(2) == 0
-					if skipped = append(skipped, skip); skip {
+					skipped = append(skipped, skip)
+					if skip {
 						topic.Partitions[i].Records = nil
 					}
 				}

@@ -37,7 +37,8 @@ func TestConsumeDecodes(t *testing.T) {
 		t.Errorf("without a registry: %q, %q", s.stderr, mock.Requests())
 	}
 	s.ok(`^7:{"n":1}\n:`+id+`\n:`+id+`\n:plain\n:{"n":42}\n$`, `consume t -e -f %k:%v\n`, registry...)
-	if s.warned("t-0, offset 1: the value (schema 1) is read as stored"); strings.Count(s.stderr, "does not fit schema 1") != 1 {
+	s.warned("t-0, offset 1: the value (schema 1) is read as stored")
+	if strings.Count(s.stderr, "does not fit schema 1") != 1 {
 		t.Errorf("got %q, want one warning", s.stderr)
 	}
 	s.ok(`^\x00\x00\x00\x07:{"n":1}\n$`, `consume t -n 1 -f %k:%v\n --key-as raw`, registry...)

@@ -145,7 +145,8 @@ func (i *instance) run(s *session) {
 		if i.proc.hasExited(exitWait/10) || i.stopping.Load() {
 			break
 		}
-		if attempt++; time.Since(opened) > i.host.spec.Supervision.BackoffReset {
+		attempt++
+		if time.Since(opened) > i.host.spec.Supervision.BackoffReset {
 			attempt = 1
 		}
 		i.log.Warn("a stream to the consensus plugin broke", "error", s.err, "attempt", attempt)

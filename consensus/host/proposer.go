@@ -189,7 +189,8 @@ func (p *proposer) decide(key proposalKey, r consensus.Result) {
 	}
 	delete(p.pending, key)
 	l := p.lanes[key.group]
-	if l.undecided--; l.undecided == 0 {
+	l.undecided--
+	if l.undecided == 0 {
 		delete(p.lanes, key.group)
 	}
 	p.bytes -= uint64(len(e.proposal.Data))

@@ -49,7 +49,8 @@ func TestHeadroomLastsAsLongAsHeavyLoad(t *testing.T) {
 func TestNoHeadroomUnderTightMemoryLimit(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(tightLimit - 1))
 	var h headroom
-	if h.sent(heavyBytes, time.Now()); h.ballast != nil {
+	h.sent(heavyBytes, time.Now())
+	if h.ballast != nil {
 		t.Error("ballast was allocated despite the memory limit")
 	}
 }

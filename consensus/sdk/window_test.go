@@ -32,7 +32,8 @@ func TestUnreadAnswersAreBounded(t *testing.T) {
 	w := &window{limits: s.description.Limits, wake: make(chan struct{}, 1)}
 	flooded := 0
 	for n := uint64(1); s.propose(consensus.Proposal{Group: 9, Sequence: n}, w); n++ {
-		if flooded++; flooded > 1000 {
+		flooded++
+		if flooded > 1000 {
 			t.Fatal("answers pile up without a bound")
 		}
 	}

@@ -27,7 +27,8 @@ func (c *catchUp) check(img *metadata.Image, id int32, epoch int64) error {
 			if !isCatchingUp(p, id) {
 				continue
 			}
-			if behind++; behind == 1 {
+			behind++
+			if behind == 1 {
 				example = fmt.Sprintf("%s-%d", topic.Name, n)
 			}
 		}

@@ -112,7 +112,8 @@ func (b *backends) prepare(ctx context.Context, cfg configs.Config, g chain.Gene
 		return d, spec, err
 	}
 	group := &spec.Groups[0]
-	if group.Mode = mode; len(g.Members) > 0 || g.Number > 0 {
+	group.Mode = mode
+	if len(g.Members) > 0 || g.Number > 0 {
 		group.Members = g.Members
 	}
 	moved := func(m consensus.Member) bool {

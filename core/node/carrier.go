@@ -54,7 +54,8 @@ func (c *carrier) keepStamped(ended <-chan struct{}) {
 		if err != nil && !failing { // a node must be able to run on a full disk
 			c.log.Warn("cannot stamp the directory for topics; an older copy of it would go unnoticed", "directory", c.dir.Root, "error", err)
 		}
-		if failing = err != nil; last {
+		failing = err != nil
+		if last {
 			return
 		}
 		select {

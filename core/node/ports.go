@@ -76,7 +76,8 @@ func (l *portList) addBackend(p Port, peer configs.Peer) {
 	if p.Backend == configs.Solo || portOf(peer.Listen) == 0 {
 		return
 	}
-	if p.Listen, p.Advertise, p.From = peer.Listen, peer.Advertise, "nodes"; !l.cfg.Joinable() {
+	p.Listen, p.Advertise, p.From = peer.Listen, peer.Advertise, "nodes"
+	if !l.cfg.Joinable() {
 		p.From = "none"
 	}
 	l.add(p)

@@ -138,7 +138,8 @@ func (s survey) examine(ctx context.Context, c *candidate, known definition) err
 	if c.answer, err = s.ask(ctx, c.definition, s.earlier[c.offer.Backend].answer); err == nil {
 		err = c.answer.check(s.cfg, known.Plugin)
 	}
-	if c.mayHeal = c.answer == nil; err != nil {
+	c.mayHeal = c.answer == nil
+	if err != nil {
 		if known.Backend != "" { // the topics need it to return to in-sync replicas
 			c.External, c.Options, c.Plugin = known.External, known.Options, known.Plugin
 		}

@@ -83,7 +83,8 @@ func sumOfTerms(text, rest string) (*big.Rat, error) {
 		if unit == 0 {
 			break
 		}
-		if sum.Add(sum, times(digits, int64(unit))); rest == "" {
+		sum.Add(sum, times(digits, int64(unit)))
+		if rest == "" {
 			return sum, nil
 		}
 	}

@@ -54,7 +54,8 @@ func durationIn(unitName, text string) (int64, error) {
 		return 0, err
 	}
 	unit := durationUnit(unitName)
-	if n.Quo(n, big.NewRat(int64(unit), 1)); !n.IsInt() && unit > time.Millisecond {
+	n.Quo(n, big.NewRat(int64(unit), 1))
+	if !n.IsInt() && unit > time.Millisecond {
 		return 0, fmt.Errorf("%q is not a whole number of %s", text, unitName)
 	}
 	return rounded(text, n, "millisecond")

@@ -54,7 +54,8 @@ func encoding(content []byte) *Problem {
 	}
 	line := 0
 	for text := range bytes.Lines(content) {
-		if line++; !utf8.Valid(text) {
+		line++
+		if !utf8.Valid(text) {
 			valid, _, _ := strings.Cut(strings.ToValidUTF8(string(text), "\x00"), "\x00")
 			return &Problem{line, 1 + utf8.RuneCountInString(valid), "is not UTF-8 text: it may be in an older encoding such as Windows-1252; save it as UTF-8"}
 		}

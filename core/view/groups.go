@@ -60,7 +60,8 @@ func DescribeGroup(ctx context.Context, adm *kadm.Client, name string) (Group, e
 	}
 	holders := map[PartitionID]Member{}
 	for _, member := range m.Members {
-		if p.addTopics(member.Assigned); m.IsShare() {
+		p.addTopics(member.Assigned)
+		if m.IsShare() {
 			d.ShareMembers = append(d.ShareMembers, newShareMember(member))
 			continue
 		}

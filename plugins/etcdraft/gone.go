@@ -92,7 +92,8 @@ func (c *candidacy) campaignIfDue(n *node, now time.Time) {
 	round := time.Duration(len(n.history.current().Voters)) * n.timing.heartbeat
 	c.at = c.at.Add(round + rand.N(round))
 	yield := status.GetTerm() > c.term && status.RaftState == raft.StateFollower
-	if c.term = status.GetTerm(); yield {
+	c.term = status.GetTerm()
+	if yield {
 		return
 	}
 	c.attempts++

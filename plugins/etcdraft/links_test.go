@@ -102,7 +102,8 @@ func TestLinksThatBreakLoseNothing(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got = got[:last]; i == 0 {
+				got = got[:last]
+				if i == 0 {
 					first = got
 				}
 				if !slices.Equal(got, first) {

@@ -61,7 +61,8 @@ func (l *layer) arrived(c *tracked) {
 	c.forget = func() {
 		l.mu.Lock()
 		left := l.inbound[c.replica] - 1
-		if l.inbound[c.replica] = left; left == 0 {
+		l.inbound[c.replica] = left
+		if left == 0 {
 			delete(l.inbound, c.replica)
 		}
 		l.mu.Unlock()

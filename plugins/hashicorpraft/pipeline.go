@@ -115,7 +115,8 @@ func (p *pipeline) sendFrom(req *raft.AppendEntriesRequest) error {
 	}
 	for message := *req; ; message = p.next {
 		sent, err := p.sendLocked(message, last)
-		if req.Entries = sent; err != nil || p.next.PrevLogEntry == last {
+		req.Entries = sent
+		if err != nil || p.next.PrevLogEntry == last {
 			return err
 		}
 	}

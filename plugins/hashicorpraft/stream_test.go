@@ -138,7 +138,8 @@ func TestSilenceWithinARequest(t *testing.T) {
 	if err := <-read; err != nil {
 		t.Fatalf("a request after a pause: %v", err)
 	}
-	if receive(); !errors.Is(<-read, os.ErrDeadlineExceeded) {
+	receive()
+	if !errors.Is(<-read, os.ErrDeadlineExceeded) {
 		t.Fatal("not cut off within a request")
 	}
 }

@@ -41,7 +41,8 @@ func TestFullWindowHoldsTheSender(t *testing.T) {
 		}()
 		for i, step := range []func(){func() {}, w.answered, w.close} {
 			step()
-			if synctest.Wait(); int(sent.Load()) != 3+i {
+			synctest.Wait()
+			if int(sent.Load()) != 3+i {
 				t.Errorf("step %d: %d requests, want %d", i, sent.Load(), 3+i)
 			}
 		}

@@ -54,7 +54,8 @@ func (e *RejectedError) Unwrap() error {
 
 // add notes a record. A timestamp out of range decides the code of the batch.
 func (e *RejectedError) add(index int32, code protocol.ErrorCode, format string, args ...any) {
-	if e.Total++; e.Total <= maxRejections {
+	e.Total++
+	if e.Total <= maxRejections {
 		e.Records = append(e.Records, Rejection{index, fmt.Sprintf(format, args...)})
 	}
 	if e.Code != protocol.InvalidTimestamp {

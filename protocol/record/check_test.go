@@ -340,7 +340,8 @@ func FuzzCheckRecords(f *testing.F) {
 			if e == nil && r.Offset != int64(read) {
 				e = fmt.Errorf("record %d has offset %d", read, r.Offset)
 			}
-			if want = e; e != nil {
+			want = e
+			if e != nil {
 				break
 			}
 			read++

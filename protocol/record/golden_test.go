@@ -141,7 +141,8 @@ func TestBuilderWritesWhatFranzDoes(t *testing.T) {
 			t.Errorf("got  %x\nwant %x", b.Bytes(), want)
 		}
 	}
-	if b.Reset(); b.Bytes() != nil {
+	b.Reset()
+	if b.Bytes() != nil {
 		t.Error("an empty builder has bytes")
 	}
 }

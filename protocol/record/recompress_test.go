@@ -31,7 +31,8 @@ func TestRecompress(t *testing.T) {
 					if err != nil || reserved != 1 {
 						t.Fatalf("got %v and %d reservations, want nil and 1", err, reserved)
 					}
-					if release(); reserved != 0 {
+					release()
+					if reserved != 0 {
 						t.Errorf("%d reservations are left", reserved)
 					}
 					if err := Validate(out, Limits{SingleBatch: true}); err != nil || out.Codec() != to || !equalRecords(recordsOf(t, out), want) {

@@ -102,7 +102,8 @@ func TestSplit(t *testing.T) {
 	n := 0
 	var last error
 	for b, err := range Split(append(append(bytes.Clone(one), one...), one[:70]...)) {
-		if last = err; err == nil {
+		last = err
+		if err == nil {
 			n += len(b)
 		}
 	}
@@ -156,7 +157,8 @@ func FuzzBatch(f *testing.F) {
 					}
 					break
 				}
-				if n++; r.Offset < b.BaseOffset() || r.Offset-b.BaseOffset() > int64(b.LastOffsetDelta()) || n > b.Count() {
+				n++
+				if r.Offset < b.BaseOffset() || r.Offset-b.BaseOffset() > int64(b.LastOffsetDelta()) || n > b.Count() {
 					t.Fatalf("record %d at offset %d of batch %d to %d", n, r.Offset, b.BaseOffset(), b.LastOffset())
 				}
 			}

@@ -126,7 +126,8 @@ func (w *window) skip(n int64) {
 			n -= step
 			w.before += step
 			w.buf = nil
-			if w.fill(1); len(w.buf) == 0 {
+			w.fill(1)
+			if len(w.buf) == 0 {
 				w.fail(errEndsEarly)
 				return
 			}

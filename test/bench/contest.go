@@ -125,7 +125,8 @@ func (c *contest) run(ctx context.Context, l scenario) (map[string][]outcome, er
 		}
 		saveProfile := c.profile(ctx, s, strings.TrimSpace(fmt.Sprint(c.nodes, " ", l.name, " ", s.variant())))
 		o, err := t.watched(ctx, func() (outcome, error) { return l.run(ctx, t) })
-		if saveProfile(); err != nil {
+		saveProfile()
+		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		outcomes[s.name] = append(outcomes[s.name], o)

@@ -157,7 +157,8 @@ func (r *runner) measureRecords(ctx context.Context, partitions int) (costs samp
 	for range r.rounds {
 		saveProfile := r.profile(ctx, s, fmt.Sprint("records on ", partitions))
 		o, err := a.paced(ctx, 200, 1000)
-		if saveProfile(); err != nil {
+		saveProfile()
+		if err != nil {
 			return nil, err
 		}
 		costs = append(costs, 1000*o.cpu.Seconds()/float64(o.Records))

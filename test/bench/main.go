@@ -102,7 +102,8 @@ func run() error {
 		}
 		fmt.Fprintln(r.log, "==", p.name)
 		measured, err := p.run(ctx, r)
-		if rows = append(rows, measured...); err != nil {
+		rows = append(rows, measured...)
+		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", p.name, err))
 		}
 	}

@@ -208,7 +208,8 @@ func (r *runner) measureMirrored(ctx context.Context, partitions int) (costs sam
 			_, err := a.paced(ctx, 200, records)
 			return errors.Join(err, to.awaitIdle(ctx))
 		})
-		if saveProfile(); err != nil {
+		saveProfile()
+		if err != nil {
 			return nil, err
 		}
 		costs = append(costs, 1000*cpu.Seconds()/records)

@@ -80,7 +80,8 @@ func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
 	denial.Principal = "User:@second" // its report shows that the mirror has seen the changes
 	m.old.addACLs(t, denial)
 	remove("User:@first")
-	if m.await(m.status, "Group:second"); bobSees() != "false" || strings.Contains(m.status(), "refunds-0") {
+	m.await(m.status, "Group:second")
+	if bobSees() != "false" || strings.Contains(m.status(), "refunds-0") {
 		t.Fatalf("bob sees the topic: %s; the status is %s", bobSees(), m.status())
 	}
 
@@ -118,7 +119,8 @@ func TestMirrorIsNoFasterThanItsThrottle(t *testing.T) {
 	for range records {
 		must(t, producer.ProduceSync(m.ctx, &kgo.Record{Topic: "orders", Value: make([]byte, rate/4)}).FirstErr())
 	}
-	if m.await(m.status, fmt.Sprintf("orders-0 following %d/", records+1)); time.Since(began) < time.Second {
+	m.await(m.status, fmt.Sprintf("orders-0 following %d/", records+1))
+	if time.Since(began) < time.Second {
 		t.Errorf("the bytes of four seconds took %v", time.Since(began))
 	}
 }

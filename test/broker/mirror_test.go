@@ -114,7 +114,8 @@ func TestMirrorIsReadOnlyUntilPromoted(t *testing.T) {
 	_, err = m.adm.DeleteTopic(m.ctx, "orders")
 	must(t, err)
 	m.old.write(t, "refunds")
-	if m.await(m.status, "refunds-0 following 1/1"); strings.Contains(m.status(), "orders") {
+	m.await(m.status, "refunds-0 following 1/1")
+	if strings.Contains(m.status(), "orders") {
 		t.Errorf("a promoted topic is mirrored again: %s", m.status())
 	}
 }

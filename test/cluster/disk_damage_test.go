@@ -112,7 +112,8 @@ func (r *rotting) awaitCommand(ctx context.Context, succeeds bool, text, command
 func (r *rotting) command(ctx context.Context, succeeds bool, text, command string) {
 	r.Helper()
 	ok, out := r.try(ctx, succeeds, text, command)
-	if r.Logf("quorate %s\n%.1500s", command, out); !ok {
+	r.Logf("quorate %s\n%.1500s", command, out)
+	if !ok {
 		r.Fatalf("want success %v and %q", succeeds, text)
 	}
 }

@@ -279,7 +279,8 @@ func TestDiskLearnerKeepsItsSeatAcrossARestart(t *testing.T) {
 		must(t, c.Start(ctx))
 		c.awaitLog(ctx, grow(ctx, t, c.Cluster, 1, "")[0], "expects this node as an observer")
 		status, err := leader.Consensus(ctx)
-		if must(t, err); len(status.Config.Members) != 5 {
+		must(t, err)
+		if len(status.Config.Members) != 5 {
 			t.Errorf("the members are %s, want the five founders", members(status))
 		}
 	})
@@ -321,7 +322,8 @@ func TestWitnessOfAnOlderCopyComesLate(t *testing.T) {
 		must(t, witness.Start())
 		wantRefusal(ctx, t, witness, "has continued from an old copy")
 		log, err := witness.Log()
-		if must(t, err); strings.Count(log, "backend started") != 1 {
+		must(t, err)
+		if strings.Count(log, "backend started") != 1 {
 			t.Fatal("the witness started its backend, whose log the other history can overwrite")
 		}
 

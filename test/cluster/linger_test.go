@@ -53,7 +53,8 @@ func watchFor(cmd *exec.Cmd, want string, printed func()) error {
 	var out []string
 	seen := false
 	for lines := bufio.NewScanner(pipe); lines.Scan(); {
-		if out = append(out, lines.Text()); !seen && strings.Contains(lines.Text(), want) {
+		out = append(out, lines.Text())
+		if !seen && strings.Contains(lines.Text(), want) {
 			seen = true
 			printed()
 		}

@@ -137,7 +137,8 @@ func (q *queue) work(ctx context.Context) {
 		mu.Lock()
 		for _, r := range records {
 			v := verdict{self, verdictOn(r), from, time.Now(), flushed && answers[r.Partition]}
-			if q.note(r, func(h *history) { h.verdicts = append(h.verdicts, v) }); v.confirmed {
+			q.note(r, func(h *history) { h.verdicts = append(h.verdicts, v) })
+			if v.confirmed {
 				q.confirmed.Add(1)
 			}
 		}
@@ -154,7 +155,8 @@ func (q *queue) verify(t *testing.T) string {
 		slices.SortFunc(h.deliveries, func(a, b delivery) int { return cmp.Compare(a.count, b.count) })
 		total += len(h.deliveries)
 		if problem := h.judge(); problem != "" {
-			if wrong++; wrong <= 10 {
+			wrong++
+			if wrong <= 10 {
 				t.Errorf("partition %d, offset %d %s:%v", at.partition, at.offset, problem, h)
 			}
 		}

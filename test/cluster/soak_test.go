@@ -38,7 +38,8 @@ func TestSoak(t *testing.T) {
 				continue
 			}
 			t.Logf("leaders changed; the machine's longest stall was %v:\nbefore %s\nafter  %s", stall, before, after)
-			if before = after; stall < shortLease/2 {
+			before = after
+			if stall < shortLease/2 {
 				changes++
 			}
 		}

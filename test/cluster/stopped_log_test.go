@@ -156,7 +156,8 @@ func (d *deceived) shell(ctx context.Context, commands string, replace ...string
 	cmd := exec.CommandContext(ctx, "sh", "-ec", `quorate() { "$BINARY" "$@"; }; `+strings.NewReplacer(replace...).Replace(commands))
 	cmd.Dir, cmd.Env = d.c.Dir, append(cmd.Environ(), "BINARY="+binary, "QUORATE_BOOTSTRAP="+strings.Join(d.c.Bootstrap(), ","))
 	out, err := cmd.CombinedOutput()
-	if d.Logf("%s%s", commands, out); err != nil {
+	d.Logf("%s%s", commands, out)
+	if err != nil {
 		err = fmt.Errorf("%s: %w", commands, err)
 	}
 	return string(out), err

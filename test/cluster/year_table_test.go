@@ -52,7 +52,8 @@ func (tb *table) changes(keys *rand.Zipf) (records []*kgo.Record) {
 	for range 20 {
 		key := fmt.Sprint("key ", keys.Uint64())
 		r := &kgo.Record{Topic: tableTopic, Key: []byte(key)}
-		if tb.written++; tb.written%7 == 0 {
+		tb.written++
+		if tb.written%7 == 0 {
 			delete(tb.want, key)
 		} else {
 			r.Value = fmt.Append(nil, tb.written, " ", cryptorand.Text(), cryptorand.Text(), cryptorand.Text(), cryptorand.Text())

@@ -23,7 +23,8 @@ func TestDistanceDelaysAllReplication(t *testing.T) {
 	least, seen := map[string]float64{"commit_p50": 19, "records_p50": 19, "isr/records_p50": 59}, 0
 	for _, s := range r.Samples {
 		if want, ok := least[s.Measure]; ok {
-			if seen++; s.Value < want {
+			seen++
+			if s.Value < want {
 				t.Errorf("%s of contender %d is %v ms, want at least %v ms", s.Measure, s.Contender, s.Value, want)
 			}
 		}

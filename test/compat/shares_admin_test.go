@@ -107,7 +107,8 @@ func useShareTools(s *scene) {
 	note := func(tool, args, want string) {
 		s.t.Helper()
 		out := run(tool, args)
-		if s.note(args, out); !strings.Contains(out, want) {
+		s.note(args, out)
+		if !strings.Contains(out, want) {
 			s.t.Errorf("%s does not print %q: %s", args, want, out)
 		}
 	}

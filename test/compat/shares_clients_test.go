@@ -72,7 +72,8 @@ func (p shareProgram) start(t *testing.T) *shareProcess {
 		_ = cmd.Wait()         // killed
 	})
 	t.Cleanup(func() {
-		if kill(); t.Failed() {
+		kill()
+		if t.Failed() {
 			t.Logf("%s:\n%s", p[0], stderr.Bytes()[max(0, stderr.Len()-20_000):])
 		}
 	})

@@ -298,7 +298,8 @@ func joinAConsumerGroup(s *scene) {
 	for answer == "" && s.ctx.Err() == nil {
 		answer = m.call("poll", briefly)
 	}
-	if s.note("poll", answer); !strings.HasPrefix(answer, "error") {
+	s.note("poll", answer)
+	if !strings.HasPrefix(answer, "error") {
 		s.t.Errorf("got %q, want an error", answer)
 	}
 }

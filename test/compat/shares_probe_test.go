@@ -131,7 +131,8 @@ func (w *probe) acquireFrom(topic [16]byte, partition, batchSize int32) []kmsg.S
 		MaxWaitMillis: 50, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: batchSize,
 		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: partition}}}},
 	})
-	if w.epoch++; resp.ErrorCode != 0 {
+	w.epoch++
+	if resp.ErrorCode != 0 {
 		w.t.Fatalf("ShareFetch on %s: %s", w.target.name, code(resp.ErrorCode))
 	}
 	if len(resp.Topics) == 0 {

@@ -50,7 +50,8 @@ func (s *scene) note(step string, result any) {
 // expect notes a result that the scenario knows in advance.
 func (s *scene) expect(step, got, want string) {
 	s.t.Helper()
-	if s.note(step, got); got != want {
+	s.note(step, got)
+	if got != want {
 		s.t.Errorf("%s: got %q, want %q", step, got, want)
 	}
 }

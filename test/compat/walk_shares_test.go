@@ -60,7 +60,8 @@ func (w *walk) readShare() {
 func (g *groupProbe) subscribe(topic string, id [16]byte, partitions int32) (result string) {
 	g.until("an assignment", func() bool {
 		resp := g.heartbeat(max(g.generation, 0), topic)
-		if result = code(resp.ErrorCode); resp.ErrorCode != 0 {
+		result = code(resp.ErrorCode)
+		if resp.ErrorCode != 0 {
 			return true
 		}
 		g.protocol, g.member, g.generation = "share", g.id, resp.MemberEpoch
@@ -82,7 +83,8 @@ func (w *walk) drainShare(group, topic string, partition int32, last int8) {
 		done = 0
 		for _, s := range w.sides {
 			got, reached := s.groups[group].acquireUpTo(s.topicIDs[topic], partition, newest)
-			if held[s] = append(held[s], got...); reached {
+			held[s] = append(held[s], got...)
+			if reached {
 				done++
 			}
 		}

@@ -113,7 +113,8 @@ func TestProxyThatRemovesItsPrefix(t *testing.T) {
 	b.LogIn(admin, password)
 	b.Follow("Topics")
 	b.Follow("orders")
-	if b.Want("Partitions 6"); b.Address() != "any/where/topics/orders" {
+	b.Want("Partitions 6")
+	if b.Address() != "any/where/topics/orders" {
 		t.Errorf("the topic is at %s", b.Address())
 	}
 }

@@ -64,13 +64,16 @@ func TestKeyboard(t *testing.T) {
 	focused := func() string {
 		return eval[string](b, `() => document.activeElement.id || document.activeElement.name || document.activeElement.innerText`)
 	}
-	if b.Press(kb.Tab); focused() != "Skip to the content" {
+	b.Press(kb.Tab)
+	if focused() != "Skip to the content" {
 		t.Fatalf("the first stop is %q", focused())
 	}
-	if b.Press(kb.Enter); focused() != "main" || !strings.HasPrefix(b.Address(), "topics") {
+	b.Press(kb.Enter)
+	if focused() != "main" || !strings.HasPrefix(b.Address(), "topics") {
 		t.Fatalf("skipping leads to %q at %s", focused(), b.Address())
 	}
-	if b.Press("/"); focused() != "q" {
+	b.Press("/")
+	if focused() != "q" {
 		t.Errorf("the shortcut for the filter leads to %q", focused())
 	}
 }

@@ -185,7 +185,8 @@ func TestChartGrows(t *testing.T) {
 	restore := p.network.hideNames()
 	empty := p.start(0)
 	eventually(t, "the wait for the peers", func() error {
-		if empty.mustRun(); !strings.Contains(empty.log(), "waiting for other nodes") {
+		empty.mustRun()
+		if !strings.Contains(empty.log(), "waiting for other nodes") {
 			return errors.New(empty.log())
 		}
 		return nil

@@ -79,7 +79,8 @@ func roundTrip(t *testing.T, nodes int, clients ...client) (records []string) {
 func wantRecords(t *testing.T, c client, want []string) {
 	t.Helper()
 	got := strings.Fields(c.must(t, "consume", "orders", "-o", "start", "-e"))
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		t.Errorf("consumed %q, want %q", got, want)
 	}
 }

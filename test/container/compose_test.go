@@ -29,7 +29,8 @@ func (w *network) compose(t *testing.T, file string, env ...string) (all []*cont
 		if s.Hostname == "" {
 			c.names = []string{"id-of-" + name, name}
 		}
-		if c.entrypoint, c.args = s.Entrypoint, s.Command; s.HealthCheck != nil {
+		c.entrypoint, c.args = s.Entrypoint, s.Command
+		if s.HealthCheck != nil {
 			c.check = s.HealthCheck.Test
 		}
 		for variable, value := range s.Environment {

@@ -134,7 +134,8 @@ func (w *network) serveNames(socket net.PacketConn) {
 		}
 		m.Response, m.Authoritative, m.RecursionAvailable, m.RCode, m.Additionals = true, true, true, dnsmessage.RCodeNameError, nil
 		for _, address := range found {
-			if m.RCode = dnsmessage.RCodeSuccess; q.Type == dnsmessage.TypeA {
+			m.RCode = dnsmessage.RCodeSuccess
+			if q.Type == dnsmessage.TypeA {
 				header := dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}
 				m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AResource{A: address.As4()}})
 			}

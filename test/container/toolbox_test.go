@@ -66,7 +66,8 @@ func TestKafkaScripts(t *testing.T) {
 		{"kafka-console-producer.sh" + at, "use quorate produce\n2\n"},
 	} {
 		got, err := node.exec("/bin/sh", "-c", "{ "+tt.script+"; } 2>&1; echo $?")
-		if must(t, err); !strings.HasSuffix("\n"+got, tt.want) || len(tt.want) == 2 && got != tt.want {
+		must(t, err)
+		if !strings.HasSuffix("\n"+got, tt.want) || len(tt.want) == 2 && got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.script, got, tt.want)
 		}
 	}
@@ -105,7 +106,8 @@ func TestStartScripts(t *testing.T) {
 			must(t, os.Chmod(file+".new", 0o755))
 			must(t, os.Rename(file+".new", file))
 			eventually(t, "Kafka's log line", func() error {
-				if node.mustRun(); !strings.Contains(node.log(), kafkaReady) {
+				node.mustRun()
+				if !strings.Contains(node.log(), kafkaReady) {
 					return os.ErrNotExist
 				}
 				return nil

@@ -96,7 +96,8 @@ func TestRecordsReachTheDisk(t *testing.T) {
 		for _, mode := range modes {
 			must(w.node.AwaitTopic(ctx, mode, 1))
 			records, err := lab.ReadPartition(ctx, w.cluster.Bootstrap(), mode, 0)
-			if must(err); len(records) != want {
+			must(err)
+			if len(records) != want {
 				t.Errorf("%s: %d records are left, want %d", mode, len(records), want)
 			}
 		}

@@ -109,7 +109,8 @@ func startProgram(t *testing.T, p plan, name string, args ...string) *program {
 		}
 	}()
 	t.Cleanup(func() {
-		if a.stop(); t.Failed() {
+		a.stop()
+		if t.Failed() {
 			t.Logf("the log of %s:\n%s", p.name, log.Bytes()[max(0, log.Len()-5000):])
 		}
 	})

@@ -74,7 +74,8 @@ func (v view) settled() error {
 		for _, b := range m.Brokers {
 			listed = append(listed, b.NodeID)
 		}
-		if slices.Sort(listed); !slices.Equal(listed, live) {
+		slices.Sort(listed)
+		if !slices.Equal(listed, live) {
 			return fmt.Errorf("node %d lists the brokers %v instead of %v", id, listed, live)
 		}
 		if v[m.ControllerID] == nil {

@@ -100,7 +100,8 @@ func (c *Cluster) live(client *kgo.Client) (live brokers, starting error) {
 		if r == nil || c.network.isCut(n.id) {
 			continue
 		}
-		if live[int32(n.id)] = seed; !r.serving.Load() {
+		live[int32(n.id)] = seed
+		if !r.serving.Load() {
 			starting = fmt.Errorf("node %d does not serve clients yet", n.id)
 		}
 	}

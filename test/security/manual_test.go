@@ -167,7 +167,8 @@ type eagerConn struct {
 }
 
 func (c *eagerConn) Write(p []byte) (int, error) {
-	if c.writes++; c.writes != 2 {
+	c.writes++
+	if c.writes != 2 {
 		return c.Conn.Write(p)
 	}
 	n, err := c.Conn.Write(slices.Concat(p, make([]byte, 16<<10)))
@@ -248,7 +249,8 @@ func (d manualCluster) checkAdminPort(t *testing.T, address string) {
 		}
 		resp, err := client.Do(req)
 		must(t, err)
-		if resp.Body.Close(); resp.StatusCode != tt.want {
+		resp.Body.Close()
+		if resp.StatusCode != tt.want {
 			t.Errorf("%s as %q: got %s, want %d", tt.request, tt.user, resp.Status, tt.want)
 		}
 	}

@@ -75,7 +75,8 @@ func jobFor(t test, r declaredRun, s stage) job {
 	if t.alone || !slices.Contains(s.together, r.tier) {
 		label = append(label, t.name)
 	}
-	if s.tier, s.command = r.tier, ""; t.alone {
+	s.tier, s.command = r.tier, ""
+	if t.alone {
 		s.load = alone
 	}
 	return job{stage: s, dir: t.dir, args: r.args, label: strings.Join(append(label, r.args...), " ")}

@@ -62,7 +62,8 @@ func (p *report) finish() error {
 		for action, n := range r.outcomes {
 			outcomes[action] += n
 		}
-		if untested = append(untested, r.untested...); r.err != nil {
+		untested = append(untested, r.untested...)
+		if r.err != nil {
 			failed = append(failed, fmt.Sprintf("%s (%s)", r.job.name(), r.log))
 		}
 	}
@@ -74,7 +75,8 @@ func (p *report) finish() error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	if slices.Sort(untested); len(untested) > 0 {
+	slices.Sort(untested)
+	if len(untested) > 0 {
 		fmt.Fprintf(p.out, "\nnot tested:\n  %s\n", strings.Join(slices.Compact(untested), "\n  "))
 	}
 	fmt.Fprintf(p.out, "\n%d passed, %d failed, %d skipped in %v\n", outcomes["pass"], outcomes["fail"], outcomes["skip"], time.Since(p.began).Round(time.Second))

@@ -78,7 +78,8 @@ func lifeOfATopic(t *testing.T, st store) {
 		}
 		return total < partitions*7*roundBytes, total
 	})
-	if l.forget(1, l.listOffset(1, -2)); len(l.records[1])*valueBytes < 3*roundBytes*9/10 {
+	l.forget(1, l.listOffset(1, -2))
+	if len(l.records[1])*valueBytes < 3*roundBytes*9/10 {
 		t.Errorf("retention has left only %d records", len(l.records[1]))
 	}
 	s.run("topic", "delete", "orders")
@@ -134,7 +135,8 @@ func TestTurningOffAndOn(t *testing.T) {
 	s.alter("orders", "remote.storage.enable=false", "remote.log.delete.on.disable=true")
 	st.awaitChunks(t, 0)
 	for p := range int32(partitions) {
-		if l.forget(p, l.listOffset(p, -2)); len(l.records[p])*valueBytes < 4*roundBytes {
+		l.forget(p, l.listOffset(p, -2))
+		if len(l.records[p])*valueBytes < 4*roundBytes {
 			t.Fatalf("partition %d has only %d records left", p, len(l.records[p]))
 		}
 	}

@@ -106,7 +106,8 @@ func (n *Nodes) First() (string, error) {
 func (n *Nodes) dialer() (http.RoundTripper, string, error) {
 	n.prepare.Do(func() {
 		secure, err := n.tls.Config(n.https)
-		if n.err = err; secure != nil {
+		n.err = err
+		if secure != nil {
 			n.transport = &http.Transport{TLSClientConfig: secure}
 		}
 	})

@@ -184,7 +184,8 @@ func (c *cluster) sizes(ctx context.Context, wanted map[int32][]key) (map[int32]
 			own, err := readSizes(ctx, c.client.Broker(int(id)), keys)
 			mu.Lock()
 			defer mu.Unlock()
-			if sizes[id] = own; err != nil {
+			sizes[id] = own
+			if err != nil {
 				first = cmp.Or(first, failure.Of(fmt.Sprint("broker ", id), err))
 			}
 		})

@@ -104,7 +104,8 @@ func (e *execution) execute(ctx context.Context) error {
 		if err := e.goal.check(s); err != nil {
 			return err
 		}
-		if e.collect(s); len(e.queue)+len(e.active) == 0 {
+		e.collect(s)
+		if len(e.queue)+len(e.active) == 0 {
 			return nil
 		}
 		if err := e.limit.keep(ctx, s); err != nil {

@@ -37,7 +37,8 @@ func TestProgress(t *testing.T) {
 		for i, line := range []string{"one", "two", "one", "three, long"} {
 			p.show(start.Add([]time.Duration{0, time.Second, time.Minute, time.Hour}[i]), func() string { return line })
 		}
-		if p.clear(); out.String() != tt.want {
+		p.clear()
+		if out.String() != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, &out, tt.want)
 		}
 	}

@@ -110,7 +110,8 @@ func (r *report) summary(move, change string) string {
 		if m.unsized {
 			size = "at least " + phrase.Bytes(r.Bytes)
 		}
-		if replicas += len(m.Added()); !m.copies() {
+		replicas += len(m.Added())
+		if !m.copies() {
 			reordered++
 		}
 	}

@@ -79,7 +79,8 @@ func (f *readFlags) run(cmd *cobra.Command, name string) error {
 func (f *readFlags) each(cmd *cobra.Command, e entry, take func(*kgo.Record) error) error {
 	var end int64
 	left, err := e.eachRecord(cmd.Context(), f.isolation == "uncommitted", func(r *kgo.Record) error {
-		if end = max(end, r.Offset+1); r.Offset < f.from {
+		end = max(end, r.Offset+1)
+		if r.Offset < f.from {
 			return nil
 		}
 		return take(r)

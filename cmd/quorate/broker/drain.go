@@ -33,7 +33,8 @@ broker is unregistered. The broker may be down. Nothing changes if too few broke
 				ids = append(ids, id)
 			}
 			slices.Sort(ids)
-			if ids = slices.Compact(ids); !undo {
+			ids = slices.Compact(ids)
+			if !undo {
 				return flags.Drain(cmd, conn, ids)
 			}
 			for _, name := range []string{"dry-run", "throttle", "parallel"} {

@@ -181,7 +181,8 @@ func (r *scrubReport) err() error {
 	var errs []error
 	left := 0
 	for _, b := range r.Brokers {
-		if left += b.Unrepaired; b.Error != "" {
+		left += b.Unrepaired
+		if b.Error != "" {
 			errs = append(errs, fmt.Errorf("scrub broker %d: %s", b.Broker, b.Error))
 		}
 	}

@@ -166,7 +166,8 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	if !measuresUsage {
 		r.result.Warnings = []string{"CPU, memory, bytes written and the machine's background load are measured only on Linux"}
 	}
-	if err = r.rounds(ctx); ctx.Err() != nil {
+	err = r.rounds(ctx)
+	if ctx.Err() != nil {
 		err = nil
 	}
 	r.result.Took = time.Since(r.result.Began)
@@ -326,7 +327,8 @@ func (r *run) turn(ctx context.Context, v visit) error {
 		return nil
 	}
 	name := r.result.Contenders[v.contender].Label
-	if r.failed[v.contender]++; r.failed[v.contender] == tries {
+	r.failed[v.contender]++
+	if r.failed[v.contender] == tries {
 		return fmt.Errorf("%s failed %d times; last error: %w", name, tries, err)
 	}
 	r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("%s failed in round %d, which is discarded: %v", name, v.round+1, firstLine(err)))

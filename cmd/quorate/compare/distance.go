@@ -45,7 +45,8 @@ func (g *grid) addRoundTrips(r *Result, f Finding) {
 	}
 	cells := make([]string, len(f.Estimates)+1) // the difference is that of the row above
 	for c, e := range f.Estimates {
-		if cells[c] = "-"; e.Count > 0 {
+		cells[c] = "-"
+		if e.Count > 0 {
 			cells[c] = r.inRoundTrips(e)
 		}
 	}

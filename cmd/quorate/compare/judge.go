@@ -127,7 +127,8 @@ func (f *Finding) decide(p *Pair) {
 	if p.P > significant || !f.apart(a, b, f.Noise) {
 		return
 	}
-	if p.Winner = p.A; (b > a) == f.Higher {
+	p.Winner = p.A
+	if (b > a) == f.Higher {
 		p.Winner = p.B
 	}
 }

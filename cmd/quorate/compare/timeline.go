@@ -67,7 +67,8 @@ func (t *timeline) between(began, ended time.Time) (a availability) {
 	last, stalled := began, time.Duration(0)
 	wait := func(until time.Time) {
 		gap := until.Sub(last)
-		if a.longest, last = max(a.longest, gap), until; gap > stall {
+		a.longest, last = max(a.longest, gap), until
+		if gap > stall {
 			stalled += gap
 		}
 	}

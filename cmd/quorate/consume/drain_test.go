@@ -67,7 +67,8 @@ func TestDrainEndsWithoutRemovedRecords(t *testing.T) {
 	write("compacted", "a", "b")
 	d := newDrain(client, readUncommitted, "", nil, map[view.PartitionID]span{{Topic: "compacted", Partition: 0}: {0, 2}, {Topic: "trimmed", Partition: 0}: {0, 2}})
 	d.progress = time.Time{}
-	if d.check(ctx); d.done() {
+	d.check(ctx)
+	if d.done() {
 		t.Fatal("the drain has skipped records that exist")
 	}
 	if !kafka.PollUntil(ctx, func() bool {

@@ -85,7 +85,8 @@ func (m *shareMember) stay(ctx context.Context) (time.Duration, error) {
 		}
 		return idleRound, nil
 	}
-	if m.epoch = resp.MemberEpoch; resp.Assignment != nil {
+	m.epoch = resp.MemberEpoch
+	if resp.Assignment != nil {
 		m.assigned.Store(resp.Assignment)
 	}
 	return max(time.Duration(resp.HeartbeatIntervalMillis)*time.Millisecond, idleRound), nil

@@ -175,7 +175,8 @@ func isSessionLost(err error) bool {
 
 // advance notes the outcome of a request, and returns err.
 func (s *shareSession) advance(err error) error {
-	if s.epoch = max(s.epoch+1, 1); err != nil { // after an overflow, epochs continue at 1
+	s.epoch = max(s.epoch+1, 1)
+	if err != nil { // after an overflow, epochs continue at 1
 		s.epoch, s.failed = 0, true
 	}
 	return err

@@ -23,7 +23,8 @@ func (c *cluster) replicateWith(ctx context.Context, to backend) (string, error)
 	}
 	if to.path != "" {
 		// A name is never reused, because its process and its directory outlive the topic's stay for a while.
-		if c.carriers++; c.carriers > 1 {
+		c.carriers++
+		if c.carriers > 1 {
 			to.name = fmt.Sprintf("%s-%d", to.name, c.carriers)
 		}
 	}

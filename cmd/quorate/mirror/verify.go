@@ -107,7 +107,8 @@ func (all comparisons) err() error {
 	var errs []error
 	var different int64
 	for _, x := range all {
-		if different += x.Different; x.Error != "" {
+		different += x.Different
+		if x.Error != "" {
 			errs = append(errs, fmt.Errorf("compare %s-%d: %s", x.Topic, x.Partition, x.Error))
 		}
 	}

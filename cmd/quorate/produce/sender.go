@@ -126,7 +126,8 @@ func (s *sender) send(ctx context.Context, records []*kgo.Record) error {
 		if failed != nil {
 			return failed
 		}
-		if records = records[n:]; len(again) > 0 {
+		records = records[n:]
+		if len(again) > 0 {
 			records = append(again, records...)
 		}
 	}

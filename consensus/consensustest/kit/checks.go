@@ -81,7 +81,8 @@ func (c *checks) breaks(rule, format string, args ...any) {
 }
 
 func (c *checks) breaksLocked(rule, format string, args ...any) {
-	if c.found[rule]++; c.found[rule] <= maxFindings {
+	c.found[rule]++
+	if c.found[rule] <= maxFindings {
 		c.report(Finding{Rule: rule, What: fmt.Sprintf(format, args...)})
 	}
 }

@@ -30,7 +30,8 @@ func (cl *cluster) persists(rule string, window func() (what string, stalled boo
 		if stalled && after-before <= possible {
 			continue
 		}
-		if wrong++; wrong == wrongWindows {
+		wrong++
+		if wrong == wrongWindows {
 			cl.t.giveUp(rule, "%s (%d times)", what, wrongWindows)
 		}
 	}

@@ -75,7 +75,8 @@ func TestWatch(t *testing.T) {
 		began := time.Now()
 		looks = 0
 		stalled := cl.watch(10*time.Second, func() {
-			if looks++; looks == 10 {
+			looks++
+			if looks == 10 {
 				time.Sleep(9 * time.Second)
 			}
 		})

@@ -111,7 +111,8 @@ func sign(template *x509.Certificate, by *Authority) Certificate {
 		Leaf: must(x509.ParseCertificate(der)), key: key,
 		Cert: encode("CERTIFICATE", der), Key: encode("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(key))),
 	}
-	if c.CA = c.Cert; by != nil {
+	c.CA = c.Cert
+	if by != nil {
 		c.CA = by.Cert
 	}
 	return c

@@ -55,11 +55,13 @@ func (l *loan) marshal() (pieces mem.BufferSlice, err error) {
 	b := appendHead(nil, batchField, proto.Size(batch))
 	for _, e := range batch.Entries {
 		data, lends := e.Data, isLent(e)
-		if b = appendHead(b, entriesField, proto.Size(e)); lends {
+		b = appendHead(b, entriesField, proto.Size(e))
+		if lends {
 			e.Data = nil
 		}
 		b, err = proto.MarshalOptions{}.MarshalAppend(b, e)
-		if e.Data = data; err != nil {
+		e.Data = data
+		if err != nil {
 			return nil, err
 		}
 		if lends {

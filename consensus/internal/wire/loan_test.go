@@ -35,7 +35,8 @@ func TestProposalOutlivesItsFrames(t *testing.T) {
 	if err == nil {
 		err = newCodec().Unmarshal(mem.BufferSlice{mem.SliceBuffer(b[:10]), mem.SliceBuffer(b[10:])}, got)
 	}
-	if clear(b); err != nil || !proto.Equal(got, want) {
+	clear(b)
+	if err != nil || !proto.Equal(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }

@@ -77,7 +77,8 @@ func (l *Lobby) Leave(conn net.Conn) {
 
 func (l *Lobby) removeLocked(i int) {
 	host := l.waiting[i].host
-	if l.perHost[host]--; l.perHost[host] == 0 {
+	l.perHost[host]--
+	if l.perHost[host] == 0 {
 		delete(l.perHost, host)
 	}
 	l.waiting = slices.Delete(l.waiting, i, i+1)

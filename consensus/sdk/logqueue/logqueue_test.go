@@ -125,7 +125,8 @@ type slow struct {
 }
 
 func (s *slow) Write(b []byte) (int, error) {
-	if s.calls++; s.calls%2 == 1 {
+	s.calls++
+	if s.calls%2 == 1 {
 		n, _ := s.pipe.Write(b[:len(b)/2])
 		return n, syscall.EAGAIN
 	}

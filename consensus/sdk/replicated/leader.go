@@ -112,7 +112,8 @@ func (l *loop) handOver(to uint64) error {
 }
 
 func (r *role) tick() {
-	if r.handOverTicks--; r.handOverTicks <= 0 {
+	r.handOverTicks--
+	if r.handOverTicks <= 0 {
 		r.successor = consensus.NoLeader
 	}
 }

@@ -47,7 +47,8 @@ func (m *logModel) append(t *rapid.T) {
 	var entries []Entry
 	for i, term := range rapid.SliceOfN(rapid.Uint64Range(1, 2), 1, 3).Draw(t, "terms") {
 		index := from + uint64(i)
-		if entries = append(entries, entryAt(index, term)); index == uint64(len(m.terms)) || m.terms[index] != term {
+		entries = append(entries, entryAt(index, term))
+		if index == uint64(len(m.terms)) || m.terms[index] != term {
 			m.terms = append(m.terms[:index], term)
 		}
 	}

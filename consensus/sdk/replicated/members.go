@@ -168,7 +168,8 @@ func (m *Members) compacted(index uint64) {
 }
 
 func (m *Members) tick() {
-	if m.farewellTicks--; m.farewellTicks <= 0 && len(m.departed) > 0 {
+	m.farewellTicks--
+	if m.farewellTicks <= 0 && len(m.departed) > 0 {
 		m.departed = nil
 		m.update()
 	}

@@ -41,7 +41,8 @@ func (r *receiver[M]) Receive(ctx context.Context, from uint64, data []byte) err
 		return err
 	}
 	if !r.inbox.call(func(l *loop) {
-		if room.Release(); !l.stopped() {
+		room.Release()
+		if !l.stopped() {
 			r.algorithm.Receive(from, body, entries)
 		}
 	}) {

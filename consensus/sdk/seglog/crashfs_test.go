@@ -56,7 +56,8 @@ func (c *crashFS) spend() error {
 		return errPowerCut
 	}
 	c.budget--
-	if c.healthy--; c.healthy == 0 {
+	c.healthy--
+	if c.healthy == 0 {
 		return errDisk
 	}
 	return nil

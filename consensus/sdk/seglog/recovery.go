@@ -134,7 +134,8 @@ func (l *Log) replay(s *segment, b []byte, last bool) error {
 			return fmt.Errorf("damage in %s at %d: %w", s.name, offset, err)
 		}
 		offset += int64(n)
-		if durable = max(durable, int64(r.synced)); r.kind == kindBase {
+		durable = max(durable, int64(r.synced))
+		if r.kind == kindBase {
 			durable = offset // base records are synced before the segment is renamed
 		}
 	}

@@ -133,7 +133,8 @@ func TestFind(t *testing.T) {
 		"permission": {func(f *Filter) { f.Permission = Deny }, 1},
 	} {
 		f := AnyBinding()
-		if tt.narrow(&f); len(s.Find(f)) != tt.want {
+		tt.narrow(&f)
+		if len(s.Find(f)) != tt.want {
 			t.Errorf("%s: got %v, want %d bindings", name, s.Find(f), tt.want)
 		}
 	}

@@ -25,10 +25,12 @@ func TestRepeatedPasswordDelaysOthersByOneCheck(t *testing.T) {
 		}
 		synctest.Wait()
 		check("impatient", time.Millisecond)
-		if check("right", time.Hour); time.Since(began) != 2*time.Second {
+		check("right", time.Hour)
+		if time.Since(began) != 2*time.Second {
 			t.Errorf("the login took %v, want the time of one other check and its own", time.Since(began))
 		}
-		if retries.Wait(); len(q.lines) > 0 {
+		retries.Wait()
+		if len(q.lines) > 0 {
 			t.Errorf("%d passwords are still in memory", len(q.lines))
 		}
 	})

@@ -75,7 +75,8 @@ func troubledCluster(random *rand.Rand) cluster {
 func eachSeed(t *testing.T, seeds uint64, f func(random *rand.Rand)) {
 	t.Helper()
 	for seed := range seeds {
-		if f(rand.New(rand.NewPCG(seed, 0))); t.Failed() {
+		f(rand.New(rand.NewPCG(seed, 0)))
+		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
 	}

@@ -134,7 +134,8 @@ func (c *cluster) called() {
 	if !c.callAt.Equal(time.Now()) {
 		c.calls, c.callAt = 0, time.Now()
 	}
-	if c.calls++; c.calls > 10_000 {
+	c.calls++
+	if c.calls > 10_000 {
 		panic("a loop calls the node or its backend without waiting")
 	}
 }

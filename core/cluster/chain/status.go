@@ -94,7 +94,8 @@ func (l *Log) Switch() Status {
 			wishes[l.cfg.BrokerID] = wish.Backend
 		}
 	}
-	if s.Wishes = nil; len(wishes) > 0 {
+	s.Wishes = nil
+	if len(wishes) > 0 {
 		s.Wishes = wishes
 	}
 	return s

@@ -222,7 +222,8 @@ func (t *trial) complain(problem string) {
 func (t *trial) update(change func(*progress)) {
 	before, _ := t.progress.Get()
 	after := before
-	if change(&after); after != before {
+	change(&after)
+	if after != before {
 		t.progress.Set(after)
 		t.l.reported.Wake()
 	}

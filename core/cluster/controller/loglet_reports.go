@@ -48,7 +48,8 @@ func (r Reporter) ReportLoglets(ctx context.Context, report logletstate.Report) 
 		if !canRetry(nil, err) {
 			return err
 		}
-		if wait(ctx, nil, retryPause); ctx.Err() != nil {
+		wait(ctx, nil, retryPause)
+		if ctx.Err() != nil {
 			return fmt.Errorf("%w: %w", ErrNoController, err)
 		}
 	}

@@ -47,7 +47,8 @@ func TestLogletWithoutAVoterEndsByItself(t *testing.T) {
 	s.restart(2, 12)
 	s.stand(1, orphanWith(election.RolledBack, 50))
 	s.stand(2, orphanWith(election.RolledBack, 70))
-	if s.stand(3, orphanWith(election.None, 60)); !s.partition().OnLoglet() {
+	s.stand(3, orphanWith(election.None, 60))
+	if !s.partition().OnLoglet() {
 		t.Fatal("an unclean election was held without consent")
 	}
 	s.stand(3, orphanWith(election.RolledBack, 60))

@@ -52,7 +52,8 @@ func (d *logletDecider) changeLoglet(l *metadata.Loglet, next metadata.Loglet, a
 	if !slices.Contains(inSync, next.Leader) {
 		next.Leader = metadata.NoLeader
 	}
-	if next.InSync = inSync; len(inSync) == 0 {
+	next.InSync = inSync
+	if len(inSync) == 0 {
 		next.InSync = l.InSync
 	}
 	next.Formed = next.Formed || len(inSync) == len(l.Members)

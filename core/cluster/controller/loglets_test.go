@@ -251,16 +251,19 @@ func TestPreferredLeaderOfALoglet(t *testing.T) {
 	s.leads(2, 2, 2, 3)
 	wantCode(t, "out of sync", protocol.CodeOf(s.elector.electOne("orders", 0, preferredElection, aliveBrokers(s.delta))), protocol.PreferredLeaderNotAvailable)
 	s.leads(2, 2, 1, 2, 3)
-	if s.elector.returnLeaders(maxReturned, new(bench).trusts); !returning() {
+	s.elector.returnLeaders(maxReturned, new(bench).trusts)
+	if !returning() {
 		t.Error("the leader is not asked to hand over")
 	}
-	if s.stand(2, logletstate.Standing{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true}); returning() {
+	s.stand(2, logletstate.Standing{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true})
+	if returning() {
 		t.Error("a leader that cannot hand over is still asked to")
 	}
 	if err := s.elector.electOne("orders", 0, preferredElection, aliveBrokers(s.delta)); err != nil || !returning() {
 		t.Errorf("the election was not passed on: %v", err)
 	}
-	if s.leads(1, 3, 1, 2, 3); returning() {
+	s.leads(1, 3, 1, 2, 3)
+	if returning() {
 		t.Error("the preferred leader is asked to hand over")
 	}
 }
@@ -291,7 +294,8 @@ func TestUncleanElectionEndsALoglet(t *testing.T) {
 		s.stand(2, logletstate.Standing{Terms: 1, Records: 100, Abandoned: true})
 		wantCode(t, "while broker 3 may have a leader", elect(), protocol.EligibleLeadersNotAvailable)
 		s.want("a", "a has no leader; it needs 2 of brokers [1 2 3]", "leader -1, epoch 1, ISR [2 3]")
-		if s.stand(3, logletstate.Standing{Terms: 1, Records: 200, Abandoned: true}); !automatic {
+		s.stand(3, logletstate.Standing{Terms: 1, Records: 200, Abandoned: true})
+		if !automatic {
 			wantCode(t, "election", elect(), protocol.None)
 		}
 		s.want("isr", "broker 1 is down", "leader 3, epoch 1002, ISR [3]")

@@ -114,7 +114,8 @@ func (r Reporter) ChangeMirror(ctx context.Context, change MirrorChange) (out Mi
 		if !canRetry(nil, err) {
 			return out, asAnswer(err)
 		}
-		if wait(ctx, nil, retryPause); ctx.Err() != nil {
+		wait(ctx, nil, retryPause)
+		if ctx.Err() != nil {
 			return out, fmt.Errorf("%w: %w", ErrNoController, err)
 		}
 	}

@@ -91,11 +91,13 @@ func TestStalledControllerFencesNoBroker(t *testing.T) {
 	r.t.live.contacts[3] = contact{heard: epoch0, refused: true}
 	r.t.detectStall(epoch0)
 	later := epoch0.Add(r.cfg.SessionTimeout / 2)
-	if r.t.detectStall(later); !r.t.live.anyExpired(img, later) {
+	r.t.detectStall(later)
+	if !r.t.live.anyExpired(img, later) {
 		t.Error("sessions were restarted although the controller did not stall")
 	}
 	later = later.Add(r.cfg.SessionTimeout/2 + 1)
-	if r.t.detectStall(later); r.t.live.anyExpired(img, later) {
+	r.t.detectStall(later)
+	if r.t.live.anyExpired(img, later) {
 		t.Error("a broker is fenced because the controller stalled")
 	}
 }
@@ -118,7 +120,8 @@ func TestLargestTopic(t *testing.T) {
 		r := testRound(image(t, records...), func(c *Config) { c.NumPartitions = int32(min(tt.partitions, 10_000)) })
 		topic := kmsg.CreateTopicsRequestTopic{Topic: "large", NumPartitions: int32(tt.partitions), ReplicationFactor: int16(tt.replicas)}
 		def := topic
-		if def.Topic = "default"; tt.partitions <= 10_000 {
+		def.Topic = "default"
+		if tt.partitions <= 10_000 {
 			def.NumPartitions = -1
 		}
 		req := kmsg.NewPtrCreateTopicsRequest()

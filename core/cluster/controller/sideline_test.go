@@ -113,7 +113,8 @@ func TestSidelinedBrokerKeepsOnlyWhatOthersCannotDo(t *testing.T) {
 			t.Errorf("rejoining while sidelined: got %v", code)
 		}
 		o.ill.Store(0)
-		if time.Sleep(testProbation - time.Second); !isSidelined() {
+		time.Sleep(testProbation - time.Second)
+		if !isSidelined() {
 			t.Error("broker 2 was reinstated before the end of its probation")
 		}
 		c.eventually("broker 2 is reinstated", 2*time.Second, func() bool { return !isSidelined() })

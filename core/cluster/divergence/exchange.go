@@ -137,7 +137,8 @@ func (w *Watch) statements() map[int32]statement {
 		_, stopped := w.cfg.Findings.Current().Stop(lineage, g)
 		compares := !stopped && len(heads) > 0 && slices.Contains(members, w.cfg.BrokerID)
 		for _, peer := range members {
-			if include(peer); compares {
+			include(peer)
+			if compares {
 				all[peer].Heads[g] = heads
 			}
 		}
@@ -228,7 +229,8 @@ func (x *exchange) call(ctx context.Context, peer int32, s statement) {
 }
 
 func (x *exchange) take(o outcome) {
-	if delete(x.calling, o.peer); o.Settled {
+	delete(x.calling, o.peer)
+	if o.Settled {
 		x.settled[o.peer] = o.sent
 	}
 	x.adopt(o.sent.Lineage, o.Stops)

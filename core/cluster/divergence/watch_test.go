@@ -155,7 +155,8 @@ func TestReplicasThatAgreeFallSilent(t *testing.T) {
 		apply(1, 10_000, &b[2].metadata, &b[3].metadata, &b[1].loglet, &b[3].loglet)
 		c.want("", b[1:]...)
 		c.calls.Store(0)
-		if c.settle(); c.calls.Load() != 0 {
+		c.settle()
+		if c.calls.Load() != 0 {
 			c.Errorf("an idle cluster has made %d calls", c.calls.Load())
 		}
 	})
@@ -246,7 +247,8 @@ func TestStopSurvivesARestartButNotARestore(t *testing.T) {
 		c.want("", restored)
 		restored.away.Store(true)
 		restarted.image.Store(c.image(2))
-		if c.settle(); len(restarted.cfg.Findings.Current().Stops) != 0 {
+		c.settle()
+		if len(restarted.cfg.Findings.Current().Stops) != 0 {
 			c.Error("the stop of an earlier lineage is kept")
 		}
 	})

@@ -26,7 +26,8 @@ func TestOnlyAMemberRetiresAReplica(t *testing.T) {
 		want(down, "after 1")
 
 		accuser.Observer = false
-		if w.meet(accuser); !w.cardFor(0).Retired {
+		w.meet(accuser)
+		if !w.cardFor(0).Retired {
 			t.Error("a member's accusation has not retired the replica")
 		}
 	})

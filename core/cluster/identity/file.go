@@ -114,7 +114,8 @@ func (f *file) update(change func(*state)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	next := *f.get()
-	if change(&next); !reflect.DeepEqual(&next, f.get()) {
+	change(&next)
+	if !reflect.DeepEqual(&next, f.get()) {
 		f.now.Store(&next)
 	}
 }

@@ -61,7 +61,8 @@ func (a acceptor) after(p proposal) acceptor {
 	if p.Ballot.less(a.Promised) {
 		return a
 	}
-	if a.Promised = p.Ballot; p.Charter != nil {
+	a.Promised = p.Ballot
+	if p.Charter != nil {
 		a.Accepted, a.Charter = p.Ballot, p.Charter
 	}
 	return a
@@ -125,7 +126,10 @@ func (p *proposer) poll(ctx context.Context, present []int32, ask proposal) (map
 		v, err := p.ask(ctx, node, ask)
 		if err != nil {
 			failure = err
-		} else if p.round = max(p.round, v.Promised.Round); v.Promised == ask.Ballot {
+			continue
+		}
+		p.round = max(p.round, v.Promised.Round)
+		if v.Promised == ask.Ballot {
 			votes[node] = v
 		}
 	}

@@ -137,7 +137,8 @@ func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
 		k.stampLog()
 		now := w.file.get()
 		news := p.Leadership != last.Leadership || now.Position != before.Position || now.History.Count != before.History.Count
-		if last = p; p.led() {
+		last = p
+		if p.led() {
 			w.lone.Store(false)
 		}
 		if ctx.Err() != nil {

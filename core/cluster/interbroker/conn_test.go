@@ -67,7 +67,8 @@ func TestLaneLearnsOfALossBeforeTheCallers(t *testing.T) {
 		default:
 		}
 	}), &slog.HandlerOptions{Level: slog.LevelDebug}))
-	if c.close(io.EOF); !logged || c.lane.conn != nil {
+	c.close(io.EOF)
+	if !logged || c.lane.conn != nil {
 		t.Error("the lane has kept its connection")
 	}
 }

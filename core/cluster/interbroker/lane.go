@@ -154,7 +154,8 @@ func (l *lane) dial(addresses []string, done chan struct{}) {
 	}
 	l.failure = err
 	l.pauseLocked()
-	if l.attempts++; l.attempts == 1 {
+	l.attempts++
+	if l.attempts == 1 {
 		l.log.Info("cannot connect to broker", "addresses", addresses, "error", err)
 	}
 }

@@ -292,7 +292,8 @@ func TestPause(t *testing.T) {
 	t.Parallel()
 	l := &lane{pool: &Pool{cfg: Config{BackoffMin: 50, BackoffMax: 300}}}
 	for _, want := range []time.Duration{50, 100, 200, 300, 300} {
-		if l.pauseLocked(); l.backoff != want {
+		l.pauseLocked()
+		if l.backoff != want {
 			t.Errorf("got %d, want %d", l.backoff, want)
 		}
 	}

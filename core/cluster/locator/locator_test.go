@@ -107,11 +107,13 @@ func TestAllMembersMove(t *testing.T) {
 			}
 		}
 		c.nodes[1].lead.Role = consensus.LeaderReady
-		if c.run(t.Context()); addressesOf(c.members) != want {
+		c.run(t.Context())
+		if addressesOf(c.members) != want {
 			t.Errorf("the log lists %s, want %s", addressesOf(c.members), want)
 		}
 		c.members[2].Address, c.nodes[2].lead = "planned", consensus.Leadership{}
-		if c.run(t.Context()); c.members[2].Address != "planned" {
+		c.run(t.Context())
+		if c.members[2].Address != "planned" {
 			t.Error("an operator's change was undone")
 		}
 	})
@@ -131,7 +133,8 @@ func TestOneMemberMoves(t *testing.T) {
 			c := newTrio("old1", "old2", "new3")
 			c.fixed, c.nodes[2].cluster = tt.fixed, tt.cluster
 			c.nodes[0].lead, c.nodes[1].lead.Leader = consensus.Leadership{Leader: 1, Role: consensus.LeaderReady}, 1
-			if c.run(t.Context()); c.members[2].Address != tt.listed || len(c.nodes[0].redirects) != tt.redirects {
+			c.run(t.Context())
+			if c.members[2].Address != tt.listed || len(c.nodes[0].redirects) != tt.redirects {
 				t.Errorf("%s: the log lists %s, and the leader was reopened with %q", name, addressesOf(c.members), c.nodes[0].redirects)
 			}
 		})

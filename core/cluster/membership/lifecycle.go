@@ -25,7 +25,8 @@ type Lifecycle struct {
 func (l *Lifecycle) Run(ctx context.Context) error {
 	if l.Candidate != nil {
 		var err error
-		if l.Promotion.Role, err = l.Candidate.Await(ctx); ctx.Err() != nil {
+		l.Promotion.Role, err = l.Candidate.Await(ctx)
+		if ctx.Err() != nil {
 			return nil //nolint:nilerr // the broker is stopping
 		} else if err != nil {
 			return err

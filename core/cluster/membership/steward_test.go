@@ -348,7 +348,8 @@ func TestCandidate(t *testing.T) {
 					},
 					Check: func(context.Context, observer.Generation) error { return nil },
 					Start: func(_ context.Context, g observer.Generation) error {
-						if starts++; starts < 3 || g != generation {
+						starts++
+						if starts < 3 || g != generation {
 							return errors.New("the port is in use")
 						}
 						return nil

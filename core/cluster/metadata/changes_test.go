@@ -34,7 +34,8 @@ func TestChangedTopics(t *testing.T) {
 		for before, after := range mustImage(t, base, tt.records...).ChangedTopics(base) {
 			got = append(got, fmt.Sprint(name(before), ">", name(after)))
 		}
-		if slices.Sort(got); !slices.Equal(got, tt.want) {
+		slices.Sort(got)
+		if !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}

@@ -202,7 +202,8 @@ func TestStopLimitsAReplay(t *testing.T) {
 		backend := &told{entries: h.entries}
 		wantStop(t, backend.load(t, stop), 5, 4)
 		backend.WantSnapshot(1)
-		if synctest.Wait(); backend.saves != 0 {
+		synctest.Wait()
+		if backend.saves != 0 {
 			t.Error("a stopped log was given a snapshot")
 		}
 		stop.Lineage++
@@ -218,7 +219,8 @@ func TestRestoreBeginsAnotherLineage(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.images = append(h.images, restored)
-	if h.propose(topic(6)); restored.Lineage != 0 || h.last().Lineage == 0 || h.last().Lineage == before.Lineage {
+	h.propose(topic(6))
+	if restored.Lineage != 0 || h.last().Lineage == 0 || h.last().Lineage == before.Lineage {
 		t.Errorf("the lineage goes from %d through %d to %d", before.Lineage, restored.Lineage, h.last().Lineage)
 	}
 }

@@ -25,7 +25,8 @@ func (d *Delta) replayLoglet(rec LogletRecord) error {
 	if err := next.check(old, d.NextLoglet()); err != nil {
 		return fmt.Errorf("replay loglet %d: %w", next.ID, err)
 	}
-	if next.Partitions = 0; exists {
+	next.Partitions = 0
+	if exists {
 		next.Partitions, next.Slots = old.Partitions, old.Slots
 	}
 	d.mutableLoglets()[next.ID] = &next

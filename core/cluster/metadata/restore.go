@@ -74,7 +74,8 @@ func (i *Image) WithoutLoglets(isr func(topic UUID, partition int32, p *Partitio
 				continue
 			}
 			p := *old
-			if p.Slot = nil; old.OnLoglet() {
+			p.Slot = nil
+			if old.OnLoglet() {
 				p.ISR, p.Leader, p.LeaderEpoch = isr(id, int32(n), old), NoLeader, old.LastPossibleEpoch()+1
 			}
 			p.PartitionEpoch++

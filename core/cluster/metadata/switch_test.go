@@ -79,7 +79,8 @@ type subscriptions struct {
 }
 
 func (s subscriptions) Subscribe(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
-	if s.from <- from; len(s.from) > 1 {
+	s.from <- from
+	if len(s.from) > 1 {
 		<-ctx.Done()
 	}
 	if ctx.Err() != nil {

@@ -223,7 +223,8 @@ func (n *node) Call(ctx context.Context, id int32, _, name string, args, result 
 	if b.hung {
 		<-ctx.Done()
 	}
-	if pause(ctx, b.perByte*time.Duration(len(resp.ResponseData))); ctx.Err() != nil {
+	pause(ctx, b.perByte*time.Duration(len(resp.ResponseData)))
+	if ctx.Err() != nil {
 		return nil, interbroker.ErrUncertain
 	}
 	return interbroker.OpenCall(resp, result)

@@ -67,7 +67,8 @@ func (f *fetcher) run(ctx context.Context) error {
 		}
 		f.download = download{}
 		f.leave(id, err)
-		if f.failures++; f.failures > len(f.memberBrokers()) {
+		f.failures++
+		if f.failures > len(f.memberBrokers()) {
 			pause(ctx, f.shortWait()-time.Since(begun))
 		}
 	}

@@ -112,7 +112,8 @@ func TestMemoryIsBounded(t *testing.T) {
 		l.Charge(start, megabyte(strconv.Itoa(i)), 1, 1)
 	}
 	peak := len(l.buckets)
-	if l.sweep(start.Add(time.Hour)); peak != maxBuckets+1 || len(l.buckets) != 0 {
+	l.sweep(start.Add(time.Hour))
+	if peak != maxBuckets+1 || len(l.buckets) != 0 {
 		t.Errorf("got %d buckets before the sweep and %d after, want %d and 0", peak, len(l.buckets), maxBuckets+1)
 	}
 }

@@ -18,7 +18,8 @@ func (k Kind) ParseRate(value string) (float64, error) {
 		}
 		return float64(rate), k.Check(float64(rate))
 	}
-	if text = strings.TrimSuffix(strings.ToLower(text), "/s"); k == Request {
+	text = strings.TrimSuffix(strings.ToLower(text), "/s")
+	if k == Request {
 		text = strings.TrimSuffix(text, "%")
 	}
 	rate, err := strconv.ParseFloat(text, 64)

@@ -74,7 +74,8 @@ func Assess(cfg Config, members []Member) *Verdict {
 	ill, slow := map[int32]Finding{}, map[int32]bool{}
 	for _, m := range members {
 		job, behind := outpaced(cfg, m, members)
-		if slow[m.ID] = behind; behind && job.Stalled {
+		slow[m.ID] = behind
+		if behind && job.Stalled {
 			ill[m.ID] = Finding{Broker: m.ID, Kind: KindStalled, Job: job.Name, Cause: stallCause(m.ID, job)}
 		} else if f, found := network.blame(m); found {
 			ill[m.ID] = f

@@ -53,7 +53,8 @@ func TestOwnStall(t *testing.T) {
 		age  time.Duration
 		want string
 	}{{1, 2 * time.Second, "false false false"}, {1, 6 * time.Second, "true true true"}, {2, 6 * time.Second, "false false false"}, {2, time.Second, "true false true"}} {
-		if s.job(step.slow, step.age, step.age); judge() != step.want {
+		s.job(step.slow, step.age, step.age)
+		if judge() != step.want {
 			t.Errorf("after %v on broker %d: got %s, want %s", step.age, step.slow, judge(), step.want)
 		}
 	}

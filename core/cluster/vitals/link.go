@@ -42,7 +42,8 @@ func (l *link) begin(now time.Time) {
 func (l *link) end(cfg Config, took time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.failure = err; err == nil {
+	l.failure = err
+	if err == nil {
 		if !l.proven || took < l.best {
 			l.best = took
 		}

@@ -183,7 +183,8 @@ func TestIdleDisksAreNotTakenForFastOnes(t *testing.T) {
 		stop()
 		c.expect(t, 2*syncTime, "", 1, 2, 3)
 		c.probes.Store(0)
-		if time.Sleep(time.Minute); c.probes.Load() != 0 {
+		time.Sleep(time.Minute)
+		if c.probes.Load() != 0 {
 			t.Errorf("an idle cluster has probed its disks %d times", c.probes.Load())
 		}
 	})

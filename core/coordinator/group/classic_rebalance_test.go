@@ -320,7 +320,8 @@ func TestRefusedEmptyRecordIsRetried(t *testing.T) {
 		time.Sleep(2 * writeRetry)
 		b.failover()
 		b.wantState(empty)
-		if join(t, next); next.generation != c.generation+2 {
+		join(t, next)
+		if next.generation != c.generation+2 {
 			t.Errorf("got generation %d, want %d", next.generation, c.generation+2)
 		}
 	})

@@ -68,7 +68,8 @@ func (d *directory) forgetUnused(id string) {
 			return
 		}
 		layers[0].stop(protocol.UnknownMemberID)
-		if d.byID[id] = slices.Delete(layers, 0, 1); len(layers) == 1 {
+		d.byID[id] = slices.Delete(layers, 0, 1)
+		if len(layers) == 1 {
 			delete(d.byID, id)
 		}
 	}

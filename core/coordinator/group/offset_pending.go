@@ -46,7 +46,8 @@ func (p *pendingOffsets) orphans(img *metadata.Image) (keys []groupPartition) {
 			if !isOrphan(o.offset, k, img) {
 				continue
 			}
-			if orphaned[k]++; orphaned[k] == p.count[k] {
+			orphaned[k]++
+			if orphaned[k] == p.count[k] {
 				keys = append(keys, k)
 			}
 		}
@@ -101,7 +102,8 @@ func (p *pendingOffsets) drop(producerID int64, k groupPartition) {
 }
 
 func (p *pendingOffsets) uncount(k groupPartition) {
-	if p.count[k]--; p.count[k] == 0 {
+	p.count[k]--
+	if p.count[k] == 0 {
 		delete(p.count, k)
 	}
 }

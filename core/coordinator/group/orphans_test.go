@@ -62,7 +62,8 @@ func (b *broker) wantShareStarts(want string) {
 func TestShareGroupStartsAnAddedPartitionAtItsBeginning(t *testing.T) {
 	for _, subscribed := range []string{"orders", "clicks"} {
 		scenario(t, nil, func(_ *testing.T, b *broker) {
-			if b.subscribeShare(subscribed); subscribed != "orders" {
+			b.subscribeShare(subscribed)
+			if subscribed != "orders" {
 				b.readShare(1, progress.NoStart, progress.NoStart)
 			}
 			b.addToOrders(3, 0)

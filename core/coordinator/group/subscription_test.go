@@ -39,7 +39,8 @@ func TestUnsplitListOfTopicsAffectsNoOtherMember(t *testing.T) {
 			want(t, "join", mistaken.join(), protocol.None)
 			settleAgents(t, mistaken, right)
 			mistaken.wantOwned(nil)
-			if right.wantOwned(all); len(all) == 0 {
+			right.wantOwned(all)
+			if len(all) == 0 {
 				t.Error("the first member got no partitions")
 			}
 		})

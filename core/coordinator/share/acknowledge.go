@@ -93,7 +93,8 @@ func (q *queue) acknowledge(member string, acks []Acknowledgement, settings Sett
 			return true
 		})
 	}
-	if w.tidy(); changed {
+	w.tidy()
+	if changed {
 		q.changed()
 	}
 	if released || wasFull {

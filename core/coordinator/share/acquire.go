@@ -81,7 +81,8 @@ func (q *queue) acquire(batches []batch, from int64, a *appetite, p *portion) (f
 			changed = true
 		}
 		took, touched := q.acquireBatch(b, max(from, empty+1), a, p)
-		if changed, from = changed || touched, b.last+1; !took {
+		changed, from = changed || touched, b.last+1
+		if !took {
 			continue
 		}
 		if first < 0 {

@@ -235,7 +235,8 @@ func (s *memoryStore) ShareProgress(ctx context.Context, req progress.Request) (
 	if how.err != nil {
 		return resp, how.err
 	}
-	if resp = s.apply(req); how.edit != nil {
+	resp = s.apply(req)
+	if how.edit != nil {
 		how.edit(&resp)
 	}
 	return resp, nil

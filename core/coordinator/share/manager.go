@@ -67,7 +67,8 @@ func (m *Manager) start(g *group, write func(context.Context)) bool {
 
 // leave ends one use of a group. The caller holds mu.
 func (m *Manager) leave(g *group) {
-	if g.uses--; g.uses == 0 && m.groups[g.id] == g {
+	g.uses--
+	if g.uses == 0 && m.groups[g.id] == g {
 		delete(m.groups, g.id)
 	}
 }

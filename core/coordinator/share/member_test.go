@@ -122,7 +122,8 @@ func checkRecords(r Result) error {
 	for _, records := range r.Records {
 		part := make([]byte, records.Size())
 		_, err := records.ReadAt(part, 0)
-		if records.Release(); err != nil {
+		records.Release()
+		if err != nil {
 			return err
 		}
 		sent = append(sent, part...)

@@ -101,7 +101,8 @@ func (q *queue) release(match func(status) bool) (records int64) {
 	limit := q.group.settings().DeliveryLimit
 	for i := range q.window.runs {
 		if r := &q.window.runs[i]; r.state == acquired && match(r.status) {
-			if records += r.size(); r.release(limit) {
+			records += r.size()
+			if r.release(limit) {
 				q.group.m.metrics.exhausted.Add(float64(r.size()))
 			}
 		}

@@ -97,7 +97,8 @@ func (m *Manager) Acknowledge(ctx context.Context, r Request) ([]Result, error) 
 func (s *session) acknowledge(r *Request) *results {
 	rs, acks := new(results), map[progress.Key][]Acknowledgement{}
 	for _, p := range r.Partitions {
-		if rs.of(p.Key); len(p.Acknowledgements) > 0 {
+		rs.of(p.Key)
+		if len(p.Acknowledgements) > 0 {
 			acks[p.Key] = append(acks[p.Key], p.Acknowledgements...)
 		}
 	}

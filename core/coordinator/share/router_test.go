@@ -45,7 +45,8 @@ func TestEndsOmitsWhatNoLeaderReports(t *testing.T) {
 		leaders := []int32{self, self, self, healthy, healthy, frozen, -1}
 		e := Ends{Self: self, Replicas: b.find, Leader: func(k progress.Key) int32 { return leaders[k.Partition] }}
 		e.Peers = peers(func(ctx context.Context, broker int32, _ string, result any) error {
-			if *result.(*[]int64) = []int64{7}; broker == frozen {
+			*result.(*[]int64) = []int64{7}
+			if broker == frozen {
 				<-ctx.Done()
 			}
 			return ctx.Err()

@@ -68,7 +68,8 @@ func (m *Manager) begin(connection context.Context, r *Request) (_ context.Conte
 	m.mu.Unlock()
 	return ctx, s, func() {
 		cancel()
-		if s.lastUsed = time.Now(); r.Epoch == closeEpoch {
+		s.lastUsed = time.Now()
+		if r.Epoch == closeEpoch {
 			s.close()
 		}
 		s.give()
@@ -83,10 +84,12 @@ func (m *Manager) take(ctx context.Context, r *Request) (*session, error) {
 		}
 		// The wait is short, because find has interrupted the owner. Giving up could leave a new session without a
 		// connection to end it.
-		if s.turn <- struct{}{}; !s.closed {
+		s.turn <- struct{}{}
+		if !s.closed {
 			return s, nil
 		}
-		if s.give(); ctx.Err() != nil {
+		s.give()
+		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 	}
@@ -172,7 +175,8 @@ func (s *session) attach(e *entry, q *queue) {
 		delete(e.queue.watchers, e.watched)
 		s.group.dropIfUnused(e.queue)
 	}
-	if e.queue = q; q != nil {
+	e.queue = q
+	if q != nil {
 		if q.watchers[e.watched] = struct{}{}; q.loaded {
 			q.changed() // see recheck
 		}

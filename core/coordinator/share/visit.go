@@ -78,7 +78,8 @@ func (f *fetch) claim(e *entry) (_ *queue, idle bool, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	q, err := g.leading(e.key, true)
-	if f.session.attach(e, q); err != nil || !q.loaded {
+	f.session.attach(e, q)
+	if err != nil || !q.loaded {
 		return nil, false, err
 	}
 	q.source.Watch(e.watched)

@@ -122,7 +122,8 @@ func (g *group) finishCall(c *call, resp progress.Response) {
 
 // failCall schedules the queues of a failed call again. They keep their locks while the coordinator moves.
 func (g *group) failCall(c *call, err error, giveUp bool) {
-	if g.m.metrics.failedCalls.Inc(); giveUp {
+	g.m.metrics.failedCalls.Inc()
+	if giveUp {
 		g.m.log.Warn("cannot store the progress of a share group", "group", g.id, "error", err)
 	}
 	g.mu.Lock()

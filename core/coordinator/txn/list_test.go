@@ -33,7 +33,8 @@ func TestListFilters(t *testing.T) {
 			for _, s := range b.ListTransactions(t.Context(), req).TransactionStates {
 				got = append(got, s.TransactionalID)
 			}
-			if slices.Sort(got); !slices.Equal(got, tt.want) {
+			slices.Sort(got)
+			if !slices.Equal(got, tt.want) {
 				t.Errorf("%+v: got %v, want %v", tt, got, tt.want)
 			}
 		}

@@ -100,7 +100,8 @@ func (a *partitionAPI) awaitLookups(ctx context.Context, req *kmsg.ListOffsetsRe
 			if p, err := a.replicas.Partition(l.topic.ID, in.Partition); err == nil {
 				p.Watch(w)
 			}
-			if w.Idle(); !a.settleLookup(req, out, a.listOffset(l.topic, req, in, out)) {
+			w.Idle()
+			if !a.settleLookup(req, out, a.listOffset(l.topic, req, in, out)) {
 				w.Remove()
 				delete(waiting, w)
 			}

@@ -16,7 +16,8 @@ func (a *securityAPI) describeUserScramCredentials(_ context.Context, _ *Session
 	var users []string
 	times := map[string]int{}
 	for _, u := range req.Users {
-		if times[u.Name]++; times[u.Name] == 1 {
+		times[u.Name]++
+		if times[u.Name] == 1 {
 			users = append(users, u.Name)
 		}
 	}

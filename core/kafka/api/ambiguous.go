@@ -129,7 +129,8 @@ func takeRepeatedDeletions(req *kmsg.DeleteTopicsRequest) []kmsg.DeleteTopicsReq
 func entityKey(e *kmsg.AlterClientQuotasRequestEntry) string {
 	parts := make([]string, len(e.Entity))
 	for i, part := range e.Entity {
-		if parts[i] = fmt.Sprintf("%q", part.Type); part.Name != nil {
+		parts[i] = fmt.Sprintf("%q", part.Type)
+		if part.Name != nil {
 			parts[i] += fmt.Sprintf("=%q", *part.Name)
 		}
 	}

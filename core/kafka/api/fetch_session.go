@@ -168,7 +168,8 @@ func (s *fetchSession) answered(resp *protocol.FetchResponse, whole bool) {
 				known.watched.Touch() // the error may have replaced an idle result
 			}
 		}
-		if t.Partitions = changed; len(changed) > 0 || whole {
+		t.Partitions = changed
+		if len(changed) > 0 || whole {
 			topics = append(topics, t)
 		}
 	}

@@ -130,7 +130,8 @@ func (s *fetchSessions) makeRoom(session *fetchSession) bool {
 	}
 	victims := s.evictable(session.owner.kind)
 	for i, victim := range victims {
-		if slots, partitions = slots-1, partitions-len(victim.byKey); fits() {
+		slots, partitions = slots-1, partitions-len(victim.byKey)
+		if fits() {
 			for _, victim := range victims[:i+1] {
 				s.remove(victim)
 			}

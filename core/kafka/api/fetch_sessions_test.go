@@ -202,7 +202,8 @@ func TestFetchSessionSlots(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.end(session, answerAll(nil, nil)); session.id == 0 || len(s.byID) != 2 {
+	s.end(session, answerAll(nil, nil))
+	if session.id == 0 || len(s.byID) != 2 {
 		t.Errorf("got session id %d and %d sessions, want a nonzero id and 2", session.id, len(s.byID))
 	}
 }
@@ -238,7 +239,8 @@ func TestFetchSessionThatCannotFitEvictsNothing(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s.end(follower, answerAll(nil, nil)); (follower.id != 0) != wantStored || s.byID[consumer] == nil {
+		s.end(follower, answerAll(nil, nil))
+		if (follower.id != 0) != wantStored || s.byID[consumer] == nil {
 			t.Errorf("got session id %d and %d sessions; want stored = %v, and the consumer's session kept", follower.id, len(s.byID), wantStored)
 		}
 	}
@@ -371,7 +373,8 @@ func TestFetchSessionIsExclusive(t *testing.T) {
 	if watched.Tag == nil {
 		t.Error("the session was closed during a request")
 	}
-	if s.end(session, answerAll(topics, func(int32) int64 { return 1 })); watched.Tag != nil {
+	s.end(session, answerAll(topics, func(int32) int64 { return 1 }))
+	if watched.Tag != nil {
 		t.Error("the session still watches its partitions")
 	}
 }

@@ -89,7 +89,8 @@ func without[T, Resp any](items *[]T, next func() *Resp, isRefused func(T) bool)
 			kept = append(kept, item)
 		}
 	}
-	if *items = kept; len(kept) == 0 && len(refused) > 0 {
+	*items = kept
+	if len(kept) == 0 && len(refused) > 0 {
 		return new(Resp), refused
 	}
 	return next(), refused

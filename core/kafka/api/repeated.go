@@ -36,7 +36,8 @@ func mergeQuestions(req kmsg.Request) {
 			return metadata.ResourceOf(metadata.ResourceType(r.ResourceType), r.ResourceName)
 		}, func(first, again *kmsg.DescribeConfigsRequestResource) {
 			all := len(first.ConfigNames) == 0 || len(again.ConfigNames) == 0
-			if first.ConfigNames = append(first.ConfigNames, again.ConfigNames...); all {
+			first.ConfigNames = append(first.ConfigNames, again.ConfigNames...)
+			if all {
 				first.ConfigNames = nil
 			}
 		})
@@ -53,7 +54,8 @@ func mergeQuestions(req kmsg.Request) {
 	case *kmsg.DescribeShareGroupOffsetsRequest:
 		req.Groups = merged(req.Groups, func(g *kmsg.DescribeShareGroupOffsetsRequestGroup) string { return g.GroupID }, func(first, again *kmsg.DescribeShareGroupOffsetsRequestGroup) {
 			all := first.Topics == nil || again.Topics == nil
-			if first.Topics = append(first.Topics, again.Topics...); all {
+			first.Topics = append(first.Topics, again.Topics...)
+			if all {
 				first.Topics = nil
 			}
 		})
@@ -62,7 +64,8 @@ func mergeQuestions(req kmsg.Request) {
 	case *kmsg.OffsetFetchRequest:
 		req.Groups = merged(req.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }, func(first, again *kmsg.OffsetFetchRequestGroup) {
 			all := first.Topics == nil || again.Topics == nil
-			if first.Topics = append(first.Topics, again.Topics...); all {
+			first.Topics = append(first.Topics, again.Topics...)
+			if all {
 				first.Topics = nil
 			}
 		})

@@ -72,7 +72,8 @@ func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (s
 		report.Stopped = a.stopped()
 	}
 	entries, err := a.replicas.Aside().List()
-	if report.Aside = storage.Summarize(entries); err != nil {
+	report.Aside = storage.Summarize(entries)
+	if err != nil {
 		report.Error = err.Error()
 	}
 	return report, nil

@@ -165,7 +165,8 @@ func (s *Server) give(kind Kind, ip netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.counts.all--
-	if s.counts.perIP[ip]--; s.counts.perIP[ip] == 0 {
+	s.counts.perIP[ip]--
+	if s.counts.perIP[ip] == 0 {
 		delete(s.counts.perIP, ip)
 	}
 }

@@ -109,7 +109,8 @@ func TestLiftingEndsOneThrottleAndNoPenalty(t *testing.T) {
 	c, lifted := &conn{}, false
 	want := func(left time.Duration) {
 		t.Helper()
-		if c.mute.liftIfDue(); c.mute.left().Round(time.Hour) != left {
+		c.mute.liftIfDue()
+		if c.mute.left().Round(time.Hour) != left {
 			t.Errorf("muted for %v, want %v", c.mute.left(), left)
 		}
 	}

@@ -12,7 +12,8 @@ func TestPenaltyGrowsAndFades(t *testing.T) {
 	check := func(pause time.Duration, wantMillis int64) {
 		t.Helper()
 		got, want := v.add(now.Add(pause)), time.Duration(wantMillis)*time.Millisecond
-		if now = now.Add(pause + got); got < want/2 || got > want {
+		now = now.Add(pause + got)
+		if got < want/2 || got > want {
 			t.Errorf("after a pause of %v: got %v, want between half of %v and all of it", pause, got, want)
 		}
 	}

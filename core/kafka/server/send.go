@@ -116,7 +116,8 @@ func (s *sender) records(r protocol.Records) error {
 		}
 		n, err := r.ReadAt(room[:min(len(room), size-at)], int64(at))
 		s.out = s.out[:len(s.out)+n]
-		if at += n; n == 0 {
+		at += n
+		if n == 0 {
 			if err == nil {
 				err = io.ErrUnexpectedEOF
 			}

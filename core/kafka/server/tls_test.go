@@ -60,7 +60,8 @@ type eagerConn struct {
 }
 
 func (c *eagerConn) Write(p []byte) (int, error) {
-	if c.writes++; c.writes != 2 {
+	c.writes++
+	if c.writes != 2 {
 		return c.Conn.Write(p)
 	}
 	n, err := c.Conn.Write(slices.Concat(p, make([]byte, 16<<10)))

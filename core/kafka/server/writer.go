@@ -76,7 +76,8 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 	if err != nil || resp == nil {
 		return c.unanswered(x, resp, err)
 	}
-	if resp.SetVersion(x.header.Version); x.unsupported {
+	resp.SetVersion(x.header.Version)
+	if x.unsupported {
 		resp.SetVersion(0)
 	}
 	c.throttle(x.api, throttleOf(resp)) // before sending, or the next request could arrive first

@@ -203,7 +203,8 @@ func TestOneSenderCannotFillTheStore(t *testing.T) {
 		push(1, "b", protocol.None) // makes room on a
 		push(9, "a", protocol.None)
 		time.Sleep(2 * minLifetime)
-		if f.shows(); f.store.free != storeBytes || len(f.store.used) > 0 {
+		f.shows()
+		if f.store.free != storeBytes || len(f.store.used) > 0 {
 			t.Errorf("the empty store has %d bytes free, and senders use %v", f.store.free, f.store.used)
 		}
 	})

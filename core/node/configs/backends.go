@@ -114,7 +114,8 @@ func (c *Config) Definition(name string) (Backend, bool) {
 		}
 	}
 	maps.Copy(options, b.Options)
-	if b.Options = nil; len(options) > 0 {
+	b.Options = nil
+	if len(options) > 0 {
 		b.Options = options
 	}
 	return b, IsBuiltIn(name) || b.External.Path != ""

@@ -124,7 +124,8 @@ func (d *Dir) SetGenerations(s chain.State) error {
 		return err
 	}
 	g := old
-	if g.State = s; !old.Has(s.Current) {
+	g.State = s
+	if !old.Has(s.Current) {
 		g.First = s.Current.Backend // the node joins a cluster
 	}
 	if err := g.checkNames(); err != nil {

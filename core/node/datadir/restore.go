@@ -148,7 +148,8 @@ func (r *Restore) Commit(s Switch) error {
 	}
 	from := &Restore{Dir: &Dir{Path: r.Path, id: Identity{Backend: cmp.Or(s.From, r.id.Backend)}}}
 	// The marker's name must match the recorded backend at all times, so both markers exist while that changes.
-	if r.id.Backend = cmp.Or(s.To, r.id.Backend); s.To != "" {
+	r.id.Backend = cmp.Or(s.To, r.id.Backend)
+	if s.To != "" {
 		if err := r.Prepare(s); err != nil {
 			return err
 		}

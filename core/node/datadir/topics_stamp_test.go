@@ -20,7 +20,8 @@ func TestStampTellsAnOlderCopyFromALateMount(t *testing.T) {
 	run := func(what string, wantOlder bool) {
 		t.Helper()
 		s, older, err := dir.Stamp(replica)
-		if check(err, dir.Create(), s.Advance()); older != wantOlder {
+		check(err, dir.Create(), s.Advance())
+		if older != wantOlder {
 			t.Errorf("%s: older is %t", what, older)
 		}
 	}

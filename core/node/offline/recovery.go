@@ -45,7 +45,8 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	if err != nil {
 		return nil, refused(err)
 	}
-	if cfg = n.cfg; n.replica.Observes() {
+	cfg = n.cfg
+	if n.replica.Observes() {
 		return nil, refused(fmt.Errorf("node %d is an observer, and has no metadata log to recover: run this on a voter or a learner; if none is left, use quorate consensus snapshot restore", cfg.Node.ID))
 	}
 	if _, err := n.salvagerOf(cfg.Consensus.Backend); err != nil {

@@ -152,7 +152,8 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 	if probablyIntact(err) {
 		return err // the log must not be treated as lost
 	}
-	if r.backend, r.present, r.position, r.unreadable = r.cfg.Consensus.Backend, nil, nil, err; err == nil {
+	r.backend, r.present, r.position, r.unreadable = r.cfg.Consensus.Backend, nil, nil, err
+	if err == nil {
 		r.backend, r.present = cmp.Or(own.backend, r.backend), own.image
 		r.position = &restore.Position{
 			Incarnation: r.incarnation, Generation: own.image.Switch.Generation, Term: own.extent.LastTerm, Index: own.extent.LastIndex,
@@ -358,7 +359,8 @@ func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan 
 func (r *restoration) replicaIn(plan *restore.Plan) datadir.Replica {
 	own := r.replica
 	if own.ID == 0 {
-		if own.Origin = datadir.Bootstrapped; r.cfg.Cluster.Join {
+		own.Origin = datadir.Bootstrapped
+		if r.cfg.Cluster.Join {
 			own.Origin = datadir.Joined
 		}
 	}

@@ -88,7 +88,8 @@ func TestStreams(t *testing.T) {
 	var stdout strings.Builder
 	f, err := Prepare("-", Secret, &stdout)
 	must(t, err)
-	if must(t, f.Write(t.Context(), []byte("new"))); stdout.String() != "new" || !f.IsStdout() {
+	must(t, f.Write(t.Context(), []byte("new")))
+	if stdout.String() != "new" || !f.IsStdout() {
 		t.Errorf("standard output got %q", &stdout)
 	}
 	wantTree(t, "open=old,new pipe")

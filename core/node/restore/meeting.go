@@ -371,7 +371,8 @@ func (m *Meeting) exchange(ctx context.Context, stage Stage, body []byte) (map[i
 	untold := maps.Clone(others)
 	for {
 		bodies, pending, err := m.received(own, others)
-		if maps.Copy(pending, untold); len(pending) == 0 {
+		maps.Copy(pending, untold)
+		if len(pending) == 0 {
 			return bodies, nil
 		}
 		if err != nil {

@@ -72,7 +72,8 @@ func (p *Plan) Report(node int32) Report {
 		OnBackend: list(notes.onBackend),
 	}
 	for _, s := range p.in.Surveys {
-		if r.Nodes = append(r.Nodes, s.Node); !p.IsMember(s.Node) {
+		r.Nodes = append(r.Nodes, s.Node)
+		if !p.IsMember(s.Node) {
 			r.Observers = append(r.Observers, s.Node)
 		}
 		if s.Node != node {

@@ -95,7 +95,8 @@ func brokersOf(file, present *metadata.Image) map[int32]metadata.Broker {
 func NodesOf(file, present *metadata.Image) map[int32]string {
 	nodes := map[int32]string{}
 	for id, b := range brokersOf(file, present) {
-		if nodes[id] = ""; b.Cluster.Host != "" {
+		nodes[id] = ""
+		if b.Cluster.Host != "" {
 			nodes[id] = net.JoinHostPort(b.Cluster.Host, strconv.Itoa(int(b.Cluster.Port)))
 		}
 	}

@@ -49,7 +49,8 @@ func (p *Plan) topics() ([]topic, error) {
 		for id, name := range found {
 			byName[name], ids = p.kept(name, id), append(ids, id.String())
 		}
-		if slices.Sort(ids); len(ids) > 1 {
+		slices.Sort(ids)
+		if len(ids) > 1 {
 			return nil, fmt.Errorf("--keep %q: several topics have had that name; give one of their ids instead: %s", arg, strings.Join(ids, ", "))
 		}
 	}

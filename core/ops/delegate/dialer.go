@@ -138,7 +138,8 @@ func (d *Dialer) dialOther(ctx context.Context, broker int32, p server.Person) (
 		release()
 	})
 	stopDial := context.AfterFunc(ctx, c.interrupt)
-	if err = server.Delegate(c, p); !stopDial() {
+	err = server.Delegate(c, p)
+	if !stopDial() {
 		err = unreachable(broker, ctx.Err())
 	} else if err != nil && !errors.Is(err, ErrUnreachable) {
 		err = fmt.Errorf("broker %d: %w", broker, err)

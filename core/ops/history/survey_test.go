@@ -17,7 +17,8 @@ func TestRecentSurveyIsReusedForAMoment(t *testing.T) {
 				return offered, nil
 			})
 			got, err := h.RecentSurvey(t.Context())
-			if <-done; err != nil || got == nil {
+			<-done
+			if err != nil || got == nil {
 				t.Fatalf("got %v, %v", got, err)
 			}
 			return got == offered

@@ -46,7 +46,8 @@ func (t *timeline) add(now time.Time, fill func(put func(owner, part string, v v
 	for owner, parts := range t.owners {
 		for part, s := range parts {
 			s.values = push(s.values, absent())
-			if s.absent++; s.absent > windowSteps {
+			s.absent++
+			if s.absent > windowSteps {
 				delete(parts, part)
 				t.count--
 			}
@@ -103,7 +104,8 @@ func (t *timeline) read(owner string) []column {
 	for part, s := range t.owners[owner] {
 		for i, v := range s.values {
 			c := &columns[len(columns)-len(s.values)+i]
-			if c.untracked = false; !v.isAbsent() {
+			c.untracked = false
+			if !v.isAbsent() {
 				c.values[part] = v
 			}
 		}

@@ -135,7 +135,8 @@ func (b *Backends) doubts(ctx context.Context, p process) (doubts []causes.Link,
 	for _, id := range slices.Sorted(maps.Keys(p.groups)) {
 		lead, _ := p.client.LeaderFor(id)
 		members, none := p.groups[id], lead.Leader == consensus.NoLeader
-		if leaderless = leaderless || none; !none && !leads(lead) {
+		leaderless = leaderless || none
+		if !none && !leads(lead) {
 			continue
 		}
 		if members == nil {

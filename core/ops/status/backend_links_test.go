@@ -74,7 +74,8 @@ func TestLinksOfABackend(t *testing.T) {
 			b := &Backends{Topics: Topics{Broker: 1}, Dial: func(_ context.Context, address string) (net.Conn, error) {
 				mu.Lock()
 				defer mu.Unlock()
-				if probed = append(probed, address); address == "n3" && tt.port3 != nil {
+				probed = append(probed, address)
+				if address == "n3" && tt.port3 != nil {
 					return nil, tt.port3
 				}
 				conn, _ := net.Pipe()
@@ -84,7 +85,8 @@ func TestLinksOfABackend(t *testing.T) {
 			for _, l := range found.Links {
 				got = append(got, l.Address, string(l.State))
 			}
-			if slices.Sort(probed); fmt.Sprint(got) != tt.want || fmt.Sprint(probed) != tt.probed || found.Leaderless != (tt.plugin.leader == 0) {
+			slices.Sort(probed)
+			if fmt.Sprint(got) != tt.want || fmt.Sprint(probed) != tt.probed || found.Leaderless != (tt.plugin.leader == 0) {
 				t.Errorf("%s: got %+v after probing %v, want %s after probing %s", tt.name, found, probed, tt.want, tt.probed)
 			}
 		})

@@ -92,7 +92,8 @@ func (w *eventWatcher) seePlugins(now time.Time, running []chain.Running, forTop
 
 func (w *eventWatcher) seeLoglets(now time.Time, img *metadata.Image) {
 	last := w.image
-	if w.image = img; last == nil || last == img {
+	w.image = img
+	if last == nil || last == img {
 		return
 	}
 	for l := range img.Loglets() {

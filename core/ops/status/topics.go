@@ -101,7 +101,8 @@ func replicationOf(img *metadata.Image, config metadata.TopicConfig, t *metadata
 	out, shares := replication.Topic{Wanted: config.Replication()}, map[replication.State]int{}
 	for n, p := range t.Partitions {
 		var state replication.State
-		if state.Now, state.Why = img.Replication(config, p); p.Slot != nil {
+		state.Now, state.Why = img.Replication(config, p)
+		if p.Slot != nil {
 			state.Loglet = uint64(p.Slot.Loglet)
 		}
 		at, ok := shares[state]

@@ -54,7 +54,8 @@ func GroupSpec(g consensus.GroupID) consensus.GroupSpec {
 func (f *feed) spec() consensus.GroupSpec {
 	img, l := f.loglet()
 	spec := GroupSpec(l.ID)
-	if spec.Members = slices.Clone(l.Members); !l.Formed {
+	spec.Members = slices.Clone(l.Members)
+	if !l.Formed {
 		spec.Mode = consensus.OpenBootstrap
 		return spec
 	}

@@ -78,7 +78,8 @@ func (m *machine) change(c Change) (added *slot, err error) {
 		s = &slot{end: c.Slot.Offset}
 		m.slots[number], added, err = s, s, m.tolerate(s, c.Partition.Restore(s.end))
 	}
-	if s.Change = c; c.Slot.Stage == metadata.Leaving {
+	s.Change = c
+	if c.Slot.Stage == metadata.Leaving {
 		m.leaving[number] = s
 	}
 	return added, err

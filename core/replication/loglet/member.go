@@ -108,7 +108,8 @@ func (m *member) run(ctx context.Context) {
 	defer helpers.Wait()
 	defer m.endTerm()
 	failed := make(chan error, 1)
-	if m.takeImage(); m.rolledBack() {
+	m.takeImage()
+	if m.rolledBack() {
 		m.fail(errors.New("its data directory is an older copy"))
 	} else if !m.heedStop() {
 		helpers.Go(func() { m.feed.run(ctx) })
@@ -181,7 +182,8 @@ func (m *member) takeImage() {
 	m.roster.see(m.img, m.loglet)
 	for _, number := range slices.Sorted(maps.Keys(changes)) {
 		added, err := m.machine.change(changes[number])
-		if m.fail(err); added != nil && m.broken == nil {
+		m.fail(err)
+		if added != nil && m.broken == nil {
 			m.show(added)
 		}
 	}
@@ -189,7 +191,8 @@ func (m *member) takeImage() {
 }
 
 func (m *member) take(d delivery) {
-	if m.pending = d; d.backend != nil {
+	m.pending = d
+	if d.backend != nil {
 		m.backend = d.backend
 		m.checkpoints.use(d.backend)
 		m.label()

@@ -34,7 +34,8 @@ type trouble struct {
 func (o *offers) note(backend string, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if delete(o.troubles, backend); err != nil {
+	delete(o.troubles, backend)
+	if err != nil {
 		why := err.Error()
 		o.troubles[backend] = trouble{strings.ToValidUTF8(why[:min(len(why), maxTroubleBytes)], ""), time.Now()}
 	}

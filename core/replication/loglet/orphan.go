@@ -109,7 +109,8 @@ func (m *member) search(ctx context.Context, spell *spell, slots []Change) bool 
 		return false
 	}
 	err = errors.Join(err, syncAll(ctx, slots))
-	if spell.complete.Store(err == nil); err != nil && ctx.Err() == nil {
+	spell.complete.Store(err == nil)
+	if err != nil && ctx.Err() == nil {
 		m.log.Warn("cannot read the log of a loglet without a leader; an unclean election would set it aside, and lose the records that only it has", "error", err)
 	}
 	return true
@@ -148,7 +149,8 @@ func (m *member) runFormer(ctx context.Context) {
 	for ; ctx.Err() == nil; rest(ctx, m.cfg.ReportInterval, nil) {
 		_, l, changes := m.inbox.take()
 		for number, c := range changes {
-			if partitions[number] = c.Partition; c.Partition == nil {
+			partitions[number] = c.Partition
+			if c.Partition == nil {
 				delete(partitions, number)
 			}
 		}

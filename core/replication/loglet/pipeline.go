@@ -127,7 +127,8 @@ func (p *Pipeline) add(o op) {
 		if p.pace.Distant() { // there are many drafts, and most stay small
 			capacity = draftOverhead + len(o.data)
 		}
-		if d = newDraft(p.term, p.sequence, capacity); p.checked {
+		d = newDraft(p.term, p.sequence, capacity)
+		if p.checked {
 			d.reserveChecksum()
 		}
 		p.drafts, p.bytes = append(p.drafts, d), p.bytes+len(d.data)

@@ -61,7 +61,8 @@ func TestBatchLargerThanTheWindow(t *testing.T) {
 		large := strings.Repeat("0123456789", 200)
 		p.Append(1, []byte(large), false)
 		full := p.Full()
-		if backend.wantSequences(t, 1, 2, 3, 4, 5); full == nil {
+		backend.wantSequences(t, 1, 2, 3, 4, 5)
+		if full == nil {
 			t.Fatal("the pipeline takes more")
 		}
 		for applied := uint64(1); applied <= uint64(len(backend.proposals)); applied++ {

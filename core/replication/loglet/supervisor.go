@@ -78,7 +78,8 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 			p.spent = s.spent
 			s.processes[p.name] = start(ctx, p.run)
 		}
-		if wake(p.removed); s.members[id] == nil {
+		wake(p.removed)
+		if s.members[id] == nil {
 			s.members[id] = start(ctx, m.run)
 		}
 	}

@@ -70,7 +70,8 @@ func (w *warden) run(ctx context.Context) {
 func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (p plight) {
 	lead, _ := backend.LeaderFor(w.member.id)
 	named := lead.Leader == w.cfg.ReplicaID
-	if p.stalled = since(&w.unready, named && lead.Role != consensus.LeaderReady, now); !named {
+	p.stalled = since(&w.unready, named && lead.Role != consensus.LeaderReady, now)
+	if !named {
 		return p
 	}
 	if pipeline := w.member.pipeline.Load(); pipeline != nil && pipeline.term == lead.Term {

@@ -43,7 +43,8 @@ func (w *world) locked(f func()) {
 	if !w.callAt.Equal(time.Now()) {
 		w.calls, w.callAt = 0, time.Now()
 	}
-	if w.calls++; w.calls > 20_000 {
+	w.calls++
+	if w.calls > 20_000 {
 		go panic("a loop calls the fakes without waiting") // the caller's deferred calls might block
 	}
 	f()

@@ -45,7 +45,8 @@ func (o *overseer) create(ctx context.Context, order mirrors.Order) (plan mirror
 	if _, err := o.cfg.Controller.ChangeMirror(ctx, controller.MirrorChange{Source: o.name, Put: &v.mirror}); err != nil {
 		return plan, err
 	}
-	if plan.Created = true; !mirror.Paused {
+	plan.Created = true
+	if !mirror.Paused {
 		v.skipped, v.failures = nil, nil
 		found := v.copyAll(ctx)
 		o.publish(&found)

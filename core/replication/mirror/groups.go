@@ -156,7 +156,8 @@ func (v *visit) deliverTo(ctx context.Context, broker int32, reading offsets.Rea
 func (s *Service) storeOffsets(ctx context.Context, d offsetDelivery) ([]stored, error) {
 	ctx, cancel := context.WithTimeout(ctx, coordinatorTimeout)
 	defer cancel()
-	if s.catchUp(ctx, d.Index); s.cfg.Images.Current().Index < d.Index {
+	s.catchUp(ctx, d.Index)
+	if s.cfg.Images.Current().Index < d.Index {
 		return nil, fmt.Errorf("the metadata of broker %d is behind", s.cfg.BrokerID)
 	}
 	results := make([]stored, len(d.Groups))

@@ -75,7 +75,8 @@ func (p *planner) addTopics(ctx context.Context) {
 			p.warn("topic %s keeps tombstones for only %v, so the copy may miss some unnoticed; run 'quorate mirror verify' before you promote it", t.Name, life)
 		}
 		if p.tiered[t.Name] {
-			if planned.Bytes = mirrors.Unknown; !p.hasStore() {
+			planned.Bytes = mirrors.Unknown
+			if !p.hasStore() {
 				p.warn("topic %s is tiered at the source, and all of it will be on the disks here; set tiering/url to avoid that", t.Name)
 			}
 		}

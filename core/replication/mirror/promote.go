@@ -90,7 +90,8 @@ func (p *promotion) checkAndCommit(ctx context.Context) error {
 		before.copyRules(ctx)
 	}
 	before.copyTopics(ctx, before.selected(), false)
-	if p.result.Groups = before.copyOffsets(ctx, p.reports, true); len(before.failures) > 0 {
+	p.result.Groups = before.copyOffsets(ctx, p.reports, true)
+	if len(before.failures) > 0 {
 		return notPromoted(before.failureTexts())
 	}
 	if moved := p.movedSince(ctx, before); len(moved) > 0 {

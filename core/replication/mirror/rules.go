@@ -116,7 +116,8 @@ func (v *visit) aclChanges(theirs []acl.Binding) []controller.MirroredRule {
 	added, removed := map[bool][]controller.MirroredRule{}, map[bool][]controller.MirroredRule{} // by whether they allow
 	for _, b := range theirs {
 		mark, allows := metadata.MarkOfACL(v.mirror.Source, b).Name, b.Permission == acl.Allow
-		if wanted[mark] = true; b.CheckTypes() != nil || !img.ACLs().Has(b) {
+		wanted[mark] = true
+		if b.CheckTypes() != nil || !img.ACLs().Has(b) {
 			added[allows] = append(added[allows], controller.MirroredRule{Mark: mark, ACL: &metadata.ACLRecord{Binding: b}})
 		}
 	}

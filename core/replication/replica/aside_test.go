@@ -35,7 +35,8 @@ func wantAside(t *testing.T, m *Manager, want ...string) {
 		}
 		got, err = append(got, fmt.Sprint(e.Topic, offsets)), errors.Join(err, readErr)
 	}
-	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+	slices.Sort(got)
+	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("aside: got %q, %v; want %q", got, err, want)
 	}
 }

@@ -57,7 +57,8 @@ func TestAssignmentsFollowTheChange(t *testing.T) {
 		for _, key := range r.removed {
 			got = append(got, fmt.Sprintf("%d.%d-", key.topic[0], key.partition))
 		}
-		if slices.Sort(got); fmt.Sprint(got) != step.want {
+		slices.Sort(got)
+		if fmt.Sprint(got) != step.want {
 			t.Errorf("%s: got %v, want %s", step.name, got, step.want)
 		}
 	}

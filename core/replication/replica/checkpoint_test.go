@@ -53,7 +53,8 @@ func TestCheckpointSurvivesPowerCuts(t *testing.T) {
 			}
 			fsys.Budget = budget
 			err := writeCheckpoint(fsys, "/data", after)
-			if done = err == nil; err != nil && !errors.Is(err, disktest.ErrPower) {
+			done = err == nil
+			if err != nil && !errors.Is(err, disktest.ErrPower) {
 				t.Fatal(err)
 			}
 			fsys.Crash(rand.New(rand.NewPCG(seed, 6)))

@@ -158,7 +158,8 @@ func (d *directory) evict(removed []*Partition, fates []fate, remaining partitio
 	var gone []string
 	for i, f := range fates {
 		dirs, err := d.tenancy.evict(removed[i], f)
-		if gone = append(gone, dirs...); err != nil {
+		gone = append(gone, dirs...)
+		if err != nil {
 			removed[i].fail(fmt.Errorf("remove %s: %w", removed[i], err))
 		}
 	}

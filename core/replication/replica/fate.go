@@ -45,7 +45,8 @@ func fatesOf(img *metadata.Image, self int32, leaving []departure) []fate {
 		case d.disputed:
 			fates[i].reason = "it was moved away while the leader lacked committed records"
 		case img.FeatureLevel >= metadata.DiskSafetyLevel: // older releases cannot vouch
-			if fates[i].spare = true; p != nil {
+			fates[i].spare = true
+			if p != nil {
 				fates[i].epoch = p.LeaderEpoch
 			}
 		}

@@ -149,7 +149,8 @@ func (f *fetcher) run(ctx context.Context) {
 		f.step.Begin()
 		f.asking.Store(true)
 		now := time.Now()
-		if f.prepare(now); len(f.session.positions) == 0 {
+		f.prepare(now)
+		if len(f.session.positions) == 0 {
 			f.step.End()
 			rest(ctx, f.nextTry(now, f.set.cfg.BackoffMax), f.kick)
 			continue
@@ -247,7 +248,8 @@ func (f *fetcher) prepareWith(now time.Time, positionOf func(*followerRole, int3
 			continue
 		}
 		// The next fetch may learn of a sync before its callback runs, and no event marks the end of a quota.
-		if f.session.set(p, pos); pos.safe < pos.offset || p.boundByQuota() {
+		f.session.set(p, pos)
+		if pos.safe < pos.offset || p.boundByQuota() {
 			f.changed.keep(p)
 		}
 		if p.boundByQuota() { // early fetches would overdraw it by a whole window
@@ -298,9 +300,10 @@ func (b *fetchBuffer) take() []byte {
 }
 
 func (b *fetchBuffer) put(memory []byte) {
+	b.small++
 	if len(memory) >= cap(memory)/4 {
 		b.small = 0
-	} else if b.small++; b.small >= maxSmallResponses {
+	} else if b.small >= maxSmallResponses {
 		b.small, memory = 0, nil
 	}
 	b.memory = memory

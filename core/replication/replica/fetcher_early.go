@@ -115,7 +115,8 @@ func (f *fetcher) applyEarly(resp *kmsg.FetchResponse) (copied bool) {
 		f.applyPart(p, pos, part)
 		lag = max(lag, part.HighWatermark-p.log.End())
 		if len(part.RecordBatches) > 0 {
-			if copied = true; p.log.Safe() == p.log.End() { // no sync will cause a report
+			copied = true
+			if p.log.Safe() == p.log.End() { // no sync will cause a report
 				f.reports.add(p)
 			}
 		}

@@ -30,11 +30,13 @@ func TestBufferIsDroppedAfterARunOfSmallResponses(t *testing.T) {
 	var b fetchBuffer
 	memory, small := make([]byte, 100), slices.Repeat([]int{24}, maxSmallResponses-1)
 	for i, size := range slices.Concat(small, []int{25}, small) {
-		if b.put(memory[:size]); b.take() == nil {
+		b.put(memory[:size])
+		if b.take() == nil {
 			t.Fatalf("dropped after response %d", i)
 		}
 	}
-	if b.put(memory[:24]); b.take() != nil {
+	b.put(memory[:24])
+	if b.take() != nil {
 		t.Error("the buffer was not dropped")
 	}
 }
@@ -90,10 +92,12 @@ func TestFailedPartitionPausesUntilTheNextEpoch(t *testing.T) {
 			f.prepare(time.Now())
 			return len(f.session.positions) > 0
 		}
-		if f.settle(&p.inSync.follower, p.position(), errDiverged); fetches() {
+		f.settle(&p.inSync.follower, p.position(), errDiverged)
+		if fetches() {
 			t.Error("the partition is not paused")
 		}
-		if p.elect(metadata.NoLeader, 2); !fetches() {
+		p.elect(metadata.NoLeader, 2)
+		if !fetches() {
 			t.Error("the pause outlasts its leader epoch")
 		}
 	})

@@ -39,7 +39,8 @@ func (fs *following) update(parts []*Partition) {
 			leader = l.leader
 		}
 		if old := r.follower.fetcher.Load(); old != nil && old.leader != leader {
-			if old.remove(&r.follower); old.empty() {
+			old.remove(&r.follower)
+			if old.empty() {
 				wake(fs.kick)
 			}
 		}

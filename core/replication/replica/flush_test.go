@@ -42,7 +42,8 @@ func TestFlushOfThePageCache(t *testing.T) {
 				if after := p.leadership.Load().settings.flush.After; tt.configs == nil && after <= time.Hour {
 					t.Errorf("flush.ms is %v by default", after)
 				}
-				if pass(tt.after); p.log.Durable() != tt.want {
+				pass(tt.after)
+				if p.log.Durable() != tt.want {
 					t.Errorf("durable offset is %d, want %d", p.log.Durable(), tt.want)
 				}
 			}, append(tt.configs, "durability.sync", "os", "min.insync.replicas", "1")...)
@@ -57,7 +58,8 @@ func TestFlushMessages(t *testing.T) {
 		for i, want := range []int64{0, 0, 3, 3} {
 			_, err := produce(p.Partition, AcksLeader, "a")
 			p.must(err)
-			if pass(0); p.log.Durable() != want {
+			pass(0)
+			if p.log.Durable() != want {
 				t.Errorf("after %d records the durable offset is %d, want %d", i+1, p.log.Durable(), want)
 			}
 		}
@@ -170,7 +172,8 @@ func TestFollowerFlushMessages(t *testing.T) {
 			if i == 3 {
 				resp = p.divergence(1)
 			}
-			if p.must(p.receive(resp)); p.log.Durable() != want {
+			p.must(p.receive(resp))
+			if p.log.Durable() != want {
 				t.Errorf("step %d: the durable offset is %d, want %d; the log ends at %d", i+1, p.log.Durable(), want, p.log.End())
 			}
 		}

@@ -117,7 +117,8 @@ func TestEmptyFollowerBeginsAtTheStart(t *testing.T) {
 			r := fetchOf(2, 2, last.End, -1)
 			r.LogStart = last.End
 			res, err := p.Read(r)
-			if wantCode(t, err, tt.want); res.LogStart != 0 {
+			wantCode(t, err, tt.want)
+			if res.LogStart != 0 {
 				t.Errorf("the leader's log starts at %d", res.LogStart)
 			}
 			p.inSync.leader.reviewISR(time.Now())

@@ -44,7 +44,8 @@ func TestShrinkIsRequestedUntilAnImageConfirmsIt(t *testing.T) {
 		})
 		wantAfter := func(d time.Duration, want int32) {
 			t.Helper()
-			if pass(d); requests.Load() != want {
+			pass(d)
+			if requests.Load() != want {
 				t.Errorf("%d requests, want %d", requests.Load(), want)
 			}
 		}

@@ -91,7 +91,8 @@ func (js *joins) advance(img *metadata.Image, now time.Time) (asked []logletstat
 		case j.heldSince.IsZero():
 			js.waiting[r] = j
 		default:
-			if js.held[r] = j; j.asked != nil {
+			js.held[r] = j
+			if j.asked != nil {
 				asked = append(asked, *j.asked)
 			}
 		}

@@ -113,13 +113,15 @@ func TestJoinWaitsForEveryDisk(t *testing.T) {
 		p.followersAt(3)
 		step(true, true)
 		pass(2 * maxDrain)
-		if step(true, true); j.asked.End != 3 {
+		step(true, true)
+		if j.asked.End != 3 {
 			t.Errorf("asked to join at %d, want 3", j.asked.End)
 		}
 
 		held = p.appendLater()
 		p.publish(metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}, Name: "retention.ms", Value: new("-1")})
-		if synctest.Wait(); len(held) > 0 {
+		synctest.Wait()
+		if len(held) > 0 {
 			t.Fatal("an image that does not answer the request has released the hold")
 		}
 		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic}) // a refusal
@@ -137,7 +139,8 @@ func TestRequestsWaitThroughBothTransitions(t *testing.T) {
 		if done, err := p.Acked(Appended{End: 2}, AcksAll); !done || err != nil {
 			t.Errorf("a record from before the join: done %t, error %v", done, err)
 		}
-		if synctest.Wait(); len(held) > 0 {
+		synctest.Wait()
+		if len(held) > 0 {
 			t.Fatalf("the append has returned: %v", <-held)
 		}
 		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Slot: &metadata.Slot{}, MinLeaderEpoch: 2})
@@ -273,7 +276,8 @@ func TestLogletLeavesAloneWhatHasLeft(t *testing.T) {
 		p.must(c.Cut(2, 9))
 		p.must(commit(c, stamped(3, 9, "x")))
 		c.Show(loglet.View{Terms: 9, Leader: 2})
-		if p.wantValues("abc"); !p.State().Leader {
+		p.wantValues("abc")
+		if !p.State().Leader {
 			t.Error("the loglet has deposed the leader")
 		}
 	})
@@ -292,7 +296,8 @@ func TestCompactionWaitsForEveryMember(t *testing.T) {
 	asCarried(t, func(t *testing.T, p fixture, c carried) {
 		p.must(commit(c, stamped(2, 1, "c")))
 		before := p.via().Compactable()
-		if c.Settle(3); before != 2 || p.via().Compactable() != 3 {
+		c.Settle(3)
+		if before != 2 || p.via().Compactable() != 3 {
 			t.Errorf("compactable up to %d and then %d, want 2 and 3", before, p.via().Compactable())
 		}
 	})

@@ -74,7 +74,8 @@ func (f *longPoll) await(ctx context.Context) {
 		select {
 		case <-f.plan.Watchlist.signal:
 			parts, failed := f.plan.More()
-			if f.add(parts); failed {
+			f.add(parts)
+			if failed {
 				f.plan.MinBytes = 0
 			}
 		case <-recalled:

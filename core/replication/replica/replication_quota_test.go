@@ -111,7 +111,8 @@ func TestIdlePartitionLeavesTheSessionWhenItsQuotaEnds(t *testing.T) {
 		f := p.inSync.follower.fetcher.Load()
 		for _, rate := range []int64{1000, 0} {
 			p.m.quotas.copied.set(rate)
-			if f.prepare(time.Now()); len(f.session.positions) != int(min(rate, 1)) {
+			f.prepare(time.Now())
+			if len(f.session.positions) != int(min(rate, 1)) {
 				t.Errorf("at %d bytes/s, the session has %d partitions", rate, len(f.session.positions))
 			}
 		}

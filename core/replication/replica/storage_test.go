@@ -265,14 +265,16 @@ func TestOpeningLogsSavesTheRecoveryPoints(t *testing.T) {
 				saves.Add(1)
 			}
 		}
-		if p.sibling(); saves.Load() != 0 {
+		p.sibling()
+		if saves.Load() != 0 {
 			t.Error("the recovery points were saved for an empty log")
 		}
 		p.must(p.m.reconciler.close())
 		saves.Store(0)
 		m := NewManager(p.m.cfg, p.images, nil, nil, nil, p.m.log, nil)
 		defer func() { p.must(m.reconciler.close()) }()
-		if m.OnImage(nil, p.images.Current()); saves.Load() != 2 { // opening the commit log saves them too
+		m.OnImage(nil, p.images.Current())
+		if saves.Load() != 2 { // opening the commit log saves them too
 			t.Errorf("the recovery points were saved %d times at startup, want 2", saves.Load())
 		}
 	})

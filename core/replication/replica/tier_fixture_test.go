@@ -127,7 +127,8 @@ func (c *tieredCluster) Call(ctx context.Context, broker int32, _, _ string, arg
 }
 
 func (c *tieredCluster) must(err error) {
-	if c.t.Helper(); err != nil {
+	c.t.Helper()
+	if err != nil {
 		c.t.Fatal(err)
 	}
 }

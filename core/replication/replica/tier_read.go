@@ -131,7 +131,8 @@ func (p *Partition) readTiered(r ReadRequest, b bounds) (res ReadResult, done bo
 	case len(x.Batches) == 0:
 		x.Release()
 	default:
-		if res.Records, res.tiered = log.SpanOf(x.Batches, x.End, x.Release), true; r.Isolation == ReadCommitted {
+		res.Records, res.tiered = log.SpanOf(x.Batches, x.End, x.Release), true
+		if r.Isolation == ReadCommitted {
 			res.Aborted = x.Aborted
 		}
 	}

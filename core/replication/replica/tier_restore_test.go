@@ -152,7 +152,8 @@ func TestRestoreWithABadChunk(t *testing.T) {
 			intact := make([]byte, o.Size)
 			c.must(c.store.ReadAt(t.Context(), o.Name, intact, 0))
 			c.restore(archive, func() {
-				if c.must(c.store.Delete(t.Context(), o.Name)); bad == 5 {
+				c.must(c.store.Delete(t.Context(), o.Name))
+				if bad == 5 {
 					c.must(c.store.Put(t.Context(), o.Name, bytes.NewReader(intact[:100])))
 				}
 			})

@@ -157,7 +157,8 @@ func TestFetchOfSeveralTieredPartitions(t *testing.T) {
 		var sizes []int
 		for _, res := range c.nodes[1].m.Fetch(t.Context(), plan) {
 			c.must(res.Err)
-			if sizes = append(sizes, res.Records.Size()); res.Records != nil {
+			sizes = append(sizes, res.Records.Size())
+			if res.Records != nil {
 				res.Records.Release()
 			}
 		}
@@ -174,7 +175,8 @@ func TestResponseHoldsOnlyItsShareOfTheCache(t *testing.T) {
 	_, _, err := c.read(id, 0, ReadUncommitted) // fills the cache
 	c.must(err)
 	results := c.nodes[1].m.Fetch(t.Context(), FetchPlan{Parts: []FetchPart{part, part}, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Hour})
-	if results[0].Records.Release(); results[1].Records != nil {
+	results[0].Records.Release()
+	if results[1].Records != nil {
 		t.Error("one response holds two blocks")
 	}
 }

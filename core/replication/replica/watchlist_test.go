@@ -27,11 +27,13 @@ func idleCluster(t *testing.T, f func(c *cluster, topics []metadata.UUID)) {
 func TestIdlePartitionsAreNotRead(t *testing.T) {
 	idleCluster(t, func(c *cluster, topics []metadata.UUID) {
 		before := c.reads.Load()
-		if pass(time.Minute); c.reads.Load() != before {
+		pass(time.Minute)
+		if c.reads.Load() != before {
 			t.Errorf("an idle minute cost %d reads", c.reads.Load()-before)
 		}
 		c.mustProduce(c.on(1, topics[0]), AcksAll, "a")
-		if pass(time.Minute); c.reads.Load()-before >= int64(len(topics)) {
+		pass(time.Minute)
+		if c.reads.Load()-before >= int64(len(topics)) {
 			t.Errorf("one record cost %d reads", c.reads.Load()-before)
 		}
 		c.awaitMark(2, topics[0], 1)
@@ -45,14 +47,17 @@ func TestIdleFollowerStaysInTheISR(t *testing.T) {
 		c.isolate(3, true)
 		pass(2 * time.Second)
 		c.mustProduce(p, AcksLeader, "a")
-		if pass(time.Second); len(p.State().ISR) != 3 {
+		pass(time.Second)
+		if len(p.State().ISR) != 3 {
 			t.Errorf("the ISR is %v after a pause within replica.lag.time.max.ms", p.State().ISR)
 		}
-		if pass(5 * time.Second); !slices.Equal(p.State().ISR, []int32{1, 2}) {
+		pass(5 * time.Second)
+		if !slices.Equal(p.State().ISR, []int32{1, 2}) {
 			t.Errorf("the ISR is %v after a longer pause, want [1 2]", p.State().ISR)
 		}
 		c.isolate(3, false)
-		if pass(5 * time.Second); len(p.State().ISR) != 3 {
+		pass(5 * time.Second)
+		if len(p.State().ISR) != 3 {
 			t.Errorf("the ISR is %v after the follower has returned", p.State().ISR)
 		}
 	})
@@ -135,7 +140,8 @@ func TestRecallReachesTheLatestFetch(t *testing.T) {
 		t.Error("a recall that overtook its fetch was lost, or reached another follower's")
 	}
 	abandoned, latest := r.listen(3), r.listen(3)
-	if r.recall(3); len(abandoned) != 0 || len(latest) != 1 {
+	r.recall(3)
+	if len(abandoned) != 0 || len(latest) != 1 {
 		t.Error("an abandoned fetch has received the recall")
 	}
 }
@@ -171,7 +177,8 @@ func TestAbandonedFetchDoesNotStandInForItsFollower(t *testing.T) {
 			pass(time.Second)
 		}
 		p.write(batchOf("a"))
-		if p.inSync.leader.reviewISR(time.Now()); p.inSync.leader.followers.Proposed() != nil {
+		p.inSync.leader.reviewISR(time.Now())
+		if p.inSync.leader.followers.Proposed() != nil {
 			t.Errorf("the ISR %v is proposed although the follower has kept fetching", p.inSync.leader.followers.Proposed())
 		}
 	})

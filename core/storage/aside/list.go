@@ -78,7 +78,8 @@ func (s *Store) candidates() (names []string, err error) {
 		}
 		for _, name := range found {
 			name = filepath.Join(dirs[0], name)
-			if names = append(names, name); dirs[0] == backendsDir && strings.HasSuffix(name, "@topics") {
+			names = append(names, name)
+			if dirs[0] == backendsDir && strings.HasSuffix(name, "@topics") {
 				dirs = append(dirs, name)
 			}
 		}

@@ -62,7 +62,8 @@ func (s *Store) readSegment(page *storage.Page, path string, from int64) (next i
 		if err != nil {
 			return 0, false, err
 		}
-		if page.Batches = append(page.Batches, b...); b == nil {
+		page.Batches = append(page.Batches, b...)
+		if b == nil {
 			sc.Pos++ // the length may be what is damaged, so the next batch can start anywhere
 			page.Skipped++
 		}

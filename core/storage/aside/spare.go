@@ -71,7 +71,8 @@ func (s *Store) Reveal(name, reason string) {
 	s.mu.Lock()
 	spare := s.spares[name]
 	news := spare.hidden
-	if spare.hidden = false; news {
+	spare.hidden = false
+	if news {
 		s.spares[name] = spare
 	}
 	s.mu.Unlock()
@@ -99,7 +100,8 @@ func (s *Store) Retain(spare Spare, reason string) error {
 func (s *Store) RemoveSpare(spare Spare) error {
 	gone := log.GoneName(spare.String())
 	err := s.rename(spare.Name, gone)
-	if s.forgetSpare(spare.Name); err != nil {
+	s.forgetSpare(spare.Name)
+	if err != nil {
 		return err
 	}
 	return log.RemoveGone(s.fs, s.path(gone))

@@ -64,7 +64,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 		case <-ctx.Done():
 		case <-time.After(pause):
 		}
-		if pause = min(2*pause, maxCheckPause); !works || len(m.suspect) > 0 {
+		pause = min(2*pause, maxCheckPause)
+		if !works || len(m.suspect) > 0 {
 			continue
 		}
 		select {
@@ -92,12 +93,14 @@ func (m *Monitor) check(ctx context.Context) (works bool) {
 	case ctx.Err() != nil:
 	case err != nil:
 		m.state.Store(&storage.ObjectStore{Marks: marks, Error: err.Error()})
-		if m.failing.Set(1); worked {
+		m.failing.Set(1)
+		if worked {
 			m.log.Error("cannot use the object store; tiered topics keep their new records on disk", "error", err)
 		}
 	default:
 		m.state.Store(&storage.ObjectStore{Marks: marks})
-		if m.failing.Set(0); !worked {
+		m.failing.Set(0)
+		if !worked {
 			m.log.Info("the object store works again")
 		}
 	}
@@ -147,7 +150,8 @@ func (m *Monitor) List(ctx context.Context, folder string) iter.Seq2[Object, err
 	return func(yield func(Object, error) bool) {
 		began, failure := time.Now(), error(nil)
 		for o, err := range m.store.List(ctx, folder) {
-			if failure = err; err != nil || !yield(o, nil) {
+			failure = err
+			if err != nil || !yield(o, nil) {
 				break
 			}
 		}

@@ -51,7 +51,8 @@ func TestMonitorFollowsAnOutage(t *testing.T) {
 		before := m.State()
 		os.Rename(dir, dir+".away")
 		m.Delete(t.Context(), "a")
-		if synctest.Wait(); before.Error != "" || m.State().Error == "" {
+		synctest.Wait()
+		if before.Error != "" || m.State().Error == "" {
 			t.Fatalf("got %+v before the outage, and %+v during it", before, m.State())
 		}
 		time.Sleep(time.Hour)

@@ -64,7 +64,8 @@ func TestTrimFreesOnlyIdlePages(t *testing.T) {
 		}
 	}
 	for i, want := range []byte{1, 0} { // a freed page reads as zeros
-		if p.Trim(); held[0] != 1 || idle[0] != want {
+		p.Trim()
+		if held[0] != 1 || idle[0] != want {
 			t.Errorf("after %d calls, the held buffer has %d and the idle one %d, want 1 and %d", i+1, held[0], idle[0], want)
 		}
 	}
@@ -78,7 +79,8 @@ func TestBuffersKeepTheirContentsUnderConcurrentUse(t *testing.T) {
 		wg.Go(func() {
 			for range 20 {
 				b := append(p.Get(), want...)
-				if p.Trim(); !bytes.Equal(b, want) || !p.Put(b) {
+				p.Trim()
+				if !bytes.Equal(b, want) || !p.Put(b) {
 					t.Error("a buffer was changed or refused")
 				}
 			}

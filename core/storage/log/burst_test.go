@@ -97,7 +97,8 @@ func TestBurstWithoutReadersIsEvictedOnlyFromAFollower(t *testing.T) {
 			if err == nil {
 				_, err = follower.AppendAsFollower(batch, &wal.Reservation{})
 			}
-			if synctest.Wait(); err != nil {
+			synctest.Wait()
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

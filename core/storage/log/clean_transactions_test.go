@@ -259,7 +259,8 @@ func TestCrashWhileMarkersAreRemoved(t *testing.T) {
 		snapshots, _ := l.files(logfile.SnapshotSuffix)
 		for _, name := range slices.Backward(snapshots) {
 			l.must(l.fs.Remove(name))
-			if l.open(); l.OpenTransactions() != 0 {
+			l.open()
+			if l.OpenTransactions() != 0 {
 				t.Fatalf("call %d: a transaction hangs after a replay from before %s", budget, name)
 			}
 			for _, later := range snapshots { // recovery writes them again

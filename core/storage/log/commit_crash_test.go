@@ -159,7 +159,8 @@ func (w *crashWorld) open() bool {
 	files := filecache.New(1 + w.rnd.IntN(20))
 	for i, m := range w.logs {
 		m.options = []Option{WithCommitter(c, int32(i)), WithFiles(files)}
-		if m.open(); m.log == nil {
+		m.open()
+		if m.log == nil {
 			return false
 		}
 	}

@@ -290,7 +290,8 @@ func (m *crashModel) reopen() error {
 	}
 	m.acked = m.log.End()
 	m.log = nil
-	if m.open(); m.log == nil {
+	m.open()
+	if m.log == nil {
 		return disktest.ErrPower
 	}
 	return nil

@@ -43,7 +43,8 @@ type tappedFile struct {
 
 func (f tappedFile) ReadAt(p []byte, at int64) (int, error) {
 	f.fs.bytesRead += len(p)
-	if f.fs.reads++; f.fs.reads == f.fs.tapAt {
+	f.fs.reads++
+	if f.fs.reads == f.fs.tapAt {
 		if err := f.fs.tap(); err != nil {
 			return 0, err
 		}
@@ -239,7 +240,8 @@ func failEachRead(t *testing.T, prepare func() *rig, use func(*rig) error, cause
 			}
 			return
 		}
-		if reported = reported || err != nil; err != nil && !errors.Is(err, cause) || r.NeedsRepair() {
+		reported = reported || err != nil
+		if err != nil && !errors.Is(err, cause) || r.NeedsRepair() {
 			t.Fatalf("read %d failed with %v, but the result is %v", n, cause, err)
 		}
 	}

@@ -51,7 +51,8 @@ func (l *Log) Piece(from, to int64) (p Piece, err error) {
 			return nil
 		}
 		found, err := l.reader.collect(v, request{from, upTo, pieceBytes, true}, &p.Batches)
-		if p.Next = found.end; errors.Is(err, ErrDamaged) {
+		p.Next = found.end
+		if errors.Is(err, ErrDamaged) {
 			return nil
 		}
 		p.Epoch, p.Missing = l.EpochAt(p.Next-1), false

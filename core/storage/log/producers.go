@@ -97,7 +97,8 @@ func (w *writer) replayProducers(latest int64, aborted func(*segment, AbortedTra
 			}
 		}
 		err := w.replaySegment(s, from, bound, state, func(a AbortedTransaction) { aborted(s, a) }, func(d Damage) error {
-			if flaw.from = min(flaw.from, s.base); state.OpenTransactions() > 0 {
+			flaw.from = min(flaw.from, s.base)
+			if state.OpenTransactions() > 0 {
 				flaw.undecided = min(flaw.undecided, state.LastStable(d.From))
 			}
 			return w.requireReplay(flaw.from, flaw.undecided)

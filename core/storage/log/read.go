@@ -91,7 +91,8 @@ func (r *reader) collect(v *view, q request, dst *[]byte) (fileRange, error) {
 	err := w.each(q.from, func(st stride) (bool, error) {
 		first := found.size == 0
 		if d := st.damage; d != nil {
-			if r.report(w.s, *d); !first {
+			r.report(w.s, *d)
+			if !first {
 				return false, nil
 			}
 			found.end = min(d.To, q.upTo)

@@ -185,7 +185,8 @@ func (y *syncer) markSynced() error {
 		_, err = f.WriteAt(text, 0)
 		err = joinClose(err, f)
 	}
-	if y.marked = true; err != nil {
+	y.marked = true
+	if err != nil {
 		return y.health.fail("record the synced end", err)
 	}
 	return nil

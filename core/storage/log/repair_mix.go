@@ -34,7 +34,8 @@ func (x *mixer) piece(ctx context.Context, from, to int64) (Piece, error) {
 		if err != nil {
 			return p, err
 		}
-		if next = min(next, p.Next); p.Missing {
+		next = min(next, p.Next)
+		if p.Missing {
 			continue
 		}
 		if err := x.survey(ctx, from, to); err != nil || x.admit(from, p) {

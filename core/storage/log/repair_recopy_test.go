@@ -92,7 +92,8 @@ func TestARecopyNoticesThatItsSourceIsCompacted(t *testing.T) {
 		policy := copyingFrom(own, other)
 		source := policy.Others[0]
 		policy.Others[0] = func(ctx context.Context, from, to int64) (Piece, error) {
-			if calls--; calls == -1 {
+			calls--
+			if calls == -1 {
 				removeTombstones(t, other)
 			}
 			return source(ctx, from, to)

@@ -160,7 +160,8 @@ func (m *mended) cover(from, to int64, empty func(base int64, lastDelta, epoch i
 func (m *mended) lack(from, to int64) error {
 	found := m.own.last.damage
 	d := *found
-	if d.From, d.To = from, to; m.policy.skips(from, to) {
+	d.From, d.To = from, to
+	if m.policy.skips(from, to) {
 		m.skipped = append(m.skipped, d)
 		return m.cover(from, to, record.NewSkip)
 	}

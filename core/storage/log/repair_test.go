@@ -95,7 +95,8 @@ func (r *damageRig) refused() (n int) {
 		}
 		got := make([]byte, s.Size())
 		must(r.T, errorOf(s.ReadAt(got, 0)))
-		if s.Release(); len(got) < len(b) || !bytes.HasPrefix(slices.Concat(r.want[i:]...), got) {
+		s.Release()
+		if len(got) < len(b) || !bytes.HasPrefix(slices.Concat(r.want[i:]...), got) {
 			r.Fatalf("batch %d was served with other bytes", i)
 		}
 	}
@@ -130,7 +131,8 @@ func inEveryState(t *testing.T, name string, harm, check func(*damageRig)) {
 			case "crashed":
 				r.forgetShutdown()
 			}
-			if harm(r); r.own == nil {
+			harm(r)
+			if r.own == nil {
 				r.open()
 			}
 			wantSame(t, "end", r.own.End(), r.other.End())
@@ -286,7 +288,8 @@ func TestAPieceOfAnotherHistoryIsRefused(t *testing.T) {
 	must(t, r.other.Truncate(2))
 	mustAppend(t, r.other, 5, batchOf(2, "other", 1))
 	p, err := r.other.Piece(2, 4)
-	if must(t, err); r.own.CheckPiece(2, p) == nil {
+	must(t, err)
+	if r.own.CheckPiece(2, p) == nil {
 		t.Error("records of another leader epoch were accepted")
 	}
 }
@@ -306,7 +309,8 @@ func TestRepairSurvivesAPowerCut(t *testing.T) {
 		done = r.own.Repair(t.Context(), copyingFrom(r.own, r.other)) == nil
 		r.fs.Crash(rand.New(rand.NewPCG(uint64(budget), 0)))
 		r.fs.Budget = -1
-		if r.open(); r.own.End() != r.other.End() || r.refused() > before {
+		r.open()
+		if r.own.End() != r.other.End() || r.refused() > before {
 			t.Fatalf("cut after %d calls: the log ends at %d, with damage %+v", budget, r.own.End(), r.own.Damage())
 		}
 		r.wantHealed()

@@ -64,7 +64,8 @@ func (w *writer) replayAgain() error {
 	if err := w.dir.sync(); err != nil {
 		return err
 	}
-	if pending = w.pub.replay.Load(); flaw.from != none {
+	pending = w.pub.replay.Load()
+	if flaw.from != none {
 		w.pub.replay.Store(&pendingReplay{pending.from, flaw.undecided})
 		return nil
 	}

@@ -217,7 +217,8 @@ func TestInterruptedDeletion(t *testing.T) {
 				mustSync(t, l)
 				fsys.Budget = budget
 				err := deletion(l)
-				if done = err == nil; err != nil && !errors.Is(err, disktest.ErrPower) {
+				done = err == nil
+				if err != nil && !errors.Is(err, disktest.ErrPower) {
 					t.Fatal(err)
 				}
 				start := l.Start()
@@ -258,7 +259,8 @@ func TestInterruptedReset(t *testing.T) {
 			}
 			fsys.Budget = budget
 			err := l.Reset(100)
-			if done = err == nil; err != nil && !errors.Is(err, disktest.ErrPower) {
+			done = err == nil
+			if err != nil && !errors.Is(err, disktest.ErrPower) {
 				t.Fatal(err)
 			}
 			fsys.Crash(rand.New(rand.NewPCG(seed, 5)))

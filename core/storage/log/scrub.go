@@ -47,7 +47,8 @@ func (l *Log) Scrub(from, upTo int64, progress func(Scrubbed) error) error {
 			from, err = l.reader.scrub(&w, audit, from, upTo, progress)
 			err = joinClose(err, file)
 		}
-		if w.release(); err != nil {
+		w.release()
+		if err != nil {
 			return err
 		}
 	}

@@ -58,7 +58,8 @@ func (l *Log) ProducersAt(offset int64) (snapshot []byte, err error) {
 			return &CorruptError{File: l.dir.offsetFile(p.from, logfile.LogSuffix), Reason: "the producer state is unknown until the log is repaired"}
 		}
 		current, files, limits := l.writer.producerSources(offset)
-		if snapshot = current; current != nil {
+		snapshot = current
+		if current != nil {
 			return nil
 		}
 		state := producer.NewState(limits)

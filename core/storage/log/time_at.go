@@ -30,7 +30,8 @@ func (s *segment) timeAt(from, upTo int64, left *int) (timestamp int64, found bo
 		if b.Count() > 0 && !b.IsControl() {
 			return b.MaxTimestamp(), true, nil
 		}
-		if *left--; *left == 0 {
+		*left--
+		if *left == 0 {
 			return 0, false, errNoRecordNearby
 		}
 	}

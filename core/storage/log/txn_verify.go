@@ -136,7 +136,8 @@ func (r *reader) batchAt(v *view, offset int64) (record.Batch, error) {
 	var found record.Batch
 	i := v.covering(offset)
 	err := r.visit(v, i, offset, func(b record.Batch, at int64) (_ bool, err error) {
-		if found = slices.Clone(b); b.IsControl() {
+		found = slices.Clone(b)
+		if b.IsControl() {
 			found, err = v.segments[i].readBatch(b, at)
 		}
 		return false, err

@@ -36,7 +36,8 @@ func TestUnreadBurstBypassesThePageCache(t *testing.T) {
 		if err != nil || e.Bytes > 0 && (e.Position != next || e.Uncached != (e.File == "")) {
 			t.Fatalf("after byte %d: got %+v, %v", next, e, err)
 		}
-		if next += e.Bytes; e.Uncached {
+		next += e.Bytes
+		if e.Uncached {
 			uncached += e.Bytes
 		}
 	}

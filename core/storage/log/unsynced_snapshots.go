@@ -31,7 +31,8 @@ func (u *unsyncedSnapshots) take(offset int64) *filecache.File {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	f := u.files[offset]
-	if delete(u.files, offset); len(u.files) == 0 {
+	delete(u.files, offset)
+	if len(u.files) == 0 {
 		u.files = nil
 	}
 	return f

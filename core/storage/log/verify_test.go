@@ -22,7 +22,8 @@ func TestDamageIsNotServed(t *testing.T) {
 		for at := 0; at < len(files[name]); at += 1 + len(files[name])/150 {
 			fsys := disktest.New()
 			for other, b := range files {
-				if b = slices.Clone(b); other == name {
+				b = slices.Clone(b)
+				if other == name {
 					b[at] ^= 1 << (at % 8)
 				}
 				if err := disk.WriteFile(fsys, "/t/"+other, b, true); err != nil {

@@ -166,7 +166,8 @@ func (w *walk) try(at int64) (record.Batch, error) {
 	trial, back := *w, w.sc.Pos
 	trial.sc.Pos, trial.adrift = at, true
 	b, err := trial.step()
-	if w.sc.Pos = back; isDamage(err) {
+	w.sc.Pos = back
+	if isDamage(err) {
 		return nil, nil
 	}
 	return b, err

@@ -92,7 +92,8 @@ func (c *cache[V]) get(d download[V], w Waiter) (*item[V], error) {
 	defer c.mu.Unlock()
 	it, now := c.items[d.place], time.Now()
 	if it != nil && it.err != nil {
-		if c.remove(it); !it.claimed.IsZero() { // a reader has asked for it
+		c.remove(it)
+		if !it.claimed.IsZero() { // a reader has asked for it
 			return nil, it.err
 		}
 		it = nil
@@ -146,7 +147,8 @@ func (c *cache[V]) start(d download[V], maxRunning int, now time.Time) *item[V] 
 		return nil
 	}
 	tooFull := func(*item[V]) bool { return c.bytes > 0 && c.bytes+d.cost > c.budget }
-	if c.evictWhile(now, tooFull); tooFull(nil) {
+	c.evictWhile(now, tooFull)
+	if tooFull(nil) {
 		return nil
 	}
 	it := &item[V]{download: d, used: now}
@@ -162,7 +164,8 @@ func (c *cache[V]) evictWhile(now time.Time, more func(*item[V]) bool) {
 		if !more(it) {
 			return
 		}
-		if e = e.Next(); it.done && it.users == 0 && !now.Before(it.claimed) {
+		e = e.Next()
+		if it.done && it.users == 0 && !now.Before(it.claimed) {
 			c.remove(it)
 		}
 	}
@@ -177,7 +180,8 @@ func (c *cache[V]) remove(it *item[V]) {
 // release ends a use. If spent is set, the reader will not come back to the item.
 func (c *cache[V]) release(it *item[V], spent bool) {
 	c.change(func() bool {
-		if it.users--; spent {
+		it.users--
+		if spent {
 			it.claimed = time.Time{}
 		}
 		return spent && it.users == 0

@@ -72,7 +72,8 @@ func (qs *quests) begin(w Waiter) *quest {
 func (q *quest) end() {
 	var blocked waiters
 	q.all.mu.Lock()
-	if q.expiry.Stop(); q.all.open[q.waiter] == q {
+	q.expiry.Stop()
+	if q.all.open[q.waiter] == q {
 		delete(q.all.open, q.waiter)
 		blocked, q.all.blocked = q.all.blocked, nil
 	}

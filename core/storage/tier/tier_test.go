@@ -20,7 +20,8 @@ import (
 )
 
 func must(t testing.TB, err error) {
-	if t.Helper(); err != nil {
+	t.Helper()
+	if err != nil {
 		t.Fatal(err)
 	}
 }
@@ -37,7 +38,8 @@ func (s *slowStore) ReadAt(ctx context.Context, name string, p []byte, at int64)
 	s.mu.Lock()
 	s.reads = append(s.reads, path.Base(name))
 	thrashes := len(s.reads) > 10_000
-	if s.mu.Unlock(); thrashes {
+	s.mu.Unlock()
+	if thrashes {
 		return errors.New("the readers keep evicting each other's downloads")
 	}
 	time.Sleep(s.latency)
@@ -254,7 +256,8 @@ func TestBlockLargerThanTheCache(t *testing.T) {
 		r := runReader(t, &s, 100<<10)
 		for offset := range int64(4) {
 			x, err := read(r, c, offset, 4)
-			if must(t, err); x.End != offset+1 {
+			must(t, err)
+			if x.End != offset+1 {
 				t.Errorf("offset %d: the excerpt ends at %d", offset, x.End)
 			}
 			x.Release()

@@ -69,7 +69,8 @@ func (c *claim) acquire() error {
 	if c.own || m.clean {
 		return nil
 	}
-	if err = c.lost(m); c.cfg.UnsafeTruncate {
+	err = c.lost(m)
+	if c.cfg.UnsafeTruncate {
 		c.log.Error("continuing without the commit log as requested; acknowledged records may be lost", "error", err)
 		return nil
 	}

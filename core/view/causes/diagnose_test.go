@@ -150,7 +150,8 @@ func TestDiagnose(t *testing.T) {
 			tt.fault(c)
 			var got []string
 			for _, cause := range Diagnose(c.Evidence) {
-				if got = append(got, fmt.Sprintf("%s %d %v: %s", cause.Kind, cause.Node, cause.From, cause.Text)); cause.Advice == "" {
+				got = append(got, fmt.Sprintf("%s %d %v: %s", cause.Kind, cause.Node, cause.From, cause.Text))
+				if cause.Advice == "" {
 					t.Errorf("no advice for %q", cause.Text)
 				}
 			}

@@ -42,7 +42,8 @@ func (s Status) Obstacles(filter func(Partition) bool) (lines []string) {
 					continue
 				}
 				why := p.Obstacle()
-				if count[why]++; count[why] == 1 && why != "" {
+				count[why]++
+				if count[why] == 1 && why != "" {
 					order, first[why] = append(order, why), fmt.Sprintf("%s-%d", t.Name, p.Partition)
 				}
 			}

@@ -58,7 +58,8 @@ func (q Query) Compile() (*Matcher, error) {
 		if err != nil {
 			return nil, err
 		}
-		if m.field = c.find; q.Text == "" {
+		m.field = c.find
+		if q.Text == "" {
 			return m, nil
 		}
 	}

@@ -49,7 +49,8 @@ func (r *Reader) Notes() []string {
 	for _, cause := range causes {
 		notes = append(notes, fmt.Sprintf("%s %s left out: %s", partitionsNamed(failed[cause]), phrase.IsOrAre(len(failed[cause])), cause))
 	}
-	if notes = append(notes, r.skipped.notes...); r.skipped.more {
+	notes = append(notes, r.skipped.notes...)
+	if r.skipped.more {
 		notes = append(notes, "further offsets are left out for the same reasons")
 	}
 	return notes

@@ -118,7 +118,8 @@ func (f fixture) walk(scope records.Scope, dir records.Direction, size int, limi
 	for range 1000 {
 		page, err := f.open(scope, limits).Page(f.Context(), at, dir, size)
 		f.must(err)
-		if at = page.Newer; dir == records.Forward {
+		at = page.Newer
+		if dir == records.Forward {
 			all = append(all, places(page.Records)...)
 		} else {
 			all, at = append(places(page.Records), all...), page.Older

@@ -84,7 +84,8 @@ func (s *Scan) Run(ctx context.Context, visit func(*Record) bool) (complete bool
 			continue
 		}
 		advance := func(next int64) { s.Done, s.Next, at = s.Done+next-at, Place{p.ID, next}, next }
-		if advance(at); !wanted {
+		advance(at)
+		if !wanted {
 			return false, nil
 		}
 		next, err := s.reader.read(ctx, p, at, s.to[i], func(rec *Record) bool {
@@ -92,7 +93,8 @@ func (s *Scan) Run(ctx context.Context, visit func(*Record) bool) (complete bool
 			wanted = rec.Kind.IsControl() || visit(rec)
 			return wanted
 		})
-		if advance(next); err != nil || next < s.to[i] && p.Err == nil {
+		advance(next)
+		if err != nil || next < s.to[i] && p.Err == nil {
 			return false, err
 		}
 	}

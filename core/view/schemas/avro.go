@@ -22,7 +22,8 @@ type avroReader struct {
 
 func writeAvro(out *text, root *avroType, payload []byte) {
 	r := avroReader{payload, out}
-	if r.value(root, 0); len(r.rest) > 0 {
+	r.value(root, 0)
+	if len(r.rest) > 0 {
 		out.fail(errors.New("bytes are left after its last field"))
 	}
 }

@@ -155,7 +155,8 @@ func (p *part) automatic(ctx context.Context, out *text, stored, header []byte) 
 	case number:
 		return asInteger(out, stored)
 	case len(stored) <= maxStoredBytes && looksNumbered(stored) && !isPrintable(stored):
-		if out.numbered(stored, 0); out.finish() == nil {
+		out.numbered(stored, 0)
+		if out.finish() == nil {
 			return Reading{out.b, Form{Kind: numberedKind}}
 		}
 	}
@@ -193,7 +194,8 @@ func (p *part) framed(ctx context.Context, out *text, f frame) Reading {
 func withoutSchema(out *text, f frame, why error) Reading {
 	r, absent := Reading{Form: Form{Schema: f.id, Problem: why}}, errors.Is(why, ErrNoRegistry)
 	if len(f.payload) > 1 && isJSON(f.payload) {
-		if r.Text, r.Kind = f.payload, jsonKind; absent {
+		r.Text, r.Kind = f.payload, jsonKind
+		if absent {
 			r.Problem = nil // a schema would add nothing
 		}
 		return r
@@ -202,7 +204,8 @@ func withoutSchema(out *text, f frame, why error) Reading {
 		return r
 	}
 	if _, message, ok := f.message(); ok && looksNumbered(message) {
-		if out.numbered(message, 0); out.finish() == nil {
+		out.numbered(message, 0)
+		if out.finish() == nil {
 			r.Text, r.Kind = out.b, numberedKind
 		}
 	}

@@ -301,7 +301,8 @@ func FuzzDecode(f *testing.F) {
 				continue
 			}
 			var out text
-			if s.write(&out, frame{payload: stored}); out.finish() != nil {
+			s.write(&out, frame{payload: stored})
+			if out.finish() != nil {
 				continue
 			}
 			check(kind, out.b)

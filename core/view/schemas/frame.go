@@ -74,7 +74,8 @@ func readPath(b []byte) (path []int, rest []byte, ok bool) {
 	if size <= 0 || count < 0 || count > maxDepth {
 		return nil, nil, false
 	}
-	if b = b[size:]; count == 0 {
+	b = b[size:]
+	if count == 0 {
 		return []int{0}, b, true
 	}
 	for range count {

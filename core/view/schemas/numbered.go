@@ -27,7 +27,8 @@ func nextField(b []byte) (f wireField, rest []byte, ok bool) {
 	if f.number, f.kind, size = protowire.ConsumeTag(b); size < 0 || f.number > protowire.MaxValidNumber {
 		return f, nil, false
 	}
-	switch b = b[size:]; f.kind {
+	b = b[size:]
+	switch f.kind {
 	case protowire.VarintType:
 		f.scalar, size = protowire.ConsumeVarint(b)
 	case protowire.Fixed64Type:
@@ -95,7 +96,8 @@ func (t *text) numberedMembers(b []byte, depth int) {
 		if first && !last {
 			t.literal("[")
 		}
-		if t.guess(f, depth); last && !first {
+		t.guess(f, depth)
+		if last && !first {
 			t.literal("]")
 		}
 	}

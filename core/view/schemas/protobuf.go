@@ -35,7 +35,8 @@ func writeProtobuf(out *text, file protoreflect.FileDescriptor, f frame) {
 		}
 		kind = among.Get(path[0])
 	}
-	if out.weigh(kind, payload, 0); out.err != nil {
+	out.weigh(kind, payload, 0)
+	if out.err != nil {
 		return
 	}
 	m := dynamicpb.NewMessage(kind)
@@ -59,7 +60,8 @@ func (t *text) weigh(kind protoreflect.MessageDescriptor, b []byte, depth int) {
 			return
 		}
 		stored, field := b[tagSize:tagSize+size], kind.Fields().ByNumber(number)
-		if b = b[tagSize+size:]; !t.spend(valueCost) || field == nil {
+		b = b[tagSize+size:]
+		if !t.spend(valueCost) || field == nil {
 			continue
 		}
 		if oneof := field.ContainingOneof(); oneof != nil { // setting one clears each of the others

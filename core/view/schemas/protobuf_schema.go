@@ -115,7 +115,8 @@ func setJSONNames(messages []*descriptorpb.DescriptorProto) {
 func checkDepth(tree ast.Node) error {
 	depth := 0
 	return ast.Walk(tree, &ast.SimpleVisitor{}, ast.WithBefore(func(ast.Node) error {
-		if depth++; depth > maxDepth {
+		depth++
+		if depth > maxDepth {
 			return errors.New("it is nested too deeply")
 		}
 		return nil

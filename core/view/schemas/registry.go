@@ -82,7 +82,8 @@ func (r *Registry) lookUp(id ID, refusal error) (e *entry, started bool, err err
 func (r *Registry) finish(id ID, e *entry, s *schema, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e.ended, e.schema = time.Now(), s; err != nil {
+	e.ended, e.schema = time.Now(), s
+	if err != nil {
 		e.err = fmt.Errorf("schema %s: %w", id, err)
 	} else {
 		r.bytes += s.bytes
@@ -106,7 +107,8 @@ func (r *Registry) evict() {
 			victim, worst = id, e
 		}
 	}
-	if delete(r.entries, victim); worst.schema != nil {
+	delete(r.entries, victim)
+	if worst.schema != nil {
 		r.bytes -= worst.schema.bytes
 	}
 }

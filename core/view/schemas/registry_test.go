@@ -30,7 +30,8 @@ func TestConfig(t *testing.T) {
 		"does not begin with https://": {URL: "http://registry.example", TLS: &tls.Config{}},
 	} {
 		_, err := NewRegistry(cfg)
-		if has(t, fmt.Sprint(err), want); strings.Contains(fmt.Sprint(err), "secret") {
+		has(t, fmt.Sprint(err), want)
+		if strings.Contains(fmt.Sprint(err), "secret") {
 			t.Errorf("%v shows the password", err)
 		}
 	}
@@ -77,7 +78,8 @@ func TestFailingRegistry(t *testing.T) {
 	} {
 		got := read(t, registryAt(t, h), prefix(1), hello)
 		has(t, got, "schema 1 |  | schema 1: ")
-		if has(t, got, want); strings.Contains(got, "127.0.0.1") {
+		has(t, got, want)
+		if strings.Contains(got, "127.0.0.1") {
 			t.Errorf("%s shows the address", got)
 		}
 	}

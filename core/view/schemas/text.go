@@ -134,7 +134,8 @@ func (t *text) decimal(unscaled []byte, scale int) bool {
 	}
 	digits := n.String()
 	digits = strings.Repeat("0", max(0, scale+1-len(digits))) + digits
-	if t.literal(digits[:len(digits)-scale]); scale > 0 {
+	t.literal(digits[:len(digits)-scale])
+	if scale > 0 {
 		t.literal("." + digits[len(digits)-scale:])
 	}
 	return true

@@ -131,7 +131,10 @@ func (a *raft) Receive(from uint64, m message, entries []replicated.Entry) {
 func (a *raft) Tick() {
 	if a.followers != nil {
 		a.checkQuorum()
-	} else if a.quiet++; a.quiet >= a.timeout {
+		return
+	}
+	a.quiet++
+	if a.quiet >= a.timeout {
 		a.poll()
 	}
 }
@@ -307,7 +310,8 @@ func (a *raft) replicate(id uint64, f *follower) {
 		m := message{Kind: replicate, Commit: a.Log.Committed(), Round: a.Round(), Attempt: f.attempt}
 		var entries []replicated.Entry
 		if term, found := a.Log.Term(f.next - 1); found {
-			if m.Index, m.LogTerm = f.next-1, term; len(f.inflight) < window {
+			m.Index, m.LogTerm = f.next-1, term
+			if len(f.inflight) < window {
 				entries = a.Log.Entries(f.next)
 			}
 		} else if f.silent < a.ElectionTicks {

@@ -41,7 +41,8 @@ func TableOf(records []*kgo.Record) Table {
 			commits[r.ProducerID] = key == commitMarker
 		case decided[key], r.Attrs.IsTransactional() && !commits[r.ProducerID]:
 		default:
-			if decided[key] = true; r.Value != nil {
+			decided[key] = true
+			if r.Value != nil {
 				table[key] = string(r.Value)
 			}
 		}

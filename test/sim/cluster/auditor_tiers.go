@@ -100,7 +100,8 @@ func (a *tierAuditor) mustBeSwept(name string) bool {
 }
 
 func (a *tierAuditor) deleting(m *machine, name string) {
-	if a.c.trace.add(m.String(), otherPartition, "deletes %s", name); a.needs(name) {
+	a.c.trace.add(m.String(), otherPartition, "deletes %s", name)
+	if a.needs(name) {
 		a.c.history.violate(chunksAreKept, anyPartition, "%v deletes %s, which the metadata has not released", m, name)
 	}
 }

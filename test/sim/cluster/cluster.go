@@ -75,7 +75,8 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 		c.machines = append(c.machines, m)
 		running.Go(func() { m.run(ctx) })
 	}
-	if c.guestMayStart = make(chan struct{}); p.guest != "" {
+	c.guestMayStart = make(chan struct{})
+	if p.guest != "" {
 		c.guest = newMachine(c, guestHost)
 		running.Go(func() {
 			<-c.guestMayStart
@@ -179,7 +180,8 @@ func (c *cluster) exercise(ctx context.Context) {
 	o.insist(ctx, o.checkCommits)
 	for _, a := range actors {
 		clients.Go(func() {
-			if a.insist(ctx, a.step); a.check != nil {
+			a.insist(ctx, a.step)
+			if a.check != nil {
 				a.insist(ctx, a.check)
 			}
 		})

@@ -43,7 +43,8 @@ func TestHistory(t *testing.T) {
 			h.promised(consumedIsDurable, 0, b.offset, b.value)
 			h.led(0, b.epoch, 3)
 			h.committed(0, 7, during("x", 10, 20))
-			if tt.then(h); got != tt.want {
+			tt.then(h)
+			if got != tt.want {
 				t.Errorf("got violation %q, want %q", got, tt.want)
 			}
 		})

@@ -179,7 +179,8 @@ func (i *incident) help(ctx context.Context) {
 	if i.mend == nil {
 		return
 	}
-	if i.stop(ctx, i.victims, time.Millisecond); ctx.Err() != nil {
+	i.stop(ctx, i.victims, time.Millisecond)
+	if ctx.Err() != nil {
 		return
 	}
 	for _, m := range i.victims {
@@ -216,7 +217,8 @@ func (i *incident) stop(ctx context.Context, machines []*machine, gap time.Durat
 	}
 	ways = oneOf(i.rand, ways, ways[:1], ways[1:2])
 	for _, m := range i.shuffled(machines) {
-		if m.held.Store(true); m.busy.Load() {
+		m.held.Store(true)
+		if m.busy.Load() {
 			i.strike(oneOf(i.rand, ways...), m, 0)
 		}
 		sleep(ctx, between(i.rand, 0, gap))

@@ -132,7 +132,8 @@ func (r *copyReader) add(got *reading, b record.Batch) {
 	case own && !got.written:
 		got.written, got.copyEnd = true, b.BaseOffset()
 	case !own:
-		if got.copyEnd, got.copyEpoch = b.LastOffset()+1, b.LeaderEpoch(); !b.IsControl() {
+		got.copyEnd, got.copyEpoch = b.LastOffset()+1, b.LeaderEpoch()
+		if !b.IsControl() {
 			got.copied = append(got.copied, records...)
 		}
 	}

@@ -162,7 +162,8 @@ func (i *incident) rot(m *machine) {
 		}
 		at := 0
 		for b, err := range record.Split(files[name]) {
-			if count++; err == nil && count%brokers == m.host-1 && b.LastOffset() < i.replicated {
+			count++
+			if err == nil && count%brokers == m.host-1 && b.LastOffset() < i.replicated {
 				batches = append(batches, extent{name, at, len(b)})
 			}
 			at += len(b)

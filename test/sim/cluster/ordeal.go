@@ -183,7 +183,8 @@ func (p *patient) prepare(ctx context.Context) []*probe {
 	if p.plan.moves.planned() && p.rand.IntN(2) == 0 {
 		m.begin(ctx) // the coordinators are then on a backend
 	}
-	if p.insist(ctx, p.chooseVictim); ctx.Err() != nil {
+	p.insist(ctx, p.chooseVictim)
+	if ctx.Err() != nil {
 		return nil
 	}
 	probes := p.probes(ctx)

@@ -117,7 +117,8 @@ func (o *origin) produce(l *originLog, producer int64) {
 	b := record.NewBuilder()
 	b.SetProducer(producer, 0, l.sequence(producer))
 	if producer > 0 {
-		if b.SetTransactional(); l.open[producer] == nil {
+		b.SetTransactional()
+		if l.open[producer] == nil {
 			l.open[producer] = &originTxn{producer: producer, first: l.end}
 		}
 	}

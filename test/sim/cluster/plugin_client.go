@@ -45,7 +45,8 @@ func (p *plugin) await(ctx context.Context, done func() bool) error {
 // call is a request to the plugin's process.
 func (p *plugin) call(ctx context.Context, f func() error) (err error) {
 	if cause := p.await(ctx, func() bool {
-		if err = consensus.ErrUnavailable; p.up {
+		err = consensus.ErrUnavailable
+		if p.up {
 			err = f()
 		}
 		return true
@@ -284,7 +285,8 @@ func (p *plugin) TransferLeadership(ctx context.Context, _ consensus.GroupID, to
 		return consensus.ErrUnsupported
 	}
 	var blocked time.Duration
-	if p.locked(func() { blocked = p.blocked() }); blocked > 0 && !sleep(ctx, blocked) {
+	p.locked(func() { blocked = p.blocked() })
+	if blocked > 0 && !sleep(ctx, blocked) {
 		return fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
 	}
 	if p.isLoglet() { // the successor catches up first

@@ -48,7 +48,8 @@ type probe struct {
 func (p *probe) run(ctx, probing context.Context) {
 	for p.note(nil); sleep(probing, between(p.rand, p.pace/2, p.pace)); {
 		err := p.step(ctx)
-		if p.note(err); err != nil && !errors.Is(err, errNoRecords) {
+		p.note(err)
+		if err != nil && !errors.Is(err, errNoRecords) {
 			p.trace.add(p.name, otherPartition, "fails: %v", err)
 			_, _ = p.describe(ctx, p.home, topic) // a client refreshes its metadata, which may send it to another home
 		}

@@ -78,7 +78,8 @@ func (r *recycler) find(ctx context.Context) (int32, error) {
 		if leader == broker {
 			return leader, nil
 		}
-		if broker = leader; leader < 0 {
+		broker = leader
+		if leader < 0 {
 			break
 		}
 	}

@@ -73,7 +73,8 @@ func (c storeClient) travel(ctx context.Context) (mood, error) {
 	if m == storeIsSlow {
 		latency = 1500 * time.Millisecond
 	}
-	if sleep(ctx, c.s.c.seed.latency(latency, c.p.m.host)); m == storeFails {
+	sleep(ctx, c.s.c.seed.latency(latency, c.p.m.host))
+	if m == storeFails {
 		return m, errStore
 	}
 	return m, cmp.Or(ctx.Err(), c.p.alive.Err())
@@ -129,7 +130,8 @@ func (c storeClient) List(ctx context.Context, folder string) iter.Seq2[bucket.O
 		m, err := c.travel(ctx)
 		all := c.s.Objects(folder)
 		for i := len(all) - 1; i >= 0 && err == nil; i-- {
-			if err = m.answer(nil); !yield(all[i], nil) {
+			err = m.answer(nil)
+			if !yield(all[i], nil) {
 				return
 			}
 		}

@@ -127,7 +127,8 @@ func (w *worker) fetch(ctx context.Context, v verdicts, records int32) error {
 	s.epoch++
 	for _, p := range resp.Topics[0].Partitions {
 		w.settle(p.Partition, v, errorOf(p.AcknowledgeErrorCode))
-		if w.receive(p, asked); p.Partition == s.partition {
+		w.receive(p, asked)
+		if p.Partition == s.partition {
 			err = errorOf(p.ErrorCode)
 		}
 	}

@@ -39,7 +39,8 @@ type invocation struct {
 func parseInvocation(args []string) (in invocation, err error) {
 	for len(args) > 0 && len(args[0]) > 1 && strings.ContainsAny(args[0][:1], "-+") {
 		word := args[0]
-		if args = args[1:]; word == "--" {
+		args = args[1:]
+		if word == "--" {
 			break
 		}
 		if strings.HasPrefix(word, "--") {
@@ -131,7 +132,8 @@ func converse(runner *interp.Runner, c call) (last error) {
 		fmt.Fprint(c.stderr, "$ ")
 		var invalid error
 		for statements, err := range parser.InteractiveSeq(c.stdin) {
-			if invalid = err; err != nil {
+			invalid = err
+			if err != nil {
 				break
 			}
 			if parser.Incomplete() {
@@ -139,7 +141,8 @@ func converse(runner *interp.Runner, c call) (last error) {
 				continue
 			}
 			for _, s := range statements {
-				if last = runner.Run(context.Background(), s); runner.Exited() {
+				last = runner.Run(context.Background(), s)
+				if runner.Exited() {
 					return last
 				}
 			}

@@ -96,7 +96,8 @@ func grep(c call) error {
 	}
 	patterns := strings.Split(o.Arg(0), "\n")
 	for i, p := range patterns {
-		if patterns[i] = regexp.QuoteMeta(p); !*fixed {
+		patterns[i] = regexp.QuoteMeta(p)
+		if !*fixed {
 			patterns[i] = fromPOSIX(p, *extended)
 		}
 	}
@@ -118,7 +119,8 @@ func grep(c call) error {
 		if re.MatchString(line) == *invert {
 			return nil
 		}
-		switch found++; {
+		found++
+		switch {
 		case *quiet:
 			return io.EOF
 		case *count:
@@ -181,7 +183,8 @@ func sed(c call) error {
 	}
 	var edited bytes.Buffer
 	if *inPlace {
-		if c.stdout = &edited; o.NArg() < 2 {
+		c.stdout = &edited
+		if o.NArg() < 2 {
 			return o.unsupported("-i needs a file")
 		}
 	}

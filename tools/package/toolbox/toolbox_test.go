@@ -138,7 +138,8 @@ func TestRetryKeepsTheReason(t *testing.T) {
 	defer cancel()
 	attempts := 0
 	err := retry(ctx, func() error {
-		if attempts++; attempts == 3 {
+		attempts++
+		if attempts == 3 {
 			cancel()
 			return ctx.Err()
 		}

@@ -103,7 +103,8 @@ func (d *director) delay(senders set) string {
 	if released := n.delayed &^ senders; released != 0 {
 		did = append(did, fmt.Sprintf("release the messages from %s", released))
 	}
-	if n.delay(senders); senders != 0 {
+	n.delay(senders)
+	if senders != 0 {
 		did = append(did, fmt.Sprintf("delay the messages from %s until they are released", senders))
 	}
 	return strings.Join(did, ", and ")

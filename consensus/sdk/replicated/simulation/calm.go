@@ -26,7 +26,8 @@ func (w *world) calm() {
 		r.busyUntil, r.store.stalledUntil = 0, 0
 		r.after(0, eventBoot)
 	}
-	if w.demandProgress(); w.settings.get(trials) == 0 {
+	w.demandProgress()
+	if w.settings.get(trials) == 0 {
 		return
 	}
 	w.pass(cueTimeouts * w.electionTimeout()) // for late messages, and a transfer that is still pending

@@ -119,7 +119,8 @@ func (d *director) await(s step) string {
 	}
 	d.awaited, d.cued = s.cue, false
 	came := w.await(limit, func() bool { return d.cued || d.rival != 0 || s.cue == onSettled && d.isSettled() })
-	if d.awaited = atOnce; s.cue >= onSettled {
+	d.awaited = atOnce
+	if s.cue >= onSettled {
 		d.derailed = !came
 	}
 	if !d.cued {

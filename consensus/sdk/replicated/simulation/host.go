@@ -93,7 +93,8 @@ func (h *host) read(r *replica) {
 		if err != nil {
 			return
 		}
-		if h.reads++; index < floor {
+		h.reads++
+		if index < floor {
 			w.fail(ruleRead, floor, "Replica %d answers a read with index %d. The write at index %d was acknowledged before the read began at %s.",
 				r.id, index, floor, seconds(asked))
 		}

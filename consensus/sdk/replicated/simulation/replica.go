@@ -99,7 +99,8 @@ func (r *replica) handle(e event) {
 
 func (r *replica) receive(p packet) {
 	w := r.world
-	if w.trace.arrived(w.now, p, r.isUp()); !r.isUp() {
+	w.trace.arrived(w.now, p, r.isUp())
+	if !r.isUp() {
 		return
 	}
 	var err error

@@ -87,7 +87,8 @@ func newLogRow(r *replica, indexes []uint64) logRow {
 		cell := logCell{Committed: index <= max(committed, d.mark.Index)}
 		switch e, found := find(index); {
 		case found:
-			if cell.Text = strconv.FormatUint(e.Term, 10); !d.holds(e) {
+			cell.Text = strconv.FormatUint(e.Term, 10)
+			if !d.holds(e) {
 				cell.Text += "~"
 			}
 			if cell.Committed {

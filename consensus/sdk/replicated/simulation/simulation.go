@@ -98,7 +98,8 @@ func simulate(cfg Config, req request, test string, log, notices io.Writer) (str
 		w = s.shrink(w)
 	}
 	r := newReport(w)
-	if r.Origin = origin + "."; !found.unrepeatable {
+	r.Origin = origin + "."
+	if !found.unrepeatable {
 		r.Command = fmt.Sprintf("go test -run %s -simulation.replay=%s", testPattern(test), w.schedule.encode())
 	}
 	path, err := writePage(req.out, r, newDiagram(w))

@@ -51,7 +51,8 @@ func TestAnotherAlgorithmPasses(t *testing.T) {
 func TestMistakesAreExplained(t *testing.T) {
 	leading := func(mistake func(*viewstamped)) func(*viewstamped) {
 		return func(a *viewstamped) {
-			if a.Tick(); a.backups != nil {
+			a.Tick()
+			if a.backups != nil {
 				mistake(a)
 			}
 		}
@@ -116,7 +117,8 @@ func TestPageShowsTextAsText(t *testing.T) {
 	const markup = `</text><script src="x">`
 	report, _ := try(t, withTick(markup, func(a *viewstamped) {
 		a.send(a.primary(), viewMessage{Kind: markup})
-		if a.Tick(); a.backups != nil {
+		a.Tick()
+		if a.backups != nil {
 			panic(markup)
 		}
 	}), request{effort: 0.1})

@@ -35,7 +35,8 @@ func (t *transport) knows(peer uint64) bool {
 }
 
 func (t *transport) Send(to uint64, m peers.Message) bool {
-	if t.sends++; t.sends > maxSendsPerTurn {
+	t.sends++
+	if t.sends > maxSendsPerTurn {
 		panic("rule L9: the algorithm sends messages in an endless loop")
 	}
 	if !t.knows(to) {

@@ -76,7 +76,10 @@ func (a *viewstamped) Tick() {
 		if !a.Members.Majority(func(id uint64) bool { return id == a.ID || a.backups[id].silent <= a.ElectionTicks }) {
 			a.enter(a.Term() + 1)
 		}
-	} else if a.quiet++; a.quiet > 2*a.ElectionTicks {
+		return
+	}
+	a.quiet++
+	if a.quiet > 2*a.ElectionTicks {
 		a.enter(a.Term() + 1)
 	} else if a.Leader() == consensus.NoLeader {
 		a.report()

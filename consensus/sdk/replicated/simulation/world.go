@@ -101,7 +101,8 @@ func (w *world) await(limit time.Duration, done func() bool) bool {
 		if !ok {
 			break
 		}
-		switch w.events++; {
+		w.events++
+		switch {
 		case w.events > maxEvents:
 			w.fail(ruleBounded, 0, "The replicas have caused %d events in %s. They probably answer each other's messages endlessly.", maxEvents, seconds(w.now))
 		case e.kind == eventArrival:

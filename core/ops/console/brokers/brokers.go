@@ -131,7 +131,8 @@ func (p *brokerPage) count(topics []kmsg.MetadataResponseTopic, storage view.Sto
 			if size, ok := storage.Sizes[view.PartitionID{Topic: x.Topic, Partition: x.Partition}]; ok {
 				x.Size = size
 			}
-			if held, p.Replicas = append(held, x), p.Replicas+1; x.Leads {
+			held, p.Replicas = append(held, x), p.Replicas+1
+			if x.Leads {
 				p.Leads++
 			} else if !x.IsInSync || x.Leader < 0 {
 				p.OutOfSync++

@@ -76,7 +76,8 @@ func describeEvents(events []history.Event) (rows []eventRow) {
 		case history.Election:
 			row.Text = fmt.Sprintf("Node %d leads the metadata log", e.Broker)
 		case history.LogletElection:
-			if ofLoglets++; ofLoglets > shownLogletElections {
+			ofLoglets++
+			if ofLoglets > shownLogletElections {
 				continue
 			}
 			row.Text = fmt.Sprintf("Node %d leads loglet %d", e.Broker, e.Loglet)

@@ -186,7 +186,8 @@ func TestRequestsAreLimited(t *testing.T) {
 		}
 		synctest.Wait()
 		began, other := time.Now(), s.logIn("other")
-		if s.want(http.StatusOK, "", other, "/page", nil); time.Since(began) > 0 {
+		s.want(http.StatusOK, "", other, "/page", nil)
+		if time.Since(began) > 0 {
 			t.Error("one user's requests have delayed another's")
 		}
 		for range maxWorkingPerUser {
@@ -222,7 +223,8 @@ func TestSlowFormsDelayNoPage(t *testing.T) {
 		began := time.Now()
 		for range maxWorking { // more than one user's share, as on a cluster without logins
 			running.Go(func() {
-				if s.want(http.StatusOK, "", cookie, "/page", nil); time.Since(began) > 0 {
+				s.want(http.StatusOK, "", cookie, "/page", nil)
+				if time.Since(began) > 0 {
 					t.Error("the page has waited for the forms")
 				}
 			})
@@ -239,7 +241,8 @@ func TestClientsCarryTheStampOfTheLogin(t *testing.T) {
 		got = who.Stamp
 		return kgo.NewClient(kgo.DisableClientMetrics())
 	}
-	if s.want(http.StatusOK, "", s.logIn("alice"), "/page", nil); got.User != "alice" {
+	s.want(http.StatusOK, "", s.logIn("alice"), "/page", nil)
+	if got.User != "alice" {
 		t.Errorf("got %+v", got)
 	}
 }

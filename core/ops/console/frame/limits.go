@@ -115,7 +115,8 @@ func (p *ticket) leave() {
 	p.among.mu.Lock()
 	defer p.among.mu.Unlock()
 	p.among.taken--
-	if p.user.taken--; p.user.taken == 0 {
+	p.user.taken--
+	if p.user.taken == 0 {
 		delete(p.among.byUser, p.user.name)
 	}
 }

@@ -71,7 +71,8 @@ func Query(address string, pairs ...any) string {
 	values, _ := url.ParseQuery(query) // malformed parameters are dropped
 	for pair := range slices.Chunk(pairs, 2) {
 		name, value := fmt.Sprint(pair[0]), fmt.Sprint(pair[1])
-		if values.Del(name); value != "" {
+		values.Del(name)
+		if value != "" {
 			values.Set(name, value)
 		}
 	}

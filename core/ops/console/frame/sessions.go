@@ -66,7 +66,8 @@ func (s *sessions) makeRoom(limit int, counts func(*session) bool) {
 		if !counts(x) {
 			continue
 		}
-		if n++; n == 1 || x.used.Before(s.open[oldest].used) {
+		n++
+		if n == 1 || x.used.Before(s.open[oldest].used) {
 			oldest = key
 		}
 	}

@@ -59,7 +59,8 @@ func (s section) list(ctx context.Context, r *frame.Request) error {
 		g, known := lags[name]
 		row := groupRow{Name: name, State: listed[name].State, Share: listed[name].ProtocolType == "share", Members: g.Members, Lag: g.Lag, Known: known}
 		for _, t := range g.Topics {
-			if row.Topics = append(row.Topics, t.Topic); t.Topic == topic {
+			row.Topics = append(row.Topics, t.Topic)
+			if t.Topic == topic {
 				row.Lag = t.Lag
 			}
 		}

@@ -98,7 +98,8 @@ func (p *browsePage) show(r *frame.Request, found records.Page) {
 }
 
 func (p *browsePage) describe(r *frame.Request, reader *records.Reader, found records.Page) {
-	if p.Notes = reader.Notes(); found.Limit != nil {
+	p.Notes = reader.Notes()
+	if found.Limit != nil {
 		p.Notes = append(p.Notes, fmt.Sprintf("the page may skip some partitions, because %v; turn the page to continue, or choose one partition", found.Limit))
 	}
 	if open := reader.OpenTransactions(); open != "" {
@@ -112,7 +113,8 @@ func (p *browsePage) describe(r *frame.Request, reader *records.Reader, found re
 	}
 	p.Unused = written == 0 && len(p.Notes) == 0
 	first, count := reader.Partitions[0], len(reader.Partitions)
-	if p.Extent = frame.Plural(held, "offset") + " in " + frame.Plural(readable, "partition"); count == 1 && held > 0 {
+	p.Extent = frame.Plural(held, "offset") + " in " + frame.Plural(readable, "partition")
+	if count == 1 && held > 0 {
 		p.Extent = fmt.Sprintf("Partition %d has the offsets %d to %d", first.ID, first.Start, first.End-1)
 	}
 	if next := int(first.ID) + count; count == pagePartitions && reader.Total > count {

@@ -66,7 +66,8 @@ func (s *section) resend(ctx context.Context, r *frame.Request) error {
 		return r.Render(page(r, "resend", f, nil))
 	}
 	var at records.Place
-	if o.draft.Partition, err = parseTarget(f.WantPartition); f.WantPartition == "" && f.To == topic {
+	o.draft.Partition, err = parseTarget(f.WantPartition)
+	if f.WantPartition == "" && f.To == topic {
 		o.draft.Partition = o.Partition // its producer may have had a partitioner of its own
 	}
 	if err == nil {
@@ -86,7 +87,8 @@ func (s *section) editCopy(ctx context.Context, r *frame.Request) error {
 	}
 	size := len(o.draft.Key) + len(o.draft.Value)
 	for _, h := range o.draft.Headers {
-		if size += len(h.Key) + len(h.Value); !survivesForm([]byte(h.Key), "") || h.Key == "" && len(h.Value) == 0 {
+		size += len(h.Key) + len(h.Value)
+		if !survivesForm([]byte(h.Key), "") || h.Key == "" && len(h.Value) == 0 {
 			return invalid("a form cannot hold the name of the header %q; send the record again as it is", h.Key)
 		}
 	}

@@ -51,7 +51,8 @@ func (s *section) tail(ctx context.Context, r *frame.Request) error {
 			now.Notes = append(now.Notes, fmt.Sprintf("records arrive faster than a page can show them, so the tail has skipped %s; the tab Records has them all", frame.Plural(skipped, "offset")))
 		}
 		if !reflect.DeepEqual(now, sent) {
-			if sent = now; events.Send("status", now) != nil {
+			sent = now
+			if events.Send("status", now) != nil {
 				return context.Canceled // the browser has gone
 			}
 		}

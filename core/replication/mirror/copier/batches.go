@@ -43,7 +43,8 @@ func batchesOf(f *source.Fetched) (all []batch, err error) {
 			if err != nil {
 				return all, fmt.Errorf("the marker at offset %d of the source cannot be read: %w", b.BaseOffset(), err)
 			}
-			if kept = isMarker || b.IsCopiedMarker(); isMarker && marker.Type == record.Abort {
+			kept = isMarker || b.IsCopiedMarker()
+			if isMarker && marker.Type == record.Abort {
 				aborted[b.ProducerID()] = slices.DeleteFunc(aborted[b.ProducerID()], begun)
 			}
 		case b.IsTransactional() && slices.ContainsFunc(aborted[b.ProducerID()], begun):
@@ -85,7 +86,8 @@ type run struct {
 // add appends a batch that ends after the run. answer holds it.
 func (r *run) add(b record.Batch, answer []byte) (err error) {
 	last := b.LastOffset()
-	if b.RemoveProducer(); b.BaseOffset() < r.end {
+	b.RemoveProducer()
+	if b.BaseOffset() < r.end {
 		if b, err = b.AppendFrom(nil, r.end, record.DefaultDecompressLimits()); err != nil || b == nil {
 			return err
 		}

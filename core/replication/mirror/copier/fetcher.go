@@ -121,7 +121,8 @@ func (f *fetcher) record(ctx context.Context, partitions []*partition) {
 		if f.cfg.Images.Current().MirrorPosition(p.to.Topic, p.to.Partition) != p.recorded {
 			continue
 		}
-		if p.retry.delay(); err != nil && p.wanted.Stopped == "" && ctx.Err() == nil {
+		p.retry.delay()
+		if err != nil && p.wanted.Stopped == "" && ctx.Err() == nil {
 			p.meter.wait(fmt.Sprint("record the position in the metadata: ", err))
 		}
 	}
@@ -151,7 +152,8 @@ func (f *fetcher) fetch(ctx context.Context, r *round) {
 	for _, p := range r.fetch {
 		got, err := fetched[p.from.Key], failed
 		if got != nil && len(got.RecordBatches) > 0 {
-			if f.throttle.charge(len(got.RecordBatches)); isPaused(f.cfg.Images.Current(), p.to.Topic) {
+			f.throttle.charge(len(got.RecordBatches))
+			if isPaused(f.cfg.Images.Current(), p.to.Topic) {
 				err = errPaused
 			}
 		}

@@ -61,7 +61,8 @@ type link struct {
 
 func (l *link) run(ctx context.Context) {
 	defer func() {
-		if l.deal(ctx, nil); l.client != nil {
+		l.deal(ctx, nil)
+		if l.client != nil {
 			l.client.Close()
 		}
 	}()
@@ -115,7 +116,8 @@ func (l *link) look(ctx context.Context, img *metadata.Image) {
 		}
 		if isGone && !d.rests {
 			since := cmp.Or(l.replaced[d.id.Topic], time.Now())
-			if replaced[d.id.Topic] = since; time.Since(since) >= replacedPatience && len(stops) < maxChanges {
+			replaced[d.id.Topic] = since
+			if time.Since(since) >= replacedPatience && len(stops) < maxChanges {
 				stops = append(stops, d.stopping(fmt.Sprintf("replaced: %v; %s", gone, keepOrRecreate)))
 			}
 		}

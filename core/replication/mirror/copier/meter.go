@@ -84,7 +84,8 @@ func (m *meter) rest(end int64) {
 func (m *meter) describe(r *Report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if r.Agreed = m.agreed; m.theirs.known {
+	r.Agreed = m.agreed
+	if m.theirs.known {
 		r.SourceEnd, r.SourceStable, r.Contact, r.Lag = m.theirs.end, m.theirs.stable, m.contact, max(0, m.theirs.end-r.End)
 	}
 	switch first := m.samples[0]; {

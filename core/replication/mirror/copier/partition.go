@@ -57,7 +57,8 @@ func (p *partition) awaited() (a replica.Appended, waits bool) {
 	if !p.checked {
 		return a, false
 	}
-	if a = p.appends[0]; p.wanted != nil { // a later leader must have all that precedes a recorded epoch
+	a = p.appends[0]
+	if p.wanted != nil { // a later leader must have all that precedes a recorded epoch
 		a = replica.Appended{End: p.end, LeaderEpoch: p.epoch}
 	}
 	return a, p.log.State().HighWatermark < a.End

@@ -86,7 +86,8 @@ func (s *Session) Fetch(ctx context.Context, wants []Want, idle Idle, wait time.
 		return nil, err
 	}
 	if code := protocol.ErrorCode(resp.ErrorCode); code != protocol.None {
-		if s.Reset(); req.SessionEpoch > 0 { // the source has dropped the session
+		s.Reset()
+		if req.SessionEpoch > 0 { // the source has dropped the session
 			return s.Fetch(ctx, wants, idle, wait, maxBytes)
 		}
 		return nil, ErrorFor(resp.ErrorCode, "Read", "a fetch")

@@ -70,7 +70,8 @@ func (c *Client) readCommits(ctx context.Context, groups []*Group, stable bool) 
 	resp, err := ask[*kmsg.OffsetFetchResponse](ctx, c, AnyBroker, req)
 	for _, in := range cmp.Or(resp, &kmsg.OffsetFetchResponse{}).Groups {
 		g := byName[in.Group]
-		if delete(byName, in.Group); g == nil {
+		delete(byName, in.Group)
+		if g == nil {
 			continue
 		}
 		g.fail(in.ErrorCode)

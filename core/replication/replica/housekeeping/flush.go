@@ -31,7 +31,8 @@ func (k *Keeper) runFlush(ctx context.Context) error {
 	every(ctx, flushInterval, func() {
 		now := time.Now()
 		for _, c := range k.unflushed.take() {
-			if c.watched.Store(false); c.flushDue(now) {
+			c.watched.Store(false)
+			if c.flushDue(now) {
 				c.RequestSync()
 			}
 			if !c.unflushed.since.IsZero() {
@@ -75,7 +76,8 @@ func (c *Chores) Appended(policy FlushPolicy, end int64) {
 	if policy.Sync == log.SyncAlways {
 		return
 	}
-	if c.WatchUnsynced(); end-c.flushed.Load() >= policy.Messages {
+	c.WatchUnsynced()
+	if end-c.flushed.Load() >= policy.Messages {
 		c.flushed.Store(end)
 		c.RequestSync()
 	}

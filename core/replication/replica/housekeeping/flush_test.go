@@ -27,7 +27,8 @@ func TestSyncRequestsWakeOneWorkerPerLog(t *testing.T) {
 func TestDurableLogIsNotFlushed(t *testing.T) {
 	withLog(t, func(t *testing.T, f *fixture) {
 		f.flush.Sync = log.SyncOS
-		if f.write("a"); f.flushDue(time.Now()) || f.log.Durable() != 1 {
+		f.write("a")
+		if f.flushDue(time.Now()) || f.log.Durable() != 1 {
 			t.Errorf("after the sync: durable offset is %d, want 1 and no flush due", f.log.Durable())
 		}
 	})

@@ -41,7 +41,8 @@ func (c *Chores) RequestTrim() {
 
 func (k *Keeper) runTrims(ctx context.Context) error {
 	for c, ok := k.trims.next(ctx); ok; c, ok = k.trims.next(ctx) {
-		if c.trimming.Store(false); !c.owner.InUse() {
+		c.trimming.Store(false)
+		if !c.owner.InUse() {
 			continue
 		}
 		if err := c.log.RemoveBelowStart(ctx); err != nil && ctx.Err() == nil {

@@ -18,7 +18,8 @@ func TestRetentionFollowsTheOwnersPolicy(t *testing.T) {
 			f.write("from 1970", "from 1970")
 			stop := f.background(f.keeper.Run)
 			pass(f.keeper.cfg.RetentionInterval)
-			if stop(); f.log.Start() != int64(want) || f.expired != want {
+			stop()
+			if f.log.Start() != int64(want) || f.expired != want {
 				t.Errorf("policy %+v: the log starts at %d after %d notifications, want %d for both", policy, f.log.Start(), f.expired, want)
 			}
 		})

@@ -53,11 +53,13 @@ func TestRemovedMemberMustCatchUpAgain(t *testing.T) {
 	l := newLeader(1, 2, 3)
 	l.ISR = []int32{1, 2}
 	l.Update(l.Replicas, &l.View)
-	if l.fetch(3, 19, 19); l.KeepsUp(3, &l.View) {
+	l.fetch(3, 19, 19)
+	if l.KeepsUp(3, &l.View) {
 		t.Error("its progress before the removal still counts")
 	}
 	l.End = 30
-	if l.fetch(3, 20, 20); !l.KeepsUp(3, &l.View) {
+	l.fetch(3, 20, 20)
+	if !l.KeepsUp(3, &l.View) {
 		t.Error("it does not keep up after reaching the leader's end as of its last fetch")
 	}
 }

@@ -127,7 +127,8 @@ func (q *Orders) carryOut(ctx context.Context, o *order) {
 			sleep(ctx, min(timeFor(step.Bytes, o.BytesPerSecond), orderLease))
 			return cmp.Or(err, ctx.Err())
 		})
-		if failed = cmp.Or(failed, err); ctx.Err() != nil || errors.Is(err, errUnattended) {
+		failed = cmp.Or(failed, err)
+		if ctx.Err() != nil || errors.Is(err, errUnattended) {
 			break
 		}
 		q.mu.Lock()
@@ -145,8 +146,10 @@ func (q *Orders) carryOut(ctx context.Context, o *order) {
 func (q *Orders) note(o *order, own Replica, step log.Scrubbed) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if o.BytesRead += step.Bytes; step.Damage != nil {
-		if o.Found++; o.Found <= storage.MaxRanges {
+	o.BytesRead += step.Bytes
+	if step.Damage != nil {
+		o.Found++
+		if o.Found <= storage.MaxRanges {
 			o.Damage = append(o.Damage, q.describe(own, *step.Damage))
 		}
 	}

@@ -66,7 +66,8 @@ func (s *scrubber) saveIfDue(stopping bool) {
 	if err == nil {
 		err = disk.ReplaceFile(s.cfg.FS, filepath.Join(s.cfg.DataDir, progressFile), b)
 	}
-	if s.saved, s.savedAt = s.now, time.Now(); err != nil {
+	s.saved, s.savedAt = s.now, time.Now()
+	if err != nil {
 		s.log.Warn("cannot save the scrubber's progress", "file", progressFile, "error", err)
 	}
 }

@@ -86,7 +86,8 @@ func (k *spareKeeper) attend(ctx context.Context, s aside.Spare) time.Duration {
 	if err == nil {
 		return 0
 	}
-	if q.failures++; q.failures == 1 {
+	q.failures++
+	if q.failures == 1 {
 		q.failing = time.Now()
 	} else if time.Since(q.failing) >= revealAfter {
 		k.cfg.Aside.Reveal(s.Name, "it was moved away, but "+err.Error())
@@ -142,7 +143,8 @@ func (k *spareKeeper) hasRecords(s aside.Spare, from, to int64) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if from = max(from+1, p.Next); p.Missing || len(p.Batches) == 0 {
+		from = max(from+1, p.Next)
+		if p.Missing || len(p.Batches) == 0 {
 			continue
 		}
 		for b, err := range record.Split(p.Batches) {

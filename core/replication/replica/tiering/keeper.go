@@ -52,7 +52,8 @@ func (k *keeper) step(ctx context.Context) time.Duration {
 		k.skips.Store(false) // the follower asks again if it has to
 		return never
 	}
-	if k.failure.Store(&failure{err, time.Now()}); ctx.Err() == nil && k.restarts.allow() {
+	k.failure.Store(&failure{err, time.Now()})
+	if ctx.Err() == nil && k.restarts.allow() {
 		k.logger.Warn("cannot start the replica at the end of its tiered records; retrying", "error", err)
 	}
 	return k.failures.next()
@@ -90,7 +91,8 @@ func (k *keeper) producers(ctx context.Context, r Replica) ([]byte, error) {
 	if !r.Leads {
 		limited, cancel := context.WithTimeout(ctx, callTimeout)
 		snapshot, err := k.Cluster.Call(limited, r.Leader, ProducersCall, ProducersCall, ProducersRequest{k.key, r.LeaderEpoch, r.Pointer.End}, &struct{}{})
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			return snapshot, nil
 		}
 		refusal = fmt.Errorf("ask broker %d for the producers: %w", r.Leader, err)

@@ -43,7 +43,8 @@ func (l *leader) step(ctx context.Context) (wait time.Duration) {
 		l.sweeper.noteFailed(t.attempt)
 	}
 	if !errors.Is(err, errOutdated) && t.check() == nil && ctx.Err() == nil {
-		if l.failure.Store(&failure{err, time.Now()}); l.uploads.allow() {
+		l.failure.Store(&failure{err, time.Now()})
+		if l.uploads.allow() {
 			l.logger.Warn("tiered storage is failing; records stay on the disks meanwhile", "error", err)
 		}
 	}

@@ -53,7 +53,8 @@ func (s *shared) deleteAll(ctx context.Context, chunks []listed) error {
 	for _, c := range chunks {
 		limited, cancel := context.WithTimeout(ctx, tier.Patience(0))
 		err := s.Store.Delete(limited, c.object.Name)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 	}

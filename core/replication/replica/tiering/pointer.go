@@ -20,7 +20,8 @@ func EpochAt(p *metadata.Tier, offset int64) int32 {
 // EndOfEpoch is like log.Log.EndOffsetForEpoch, for an epoch that is over at the pointer's end.
 func EndOfEpoch(p *metadata.Tier, epoch int32) (largest int32, end int64) {
 	next := sort.Search(len(p.Epochs), func(i int) bool { return p.Epochs[i].Epoch > epoch })
-	if largest, end = epoch, p.End; next > 0 {
+	largest, end = epoch, p.End
+	if next > 0 {
 		largest = p.Epochs[next-1].Epoch
 	}
 	if next < len(p.Epochs) {

@@ -57,7 +57,8 @@ func (t *Task) status(r Replica) Status {
 		LocalBytes: r.Log.Size(), RemoteBytes: p.Bytes, LagRecords: max(0, r.Committed-p.End),
 	}
 	tail, err := r.Log.SegmentsFrom(p.End)
-	if s.LagBytes = sizeOf(tail); err != nil {
+	s.LagBytes = sizeOf(tail)
+	if err != nil {
 		s.Err = err.Error()
 	}
 	if due := t.leader.uploader.due.Load(); due != 0 {

@@ -86,7 +86,8 @@ func ranges(t *testing.T, s bucket.Store) {
 		wantSizes(t, s, "ranges/", map[string]int64{name: size})
 		for _, r := range [][2]int64{{0, size}, {0, 1}, {size - 1, size}, {size / 3, size - size/3}} {
 			got := make([]byte, r[1]-r[0])
-			if want(t, s.ReadAt(ctx, name, got, r[0]), nil); !bytes.Equal(got, data[r[0]:r[1]]) {
+			want(t, s.ReadAt(ctx, name, got, r[0]), nil)
+			if !bytes.Equal(got, data[r[0]:r[1]]) {
 				t.Errorf("the bytes %v of %d differ", r, size)
 			}
 		}

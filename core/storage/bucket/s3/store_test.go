@@ -122,7 +122,8 @@ func TestFailedUploadIsAborted(t *testing.T) {
 		}
 	}))
 	body := io.MultiReader(bytes.NewReader(make([]byte, partBytes)), iotest.ErrReader(errors.New("bad disk")))
-	if wantError(t, s.Put(t.Context(), "a", body), "bad disk"); !checked.Load() || !aborted.Load() {
+	wantError(t, s.Put(t.Context(), "a", body), "bad disk")
+	if !checked.Load() || !aborted.Load() {
 		t.Errorf("the part had its checksum: %v; the upload was aborted: %v", checked.Load(), aborted.Load())
 	}
 }

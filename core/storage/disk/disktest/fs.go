@@ -99,7 +99,8 @@ func (m *FS) step(op, name string, args ...any) error {
 	if m.FailAfter < 0 {
 		return nil
 	}
-	if m.FailAfter--; m.FailAfter >= 0 {
+	m.FailAfter--
+	if m.FailAfter >= 0 {
 		return nil
 	}
 	m.Failed = true

@@ -103,7 +103,8 @@ func TestDirectDescriptorIsKeptOnlyWithTheBuffer(t *testing.T) {
 			for range 2 {
 				b.add(MaxTail)
 				direct, err := b.WriteBacklog(true)
-				if check(t, err); keeps && direct.Bytes > 0 {
+				check(t, err)
+				if keeps && direct.Bytes > 0 {
 					want = 2
 				}
 			}

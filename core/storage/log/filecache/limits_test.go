@@ -149,11 +149,13 @@ func TestCloseUntilUsedKeepsUnsyncedFilesOpen(t *testing.T) {
 	c := New(1)
 	f := c.LazyCreate(disk.OS{}, t.TempDir()+"/f")
 	check(t, f.Append([]byte("a"), 0))
-	if f.CloseUntilUsed(); c.Stats().Open != 1 {
+	f.CloseUntilUsed()
+	if c.Stats().Open != 1 {
 		t.Error("a file with unsynced writes was closed")
 	}
 	check(t, f.Sync())
-	if f.CloseUntilUsed(); c.Stats().Open != 0 {
+	f.CloseUntilUsed()
+	if c.Stats().Open != 0 {
 		t.Error("a synced file is still open")
 	}
 }

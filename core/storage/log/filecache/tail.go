@@ -125,7 +125,8 @@ func (t *tail) writeBacklog(f disk.File, collect bool) (Range, error) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.failed = err; err == nil {
+	t.failed = err
+	if err == nil {
 		t.backlog.drop(written.Bytes, t.memory)
 		t.limit.Add(written.Bytes)
 	}

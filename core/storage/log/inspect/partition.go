@@ -70,7 +70,8 @@ func (d *dumper) state() {
 	} else {
 		d.file(logfile.CheckpointFile, "")
 		d.say("logCheckpoint", "Log start offset: %d recovery point: %d", "logStartOffset", c.Start, "recoveryPoint", c.RecoveryPoint)
-		if d.gaps = c.Gaps; c.Gaps {
+		d.gaps = c.Gaps
+		if c.Gaps {
 			d.say("compacted", "Compacted up to offset: %d", "compactedOffset", c.Clean)
 		}
 	}

@@ -32,7 +32,8 @@ func TestScannerReadsInChunksUpToItsLimit(t *testing.T) {
 	for wantReads, borrow := range map[int]func(io.ReaderAt, int64, int64, int) *Scanner{1: BorrowVerifier, 2: BorrowScanner} {
 		reads, pos := 0, int64(0)
 		s := borrow(readerFunc(func(p []byte, at int64) (int, error) {
-			if reads++; int(at)+len(p) > len(file) {
+			reads++
+			if int(at)+len(p) > len(file) {
 				t.Errorf("read of %d bytes at %d passes the limit", len(p), at)
 			}
 			return copy(p, file[at:]), nil

@@ -114,7 +114,8 @@ func TestOnlyAFollowerInABurstBypassesTheCache(t *testing.T) {
 			if err := l.grow(3); err != nil || !l.uncached.Load() {
 				t.Fatalf("a burst uses the cache: %v", err)
 			}
-			if tt.then(l); l.manager.bypasses(&l.Tracker) != tt.want {
+			tt.then(l)
+			if l.manager.bypasses(&l.Tracker) != tt.want {
 				t.Errorf("%s: got %v", name, !tt.want)
 			}
 		})

@@ -56,7 +56,8 @@ func (t *Tracker) Appended(from, to int64, asFollower bool) {
 	if t.manager == nil || (from+phase)/step == (to+phase)/step {
 		return
 	}
-	if t.follower.Store(asFollower); !t.queued.Swap(true) {
+	t.follower.Store(asFollower)
+	if !t.queued.Swap(true) {
 		t.manager.add(t)
 	}
 }

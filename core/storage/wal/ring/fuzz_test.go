@@ -253,7 +253,8 @@ func unpacked(b []byte) []byte {
 	var out []byte
 	for len(b) > 0 && len(out) < most {
 		out = append(out, b[0])
-		if b = b[1:]; out[len(out)-1] != 0 {
+		b = b[1:]
+		if out[len(out)-1] != 0 {
 			continue
 		}
 		more, n := binary.Uvarint(b)
