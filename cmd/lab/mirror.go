@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/mirrors"
 )
 
@@ -36,7 +36,7 @@ func (c *Cluster) AwaitMirror(ctx context.Context, what string, ok func(mirrors.
 	var stopped error
 	var seen string
 	err := Await(ctx, what, func(ctx context.Context) (bool, string) {
-		if load.Pause(ctx, 200*time.Millisecond) != nil { // each question costs a process
+		if !sleep.For(ctx, 200*time.Millisecond) { // each question costs a process
 			return false, seen
 		}
 		var all []mirrors.Status

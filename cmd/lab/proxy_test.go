@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/test/must"
 )
 
 // echo echoes every line.
@@ -69,21 +70,14 @@ func (c caller) ask(t *testing.T, line string, patience time.Duration) (string, 
 	return c.lines.ReadString('\n')
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 const soon, long = 50 * time.Millisecond, time.Minute
 
 // echoing returns two nodes with proxies, whose ports echo.
 func echoing(t *testing.T) *Cluster {
 	t.Helper()
 	c, err := New(Options{Binary: os.DevNull, Dir: t.TempDir(), Nodes: 2, Proxies: true})
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Close()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, c.Close()) })
 	for _, n := range c.Nodes() {
 		echo(t, n.Broker)
 		echo(t, n.Raft)
@@ -121,21 +115,21 @@ func TestProxy(t *testing.T) {
 			old, reverse := call(t, address), call(t, c.network.routes[link{2, 1}].broker)
 			old.wantEcho(t, "flowing")
 			for _, l := range []link{{1, 2}, {2, 1}} {
-				must(t, c.Cut(l.from, l.to, Frozen))
+				must.NoError(t, c.Cut(l.from, l.to, Frozen))
 				callers := map[string]caller{"old": old, "late": call(t, address)}
 				for name, c := range callers {
 					if got, err := c.ask(t, "frozen", soon); !errors.Is(err, os.ErrDeadlineExceeded) {
 						t.Errorf("frozen in direction %v, %s connection: got %q, %v", l, name, got, err)
 					}
 				}
-				must(t, c.Cut(l.from, l.to, Flowing))
+				must.NoError(t, c.Cut(l.from, l.to, Flowing))
 				for name, c := range callers {
 					if got, err := c.ask(t, "", long); got != "frozen\n" {
 						t.Errorf("restored in direction %v, %s connection: got %q, %v", l, name, got, err)
 					}
 				}
 			}
-			must(t, c.Cut(1, 2, Refused))
+			must.NoError(t, c.Cut(1, 2, Refused))
 			if _, err := old.ask(t, "refused", long); err == nil {
 				t.Error("refused: the connection is still open")
 			}
@@ -144,7 +138,7 @@ func TestProxy(t *testing.T) {
 			} else if _, err := net.Dial("tcp", address); !errors.Is(err, syscall.ECONNREFUSED) {
 				t.Errorf("refused: dialling gave %v", err)
 			}
-			must(t, c.Heal())
+			must.NoError(t, c.Heal())
 			fresh := call(t, address)
 			fresh.wantEcho(t, "restored")
 			c.HangUp(1, 2)
@@ -159,8 +153,8 @@ func TestProxy(t *testing.T) {
 func TestDistanceOutlastsFaults(t *testing.T) {
 	const rtt = 20 * time.Millisecond
 	c, err := New(Options{Binary: os.DevNull, Dir: t.TempDir(), Nodes: 3, Distance: distance.Layout{Far: rtt}})
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Close()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, c.Close()) })
 	far, r := c.Node(distance.FarNode), c.network.routes[link{1, distance.FarNode}]
 	echo(t, far.Broker)
 	echo(t, far.Raft)
@@ -175,7 +169,7 @@ func TestDistanceOutlastsFaults(t *testing.T) {
 				t.Errorf("%s, the %s port answered after %v, want about %v or more", when, port, took, rtt)
 			}
 		}
-		must(t, errors.Join(c.Isolate(far.ID, Frozen), c.Heal()))
+		must.NoError(t, errors.Join(c.Isolate(far.ID, Frozen), c.Heal()))
 	}
 }
 
@@ -185,11 +179,11 @@ func TestDistantNodeRefusesAtItsAdvertisedAddress(t *testing.T) {
 	c.Distance.RTT = time.Millisecond
 	c.network.attach(1, os.Getpid())
 	n := c.Node(2)
-	must(t, n.setDistantLinks(Refused))
+	must.NoError(t, n.setDistantLinks(Refused))
 	if _, err := net.Dial("tcp", n.raftProxy); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("dialling gave %v, want a refusal", err)
 	}
-	must(t, n.setDistantLinks(Flowing))
+	must.NoError(t, n.setDistantLinks(Flowing))
 	call(t, n.raftProxy).wantEcho(t, "restarted")
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Any config that validates must start. Every setting is tried with values around all limits, and each accepted value
@@ -182,13 +183,7 @@ func TestMorePeersThanTheBackendSupports(t *testing.T) {
 // Backend and certificate errors that would stop a start are reported like any other problem, with key and line.
 func TestStartupProblemsAreReported(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(os.WriteFile("x.pem", []byte("no certificate\n"), 0o600))
+	must.NoError(t, os.WriteFile("x.pem", []byte("no certificate\n"), 0o600))
 	tests := []struct{ name, file, want string }{
 		{
 			"a lease that the library refuses",
@@ -217,11 +212,11 @@ func TestStartupProblemsAreReported(t *testing.T) {
 		},
 	}
 	for _, tt := range tests {
-		must(os.WriteFile("x.yaml", []byte(tt.file), 0o600))
+		must.NoError(t, os.WriteFile("x.yaml", []byte(tt.file), 0o600))
 		cfg, err := configs.Load(configs.Source{Path: "x.yaml"})
-		must(err)
+		must.NoError(t, err)
 		diagnostics, err := server.DiagnoseBuiltIn(cfg)
-		must(err)
+		must.NoError(t, err)
 		var got strings.Builder
 		if err := server.ReportOptions(cfg, "x.yaml", diagnostics, &got); err == nil || !strings.Contains(got.String(), tt.want) {
 			t.Errorf("%s: got %v and\n%s\nwant %s", tt.name, err, got.String(), tt.want)

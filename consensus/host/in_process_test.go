@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func inProc(t *testing.T) consensus.Client {
@@ -74,7 +75,7 @@ func TestWindowOverflow(t *testing.T) {
 		go func() {
 			results <- c.Propose(ctx, consensus.Proposal{Group: consensus.Metadata, Term: term, Sequence: n + 1, Data: []byte(orderHold)})
 		}()
-		eventually(t, "a proposal in flight", func() bool {
+		must.Eventually(t, "a proposal in flight", func() bool {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			return len(p.pending) == int(n+1)
@@ -122,7 +123,7 @@ func TestSubscribeSnapshotAndCompaction(t *testing.T) {
 	if err != nil || !entries[0].Internal || string(entries[30].Data) != "29" {
 		t.Fatalf("got %d entries, %v", len(entries), err)
 	}
-	eventually(t, "a snapshot is wanted", func() bool { n, _ := c.SnapshotWanted(consensus.Metadata); return n > 0 })
+	must.Eventually(t, "a snapshot is wanted", func() bool { n, _ := c.SnapshotWanted(consensus.Metadata); return n > 0 })
 	if _, _, err := c.Snapshot(ctx, consensus.Metadata); !errors.Is(err, consensus.ErrNoSnapshot) {
 		t.Errorf("no snapshot yet: got %v", err)
 	}
@@ -145,7 +146,7 @@ func TestSubscribeSnapshotAndCompaction(t *testing.T) {
 	if err := errors.Join(err, r.Close()); err != nil || !bytes.Equal(content, state) || m.Index != 20 || m.Format != "test" || m.Size != uint64(len(state)) {
 		t.Errorf("got %+v, %d bytes, %v", m, len(content), err)
 	}
-	eventually(t, "no snapshot is wanted", func() bool { n, _ := c.SnapshotWanted(consensus.Metadata); return n == 0 })
+	must.Eventually(t, "no snapshot is wanted", func() bool { n, _ := c.SnapshotWanted(consensus.Metadata); return n == 0 })
 	if _, err := collect(ctx, c, 5, 1); !errors.Is(err, consensus.ErrCompacted) {
 		t.Errorf("from a compacted position: got %v", err)
 	}

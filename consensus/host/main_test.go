@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestMain is also the entry point of the tests' child processes: the plugin, and a host to be killed.
@@ -97,21 +98,11 @@ func launch(t *testing.T, spec Spec) *launched {
 	return l
 }
 
-// eventually polls until ok, for at most a minute.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for: %s", what)
-		}
-	}
-}
-
 // leader waits until this replica leads, in a term above after.
 func leader(t *testing.T, c consensus.Client, after uint64) consensus.Leadership {
 	t.Helper()
 	var l consensus.Leadership
-	eventually(t, "leadership", func() bool {
+	must.Eventually(t, "leadership", func() bool {
 		l, _ = c.LeaderFor(consensus.Metadata)
 		return l.Role == consensus.LeaderReady && l.Term > after
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 // An unsupported operation fails with an error that names it, and has no other effect.
@@ -33,7 +34,7 @@ func TestOperate(t *testing.T) {
 	if err := c.TransferLeadership(t.Context(), consensus.Metadata, 8); err != nil {
 		t.Errorf("transfer: got %v", err)
 	}
-	eventually(t, "another leader", func() bool {
+	must.Eventually(t, "another leader", func() bool {
 		l, _ := c.LeaderFor(consensus.Metadata)
 		return l.Leader == 8 && l.Term == term+1
 	})

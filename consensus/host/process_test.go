@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func gone(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }
@@ -27,7 +28,7 @@ func TestLaunchAndStop(t *testing.T) {
 	if health.State != StateRunning || health.PID == 0 || health.PID == os.Getpid() || h.Describe().Backend != "file" {
 		t.Fatalf("health %+v, description %+v", health, h.Describe())
 	}
-	eventually(t, "the plugin's hop latency and checksum", func() bool {
+	must.Eventually(t, "the plugin's hop latency and checksum", func() bool {
 		h := h.Health()
 		return h.HopP50 > 0 && h.HopP99 >= h.HopP50 && h.SHA256 == fileSum("/proc/self/exe")
 	})
@@ -109,18 +110,18 @@ func TestCrash(t *testing.T) {
 			t.Fatalf("%s: got %+v", death.name, r)
 		}
 		death.kill(term)
-		eventually(t, death.name+": no leader, same term", func() bool {
+		must.Eventually(t, death.name+": no leader, same term", func() bool {
 			l, _ := h.LeaderFor(consensus.Metadata)
 			return l.Leader == consensus.NoLeader && l.Term == term || l.Term > term
 		})
-		eventually(t, death.name+": restart", func() bool { return h.Health().Restarts == n+1 })
+		must.Eventually(t, death.name+": restart", func() bool { return h.Health().Restarts == n+1 })
 		if h.Health().LastExit == "" {
 			t.Errorf("%s: LastExit is empty", death.name)
 		}
 	}
 	term = leader(t, h, term).Term
 	r := propose(t, h, term, 1, "end")
-	eventually(t, "everything is delivered", func() bool { return last.Load() == r.Index })
+	must.Eventually(t, "everything is delivered", func() bool { return last.Load() == r.Index })
 	if want := uint64(2*len(deaths) + 2); r.Index != want {
 		t.Errorf("the last index is %d, want %d", r.Index, want)
 	}
@@ -253,7 +254,7 @@ func TestHostDies(t *testing.T) {
 	}
 	_ = cmd.Wait() // killed
 	// The orphan's new parent may not reap it, but a released lock proves just as well that it has exited.
-	eventually(t, "the plugin exits after its host", func() bool { return gone(pid) || zombie(pid) })
+	must.Eventually(t, "the plugin exits after its host", func() bool { return gone(pid) || zombie(pid) })
 	launch(t, specIn(dir))
 }
 
@@ -294,12 +295,12 @@ func TestLaunchEndsWithItsContext(t *testing.T) {
 		_, err := Launch(ctx, spec, discard())
 		ended <- err
 	}()
-	eventually(t, "the plugin's start", func() bool {
+	must.Eventually(t, "the plugin's start", func() bool {
 		_, err := os.Stat(dir + "/started")
 		return err == nil
 	})
 	cancel()
-	eventually(t, "the end of Launch", func() bool { return len(ended) > 0 })
+	must.Eventually(t, "the end of Launch", func() bool { return len(ended) > 0 })
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want the context's error", err)
 	}

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 // with returns a spec with its own directory and the given backend options.
@@ -53,7 +54,7 @@ func TestCrashLoop(t *testing.T) {
 		}
 		propose(t, h, term, 1, orderCrash)
 	}
-	eventually(t, "a crash loop", func() bool { return h.Health().CrashLoop })
+	must.Eventually(t, "a crash loop", func() bool { return h.Health().CrashLoop })
 	health := h.Health()
 	if !strings.Contains(strings.Join(health.LastLines, "\n"), "backend started") || !strings.Contains(health.LastExit, "exit status 70") {
 		t.Errorf("got %+v", health)
@@ -62,7 +63,7 @@ func TestCrashLoop(t *testing.T) {
 	if !h.Health().CrashLoop {
 		t.Error("CrashLoop was cleared after a single start")
 	}
-	eventually(t, "the crash loop is over", func() bool { return !h.Health().CrashLoop })
+	must.Eventually(t, "the crash loop is over", func() bool { return !h.Health().CrashLoop })
 }
 
 func TestRestartReplacesTheProcess(t *testing.T) {
@@ -105,7 +106,7 @@ func TestKilledProcessThatStaysIsHung(t *testing.T) {
 	i.startMonitor()
 	defer i.background.Wait()
 	defer close(exited)
-	eventually(t, "hung", func() bool { return h.Health().State == StateHung })
+	must.Eventually(t, "hung", func() bool { return h.Health().State == StateHung })
 }
 
 // A long sync marks a plugin as slow. The plugin is killed only if the sync never finishes.
@@ -116,7 +117,7 @@ func TestDiskStall(t *testing.T) {
 	}))
 	term := leader(t, h, 0).Term
 	order(t, h, term, 1, orderSync)
-	eventually(t, "slow", func() bool { return h.Health().State == StateSlow })
+	must.Eventually(t, "slow", func() bool { return h.Health().State == StateSlow })
 	if age := h.Health().SyncAge; age < 20*time.Millisecond {
 		t.Errorf("SyncAge = %s, want at least 20ms", age)
 	}
@@ -124,12 +125,12 @@ func TestDiskStall(t *testing.T) {
 		t.Errorf("while the disk is slow: got %+v", r)
 	}
 	order(t, h, term, 3, orderSynced)
-	eventually(t, "running again", func() bool { return h.Health().State == StateRunning })
+	must.Eventually(t, "running again", func() bool { return h.Health().State == StateRunning })
 	if health := h.Health(); health.Restarts != 0 || health.SyncAge != 0 {
 		t.Errorf("a slow disk led to a restart, or is still slow: %+v", health)
 	}
 	order(t, h, term, 4, orderSync)
-	eventually(t, "a restart", func() bool { return h.Health().Restarts == 1 })
+	must.Eventually(t, "a restart", func() bool { return h.Health().Restarts == 1 })
 	if why := h.Health().LastExit; !strings.Contains(why, "a sync has been under way for") {
 		t.Errorf("unexpected LastExit %q", why)
 	}
@@ -165,7 +166,7 @@ func TestSlowCommitsHandOver(t *testing.T) {
 			break
 		}
 	}
-	eventually(t, "another leader", func() bool { l, _ := h.LeaderFor(consensus.Metadata); return l.Leader == 8 })
+	must.Eventually(t, "another leader", func() bool { l, _ := h.LeaderFor(consensus.Metadata); return l.Leader == 8 })
 	if p99 := h.Health().CommitP99; p99 < 30*time.Millisecond {
 		t.Errorf("CommitP99 = %s, want at least 30ms", p99)
 	}
@@ -188,9 +189,9 @@ func TestSlowCore(t *testing.T) {
 			return ctx.Err()
 		})
 	}()
-	eventually(t, "five entries", func() bool { return taken.Load() == 5 })
+	must.Eventually(t, "five entries", func() bool { return taken.Load() == 5 })
 	var before uint64
-	eventually(t, "the plugin stops reading its log", func() bool {
+	must.Eventually(t, "the plugin stops reading its log", func() bool {
 		time.Sleep(50 * time.Millisecond) // long enough for unbounded reading to show
 		s, err := h.Status(t.Context(), consensus.Metadata)
 		if err != nil {
@@ -241,7 +242,7 @@ func TestGroupFailed(t *testing.T) {
 		t.Errorf("after the second failure: got %+v", health)
 	}
 	r := propose(t, h, third, 1, "y")
-	eventually(t, "everything is delivered", func() bool { return r.Index != 0 && last.Load() == r.Index })
+	must.Eventually(t, "everything is delivered", func() bool { return r.Index != 0 && last.Load() == r.Index })
 	cancel()
 	<-subscribed
 }
@@ -250,7 +251,7 @@ func TestGroupFailed(t *testing.T) {
 func TestGroupFailsAlways(t *testing.T) {
 	t.Parallel()
 	h := launch(t, with(t, map[string]any{"fail_group": true}, func(s *Spec) { s.Supervision.CrashLimit = 1 }))
-	eventually(t, "a crash loop", func() bool { return h.Health().CrashLoop })
+	must.Eventually(t, "a crash loop", func() bool { return h.Health().CrashLoop })
 }
 
 func TestGroupFailedInProcess(t *testing.T) {
@@ -326,7 +327,7 @@ func TestHostFrozen(t *testing.T) {
 	spec.Start.HostLease = 300 * time.Millisecond
 	spec.Supervision.HealthInterval = 10 * time.Second // no call renews the lease
 	h := launch(t, spec)
-	eventually(t, "the plugin exits", func() bool { return h.Health().Restarts > 0 })
+	must.Eventually(t, "the plugin exits", func() bool { return h.Health().Restarts > 0 })
 	if why := h.Health().LastExit; !strings.Contains(why, "exit status 0") {
 		t.Errorf("unexpected LastExit %q", why)
 	}
@@ -438,7 +439,7 @@ func TestStreamBreaks(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.cancel()
-	eventually(t, "a restart", func() bool { return h.Health().Restarts == 1 })
+	must.Eventually(t, "a restart", func() bool { return h.Health().Restarts == 1 })
 	if why := h.Health().LastExit; why != "it was killed: its streams keep breaking" {
 		t.Errorf("unexpected LastExit %q", why)
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 	_ "time/tzdata"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // table checks each text's result or, after an exclamation mark, a part of its error.
@@ -65,7 +67,7 @@ func TestSetting(t *testing.T) {
 
 func TestTime(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
-	must(t, err)
+	must.NoError(t, err)
 	now := time.Date(2026, 1, 31, 12, 0, 0, 0, berlin)
 	table(t, func(text string) (string, error) {
 		at, err := Time(text, now)
@@ -83,7 +85,7 @@ func TestTime(t *testing.T) {
 		if err := CheckOffset(offset, 100, now); IsAmbiguous(err) != refused || refused && !strings.Contains(err.Error(), "write 2026-01-31T") {
 			t.Errorf("offset %d: got %v", offset, err)
 		}
-		must(t, CheckOffset(offset, offset, now))
+		must.NoError(t, CheckOffset(offset, offset, now))
 	}
 }
 
@@ -111,7 +113,7 @@ func TestPath(t *testing.T) {
 	t.Setenv("HOME", home)
 	t.Chdir(t.TempDir())
 	for _, dir := range []string{"~/old", "~/both", home + "/both", "'q'", "-"} {
-		must(t, os.MkdirAll(dir, 0o700))
+		must.NoError(t, os.MkdirAll(dir, 0o700))
 	}
 	table(t, Path, map[string]string{
 		"": "", `""`: `""`, "-": "-", "a/~": "a/~", "~/new/": home + "/new/", `"~/a b"`: home + "/a b", "~no-such-user/a": "~no-such-user/a",
@@ -121,13 +123,6 @@ func TestPath(t *testing.T) {
 	table(t, ReadFile, map[string]string{"-": "!write ./-"})
 	t.Setenv("HOME", "")
 	table(t, Path, map[string]string{"~/new": "!full path"})
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestOnlyAURLHasALogin(t *testing.T) {

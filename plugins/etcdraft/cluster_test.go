@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
+	"github.com/quorate/quorate/test/must"
 )
 
 // steadyTiming lets a leader outlast the pauses of a busy test machine.
@@ -26,15 +27,6 @@ const smallSegments = `{"log_segment_bytes": 1048576}`
 
 // patience is how long a test waits for something that must eventually happen.
 const patience = 30 * time.Second
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for: %s", what)
-		}
-	}
-}
 
 // cluster is a set of replicas in this process, over real sockets and directories.
 type cluster struct {
@@ -107,7 +99,7 @@ func (c *cluster) bind(i int) {
 		cfg.Peer.TLS = c.tls(cfg.ReplicaID)
 	}
 	cfg.Options = json.RawMessage(cmp.Or(c.options, smallSegments))
-	eventually(c.t, fmt.Sprintf("the port of replica %d to be free", i+1), func() bool { // another connection may have taken the port
+	must.Eventually(c.t, fmt.Sprintf("the port of replica %d to be free", i+1), func() bool { // another connection may have taken the port
 		err := b.Start(c.t.Context(), cfg)
 		if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
 			c.t.Fatalf("start replica %d: %v", i+1, err)
@@ -175,7 +167,7 @@ func (c *cluster) restart(i int) {
 func (c *cluster) leader(groups []consensus.Group) (int, consensus.Leadership) {
 	c.t.Helper()
 	found, at := -1, consensus.Leadership{}
-	eventually(c.t, "a leader that is ready", func() bool {
+	must.Eventually(c.t, "a leader that is ready", func() bool {
 		for i, g := range groups {
 			if g == nil {
 				continue
@@ -200,7 +192,7 @@ func propose(g consensus.Group, term uint64, data []byte) consensus.Result {
 func (c *cluster) commit(data []byte) consensus.Result {
 	c.t.Helper()
 	var r consensus.Result
-	eventually(c.t, "a proposal to be committed", func() bool {
+	must.Eventually(c.t, "a proposal to be committed", func() bool {
 		i, l := c.leader(c.groups)
 		r = propose(c.groups[i], l.Term, data)
 		return r.Outcome == consensus.Committed
@@ -226,5 +218,5 @@ func dump(g consensus.Group, from uint64) (lines []string, err error) {
 func (c *cluster) awaitContact(i, from int) {
 	c.t.Helper()
 	k := c.groups[i].(*group).link
-	eventually(c.t, "a message from the peer", func() bool { return k.peers.Peer(uint64(from+1)).LastContact >= 0 })
+	must.Eventually(c.t, "a message from the peer", func() bool { return k.peers.Peer(uint64(from+1)).LastContact >= 0 })
 }

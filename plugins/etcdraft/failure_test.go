@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestStorageFailureEndsTheProcess(t *testing.T) {
@@ -23,7 +24,7 @@ func TestStorageFailureEndsTheProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the only replica to lead", func() bool {
+	must.Eventually(t, "the only replica to lead", func() bool {
 		l, _ := g.Leadership()
 		return l.Role == consensus.LeaderReady
 	})

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 // patientCluster holds its first election on request. Its election timeout is longer than any test, so it never
@@ -37,7 +38,7 @@ func TestLeaderGone(t *testing.T) {
 		before := c.commit([]byte("before"))
 		// All replicas know the leader, so an election requires a majority to forget it.
 		for _, g := range c.groups {
-			eventually(t, "all replicas to catch up", func() bool {
+			must.Eventually(t, "all replicas to catch up", func() bool {
 				commit, _ := g.(*group).stored.Delivered()
 				l, _ := g.Leadership()
 				return commit >= before.Index && l.Leader == 1
@@ -57,7 +58,7 @@ func TestReplicaYieldsToAnElectionInProgress(t *testing.T) {
 	t.Parallel()
 	c := patientCluster(t, 3)
 	g := c.groups[2].(*group)
-	eventually(t, "replica 3 to follow", func() bool { l, _ := g.Leadership(); return l.Leader == 1 })
+	must.Eventually(t, "replica 3 to follow", func() bool { l, _ := g.Leadership(); return l.Leader == 1 })
 	done := make(chan struct{})
 	g.inbox.call(func(l *loop) {
 		defer close(done)
@@ -100,7 +101,7 @@ func TestLeaderGoneBeforeItIsKnown(t *testing.T) {
 	c := newBoundCluster(t, 3, nil, func(c *cluster) { c.timing = patientTiming })
 	slow := c.open(2, 2).(*group)
 	waiting := func(what string, found func(inboxItems) bool) {
-		eventually(t, what, func() bool {
+		must.Eventually(t, what, func() bool {
 			slow.inbox.mu.Lock()
 			defer slow.inbox.mu.Unlock()
 			return found(slow.inbox.items)
@@ -119,5 +120,5 @@ func TestLeaderGoneBeforeItIsKnown(t *testing.T) {
 	c.stop(0)
 	waiting("the report", func(i inboxItems) bool { return len(i.calls) > 0 })
 	release()
-	eventually(t, "the follower to forget its leader", func() bool { return slow.view.leadersGone.Load() > 0 })
+	must.Eventually(t, "the follower to forget its leader", func() bool { return slow.view.leadersGone.Load() > 0 })
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestReadIndexOnEveryReplica(t *testing.T) {
@@ -16,7 +17,7 @@ func TestReadIndexOnEveryReplica(t *testing.T) {
 		r := c.commit(fmt.Appendf(nil, "%d", n))
 		for i, g := range c.groups {
 			var index uint64
-			eventually(t, "a read index", func() (ok bool) {
+			must.Eventually(t, "a read index", func() (ok bool) {
 				var err error
 				index, _, err = g.ReadIndex(t.Context())
 				return err == nil
@@ -62,7 +63,7 @@ func TestTransferLeadership(t *testing.T) {
 			var err error
 			var leader int
 			var to uint64
-			eventually(t, "the transfer to return the expected result", func() bool {
+			must.Eventually(t, "the transfer to return the expected result", func() bool {
 				leader, _ = c.leader(c.groups)
 				to = tt.to(leader)
 				err = c.groups[leader].(consensus.LeadershipTransferer).TransferLeadership(t.Context(), to)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/peers"
+	"github.com/quorate/quorate/test/must"
 )
 
 // frozen is a peers.Handler that never returns from Receive.
@@ -54,14 +55,14 @@ func TestStoppedPeerDoesNotDelayOthers(t *testing.T) {
 	i, _ := c.leader(c.groups)
 	// Heartbeats alone would fill the connection and then the queue without blocking. Flood the remaining space.
 	g := c.groups[i].(*group)
-	eventually(t, "messages to the stopped peer are dropped and counted", func() bool {
+	must.Eventually(t, "messages to the stopped peer are dropped and counted", func() bool {
 		c.commit(data)
 		for range 64 {
 			g.link.send(bigMessage(uint64(i+1), 3))
 		}
 		return g.link.peers.Peer(3).Dropped > 0
 	})
-	eventually(t, "the status to report the drops", func() bool {
+	must.Eventually(t, "the status to report the drops", func() bool {
 		for _, s := range c.groups[i].Status().Peers {
 			if s.ReplicaID == 3 && s.Dropped > 0 && s.LastContact == -1 {
 				return true
@@ -94,7 +95,7 @@ func TestLinksThatBreakLoseNothing(t *testing.T) {
 			last := c.commit([]byte("last")).Index
 			var first []string
 			for i, g := range c.groups {
-				eventually(t, "all replicas to have everything", func() bool {
+				must.Eventually(t, "all replicas to have everything", func() bool {
 					_, commit, _, err := g.Read(last, 1)
 					return err == nil && commit >= last
 				})

@@ -3,6 +3,8 @@ package etcdraft
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestOnlyAReplicaWithALeaderSleepsThroughTicks(t *testing.T) {
@@ -14,7 +16,7 @@ func TestOnlyAReplicaWithALeaderSleepsThroughTicks(t *testing.T) {
 		return <-answer
 	}
 	leader, _ := c.leader(c.groups)
-	eventually(t, "leader and follower to rest", func() bool { return rests(leader) && rests(1-leader) })
+	must.Eventually(t, "leader and follower to rest", func() bool { return rests(leader) && rests(1-leader) })
 	c.stop(leader)
-	eventually(t, "the follower to watch its timeout", func() bool { return !rests(1 - leader) })
+	must.Eventually(t, "the follower to watch its timeout", func() bool { return !rests(1 - leader) })
 }

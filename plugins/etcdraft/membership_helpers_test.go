@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 // member returns replica i as a member for use in a change.
@@ -24,7 +25,7 @@ func (c *cluster) membership() consensus.Membership {
 func (c *cluster) change(changes ...consensus.Change) consensus.Membership {
 	c.t.Helper()
 	var m consensus.Membership
-	eventually(c.t, "the members to be changed", func() bool {
+	must.Eventually(c.t, "the members to be changed", func() bool {
 		i, _ := c.leader(c.groups)
 		before := c.groups[i].Members()
 		if made(before, changes) && !before.Pending {
@@ -70,7 +71,7 @@ func made(m consensus.Membership, changes []consensus.Change) bool {
 func (c *cluster) awaitCaughtUp(i int) {
 	c.t.Helper()
 	last := c.commit([]byte("a mark to reach")).Index
-	eventually(c.t, fmt.Sprintf("replica %d to catch up to %d", i+1, last), func() bool {
+	must.Eventually(c.t, fmt.Sprintf("replica %d to catch up to %d", i+1, last), func() bool {
 		return c.groups[i].Status().CommitIndex >= last
 	})
 }
@@ -86,7 +87,7 @@ func (c *cluster) grow(i int) {
 
 func (c *cluster) awaitRole(i int, want consensus.Role) {
 	c.t.Helper()
-	eventually(c.t, fmt.Sprintf("replica %d to be %s", i+1, want), func() bool {
+	must.Eventually(c.t, fmt.Sprintf("replica %d to be %s", i+1, want), func() bool {
 		l, _ := c.groups[i].Leadership()
 		return l.Role == want
 	})
@@ -101,7 +102,7 @@ func (c *cluster) remove(i int) consensus.Membership {
 func (c *cluster) wantAddresses(i int) {
 	c.t.Helper()
 	want := c.membership()
-	eventually(c.t, fmt.Sprintf("replica %d to know the members", i+1), func() bool {
+	must.Eventually(c.t, fmt.Sprintf("replica %d to know the members", i+1), func() bool {
 		return c.groups[i].Members().ConfigIndex == want.ConfigIndex
 	})
 	for _, m := range c.groups[i].Members().Members {

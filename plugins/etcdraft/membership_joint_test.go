@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func change(op consensus.ChangeOp, i int) consensus.Change {
@@ -79,7 +80,7 @@ func TestRestartInTheMiddleOfAJointChange(t *testing.T) {
 		_, err := c.groups[leader].(consensus.MembershipChanger).ChangeMembers(t.Context(), c.groups[leader].Members().ConfigIndex, changes)
 		started <- err
 	}()
-	eventually(t, "the old voters to be in the joint configuration", func() bool {
+	must.Eventually(t, "the old voters to be in the joint configuration", func() bool {
 		for _, g := range c.groups[:3] {
 			if m := g.Members(); !m.Pending || len(m.Outgoing) != 3 {
 				return false
@@ -101,7 +102,7 @@ func TestRestartInTheMiddleOfAJointChange(t *testing.T) {
 	c.restart(3)
 	c.restart(4)
 	c.commit([]byte("x"))
-	eventually(t, "the joint configuration to be left", func() bool {
+	must.Eventually(t, "the joint configuration to be left", func() bool {
 		m := c.membership()
 		return !m.Pending && made(m, changes) && len(m.Members) == 3
 	})

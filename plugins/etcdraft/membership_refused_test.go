@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestChangesThatAreRefused(t *testing.T) {
@@ -42,7 +43,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var err error
-			eventually(t, "a leader to refuse", func() bool {
+			must.Eventually(t, "a leader to refuse", func() bool {
 				i, _ := c.leader(c.groups)
 				_, err = c.groups[i].(consensus.MembershipChanger).ChangeMembers(t.Context(), c.groups[i].Members().ConfigIndex+tt.stale, tt.changes)
 				return !errors.Is(err, consensus.ErrNotLeader)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestGrowFromOneToThree(t *testing.T) {
@@ -99,7 +100,7 @@ func TestRemoveAFollowerThatIsDown(t *testing.T) {
 		if b == nil {
 			continue
 		}
-		eventually(t, fmt.Sprintf("replica %d to drop its sender", i+1), func() bool {
+		must.Eventually(t, fmt.Sprintf("replica %d to drop its sender", i+1), func() bool {
 			return !slices.ContainsFunc(b.transport.Metrics(), func(m consensus.Metric) bool { return m.Labels["peer"] == fmt.Sprint(down+1) })
 		})
 	}

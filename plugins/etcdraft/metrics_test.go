@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestMetrics(t *testing.T) {
@@ -70,7 +71,7 @@ func TestMetrics(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name+fmt.Sprint(tt.labels), func(t *testing.T) {
-			eventually(t, "the metric", func() bool {
+			must.Eventually(t, "the metric", func() bool {
 				m, ok := find(tt.name, tt.labels)
 				return ok && m.Counter == tt.counter && (m.Value > 0 || !tt.positive)
 			})

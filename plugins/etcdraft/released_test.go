@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/logstore"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
+	"github.com/quorate/quorate/test/must"
 )
 
 // These are the bytes that replicas of the first release exchange. Rolling upgrades depend on them; changing them
@@ -44,7 +45,7 @@ func TestReleasedPeerProtocol(t *testing.T) {
 	if _, err := io.ReadFull(conn, got); err != nil || hex.EncodeToString(got) != answer {
 		t.Fatalf("got the answer %x, %v; want %s", got, err, answer)
 	}
-	eventually(t, "the append to take effect", func() bool { l, _ := g.Leadership(); return l.Term == 3 && l.Leader == 1 })
+	must.Eventually(t, "the append to take effect", func() bool { l, _ := g.Leadership(); return l.Term == 3 && l.Leader == 1 })
 }
 
 func TestReleasedSnapshotMetadata(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestFollowerBehindTheLogGetsTheSnapshot(t *testing.T) {
@@ -30,7 +31,7 @@ func TestFollowerBehindTheLogGetsTheSnapshot(t *testing.T) {
 			continue
 		}
 		var at consensus.Entry
-		eventually(t, "entries to take a snapshot at", func() bool {
+		must.Eventually(t, "entries to take a snapshot at", func() bool {
 			_, commit, _, err := g.Read(1, 1)
 			if err != nil || commit < 25 {
 				return false
@@ -52,7 +53,7 @@ func TestFollowerBehindTheLogGetsTheSnapshot(t *testing.T) {
 	}
 	r := c.commit([]byte("after the snapshot"))
 	c.restart(behind)
-	eventually(t, "the follower to catch up", func() bool {
+	must.Eventually(t, "the follower to catch up", func() bool {
 		_, commit, _, err := c.groups[behind].Read(r.Index, 1)
 		return err == nil && commit >= r.Index
 	})

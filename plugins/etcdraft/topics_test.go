@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 // patientTiming rules out an election by timeout while a test runs.
@@ -15,7 +16,7 @@ func TestFirstMemberLeadsANewGroupAtOnce(t *testing.T) {
 	c := newBoundCluster(t, 3, nil, func(c *cluster) { c.timing = patientTiming })
 	c.members[0], c.members[1] = c.members[1], c.members[0]
 	c.groups[1] = c.open(1, 2)
-	eventually(t, "a campaign that finds no other member", func() bool {
+	must.Eventually(t, "a campaign that finds no other member", func() bool {
 		l, _ := c.groups[1].Leadership()
 		return l.Role == consensus.Candidate
 	})
@@ -36,7 +37,7 @@ func TestEveryGroupReplacesADeadLeader(t *testing.T) {
 	}
 	for _, others := range survivors {
 		for _, g := range others {
-			eventually(t, "a follower to know its leader", func() bool { l, _ := g.Leadership(); return l.Leader == 1 })
+			must.Eventually(t, "a follower to know its leader", func() bool { l, _ := g.Leadership(); return l.Leader == 1 })
 		}
 	}
 	c.stop(0)
@@ -52,7 +53,7 @@ func TestCommitIndexCostsNoSync(t *testing.T) {
 	settle := func() (syncs int64) {
 		index := c.commit([]byte("a")).Index
 		for i, g := range c.groups {
-			eventually(t, "the commit index to be stored", func() bool { return g.(*group).store.info().State.Commit >= index })
+			must.Eventually(t, "the commit index to be stored", func() bool { return g.(*group).store.info().State.Commit >= index })
 			_, n := c.backends[i].disk.Log().Counters()
 			syncs += n
 		}
@@ -75,7 +76,7 @@ func TestRestartSkipsWhatWasCommitted(t *testing.T) {
 	c.commit([]byte("a"))
 	index := c.commit([]byte("b")).Index
 	g := c.groups[0].(*group)
-	eventually(t, "the commit index to be stored", func() bool { return g.store.info().State.Commit == index })
+	must.Eventually(t, "the commit index to be stored", func() bool { return g.store.info().State.Commit == index })
 	g.stop()
 	n, err := recoverNode(g)
 	if err != nil {

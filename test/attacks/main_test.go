@@ -14,6 +14,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/planted"
 )
 
@@ -21,13 +22,6 @@ var (
 	runs  = flag.Int("runs", 3, "run each case `n` times")
 	width = flag.Int("width", 6, "run `n` cases side by side")
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // buildQuorate builds the binary, unless QUORATE_BINARY names one.
 func buildQuorate(t *testing.T) string {
@@ -45,7 +39,7 @@ func buildQuorate(t *testing.T) string {
 func buildPlanted(t *testing.T) string {
 	t.Helper()
 	plugin, err := planted.BuildPlugin(t.Context(), t.TempDir())
-	must(t, err)
+	must.NoError(t, err)
 	return plugin
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/planted"
 )
 
@@ -27,7 +28,7 @@ type claim struct{ bug, attack, rule string }
 func claims(t *testing.T) (all []claim) {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/plugins/simulation.md")
-	must(t, err)
+	must.NoError(t, err)
 	for _, b := range slices.Concat(planted.Bugs, planted.SDKBugs) {
 		row := regexp.MustCompile(`(?m)^\| ` + strings.ReplaceAll(b.Name, "-", "[- ]") + ` \|.*\| (?:–|(\w+): ([^|]+)) \|$`).FindSubmatch(page)
 		if row == nil {

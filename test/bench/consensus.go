@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 var (
@@ -173,7 +174,7 @@ func frozen(follower *lab.Node) scenario {
 				return outcome{}, err
 			}
 			thawed := make(chan error, 1)
-			go func() { thawed <- errors.Join(load.Pause(ctx, frozenFor), thaw()) }()
+			go func() { thawed <- errors.Join(sleep.OrError(ctx, frozenFor), thaw()) }()
 			o, err := a.paced(ctx, faultRate, faultRate*int(frozenFor/time.Second)+faultRate/2) // and half a second of its return
 			return o, errors.Join(err, <-thawed)
 		}),

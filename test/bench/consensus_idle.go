@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // consensusIdle moves one topic with many idle partitions from mechanism to mechanism, because creating a topic for
@@ -85,7 +86,7 @@ func (t topic) moveAndRestart(ctx context.Context) error {
 // idle measures a turn without clients.
 func (t topic) idle(ctx context.Context) (o outcome, err error) {
 	o.Took = shortTurn
-	if o.cpu, err = t.cpuOf(func() error { return load.Pause(ctx, shortTurn) }); err != nil {
+	if o.cpu, err = t.cpuOf(func() error { return sleep.OrError(ctx, shortTurn) }); err != nil {
 		return o, err
 	}
 	plugins, err := t.cluster.Plugins()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // cpuOf returns the CPU time that the servers and their plugins use while run does.
@@ -36,7 +36,7 @@ func (s *server) awaitIdle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return lab.Await(ctx, s.name+" to be idle", func(ctx context.Context) (bool, string) {
-		cpu, err := s.cpuOf(func() error { return load.Pause(ctx, window) })
+		cpu, err := s.cpuOf(func() error { return sleep.OrError(ctx, window) })
 		return err == nil && cpu < window/3, fmt.Sprint("it used ", cpu, " of ", window, ": ", err)
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const idlePartitions = 10_000
@@ -63,7 +63,7 @@ func fillPartitions(ctx context.Context, s *server) error {
 // restartedMemory returns the megabytes that a node and its plugin use two seconds after each of several restarts.
 func (r *runner) restartedMemory(ctx context.Context, n *lab.Node) (megabytes samples, err error) {
 	for range r.rounds {
-		if err := errors.Join(n.Stop(ctx), n.Start(), n.AwaitReady(ctx), load.Pause(ctx, 2*time.Second)); err != nil {
+		if err := errors.Join(n.Stop(ctx), n.Start(), n.AwaitReady(ctx), sleep.OrError(ctx, 2*time.Second)); err != nil {
 			return nil, err
 		}
 		plugin, err := n.PluginPID()

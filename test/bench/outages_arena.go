@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/network"
 )
 
@@ -132,7 +133,7 @@ func (a *arena) measure(ctx context.Context, f network.Fault, d time.Duration) (
 	// A change of the metadata makes a hanging disk matter to the controller, and shows when the victim follows again.
 	created := make(chan error, 1)
 	go func() { created <- a.brokers.CreateTopic(ctx, topic, 2, nil) }()
-	if err := errors.Join(load.Pause(ctx, d), a.lan.Mend()); err != nil {
+	if err := errors.Join(sleep.OrError(ctx, d), a.lan.Mend()); err != nil {
 		return nil, err
 	}
 	mended, seconds := time.Now(), map[string]float64{}

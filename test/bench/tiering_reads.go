@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/bucket"
 )
 
@@ -103,7 +103,7 @@ func peakMemory(ctx context.Context, pid int, run func() error) (peak float64, e
 	})
 	for err == nil && !done.Load() {
 		var now float64
-		if err = load.Pause(ctx, 200*time.Millisecond); err == nil {
+		if err = sleep.OrError(ctx, 200*time.Millisecond); err == nil {
 			now, err = memoryOf(pid)
 		}
 		peak = max(peak, now)

@@ -13,15 +13,16 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestAsideFollowsACLs(t *testing.T) {
 	b := startSecured(t)
 	dirs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(b.ctx, b.root)
-	must(t, err)
+	must.NoError(t, err)
 	const name = "orders-0.0123456789abcdef-aside"
 	dir := filepath.Join(dirs.Dirs[0].Dir, name)
-	must(t, errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "00000000000000000000.log"), nil, 0o600)))
+	must.NoError(t, errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "00000000000000000000.log"), nil, 0o600)))
 
 	cluster := func(o acl.Operation) acl.Binding { return rule(acl.Allow, o, acl.Cluster, acl.TheCluster.Name) }
 	topic := func(o acl.Operation) acl.Binding { return rule(acl.Allow, o, acl.Topic, "orders") }
@@ -53,7 +54,7 @@ func TestConsoleShowsWhatLiesAside(t *testing.T) {
 	t.Parallel()
 	w := startWebsite(t, func(cfg *broker.Config) {
 		dir := filepath.Join(cfg.DataDir, "orders-0.0123456789abcdef-aside")
-		must(t, errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "file"), make([]byte, 2048), 0o600)))
+		must.NoError(t, errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "file"), make([]byte, 2048), 0o600)))
 	})
 	w.logIn("secret")
 	w.want(http.StatusOK, "has set aside 2 KiB of orders-0", "GET /", nil)

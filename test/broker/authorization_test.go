@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The names of resources that populate creates, and of some that it does not.
@@ -62,7 +63,7 @@ func (b *securedBroker) addUsers(t *testing.T) {
 	t.Helper()
 	for _, user := range []string{"alice", "bob"} {
 		altered, err := b.adm.AlterUserSCRAMs(b.ctx, nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"}})
-		must(t, errors.Join(err, altered.Error()))
+		must.NoError(t, errors.Join(err, altered.Error()))
 	}
 }
 
@@ -72,21 +73,21 @@ func (b *securedBroker) as(t *testing.T, user string, opts ...kgo.Opt) *kgo.Clie
 
 func (b *securedBroker) write(t *testing.T, topic string) {
 	t.Helper()
-	must(t, b.root.ProduceSync(b.ctx, &kgo.Record{Topic: topic, Value: []byte("x")}).FirstErr())
+	must.NoError(t, b.root.ProduceSync(b.ctx, &kgo.Record{Topic: topic, Value: []byte("x")}).FirstErr())
 }
 
 // populate creates a topic with a record, a group that has read it, and an open transaction on it.
 func (b *securedBroker) populate(t *testing.T) (topicID [16]byte) {
 	t.Helper()
 	created, err := b.adm.CreateTopic(b.ctx, 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	b.write(t, "orders")
 	member := b.open.client(t, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(), kgo.ServerSideBalancer())
-	must(t, member.PollFetches(b.ctx).Err())
-	must(t, member.CommitUncommittedOffsets(b.ctx))
+	must.NoError(t, member.PollFetches(b.ctx).Err())
+	must.NoError(t, member.CommitUncommittedOffsets(b.ctx))
 	producer := b.open.client(t, kgo.TransactionalID("checkout"), kgo.TransactionTimeout(10*time.Minute))
-	must(t, producer.BeginTransaction())
-	must(t, producer.ProduceSync(b.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	must.NoError(t, producer.BeginTransaction())
+	must.NoError(t, producer.ProduceSync(b.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
 	return created.ID
 }
 
@@ -94,11 +95,11 @@ func (b *securedBroker) populate(t *testing.T) (topicID [16]byte) {
 func (b *securedBroker) state(t *testing.T) string {
 	t.Helper()
 	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(b.ctx, b.root)
-	must(t, err)
+	must.NoError(t, err)
 	ends, err := b.adm.ListEndOffsets(b.ctx, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	committed, err := b.adm.FetchOffsets(b.ctx, "billing")
-	must(t, err)
+	must.NoError(t, err)
 	return fmt.Sprint(versions.FinalizedFeaturesEpoch, ends["orders"][0], committed)
 }
 
@@ -110,7 +111,7 @@ func rule(p acl.Permission, o acl.Operation, on acl.ResourceType, name string) a
 func (b *securedBroker) setACLs(t *testing.T, rules ...acl.Binding) {
 	t.Helper()
 	_, err := b.root.Request(b.ctx, &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1}}})
-	must(t, err)
+	must.NoError(t, err)
 	b.addACLs(t, rules...)
 }
 
@@ -124,9 +125,9 @@ func (b *securedBroker) addACLs(t *testing.T, rules ...acl.Binding) {
 		})
 	}
 	resp, err := req.RequestWith(b.ctx, b.root)
-	must(t, err)
+	must.NoError(t, err)
 	for _, r := range resp.Results {
-		must(t, kerr.ErrorForCode(r.ErrorCode))
+		must.NoError(t, kerr.ErrorForCode(r.ErrorCode))
 	}
 }
 
@@ -134,7 +135,7 @@ func (b *securedBroker) addACLs(t *testing.T, rules ...acl.Binding) {
 func (b *securedBroker) ask(t *testing.T, client *kgo.Client, req kmsg.Request) string {
 	t.Helper()
 	resp, err := client.SeedBrokers()[0].Request(b.ctx, req)
-	must(t, err)
+	must.NoError(t, err)
 	return shown(resp)
 }
 
@@ -191,12 +192,12 @@ func TestPartlyAuthorizedRequests(t *testing.T) {
 	matches(t, b.ask(t, alice, &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"theirs"}}), `"ErrorCode":30`)
 	matches(t, b.ask(t, alice, &kmsg.DescribeClusterRequest{EndpointType: 1, IncludeClusterAuthorizedOperations: true}), `"ClusterAuthorizedOperations":0`)
 	topics, err := b.adm.ListTopicsWithInternal(b.ctx)
-	must(t, err)
+	must.NoError(t, err)
 	if !slices.Equal(topics.Names(), []string{"auto", "mine"}) {
 		t.Errorf("got topics %v, want [auto mine]", topics.Names())
 	}
 	groups, err := (&kmsg.DescribeGroupsRequest{Groups: []string{"g"}, IncludeAuthorizedOperations: true}).RequestWith(b.ctx, b.as(t, "alice", upTo(5)))
-	must(t, err)
+	must.NoError(t, err)
 	matches(t, shown(groups), `"AuthorizedOperations":264`) // read, describe
 }
 
@@ -207,11 +208,11 @@ func TestExactlyOnceWithTheDocumentedPermissions(t *testing.T) {
 	b.setACLs(t, rule(acl.Allow, acl.Read, acl.Topic, "in"), rule(acl.Allow, acl.Read, acl.Group, "g"),
 		rule(acl.Allow, acl.Write, acl.Topic, "out"), rule(acl.Allow, acl.Write, acl.TransactionalID, "tx"))
 	s, err := kgo.NewGroupTransactSession(append(b.as(t, "alice").Opts(), kgo.TransactionalID("tx"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("in"))...)
-	must(t, err)
+	must.NoError(t, err)
 	defer s.Close()
-	must(t, s.PollFetches(b.ctx).Err())
-	must(t, s.Begin())
-	must(t, s.ProduceSync(b.ctx, &kgo.Record{Topic: "out"}).FirstErr())
+	must.NoError(t, s.PollFetches(b.ctx).Err())
+	must.NoError(t, s.Begin())
+	must.NoError(t, s.ProduceSync(b.ctx, &kgo.Record{Topic: "out"}).FirstErr())
 	if committed, err := s.End(b.ctx, kgo.TryCommit); err != nil || !committed {
 		t.Fatalf("committed: %v, %v", committed, err)
 	}
@@ -229,7 +230,7 @@ func TestRegexSubscriptionsFollowACLs(t *testing.T) {
 	assigned := func(want int) {
 		t.Helper()
 		resp, err := beat.RequestWith(b.ctx, alice)
-		must(t, err)
+		must.NoError(t, err)
 		if resp.Assignment == nil || len(resp.Assignment.Topics) != want {
 			t.Fatalf("want %d topics: %s", want, shown(resp))
 		}
@@ -260,7 +261,7 @@ func TestFetchSessionsFollowACLs(t *testing.T) {
 	b.setACLs(t, rule(acl.Allow, acl.Read, acl.Topic, "orders"))
 	alice, bob, req := b.as(t, "alice", upTo(12)), b.as(t, "bob", upTo(12)), fetchFrom("orders", 1)
 	opened, err := req.RequestWith(b.ctx, alice.SeedBrokers()[0])
-	must(t, err)
+	must.NoError(t, err)
 
 	// Another user can neither close the session nor continue it.
 	req.Topics, req.SessionID, req.SessionEpoch = nil, opened.SessionID, -1

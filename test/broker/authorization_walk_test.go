@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/test/must"
 )
 
 // need is one permission in the table of docs/operations/acls.md.
@@ -38,7 +39,7 @@ func parseNeeds(t *testing.T, text string) (alternatives [][]need) {
 		for one := range strings.SplitSeq(alternative, " and ") {
 			name, on, _ := strings.Cut(one, " on ")
 			op, err := acl.ParseOperation(name)
-			must(t, err)
+			must.NoError(t, err)
 			all = append(all, need{op, resourceTypes[on]})
 		}
 		alternatives = append(alternatives, all)
@@ -85,7 +86,7 @@ func TestEveryAPIIsAuthorized(t *testing.T) {
 		t.Parallel()
 		walkAPIs(t, func(b *securedBroker, version kgo.Opt) *kgo.Client {
 			client, err := b.broker.Delegates().Client(alice, version)
-			must(t, err)
+			must.NoError(t, err)
 			t.Cleanup(client.Close)
 			return client
 		})
@@ -98,12 +99,12 @@ func walkAPIs(t *testing.T, asAlice func(*securedBroker, kgo.Opt) *kgo.Client) {
 	first := fetchFrom("orders", 0)
 	first.MaxBytes = 1
 	fetched, err := first.RequestWith(w.ctx, w.open.client(t, upTo(12)))
-	must(t, err)
+	must.NoError(t, err)
 	w.batch = fetched.Topics[0].Partitions[0].RecordBatches
 	page, err := os.ReadFile("../../docs/operations/acls.md")
-	must(t, err)
+	must.NoError(t, err)
 	served, err := kmsg.NewPtrApiVersionsRequest().RequestWith(w.ctx, w.root)
-	must(t, err)
+	must.NoError(t, err)
 	var probes []probe
 	for _, api := range served.ApiKeys {
 		row := regexp.MustCompile(fmt.Sprintf(`(?m)^\| %d \| \w+ \| ([^|]+) \|`, api.ApiKey)).FindSubmatch(page)

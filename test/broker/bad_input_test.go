@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // batch returns one record batch with the given values.
@@ -48,28 +49,28 @@ func versioned(req *kmsg.ProduceRequest, version int16) *kmsg.ProduceRequest {
 func raw(t *testing.T, addr string, req kmsg.Request) kmsg.Response {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", addr, time.Minute)
-	must(t, err)
+	must.NoError(t, err)
 	defer conn.Close()
 	return exchangeOn(t, conn, req)
 }
 
 func exchangeOn(t *testing.T, conn net.Conn, req kmsg.Request) kmsg.Response {
 	t.Helper()
-	must(t, conn.SetDeadline(time.Now().Add(2*time.Minute)))
+	must.NoError(t, conn.SetDeadline(time.Now().Add(2*time.Minute)))
 	_, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("raw")).AppendRequest(nil, req, 1))
-	must(t, err)
+	must.NoError(t, err)
 	frame := make([]byte, 4)
 	_, err = io.ReadFull(conn, frame)
-	must(t, err)
+	must.NoError(t, err)
 	frame = make([]byte, binary.BigEndian.Uint32(frame))
 	_, err = io.ReadFull(conn, frame)
-	must(t, err)
+	must.NoError(t, err)
 	resp := req.ResponseKind()
 	header := 4
 	if req.IsFlexible() && req.Key() != kmsg.ApiVersions.Int16() {
 		header++ // no tags
 	}
-	must(t, resp.ReadFrom(frame[header:]))
+	must.NoError(t, resp.ReadFrom(frame[header:]))
 	return resp
 }
 
@@ -83,7 +84,7 @@ func TestProduceRefused(t *testing.T) {
 	ctx := within(t, 30*time.Second)
 	client := b.client(t)
 	_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, map[string]*string{"max.message.bytes": new("1000")}, "small")
-	must(t, err)
+	must.NoError(t, err)
 	builder := record.NewBuilder()
 	builder.SetProducer(7, 0, 0)
 	builder.SetTransactional()
@@ -130,7 +131,7 @@ func TestProduceNamesRecords(t *testing.T) {
 	b := startBroker(t, nil)
 	client := b.client(t)
 	_, err := kadm.NewClient(client).CreateTopic(within(t, 30*time.Second), 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "keyed")
-	must(t, err)
+	must.NoError(t, err)
 	builder := record.NewBuilder()
 	builder.Add(1, []byte("key"), []byte("a"))
 	builder.Add(1, nil, []byte("b"))
@@ -155,8 +156,8 @@ func TestFetchRefused(t *testing.T) {
 	client := b.client(t)
 	adm := kadm.NewClient(client)
 	created, err := adm.CreateTopic(ctx, 1, 1, nil, "one")
-	must(t, err)
-	must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "one", Value: []byte("x")}).FirstErr())
+	must.NoError(t, err)
+	must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "one", Value: []byte("x")}).FirstErr())
 	fetch := func(change func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) *kmsg.FetchRequest {
 		req := kmsg.NewPtrFetchRequest()
 		req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 10, 1, 1<<20
@@ -188,7 +189,7 @@ func TestFetchRefused(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			resp, err := client.Broker(1).Request(ctx, fetch(tt.change))
-			must(t, err)
+			must.NoError(t, err)
 			r := resp.(*kmsg.FetchResponse)
 			got := protocol.ErrorCode(r.ErrorCode)
 			if got == protocol.None {
@@ -203,7 +204,7 @@ func TestFetchRefused(t *testing.T) {
 		req := fetch(func(request, partition) {})
 		req.Topics[0].TopicID = [16]byte{1}
 		resp, err := client.Broker(1).Request(ctx, req)
-		must(t, err)
+		must.NoError(t, err)
 		if got := protocol.ErrorCode(resp.(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode); got != protocol.UnknownTopicID {
 			t.Errorf("got %s, want %s", got, protocol.UnknownTopicID)
 		}
@@ -215,7 +216,7 @@ func TestCreateTopicsRefused(t *testing.T) {
 	ctx := within(t, 30*time.Second)
 	adm := kadm.NewClient(b.client(t))
 	_, err := adm.CreateTopic(ctx, 1, 1, nil, "taken")
-	must(t, err)
+	must.NoError(t, err)
 	tests := []struct {
 		name       string
 		topic      string
@@ -237,7 +238,7 @@ func TestCreateTopicsRefused(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			resp, err := adm.CreateTopics(ctx, tt.partitions, tt.replicas, tt.configs, tt.topic)
-			must(t, err)
+			must.NoError(t, err)
 			got := resp[tt.topic]
 			if code := codeOf(got.Err); code != tt.want {
 				t.Errorf("got %v (%s), want %s", got.Err, got.ErrMessage, tt.want)
@@ -264,7 +265,7 @@ func TestInternalRequestsRefused(t *testing.T) {
 	b := startBroker(t, nil)
 	client := b.client(t)
 	ctx := within(t, 30*time.Second)
-	must(t, client.Ping(ctx))
+	must.NoError(t, client.Ping(ctx))
 	for _, req := range []kmsg.Request{
 		kmsg.NewPtrBrokerHeartbeatRequest(), kmsg.NewPtrBrokerRegistrationRequest(),
 		kmsg.NewPtrAlterPartitionRequest(), kmsg.NewPtrEnvelopeRequest(), kmsg.NewPtrAllocateProducerIDsRequest(),

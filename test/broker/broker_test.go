@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
+	"github.com/quorate/quorate/test/must"
 )
 
 // testBroker is a whole broker in this process, over real sockets and files, on a consensus fake that the test
@@ -111,33 +112,26 @@ func within(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestProduceAndConsume(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, 30*time.Second)
 	client := b.client(t)
 	adm := kadm.NewClient(client)
 	_, err := adm.CreateTopic(ctx, 3, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	const count = 200
 	for i := range count {
-		must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Key: fmt.Append(nil, i), Value: fmt.Append(nil, i)}).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Key: fmt.Append(nil, i), Value: fmt.Append(nil, i)}).FirstErr())
 	}
 	consumer := b.client(t, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	seen := map[string]bool{}
 	for len(seen) < count {
 		fetches := consumer.PollFetches(ctx)
-		must(t, fetches.Err())
+		must.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)] = true })
 	}
 	ends, err := adm.ListEndOffsets(ctx, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	total := int64(0)
 	ends.Each(func(o kadm.ListedOffset) { total += o.Offset })
 	if total != count {
@@ -170,7 +164,7 @@ func TestRestart(t *testing.T) {
 		b := &testBroker{addr: runBroker(t, cfg, fake), log: fake}
 		client := b.client(t, kgo.DefaultProduceTopic("kept"), kgo.AllowAutoTopicCreation())
 		for i := range count {
-			must(t, client.ProduceSync(ctx, &kgo.Record{Value: fmt.Append(nil, i)}).FirstErr())
+			must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Value: fmt.Append(nil, i)}).FirstErr())
 		}
 		consumeSome(ctx, t, b, 20)
 	})
@@ -192,23 +186,23 @@ func consumeSome(ctx context.Context, t *testing.T, b *testBroker, count int) []
 	var out []string
 	for len(out) < count {
 		fetches := c.PollRecords(ctx, count-len(out))
-		must(t, fetches.Err())
+		must.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) { out = append(out, string(r.Value)) })
 	}
-	must(t, c.CommitUncommittedOffsets(ctx))
-	must(t, c.LeaveGroupContext(ctx))
+	must.NoError(t, c.CommitUncommittedOffsets(ctx))
+	must.NoError(t, c.LeaveGroupContext(ctx))
 	return out
 }
 
 func TestPortInUse(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	defer l.Close()
 	fake := consensustest.NewFake()
 	cfg := testConfig(t, int32(fake.ID()))
 	cfg.Listeners[0].Bind = l.Addr().String()
 	b, err := broker.New(cfg, broker.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
-	must(t, err)
+	must.NoError(t, err)
 	err = b.Listen()
 	if err == nil {
 		t.Fatal("bound a port that is in use")
@@ -224,10 +218,10 @@ func TestMetadataWithoutLeader(t *testing.T) {
 	client := b.client(t, kgo.DefaultProduceTopic("flowing"))
 	adm := kadm.NewClient(client)
 	_, err := adm.CreateTopic(ctx, 1, 1, nil, "flowing")
-	must(t, err)
-	must(t, client.ProduceSync(ctx, kgo.StringRecord("before")).FirstErr())
+	must.NoError(t, err)
+	must.NoError(t, client.ProduceSync(ctx, kgo.StringRecord("before")).FirstErr())
 	b.log.Depose()
-	must(t, client.ProduceSync(ctx, kgo.StringRecord("meanwhile")).FirstErr())
+	must.NoError(t, client.ProduceSync(ctx, kgo.StringRecord("meanwhile")).FirstErr())
 	short, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if _, err := adm.CreateTopic(short, 1, 1, nil, "undecided"); err == nil {
@@ -238,5 +232,5 @@ func TestMetadataWithoutLeader(t *testing.T) {
 	b.log.Elect(2)
 	// Use a new client: the old one may send the request on the connection that it is closing, and then repeat it.
 	_, err = kadm.NewClient(b.client(t)).CreateTopic(ctx, 1, 1, nil, "decided")
-	must(t, err)
+	must.NoError(t, err)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/coordinator/group"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Transactions copy records to a compacted topic and commit their offsets. Both that topic and
@@ -32,17 +33,17 @@ func TestCompactionUnderTransactions(t *testing.T) {
 		admin := kadm.NewClient(b.client(t))
 		for _, topic := range []string{"state", group.OffsetsTopic} {
 			_, err := admin.CreateTopic(ctx, 1, 1, settings, topic)
-			must(t, err)
+			must.NoError(t, err)
 		}
 		producer := b.client(t, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("state"))
 		for i := range int64(transactions) {
-			must(t, producer.BeginTransaction())
-			must(t, producer.ProduceSync(ctx, &kgo.Record{Key: []byte("key"), Value: fmt.Append(nil, i)}).FirstErr())
+			must.NoError(t, producer.BeginTransaction())
+			must.NoError(t, producer.ProduceSync(ctx, &kgo.Record{Key: []byte("key"), Value: fmt.Append(nil, i)}).FirstErr())
 			commitInTransaction(ctx, t, producer, i)
-			must(t, producer.EndTransaction(ctx, i < transactions/2 && i%2 == 1)) // the last half is aborted
+			must.NoError(t, producer.EndTransaction(ctx, i < transactions/2 && i%2 == 1)) // the last half is aborted
 		}
 		_, _, err := b.client(t, kgo.TransactionalID("tx")).ProducerID(ctx) // waits for the last markers
-		must(t, err)
+		must.NoError(t, err)
 		tick := time.NewTicker(cfg.Replica.CleanerBackoff)
 		defer tick.Stop()
 		for largest := int64(1 << 62); largest > 2*segmentBytes; <-tick.C {
@@ -61,7 +62,7 @@ func TestCompactionUnderTransactions(t *testing.T) {
 	if o, _ := offsets.Lookup("state", 0); err != nil || o.Err != nil || o.At != last {
 		t.Errorf("after a restart, the committed offset is %+v, %v; want %d", o, err, last)
 	}
-	must(t, b.client(t).ProduceSync(ctx, &kgo.Record{Topic: "state", Key: []byte("end"), Value: []byte("end")}).FirstErr())
+	must.NoError(t, b.client(t).ProduceSync(ctx, &kgo.Record{Topic: "state", Key: []byte("end"), Value: []byte("end")}).FirstErr())
 	if got := consumeCommitted(ctx, t, b, "state", 2); fmt.Sprint(got) != fmt.Sprintf("[%d end]", last) {
 		t.Errorf("a consumer gets %v, want %d and end", got, last)
 	}
@@ -74,12 +75,12 @@ func commitInTransaction(ctx context.Context, t *testing.T, producer *kgo.Client
 	var err error
 	req.TransactionalID, req.Group = "tx", "copiers"
 	req.ProducerID, req.ProducerEpoch, err = producer.ProducerID(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	topics, err := kadm.NewClient(producer).ListTopics(ctx, "state")
-	must(t, err)
+	must.NoError(t, err)
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{TopicID: topics["state"].ID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset}}}}
 	resp, err := req.RequestWith(ctx, producer)
-	must(t, err)
+	must.NoError(t, err)
 	if code := resp.Topics[0].Partitions[0].ErrorCode; code != 0 {
 		t.Fatalf("commit offset %d: error code %d", offset, code)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestProxyOpensNoRouteToAnonymousVisitors(t *testing.T) {
@@ -36,8 +37,8 @@ func TestConsoleTakesColonsInNamesAndPasswords(t *testing.T) {
 	users := map[string]string{"team": "shop:a", "team:shop": "b:c", "arn:x::1:app": "d"}
 	for user, password := range users {
 		altered, err := w.adm.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: password}})
-		must(t, err)
-		must(t, altered.Error())
+		must.NoError(t, err)
+		must.NoError(t, altered.Error())
 	}
 	for user, password := range users {
 		w.want(http.StatusForbidden, "User:"+user+" does not have", "GET /consensus", nil, "Authorization", basic(user+":"+password))

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console"
+	"github.com/quorate/quorate/test/must"
 )
 
 // website is a broker with a console, and a visitor who keeps cookies.
@@ -35,11 +36,11 @@ func startWebsite(t *testing.T, change func(*broker.Config)) *website {
 	listenerConfig := admin.DefaultConfig()
 	listenerConfig.Bind = "127.0.0.1:0"
 	listener, err := admin.New(listenerConfig, prometheus.NewRegistry(), testLogger(t))
-	must(t, err)
-	must(t, listener.Listen())
+	must.NoError(t, err)
+	must.NoError(t, listener.Listen())
 	stopped := make(chan error, 1)
 	go func() { stopped <- listener.Run(t.Context()) }()
-	t.Cleanup(func() { must(t, <-stopped) })
+	t.Cleanup(func() { must.NoError(t, <-stopped) })
 
 	cfg := testConfig(t, 1)
 	cfg.Admin, cfg.Listeners[0].SASL = listener, []string{"SCRAM-SHA-256"}
@@ -49,11 +50,11 @@ func startWebsite(t *testing.T, change func(*broker.Config)) *website {
 	log := consensustest.NewFakeCluster(1)
 	log.Elect(1, 1)
 	kafka, err := runUntilCleanup(t, cfg, log.Replica(1)).Delegates().Client(root)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(kafka.Close)
 
 	jar, err := cookiejar.New(nil)
-	must(t, err)
+	must.NoError(t, err)
 	w := &website{t: t, base: "http://" + listener.Addr().String(), adm: kadm.NewClient(kafka), client: &http.Client{
 		Jar: jar, Transport: &http.Transport{DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -69,8 +70,8 @@ func startWebsite(t *testing.T, change func(*broker.Config)) *website {
 func (w *website) setPassword(password string) {
 	w.t.Helper()
 	altered, err := w.adm.AlterUserSCRAMs(w.t.Context(), nil, []kadm.UpsertSCRAM{{User: "root", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: password}})
-	must(w.t, err)
-	must(w.t, altered.Error())
+	must.NoError(w.t, err)
+	must.NoError(w.t, altered.Error())
 }
 
 // want sends a request such as "GET /" as a browser would, and checks the status and a text. headers are names and values.
@@ -78,7 +79,7 @@ func (w *website) want(status int, text, request string, form url.Values, header
 	w.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	req, err := http.NewRequestWithContext(w.t.Context(), method, w.base+path, strings.NewReader(form.Encode()))
-	must(w.t, err)
+	must.NoError(w.t, err)
 	req.Header.Set("Accept", "text/html")
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	for pair := range slices.Chunk(headers, 2) {
@@ -88,10 +89,10 @@ func (w *website) want(status int, text, request string, form url.Values, header
 		req.Host = host
 	}
 	resp, err := w.client.Do(req)
-	must(w.t, err)
+	must.NoError(w.t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	must(w.t, err)
+	must.NoError(w.t, err)
 	if resp.StatusCode != status || !strings.Contains(string(body), text) {
 		w.t.Errorf("%s with %q: got %d, want %d with %q:\n%s", request, headers, resp.StatusCode, status, text, body)
 	}
@@ -178,7 +179,7 @@ func TestConsoleSessionsEndWithThePassword(t *testing.T) {
 
 	w.logIn("another")
 	_, err := w.adm.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "root", Mechanism: kadm.ScramSha256}}, nil)
-	must(t, err)
+	must.NoError(t, err)
 	w.want(http.StatusUnauthorized, "Log in", "GET /topics", nil)
 }
 
@@ -218,7 +219,7 @@ func TestConsoleSaysWhatAnInternalTopicHolds(t *testing.T) {
 	w.logIn("secret")
 	for topic, holds := range map[string]string{"__consumer_offsets": "the progress of all consumer groups", "__transaction_state": "the state of all transactions"} {
 		_, err := w.adm.CreateTopic(t.Context(), 1, 1, nil, topic)
-		must(t, err)
+		must.NoError(t, err)
 		w.want(http.StatusOK, holds, "GET /topics/"+topic+"/delete", nil)
 	}
 }

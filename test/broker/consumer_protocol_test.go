@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/broker"
+	"github.com/quorate/quorate/test/must"
 )
 
 // franz-go consumers using the new protocol (KIP-848): a second one joins, the first one leaves, and every record is
@@ -22,7 +23,7 @@ func TestConsumerProtocol(t *testing.T) {
 	ctx := within(t, time.Minute)
 	adm := kadm.NewClient(b.client(t))
 	_, err := adm.CreateTopics(ctx, 4, 1, nil, "shared")
-	must(t, err)
+	must.NoError(t, err)
 	var mu sync.Mutex
 	seen := map[string]bool{}
 	member := func(protocol kgo.Opt) (stop func()) {
@@ -49,13 +50,13 @@ func TestConsumerProtocol(t *testing.T) {
 	producer := b.client(t, kgo.DefaultProduceTopic("shared"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	produce := func(values ...string) {
 		for _, v := range values {
-			must(t, producer.ProduceSync(ctx, kgo.StringRecord(v)).FirstErr())
+			must.NoError(t, producer.ProduceSync(ctx, kgo.StringRecord(v)).FirstErr())
 		}
 	}
 	// owned is how many partitions each member has.
 	owned := func() (state string, counts []int) {
 		groups, err := adm.DescribeConsumerGroups(ctx, "modern")
-		must(t, err)
+		must.NoError(t, err)
 		for _, m := range groups["modern"].Members {
 			n := 0
 			for _, partitions := range m.Assignment {
@@ -98,7 +99,7 @@ func TestConsumerProtocol(t *testing.T) {
 	awaitTrue(ctx, t, "members of both protocols have read their records", sees(16))
 	committed := func() (sum int64) {
 		offsets, err := adm.FetchOffsets(ctx, "modern")
-		must(t, errors.Join(err, offsets.Error()))
+		must.NoError(t, errors.Join(err, offsets.Error()))
 		offsets.Each(func(o kadm.OffsetResponse) { sum += o.At })
 		return sum
 	}
@@ -113,7 +114,7 @@ func TestConsumerProtocol(t *testing.T) {
 	}
 	classic()
 	two()
-	must(t, deleteOffset())
+	must.NoError(t, deleteOffset())
 	if got := committed(); got != 12 {
 		t.Errorf("the remaining offsets add up to %d, want 12: four in each of three partitions", got)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/ops/delegate"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -44,9 +45,9 @@ func startPair(t *testing.T, level int16, change func(*broker.Config)) *pair {
 	log := consensustest.NewFakeCluster(2)
 	log.Elect(1, 1)
 	payload, err := metadata.EncodeRecords([]metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: level}})
-	must(t, err)
+	must.NoError(t, err)
 	data := consensus.Envelope{ExpectedTerm: 1, Sequence: 1, Payload: payload}.Append(nil)
-	must(t, log.Replica(1).Propose(t.Context(), consensus.Proposal{Group: consensus.Metadata, Term: 1, Sequence: 1, Data: data}).Err)
+	must.NoError(t, log.Replica(1).Propose(t.Context(), consensus.Proposal{Group: consensus.Metadata, Term: 1, Sequence: 1, Data: data}).Err)
 	p := &pair{}
 	p.ctx = within(t, time.Minute)
 	peers := map[int32]string{1: freeAddress(t), 2: freeAddress(t)}
@@ -68,7 +69,7 @@ func startPair(t *testing.T, level int16, change func(*broker.Config)) *pair {
 	p.adm = kadm.NewClient(p.root)
 	for _, b := range p.brokers {
 		client, err := b.Delegates().Client(root)
-		must(t, err)
+		must.NoError(t, err)
 		until(p.ctx, t, "both brokers serve clients", func() bool {
 			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(p.ctx, client.SeedBrokers()[0])
 			return err == nil && len(resp.Brokers) == 2
@@ -116,7 +117,7 @@ func (c lossyConn) Write(p []byte) (int, error) {
 func (p *pair) client(t *testing.T, who delegate.Identity, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	c, err := p.brokers[0].Delegates().Client(who, opts...)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
@@ -129,12 +130,12 @@ func (p *pair) fill(t *testing.T, topic string, count int, written time.Time) {
 		{Partition: 0, Replicas: []int32{1}}, {Partition: 1, Replicas: []int32{2}},
 	}}}
 	created, err := create.RequestWith(p.ctx, p.root)
-	must(t, err)
-	must(t, kerr.ErrorForCode(created.Topics[0].ErrorCode))
+	must.NoError(t, err)
+	must.NoError(t, kerr.ErrorForCode(created.Topics[0].ErrorCode))
 	producer := p.client(t, root, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.ProducerLinger(0))
 	for i := range 2 * count {
 		r := &kgo.Record{Topic: topic, Partition: int32(i % 2), Value: []byte("x"), Timestamp: written.Add(time.Duration(i/2) * time.Minute)}
-		must(t, producer.ProduceSync(p.ctx, r).FirstErr())
+		must.NoError(t, producer.ProduceSync(p.ctx, r).FirstErr())
 	}
 }
 
@@ -150,7 +151,7 @@ func (p *pair) fetchError(t *testing.T, client *kgo.Client, broker int) error {
 	req := fetchFrom("orders", 0)
 	req.Topics[0].Partitions[0].Partition = int32(broker - 1)
 	resp, err := req.RequestWith(p.ctx, client.Broker(broker))
-	must(t, err)
+	must.NoError(t, err)
 	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
@@ -163,14 +164,14 @@ func TestDelegatedClients(t *testing.T) {
 		member := p.client(t, root, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.RequestRetries(100), kgo.FetchMaxWait(10*time.Millisecond))
 		for read := 0; read < 4; {
 			fetches := member.PollFetches(p.ctx)
-			must(t, fetches.Err())
+			must.NoError(t, fetches.Err())
 			read += fetches.NumRecords()
 		}
-		must(t, member.CommitUncommittedOffsets(p.ctx))
+		must.NoError(t, member.CommitUncommittedOffsets(p.ctx))
 	})
 	t.Run("DescribeCluster has the real addresses", func(t *testing.T) {
 		resp, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(p.ctx, p.root)
-		must(t, err)
+		must.NoError(t, err)
 		if len(resp.Brokers) != 2 || resp.Brokers[1].Host != "kafka.invalid" {
 			t.Errorf("got %+v", resp.Brokers)
 		}
@@ -220,7 +221,7 @@ func TestDelegatedClients(t *testing.T) {
 	})
 	t.Run("requests between brokers are not served", func(t *testing.T) {
 		resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(p.ctx, p.root.Broker(2))
-		must(t, err)
+		must.NoError(t, err)
 		for _, api := range resp.ApiKeys {
 			if key := kmsg.Key(api.ApiKey); key == kmsg.Envelope || key == kmsg.AlterPartition {
 				t.Errorf("%s is offered", key.Name())
@@ -229,7 +230,7 @@ func TestDelegatedClients(t *testing.T) {
 	})
 	t.Run("a client listener takes nobody's word", func(t *testing.T) {
 		socket, err := net.Dial("tcp", p.brokers[0].Addr("one").String())
-		must(t, err)
+		must.NoError(t, err)
 		defer socket.Close()
 		if server.Delegate(socket, server.Person{Principal: root.Principal, Host: socket.LocalAddr().(*net.TCPAddr).AddrPort().Addr()}) == nil {
 			t.Error("it accepted a principal without a login")
@@ -250,7 +251,7 @@ func TestDelegatedClients(t *testing.T) {
 			}
 		})
 		<-sent
-		must(t, p.fetchError(t, p.client(t, elsewhere, upTo(12)), 2))
+		must.NoError(t, p.fetchError(t, p.client(t, elsewhere, upTo(12)), 2))
 	})
 }
 
@@ -269,7 +270,7 @@ func TestDelegatedClientsHaveQuotasAndLimits(t *testing.T) {
 	_, err := p.adm.AlterClientQuotas(p.ctx, []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("root")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1}},
 	}})
-	must(t, err)
+	must.NoError(t, err)
 	p.synced(t)
 	for broker := 1; broker <= 2; broker++ {
 		req := fetchFrom("orders", 0)
@@ -294,7 +295,7 @@ func (p *pair) anyBrokerAnswers(t *testing.T) {
 	t.Helper()
 	for range 6 {
 		_, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(p.ctx, p.root)
-		must(t, err)
+		must.NoError(t, err)
 	}
 }
 
@@ -313,7 +314,7 @@ func TestDelegationToABrokerThatIsDown(t *testing.T) {
 	p.anyBrokerAnswers(t)
 	p.dead.Store(false)
 	connected := p.client(t, root, patient)
-	must(t, ask(connected))
+	must.NoError(t, ask(connected))
 	p.frozen.Store(true)
 	for _, client := range []*kgo.Client{connected, p.client(t, root, patient)} {
 		if err := ask(client); !errors.Is(err, delegate.ErrUnreachable) {

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestDeleteRecordsOnTheWire deletes records as a Kafka client does, in every version.
@@ -18,11 +20,11 @@ func TestDeleteRecordsOnTheWire(t *testing.T) {
 	client := b.client(t)
 	adm := kadm.NewClient(client)
 	_, err := adm.CreateTopic(ctx, 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	_, err = adm.CreateTopic(ctx, 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "compacted")
-	must(t, err)
+	must.NoError(t, err)
 	for range 10 {
-		must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("x")}, &kgo.Record{Topic: "compacted", Key: []byte("k"), Value: []byte("x")}).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("x")}, &kgo.Record{Topic: "compacted", Key: []byte("k"), Value: []byte("x")}).FirstErr())
 	}
 	tests := []struct {
 		topic     string
@@ -55,15 +57,15 @@ func TestDeleteRecordsOnTheWire(t *testing.T) {
 		}
 	}
 	starts, err := adm.ListStartOffsets(ctx, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	if o, _ := starts.Lookup("orders", 0); o.Offset != 3 {
 		t.Errorf("the earliest offset is %d, want 3", o.Offset)
 	}
 	var all kadm.Offsets
 	all.AddOffset("orders", 0, -1, -1)
 	deleted, err := adm.DeleteRecords(ctx, all)
-	must(t, err)
-	must(t, deleted.Error())
+	must.NoError(t, err)
+	must.NoError(t, deleted.Error())
 	if d, _ := deleted.Lookup("orders", 0); d.LowWatermark != 10 {
 		t.Errorf("deleting all records: got low watermark %d, want 10", d.LowWatermark)
 	}

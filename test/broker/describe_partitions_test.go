@@ -12,13 +12,14 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestDescribeTopicPartitions(t *testing.T) {
 	client := startBroker(t, func(c *broker.Config) { c.Static = metadata.Static{"max.request.partition.size.limit": "4"} }).client(t)
 	ctx := within(t, 30*time.Second)
 	_, err := kadm.NewClient(client).CreateTopics(ctx, 3, 1, nil, "c", "a")
-	must(t, err)
+	must.NoError(t, err)
 	type cursor = kmsg.DescribeTopicPartitionsRequestCursor
 	for _, tt := range []struct {
 		name, topics string
@@ -42,7 +43,7 @@ func TestDescribeTopicPartitions(t *testing.T) {
 			req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: name})
 		}
 		resp, err := req.RequestWith(ctx, client)
-		must(t, err)
+		must.NoError(t, err)
 		var words []string
 		for _, topic := range resp.Topics {
 			words = append(words, *topic.Topic)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A new cluster is at the newest level, and clients see that with an epoch that never decreases (KIP-584).
@@ -22,7 +23,7 @@ func TestFeatures(t *testing.T) {
 	for _, name := range []string{"orders", "returns"} { // each creation is a new epoch
 
 		versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
-		must(t, err)
+		must.NoError(t, err)
 		if !slices.ContainsFunc(versions.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
 			return f.Name == "group.version" && f.MaxVersionLevel == 1
 		}) {
@@ -42,7 +43,7 @@ func TestFeatures(t *testing.T) {
 		topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, 1, 1
 		req.Topics = append(req.Topics, topic)
 		_, err = req.RequestWith(ctx, client)
-		must(t, err)
+		must.NoError(t, err)
 	}
 }
 
@@ -64,7 +65,7 @@ func TestUpdateFeaturesIsAnswered(t *testing.T) {
 		u.Feature, u.MaxVersionLevel, u.UpgradeType = tt.name, tt.level, 1
 		req.FeatureUpdates = append(req.FeatureUpdates, u)
 		resp, err := req.RequestWith(ctx, client)
-		must(t, err)
+		must.NoError(t, err)
 		message := ""
 		if resp.ErrorMessage != nil {
 			message = *resp.ErrorMessage

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A session does not read its idle partitions, but must answer as if it did.
@@ -24,7 +25,7 @@ func TestIdlePartitionOfASession(t *testing.T) {
 		{"acl", func(string, *kmsg.FetchRequest) { b.setACLs(t) }, `"ErrorCode":29`},
 		{"deletion", func(topic string, _ *kmsg.FetchRequest) {
 			_, err := b.adm.DeleteTopic(b.ctx, topic)
-			must(t, err)
+			must.NoError(t, err)
 		}, `"ErrorCode":3,`},
 	}
 	for _, tt := range tests {
@@ -56,7 +57,7 @@ func (b *securedBroker) idleSession(t *testing.T, client *kgo.Client, req *kmsg.
 	t.Helper()
 	for range 3 {
 		resp, err := req.RequestWith(b.ctx, client.SeedBrokers()[0])
-		must(t, err)
+		must.NoError(t, err)
 		if resp.SessionID == 0 || req.SessionEpoch > 0 && len(resp.Topics) > 0 {
 			t.Fatalf("got %s, want an idle session", shown(resp))
 		}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestFetchSessionOnTheWire opens a session over two partitions and expects responses only for the one that gets
@@ -13,7 +15,7 @@ import (
 func TestFetchSessionOnTheWire(t *testing.T) {
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopic(within(t, 30*time.Second), 2, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	fetch := func(id, epoch int32, wait time.Duration, partitions ...int32) *kmsg.FetchResponse {
 		req := kmsg.NewPtrFetchRequest()
 		req.Version, req.ReplicaID, req.SessionID, req.SessionEpoch = 12, -1, id, epoch

@@ -8,12 +8,13 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A broker adapts to its process's descriptor limit.
 func TestBrokerRespectsFileLimit(t *testing.T) {
 	var limit syscall.Rlimit
-	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
+	must.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	cfg := testConfig(t, 1)
 	cfg.Server.MaxConnections = int(min(limit.Cur, 1<<31-1))
 	var log strings.Builder

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Clients back off after a retriable error, librdkafka for up to seconds. So the first clients of a coordinator get none,
@@ -43,7 +44,7 @@ func TestFirstClientsOfACoordinatorAreNotRefused(t *testing.T) {
 			for range 8 {
 				seed := b.client(t).SeedBrokers()[0]
 				_, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed)
-				must(t, err)
+				must.NoError(t, err)
 				brokers = append(brokers, seed)
 			}
 			var clients sync.WaitGroup

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 func (j *jobs) set(group, name, value string) protocol.ErrorCode {
@@ -94,14 +95,14 @@ func TestShareGroupReadsCommitted(t *testing.T) {
 	j.mustSet("share.isolation.level", "READ_COMMITTED")
 	producer := j.client(t, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("jobs"))
 	for _, commit := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} { // records at 0 and 2, markers at 1 and 3
-		must(t, producer.BeginTransaction())
-		must(t, producer.ProduceSync(j.ctx, kgo.StringRecord("")).FirstErr())
-		must(t, producer.EndTransaction(j.ctx, commit))
+		must.NoError(t, producer.BeginTransaction())
+		must.NoError(t, producer.ProduceSync(j.ctx, kgo.StringRecord("")).FirstErr())
+		must.NoError(t, producer.EndTransaction(j.ctx, commit))
 	}
-	must(t, producer.BeginTransaction())
-	must(t, producer.ProduceSync(j.ctx, kgo.StringRecord("open")).FirstErr())
+	must.NoError(t, producer.BeginTransaction())
+	must.NoError(t, producer.ProduceSync(j.ctx, kgo.StringRecord("open")).FirstErr())
 	w := j.worker("a")
 	w.gets(10, "2-2#1")
-	must(t, producer.EndTransaction(j.ctx, kgo.TryCommit))
+	must.NoError(t, producer.EndTransaction(j.ctx, kgo.TryCommit))
 	w.gets(10, "4-4#1")
 }

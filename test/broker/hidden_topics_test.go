@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/test/must"
 )
 
 func creation(topic string, validateOnly bool) *kmsg.CreateTopicsRequest {
@@ -39,7 +40,7 @@ func TestCreatingDoesNotRevealHiddenTopics(t *testing.T) {
 func TestClusterPermissionsDoNotOverrideDenyRules(t *testing.T) {
 	b := startSecured(t)
 	secret, err := b.adm.CreateTopic(b.ctx, 1, 1, nil, "secret")
-	must(t, err)
+	must.NoError(t, err)
 	b.write(t, "old")
 	b.setACLs(t, rule(acl.Allow, acl.All, acl.Cluster, acl.TheCluster.Name), rule(acl.Allow, acl.Describe, acl.Topic, "*"),
 		rule(acl.Deny, acl.All, acl.Topic, "secret"), rule(acl.Deny, acl.Create, acl.Topic, "reserved"))
@@ -57,7 +58,7 @@ func TestClusterPermissionsDoNotOverrideDenyRules(t *testing.T) {
 	b.ask(t, alice, creation("new", false))
 	b.ask(t, alice, &kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("old")}}})
 	topics, err := b.adm.ListTopics(b.ctx)
-	must(t, err)
+	must.NoError(t, err)
 	if want := []string{"new", "secret"}; !slices.Equal(topics.Names(), want) {
 		t.Errorf("got topics %v, want %v", topics.Names(), want)
 	}

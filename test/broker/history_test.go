@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/test/must"
 )
 
 // commit sets a group's offsets in the first partitions of a topic.
@@ -32,7 +33,7 @@ func (p *pair) lags(t *testing.T) (lags history.Lags) {
 	until(p.ctx, t, "the lag is complete", func() bool {
 		var err error
 		lags, err = p.brokers[0].History().Lag(p.ctx, root)
-		must(t, err)
+		must.NoError(t, err)
 		return len(lags.Missing) == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(lags.Groups)), func(g history.GroupLag) bool { return g.Unknown+g.Undated > 0 })
 	})
 	return lags
@@ -56,9 +57,9 @@ func TestHistoryOfTwoBrokers(t *testing.T) {
 		// Rates decay, so the traffic is renewed until it is seen.
 		consumer := p.client(t, root, upTo(12))
 		until(p.ctx, t, "both brokers report traffic", func() bool {
-			must(t, errors.Join(p.fetchError(t, consumer, 1), p.fetchError(t, consumer, 2)))
+			must.NoError(t, errors.Join(p.fetchError(t, consumer, 1), p.fetchError(t, consumer, 2)))
 			all, err := h.Throughput(p.ctx, root)
-			must(t, err)
+			must.NoError(t, err)
 			rates, _ := h.TopicRates(p.ctx, alice)
 			if _, leaked := rates["secret"]; leaked {
 				t.Fatalf("alice sees %v", rates)
@@ -78,7 +79,7 @@ func TestHistoryOfTwoBrokers(t *testing.T) {
 			t.Errorf("a group at and beyond the end: got %+v", all)
 		}
 		hers, err := h.Lag(p.ctx, alice)
-		must(t, err)
+		must.NoError(t, err)
 		if g := hers.Groups["billing"]; len(hers.Groups) != 1 || g.Records != 4 || !isAge(g.Age, written.Add(2*time.Minute)) || g.Counted != 2 {
 			t.Errorf("alice sees %+v", hers)
 		}
@@ -95,9 +96,9 @@ func TestHistoryOfTwoBrokers(t *testing.T) {
 	t.Run("a marker has no age, and a later record has", func(t *testing.T) {
 		producer := p.client(t, root, kgo.TransactionalID("checkout"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RequestRetries(100))
 		transact := func(end int64) {
-			must(t, producer.BeginTransaction())
-			must(t, producer.ProduceSync(p.ctx, &kgo.Record{Topic: "secret", Timestamp: written}).FirstErr())
-			must(t, producer.EndTransaction(p.ctx, kgo.TryCommit))
+			must.NoError(t, producer.BeginTransaction())
+			must.NoError(t, producer.ProduceSync(p.ctx, &kgo.Record{Topic: "secret", Timestamp: written}).FirstErr())
+			must.NoError(t, producer.EndTransaction(p.ctx, kgo.TryCommit))
 			until(p.ctx, t, "the marker is written", func() bool { return p.lags(t).Groups["eos"].Topics[0].Committed[0].End == end })
 		}
 		p.commit(t, "eos", "secret", 2, 1)

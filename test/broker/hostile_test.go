@@ -35,6 +35,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // attack is what a hostile client does with its connection.
@@ -87,27 +88,27 @@ func bomb(t *testing.T, codec record.Codec, xerial bool) []byte {
 			return compressed(codec, snappy.Encode(nil, whole))
 		}
 		framed, err := record.Compress(nil, codec, whole)
-		must(t, err)
+		must.NoError(t, err)
 		return compressed(codec, framed)
 	case record.LZ4:
 		w = lz4.NewWriter(&out)
 	case record.Zstd:
 		z, err := zstd.NewWriter(&out)
-		must(t, err)
+		must.NoError(t, err)
 		w = z
 	default:
 		w = gzip.NewWriter(&out)
 	}
 	_, err := w.Write(head)
-	must(t, err)
+	must.NoError(t, err)
 	zeros := make([]byte, 1<<20)
 	for range bombBytes / len(zeros) {
 		_, err := w.Write(zeros)
-		must(t, err)
+		must.NoError(t, err)
 	}
 	_, err = w.Write([]byte{0})
-	must(t, err)
-	must(t, w.Close())
+	must.NoError(t, err)
+	must.NoError(t, w.Close())
 	return compressed(codec, out.Bytes())
 }
 
@@ -141,7 +142,7 @@ var bombs = []struct {
 func TestBombsRefused(t *testing.T) {
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	for _, tt := range bombs {
 		t.Run(tt.name, func(t *testing.T) {
 			records := bomb(t, tt.codec, tt.xerial)
@@ -235,12 +236,12 @@ func idleConnections(t *testing.T, addr string, n int) {
 	hello := frameOf(&kmsg.ApiVersionsRequest{})
 	for range n {
 		conn, err := net.Dial("tcp", addr)
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
 		_, err = conn.Write(hello)
-		must(t, err)
+		must.NoError(t, err)
 		_, err = protocol.ReadResponseFrame(conn, 1<<20)
-		must(t, err)
+		must.NoError(t, err)
 	}
 }
 
@@ -260,14 +261,14 @@ func honest(t *testing.T, b *testBroker, topic string, n int) (p50, p99 time.Dur
 	for i, since := 0, time.Now(); i < n && time.Since(since) < 30*time.Second; i++ {
 		<-next.C
 		begun := time.Now()
-		must(t, client.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(i))).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(i))).FirstErr())
 		took = append(took, time.Since(begun))
 	}
 	n = len(took)
 	consumer := b.client(t, kgo.ConsumeTopics(topic))
 	for got := 0; got < n; {
 		fetches := consumer.PollFetches(ctx)
-		must(t, fetches.Err())
+		must.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			if string(r.Value) != fmt.Sprint(got) {
 				t.Fatalf("got record %q, want %d", r.Value, got)
@@ -299,14 +300,14 @@ func TestHostileClients(t *testing.T) {
 	}
 	idle := *idleFlag
 	var limit syscall.Rlimit
-	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
+	must.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	if room := int(limit.Cur)/2 - 500; room < idle {
 		t.Logf("only %d idle connections: RLIMIT_NOFILE is %d", room, limit.Cur)
 		idle = max(room, 0)
 	}
 	b := startBroker(t, func(c *broker.Config) { c.Server.ReadTimeout = 2 * time.Second })
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 1, 1, nil, "orders", "calm", "stormy")
-	must(t, err)
+	must.NoError(t, err)
 	filler := bytes.Repeat([]byte("0123456789abcdef"), 32<<10)
 	for range 40 { // for clients that fetch and do not read
 		raw(t, b.addr, versioned(produce("orders", 0, 1, batch(string(filler))), 9))
@@ -357,7 +358,7 @@ func TestHostileClients(t *testing.T) {
 func cpuTime(t *testing.T) time.Duration {
 	t.Helper()
 	var u syscall.Rusage
-	must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
+	must.NoError(t, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
@@ -373,11 +374,11 @@ func startAttack(t *testing.T, addr string, idle int) (end func()) {
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %d", hostileEnv, addr, idle))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	in, err := cmd.StdinPipe()
-	must(t, err)
+	must.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	must(t, err)
+	must.NoError(t, err)
 	cmd.Stderr = cmd.Stdout
-	must(t, cmd.Start())
+	must.NoError(t, cmd.Start())
 	late := time.AfterFunc(attackReady, func() { _ = cmd.Process.Kill() })
 	lines := bufio.NewScanner(out)
 	ready := false
@@ -395,9 +396,9 @@ func startAttack(t *testing.T, addr string, idle int) (end func()) {
 	}
 	// Real attackers use their own machines, so from now on this process gets only idle CPU time
 	// (SCHED_IDLE).
-	must(t, exec.Command("chrt", "-a", "-i", "-p", "0", strconv.Itoa(cmd.Process.Pid)).Run())
+	must.NoError(t, exec.Command("chrt", "-a", "-i", "-p", "0", strconv.Itoa(cmd.Process.Pid)).Run())
 	return func() {
-		must(t, in.Close())
+		must.NoError(t, in.Close())
 		for lines.Scan() {
 			if strings.Contains(lines.Text(), "hostile_test.go") {
 				t.Log(strings.TrimSpace(lines.Text()))
@@ -451,7 +452,7 @@ func TestHostileProcess(t *testing.T) {
 	}
 	fmt.Fprintln(os.Stdout, "\n"+hostileReady)
 	_, err := io.Copy(io.Discard, os.Stdin) // until the parent is done
-	must(t, err)
+	must.NoError(t, err)
 	stop()
 	wg.Wait()
 	for i, a := range all {

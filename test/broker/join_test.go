@@ -19,14 +19,15 @@ import (
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/test/must"
 )
 
 // freeAddress reserves an address that nothing listens on, until the test ends.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	set, err := ports.Reserve(1)
-	must(t, err)
-	t.Cleanup(func() { must(t, set.Release()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, set.Release()) })
 	return fmt.Sprint("127.0.0.1:", set.Numbers[0])
 }
 
@@ -37,15 +38,15 @@ func startJoinable(t *testing.T, address string, maxMembers int, level int16) *t
 	fake.Elect(1)
 	for id := 2; id <= maxMembers; id++ {
 		members, err := fake.Members(t.Context(), consensus.Metadata)
-		must(t, err)
+		must.NoError(t, err)
 		remove := consensus.Change{Op: consensus.Remove, Member: consensus.Member{ReplicaID: uint64(id)}}
 		_, err = fake.ChangeMembers(t.Context(), consensus.Metadata, members.ConfigIndex, []consensus.Change{remove})
-		must(t, err)
+		must.NoError(t, err)
 	}
 	payload, err := metadata.EncodeRecords([]metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: level}})
-	must(t, err)
+	must.NoError(t, err)
 	data := consensus.Envelope{ExpectedTerm: 1, Sequence: 1, Payload: payload}.Append(nil)
-	must(t, fake.Propose(t.Context(), consensus.Proposal{Group: consensus.Metadata, Term: 1, Sequence: 1, Data: data}).Err)
+	must.NoError(t, fake.Propose(t.Context(), consensus.Proposal{Group: consensus.Metadata, Term: 1, Sequence: 1, Data: data}).Err)
 	cfg := testConfig(t, 1)
 	cfg.ClusterBind, cfg.ClusterAdvertise, cfg.Peers = address, address, map[int32]string{1: address}
 	return &testBroker{addr: runBroker(t, cfg, fake), log: fake}
@@ -60,14 +61,14 @@ func TestObserver(t *testing.T) {
 	cfg.ClusterBind, cfg.ReplicaAddress, cfg.Peers = freeAddress(t), "node:7101", map[int32]string{1: address}
 	cfg.ClusterAdvertise = cfg.ClusterBind
 	admission, err := membership.Join(ctx, cfg.Member(), testLogger(t))
-	must(t, err)
+	must.NoError(t, err)
 	if !admission.Observer || admission.Replica != 2 || admission.Generation.Backend != "fake" {
 		t.Fatalf("got %+v, want an observer with replica id 2", admission)
 	}
 	node := &broker.Observer{Remember: func(map[int32]string) error { return nil }}
 	b, err := broker.New(cfg, broker.MetadataLog{Client: consensustest.NewFake(), ReplicaID: admission.Replica, Observer: node}, testLogger(t))
-	must(t, err)
-	must(t, b.Listen())
+	must.NoError(t, err)
+	must.NoError(t, b.Listen())
 	running, stop := context.WithCancel(ctx)
 	ready, done := make(chan struct{}), make(chan error, 1)
 	go func() { done <- b.Run(running, func() { close(ready) }) }()
@@ -78,14 +79,14 @@ func TestObserver(t *testing.T) {
 	}
 	defer func() {
 		stop()
-		must(t, <-done)
+		must.NoError(t, <-done)
 	}()
 
 	addr := b.Addr("clients").String()
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version = 7
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: 1, ReplicationFactor: 2}}
-	must(t, kerr.ErrorForCode(raw(t, addr, create).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode))
+	must.NoError(t, kerr.ErrorForCode(raw(t, addr, create).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode))
 	describe := kmsg.NewPtrDescribeQuorumRequest()
 	describe.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 	p := raw(t, addr, describe).(*kmsg.DescribeQuorumResponse).Topics[0].Partitions[0]
@@ -120,10 +121,10 @@ func testJoin(t *testing.T, level int16) {
 		return membership.Node{BrokerID: id, ClusterID: cluster, Peers: map[int32]string{1: address, 7: freeAddress(t)}, ReplicaAddress: "node:7101"}
 	}
 	_, err := b.client(t).Request(ctx, kmsg.NewPtrMetadataRequest()) // it serves, so it is registered
-	must(t, err)
+	must.NoError(t, err)
 
 	first, err := membership.Join(ctx, newcomer(2, "test"), log)
-	must(t, err)
+	must.NoError(t, err)
 	if first.Replica != 2 || len(first.Members) != 2 || first.Members[1].Address != "node:7101" {
 		t.Errorf("got %+v, want replica 2", first)
 	}
@@ -132,7 +133,7 @@ func testJoin(t *testing.T, level int16) {
 	}
 	// The node never started. When it asks again, it gets a new id that replaces the first.
 	second, err := membership.Join(ctx, newcomer(2, "test"), log)
-	must(t, err)
+	must.NoError(t, err)
 	if second.Replica != 3 || len(second.Members) != 2 {
 		t.Errorf("got %+v, want replica 3 in place of 2", second)
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // Only versions 8 to 10 of Metadata carry the cluster's authorized operations.
@@ -31,7 +33,7 @@ func TestTopicSettingsAtCreateAndAlter(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx, adm := within(t, 30*time.Second), kadm.NewClient(b.client(t))
 	_, err := adm.CreateTopic(ctx, 1, 1, nil, "altered")
-	must(t, err)
+	must.NoError(t, err)
 	for _, tt := range []struct {
 		name, value string
 		want        error
@@ -50,7 +52,7 @@ func TestTopicSettingsAtCreateAndAlter(t *testing.T) {
 			t.Errorf("create with %s=%s: got %v, want %v", tt.name, tt.value, err, tt.want)
 		}
 		altered, err := adm.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: tt.name, Value: &tt.value}}, "altered")
-		must(t, err)
+		must.NoError(t, err)
 		if err := altered[0].Err; !errors.Is(err, tt.want) {
 			t.Errorf("alter to %s=%s: got %v, want %v", tt.name, tt.value, err, tt.want)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/test/must"
 )
 
 // wantLag waits until a group has the same lag in the list and the description of the command line, and in the survey
@@ -28,7 +29,7 @@ func (s *scraped) wantLag(t *testing.T, group string, want int64) {
 			sum += max(o.Lag, 0)
 		}
 		survey, err := s.brokers[0].History().RecentSurvey(s.ctx)
-		must(t, err)
+		must.NoError(t, err)
 		g := survey.Groups[group]
 		return listErr == nil && sumErr == nil && describeErr == nil &&
 			list[0].Lag != nil && *list[0].Lag == want && sum == want && g.ExactAge() && g.Records == want
@@ -45,8 +46,8 @@ func TestEveryViewHasTheSameLag(t *testing.T) {
 	}
 	trim := func(first, second int64) {
 		deleted, err := s.adm.DeleteRecords(s.ctx, at(first, second))
-		must(t, err)
-		must(t, deleted.Error())
+		must.NoError(t, err)
+		must.NoError(t, deleted.Error())
 	}
 	wantLags := func(uncommitted, half, queue int64, series ...string) {
 		t.Helper()
@@ -61,7 +62,7 @@ func TestEveryViewHasTheSameLag(t *testing.T) {
 	modern := s.client(t, root, kgo.ConsumerGroup("modern"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.ServerSideBalancer())
 	s.commit(t, "half", "t", 1)
 	_, err := s.adm.AlterShareGroupOffsets(s.ctx, "queue", at(6, 0))
-	must(t, err)
+	must.NoError(t, err)
 	worker := s.client(t, root, kgo.ShareGroup("queue"), kgo.ConsumeTopics("t"))
 	taken := worker.PollFetches(s.ctx).Records()
 	if len(taken) != 6 {
@@ -69,7 +70,7 @@ func TestEveryViewHasTheSameLag(t *testing.T) {
 	}
 	worker.MarkAcks(kgo.AckAccept, taken[1], taken[4])
 	worker.MarkAcks(kgo.AckRelease, taken[0], taken[2], taken[3], taken[5])
-	must(t, worker.FlushAcks(s.ctx))
+	must.NoError(t, worker.FlushAcks(s.ctx))
 	worker.Close()
 	wantLags(12, 11, 4, `quorate_consumergroup_lag_seconds{consumergroup="classic",topic="t"} 3[6-9]\d\d`)
 
@@ -77,7 +78,7 @@ func TestEveryViewHasTheSameLag(t *testing.T) {
 	wantLags(6, 6, 2)
 	for to, want := range map[string]int64{"earliest": 0, "latest": 3} {
 		target, err := view.ParseResetTarget(to, time.Now())
-		must(t, err)
+		must.NoError(t, err)
 		plan, err := view.PlanReset(s.ctx, s.adm, view.GroupRef{Name: "half"}, []string{"t"}, nil, target)
 		if err != nil || plan[0].Change != want {
 			t.Errorf("a reset to %s: got %+v, %v, want %d records skipped", to, plan, err, want)

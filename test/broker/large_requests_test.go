@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The large requests that administrators of big clusters send are all answered.
@@ -84,7 +85,7 @@ func TestLargeAssignment(t *testing.T) {
 	find.Version, find.CoordinatorKey = 3, "large"
 	awaitAnswer(t, b, find, func(r *kmsg.FindCoordinatorResponse) int16 { return r.ErrorCode })
 	_, err := kadm.NewClient(client).AlterTopicConfigs(within(t, 30*time.Second), []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("20000000")}}, "__consumer_offsets")
-	must(t, err)
+	must.NoError(t, err)
 
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Version, join.Group, join.ProtocolType = 3, "large", "consumer"

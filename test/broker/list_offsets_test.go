@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Timestamps below 0 are not times. Each has a meaning from some version on, and is refused
@@ -17,9 +18,9 @@ func TestListOffsetsBelowZero(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx, client := within(t, time.Minute), b.client(t)
 	_, err := kadm.NewClient(client).CreateTopics(ctx, 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	for _, millis := range []int64{1000, 3000, 2000} {
-		must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Timestamp: time.UnixMilli(millis)}).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Timestamp: time.UnixMilli(millis)}).FirstErr())
 	}
 	for _, tt := range []struct {
 		name      string

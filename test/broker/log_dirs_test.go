@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestLogDirs(t *testing.T) {
@@ -19,8 +20,8 @@ func TestLogDirs(t *testing.T) {
 	ctx := within(t, time.Minute)
 	client := b.client(t, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	_, err := kadm.NewClient(client).CreateTopics(ctx, 2, 1, nil, "orders", "other")
-	must(t, err)
-	must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: make([]byte, 1000)}).FirstErr())
+	must.NoError(t, err)
+	must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: make([]byte, 1000)}).FirstErr())
 
 	describe := func(topics []kmsg.DescribeLogDirsRequestTopic) kmsg.DescribeLogDirsResponseDir {
 		t.Helper()

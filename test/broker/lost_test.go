@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A client that knows only a broker that is cut off finds the others, and so does one whose request waits there.
@@ -52,16 +53,16 @@ func TestLostBrokerSendsClientsOn(t *testing.T) {
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}},
 	}}
 	created, err := create.RequestWith(ctx, seed)
-	must(t, err)
-	must(t, kerr.ErrorForCode(created.Topics[0].ErrorCode))
+	must.NoError(t, err)
+	must.NoError(t, kerr.ErrorForCode(created.Topics[0].ErrorCode))
 	patient := first.client(t, kgo.ProduceRequestTimeout(time.Hour))
-	must(t, patient.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	must.NoError(t, patient.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
 
 	log.Replica(1).SetDown(true)
 	cut.Store(true)
-	must(t, patient.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	must.NoError(t, patient.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
 	until(ctx, t, "broker 1 lists only the others", lists(2, 3))
-	must(t, first.client(t).ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	must.NoError(t, first.client(t).ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
 
 	cut.Store(false)
 	log.Replica(1).SetDown(false)

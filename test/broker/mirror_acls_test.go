@@ -9,20 +9,21 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/test/must"
 )
 
 // refresh has everything copied once, and returns the warnings.
 func (m mirrored) refresh() string {
 	m.t.Helper()
 	plan, err := mirrors.Create.Do(m.ctx, m.root.SeedBrokers()[0], mirrors.Order{Source: "old", Topics: []string{"*"}, ACLs: new(true)})
-	must(m.t, err)
+	must.NoError(m.t, err)
 	return strings.Join(plan.Warnings, "\n")
 }
 
 func (m mirrored) wantHidden(topic, user string) {
 	m.t.Helper()
 	resp, err := (&kmsg.MetadataRequest{}).RequestWith(m.ctx, m.as(m.t, user).SeedBrokers()[0])
-	must(m.t, err)
+	must.NoError(m.t, err)
 	if strings.Contains(shown(resp), topic) {
 		m.t.Fatalf("%s sees %s", user, topic)
 	}
@@ -33,7 +34,7 @@ func TestRevocationOnAPromotedTopicHolds(t *testing.T) {
 	m.old.write(t, "refunds")
 	m.old.addACLs(t, rule(acl.Allow, acl.Read, acl.Topic, "orders"))
 	m.refresh()
-	must(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: true}))
+	must.NoError(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: true}))
 	m.setACLs(t)
 	m.refresh()
 	m.wantHidden("orders", "alice")
@@ -45,7 +46,7 @@ func TestPromotedTopicKeepsItsDenials(t *testing.T) {
 	m.old.addACLs(t, rule(acl.Deny, acl.All, acl.Topic, "orders"))
 	m.addACLs(t, rule(acl.Allow, acl.Read, acl.Topic, "*"))
 	m.refresh()
-	must(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: true}))
+	must.NoError(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: true}))
 	m.old.setACLs(t)
 	m.refresh()
 	m.wantHidden("orders", "alice")
@@ -58,7 +59,7 @@ func TestMirrorNamesGrantsThatItWillNotRevoke(t *testing.T) {
 	if warnings := m.refresh(); strings.Contains(warnings, "revokes") {
 		t.Errorf("the mirror warns of its own grant: %s", warnings)
 	}
-	must(t, order(m, mirrors.Delete, mirrors.Deletion{Source: "old", Topics: true}))
+	must.NoError(t, order(m, mirrors.Delete, mirrors.Deletion{Source: "old", Topics: true}))
 	if warnings := m.refresh(); !strings.Contains(warnings, "revokes") || !strings.Contains(warnings, "alice") {
 		t.Errorf("the warnings omit the first mirror's grant: %s", warnings)
 	}

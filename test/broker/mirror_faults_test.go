@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/test/must"
 )
 
 // rewriter changes the requests to a source, and its responses.
@@ -59,7 +60,7 @@ func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
 	bob := m.as(t, "bob")
 	bobSees := func() string {
 		resp, err := (&kmsg.MetadataRequest{}).RequestWith(m.ctx, bob.SeedBrokers()[0])
-		must(t, err)
+		must.NoError(t, err)
 		return fmt.Sprint(strings.Contains(shown(resp), "orders"))
 	}
 	m.await(bobSees, "true")
@@ -74,7 +75,7 @@ func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
 	remove := func(principal string) {
 		filter := kmsg.DeleteACLsRequestFilter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, Principal: &principal}
 		_, err := m.old.root.Request(m.ctx, &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{filter}})
-		must(t, err)
+		must.NoError(t, err)
 	}
 	remove("User:alice")
 	denial.Principal = "User:@second" // its report shows that the mirror has seen the changes
@@ -112,12 +113,12 @@ func TestIdlePartitionsOutliveTheirFetchSession(t *testing.T) {
 func TestMirrorIsNoFasterThanItsThrottle(t *testing.T) {
 	const rate, records = 256 << 10, 16
 	m := startMirrored(t, nil)
-	must(t, order(m, mirrors.Create, mirrors.Order{Source: "old", BytesPerSecond: new(int64(rate))}))
+	must.NoError(t, order(m, mirrors.Create, mirrors.Order{Source: "old", BytesPerSecond: new(int64(rate))}))
 	m.old.write(t, "refunds")
 	m.await(m.status, "refunds-0 following 1/1") // so the copier has seen the throttle too
 	producer, began := m.old.open.client(t, kgo.ProducerBatchCompression(kgo.NoCompression())), time.Now()
 	for range records {
-		must(t, producer.ProduceSync(m.ctx, &kgo.Record{Topic: "orders", Value: make([]byte, rate/4)}).FirstErr())
+		must.NoError(t, producer.ProduceSync(m.ctx, &kgo.Record{Topic: "orders", Value: make([]byte, rate/4)}).FirstErr())
 	}
 	m.await(m.status, fmt.Sprintf("orders-0 following %d/", records+1))
 	if time.Since(began) < time.Second {

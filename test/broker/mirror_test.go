@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/test/must"
 )
 
 // mirrored is a broker that mirrors every topic of another.
@@ -31,7 +32,7 @@ func startMirrored(t *testing.T, settings map[string]*string, changes ...func(*b
 	t.Helper()
 	old := startSecured(t)
 	_, err := old.adm.CreateTopic(old.ctx, 1, 1, settings, "orders")
-	must(t, errors.Join(err, old.root.ProduceSync(old.ctx, keyed()).FirstErr()))
+	must.NoError(t, errors.Join(err, old.root.ProduceSync(old.ctx, keyed()).FirstErr()))
 	m := mirrored{old: old, t: t, securedBroker: startSecured(t, func(c *broker.Config) {
 		connect := func() (source.Conn, error) { return source.Dial(kgo.SeedBrokers(old.open.addr)) }
 		c.Sources = map[string]source.Config{"old": {Refresh: 50 * time.Millisecond, Connect: connect}}
@@ -40,7 +41,7 @@ func startMirrored(t *testing.T, settings map[string]*string, changes ...func(*b
 			change(c)
 		}
 	})}
-	must(t, order(m, mirrors.Create, mirrors.Order{Source: "old", Topics: []string{"*"}, ACLs: new(true)}))
+	must.NoError(t, order(m, mirrors.Create, mirrors.Order{Source: "old", Topics: []string{"*"}, ACLs: new(true)}))
 	m.await(m.status, "orders-0 following 1/1")
 	return m
 }
@@ -54,7 +55,7 @@ func order[Req, Resp any](m mirrored, call storage.Call[Req, Resp], req Req) err
 
 func (m mirrored) status() string {
 	all, err := mirrors.Describe.Do(m.ctx, m.root.SeedBrokers()[0], mirrors.Query{Source: "old"})
-	must(m.t, err)
+	must.NoError(m.t, err)
 	var text strings.Builder
 	for _, t := range all[0].Topics {
 		for _, p := range t.Partitions {
@@ -91,28 +92,28 @@ func TestMirrorIsReadOnlyUntilPromoted(t *testing.T) {
 	m.refused(err, "alter permission")
 
 	producer := m.open.client(t, kgo.TransactionalID("early"))
-	must(t, producer.BeginTransaction())
+	must.NoError(t, producer.BeginTransaction())
 	grown, _ := m.adm.CreatePartitions(m.ctx, 1, "orders")
 	deleted, _ := m.adm.DeleteRecords(m.ctx, kadm.OffsetsList{{Topic: "orders", At: 1}}.Offsets())
 	for _, err := range []error{producer.ProduceSync(m.ctx, keyed()).FirstErr(), grown.Error(), deleted.Error()} {
 		m.refused(err, kerr.PolicyViolation.Message)
 	}
-	must(t, producer.EndTransaction(m.ctx, kgo.TryAbort))
-	must(t, producer.BeginTransaction())
+	must.NoError(t, producer.EndTransaction(m.ctx, kgo.TryAbort))
+	must.NoError(t, producer.BeginTransaction())
 
 	promotion, open := mirrors.Promotion{Topics: []string{"orders"}}, m.old.open.client(t, kgo.TransactionalID("open"))
-	must(t, errors.Join(open.BeginTransaction(), open.ProduceSync(m.ctx, keyed()).FirstErr()))
+	must.NoError(t, errors.Join(open.BeginTransaction(), open.ProduceSync(m.ctx, keyed()).FirstErr()))
 	m.refused(order(m, mirrors.Promote, promotion), "open transaction at the source, from offset 1")
-	must(t, open.EndTransaction(m.ctx, kgo.TryAbort))
+	must.NoError(t, open.EndTransaction(m.ctx, kgo.TryAbort))
 	m.await(m.status, "orders-0 following 3/3")
 	m.refused(order(m, mirrors.Delete, mirrors.Deletion{Source: "old"}), "still has topics")
-	must(t, order(m, mirrors.Promote, promotion))
+	must.NoError(t, order(m, mirrors.Promote, promotion))
 	if r, err := producer.ProduceSync(m.ctx, keyed()).First(); err != nil || r.Offset != 3 {
 		t.Fatalf("the first write got offset %d: %v", r.Offset, err)
 	}
 
 	_, err = m.adm.DeleteTopic(m.ctx, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	m.old.write(t, "refunds")
 	m.await(m.status, "refunds-0 following 1/1")
 	if strings.Contains(m.status(), "orders") {
@@ -122,19 +123,19 @@ func TestMirrorIsReadOnlyUntilPromoted(t *testing.T) {
 
 func TestOvertakenMirrorWaitsForAnOperator(t *testing.T) {
 	m := startMirrored(t, nil)
-	must(t, order(m, mirrors.Pause, mirrors.Selection{Source: "old"}))
+	must.NoError(t, order(m, mirrors.Pause, mirrors.Selection{Source: "old"}))
 	for range 3 {
 		m.old.write(t, "orders")
 	}
 	deleted, err := m.old.adm.DeleteRecords(m.ctx, kadm.OffsetsList{{Topic: "orders", At: 3}}.Offsets())
-	must(t, errors.Join(err, deleted.Error()))
+	must.NoError(t, errors.Join(err, deleted.Error()))
 	m.await(m.status, "orders-0 paused 1/4")
 	for range 2 {
-		must(t, order(m, mirrors.Resume, mirrors.Selection{Source: "old"}))
+		must.NoError(t, order(m, mirrors.Resume, mirrors.Selection{Source: "old"}))
 		m.await(m.status, "orders-0 stopped 1/4 overtaken: the source deleted offsets 1 to 2")
 	}
 	m.refused(order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}}), "has stopped")
-	must(t, order(m, mirrors.Resume, mirrors.Selection{Source: "old", AcceptLoss: true}))
+	must.NoError(t, order(m, mirrors.Resume, mirrors.Selection{Source: "old", AcceptLoss: true}))
 	m.await(m.status, "orders-0 following 4/4")
 	m.await(m.start("orders"), "3 <nil>")
 }
@@ -150,12 +151,12 @@ func TestMirrorKeepsWhatTheSourceKeeps(t *testing.T) {
 	m := startMirrored(t, nil)
 	m.write(t, "own")
 	_, err := m.adm.AlterTopicConfigs(m.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new("1")}}, "orders", "own")
-	must(t, err)
+	must.NoError(t, err)
 	m.await(m.start("own"), "1 <nil>")
 	m.write(t, "own")
 	m.await(m.start("own"), "2 <nil>") // so a whole pass has been made
 	m.await(m.start("orders"), "0 <nil>")
-	must(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: true}))
+	must.NoError(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: true}))
 	m.await(m.start("orders"), "1 <nil>")
 }
 
@@ -165,7 +166,7 @@ func TestMirrorCopiesSettingsThatChange(t *testing.T) {
 		return func() string {
 			resources := []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "orders", ConfigNames: []string{name}}}
 			resp, err := (&kmsg.DescribeConfigsRequest{Resources: resources}).RequestWith(m.ctx, m.root)
-			must(t, err)
+			must.NoError(t, err)
 			return *resp.Resources[0].Configs[0].Value
 		}
 	}
@@ -173,7 +174,7 @@ func TestMirrorCopiesSettingsThatChange(t *testing.T) {
 	_, errHere := m.adm.AlterTopicConfigs(m.ctx, []kadm.AlterConfig{{Name: "segment.ms", Value: new("777777")}}, "orders")
 	_, errThere := m.old.adm.AlterTopicConfigs(m.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new("99999999")}}, "orders")
 	_, errGrow := m.old.adm.CreatePartitions(m.ctx, 1, "orders")
-	must(t, errors.Join(errHere, errThere, errGrow))
+	must.NoError(t, errors.Join(errHere, errThere, errGrow))
 	m.await(setting("retention.ms"), "99999999")
 	m.await(m.status, "orders-1 following 0/0")
 	m.await(setting("segment.ms"), "777777")
@@ -183,16 +184,16 @@ func TestMirrorRemovesOnlyItsOwnRules(t *testing.T) {
 	m := startMirrored(t, nil)
 	rules := func() string {
 		acls, err := m.adm.DescribeACLs(m.ctx, kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Allow().AllowHosts().Operations())
-		must(t, err)
+		must.NoError(t, err)
 		quotas, err := m.adm.DescribeClientQuotas(m.ctx, false, nil)
-		must(t, err)
+		must.NoError(t, err)
 		return fmt.Sprint(len(acls[0].Described), " ACLs, ", len(quotas), " quotas")
 	}
 	limit := func(b *securedBroker, user string, remove bool) {
 		_, err := b.adm.AlterClientQuotas(m.ctx, []kadm.AlterClientQuotaEntry{{
 			Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &user}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 20, Remove: remove}},
 		}})
-		must(t, err)
+		must.NoError(t, err)
 	}
 	shared := rule(acl.Allow, acl.Read, acl.Topic, "orders")
 	m.setACLs(t, shared)
@@ -226,12 +227,12 @@ func TestCompactionRemovesCopiedMarkers(t *testing.T) {
 	_, err := m.adm.AlterTopicConfigs(m.ctx, []kadm.AlterConfig{
 		{Name: "min.compaction.lag.ms", Value: new("0")}, {Name: "min.cleanable.dirty.ratio", Value: new("0")}, {Name: "internal.segment.bytes", Value: new("1000")},
 	}, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	producer := m.old.open.client(t, kgo.TransactionalID("writer"))
 	for i := range 40 {
 		r := keyed()
 		r.Key = fmt.Append(nil, i)
-		must(t, errors.Join(producer.BeginTransaction(), producer.ProduceSync(m.ctx, r).FirstErr(), producer.EndTransaction(m.ctx, i%2 == 0)))
+		must.NoError(t, errors.Join(producer.BeginTransaction(), producer.ProduceSync(m.ctx, r).FirstErr(), producer.EndTransaction(m.ctx, i%2 == 0)))
 	}
 	m.await(m.status, "orders-0 following 81/81")
 	m.await(func() string {

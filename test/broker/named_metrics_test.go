@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/test/must"
 )
 
 // scraped is a pair with admin listeners, two topics and two groups.
@@ -30,14 +31,14 @@ func startScraped(t *testing.T, change func(*broker.Config, *admin.Config)) *scr
 		cfg.Bind = "127.0.0.1:0"
 		change(c, &cfg)
 		listener, err := admin.New(cfg, prometheus.NewRegistry(), testLogger(t))
-		must(t, err)
-		must(t, listener.Listen())
+		must.NoError(t, err)
+		must.NoError(t, listener.Listen())
 		ctx, stop := context.WithCancel(context.Background())
 		done := make(chan error, 1)
 		go func() { done <- listener.Run(ctx) }()
 		t.Cleanup(func() {
 			stop()
-			must(t, <-done)
+			must.NoError(t, <-done)
 		})
 		c.Admin, s.admins = listener, append(s.admins, listener.Addr().String())
 	})
@@ -55,15 +56,15 @@ func (s *scraped) expect(t *testing.T, node int, path string, change func(*http.
 	t.Helper()
 	s.synced(t)
 	req, err := http.NewRequestWithContext(s.ctx, http.MethodGet, "http://"+s.admins[node-1]+path, http.NoBody)
-	must(t, err)
+	must.NoError(t, err)
 	if change != nil {
 		change(req)
 	}
 	resp, err := http.DefaultClient.Do(req)
-	must(t, err)
+	must.NoError(t, err)
 	defer resp.Body.Close()
 	page, err := io.ReadAll(resp.Body)
-	must(t, err)
+	must.NoError(t, err)
 	if resp.StatusCode != status {
 		t.Fatalf("%s: got %s: %.500s", path, resp.Status, page)
 	}
@@ -91,7 +92,7 @@ func TestMetricsOfTopicsAndGroups(t *testing.T) {
 			`kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"} 2`, `kafka_consumergroup_lag{consumergroup="billing",topic="secret",partition="1"} -1`,
 			`quorate_consumergroup_lag_seconds{consumergroup="billing",topic="orders"} 3[5-9]\d\d`, `quorate_cluster_broker_answered{id="2"} 1`)
 	}
-	must(t, s.fetchError(t, s.client(t, root, upTo(12)), 2))
+	must.NoError(t, s.fetchError(t, s.client(t, root, upTo(12)), 2))
 	s.expect(t, 2, "/metrics", nil, http.StatusOK,
 		`quorate_topic_produced_records_total{topic="orders"} 3`, `quorate_topic_produced_bytes_total{topic="orders"} 207`,
 		`quorate_topic_fetched_bytes_total{topic="orders"} 207`, `quorate_topic_size_bytes{topic="orders"} 207`,

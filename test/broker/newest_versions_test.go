@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestOffsetsByTopicID(t *testing.T) {
@@ -40,7 +41,7 @@ func TestTransactionalCommitsReportEpochs(t *testing.T) {
 	j := openJobs(t, startBroker(t, nil))
 	producer := j.client(t, kgo.TransactionalID("tx"))
 	id, epoch, err := producer.ProducerID(j.ctx)
-	must(t, err)
+	must.NoError(t, err)
 	expect := func(version int16, want protocol.ErrorCode) {
 		t.Helper()
 		req := &kmsg.TxnOffsetCommitRequest{

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestProduceReturnsAppendTime checks that the response carries a broker-assigned timestamp,
@@ -25,9 +26,9 @@ func TestProduceReturnsAppendTime(t *testing.T) {
 	client := b.client(t, kgo.ConsumeTopics("broker"))
 	adm := kadm.NewClient(client)
 	_, err := adm.CreateTopic(ctx, 1, 1, map[string]*string{"message.timestamp.type": new("LogAppendTime")}, "broker")
-	must(t, err)
+	must.NoError(t, err)
 	_, err = adm.CreateTopic(ctx, 1, 1, nil, "producer")
-	must(t, err)
+	must.NoError(t, err)
 	records := func() []byte {
 		builder := record.NewBuilder()
 		builder.SetProducer(77, 0, 0)
@@ -44,7 +45,7 @@ func TestProduceReturnsAppendTime(t *testing.T) {
 	}
 	first, again := told("broker"), told("broker")
 	fetches := client.PollFetches(ctx)
-	must(t, fetches.Err())
+	must.NoError(t, fetches.Err())
 	if want := fetches.Records()[0].Timestamp.UnixMilli(); first != want || again != want {
 		t.Errorf("got append time %d, and %d on retry; want the record's %d", first, again, want)
 	}
@@ -102,9 +103,9 @@ func TestProduceToTooManyAppendsNothing(t *testing.T) {
 	b := startBroker(t, nil)
 	admin := kadm.NewClient(b.client(t))
 	_, err := admin.CreateTopics(within(t, time.Minute), 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	conn, err := net.Dial("tcp", b.addr)
-	must(t, err)
+	must.NoError(t, err)
 	defer conn.Close()
 	req := manyPartitions("orders", 300_000, nil)
 	req.Topics[0].Partitions[0].Records = batch("x")
@@ -113,7 +114,7 @@ func TestProduceToTooManyAppendsNothing(t *testing.T) {
 		t.Fatalf("got a response of %d bytes (write error: %v), want a closed connection", len(answer), err)
 	}
 	ends, err := admin.ListEndOffsets(within(t, time.Minute), "orders")
-	must(t, err)
+	must.NoError(t, err)
 	if end, _ := ends.Lookup("orders", 0); end.Offset != 0 {
 		t.Errorf("%d records were appended", end.Offset)
 	}
@@ -127,7 +128,7 @@ func TestManyPartitionsUseLittleMemory(t *testing.T) {
 	const connections, partitions = 20, 40_000
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	for _, topic := range []string{"missing", "orders"} {
 		frame := frameOf(manyPartitions(topic, partitions, make([]byte, record.HeaderSize)))
 		runtime.GC()
@@ -146,7 +147,7 @@ func TestManyPartitionsUseLittleMemory(t *testing.T) {
 		})
 		for range connections {
 			conn, err := net.Dial("tcp", b.addr)
-			must(t, err)
+			must.NoError(t, err)
 			defer conn.Close()
 			wg.Go(func() {
 				if _, err := bytes.NewReader(frame).WriteTo(conn); err != nil {
@@ -172,7 +173,7 @@ func TestManyPartitionsUseLittleMemory(t *testing.T) {
 func TestCompressionTypeOnTheWire(t *testing.T) {
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopic(within(t, 30*time.Second), 1, 1, map[string]*string{"compression.type": new("zstd")}, "packed")
-	must(t, err)
+	must.NoError(t, err)
 	resp := raw(t, b.addr, produce("packed", 0, 1, batch("one", "two"))).(*kmsg.ProduceResponse)
 	if code := resp.Topics[0].Partitions[0].ErrorCode; code != 0 {
 		t.Fatal(protocol.ErrorCode(code))

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/broker"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestQuorum(t *testing.T) {
@@ -24,8 +25,8 @@ func TestQuorum(t *testing.T) {
 		other.Topic = "orders"
 		req.Topics = append(req.Topics, topic, other)
 		resp, err := req.RequestWith(ctx, client)
-		must(t, err)
-		must(t, kerr.ErrorForCode(resp.ErrorCode))
+		must.NoError(t, err)
+		must.NoError(t, kerr.ErrorForCode(resp.ErrorCode))
 		if code := resp.Topics[1].Partitions[0].ErrorCode; code != kerr.UnknownTopicOrPartition.Code {
 			t.Errorf("another topic: got code %d, want UnknownTopicOrPartition", code)
 		}
@@ -64,7 +65,7 @@ func TestQuorum(t *testing.T) {
 	remove.VoterID = 2
 	for _, want := range []int16{0, kerr.VoterNotFound.Code} {
 		resp, err := remove.RequestWith(ctx, client)
-		must(t, err)
+		must.NoError(t, err)
 		if resp.ErrorCode != want {
 			t.Errorf("remove: got code %d, want %d", resp.ErrorCode, want)
 		}
@@ -73,7 +74,7 @@ func TestQuorum(t *testing.T) {
 	b.log.Depose()
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	resp, err := req.RequestWith(ctx, client)
-	must(t, err)
+	must.NoError(t, err)
 	if resp.ErrorCode != kerr.NotLeaderForPartition.Code {
 		t.Errorf("without a leader: got code %d, want NotLeaderForPartition", resp.ErrorCode)
 	}
@@ -82,6 +83,6 @@ func TestQuorum(t *testing.T) {
 func addVoter(t *testing.T, client kmsg.Requestor, req *kmsg.AddRaftVoterRequest) int16 {
 	t.Helper()
 	resp, err := req.RequestWith(within(t, 10*time.Second), client)
-	must(t, err)
+	must.NoError(t, err)
 	return resp.ErrorCode
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // pipeListener is a net.Listener for in-memory connections.
@@ -83,7 +84,7 @@ func (b *bubbleBroker) franzClient(t *testing.T, maxVersion int16) sendFunc {
 	client, err := kgo.NewClient(upTo(maxVersion), kgo.Dialer(func(context.Context, string, string) (net.Conn, error) {
 		return b.listener.dial()
 	}))
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(client.Close)
 	return func(req kmsg.Request) (kmsg.Response, error) {
 		return client.SeedBrokers()[0].Request(t.Context(), req)
@@ -93,7 +94,7 @@ func (b *bubbleBroker) franzClient(t *testing.T, maxVersion int16) sendFunc {
 // rawClient returns a client that ignores throttle_time_ms.
 func (b *bubbleBroker) rawClient(t *testing.T) sendFunc {
 	conn, err := b.listener.dial()
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return func(req kmsg.Request) (kmsg.Response, error) { return roundTripOn(conn, req) }
 }

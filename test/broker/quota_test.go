@@ -10,14 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/test/must"
 )
 
 // setQuota sets a quota, or removes it if the rate is 0.
 func (b *securedBroker) setQuota(t *testing.T, key string, rate float64, entity ...kadm.ClientQuotaEntityComponent) {
 	t.Helper()
 	altered, err := b.adm.AlterClientQuotas(b.ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: []kadm.AlterClientQuotaOp{{Key: key, Value: rate, Remove: rate == 0}}}})
-	must(t, err)
-	must(t, altered[0].Err)
+	must.NoError(t, err)
+	must.NoError(t, altered[0].Err)
 }
 
 var userAlice = kadm.ClientQuotaEntityComponent{Type: "user", Name: new("alice")}
@@ -42,12 +43,12 @@ func TestProduceQuotaMutes(t *testing.T) {
 	alice := b.as(t, "alice", kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	begun := time.Now()
 	for _, size := range []int{150_000, 1} {
-		must(t, alice.ProduceSync(b.ctx, &kgo.Record{Topic: "orders", Value: make([]byte, size)}).FirstErr())
+		must.NoError(t, alice.ProduceSync(b.ctx, &kgo.Record{Topic: "orders", Value: make([]byte, size)}).FirstErr())
 	}
 	reader := b.open.client(t, kgo.ConsumeTopics("orders"))
 	for n := 0; n < 3; {
 		fetches := reader.PollFetches(b.ctx)
-		must(t, fetches.Err())
+		must.NoError(t, fetches.Err())
 		n += fetches.NumRecords()
 	}
 	if took := time.Since(begun); took < 500*time.Millisecond {
@@ -97,7 +98,7 @@ func TestRequestQuota(t *testing.T) {
 	b := startLimited(t, "request_percentage", 1e-9)
 	for _, req := range []kmsg.Request{kmsg.NewPtrMetadataRequest(), kmsg.NewPtrListGroupsRequest(), kmsg.NewPtrProduceRequest(), fetchFrom("orders", 0)} {
 		for alice := b.as(t, "alice", upTo(12)); strings.Contains(b.ask(t, alice, req), notThrottled); {
-			must(t, b.ctx.Err())
+			must.NoError(t, b.ctx.Err())
 		}
 		matches(t, b.ask(t, b.as(t, "bob", upTo(12)), req), notThrottled)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestReadCommittedOnTheWire writes transactions into a log as a coordinator and
@@ -27,15 +28,15 @@ func TestReadCommittedOnTheWire(t *testing.T) {
 	b := &testBroker{addr: addr, log: fake}
 	ctx := within(t, 60*time.Second)
 	created, err := kadm.NewClient(b.client(t)).CreateTopic(ctx, 1, 1, map[string]*string{"internal.segment.bytes": new("4096")}, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	p, err := broker.Replicas().Partition(metadata.UUID(created.ID), 0)
-	must(t, err)
+	must.NoError(t, err)
 	appendAll := func(batches ...record.Batch) {
 		t.Helper()
 		for _, batch := range batches {
 			a, err := p.Append(batch, replica.AcksAll, replica.AppendOptions{Internal: true})
-			must(t, err)
-			must(t, p.AwaitAcks(ctx, a, replica.AcksAll))
+			must.NoError(t, err)
+			must.NoError(t, p.AwaitAcks(ctx, a, replica.AcksAll))
 		}
 	}
 	sequence := map[int64]int32{}
@@ -102,7 +103,7 @@ func consumeUpTo(ctx context.Context, t *testing.T, b *testBroker, end int64, op
 		kgo.KeepControlRecords(), kgo.FetchMaxPartitionBytes(700))...)
 	for at := int64(0); at < end-1; {
 		fetches := consumer.PollFetches(ctx)
-		must(t, fetches.Err())
+		must.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			if r.Offset >= end {
 				t.Errorf("offset %d is beyond the end %d", r.Offset, end)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestRepeatedNamesAreAnsweredOnce checks that repeating a name, at a few bytes each, does not add kilobytes to the
@@ -21,9 +22,9 @@ func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 	ctx := within(t, time.Minute)
 	client := b.client(t, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("wide"))
 	_, err := kadm.NewClient(client).CreateTopics(ctx, 100, 1, nil, "wide", "other")
-	must(t, err)
-	must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "wide", Value: []byte("x")}).FirstErr())
-	must(t, client.PollFetches(ctx).Err()) // the group exists
+	must.NoError(t, err)
+	must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "wide", Value: []byte("x")}).FirstErr())
+	must.NoError(t, client.PollFetches(ctx).Err()) // the group exists
 
 	const times = 1000
 	metadata := kmsg.NewPtrMetadataRequest()
@@ -70,7 +71,7 @@ func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 func TestRepeatedPartitionOfListOffsets(t *testing.T) {
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 2, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version = 7
 	for _, partition := range []int32{0, 1, 0} {
@@ -93,14 +94,14 @@ func TestThingsNamedTwice(t *testing.T) {
 	client := b.client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	admin := kadm.NewClient(client)
 	created, err := admin.CreateTopics(ctx, 2, 1, nil, "orders", "gone")
-	must(t, err)
+	must.NoError(t, err)
 	for range 5 {
-		must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
 	}
 	var offsets kadm.Offsets
 	offsets.AddOffset("orders", 0, 1, -1)
 	offsets.AddOffset("orders", 1, 0, -1)
-	must(t, admin.CommitAllOffsets(ctx, "readers", offsets))
+	must.NoError(t, admin.CommitAllOffsets(ctx, "readers", offsets))
 
 	const invalid = protocol.InvalidRequest
 	byName, byID := kmsg.DeleteTopicsRequestTopic{Topic: new("orders")}, kmsg.DeleteTopicsRequestTopic{TopicID: created["orders"].ID}
@@ -166,7 +167,7 @@ func TestThingsNamedTwice(t *testing.T) {
 		t.Errorf("orders-0 starts at %d, %v; want the last offset in DeleteRecords, 2", start.Offset, err)
 	}
 	configs, err := admin.DescribeTopicConfigs(ctx, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	if slices.ContainsFunc(configs[0].Configs, func(c kadm.Config) bool { return c.MaybeValue() == "123456789" }) {
 		t.Error("a refused setting was applied")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // describe returns the settings of a topic or broker by name.
@@ -24,7 +25,7 @@ func describe(ctx context.Context, t *testing.T, client kmsg.Requestor, kind kms
 	req.IncludeSynonyms, req.IncludeDocumentation = true, true
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name, ConfigNames: only}}
 	resp, err := req.RequestWith(ctx, client)
-	must(t, err)
+	must.NoError(t, err)
 	if code := resp.Resources[0].ErrorCode; code != 0 {
 		t.Fatalf("describe %s %q: error %d", kind, name, code)
 	}
@@ -41,7 +42,7 @@ func TestTopicSources(t *testing.T) {
 		b := startBroker(t, func(c *broker.Config) { c.Static = static })
 		ctx, client := within(t, 30*time.Second), b.client(t)
 		_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, nil, "orders")
-		must(t, err)
+		must.NoError(t, err)
 		all := describe(ctx, t, client, kmsg.ConfigResourceTypeTopic, "orders")
 		if len(all) != len(settings.Topics)-1 { // the internal setting is hidden
 			t.Errorf("%d settings, want %d", len(all), len(settings.Topics)-1)
@@ -76,7 +77,7 @@ func TestBrokerSettings(t *testing.T) {
 			ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: broker, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change},
 		}}
 		resp, err := req.RequestWith(ctx, client)
-		must(t, err)
+		must.NoError(t, err)
 		if r := resp.Resources[0]; r.ErrorCode != 0 {
 			t.Fatalf("set %s: %s", name, *r.ErrorMessage)
 		}
@@ -131,7 +132,7 @@ func TestListConfigResources(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx, client := within(t, 30*time.Second), b.client(t)
 	_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	for _, tt := range []struct {
 		types []int8
 		want  string
@@ -142,7 +143,7 @@ func TestListConfigResources(t *testing.T) {
 		req := kmsg.NewPtrListConfigResourcesRequest()
 		req.ResourceTypes = tt.types
 		resp, err := req.RequestWith(ctx, client)
-		must(t, err)
+		must.NoError(t, err)
 		var got []string
 		for _, r := range resp.ConfigResources {
 			got = append(got, kmsg.ConfigResourceType(r.Type).String()+" "+r.Name)
@@ -157,9 +158,9 @@ func TestListConfigResources(t *testing.T) {
 func served(t *testing.T, addr string) bool {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
-	must(t, err)
+	must.NoError(t, err)
 	defer conn.Close()
-	must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	must.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 	if _, err := conn.Write(frameOf(kmsg.NewPtrApiVersionsRequest())); err != nil {
 		return false
 	}
@@ -174,14 +175,14 @@ func TestDescribedSettingsAreAccepted(t *testing.T) {
 	ctx, client := within(t, time.Minute), b.client(t)
 	adm := kadm.NewClient(client)
 	_, err := adm.CreateTopic(ctx, 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 
 	shown := map[string]*string{}
 	for name, c := range describe(ctx, t, client, kmsg.ConfigResourceTypeTopic, "orders") {
 		shown[name] = c.Value
 	}
 	_, err = adm.CreateTopic(ctx, 1, 1, shown, "copy")
-	must(t, err)
+	must.NoError(t, err)
 	for name, c := range describe(ctx, t, client, kmsg.ConfigResourceTypeTopic, "copy") {
 		if c.Source != kmsg.ConfigSourceDynamicTopicConfig || *c.Value != *shown[name] {
 			t.Errorf("%s of the copy is %q, want %q", name, *c.Value, *shown[name])
@@ -199,8 +200,8 @@ func TestDescribedSettingsAreAccepted(t *testing.T) {
 		}
 		for _, changes := range [][]kadm.AlterConfig{set, reset} {
 			altered, err := adm.AlterBrokerConfigs(ctx, changes, brokers...)
-			must(t, err)
-			must(t, altered[0].Err)
+			must.NoError(t, err)
+			must.NoError(t, altered[0].Err)
 			for name, c := range describe(ctx, t, client, kmsg.ConfigResourceTypeBroker, "1") {
 				if want := before[name].Value; c.Value != nil && (want == nil || *c.Value != *want) {
 					t.Errorf("%s has changed to %q", name, *c.Value)

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // jobs is a topic with one partition, which the share group "workers" reads from its start.
@@ -36,7 +37,7 @@ func openJobs(t *testing.T, b *testBroker) *jobs {
 		return j
 	}
 	topics, err := adm.ListTopics(j.ctx, "jobs")
-	must(t, err)
+	must.NoError(t, err)
 	j.id = topics["jobs"].ID
 	return j
 }
@@ -51,7 +52,7 @@ func (j *jobs) reset(offset int64) {
 func (j *jobs) add(count int) {
 	producer := j.client(j.t, kgo.ProducerLinger(0))
 	for i := range count {
-		must(j.t, producer.ProduceSync(j.ctx, &kgo.Record{Topic: "jobs", Value: fmt.Append(nil, i)}).FirstErr())
+		must.NoError(j.t, producer.ProduceSync(j.ctx, &kgo.Record{Topic: "jobs", Value: fmt.Append(nil, i)}).FirstErr())
 	}
 }
 
@@ -75,7 +76,7 @@ type worker struct {
 
 func (j *jobs) worker(name string) *worker {
 	conn, err := net.Dial("tcp", j.addr)
-	must(j.t, err)
+	must.NoError(j.t, err)
 	j.t.Cleanup(func() { conn.Close() })
 	return &worker{jobs: j, name: name, conn: conn}
 }
@@ -206,7 +207,7 @@ func TestShareFetchDoesNotWaitForItsOwnMember(t *testing.T) {
 	for i := range records {
 		records[i] = &kgo.Record{Topic: "jobs"}
 	}
-	must(t, j.client(t).ProduceSync(j.ctx, records...).FirstErr())
+	must.NoError(t, j.client(t).ProduceSync(j.ctx, records...).FirstErr())
 	a := j.worker("a")
 	a.gets(2000, "0-1999#1")
 	a.ask(a.fetchRequest(1, int32(time.Hour.Milliseconds())))
@@ -220,10 +221,10 @@ func TestShareProgressFollowsTheTopic(t *testing.T) {
 	j.add(5)
 	adm := kadm.NewClient(j.client(t))
 	_, err := adm.DeleteRecords(j.ctx, kadm.Offsets{"jobs": {0: {Topic: "jobs", At: 3}}})
-	must(t, err)
+	must.NoError(t, err)
 	j.worker("a").gets(100, "3-4#1")
 	_, err = adm.DeleteTopic(j.ctx, "jobs")
-	must(t, err)
+	must.NoError(t, err)
 	awaitTrue(j.ctx, t, "the group goes away with its only topic", func() bool {
 		groups, err := adm.ListGroups(j.ctx)
 		return err == nil && len(groups) == 0
@@ -239,11 +240,11 @@ func TestShareConsumers(t *testing.T) {
 	producer := j.client(t, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("jobs"))
 	for i := range count {
 		if i%10 == 0 {
-			must(t, producer.BeginTransaction())
+			must.NoError(t, producer.BeginTransaction())
 		}
-		must(t, producer.ProduceSync(j.ctx, kgo.StringRecord(fmt.Sprint(i))).FirstErr())
+		must.NoError(t, producer.ProduceSync(j.ctx, kgo.StringRecord(fmt.Sprint(i))).FirstErr())
 		if i%10 == 9 {
-			must(t, producer.EndTransaction(j.ctx, kgo.TryCommit))
+			must.NoError(t, producer.EndTransaction(j.ctx, kgo.TryCommit))
 		}
 	}
 	accepted := make(chan string, 2*count)
@@ -289,7 +290,7 @@ func TestShareRequestsAreAuthorized(t *testing.T) {
 	alice, w := b.as(t, "alice").SeedBrokers()[0], &worker{jobs: j, name: "a"}
 	fetch := func() *kmsg.ShareFetchResponse {
 		resp, err := alice.Request(b.ctx, w.fetchRequest(1, 200))
-		must(t, err)
+		must.NoError(t, err)
 		return resp.(*kmsg.ShareFetchResponse)
 	}
 	b.setACLs(t, topic)
@@ -305,7 +306,7 @@ func TestShareRequestsAreAuthorized(t *testing.T) {
 	req := w.fetchRequest(1, 200)
 	req.Topics[0].Partitions[0].AcknowledgementBatches = []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{AcknowledgeTypes: []int8{1}}}
 	resp, err := alice.Request(b.ctx, req)
-	must(t, err)
+	must.NoError(t, err)
 	p, denied := resp.(*kmsg.ShareFetchResponse).Topics[0].Partitions[0], denialCodes[acl.Topic]
 	if p.ErrorCode != denied || p.AcknowledgeErrorCode != denied || len(p.Records) > 0 || j.offsets() != "start 0, lag 2" {
 		t.Errorf("a fetch and an acknowledgement after the topic was withdrawn: %s", shown(resp))
@@ -314,7 +315,7 @@ func TestShareRequestsAreAuthorized(t *testing.T) {
 	awaitAnswer(t, &b.open, &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "workers", MemberID: "a", SubscribedTopicNames: []string{"jobs"}},
 		func(r *kmsg.ShareGroupHeartbeatResponse) int16 { return r.ErrorCode })
 	resp, err = alice.Request(b.ctx, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{"workers"}})
-	must(t, err)
+	must.NoError(t, err)
 	if !slices.Equal(denialsIn(resp), []int16{denied}) || strings.Contains(shown(resp), "jobs") {
 		t.Errorf("the description of a group with a hidden topic: %s", shown(resp))
 	}

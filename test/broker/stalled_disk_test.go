@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // stallingFS wraps the real file system and can stall the commit log.
@@ -114,7 +115,7 @@ func stallDisk(t *testing.T, s stall) {
 	b := startBroker(t, func(c *broker.Config) { c.Replica.FS = stallingFS{gate: g} })
 	ctx := within(t, 5*time.Minute)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(ctx, partitions, 1, nil, "wide")
-	must(t, err)
+	must.NoError(t, err)
 	req := produce("wide", 0, -1, nil)
 	req.TimeoutMillis = 240_000
 	req.Topics[0].Partitions = nil
@@ -132,11 +133,11 @@ func stallDisk(t *testing.T, s stall) {
 	var writers, readers sync.WaitGroup
 	for range s.clients {
 		conn, err := net.Dial("tcp", b.addr)
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
 		deadline, _ := ctx.Deadline()
-		must(t, conn.SetDeadline(deadline))
-		must(t, conn.(*net.TCPConn).SetWriteBuffer(64<<10))
+		must.NoError(t, conn.SetDeadline(deadline))
+		must.NoError(t, conn.(*net.TCPConn).SetWriteBuffer(64<<10))
 		written := make(chan struct{}, s.requests)
 		writers.Go(func() {
 			defer close(written)

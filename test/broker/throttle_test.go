@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/test/must"
 )
 
 // pushBack makes the metadata log reject the given number of proposals. Each is retried after ten milliseconds.
@@ -38,15 +39,15 @@ func createTopic(name string) *kmsg.CreateTopicsRequest {
 func TestPushedBackConnectionWaits(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, time.Minute)
-	must(t, b.client(t).Ping(ctx))
+	must.NoError(t, b.client(t).Ping(ctx))
 	socket, err := net.Dial("tcp", b.addr)
-	must(t, err)
+	must.NoError(t, err)
 	defer socket.Close()
-	must(t, socket.SetDeadline(time.Now().Add(time.Minute)))
+	must.NoError(t, socket.SetDeadline(time.Now().Add(time.Minute)))
 	exchange := func(req kmsg.Request) kmsg.Response {
 		t.Helper()
 		resp, err := roundTripOn(socket, req)
-		must(t, err)
+		must.NoError(t, err)
 		return resp
 	}
 
@@ -87,7 +88,7 @@ func TestPushedBackClientIsThrottled(t *testing.T) {
 	adm := kadm.NewClient(b.client(t, kgo.WithHooks(observed)))
 	other := kadm.NewClient(b.client(t))
 	_, err := other.CreateTopic(ctx, 1, 1, nil, "before")
-	must(t, err)
+	must.NoError(t, err)
 
 	b.pushBack(6000) // enough for a minute of retries
 	first := make(chan error, 1)
@@ -97,7 +98,7 @@ func TestPushedBackClientIsThrottled(t *testing.T) {
 	}()
 	for refused := uint64(0); refused < 30; time.Sleep(time.Millisecond) {
 		s, err := b.log.Status(ctx, consensus.Metadata)
-		must(t, err)
+		must.NoError(t, err)
 		refused = s.Rejected
 	}
 	if _, err = adm.CreateTopic(ctx, 1, 1, nil, "refused"); !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
@@ -107,7 +108,7 @@ func TestPushedBackClientIsThrottled(t *testing.T) {
 		t.Error("the client never received throttle_time_ms")
 	}
 	b.log.Cluster().NoFaults()
-	must(t, <-first)
+	must.NoError(t, <-first)
 	for created := false; !created; {
 		_, err := adm.CreateTopic(ctx, 1, 1, nil, "refused")
 		if created = err == nil; !created && !errors.Is(err, kerr.ThrottlingQuotaExceeded) {

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // transactionalClients are clients of both protocols: those before KIP-890 add partitions
@@ -27,20 +29,20 @@ func TestTransactionalProducer(t *testing.T) {
 			b := startBroker(t, nil)
 			ctx := within(t, 6*time.Second)
 			_, err := kadm.NewClient(b.client(t)).CreateTopic(ctx, 3, 1, nil, "orders")
-			must(t, err)
+			must.NoError(t, err)
 			producer := b.client(t, append(opts, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("orders"))...)
 			var want []string
 			for i := range 12 {
-				must(t, producer.BeginTransaction())
+				must.NoError(t, producer.BeginTransaction())
 				commit := kgo.TransactionEndTry(i%3 != 1)
 				for n := range 5 {
 					value := fmt.Sprintf("%d/%d", i, n)
-					must(t, producer.ProduceSync(ctx, &kgo.Record{Key: fmt.Append(nil, n), Value: []byte(value)}).FirstErr())
+					must.NoError(t, producer.ProduceSync(ctx, &kgo.Record{Key: fmt.Append(nil, n), Value: []byte(value)}).FirstErr())
 					if commit {
 						want = append(want, value)
 					}
 				}
-				must(t, producer.EndTransaction(ctx, commit))
+				must.NoError(t, producer.EndTransaction(ctx, commit))
 			}
 			got := consumeCommitted(ctx, t, b, "orders", len(want))
 			slices.Sort(want)
@@ -73,20 +75,20 @@ func TestZombieProducer(t *testing.T) {
 			b := startBroker(t, nil)
 			ctx := within(t, 6*time.Second)
 			_, err := kadm.NewClient(b.client(t)).CreateTopic(ctx, 1, 1, nil, "orders")
-			must(t, err)
+			must.NoError(t, err)
 			opts := append(opts, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("orders"))
 			zombie, young := b.client(t, opts...), b.client(t, opts...)
-			must(t, zombie.BeginTransaction())
-			must(t, zombie.ProduceSync(ctx, kgo.StringRecord("zombie")).FirstErr())
-			must(t, young.BeginTransaction())
-			must(t, young.ProduceSync(ctx, kgo.StringRecord("young")).FirstErr())
+			must.NoError(t, zombie.BeginTransaction())
+			must.NoError(t, zombie.ProduceSync(ctx, kgo.StringRecord("zombie")).FirstErr())
+			must.NoError(t, young.BeginTransaction())
+			must.NoError(t, young.ProduceSync(ctx, kgo.StringRecord("young")).FirstErr())
 			if err := zombie.ProduceSync(ctx, kgo.StringRecord("zombie")).FirstErr(); err == nil {
 				t.Error("the fenced producer could still write")
 			}
 			if err := zombie.EndTransaction(ctx, kgo.TryCommit); err == nil {
 				t.Error("the fenced producer could still commit")
 			}
-			must(t, young.EndTransaction(ctx, kgo.TryCommit))
+			must.NoError(t, young.EndTransaction(ctx, kgo.TryCommit))
 			if got := consumeCommitted(ctx, t, b, "orders", 1); !slices.Equal(got, []string{"young"}) {
 				t.Errorf("committed: %v", got)
 			}
@@ -102,29 +104,29 @@ func TestExactlyOnceChain(t *testing.T) {
 			ctx := within(t, 6*time.Second)
 			client := b.client(t)
 			_, err := kadm.NewClient(client).CreateTopics(ctx, 3, 1, nil, "in", "out")
-			must(t, err)
+			must.NoError(t, err)
 			const count = 200
 			var want []string
 			for i := range count {
-				must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "in", Key: fmt.Append(nil, i), Value: fmt.Appendf(nil, "%03d", i)}).FirstErr())
+				must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "in", Key: fmt.Append(nil, i), Value: fmt.Appendf(nil, "%03d", i)}).FirstErr())
 				want = append(want, fmt.Sprintf("%03d", i))
 			}
 			session, err := kgo.NewGroupTransactSession(append(opts, kgo.SeedBrokers(b.addr), kgo.MetadataMinAge(10*time.Millisecond),
 				kgo.TransactionalID("chain"), kgo.ConsumerGroup("chain"), kgo.ConsumeTopics("in"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 				kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
-			must(t, err)
+			must.NoError(t, err)
 			defer session.Close()
 			for done, round := 0, 0; done < count; round++ {
 				fetches := session.PollRecords(ctx, 20)
-				must(t, fetches.Err())
-				must(t, session.Begin())
+				must.NoError(t, fetches.Err())
+				must.NoError(t, session.Begin())
 				produced := kgo.AbortingFirstErrPromise(session.Client())
 				fetches.EachRecord(func(r *kgo.Record) {
 					session.Produce(ctx, &kgo.Record{Topic: "out", Value: r.Value}, produced.Promise())
 				})
-				must(t, produced.Err())
+				must.NoError(t, produced.Err())
 				committed, err := session.End(ctx, kgo.TransactionEndTry(round%3 != 1)) // aborted records are read again
-				must(t, err)
+				must.NoError(t, err)
 				if committed {
 					done += fetches.NumRecords()
 				}
@@ -142,25 +144,25 @@ func TestAbortedByOperator(t *testing.T) {
 	ctx := within(t, 6*time.Second)
 	admin := kadm.NewClient(b.client(t))
 	_, err := admin.CreateTopic(ctx, 1, 1, nil, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	producer := b.client(t, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("orders"))
-	must(t, producer.BeginTransaction())
-	must(t, producer.ProduceSync(ctx, kgo.StringRecord("open")).FirstErr())
+	must.NoError(t, producer.BeginTransaction())
+	must.NoError(t, producer.ProduceSync(ctx, kgo.StringRecord("open")).FirstErr())
 
 	described, err := admin.DescribeTransactions(ctx, "tx")
-	must(t, err)
+	must.NoError(t, err)
 	if d := described["tx"]; d.Err != nil || d.State != "Ongoing" || len(d.Topics["orders"]) != 1 {
 		t.Errorf("got %+v, want an ongoing transaction with one partition", d)
 	}
 	listed, err := admin.ListTransactions(ctx, nil, []string{"Ongoing"})
-	must(t, err)
+	must.NoError(t, err)
 	if len(listed) != 1 {
 		t.Errorf("got transactions %+v, want one", listed)
 	}
 	var set kadm.TopicsSet
 	set.Add("orders", 0)
 	producers, err := admin.DescribeProducers(ctx, set)
-	must(t, err)
+	must.NoError(t, err)
 	writers := producers.SortedProducers()
 	if len(writers) != 1 || writers[0].CurrentTxnStartOffset != 0 || writers[0].ProducerID != described["tx"].ProducerID {
 		t.Fatalf("producers: %+v", writers)
@@ -168,9 +170,9 @@ func TestAbortedByOperator(t *testing.T) {
 	_, err = admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{
 		ProducerID: writers[0].ProducerID, ProducerEpoch: writers[0].ProducerEpoch, Commit: false, CoordinatorEpoch: 0, Topics: set,
 	})
-	must(t, err)
+	must.NoError(t, err)
 	ends, err := admin.ListCommittedOffsets(ctx, "orders")
-	must(t, err)
+	must.NoError(t, err)
 	if end, _ := ends.Lookup("orders", 0); end.Offset != 2 {
 		t.Errorf("committed up to %d, want 2: the record and the marker", end.Offset)
 	}

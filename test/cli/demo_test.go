@@ -21,6 +21,7 @@ import (
 	"github.com/creack/pty"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The test drives `quorate demo` through a terminal: it types each command and reads the result from the screen. The
@@ -47,8 +48,8 @@ func TestDemo(t *testing.T) {
 	}
 	d.await("three nodes on hashicorp-raft")
 	page, err := http.Get(strings.Fields(d.await("Console: "))[1])
-	must(t, err)
-	must(t, page.Body.Close())
+	must.NoError(t, err)
+	must.NoError(t, page.Body.Close())
 	if page.StatusCode != http.StatusOK || !strings.HasPrefix(page.Header.Get("Content-Type"), "text/html") {
 		t.Errorf("the console answers %s with %s, want a page", page.Status, page.Header.Get("Content-Type"))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/quorate/quorate/test/examples"
+	"github.com/quorate/quorate/test/must"
 )
 
 const repository = "../.."
@@ -88,7 +89,7 @@ func TestSlowExamples(t *testing.T) {
 
 func inPages(t *testing.T) (lines []examples.Line) {
 	pages := []string{"README.md"}
-	must(t, fs.WalkDir(os.DirFS(repository), "docs", func(path string, _ fs.DirEntry, err error) error {
+	must.NoError(t, fs.WalkDir(os.DirFS(repository), "docs", func(path string, _ fs.DirEntry, err error) error {
 		if strings.HasSuffix(path, ".md") {
 			pages = append(pages, path)
 		}
@@ -104,7 +105,7 @@ func inPages(t *testing.T) (lines []examples.Line) {
 func inHelp(t *testing.T, command ...string) []examples.Line {
 	args := slices.Concat(command, []string{"--help"})
 	help, err := exec.CommandContext(t.Context(), filepath.Join(bin, "quorate"), args...).Output()
-	must(t, err)
+	must.NoError(t, err)
 	lines, subcommands := examples.InHelp("quorate "+strings.Join(args, " "), string(help))
 	if len(command) == 0 && len(subcommands) == 0 {
 		t.Fatalf("found no commands in:\n%s", help)
@@ -118,10 +119,10 @@ func inHelp(t *testing.T, command ...string) []examples.Line {
 
 func exampleScripts(t *testing.T, folder string) (scripts []examples.Script) {
 	paths, err := filepath.Glob(filepath.Join("testdata", "examples", folder, "*.txtar"))
-	must(t, err)
+	must.NoError(t, err)
 	for _, path := range paths {
 		s, err := examples.ParseScript(path, read(t, path), standIns...)
-		must(t, err)
+		must.NoError(t, err)
 		scripts = append(scripts, s)
 	}
 	return scripts
@@ -130,10 +131,10 @@ func exampleScripts(t *testing.T, folder string) (scripts []examples.Script) {
 func runExamples(t *testing.T, scripts []examples.Script, backend string, env ...string) {
 	plain := t.TempDir()
 	for _, s := range scripts {
-		must(t, os.WriteFile(filepath.Join(plain, filepath.Base(s.Path)), []byte(s.Plain), 0o600))
+		must.NoError(t, os.WriteFile(filepath.Join(plain, filepath.Base(s.Path)), []byte(s.Plain), 0o600))
 	}
 	root, err := filepath.Abs(repository)
-	must(t, err)
+	must.NoError(t, err)
 	testscript.Run(t, testscript.Params{
 		Dir: plain, Cmds: commands, Condition: condition,
 		Setup: func(e *testscript.Env) error {
@@ -170,13 +171,6 @@ func checkout(dir string, adapt *strings.Replacer) error {
 func read(t *testing.T, path string) string {
 	t.Helper()
 	content, err := os.ReadFile(path)
-	must(t, err)
+	must.NoError(t, err)
 	return string(content)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A mirror under load loses nothing to a switch of the backend, a killed controller, a drain and a restore.
@@ -28,15 +29,15 @@ func TestOperationsWhileMirroring(t *testing.T) {
 	}
 	killAll := func() {
 		for _, n := range c.Nodes() {
-			must(t, n.Kill())
+			must.NoError(t, n.Kill())
 		}
 	}
-	must(t, c.SetSource("old", map[string]any{"bootstrap": source.Bootstrap(), "refresh": "500ms"}))
+	must.NoError(t, c.SetSource("old", map[string]any{"bootstrap": source.Bootstrap(), "refresh": "500ms"}))
 	killAll()
-	must(t, c.Start(ctx))
-	must(t, source.CreateTopic(ctx, source.Node(1), "orders", 6, 1, nil))
+	must.NoError(t, c.Start(ctx))
+	must.NoError(t, source.CreateTopic(ctx, source.Node(1), "orders", 6, 1, nil))
 	producers, err := lab.StartWorkload(ctx, source.Bootstrap(), "orders", 6, 300, 2)
-	must(t, err)
+	must.NoError(t, err)
 	copying := func(when string) {
 		t.Helper()
 		if err := c.AwaitCopying(ctx, "orders"); err != nil {
@@ -52,32 +53,32 @@ func TestOperationsWhileMirroring(t *testing.T) {
 				t.Fatalf("restore node %d: %v\n%s", id, got.err, got.stderr)
 			}
 		}
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 	}
 
 	quorate("mirror", "create", "old", "--topics", "orders", "--replication-factor", "2", bootstrap)
 	copying("at first")
-	must(t, c.Switch(ctx, backends[1]))
+	must.NoError(t, c.Switch(ctx, backends[1]))
 	copying("after the switch")
 	quorate("consensus", "snapshot", "save", backup)
 
 	controller, err := c.AwaitController(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	for _, n := range []*lab.Node{controller, source.Node(1)} { // the backup then has old leader epochs of both sides
-		must(t, n.Kill())
-		must(t, lab.StartNodes(ctx, n))
+		must.NoError(t, n.Kill())
+		must.NoError(t, lab.StartNodes(ctx, n))
 		copying("after a kill")
 	}
 	quorate("broker", "drain", "3", bootstrap)
-	must(t, c.AwaitPartitions(ctx, "no replica on node 3", func(p lab.Partition) bool { return !slices.Contains(p.Replicas, 3) }, "orders"))
+	must.NoError(t, c.AwaitPartitions(ctx, "no replica on node 3", func(p lab.Partition) bool { return !slices.Contains(p.Replicas, 3) }, "orders"))
 	copying("after the drain")
 	restore()
 	copying("after the restore")
 
-	must(t, producers.Stop(ctx))
+	must.NoError(t, producers.Stop(ctx))
 	quorate("mirror", "verify", "old", bootstrap)
 	quorate("mirror", "promote", "orders", bootstrap)
-	must(t, producers.Verify(ctx, c.Bootstrap()...))
+	must.NoError(t, producers.Verify(ctx, c.Bootstrap()...))
 	restore()
 	produceTo(ctx, t, c, "still promoted", "orders")
 }

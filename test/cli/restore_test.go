@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/node/restore"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The file names a leader that has since fallen behind, and a replica that has since moved. The other
@@ -35,20 +36,20 @@ func TestRestoreAfterTheClusterMovedOn(t *testing.T) {
 					t.Fatalf("%v: %v\n%s%s", args, err, out, errs)
 				}
 			}
-			must(t, c.CreateTopicOn(ctx, "orders", 1, c.Nodes()...))
-			must(t, c.CreateTopicOn(ctx, "moved", 1, c.Node(1)))
+			must.NoError(t, c.CreateTopicOn(ctx, "orders", 1, c.Nodes()...))
+			must.NoError(t, c.CreateTopicOn(ctx, "moved", 1, c.Node(1)))
 			file, other := filepath.Join(c.Dir, "metadata.qa"), filepath.Join(c.Dir, "other.qa")
 			quorate("consensus", "snapshot", "save", file)
 			produceTo(ctx, t, c, "before", "orders", "moved")
 			quorate("topic", "reassign", "moved", "--from", "1", "--to", "3", "--wait", "--bootstrap", c.Node(2).Client)
-			must(t, c.CreateTopicOn(ctx, "late", 1, c.Node(2)))
+			must.NoError(t, c.CreateTopicOn(ctx, "late", 1, c.Node(2)))
 			quorate("consensus", "snapshot", "save", other)
-			must(t, c.Node(1).Stop(ctx))
+			must.NoError(t, c.Node(1).Stop(ctx))
 			produceTo(ctx, t, c, "after", "orders", "moved", "late")
-			must(t, c.Node(2).Kill())
-			must(t, c.Node(3).Kill())
+			must.NoError(t, c.Node(2).Kill())
+			must.NoError(t, c.Node(3).Kill())
 			for _, n := range c.Nodes() {
-				must(t, os.Rename(filepath.Join(n.DataDir(), "consensus"), filepath.Join(n.Dir, "lost")))
+				must.NoError(t, os.Rename(filepath.Join(n.DataDir(), "consensus"), filepath.Join(n.Dir, "lost")))
 			}
 
 			for _, got := range restoreOn(ctx, c, map[int][]string{1: {"--file", file}, 2: {"--file", file}, 3: {"--file", other}}) {
@@ -71,12 +72,12 @@ func TestRestoreAfterTheClusterMovedOn(t *testing.T) {
 				}
 			}
 
-			must(t, c.Start(ctx))
-			must(t, c.Node(1).AwaitTopic(ctx, "orders", 3))
+			must.NoError(t, c.Start(ctx))
+			must.NoError(t, c.Node(1).AwaitTopic(ctx, "orders", 3))
 			produceTo(ctx, t, c, "restored", "orders", "moved")
 			for _, topic := range []string{"orders", "moved"} {
 				records, err := lab.ReadPartition(ctx, c.Bootstrap(), topic, 0)
-				must(t, err)
+				must.NoError(t, err)
 				var values []string
 				producers := map[int64]bool{}
 				for _, r := range records {
@@ -94,10 +95,10 @@ func TestRestoreAfterTheClusterMovedOn(t *testing.T) {
 func produceTo(ctx context.Context, t *testing.T, c *lab.Cluster, value string, topics ...string) {
 	t.Helper()
 	client, err := lab.Client(c.Node(2).Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	for _, topic := range topics {
-		must(t, client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/test/must"
 )
 
 // operator runs commands against a cluster.
@@ -55,7 +56,7 @@ func (o operator) fails(ctx context.Context, line, want string) {
 
 func (o operator) brokers(ctx context.Context) (list []view.Broker) {
 	o.t.Helper()
-	must(o.t, json.Unmarshal([]byte(o.run(ctx, "broker list -o json")), &list))
+	must.NoError(o.t, json.Unmarshal([]byte(o.run(ctx, "broker list -o json")), &list))
 	return list
 }
 
@@ -78,9 +79,9 @@ func (o operator) wantEven(ctx context.Context, ids ...int32) {
 func (o operator) awaitBroker(ctx context.Context, id int32, fenced bool) {
 	o.t.Helper()
 	client, err := lab.Client(o.c.Bootstrap()...)
-	must(o.t, err)
+	must.NoError(o.t, err)
 	defer client.Close()
-	must(o.t, lab.Await(ctx, "the state of a broker", func(ctx context.Context) (bool, string) {
+	must.NoError(o.t, lab.Await(ctx, "the state of a broker", func(ctx context.Context) (bool, string) {
 		for _, n := range o.c.Nodes() {
 			if !n.Running() {
 				continue
@@ -102,33 +103,33 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 	const partitions, bulkRecords = 12, 40
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx, o := within(t, 2*time.Minute), operator{t, c}
-		must(t, c.CreateTopic(ctx, c.Node(1), "load", partitions, 3, nil))
-		must(t, c.CreateTopic(ctx, c.Node(1), "bulk", partitions, 3, map[string]*string{"leader.replication.throttled.replicas": new("0:1")}))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), "load", partitions, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), "bulk", partitions, 3, map[string]*string{"leader.replication.throttled.replicas": new("0:1")}))
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 			kgo.ProducerBatchMaxBytes(20_000), kgo.MetadataMinAge(100*time.Millisecond))
-		must(t, err)
+		must.NoError(t, err)
 		defer client.Close()
 		var bulk []*kgo.Record
 		for n := range int32(partitions * bulkRecords) {
 			bulk = append(bulk, &kgo.Record{Topic: "bulk", Partition: n % partitions, Value: make([]byte, 10_000)})
 			rand.Read(bulk[n].Value)
 		}
-		must(t, client.ProduceSync(ctx, bulk...).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, bulk...).FirstErr())
 		o.run(ctx, "broker config set leader.replication.throttled.rate=123456789")
 		load, err := lab.StartWorkload(ctx, c.Bootstrap(), "load", partitions, 200, 2)
-		must(t, err)
+		must.NoError(t, err)
 		for _, id := range []int{4, 5} {
 			n, err := c.Add(id, c.Node(1))
-			must(t, err)
-			must(t, n.Start())
-			must(t, n.AwaitReady(ctx))
+			must.NoError(t, err)
+			must.NoError(t, n.Start())
+			must.NoError(t, n.AwaitReady(ctx))
 			o.awaitBroker(ctx, int32(id), false)
 		}
 
 		// At this rate, a partition of bulk takes minutes.
 		moving := func() (n int) {
 			resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, client)
-			must(t, err)
+			must.NoError(t, err)
 			for _, topic := range resp.Topics {
 				n += len(topic.Partitions)
 			}
@@ -136,10 +137,10 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 		}
 		interrupt := func(line string) {
 			slow, _, stderr := o.command(ctx, line+" --throttle 1kB --parallel 3")
-			must(t, slow.Start())
-			must(t, lab.Await(ctx, "three moves", func(context.Context) (bool, string) { return moving() >= 3, "fewer" }))
-			must(t, load.AwaitProgress(ctx, 100))
-			must(t, slow.Process.Signal(os.Interrupt))
+			must.NoError(t, slow.Start())
+			must.NoError(t, lab.Await(ctx, "three moves", func(context.Context) (bool, string) { return moving() >= 3, "fewer" }))
+			must.NoError(t, load.AwaitProgress(ctx, 100))
+			must.NoError(t, slow.Process.Signal(os.Interrupt))
 			if err := slow.Wait(); slow.ProcessState.ExitCode() != 130 || !strings.Contains(stderr.String(), "3 partitions are still moving, throttled to 1000 B/s") {
 				t.Fatalf("%s: %v\n%s", line, err, stderr)
 			}
@@ -163,9 +164,9 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 		// A broker that a drain copies to dies. Draining that one too redirects the moves.
 		interrupt("broker drain 5")
 		resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, client)
-		must(t, err)
+		must.NoError(t, err)
 		dead := c.Node(int(resp.Topics[0].Partitions[0].AddingReplicas[0]))
-		must(t, dead.Kill())
+		must.NoError(t, dead.Kill())
 		o.awaitBroker(ctx, int32(dead.ID), true)
 		o.fails(ctx, "broker drain 5 --throttle 0 --timeout 3s", "which is down")
 		remaining := slices.DeleteFunc([]int32{1, 2, 3, 4}, func(id int32) bool { return int(id) == dead.ID })
@@ -174,28 +175,28 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 		o.wantEven(ctx, remaining...)
 
 		// The cordons hold after a restart, also for the topics that the cluster creates.
-		must(t, dead.Start())
-		must(t, dead.AwaitReady(ctx))
+		must.NoError(t, dead.Start())
+		must.NoError(t, dead.AwaitReady(ctx))
 		o.awaitBroker(ctx, int32(dead.ID), false)
 		restarted, err := lab.Client(dead.Client) // the other client's connection to it is dead
-		must(t, err)
+		must.NoError(t, err)
 		defer restarted.Close()
 		dirs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, restarted.Broker(dead.ID))
-		must(t, err)
+		must.NoError(t, err)
 		if !dirs.Dirs[0].IsCordoned {
 			t.Errorf("DescribeLogDirs v%d shows no cordon", dirs.Version)
 		}
-		must(t, kadm.NewClient(restarted).FindGroupCoordinators(ctx, "group").Error())
+		must.NoError(t, kadm.NewClient(restarted).FindGroupCoordinators(ctx, "group").Error())
 		o.run(ctx, "cluster rebalance")
 		o.wantEven(ctx, remaining...)
 
-		must(t, load.AwaitProgress(ctx, 100))
-		must(t, load.Stop(ctx))
-		must(t, load.Verify(ctx, c.Bootstrap()...))
+		must.NoError(t, load.AwaitProgress(ctx, 100))
+		must.NoError(t, load.Stop(ctx))
+		must.NoError(t, load.Verify(ctx, c.Bootstrap()...))
 		awaitReplicated(ctx, t, c, "load", "bulk")
 		for p := range int32(partitions) {
 			records, err := lab.ReadPartition(ctx, c.Bootstrap(), "bulk", p)
-			must(t, err)
+			must.NoError(t, err)
 			if len(records) != bulkRecords || !bytes.Equal(records[0].Value, bulk[p].Value) {
 				t.Errorf("bulk-%d has %d records, or other ones", p, len(records))
 			}
@@ -207,9 +208,9 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 func TestDrainOfADeadBrokerWithTheOnlyReplica(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
 	ctx, o := within(t, time.Minute), operator{t, c}
-	must(t, c.CreateTopicOn(ctx, "single", 1, c.Node(3)))
-	must(t, c.CreateTopicOn(ctx, "double", 1, c.Node(3), c.Node(1)))
-	must(t, c.Node(3).Kill())
+	must.NoError(t, c.CreateTopicOn(ctx, "single", 1, c.Node(3)))
+	must.NoError(t, c.CreateTopicOn(ctx, "double", 1, c.Node(3), c.Node(1)))
+	must.NoError(t, c.Node(3).Kill())
 	o.awaitBroker(ctx, 3, true)
 	o.fails(ctx, "broker drain 3", "1 partition without a leader cannot move off broker 3: single-0")
 	if b := o.brokers(ctx)[2]; b.Replicas != 1 || !b.Cordoned {

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/must"
 )
 
 // changes is a client that changes the metadata again and again. Each change sets a quota for a new client id, so no
@@ -36,7 +38,7 @@ func startChanges(ctx context.Context, t *testing.T, c *lab.Cluster, every time.
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(10*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }), kgo.RequestRetries(1000))
-	must(t, err)
+	must.NoError(t, err)
 	running, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
 	ch := &changes{stop: func() {
@@ -60,7 +62,7 @@ func startChanges(ctx context.Context, t *testing.T, c *lab.Cluster, every time.
 					return err
 				})
 			}
-			pause(running, every)
+			sleep.For(running, every)
 		}
 	})
 	return ch
@@ -122,7 +124,7 @@ func (ch *changes) verify(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	acked, _ := ch.outcomes()
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, fmt.Sprintf("node %d to show %d changes", n.ID, len(acked)), func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, fmt.Sprintf("node %d to show %d changes", n.ID, len(acked)), func(ctx context.Context) (bool, string) {
 			shown, err := quotasOn(ctx, n)
 			lost := slices.DeleteFunc(slices.Clone(acked), func(id string) bool { return shown[id] })
 			return len(lost) == 0, fmt.Sprintf("%d are missing, such as %v; %v", len(lost), lost[:min(3, len(lost))], err)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // fault is one way to disrupt a cluster. It lasts until repair is called, or is instantaneous if it has no repair.
@@ -98,7 +99,7 @@ func (s *schedule) switchBackend() fault {
 	to, ahead := backends[1-slices.Index(backends, s.c.Backend)], s.between(0, 1500*time.Millisecond)
 	return fault{name: fmt.Sprintf("switch to %s %v ahead", to, ahead), do: func(ctx context.Context) (func(context.Context) error, error) {
 		err := s.c.Wish(ctx, to)
-		pause(ctx, ahead)
+		sleep.For(ctx, ahead)
 		return nil, err
 	}}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -59,11 +61,11 @@ func chaos(t *testing.T, backend string) {
 			st.faults = append([]fault{s.switchBackend()}, st.faults...)
 		}
 		events.record(time.Now(), st)
-		must(t, st.run(ctx))
-		must(t, allAlive(c))
+		must.NoError(t, st.run(ctx))
+		must.NoError(t, allAlive(c))
 	}
 	events.record(time.Now(), "all faults are repaired")
-	must(t, c.Wish(ctx, c.Backend)) // ends the pause after a switch that was given up
+	must.NoError(t, c.Wish(ctx, c.Backend)) // ends the pause after a switch that was given up
 	events.record(time.Now(), fmt.Sprint("the log is in generation ", awaitOneBackend(ctx, t, c, c.Backend).Generation))
 	verifyChaos(t, c, flows)
 	for _, f := range flows {
@@ -102,20 +104,13 @@ func (s step) run(ctx context.Context) error {
 			repairs = append(repairs, repair)
 		}
 	}
-	pause(ctx, s.hold)
+	sleep.For(ctx, s.hold)
 	var errs []error
 	for _, repair := range repairs {
 		errs = append(errs, repair(ctx))
 	}
-	pause(ctx, s.rest)
+	sleep.For(ctx, s.rest)
 	return errors.Join(errs...)
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 // allAlive checks that every expected process is running.
@@ -133,15 +128,15 @@ func verifyChaos(t *testing.T, c *lab.Cluster, flows []*flow) {
 	t.Helper()
 	ctx := within(t, 2*time.Minute)
 	for _, n := range c.Nodes() {
-		must(t, n.AwaitReady(ctx))
+		must.NoError(t, n.AwaitReady(ctx))
 	}
 	finishFlows(ctx, t, c, flows...)
 	awaitEqualMetadata(ctx, t, c)
-	must(t, allAlive(c))
-	must(t, pluginsAre(ctx, c, 3))
+	must.NoError(t, allAlive(c))
+	must.NoError(t, pluginsAre(ctx, c, 3))
 	awaitOnlyNeededPlugins(ctx, t, c)
-	must(t, c.Close())
-	must(t, pluginsAre(ctx, c, 0))
+	must.NoError(t, c.Close())
+	must.NoError(t, pluginsAre(ctx, c, 0))
 }
 
 // pluginsAre waits for a number of plugin processes, orphans included. Those with which running nodes carry topics do not

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // allMechanisms returns the values of quorate.replication.
@@ -33,7 +34,7 @@ func (s *schedule) move(topic string) fault {
 			}
 		}
 		err := s.c.SetReplication(ctx, to, topic)
-		pause(ctx, ahead)
+		sleep.For(ctx, ahead)
 		return nil, err
 	}}
 }

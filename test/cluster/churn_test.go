@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/must"
 )
 
 var churnTime = flag.Duration("churn", 20*time.Second, "how long members join and leave each group of TestGroupChurn")
@@ -31,7 +33,7 @@ const (
 //test:long -churn=${CHURN:-2m}
 func TestGroupChurn(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
-		must(t, c.CreateTopic(within(t, time.Minute), c.Node(1), churnTopic, churnPartitions, 1, nil))
+		must.NoError(t, c.CreateTopic(within(t, time.Minute), c.Node(1), churnTopic, churnPartitions, 1, nil))
 		for _, tt := range []struct {
 			group   string
 			classic int // how many members speak the classic protocol
@@ -58,7 +60,7 @@ func churn(t *testing.T, c *lab.Cluster, group string, classic int) {
 		}
 		churning.Add(1)
 		members.Go(func() {
-			pause(ctx, rand.N(*churnTime/6))
+			sleep.For(ctx, rand.N(*churnTime/6))
 			for ctx.Err() == nil {
 				life := *churnTime/20 + rand.N(*churnTime/2)
 				if life > time.Until(end) {
@@ -72,12 +74,12 @@ func churn(t *testing.T, c *lab.Cluster, group string, classic int) {
 			o.member(ctx, opts)
 		})
 	}
-	pause(ctx, *churnTime/2)
-	must(t, step{faults: []fault{killCoordinator(c, groupCoordinator, group)}, hold: 3 * time.Second}.run(ctx))
-	pause(ctx, time.Until(end))
+	sleep.For(ctx, *churnTime/2)
+	must.NoError(t, step{faults: []fault{killCoordinator(c, groupCoordinator, group)}, hold: 3 * time.Second}.run(ctx))
+	sleep.For(ctx, time.Until(end))
 	churning.Wait()
-	must(t, lab.Await(ctx, "a complete assignment", o.complete))
-	must(t, c.Node(1).AwaitTopic(ctx, "__consumer_offsets", 3))
+	must.NoError(t, lab.Await(ctx, "a complete assignment", o.complete))
+	must.NoError(t, c.Node(1).AwaitTopic(ctx, "__consumer_offsets", 3))
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	t.Logf("%d clients, %d partitions handed out; complete %v after the churn", o.clients, o.claims, time.Since(end).Round(time.Second))

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var dumpedRecord = regexp.MustCompile(`(?m)^\| offset: \d+ .* key: "([^"]*)" payload: "([^"]*)"$`)
@@ -35,35 +36,35 @@ func TestCompactionSurvivesKills(t *testing.T) {
 func compactionSurvivesKills(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, 3*time.Minute)
 	const topic, keys = "state", 20
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
 		"cleanup.policy": new("compact"), "internal.segment.bytes": new("4096"), "min.cleanable.dirty.ratio": new("0.01"),
 	}))
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic),
 		kgo.MetadataMinAge(50*time.Millisecond), kgo.ProducerLinger(0))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	want := map[string]string{}
 	made := 0
 	write := func(n int) {
 		for range n {
 			key, value := fmt.Sprint("key", made%keys), fmt.Sprint("value", made)
-			must(t, client.ProduceSync(ctx, kgo.KeyStringRecord(key, value)).FirstErr())
+			must.NoError(t, client.ProduceSync(ctx, kgo.KeyStringRecord(key, value)).FirstErr())
 			want[key] = value
 			made++
 		}
 	}
 	for _, n := range c.Nodes() {
 		write(150)
-		must(t, n.Kill())
+		must.NoError(t, n.Kill())
 		write(50)
-		must(t, n.Start())
-		must(t, n.AwaitReady(ctx))
-		must(t, c.Node(1).AwaitTopic(ctx, topic, 3))
+		must.NoError(t, n.Start())
+		must.NoError(t, n.AwaitReady(ctx))
+		must.NoError(t, c.Node(1).AwaitTopic(ctx, topic, 3))
 	}
-	must(t, c.AwaitSettled(ctx, topic))
+	must.NoError(t, c.AwaitSettled(ctx, topic))
 	write(100)
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, "a compacted replica with the last value of every key", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "a compacted replica with the last value of every key", func(ctx context.Context) (bool, string) {
 			return compacted(ctx, n, topic, want, made)
 		}))
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A leader loses the other nodes, but keeps its clients. Nothing that it acknowledges or shows them meanwhile is lost
@@ -20,12 +21,12 @@ func TestLeaderIsCutOff(t *testing.T) {
 			inSync.awaitProgress(ctx, t) // a leader without clients has nothing to get wrong
 			carried.awaitProgress(ctx, t)
 			leader, err := c.Leader(ctx, c.Node(1), carried.topic, 0)
-			must(t, err)
-			must(t, c.Isolate(leader.ID, lab.Frozen))
-			must(t, leader.Others()[0].AwaitPartitions(ctx, "led by the majority", func(p lab.Partition) bool {
+			must.NoError(t, err)
+			must.NoError(t, c.Isolate(leader.ID, lab.Frozen))
+			must.NoError(t, leader.Others()[0].AwaitPartitions(ctx, "led by the majority", func(p lab.Partition) bool {
 				return p.Leader >= 0 && int(p.Leader) != leader.ID
 			}, inSync.topic, carried.topic))
-			must(t, c.Heal())
+			must.NoError(t, c.Heal())
 			finishFlows(ctx, t, c, inSync, carried)
 		})
 	}

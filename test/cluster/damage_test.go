@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -156,7 +157,7 @@ func (d *damager) missing(kind string, n *lab.Node) {
 
 func (d *damager) createTopics(ctx context.Context) {
 	client, err := lab.Client(d.c.Node(1).Client)
-	must(d.t, err)
+	must.NoError(d.t, err)
 	defer client.Close()
 	for _, topic := range damageTopics {
 		req := kmsg.NewPtrCreateTopicsRequest()
@@ -172,10 +173,10 @@ func (d *damager) createTopics(ctx context.Context) {
 		}
 		req.Topics, req.TimeoutMillis = append(req.Topics, rt), 10000
 		resp, err := req.RequestWith(ctx, client)
-		must(d.t, err)
-		must(d.t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
+		must.NoError(d.t, err)
+		must.NoError(d.t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
 		for _, n := range d.c.Nodes() {
-			must(d.t, n.AwaitTopic(ctx, topic, 3))
+			must.NoError(d.t, n.AwaitTopic(ctx, topic, 3))
 		}
 	}
 }
@@ -184,13 +185,13 @@ func (d *damager) createTopics(ctx context.Context) {
 func (d *damager) produce(ctx context.Context, count int) {
 	d.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(d.c.Bootstrap()...), kgo.MetadataMinAge(50*time.Millisecond), kgo.ProducerLinger(0), kgo.AlwaysRetryEOF())
-	must(d.t, err)
+	must.NoError(d.t, err)
 	defer client.Close()
 	for range count {
 		for _, topic := range damageTopics {
 			r := kgo.KeyStringRecord(fmt.Sprint("key", d.made%7), fmt.Sprint("value", d.made, strings.Repeat("x", d.made%200)))
 			r.Topic = topic
-			must(d.t, client.ProduceSync(ctx, r).FirstErr())
+			must.NoError(d.t, client.ProduceSync(ctx, r).FirstErr())
 			if d.written[topic] == nil {
 				d.written[topic] = map[int64]string{}
 			}
@@ -205,23 +206,23 @@ func (d *damager) stopAndRead(ctx context.Context, n *lab.Node) {
 	d.t.Helper()
 	for range 2 {
 		if d.rnd.IntN(2) == 0 {
-			must(d.t, n.Stop(ctx))
+			must.NoError(d.t, n.Stop(ctx))
 		} else {
-			must(d.t, n.Kill())
+			must.NoError(d.t, n.Kill())
 		}
 		if d.last.node == nil || d.readAll(ctx, d.last.node) {
 			return
 		}
 		// It detected the corruption on read and exited.
-		must(d.t, n.Start())
+		must.NoError(d.t, n.Start())
 		d.refused(ctx, &d.last)
-		must(d.t, n.AwaitReady(ctx))
+		must.NoError(d.t, n.AwaitReady(ctx))
 		d.awaitAll(ctx)
 		// Node 3 is the leader now, because both others have been down.
 		third := d.c.Node(3)
-		must(d.t, third.Stop(ctx))
-		must(d.t, third.Start())
-		must(d.t, third.AwaitReady(ctx))
+		must.NoError(d.t, third.Stop(ctx))
+		must.NoError(d.t, third.Start())
+		must.NoError(d.t, third.AwaitReady(ctx))
 		d.awaitAll(ctx)
 	}
 	d.t.Fatalf("%s: node %d exited when it was read from", d.last, d.last.node.ID)
@@ -238,7 +239,7 @@ func (d *damager) readAll(ctx context.Context, n *lab.Node) bool {
 			leader, err := d.c.Leader(ctx, n, topic, 0) // its own view, which the reader relies on
 			return !n.Running() || err == nil && leader == n, fmt.Sprint(leader, err)
 		})
-		must(d.t, err)
+		must.NoError(d.t, err)
 		reading, cancel := context.WithCancel(ctx)
 		ended := n.Watch(reading, cancel)
 		records, err := lab.ReadPartition(reading, []string{n.Client}, topic, 0)
@@ -246,7 +247,7 @@ func (d *damager) readAll(ctx context.Context, n *lab.Node) bool {
 		if <-ended || !n.Running() {
 			return false
 		}
-		must(d.t, err)
+		must.NoError(d.t, err)
 		d.compare(topic, records)
 	}
 	return true
@@ -280,7 +281,7 @@ func (d *damager) compare(topic string, records []*kgo.Record) {
 func (d *damager) damage(n *lab.Node, pattern string, pick func([]string) []string) (name, how string) {
 	d.t.Helper()
 	names, err := filepath.Glob(filepath.Join(n.DataDir(), pattern))
-	must(d.t, err)
+	must.NoError(d.t, err)
 	names = slices.DeleteFunc(names, func(name string) bool {
 		if partition := filepath.Base(filepath.Dir(name)); strings.HasSuffix(partition, "-0") && !slices.Contains(damageTopics, strings.TrimSuffix(partition, "-0")) {
 			return true
@@ -300,7 +301,7 @@ func (d *damager) damage(n *lab.Node, pattern string, pick func([]string) []stri
 	}
 	name = names[d.rnd.IntN(len(names))]
 	content, err := os.ReadFile(name)
-	must(d.t, err)
+	must.NoError(d.t, err)
 	used := len(content)
 	for used > 1 && content[used-1] == 0 {
 		used-- // preallocated zeros hold no data
@@ -313,7 +314,7 @@ func (d *damager) damage(n *lab.Node, pattern string, pick func([]string) []stri
 		how = fmt.Sprintf("bit %d of byte %d of %d", bit, at, used)
 		content[at] ^= 1 << bit
 	}
-	must(d.t, os.WriteFile(name, content, 0o640))
+	must.NoError(d.t, os.WriteFile(name, content, 0o640))
 	return name, how
 }
 
@@ -322,10 +323,10 @@ func (d *damager) damage(n *lab.Node, pattern string, pick func([]string) []stri
 func (d *damager) start(ctx context.Context, at *damaged) {
 	d.t.Helper()
 	log, err := at.node.Log()
-	must(d.t, err)
+	must.NoError(d.t, err)
 	at.logged = len(log)
 	d.last = *at
-	must(d.t, at.node.Start())
+	must.NoError(d.t, at.node.Start())
 	if d.serves(ctx, at.node, at.logged) {
 		d.t.Logf("%s: node %d serves", at, at.node.ID)
 		d.awaitAll(ctx)
@@ -366,7 +367,7 @@ func (d *damager) serves(ctx context.Context, n *lab.Node, logged int) bool {
 	}
 	cancel()
 	if <-short && err != nil {
-		must(d.t, n.Kill())
+		must.NoError(d.t, n.Kill())
 		return false
 	}
 	if <-ended || !n.Running() {
@@ -394,7 +395,7 @@ func (d *damager) awaitAll(ctx context.Context) {
 func (d *damager) refused(ctx context.Context, at *damaged) {
 	d.t.Helper()
 	all, err := at.node.Log()
-	must(d.t, err)
+	must.NoError(d.t, err)
 	output := all[at.logged:]
 	if strings.Contains(output, "goroutine ") || strings.Contains(output, "panic") {
 		d.t.Errorf("%s: node %d panics", at, at.node.ID)
@@ -412,9 +413,9 @@ func (d *damager) refused(ctx context.Context, at *damaged) {
 		// For a truncated consensus log, the error is about the snapshot that the log no longer refers to.
 		d.t.Errorf("%s: node %d does not name the file in its final output", at, at.node.ID)
 	}
-	must(d.t, at.out(at.node, at.file))
+	must.NoError(d.t, at.out(at.node, at.file))
 	at.file = ""
-	must(d.t, at.node.Start())
+	must.NoError(d.t, at.node.Start())
 	if !d.serves(ctx, at.node, len(all)) {
 		d.t.Fatalf("%s: node %d does not come back", at, at.node.ID)
 	}

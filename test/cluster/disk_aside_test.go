@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/test/must"
 )
 
 // operate runs a command against the running brokers, and returns its output.
@@ -31,7 +32,7 @@ func (c tally) operate(ctx context.Context, args ...string) string {
 
 func (c tally) asideOn(ctx context.Context, n *lab.Node) (entries []storage.Aside) {
 	c.t.Helper()
-	must(c.t, json.Unmarshal([]byte(c.operate(ctx, "aside", "list", "--node", fmt.Sprint(n.ID), "-o", "json")), &entries))
+	must.NoError(c.t, json.Unmarshal([]byte(c.operate(ctx, "aside", "list", "--node", fmt.Sprint(n.ID), "-o", "json")), &entries))
 	return entries
 }
 
@@ -56,18 +57,18 @@ func (c tally) wantAside(ctx context.Context, n *lab.Node, topic string, from in
 // kills all nodes, and exchanges the copy with the metadata in use.
 func (c tally) metadataSwapper(ctx context.Context, n *lab.Node) (swap func()) {
 	t, names := c.t, []string{filepath.Join("consensus", c.Backend), "identity"}
-	must(t, n.Stop(ctx))
+	must.NoError(t, n.Stop(ctx))
 	for _, name := range names {
-		must(t, exec.CommandContext(ctx, "cp", "-a", filepath.Join(n.DataDir(), name), c.Dir).Run())
+		must.NoError(t, exec.CommandContext(ctx, "cp", "-a", filepath.Join(n.DataDir(), name), c.Dir).Run())
 	}
-	must(t, lab.StartNodes(ctx, n))
+	must.NoError(t, lab.StartNodes(ctx, n))
 	return func() {
 		endNodes(ctx, t, c.Cluster)
 		for _, name := range names {
 			used, other := filepath.Join(n.DataDir(), name), filepath.Join(c.Dir, filepath.Base(name))
-			must(t, os.Rename(used, other+".next"))
-			must(t, os.Rename(other, used))
-			must(t, os.Rename(other+".next", other))
+			must.NoError(t, os.Rename(used, other+".next"))
+			must.NoError(t, os.Rename(other, used))
+			must.NoError(t, os.Rename(other+".next", other))
 		}
 	}
 }
@@ -82,21 +83,21 @@ func TestDiskNodeKeepsWhatTheMetadataForgets(t *testing.T) {
 		c.write(ctx)
 
 		swap()
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 		c.wantAside(ctx, n, "late", 0)
 		if health := c.operate(ctx, "cluster", "health", "--wait", "--timeout", "2m"); !strings.Contains(health, "broker 1 has set aside") {
 			t.Errorf("health does not warn:\n%s", health)
 		}
 
 		var logs []string
-		must(t, lab.Await(ctx, "the backend's log to be set aside", func(context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the backend's log to be set aside", func(context.Context) (bool, string) {
 			logs, _ = filepath.Glob(filepath.Join(n.TopicsDir(c.Backend), "current*"))
 			return len(logs) == 1 && strings.Contains(logs[0], ".before-"), fmt.Sprint(logs)
 		}))
 
 		swap()
-		must(t, os.Rename(logs[0], filepath.Join(n.TopicsDir(c.Backend), "current"))) // as docs/operations/aside.md says
-		must(t, c.Start(ctx))
+		must.NoError(t, os.Rename(logs[0], filepath.Join(n.TopicsDir(c.Backend), "current"))) // as docs/operations/aside.md says
+		must.NoError(t, c.Start(ctx))
 		c.verify(ctx)
 	})
 }
@@ -110,7 +111,7 @@ func TestDiskObserversKeepWhatTheMetadataForgets(t *testing.T) {
 		c.write(ctx)
 		swap()
 		recoverNode(ctx, t, c.Node(1), "yes\nlab\n")
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 		for _, n := range observers {
 			c.wantAside(ctx, n, "late", 0)
 		}
@@ -125,18 +126,18 @@ func TestDiskDecisionsFreeSpaceOnANodeThatWasDown(t *testing.T) {
 		c.create(ctx, "x-carried", c.Backend, c.Nodes()...)
 		c.create(ctx, "x-moved", lab.ISR, c.Node(1), late)
 		c.write(ctx)
-		must(t, late.Stop(ctx))
+		must.NoError(t, late.Stop(ctx))
 		c.operate(ctx, "topic", "delete", "x-deleted", "x-carried")
 		c.operate(ctx, "topic", "reassign", "x-moved", "--from", "3", "--to", "2", "--wait")
 		client, err := lab.Client(c.live()...)
-		must(t, err)
+		must.NoError(t, err)
 		defer client.Close()
 		for n := range 40 { // several snapshots later
-			must(t, setQuota(ctx, kadm.NewClient(client), fmt.Sprint("client-", n)))
+			must.NoError(t, setQuota(ctx, kadm.NewClient(client), fmt.Sprint("client-", n)))
 		}
-		must(t, lab.StartNodes(ctx, late))
+		must.NoError(t, lab.StartNodes(ctx, late))
 		c.awaitLog(ctx, late, "metadata snapshot installed")
-		must(t, lab.Await(ctx, "the space to be freed", func(context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the space to be freed", func(context.Context) (bool, string) {
 			left, err := filepath.Glob(filepath.Join(late.DataDir(), "x-*"))
 			carried, _ := filepath.Glob(filepath.Join(late.TopicsDir(c.Backend), "*"))
 			return err == nil && len(left)+len(carried) == 0, fmt.Sprint(left, carried, err)
@@ -156,17 +157,17 @@ func TestDiskRecordsLostToAnElectionCanBeProducedAgain(t *testing.T) {
 		complete, behind := replicas[0], replicas[1]
 		c.create(ctx, "a", lab.ISR, replicas...)
 		c.write(ctx)
-		must(t, behind.Stop(ctx))
+		must.NoError(t, behind.Stop(ctx))
 		c.write(ctx)
-		must(t, complete.End())
-		must(t, lab.StartNodes(ctx, behind))
-		must(t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
+		must.NoError(t, complete.End())
+		must.NoError(t, lab.StartNodes(ctx, behind))
+		must.NoError(t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
 			out, errs, _ := c.Run(ctx, "topic", "elect", "a", "--unclean", "--bootstrap", c.Node(1).Client)
 			leader, err := c.Leader(ctx, behind, "a", 0)
 			return leader == behind, fmt.Sprint(out, errs, err)
 		}))
-		must(t, lab.StartNodes(ctx, complete))
-		must(t, complete.AwaitTopic(ctx, "a", 2))
+		must.NoError(t, lab.StartNodes(ctx, complete))
+		must.NoError(t, complete.AwaitTopic(ctx, "a", 2))
 
 		name := c.wantAside(ctx, complete, "a", 100)
 		c.operate(ctx, "aside", "read", name, "--produce", "a")

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // rotting is a cluster with a topic of each kind of replication. Each record is a batch, and names its offset.
@@ -33,11 +34,11 @@ func newRotting(ctx context.Context, t *testing.T, backend string, nodes int) *r
 	r := &rotting{T: t, topics: []string{"isr"}}
 	r.c = start(t, lab.Options{Backend: backend, Nodes: nodes, Kafka: map[string]any{"offsets.topic.num.partitions": 1}})
 	configs := map[string]*string{"internal.segment.bytes": new("4096"), "index.interval.bytes": new("512"), "quorate.replication": new("isr")}
-	must(t, r.c.CreateTopic(ctx, r.c.Node(1), "isr", 1, int16(nodes), configs))
+	must.NoError(t, r.c.CreateTopic(ctx, r.c.Node(1), "isr", 1, int16(nodes), configs))
 	if nodes > 1 {
 		r.topics, configs["quorate.replication"] = append(r.topics, "agreed"), &backend
-		must(t, r.c.CreateTopic(ctx, r.c.Node(1), "agreed", 1, 3, configs))
-		must(t, r.c.AwaitReplication(ctx, backend, "agreed"))
+		must.NoError(t, r.c.CreateTopic(ctx, r.c.Node(1), "agreed", 1, 3, configs))
+		must.NoError(t, r.c.AwaitReplication(ctx, backend, "agreed"))
 	}
 	r.produce(ctx, 50)
 	return r
@@ -46,7 +47,7 @@ func newRotting(ctx context.Context, t *testing.T, backend string, nodes int) *r
 func (r *rotting) client(opts ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(r.c.Bootstrap()...), kgo.MetadataMinAge(50*time.Millisecond),
 		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
-	must(r.T, err)
+	must.NoError(r.T, err)
 	return client
 }
 
@@ -55,7 +56,7 @@ func (r *rotting) produce(ctx context.Context, count int) {
 	defer client.Close()
 	for range count {
 		for _, topic := range r.topics {
-			must(r.T, client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(rotValue(r.written))}).FirstErr())
+			must.NoError(r.T, client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(rotValue(r.written))}).FirstErr())
 		}
 		r.written++
 	}
@@ -64,7 +65,7 @@ func (r *rotting) produce(ctx context.Context, count int) {
 // find waits until a node's segments hold a text, and returns its place.
 func (r *rotting) find(ctx context.Context, n *lab.Node, topic, text string) (file string, at int) {
 	r.Helper()
-	must(r.T, lab.Await(ctx, fmt.Sprintf("%.8s in %s on node %d", text, topic, n.ID), func(context.Context) (bool, string) {
+	must.NoError(r.T, lab.Await(ctx, fmt.Sprintf("%.8s in %s on node %d", text, topic, n.ID), func(context.Context) (bool, string) {
 		names, err := filepath.Glob(filepath.Join(n.DataDir(), topic+"-0", "*.log"))
 		for _, file = range names {
 			content, _ := os.ReadFile(file) // a repair may be replacing it
@@ -81,9 +82,9 @@ func (r *rotting) flip(ctx context.Context, n *lab.Node, topic, text string) {
 	r.Helper()
 	name, at := r.find(ctx, n, topic, text)
 	f, err := os.OpenFile(name, os.O_WRONLY, 0)
-	must(r.T, err)
+	must.NoError(r.T, err)
 	_, err = f.WriteAt([]byte{text[4] ^ 1}, int64(at+4))
-	must(r.T, errors.Join(err, f.Close()))
+	must.NoError(r.T, errors.Join(err, f.Close()))
 }
 
 // wantRecords reads the offsets [from, to) without checking CRCs, as kcat does.
@@ -99,14 +100,14 @@ func (r *rotting) wantRecords(ctx context.Context, topic string, from, to int) {
 			}
 			from++
 		}
-		must(r.T, ctx.Err())
+		must.NoError(r.T, ctx.Err())
 	}
 }
 
 // awaitCommand runs quorate until it has an outcome and prints a text.
 func (r *rotting) awaitCommand(ctx context.Context, succeeds bool, text, command string) {
 	r.Helper()
-	must(r.T, lab.Await(ctx, command+" to print "+text, func(ctx context.Context) (bool, string) { return r.try(ctx, succeeds, text, command) }))
+	must.NoError(r.T, lab.Await(ctx, command+" to print "+text, func(ctx context.Context) (bool, string) { return r.try(ctx, succeeds, text, command) }))
 }
 
 func (r *rotting) command(ctx context.Context, succeeds bool, text, command string) {
@@ -124,7 +125,7 @@ func (r *rotting) try(ctx context.Context, succeeds bool, text, command string) 
 }
 
 func (r *rotting) leader(ctx context.Context, topic string) (n *lab.Node) {
-	must(r.T, lab.Await(ctx, "a leader of "+topic, func(ctx context.Context) (bool, string) {
+	must.NoError(r.T, lab.Await(ctx, "a leader of "+topic, func(ctx context.Context) (bool, string) {
 		var err error
 		n, err = r.c.Leader(ctx, r.c.Node(1), topic, 0)
 		return err == nil && n != nil, fmt.Sprint(err)
@@ -137,7 +138,7 @@ func (r *rotting) wantHealed(ctx context.Context) {
 	for _, topic := range r.topics {
 		r.wantRecords(ctx, topic, 0, r.written)
 	}
-	must(r.T, r.c.AwaitSameLogs(ctx, r.topics...))
+	must.NoError(r.T, r.c.AwaitSameLogs(ctx, r.topics...))
 	r.awaitCommand(ctx, true, "no-damage", "cluster health")
 }
 
@@ -168,7 +169,7 @@ func (r *rotting) underAReader(ctx context.Context) {
 		r.flip(ctx, leader, topic, rotValue(r.written-1))
 		r.wantRecords(ctx, topic, 0, r.written)
 		r.find(ctx, leader, topic, rotValue(r.written-1))
-		must(r.T, lab.Await(ctx, "another leader of "+topic, func(ctx context.Context) (bool, string) { return r.leader(ctx, topic) != leader, "" }))
+		must.NoError(r.T, lab.Await(ctx, "another leader of "+topic, func(ctx context.Context) (bool, string) { return r.leader(ctx, topic) != leader, "" }))
 		r.flip(ctx, r.leader(ctx, topic), topic, rotValue(3))
 	}
 	r.wantHealed(ctx)
@@ -179,7 +180,7 @@ func (r *rotting) onEveryRunningNode(ctx context.Context) {
 		r.flip(ctx, n, "isr", rotValue(n.ID))
 	}
 	r.command(ctx, true, "repaired ", "cluster scrub isr --bytes-per-second 50000000")
-	must(r.T, r.c.AwaitSameLogs(ctx, "isr"))
+	must.NoError(r.T, r.c.AwaitSameLogs(ctx, "isr"))
 
 	for _, n := range r.c.Nodes() {
 		r.flip(ctx, n, "agreed", rotValue(n.ID))
@@ -188,7 +189,7 @@ func (r *rotting) onEveryRunningNode(ctx context.Context) {
 	defer client.Close()
 	for _, interval := range []string{"1000", "0"} {
 		_, err := kadm.NewClient(client).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.scrub.interval.ms", Value: &interval}})
-		must(r.T, err)
+		must.NoError(r.T, err)
 		for _, n := range r.c.Nodes() {
 			r.find(ctx, n, "agreed", rotValue(n.ID))
 		}
@@ -203,25 +204,25 @@ func (r *rotting) onEveryStoppedNode(ctx context.Context) {
 	defer client.Close()
 	groups := []string{"group-one", "group-two", "group-three"}
 	for _, group := range groups {
-		must(r.T, kadm.NewClient(client).CommitAllOffsets(ctx, group, kadm.Offsets{"isr": {0: {Topic: "isr", At: 7, LeaderEpoch: -1}}}))
+		must.NoError(r.T, kadm.NewClient(client).CommitAllOffsets(ctx, group, kadm.Offsets{"isr": {0: {Topic: "isr", At: 7, LeaderEpoch: -1}}}))
 	}
 	for _, n := range r.c.Nodes() {
 		r.find(ctx, n, "__consumer_offsets", groups[2])
 		r.find(ctx, n, "agreed", rotValue(r.written-1))
 	}
-	must(r.T, errors.Join(r.c.Node(1).Stop(ctx), r.c.Node(2).Kill(), r.c.Node(3).Kill()))
+	must.NoError(r.T, errors.Join(r.c.Node(1).Stop(ctx), r.c.Node(2).Kill(), r.c.Node(3).Kill()))
 	for _, topic := range r.topics {
-		must(r.T, func(name string, at int) error { return os.Truncate(name, int64(at)) }(r.find(ctx, r.c.Node(1), topic, rotValue(r.written-2))))
+		must.NoError(r.T, func(name string, at int) error { return os.Truncate(name, int64(at)) }(r.find(ctx, r.c.Node(1), topic, rotValue(r.written-2))))
 		name, _ := r.find(ctx, r.c.Node(2), topic, rotValue(20))
-		must(r.T, os.Remove(name))
+		must.NoError(r.T, os.Remove(name))
 		r.flip(ctx, r.c.Node(3), topic, rotValue(8))
 	}
 	for i, n := range r.c.Nodes() {
 		r.flip(ctx, n, "__consumer_offsets", groups[i])
 	}
-	must(r.T, r.c.Start(ctx))
+	must.NoError(r.T, r.c.Start(ctx))
 	for _, group := range groups {
-		must(r.T, lab.Await(ctx, "the offset of "+group, func(ctx context.Context) (bool, string) {
+		must.NoError(r.T, lab.Await(ctx, "the offset of "+group, func(ctx context.Context) (bool, string) {
 			offsets, err := kadm.NewClient(client).FetchOffsets(ctx, group)
 			return offsets["isr"][0].At == 7, fmt.Sprint(offsets, err)
 		}))
@@ -239,11 +240,11 @@ func (r *rotting) withoutACopy(ctx context.Context) {
 	}
 	r.command(ctx, false, "no-copy", "cluster scrub")
 	last := r.c.Node(len(r.c.Nodes()))
-	must(r.T, last.Stop(ctx))
+	must.NoError(r.T, last.Stop(ctx))
 	if last.ID > 1 {
 		r.command(ctx, false, "may have a good copy", "cluster skip-damage isr --partition 0 --offsets 30-30")
 	}
-	must(r.T, lab.StartNodes(ctx, last))
+	must.NoError(r.T, lab.StartNodes(ctx, last))
 	r.produce(ctx, 1)
 	for _, topic := range r.topics {
 		skip := "cluster skip-damage " + topic + " --partition 0 --offsets "
@@ -267,10 +268,10 @@ func (r *rotting) onTheReplicaThatStays(ctx context.Context) {
 		moves.Assign(topic, 0, []int32{1})
 	}
 	moved, err := kadm.NewClient(client).AlterPartitionAssignments(ctx, moves)
-	must(r.T, errors.Join(err, moved.Error()))
+	must.NoError(r.T, errors.Join(err, moved.Error()))
 	for _, topic := range r.topics {
 		for _, n := range r.c.Node(1).Others() {
-			must(r.T, lab.Await(ctx, "the space of "+topic+" to be freed", func(context.Context) (bool, string) {
+			must.NoError(r.T, lab.Await(ctx, "the space of "+topic+" to be freed", func(context.Context) (bool, string) {
 				left, err := filepath.Glob(filepath.Join(n.DataDir(), topic+"-0*", "partition.metadata"))
 				return len(left) == 0, fmt.Sprint(left, err)
 			}))

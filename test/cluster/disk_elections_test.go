@@ -16,17 +16,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // awaitCandidates waits until DescribeTopicPartitions shows an ISR of some size, and an ELR.
 func (c tally) awaitCandidates(ctx context.Context, topic string, isr int, elr ...int32) {
 	c.t.Helper()
 	client, err := lab.Client(c.live()...)
-	must(c.t, err)
+	must.NoError(c.t, err)
 	defer client.Close()
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: topic}}
-	must(c.t, lab.Await(ctx, fmt.Sprintf("an ISR of %d and the ELR %v", isr, elr), func(ctx context.Context) (bool, string) {
+	must.NoError(c.t, lab.Await(ctx, fmt.Sprintf("an ISR of %d and the ELR %v", isr, elr), func(ctx context.Context) (bool, string) {
 		resp, err := req.RequestWith(ctx, client.SeedBrokers()[0])
 		if err != nil || len(resp.Topics[0].Partitions) == 0 {
 			return false, fmt.Sprint(err)
@@ -39,12 +40,12 @@ func (c tally) awaitCandidates(ctx context.Context, topic string, isr int, elr .
 // leaveLastInSync stops the nodes in turn, so that node 1 lacks records and node 3 is alone in every ISR.
 func (c tally) leaveLastInSync(ctx context.Context, topic string, elr ...int32) {
 	c.t.Helper()
-	must(c.t, c.Node(1).Stop(ctx))
-	must(c.t, c.Node(2).AwaitPartitions(ctx, "in-sync replicas", func(p lab.Partition) bool { return p.Now == lab.ISR }, topic))
+	must.NoError(c.t, c.Node(1).Stop(ctx))
+	must.NoError(c.t, c.Node(2).AwaitPartitions(ctx, "in-sync replicas", func(p lab.Partition) bool { return p.Now == lab.ISR }, topic))
 	c.write(ctx)
-	must(c.t, c.Node(2).Stop(ctx))
+	must.NoError(c.t, c.Node(2).Stop(ctx))
 	c.awaitCandidates(ctx, topic, 1, elr...)
-	must(c.t, c.Node(3).Kill())
+	must.NoError(c.t, c.Node(3).Kill())
 }
 
 func TestDiskReplicaThatLostRecordsDoesNotLead(t *testing.T) {
@@ -56,17 +57,17 @@ func TestDiskReplicaThatLostRecordsDoesNotLead(t *testing.T) {
 					c.create(ctx, topic, lab.ISR, last, c.Node(1), c.Node(2))
 				}
 				c.write(ctx)
-				must(t, last.Stop(ctx))
-				must(t, os.CopyFS(copies, os.DirFS(filepath.Join(last.DataDir(), "older-0"))))
-				must(t, lab.StartNodes(ctx, last))
+				must.NoError(t, last.Stop(ctx))
+				must.NoError(t, os.CopyFS(copies, os.DirFS(filepath.Join(last.DataDir(), "older-0"))))
+				must.NoError(t, lab.StartNodes(ctx, last))
 				awaitReplicated(ctx, t, c.Cluster, "moved", "older")
 				c.leaveLastInSync(ctx, "moved", 2)
 				for _, dir := range []string{"moved-0", "older-0"} {
-					must(t, os.RemoveAll(filepath.Join(last.DataDir(), dir)))
+					must.NoError(t, os.RemoveAll(filepath.Join(last.DataDir(), dir)))
 				}
-				must(t, os.CopyFS(filepath.Join(last.DataDir(), "older-0"), os.DirFS(copies)))
+				must.NoError(t, os.CopyFS(filepath.Join(last.DataDir(), "older-0"), os.DirFS(copies)))
 
-				must(t, lab.StartNodes(ctx, last, c.Node(1), c.Node(2)))
+				must.NoError(t, lab.StartNodes(ctx, last, c.Node(1), c.Node(2)))
 				c.write(ctx)
 				awaitReplicated(ctx, t, c.Cluster, "moved", "older")
 				c.verify(ctx)
@@ -82,7 +83,7 @@ func TestDiskEligibleReplicaLeadsByItself(t *testing.T) {
 		c.write(ctx)
 		c.leaveLastInSync(ctx, "carried", 2)
 
-		must(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
+		must.NoError(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
 		c.write(ctx)
 		c.verify(ctx)
 		c.awaitCandidates(ctx, "plain", 2)
@@ -96,10 +97,10 @@ func TestDiskUncleanElectionPicksTheMostCompleteCopy(t *testing.T) {
 		c.write(ctx)
 		c.leaveLastInSync(ctx, "orders") // node 3 could acknowledge alone, so no other replica is eligible
 
-		must(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
+		must.NoError(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
 		c.awaitLeader(ctx, -1, "orders", "allowed")
 		c.configure(ctx, "allowed", "unclean.leader.election.enable", "true")
-		must(t, c.AwaitPartitions(ctx, "with a leader", hasLeader, "allowed"))
+		must.NoError(t, c.AwaitPartitions(ctx, "with a leader", hasLeader, "allowed"))
 		c.awaitLeader(ctx, -1, "orders")
 		if out, err := exec.CommandContext(ctx, binary, "topic", "elect", "orders", "--unclean", "--bootstrap", c.Node(1).Client).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
@@ -128,17 +129,17 @@ func TestDiskCrashedReplicaReturnsAlone(t *testing.T) {
 	awaitReplicated(ctx, t, c.Cluster, "carried")
 	endNodes(ctx, t, c.Cluster)
 
-	must(t, lab.StartNodes(ctx, first))
+	must.NoError(t, lab.StartNodes(ctx, first))
 	c.awaitLeader(ctx, 1, "always") // the controller has stopped waiting for the others
-	must(t, c.AwaitPartitions(ctx, "led without a majority", func(p lab.Partition) bool { return p.Now == lab.ISR && p.Leader == 1 }, "carried"))
+	must.NoError(t, c.AwaitPartitions(ctx, "led without a majority", func(p lab.Partition) bool { return p.Now == lab.ISR && p.Leader == 1 }, "carried"))
 	c.awaitLog(ctx, first, "no live replica is known to be complete")
 	c.electUnclean(ctx, first, "forced")
 	c.awaitLeader(ctx, 1, "forced")
 	c.awaitLeader(ctx, -1, "interval", "os")
 
-	must(t, lab.StartNodes(ctx, others[0]))
-	must(t, c.AwaitPartitions(ctx, "with a leader", hasLeader, "interval", "os"))
-	must(t, lab.StartNodes(ctx, others[1]))
+	must.NoError(t, lab.StartNodes(ctx, others[0]))
+	must.NoError(t, c.AwaitPartitions(ctx, "with a leader", hasLeader, "interval", "os"))
+	must.NoError(t, lab.StartNodes(ctx, others[1]))
 	c.verify(ctx)
 }
 
@@ -147,15 +148,15 @@ func hasLeader(p lab.Partition) bool { return p.Leader >= 0 }
 // awaitLeader waits until a node leads the topics, or none if id is -1.
 func (c tally) awaitLeader(ctx context.Context, id int32, topics ...string) {
 	c.t.Helper()
-	must(c.t, c.AwaitPartitions(ctx, fmt.Sprint("with the leader ", id), func(p lab.Partition) bool { return p.Leader == id }, topics...))
+	must.NoError(c.t, c.AwaitPartitions(ctx, fmt.Sprint("with the leader ", id), func(p lab.Partition) bool { return p.Leader == id }, topics...))
 }
 
 func (c tally) configure(ctx context.Context, topic, key, value string) {
 	c.t.Helper()
 	client, err := lab.Client(c.live()...)
-	must(c.t, err)
+	must.NoError(c.t, err)
 	defer client.Close()
 	altered, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: key, Value: &value}}, topic)
-	must(c.t, err)
-	must(c.t, altered[0].Err)
+	must.NoError(c.t, err)
+	must.NoError(c.t, altered[0].Err)
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -25,14 +26,14 @@ const (
 func (c tally) stopEach(ctx context.Context, nodes ...*lab.Node) {
 	c.t.Helper()
 	for _, n := range nodes {
-		must(c.t, n.Stop(ctx))
+		must.NoError(c.t, n.Stop(ctx))
 	}
 }
 
 // awaitUnready waits until /readyz gives a reason.
 func (c tally) awaitUnready(ctx context.Context, n *lab.Node, reason string) {
 	c.t.Helper()
-	must(c.t, lab.Await(ctx, fmt.Sprintf("node %d to be unready because of %q", n.ID, reason), func(ctx context.Context) (bool, string) {
+	must.NoError(c.t, lab.Await(ctx, fmt.Sprintf("node %d to be unready because of %q", n.ID, reason), func(ctx context.Context) (bool, string) {
 		ready, why := n.Ready(ctx)
 		if !n.Running() {
 			c.t.Fatal(why)
@@ -45,10 +46,10 @@ func (c tally) awaitUnready(ctx context.Context, n *lab.Node, reason string) {
 func (c tally) unmount(n *lab.Node) (mount func()) {
 	c.t.Helper()
 	hidden := filepath.Join(c.t.TempDir(), "volume")
-	must(c.t, os.Rename(n.DataDir(), hidden))
+	must.NoError(c.t, os.Rename(n.DataDir(), hidden))
 	return func() {
-		must(c.t, os.RemoveAll(n.DataDir()))
-		must(c.t, os.Rename(hidden, n.DataDir()))
+		must.NoError(c.t, os.RemoveAll(n.DataDir()))
+		must.NoError(c.t, os.Rename(hidden, n.DataDir()))
 	}
 }
 
@@ -57,20 +58,20 @@ func (c tally) snapshot(ctx context.Context, n *lab.Node, part string) (rollBack
 	c.t.Helper()
 	dir, saved := filepath.Join(n.DataDir(), part), filepath.Join(c.t.TempDir(), "copy")
 	if n.Running() {
-		must(c.t, n.Pause())
-		defer func() { must(c.t, n.Resume()) }()
+		must.NoError(c.t, n.Pause())
+		defer func() { must.NoError(c.t, n.Resume()) }()
 	}
-	must(c.t, exec.CommandContext(ctx, "cp", "-a", dir, saved).Run())
+	must.NoError(c.t, exec.CommandContext(ctx, "cp", "-a", dir, saved).Run())
 	return func() {
-		must(c.t, os.RemoveAll(dir))
-		must(c.t, os.Rename(saved, dir))
+		must.NoError(c.t, os.RemoveAll(dir))
+		must.NoError(c.t, os.Rename(saved, dir))
 	}
 }
 
 // wantRejoined waits until n votes with a later replica than before, and every record is there.
 func (c tally) wantRejoined(ctx context.Context, n *lab.Node, before uint64) (replica uint64) {
 	c.t.Helper()
-	must(c.t, n.AwaitReady(ctx))
+	must.NoError(c.t, n.AwaitReady(ctx))
 	if replica = awaitMembers(ctx, c.t, c.Nodes(), runningIDs(c.Cluster)...)[n.ID]; replica <= before {
 		c.t.Errorf("node %d votes as replica %d, want a later one than %d", n.ID, replica, before)
 	}
@@ -87,15 +88,15 @@ func TestDiskEmptyFounderTakesNoSeat(t *testing.T) {
 		c.create(ctx, "late", lab.ISR, emptied, complete)
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
-		must(t, os.RemoveAll(emptied.DataDir()))
+		must.NoError(t, os.RemoveAll(emptied.DataDir()))
 
-		must(t, emptied.Start())
+		must.NoError(t, emptied.Start())
 		c.awaitUnready(ctx, emptied, "a new cluster needs a majority")
 		wantNoPlugin(t, emptied)
-		must(t, behind.Start())
+		must.NoError(t, behind.Start())
 		wantRefusal(ctx, t, emptied, saysEmpty)
-		must(t, emptied.Rejoin(behind))
-		must(t, lab.StartNodes(ctx, emptied, complete))
+		must.NoError(t, emptied.Rejoin(behind))
+		must.NoError(t, lab.StartNodes(ctx, emptied, complete))
 		c.wantRejoined(ctx, emptied, 3)
 	})
 }
@@ -106,26 +107,26 @@ func TestDiskTwoFoundingsRefuseEachOther(t *testing.T) {
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
 		mountOne, mountTwo := c.unmount(c.Node(1)), c.unmount(c.Node(2))
-		must(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
+		must.NoError(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
 
-		must(t, c.Node(3).Start())
+		must.NoError(t, c.Node(3).Start())
 		c.awaitUnready(ctx, c.Node(3), saysForeign)
 		for _, n := range c.Nodes() {
 			c.awaitLog(ctx, n, saysForeign)
 		}
-		must(t, c.Node(1).AwaitReady(ctx))
+		must.NoError(t, c.Node(1).AwaitReady(ctx))
 
-		must(t, c.Node(1).Kill())
-		must(t, c.Node(2).Kill())
-		must(t, lab.Await(ctx, "the plugins to exit", func(context.Context) (bool, string) {
+		must.NoError(t, c.Node(1).Kill())
+		must.NoError(t, c.Node(2).Kill())
+		must.NoError(t, lab.Await(ctx, "the plugins to exit", func(context.Context) (bool, string) {
 			pids, err := c.Node(1).Plugins()
 			more, _ := c.Node(2).Plugins()
 			return err == nil && len(pids)+len(more) == 0, fmt.Sprint(pids, more, err)
 		}))
 		mountOne()
 		mountTwo()
-		must(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
-		must(t, c.Node(3).AwaitReady(ctx))
+		must.NoError(t, lab.StartNodes(ctx, c.Node(1), c.Node(2)))
+		must.NoError(t, c.Node(3).AwaitReady(ctx))
 		c.verify(ctx)
 	})
 }
@@ -137,12 +138,12 @@ func TestDiskGrownFirstNodeFoundsAlone(t *testing.T) {
 		c.create(ctx, "early", lab.ISR, c.Nodes()...)
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
-		must(t, os.RemoveAll(first.DataDir()))
-		must(t, lab.StartNodes(ctx, first))
-		must(t, lab.StartNodes(ctx, joined...))
+		must.NoError(t, os.RemoveAll(first.DataDir()))
+		must.NoError(t, lab.StartNodes(ctx, first))
+		must.NoError(t, lab.StartNodes(ctx, joined...))
 		c.awaitUnready(ctx, first, saysForeign)
 		c.awaitLog(ctx, joined[0], saysForeign)
-		must(t, first.Kill())
+		must.NoError(t, first.Kill())
 		c.verify(ctx)
 	})
 }
@@ -159,17 +160,17 @@ func TestDiskOlderCopyRejoinsWithItsPartitions(t *testing.T) {
 		later.write(ctx)
 		// The peers must have recorded a later state: a copy from the last half second before they crash goes unnoticed.
 		c.stopEach(ctx, older)
-		must(t, lab.StartNodes(ctx, older))
+		must.NoError(t, lab.StartNodes(ctx, older))
 		awaitReplicated(ctx, t, c.Cluster, "later")
 		c.stopEach(ctx, older)
 		endNodes(ctx, t, c.Cluster)
 		rollBack()
 
-		must(t, older.Start())
+		must.NoError(t, older.Start())
 		c.awaitUnready(ctx, older, "does not know of a leader")
-		must(t, c.Node(1).Start())
+		must.NoError(t, c.Node(1).Start())
 		c.awaitUnready(ctx, older, saysOldCopy)
-		must(t, lab.StartNodes(ctx, c.Node(2)))
+		must.NoError(t, lab.StartNodes(ctx, c.Node(2)))
 		c.wantRejoined(ctx, older, 3)
 		later.verify(ctx)
 	})
@@ -180,9 +181,9 @@ func TestDiskMetadataLogIsRepairedFromTheOthers(t *testing.T) {
 		n, log := c.Node(3), filepath.Join("consensus", c.Backend)
 		c.stopEach(ctx, n)
 		rollBack := c.snapshot(ctx, n, log)
-		must(t, lab.StartNodes(ctx, n))
+		must.NoError(t, lab.StartNodes(ctx, n))
 		c.stopEach(ctx, n) // records a position beyond the copy, which a crash within half a second would not
-		must(t, lab.StartNodes(ctx, n))
+		must.NoError(t, lab.StartNodes(ctx, n))
 		c.create(ctx, "only", lab.ISR, n)
 		c.create(ctx, "carried", c.Backend, c.Nodes()...)
 		c.create(ctx, "carried-alone", c.Backend, n)
@@ -190,13 +191,13 @@ func TestDiskMetadataLogIsRepairedFromTheOthers(t *testing.T) {
 
 		endNodes(ctx, t, c.Cluster)
 		rollBack()
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 		replica := c.wantRejoined(ctx, n, 3)
 
 		for _, spoil := range []func(string) error{spoilSegments, os.RemoveAll} {
 			c.stopEach(ctx, n)
-			must(t, spoil(filepath.Join(n.DataDir(), log)))
-			must(t, n.Start())
+			must.NoError(t, spoil(filepath.Join(n.DataDir(), log)))
+			must.NoError(t, n.Start())
 			replica = c.wantRejoined(ctx, n, replica)
 		}
 		if kept, _ := filepath.Glob(filepath.Join(n.DataDir(), log+".before-*")); len(kept) != 2 {
@@ -229,22 +230,22 @@ func TestDiskObserversRefuseMetadataThatWentBack(t *testing.T) {
 		c.stopEach(ctx, observers[0], observers[1], voter)
 		mount := c.unmount(voter)
 		rollBack()
-		must(t, observers[0].Start())
-		must(t, lab.StartNodes(ctx, voter))
-		must(t, observers[1].Start())
+		must.NoError(t, observers[0].Start())
+		must.NoError(t, lab.StartNodes(ctx, voter))
+		must.NoError(t, observers[1].Start())
 		for _, n := range observers {
 			wantRefusal(ctx, t, n, "has gone back without a restore")
 		}
 
 		endNodes(ctx, t, c.Cluster)
-		must(t, os.RemoveAll(voter.DataDir()))
-		must(t, lab.StartNodes(ctx, voter))
-		must(t, observers[0].Start())
+		must.NoError(t, os.RemoveAll(voter.DataDir()))
+		must.NoError(t, lab.StartNodes(ctx, voter))
+		must.NoError(t, observers[0].Start())
 		c.awaitUnready(ctx, observers[0], saysForeign)
 
 		endNodes(ctx, t, c.Cluster)
 		mount()
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 		c.verify(ctx)
 	})
 }
@@ -257,11 +258,11 @@ func TestDiskRefusedJoinChangesNothing(t *testing.T) {
 		c.write(ctx)
 		c.stopEach(ctx, n)
 		mount := c.unmount(n)
-		must(t, n.Start())
+		must.NoError(t, n.Start())
 		c.awaitUnready(ctx, n, "find its data directory")
 		c.stopEach(ctx, n)
 		mount()
-		must(t, lab.StartNodes(ctx, n))
+		must.NoError(t, lab.StartNodes(ctx, n))
 		if after := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4); !maps.Equal(after, before) {
 			t.Errorf("the replicas are %v, want %v as before", after, before)
 		}
@@ -273,13 +274,13 @@ func TestDiskRefusedJoinChangesNothing(t *testing.T) {
 func TestDiskLearnerKeepsItsSeatAcrossARestart(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 5}, func(ctx context.Context, t *testing.T, c tally) {
 		leader, err := c.AwaitController(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		says(ctx, t, c.Cluster, true, "", "consensus", "demote", fmt.Sprint(leader.Others()[0].ID))
 		endNodes(ctx, t, c.Cluster)
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 		c.awaitLog(ctx, grow(ctx, t, c.Cluster, 1, "")[0], "expects this node as an observer")
 		status, err := leader.Consensus(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		if len(status.Config.Members) != 5 {
 			t.Errorf("the members are %s, want the five founders", members(status))
 		}
@@ -293,17 +294,17 @@ func TestLateFounder(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3, Proxies: true, ClusterTLS: true}, func(ctx context.Context, t *testing.T, c tally) {
 		endNodes(ctx, t, c.Cluster)
 		for _, n := range c.Nodes() {
-			must(t, os.RemoveAll(n.DataDir()))
+			must.NoError(t, os.RemoveAll(n.DataDir()))
 		}
 		late := c.Node(1)
-		must(t, lab.StartNodes(ctx, late.Others()...))
-		must(t, lab.StartNodes(ctx, late))
+		must.NoError(t, lab.StartNodes(ctx, late.Others()...))
+		must.NoError(t, lab.StartNodes(ctx, late))
 		if replica := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)[1]; replica != 1 {
 			t.Errorf("the late founder is replica %d, want 1", replica)
 		}
 		c.stopEach(ctx, late)
-		must(t, os.RemoveAll(late.DataDir()))
-		must(t, late.Start())
+		must.NoError(t, os.RemoveAll(late.DataDir()))
+		must.NoError(t, late.Start())
 		wantRefusal(ctx, t, late, saysEmpty)
 	})
 }
@@ -318,18 +319,18 @@ func TestWitnessOfAnOlderCopyComesLate(t *testing.T) {
 		c.write(ctx)
 		c.stopEach(ctx, older, witness)
 		rollBack()
-		must(t, lab.StartNodes(ctx, behind, older))
-		must(t, witness.Start())
+		must.NoError(t, lab.StartNodes(ctx, behind, older))
+		must.NoError(t, witness.Start())
 		wantRefusal(ctx, t, witness, "has continued from an old copy")
 		log, err := witness.Log()
-		must(t, err)
+		must.NoError(t, err)
 		if strings.Count(log, "backend started") != 1 {
 			t.Fatal("the witness started its backend, whose log the other history can overwrite")
 		}
 
 		endNodes(ctx, t, c.Cluster)
 		offline(ctx, t, []*lab.Node{witness}, 0, "recovered", "recover", "--yes", "--i-understand-that-data-may-be-lost")
-		must(t, lab.StartNodes(ctx, witness))
+		must.NoError(t, lab.StartNodes(ctx, witness))
 		c.verify(ctx)
 	})
 }
@@ -345,11 +346,11 @@ func TestVolumeIsMountedLate(t *testing.T) {
 			c.write(ctx)
 			c.stopEach(ctx, n)
 			mount := c.unmount(n)
-			must(t, lab.StartNodes(ctx, n))
+			must.NoError(t, lab.StartNodes(ctx, n))
 			c.write(ctx)
 			c.stopEach(ctx, n)
 			mount()
-			must(t, lab.StartNodes(ctx, n))
+			must.NoError(t, lab.StartNodes(ctx, n))
 			awaitReplicated(ctx, t, c.Cluster, role)
 		}
 		awaitQuorum(ctx, t, c.Node(1), 4, 1)

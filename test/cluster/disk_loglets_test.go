@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // tally is a cluster with topics of one partition, and counts what was acknowledged in each.
@@ -39,8 +40,8 @@ func withTally(t *testing.T, opts lab.Options, test func(ctx context.Context, t 
 
 func (c tally) create(ctx context.Context, topic, mechanism string, replicas ...*lab.Node) {
 	c.t.Helper()
-	must(c.t, c.CreateTopicOn(ctx, topic, 1, replicas...))
-	must(c.t, c.Move(ctx, mechanism, topic))
+	must.NoError(c.t, c.CreateTopicOn(ctx, topic, 1, replicas...))
+	must.NoError(c.t, c.Move(ctx, mechanism, topic))
 	c.written[topic] = 0
 }
 
@@ -61,7 +62,7 @@ func (c tally) writeMany(ctx context.Context, added int) {
 	c.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.live()...), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))
-	must(c.t, err)
+	must.NoError(c.t, err)
 	defer client.Close()
 	defer context.AfterFunc(ctx, client.Close)() // an idempotent producer does not give up by itself
 	var records []*kgo.Record
@@ -71,14 +72,14 @@ func (c tally) writeMany(ctx context.Context, added int) {
 		}
 		c.written[topic] += added
 	}
-	must(c.t, client.ProduceSync(ctx, records...).FirstErr())
+	must.NoError(c.t, client.ProduceSync(ctx, records...).FirstErr())
 }
 
 // verify waits until every topic serves exactly what was written.
 func (c tally) verify(ctx context.Context) {
 	c.t.Helper()
 	for topic, count := range c.written {
-		must(c.t, lab.Await(ctx, fmt.Sprint(count, " records in ", topic), func(ctx context.Context) (bool, string) {
+		must.NoError(c.t, lab.Await(ctx, fmt.Sprint(count, " records in ", topic), func(ctx context.Context) (bool, string) {
 			ctx, cancel := context.WithTimeout(ctx, lab.Slack*time.Second)
 			defer cancel()
 			records, err := lab.ReadPartition(ctx, c.live(), topic, 0)
@@ -99,13 +100,13 @@ func (c tally) carriedWithHistory(ctx context.Context, topics ...string) {
 		c.create(ctx, topic, lab.ISR, c.Nodes()...)
 	}
 	c.write(ctx)
-	must(c.t, c.Move(ctx, c.Backend, topics...))
+	must.NoError(c.t, c.Move(ctx, c.Backend, topics...))
 	c.write(ctx)
 }
 
 func (c tally) awaitLog(ctx context.Context, n *lab.Node, want string) {
 	c.t.Helper()
-	must(c.t, lab.Await(ctx, fmt.Sprintf("node %d to log %q", n.ID, want), func(context.Context) (bool, string) {
+	must.NoError(c.t, lab.Await(ctx, fmt.Sprintf("node %d to log %q", n.ID, want), func(context.Context) (bool, string) {
 		logged, err := n.Log()
 		return strings.Contains(logged, want), fmt.Sprint(err)
 	}))
@@ -118,10 +119,10 @@ func TestDiskLogletEndsAroundAReplacedMember(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3}, func(ctx context.Context, t *testing.T, c tally) {
 		c.carriedWithHistory(ctx, "a", "b", "c")
 		endNodes(ctx, t, c.Cluster)
-		must(t, replaceNode(c.Node(3), ""))
-		must(t, os.RemoveAll(filepath.Join(c.Node(1).DataDir(), "a-0")))
-		must(t, os.RemoveAll(filepath.Join(c.Node(2).DataDir(), "b-0")))
-		must(t, c.Start(ctx))
+		must.NoError(t, replaceNode(c.Node(3), ""))
+		must.NoError(t, os.RemoveAll(filepath.Join(c.Node(1).DataDir(), "a-0")))
+		must.NoError(t, os.RemoveAll(filepath.Join(c.Node(2).DataDir(), "b-0")))
+		must.NoError(t, c.Start(ctx))
 		c.write(ctx)
 		awaitReplicated(ctx, t, c.Cluster, "a", "b", "c")
 		c.verify(ctx)
@@ -140,20 +141,20 @@ func TestDiskLogletDoesNotWaitForLostMembers(t *testing.T) {
 		c.write(ctx)
 		awaitReplicated(ctx, t, c.Cluster, "kept", "lost")
 		for _, n := range observers {
-			must(t, n.End())
+			must.NoError(t, n.End())
 		}
 		for _, n := range replaced {
-			must(t, os.Rename(n.DataDir(), n.DataDir()+".lost"))
+			must.NoError(t, os.Rename(n.DataDir(), n.DataDir()+".lost"))
 		}
-		must(t, lab.StartNodes(ctx, replaced...))
+		must.NoError(t, lab.StartNodes(ctx, replaced...))
 		c.awaitLeader(ctx, 1, "kept")
 
 		c.awaitLeader(ctx, -1, "lost")
-		must(t, os.Rename(lost.DataDir(), lost.DataDir()+".lost"))
-		must(t, lost.Start())
+		must.NoError(t, os.Rename(lost.DataDir(), lost.DataDir()+".lost"))
+		must.NoError(t, lost.Start())
 		c.awaitUnready(ctx, lost, "quorate topic elect --unclean")
 		c.electUnclean(ctx, c.Node(1), "lost")
-		must(t, lost.AwaitReady(ctx))
+		must.NoError(t, lost.AwaitReady(ctx))
 		c.written["lost"] = 0
 		c.write(ctx)
 		c.verify(ctx)
@@ -179,19 +180,19 @@ func (c tally) olderCopyDoesNotVote(ctx context.Context, members []*lab.Node, di
 	t, complete, behind, older := c.t, members[0], members[1], members[2]
 	c.create(ctx, "a", c.Backend, members...)
 	c.write(ctx)
-	must(t, older.Stop(ctx))
+	must.NoError(t, older.Stop(ctx))
 	saved := filepath.Join(c.Dir, "saved")
-	must(t, exec.CommandContext(ctx, "cp", "-a", dir, saved).Run())
-	must(t, lab.StartNodes(ctx, older))
-	must(t, behind.Stop(ctx))
+	must.NoError(t, exec.CommandContext(ctx, "cp", "-a", dir, saved).Run())
+	must.NoError(t, lab.StartNodes(ctx, older))
+	must.NoError(t, behind.Stop(ctx))
 	c.write(ctx)
-	must(t, older.Stop(ctx))
-	must(t, complete.End())
-	must(t, os.RemoveAll(dir))
-	must(t, os.Rename(saved, dir))
-	must(t, lab.StartNodes(ctx, behind, older))
+	must.NoError(t, older.Stop(ctx))
+	must.NoError(t, complete.End())
+	must.NoError(t, os.RemoveAll(dir))
+	must.NoError(t, os.Rename(saved, dir))
+	must.NoError(t, lab.StartNodes(ctx, behind, older))
 	c.awaitLog(ctx, older, "older copy")
-	must(t, lab.StartNodes(ctx, complete))
+	must.NoError(t, lab.StartNodes(ctx, complete))
 	c.write(ctx)
 	awaitReplicated(ctx, t, c.Cluster, "a")
 	c.verify(ctx)
@@ -210,8 +211,8 @@ func TestLogletFormsAgainAfterDamageToItsBackend(t *testing.T) {
 		}
 		for _, damage := range []func() error{func() error { return os.RemoveAll(dir) }, func() error { return filepath.WalkDir(dir, garble) }} {
 			endNodes(ctx, t, c.Cluster)
-			must(t, damage())
-			must(t, c.Start(ctx))
+			must.NoError(t, damage())
+			must.NoError(t, c.Start(ctx))
 			c.write(ctx)
 			awaitReplicated(ctx, t, c.Cluster, "a")
 			c.verify(ctx)
@@ -227,14 +228,14 @@ func TestDiskRestoreAfterACrashKeepsConsensusTopics(t *testing.T) {
 		file := filepath.Join(c.Dir, "metadata.qa")
 		says(ctx, t, c.Cluster, true, "", "consensus", "snapshot", "save", file)
 		c.write(ctx)
-		must(t, c.Move(ctx, c.Backend, "carried"))
+		must.NoError(t, c.Move(ctx, c.Backend, "carried"))
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
 		for _, n := range c.Nodes() {
-			must(t, os.RemoveAll(filepath.Join(n.DataDir(), "consensus", c.Backend)))
+			must.NoError(t, os.RemoveAll(filepath.Join(n.DataDir(), "consensus", c.Backend)))
 		}
 		offline(ctx, t, c.Nodes(), 0, "Restored", "snapshot", "restore", "--file", file)
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 		c.write(ctx)
 		c.verify(ctx)
 	})
@@ -246,14 +247,14 @@ func TestDiskRecoverPrefersCompleteCopies(t *testing.T) {
 		c.create(ctx, "plain", lab.ISR, stale, observers[0], observers[1])
 		c.create(ctx, "carried", c.Backend, stale, observers[0], observers[1])
 		c.write(ctx)
-		must(t, stale.Kill())
+		must.NoError(t, stale.Kill())
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
 		offline(ctx, t, []*lab.Node{stale}, 0, "recovered", "recover", "--yes", "--i-understand-that-data-may-be-lost",
 			"--survivor", observers[0].DataDir(), "--survivor", observers[1].DataDir())
-		must(t, lab.StartNodes(ctx, stale))
-		must(t, stale.AwaitPartitions(ctx, "to wait for the observers", func(p lab.Partition) bool { return p.Leader < 0 && len(p.ISR) == 2 }, "plain", "carried"))
-		must(t, lab.StartNodes(ctx, observers...))
+		must.NoError(t, lab.StartNodes(ctx, stale))
+		must.NoError(t, stale.AwaitPartitions(ctx, "to wait for the observers", func(p lab.Partition) bool { return p.Leader < 0 && len(p.ISR) == 2 }, "plain", "carried"))
+		must.NoError(t, lab.StartNodes(ctx, observers...))
 		c.write(ctx)
 		c.verify(ctx)
 	})
@@ -263,10 +264,10 @@ func TestDiskUncleanElectionReadsTheBackendsLog(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 1, Joinable: true, TopicLimits: noCheckpoints}, func(ctx context.Context, t *testing.T, c tally) {
 		survivor, lost := c.Node(1), grow(ctx, t, c.Cluster, 2, "observer")
 		c.create(ctx, "a", c.Backend, lost[0], lost[1], survivor)
-		must(t, lost[1].Stop(ctx))
+		must.NoError(t, lost[1].Stop(ctx))
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
-		must(t, lab.StartNodes(ctx, survivor))
+		must.NoError(t, lab.StartNodes(ctx, survivor))
 		c.electUnclean(ctx, survivor, "a")
 		c.write(ctx)
 		c.verify(ctx)
@@ -280,10 +281,10 @@ func TestDiskNewAddresses(t *testing.T) {
 		if other == c.Backend {
 			other = backends[1]
 		}
-		must(t, c.Switch(ctx, other))
-		must(t, c.Node(3).Stop(ctx))
-		must(t, replaceNode(c.Node(3), ""))
-		must(t, lab.StartNodes(ctx, c.Node(3)))
+		must.NoError(t, c.Switch(ctx, other))
+		must.NoError(t, c.Node(3).Stop(ctx))
+		must.NoError(t, replaceNode(c.Node(3), ""))
+		must.NoError(t, lab.StartNodes(ctx, c.Node(3)))
 		voter, observer := grow(ctx, t, c.Cluster, 1, "voter")[0], grow(ctx, t, c.Cluster, 1, "observer")[0]
 		awaitQuorum(ctx, t, c.Node(1), 4, 1)
 		c.create(ctx, "plain", lab.ISR, c.Node(1), voter, observer)
@@ -291,20 +292,20 @@ func TestDiskNewAddresses(t *testing.T) {
 		c.write(ctx)
 		move := func(nodes ...*lab.Node) {
 			t.Helper()
-			must(t, c.Readdress(nodes...))
+			must.NoError(t, c.Readdress(nodes...))
 			for _, founder := range c.Nodes()[:2] {
-				must(t, founder.Edit(withoutPeers(voter.ID, observer.ID)))
+				must.NoError(t, founder.Edit(withoutPeers(voter.ID, observer.ID)))
 			}
-			must(t, lab.StartNodes(ctx, nodes...))
+			must.NoError(t, lab.StartNodes(ctx, nodes...))
 			c.write(ctx)
 			awaitReplicated(ctx, t, c.Cluster, "plain", "carried")
 			c.verify(ctx)
 		}
 		endNodes(ctx, t, c.Cluster)
 		move(c.Nodes()...)
-		must(t, voter.Stop(ctx))
+		must.NoError(t, voter.Stop(ctx))
 		move(voter)
-		must(t, lab.Await(ctx, "the log to have the new address", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the log to have the new address", func(ctx context.Context) (bool, string) {
 			status, err := c.Node(1).Consensus(ctx)
 			return strings.Contains(fmt.Sprint(status.Config), voter.Raft), fmt.Sprint(status.Config, err)
 		}))
@@ -324,11 +325,11 @@ func TestNodesExchangeTheirAddresses(t *testing.T) {
 		x, y, z := c.Node(1), c.Node(2), c.Node(3)
 		x.Raft, y.Raft, z.Raft = y.Raft, z.Raft, x.Raft
 		x.Broker, y.Broker, z.Broker = y.Broker, z.Broker, x.Broker
-		must(t, c.Readdress())
-		must(t, x.Start()) // alone, so that it finds only itself, at another node's former address
+		must.NoError(t, c.Readdress())
+		must.NoError(t, x.Start()) // alone, so that it finds only itself, at another node's former address
 		c.awaitLog(ctx, x, "waiting for other nodes before starting")
-		must(t, lab.StartNodes(ctx, y, z))
-		must(t, x.AwaitReady(ctx))
+		must.NoError(t, lab.StartNodes(ctx, y, z))
+		must.NoError(t, x.AwaitReady(ctx))
 		c.write(ctx)
 		awaitReplicated(ctx, t, c.Cluster, "a")
 		c.verify(ctx)

@@ -17,18 +17,19 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/test/must"
 )
 
 func (c tally) recoverFrom(ctx context.Context, n *lab.Node) {
 	c.t.Helper()
 	offline(ctx, c.t, []*lab.Node{n}, 0, "recovered", "recover", "--yes", "--i-understand-that-data-may-be-lost")
-	must(c.t, lab.StartNodes(ctx, n))
+	must.NoError(c.t, lab.StartNodes(ctx, n))
 }
 
 func (c tally) electUnclean(ctx context.Context, n *lab.Node, topic string) {
 	c.t.Helper()
-	must(c.t, c.SetReplication(ctx, lab.ISR, topic)) // one replica is no majority
-	must(c.t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
+	must.NoError(c.t, c.SetReplication(ctx, lab.ISR, topic)) // one replica is no majority
+	must.NoError(c.t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
 		out, errs, err := c.Run(ctx, "topic", "elect", topic, "--unclean", "-b", n.Client)
 		return err == nil && strings.Contains(out, "1 partition"), out + errs
 	}))
@@ -55,13 +56,13 @@ func TestDiskRemovedVoterStaysACandidate(t *testing.T) {
 		c.create(ctx, "forced", lab.ISR, crashed, removed)
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
-		must(t, lab.StartNodes(ctx, c.Node(1), crashed))
+		must.NoError(t, lab.StartNodes(ctx, c.Node(1), crashed))
 		says(ctx, t, c.Cluster, true, "", "consensus", "remove", "3")
 		c.electUnclean(ctx, crashed, "forced")
 		c.awaitLeader(ctx, -1, "a")
 
-		must(t, os.Rename(filepath.Join(removed.DataDir(), "consensus"), filepath.Join(c.Dir, "consensus")))
-		must(t, lab.StartNodes(ctx, removed))
+		must.NoError(t, os.Rename(filepath.Join(removed.DataDir(), "consensus"), filepath.Join(c.Dir, "consensus")))
+		must.NoError(t, lab.StartNodes(ctx, removed))
 		c.verify(ctx)
 	})
 }
@@ -73,8 +74,8 @@ func TestDiskLosesOnlyItsIdentityFile(t *testing.T) {
 		c.create(ctx, "only", lab.ISR, observer)
 		c.write(ctx)
 		endNodes(ctx, t, c.Cluster)
-		must(t, os.Remove(filepath.Join(voter.DataDir(), "identity")))
-		must(t, c.Start(ctx))
+		must.NoError(t, os.Remove(filepath.Join(voter.DataDir(), "identity")))
+		must.NoError(t, c.Start(ctx))
 		c.verify(ctx)
 	})
 }
@@ -91,20 +92,20 @@ func TestDiskObserverDoesNotRetireTheVoters(t *testing.T) {
 		for _, n := range voters {
 			backups = append(backups, c.snapshot(ctx, n, ""))
 		}
-		must(t, lab.StartNodes(ctx, voters...)) // first, so that the observer finds all of them in their new runs
-		must(t, lab.StartNodes(ctx, observer))
+		must.NoError(t, lab.StartNodes(ctx, voters...)) // first, so that the observer finds all of them in their new runs
+		must.NoError(t, lab.StartNodes(ctx, observer))
 		c.stopEach(ctx, observer)
 		endNodes(ctx, t, c.Cluster)
 		for _, rollBack := range backups {
 			rollBack()
 		}
 
-		must(t, observer.Start())
-		must(t, voters[0].Start())
+		must.NoError(t, observer.Start())
+		must.NoError(t, voters[0].Start())
 		c.awaitUnready(ctx, observer, "old copies")
-		must(t, voters[1].Start())
+		must.NoError(t, voters[1].Start())
 		c.awaitUnready(ctx, voters[1], "observer 4 has seen")
-		must(t, lab.StartNodes(ctx, voters[2]))
+		must.NoError(t, lab.StartNodes(ctx, voters[2]))
 		wantRefusal(ctx, t, observer, "has gone back without a restore")
 		c.verify(ctx)
 	})
@@ -113,7 +114,7 @@ func TestDiskObserverDoesNotRetireTheVoters(t *testing.T) {
 // writeUntilSnapshot writes until a backend's directory has a snapshot, so that its log no longer begins at the start.
 func (c tally) writeUntilSnapshot(ctx context.Context, dir string) {
 	c.t.Helper()
-	must(c.t, lab.Await(ctx, "a snapshot", func(ctx context.Context) (found bool, _ string) {
+	must.NoError(c.t, lab.Await(ctx, "a snapshot", func(ctx context.Context) (found bool, _ string) {
 		c.writeMany(ctx, 2000)
 		err := fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
 			found = found || err == nil && !d.IsDir() && strings.Contains(path, "snap")
@@ -152,7 +153,7 @@ func withExternalSurvivor(t *testing.T, test func(ctx context.Context, c tally, 
 //test:long
 func TestDiskUncleanElectionReadsAnExternalLog(t *testing.T) {
 	withExternalSurvivor(t, func(ctx context.Context, c tally, _ puppet) {
-		must(c.t, lab.StartNodes(ctx, c.Node(1)))
+		must.NoError(c.t, lab.StartNodes(ctx, c.Node(1)))
 		c.electUnclean(ctx, c.Node(1), "a")
 	})
 }
@@ -183,7 +184,7 @@ func TestDiskRecoverReadsAnExternalLog(t *testing.T) {
 		c.wantUnreadLogSetAside(ctx, c.Node(1), p.name)
 		p.order(c.t, "")
 		c.recoverFrom(ctx, c.Node(1))
-		must(c.t, c.SetReplication(ctx, lab.ISR, "a"))
+		must.NoError(c.t, c.SetReplication(ctx, lab.ISR, "a"))
 	})
 }
 
@@ -191,7 +192,7 @@ func TestDiskRecoverReadsAnExternalLog(t *testing.T) {
 func TestDiskRestoreReadsAnExternalLogWithoutAMajority(t *testing.T) {
 	withExternalSurvivor(t, func(ctx context.Context, c tally, _ puppet) {
 		offline(ctx, c.t, c.Nodes()[:1], 0, "Restored", "snapshot", "restore", "--file", filepath.Join(c.Dir, "metadata.qa"), "--without", "2,3", "--timeout", "30s")
-		must(c.t, lab.StartNodes(ctx, c.Node(1)))
-		must(c.t, c.SetReplication(ctx, lab.ISR, "a"))
+		must.NoError(c.t, lab.StartNodes(ctx, c.Node(1)))
+		must.NoError(c.t, c.SetReplication(ctx, lab.ISR, "a"))
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestEverydayOperations covers what the tests with other clients leave out. Each operation returns a check, which must
@@ -42,12 +43,12 @@ func TestEverydayOperations(t *testing.T) {
 			}
 			check()
 			for _, n := range c.Nodes() {
-				must(t, n.Kill())
+				must.NoError(t, n.Kill())
 				check()
-				must(t, lab.StartNodes(ctx, n))
-				must(t, c.AwaitPartitions(ctx, "in sync", func(p lab.Partition) bool { return len(p.ISR) == 3 && p.Why == "" }))
+				must.NoError(t, lab.StartNodes(ctx, n))
+				must.NoError(t, c.AwaitPartitions(ctx, "in sync", func(p lab.Partition) bool { return len(p.ISR) == 3 && p.Why == "" }))
 			}
-			must(t, step{faults: []fault{killAll(c)}}.run(ctx))
+			must.NoError(t, step{faults: []fault{killAll(c)}}.run(ctx))
 			check()
 			awaitReplicated(ctx, t, c, "default-limit", "raised-limit", "acks", "growing", "again")
 		})
@@ -58,15 +59,15 @@ func TestEverydayOperations(t *testing.T) {
 // larger ones between small ones.
 func largestBatches(ctx context.Context, t *testing.T, c *lab.Cluster) (check func()) {
 	const defaultLimit, overhead = 1<<20 + 12, 61 + 11 // the header of a batch, and that of a record of this size
-	must(t, c.CreateTopic(ctx, c.Node(1), "default-limit", 1, 3, nil))
-	must(t, c.CreateTopic(ctx, c.Node(1), "raised-limit", 1, 3, map[string]*string{"max.message.bytes": new(fmt.Sprint(24 << 20))}))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "default-limit", 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "raised-limit", 1, 3, map[string]*string{"max.message.bytes": new(fmt.Sprint(24 << 20))}))
 	client := producer(t, c, kgo.ProducerBatchMaxBytes(22<<20))
 	records := []*kgo.Record{randomRecord("default-limit", defaultLimit-overhead)}
 	for _, size := range []int{1, 3 << 20, 1, 20 << 20, 1 << 20, 1} {
 		records = append(records, randomRecord("raised-limit", size))
 	}
 	for _, r := range records {
-		must(t, client.ProduceSync(ctx, r).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, r).FirstErr())
 	}
 	if err := client.ProduceSync(ctx, randomRecord("default-limit", defaultLimit-overhead+1)).FirstErr(); !errors.Is(err, kerr.MessageTooLarge) {
 		t.Errorf("a batch of one byte more: got %v, want %v", err, kerr.MessageTooLarge)
@@ -76,11 +77,11 @@ func largestBatches(ctx context.Context, t *testing.T, c *lab.Cluster) (check fu
 
 // weakerAcks produces without idempotence, with acks=1 and acks=0.
 func weakerAcks(ctx context.Context, t *testing.T, c *lab.Cluster) (check func()) {
-	must(t, c.CreateTopic(ctx, c.Node(1), "acks", 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "acks", 1, 3, nil))
 	var records []*kgo.Record
 	for _, acks := range []kgo.Acks{kgo.LeaderAck(), kgo.NoAck()} {
 		r := randomRecord("acks", 100)
-		must(t, producer(t, c, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(acks)).ProduceSync(ctx, r).FirstErr())
+		must.NoError(t, producer(t, c, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(acks)).ProduceSync(ctx, r).FirstErr())
 		r.Offset = int64(len(records)) // acks=0 does not tell
 		records = append(records, r)
 		wantOffsets(ctx, t, c, "acks", 0, int64(len(records)))
@@ -91,12 +92,12 @@ func weakerAcks(ctx context.Context, t *testing.T, c *lab.Cluster) (check func()
 // retentionBySize writes segments of one record each to a topic that keeps only the newest.
 func retentionBySize(ctx context.Context, t *testing.T, c *lab.Cluster) (check func()) {
 	const topic, count = "expiring", 10
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{"internal.segment.bytes": new("4096"), "retention.bytes": new("1")}))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{"internal.segment.bytes": new("4096"), "retention.bytes": new("1")}))
 	client := producer(t, c)
 	var last *kgo.Record
 	for range count {
 		last = randomRecord(topic, 3000)
-		must(t, client.ProduceSync(ctx, last).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, last).FirstErr())
 	}
 	return func() {
 		wantOffsets(ctx, t, c, topic, count-1, count)
@@ -107,13 +108,13 @@ func retentionBySize(ctx context.Context, t *testing.T, c *lab.Cluster) (check f
 // retentionByAge writes segments of one record each, on both sides of the default retention.ms of seven days.
 func retentionByAge(ctx context.Context, t *testing.T, c *lab.Cluster) (check func()) {
 	const topic, day = "aging", 24 * time.Hour
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{"internal.segment.bytes": new("4096")}))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{"internal.segment.bytes": new("4096")}))
 	client := producer(t, c)
 	var records []*kgo.Record
 	for _, age := range []time.Duration{8 * day, 6 * day, 0} {
 		r := randomRecord(topic, 3000)
 		r.Timestamp = time.Now().Add(-age)
-		must(t, client.ProduceSync(ctx, r).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, r).FirstErr())
 		records = append(records, r)
 	}
 	return func() {
@@ -124,17 +125,17 @@ func retentionByAge(ctx context.Context, t *testing.T, c *lab.Cluster) (check fu
 
 func deleteRecords(ctx context.Context, t *testing.T, c *lab.Cluster) (check func()) {
 	const topic, count, deleted = "shortened", 10, 7
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
 	client := producer(t, c)
 	var records []*kgo.Record
 	for n := range count {
 		records = append(records, randomRecord(topic, 100))
-		must(t, client.ProduceSync(ctx, records[n]).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, records[n]).FirstErr())
 	}
 	var before kadm.Offsets
 	before.AddOffset(topic, 0, deleted, -1)
 	answers, err := kadm.NewClient(client).DeleteRecords(ctx, before)
-	must(t, errors.Join(err, answers.Error()))
+	must.NoError(t, errors.Join(err, answers.Error()))
 	if got := answers[topic][0].LowWatermark; got != deleted {
 		t.Errorf("the low watermark is %d, want %d", got, deleted)
 	}
@@ -146,44 +147,44 @@ func deleteRecords(ctx context.Context, t *testing.T, c *lab.Cluster) (check fun
 
 func morePartitions(ctx context.Context, t *testing.T, c *lab.Cluster) (check func()) {
 	const topic, partitions = "growing", 5
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
 	client := producer(t, c)
 	records := []*kgo.Record{randomRecord(topic, 100)}
-	must(t, client.ProduceSync(ctx, records[0]).FirstErr())
+	must.NoError(t, client.ProduceSync(ctx, records[0]).FirstErr())
 	answers, err := kadm.NewClient(client).UpdatePartitions(ctx, partitions, topic)
-	must(t, errors.Join(err, answers.Error()))
+	must.NoError(t, errors.Join(err, answers.Error()))
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, "the new partitions", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the new partitions", func(ctx context.Context) (bool, string) {
 			leaders, err := c.Leaders(ctx, n, topic)
 			return len(leaders) == partitions, fmt.Sprint(leaders, err)
 		}))
 	}
-	must(t, c.AwaitSettled(ctx, topic))
+	must.NoError(t, c.AwaitSettled(ctx, topic))
 	for p := range int32(partitions) {
 		records = append(records, randomRecord(topic, 100))
 		records[p+1].Partition = p
 	}
-	must(t, producer(t, c).ProduceSync(ctx, records[1:]...).FirstErr())
+	must.NoError(t, producer(t, c).ProduceSync(ctx, records[1:]...).FirstErr())
 	return func() { wantRecords(ctx, t, c, records) }
 }
 
 // sameNameAgain deletes a topic and creates it again. No record of the first may turn up in the second.
 func sameNameAgain(ctx context.Context, t *testing.T, c *lab.Cluster) (check func()) {
 	const topic = "again"
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
 	client := producer(t, c)
-	must(t, client.ProduceSync(ctx, randomRecord(topic, 100), randomRecord(topic, 100)).FirstErr())
+	must.NoError(t, client.ProduceSync(ctx, randomRecord(topic, 100), randomRecord(topic, 100)).FirstErr())
 	_, err := kadm.NewClient(client).DeleteTopic(ctx, topic)
-	must(t, err)
+	must.NoError(t, err)
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, "the topic to be gone", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the topic to be gone", func(ctx context.Context) (bool, string) {
 			_, err := c.Leaders(ctx, n, topic)
 			return errors.Is(err, kerr.UnknownTopicOrPartition), fmt.Sprint(err)
 		}))
 	}
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
 	r := randomRecord(topic, 100)
-	must(t, producer(t, c).ProduceSync(ctx, r).FirstErr())
+	must.NoError(t, producer(t, c).ProduceSync(ctx, r).FirstErr())
 	return func() {
 		wantOffsets(ctx, t, c, topic, 0, 1)
 		wantRecords(ctx, t, c, []*kgo.Record{r})
@@ -204,7 +205,7 @@ func producer(t *testing.T, c *lab.Cluster, more ...kgo.Opt) *kgo.Client {
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
 	}, more...)...)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(client.Close)
 	return client
 }
@@ -239,7 +240,7 @@ func wantOffsets(ctx context.Context, t *testing.T, c *lab.Cluster, topic string
 	t.Helper()
 	client := producer(t, c)
 	defer client.Close()
-	must(t, lab.Await(ctx, fmt.Sprintf("%s to hold the offsets %d to %d", topic, start, end), func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("%s to hold the offsets %d to %d", topic, start, end), func(ctx context.Context) (bool, string) {
 		starts, startErr := kadm.NewClient(client).ListStartOffsets(ctx, topic)
 		ends, endErr := kadm.NewClient(client).ListEndOffsets(ctx, topic)
 		err := errors.Join(startErr, endErr, starts.Error(), ends.Error())

@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/must"
 )
 
 var transactionsTime = flag.Duration("transactions", 20*time.Second, "how long TestExactlyOnce injects faults into each backend, after those of every run")
@@ -71,7 +73,7 @@ func exactlyOnce(t *testing.T, backend string) {
 	for _, st := range s.opening(aimed[0]) {
 		ch.awaitCommit(ctx, t)
 		events.record(time.Now(), st)
-		must(t, st.run(ctx))
+		must.NoError(t, st.run(ctx))
 	}
 	for n, st := range s.steps(*transactionsTime) {
 		if n%3 == 0 {
@@ -85,12 +87,12 @@ func exactlyOnce(t *testing.T, backend string) {
 			st.faults = append([]fault{s.move(moving[s.random.IntN(len(moving))])}, st.faults...)
 		}
 		events.record(time.Now(), st)
-		must(t, st.run(ctx))
-		must(t, allAlive(c))
+		must.NoError(t, st.run(ctx))
+		must.NoError(t, allAlive(c))
 	}
 	events.record(time.Now(), "all faults are repaired")
 	for _, n := range c.Nodes() {
-		must(t, n.AwaitReady(ctx))
+		must.NoError(t, n.AwaitReady(ctx))
 	}
 	ch.finish(ctx, t)
 	awaitReplicated(ctx, t, c, append(moving, zombieTopic)...)
@@ -136,7 +138,7 @@ func startChain(ctx context.Context, t *testing.T, c *lab.Cluster) *chain {
 func (a application) startChain(ctx context.Context, t *testing.T, c *lab.Cluster) *chain {
 	t.Helper()
 	for _, topic := range append([]string{zombieTopic}, chainTopics...) {
-		must(t, c.CreateTopic(ctx, c.Node(1), topic, chainPartitions, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, chainPartitions, 3, nil))
 	}
 	working, stop := context.WithCancel(ctx)
 	t.Cleanup(stop)
@@ -178,7 +180,7 @@ func (ch *chain) opts(id string, more ...kgo.Opt) []kgo.Opt {
 func (ch *chain) awaitCommit(ctx context.Context, t *testing.T) {
 	t.Helper()
 	before := ch.hopped.Load()
-	must(t, lab.Await(ctx, "a commit (stuck transaction)", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "a commit (stuck transaction)", func(context.Context) (bool, string) {
 		return ch.hopped.Load() > before, fmt.Sprint(before, " commits")
 	}))
 }
@@ -198,7 +200,7 @@ func (ch *chain) feed(ctx context.Context) {
 			if healthy = outcome != unknown; !healthy {
 				ch.failed.Add(1)
 			}
-			pause(ctx, ch.pace)
+			sleep.For(ctx, ch.pace)
 		}
 		client.Close()
 	}
@@ -308,7 +310,7 @@ func (ch *chain) runZombies(ctx context.Context) {
 		_ = young.EndTransaction(ctx, kgo.TryCommit) // it may fail: faults are being injected
 		zombie.Close()
 		young.Close()
-		pause(ctx, 10*ch.pace)
+		sleep.For(ctx, 10*ch.pace)
 	}
 }
 
@@ -316,9 +318,9 @@ func (ch *chain) runZombies(ctx context.Context) {
 func (ch *chain) settle(ctx context.Context, t *testing.T) {
 	t.Helper()
 	client, err := lab.ClientWith(ch.login(), ch.bootstrap...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, lab.Await(ctx, "the end of the first transactions (stuck transaction)", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "the end of the first transactions (stuck transaction)", func(ctx context.Context) (bool, string) {
 		return isStable(ctx, kadm.NewClient(client), chainTopics[0])
 	}))
 	there := map[int]int{}
@@ -345,7 +347,7 @@ func (ch *chain) awaitEnd(ctx context.Context, t *testing.T) {
 	t.Helper()
 	consumer, err := lab.NewClient(ch.login(), kgo.SeedBrokers(ch.bootstrap...), kgo.ConsumeTopics(chainTopics[len(chainTopics)-1]),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	must(t, err)
+	must.NoError(t, err)
 	defer consumer.Close()
 	missing := map[string]bool{}
 	for n, outcome := range ch.outcome {
@@ -383,9 +385,9 @@ func (ch *chain) verify(ctx context.Context, t *testing.T) {
 		t.Errorf("zombie commit: acknowledged to fenced producers %v", ch.zombies)
 	}
 	client, err := lab.ClientWith(ch.login(), ch.bootstrap...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, ch.awaitStable(ctx, kadm.NewClient(client)))
+	must.NoError(t, ch.awaitStable(ctx, kadm.NewClient(client)))
 	for _, topic := range chainTopics {
 		seen := map[string]int{}
 		for _, r := range ch.readCommitted(ctx, t, topic) {
@@ -447,11 +449,11 @@ func (ch *chain) readCommitted(ctx context.Context, t *testing.T, topic string) 
 	t.Helper()
 	consumer, err := lab.NewClient(ch.login(), kgo.SeedBrokers(ch.bootstrap...), kgo.ConsumeTopics(topic), kgo.KeepControlRecords(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	must(t, err)
+	must.NoError(t, err)
 	defer consumer.Close()
 	ends, err := kadm.NewClient(consumer).ListCommittedOffsets(ctx, topic)
-	must(t, err)
-	must(t, ends.Error())
+	must.NoError(t, err)
+	must.NoError(t, ends.Error())
 	left := map[int32]int64{}
 	ends.Each(func(o kadm.ListedOffset) {
 		if o.Offset > 0 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -25,16 +26,16 @@ const (
 func underLoad(t *testing.T, c *lab.Cluster, breakAndRepair func(t *testing.T, w *lab.Workload)) *lab.Workload {
 	t.Helper()
 	ctx := within(t, 3*time.Minute)
-	must(t, c.CreateTopic(ctx, c.Node(1), faultTopic, faultPartitions, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), faultTopic, faultPartitions, 3, nil))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), faultTopic, faultPartitions, faultRate, 1)
-	must(t, err)
-	must(t, w.AwaitProgress(ctx, 200))
+	must.NoError(t, err)
+	must.NoError(t, w.AwaitProgress(ctx, 200))
 	breakAndRepair(t, w)
-	must(t, w.AwaitProgress(ctx, 200))
-	must(t, w.Stop(ctx))
+	must.NoError(t, w.AwaitProgress(ctx, 200))
+	must.NoError(t, w.Stop(ctx))
 	for _, n := range c.Nodes() {
-		must(t, n.AwaitTopic(ctx, faultTopic, 3))
-		must(t, w.Verify(ctx, n.Client))
+		must.NoError(t, n.AwaitTopic(ctx, faultTopic, 3))
+		must.NoError(t, w.Verify(ctx, n.Client))
 	}
 	awaitReplicated(ctx, t, c, faultTopic)
 	t.Logf("%d records acknowledged, longest gap %v", w.Acked(), w.LongestGap())
@@ -48,11 +49,11 @@ func TestKillLeader(t *testing.T) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
 			ctx := within(t, time.Minute)
 			leader, err := c.Leader(ctx, c.Node(1), faultTopic, 0)
-			must(t, err)
-			must(t, leader.Kill())
-			must(t, w.AwaitProgress(ctx, 400))
+			must.NoError(t, err)
+			must.NoError(t, leader.Kill())
+			must.NoError(t, w.AwaitProgress(ctx, 400))
 			survivor := c.Node(leader.ID%3 + 1)
-			must(t, lab.Await(ctx, "another leader", func(ctx context.Context) (bool, string) {
+			must.NoError(t, lab.Await(ctx, "another leader", func(ctx context.Context) (bool, string) {
 				successor, err := c.Leader(ctx, survivor, faultTopic, 0)
 				if err != nil {
 					return false, err.Error()
@@ -61,8 +62,8 @@ func TestKillLeader(t *testing.T) {
 			}))
 			// The old leader restarts, truncates the records that the others lack, and rejoins the ISR. underLoad waits
 			// for that.
-			must(t, leader.Start())
-			must(t, leader.AwaitReady(ctx))
+			must.NoError(t, leader.Start())
+			must.NoError(t, leader.AwaitReady(ctx))
 		})
 	})
 }
@@ -74,9 +75,9 @@ func TestKillPlugin(t *testing.T) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
 			ctx := within(t, time.Minute)
 			for _, n := range c.Nodes() {
-				must(t, n.KillPlugin())
-				must(t, w.AwaitProgress(ctx, 200))
-				must(t, n.AwaitReady(ctx))
+				must.NoError(t, n.KillPlugin())
+				must.NoError(t, w.AwaitProgress(ctx, 200))
+				must.NoError(t, n.AwaitReady(ctx))
 			}
 		})
 		for _, n := range c.Nodes() {
@@ -94,9 +95,9 @@ func TestKillAll(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, _ *lab.Workload) {
 			for _, n := range c.Nodes() {
-				must(t, n.Kill())
+				must.NoError(t, n.Kill())
 			}
-			must(t, c.Start(within(t, time.Minute)))
+			must.NoError(t, c.Start(within(t, time.Minute)))
 		})
 	})
 }
@@ -109,10 +110,10 @@ func TestPauseLeader(t *testing.T) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
 			ctx := within(t, time.Minute)
 			leader, err := c.Leader(ctx, c.Node(1), faultTopic, 0)
-			must(t, err)
-			must(t, leader.Pause())
-			must(t, w.AwaitProgress(ctx, 200))
-			must(t, leader.Resume())
+			must.NoError(t, err)
+			must.NoError(t, leader.Pause())
+			must.NoError(t, w.AwaitProgress(ctx, 200))
+			must.NoError(t, leader.Resume())
 		})
 	})
 }
@@ -126,19 +127,19 @@ func TestPauseController(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)
 		hanging, err := c.AwaitController(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		other := hanging.Others()[0]
-		must(t, hanging.Pause())
-		defer func() { must(t, hanging.Resume()) }()
+		must.NoError(t, hanging.Pause())
+		defer func() { must.NoError(t, hanging.Resume()) }()
 		begun := time.Now()
 		client, err := lab.Client(other.Client)
-		must(t, err)
+		must.NoError(t, err)
 		defer client.Close()
-		must(t, client.Ping(ctx)) // the client learns which node has which id
+		must.NoError(t, client.Ping(ctx)) // the client learns which node has which id
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.TimeoutMillis = 1000
 		req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "without-controller", NumPartitions: 1, ReplicationFactor: 2}}
-		must(t, lab.Await(ctx, "a topic to be created without the controller", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "a topic to be created without the controller", func(ctx context.Context) (bool, string) {
 			resp, err := client.Broker(other.ID).Request(ctx, req)
 			if err != nil {
 				return false, err.Error()

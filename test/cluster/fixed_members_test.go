@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/test/must"
 )
 
 // withLearners is the backend on which the members of a backend with fixed members are changed.
@@ -47,14 +48,14 @@ func TestFixedMembersLoseADisk(t *testing.T) {
 	const topic = "orders"
 	createOn(ctx, t, c, topic, 1, backend)
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topic, 1, 100, 1)
-	must(t, err)
-	must(t, w.AwaitProgress(ctx, 10))
+	must.NoError(t, err)
+	must.NoError(t, w.AwaitProgress(ctx, 10))
 	awaitHealthy(ctx, t, c)
 
 	lost := c.Node(3)
 	loseDisk(t, lost)
-	must(t, lost.Rejoin(c.Node(1), c.Node(2)))
-	must(t, lab.StartNodes(ctx, lost))
+	must.NoError(t, lost.Rejoin(c.Node(1), c.Node(2)))
+	must.NoError(t, lab.StartNodes(ctx, lost))
 	const wayOut = "the voter on node 3 has lost its disk, and the backend's members are fixed: switch to a backend with learners"
 	awaitOutput(ctx, t, c, []string{"consensus", "status"}, wayOut)
 	awaitOutput(ctx, t, c, []string{"cluster", "health", "-b", c.Node(1).Client}, wayOut, "no further voter may fail")
@@ -62,17 +63,17 @@ func TestFixedMembersLoseADisk(t *testing.T) {
 		t.Errorf("node 3 has not logged %q: %v", wayOut, err)
 	}
 
-	must(t, c.Switch(ctx, withLearners))
+	must.NoError(t, c.Switch(ctx, withLearners))
 	awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
-	must(t, c.Switch(ctx, backend))
+	must.NoError(t, c.Switch(ctx, backend))
 	awaitOneGeneration(ctx, t, c, backend)
 	if replicas := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3); replicas[3] == 3 {
 		t.Errorf("node 3 votes with the id of its lost replica")
 	}
-	must(t, w.AwaitProgress(ctx, 10))
-	must(t, w.Stop(ctx))
+	must.NoError(t, w.AwaitProgress(ctx, 10))
+	must.NoError(t, w.Stop(ctx))
 	awaitReplicated(ctx, t, c, topic)
-	must(t, w.Verify(ctx, lost.Client))
+	must.NoError(t, w.Verify(ctx, lost.Client))
 	awaitHealthy(ctx, t, c)
 }
 
@@ -81,7 +82,7 @@ func awaitOneGeneration(ctx context.Context, t *testing.T, c *lab.Cluster, backe
 	t.Helper()
 	for _, n := range c.Nodes() {
 		_, err := n.AwaitSwitching(ctx, "the backend "+backend, func(s lab.Switching) bool { return s.Name == backend && s.Switch.Step == "" })
-		must(t, err)
+		must.NoError(t, err)
 	}
 }
 
@@ -97,30 +98,30 @@ func TestFixedMembersAreReplaced(t *testing.T) {
 	f.awaitProgress(ctx, t)
 
 	added, err := c.Grow(1, "voter")
-	must(t, err)
+	must.NoError(t, err)
 	fourth := added[0]
-	must(t, fourth.Start())
+	must.NoError(t, fourth.Start())
 	code, err := fourth.AwaitEnd(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	if log, err := fourth.Log(); err != nil || code != consensus.ExitConfig || !strings.Contains(log, "has fixed members: set consensus/role to auto") {
 		t.Fatalf("a node that must vote exits with %d, want %d and the way out: %v\n%s", code, consensus.ExitConfig, err, log)
 	}
-	must(t, fourth.SetRole("auto"))
-	must(t, lab.StartNodes(ctx, fourth))
+	must.NoError(t, fourth.SetRole("auto"))
+	must.NoError(t, lab.StartNodes(ctx, fourth))
 	for _, change := range []string{"add 9 --address node9:9193", "promote " + diskOf(t, fourth), "demote 2", "remove 3", "set-address 3 node9:9193"} {
 		awaitOutput(ctx, t, c, strings.Fields("consensus "+change), backend+" has fixed members: switch to a backend with learners")
 	}
 
-	must(t, c.Node(3).Kill())
-	must(t, c.Forget(3))
-	must(t, c.Wish(ctx, withLearners))
+	must.NoError(t, c.Node(3).Kill())
+	must.NoError(t, c.Forget(3))
+	must.NoError(t, c.Wish(ctx, withLearners))
 	awaitOutput(ctx, t, c, []string{"consensus", "status"}, "start node 3", "quorate broker unregister")
 	o.awaitBroker(ctx, 3, true)
 	o.run(ctx, "topic reassign --from 3 --to 4 --wait --timeout 5m")
 	o.run(ctx, "broker unregister 3")
-	must(t, c.AwaitBackend(ctx, withLearners))
+	must.NoError(t, c.AwaitBackend(ctx, withLearners))
 	awaitMembers(ctx, t, c.Nodes(), 1, 2, 4)
-	must(t, c.Switch(ctx, backend))
+	must.NoError(t, c.Switch(ctx, backend))
 	awaitOneGeneration(ctx, t, c, backend)
 	awaitMembers(ctx, t, c.Nodes(), 1, 2, 4)
 	f.awaitProgress(ctx, t)
@@ -143,16 +144,16 @@ func TestFixedMembersLoseTheirMajority(t *testing.T) {
 	file := filepath.Join(c.Dir, "metadata.qa")
 	says(ctx, t, c, true, "", "consensus", "snapshot", "save", file, "--local", "--admin", survivor.Admin)
 	endNodes(ctx, t, c)
-	must(t, c.Forget(2))
-	must(t, c.Forget(3))
+	must.NoError(t, c.Forget(2))
+	must.NoError(t, c.Forget(3))
 
 	offline(ctx, t, c.Nodes(), consensus.ExitConfig, "quorate consensus snapshot restore --without", "recover", "--dry-run")
 	offline(ctx, t, c.Nodes(), 0, "", "snapshot", "restore", "--file", file, "--without", "2,3")
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 	awaitMembers(ctx, t, c.Nodes(), 1)
 	operator{t, c}.run(ctx, "topic alter orders --config min.insync.replicas=1")
-	must(t, survivor.AwaitPartitions(ctx, "led by the survivor", func(p lab.Partition) bool { return p.Leader == 1 }, "orders"))
-	must(t, w.Verify(ctx, survivor.Client))
+	must.NoError(t, survivor.AwaitPartitions(ctx, "led by the survivor", func(p lab.Partition) bool { return p.Leader == 1 }, "orders"))
+	must.NoError(t, w.Verify(ctx, survivor.Client))
 }
 
 // Without a transfer of leadership, the nodes can still be restarted in turn, and commands that would move a leader say
@@ -166,11 +167,11 @@ func TestNoTransferOfLeadership(t *testing.T) {
 	f := startFlow(ctx, t, c, "orders", p.name)
 	awaitOutput(ctx, t, c, []string{"consensus", "transfer-leader"}, "fixed cannot transfer leadership: stop the leader's node instead")
 	for _, n := range c.Nodes() {
-		must(t, n.Stop(ctx))
+		must.NoError(t, n.Stop(ctx))
 		f.awaitProgress(ctx, t)
-		must(t, lab.StartNodes(ctx, n))
-		must(t, n.AwaitTopic(ctx, f.topic, 3))
-		must(t, c.AwaitSettled(ctx, f.topic))
+		must.NoError(t, lab.StartNodes(ctx, n))
+		must.NoError(t, n.AwaitTopic(ctx, f.topic, 3))
+		must.NoError(t, c.AwaitSettled(ctx, f.topic))
 	}
 	// Node 3 has just returned, so it leads none of the partitions that prefer it.
 	awaitOutput(ctx, t, c, []string{"topic", "elect", f.topic, "-b", c.Node(1).Client}, "the backend cannot transfer leadership")
@@ -190,13 +191,13 @@ func TestTopicsLeaveAFencedLeader(t *testing.T) {
 	f := startFlow(ctx, t, c, "orders", records.name)
 	f.awaitProgress(ctx, t)
 	n, err := c.Leader(ctx, c.Node(1), f.topic, 0)
-	must(t, err)
+	must.NoError(t, err)
 	meta.order(t, "no-start")
-	must(t, n.KillPlugin())
+	must.NoError(t, n.KillPlugin())
 	awaitFenced(ctx, t, n)
-	must(t, n.Others()[0].AwaitPartitions(ctx, "led by the others", func(p lab.Partition) bool { return p.Leader > 0 && int(p.Leader) != n.ID }, f.topic))
+	must.NoError(t, n.Others()[0].AwaitPartitions(ctx, "led by the others", func(p lab.Partition) bool { return p.Leader > 0 && int(p.Leader) != n.ID }, f.topic))
 	meta.order(t, "")
-	must(t, n.AwaitReady(ctx))
+	must.NoError(t, n.AwaitReady(ctx))
 	finishFlows(ctx, t, c, f)
 }
 
@@ -210,7 +211,7 @@ func TestSwitchToALeaderThatCannotBegin(t *testing.T) {
 	ctx := within(t, 2*time.Minute)
 	l := startTraffic(ctx, t, c, false)
 	to.order(t, "hold prepare")
-	must(t, c.Wish(ctx, to.name))
+	must.NoError(t, c.Wish(ctx, to.name))
 	leader, _ := to.awaitMet(ctx, t, c)
 	says(ctx, t, c, true, "", "consensus", "transfer-leader", "--to", fmt.Sprint(leader.Others()[0].ID))
 	from.order(t, "hold hand-over")
@@ -218,11 +219,11 @@ func TestSwitchToALeaderThatCannotBegin(t *testing.T) {
 	from.awaitMet(ctx, t, c)
 
 	s, err := leader.Consensus(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	old := s.Backends[slices.IndexFunc(s.Backends, func(b admin.BackendStatus) bool { return b.Name == from.name })].Plugin.PID
-	must(t, syscall.Kill(old, syscall.SIGSTOP))
+	must.NoError(t, syscall.Kill(old, syscall.SIGSTOP))
 	from.order(t, "no-start") // which also releases the hand-over
-	must(t, syscall.Kill(old, syscall.SIGKILL))
+	must.NoError(t, syscall.Kill(old, syscall.SIGKILL))
 	awaitOneBackend(ctx, t, c, to.name)
 	l.finish(ctx, t)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The disk starts with enough room for appends to be buffered. Replaying them must need no new space.
@@ -24,28 +25,28 @@ func restartOnAFullDisk(t *testing.T, backend string) {
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1200m"); err != nil {
 		t.Skipf("SKIPPED: a full disk needs permission to mount: %v", err)
 	}
-	defer func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) }()
+	defer func() { must.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) }()
 	c, err := lab.New(lab.Options{
 		Binary: binary, Dir: t.TempDir(), Backend: backend, Nodes: 1,
 		Kafka: map[string]any{"wal.dir": t.TempDir()},
 	})
-	must(t, err)
-	defer func() { must(t, c.Close()) }()
+	must.NoError(t, err)
+	defer func() { must.NoError(t, c.Close()) }()
 	n := c.Node(1)
-	must(t, syscall.Symlink(dir, n.DataDir()))
+	must.NoError(t, syscall.Symlink(dir, n.DataDir()))
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 
 	producer := exec.CommandContext(ctx, binary, "bench", "produce", "fill", "-b", n.Client, "-p", "64", "-n", "2000000")
-	must(t, producer.Start())
+	must.NoError(t, producer.Start())
 	_, err = n.AwaitEnd(ctx)
 	_ = producer.Process.Kill() // it may have given up
 	_ = producer.Wait()         // killed
-	must(t, err)
+	must.NoError(t, err)
 
-	must(t, n.Start())
-	must(t, n.AwaitReady(ctx))
+	must.NoError(t, n.Start())
+	must.NoError(t, n.AwaitReady(ctx))
 	if out, err := exec.CommandContext(ctx, binary, "topic", "delete", "fill", "-b", n.Client).CombinedOutput(); err != nil {
 		t.Fatalf("delete the topic: %v\n%s", err, out)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/workload"
+	"github.com/quorate/quorate/test/must"
 )
 
 var fullLoadTime = flag.Duration("full-load", 0, "how long TestFullLoadChangesNoLeader loads each backend; 0 skips it")
@@ -38,7 +39,7 @@ func TestFullLoadChangesNoLeader(t *testing.T) {
 			for _, mechanism := range topics {
 				createOn(ctx, t, c, mechanism, 6, mechanism)
 			}
-			must(t, c.AwaitPartitions(ctx, "with their preferred leaders", func(p lab.Partition) bool {
+			must.NoError(t, c.AwaitPartitions(ctx, "with their preferred leaders", func(p lab.Partition) bool {
 				return p.Leader == p.Replicas[0] && len(p.ISR) == len(p.Replicas)
 			}, topics...))
 			before := leadership(ctx, t, c, topics)
@@ -46,7 +47,7 @@ func TestFullLoadChangesNoLeader(t *testing.T) {
 			for _, topic := range topics {
 				loads.Go(func() error { return flood(ctx, t, c, topic) })
 			}
-			must(t, loads.Wait())
+			must.NoError(t, loads.Wait())
 			if after := leadership(ctx, t, c, topics); !maps.Equal(before, after) {
 				t.Errorf("leaders changed without a fault:\nbefore %v\nafter  %v", before, after)
 			}
@@ -63,7 +64,7 @@ func leadership(ctx context.Context, t *testing.T, c *lab.Cluster, topics []stri
 	}
 	for _, n := range c.Nodes() {
 		s, err := n.Consensus(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		found[fmt.Sprint("node ", n.ID)] = fmt.Sprintf("%s in term %d", s.Replica.Role, s.Replica.Term)
 	}
 	return found

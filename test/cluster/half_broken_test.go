@@ -16,8 +16,10 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/health"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Whichever node is asked, health names the fault of the controller first, and calls no running node down. So do the
@@ -45,11 +47,11 @@ func TestHealthNamesTheCause(t *testing.T) {
 				ctx := within(t, time.Minute)
 				keepWriting(ctx, t, c, backend)
 				ill, err := c.AwaitController(ctx)
-				must(t, err)
+				must.NoError(t, err)
 				if err := ill.CanHangDisk(); err != nil && tt.kind == causes.Disk {
 					t.Skipf("SKIPPED, and so not tested: a hanging disk: %v", err)
 				}
-				must(t, tt.cause(c, ill))
+				must.NoError(t, tt.cause(c, ill))
 				for _, asked := range c.Nodes() {
 					awaitHealth(ctx, t, asked, fmt.Sprint("only the fault of node ", ill.ID), func(r health.Report) bool {
 						others := slices.ContainsFunc(r.Causes, func(c causes.Cause) bool { return int(c.Node) != ill.ID })
@@ -57,7 +59,7 @@ func TestHealthNamesTheCause(t *testing.T) {
 						return !r.Healthy && !others && !calledDown && len(r.Causes) > 0 && r.Causes[0].Kind == tt.kind && r.Causes[0].Port == tt.port
 					})
 				}
-				must(t, lab.Await(ctx, "the cause in the first line", func(ctx context.Context) (bool, string) {
+				must.NoError(t, lab.Await(ctx, "the cause in the first line", func(ctx context.Context) (bool, string) {
 					out, _ := exec.CommandContext(ctx, binary, "cluster", "health", "-b", ill.Client).Output() // it exits with 1
 					first, _, _ := strings.Cut(string(out), "\n")
 					return strings.HasPrefix(first, "cause: ") && strings.Contains(first, fmt.Sprint("node ", ill.ID)), string(out)
@@ -66,7 +68,7 @@ func TestHealthNamesTheCause(t *testing.T) {
 				awaitPage(ctx, t, "/", "Cause: ", ill.Others()[0])
 				awaitPage(ctx, t, "/metrics", tt.metric, c.Nodes()...)
 				ill.MendDisk()
-				must(t, c.Heal())
+				must.NoError(t, c.Heal())
 				awaitHealth(ctx, t, ill, "a healthy cluster without causes", func(r health.Report) bool { return r.Healthy && len(r.Causes) == 0 })
 			})
 		}
@@ -77,13 +79,13 @@ func TestHealthNamesTheCause(t *testing.T) {
 func keepWriting(ctx context.Context, t *testing.T, c *lab.Cluster, backend string) {
 	t.Helper()
 	for _, mechanism := range []string{lab.ISR, backend} {
-		must(t, c.CreateTopic(ctx, c.Node(1), mechanism, 3, 3, map[string]*string{lab.ReplicationSetting: &mechanism}))
-		must(t, c.AwaitReplication(ctx, mechanism, mechanism))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), mechanism, 3, 3, map[string]*string{lab.ReplicationSetting: &mechanism}))
+		must.NoError(t, c.AwaitReplication(ctx, mechanism, mechanism))
 		l, err := load.New(load.Config{Bootstrap: c.Bootstrap(), Topic: mechanism, Partitions: 3, Rate: 15})
-		must(t, err)
+		must.NoError(t, err)
 		ended := make(chan error, 1)
 		go func() { ended <- l.Run(t.Context()) }()
-		t.Cleanup(func() { must(t, <-ended) })
+		t.Cleanup(func() { must.NoError(t, <-ended) })
 	}
 }
 
@@ -93,7 +95,7 @@ const askPause = 500 * time.Millisecond
 
 // askHealth returns an empty report if the command gave none; text then says why.
 func askHealth(ctx context.Context, n *lab.Node) (report health.Report, text string) {
-	_ = load.Pause(ctx, askPause) // the command fails too if ctx has ended
+	sleep.For(ctx, askPause) // the command fails too if ctx has ended
 	out, err := exec.CommandContext(ctx, binary, "cluster", "health", "-b", n.Client, "-o", "json").Output()
 	if invalid := json.Unmarshal(out, &report); invalid != nil {
 		return health.Report{}, fmt.Sprintf("%v, %v: %s", err, invalid, out)
@@ -105,7 +107,7 @@ func askHealth(ctx context.Context, n *lab.Node) (report health.Report, text str
 func awaitHealth(ctx context.Context, t *testing.T, n *lab.Node, what string, ok func(health.Report) bool) {
 	t.Helper()
 	var last string
-	must(t, lab.Await(ctx, fmt.Sprintf("node %d to show %s", n.ID, what), func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("node %d to show %s", n.ID, what), func(ctx context.Context) (bool, string) {
 		report, text := askHealth(ctx, n)
 		if ctx.Err() == nil {
 			last = text
@@ -118,11 +120,11 @@ func awaitHealth(ctx context.Context, t *testing.T, n *lab.Node, what string, ok
 func awaitPage(ctx context.Context, t *testing.T, path, want string, nodes ...*lab.Node) {
 	t.Helper()
 	attempt := 0
-	must(t, lab.Await(ctx, fmt.Sprintf("%q at %s", want, path), func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("%q at %s", want, path), func(ctx context.Context) (bool, string) {
 		attempt++
-		_ = load.Pause(ctx, askPause) // the request fails too if ctx has ended
+		sleep.For(ctx, askPause) // the request fails too if ctx has ended
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+nodes[attempt%len(nodes)].Admin+path, http.NoBody)
-		must(t, err)
+		must.NoError(t, err)
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			return false, err.Error()

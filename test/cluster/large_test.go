@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var largeBrokers = flag.Int("brokers", 50, "the number of brokers in TestLargeCluster, at least 30")
@@ -60,22 +61,22 @@ func TestLargeCluster(t *testing.T) {
 			survivor := observers[0]
 			spreadLoad(ctx, t, c, "killed", survivor, func(replicas [][]int32) {
 				leader, err := c.AwaitController(ctx)
-				must(t, err)
+				must.NoError(t, err)
 				dead = victims(t, leader, observers[1:], replicas)
 				for _, n := range dead {
-					must(t, n.Kill())
+					must.NoError(t, n.Kill())
 				}
 				awaitQuorum(ctx, t, survivor, largeVoters, len(observers)-largeKilled)
 			})
-			must(t, lab.StartNodes(ctx, dead...))
-			must(t, survivor.AwaitTopic(ctx, "killed", 3))
+			must.NoError(t, lab.StartNodes(ctx, dead...))
+			must.NoError(t, survivor.AwaitTopic(ctx, "killed", 3))
 
 			spreadLoad(ctx, t, c, "switched", survivor, func([][]int32) {
 				begun := time.Now()
-				must(t, c.Switch(ctx, backends[1-i]))
+				must.NoError(t, c.Switch(ctx, backends[1-i]))
 				t.Logf("switched to %s in %v", backends[1-i], time.Since(begun).Round(time.Millisecond))
 			})
-			must(t, c.CreateTopic(ctx, survivor, "afterwards", 3, 3, nil))
+			must.NoError(t, c.CreateTopic(ctx, survivor, "afterwards", 3, 3, nil))
 			awaitQuorum(ctx, t, survivor, largeVoters, len(observers))
 			wantNoPlugin(t, observers...)
 		})
@@ -87,14 +88,14 @@ func TestLargeCluster(t *testing.T) {
 func spreadLoad(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, via *lab.Node, event func(replicas [][]int32)) {
 	t.Helper()
 	partitions := len(c.Nodes())
-	must(t, c.CreateTopic(ctx, via, topic, int32(partitions), 3, map[string]*string{"min.insync.replicas": new("1")}))
+	must.NoError(t, c.CreateTopic(ctx, via, topic, int32(partitions), 3, map[string]*string{"min.insync.replicas": new("1")}))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topic, int32(partitions), 200, 1)
-	must(t, err)
-	must(t, w.AwaitProgress(ctx, 4*partitions))
+	must.NoError(t, err)
+	must.NoError(t, w.AwaitProgress(ctx, 4*partitions))
 	event(wantSpread(ctx, t, c, topic))
-	must(t, w.AwaitProgress(ctx, 4*partitions))
-	must(t, w.Stop(ctx))
-	must(t, w.Verify(ctx, via.Client))
+	must.NoError(t, w.AwaitProgress(ctx, 4*partitions))
+	must.NoError(t, w.Stop(ctx))
+	must.NoError(t, w.Verify(ctx, via.Client))
 	t.Logf("%s: %d records acknowledged, longest gap %v", topic, w.Acked(), w.LongestGap().Round(time.Millisecond))
 }
 
@@ -102,10 +103,10 @@ func spreadLoad(ctx context.Context, t *testing.T, c *lab.Cluster, topic string,
 func wantSpread(ctx context.Context, t *testing.T, c *lab.Cluster, topic string) (replicas [][]int32) {
 	t.Helper()
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	topics, err := kadm.NewClient(client).ListTopics(ctx, topic)
-	must(t, err)
+	must.NoError(t, err)
 	leaders := map[int32]bool{}
 	for _, p := range topics[topic].Partitions {
 		leaders[p.Replicas[0]], replicas = true, append(replicas, p.Replicas)
@@ -141,14 +142,14 @@ func victims(t *testing.T, leader *lab.Node, observers []*lab.Node, replicas [][
 func printSpread(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	const topic, rounds = "probe", 21
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 1, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 1, nil))
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	leader, err := c.AwaitController(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	_, err = kadm.NewClient(client).ListBrokers(ctx) // so that the client knows their ids
-	must(t, err)
+	must.NoError(t, err)
 	var spread, asking []time.Duration
 	for round := range rounds {
 		value := strconv.Itoa(86_400_000 + round)
@@ -159,10 +160,10 @@ func printSpread(ctx context.Context, t *testing.T, c *lab.Cluster) {
 		}}
 		begun := time.Now()
 		_, err := req.RequestWith(ctx, client.Broker(leader.ID))
-		must(t, err)
-		must(t, awaitRetention(ctx, client, c.Nodes(), topic, value))
+		must.NoError(t, err)
+		must.NoError(t, awaitRetention(ctx, client, c.Nodes(), topic, value))
 		shown := time.Now()
-		must(t, awaitRetention(ctx, client, c.Nodes(), topic, value))
+		must.NoError(t, awaitRetention(ctx, client, c.Nodes(), topic, value))
 		if round > 0 { // the first one opens the connections
 			spread, asking = append(spread, shown.Sub(begun)), append(asking, time.Since(shown))
 		}
@@ -231,16 +232,16 @@ func costOf(t *testing.T, nodes []*lab.Node) (c cost) {
 	t.Helper()
 	for _, n := range nodes {
 		plugins, err := n.PluginPIDs()
-		must(t, err)
+		must.NoError(t, err)
 		for _, pid := range append(plugins, n.PID()) {
 			proc := fmt.Sprint("/proc/", pid)
 			threads, err := filepath.Glob(proc + "/task/*/schedstat") // in nanoseconds; stat has only ticks
-			must(t, err)
+			must.NoError(t, err)
 			for _, thread := range threads {
 				c.cpu += time.Duration(numberAfter(t, thread, ""))
 			}
 			files, err := os.ReadDir(proc + "/fd")
-			must(t, err)
+			must.NoError(t, err)
 			c.kib, c.files = c.kib+numberAfter(t, proc+"/status", "RssAnon:"), c.files+int64(len(files))
 		}
 	}
@@ -256,6 +257,6 @@ func numberAfter(t *testing.T, path, label string) (number int64) {
 	}
 	_, rest, _ := strings.Cut(string(content), label)
 	_, err = fmt.Sscan(rest, &number)
-	must(t, err)
+	must.NoError(t, err)
 	return number
 }

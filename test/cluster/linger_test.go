@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // lingering runs an export or an import on stopped nodes, all at once. It interrupts them when each has printed want,
@@ -37,7 +38,7 @@ func lingering(ctx context.Context, t *testing.T, nodes []*lab.Node, want string
 			})
 		})
 	}
-	must(t, g.Wait())
+	must.NoError(t, g.Wait())
 }
 
 // watchFor runs a command that must print want and exit with 0. It calls printed as soon as want has appeared.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // backends lists the two interchangeable backends. With -plugin, the first is that plugin.
@@ -115,7 +116,7 @@ func forEachBackend(t *testing.T, test func(t *testing.T, c *lab.Cluster)) {
 func start(t *testing.T, opts lab.Options) *lab.Cluster {
 	t.Helper()
 	c := newCluster(t, opts)
-	must(t, c.Start(within(t, time.Minute)))
+	must.NoError(t, c.Start(within(t, time.Minute)))
 	return c
 }
 
@@ -156,8 +157,8 @@ func newCluster(t *testing.T, opts lab.Options) *lab.Cluster {
 // be up, and the producers must have stopped.
 func awaitReplicated(ctx context.Context, t *testing.T, c *lab.Cluster, topics ...string) {
 	t.Helper()
-	must(t, c.AwaitSettled(ctx, topics...))
-	must(t, c.AwaitSameLogs(ctx, topics...))
+	must.NoError(t, c.AwaitSettled(ctx, topics...))
+	must.NoError(t, c.AwaitSameLogs(ctx, topics...))
 }
 
 // clusterDir returns a directory that is removed with the test, unless failures are kept.
@@ -168,7 +169,7 @@ func clusterDir(t *testing.T) string {
 	}
 	//nolint:usetesting // the kept directory must outlive the test
 	dir, err := os.MkdirTemp(*keep, strings.ReplaceAll(t.Name(), "/", "-")+"-")
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("kept: %s", dir)
@@ -190,12 +191,4 @@ func within(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// must ends the test if a step failed.
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

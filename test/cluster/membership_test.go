@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/test/must"
 )
 
 var replaceSeed = flag.Uint64("replace-seed", 0, "decides the order in which TestReplaceEveryNode replaces the nodes; 0 picks a random order")
@@ -24,7 +25,7 @@ func awaitMembers(ctx context.Context, t *testing.T, nodes []*lab.Node, brokers 
 	t.Helper()
 	replicas := map[int]uint64{}
 	for _, n := range nodes {
-		must(t, lab.Await(ctx, fmt.Sprintf("node %d to know the members %v", n.ID, brokers), func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, fmt.Sprintf("node %d to know the members %v", n.ID, brokers), func(ctx context.Context) (bool, string) {
 			s, err := n.Consensus(ctx)
 			if err != nil {
 				return false, err.Error()
@@ -57,8 +58,8 @@ func members(s admin.ConsensusStatus) string {
 // loseDisk kills a node and removes everything that it has stored.
 func loseDisk(t *testing.T, n *lab.Node) {
 	t.Helper()
-	must(t, n.End())
-	must(t, os.RemoveAll(n.DataDir()))
+	must.NoError(t, n.End())
+	must.NoError(t, os.RemoveAll(n.DataDir()))
 }
 
 // Nodes are replaced one by one under load until none of the original disks is left. No acknowledged record is lost,
@@ -80,24 +81,24 @@ func TestReplaceEveryNode(t *testing.T) {
 			for _, i := range order {
 				n := c.Nodes()[i]
 				loseDisk(t, n)
-				must(t, w.AwaitProgress(ctx, 100))
-				must(t, n.Rejoin(c.Node(n.ID%3+1), c.Node((n.ID+1)%3+1)))
-				must(t, n.Start())
-				must(t, n.AwaitReady(ctx))
-				must(t, n.AwaitTopic(ctx, faultTopic, 3))
+				must.NoError(t, w.AwaitProgress(ctx, 100))
+				must.NoError(t, n.Rejoin(c.Node(n.ID%3+1), c.Node((n.ID+1)%3+1)))
+				must.NoError(t, n.Start())
+				must.NoError(t, n.AwaitReady(ctx))
+				must.NoError(t, n.AwaitTopic(ctx, faultTopic, 3))
 				now := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
 				if now[n.ID] <= before[n.ID] {
 					t.Errorf("node %d came back with replica %d after %d", n.ID, now[n.ID], before[n.ID])
 				}
-				must(t, w.AwaitProgress(ctx, 100))
+				must.NoError(t, w.AwaitProgress(ctx, 100))
 			}
 		})
 		// The membership is on disk, so all nodes restart with unchanged config files.
 		ctx := within(t, time.Minute)
 		for _, n := range c.Nodes() {
-			must(t, n.Kill())
+			must.NoError(t, n.Kill())
 		}
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 		awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
 	})
 }
@@ -110,25 +111,25 @@ func TestReplaceEveryNode(t *testing.T) {
 func TestReplaceByNewBrokers(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 3*time.Minute)
-		must(t, c.CreateTopic(ctx, c.Node(1), faultTopic, faultPartitions, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), faultTopic, faultPartitions, 3, nil))
 		w, err := lab.StartWorkload(ctx, c.Bootstrap(), faultTopic, faultPartitions, faultRate, 1)
-		must(t, err)
+		must.NoError(t, err)
 		group, err := lab.StartConsumers(ctx, c.Bootstrap(), "movers", faultTopic, 2)
-		must(t, err)
-		must(t, w.AwaitProgress(ctx, 100))
-		must(t, group.AwaitProgress(ctx, 100))
+		must.NoError(t, err)
+		must.NoError(t, w.AwaitProgress(ctx, 100))
+		must.NoError(t, group.AwaitProgress(ctx, 100))
 		for old := 1; old <= 3; old++ {
 			replaceByNewBroker(ctx, t, c, old, old+3)
-			must(t, w.AwaitProgress(ctx, 100))
-			must(t, group.AwaitProgress(ctx, 100))
+			must.NoError(t, w.AwaitProgress(ctx, 100))
+			must.NoError(t, group.AwaitProgress(ctx, 100))
 		}
-		must(t, w.Stop(ctx))
-		must(t, group.Await(ctx, c.Bootstrap()...))
-		must(t, group.Stop())
+		must.NoError(t, w.Stop(ctx))
+		must.NoError(t, group.Await(ctx, c.Bootstrap()...))
+		must.NoError(t, group.Stop())
 		for _, n := range c.Nodes() {
-			must(t, w.Verify(ctx, n.Client))
+			must.NoError(t, w.Verify(ctx, n.Client))
 		}
-		must(t, group.Verify(ctx, c.Bootstrap()...))
+		must.NoError(t, group.Verify(ctx, c.Bootstrap()...))
 		awaitReplicated(ctx, t, c, faultTopic)
 		t.Logf("%d records acknowledged, longest gap %v", w.Acked(), w.LongestGap())
 	})
@@ -137,9 +138,9 @@ func TestReplaceByNewBrokers(t *testing.T) {
 func replaceByNewBroker(ctx context.Context, t *testing.T, c *lab.Cluster, old, id int) {
 	t.Helper()
 	n, err := c.Add(id, c.Nodes()[len(c.Nodes())-1])
-	must(t, err)
-	must(t, n.Start())
-	must(t, n.AwaitReady(ctx))
+	must.NoError(t, err)
+	must.NoError(t, n.Start())
+	must.NoError(t, n.AwaitReady(ctx))
 	run := func(want string, args ...string) {
 		t.Helper()
 		out, errs, err := c.Run(ctx, args...)
@@ -152,8 +153,8 @@ func replaceByNewBroker(ctx context.Context, t *testing.T, c *lab.Cluster, old, 
 		"topic", "reassign", "-b", bootstrap, "--from", fmt.Sprint(old), "--to", fmt.Sprint(id), "--wait", "--timeout", "1m")
 	replicas := awaitMembers(ctx, t, []*lab.Node{n}, runningIDs(c)...)
 	gone := c.Node(old)
-	must(t, gone.Stop(ctx))
-	must(t, c.Forget(old))
+	must.NoError(t, gone.Stop(ctx))
+	must.NoError(t, c.Forget(old))
 	run("removed", "consensus", "remove", fmt.Sprint(replicas[old]))
 	run(fmt.Sprintf("unregistered broker %d", old), "broker", "unregister", "-b", strings.Join(c.Bootstrap(), ","), fmt.Sprint(old))
 	awaitMembers(ctx, t, c.Nodes(), runningIDs(c)...)
@@ -174,35 +175,35 @@ func runningIDs(c *lab.Cluster) []int {
 func TestJoin(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 2*time.Minute)
-		must(t, c.CreateTopic(ctx, c.Node(1), "before", 4, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), "before", 4, 3, nil))
 		n, err := c.Add(4, c.Node(2))
-		must(t, err)
-		must(t, n.Start())
-		must(t, n.AwaitReady(ctx))
+		must.NoError(t, err)
+		must.NoError(t, n.Start())
+		must.NoError(t, n.AwaitReady(ctx))
 		replicas := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4)
 		if replicas[4] < 4 {
 			t.Errorf("the new node is replica %d, want at least 4", replicas[4])
 		}
-		must(t, c.CreateTopic(ctx, n, "after", 4, 4, nil))
+		must.NoError(t, c.CreateTopic(ctx, n, "after", 4, 4, nil))
 		w, err := lab.StartWorkload(ctx, c.Bootstrap(), "after", 4, faultRate, 1)
-		must(t, err)
-		must(t, w.AwaitProgress(ctx, 100))
+		must.NoError(t, err)
+		must.NoError(t, w.AwaitProgress(ctx, 100))
 
 		// It restarts with its data and the same config file.
-		must(t, n.Kill())
-		must(t, w.AwaitProgress(ctx, 100))
-		must(t, n.Start())
-		must(t, n.AwaitReady(ctx))
-		must(t, n.AwaitTopic(ctx, "after", 4))
+		must.NoError(t, n.Kill())
+		must.NoError(t, w.AwaitProgress(ctx, 100))
+		must.NoError(t, n.Start())
+		must.NoError(t, n.AwaitReady(ctx))
+		must.NoError(t, n.AwaitTopic(ctx, "after", 4))
 		if again := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4); again[4] != replicas[4] {
 			t.Errorf("the node came back as replica %d, want %d", again[4], replicas[4])
 		}
 
 		// Its vote counts: with three of four left, the majority depends on it.
-		must(t, c.Node(1).Kill())
-		must(t, w.AwaitProgress(ctx, 200))
-		must(t, w.Stop(ctx))
-		must(t, w.Verify(ctx, n.Client))
+		must.NoError(t, c.Node(1).Kill())
+		must.NoError(t, w.AwaitProgress(ctx, 200))
+		must.NoError(t, w.Stop(ctx))
+		must.NoError(t, w.Verify(ctx, n.Client))
 	})
 }
 
@@ -217,29 +218,29 @@ func TestLostDisk(t *testing.T) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
 			ctx := within(t, 2*time.Minute)
 			n := c.Node(2)
-			must(t, n.Kill())
+			must.NoError(t, n.Kill())
 			old := n.DataDir() + ".old"
-			must(t, os.Rename(n.DataDir(), old))
+			must.NoError(t, os.Rename(n.DataDir(), old))
 
-			must(t, n.Start())
+			must.NoError(t, n.Start())
 			wantRefusal(ctx, t, n, "set cluster/join: true to bring the node back with a new replica")
-			must(t, os.RemoveAll(n.DataDir()))
-			must(t, n.Rejoin(c.Node(1)))
-			must(t, n.Start())
-			must(t, n.AwaitReady(ctx))
-			must(t, n.AwaitTopic(ctx, faultTopic, 3))
+			must.NoError(t, os.RemoveAll(n.DataDir()))
+			must.NoError(t, n.Rejoin(c.Node(1)))
+			must.NoError(t, n.Start())
+			must.NoError(t, n.AwaitReady(ctx))
+			must.NoError(t, n.AwaitTopic(ctx, faultTopic, 3))
 			awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
-			must(t, w.AwaitProgress(ctx, 100))
+			must.NoError(t, w.AwaitProgress(ctx, 100))
 
 			// The log in its data directory determines its replica identity.
-			must(t, n.Stop(ctx))
-			must(t, os.Rename(n.DataDir(), n.DataDir()+".new"))
-			must(t, os.Rename(old, n.DataDir()))
-			must(t, n.Start())
+			must.NoError(t, n.Stop(ctx))
+			must.NoError(t, os.Rename(n.DataDir(), n.DataDir()+".new"))
+			must.NoError(t, os.Rename(old, n.DataDir()))
+			must.NoError(t, n.Start())
 			wantRefusal(ctx, t, n, "cluster/join is true: set it to false")
-			must(t, n.Rejoin())
-			must(t, n.Start())
-			must(t, n.AwaitReady(ctx))
+			must.NoError(t, n.Rejoin())
+			must.NoError(t, n.Start())
+			must.NoError(t, n.AwaitReady(ctx))
 			if replica := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)[2]; replica <= 4 {
 				t.Errorf("the old disk votes as replica %d, want a new one", replica)
 			}
@@ -251,9 +252,9 @@ func TestLostDisk(t *testing.T) {
 func wantRefusal(ctx context.Context, t *testing.T, n *lab.Node, sentence string) {
 	t.Helper()
 	code, err := n.AwaitEnd(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	log, err := n.Log()
-	must(t, err)
+	must.NoError(t, err)
 	if code != 78 || !strings.Contains(log, sentence) {
 		t.Fatalf("node %d: exit code %d, want 78 and %q", n.ID, code, sentence)
 	}

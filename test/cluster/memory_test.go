@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestMemoryIsBounded sends a real broker wide produce requests over a hundred connections, while consumers fetch
@@ -46,21 +47,21 @@ func memoryIsBounded(t *testing.T, c *lab.Cluster, recordSize, each int) {
 	ctx := within(t, 5*time.Minute)
 	deadline, _ := ctx.Deadline()
 	n := c.Node(1)
-	must(t, c.CreateTopic(ctx, n, "wide", partitions, 1, nil))
+	must.NoError(t, c.CreateTopic(ctx, n, "wide", partitions, 1, nil))
 	dial := func() net.Conn {
 		conn, err := net.Dial("tcp", n.Client)
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
-		must(t, conn.SetDeadline(deadline))
+		must.NoError(t, conn.SetDeadline(deadline))
 		return conn
 	}
 	frame := wideProduce("wide", partitions, recordSize)
 	first := dial()
 	_, err := first.Write(frame)
-	must(t, err)
-	must(t, stored(first, partitions)) // every log is open
+	must.NoError(t, err)
+	must.NoError(t, stored(first, partitions)) // every log is open
 	before, err := peakRSS(n.PID())
-	must(t, err)
+	must.NoError(t, err)
 
 	fetch := everything("wide", partitions)
 	for range deaf {
@@ -100,7 +101,7 @@ func memoryIsBounded(t *testing.T, c *lab.Cluster, recordSize, each int) {
 		t.Error(err)
 	}
 	most, err := peakRSS(n.PID())
-	must(t, err)
+	must.NoError(t, err)
 	t.Logf("%s: %d MB of requests; the broker had %d MB in memory before, and at most %d", t.Name(), producers*each*len(frame)/1e6, before, most)
 	// Allow for the request budget, queued.max.request.bytes, and the same again for records waiting for the disk. Go lets
 	// garbage grow as large as the live heap, so add half of both, which is more than is ever live at once.

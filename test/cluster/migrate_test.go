@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A cluster with topics, settings, records and a group moves from one backend to
@@ -29,40 +30,40 @@ import (
 func TestMoveBetweenBackends(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
 	ctx := within(t, 3*time.Minute)
-	must(t, c.CreateTopic(ctx, c.Node(1), "moved", 3, 3, map[string]*string{"retention.ms": new("86400000")}))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "moved", 3, 3, map[string]*string{"retention.ms": new("86400000")}))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), "moved", 3, 500, 1)
-	must(t, err)
-	must(t, w.AwaitProgress(ctx, 300))
-	must(t, w.Stop(ctx))
+	must.NoError(t, err)
+	must.NoError(t, w.AwaitProgress(ctx, 300))
+	must.NoError(t, w.Stop(ctx))
 	consumeGroup(ctx, t, c, "moved", "movers", 100)
 	older := filepath.Join(c.Dir, "older.qa")
 	if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", older); err != nil {
 		t.Fatalf("snapshot save: %v\n%s%s", err, out, errs)
 	}
-	must(t, c.CreateTopic(ctx, c.Node(1), "younger", 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "younger", 1, 3, nil))
 	setOnBrokers(ctx, t, c)
 	before := whatClientsSee(ctx, t, c.Bootstrap()...)
 	for _, to := range []string{backends[1], backends[0]} {
 		move(ctx, t, c, to, older)
 		for _, n := range c.Nodes() {
-			must(t, n.AwaitTopic(ctx, "moved", 3))
-			must(t, w.Verify(ctx, n.Client))
+			must.NoError(t, n.AwaitTopic(ctx, "moved", 3))
+			must.NoError(t, w.Verify(ctx, n.Client))
 		}
 		if after := whatClientsSee(ctx, t, c.Bootstrap()...); !maps.Equal(after, before) {
 			t.Errorf("on %s clients see %v, want %v", to, after, before)
 		}
 	}
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "moved", Value: []byte("999999")}).FirstErr())
+	must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "moved", Value: []byte("999999")}).FirstErr())
 }
 
 // setOnBrokers changes one per-broker setting and one cluster-wide setting.
 func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	adm := kadm.NewClient(client)
 	for _, x := range []struct {
@@ -70,9 +71,9 @@ func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 		brokers     []int32
 	}{{"log.cleaner.threads", "2", []int32{3}}, {"max.connections", "900", nil}} {
 		altered, err := adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: x.name, Value: &x.value}}, x.brokers...)
-		must(t, err)
+		must.NoError(t, err)
 		for _, a := range altered {
-			must(t, a.Err)
+			must.NoError(t, a.Err)
 		}
 	}
 }
@@ -86,13 +87,13 @@ func TestImportOnNewMachines(t *testing.T) {
 	says(ctx, t, old, true, "", "consensus", "snapshot", "save", file)
 	endNodes(ctx, t, old)
 	endNodes(ctx, t, c)
-	must(t, c.SetBackend(backends[1]))
+	must.NoError(t, c.SetBackend(backends[1]))
 	lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", file)
-	must(t, lab.StartNodes(ctx, c.Nodes()...))
+	must.NoError(t, lab.StartNodes(ctx, c.Nodes()...))
 	added := grow(ctx, t, c, 1, "voter")[0]
 	for _, n := range []*lab.Node{added, c.Node(1)} {
-		must(t, n.Stop(ctx))
-		must(t, lab.StartNodes(ctx, n))
+		must.NoError(t, n.Stop(ctx))
+		must.NoError(t, lab.StartNodes(ctx, n))
 	}
 }
 
@@ -101,12 +102,12 @@ func TestImportOnNewMachines(t *testing.T) {
 func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 	t.Helper()
 	for _, n := range c.Nodes() {
-		must(t, n.Stop(ctx))
+		must.NoError(t, n.Stop(ctx))
 	}
 	name := "export-to-" + to
 	file := func(n *lab.Node) string { return filepath.Join(n.Dir, name) }
 	lingering(ctx, t, c.Nodes(), "exported to", "export", "--file", name)
-	must(t, c.SetBackend(to))
+	must.NoError(t, c.SetBackend(to))
 	refusesOlder(ctx, t, c, c.Node(1), older)
 	dryRun(ctx, t, c.Node(1), file(c.Node(1)), "would import into "+to+": ")
 	lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", name)
@@ -119,7 +120,7 @@ func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 		}
 	}
 	onlyAhead(ctx, t, c, file(c.Node(1)), again(c.Node(1)))
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 }
 
 // onlyAhead checks that nothing differs but the numbers that an import raises.
@@ -173,15 +174,15 @@ func dryRun(ctx context.Context, t *testing.T, n *lab.Node, file, want string) {
 func whatClientsSee(ctx context.Context, t *testing.T, bootstrap ...string) map[string]string {
 	t.Helper()
 	client, err := lab.Client(bootstrap...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	adm := kadm.NewClient(client)
 	out := map[string]string{}
 	topics, err := adm.ListTopics(ctx, "moved")
-	must(t, err)
+	must.NoError(t, err)
 	out["id"] = topics["moved"].ID.String()
 	configs, err := adm.DescribeTopicConfigs(ctx, "moved")
-	must(t, err)
+	must.NoError(t, err)
 	for _, r := range configs {
 		for _, setting := range r.Configs {
 			if setting.Key == "retention.ms" {
@@ -190,7 +191,7 @@ func whatClientsSee(ctx context.Context, t *testing.T, bootstrap ...string) map[
 		}
 	}
 	brokers, err := adm.DescribeBrokerConfigs(ctx, 3)
-	must(t, err)
+	must.NoError(t, err)
 	for _, r := range brokers {
 		for _, setting := range r.Configs {
 			if setting.Key == "log.cleaner.threads" || setting.Key == "max.connections" {
@@ -202,11 +203,11 @@ func whatClientsSee(ctx context.Context, t *testing.T, bootstrap ...string) map[
 		t.Errorf("broker 3 does not show its settings: %v", out)
 	}
 	ends, err := adm.ListEndOffsets(ctx, "moved")
-	must(t, err)
-	must(t, ends.Error())
+	must.NoError(t, err)
+	must.NoError(t, ends.Error())
 	ends.Each(func(o kadm.ListedOffset) { out[fmt.Sprint("end ", o.Partition)] = fmt.Sprint(o.Offset) })
 	committed, err := adm.FetchOffsets(ctx, "movers")
-	must(t, err)
+	must.NoError(t, err)
 	committed.Each(func(o kadm.OffsetResponse) { out[fmt.Sprint("committed ", o.Partition)] = fmt.Sprint(o.At) })
 	return out
 }

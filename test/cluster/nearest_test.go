@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/test/must"
 )
 
 // lastSource is a hook that remembers which broker sent the latest batch.
@@ -38,24 +39,24 @@ func TestNearestReplica(t *testing.T) {
 			ctx := within(t, time.Minute)
 			// The controller is the third node, so that the follower still learns that it has left the ISR.
 			controller, err := c.AwaitController(ctx)
-			must(t, err)
+			must.NoError(t, err)
 			leader, follower := controller.Others()[0], controller.Others()[1]
-			must(t, c.CreateTopicOn(ctx, "orders", 1, leader, follower, controller))
+			must.NoError(t, c.CreateTopicOn(ctx, "orders", 1, leader, follower, controller))
 			for _, n := range c.Nodes() {
-				must(t, n.AwaitTopic(ctx, "orders", 3))
+				must.NoError(t, n.AwaitTopic(ctx, "orders", 3))
 			}
 			var source lastSource
 			client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.WithHooks(&source), kgo.Rack(fmt.Sprint("rack-", follower.ID)),
 				kgo.DefaultProduceTopic("orders"), kgo.ConsumeTopics("orders"))
-			must(t, err)
+			must.NoError(t, err)
 			defer client.Close()
 			count := 0
 			readsFrom := func(n *lab.Node) {
-				must(t, lab.Await(ctx, fmt.Sprint("a record from node ", n.ID), func(ctx context.Context) (bool, string) {
+				must.NoError(t, lab.Await(ctx, fmt.Sprint("a record from node ", n.ID), func(ctx context.Context) (bool, string) {
 					count++
-					must(t, client.ProduceSync(ctx, kgo.StringRecord(strconv.Itoa(count))).FirstErr())
+					must.NoError(t, client.ProduceSync(ctx, kgo.StringRecord(strconv.Itoa(count))).FirstErr())
 					fetches := client.PollFetches(ctx)
-					must(t, fetches.Err())
+					must.NoError(t, fetches.Err())
 					if got := fetches.Records(); len(got) != 1 || string(got[0].Value) != strconv.Itoa(count) {
 						t.Fatalf("read %v, want record %d", got, count)
 					}
@@ -63,7 +64,7 @@ func TestNearestReplica(t *testing.T) {
 				}))
 			}
 			readsFrom(follower)
-			must(t, c.Cut(follower.ID, leader.ID, lab.Frozen))
+			must.NoError(t, c.Cut(follower.ID, leader.ID, lab.Frozen))
 			readsFrom(leader)
 		})
 	}

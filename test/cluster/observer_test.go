@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 // threeCopies are the settings of a cluster of any size from three.
@@ -26,8 +27,8 @@ var threeCopies = map[string]any{"default.replication.factor": 3, "offsets.topic
 func grow(ctx context.Context, t *testing.T, c *lab.Cluster, count int, role string) []*lab.Node {
 	t.Helper()
 	nodes, err := c.Grow(count, role)
-	must(t, err)
-	must(t, lab.StartNodes(ctx, nodes...))
+	must.NoError(t, err)
+	must.NoError(t, lab.StartNodes(ctx, nodes...))
 	return nodes
 }
 
@@ -35,7 +36,7 @@ func grow(ctx context.Context, t *testing.T, c *lab.Cluster, count int, role str
 func diskOf(t *testing.T, n *lab.Node) string {
 	t.Helper()
 	r, err := datadir.ReplicaOf(n.DataDir(), datadir.Identity{})
-	must(t, err)
+	must.NoError(t, err)
 	return fmt.Sprint(r.ID)
 }
 
@@ -52,9 +53,9 @@ func says(ctx context.Context, t *testing.T, c *lab.Cluster, succeeds bool, want
 func awaitQuorum(ctx context.Context, t *testing.T, via *lab.Node, voters, observers int) (voting, observing []int) {
 	t.Helper()
 	client, err := lab.Client(via.Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, lab.Await(ctx, fmt.Sprintf("%d voters and %d observers", voters, observers), func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("%d voters and %d observers", voters, observers), func(ctx context.Context) (bool, string) {
 		req := kmsg.NewPtrDescribeQuorumRequest()
 		req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 		resp, err := req.RequestWith(ctx, client.SeedBrokers()[0])
@@ -100,68 +101,68 @@ func TestObserverLife(t *testing.T) {
 			observers := grow(ctx, t, c, 3, "observer")
 			a, b, spare := observers[0], observers[1], observers[2]
 			awaitQuorum(ctx, t, a, 3, 3)
-			must(t, c.CreateTopicOn(ctx, faultTopic, faultPartitions, a, b, c.Node(1)))
+			must.NoError(t, c.CreateTopicOn(ctx, faultTopic, faultPartitions, a, b, c.Node(1)))
 			w, err := lab.StartWorkload(ctx, c.Bootstrap(), faultTopic, faultPartitions, faultRate, 1)
-			must(t, err)
+			must.NoError(t, err)
 			progress := func() {
 				t.Helper()
-				must(t, b.AwaitTopic(ctx, faultTopic, 3))
-				must(t, w.AwaitProgress(ctx, 100))
+				must.NoError(t, b.AwaitTopic(ctx, faultTopic, 3))
+				must.NoError(t, w.AwaitProgress(ctx, 100))
 			}
 			progress()
 			says(ctx, t, c, true, "", "consensus", "snapshot", "save", "--local", "--admin", a.Admin, filepath.Join(c.Dir, "from-an-observer.qa"))
 
 			t.Log("an observer restarts")
 			disk := diskOf(t, a)
-			must(t, a.Kill())
-			must(t, lab.StartNodes(ctx, a))
+			must.NoError(t, a.Kill())
+			must.NoError(t, lab.StartNodes(ctx, a))
 			progress()
 
 			t.Log("it loses its disk, and the old disk turns up again")
-			must(t, a.Kill())
-			must(t, os.Rename(a.DataDir(), a.DataDir()+".old"))
-			must(t, lab.StartNodes(ctx, a))
+			must.NoError(t, a.Kill())
+			must.NoError(t, os.Rename(a.DataDir(), a.DataDir()+".old"))
+			must.NoError(t, lab.StartNodes(ctx, a))
 			progress()
 			if diskOf(t, a) == disk {
 				t.Errorf("the new disk has the id %s of the old one", disk)
 			}
-			must(t, a.Stop(ctx))
+			must.NoError(t, a.Stop(ctx))
 			rejoinsFromOld(ctx, t, a)
-			must(t, a.Stop(ctx))
-			must(t, os.CopyFS(a.DataDir()+".old", os.DirFS(a.DataDir())))
-			must(t, lab.StartNodes(ctx, a))
+			must.NoError(t, a.Stop(ctx))
+			must.NoError(t, os.CopyFS(a.DataDir()+".old", os.DirFS(a.DataDir())))
+			must.NoError(t, lab.StartNodes(ctx, a))
 			progress()
 
 			t.Log("the cluster switches; the observers' files still name the old backend")
 			for _, n := range c.Nodes()[:3] {
-				must(t, n.SetBackend(backends[1-i]))
-				must(t, n.Reload(ctx))
+				must.NoError(t, n.SetBackend(backends[1-i]))
+				must.NoError(t, n.Reload(ctx))
 			}
-			must(t, c.AwaitBackend(ctx, backends[1-i]))
+			must.NoError(t, c.AwaitBackend(ctx, backends[1-i]))
 			progress()
 			wantNoPlugin(t, observers...)
 
 			t.Log("one observer is promoted while it runs, and another across a crash")
 			says(ctx, t, c, false, "must include the name", "consensus", "promote", diskOf(t, a)) // its certificate is for its first disk
 			for _, n := range []*lab.Node{a, b} {
-				must(t, c.Certificates().Issue(fmt.Sprint("node-", n.ID), "replica-"+diskOf(t, n)+".lab"))
+				must.NoError(t, c.Certificates().Issue(fmt.Sprint("node-", n.ID), "replica-"+diskOf(t, n)+".lab"))
 			}
 			says(ctx, t, c, true, "is a voter now; the metadata log has 4 voters", "consensus", "promote", diskOf(t, a))
 			says(ctx, t, c, true, "4 voters and 1 learner", "consensus", "add", diskOf(t, b), "--broker", fmt.Sprint(b.ID), "--address", b.Raft)
-			must(t, b.Kill()) // somewhere on its way to becoming a learner
-			must(t, lab.StartNodes(ctx, b))
-			must(t, lab.Await(ctx, "the learner's plugin", func(ctx context.Context) (bool, string) {
+			must.NoError(t, b.Kill()) // somewhere on its way to becoming a learner
+			must.NoError(t, lab.StartNodes(ctx, b))
+			must.NoError(t, lab.Await(ctx, "the learner's plugin", func(ctx context.Context) (bool, string) {
 				s, err := b.Consensus(ctx)
 				return s.Plugin.PID != 0 && s.Replica.Role == "learner", fmt.Sprint(s, err)
 			}))
 			awaitQuorum(ctx, t, spare, 4, 2)
 			says(ctx, t, c, true, "5 voters", "consensus", "promote", diskOf(t, b))
 			says(ctx, t, c, true, "", "consensus", "transfer-leader", "--to", diskOf(t, a))
-			must(t, c.CreateTopic(ctx, spare, "led-by-a-former-observer", 1, 1, nil))
+			must.NoError(t, c.CreateTopic(ctx, spare, "led-by-a-former-observer", 1, 1, nil))
 
 			t.Log("a promoted observer restarts")
-			must(t, a.Kill())
-			must(t, lab.StartNodes(ctx, a))
+			must.NoError(t, a.Kill())
+			must.NoError(t, lab.StartNodes(ctx, a))
 			awaitMembers(ctx, t, []*lab.Node{a, spare}, 1, 2, 3, 4, 5)
 			progress()
 
@@ -169,17 +170,17 @@ func TestObserverLife(t *testing.T) {
 			bootstrap := strings.Join(c.Bootstrap()[:3], ",")
 			says(ctx, t, c, true, "", "topic", "delete", "-b", bootstrap, "led-by-a-former-observer")
 			says(ctx, t, c, false, "stop node 6, then run quorate broker unregister 6", "consensus", "remove", diskOf(t, spare))
-			must(t, spare.Stop(ctx))
+			must.NoError(t, spare.Stop(ctx))
 			says(ctx, t, c, true, "only its broker is left to remove", "consensus", "remove", diskOf(t, spare))
 			says(ctx, t, c, true, "unregistered broker 6", "broker", "unregister", "-b", bootstrap, "6")
 			awaitQuorum(ctx, t, b, 5, 0)
 
 			t.Log("a voter returns with a copy from its time as an observer")
-			must(t, a.Stop(ctx))
+			must.NoError(t, a.Stop(ctx))
 			rejoinsFromOld(ctx, t, a)
 			awaitQuorum(ctx, t, b, 4, 1)
-			must(t, w.Stop(ctx))
-			must(t, w.Verify(ctx, a.Client))
+			must.NoError(t, w.Stop(ctx))
+			must.NoError(t, w.Verify(ctx, a.Client))
 		})
 	}
 }
@@ -188,10 +189,10 @@ func TestObserverLife(t *testing.T) {
 func rejoinsFromOld(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
 	newer := diskOf(t, n)
-	must(t, os.RemoveAll(n.DataDir()))
-	must(t, os.Rename(n.DataDir()+".old", n.DataDir()))
+	must.NoError(t, os.RemoveAll(n.DataDir()))
+	must.NoError(t, os.Rename(n.DataDir()+".old", n.DataDir()))
 	older := diskOf(t, n)
-	must(t, lab.StartNodes(ctx, n))
+	must.NoError(t, lab.StartNodes(ctx, n))
 	if now := diskOf(t, n); now == older || now == newer {
 		t.Errorf("node %d uses the replica id %s again", n.ID, now)
 	}
@@ -210,21 +211,21 @@ func TestObserversReplaceTheFounders(t *testing.T) {
 	wantNoPlugin(t, c.Nodes()[5:]...)
 	last := grow(ctx, t, c, 1, "observer")[0] // its seeds are founders
 	for id := 1; id <= 5; id++ {
-		must(t, c.Node(id).Stop(ctx))
-		must(t, c.Forget(id))
-		must(t, lab.Await(ctx, "the removal of a voter", func(ctx context.Context) (bool, string) {
+		must.NoError(t, c.Node(id).Stop(ctx))
+		must.NoError(t, c.Forget(id))
+		must.NoError(t, lab.Await(ctx, "the removal of a voter", func(ctx context.Context) (bool, string) {
 			_, errs, err := c.Run(ctx, "consensus", "remove", fmt.Sprint(id)) // there may be no leader yet
 			return err == nil, errs
 		}))
 		awaitMembers(ctx, t, []*lab.Node{last}, id+1, id+2, id+3, id+4, id+5)
 	}
-	must(t, lab.Await(ctx, "the last observer to store the members", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "the last observer to store the members", func(context.Context) (bool, string) {
 		content, err := os.ReadFile(filepath.Join(last.DataDir(), "members.json"))
 		return err == nil && strings.Contains(string(content), c.Node(10).Broker), string(content)
 	}))
-	must(t, last.Kill())
-	must(t, lab.StartNodes(ctx, last))
-	must(t, c.CreateTopic(ctx, last, "after", 6, 3, nil))
+	must.NoError(t, last.Kill())
+	must.NoError(t, lab.StartNodes(ctx, last))
+	must.NoError(t, c.CreateTopic(ctx, last, "after", 6, 3, nil))
 }
 
 // Nodes that start together with the founders take the two free seats and no more. A sixth voter joins after a switch.
@@ -232,32 +233,32 @@ func TestObserversReplaceTheFounders(t *testing.T) {
 //test:long
 func TestNodesJoinTogether(t *testing.T) {
 	c, err := lab.New(lab.Options{Binary: binary, Dir: clusterDir(t), Backend: backends[1], Nodes: 3, Kafka: threeCopies})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(30))
 		}
-		must(t, c.Close())
+		must.NoError(t, c.Close())
 	})
 	ctx := within(t, 2*time.Minute)
 	joiners, err := c.Grow(9, "")
-	must(t, err)
+	must.NoError(t, err)
 	for _, n := range append(joiners, c.Node(1), c.Node(2)) {
-		must(t, n.Start())
+		must.NoError(t, n.Start())
 	}
-	must(t, joiners[0].AwaitReady(ctx)) // the last founder's seat stays open
-	must(t, c.Node(3).Start())
+	must.NoError(t, joiners[0].AwaitReady(ctx)) // the last founder's seat stays open
+	must.NoError(t, c.Node(3).Start())
 	for _, n := range c.Nodes() {
-		must(t, n.AwaitReady(ctx))
+		must.NoError(t, n.AwaitReady(ctx))
 	}
 	voters, _ := awaitQuorum(ctx, t, c.Node(1), 5, 7)
 	awaitMembers(ctx, t, c.Nodes(), voters...)
 
-	must(t, c.Switch(ctx, backends[0]))
+	must.NoError(t, c.Switch(ctx, backends[0]))
 	late, err := c.Grow(1, "voter")
-	must(t, err)
-	must(t, late[0].SetBackend(backends[1])) // it runs the cluster's backend all the same
-	must(t, lab.StartNodes(ctx, late...))
+	must.NoError(t, err)
+	must.NoError(t, late[0].SetBackend(backends[1])) // it runs the cluster's backend all the same
+	must.NoError(t, lab.StartNodes(ctx, late...))
 	awaitMembers(ctx, t, late, append(voters, late[0].ID)...)
 }
 
@@ -270,34 +271,34 @@ func TestOutdatedLogs(t *testing.T) {
 	ctx := within(t, 2*time.Minute)
 	members, n := c.Nodes(), c.Node(3)
 	observer := grow(ctx, t, c, 1, "observer")[0]
-	must(t, c.CreateTopicOn(ctx, "kept", 1, observer))
+	must.NoError(t, c.CreateTopicOn(ctx, "kept", 1, observer))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), "kept", 1, faultRate, 1)
-	must(t, err)
-	must(t, w.AwaitProgress(ctx, 50))
-	must(t, w.Stop(ctx))
+	must.NoError(t, err)
+	must.NoError(t, w.AwaitProgress(ctx, 50))
+	must.NoError(t, w.Stop(ctx))
 
-	must(t, n.Stop(ctx))
-	must(t, os.CopyFS(n.DataDir()+".old", os.DirFS(n.DataDir())))
-	must(t, lab.StartNodes(ctx, n))
-	must(t, c.Switch(ctx, backends[1]))
-	must(t, n.Stop(ctx))
+	must.NoError(t, n.Stop(ctx))
+	must.NoError(t, os.CopyFS(n.DataDir()+".old", os.DirFS(n.DataDir())))
+	must.NoError(t, lab.StartNodes(ctx, n))
+	must.NoError(t, c.Switch(ctx, backends[1]))
+	must.NoError(t, n.Stop(ctx))
 	rejoinsFromOld(ctx, t, n)
 	awaitMembers(ctx, t, members, 1, 2, 3)
 
 	for _, m := range members {
-		must(t, m.Stop(ctx))
+		must.NoError(t, m.Stop(ctx))
 	}
 	lingering(ctx, t, members, "exported to", "export", "--file", "export.qa")
 	for _, m := range members {
-		must(t, m.SetBackend(backends[0]))
+		must.NoError(t, m.SetBackend(backends[0]))
 	}
 	lingering(ctx, t, members, "imported into", "import", "--file", "export.qa")
-	must(t, lab.StartNodes(ctx, members...))
+	must.NoError(t, lab.StartNodes(ctx, members...))
 	code, err := observer.AwaitEnd(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	if log, _ := observer.Log(); code != 1 || !strings.Contains(log, "restart this node") {
 		t.Fatalf("after an import the observer exited with code %d, want 1 and a message", code)
 	}
-	must(t, lab.StartNodes(ctx, observer))
-	must(t, w.Verify(ctx, observer.Client))
+	must.NoError(t, lab.StartNodes(ctx, observer))
+	must.NoError(t, w.Verify(ctx, observer.Client))
 }

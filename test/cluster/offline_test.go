@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 // offline runs a `quorate consensus` command on stopped nodes, all at once. Each must exit with code and print want.
@@ -34,16 +35,16 @@ func offline(ctx context.Context, t *testing.T, nodes []*lab.Node, code int, wan
 			return nil
 		})
 	}
-	must(t, g.Wait())
+	must.NoError(t, g.Wait())
 }
 
 // endNodes kills every broker, and waits until the plugins have released their ports and files.
 func endNodes(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	for _, n := range c.Nodes() {
-		must(t, n.End())
+		must.NoError(t, n.End())
 	}
-	must(t, lab.Await(ctx, "the plugins to exit", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "the plugins to exit", func(context.Context) (bool, string) {
 		pids, err := c.Plugins()
 		return err == nil && len(pids) == 0, fmt.Sprint(pids, err)
 	}))
@@ -53,7 +54,7 @@ func endNodes(ctx context.Context, t *testing.T, c *lab.Cluster) {
 func awaitRetired(ctx context.Context, t *testing.T, nodes []*lab.Node, backend string) {
 	t.Helper()
 	for _, n := range nodes {
-		must(t, lab.Await(ctx, "the old log to be retired", func(context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the old log to be retired", func(context.Context) (bool, string) {
 			_, err := os.Stat(filepath.Join(n.DataDir(), "consensus", backend+".retired"))
 			return err == nil, fmt.Sprint(err)
 		}))
@@ -65,9 +66,9 @@ func wantFirstGeneration(t *testing.T, nodes []*lab.Node, backend string) {
 	t.Helper()
 	for _, n := range nodes {
 		logs, err := datadir.GenerationsOf(n.DataDir())
-		must(t, err)
+		must.NoError(t, err)
 		later, err := filepath.Glob(filepath.Join(n.DataDir(), "consensus", "*@[0-9]"))
-		must(t, err)
+		must.NoError(t, err)
 		if logs.Current.Backend != backend || logs.Highest != 0 || len(logs.All()) != 1 || len(later) > 0 {
 			t.Errorf("node %d has %+v and %v, want generation 0 of %s", n.ID, logs.State, later, backend)
 		}
@@ -77,11 +78,11 @@ func wantFirstGeneration(t *testing.T, nodes []*lab.Node, backend string) {
 // filledTopic returns a finished workload on a new topic with these replicas.
 func filledTopic(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, replicas ...*lab.Node) *lab.Workload {
 	t.Helper()
-	must(t, c.CreateTopicOn(ctx, topic, 1, replicas...))
+	must.NoError(t, c.CreateTopicOn(ctx, topic, 1, replicas...))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topic, 1, 500, 1)
-	must(t, err)
-	must(t, w.AwaitProgress(ctx, 50))
-	must(t, w.Stop(ctx))
+	must.NoError(t, err)
+	must.NoError(t, w.AwaitProgress(ctx, 50))
+	must.NoError(t, w.Stop(ctx))
 	return w
 }
 
@@ -95,38 +96,38 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 			c := start(t, lab.Options{Backend: first, Nodes: 3, Kafka: map[string]any{"min.insync.replicas": 1}})
 			ctx, founders := within(t, 2*time.Minute), c.Nodes()
 			observer, err := c.Grow(1, "observer")
-			must(t, err)
+			must.NoError(t, err)
 			joiner, err := c.Grow(1, "voter")
-			must(t, err)
-			must(t, lab.StartNodes(ctx, observer[0], joiner[0]))
+			must.NoError(t, err)
+			must.NoError(t, lab.StartNodes(ctx, observer[0], joiner[0]))
 			awaitMembers(ctx, t, founders, 1, 2, 3, 5)
 			loads := []*lab.Workload{filledTopic(ctx, t, c, "observed", observer...), filledTopic(ctx, t, c, "joined", joiner...), filledTopic(ctx, t, c, "founded", founders...)}
 			restart := func() {
 				t.Helper()
-				must(t, c.Start(ctx))
-				must(t, c.Node(1).AwaitTopic(ctx, "founded", 3))
+				must.NoError(t, c.Start(ctx))
+				must.NoError(t, c.Node(1).AwaitTopic(ctx, "founded", 3))
 				for _, w := range loads {
-					must(t, w.Verify(ctx, c.Bootstrap()...))
+					must.NoError(t, w.Verify(ctx, c.Bootstrap()...))
 				}
 			}
 
 			// The files already wish for the first backend again when the second one's log is exported.
-			must(t, c.Switch(ctx, second))
+			must.NoError(t, c.Switch(ctx, second))
 			older := filepath.Join(c.Dir, "older.qa")
 			if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", older); err != nil {
 				t.Fatalf("snapshot save: %v\n%s%s", err, out, errs)
 			}
 			loads = append(loads, filledTopic(ctx, t, c, "switched", observer...))
 			awaitRetired(ctx, t, founders[:1], first)
-			must(t, observer[0].Stop(ctx)) // a node removes only the partitions that its checkpoint lists
+			must.NoError(t, observer[0].Stop(ctx)) // a node removes only the partitions that its checkpoint lists
 			endNodes(ctx, t, c)
-			must(t, c.Wish(ctx, first))
+			must.NoError(t, c.Wish(ctx, first))
 			export := filepath.Join(c.Dir, "metadata.export")
 			lingering(ctx, t, founders, "4 topics", "export", "--file", export)
 			offline(ctx, t, observer, 78, "is an observer", "export", "--file", export)
 			offline(ctx, t, founders[:1], 78, "already uses "+second, "import", "--file", export, "--backend", second)
 			leftOver := filepath.Join(c.Node(1).DataDir(), "consensus", first)
-			must(t, os.Rename(leftOver+".retired", leftOver))
+			must.NoError(t, os.Rename(leftOver+".retired", leftOver))
 			lingering(ctx, t, founders, "imported into "+first, "import", "--file", export)
 			offline(ctx, t, observer, 78, "switched-0, topic id", "import", "--file", older)
 			offline(ctx, t, observer, 0, "needs no import", "import", "--file", export)
@@ -134,8 +135,8 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 			wantFirstGeneration(t, c.Nodes()[:3], first)
 			restart()
 
-			must(t, c.Switch(ctx, second))
-			must(t, c.CreateTopicOn(ctx, "mistake", 1, observer...))
+			must.NoError(t, c.Switch(ctx, second))
+			must.NoError(t, c.CreateTopicOn(ctx, "mistake", 1, observer...))
 			endNodes(ctx, t, c)
 			offline(ctx, t, c.Nodes(), 0, "mistake", "snapshot", "restore", "--file", export)
 			wantFirstGeneration(t, founders, second)
@@ -145,24 +146,24 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 			restart()
 
 			// Only the observer and the lost nodes know the topic "late".
-			must(t, c.Switch(ctx, first))
-			must(t, c.Node(1).Kill())
+			must.NoError(t, c.Switch(ctx, first))
+			must.NoError(t, c.Node(1).Kill())
 			filledTopic(ctx, t, c, "late", observer...)
-			must(t, observer[0].Stop(ctx))
+			must.NoError(t, observer[0].Stop(ctx))
 			endNodes(ctx, t, c)
 			offline(ctx, t, observer, 78, "is an observer", "recover", "--dry-run")
 			offline(ctx, t, founders[:1], 0, "lost nodes (3,5)", "recover", "--dry-run", "--survivor", c.Node(2).DataDir(), "--survivor", observer[0].DataDir())
 			offline(ctx, t, founders[:1], 0, "brings them back: late-0 on node 4.", "recover", "--yes", "--i-understand-that-data-may-be-lost",
 				"--survivor", observer[0].DataDir())
 			wantFirstGeneration(t, founders[:1], first)
-			must(t, lab.StartNodes(ctx, c.Node(1), observer[0]))
-			must(t, c.Node(1).AwaitTopic(ctx, "founded", 1)) // after a crash, the election first waits for the other replicas
-			must(t, c.Node(1).AwaitTopic(ctx, "observed", 1))
+			must.NoError(t, lab.StartNodes(ctx, c.Node(1), observer[0]))
+			must.NoError(t, c.Node(1).AwaitTopic(ctx, "founded", 1)) // after a crash, the election first waits for the other replicas
+			must.NoError(t, c.Node(1).AwaitTopic(ctx, "observed", 1))
 			if _, err := os.Stat(filepath.Join(observer[0].DataDir(), "late-0", "00000000000000000000.log")); err != nil {
 				t.Errorf("the observer did not keep the partition that the recovered metadata lacks: %v", err)
 			}
-			must(t, loads[0].Verify(ctx, c.Node(1).Client))
-			must(t, loads[2].Verify(ctx, c.Node(1).Client))
+			must.NoError(t, loads[0].Verify(ctx, c.Node(1).Client))
+			must.NoError(t, loads[2].Verify(ctx, c.Node(1).Client))
 		})
 	}
 }
@@ -171,13 +172,13 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 func rewind(t *testing.T, n *lab.Node, from, to string) {
 	t.Helper()
 	old := filepath.Join(n.DataDir(), "consensus", from)
-	must(t, os.Rename(old+".retired", old))
+	must.NoError(t, os.Rename(old+".retired", old))
 	file := filepath.Join(n.DataDir(), "meta.properties")
 	content, err := os.ReadFile(file)
-	must(t, err)
+	must.NoError(t, err)
 	lines := fmt.Sprintf(`quorate.backend=%s
 quorate.generations={"current":{"number":0,"backend":%[1]q},"next":{"number":1,"backend":%q},"highest":1,"first":%[1]q}`, from, to)
-	must(t, os.WriteFile(file, regexp.MustCompile(`quorate.backend=.*\nquorate.generations=.*`).ReplaceAll(content, []byte(lines)), 0o600))
+	must.NoError(t, os.WriteFile(file, regexp.MustCompile(`quorate.backend=.*\nquorate.generations=.*`).ReplaceAll(content, []byte(lines)), 0o600))
 }
 
 // Node 1 has a new log that has begun, node 2 has only the old log, and node 3 has finished the switch.
@@ -190,7 +191,7 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 			c := start(t, lab.Options{Backend: from, Nodes: 3})
 			ctx, nodes := within(t, 2*time.Minute), c.Nodes()
 			before := filledTopic(ctx, t, c, "before", nodes...)
-			must(t, c.Switch(ctx, to))
+			must.NoError(t, c.Switch(ctx, to))
 			after := filledTopic(ctx, t, c, "after", nodes...)
 			backup := filepath.Join(c.Dir, "metadata.qa")
 			if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", backup); err != nil {
@@ -200,7 +201,7 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 			endNodes(ctx, t, c)
 			rewind(t, c.Node(1), from, to)
 			rewind(t, c.Node(2), from, to)
-			must(t, os.RemoveAll(filepath.Join(c.Node(2).DataDir(), "consensus", to+"@1")))
+			must.NoError(t, os.RemoveAll(filepath.Join(c.Node(2).DataDir(), "consensus", to+"@1")))
 
 			offline(ctx, t, nodes[:1], 78, "stopped during a switch from "+from, "export", "--file", "unwritten")
 			offline(ctx, t, nodes[:1], 78, "stopped during a switch from "+from, "import", "--file", backup)
@@ -210,9 +211,9 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 
 			offline(ctx, t, nodes, 0, "No topic, setting", "snapshot", "restore", "--file", backup)
 			wantFirstGeneration(t, nodes, to)
-			must(t, c.Start(ctx))
-			must(t, before.Verify(ctx, c.Bootstrap()...))
-			must(t, after.Verify(ctx, c.Bootstrap()...))
+			must.NoError(t, c.Start(ctx))
+			must.NoError(t, before.Verify(ctx, c.Bootstrap()...))
+			must.NoError(t, after.Verify(ctx, c.Bootstrap()...))
 		})
 	}
 }
@@ -225,8 +226,8 @@ func TestOfflineCommandsOnAGrownSingleNode(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 1, Joinable: true})
 	ctx, first := within(t, 2*time.Minute), c.Node(1)
 	added, err := c.Grow(1, "observer")
-	must(t, err)
-	must(t, lab.StartNodes(ctx, added...))
+	must.NoError(t, err)
+	must.NoError(t, lab.StartNodes(ctx, added...))
 	load := filledTopic(ctx, t, c, "orders", added...)
 	backup := filepath.Join(c.Dir, "metadata.qa")
 	if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", backup); err != nil {
@@ -236,15 +237,15 @@ func TestOfflineCommandsOnAGrownSingleNode(t *testing.T) {
 	offline(ctx, t, c.Nodes(), 0, "observers afterwards", "snapshot", "restore", "--file", backup, "--timeout", "30s")
 
 	incarnation, err := datadir.IncarnationOf(first.DataDir(), "")
-	must(t, err)
+	must.NoError(t, err)
 	for _, n := range c.Nodes() {
-		must(t, n.Edit(func(file map[string]any) {
+		must.NoError(t, n.Edit(func(file map[string]any) {
 			file["cluster"] = map[string]any{"id": "lab", "peers": map[int]string{1: first.Broker, 2: added[0].Broker}}
 			file["consensus"] = map[string]any{"backend": backends[1], "incarnation": incarnation, "peers": map[int]string{1: first.Raft, 2: added[0].Raft}}
 		}))
 	}
 	lingering(ctx, t, c.Nodes(), "voters are nodes 1,2", "import", "--file", backup)
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 	awaitMembers(ctx, t, c.Nodes(), 1, 2)
-	must(t, load.Verify(ctx, c.Bootstrap()...))
+	must.NoError(t, load.Verify(ctx, c.Bootstrap()...))
 }

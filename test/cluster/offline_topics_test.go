@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/test/must"
 )
 
 // savedOnLoglets waits until every topic is on a loglet whose members all keep up, and leaves a backup of that state
@@ -24,12 +25,12 @@ func savedOnLoglets(ctx context.Context, t *testing.T, c *lab.Cluster, file stri
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	must(t, lab.Await(ctx, "the topics to be on their backends", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "the topics to be on their backends", func(ctx context.Context) (bool, string) {
 		if _, errs, err := c.Run(ctx, "consensus", "snapshot", "save", file); err != nil {
 			return false, fmt.Sprint(err, errs)
 		}
 		img, err := backup.Read(file)
-		must(t, err)
+		must.NoError(t, err)
 		ids = nil
 		for _, name := range topics {
 			topic, _ := img.Topic(name)
@@ -53,8 +54,8 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 	observer := grow(ctx, t, c, 1, "observer")
 	topics := []string{"alone", "mixed", "founded"}
 	for i, replicas := range [][]*lab.Node{observer, {c.Node(2), observer[0], c.Node(1)}, founders} {
-		must(t, c.CreateTopicOn(ctx, topics[i], 1, replicas...))
-		must(t, c.SetReplication(ctx, backends[i%2], topics[i]))
+		must.NoError(t, c.CreateTopicOn(ctx, topics[i], 1, replicas...))
+		must.NoError(t, c.SetReplication(ctx, backends[i%2], topics[i]))
 	}
 	older, newer := filepath.Join(c.Dir, "older.qa"), filepath.Join(c.Dir, "newer.qa")
 	first := savedOnLoglets(ctx, t, c, older, topics...)
@@ -63,13 +64,13 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 	var loads []*lab.Workload
 	for _, topic := range topics {
 		w, err := lab.StartWorkload(ctx, c.Bootstrap(), topic, 1, 200, 1)
-		must(t, err)
+		must.NoError(t, err)
 		loads = append(loads, w)
 	}
 	progress := func() {
 		t.Helper()
 		for _, w := range loads {
-			must(t, w.AwaitProgress(ctx, 50))
+			must.NoError(t, w.AwaitProgress(ctx, 50))
 		}
 	}
 	stop := func(nodes ...*lab.Node) {
@@ -78,23 +79,23 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 		for _, n := range nodes {
 			g.Go(func() error { return n.Stop(ctx) })
 		}
-		must(t, g.Wait())
+		must.NoError(t, g.Wait())
 	}
 	progress()
 
 	t.Log("an import after a crash keeps the loglets")
 	stop(c.Node(2)) // it leads a loglet, so the backup becomes outdated
-	must(t, lab.StartNodes(ctx, c.Node(2)))
+	must.NoError(t, lab.StartNodes(ctx, c.Node(2)))
 	savedOnLoglets(ctx, t, c, newer, topics...)
 	progress()
 	endNodes(ctx, t, c)
 	export := filepath.Join(c.Dir, "metadata.export")
 	lingering(ctx, t, founders, "3 topics", "export", "--file", export)
-	must(t, c.Wish(ctx, "hashicorp-raft"))
+	must.NoError(t, c.Wish(ctx, "hashicorp-raft"))
 	offline(ctx, t, founders, 78, "is older than node", "import", "--file", older)
 	offline(ctx, t, observer, 0, "needs no import", "import", "--file", export)
 	lingering(ctx, t, founders, "imported into hashicorp-raft", "import", "--file", export)
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 	progress()
 	imported := savedOnLoglets(ctx, t, c, newer, topics...)
 	if imported[0] != first[0] { // the others end if a member is slow to return
@@ -104,7 +105,7 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 	t.Log("a restore replaces them")
 	endNodes(ctx, t, c)
 	offline(ctx, t, c.Nodes(), 0, "return to it: alone-0, founded-0, mixed-0.", "snapshot", "restore", "--file", older)
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 	progress()
 	restored := savedOnLoglets(ctx, t, c, newer, topics...)
 	if slices.Min(restored) <= slices.Max(imported) {
@@ -112,29 +113,29 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 	}
 	progress()
 	for _, w := range loads {
-		must(t, w.Stop(ctx))
-		must(t, w.Verify(ctx, c.Bootstrap()...))
+		must.NoError(t, w.Stop(ctx))
+		must.NoError(t, w.Verify(ctx, c.Bootstrap()...))
 	}
 
 	t.Log("so does a recovery, in which the observer takes no part")
-	must(t, c.AwaitSameLogs(ctx, topics...)) // a recovery keeps only what has reached the survivors
+	must.NoError(t, c.AwaitSameLogs(ctx, topics...)) // a recovery keeps only what has reached the survivors
 	endNodes(ctx, t, c)
 	offline(ctx, t, founders[:1], 0, "that a consensus backend replicated", "recover", "--yes", "--i-understand-that-data-may-be-lost", "--survivor", observer[0].DataDir())
-	must(t, lab.StartNodes(ctx, c.Node(1), observer[0]))
+	must.NoError(t, lab.StartNodes(ctx, c.Node(1), observer[0]))
 	recovered := savedOnLoglets(ctx, t, c, newer, "alone")
-	must(t, c.Node(1).AwaitTopic(ctx, "mixed", 2))
-	must(t, c.Node(1).AwaitTopic(ctx, "founded", 1))   // after a crash, the election first waits for the other replicas
-	must(t, c.SetReplication(ctx, lab.ISR, "founded")) // one of its three replicas is not a majority
+	must.NoError(t, c.Node(1).AwaitTopic(ctx, "mixed", 2))
+	must.NoError(t, c.Node(1).AwaitTopic(ctx, "founded", 1))   // after a crash, the election first waits for the other replicas
+	must.NoError(t, c.SetReplication(ctx, lab.ISR, "founded")) // one of its three replicas is not a majority
 	for _, w := range loads {
-		must(t, w.Verify(ctx, c.Node(1).Client))
+		must.NoError(t, w.Verify(ctx, c.Node(1).Client))
 	}
 
 	t.Log("a promotion keeps the observer's replica id, and so its loglet")
 	says(ctx, t, c, true, "", "consensus", "promote", "--admin", c.Node(1).Admin, "4")
 	stop(observer...)
-	must(t, lab.StartNodes(ctx, observer...))
+	must.NoError(t, lab.StartNodes(ctx, observer...))
 	if promoted := savedOnLoglets(ctx, t, c, newer, "alone"); promoted[0] != recovered[0] || recovered[0] == restored[0] {
 		t.Errorf("the loglet was %d, then %d after the recovery, and %d after the promotion", restored[0], recovered[0], promoted[0])
 	}
-	must(t, loads[0].Verify(ctx, c.Node(1).Client))
+	must.NoError(t, loads[0].Verify(ctx, c.Node(1).Client))
 }

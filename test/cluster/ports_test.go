@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The ports that the command lists are those on which the node's processes listen, whatever the node goes through. A
@@ -26,17 +27,17 @@ func TestListedPortsAreTheOpenOnes(t *testing.T) {
 	c := start(t, lab.Options{Backend: first, Nodes: 3})
 	ctx := within(t, time.Minute)
 	added, err := c.Grow(1, "observer")
-	must(t, err)
+	must.NoError(t, err)
 	nodes := []*lab.Node{c.Node(1), added[0]}
 	firewall := map[*lab.Node][]int{}
 	for _, n := range nodes {
 		firewall[n] = listedPorts(t, n, func(node.Port) bool { return true })
 	}
-	must(t, lab.StartNodes(ctx, added...))
+	must.NoError(t, lab.StartNodes(ctx, added...))
 	check := func(step, carrier string) {
 		t.Helper()
 		for _, n := range nodes {
-			must(t, lab.Await(ctx, fmt.Sprintf("the listed ports of node %d %s", n.ID, step), func(context.Context) (bool, string) {
+			must.NoError(t, lab.Await(ctx, fmt.Sprintf("the listed ports of node %d %s", n.ID, step), func(context.Context) (bool, string) {
 				open := openPorts(t, n)
 				if slices.ContainsFunc(open, func(port int) bool { return !slices.Contains(firewall[n], port) }) {
 					t.Fatalf("%s, node %d listens on %v, but the first list was %v", step, n.ID, open, firewall[n])
@@ -47,19 +48,19 @@ func TestListedPortsAreTheOpenOnes(t *testing.T) {
 		}
 	}
 	check("at the start", "")
-	must(t, c.CreateTopicOn(ctx, "orders", 1, c.Node(1), c.Node(2), added[0]))
-	must(t, c.Move(ctx, second, "orders"))
+	must.NoError(t, c.CreateTopicOn(ctx, "orders", 1, c.Node(1), c.Node(2), added[0]))
+	must.NoError(t, c.Move(ctx, second, "orders"))
 	check("with a consensus topic", second)
-	must(t, c.Switch(ctx, second))
+	must.NoError(t, c.Switch(ctx, second))
 	check("after a switch", second)
 }
 
 func listedPorts(t *testing.T, n *lab.Node, keep func(node.Port) bool) (numbers []int) {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), binary, "config", "ports", "--config", n.ConfigFile(), "-o", "json").Output()
-	must(t, err)
+	must.NoError(t, err)
 	var ports []node.Port
-	must(t, json.Unmarshal(out, &ports))
+	must.NoError(t, json.Unmarshal(out, &ports))
 	for _, p := range ports {
 		if keep(p) {
 			numbers = append(numbers, p.Port)
@@ -72,11 +73,11 @@ func listedPorts(t *testing.T, n *lab.Node, keep func(node.Port) bool) (numbers 
 func openPorts(t *testing.T, n *lab.Node) (ports []int) {
 	t.Helper()
 	plugins, err := n.PluginPIDs()
-	must(t, err)
+	must.NoError(t, err)
 	held := map[string]bool{}
 	for _, pid := range append(plugins, n.PID()) {
 		files, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
-		must(t, err)
+		must.NoError(t, err)
 		for _, file := range files {
 			if target, err := os.Readlink(file); err == nil { // otherwise it was closed meanwhile
 				held[target] = true
@@ -84,16 +85,16 @@ func openPorts(t *testing.T, n *lab.Node) (ports []int) {
 		}
 	}
 	tables, err := filepath.Glob("/proc/net/tcp*")
-	must(t, err)
+	must.NoError(t, err)
 	for _, table := range tables {
 		content, err := os.ReadFile(table)
-		must(t, err)
+		must.NoError(t, err)
 		for line := range strings.Lines(string(content)) {
 			const local, state, inode, listening = 1, 3, 9, "0A"
 			if f := strings.Fields(line); f[state] == listening && held["socket:["+f[inode]+"]"] {
 				_, hex, _ := strings.Cut(f[local], ":")
 				port, err := strconv.ParseUint(hex, 16, 16)
-				must(t, err)
+				must.NoError(t, err)
 				ports = append(ports, int(port))
 			}
 		}

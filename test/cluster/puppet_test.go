@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // fixed is the kind of puppet that has fixed members, no transfer of leadership, and ballots for terms.
@@ -37,7 +38,7 @@ type puppet struct {
 func newPuppet(t *testing.T, name, builtIn string) puppet {
 	t.Helper()
 	path, err := buildPuppet()
-	must(t, err)
+	must.NoError(t, err)
 	control := filepath.Join(t.TempDir(), name)
 	return puppet{name, control, lab.Section{Path: path, Args: []string{name, builtIn, control}}}
 }
@@ -46,17 +47,17 @@ func newPuppet(t *testing.T, name, builtIn string) puppet {
 func (p puppet) order(t *testing.T, order string) {
 	t.Helper()
 	if err := os.Remove(p.control + ".met"); !errors.Is(err, fs.ErrNotExist) {
-		must(t, err)
+		must.NoError(t, err)
 	}
-	must(t, os.WriteFile(p.control+".new", []byte(order), 0o600))
-	must(t, os.Rename(p.control+".new", p.control))
+	must.NoError(t, os.WriteFile(p.control+".new", []byte(order), 0o600))
+	must.NoError(t, os.Rename(p.control+".new", p.control))
 }
 
 // awaitMet waits until a proposal has met the order, and returns the node and the process where it did.
 func (p puppet) awaitMet(ctx context.Context, t *testing.T, c *lab.Cluster) (n *lab.Node, pid int) {
 	t.Helper()
 	var id int
-	must(t, lab.Await(ctx, p.name+" to reach the step", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, p.name+" to reach the step", func(context.Context) (bool, string) {
 		content, err := os.ReadFile(p.control + ".met")
 		if err == nil {
 			_, err = fmt.Sscanf(string(content), "%d %d\n", &id, &pid)

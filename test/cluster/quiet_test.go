@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A healthy cluster logs nothing above the debug level while it serves every kind of client on every kind of topic, and
@@ -75,16 +76,16 @@ func startRoutine(ctx context.Context, t *testing.T, c *lab.Cluster) *routine {
 		for _, policy := range []string{"delete", "compact"} {
 			topic := mechanism + "-" + policy
 			r.topics = append(r.topics, topic)
-			must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
+			must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
 				lab.ReplicationSetting: &mechanism, "cleanup.policy": &policy,
 				"internal.segment.bytes": new("1024"), "retention.bytes": new("2048"), "min.cleanable.dirty.ratio": new("0.01"),
 			}))
 		}
 	}
-	must(t, c.AwaitSettled(ctx, r.topics...))
+	must.NoError(t, c.AwaitSettled(ctx, r.topics...))
 	client := func(opts ...kgo.Opt) *kgo.Client {
 		client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(50*time.Millisecond), kgo.WithContext(ctx))...)
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(client.Close)
 		return client
 	}
@@ -101,7 +102,7 @@ func (r *routine) period(ctx context.Context, t *testing.T) (noise []string) {
 	fresh := func() (text string) {
 		for _, n := range r.c.Nodes() {
 			log, err := n.Log()
-			must(t, err)
+			must.NoError(t, err)
 			end := strings.LastIndex(log, "\n") + 1
 			text, read[n] = text+log[read[n]:end], end
 		}
@@ -110,7 +111,7 @@ func (r *routine) period(ctx context.Context, t *testing.T) (noise []string) {
 	fresh()
 	r.monitor(ctx, t)
 	idle, last := []*kgo.Client{r.group, r.shares}, r.rounds+quietRounds
-	must(t, lab.Await(ctx, "every chore", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "every chore", func(context.Context) (bool, string) {
 		r.round(ctx, t)
 		for _, client := range []*kgo.Client{r.group, r.shares} {
 			brief, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
@@ -137,25 +138,25 @@ func (r *routine) round(ctx context.Context, t *testing.T) {
 	for _, topic := range r.topics {
 		records = append(records, &kgo.Record{Topic: topic, Key: []byte("key"), Value: []byte("value")})
 	}
-	must(t, r.producer.BeginTransaction())
-	must(t, r.producer.ProduceSync(ctx, records...).FirstErr())
-	must(t, r.producer.EndTransaction(ctx, kgo.TryCommit))
+	must.NoError(t, r.producer.BeginTransaction())
+	must.NoError(t, r.producer.ProduceSync(ctx, records...).FirstErr())
+	must.NoError(t, r.producer.EndTransaction(ctx, kgo.TryCommit))
 	admin := kadm.NewClient(r.producer)
 	_, err := admin.DeleteRecords(ctx, kadm.OffsetsFromRecords(*records[0]))
-	must(t, err)
+	must.NoError(t, err)
 	_, err = admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new(fmt.Sprint(3_600_000 + r.rounds))}}, purged)
-	must(t, err)
+	must.NoError(t, err)
 }
 
 // monitor does what probes, scrapers and an open console do.
 func (r *routine) monitor(ctx context.Context, t *testing.T) {
 	for _, path := range []string{"/readyz", "/metrics", "/metrics/cluster", "/consensus", "/", "/groups"} {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.c.Node(1).Admin+path, http.NoBody)
-		must(t, err)
+		must.NoError(t, err)
 		resp, err := http.DefaultClient.Do(req)
-		must(t, err)
+		must.NoError(t, err)
 		_, err = io.Copy(io.Discard, resp.Body)
-		must(t, err)
-		must(t, resp.Body.Close())
+		must.NoError(t, err)
+		must.NoError(t, resp.Body.Close())
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Two of three nodes are permanently lost with their disks, and the third is recovered. Clients find their topics,
@@ -33,15 +34,15 @@ func TestRecoverFromLostMajority(t *testing.T) {
 		t.Run(backend, func(t *testing.T) {
 			c := start(t, lab.Options{Backend: backend, Nodes: 3, Kafka: map[string]any{"min.insync.replicas": 1}})
 			ctx := within(t, 3*time.Minute)
-			must(t, c.CreateTopic(ctx, c.Node(1), "moved", 3, 3, map[string]*string{"retention.ms": new("86400000")}))
-			must(t, c.CreateTopic(ctx, c.Node(1), "elsewhere", 6, 1, nil))
+			must.NoError(t, c.CreateTopic(ctx, c.Node(1), "moved", 3, 3, map[string]*string{"retention.ms": new("86400000")}))
+			must.NoError(t, c.CreateTopic(ctx, c.Node(1), "elsewhere", 6, 1, nil))
 			w, err := lab.StartWorkload(ctx, c.Bootstrap(), "moved", 3, 500, 1)
-			must(t, err)
-			must(t, w.AwaitProgress(ctx, 300))
-			must(t, w.Stop(ctx))
+			must.NoError(t, err)
+			must.NoError(t, w.AwaitProgress(ctx, 300))
+			must.NoError(t, w.Stop(ctx))
 			consumeGroup(ctx, t, c, "moved", "movers", 100)
-			must(t, c.Node(3).AwaitTopic(ctx, "moved", 3))
-			must(t, c.Node(3).AwaitTopic(ctx, "__consumer_offsets", 3))
+			must.NoError(t, c.Node(3).AwaitTopic(ctx, "moved", 3))
+			must.NoError(t, c.Node(3).AwaitTopic(ctx, "__consumer_offsets", 3))
 			before := whatClientsSee(ctx, t, c.Bootstrap()...)
 			absent := ledByOthers(ctx, t, c.Node(3), "elsewhere")
 			if len(absent) == 0 {
@@ -49,10 +50,10 @@ func TestRecoverFromLostMajority(t *testing.T) {
 			}
 
 			for _, n := range c.Nodes() {
-				must(t, n.Kill())
+				must.NoError(t, n.Kill())
 			}
-			must(t, os.Rename(c.Node(1).DataDir(), filepath.Join(c.Dir, "node-1-as-it-was")))
-			must(t, os.RemoveAll(c.Node(2).DataDir()))
+			must.NoError(t, os.Rename(c.Node(1).DataDir(), filepath.Join(c.Dir, "node-1-as-it-was")))
+			must.NoError(t, os.RemoveAll(c.Node(2).DataDir()))
 			survivor := c.Node(3)
 			refusesToGuess(ctx, t, survivor)
 			comparesSurvivors(ctx, t, c, survivor)
@@ -62,23 +63,23 @@ func TestRecoverFromLostMajority(t *testing.T) {
 					t.Errorf("recover does not mention %q:\n%s", want, recovered)
 				}
 			}
-			must(t, survivor.Start())
-			must(t, survivor.AwaitReady(ctx))
-			must(t, survivor.AwaitTopic(ctx, "moved", 1))
-			must(t, survivor.AwaitTopic(ctx, "__consumer_offsets", 1))
+			must.NoError(t, survivor.Start())
+			must.NoError(t, survivor.AwaitReady(ctx))
+			must.NoError(t, survivor.AwaitTopic(ctx, "moved", 1))
+			must.NoError(t, survivor.AwaitTopic(ctx, "__consumer_offsets", 1))
 			if after := whatClientsSee(ctx, t, survivor.Client); !maps.Equal(after, before) {
 				t.Errorf("clients see %v, want %v", after, before)
 			}
-			must(t, w.Verify(ctx, survivor.Client))
+			must.NoError(t, w.Verify(ctx, survivor.Client))
 			if got := ledByOthers(ctx, t, survivor, "elsewhere"); !slices.Equal(got, absent) {
 				t.Errorf("partitions without a leader: %v, want %v", got, absent)
 			}
 			client, err := lab.Client(survivor.Client)
-			must(t, err)
+			must.NoError(t, err)
 			defer client.Close()
-			must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "moved", Value: []byte("999999")}).FirstErr())
+			must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "moved", Value: []byte("999999")}).FirstErr())
 
-			must(t, os.Rename(filepath.Join(c.Dir, "node-1-as-it-was"), c.Node(1).DataDir()))
+			must.NoError(t, os.Rename(filepath.Join(c.Dir, "node-1-as-it-was"), c.Node(1).DataDir()))
 			staysOut(ctx, t, c, c.Node(1), survivor)
 		})
 	}
@@ -92,7 +93,7 @@ func TestRecoverFromOlderArchive(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 1})
 	ctx := within(t, 2*time.Minute)
 	n := c.Node(1)
-	must(t, c.CreateTopic(ctx, n, "kept", 1, 1, nil))
+	must.NoError(t, c.CreateTopic(ctx, n, "kept", 1, 1, nil))
 	archive := filepath.Join(c.Dir, "older.qa")
 	if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", archive); err != nil {
 		t.Fatalf("snapshot save: %v\n%s%s", err, out, errs)
@@ -108,14 +109,14 @@ func TestRecoverFromOlderArchive(t *testing.T) {
 	} {
 		t.Log(step.name)
 		for range step.restarts {
-			must(t, n.Stop(ctx))
-			must(t, n.Start())
-			must(t, n.AwaitTopic(ctx, "kept", 1))
+			must.NoError(t, n.Stop(ctx))
+			must.NoError(t, n.Start())
+			must.NoError(t, n.AwaitTopic(ctx, "kept", 1))
 		}
-		must(t, n.Stop(ctx))
+		must.NoError(t, n.Stop(ctx))
 		recoverNode(ctx, t, n, "yes\nquorate\n", "--archive", archive)
-		must(t, n.Start())
-		must(t, n.AwaitTopic(ctx, "kept", 1))
+		must.NoError(t, n.Start())
+		must.NoError(t, n.AwaitTopic(ctx, "kept", 1))
 		writesAt(ctx, t, n, "kept", step.next)
 	}
 }
@@ -124,13 +125,13 @@ func TestRecoverFromOlderArchive(t *testing.T) {
 func writesAt(ctx context.Context, t *testing.T, n *lab.Node, topic string, offset int64) {
 	t.Helper()
 	client, err := lab.Client(n.Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	value := fmt.Sprint("record ", offset)
 	r, err := client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).First()
-	must(t, err)
+	must.NoError(t, err)
 	records, err := lab.ReadPartition(ctx, []string{n.Client}, topic, 0)
-	must(t, err)
+	must.NoError(t, err)
 	if r.Offset != offset || int64(len(records)) != offset+1 || string(records[offset].Value) != value {
 		t.Fatalf("%q was acknowledged at offset %d, want %d; the partition has %d records", value, r.Offset, offset, len(records))
 	}
@@ -140,10 +141,10 @@ func writesAt(ctx context.Context, t *testing.T, n *lab.Node, topic string, offs
 func ledByOthers(ctx context.Context, t *testing.T, n *lab.Node, topic string) []string {
 	t.Helper()
 	client, err := lab.Client(n.Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	meta, err := kadm.NewClient(client).Metadata(ctx, topic)
-	must(t, err)
+	must.NoError(t, err)
 	var out []string
 	for _, p := range meta.Topics[topic].Partitions.Sorted() {
 		if p.Leader != int32(n.ID) {
@@ -174,7 +175,7 @@ func runRecover(ctx context.Context, n *lab.Node, answers string, args ...string
 func refusesToGuess(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
 	stamp, err := os.ReadFile(filepath.Join(n.DataDir(), "meta.properties"))
-	must(t, err)
+	must.NoError(t, err)
 	for _, tt := range []struct {
 		name, answers string
 		args          []string
@@ -189,15 +190,15 @@ func refusesToGuess(ctx context.Context, t *testing.T, n *lab.Node) {
 		{"only --yes", "", []string{"--yes"}, 2, "must be used together"},
 	} {
 		_, errs, code, err := runRecover(ctx, n, tt.answers, tt.args...)
-		must(t, err)
+		must.NoError(t, err)
 		if code != tt.code || !strings.Contains(errs, tt.want) {
 			t.Errorf("%s: exit code %d, want %d; %s", tt.name, code, tt.code, errs)
 		}
 	}
 	after, err := os.ReadFile(filepath.Join(n.DataDir(), "meta.properties"))
-	must(t, err)
+	must.NoError(t, err)
 	logs, err := os.ReadDir(filepath.Join(n.DataDir(), "consensus"))
-	must(t, err)
+	must.NoError(t, err)
 	if !bytes.Equal(after, stamp) || len(logs) != 1 {
 		t.Errorf("something was changed: %s\n%v", after, logs)
 	}
@@ -208,7 +209,7 @@ func comparesSurvivors(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab
 	t.Helper()
 	other := filepath.Join(c.Dir, "node-1-as-it-was")
 	out, errs, code, err := runRecover(ctx, n, "", "--dry-run", "--survivor", other)
-	must(t, err)
+	must.NoError(t, err)
 	if code != 0 || !strings.Contains(out, other) || !strings.Contains(out, n.DataDir()) || !strings.Contains(out, "lost nodes (2)") {
 		t.Errorf("with another survivor: exit code %d\n%s%s", code, out, errs)
 	}
@@ -225,7 +226,7 @@ func comparesSurvivors(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab
 func recoverNode(ctx context.Context, t *testing.T, n *lab.Node, answers string, args ...string) string {
 	t.Helper()
 	out, errs, code, err := runRecover(ctx, n, answers, args...)
-	must(t, err)
+	must.NoError(t, err)
 	if code != 0 {
 		t.Fatalf("recover: exit code %d\n%s%s", code, out, errs)
 	}
@@ -237,14 +238,14 @@ func recoverNode(ctx context.Context, t *testing.T, n *lab.Node, answers string,
 func staysOut(ctx context.Context, t *testing.T, c *lab.Cluster, old, survivor *lab.Node) {
 	t.Helper()
 	before, err := survivor.Consensus(ctx)
-	must(t, err)
-	must(t, old.Start())
-	must(t, lab.Await(ctx, "the survivor to refuse a node that predates the recovery", func(context.Context) (bool, string) {
+	must.NoError(t, err)
+	must.NoError(t, old.Start())
+	must.NoError(t, lab.Await(ctx, "the survivor to refuse a node that predates the recovery", func(context.Context) (bool, string) {
 		log, err := survivor.Log()
 		return err == nil && strings.Contains(log, "refused"), "no refusal"
 	}))
 	after, err := survivor.Consensus(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	if len(after.Config.Members) != 1 || after.Replica.Term != before.Replica.Term || after.Replica.Role != "leader-ready" {
 		t.Errorf("before %+v, after %+v", before, after)
 	}

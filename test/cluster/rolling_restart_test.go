@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestRollingRestart restarts every node in turn, as for an upgrade. The producer continues without errors, and
@@ -27,11 +28,11 @@ func TestRollingRestart(t *testing.T) {
 			underLoad(t, c, func(t *testing.T, w *lab.Workload) {
 				for _, n := range c.Nodes() {
 					ctx := within(t, time.Minute)
-					must(t, n.Stop(ctx))
-					must(t, w.AwaitProgress(ctx, 100))
-					must(t, n.Start())
-					must(t, n.AwaitReady(ctx))
-					must(t, n.AwaitTopic(ctx, faultTopic, 3))
+					must.NoError(t, n.Stop(ctx))
+					must.NoError(t, w.AwaitProgress(ctx, 100))
+					must.NoError(t, n.Start())
+					must.NoError(t, n.AwaitReady(ctx))
+					must.NoError(t, n.AwaitTopic(ctx, faultTopic, 3))
 				}
 				awaitPreferredLeaders(t, c)
 			})
@@ -42,9 +43,9 @@ func TestRollingRestart(t *testing.T) {
 func awaitPreferredLeaders(t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, lab.Await(within(t, time.Minute), "every partition to be led by its first replica, all in sync", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(within(t, time.Minute), "every partition to be led by its first replica, all in sync", func(ctx context.Context) (bool, string) {
 		topics, err := kadm.NewClient(client).ListTopics(ctx, faultTopic)
 		if err != nil {
 			return false, err.Error()

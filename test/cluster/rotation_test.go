@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The CA and every node's certificates are rotated under load, in production order: trust a second CA, issue
@@ -26,11 +27,11 @@ func TestCertificatesRotate(t *testing.T) {
 			c := start(t, lab.Options{Backend: backend, Nodes: 3, ClusterTLS: true})
 			ctx := within(t, 4*time.Minute)
 			certs := c.Certificates()
-			must(t, certs.Issue("outsider"))
-			must(t, c.CreateTopic(ctx, c.Node(1), "rotated", 3, 3, nil))
+			must.NoError(t, certs.Issue("outsider"))
+			must.NoError(t, c.CreateTopic(ctx, c.Node(1), "rotated", 3, 3, nil))
 			w, err := lab.StartWorkload(ctx, c.Bootstrap(), "rotated", 3, 200, 1)
-			must(t, err)
-			must(t, w.AwaitProgress(ctx, 100))
+			must.NoError(t, err)
+			must.NoError(t, w.AwaitProgress(ctx, 100))
 			pids := pluginPIDs(t, c)
 
 			rotate(ctx, t, c, "a second authority", certs.AddAuthority)
@@ -40,7 +41,7 @@ func TestCertificatesRotate(t *testing.T) {
 			for _, n := range c.Nodes() {
 				for what, address := range map[string]string{"broker": n.Broker, "plugin": n.Raft} {
 					refused, err := certs.Refused(address, "outsider")
-					must(t, err)
+					must.NoError(t, err)
 					if !refused {
 						t.Errorf("the %s of node %d accepts a certificate from the removed authority", what, n.ID)
 					}
@@ -52,16 +53,16 @@ func TestCertificatesRotate(t *testing.T) {
 
 			corruptCertificate(ctx, t, c, c.Node(1))
 			for _, n := range c.Nodes() { // every connection is reestablished with the new certificates
-				must(t, n.KillPlugin())
-				must(t, recovered(ctx, c, n))
+				must.NoError(t, n.KillPlugin())
+				must.NoError(t, recovered(ctx, c, n))
 			}
-			must(t, errors.Join(c.Node(2).Kill(), c.Node(2).Start()))
-			must(t, c.Node(2).AwaitReady(ctx))
-			must(t, c.Node(1).AwaitTopic(ctx, "rotated", 3))
-			must(t, w.AwaitProgress(ctx, 100))
-			must(t, w.Stop(ctx))
+			must.NoError(t, errors.Join(c.Node(2).Kill(), c.Node(2).Start()))
+			must.NoError(t, c.Node(2).AwaitReady(ctx))
+			must.NoError(t, c.Node(1).AwaitTopic(ctx, "rotated", 3))
+			must.NoError(t, w.AwaitProgress(ctx, 100))
+			must.NoError(t, w.Stop(ctx))
 			for _, n := range c.Nodes() {
-				must(t, w.Verify(ctx, n.Client))
+				must.NoError(t, w.Verify(ctx, n.Client))
 			}
 		})
 	}
@@ -76,10 +77,10 @@ func rotate(ctx context.Context, t *testing.T, c *lab.Cluster, what string, chan
 			before[fmt.Sprint(n.ID, user)] = renewals(t, n, user)
 		}
 	}
-	must(t, change())
+	must.NoError(t, change())
 	for _, n := range c.Nodes() {
 		for _, user := range []string{"cluster/tls", "consensus/peer/tls"} {
-			must(t, lab.Await(ctx, fmt.Sprintf("%s at node %d, %s", what, n.ID, user), func(context.Context) (bool, string) {
+			must.NoError(t, lab.Await(ctx, fmt.Sprintf("%s at node %d, %s", what, n.ID, user), func(context.Context) (bool, string) {
 				now := renewals(t, n, user)
 				return now > before[fmt.Sprint(n.ID, user)], fmt.Sprint(now, " renewals")
 			}))
@@ -90,18 +91,18 @@ func rotate(ctx context.Context, t *testing.T, c *lab.Cluster, what string, chan
 func renewals(t *testing.T, n *lab.Node, user string) int {
 	t.Helper()
 	log, err := n.Log()
-	must(t, err)
+	must.NoError(t, err)
 	return strings.Count(log, `msg="certificates renewed" component=certificates for=`+user+" ")
 }
 
 // shown checks that every inter-node listener presents a certificate from the newest CA.
 func shown(t *testing.T, c *lab.Cluster) {
 	t.Helper()
-	must(t, c.Certificates().Issue("visitor"))
+	must.NoError(t, c.Certificates().Issue("visitor"))
 	for _, n := range c.Nodes() {
 		for what, address := range map[string]string{"broker": n.Broker, "plugin": n.Raft} {
 			cert, err := c.Certificates().Shown(address, "visitor")
-			must(t, err)
+			must.NoError(t, err)
 			if !c.Certificates().SignedByNewest(cert) {
 				t.Errorf("the %s of node %d still presents certificate %d", what, n.ID, cert.SerialNumber)
 			}
@@ -114,14 +115,14 @@ func corruptCertificate(ctx context.Context, t *testing.T, c *lab.Cluster, n *la
 	t.Helper()
 	file := c.Certificates().Cert(fmt.Sprintf("node-%d", n.ID))
 	good, err := os.ReadFile(file)
-	must(t, err)
-	must(t, os.WriteFile(file, []byte("not a certificate"), 0o600))
-	must(t, lab.Await(ctx, "the node to report the invalid file", func(context.Context) (bool, string) {
+	must.NoError(t, err)
+	must.NoError(t, os.WriteFile(file, []byte("not a certificate"), 0o600))
+	must.NoError(t, lab.Await(ctx, "the node to report the invalid file", func(context.Context) (bool, string) {
 		log, err := n.Log()
 		return err == nil && strings.Count(log, "new certificates cannot be used: the old ones are kept") == 2, "not yet for both"
 	}))
 	shown(t, c)
-	must(t, os.WriteFile(file, good, 0o600))
+	must.NoError(t, os.WriteFile(file, good, 0o600))
 }
 
 func pluginPIDs(t *testing.T, c *lab.Cluster) []int {
@@ -129,7 +130,7 @@ func pluginPIDs(t *testing.T, c *lab.Cluster) []int {
 	var pids []int
 	for _, n := range c.Nodes() {
 		pid, err := n.PluginPID()
-		must(t, err)
+		must.NoError(t, err)
 		pids = append(pids, pid)
 	}
 	return pids

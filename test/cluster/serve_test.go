@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // In a healthy cluster, any node can create topics, records reach every disk, clients are redirected to the right node,
@@ -38,21 +39,21 @@ func TestServe(t *testing.T) {
 
 func topicsThroughAnyNode(t *testing.T, c *lab.Cluster) {
 	for _, n := range c.Nodes() {
-		must(t, c.CreateTopic(within(t, 30*time.Second), n, fmt.Sprintf("made-by-%d", n.ID), 3, 3, nil))
+		must.NoError(t, c.CreateTopic(within(t, 30*time.Second), n, fmt.Sprintf("made-by-%d", n.ID), 3, 3, nil))
 	}
 }
 
 func batchOnEveryDisk(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, 30*time.Second)
-	must(t, c.CreateTopic(ctx, c.Node(1), "on-disk", 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "on-disk", 1, 3, nil))
 	leader, err := c.Leader(ctx, c.Node(1), "on-disk", 0)
-	must(t, err)
+	must.NoError(t, err)
 	client, err := kgo.NewClient(kgo.SeedBrokers(leader.Client), kgo.DefaultProduceTopic("on-disk"))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, client.ProduceSync(ctx, kgo.StringRecord("to every disk")).FirstErr())
+	must.NoError(t, client.ProduceSync(ctx, kgo.StringRecord("to every disk")).FirstErr())
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, fmt.Sprintf("the batch on node %d", n.ID), func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, fmt.Sprintf("the batch on node %d", n.ID), func(ctx context.Context) (bool, string) {
 			dump, err := logDump(ctx, n, "on-disk", 0)
 			if err != nil {
 				return false, err.Error()
@@ -75,23 +76,23 @@ func logDump(ctx context.Context, n *lab.Node, topic string, partition int32) (s
 func followerNamesLeader(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, 30*time.Second)
 	const topic = "elsewhere"
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
 	leader, err := c.Leader(ctx, c.Node(1), topic, 0)
-	must(t, err)
+	must.NoError(t, err)
 	follower := c.Node(leader.ID%3 + 1)
 	client, err := lab.Client(follower.Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 
 	// The node's id is only known to the client once it has seen metadata.
-	must(t, client.Ping(ctx))
+	must.NoError(t, client.Ping(ctx))
 	meta, err := kadm.NewClient(client).Metadata(ctx, topic)
-	must(t, err)
+	must.NoError(t, err)
 	id := meta.Topics[topic].ID
 
 	t.Run("produce", func(t *testing.T) {
 		resp, err := client.Broker(follower.ID).Request(ctx, produceRequest(id))
-		must(t, err)
+		must.NoError(t, err)
 		produce := resp.(*kmsg.ProduceResponse)
 		p := produce.Topics[0].Partitions[0]
 		if got := protocol.ErrorCode(p.ErrorCode); got != protocol.NotLeaderOrFollower {
@@ -106,7 +107,7 @@ func followerNamesLeader(t *testing.T, c *lab.Cluster) {
 	})
 	t.Run("fetch", func(t *testing.T) {
 		resp, err := client.Broker(follower.ID).Request(ctx, fetchRequest(topic, id, -1))
-		must(t, err)
+		must.NoError(t, err)
 		fetch := resp.(*kmsg.FetchResponse)
 		p := fetch.Topics[0].Partitions[0]
 		if got := protocol.ErrorCode(p.ErrorCode); got != protocol.NotLeaderOrFollower {
@@ -150,26 +151,26 @@ func fetchRequest(topic string, id [16]byte, replicaID int32) *kmsg.FetchRequest
 func everyRecordEverywhere(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, time.Minute)
 	const topic, partitions = "everywhere", 6
-	must(t, c.CreateTopic(ctx, c.Node(2), topic, partitions, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(2), topic, partitions, 3, nil))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topic, partitions, 500, 1)
-	must(t, err)
-	must(t, w.AwaitProgress(ctx, 600))
-	must(t, w.Stop(ctx))
+	must.NoError(t, err)
+	must.NoError(t, w.AwaitProgress(ctx, 600))
+	must.NoError(t, w.Stop(ctx))
 	for _, n := range c.Nodes() {
-		must(t, w.Verify(ctx, n.Client))
+		must.NoError(t, w.Verify(ctx, n.Client))
 	}
 }
 
 func clientCannotActAsReplica(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, 30*time.Second)
 	client, err := lab.Client(c.Node(1).Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, client.Ping(ctx))
+	must.NoError(t, client.Ping(ctx))
 	meta, err := kadm.NewClient(client).Metadata(ctx, "on-disk")
-	must(t, err)
+	must.NoError(t, err)
 	resp, err := client.Broker(1).Request(ctx, fetchRequest("on-disk", meta.Topics["on-disk"].ID, 2))
-	must(t, err)
+	must.NoError(t, err)
 	if got := protocol.ErrorCode(resp.(*kmsg.FetchResponse).ErrorCode); got != protocol.ClusterAuthorizationFailed {
 		t.Errorf("error %s, want %s", got, protocol.ClusterAuthorizationFailed)
 	}
@@ -178,19 +179,19 @@ func clientCannotActAsReplica(t *testing.T, c *lab.Cluster) {
 func groupSurvivesCoordinator(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, time.Minute)
 	const topic, groupID, records = "grouped", "survivors", 300
-	must(t, c.CreateTopic(ctx, c.Node(3), topic, 3, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(3), topic, 3, 3, nil))
 	producer, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer producer.Close()
 	for i := range records {
-		must(t, producer.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "%d", i)}).FirstErr())
+		must.NoError(t, producer.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "%d", i)}).FirstErr())
 	}
 	first := consumeGroup(ctx, t, c, topic, groupID, records/2)
 	coordinator := findCoordinator(ctx, t, producer, groupID)
-	must(t, c.Node(coordinator).Kill())
+	must.NoError(t, c.Node(coordinator).Kill())
 	rest := consumeGroup(ctx, t, c, topic, groupID, records-len(first))
-	must(t, c.Node(coordinator).Start())
-	must(t, c.Node(coordinator).AwaitReady(ctx))
+	must.NoError(t, c.Node(coordinator).Start())
+	must.NoError(t, c.Node(coordinator).AwaitReady(ctx))
 	for v := range rest {
 		if first[v] {
 			t.Errorf("record %s was committed before the coordinator died and was delivered again", v)
@@ -208,7 +209,7 @@ func consumeGroup(ctx context.Context, t *testing.T, c *lab.Cluster, topic, grou
 		kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumerGroup(groupID), kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit(), kgo.MetadataMinAge(50*time.Millisecond),
 	)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	seen := map[string]bool{}
 	for len(seen) < count {
@@ -218,8 +219,8 @@ func consumeGroup(ctx context.Context, t *testing.T, c *lab.Cluster, topic, grou
 		}
 		fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)] = true })
 	}
-	must(t, client.CommitUncommittedOffsets(ctx))
-	must(t, client.LeaveGroupContext(ctx))
+	must.NoError(t, client.CommitUncommittedOffsets(ctx))
+	must.NoError(t, client.LeaveGroupContext(ctx))
 	return seen
 }
 
@@ -228,7 +229,7 @@ func findCoordinator(ctx context.Context, t *testing.T, client *kgo.Client, grou
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKey, req.CoordinatorKeys = groupID, []string{groupID}
 	resp, err := req.RequestWith(ctx, client)
-	must(t, err)
+	must.NoError(t, err)
 	if len(resp.Coordinators) == 1 {
 		return int(resp.Coordinators[0].NodeID)
 	}

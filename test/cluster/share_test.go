@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/must"
 )
 
 var shareTime = flag.Duration("shares", 20*time.Second, "how long TestShareGroup injects faults into each backend, after those of every run")
@@ -59,7 +61,7 @@ func shareGroup(t *testing.T, backend string) {
 	for _, st := range s.opening(aimed[0]) {
 		q.awaitProgress(ctx, t)
 		events.record(time.Now(), st)
-		must(t, st.run(ctx))
+		must.NoError(t, st.run(ctx))
 	}
 	for n, st := range s.steps(*shareTime) {
 		switch n % 4 {
@@ -73,12 +75,12 @@ func shareGroup(t *testing.T, backend string) {
 		}
 		q.awaitProgress(ctx, t)
 		events.record(time.Now(), st)
-		must(t, st.run(ctx))
-		must(t, allAlive(c))
+		must.NoError(t, st.run(ctx))
+		must.NoError(t, allAlive(c))
 	}
 	events.record(time.Now(), "all faults are repaired")
 	for _, n := range c.Nodes() {
-		must(t, n.AwaitReady(ctx))
+		must.NoError(t, n.AwaitReady(ctx))
 	}
 	q.drain(ctx, t)
 	t.Logf("seed %d, %s\n%v", seed, q.verify(t), events)
@@ -122,20 +124,20 @@ func queueSettings() map[string]any {
 
 func (a application) startQueue(ctx context.Context, t *testing.T, c *lab.Cluster, consumers int) *queue {
 	t.Helper()
-	must(t, c.CreateTopic(ctx, c.Node(1), queueTopic, queuePartitions, 3, nil))
-	must(t, c.CreateTopic(ctx, c.Node(1), "bystander", 3, 3, nil)) // stays on the backend, so that its plugins can be killed
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), queueTopic, queuePartitions, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "bystander", 3, 3, nil)) // stays on the backend, so that its plugins can be killed
 	admin, err := c.Connect(a.bootstrap...)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(admin.Close)
 	set, err := (&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: queueGroup,
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
 	}}}).RequestWith(ctx, admin)
-	must(t, err)
-	must(t, kerr.ErrorForCode(set.Resources[0].ErrorCode))
+	must.NoError(t, err)
+	must.NoError(t, kerr.ErrorForCode(set.Resources[0].ErrorCode))
 	// Brokers learn of the setting before they learn of a later topic.
-	must(t, c.CreateTopic(ctx, c.Node(1), "barrier", 1, 3, nil))
-	must(t, c.AwaitSettled(ctx, "barrier"))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "barrier", 1, 3, nil))
+	must.NoError(t, c.AwaitSettled(ctx, "barrier"))
 
 	working, stop := context.WithCancel(ctx)
 	producing, enough := context.WithCancel(working)
@@ -177,7 +179,7 @@ func (q *queue) produce(ctx, flushing context.Context) {
 			}
 		}
 		q.mu.Unlock()
-		pause(ctx, q.pace)
+		sleep.For(ctx, q.pace)
 	}
 }
 
@@ -185,7 +187,7 @@ func (q *queue) produce(ctx, flushing context.Context) {
 func (q *queue) awaitProgress(ctx context.Context, t *testing.T) {
 	t.Helper()
 	before := q.confirmed.Load()
-	must(t, lab.Await(ctx, "a confirmed acknowledgement", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "a confirmed acknowledgement", func(context.Context) (bool, string) {
 		return q.confirmed.Load() > before, fmt.Sprint(before, " so far")
 	}))
 }
@@ -194,7 +196,7 @@ func (q *queue) awaitProgress(ctx context.Context, t *testing.T) {
 func (q *queue) drain(ctx context.Context, t *testing.T) {
 	t.Helper()
 	q.stopProducer()
-	must(t, lab.Await(ctx, "the group to reach the end of its partitions", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "the group to reach the end of its partitions", func(ctx context.Context) (bool, string) {
 		ends, err := kadm.NewClient(q.admin).ListEndOffsets(ctx, queueTopic)
 		if err != nil || ends.Error() != nil {
 			return false, fmt.Sprint(err, ends.Error())

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // delivery is one record as it reached one consumer, which may have crashed before it polled.
@@ -125,7 +127,7 @@ func (q *queue) work(ctx context.Context) {
 			q.crashes.Add(1)
 			return
 		}
-		pause(ctx, rand.N(30*time.Millisecond)) // holds them while others fetch
+		sleep.For(ctx, rand.N(30*time.Millisecond)) // holds them while others fetch
 		mu.Lock()
 		clear(answers)
 		mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var soakTime = flag.Duration("soak", 0, "how long TestSoak loads each backend; 0 skips it")
@@ -26,10 +27,10 @@ func TestSoak(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, *soakTime+3*time.Minute)
 		const topic, partitions = "soak", 12
-		must(t, c.CreateTopic(ctx, c.Node(1), topic, partitions, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, partitions, 3, nil))
 		before := leaders(ctx, t, c, topic, partitions)
 		w, err := lab.StartWorkload(ctx, c.Bootstrap(), topic, partitions, 1000, 1)
-		must(t, err)
+		must.NoError(t, err)
 		changes := 0
 		for end := time.Now().Add(*soakTime); time.Now().Before(end); {
 			stall := longestStall(min(soakWindow, time.Until(end)))
@@ -46,13 +47,13 @@ func TestSoak(t *testing.T) {
 		if changes > 1 {
 			t.Errorf("leaders changed %d times without a fault", changes)
 		}
-		must(t, w.Stop(ctx))
+		must.NoError(t, w.Stop(ctx))
 		for _, n := range c.Nodes() {
 			if !n.Running() {
 				t.Errorf("node %d has exited", n.ID)
 			}
 		}
-		must(t, w.Verify(ctx, c.Bootstrap()...))
+		must.NoError(t, w.Verify(ctx, c.Bootstrap()...))
 		t.Logf("%d records in %v, longest gap %v", w.Acked(), *soakTime, w.LongestGap())
 	})
 }
@@ -84,11 +85,11 @@ func longestStall(d time.Duration) (longest time.Duration) {
 func leaders(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, partitions int32) string {
 	t.Helper()
 	out, err := c.Leaders(ctx, c.Node(1), topic)
-	must(t, err)
+	must.NoError(t, err)
 	if len(out) != int(partitions) {
 		t.Fatalf("%d partitions, want %d", len(out), partitions)
 	}
 	controller, err := c.AwaitController(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	return fmt.Sprintf("controller %d, %v", controller.ID, out)
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/cluster/divergence"
+	"github.com/quorate/quorate/test/must"
 )
 
 const stoppedLogPage = "../../docs/operations/stopped-log.md"
@@ -45,8 +46,8 @@ func newDeceived(t *testing.T, kind, metadataBackend string) *deceived {
 
 func (d *deceived) create(ctx context.Context, topic, mechanism string, leader *lab.Node) {
 	d.Helper()
-	must(d.T, d.c.CreateTopicOn(ctx, topic, 1, append([]*lab.Node{leader}, leader.Others()...)...))
-	must(d.T, d.c.Move(ctx, mechanism, topic))
+	must.NoError(d.T, d.c.CreateTopicOn(ctx, topic, 1, append([]*lab.Node{leader}, leader.Others()...)...))
+	must.NoError(d.T, d.c.Move(ctx, mechanism, topic))
 	d.produce(ctx, topic, "first")
 }
 
@@ -62,7 +63,7 @@ func (d *deceived) try(ctx context.Context, topic, value string) error {
 
 func (d *deceived) produce(ctx context.Context, topic, value string) {
 	d.Helper()
-	must(d.T, d.try(ctx, topic, value))
+	must.NoError(d.T, d.try(ctx, topic, value))
 	d.acked[topic] = append(d.acked[topic], value)
 }
 
@@ -84,7 +85,7 @@ func (d *deceived) wantRecords(ctx context.Context) {
 	for topic := range d.acked {
 		d.produce(ctx, topic, "last")
 		records, err := lab.ReadPartition(ctx, d.c.Bootstrap(), topic, 0)
-		must(d.T, err)
+		must.NoError(d.T, err)
 		var got []string
 		for _, r := range records {
 			got = append(got, string(r.Value))
@@ -92,7 +93,7 @@ func (d *deceived) wantRecords(ctx context.Context) {
 		if got = slices.Compact(got); !slices.Equal(got, d.acked[topic]) { // a retry may repeat a record
 			d.Errorf("%s has %q, want %q", topic, got, d.acked[topic])
 		}
-		must(d.T, d.c.AwaitSameLogs(ctx, topic))
+		must.NoError(d.T, d.c.AwaitSameLogs(ctx, topic))
 	}
 }
 
@@ -101,9 +102,9 @@ func (d *deceived) awaitMetric(ctx context.Context, series, value string) {
 	d.Helper()
 	line := regexp.MustCompile("(?m)^" + regexp.QuoteMeta(series) + " " + value + "$")
 	for _, n := range d.c.Nodes() {
-		must(d.T, lab.Await(ctx, fmt.Sprintf("%s to be %s on node %d", series, value, n.ID), func(ctx context.Context) (bool, string) {
+		must.NoError(d.T, lab.Await(ctx, fmt.Sprintf("%s to be %s on node %d", series, value, n.ID), func(ctx context.Context) (bool, string) {
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/metrics", nil)
-			must(d.T, err)
+			must.NoError(d.T, err)
 			resp, err := http.DefaultClient.Do(req)
 			if err != nil {
 				return false, err.Error()
@@ -119,7 +120,7 @@ func (d *deceived) awaitMetric(ctx context.Context, series, value string) {
 func (d *deceived) awaitRecorded(ctx context.Context, want bool) {
 	d.Helper()
 	for _, n := range d.c.Nodes() {
-		must(d.T, lab.Await(ctx, fmt.Sprintf("%s to exist on node %d: %t", divergence.FileName, n.ID, want), func(context.Context) (bool, string) {
+		must.NoError(d.T, lab.Await(ctx, fmt.Sprintf("%s to exist on node %d: %t", divergence.FileName, n.ID, want), func(context.Context) (bool, string) {
 			_, err := os.Stat(filepath.Join(n.DataDir(), divergence.FileName))
 			return (err == nil) == want, fmt.Sprint(err)
 		}))
@@ -136,7 +137,7 @@ func (d *deceived) lieIndex(ctx context.Context) int {
 func (d *deceived) page(section string, count int) (blocks []string) {
 	d.Helper()
 	content, err := os.ReadFile(stoppedLogPage)
-	must(d.T, err)
+	must.NoError(d.T, err)
 	_, text, _ := strings.Cut(string(content), "\n## "+section+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	for _, m := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1) {
@@ -166,7 +167,7 @@ func (d *deceived) shell(ctx context.Context, commands string, replace ...string
 func (d *deceived) run(ctx context.Context, commands string, replace ...string) string {
 	d.Helper()
 	out, err := d.shell(ctx, commands, replace...)
-	must(d.T, err)
+	must.NoError(d.T, err)
 	return out
 }
 
@@ -179,14 +180,14 @@ func (d *deceived) onEveryNode(ctx context.Context, commands string) {
 			return err
 		})
 	}
-	must(d.T, g.Wait())
+	must.NoError(d.T, g.Wait())
 }
 
 // restore follows the page from the stopped nodes to a healthy cluster.
 func (d *deceived) restore(ctx context.Context, file string) {
 	blocks := d.page("The metadata log", 3)
 	d.onEveryNode(ctx, strings.ReplaceAll(blocks[1], "node1.qa", file))
-	must(d.T, d.c.Start(ctx))
+	must.NoError(d.T, d.c.Start(ctx))
 	d.run(ctx, blocks[2])
 }
 
@@ -209,17 +210,17 @@ func TestMetadataLogStopsWhenReplicasDiffer(t *testing.T) {
 	c, ctx := d.c, within(t, 4*time.Minute)
 	d.create(ctx, "orders", lab.ISR, c.Node(1))
 	d.create(ctx, "payments", "hashicorp-raft", c.Node(2))
-	must(t, c.CreateTopic(ctx, c.Node(1), "scratch", 1, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "scratch", 1, 3, nil))
 	d.awaitMetric(ctx, `quorate_checksum_matches_total{log="metadata"}`, "[1-9].*")
 	controller, err := c.AwaitController(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	victim := controller.Others()[0]
-	must(t, victim.AwaitTopic(ctx, "scratch", 3))
+	must.NoError(t, victim.AwaitTopic(ctx, "scratch", 3))
 	client, err := lab.Client(controller.Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	topics, err := kadm.NewClient(client).ListTopics(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	scratch, orders := topics["scratch"].ID, topics["orders"].ID
 
 	d.liar.order(t, fmt.Sprintf("swap %d %x %x", victim.ID, scratch[:], orders[:]))
@@ -234,14 +235,14 @@ func TestMetadataLogStopsWhenReplicasDiffer(t *testing.T) {
 	t.Log("partitions with a leader still work, on every replica")
 	d.produce(ctx, "orders", "while stopped")
 	d.produce(ctx, "payments", "while stopped")
-	must(t, c.AwaitSameLogs(ctx, "orders"))
+	must.NoError(t, c.AwaitSameLogs(ctx, "orders"))
 
 	t.Log("the stop survives a restart of all nodes, although the backend no longer lies")
 	d.awaitRecorded(ctx, true)
 	d.liar.order(t, "")
 	endNodes(ctx, t, c)
 	for _, n := range c.Nodes() {
-		must(t, n.Start())
+		must.NoError(t, n.Start())
 	}
 	d.awaitMetric(ctx, `quorate_stopped_logs{log="metadata"}`, "1")
 	if ready, why := victim.Ready(ctx); ready || !strings.Contains(why, fmt.Sprint("differ at index ", index)) {
@@ -250,14 +251,14 @@ func TestMetadataLogStopsWhenReplicasDiffer(t *testing.T) {
 
 	t.Log("the page")
 	blocks := d.page("The metadata log", 3)
-	must(t, lab.Await(ctx, "the nodes to replay their logs", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "the nodes to replay their logs", func(ctx context.Context) (bool, string) {
 		out, err := d.shell(ctx, blocks[0])
 		return err == nil && strings.Contains(out, fmt.Sprintf("node%d.qa: cluster lab as of entry %d ", victim.ID, index-1)), out
 	}))
 	endNodes(ctx, t, c)
-	must(t, c.Wish(ctx, "etcd-raft"))
+	must.NoError(t, c.Wish(ctx, "etcd-raft"))
 	d.restore(ctx, fmt.Sprintf("node%d.qa", victim.ID))
-	must(t, c.AwaitBackend(ctx, "etcd-raft"))
+	must.NoError(t, c.AwaitBackend(ctx, "etcd-raft"))
 	d.awaitRecorded(ctx, false)
 	d.create(ctx, "later", lab.ISR, c.Node(3))
 	d.wantRecords(ctx)
@@ -288,16 +289,16 @@ func TestLogletStopsWhenReplicasDiffer(t *testing.T) {
 	d.awaitRecorded(ctx, true)
 	d.liar.order(t, "")
 	endNodes(ctx, t, c)
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 	d.awaitMetric(ctx, `quorate_stopped_logs{log="loglet"}`, "2")
 	d.produce(ctx, "spared", "after a restart")
-	must(t, c.AwaitPartitions(ctx, "without a leader", func(p lab.Partition) bool { return p.Leader < 0 }, "altered", "withheld"))
+	must.NoError(t, c.AwaitPartitions(ctx, "without a leader", func(p lab.Partition) bool { return p.Leader < 0 }, "altered", "withheld"))
 
 	t.Log("the page")
 	blocks := d.page("A loglet", 3)
 	for _, topic := range []string{"altered", "withheld"} {
 		d.run(ctx, blocks[0], "payments", topic)
-		must(t, lab.Await(ctx, "the members to report their logs", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the members to report their logs", func(ctx context.Context) (bool, string) {
 			out, err := d.shell(ctx, blocks[1], "payments", topic)
 			return err == nil, out
 		}))
@@ -316,7 +317,7 @@ func TestOfflineCommandsRespectAStoppedLoglet(t *testing.T) {
 	d.liar.order(t, fmt.Sprintf("swap %d %x %x", awaitLeader(ctx, t, c, "payments").Others()[0].ID, "pay 100", "pay 999"))
 	d.produceLiedAbout(ctx, "payments", "pay 100")
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, fmt.Sprint("the suspects of node ", n.ID), func(context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, fmt.Sprint("the suspects of node ", n.ID), func(context.Context) (bool, string) {
 			text, err := os.ReadFile(filepath.Join(n.DataDir(), divergence.FileName))
 			return strings.Contains(string(text), "suspects"), fmt.Sprint(err)
 		}))
@@ -326,12 +327,12 @@ func TestOfflineCommandsRespectAStoppedLoglet(t *testing.T) {
 	endNodes(ctx, t, c)
 
 	d.onEveryNode(ctx, "quorate consensus export --config quorate.yaml --file quorate.yaml.export")
-	must(t, c.Wish(ctx, "etcd-raft"))
+	must.NoError(t, c.Wish(ctx, "etcd-raft"))
 	out, err := d.shell(ctx, "quorate consensus import --config CONFIG --file CONFIG.export --dry-run", "CONFIG", c.Node(1).ConfigFile())
 	if err == nil || !strings.Contains(out, "is stopped, because the replicas of its backend liar differ") {
 		t.Fatalf("the import ended with %v, want a refusal that names the stop", err)
 	}
-	must(t, c.Wish(ctx, "hashicorp-raft"))
+	must.NoError(t, c.Wish(ctx, "hashicorp-raft"))
 
 	d.restore(ctx, "node1.qa")
 	d.awaitRecorded(ctx, false)

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -50,7 +52,7 @@ func TestSupervisionLoop(t *testing.T) {
 			t.Error(err)
 		}
 		for _, n := range c.Nodes() {
-			must(t, n.AwaitReady(within(t, time.Minute)))
+			must.NoError(t, n.AwaitReady(within(t, time.Minute)))
 		}
 		t.Logf("%d rounds, %d terms with a leader: %v", *rounds, terms, counts)
 	})
@@ -65,7 +67,7 @@ var nodeFaults = []struct {
 	{"kill -9 of the plugin", func(_ context.Context, n *lab.Node) error { return n.KillPlugin() }},
 	{"a pause of the broker", func(ctx context.Context, n *lab.Node) error {
 		err := n.Pause()
-		pause(ctx, 700*time.Millisecond)
+		sleep.For(ctx, 700*time.Millisecond)
 		return errors.Join(err, n.Resume())
 	}},
 	{"a pause of the plugin", func(ctx context.Context, n *lab.Node) error {
@@ -73,7 +75,7 @@ var nodeFaults = []struct {
 		if err != nil {
 			return err
 		}
-		pause(ctx, 700*time.Millisecond)
+		sleep.For(ctx, 700*time.Millisecond)
 		return resume()
 	}},
 	{"a frozen plugin", func(ctx context.Context, n *lab.Node) error {
@@ -129,19 +131,19 @@ func TestConsensusCommands(t *testing.T) {
 		}
 		t.Log("\n" + out)
 		leader, err := c.AwaitController(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		to := leader.ID%3 + 1
-		must(t, lab.Await(ctx, "a transfer of the leadership", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "a transfer of the leadership", func(ctx context.Context) (bool, string) {
 			_, errs, err := c.Run(ctx, "consensus", "transfer-leader", "--to", fmt.Sprint(to))
 			return err == nil, errs
 		}))
-		must(t, lab.Await(ctx, "the new leader", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the new leader", func(ctx context.Context) (bool, string) {
 			s, err := c.Node(to).Consensus(ctx)
 			return err == nil && s.Replica.Role == "leader-ready", fmt.Sprintf("%+v %v", s.Replica, err)
 		}))
 		// Send Kafka's own request to a broker that is not the leader. Both followers may learn of the new term a
 		// moment later.
-		must(t, lab.Await(ctx, "DescribeQuorum to show three voters that follow", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "DescribeQuorum to show three voters that follow", func(ctx context.Context) (bool, string) {
 			quorum, err := describeQuorum(ctx, leader)
 			behind := func(v kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool {
 				return v.LogEndOffset < quorum.HighWatermark-10 || v.LastFetchTimestamp <= 0

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A node that cannot run the wished backend keeps the switch from starting, and the cluster says which node and why.
@@ -37,10 +38,10 @@ func TestSwitchToUnusableBackend(t *testing.T) {
 		{lab.Section{Path: p.section.Path, Args: p.section.Args, SHA256: wrong}, "SHA-256"},
 		{lab.Section{Path: p.section.Path, Args: p.section.Args, Options: map[string]any{"no_such_option": 1}}, "no_such_option"},
 	} {
-		must(t, c.Node(2).SetSection(p.name, tt.section))
-		must(t, c.Wish(ctx, p.name))
+		must.NoError(t, c.Node(2).SetSection(p.name, tt.section))
+		must.NoError(t, c.Wish(ctx, p.name))
 		s, err := c.Node(1).AwaitSwitching(ctx, "the reason "+tt.reason, func(s lab.Switching) bool { return strings.Contains(s.Switch.Blocked, tt.reason) })
-		must(t, err)
+		must.NoError(t, err)
 		t.Log(s.Switch.Blocked)
 		if !strings.Contains(s.Switch.Blocked, "node 2") || s.Switch.Step != "" {
 			t.Errorf("got %+v, want no step and a reason that names node 2", s)
@@ -55,8 +56,8 @@ func TestSwitchToUnusableBackend(t *testing.T) {
 	})
 	wantExplained(ctx, t, c, "still-missing")
 
-	must(t, c.Node(2).SetSection(p.name, p.section))
-	must(t, c.Node(2).Reload(ctx))
+	must.NoError(t, c.Node(2).SetSection(p.name, p.section))
+	must.NoError(t, c.Node(2).Reload(ctx))
 	if s := awaitOneBackend(ctx, t, c, p.name); s.Generation != 1 {
 		t.Errorf("the log is in generation %d, want 1: no earlier attempt should have started", s.Generation)
 	}
@@ -74,7 +75,7 @@ func wantExplained(ctx context.Context, t *testing.T, c *lab.Cluster, reason str
 // awaitLogged waits until some node has logged a text.
 func awaitLogged(ctx context.Context, t *testing.T, c *lab.Cluster, text string) {
 	t.Helper()
-	must(t, lab.Await(ctx, fmt.Sprintf("a node to log %q", text), func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("a node to log %q", text), func(context.Context) (bool, string) {
 		return slices.ContainsFunc(c.Nodes(), func(n *lab.Node) bool {
 			log, err := n.Log()
 			return err == nil && strings.Contains(log, text)
@@ -104,12 +105,12 @@ func TestSwitchToFailingBackend(t *testing.T) {
 			ctx := within(t, 2*time.Minute)
 			l := startTraffic(ctx, t, c, false)
 			leaders, err := c.Leaders(ctx, c.Node(1), faultTopic)
-			must(t, err)
+			must.NoError(t, err)
 
 			p.order(t, tt.order)
-			must(t, c.Wish(ctx, p.name))
+			must.NoError(t, c.Wish(ctx, p.name))
 			s, err := c.Node(1).AwaitSwitching(ctx, "a switch that was given up", func(s lab.Switching) bool { return s.Switch.GivenUp != "" })
-			must(t, err)
+			must.NoError(t, err)
 			t.Log(s.Switch.GivenUp)
 			if s.Name != old || !strings.Contains(s.Switch.GivenUp, tt.reason) {
 				t.Errorf("got %+v, want the backend %s and a reason with %q", s, old, tt.reason)
@@ -169,11 +170,11 @@ func TestSwitchWithFaultAtEveryStep(t *testing.T) {
 					holder = to
 				}
 				holder.order(t, "hold "+step.name)
-				must(t, c.Wish(ctx, to.name))
+				must.NoError(t, c.Wish(ctx, to.name))
 				n, plugin := holder.awaitMet(ctx, t, c)
 				t.Logf("%s: node %d at %s", step.name, n.ID, time.Now().UTC().Format("15:04:05.000"))
 				repair, err := tt.fault(c, n, plugin).do(ctx)
-				must(t, err)
+				must.NoError(t, err)
 				holder.order(t, "")
 				if tt.fenced {
 					awaitFenced(ctx, t, n)
@@ -182,12 +183,12 @@ func TestSwitchWithFaultAtEveryStep(t *testing.T) {
 					_, err := n.Others()[0].AwaitSwitching(ctx, "that retire waits for the node", func(s lab.Switching) bool {
 						return s.Switch.Step == "retire" && slices.Equal(s.Switch.WaitingFor, []int32{int32(n.ID)})
 					})
-					must(t, err)
+					must.NoError(t, err)
 				}
-				must(t, repair(ctx))
+				must.NoError(t, repair(ctx))
 				s := awaitOneBackend(ctx, t, c, to.name)
 				for _, n := range c.Nodes() {
-					must(t, n.AwaitTopic(ctx, faultTopic, 3))
+					must.NoError(t, n.AwaitTopic(ctx, faultTopic, 3))
 				}
 				l.awaitProgress(ctx, t)
 				l.changes.verify(ctx, t, c)
@@ -220,9 +221,9 @@ func awaitFenced(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
 	for _, other := range n.Others() {
 		client, err := lab.Client(other.Client)
-		must(t, err)
+		must.NoError(t, err)
 		defer client.Close()
-		must(t, lab.Await(ctx, fmt.Sprintf("node %d to fence node %d", other.ID, n.ID), func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, fmt.Sprintf("node %d to fence node %d", other.ID, n.ID), func(ctx context.Context) (bool, string) {
 			resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client.SeedBrokers()[0])
 			if err != nil {
 				return false, err.Error()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A backend that a switch has started gets renewed certificates like the first one, and the next one starts with them.
@@ -22,16 +23,16 @@ func TestSwitchThenRotateCertificates(t *testing.T) {
 		for _, n := range c.Nodes() {
 			first := netip.MustParseAddrPort(n.Raft)
 			cert, err := certs.Shown(netip.AddrPortFrom(first.Addr(), first.Port()+offset).String(), "node-1")
-			must(t, err)
+			must.NoError(t, err)
 			if !certs.SignedByNewest(cert) {
 				t.Errorf("%s on node %d presents the old certificate %d", c.Backend, n.ID, cert.SerialNumber)
 			}
 		}
 	}
-	must(t, c.Switch(ctx, "hashicorp-raft"))
+	must.NoError(t, c.Switch(ctx, "hashicorp-raft"))
 	rotate(ctx, t, c, "a second authority", certs.AddAuthority)
 	rotate(ctx, t, c, "new certificates", c.Renew)
 	presentsNewest(200)
-	must(t, c.Switch(ctx, "etcd-raft"))
+	must.NoError(t, c.Switch(ctx, "etcd-raft"))
 	presentsNewest(0)
 }

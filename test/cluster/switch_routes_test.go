@@ -16,21 +16,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // restart stops a node, changes its config file and starts it again.
 func restart(ctx context.Context, t *testing.T, n *lab.Node, edit func() error) {
 	t.Helper()
-	must(t, n.Stop(ctx))
-	must(t, edit())
-	must(t, lab.StartNodes(ctx, n))
-	must(t, n.AwaitTopic(ctx, faultTopic, len(n.Others())+1))
+	must.NoError(t, n.Stop(ctx))
+	must.NoError(t, edit())
+	must.NoError(t, lab.StartNodes(ctx, n))
+	must.NoError(t, n.AwaitTopic(ctx, faultTopic, len(n.Others())+1))
 }
 
 // switchTo switches by SIGHUP, and checks that the clients continue.
 func (l *traffic) switchTo(ctx context.Context, t *testing.T, backend string) {
 	t.Helper()
-	must(t, l.c.Wish(ctx, backend))
+	must.NoError(t, l.c.Wish(ctx, backend))
 	awaitOneBackend(ctx, t, l.c, backend)
 	l.awaitProgress(ctx, t)
 }
@@ -40,9 +41,9 @@ func (l *traffic) survivesRestart(ctx context.Context, t *testing.T) {
 	t.Helper()
 	before := awaitOneBackend(ctx, t, l.c, l.c.Backend)
 	for _, n := range l.c.Nodes() {
-		must(t, n.Kill())
+		must.NoError(t, n.Kill())
 	}
-	must(t, l.c.Start(ctx))
+	must.NoError(t, l.c.Start(ctx))
 	if after := awaitOneBackend(ctx, t, l.c, l.c.Backend); after.Generation != before.Generation {
 		t.Errorf("the nodes came back in generation %d, want %d", after.Generation, before.Generation)
 	}
@@ -53,7 +54,7 @@ func (l *traffic) survivesRestart(ctx context.Context, t *testing.T) {
 func mustRun(ctx context.Context, t *testing.T, c *lab.Cluster, args ...string) {
 	t.Helper()
 	var printed string
-	must(t, lab.Await(ctx, "quorate "+strings.Join(args, " "), func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "quorate "+strings.Join(args, " "), func(ctx context.Context) (bool, string) {
 		out, errs, err := c.Run(ctx, args...)
 		if ctx.Err() == nil {
 			printed = fmt.Sprint(err, "\n", out, errs)
@@ -80,11 +81,11 @@ func TestSwitchByRollingRestartOverTLS(t *testing.T) {
 					break
 				}
 				s, err := c.Node(3).AwaitSwitching(ctx, "the wish", func(s lab.Switching) bool { return s.Switch.Wishes[int32(n.ID)] == to })
-				must(t, err)
+				must.NoError(t, err)
 				if s.Name != from || s.Switch.Step != "" {
 					t.Errorf("after %d of 3 nodes have changed their file: %+v, want no switch yet", n.ID, s)
 				}
-				must(t, pluginsAre(ctx, c, 3))
+				must.NoError(t, pluginsAre(ctx, c, 3))
 			}
 			c.Backend = to
 			l.survivesRestart(ctx, t)
@@ -92,7 +93,7 @@ func TestSwitchByRollingRestartOverTLS(t *testing.T) {
 			first := netip.MustParseAddrPort(c.Node(2).Raft)
 			offset := map[string]uint16{"etcd-raft": 100, "hashicorp-raft": 200}[to]
 			cert, err := c.Certificates().Shown(netip.AddrPortFrom(first.Addr(), first.Port()+offset).String(), "node-1")
-			must(t, err)
+			must.NoError(t, err)
 			if cert.Subject.CommonName != "node-2" {
 				t.Errorf("the new backend presents the certificate of %q, want node-2", cert.Subject.CommonName)
 			}
@@ -121,7 +122,7 @@ func TestSwitchBetweenPlugins(t *testing.T) {
 	}
 
 	t.Log("to a section that is added while the nodes run")
-	must(t, c.SetSection(first.name, first.section))
+	must.NoError(t, c.SetSection(first.name, first.section))
 	l.switchTo(ctx, t, first.name)
 	runs(first)
 
@@ -137,8 +138,8 @@ func TestSwitchBetweenPlugins(t *testing.T) {
 
 	t.Log("to consensus/external by SIGHUP, with the old section deleted")
 	for _, n := range c.Nodes() {
-		must(t, n.RemoveSection(second.name))
-		must(t, n.SetExternal(third.section))
+		must.NoError(t, n.RemoveSection(second.name))
+		must.NoError(t, n.SetExternal(third.section))
 	}
 	l.switchTo(ctx, t, "external")
 	l.survivesRestart(ctx, t)
@@ -146,8 +147,8 @@ func TestSwitchBetweenPlugins(t *testing.T) {
 
 	t.Log("to another plugin in consensus/external")
 	for _, n := range c.Nodes() {
-		must(t, n.SetExternal(first.section))
-		must(t, n.Reload(ctx))
+		must.NoError(t, n.SetExternal(first.section))
+		must.NoError(t, n.Reload(ctx))
 	}
 	awaitOneBackend(ctx, t, c, "external+"+first.name)
 	runs(first)
@@ -165,13 +166,13 @@ func TestSwitchWithLearner(t *testing.T) {
 	ctx := within(t, 2*time.Minute)
 	l := startTraffic(ctx, t, c, false)
 	leader, err := c.AwaitController(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	learner := leader.Others()[0]
 	mustRun(ctx, t, c, "consensus", "demote", fmt.Sprint(learner.ID))
 	for _, to := range []string{backends[1], backends[0]} {
 		l.switchTo(ctx, t, to)
 		s, err := learner.Consensus(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		if got := members(s); strings.Count(got, "voter") != 2 || !strings.Contains(got, fmt.Sprintf("learner %d of node %[1]d", learner.ID)) {
 			t.Errorf("on %s the members are %s, want two voters and the learner %d", to, got, learner.ID)
 		}
@@ -219,22 +220,22 @@ func TestSwitchFromSoloAndBack(t *testing.T) {
 				restart(ctx, t, first, func() error { return c.SetBackend(backend) })
 			}
 			added, err := c.Grow(2, "")
-			must(t, err)
-			must(t, lab.StartNodes(ctx, added...))
+			must.NoError(t, err)
+			must.NoError(t, lab.StartNodes(ctx, added...))
 			replicas := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
 
-			must(t, first.Kill()) // the new voters are a majority
-			must(t, c.CreateTopicOn(ctx, "without-the-first", 1, added...))
-			must(t, lab.StartNodes(ctx, first))
+			must.NoError(t, first.Kill()) // the new voters are a majority
+			must.NoError(t, c.CreateTopicOn(ctx, "without-the-first", 1, added...))
+			must.NoError(t, lab.StartNodes(ctx, first))
 			mustRun(ctx, t, c, "topic", "delete", "-b", first.Client, "without-the-first")
 
-			must(t, c.Wish(ctx, "solo"))
+			must.NoError(t, c.Wish(ctx, "solo"))
 			_, err = first.AwaitSwitching(ctx, "that it waits for the others", func(s lab.Switching) bool { // they refuse such a file
 				return s.Switch.To == "solo" && s.Switch.Step == "" && slices.Equal(s.Switch.WaitingFor, []int32{2, 3})
 			})
-			must(t, err)
+			must.NoError(t, err)
 			for _, n := range added {
-				must(t, lab.Await(ctx, "node 1 to lead", func(ctx context.Context) (bool, string) {
+				must.NoError(t, lab.Await(ctx, "node 1 to lead", func(ctx context.Context) (bool, string) {
 					id, _ := c.Controller(ctx, first)
 					if id == first.ID {
 						return true, ""
@@ -243,8 +244,8 @@ func TestSwitchFromSoloAndBack(t *testing.T) {
 					return false, errs
 				}))
 				mustRun(ctx, t, c, "consensus", "remove", fmt.Sprint(replicas[n.ID]))
-				must(t, n.End())
-				must(t, c.Forget(n.ID))
+				must.NoError(t, n.End())
+				must.NoError(t, c.Forget(n.ID))
 				mustRun(ctx, t, c, "broker", "unregister", "-b", first.Client, fmt.Sprint(n.ID))
 			}
 			l.survivesRestart(ctx, t)
@@ -275,15 +276,15 @@ func TestSwitchThenJoin(t *testing.T) {
 					awaitCompactedGeneration(ctx, t, c)
 				}
 				added, err := c.Grow(1, "")
-				must(t, err)
-				must(t, lab.StartNodes(ctx, added...))
+				must.NoError(t, err)
+				must.NoError(t, lab.StartNodes(ctx, added...))
 				awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4)
 
 				replaced := c.Node(2)
 				loseDisk(t, replaced)
-				must(t, replaced.Rejoin(c.Node(1), c.Node(4)))
-				must(t, lab.StartNodes(ctx, replaced))
-				must(t, replaced.AwaitTopic(ctx, faultTopic, 3))
+				must.NoError(t, replaced.Rejoin(c.Node(1), c.Node(4)))
+				must.NoError(t, lab.StartNodes(ctx, replaced))
+				must.NoError(t, replaced.AwaitTopic(ctx, faultTopic, 3))
 				awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4)
 				l.changes.verify(ctx, t, c)
 
@@ -300,9 +301,9 @@ func TestSwitchThenJoin(t *testing.T) {
 func awaitCompactedGeneration(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	before, err := c.Node(1).Consensus(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, fmt.Sprintf("node %d to compact its log", n.ID), func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, fmt.Sprintf("node %d to compact its log", n.ID), func(ctx context.Context) (bool, string) {
 			s, err := n.Consensus(ctx)
 			return err == nil && s.Replica.FirstIndex > before.Replica.LastIndex, fmt.Sprintf("%+v, %v", s.Replica, err)
 		}))
@@ -318,11 +319,11 @@ func TestSwitchRefusesMembershipChanges(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 3, Sections: map[string]lab.Section{p.name: p.section}})
 	ctx := within(t, time.Minute)
 	p.order(t, "hold prepare")
-	must(t, c.Wish(ctx, p.name))
+	must.NoError(t, c.Wish(ctx, p.name))
 	p.awaitMet(ctx, t, c)
 	awaitOutput(ctx, t, c, []string{"consensus", "status"}, p.name, "prepare")
 	leader, err := c.AwaitController(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	follower := fmt.Sprint(leader.Others()[0].ID)
 	for _, args := range [][]string{{"demote", follower}, {"remove", follower}} {
 		if _, errs, err := c.Run(ctx, append([]string{"consensus"}, args...)...); err == nil || !strings.Contains(errs, "switch") {
@@ -340,9 +341,9 @@ func wantChangeHeld(ctx context.Context, t *testing.T, c *lab.Cluster, clientID 
 	applied := false
 	for _, n := range c.Nodes() {
 		shown, err := quotasOn(ctx, n)
-		must(t, err)
+		must.NoError(t, err)
 		status, err := n.Consensus(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		if status.Switch.Failures > 1 {
 			t.Log("the copy ran out of time before the test could look")
 			return
@@ -363,22 +364,22 @@ func TestSwitchCancelled(t *testing.T) {
 	l := startTraffic(ctx, t, c, false)
 	for _, step := range []string{"prepare", "copy"} {
 		p.order(t, "hold "+step)
-		must(t, c.Wish(ctx, p.name))
+		must.NoError(t, c.Wish(ctx, p.name))
 		p.awaitMet(ctx, t, c)
 		changed := make(chan error, 1)
 		admin := kadm.NewClient(producer(t, c, kgo.RequestRetries(1000)))
 		go func() { changed <- setQuota(ctx, admin, step) }()
 		if step == "copy" {
-			must(t, l.records.AwaitProgress(ctx, 50)) // records do not wait
+			must.NoError(t, l.records.AwaitProgress(ctx, 50)) // records do not wait
 			wantChangeHeld(ctx, t, c, step, len(changed) > 0)
 		}
 		l.switchTo(ctx, t, backends[1])
-		must(t, <-changed)
+		must.NoError(t, <-changed)
 		for _, n := range c.Nodes() {
 			_, err := n.AwaitSwitching(ctx, "the first log and no wish", func(s lab.Switching) bool {
 				return s.Generation == 0 && len(s.Switch.Wishes) == 0 && s.Switch.GivenUp == ""
 			})
-			must(t, err)
+			must.NoError(t, err)
 		}
 	}
 	l.finish(ctx, t)

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -34,7 +36,7 @@ func TestSwitchUnderLoad(t *testing.T) {
 	ctx := within(t, time.Minute+time.Duration(*switches)*10*time.Second)
 	ch := startChain(ctx, t, c)
 	l := startTraffic(ctx, t, c, true)
-	must(t, lab.Await(ctx, "a record at the end of the chain", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "a record at the end of the chain", func(context.Context) (bool, string) {
 		return ch.arrived.Load(), fmt.Sprint(ch.hopped.Load(), " commits")
 	}))
 
@@ -50,13 +52,13 @@ func TestSwitchUnderLoad(t *testing.T) {
 	}
 	took := measure(fmt.Sprint(*switches, " switches"), func() {
 		for i := range *switches {
-			must(t, c.Switch(ctx, backends[(i+1)%2]))
+			must.NoError(t, c.Switch(ctx, backends[(i+1)%2]))
 			l.awaitProgress(ctx, t)
 			ch.awaitCommit(ctx, t)
 			awaitTidy(ctx, t, c, 3)
 		}
 	})
-	measure("no switch", func() { pause(ctx, min(took, 30*time.Second)) })
+	measure("no switch", func() { sleep.For(ctx, min(took, 30*time.Second)) })
 
 	if s := awaitOneBackend(ctx, t, c, c.Backend); s.Generation != uint64(*switches) {
 		t.Errorf("the log is in generation %d after %d switches: an attempt was given up", s.Generation, *switches)
@@ -79,7 +81,7 @@ func TestSwitchWithManyPartitions(t *testing.T) {
 	ctx := within(t, 5*time.Minute)
 	const perTopic = 100
 	for i := range *switchPartitions / perTopic {
-		must(t, c.CreateTopic(ctx, c.Node(1), fmt.Sprint("many-", i), perTopic, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), fmt.Sprint("many-", i), perTopic, 3, nil))
 	}
 	l := startTraffic(ctx, t, c, false) // its topic is the last to be opened
 	for i := range 4 {
@@ -87,7 +89,7 @@ func TestSwitchWithManyPartitions(t *testing.T) {
 		l.awaitProgress(ctx, t)
 		l.changes.takeSlowest()
 		begun := time.Now()
-		must(t, c.Switch(ctx, to))
+		must.NoError(t, c.Switch(ctx, to))
 		took := time.Since(begun)
 		l.awaitProgress(ctx, t)
 		t.Logf("%d partitions, %s to %s in %v: changes of the metadata paused for %v", *switchPartitions, from, to,
@@ -107,9 +109,9 @@ type traffic struct {
 // startTraffic returns once both clients have had a request acknowledged. The topic has a replica on every node.
 func startTraffic(ctx context.Context, t *testing.T, c *lab.Cluster, createTopics bool) *traffic {
 	t.Helper()
-	must(t, c.CreateTopic(ctx, c.Node(1), faultTopic, faultPartitions, int16(len(c.Nodes())), nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), faultTopic, faultPartitions, int16(len(c.Nodes())), nil))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), faultTopic, faultPartitions, 100, 1)
-	must(t, err)
+	must.NoError(t, err)
 	l := &traffic{c, w, startChanges(ctx, t, c, 20*time.Millisecond, createTopics)}
 	l.awaitProgress(ctx, t)
 	return l
@@ -117,8 +119,8 @@ func startTraffic(ctx context.Context, t *testing.T, c *lab.Cluster, createTopic
 
 func (l *traffic) awaitProgress(ctx context.Context, t *testing.T) {
 	t.Helper()
-	must(t, l.changes.awaitProgress(ctx))
-	must(t, l.records.AwaitProgress(ctx, 2*faultPartitions))
+	must.NoError(t, l.changes.awaitProgress(ctx))
+	must.NoError(t, l.records.AwaitProgress(ctx, 2*faultPartitions))
 }
 
 // finish stops the clients. Every node must then have all that was acknowledged, and the same metadata.
@@ -126,11 +128,11 @@ func (l *traffic) finish(ctx context.Context, t *testing.T) {
 	t.Helper()
 	l.awaitProgress(ctx, t)
 	l.changes.stop()
-	must(t, l.records.Stop(ctx))
-	must(t, l.records.Verify(ctx, l.c.Bootstrap()...))
+	must.NoError(t, l.records.Stop(ctx))
+	must.NoError(t, l.records.Verify(ctx, l.c.Bootstrap()...))
 	l.changes.verify(ctx, t, l.c)
 	awaitEqualMetadata(ctx, t, l.c)
-	must(t, allAlive(l.c))
+	must.NoError(t, allAlive(l.c))
 }
 
 func (l *traffic) wantNoFailedChange(t *testing.T) {
@@ -145,10 +147,10 @@ func (l *traffic) wantNoFailedChange(t *testing.T) {
 func awaitOneBackend(ctx context.Context, t *testing.T, c *lab.Cluster, backend string) lab.Switching {
 	t.Helper()
 	for _, n := range c.Nodes() {
-		must(t, n.AwaitReady(ctx))
+		must.NoError(t, n.AwaitReady(ctx))
 	}
 	var first lab.Switching
-	must(t, lab.Await(ctx, "every node to run "+backend, func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "every node to run "+backend, func(ctx context.Context) (bool, string) {
 		for i, n := range c.Nodes() {
 			s, err := n.Switching(ctx)
 			if i == 0 {
@@ -167,9 +169,9 @@ func awaitOneBackend(ctx context.Context, t *testing.T, c *lab.Cluster, backend 
 // awaitTidy waits until the given number of plugins run, and no node keeps more than its log and the one before it.
 func awaitTidy(ctx context.Context, t *testing.T, c *lab.Cluster, plugins int) {
 	t.Helper()
-	must(t, pluginsAre(ctx, c, plugins))
+	must.NoError(t, pluginsAre(ctx, c, plugins))
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, fmt.Sprintf("node %d to remove old logs", n.ID), func(context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, fmt.Sprintf("node %d to remove old logs", n.ID), func(context.Context) (bool, string) {
 			logs, err := logsOf(n)
 			return err == nil && len(logs) >= 1 && len(logs) <= 2, fmt.Sprint(logs, err)
 		}))
@@ -195,7 +197,7 @@ func logsOf(n *lab.Node) (dirs []string, err error) {
 
 func diskUse(t *testing.T, dir string) (bytes int64) {
 	t.Helper()
-	must(t, filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+	must.NoError(t, filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
 			bytes += info.Size()
 		}
@@ -208,7 +210,7 @@ func diskUse(t *testing.T, dir string) (bytes int64) {
 func awaitEqualMetadata(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	file := func(n *lab.Node) string { return filepath.Join(c.Dir, fmt.Sprint("image-", n.ID)) }
-	must(t, lab.Await(ctx, "equal metadata", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "equal metadata", func(ctx context.Context) (bool, string) {
 		for _, n := range c.Nodes() {
 			out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", file(n), "--local", "--admin", n.Admin)
 			if err == nil {
@@ -226,7 +228,7 @@ func awaitEqualMetadata(ctx context.Context, t *testing.T, c *lab.Cluster) {
 func awaitOutput(ctx context.Context, t *testing.T, c *lab.Cluster, args []string, texts ...string) {
 	t.Helper()
 	var printed string
-	must(t, lab.Await(ctx, fmt.Sprintf("quorate %s to print %q", strings.Join(args, " "), texts), func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("quorate %s to print %q", strings.Join(args, " "), texts), func(ctx context.Context) (bool, string) {
 		out, errs, _ := c.Run(ctx, args...)
 		if ctx.Err() == nil {
 			printed = out + errs

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A member is away for longer than the backend keeps its log, by either limit. Its topics fall back to in-sync replicas,
@@ -42,36 +43,36 @@ func outliveMember(t *testing.T, backend string, away func(*lab.Node) fault, lim
 	ctx := within(t, 2*time.Minute)
 	f := startFlow(ctx, t, c, "steady", backend)
 	member := c.Node(3)
-	must(t, c.CreateTopicOn(ctx, "bulk", 1, c.Nodes()...))
-	must(t, c.Move(ctx, backend, "bulk"))
+	must.NoError(t, c.CreateTopicOn(ctx, "bulk", 1, c.Nodes()...))
+	must.NoError(t, c.Move(ctx, backend, "bulk"))
 	client, value, largest := producer(t, c), make([]byte, 1<<19), int64(0)
 	write := func() {
 		for range mebibytes {
-			must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "bulk", Value: value}, &kgo.Record{Topic: "bulk", Value: value}).FirstErr())
+			must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "bulk", Value: value}, &kgo.Record{Topic: "bulk", Value: value}).FirstErr())
 			for _, n := range c.Nodes() {
 				largest = max(largest, changingSize(t, n.TopicsDir(backend)))
 			}
 		}
 	}
 	write()
-	must(t, c.AwaitReplication(ctx, backend, f.topic, "bulk"))
+	must.NoError(t, c.AwaitReplication(ctx, backend, f.topic, "bulk"))
 	t.Logf("with all members, the backend kept up to %d MiB", largest>>20)
 
 	back, err := away(member).do(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	write()
-	must(t, c.Node(1).AwaitPartitions(ctx, "on in-sync replicas because of the member", func(p lab.Partition) bool {
+	must.NoError(t, c.Node(1).AwaitPartitions(ctx, "on in-sync replicas because of the member", func(p lab.Partition) bool {
 		return p.Now == lab.ISR && strings.Contains(p.Why, fmt.Sprint("broker ", member.ID))
 	}, "bulk"))
-	must(t, f.records.AwaitEveryPartition(ctx))
+	must.NoError(t, f.records.AwaitEveryPartition(ctx))
 	t.Logf("without one, up to %d MiB", largest>>20)
 	if largest == 0 || largest > logBound {
 		t.Errorf("the backend kept up to %d MiB, want at most %d", largest>>20, logBound>>20)
 	}
 
-	must(t, back(ctx))
-	must(t, member.AwaitReady(ctx))
-	must(t, c.AwaitReplication(ctx, backend, f.topic, "bulk"))
+	must.NoError(t, back(ctx))
+	must.NoError(t, member.AwaitReady(ctx))
+	must.NoError(t, c.AwaitReplication(ctx, backend, f.topic, "bulk"))
 	finishFlows(ctx, t, c, f)
 	awaitReplicated(ctx, t, c, "bulk")
 	wantOffsets(ctx, t, c, "bulk", 0, int64(4*mebibytes))
@@ -87,7 +88,7 @@ func freeze(n *lab.Node) fault {
 // changingSize returns the size of the files in a directory that a node may be changing or removing.
 func changingSize(t *testing.T, dir string) (bytes int64) {
 	t.Helper()
-	must(t, filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+	must.NoError(t, filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
 			bytes += info.Size()
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -113,15 +114,15 @@ func TestTopicsIgnoreAFrozenFollower(t *testing.T) {
 			})
 			ctx := within(t, time.Minute)
 			const inSync, carried = "in-sync", "carried"
-			must(t, c.CreateTopicOn(ctx, carried, 1, c.Nodes()...))
-			must(t, c.CreateTopicOn(ctx, inSync, 1, c.Nodes()...))
-			must(t, c.Move(ctx, backend, carried))
-			must(t, c.AwaitPartitions(ctx, "led by node 1", func(p lab.Partition) bool { return p.Leader == 1 && len(p.ISR) == 3 }, inSync, carried))
+			must.NoError(t, c.CreateTopicOn(ctx, carried, 1, c.Nodes()...))
+			must.NoError(t, c.CreateTopicOn(ctx, inSync, 1, c.Nodes()...))
+			must.NoError(t, c.Move(ctx, backend, carried))
+			must.NoError(t, c.AwaitPartitions(ctx, "led by node 1", func(p lab.Partition) bool { return p.Leader == 1 && len(p.ISR) == 3 }, inSync, carried))
 			// A connection answers in order, so each topic has a client of its own.
 			slow, fast := producer(t, c), producer(t, c, kgo.ConsumeTopics(carried))
-			must(t, slow.ProduceSync(ctx, &kgo.Record{Topic: inSync}).FirstErr())
+			must.NoError(t, slow.ProduceSync(ctx, &kgo.Record{Topic: inSync}).FirstErr())
 			roundTrip := func(value string) {
-				must(t, fast.ProduceSync(ctx, &kgo.Record{Topic: carried, Value: []byte(value)}).FirstErr())
+				must.NoError(t, fast.ProduceSync(ctx, &kgo.Record{Topic: carried, Value: []byte(value)}).FirstErr())
 				if got := fast.PollFetches(ctx).Records(); len(got) != 1 || string(got[0].Value) != value {
 					t.Fatalf("read %v, want the record %q", got, value)
 				}
@@ -129,7 +130,7 @@ func TestTopicsIgnoreAFrozenFollower(t *testing.T) {
 			roundTrip("before")
 
 			thaw, err := c.Node(3).Freeze()
-			must(t, err)
+			must.NoError(t, err)
 			acknowledged := make(chan error, 1)
 			slow.Produce(ctx, &kgo.Record{Topic: inSync}, func(_ *kgo.Record, err error) { acknowledged <- err })
 			for n := range 500 {
@@ -138,8 +139,8 @@ func TestTopicsIgnoreAFrozenFollower(t *testing.T) {
 			if len(acknowledged) > 0 {
 				t.Fatalf("in-sync replicas answered without the follower, so the test proves nothing: %v", <-acknowledged)
 			}
-			must(t, thaw())
-			must(t, <-acknowledged)
+			must.NoError(t, thaw())
+			must.NoError(t, <-acknowledged)
 			awaitReplicated(ctx, t, c, inSync, carried)
 		})
 	}
@@ -157,9 +158,9 @@ func TestTopicsNeedAMajority(t *testing.T) {
 			ctx := within(t, 2*time.Minute)
 			const topic, weak = "orders", "acks-1" // retries with acks=1 may repeat a record
 			survivor, second, third := c.Node(1), c.Node(2), c.Node(3)
-			must(t, c.CreateTopicOn(ctx, topic, 1, survivor, second, third))
-			must(t, c.CreateTopicOn(ctx, weak, 1, survivor, second, third))
-			must(t, c.Move(ctx, backend, topic, weak))
+			must.NoError(t, c.CreateTopicOn(ctx, topic, 1, survivor, second, third))
+			must.NoError(t, c.CreateTopicOn(ctx, weak, 1, survivor, second, third))
+			must.NoError(t, c.Move(ctx, backend, topic, weak))
 			client := producer(t, c)
 			var records []*kgo.Record
 			write := func() <-chan error {
@@ -175,12 +176,12 @@ func TestTopicsNeedAMajority(t *testing.T) {
 				return done
 			}
 			awaitNoLeader := func() {
-				must(t, c.AwaitPartitions(ctx, "without a leader", func(p lab.Partition) bool {
+				must.NoError(t, c.AwaitPartitions(ctx, "without a leader", func(p lab.Partition) bool {
 					return p.Leader < 0 && p.Now == backend && strings.Contains(p.Why, "needs 2 of brokers [1 2 3]")
 				}, topic))
 			}
-			must(t, errors.Join(<-write(), <-writeWeak()))
-			must(t, errors.Join(second.Kill(), third.Kill()))
+			must.NoError(t, errors.Join(<-write(), <-writeWeak()))
+			must.NoError(t, errors.Join(second.Kill(), third.Kill()))
 			waiting, waitingWeak := write(), writeWeak()
 			awaitNoLeader()
 			if len(waitingWeak) > 0 {
@@ -189,30 +190,30 @@ func TestTopicsNeedAMajority(t *testing.T) {
 			if len(waiting) > 0 {
 				t.Fatalf("a record was answered without a majority: %v", <-waiting)
 			}
-			must(t, lab.StartNodes(ctx, second))
-			must(t, errors.Join(<-waiting, <-waitingWeak))
-			must(t, lab.Await(ctx, "the survivor to have both records", func(ctx context.Context) (bool, string) { // it may be a follower by now
+			must.NoError(t, lab.StartNodes(ctx, second))
+			must.NoError(t, errors.Join(<-waiting, <-waitingWeak))
+			must.NoError(t, lab.Await(ctx, "the survivor to have both records", func(ctx context.Context) (bool, string) { // it may be a follower by now
 				dump, err := logDump(ctx, survivor, topic, 0)
 				return strings.Contains(dump, "| offset: 1 "), fmt.Sprint(dump, err)
 			}))
 
-			must(t, second.Kill())
+			must.NoError(t, second.Kill())
 			awaitNoLeader()
 			var partitions kadm.TopicsSet
 			partitions.Add(topic, 0)
-			must(t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
+			must.NoError(t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
 				results, err := kadm.NewClient(client).ElectLeaders(ctx, kadm.ElectLiveReplica, partitions)
 				result, answered := results[topic][0]
 				return err == nil && answered && result.Err == nil, fmt.Sprint(result, err)
 			}))
-			must(t, c.AwaitPartitions(ctx, "on the survivor alone", func(p lab.Partition) bool {
+			must.NoError(t, c.AwaitPartitions(ctx, "on the survivor alone", func(p lab.Partition) bool {
 				return p.Now == lab.ISR && p.Leader == 1 && slices.Equal(p.ISR, []int32{1})
 			}, topic))
 			wantRecords(ctx, t, c, records)
 
-			must(t, lab.StartNodes(ctx, second, third))
-			must(t, c.AwaitReplication(ctx, backend, topic))
-			must(t, <-write())
+			must.NoError(t, lab.StartNodes(ctx, second, third))
+			must.NoError(t, c.AwaitReplication(ctx, backend, topic))
+			must.NoError(t, <-write())
 			wantRecords(ctx, t, c, records)
 			awaitReplicated(ctx, t, c, topic)
 		})

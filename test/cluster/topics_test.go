@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A topic moves to the backend under load, survives the death of its leader and of the next leader's plugin, and moves
@@ -22,29 +23,29 @@ func TestTopicOnBackend(t *testing.T) {
 		ctx := within(t, time.Minute)
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
 			leader := func() *lab.Node {
-				must(t, w.AwaitEveryPartition(ctx))
-				must(t, c.AwaitReplication(ctx, c.Backend, faultTopic))
+				must.NoError(t, w.AwaitEveryPartition(ctx))
+				must.NoError(t, c.AwaitReplication(ctx, c.Backend, faultTopic))
 				return awaitLeader(ctx, t, c, faultTopic)
 			}
-			must(t, c.SetReplication(ctx, c.Backend, faultTopic))
+			must.NoError(t, c.SetReplication(ctx, c.Backend, faultTopic))
 			first := leader()
-			must(t, first.Kill())
+			must.NoError(t, first.Kill())
 			second := leader()
-			must(t, lab.StartNodes(ctx, first))
-			must(t, first.AwaitTopic(ctx, faultTopic, 3))
-			must(t, second.KillTopicPlugin(c.Backend))
+			must.NoError(t, lab.StartNodes(ctx, first))
+			must.NoError(t, first.AwaitTopic(ctx, faultTopic, 3))
+			must.NoError(t, second.KillTopicPlugin(c.Backend))
 			leader()
-			must(t, c.Move(ctx, lab.ISR, faultTopic))
+			must.NoError(t, c.Move(ctx, lab.ISR, faultTopic))
 		})
 		awaitOnlyNeededPlugins(ctx, t, c)
-		must(t, allAlive(c))
+		must.NoError(t, allAlive(c))
 	})
 }
 
 // awaitLeader returns the running node that leads a topic's first partition.
 func awaitLeader(ctx context.Context, t *testing.T, c *lab.Cluster, topic string) (leader *lab.Node) {
 	t.Helper()
-	must(t, lab.Await(ctx, "a running leader of "+topic, func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "a running leader of "+topic, func(ctx context.Context) (bool, string) {
 		var err error
 		leader, err = c.Leader(ctx, c.Node(runningIDs(c)[0]), topic, 0)
 		return err == nil && leader.Running(), fmt.Sprint(err)
@@ -63,16 +64,16 @@ func TestTopicsMoveUnderLoad(t *testing.T) {
 	ctx := within(t, 2*time.Minute)
 	ch := startChain(ctx, t, c)
 	f := startFlow(ctx, t, c, "moving", lab.ISR)
-	must(t, lab.Await(ctx, "a record at the end of the chain", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "a record at the end of the chain", func(context.Context) (bool, string) {
 		return ch.arrived.Load(), fmt.Sprint(ch.hopped.Load(), " commits")
 	}))
 	from := lab.ISR
 	for _, to := range []string{backends[0], backends[1], lab.ISR, backends[1], backends[0], lab.ISR} {
 		f.records.TakeSlowest()
 		begun := time.Now()
-		must(t, c.SetReplication(ctx, to)) // the chain's topics follow the default
-		must(t, c.Move(ctx, to, f.topic))
-		must(t, c.AwaitReplication(ctx, to, chainTopics...))
+		must.NoError(t, c.SetReplication(ctx, to)) // the chain's topics follow the default
+		must.NoError(t, c.Move(ctx, to, f.topic))
+		must.NoError(t, c.AwaitReplication(ctx, to, chainTopics...))
 		took := time.Since(begun)
 		f.awaitProgress(ctx, t)
 		ch.awaitCommit(ctx, t)
@@ -104,7 +105,7 @@ func TestTopicsSideBySide(t *testing.T) {
 		var pids []int
 		for i, f := range flows {
 			f.awaitProgress(ctx, t)
-			must(t, c.AwaitReplication(ctx, mechanisms[i], f.topic))
+			must.NoError(t, c.AwaitReplication(ctx, mechanisms[i], f.topic))
 		}
 		for _, n := range c.Nodes() {
 			pids = append(pids, topicPlugins(n)...)
@@ -113,12 +114,12 @@ func TestTopicsSideBySide(t *testing.T) {
 	}
 	before := carriers()
 	for _, backend := range []string{backends[1], backends[0]} {
-		must(t, c.Switch(ctx, backend))
+		must.NoError(t, c.Switch(ctx, backend))
 		if after := carriers(); after != before {
 			t.Errorf("after a switch to %s: %s; before it: %s", backend, after, before)
 		}
 	}
-	must(t, step{faults: []fault{killAll(c)}}.run(ctx))
+	must.NoError(t, step{faults: []fault{killAll(c)}}.run(ctx))
 	finishFlows(ctx, t, c, flows...)
 }
 
@@ -126,7 +127,7 @@ func TestTopicsSideBySide(t *testing.T) {
 func groupsOf(ctx context.Context, t *testing.T, c *lab.Cluster) []uint64 {
 	t.Helper()
 	report, err := c.Node(1).Replication(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	ids := map[uint64]bool{}
 	for _, l := range report.Loglets {
 		ids[l.ID] = true
@@ -159,14 +160,14 @@ func TestTopicsShareGroups(t *testing.T) {
 		if many := groupsOf(ctx, t, c); len(few) != 3 || !slices.Equal(many, few) {
 			t.Errorf("10 partitions use the groups %v and 10,000 use %v, want the same three", few, many)
 		}
-		must(t, producer(t, c).ProduceSync(ctx, records...).FirstErr())
-		must(t, c.Node(1).Kill())
-		must(t, lab.StartNodes(ctx, c.Node(1)))
-		must(t, c.AwaitPartitions(ctx, "in sync", func(p lab.Partition) bool { return len(p.ISR) == 3 && p.Why == "" }, names...))
+		must.NoError(t, producer(t, c).ProduceSync(ctx, records...).FirstErr())
+		must.NoError(t, c.Node(1).Kill())
+		must.NoError(t, lab.StartNodes(ctx, c.Node(1)))
+		must.NoError(t, c.AwaitPartitions(ctx, "in sync", func(p lab.Partition) bool { return len(p.ISR) == 3 && p.Why == "" }, names...))
 		begun = time.Now()
-		must(t, c.Move(ctx, lab.ISR, names...))
+		must.NoError(t, c.Move(ctx, lab.ISR, names...))
 		t.Logf("moved to in-sync replicas in %v", time.Since(begun).Round(time.Millisecond))
 		wantRecords(ctx, t, c, records)
-		must(t, c.AwaitSameLogs(ctx, names...))
+		must.NoError(t, c.AwaitSameLogs(ctx, names...))
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/network"
 )
 
@@ -23,7 +24,7 @@ func (y *year) inject(ctx context.Context, faults ...fault) {
 	if len(faults) == 0 {
 		return
 	}
-	pause(ctx, y.between(0, 1500*time.Millisecond))
+	sleep.For(ctx, y.between(0, 1500*time.Millisecond))
 	s := step{faults: faults, hold: y.between(100*time.Millisecond, 4*time.Second)}
 	y.note("%v", s)
 	y.must(s.run(ctx))
@@ -35,7 +36,7 @@ func (y *year) endure(ctx context.Context, f fault) {
 	y.note("%s for at least %v", f.name, hold)
 	repair, err := f.do(ctx)
 	y.must(err)
-	pause(ctx, hold)
+	sleep.For(ctx, hold)
 	y.awaitProgress(ctx)
 	y.must(repair(ctx))
 }

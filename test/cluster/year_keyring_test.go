@@ -27,6 +27,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // bootstrapName stands for a DNS name that leads to the current brokers, wherever they have moved.
@@ -49,7 +50,7 @@ func newKeyring(t *testing.T) *keyring {
 	k := &keyring{t: t, dir: clusterDir(t), passwords: map[string]string{}}
 	for _, user := range []string{adminUser, shopUser, strangerUser} {
 		k.passwords[user] = cryptorand.Text()
-		must(t, os.WriteFile(k.passwordFile(user), []byte(k.passwords[user]), 0o600))
+		must.NoError(t, os.WriteFile(k.passwordFile(user), []byte(k.passwords[user]), 0o600))
 	}
 	k.newAuthority()
 	k.trust(k.authority)
@@ -84,19 +85,19 @@ func (k *keyring) trust(authorities ...string) {
 	var bundle []byte
 	for _, dir := range authorities {
 		ca, err := os.ReadFile(filepath.Join(dir, "node-1", "ca.pem"))
-		must(k.t, err)
+		must.NoError(k.t, err)
 		bundle = append(bundle, ca...)
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(bundle)
 	k.roots.Store(roots)
-	must(k.t, errors.Join(os.WriteFile(k.caFile()+".new", bundle, 0o600), os.Rename(k.caFile()+".new", k.caFile())))
+	must.NoError(k.t, errors.Join(os.WriteFile(k.caFile()+".new", bundle, 0o600), os.Rename(k.caFile()+".new", k.caFile())))
 }
 
 // issue gives a node a new certificate by swapping a symbolic link, as Kubernetes does.
 func (k *keyring) issue(id int, host string) {
 	dir, link := k.generate("certificate node", host, "--authority", filepath.Join(k.authority, "authority")), k.nodeDir(id)
-	must(k.t, errors.Join(os.Symlink(dir, link+".new"), os.Rename(link+".new", link)))
+	must.NoError(k.t, errors.Join(os.Symlink(dir, link+".new"), os.Rename(link+".new", link)))
 }
 
 // secure puts TLS and authentication on every listener in a config file.

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/health"
 	"github.com/quorate/quorate/core/view/storage"
 )
@@ -57,7 +58,7 @@ func (y *year) despite(ctx context.Context, f fault, line string) {
 func (y *year) await(ctx context.Context, what string, check func() error) {
 	y.t.Helper()
 	for err := check(); err != nil; {
-		pause(ctx, 2*time.Second)
+		sleep.For(ctx, 2*time.Second)
 		next := check()
 		if ctx.Err() != nil { // the failure before says more than the timeout
 			y.t.Fatalf("waited for %s, saw %v", what, err)

@@ -14,7 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/cluster/audit"
+	"github.com/quorate/quorate/test/must"
 )
 
 const tableTopic = "table"
@@ -32,7 +34,7 @@ type table struct {
 
 func (a application) startTable(t *testing.T, seed uint64) *table {
 	client, err := lab.ClientWith(a.login(), a.bootstrap...)
-	must(t, err)
+	must.NoError(t, err)
 	tb := &table{done: make(chan struct{}), want: audit.Table{}}
 	keys := rand.NewZipf(rand.New(rand.NewPCG(seed, 0)), 1.5, 1, 1000)
 	go func() {
@@ -41,7 +43,7 @@ func (a application) startTable(t *testing.T, seed uint64) *table {
 		for tb.err == nil && !tb.stopping.Load() {
 			tb.err = client.ProduceSync(t.Context(), tb.changes(keys)...).FirstErr()
 			tb.rounds.Add(1)
-			pause(t.Context(), a.pace)
+			sleep.For(t.Context(), a.pace)
 		}
 	}()
 	return tb

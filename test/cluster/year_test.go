@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/network"
 )
 
@@ -37,7 +38,7 @@ func TestYear(t *testing.T) {
 		t.Skip("-year is not set; run make year")
 	}
 	listed, err := parseCards(*yearSteps)
-	must(t, err)
+	must.NoError(t, err)
 	y := &year{t: t, seed: cmp.Or(*chaosSeed, uint64(time.Now().UnixNano()))}
 	t.Cleanup(func() {
 		t.Logf("repeat with -year=%v -seed=%d -year.backend=%s -year.steps=%s; timeline:\n%v", *yearTime, y.seed, *yearBackend, *yearSteps, strings.Join(y.events, "\n"))
@@ -79,7 +80,7 @@ type year struct {
 
 func (y *year) must(err error) {
 	y.t.Helper()
-	must(y.t, err)
+	must.NoError(y.t, err)
 }
 
 // note adds a detail of the current step to the timeline.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/quorate/compare"
+	"github.com/quorate/quorate/test/must"
 )
 
 var binary string
@@ -97,7 +98,7 @@ func TestRecords(t *testing.T) {
 		t.Errorf("want a warning and then the progress, got:\n%s", &stderr)
 	}
 	var r compare.Result
-	must(t, json.Unmarshal(stdout.Bytes(), &r))
+	must.NoError(t, json.Unmarshal(stdout.Bytes(), &r))
 	if len(r.Contenders) != 3 || len(r.Fallbacks)+len(r.Omissions) > 0 {
 		t.Fatalf("got %d contenders, fallbacks %v and omissions %v", len(r.Contenders), r.Fallbacks, r.Omissions)
 	}
@@ -117,7 +118,7 @@ func TestRecords(t *testing.T) {
 		t.Errorf("in-sync replicas waited %v s for a slow disk and %v s for a frozen follower", slow, frozen)
 	}
 	var table strings.Builder
-	must(t, r.PrintTable(&table))
+	must.NoError(t, r.PrintTable(&table))
 	if !strings.Contains(table.String(), "Note: single-raft has no figures for records: ") {
 		t.Errorf("no sentence about single-raft:\n%s", &table)
 	}
@@ -153,12 +154,12 @@ func TestFullRunInterrupted(t *testing.T) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), binary, "compare", "etcd-raft", "hashicorp-raft:inprocess", "--full", "-o", "json")
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "TMPDIR="+dir), &stdout, &stderr
-	must(t, cmd.Start())
+	must.NoError(t, cmd.Start())
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
-	must(t, lab.Await(ctx, "the second round", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "the second round", func(context.Context) (bool, string) {
 		turns, err := filepath.Glob(filepath.Join(dir, "*", "1-*"))
 		return len(turns) > 0 || len(ended) > 0, fmt.Sprint(err)
 	}))
@@ -166,7 +167,7 @@ func TestFullRunInterrupted(t *testing.T) {
 		t.Fatalf("%v\n%s", err, &stderr)
 	}
 	var r compare.Result
-	must(t, json.Unmarshal(stdout.Bytes(), &r))
+	must.NoError(t, json.Unmarshal(stdout.Bytes(), &r))
 	if !r.Interrupted || r.Rounds != 1 || len(r.Faults) > 0 {
 		t.Errorf("interrupted: %t, rounds: %d, faults: %v", r.Interrupted, r.Rounds, r.Faults)
 	}

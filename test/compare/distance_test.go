@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/compare"
+	"github.com/quorate/quorate/test/must"
 )
 
 // No write is committed in less than a round trip to the replicas that it needs, unless traffic escapes the delay.
@@ -17,9 +18,9 @@ import (
 func TestDistanceDelaysAllReplication(t *testing.T) {
 	const flags = "--rtt 20ms --far 60ms --only records,commits --rounds 1"
 	out, err := exec.CommandContext(t.Context(), binary, strings.Fields("compare etcd-raft hashicorp-raft:inprocess -o json "+flags)...).Output()
-	must(t, err)
+	must.NoError(t, err)
 	var r compare.Result
-	must(t, json.Unmarshal(out, &r))
+	must.NoError(t, json.Unmarshal(out, &r))
 	least, seen := map[string]float64{"commit_p50": 19, "records_p50": 19, "isr/records_p50": 59}, 0
 	for _, s := range r.Samples {
 		if want, ok := least[s.Measure]; ok {
@@ -30,7 +31,7 @@ func TestDistanceDelaysAllReplication(t *testing.T) {
 		}
 	}
 	var table strings.Builder
-	must(t, r.PrintTable(&table))
+	must.NoError(t, r.PrintTable(&table))
 	t.Log(&table)
 	if seen != 5 || !strings.HasSuffix(r.Command, flags) || !strings.Contains(table.String(), "of a record in round trips to node 3: ") {
 		t.Errorf("got %d latencies from %q; want 5, the flags, and round trips in the table", seen, r.Command)

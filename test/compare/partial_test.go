@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/compare"
+	"github.com/quorate/quorate/test/must"
 )
 
 // tryPartial runs one round of the partial network failures.
@@ -22,9 +23,9 @@ func tryPartial(t *testing.T, exitCode int, backends ...string) (r *compare.Resu
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != exitCode {
 		t.Fatalf("got %v, want exit code %d\n%s%s", err, exitCode, &stdout, &stderr)
 	}
-	must(t, json.Unmarshal(stdout.Bytes(), &r))
+	must.NoError(t, json.Unmarshal(stdout.Bytes(), &r))
 	var shown strings.Builder
-	must(t, r.PrintTable(&shown))
+	must.NoError(t, r.PrintTable(&shown))
 	t.Log(&shown)
 	return r, shown.String()
 }
@@ -78,11 +79,11 @@ func TestDataChangedInPartialFailure(t *testing.T) {
 //test:long
 func TestHalfBrokenNodes(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), binary, "compare", "etcd-raft", "hashicorp-raft", "--only", "half-broken", "--rounds", "1", "-o", "json").Output()
-	must(t, err)
+	must.NoError(t, err)
 	var r compare.Result
-	must(t, json.Unmarshal(out, &r))
+	must.NoError(t, json.Unmarshal(out, &r))
 	var table strings.Builder
-	must(t, r.PrintTable(&table))
+	must.NoError(t, r.PrintTable(&table))
 	t.Log(&table)
 	if len(r.Samples) != 3*4 || len(r.Omissions) > 0 {
 		t.Errorf("got %d samples, want four faults on three mechanisms; omissions: %v", len(r.Samples), r.Omissions)

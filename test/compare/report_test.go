@@ -16,6 +16,8 @@ import (
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // drawn counts, for each chart, the visible parts, and reports whether the page is
@@ -36,13 +38,6 @@ type parts struct {
 	Replicas, Figures                                                           int
 	Waits, Abilities, Dots, Medians, Lines, Bands, Bars, Whiskers, Charts, Data int
 	Wide                                                                        bool
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // Results from versions that measured no records, or no partial network failures, are shown without empty sections.
@@ -100,16 +95,16 @@ func TestReport(t *testing.T) {
 				defer cancel()
 				ctx, cancel = context.WithTimeout(ctx, 2*time.Minute)
 				defer cancel()
-				must(t, chromedp.Do(ctx, chromedp.EmulateViewport(width, 900)))
+				must.NoError(t, chromedp.Do(ctx, chromedp.EmulateViewport(width, 900)))
 				_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 					Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 				})
-				must(t, err)
-				must(t, chromedp.Do(ctx, chromedp.Navigate("file://"+page)))
+				must.NoError(t, err)
+				must.NoError(t, chromedp.Do(ctx, chromedp.Navigate("file://"+page)))
 				seen, err := chromedp.Run(ctx, chromedp.Evaluate[parts](drawn))
-				must(t, err)
+				must.NoError(t, err)
 				picture, err := chromedp.Run(ctx, chromedp.FullScreenshot(100))
-				must(t, err)
+				must.NoError(t, err)
 				if err := os.WriteFile(filepath.Join(results, fmt.Sprintf("compare-%s-%s.png", scheme, name)), picture, 0o644); err != nil {
 					t.Error(err)
 				}

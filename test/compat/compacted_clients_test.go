@@ -15,6 +15,7 @@ import (
 	"github.com/segmentio/kafka-go"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // reader returns the records that a client reads from partition 0 of a topic, as key=value.
@@ -34,25 +35,25 @@ func TestCompactedTopicWithOtherClients(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 2*time.Minute)
 		const topic = "compacted-for-others"
-		must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
 			"cleanup.policy": new("compact"), "segment.bytes": new("1048576"), "min.cleanable.dirty.ratio": new("0.01"),
 		}))
 		const rounds = 20
 		for round := range rounds {
 			putTenKeys(ctx, t, c, topic, round)
 		}
-		must(t, lab.Await(ctx, "a compaction", func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "a compaction", func(ctx context.Context) (bool, string) {
 			first, _, err := fetchAt(ctx, c, topic, 0)
 			return err == nil && first > 1000*(rounds-2), fmt.Sprintf("the first record is at offset %d, %v", first, err)
 		}))
 		for name, read := range readers {
 			t.Run(name, func(t *testing.T) {
 				ctx := within(t, time.Minute)
-				must(t, lab.Await(ctx, "the records that kcat reads", func(ctx context.Context) (bool, string) { // compaction may run between the two reads
+				must.NoError(t, lab.Await(ctx, "the records that kcat reads", func(ctx context.Context) (bool, string) { // compaction may run between the two reads
 					want, err := command(ctx, nil, "kcat", "-C", "-q", "-e", "-b", c.Node(1).Client, "-t", topic, "-o", "beginning", "-K", "=")
-					must(t, err)
+					must.NoError(t, err)
 					got, err := read(ctx, c, topic)
-					must(t, err)
+					must.NoError(t, err)
 					return len(want) > 0 && slices.Equal(got, want), fmt.Sprintf("%d records, %d by kcat", len(got), len(want))
 				}))
 			})
@@ -102,9 +103,9 @@ func nodeReader(t *testing.T) reader {
 	dir := t.TempDir()
 	install(t, "npm", "install", "--silent", "--prefix", dir, "kafkajs@2.2.4")
 	script, err := os.ReadFile("testdata/clients/read.js")
-	must(t, err)
+	must.NoError(t, err)
 	path := filepath.Join(dir, "read.js") // next to its modules
-	must(t, os.WriteFile(path, script, 0o600))
+	must.NoError(t, os.WriteFile(path, script, 0o600))
 	return scriptReader("node", path)
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Many clients never move past a response without records. So a fetch at the beginning of a
@@ -26,25 +27,25 @@ func TestCompactedTopic(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 2*time.Minute)
 		const topic = "compacted"
-		must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
 			"cleanup.policy": new("compact"), "segment.bytes": new("1048576"), "min.cleanable.dirty.ratio": new("0.01"),
 		}))
 		var want []string // the newest value of each key
 		for round := range 3 {
 			want = putTenKeys(ctx, t, c, topic, round)
-			must(t, lab.Await(ctx, "a compaction", func(ctx context.Context) (bool, string) {
+			must.NoError(t, lab.Await(ctx, "a compaction", func(ctx context.Context) (bool, string) {
 				first, _, err := fetchAt(ctx, c, topic, 0)
 				return err == nil && first > int64(1000*round+500), fmt.Sprintf("the first record is at offset %d, %v", first, err)
 			}))
 		}
 		first, records, err := fetchAt(ctx, c, topic, 0)
-		must(t, err)
+		must.NoError(t, err)
 		if records == 0 {
 			t.Errorf("a fetch at offset 0 has no records, the first batch begins at %d", first)
 		}
 		need(t, "kcat", installKcat)
 		got, err := command(ctx, nil, "kcat", "-C", "-q", "-e", "-b", c.Node(1).Client, "-t", topic, "-o", "beginning", "-K", "=")
-		must(t, err)
+		must.NoError(t, err)
 		newest := map[string]string{}
 		for _, line := range got {
 			key, value, _ := strings.Cut(line, "=")
@@ -63,7 +64,7 @@ func putTenKeys(ctx context.Context, t *testing.T, c *lab.Cluster, topic string,
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(20_000))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	records := make([]*kgo.Record, 1400)
 	for i := range records {
@@ -73,7 +74,7 @@ func putTenKeys(ctx context.Context, t *testing.T, c *lab.Cluster, topic string,
 			newest = append(newest, fmt.Sprintf("%d=%s", i%10, value))
 		}
 	}
-	must(t, client.ProduceSync(ctx, records...).FirstErr())
+	must.NoError(t, client.ProduceSync(ctx, records...).FirstErr())
 	return newest
 }
 

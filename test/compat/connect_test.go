@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
+	"github.com/quorate/quorate/test/must"
 )
 
 const workerConfig = `bootstrap.servers = %s
@@ -43,8 +44,8 @@ func TestConnect(t *testing.T) {
 	classes := t.TempDir()
 	classPath := compile(t, classes, "CountingSource.java")
 	services := filepath.Join(classes, "META-INF", "services")
-	must(t, os.MkdirAll(services, 0o755))
-	must(t, os.WriteFile(filepath.Join(services, "org.apache.kafka.connect.source.SourceConnector"), []byte("CountingSource\n"), 0o600))
+	must.NoError(t, os.MkdirAll(services, 0o755))
+	must.NoError(t, os.WriteFile(filepath.Join(services, "org.apache.kafka.connect.source.SourceConnector"), []byte("CountingSource\n"), 0o600))
 	tasks := []string{"task-0", "task-1"}
 	forEachOwnCluster(t, func(t *testing.T, c *lab.Cluster) {
 		ctx, fail := context.WithCancelCause(within(t, 2*time.Minute))
@@ -65,11 +66,11 @@ func TestConnect(t *testing.T) {
 func startWorker(t *testing.T, exited context.CancelCauseFunc, classPath string, c *lab.Cluster) (url string, kill func()) {
 	t.Helper()
 	port, err := ports.Reserve(1)
-	must(t, err)
-	t.Cleanup(func() { must(t, port.Release()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, port.Release()) })
 	url = fmt.Sprintf("http://127.0.0.1:%d", port.Numbers[0])
 	file := filepath.Join(t.TempDir(), "worker.properties")
-	must(t, os.WriteFile(file, fmt.Appendf(nil, workerConfig, strings.Join(c.Bootstrap(), ","), url), 0o600))
+	must.NoError(t, os.WriteFile(file, fmt.Appendf(nil, workerConfig, strings.Join(c.Bootstrap(), ","), url), 0o600))
 	return url, startJVM(t, exited, classPath, "org.apache.kafka.connect.cli.ConnectDistributed", file)
 }
 
@@ -77,10 +78,10 @@ func startWorker(t *testing.T, exited context.CancelCauseFunc, classPath string,
 func awaitREST(ctx context.Context, t *testing.T, method, url, body string) {
 	t.Helper()
 	tick := time.Tick(500 * time.Millisecond) // a starting JVM needs the CPU
-	must(t, lab.Await(ctx, method+" "+url, func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, method+" "+url, func(ctx context.Context) (bool, string) {
 		<-tick
 		req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-		must(t, err)
+		must.NoError(t, err)
 		req.Header.Set("Content-Type", "application/json")
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {

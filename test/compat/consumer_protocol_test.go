@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The Java client with group.protocol=consumer (KIP-848) takes over the offsets of a classic group and
@@ -26,24 +27,24 @@ func TestJavaConsumerProtocol(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 3*time.Minute)
 		const topic, group = "modern", "modern-group"
-		must(t, c.CreateTopic(ctx, c.Node(1), topic, 4, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 4, 3, nil))
 		consume := func(protocol string, n int) ([]string, error) {
 			return command(ctx, nil, "java", jvmArgs(jars, consoleConsumer,
 				"--bootstrap-server", c.Node(3).Client, "--topic", topic, "--group", group, "--from-beginning",
 				"--command-property", "group.protocol="+protocol, "--max-messages", fmt.Sprint(n), "--timeout-ms", "60000")...)
 		}
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-		must(t, err)
+		must.NoError(t, err)
 		defer client.Close()
 		produce := func(values []string) { // spread evenly over the partitions
 			for _, v := range values {
-				must(t, client.ProduceSync(ctx, kgo.StringRecord(v)).FirstErr())
+				must.NoError(t, client.ProduceSync(ctx, kgo.StringRecord(v)).FirstErr())
 			}
 		}
 		want := numbered("modern", 160)
 		produce(want[:40])
 		got, err := consume("classic", 40)
-		must(t, err)
+		must.NoError(t, err)
 
 		type result struct {
 			values []string
@@ -62,7 +63,7 @@ func TestJavaConsumerProtocol(t *testing.T) {
 			if shared.MatchString(out) {
 				break
 			}
-			must(t, ctx.Err())
+			must.NoError(t, ctx.Err())
 		}
 		out, errs, err := c.Run(ctx, "group", "describe", group, "-o", "json", "-b", c.Node(1).Client)
 		if err != nil || !strings.Contains(out, `"members": 2`) {
@@ -71,12 +72,12 @@ func TestJavaConsumerProtocol(t *testing.T) {
 		produce(want[40:120])
 		for range 2 {
 			r := <-results
-			must(t, r.err)
+			must.NoError(t, r.err)
 			got = append(got, r.values...)
 		}
 		produce(want[120:])
 		rest, err := consume("classic", 40) // switch back to the classic protocol
-		must(t, err)
+		must.NoError(t, err)
 		same(t, append(got, rest...), want)
 	})
 }

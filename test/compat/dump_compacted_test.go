@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Kafka's own dump tool reads what compaction leaves: merged segments, gaps in the offsets, tombstones, batches that
@@ -37,18 +38,18 @@ func dumpCompacted(ctx context.Context, t *testing.T, jars string, codec record.
 	cfg.SegmentBytes, cfg.IndexIntervalBytes = 16<<10, 512
 	dir := filepath.Join(t.TempDir(), "state-0")
 	l, err := log.Open(dir, cfg, slog.New(slog.DiscardHandler), log.WithTopicID([16]byte{1, 2, 3}))
-	must(t, err)
+	must.NoError(t, err)
 	w := compactedWriter{t: t, log: l, codec: codec, sequences: map[int64]int32{}}
 	var joined int
 	for range 3 {
 		w.round()
 		before := len(glob(t, dir, "*.log"))
 		_, err := l.Clean(ctx, log.CleanPolicy{UpTo: l.End(), DeleteRetention: time.Hour, MapBytes: 1 << 20})
-		must(t, err)
+		must.NoError(t, err)
 		joined += before - len(glob(t, dir, "*.log"))
 	}
 	w.data(900, true, "open", "never decided") // stays open
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 
 	d := dumped(ctx, t, jars, dir, "--deep-iteration", "--print-data-log")
 	wantGaps(t, dir, d)
@@ -127,7 +128,7 @@ func compressed(t *testing.T, b record.Batch, codec record.Codec) record.Batch {
 	t.Helper()
 	const lengthAt, crcAt, attributesAt = 8, 17, 21
 	out, err := record.Compress(slices.Clone(b[:record.HeaderSize]), codec, b[record.HeaderSize:])
-	must(t, err)
+	must.NoError(t, err)
 	wire.BigEndian.PutUint32(out[lengthAt:], uint32(len(out)-record.LogOverhead))
 	wire.BigEndian.PutUint16(out[attributesAt:], uint16(b.Attributes())|uint16(codec))
 	wire.BigEndian.PutUint32(out[crcAt:], crc32.Checksum(out[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
@@ -143,7 +144,7 @@ func (w *compactedWriter) mark(kind record.MarkerType, producer int64) {
 func (w *compactedWriter) append(b []byte) {
 	w.t.Helper()
 	_, err := w.log.AppendAsLeader(w.epoch, b, log.AppendOptions{})
-	must(w.t, err)
+	must.NoError(w.t, err)
 }
 
 // counts is what the tool printed.
@@ -179,7 +180,7 @@ func dumped(ctx context.Context, t *testing.T, jars, dir string, args ...string)
 		files = append(files, glob(t, dir, "*."+suffix)...)
 	}
 	out, err := java(ctx, jars, append([]string{dumpLogSegments, "--files", strings.Join(files, ",")}, args...)...)
-	must(t, err)
+	must.NoError(t, err)
 	d.lines = out
 	for _, line := range out {
 		if !d.take(line) {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 const dumpLogSegments = "org.apache.kafka.tools.DumpLogSegments"
@@ -32,7 +33,7 @@ func TestDumpLogSegments(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 4*time.Minute)
 		const topic = "dumped"
-		must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, map[string]*string{
 			"internal.segment.bytes": new("65536"), "index.interval.bytes": new("1024"),
 		}))
 		var written int
@@ -43,15 +44,15 @@ func TestDumpLogSegments(t *testing.T) {
 				written += producePages(ctx, t, c, topic, codec)
 			}
 			leader, err := c.Leader(ctx, n, topic, 0)
-			must(t, err)
-			must(t, n.Stop(ctx)) // a clean stop flushes in-memory state to the files
+			must.NoError(t, err)
+			must.NoError(t, n.Stop(ctx)) // a clean stop flushes in-memory state to the files
 			dir := filepath.Join(n.DataDir(), topic+"-0")
 			dumpSegments(ctx, t, jars, dir, written)
 			readCheckpoints(ctx, t, jars, dir)
 			t.Logf("node %d, leader %d: %d records, %d segments", n.ID, leader.ID, written, len(glob(t, dir, "*.log")))
-			must(t, n.Start())
-			must(t, n.AwaitReady(ctx))
-			must(t, c.Node(1).AwaitTopic(ctx, topic, 3))
+			must.NoError(t, n.Start())
+			must.NoError(t, n.AwaitReady(ctx))
+			must.NoError(t, c.Node(1).AwaitTopic(ctx, topic, 3))
 		}
 	})
 }
@@ -61,7 +62,7 @@ func TestDumpLogSegments(t *testing.T) {
 func producePages(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, codec kgo.CompressionCodec) int {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	const batches, size = 20, 7
 	random := rand.New(rand.NewPCG(1, 2))
@@ -78,7 +79,7 @@ func producePages(ctx context.Context, t *testing.T, c *lab.Cluster, topic strin
 				records[i].Headers = []kgo.RecordHeader{{Key: "codec", Value: []byte("x")}}
 			}
 		}
-		must(t, client.ProduceSync(ctx, records...).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, records...).FirstErr())
 	}
 	return batches * size
 }
@@ -122,11 +123,11 @@ func wantSaneIndexes(ctx context.Context, t *testing.T, jars, dir string) {
 func readCheckpoints(ctx context.Context, t *testing.T, jars, dir string) {
 	t.Helper()
 	got, err := java(ctx, jars, filepath.Join("java", "Checkpoints.java"), dir)
-	must(t, err)
+	must.NoError(t, err)
 	var want []string
 	for _, name := range []string{"leader-epoch-checkpoint", "partition.metadata"} {
 		content, err := os.ReadFile(filepath.Join(dir, name))
-		must(t, err)
+		must.NoError(t, err)
 		want = append(want, lines(string(content))...)
 	}
 	if !slices.Equal(got, want) {
@@ -142,6 +143,6 @@ func java(ctx context.Context, jars string, args ...string) ([]string, error) {
 func glob(t *testing.T, dir, pattern string) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, pattern))
-	must(t, err)
+	must.NoError(t, err)
 	return files
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // startDev runs serve --dev on free ports until the test ends.
@@ -22,11 +24,11 @@ func startDev(t *testing.T) (bootstrap, admin string) {
 	cmd.Stderr, cmd.WaitDelay = t.Output(), time.Minute
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	out, err := cmd.StdoutPipe()
-	must(t, err)
-	must(t, cmd.Start())
+	must.NoError(t, err)
+	must.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // it reports the end of the test's context
 	var serving struct{ Bootstrap, Admin string }
-	must(t, json.NewDecoder(out).Decode(&serving))
+	must.NoError(t, json.NewDecoder(out).Decode(&serving))
 	return serving.Bootstrap, serving.Admin
 }
 
@@ -36,15 +38,15 @@ func TestDevNodeRefusesNoFirstClient(t *testing.T) {
 		"librdkafka": func(t *testing.T, bootstrap string) []string {
 			need(t, "kcat", "apt-get install kcat")
 			got, err := command(within(t, time.Minute), nil, "kcat", "-q", "-b", bootstrap, "-c", "1", "-X", "auto.offset.reset=earliest", "-G", "billing", "orders")
-			must(t, err)
+			must.NoError(t, err)
 			return got
 		},
 		"franz-go": func(t *testing.T, bootstrap string) []string {
 			client, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))
-			must(t, err)
+			must.NoError(t, err)
 			defer client.Close()
 			fetches := client.PollRecords(within(t, time.Minute), 1)
-			must(t, fetches.Err())
+			must.NoError(t, fetches.Err())
 			return []string{string(fetches.Records()[0].Value)}
 		},
 	} {
@@ -54,10 +56,10 @@ func TestDevNodeRefusesNoFirstClient(t *testing.T) {
 			same(t, read(t, bootstrap), []string{"one lamp"})
 
 			resp, err := http.Get("http://" + admin + "/metrics")
-			must(t, err)
+			must.NoError(t, err)
 			defer resp.Body.Close()
 			metrics, err := io.ReadAll(resp.Body)
-			must(t, err)
+			must.NoError(t, err)
 			if !regexp.MustCompile(`quorate_requests_total\{api="JoinGroup",error="NONE".* [1-9]`).Match(metrics) {
 				t.Errorf("no JoinGroup is counted in:\n%s", metrics)
 			}
@@ -72,9 +74,9 @@ func produceInTransaction(t *testing.T, bootstrap string, record *kgo.Record) {
 	t.Helper()
 	ctx := within(t, time.Minute)
 	client, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.TransactionalID("shop"), kgo.AllowAutoTopicCreation())
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, client.BeginTransaction())
-	must(t, client.ProduceSync(ctx, record).FirstErr())
-	must(t, client.EndTransaction(ctx, kgo.TryCommit))
+	must.NoError(t, client.BeginTransaction())
+	must.NoError(t, client.ProduceSync(ctx, record).FirstErr())
+	must.NoError(t, client.EndTransaction(ctx, kgo.TryCommit))
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 const fixturesPage = "../../docs/testing-applications.md"
@@ -19,17 +21,17 @@ const fixturesPage = "../../docs/testing-applications.md"
 func printedFiles(t *testing.T, language string) (dir string, paths []string) {
 	t.Helper()
 	page, err := os.ReadFile(fixturesPage)
-	must(t, err)
+	must.NoError(t, err)
 	dir = t.TempDir()
 	for _, block := range regexp.MustCompile("(?s)```"+language+"\n((?:#|//) (\\S+)\n.*?)```").FindAllStringSubmatch(string(page), -1) {
 		code, name := block[1], block[2]
 		linted, err := os.ReadFile(filepath.Join("testdata", "fixtures", name))
-		must(t, err)
+		must.NoError(t, err)
 		if code != string(linted) {
 			t.Errorf("%s in %s differs from testdata/fixtures/%s", name, fixturesPage, name)
 		}
 		paths = append(paths, filepath.Join(dir, name))
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(code), 0o600))
+		must.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(code), 0o600))
 	}
 	if blocks := strings.Count(string(page), "```"+language); blocks == 0 || len(paths) != blocks {
 		t.Fatalf("%s has %d blocks of %s, of which %d start with a file name", fixturesPage, blocks, language, len(paths))
@@ -42,11 +44,11 @@ func runFixture(t *testing.T, passed string, runner ...string) {
 	t.Helper()
 	bin, temp := t.TempDir(), t.TempDir()
 	target, err := filepath.Abs(binary)
-	must(t, err)
-	must(t, os.Symlink(target, filepath.Join(bin, "quorate")))
+	must.NoError(t, err)
+	must.NoError(t, os.Symlink(target, filepath.Join(bin, "quorate")))
 	path := "PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH")
 	out, err := combined(within(t, time.Minute), "env", append([]string{path, "TMPDIR=" + temp}, runner...)...)
-	must(t, err)
+	must.NoError(t, err)
 	if !slices.ContainsFunc(out, func(line string) bool { return strings.Contains(line, passed) }) {
 		t.Errorf("want %q in:\n%s", passed, strings.Join(out, "\n"))
 	}
@@ -71,7 +73,7 @@ func TestJUnitFixture(t *testing.T) {
 	dir, sources := printedFiles(t, "java")
 	jars := javaClient(t) + string(os.PathListSeparator) + mavenJars(t, "junit")
 	_, err := java(within(t, time.Minute), jars, append([]string{"com.sun.tools.javac.Main", "-proc:none", "-d", dir}, sources...)...)
-	must(t, err)
+	must.NoError(t, err)
 	launcher := jvmArgs(dir+string(os.PathListSeparator)+jars, "org.junit.platform.console.ConsoleLauncher", "execute", "--select-class=OrdersTest")
 	runFixture(t, " 1 tests successful", append([]string{"java"}, launcher...)...)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // franz-go: an idempotent producer and a group of two, of which one leaves.
@@ -21,19 +22,19 @@ func TestFranzGo(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)
 		const topic = "franz"
-		must(t, c.CreateTopic(ctx, c.Node(3), topic, 6, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(3), topic, 6, 3, nil))
 		want := numbered("franz", 1000)
 		franzProduce(ctx, t, c, topic, want[:500])
 
 		var seen collector
 		one := seen.member(ctx, t, c, topic)
-		must(t, seen.await(ctx, 500))
+		must.NoError(t, seen.await(ctx, 500))
 		two := seen.member(ctx, t, c, topic)
 		franzProduce(ctx, t, c, topic, want[500:750])
-		must(t, seen.await(ctx, 750))
+		must.NoError(t, seen.await(ctx, 750))
 		one() // leaves: the other one takes over
 		franzProduce(ctx, t, c, topic, want[750:])
-		must(t, seen.await(ctx, 1000))
+		must.NoError(t, seen.await(ctx, 1000))
 		two()
 		same(t, seen.unique(), want)
 	})
@@ -42,13 +43,13 @@ func TestFranzGo(t *testing.T) {
 func franzProduce(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, values []string) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	records := make([]*kgo.Record, len(values))
 	for i, v := range values {
 		records[i] = kgo.StringRecord(v)
 	}
-	must(t, client.ProduceSync(ctx, records...).FirstErr())
+	must.NoError(t, client.ProduceSync(ctx, records...).FirstErr())
 }
 
 // collector gathers the records consumed by all members of a group. A record may arrive twice around a rebalance; none
@@ -66,7 +67,7 @@ func (s *collector) member(ctx context.Context, t *testing.T, c *lab.Cluster, to
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.HeartbeatInterval(200*time.Millisecond),
 		kgo.AutoCommitInterval(200*time.Millisecond),
 	)
-	must(t, err)
+	must.NoError(t, err)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

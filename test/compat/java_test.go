@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -33,7 +34,7 @@ func TestJava(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 3*time.Minute)
 		const topic = "java"
-		must(t, c.CreateTopic(ctx, c.Node(2), topic, 4, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(2), topic, 4, 3, nil))
 		var want []string
 		for _, codec := range []string{"none", "lz4", "zstd"} {
 			values := numbered("java-"+codec, 300)
@@ -41,18 +42,18 @@ func TestJava(t *testing.T) {
 				"--bootstrap-server", c.Node(1).Client, "--topic", topic, "--compression-codec", codec,
 				"--producer-property", "acks=all", "--producer-property", "enable.idempotence=true",
 				"--producer-property", "compression.zstd.level=20")...) // from level 20, frames declare large windows
-			must(t, err)
+			must.NoError(t, err)
 			want = append(want, values...)
 		}
 		for _, codec := range []string{"gzip", "snappy", "lz4", "zstd"} {
 			values := append(numbered("stored-as-"+codec, 300), codec+strings.Repeat(" several blocks", 20_000))
-			must(t, produceTo(ctx, c, topic+"-"+codec, map[string]*string{"compression.type": &codec}, values))
+			must.NoError(t, produceTo(ctx, c, topic+"-"+codec, map[string]*string{"compression.type": &codec}, values))
 			want = append(want, values...)
 		}
 		got, err := command(ctx, nil, "java", jvmArgs(jars, consoleConsumer,
 			"--bootstrap-server", c.Node(3).Client, "--include", topic+".*", "--group", "java-group",
 			"--from-beginning", "--max-messages", fmt.Sprint(len(want)), "--timeout-ms", "60000")...)
-		must(t, err)
+		must.NoError(t, err)
 		same(t, got, want)
 	})
 }
@@ -83,7 +84,7 @@ func javaClient(t *testing.T) string {
 		dir = filepath.Join("java", "target", "dependency")
 	}
 	jars, err := filepath.Glob(filepath.Join(dir, "*.jar"))
-	must(t, err)
+	must.NoError(t, err)
 	if len(jars) == 0 {
 		const fetch = "fetch it with: mvn -f test/compat/java dependency:copy-dependencies"
 		if os.Getenv("CI") != "" {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // kafka-transactions.sh shows an open transaction and aborts it in its partition, which releases
@@ -24,16 +25,16 @@ func TestTransactionsTool(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)
 		const tool, topic, id = "TransactionsCommand", "unfinished", "forgetful"
-		must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute))
-		must(t, err)
+		must.NoError(t, err)
 		defer client.Close()
-		must(t, client.BeginTransaction())
-		must(t, client.ProduceSync(ctx, kgo.StringRecord("committed")).FirstErr())
-		must(t, client.EndTransaction(ctx, kgo.TryCommit))
-		must(t, client.BeginTransaction())
+		must.NoError(t, client.BeginTransaction())
+		must.NoError(t, client.ProduceSync(ctx, kgo.StringRecord("committed")).FirstErr())
+		must.NoError(t, client.EndTransaction(ctx, kgo.TryCommit))
+		must.NoError(t, client.BeginTransaction())
 		open, err := client.ProduceSync(ctx, kgo.StringRecord("open")).First()
-		must(t, err)
+		must.NoError(t, err)
 
 		tools := startTools(t, jars, c.Node(2).Client)
 		tools.want([]string{id, "Ongoing"}, tool, "list")
@@ -60,12 +61,12 @@ func TestJavaTransactions(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)
 		want := numbered("copied", 300)
-		must(t, produceTo(ctx, c, "original", nil, want))
-		must(t, c.CreateTopic(ctx, c.Node(1), "copy", 1, 3, nil))
+		must.NoError(t, produceTo(ctx, c, "original", nil, want))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), "copy", 1, 3, nil))
 		_, err := java(ctx, jars, "org.apache.kafka.tools.TransactionalMessageCopier", "--broker-list", strings.Join(c.Bootstrap(), ","),
 			"--input-topic", "original", "--input-partition", "0", "--output-topic", "copy", "--transactional-id", "copier",
 			"--transaction-size", "20", "--consumer-group", "copiers", "--group-mode", "--use-group-metadata", "--enable-random-aborts")
-		must(t, err)
+		must.NoError(t, err)
 		same(t, readToEnd(ctx, t, c, "copy", kgo.ReadCommitted()), want)
 	})
 }

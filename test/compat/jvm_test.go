@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 const installJava = "install it with: apt-get install default-jre-headless"
@@ -26,7 +28,7 @@ func compile(t *testing.T, dir, source string) string {
 	need(t, "java", installJava)
 	jars := javaClient(t)
 	_, err := java(within(t, time.Minute), jars, "com.sun.tools.javac.Main", "-proc:none", "-d", dir, filepath.Join("java", source))
-	must(t, err)
+	must.NoError(t, err)
 	return dir + string(os.PathListSeparator) + jars
 }
 
@@ -36,13 +38,13 @@ func startJVM(t *testing.T, exited context.CancelCauseFunc, classPath, class str
 	t.Helper()
 	dir := t.TempDir() // also for native libraries, which a killed JVM leaves behind
 	log, err := os.Create(filepath.Join(dir, "jvm.log"))
-	must(t, err)
+	must.NoError(t, err)
 	defer log.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cmd := exec.CommandContext(ctx, "java", append(jvmArgs(classPath, "-Djava.io.tmpdir="+dir, class), args...)...)
 	cmd.Stdout, cmd.Stderr = log, log
 	t.Cleanup(cancel)
-	must(t, cmd.Start())
+	must.NoError(t, cmd.Start())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -14,14 +14,15 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
+	"github.com/quorate/quorate/test/must"
 )
 
 // startKafka runs one node of Apache Kafka until the test ends, and returns its address.
 func startKafka(t *testing.T, settings map[string]any) string {
 	t.Helper()
 	reserved, err := ports.Reserve(2)
-	must(t, err)
-	t.Cleanup(func() { must(t, reserved.Release()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, reserved.Release()) })
 	dir, jars := t.TempDir(), javaClient(t)
 	addr := fmt.Sprint("127.0.0.1:", reserved.Numbers[0])
 	properties := fmt.Sprintf(`process.roles=broker,controller
@@ -43,17 +44,17 @@ share.coordinator.state.topic.min.isr=1
 		properties += fmt.Sprintf("%s=%v\n", name, value)
 	}
 	file := filepath.Join(dir, "server.properties")
-	must(t, os.WriteFile(file, []byte(properties), 0o600))
+	must.NoError(t, os.WriteFile(file, []byte(properties), 0o600))
 
 	ctx, exited := context.WithCancelCause(within(t, time.Minute))
 	defer exited(nil)
 	_, err = combined(ctx, "java", jvmArgs(jars, "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file)...)
-	must(t, err)
+	must.NoError(t, err)
 	startJVM(t, exited, jars, "kafka.Kafka", file)
 	client, err := lab.Client(addr)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, lab.Await(ctx, "Kafka to start", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "Kafka to start", func(ctx context.Context) (bool, string) {
 		brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 		return len(brokers) > 0, fmt.Sprint(err)
 	}))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 const installKcat = "install it with: apt-get install kcat"
@@ -32,12 +33,12 @@ func TestKcat(t *testing.T) {
 func kcatRoundTrip(t *testing.T, c *lab.Cluster, codec string) {
 	ctx := within(t, time.Minute)
 	topic, want := "kcat-"+codec, numbered("kcat", 500)
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 4, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 4, 3, nil))
 	_, err := command(ctx, want, "kcat", "-P", "-b", c.Node(1).Client, "-t", topic, "-z", codec, "-X", "acks=all", "-X", "enable.idempotence=true")
-	must(t, err)
+	must.NoError(t, err)
 	for _, n := range c.Nodes() {
 		got, err := command(ctx, nil, "kcat", "-C", "-q", "-e", "-b", n.Client, "-t", topic, "-o", "beginning")
-		must(t, err)
+		must.NoError(t, err)
 		same(t, got, want)
 	}
 }
@@ -57,10 +58,10 @@ func startMember(ctx context.Context, t *testing.T, bootstrap, groupID, topic st
 		"-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000", "-X", "heartbeat.interval.ms=500",
 		"-G", groupID, topic)}
 	stdout, err := m.cmd.StdoutPipe()
-	must(t, err)
+	must.NoError(t, err)
 	stderr, err := m.cmd.StderrPipe()
-	must(t, err)
-	must(t, m.cmd.Start())
+	must.NoError(t, err)
+	must.NoError(t, m.cmd.Start())
 	var read sync.WaitGroup
 	read.Go(func() { m.read(bufio.NewScanner(stdout), &m.got) })
 	read.Go(func() { m.read(bufio.NewScanner(stderr), &m.logs) })
@@ -89,22 +90,22 @@ func (m *kcatMember) snapshot() (got []string, logs string) {
 func kcatGroup(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, 2*time.Minute)
 	const topic, groupID = "kcat-group", "kcat-pair"
-	must(t, c.CreateTopic(ctx, c.Node(1), topic, 4, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, 4, 3, nil))
 	want := numbered("first", 100)
 	_, err := command(ctx, want, "kcat", "-P", "-b", c.Node(2).Client, "-t", topic)
-	must(t, err)
+	must.NoError(t, err)
 
 	one := startMember(ctx, t, c.Node(1).Client, groupID, topic)
 	awaitRecords(ctx, t, len(want), one)
 	two := startMember(ctx, t, c.Node(2).Client, groupID, topic)
-	must(t, lab.Await(ctx, "both members to be assigned", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "both members to be assigned", func(context.Context) (bool, string) {
 		_, log1 := one.snapshot()
 		_, log2 := two.snapshot()
 		return strings.Count(log1, "assigned") >= 2 && strings.Contains(log2, "assigned"), log1 + "\n" + log2
 	}))
 	more := numbered("second", 200)
 	_, err = command(ctx, more, "kcat", "-P", "-b", c.Node(3).Client, "-t", topic, "-X", "sticky.partitioning.linger.ms=0", "-X", "linger.ms=0")
-	must(t, err)
+	must.NoError(t, err)
 	want = append(want, more...)
 	awaitRecords(ctx, t, len(want), one, two)
 	got1, _ := one.snapshot()
@@ -117,7 +118,7 @@ func kcatGroup(t *testing.T, c *lab.Cluster) {
 
 func awaitRecords(ctx context.Context, t *testing.T, count int, members ...*kcatMember) {
 	t.Helper()
-	must(t, lab.Await(ctx, fmt.Sprintf("%d records", count), func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("%d records", count), func(context.Context) (bool, string) {
 		n, logs := 0, ""
 		for _, m := range members {
 			got, log := m.snapshot()

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var backends = []string{"etcd-raft", "hashicorp-raft"}
@@ -77,7 +78,7 @@ func shared(t *testing.T, backend string) *lab.Cluster {
 		if c != nil {
 			clusters[backend] = c
 		}
-		must(t, err)
+		must.NoError(t, err)
 	}
 	return clusters[backend]
 }
@@ -116,7 +117,7 @@ func forEachBackend(t *testing.T, test func(t *testing.T, c *lab.Cluster)) {
 // wantSettled checks that all topics are on their mechanisms, including those that a client has created.
 func wantSettled(t *testing.T, c *lab.Cluster) {
 	t.Helper()
-	must(t, c.AwaitSettled(within(t, time.Minute)))
+	must.NoError(t, c.AwaitSettled(within(t, time.Minute)))
 }
 
 // within returns a context for a test step that should take at most d.
@@ -125,13 +126,6 @@ func within(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*d)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // need skips the test, loudly, if a program is missing; under CI it fails.

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // mirrorConfig mirrors one topic, and looks for changes every second.
@@ -44,30 +45,30 @@ func TestMirrorMaker(t *testing.T) {
 	jars := mavenJars(t, "mirror")
 	ctx := within(t, 3*time.Minute)
 	source, target := shared(t, "etcd-raft"), shared(t, "hashicorp-raft")
-	must(t, source.CreateTopic(ctx, source.Node(1), "mirrored", 2, 3, map[string]*string{
+	must.NoError(t, source.CreateTopic(ctx, source.Node(1), "mirrored", 2, 3, map[string]*string{
 		"compression.type": new("zstd"), "cleanup.policy": new("compact"),
 	}))
 	from, err := kgo.NewClient(kgo.SeedBrokers(source.Bootstrap()...), kgo.DefaultProduceTopic("mirrored"))
-	must(t, err)
+	must.NoError(t, err)
 	defer from.Close()
 	want := numbered("mirrored", 100)
 	for _, v := range want {
 		from.Produce(ctx, &kgo.Record{Key: []byte(v), Value: []byte(v)}, nil)
 	}
-	must(t, from.Flush(ctx))
+	must.NoError(t, from.Flush(ctx))
 
 	startMirror(ctx, t, jars, fmt.Sprintf(mirrorConfig, strings.Join(source.Bootstrap(), ","), strings.Join(target.Bootstrap(), ",")))
 	to, err := kgo.NewClient(kgo.SeedBrokers(target.Bootstrap()...))
-	must(t, err)
+	must.NoError(t, err)
 	defer to.Close()
 	awaitSettings(ctx, t, to, map[string]string{"compression.type": "zstd", "cleanup.policy": "compact", "retention.ms": "604800000"})
 
 	_, err = kadm.NewClient(from).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new("9000000")}}, "mirrored")
-	must(t, err)
+	must.NoError(t, err)
 	awaitSettings(ctx, t, to, map[string]string{"compression.type": "zstd", "cleanup.policy": "compact", "retention.ms": "9000000"})
 
 	var got []string
-	must(t, lab.Await(ctx, "every record to be mirrored", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "every record to be mirrored", func(ctx context.Context) (bool, string) {
 		got = nil
 		for p := range int32(2) {
 			records, err := lab.ReadPartition(ctx, target.Bootstrap(), "source.mirrored", p)
@@ -86,7 +87,7 @@ func TestMirrorMaker(t *testing.T) {
 // awaitSettings waits until the mirrored topic has settings.
 func awaitSettings(ctx context.Context, t *testing.T, client *kgo.Client, want map[string]string) {
 	t.Helper()
-	must(t, lab.Await(ctx, fmt.Sprintf("the mirrored topic to have %v", want), func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("the mirrored topic to have %v", want), func(ctx context.Context) (bool, string) {
 		resources, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, "source.mirrored")
 		if err != nil {
 			return false, err.Error()
@@ -106,20 +107,20 @@ func startMirror(ctx context.Context, t *testing.T, jars, config string) {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "mirror.properties")
-	must(t, os.WriteFile(file, []byte(config), 0o600))
+	must.NoError(t, os.WriteFile(file, []byte(config), 0o600))
 	log, err := os.Create(filepath.Join(dir, "mirror.log"))
-	must(t, err)
+	must.NoError(t, err)
 	ctx, stop := context.WithCancel(ctx)
 	cmd := exec.CommandContext(ctx, "java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", jars, "org.apache.kafka.connect.mirror.MirrorMaker", file)
 	cmd.Stdout, cmd.Stderr = log, log
-	must(t, cmd.Start())
+	must.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		stop()
 		_ = cmd.Wait() // it was killed
 		if out, err := os.ReadFile(log.Name()); err == nil && t.Failed() {
 			t.Logf("MirrorMaker:\n%s", out[max(0, len(out)-20_000):])
 		}
-		must(t, log.Close())
+		must.NoError(t, log.Close())
 	})
 }
 
@@ -133,8 +134,8 @@ func mavenJars(t *testing.T, name string) string {
 	}
 	need(t, "mvn", "install it with: apt-get install maven")
 	_, err := combined(within(t, 2*time.Minute), "mvn", "-q", "-B", "-f", project, "dependency:copy-dependencies")
-	must(t, err)
+	must.NoError(t, err)
 	jars, err := filepath.Glob(filepath.Join(dir, "*.jar"))
-	must(t, err)
+	must.NoError(t, err)
 	return strings.Join(jars, string(os.PathListSeparator))
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var movingWords = strings.Fields("mirrors keep every offset")
@@ -137,10 +138,10 @@ func committedRecords(ctx context.Context, t *testing.T, bootstrap []string, top
 	client := patientClient(t, bootstrap, kgo.ConsumeTopics(topics...), kgo.KeepControlRecords())
 	defer client.Close()
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topics...)
-	must(t, errors.Join(err, ends.Error()))
+	must.NoError(t, errors.Join(err, ends.Error()))
 	for left := ends.Offsets(); len(left) > 0; {
 		fetches := client.PollFetches(ctx)
-		must(t, fetches.Err())
+		must.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			if !r.Attrs.IsControl() {
 				records = append(records, r)

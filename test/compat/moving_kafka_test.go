@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -62,19 +63,19 @@ type secureKafka struct {
 func startSecureKafka(ctx context.Context, t *testing.T, exited context.CancelCauseFunc) *secureKafka {
 	t.Helper()
 	reserved, err := ports.Reserve(9)
-	must(t, err)
-	t.Cleanup(func() { must(t, reserved.Release()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, reserved.Release()) })
 	var all []string
 	for _, port := range reserved.Numbers {
 		all = append(all, fmt.Sprint("127.0.0.1:", port))
 	}
 	k := &secureKafka{t: t, exited: exited, dir: t.TempDir(), secure: all[:3], open: all[3:6]}
 	certs, err := lab.NewCertificates(k.dir)
-	must(t, err)
-	must(t, certs.Issue("kafka"))
+	must.NoError(t, err)
+	must.NoError(t, certs.Issue("kafka"))
 	key, keyErr := os.ReadFile(certs.Key("kafka"))
 	cert, err := os.ReadFile(certs.Cert("kafka"))
-	must(t, errors.Join(keyErr, err))
+	must.NoError(t, errors.Join(keyErr, err))
 	k.write("password", kafkaPassword)
 	keys, voters := k.write("keys.pem", string(key)+string(cert)), fmt.Sprintf("0@%s,1@%s,2@%s", all[6], all[7], all[8])
 	for id := range k.kill {
@@ -82,7 +83,7 @@ func startSecureKafka(ctx context.Context, t *testing.T, exited context.CancelCa
 		file := k.write(fmt.Sprint(id, ".properties"), fmt.Sprintf(secureKafkaProperties, id, voters, k.secure[id], k.open[id], all[6+id], data, keys))
 		_, err := combined(ctx, "java", jvmArgs(javaClient(t), "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file,
 			"--add-scram", "SCRAM-SHA-512=[name=mirror,password="+kafkaPassword+"]", "--add-scram", "SCRAM-SHA-512=[name=shop,password="+kafkaPassword+"]")...)
-		must(t, err)
+		must.NoError(t, err)
 	}
 	for id := range k.kill {
 		k.start(int32(id))
@@ -94,7 +95,7 @@ func startSecureKafka(ctx context.Context, t *testing.T, exited context.CancelCa
 
 func (k *secureKafka) write(name, content string) (path string) {
 	path = filepath.Join(k.dir, name)
-	must(k.t, os.WriteFile(path, []byte(content), 0o600))
+	must.NoError(k.t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -104,7 +105,7 @@ func (k *secureKafka) start(id int32) {
 
 func (k *secureKafka) awaitInSync(ctx context.Context) (topics kadm.TopicDetails) {
 	k.t.Helper()
-	must(k.t, lab.Await(ctx, "Kafka's brokers to be in sync", func(ctx context.Context) (bool, string) {
+	must.NoError(k.t, lab.Await(ctx, "Kafka's brokers to be in sync", func(ctx context.Context) (bool, string) {
 		m, err := k.admin.Metadata(ctx)
 		ok := err == nil && len(m.Brokers) == 3
 		topics = m.Topics
@@ -117,15 +118,15 @@ func (k *secureKafka) awaitInSync(ctx context.Context) (topics kadm.TopicDetails
 func (k *secureKafka) createTopic(ctx context.Context, name string, settings map[string]*string) {
 	k.t.Helper()
 	_, err := k.admin.CreateTopic(ctx, 3, 3, settings, name)
-	must(k.t, err)
+	must.NoError(k.t, err)
 }
 
 // allow grants an operation on every topic.
 func (k *secureKafka) allow(ctx context.Context, user string, op kadm.ACLOperation) {
 	k.t.Helper()
 	created, err := k.admin.CreateACLs(ctx, kadm.NewACLs().Allow("User:"+user).Topics("*").Operations(op).ResourcePatternType(kadm.ACLPatternLiteral))
-	must(k.t, err)
-	must(k.t, created[0].Err)
+	must.NoError(k.t, err)
+	must.NoError(k.t, created[0].Err)
 }
 
 // patientClient returns a client that outlasts killed brokers, and reads only committed records.
@@ -135,7 +136,7 @@ func patientClient(t *testing.T, bootstrap []string, opts ...kgo.Opt) *kgo.Clien
 		kgo.SeedBrokers(bootstrap...), kgo.WithContext(t.Context()), kgo.AlwaysRetryEOF(), kgo.UnknownTopicRetries(-1), kgo.RequestRetries(100), kgo.RetryTimeout(2 * time.Minute),
 		kgo.MetadataMinAge(250 * time.Millisecond), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(time.Second),
 	}, opts...)...)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(client.Close)
 	return client
 }

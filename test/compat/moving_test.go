@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/test/examples"
+	"github.com/quorate/quorate/test/must"
 )
 
 const movingPage = "../../docs/operations/mirroring.md"
@@ -37,11 +38,11 @@ func TestMovingFromKafka(t *testing.T) {
 	ctx, fail := context.WithCancelCause(within(t, 3*time.Minute))
 	defer fail(nil)
 	m := &move{t: t, fail: fail, app: compile(t, t.TempDir(), "WordCount.java"), consumed: map[string][]string{}}
-	defer func() { must(t, context.Cause(ctx)) }()
+	defer func() { must.NoError(t, context.Cause(ctx)) }()
 	for _, step := range []func(context.Context) error{
 		m.runOnKafka, m.nameSource, m.plan, m.copyDespiteKills, m.moveConsumers, m.moveProducers, m.runOnQuorate,
 	} {
-		must(t, step(ctx))
+		must.NoError(t, step(ctx))
 	}
 	if len(m.commands) > 0 {
 		t.Errorf("these commands of the page were not run: %q", m.commands)
@@ -142,7 +143,7 @@ func (m *move) runOnKafka(ctx context.Context) error {
 
 func (m *move) nameSource(ctx context.Context) error {
 	page, err := os.ReadFile(movingPage)
-	must(m.t, err)
+	must.NoError(m.t, err)
 	for _, line := range examples.InPage(movingPage, string(page)) {
 		if line.Section[1] == '.' && (strings.HasPrefix(line.Text, "quorate ") || strings.HasPrefix(line.Text, "kafka-")) {
 			m.commands = append(m.commands, line.Text)
@@ -154,15 +155,15 @@ func (m *move) nameSource(ctx context.Context) error {
 		"authorizer.enable": true, "super.users": "User:ANONYMOUS", "group.initial.rebalance.delay.ms": 0,
 		"offsets.topic.num.partitions": 4, "transaction.state.log.num.partitions": 4, "log.cleaner.backoff.ms": 1000,
 	}})
-	must(m.t, err)
+	must.NoError(m.t, err)
 	m.t.Cleanup(func() {
 		if m.t.Failed() {
 			m.t.Log(m.cluster.Logs(40))
 		}
-		must(m.t, m.cluster.Close())
+		must.NoError(m.t, m.cluster.Close())
 	})
 	for _, n := range m.cluster.Nodes() {
-		must(m.t, n.Edit(func(file map[string]any) { must(m.t, yaml.Unmarshal([]byte(config), file)) }))
+		must.NoError(m.t, n.Edit(func(file map[string]any) { must.NoError(m.t, yaml.Unmarshal([]byte(config), file)) }))
 	}
 	return m.cluster.Start(ctx)
 }
@@ -178,7 +179,7 @@ func (m *move) plan(ctx context.Context) error {
 }
 
 func (m *move) copyDespiteKills(ctx context.Context) error {
-	copying := func() { must(m.t, m.cluster.AwaitCopying(ctx, "orders", "payments", "table", "lines")) }
+	copying := func() { must.NoError(m.t, m.cluster.AwaitCopying(ctx, "orders", "payments", "table", "lines")) }
 	m.want(ctx, m.next("--throttle"), "copies 7 topics")
 	m.old.createTopic(ctx, "later", nil)
 	copying()
@@ -186,17 +187,17 @@ func (m *move) copyDespiteKills(ctx context.Context) error {
 	m.want(ctx, m.next("--throttle 0"))
 	for _, topic := range []string{"payments", "table"} {
 		there := m.old.awaitInSync(ctx)[topic].Partitions[0].Leader
-		must(m.t, m.cluster.AwaitPartitions(ctx, "all replicas in sync", func(p lab.Partition) bool { return len(p.ISR) == 3 }))
+		must.NoError(m.t, m.cluster.AwaitPartitions(ctx, "all replicas in sync", func(p lab.Partition) bool { return len(p.ISR) == 3 }))
 		here, err := m.cluster.Leader(ctx, m.cluster.Node(1), topic, 0)
 		if topic == "table" { // the controller also copies the offsets
 			here, err = m.cluster.AwaitController(ctx)
 		}
-		must(m.t, err)
+		must.NoError(m.t, err)
 		m.old.kill[there]()
-		must(m.t, here.Kill())
+		must.NoError(m.t, here.Kill())
 		copying()
 		m.old.start(there)
-		must(m.t, lab.StartNodes(ctx, here))
+		must.NoError(m.t, lab.StartNodes(ctx, here))
 	}
 	m.old.awaitInSync(ctx)
 	grown, err := m.old.admin.UpdatePartitions(ctx, 5, "later")
@@ -205,9 +206,9 @@ func (m *move) copyDespiteKills(ctx context.Context) error {
 }
 
 func (m *move) moveConsumers(ctx context.Context) error {
-	must(m.t, m.consumeUpTo(ctx, m.old.open, 8000))
+	must.NoError(m.t, m.consumeUpTo(ctx, m.old.open, 8000))
 	stopped := time.Now() // the members came and went so quickly that an earlier refresh may have missed them
-	must(m.t, m.cluster.AwaitMirror(ctx, "the groups to be ready", func(s mirrors.Status) bool {
+	must.NoError(m.t, m.cluster.AwaitMirror(ctx, "the groups to be ready", func(s mirrors.Status) bool {
 		return len(slices.DeleteFunc(slices.Clone(s.Groups), func(g mirrors.Group) bool { return movingGroups[g.Name] == nil || g.Advice() != "ready to move" })) == len(movingGroups) &&
 			s.Refreshed.After(stopped)
 	}))
@@ -221,13 +222,13 @@ func (m *move) moveProducers(ctx context.Context) error {
 	m.want(ctx, m.next("--acls=false"))
 	m.want(ctx, m.next("--deny-principal"))
 	straggler, promote := patientClient(m.t, m.old.open, kgo.TransactionalID("straggler"), kgo.TransactionTimeout(5*time.Minute)), m.next("promote")
-	must(m.t, cmp.Or(straggler.BeginTransaction(), straggler.ProduceSync(ctx, uniqueRecords("payments", "aborted")...).FirstErr()))
+	must.NoError(m.t, cmp.Or(straggler.BeginTransaction(), straggler.ProduceSync(ctx, uniqueRecords("payments", "aborted")...).FirstErr()))
 	m.want(ctx, "! "+promote, `payments-\d.*transaction|transaction.*payments-\d`)
 	if err := patientClient(m.t, m.cluster.Bootstrap()).ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr(); !errors.Is(err, kerr.PolicyViolation) {
 		m.t.Fatalf("produce after a refused promotion: got %v", err)
 	}
-	must(m.t, straggler.EndTransaction(ctx, kgo.TryAbort))
-	must(m.t, lab.Await(ctx, "Kafka's transactions to end", func(ctx context.Context) (bool, string) {
+	must.NoError(m.t, straggler.EndTransaction(ctx, kgo.TryAbort))
+	must.NoError(m.t, lab.Await(ctx, "Kafka's transactions to end", func(ctx context.Context) (bool, string) {
 		open, err := m.old.admin.ListTransactions(ctx, nil, []string{"Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"})
 		return err == nil && len(open) == 0, fmt.Sprint(open, err)
 	}))
@@ -263,7 +264,7 @@ func (m *move) runOnQuorate(ctx context.Context) error {
 	linesAtKafka, bootstrap := m.traffic.lines, m.cluster.Bootstrap()
 	counted := m.startApplications(ctx, bootstrap)
 	for _, backend := range backends {
-		must(m.t, m.cluster.Move(ctx, backend, "orders", "payments", "table", "counts"))
+		must.NoError(m.t, m.cluster.Move(ctx, backend, "orders", "payments", "table", "counts"))
 		counted.awaitProgress(ctx, "on "+backend, movingWords)
 	}
 	m.traffic.stop()
@@ -271,7 +272,7 @@ func (m *move) runOnQuorate(ctx context.Context) error {
 	// As in TestStreams, a last line marks the final counts.
 	awaitConsumed(ctx, m.t, counted.client, "word-count", "lines")
 	end := time.Now().Add(time.Minute).Truncate(time.Second)
-	must(m.t, counted.client.ProduceSync(ctx, &kgo.Record{Topic: "lines", Timestamp: end, Value: []byte(strings.Join(movingWords, " "))}).FirstErr())
+	must.NoError(m.t, counted.client.ProduceSync(ctx, &kgo.Record{Topic: "lines", Timestamp: end, Value: []byte(strings.Join(movingWords, " "))}).FirstErr())
 	counted.awaitRecords(ctx, "the final counts", movingWords, end, 1)
 	for _, word := range movingWords {
 		if got, want := counted.last[word], linesAtKafka+m.traffic.lines+1; got != want {

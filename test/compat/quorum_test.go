@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Kafka's own tool describes the metadata log's replicas on any backend, promotes a learner and removes a voter.
@@ -29,12 +30,12 @@ func TestMetadataQuorumTool(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
 			c, err := startCluster(t.TempDir(), backend)
-			must(t, err)
+			must.NoError(t, err)
 			defer func() {
 				if t.Failed() {
 					t.Log(c.Logs(40))
 				}
-				must(t, c.Close())
+				must.NoError(t, c.Close())
 			}()
 			ctx := within(t, 3*time.Minute)
 			tools := startTools(t, jars, c.Node(2).Client)
@@ -43,7 +44,7 @@ func TestMetadataQuorumTool(t *testing.T) {
 				return tools.run("MetadataQuorumCommand", args...)
 			}
 			controller, err := c.AwaitController(ctx)
-			must(t, err)
+			must.NoError(t, err)
 			leader := controller.ID
 			const other = 3
 			if leader == other {
@@ -51,14 +52,14 @@ func TestMetadataQuorumTool(t *testing.T) {
 				if err != nil {
 					t.Fatal(errs)
 				}
-				must(t, lab.Await(ctx, "another leader", func(ctx context.Context) (bool, string) {
+				must.NoError(t, lab.Await(ctx, "another leader", func(ctx context.Context) (bool, string) {
 					leader, err = c.Controller(ctx, c.Node(1))
 					return err == nil && leader == 1, fmt.Sprint(leader, err)
 				}))
 			}
 
 			var status string
-			must(t, lab.Await(ctx, "the same leader before and after the tool", func(ctx context.Context) (bool, string) {
+			must.NoError(t, lab.Await(ctx, "the same leader before and after the tool", func(ctx context.Context) (bool, string) {
 				before := leader
 				status = strings.Join(strings.Fields(tool("describe", "--status")), " ")
 				leader, err = c.Controller(ctx, c.Node(1))
@@ -92,12 +93,12 @@ func TestMetadataQuorumTool(t *testing.T) {
 			}
 
 			tool("remove-controller", "--controller-id", fmt.Sprint(other), "--controller-directory-id", directoryID(t, c.Node(other)))
-			must(t, lab.Await(ctx, "two voters", func(ctx context.Context) (bool, string) {
+			must.NoError(t, lab.Await(ctx, "two voters", func(ctx context.Context) (bool, string) {
 				s, err := c.Node(leader).Consensus(ctx)
 				return err == nil && len(s.Config.Members) == 2, fmt.Sprintf("%+v %v", s.Config, err)
 			}))
-			must(t, c.Node(other).End()) // a broker without a replica is shown as an observer until it is fenced
-			must(t, lab.Await(ctx, "the tool to show only the two voters", func(context.Context) (bool, string) {
+			must.NoError(t, c.Node(other).End()) // a broker without a replica is shown as an observer until it is fenced
+			must.NoError(t, lab.Await(ctx, "the tool to show only the two voters", func(context.Context) (bool, string) {
 				got := roles(tool("describe", "--replication"))
 				return got["Leader"] == 1 && got["Follower"] == 1 && got["Observer"] == 0, fmt.Sprint(got)
 			}))
@@ -121,7 +122,7 @@ func roles(table string) map[string]int {
 func controllerConfig(t *testing.T, n *lab.Node) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "controller.properties")
-	must(t, os.WriteFile(file, fmt.Appendf(nil,
+	must.NoError(t, os.WriteFile(file, fmt.Appendf(nil,
 		"node.id=%d\nprocess.roles=controller\ncontroller.listener.names=CONSENSUS\nlisteners=CONSENSUS://%s\nmetadata.log.dir=%s\n",
 		n.ID, n.Raft, n.DataDir()), 0o600))
 	return file
@@ -130,7 +131,7 @@ func controllerConfig(t *testing.T, n *lab.Node) string {
 func directoryID(t *testing.T, n *lab.Node) string {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join(n.DataDir(), "meta.properties"))
-	must(t, err)
+	must.NoError(t, err)
 	for line := range strings.Lines(string(content)) {
 		if id, ok := strings.CutPrefix(strings.TrimSpace(line), "directory.id="); ok {
 			return id
@@ -146,7 +147,7 @@ func addVoter(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node, ve
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.AddRaftVoter), version)
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MaxVersions(versions))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.VoterID, req.TimeoutMillis, req.AckWhenCommitted = int32(n.ID), 10_000, true
@@ -154,10 +155,10 @@ func addVoter(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node, ve
 	l := kmsg.NewAddRaftVoterRequestListener()
 	l.Name, l.Host = "CONSENSUS", host
 	_, err = fmt.Sscan(port, &l.Port)
-	must(t, err)
+	must.NoError(t, err)
 	req.Listeners = append(req.Listeners, l)
 	resp, err := req.RequestWith(ctx, client)
-	must(t, err)
+	must.NoError(t, err)
 	if resp.Version != version {
 		t.Errorf("AddRaftVoter was sent in version %d, want %d", resp.Version, version)
 	}

@@ -19,6 +19,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // shareClient is a client library. A scenario drives its consumers with these commands, which are answered with "ok" or
@@ -65,8 +67,8 @@ func (p shareProgram) start(t *testing.T) *shareProcess {
 	cmd := exec.Command(p[0], p[1:]...)
 	cmd.Stderr = &stderr
 	stdout, err := cmd.StdoutPipe()
-	must(t, err)
-	must(t, cmd.Start())
+	must.NoError(t, err)
+	must.NoError(t, cmd.Start())
 	kill := sync.OnceFunc(func() {
 		_ = cmd.Process.Kill() // it may have failed
 		_ = cmd.Wait()         // killed
@@ -79,7 +81,7 @@ func (p shareProgram) start(t *testing.T) *shareProcess {
 	})
 	var port int
 	_, err = fmt.Fscanln(stdout, &port)
-	must(t, err)
+	must.NoError(t, err)
 	return &shareProcess{p, fmt.Sprint("127.0.0.1:", port), kill}
 }
 
@@ -105,10 +107,10 @@ func (p *shareProcess) connectDoomed(s *scene) (remote, func()) {
 // dial returns a connection that lasts as long as the scene.
 func (s *scene) dial(addr string) net.Conn {
 	conn, err := net.Dial("tcp", addr)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	s.t.Cleanup(func() { conn.Close() })
 	deadline, _ := s.ctx.Deadline()
-	must(s.t, conn.SetDeadline(deadline.Add(5*time.Second))) // the scene's own error says more
+	must.NoError(s.t, conn.SetDeadline(deadline.Add(5*time.Second))) // the scene's own error says more
 	return conn
 }
 
@@ -128,7 +130,7 @@ func (franzShares) connectDoomed(s *scene) (remote, func()) {
 		if refusal := new(kerr.Error); errors.As(err, &refusal) {
 			return "error " + refusal.Message
 		}
-		must(s.t, err)
+		must.NoError(s.t, err)
 		return answer
 	}, kill
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 var consumerScenarios = []scenario{
@@ -130,9 +132,9 @@ func readTransactions(level string, count int, want string) func(*scene) {
 		s.begin("share.isolation.level=" + level)
 		p := s.producer(kgo.TransactionalID(s.name))
 		for i, size := range []int{2, 3, 2} {
-			must(s.t, p.BeginTransaction())
+			must.NoError(s.t, p.BeginTransaction())
 			p.write(repeated(size, []string{"first", "aborted", "second"}[i])...)
-			must(s.t, p.EndTransaction(s.ctx, i != 1))
+			must.NoError(s.t, p.EndTransaction(s.ctx, i != 1))
 		}
 		s.await("stable offset", "10", func() string { // markers are written after the answer
 			ends, _ := kadm.NewClient(s.admin).ListCommittedOffsets(s.ctx, s.name)
@@ -160,7 +162,7 @@ func readCompacted(s *scene) {
 	}
 	s.await("compacted to", "[3 5 9 10 11]", func() string {
 		client, err := kgo.NewClient(kgo.SeedBrokers(s.brokers...), kgo.ConsumeTopics(s.name))
-		must(s.t, err)
+		must.NoError(s.t, err)
 		defer client.Close()
 		var offsets []int64
 		for !slices.Contains(offsets, 11) && s.ctx.Err() == nil {
@@ -279,7 +281,7 @@ func recreateTopic(memberStays bool) func(*scene) {
 			m.do("close")
 		}
 		_, err := kadm.NewClient(s.admin).DeleteTopic(s.ctx, s.name)
-		must(s.t, err)
+		must.NoError(s.t, err)
 		s.createTopic(nil)
 		s.produce(2)
 		if !memberStays {
@@ -292,7 +294,7 @@ func recreateTopic(memberStays bool) func(*scene) {
 
 func joinAConsumerGroup(s *scene) {
 	s.begin()
-	must(s.t, kadm.NewClient(s.admin).CommitAllOffsets(s.ctx, s.name, kadm.Offsets{s.name: {0: {Topic: s.name, LeaderEpoch: -1}}}))
+	must.NoError(s.t, kadm.NewClient(s.admin).CommitAllOffsets(s.ctx, s.name, kadm.Offsets{s.name: {0: {Topic: s.name, LeaderEpoch: -1}}}))
 	s.produce(1)
 	m, answer := s.join(), ""
 	for answer == "" && s.ctx.Err() == nil {
@@ -314,8 +316,8 @@ func killLeader(s *scene) {
 	b := s.join()
 	b.accepts(3, "3-5#1")
 	leader, err := s.cluster.Leader(s.ctx, s.cluster.Node(1), s.name, 0)
-	must(s.t, err)
-	must(s.t, leader.Kill())
+	must.NoError(s.t, err)
+	must.NoError(s.t, leader.Kill())
 	again := b.holds("0-2#2")
 	if answer := a.acknowledge(held, "accept"); answer == "ok" {
 		s.t.Error("a member has accepted records that another one holds")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // probe is a member that speaks the protocol by hand, on a connection of its own to a target with one node.
@@ -27,7 +28,7 @@ type probe struct {
 // probe connects once the group has a coordinator. Kafka wants a member's id to be a UUID.
 func (s *scene) probe(letter string) *probe {
 	w := &probe{scene: s, conn: s.dial(s.brokers[0]), id: strings.Repeat(letter, 21) + "A"}
-	must(s.t, lab.Await(s.ctx, "a coordinator", func(context.Context) (bool, string) {
+	must.NoError(s.t, lab.Await(s.ctx, "a coordinator", func(context.Context) (bool, string) {
 		found := ask[*kmsg.FindCoordinatorResponse](w, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: s.name})
 		c := code(ask[*kmsg.ShareGroupDescribeResponse](w, &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{s.name}}).Groups[0].ErrorCode)
 		return found.ErrorCode == 0 && (c == "NONE" || c == "GROUP_ID_NOT_FOUND"), c
@@ -39,17 +40,17 @@ func (s *scene) probe(letter string) *probe {
 func ask[R kmsg.Response](w *probe, req kmsg.Request) R {
 	w.t.Helper()
 	_, err := w.conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("probe")).AppendRequest(nil, req, 1))
-	must(w.t, err)
+	must.NoError(w.t, err)
 	var size uint32
-	must(w.t, wire.Read(w.conn, wire.BigEndian, &size))
+	must.NoError(w.t, wire.Read(w.conn, wire.BigEndian, &size))
 	frame := make([]byte, size)
 	_, err = io.ReadFull(w.conn, frame)
-	must(w.t, err)
+	must.NoError(w.t, err)
 	resp, header := req.ResponseKind(), 4
 	if resp.IsFlexible() && req.Key() != kmsg.ApiVersions.Int16() {
 		header++
 	}
-	must(w.t, resp.ReadFrom(frame[header:]))
+	must.NoError(w.t, resp.ReadFrom(frame[header:]))
 	return resp.(R)
 }
 
@@ -61,7 +62,7 @@ func (w *probe) heartbeat(epoch int32, topics ...string) *kmsg.ShareGroupHeartbe
 
 // enter joins the group, waits for the topic to be assigned, and returns the member's epoch.
 func (w *probe) enter() (epoch int32) {
-	must(w.t, lab.Await(w.ctx, "an assignment", func(context.Context) (bool, string) {
+	must.NoError(w.t, lab.Await(w.ctx, "an assignment", func(context.Context) (bool, string) {
 		resp := w.heartbeat(epoch, w.name)
 		epoch = resp.MemberEpoch
 		return resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0, code(resp.ErrorCode)

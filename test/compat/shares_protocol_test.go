@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // protocolScenarios send what client libraries do not, or show what they hide.
@@ -325,10 +327,10 @@ func probeNewestVersions(s *scene) {
 func probeTransactionalOffsets(s *scene) {
 	s.begin()
 	w, p := s.probe("a"), s.producer(kgo.TransactionalID(s.name))
-	must(s.t, p.BeginTransaction())
+	must.NoError(s.t, p.BeginTransaction())
 	p.write(kgo.StringRecord("job"))
 	id, epoch, err := p.ProducerID(s.ctx)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	commit := func(step string, topic [16]byte, member string, generation int32) {
 		for _, version := range []int16{5, 6} {
 			resp := ask[*kmsg.TxnOffsetCommitResponse](w, &kmsg.TxnOffsetCommitRequest{
@@ -345,7 +347,7 @@ func probeTransactionalOffsets(s *scene) {
 	commit("a stale epoch", s.topicID, w.id, generation-1)
 	commit("an unknown topic id", unknownID, w.id, generation)
 	commit("the member's epoch", s.topicID, w.id, generation)
-	must(s.t, p.EndTransaction(s.ctx, kgo.TryCommit))
+	must.NoError(s.t, p.EndTransaction(s.ctx, kgo.TryCommit))
 	s.await("committed", "1", func() string {
 		offsets, _ := kadm.NewClient(s.admin).FetchOffsets(s.ctx, s.name)
 		return fmt.Sprint(offsets[s.name][0].At)

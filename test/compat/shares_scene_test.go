@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var sceneTime = flag.Duration("scenario-time", lab.Slack*time.Minute, "how long a scenario of TestShares may take")
@@ -35,7 +36,7 @@ type scene struct {
 
 func newScene(t *testing.T, on target, client shareClient, name string) *scene {
 	admin, err := lab.Client(on.brokers...)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(admin.Close)
 	ctx, cancel := context.WithTimeout(t.Context(), *sceneTime)
 	t.Cleanup(cancel)
@@ -91,14 +92,14 @@ func (s *scene) set(settings ...string) {
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: s.name,
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: &value}},
 		}}}).RequestWith(s.ctx, s.admin)
-		must(s.t, err)
-		must(s.t, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
+		must.NoError(s.t, err)
+		must.NoError(s.t, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
 	}
 	req := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: s.name, ConfigNames: []string{name}},
 	}}
 	for _, broker := range s.admin.SeedBrokers() {
-		must(s.t, lab.Await(s.ctx, name+"="+value, func(ctx context.Context) (bool, string) {
+		must.NoError(s.t, lab.Await(s.ctx, name+"="+value, func(ctx context.Context) (bool, string) {
 			resp, err := req.RequestWith(ctx, broker)
 			return err == nil && len(resp.Resources[0].Configs) == 1 && *resp.Resources[0].Configs[0].Value == value, fmt.Sprint(resp, err)
 		}))
@@ -109,12 +110,12 @@ func (s *scene) createTopic(configs map[string]*string) {
 	s.t.Helper()
 	admin := kadm.NewClient(s.admin)
 	created, err := admin.CreateTopic(s.ctx, 1, int16(len(s.brokers)), configs, s.name)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	s.topicID = created.ID
 	if c := s.cluster; c != nil { // a new partition's move to the backend starts a leader epoch, which ends all locks
-		must(s.t, c.AwaitReplication(s.ctx, c.Replication, s.name))
+		must.NoError(s.t, c.AwaitReplication(s.ctx, c.Replication, s.name))
 	}
-	must(s.t, lab.Await(s.ctx, "the topic's leader", func(ctx context.Context) (bool, string) {
+	must.NoError(s.t, lab.Await(s.ctx, "the topic's leader", func(ctx context.Context) (bool, string) {
 		ends, err := admin.ListEndOffsets(ctx, s.name)
 		end, found := ends.Lookup(s.name, 0)
 		return found && end.Err == nil && end.Offset == 0, fmt.Sprint(ends, err)
@@ -135,7 +136,7 @@ func (s *scene) producer(opts ...kgo.Opt) *batcher {
 	var err error
 	b.Client, err = kgo.NewClient(append(opts, kgo.SeedBrokers(s.brokers...), kgo.DefaultProduceTopic(s.name), kgo.ManualFlushing(),
 		kgo.MetadataMinAge(50*time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.WithHooks(b))...)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	s.t.Cleanup(b.Close)
 	return b
 }
@@ -151,7 +152,7 @@ func (b *batcher) write(records ...*kgo.Record) {
 		case <-s.ctx.Done():
 		}
 	}
-	must(s.t, errors.Join(b.Flush(s.ctx), promise.Err()))
+	must.NoError(s.t, errors.Join(b.Flush(s.ctx), promise.Err()))
 }
 
 // produce writes a batch of each size.

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // shareSettings make the scenarios quick on Kafka and Quorate alike. Locks last long unless a scenario shortens them.
@@ -77,14 +78,14 @@ func startShareCluster(t *testing.T, opts lab.Options) *lab.Cluster {
 	}
 	opts.Kafka["offsets.topic.replication.factor"] = opts.Nodes
 	c, err := lab.New(opts)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(40))
 		}
-		must(t, c.Close())
+		must.NoError(t, c.Close())
 	})
-	must(t, c.Start(within(t, time.Minute)))
+	must.NoError(t, c.Start(within(t, time.Minute)))
 	return c
 }
 
@@ -93,14 +94,14 @@ func startShareCluster(t *testing.T, opts lab.Options) *lab.Cluster {
 func settleCoordinators(t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	ctx, admin := within(t, time.Minute), kadm.NewClient(client)
-	must(t, lab.Await(ctx, "coordinators", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "coordinators", func(ctx context.Context) (bool, string) {
 		err := errors.Join(admin.FindGroupCoordinators(ctx, "any").Error(), admin.FindTxnCoordinators(ctx, "any").Error())
 		return err == nil, fmt.Sprint(err)
 	}))
-	must(t, c.AwaitReplication(ctx, c.Replication, "__consumer_offsets", "__transaction_state"))
+	must.NoError(t, c.AwaitReplication(ctx, c.Replication, "__consumer_offsets", "__transaction_state"))
 }
 
 // compare plays scenarios side by side, each on all targets, and compares the transcripts with the one from Kafka.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestStreams counts words with exactly_once_v2 while brokers are killed. Then the application is
@@ -27,7 +28,7 @@ func TestStreams(t *testing.T) {
 	forEachOwnCluster(t, func(t *testing.T, c *lab.Cluster) {
 		ctx, fail := context.WithCancelCause(within(t, 2*time.Minute))
 		defer fail(nil)
-		must(t, c.CreateTopic(ctx, c.Node(1), "lines", 3, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), "lines", 3, 3, nil))
 		counted := newTally(ctx, t, c)
 		startApp := func() (kill func()) {
 			return startJVM(t, fail, classPath, "WordCount", strings.Join(c.Bootstrap(), ","), t.TempDir())
@@ -62,7 +63,7 @@ func TestStreams(t *testing.T) {
 		awaitConsumed(ctx, t, counted.client, "word-count", "lines")
 		end := time.Now().Add(time.Minute).Truncate(time.Second)
 		last := &kgo.Record{Topic: "lines", Timestamp: end, Value: []byte(strings.Join(slices.Sorted(maps.Keys(want)), " "))}
-		must(t, counted.client.ProduceSync(ctx, last).FirstErr())
+		must.NoError(t, counted.client.ProduceSync(ctx, last).FirstErr())
 		counted.awaitRecords(ctx, "the final counts", words, end, 1)
 		for word, n := range want {
 			if got := counted.last[word]; got != n+1 {

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // forEachOwnCluster runs a test that kills brokers, and so cannot use the shared clusters.
@@ -25,10 +26,10 @@ func forEachOwnCluster(t *testing.T, test func(t *testing.T, c *lab.Cluster)) {
 					if t.Failed() {
 						t.Log(c.Logs(40))
 					}
-					must(t, c.Close())
+					must.NoError(t, c.Close())
 				})
 			}
-			must(t, err)
+			must.NoError(t, err)
 			test(t, c)
 			wantSettled(t, c)
 		})
@@ -45,10 +46,10 @@ type tally struct {
 
 func newTally(ctx context.Context, t *testing.T, c *lab.Cluster) *tally {
 	t.Helper()
-	must(t, c.CreateTopic(ctx, c.Node(1), "counts", 3, 3, nil))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "counts", 3, 3, nil))
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics("counts"), kgo.AlwaysRetryEOF(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.MetadataMinAge(100*time.Millisecond), kgo.FetchMaxWait(time.Second))
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(client.Close)
 	return &tally{t: t, client: client, last: map[string]int{}}
 }
@@ -99,14 +100,14 @@ func (c *tally) surviveKills(ctx context.Context, cluster *lab.Cluster, keys []s
 	c.t.Helper()
 	c.awaitProgress(ctx, "at the start", keys)
 	topics, err := kadm.NewClient(c.client).ListTopicsWithInternal(ctx)
-	must(c.t, err)
+	must.NoError(c.t, err)
 	for _, n := range cluster.Nodes() {
 		for topic := range topics { // or the kill could leave fewer than min.insync.replicas
-			must(c.t, n.AwaitTopic(ctx, topic, 3))
+			must.NoError(c.t, n.AwaitTopic(ctx, topic, 3))
 		}
-		must(c.t, n.Kill())
+		must.NoError(c.t, n.Kill())
 		c.awaitProgress(ctx, fmt.Sprintf("without node %d", n.ID), keys)
-		must(c.t, n.Start())
-		must(c.t, n.AwaitReady(ctx))
+		must.NoError(c.t, n.Start())
+		must.NoError(c.t, n.AwaitReady(ctx))
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // An operator subscribes with Kafka's tool, and finds what Java and franz-go push on /metrics.
@@ -28,25 +29,25 @@ func TestClientMetrics(t *testing.T) {
 		}
 		k.run("ClientMetricsCommand", "--alter", "--name", "producers", "--metrics", "org.apache.kafka.producer.", "--interval", "500",
 			"--match", "client_id=shop.*|perf-.*,client_software_name=kgo|apache-kafka-java")
-		must(t, c.CreateTopic(ctx, c.Node(1), "measured", 1, 3, nil))
+		must.NoError(t, c.CreateTopic(ctx, c.Node(1), "measured", 1, 3, nil))
 		for _, n := range c.Nodes() { // a node that has the topic also has the earlier subscription
-			must(t, n.AwaitTopic(ctx, "measured", 3))
+			must.NoError(t, n.AwaitTopic(ctx, "measured", 3))
 		}
 		k.want([]string{"producers"}, "ClientMetricsCommand", "--list")
 		k.want([]string{"interval.ms=500"}, "ClientMetricsCommand", "--describe", "--name", "producers")
 
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ClientID("shop"))
-		must(t, err)
+		must.NoError(t, err)
 		defer client.Close()
 		for series, produce := range map[string]func(){
 			`kafka_client_producer_\w+{client_id="shop",.*} [1-9]`: func() {
-				must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "measured"}).FirstErr())
+				must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "measured"}).FirstErr())
 			},
 			`kafka_client_producer_record_send_total{client_id="perf-producer-client",.*} [1-9]`: func() {
 				k.run("ProducerPerformance", "--topic", "measured", "--num-records", "30", "--record-size", "10", "--throughput", "10")
 			},
 		} {
-			must(t, lab.Await(ctx, series, func(ctx context.Context) (bool, string) {
+			must.NoError(t, lab.Await(ctx, series, func(ctx context.Context) (bool, string) {
 				produce()
 				return regexp.MustCompile(series).Match(metricsOf(ctx, t, c)), "no such series"
 			}))
@@ -60,9 +61,9 @@ func metricsOf(ctx context.Context, t *testing.T, c *lab.Cluster) (pages []byte)
 	t.Helper()
 	for _, n := range c.Nodes() {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/metrics", nil)
-		must(t, err)
+		must.NoError(t, err)
 		resp, err := http.DefaultClient.Do(req)
-		must(t, err)
+		must.NoError(t, err)
 		page, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		if err != nil || resp.StatusCode != http.StatusOK {

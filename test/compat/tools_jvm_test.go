@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // kafkaTools runs Kafka's command line tools, one after the other, in one JVM.
@@ -28,10 +30,10 @@ func startTools(t *testing.T, jars, server string) *kafkaTools {
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", jars, filepath.Join("java", "Tools.java"))
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
-	must(t, err)
+	must.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	must(t, err)
-	must(t, cmd.Start())
+	must.NoError(t, err)
+	must.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		in.Close()
 		_ = cmd.Wait() // its exit status does not matter
@@ -55,7 +57,7 @@ func (k *kafkaTools) try(tool string, args ...string) (printed, code string) {
 	k.t.Helper()
 	words := append([]string{"org.apache.kafka.tools." + tool, "--bootstrap-server", k.server}, args...)
 	_, err := fmt.Fprintln(k.in, strings.Join(words, "\t"))
-	must(k.t, err)
+	must.NoError(k.t, err)
 	var out strings.Builder
 	for {
 		line, err := k.out.ReadString('\n')

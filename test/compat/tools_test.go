@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // toolsTime bounds all of a backend's tools together.
@@ -77,7 +78,7 @@ func configsTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 		set := on.name + "=" + on.value
 		k.want([]string{"Completed updating"}, "ConfigCommand", append([]string{"--alter", "--add-config", set}, on.entity...)...)
 		described := func(when string, as func(out string) bool) {
-			must(k.t, lab.Await(within(k.t, time.Minute), set+" "+when, func(context.Context) (bool, string) { // any broker may answer, even the last to learn of the change
+			must.NoError(k.t, lab.Await(within(k.t, time.Minute), set+" "+when, func(context.Context) (bool, string) { // any broker may answer, even the last to learn of the change
 				out := k.run("ConfigCommand", append([]string{"--describe"}, on.entity...)...)
 				return as(out), out
 			}))
@@ -88,10 +89,10 @@ func configsTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 	}
 	for _, mechanism := range append([]string{lab.ISR}, backends...) {
 		k.run("ConfigCommand", append([]string{"--alter", "--add-config", lab.ReplicationSetting + "=" + mechanism}, topic...)...)
-		must(t, c.AwaitReplication(within(t, time.Minute), mechanism, "tools"))
+		must.NoError(t, c.AwaitReplication(within(t, time.Minute), mechanism, "tools"))
 	}
 	k.run("ConfigCommand", append([]string{"--alter", "--delete-config", lab.ReplicationSetting}, topic...)...)
-	must(t, c.AwaitReplication(within(t, time.Minute), cmp.Or(c.Replication, lab.ISR), "tools"))
+	must.NoError(t, c.AwaitReplication(within(t, time.Minute), cmp.Or(c.Replication, lab.ISR), "tools"))
 	k.want([]string{"min.insync.replicas=2", "num.partitions=4", "default.replication.factor=3"}, "ConfigCommand", "--describe", "--all", "--entity-type", "brokers", "--entity-name", "1")
 }
 
@@ -99,16 +100,16 @@ func groupsTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 	ctx := within(t, time.Minute)
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic("tools"), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ConsumerGroup("tools-group"), kgo.ConsumeTopics("tools"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())
-	must(t, err)
+	must.NoError(t, err)
 	for range 10 {
-		must(t, client.ProduceSync(ctx, &kgo.Record{Key: []byte("k"), Value: []byte("v"), Partition: 1}).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Key: []byte("k"), Value: []byte("v"), Partition: 1}).FirstErr())
 	}
 	for n := 0; n < 10; {
 		fetches := client.PollFetches(ctx)
-		must(t, fetches.Err0())
+		must.NoError(t, fetches.Err0())
 		n += fetches.NumRecords()
 	}
-	must(t, client.CommitUncommittedOffsets(ctx))
+	must.NoError(t, client.CommitUncommittedOffsets(ctx))
 	client.Close()
 
 	k.want([]string{"tools-group"}, "consumer.group.ConsumerGroupCommand", "--list")
@@ -133,7 +134,7 @@ func logDirsTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 			}
 		}
 	}
-	must(t, json.Unmarshal([]byte("{"+list), &all))
+	must.NoError(t, json.Unmarshal([]byte("{"+list), &all))
 	var size int64
 	for _, b := range all.Brokers {
 		for _, d := range b.LogDirs {
@@ -150,25 +151,25 @@ func logDirsTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 func leaderElectionTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 	ctx := within(t, time.Minute)
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	topics, err := kadm.NewClient(client).ListTopics(ctx, "tools")
-	must(t, errors.Join(err, topics.Error()))
+	must.NoError(t, errors.Join(err, topics.Error()))
 	// On a backend, a new partition has the leader of its group, which an earlier test may have moved.
 	first := c.Node(int(topics["tools"].Partitions[0].Replicas[0]))
-	must(t, first.Stop(ctx))
-	must(t, first.Start())
-	must(t, first.AwaitReady(ctx))
-	must(t, c.Node(1).AwaitTopic(ctx, "tools", 3))
+	must.NoError(t, first.Stop(ctx))
+	must.NoError(t, first.Start())
+	must.NoError(t, first.AwaitReady(ctx))
+	must.NoError(t, c.Node(1).AwaitTopic(ctx, "tools", 3))
 	k.want([]string{"tools-0"}, "LeaderElectionCommand", "--election-type", "preferred", "--topic", "tools", "--partition", "0")
-	must(t, lab.Await(ctx, "every partition to be led by its first replica, once that is in sync", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "every partition to be led by its first replica, once that is in sync", func(context.Context) (bool, string) {
 		out, code := k.try("LeaderElectionCommand", "--election-type", "preferred", "--all-topic-partitions")
 		return code == "0", out
 	}))
 	k.want([]string{"Valid replica already elected for partitions tools-0"}, "LeaderElectionCommand", "--election-type", "preferred", "--topic", "tools", "--partition", "0")
 	k.want([]string{"Valid replica already elected for partitions tools-0"}, "LeaderElectionCommand", "--election-type", "unclean", "--topic", "tools", "--partition", "0")
 	now, err := c.Leader(ctx, c.Node(1), "tools", 0)
-	must(t, err)
+	must.NoError(t, err)
 	if now != first {
 		t.Errorf("node %d leads after the election, want %d", now.ID, first.ID)
 	}
@@ -187,7 +188,7 @@ func reassignTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 	}
 	settled := func(file string) {
 		t.Helper()
-		must(t, lab.Await(ctx, "the reassignment to end", func(context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, "the reassignment to end", func(context.Context) (bool, string) {
 			out := k.run("reassign.ReassignPartitionsCommand", "--verify", "--reassignment-json-file", file)
 			return strings.Contains(out, "Reassignment of partition moved-0 is completed"), out
 		}))
@@ -206,10 +207,10 @@ func reassignTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 
 	// At 100 bytes a second the records take minutes, until the throttle is raised.
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic("moved"), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	for range 50 {
-		must(t, client.ProduceSync(ctx, &kgo.Record{Value: make([]byte, 1000)}).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Value: make([]byte, 1000)}).FirstErr())
 	}
 	file = move(1, 3)
 	reassign([]string{"The inter-broker throttle limit was set to 100 B/s"}, "--execute", "--reassignment-json-file", file, "--throttle", "100", "--replica-alter-log-dirs-throttle", "1000000")
@@ -241,8 +242,8 @@ func featuresTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 func writeJSON(t *testing.T, v any) string {
 	t.Helper()
 	b, err := json.Marshal(v)
-	must(t, err)
+	must.NoError(t, err)
 	name := filepath.Join(t.TempDir(), "input.json")
-	must(t, os.WriteFile(name, b, 0o600))
+	must.NoError(t, os.WriteFile(name, b, 0o600))
 	return name
 }

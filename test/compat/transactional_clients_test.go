@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 const transactedRecords = 50
@@ -69,7 +70,7 @@ func TestTransactionalClients(t *testing.T) {
 		need(t, "npm", "apt-get install npm")
 		dir := t.TempDir()
 		install(t, "npm", "install", "--silent", "--no-audit", "--prefix", dir, "kafkajs@2.2.4")
-		must(t, os.CopyFS(dir, os.DirFS(filepath.Dir(script)))) // next to the modules
+		must.NoError(t, os.CopyFS(dir, os.DirFS(filepath.Dir(script)))) // next to the modules
 		transact(t, "classic", programTransactor("node", []string{filepath.Join(dir, "transact.js")}))
 	})
 }
@@ -80,8 +81,8 @@ func transact(t *testing.T, groupProtocol string, run transactor) {
 		forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 			ctx := within(t, time.Minute)
 			want := numbered(name, transactedRecords)
-			must(t, produceTo(ctx, c, name+"-in", nil, want))
-			must(t, c.CreateTopic(ctx, c.Node(1), name+"-out", 3, 3, nil))
+			must.NoError(t, produceTo(ctx, c, name+"-in", nil, want))
+			must.NoError(t, c.CreateTopic(ctx, c.Node(1), name+"-out", 3, 3, nil))
 			same(t, run(ctx, t, c, name), want)
 
 			same(t, readToEnd(ctx, t, c, name+"-out", kgo.ReadCommitted()), want)
@@ -89,11 +90,11 @@ func transact(t *testing.T, groupProtocol string, run transactor) {
 				t.Errorf("the aborted records never reached the log: %q", all)
 			}
 			client, err := lab.Client(c.Bootstrap()...)
-			must(t, err)
+			must.NoError(t, err)
 			defer client.Close()
 			awaitConsumed(ctx, t, client, name, name+"-in")
 			groups, err := kadm.NewClient(client).ListGroupsByType(ctx, []string{groupProtocol})
-			must(t, err)
+			must.NoError(t, err)
 			if _, ok := groups[name]; !ok {
 				t.Errorf("%s is not a %s group", name, groupProtocol)
 			}
@@ -105,7 +106,7 @@ func transact(t *testing.T, groupProtocol string, run transactor) {
 func awaitConsumed(ctx context.Context, t *testing.T, client *kgo.Client, group, topic string) {
 	t.Helper()
 	admin := kadm.NewClient(client)
-	must(t, lab.Await(ctx, group+" to commit the end of "+topic, func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, group+" to commit the end of "+topic, func(ctx context.Context) (bool, string) {
 		ends, listErr := admin.ListEndOffsets(ctx, topic)
 		offsets, err := admin.FetchOffsets(kadm.RequireStable(ctx), group)
 		if err := errors.Join(listErr, ends.Error(), err, offsets.Error()); err != nil {
@@ -124,15 +125,15 @@ func awaitConsumed(ctx context.Context, t *testing.T, client *kgo.Client, group,
 func readToEnd(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, level kgo.IsolationLevel) (values []string) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics(topic), kgo.KeepControlRecords(), kgo.FetchIsolationLevel(level))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
-	must(t, errors.Join(err, ends.Error()))
+	must.NoError(t, errors.Join(err, ends.Error()))
 	read := map[int32]int64{}
 	for p, end := range ends[topic] {
 		for read[p] < end.Offset {
 			fetches := client.PollFetches(ctx)
-			must(t, fetches.Err())
+			must.NoError(t, fetches.Err())
 			for _, r := range fetches.Records() {
 				read[r.Partition] = r.Offset + 1
 				if !r.Attrs.IsControl() {
@@ -148,7 +149,7 @@ func programTransactor(program string, args []string, settings ...string) transa
 	return func(ctx context.Context, t *testing.T, c *lab.Cluster, name string) []string {
 		scenario := []string{strings.Join(c.Bootstrap(), ","), name, strconv.Itoa(transactedRecords)}
 		values, err := command(ctx, nil, program, slices.Concat(args, scenario, settings)...)
-		must(t, err)
+		must.NoError(t, err)
 		return values
 	}
 }
@@ -161,22 +162,22 @@ func franzTransactor(groupOpts ...kgo.Opt) transactor {
 			kgo.DefaultProduceTopic(name + "-out"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
 		}
 		zombie, err := kgo.NewClient(opts...)
-		must(t, err)
+		must.NoError(t, err)
 		defer zombie.Close()
-		must(t, zombie.BeginTransaction())
-		must(t, zombie.ProduceSync(ctx, kgo.StringRecord("zombie")).FirstErr())
+		must.NoError(t, zombie.BeginTransaction())
+		must.NoError(t, zombie.ProduceSync(ctx, kgo.StringRecord("zombie")).FirstErr())
 		session, err := kgo.NewGroupTransactSession(append(slices.Concat(opts, groupOpts), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name+"-in"))...)
-		must(t, err)
+		must.NoError(t, err)
 		defer session.Close()
 		_, _, err = session.Client().ProducerID(ctx)
-		must(t, err)
+		must.NoError(t, err)
 		if err := zombie.EndTransaction(ctx, kgo.TryCommit); !errors.Is(err, kerr.ProducerFenced) {
 			t.Fatalf("commit of a fenced producer: %v", err)
 		}
 		for left, end := transactedRecords, kgo.TryAbort; left > 0; end = !end {
 			fetches := session.PollRecords(ctx, 10)
-			must(t, fetches.Err())
-			must(t, session.Begin())
+			must.NoError(t, fetches.Err())
+			must.NoError(t, session.Begin())
 			var out []*kgo.Record
 			for _, r := range fetches.Records() {
 				if end == kgo.TryAbort {
@@ -184,9 +185,9 @@ func franzTransactor(groupOpts ...kgo.Opt) transactor {
 				}
 				out = append(out, kgo.SliceRecord(r.Value))
 			}
-			must(t, session.ProduceSync(ctx, out...).FirstErr())
+			must.NoError(t, session.ProduceSync(ctx, out...).FirstErr())
 			committed, err := session.End(ctx, end)
-			must(t, err)
+			must.NoError(t, err)
 			if committed {
 				left -= len(out)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Kafka's own dump tool reads what transactions leave on disk: markers, the index of aborted transactions, producers
@@ -22,11 +23,11 @@ func TestDumpLogSegmentsOfTransactions(t *testing.T) {
 	ctx := within(t, 4*time.Minute)
 	dir := filepath.Join(t.TempDir(), "paid-0")
 	l, err := log.Open(dir, log.DefaultConfig(), slog.New(slog.DiscardHandler))
-	must(t, err)
+	must.NoError(t, err)
 	add := func(b []byte) {
 		t.Helper()
 		_, err := l.AppendAsLeader(0, b, log.AppendOptions{})
-		must(t, err)
+		must.NoError(t, err)
 	}
 	data := func(producer int64, sequence int32) []byte {
 		b := record.NewBuilder()
@@ -45,7 +46,7 @@ func TestDumpLogSegmentsOfTransactions(t *testing.T) {
 	add(mark(record.Commit, 8)) // 4
 	add(mark(record.Abort, 7))  // 5
 	add(data(9, 0))             // 6: stays open
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 
 	d := dumped(ctx, t, jars, dir, "--deep-iteration")
 	wantSaneIndexes(ctx, t, jars, dir)

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func (w *walk) changeShareGroup() {
@@ -78,7 +80,7 @@ func (g *groupProbe) subscribe(topic string, id [16]byte, partitions int32) (res
 func (w *walk) drainShare(group, topic string, partition int32, last int8) {
 	end, held := w.sides[0].end(topic, partition), map[*side]deliveries{}
 	for newest, done := end, 0; done < len(w.sides); newest++ {
-		must(w.t, w.sides[0].ctx.Err())
+		must.NoError(w.t, w.sides[0].ctx.Err())
 		w.write(topic, partition, 1)
 		done = 0
 		for _, s := range w.sides {
@@ -138,8 +140,8 @@ func (g *groupProbe) closeSession(topic [16]byte, partition int32, ranges []ackR
 // reconnect waits until the broker has closed the connection. Until then, Kafka's leader keeps its copy of the group's
 // progress, even if that is reset or deleted.
 func (g *groupProbe) reconnect() {
-	must(g.t, g.conn.(*net.TCPConn).CloseWrite())
+	must.NoError(g.t, g.conn.(*net.TCPConn).CloseWrite())
 	_, err := io.Copy(io.Discard, g.conn)
-	must(g.t, err)
+	must.NoError(g.t, err)
 	g.conn, g.epoch = g.dial(g.brokers[0]), 0
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -149,7 +150,7 @@ func (w *walk) both(step string, op func(*side) string) string {
 // until polls a condition.
 func (w *probe) until(what string, holds func() bool) {
 	w.t.Helper()
-	must(w.t, lab.Await(w.ctx, what+" on "+w.target.name, func(context.Context) (bool, string) { return holds(), "nothing" }))
+	must.NoError(w.t, lab.Await(w.ctx, what+" on "+w.target.name, func(context.Context) (bool, string) { return holds(), "nothing" }))
 }
 
 // dropUnusedGroups deletes the groups with neither members nor progress, which Quorate removes sooner than Kafka.

@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // startChromium starts the process in which each browser has a profile of its own.
@@ -63,7 +64,7 @@ func newBrowser(t *testing.T, root string) *browser {
 	t.Helper()
 	need(t, "chromium")
 	chromium, err := startChromium()
-	must(t, err)
+	must.NoError(t, err)
 	w := newWatcher(root)
 	tab, closeTab := chromedp.NewContext(chromium, chromedp.WithNewBrowserContext(), chromedp.WithListener(w.see))
 	tab, w.abort = context.WithCancel(tab)
@@ -73,10 +74,10 @@ func newBrowser(t *testing.T, root string) *browser {
 			t.Error(complaint)
 		}
 	})
-	must(t, chromedp.Do(tab, chromedp.EmulateViewport(desktopWidth, windowHeight))) // the tab lives as long as this context
+	must.NoError(t, chromedp.Do(tab, chromedp.EmulateViewport(desktopWidth, windowHeight))) // the tab lives as long as this context
 	b := &browser{t: t, tab: tab, root: root}
 	_, err = chromedp.Call(b.step(), emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
-	must(t, err)
+	must.NoError(t, err)
 	b.Scheme("light")
 	return b
 }
@@ -194,7 +195,7 @@ func (b *browser) Fill(what, text string) {
 // Press types on the keyboard; see package kb for special keys.
 func (b *browser) Press(keys string) {
 	b.t.Helper()
-	must(b.t, chromedp.Do(b.step(), chromedp.KeyEvent(keys)))
+	must.NoError(b.t, chromedp.Do(b.step(), chromedp.KeyEvent(keys)))
 }
 
 // Texts returns the text of each element that a selector matches. Runs of white space are one blank.
@@ -265,7 +266,7 @@ func (b *browser) Download(what string) []byte {
   if (!response.ok || !response.headers.get("Content-Disposition")?.startsWith("attachment")) throw new Error("not a download: " + response.status);
   return btoa(Array.from(new Uint8Array(await response.arrayBuffer()), (c) => String.fromCharCode(c)).join(""));
 }`, what))
-	must(b.t, err)
+	must.NoError(b.t, err)
 	return content
 }
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -53,8 +55,8 @@ func (b *browser) Check(name string) {
 	b.t.Helper()
 	need(b.t, "npm")
 	axe, err := axeSource()
-	must(b.t, err)
-	must(b.t, chromedp.Do(b.step(), chromedp.Evaluate[chromedp.Void](axe)))
+	must.NoError(b.t, err)
+	must.NoError(b.t, chromedp.Do(b.step(), chromedp.Evaluate[chromedp.Void](axe)))
 	report := func(what string, findings []string) {
 		b.t.Helper()
 		if len(findings) > 0 {
@@ -82,14 +84,14 @@ func (b *browser) Scheme(scheme string) {
 	_, err := chromedp.Call(b.step(), emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"}},
 	})
-	must(b.t, err)
+	must.NoError(b.t, err)
 	b.settle()
 }
 
 // Resize sets the width of the window.
 func (b *browser) Resize(width int64) {
 	b.t.Helper()
-	must(b.t, chromedp.Do(b.step(), chromedp.EmulateViewport(width, windowHeight)))
+	must.NoError(b.t, chromedp.Do(b.step(), chromedp.EmulateViewport(width, windowHeight)))
 	b.settle()
 }
 
@@ -106,11 +108,11 @@ func (b *browser) Screenshot(name string) {
 		return
 	}
 	size := eval[[]int64](b, `() => [innerWidth, Math.min(document.documentElement.scrollHeight, 1400)]`)
-	must(b.t, chromedp.Do(b.step(), chromedp.EmulateViewport(size[0], size[1])))
+	must.NoError(b.t, chromedp.Do(b.step(), chromedp.EmulateViewport(size[0], size[1])))
 	b.settle()
 	picture, err := chromedp.Run(b.step(), chromedp.CaptureScreenshot())
-	must(b.t, err)
+	must.NoError(b.t, err)
 	b.Resize(size[0])
-	must(b.t, os.MkdirAll(*screenshots, 0o755))
-	must(b.t, os.WriteFile(filepath.Join(*screenshots, name+".png"), picture, 0o644))
+	must.NoError(b.t, os.MkdirAll(*screenshots, 0o755))
+	must.NoError(b.t, os.WriteFile(filepath.Join(*screenshots, name+".png"), picture, 0o644))
 }

@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The users. They all have the same password.
@@ -81,10 +82,10 @@ func shared(t *testing.T) *cluster {
 	t.Helper()
 	need(t, "chromium")
 	c, err := startShared()
-	must(t, err)
+	must.NoError(t, err)
 	if n := c.Node(3); !n.Running() && !c.keepDown {
-		must(t, lab.StartNodes(step(t), n))
-		must(t, c.awaitBrokers(step(t), 3))
+		must.NoError(t, lab.StartNodes(step(t), n))
+		must.NoError(t, c.awaitBrokers(step(t), 3))
 	}
 	return c
 }
@@ -93,7 +94,7 @@ func shared(t *testing.T) *cluster {
 func killNode(t *testing.T) *cluster {
 	t.Helper()
 	c := shared(t)
-	must(t, c.Node(3).End())
+	must.NoError(t, c.Node(3).End())
 	c.keepDown = true
 	t.Cleanup(func() { c.keepDown = false })
 	return c
@@ -105,10 +106,10 @@ func nodeDown(t *testing.T) *cluster {
 	t.Helper()
 	need(t, "chromium")
 	c, err := startShared()
-	must(t, err)
+	must.NoError(t, err)
 	c.keepDown = true // it may still be down from the test before
 	killNode(t)
-	must(t, c.awaitBrokers(step(t), 2))
+	must.NoError(t, c.awaitBrokers(step(t), 2))
 	return c
 }
 
@@ -164,7 +165,7 @@ func (c *cluster) sharedClient(opts ...kgo.Opt) (*kgo.Client, error) {
 func (c *cluster) Client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := c.newClient(opts...)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(client.Close)
 	return client
 }
@@ -205,7 +206,7 @@ func settled(ctx context.Context, client *kgo.Client, brokers int) (bool, string
 // CreateTopic creates a topic with three replicas that lasts until the test ends. settings are names and values.
 func (c *cluster) CreateTopic(t *testing.T, name string, partitions int32, settings ...string) {
 	t.Helper()
-	must(t, c.createTopic(step(t), name, partitions, settings...))
+	must.NoError(t, c.createTopic(step(t), name, partitions, settings...))
 	c.awaitTopic(t, name, true)
 	t.Cleanup(func() { _, _ = c.Admin.DeleteTopic(step(t), name) }) // the test may have deleted it
 }
@@ -242,10 +243,10 @@ func (c *cluster) Allow(ctx context.Context, acls *kadm.ACLBuilder) error {
 func (c *cluster) awaitMetadata(t *testing.T) {
 	t.Helper()
 	name := "fence-" + rand.Text()
-	must(t, c.createTopic(step(t), name, 1))
+	must.NoError(t, c.createTopic(step(t), name, 1))
 	c.awaitTopic(t, name, true)
 	_, err := c.Admin.DeleteTopic(step(t), name)
-	must(t, err)
+	must.NoError(t, err)
 	c.awaitTopic(t, name, false)
 }
 
@@ -254,7 +255,7 @@ func (c *cluster) awaitTopic(t *testing.T, name string, exists bool) {
 	t.Helper()
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	must(t, lab.Await(step(t), "topic "+name, func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(step(t), "topic "+name, func(ctx context.Context) (bool, string) {
 		for _, n := range c.Nodes() {
 			if !n.Running() {
 				continue

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 //test:long
@@ -30,16 +31,16 @@ func TestConsensusFollowsTheACLs(t *testing.T) {
 	b.WantNot("etcd-raft")
 
 	const monitor = "consensus-monitor"
-	must(t, c.CreateUser(step(t), monitor))
-	must(t, c.Allow(step(t), kadm.NewACLs().Allow("User:"+monitor).Clusters().Topics("payments").Operations(kadm.OpDescribe)))
+	must.NoError(t, c.CreateUser(step(t), monitor))
+	must.NoError(t, c.Allow(step(t), kadm.NewACLs().Allow("User:"+monitor).Clusters().Topics("payments").Operations(kadm.OpDescribe)))
 	t.Cleanup(func() {
 		_, err := c.Admin.DeleteACLs(step(t), kadm.NewACLs().Allow("User:"+monitor).AllowHosts().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations(kadm.OpAny))
-		must(t, err)
+		must.NoError(t, err)
 		_, err = c.Admin.AlterUserSCRAMs(step(t), []kadm.DeleteSCRAM{{User: monitor, Mechanism: kadm.ScramSha256}}, nil)
-		must(t, err)
+		must.NoError(t, err)
 	})
 	b = newBrowser(t, c.Root)
-	must(t, lab.Await(step(t), "node 1 to know the user", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(step(t), "node 1 to know the user", func(context.Context) (bool, string) {
 		return b.Try("consensus") != http.StatusUnauthorized || b.LogIn(monitor, password) != http.StatusUnauthorized, "a refusal"
 	}))
 	b.Reload("3 in 1 topic")
@@ -51,26 +52,26 @@ func TestConsensusFollowsTheACLs(t *testing.T) {
 func startWithConsensusTopics(t *testing.T) *lab.Cluster {
 	need(t, "chromium")
 	c, err := lab.New(lab.Options{Binary: binary, Dir: t.TempDir(), Backend: "etcd-raft", Nodes: 3})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(15))
 		}
-		must(t, c.Close())
+		must.NoError(t, c.Close())
 	})
-	must(t, c.Start(step(t)))
+	must.NoError(t, c.Start(step(t)))
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	for mechanism, topics := range map[string][]string{
 		lab.ISR: {"clickstream", "customers", "search-queries"}, "etcd-raft": {"orders", "payments"}, "hashicorp-raft": {"inventory"},
 	} {
 		for _, topic := range topics {
-			must(t, c.CreateTopic(step(t), c.Node(1), topic, 3, 3, nil))
+			must.NoError(t, c.CreateTopic(step(t), c.Node(1), topic, 3, 3, nil))
 		}
-		must(t, c.Move(step(t), mechanism, topics...))
+		must.NoError(t, c.Move(step(t), mechanism, topics...))
 		for n := range 60 {
-			must(t, client.ProduceSync(step(t), &kgo.Record{Topic: topics[n%len(topics)], Value: make([]byte, 1000*len(topics))}).FirstErr())
+			must.NoError(t, client.ProduceSync(step(t), &kgo.Record{Topic: topics[n%len(topics)], Value: make([]byte, 1000*len(topics))}).FirstErr())
 		}
 	}
 	return c
@@ -100,33 +101,33 @@ func TestConsensusAsItHappens(t *testing.T) {
 	b.Reload("6 in 2 topics")
 	b.Want("Loglets", "9 plugins")
 	producer, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
-	must(t, producer.ProduceSync(step(t), &kgo.Record{Topic: "customers"}, &kgo.Record{Topic: "orders"}, &kgo.Record{Topic: "inventory"}).FirstErr())
+	must.NoError(t, err)
+	must.NoError(t, producer.ProduceSync(step(t), &kgo.Record{Topic: "customers"}, &kgo.Record{Topic: "orders"}, &kgo.Record{Topic: "inventory"}).FirstErr())
 	producer.Close()
 	b.Go("consensus")
 	b.WantNot("not measured lately")
 	b.Check("consensus")
 
-	must(t, c.Node(2).KillTopicPlugin("hashicorp-raft"))
+	must.NoError(t, c.Node(2).KillTopicPlugin("hashicorp-raft"))
 	b.awaitEvent("Node 2 restarted hashicorp-raft for topics", true)
-	must(t, c.Node(3).KillPlugin())
+	must.NoError(t, c.Node(3).KillPlugin())
 	b.awaitEvent("Node 3 restarted etcd-raft for the metadata log", true)
 	b.Reload("3 of 3")
 
-	must(t, c.Node(2).SetBackend("hashicorp-raft"))
-	must(t, c.Node(2).Reload(step(t)))
+	must.NoError(t, c.Node(2).SetBackend("hashicorp-raft"))
+	must.NoError(t, c.Node(2).Reload(step(t)))
 	b.Reload("Waiting to switch from etcd-raft to hashicorp-raft")
 	b.Reload("The backend has not changed.")
 	b.WantNot("works as before") // the cluster may have lost its majority meanwhile
 	b.Check("consensus-switch-asked")
-	must(t, c.Wish(step(t), "hashicorp-raft"))
+	must.NoError(t, c.Wish(step(t), "hashicorp-raft"))
 	b.awaitEvent("The metadata log moved from etcd-raft to hashicorp-raft", false)
-	must(t, c.AwaitBackend(step(t), "hashicorp-raft"))
+	must.NoError(t, c.AwaitBackend(step(t), "hashicorp-raft"))
 
 	leader, err := c.AwaitController(step(t))
-	must(t, err)
+	must.NoError(t, err)
 	b = newBrowser(t, "http://"+leader.Others()[0].Admin+"/")
-	must(t, leader.Kill())
+	must.NoError(t, leader.Kill())
 	b.Go("consensus")
 	b.Reload(fmt.Sprintf("works without node %d, but would stop", leader.ID))
 	b.Reload("elected ")
@@ -135,7 +136,7 @@ func TestConsensusAsItHappens(t *testing.T) {
 	b.Check("consensus-node-down")
 
 	_, err = leader.Others()[1].Freeze()
-	must(t, err)
+	must.NoError(t, err)
 	b.Reload("has no majority without nodes")
 	b.Check("consensus-no-majority")
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 //test:long
@@ -92,8 +94,8 @@ func TestEmptyTopic(t *testing.T) {
 	c := shared(t)
 	c.CreateTopic(t, "scratch", 3)
 	c.writeNumbered(t, "scratch", 2, 10)
-	must(t, c.CreateUser(step(t), "reader"))
-	must(t, c.Allow(step(t), kadm.NewACLs().Allow("User:reader").Topics("scratch").Operations(kadm.OpRead, kadm.OpWrite)))
+	must.NoError(t, c.CreateUser(step(t), "reader"))
+	must.NoError(t, c.Allow(step(t), kadm.NewACLs().Allow("User:reader").Topics("scratch").Operations(kadm.OpRead, kadm.OpWrite)))
 	c.awaitMetadata(t)
 
 	b := visit(t, admin, "topics/scratch")
@@ -232,8 +234,8 @@ func TestChangeUsersACLsAndQuotas(t *testing.T) {
 //test:long
 func TestAccessCannotBeChangedWithoutPermission(t *testing.T) {
 	c := shared(t)
-	must(t, c.CreateUser(step(t), "inspector"))
-	must(t, c.Allow(step(t), kadm.NewACLs().Allow("User:inspector").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs)))
+	must.NoError(t, c.CreateUser(step(t), "inspector"))
+	must.NoError(t, c.Allow(step(t), kadm.NewACLs().Allow("User:inspector").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs)))
 	c.awaitMetadata(t)
 	b := visit(t, "inspector", "")
 	lists := func() (all []string) {

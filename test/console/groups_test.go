@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/ops/console/frame"
+	"github.com/quorate/quorate/test/must"
 )
 
 // commit gives a group offsets in the partitions 0, 1, ... of a topic, until the test ends.
@@ -20,7 +21,7 @@ func (c *cluster) commit(t *testing.T, group, topic string, offsets ...int64) {
 	for partition, offset := range offsets {
 		all.AddOffset(topic, int32(partition), offset, -1)
 	}
-	must(t, c.Admin.CommitAllOffsets(step(t), group, all))
+	must.NoError(t, c.Admin.CommitAllOffsets(step(t), group, all))
 	t.Cleanup(func() { _, _ = c.Admin.DeleteGroup(step(t), group) }) // the test may have deleted it
 }
 
@@ -92,7 +93,7 @@ func TestResetAndDeleteGroup(t *testing.T) {
 	c.commit(t, "mailer", "invoices", 2, 9)
 	committed := func() []int64 {
 		offsets, err := c.Admin.FetchOffsets(step(t), "mailer")
-		must(t, err)
+		must.NoError(t, err)
 		return []int64{offsets["invoices"][0].At, offsets["invoices"][1].At}
 	}
 	b := visit(t, admin, "groups/mailer")
@@ -160,8 +161,8 @@ func TestAssignmentsFollowTheACLs(t *testing.T) {
 	c := shared(t)
 	t.Cleanup(func() { _, _ = c.Admin.DeleteGroup(step(t), "audit") }) // after its member has left
 	c.Client(t, kgo.ConsumerGroup("audit"), kgo.ConsumeTopics("customers", "payments"), kgo.DisableAutoCommit())
-	must(t, c.CreateUser(step(t), "auditor"))
-	must(t, c.Allow(step(t), kadm.NewACLs().Allow("User:auditor").Topics("customers").Groups("audit", "shipping").Operations(kadm.OpDescribe)))
+	must.NoError(t, c.CreateUser(step(t), "auditor"))
+	must.NoError(t, c.Allow(step(t), kadm.NewACLs().Allow("User:auditor").Topics("customers").Groups("audit", "shipping").Operations(kadm.OpDescribe)))
 	c.awaitMetadata(t)
 	b := visit(t, "auditor", "groups/shipping")
 	b.Want("they read a topic that you may not describe")
@@ -202,7 +203,7 @@ func TestGroupThatNeverCommits(t *testing.T) {
 	b.Check("group-without-commits")
 
 	_, err := c.Admin.DeleteRecords(step(t), kadm.Offsets{"letters": {0: {Topic: "letters", At: 10}}})
-	must(t, err)
+	must.NoError(t, err)
 	b.Go("groups/stopped")
 	b.Want("letters 0 – 2 10 0 0 s")
 	b.Go("groups/stopped/reset?to=earliest")

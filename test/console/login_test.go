@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 //test:gate
@@ -66,12 +67,12 @@ func TestSessionsOfNodesOnOneHost(t *testing.T) {
 //test:long
 func TestAnOpenPageNoticesThatItsUserIsDeleted(t *testing.T) {
 	c := shared(t)
-	must(t, c.CreateUser(step(t), "leaver"))
+	must.NoError(t, c.CreateUser(step(t), "leaver"))
 	b := newBrowser(t, c.Root)
 	b.Try("")
 	b.await("Log out", func() { b.LogIn("leaver", password) }) // node 1 may not know the user yet
 	_, err := c.Admin.AlterUserSCRAMs(step(t), []kadm.DeleteSCRAM{{User: "leaver", Mechanism: kadm.ScramSha256}}, nil)
-	must(t, err)
+	must.NoError(t, err)
 	b.Await("Your session has ended")
 }
 
@@ -106,7 +107,7 @@ func TestProxyThatRemovesItsPrefix(t *testing.T) {
 	b := newBrowser(t, proxy.URL+"/")
 	b.Go("another-application")
 	eval[chromedp.Void](b, `() => { location.href = "any/where" }`)
-	must(t, lab.Await(b.step(), "the final slash", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(b.step(), "the final slash", func(ctx context.Context) (bool, string) {
 		state, err := chromedp.Run(ctx, chromedp.Evaluate[string](`location.pathname + " " + document.readyState`))
 		return state == "/any/where/ complete", fmt.Sprint(state, err) // it fails while the page is being replaced
 	}))

@@ -52,13 +52,6 @@ func run(m *testing.M) (err error) {
 	return err
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // step returns the context for one step of a test. It also works during the test's cleanup.
 func step(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), patience)

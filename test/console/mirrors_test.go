@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view/mirrors"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestMirrors(t *testing.T) {
@@ -19,7 +20,7 @@ func TestMirrors(t *testing.T) {
 	b.Follow("Mirrors")
 	b.Want("No mirrors")
 
-	must(t, c.Source.Start(step(t)))
+	must.NoError(t, c.Source.Start(step(t)))
 	atSource := func(args ...string) {
 		t.Helper()
 		if _, stderr, err := c.Source.Run(step(t), append(args, "--bootstrap", c.Source.Node(1).Client)...); err != nil {
@@ -30,11 +31,11 @@ func TestMirrors(t *testing.T) {
 	atSource("produce", "legacy-orders", "a", "b")
 	atSource("consume", "legacy-orders", "-g", "legacy-billing", "-o", "start", "-n", "1")
 	_, err := mirrors.Create.Do(step(t), c.Kafka.Broker(1), mirrors.Order{Source: "old", Topics: []string{"legacy-*"}})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		_, err := mirrors.Delete.Do(step(t), c.Kafka.Broker(1), mirrors.Deletion{Source: "old", Topics: true})
 		_, _ = c.Admin.DeleteGroup(step(t), "legacy-billing") // it may have gone with its topic
-		must(t, errors.Join(err, c.Source.Node(1).End()))
+		must.NoError(t, errors.Join(err, c.Source.Node(1).End()))
 		c.awaitMetadata(t)
 	})
 	b.Reload("old 2 following 0")

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 func equal(t *testing.T, what string, got, want any) {
@@ -44,7 +45,7 @@ func (c *cluster) writeNumbered(t *testing.T, topic string, partitions, count in
 
 func (c *cluster) write(t *testing.T, records ...*kgo.Record) {
 	t.Helper()
-	must(t, c.Kafka.ProduceSync(step(t), records...).FirstErr())
+	must.NoError(t, c.Kafka.ProduceSync(step(t), records...).FirstErr())
 }
 
 // numbered returns the values from first to last, in either direction.
@@ -110,7 +111,7 @@ func TestBrowse(t *testing.T) {
 	equal(t, "a shared address", visitAt(t, c.ReadOnlyRoot, admin, b.Address()).values(), numbered(50, 99))
 
 	_, err := chromedp.Call(b.step(), emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Kolkata"})
-	must(t, err)
+	must.NoError(t, err)
 	b.Fill("from", noon.Format(time.DateOnly)+" 19:25")
 	b.Follow("Show")
 	equal(t, "from a local time", b.values(), numbered(115, 119))
@@ -124,7 +125,7 @@ func TestBrowse(t *testing.T) {
 	var start kadm.Offsets
 	start.AddOffset("numbers", 0, 39, -1)
 	_, err = c.Admin.DeleteRecords(step(t), start)
-	must(t, err)
+	must.NoError(t, err)
 	b.Go("topics/numbers/records?partition=0&from=5")
 	b.Want("before offset 39 have been deleted", "n117")
 
@@ -171,7 +172,7 @@ func TestTransactionalAndCompactedRecords(t *testing.T) {
 
 	c.CreateTopic(t, "compacted", 1, "cleanup.policy", "compact", "segment.ms", "1", "min.cleanable.dirty.ratio", "0")
 	c.write(t, &kgo.Record{Topic: "compacted", Key: []byte("kept"), Value: []byte("first")})
-	must(t, lab.Await(step(t), "compaction", func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(step(t), "compaction", func(context.Context) (bool, string) {
 		c.write(t, &kgo.Record{Topic: "compacted", Key: []byte("replaced"), Value: []byte("again")})
 		b.Go("topics/compacted/records?from=0")
 		return strings.Contains(b.Text(), "that compaction has emptied"), b.Text()
@@ -258,7 +259,7 @@ func TestSearchIsCancelledAndContinued(t *testing.T) {
 	producer := c.Client(t, kgo.DefaultProduceTopic("bulk"), kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(64<<20))
 	// The first batch is too large to read. At the pace of a search, the others take 20 seconds.
 	for i, size := range append([]int{40 << 20}, slices.Repeat([]int{16 << 20}, 40)...) {
-		must(t, producer.ProduceSync(step(t), &kgo.Record{Key: fmt.Appendf(nil, "key-%d.", i), Value: make([]byte, size)}).FirstErr())
+		must.NoError(t, producer.ProduceSync(step(t), &kgo.Record{Key: fmt.Appendf(nil, "key-%d.", i), Value: make([]byte, size)}).FirstErr())
 	}
 	b := visit(t, admin, "topics/bulk/search?q=key&in=key")
 	b.Await("key-1.")
@@ -302,19 +303,19 @@ func TestTail(t *testing.T) {
 	b.Await("the tail has skipped")
 	b.Check("tail")
 	_, err := c.Admin.DeleteTopic(step(t), "live")
-	must(t, err)
+	must.NoError(t, err)
 	b.Await("Start again")
 }
 
 //test:long
 func TestTailsAreLimitedAndLoseAccess(t *testing.T) {
 	c := shared(t)
-	must(t, c.CreateUser(step(t), "intern"))
+	must.NoError(t, c.CreateUser(step(t), "intern"))
 	mayRead := func() *kadm.ACLBuilder {
 		return kadm.NewACLs().Allow("User:intern").AllowHosts("*").Topics("customers").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
 	}
-	must(t, c.Allow(step(t), kadm.NewACLs().Allow("User:intern").Topics("customers").Operations(kadm.OpDescribe)))
-	must(t, c.Allow(step(t), mayRead()))
+	must.NoError(t, c.Allow(step(t), kadm.NewACLs().Allow("User:intern").Topics("customers").Operations(kadm.OpDescribe)))
+	must.NoError(t, c.Allow(step(t), mayRead()))
 	c.awaitMetadata(t)
 	b := visit(t, "intern", "topics/customers/records")
 	var statuses []int
@@ -333,10 +334,10 @@ func TestTailsAreLimitedAndLoseAccess(t *testing.T) {
 	b.Go("topics/customers/tail")
 	restart()
 	_, err := c.Admin.DeleteACLs(step(t), mayRead())
-	must(t, err)
+	must.NoError(t, err)
 	b.Await("not authorized for the topic")
 
-	must(t, c.Allow(step(t), mayRead()))
+	must.NoError(t, c.Allow(step(t), mayRead()))
 	restart()
 	eval[chromedp.Void](b, `async () => { await fetch("logout", { method: "POST", body: new URLSearchParams() }) }`)
 	b.Await("Your session has ended")
@@ -382,7 +383,7 @@ func TestProduceAndDownload(t *testing.T) {
 	var lines []section
 	for line := range bytes.Lines(file) {
 		var fields section
-		must(t, json.Unmarshal(line, &fields))
+		must.NoError(t, json.Unmarshal(line, &fields))
 		delete(fields, "timestamp")
 		lines = append(lines, fields)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/test/must"
 )
 
 // serialize runs testdata/serialize.py. It installs the client once for each checkout.
@@ -44,7 +45,7 @@ func (b *browser) contents(part string) []string { return b.Texts(".records ." +
 // awaitRegistry opens the page again until it has not run out of patience with the registry.
 func (b *browser) awaitRegistry() {
 	b.t.Helper()
-	must(b.t, lab.Await(b.step(), "the schemas", func(context.Context) (bool, string) {
+	must.NoError(b.t, lab.Await(b.step(), "the schemas", func(context.Context) (bool, string) {
 		b.Go(b.Address())
 		return len(b.Texts(`.badge[title*="is slow"]`)) == 0, b.Text()
 	}))

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 //test:long
@@ -16,7 +18,7 @@ func TestShareGroup(t *testing.T) {
 	c.CreateTopic(t, "jobs", 1)
 	c.writeNumbered(t, "jobs", 1, 10)
 	_, err := c.Admin.AlterShareGroupOffsets(step(t), "workers", kadm.Offsets{"jobs": {0: {At: 2}}})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { _, _ = c.Admin.DeleteGroup(step(t), "workers") }) // if the test fails before it does so
 
 	// The first record stays unfinished, so the start offset does not move.
@@ -26,7 +28,7 @@ func TestShareGroup(t *testing.T) {
 		t.Fatalf("got %d records", len(records))
 	}
 	member.MarkAcks(kgo.AckAccept, records[1:4]...)
-	must(t, member.FlushAcks(step(t)))
+	must.NoError(t, member.FlushAcks(step(t)))
 
 	b := visit(t, admin, "groups?topic=jobs")
 	b.Want("workers share Stable 1 jobs 5")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/test/must"
 )
 
 //test:long
@@ -48,6 +49,6 @@ func TestNodeDownLag(t *testing.T) {
 	b.Want("Lag ≥", "1 partition without a leader", "sensors 2 – 1 No leader – –")
 	b.Check("group-down")
 	d, err := view.DescribeGroup(step(t), c.Admin, "gauges")
-	must(t, err)
+	must.NoError(t, err)
 	equal(t, "the row of the command line", d.Offsets[2], view.GroupOffset{Topic: "sensors", Partition: 2, Committed: 1, End: -1, Lag: -1})
 }

@@ -2,7 +2,11 @@
 
 package console
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/quorate/quorate/test/must"
+)
 
 // It runs last, because the cluster takes a while to recover. Without a leader, no broker is fenced, so the pages keep
 // being told that the frozen node serves.
@@ -12,8 +16,8 @@ func TestWithoutAMajority(t *testing.T) {
 	c := nodeDown(t)
 	b := visit(t, admin, "")
 	thaw, err := c.Node(2).Freeze()
-	must(t, err)
-	t.Cleanup(func() { must(t, thaw()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, thaw()) })
 	b.Reload("The cluster has no leader")
 	b.Reload("broker 2 is unreachable")
 	b.Check("overview-no-majority")

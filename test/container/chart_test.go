@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -55,7 +56,7 @@ func TestChartIsValid(t *testing.T) {
 		write(t, file, values)
 		run(t, "helm", "lint", "--strict", "--kube-version", kubernetesVersion, chart, "-f", file)
 		manifest, err := template(values)
-		must(t, err)
+		must.NoError(t, err)
 		if claim := ofKind(objectsIn(t, manifest), "StatefulSet")[0].Spec.VolumeClaimTemplates[0]; claim.APIVersion == "" || claim.Kind == "" {
 			t.Errorf("Argo CD would see a difference in the claim %+v", claim)
 		}
@@ -69,16 +70,16 @@ func TestChartAlerts(t *testing.T) {
 	need(t, "the chart's alerts", "helm")
 	t.Parallel()
 	manifest, err := template(everything)
-	must(t, err)
+	must.NoError(t, err)
 	var want struct{ Groups []any }
-	must(t, yaml.Unmarshal([]byte(read(t, repository+"/docs/operations/alerts.yaml")), &want))
+	must.NoError(t, yaml.Unmarshal([]byte(read(t, repository+"/docs/operations/alerts.yaml")), &want))
 	got := ofKind(objectsIn(t, manifest), "PrometheusRule")[0].Spec.Groups
 	if len(got) != len(want.Groups)+1 || fmt.Sprint(got[:len(want.Groups)]) != fmt.Sprint(want.Groups) {
 		t.Errorf("the chart's alerts differ from alerts.yaml; run make generate:\n%v", got)
 	}
 	need(t, "the chart's own alert", "promtool")
 	rules, err := yaml.Marshal(map[string]any{"groups": got})
-	must(t, err)
+	must.NoError(t, err)
 	dir := t.TempDir()
 	write(t, dir+"/rules.yaml", string(rules))
 	write(t, dir+"/test.yaml", `{rule_files: [rules.yaml], tests: [{interval: 1m,
@@ -141,9 +142,9 @@ func TestChartWithSecrets(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
 	certificates, err := lab.NewCertificates(t.TempDir())
-	must(t, err)
+	must.NoError(t, err)
 	for secret, names := range map[string][]string{"nodes": {"*." + podsDomain, serviceHost}, "public": {"kafka.example"}} {
-		must(t, certificates.Issue(secret, names...))
+		must.NoError(t, certificates.Issue(secret, names...))
 		p.mount(secret, map[string]string{"ca.crt": read(t, certificates.CA()), "tls.crt": read(t, certificates.Cert(secret)), "tls.key": read(t, certificates.Key(secret))})
 	}
 	p.mount("admin", map[string]string{"password": "correct horse"})
@@ -179,7 +180,7 @@ func TestChartGrows(t *testing.T) {
 	last.must(t, "topic", "reassign", "--from", "1", "--to", "2", "--wait")
 
 	p.delete(0)
-	must(t, os.RemoveAll(p.volumes[p.all[0].names[0]]))
+	must.NoError(t, os.RemoveAll(p.volumes[p.all[0].names[0]]))
 	delete(p.volumes, p.all[0].names[0])
 	// The name server learns of the others only after a while.
 	restore := p.network.hideNames()

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // client runs a quorate command somewhere.
@@ -49,7 +51,7 @@ func (w *network) inContainer(t *testing.T, bootstrap string) client {
 func (c client) must(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := c(args...)
-	must(t, err)
+	must.NoError(t, err)
 	return out
 }
 
@@ -136,6 +138,6 @@ func (w *network) get(url string, change ...func(*http.Request)) (string, error)
 func wantConsole(t *testing.T, w *network, address, name string) {
 	t.Helper()
 	page, err := w.get("http://"+address+"/topics", func(r *http.Request) { r.Host = name + ":9644" })
-	must(t, err)
+	must.NoError(t, err)
 	wantIn(t, "the console", page, "orders")
 }

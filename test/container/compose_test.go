@@ -13,6 +13,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // compose reads a file with Docker Compose's own loader, and returns its services in the order of their names. Their
@@ -20,9 +21,9 @@ import (
 func (w *network) compose(t *testing.T, file string, env ...string) (all []*container) {
 	t.Helper()
 	options, err := cli.NewProjectOptions([]string{file}, cli.WithEnv(env))
-	must(t, err)
+	must.NoError(t, err)
 	project, err := options.LoadProject(t.Context())
-	must(t, err)
+	must.NoError(t, err)
 	for _, name := range project.ServiceNames() {
 		s := project.Services[name]
 		c := w.container(t, name)
@@ -46,7 +47,7 @@ func (w *network) compose(t *testing.T, file string, env ...string) (all []*cont
 		}
 		for _, p := range s.Ports {
 			published, err := strconv.Atoi(p.Published)
-			must(t, err)
+			must.NoError(t, err)
 			w.publish(t, published, name, int(p.Target))
 		}
 		all = append(all, c)
@@ -145,8 +146,8 @@ func TestKafkaVariablesForSecurity(t *testing.T) {
 	t.Parallel()
 	secrets := publicDir(t)
 	certificates, err := lab.NewCertificates(t.TempDir())
-	must(t, err)
-	must(t, certificates.Issue("kafka"))
+	must.NoError(t, err)
+	must.NoError(t, certificates.Issue("kafka"))
 	write(t, filepath.Join(secrets, "kafka.pem"), read(t, certificates.Key("kafka"))+read(t, certificates.Cert("kafka")))
 	write(t, filepath.Join(secrets, "password"), "correct horse\n")
 	w := newNetwork(t)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // container is a container with a read-only root file system and no capabilities. It can be started again; it then
@@ -52,7 +53,7 @@ func (c *container) addVolume(path string) { c.mountEmpty(path, publicDir(c.t)) 
 func (c *container) addAnonymousVolume(path string) {
 	c.t.Helper()
 	dir := filepath.Join(publicDir(c.t), "volumes", fmt.Sprintf("%064x", containers.Add(1)), "_data")
-	must(c.t, os.MkdirAll(dir, 0o755))
+	must.NoError(c.t, os.MkdirAll(dir, 0o755))
 	c.mountEmpty(path, dir)
 }
 
@@ -60,8 +61,8 @@ func (c *container) mountEmpty(path, dir string) {
 	c.t.Helper()
 	var s syscall.Stat_t
 	if syscall.Stat(filepath.Join(c.image.root, path), &s) == nil {
-		must(c.t, os.Chown(dir, int(s.Uid), int(s.Gid)))
-		must(c.t, syscall.Chmod(dir, s.Mode))
+		must.NoError(c.t, os.Chown(dir, int(s.Uid), int(s.Gid)))
+		must.NoError(c.t, syscall.Chmod(dir, s.Mode))
 	}
 	c.volumes[path] = dir
 }
@@ -81,12 +82,12 @@ func (c *container) start() {
 	n, c.address = c.network.attach(t, c.names)
 	write(t, filepath.Join(c.bundle, "config.json"), c.spec(n))
 	log, err := os.Create(filepath.Join(c.bundle, "log"))
-	must(t, err)
+	must.NoError(t, err)
 	defer log.Close()
 	runtime, exited := c.runc("run", "--bundle", c.bundle, c.id), make(chan struct{})
 	runtime.Stdout, runtime.Stderr = log, log
 	runtime.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM} // runc passes it on
-	must(t, runtime.Start())
+	must.NoError(t, runtime.Start())
 	c.runtime, c.exited = runtime, exited
 	go func() {
 		runtime.Wait()
@@ -116,10 +117,10 @@ func (c *container) spec(n namespace) string {
 		Process, Linux json.RawMessage
 		Mounts         []map[string]any
 	}
-	must(t, json.Unmarshal(c.image.spec, &file))
-	must(t, json.Unmarshal(c.image.spec, &parts))
-	must(t, json.Unmarshal(parts.Process, &process))
-	must(t, json.Unmarshal(parts.Linux, &linux))
+	must.NoError(t, json.Unmarshal(c.image.spec, &file))
+	must.NoError(t, json.Unmarshal(c.image.spec, &parts))
+	must.NoError(t, json.Unmarshal(parts.Process, &process))
+	must.NoError(t, json.Unmarshal(parts.Linux, &linux))
 
 	process["terminal"], process["capabilities"], process["rlimits"] = false, map[string]any{}, nil
 	process["env"] = slices.Concat(c.image.config.Env, c.env)
@@ -145,7 +146,7 @@ func (c *container) spec(n namespace) string {
 	file["process"], file["linux"], file["mounts"], file["hostname"] = process, linux, mounts, c.names[0]
 	file["root"] = map[string]any{"path": c.image.root, "readonly": true}
 	content, err := json.Marshal(file)
-	must(t, err)
+	must.NoError(t, err)
 	return string(content)
 }
 
@@ -205,7 +206,7 @@ func stop(all ...*container) {
 	for _, c := range all {
 		c.t.Helper()
 		_, err := output(c.runc("kill", c.id, c.image.config.StopSignal))
-		must(c.t, err)
+		must.NoError(c.t, err)
 	}
 	for _, c := range all {
 		if code := c.wait(); code != 0 || !strings.Contains(c.log(), "msg=stopped") {

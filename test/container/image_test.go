@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // Without arguments or variables, the image is a node that clients reach through published ports.
@@ -32,7 +34,7 @@ func TestDefaultNode(t *testing.T) {
 	wantIn(t, "the check", client(node.quorate).must(t, "config", "validate"), "is valid: node 1")
 
 	var s syscall.Stat_t
-	must(t, syscall.Stat(filepath.Join(node.volumes["/var/lib/quorate"], "meta.properties"), &s))
+	must.NoError(t, syscall.Stat(filepath.Join(node.volumes["/var/lib/quorate"], "meta.properties"), &s))
 	if s.Uid == 0 || len(node.volumes) != 1 {
 		t.Errorf("the node runs as user %d, with the volumes %v", s.Uid, node.volumes)
 	}
@@ -125,7 +127,7 @@ func TestMistakesAreExplained(t *testing.T) {
 			c.env = []string{"KAFKA_LOG_DIRS=/var/lib/kafka/data", "CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk"}
 			dir := c.volumes["/var/lib/kafka/data"]
 			write(t, filepath.Join(dir, "meta.properties"), "#\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\ndirectory.id=J8aAPcfLQt2bqs1JT_rMgQ\nnode.id=1\nversion=1\n")
-			must(t, os.Mkdir(filepath.Join(dir, "__cluster_metadata-0"), 0o777))
+			must.NoError(t, os.Mkdir(filepath.Join(dir, "__cluster_metadata-0"), 0o777))
 		}, 78, "belongs to Apache Kafka"},
 	} {
 		c := w.container(t, "kafka")

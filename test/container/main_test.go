@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -79,7 +80,7 @@ func theImage(t *testing.T) *image {
 	}
 	need(t, "the container image", "make", "skopeo", "umoci", "runc", "ip")
 	img, err := makeImage()
-	must(t, err)
+	must.NoError(t, err)
 	return img
 }
 
@@ -129,7 +130,7 @@ func output(cmd *exec.Cmd) (string, error) {
 func run(t *testing.T, program string, args ...string) string {
 	t.Helper()
 	out, err := output(exec.Command(program, args...))
-	must(t, err)
+	must.NoError(t, err)
 	return out
 }
 
@@ -138,7 +139,7 @@ func eventually(t *testing.T, what string, step func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*30*time.Second)
 	defer cancel()
-	must(t, lab.Await(ctx, what, func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, what, func(ctx context.Context) (bool, string) {
 		err := step()
 		if err != nil { // steps start processes, which would take the nodes' CPU time
 			select {
@@ -150,23 +151,16 @@ func eventually(t *testing.T, what string, step func() error) {
 	}))
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func write(t *testing.T, path, content string) {
 	t.Helper()
-	must(t, os.WriteFile(path, []byte(content), 0o644))
-	must(t, os.Chmod(path, 0o644)) // for the image's user, whatever the umask
+	must.NoError(t, os.WriteFile(path, []byte(content), 0o644))
+	must.NoError(t, os.Chmod(path, 0o644)) // for the image's user, whatever the umask
 }
 
 func read(t *testing.T, path string) string {
 	t.Helper()
 	content, err := os.ReadFile(path)
-	must(t, err)
+	must.NoError(t, err)
 	return string(content)
 }
 
@@ -174,7 +168,7 @@ func read(t *testing.T, path string) string {
 func publicDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	must(t, os.Chmod(dir, 0o755))
+	must.NoError(t, os.Chmod(dir, 0o755))
 	return dir
 }
 

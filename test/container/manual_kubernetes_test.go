@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // withAPIServer gives a machine a Kubernetes API server without nodes, a registry, and the files of a secure cluster.
@@ -16,8 +17,8 @@ func (m *machine) withAPIServer() {
 	t := m.t
 	dir := t.TempDir()
 	certificates, err := lab.NewCertificates(dir)
-	must(t, err)
-	must(t, certificates.Issue("api", "*.quorate-nodes.default.svc.cluster.local", "quorate.default.svc.cluster.local"))
+	must.NoError(t, err)
+	must.NoError(t, certificates.Issue("api", "*.quorate-nodes.default.svc.cluster.local", "quorate.default.svc.cluster.local"))
 	cert, key := certificates.Cert("api"), certificates.Key("api")
 	for name, content := range map[string]string{"ca.crt": read(t, certificates.CA()), "tls.crt": read(t, cert), "tls.key": read(t, key), "password": "correct horse\n"} {
 		write(t, filepath.Join(m.dir, name), content)
@@ -46,7 +47,7 @@ func (p *pods) follow(m *machine, script string) (out string) {
 		switch {
 		case inPod:
 			text, err := p.all[0].exec(strings.Fields(command)...)
-			must(p.t, err)
+			must.NoError(p.t, err)
 			out += text
 		case strings.HasPrefix(line, "kubectl rollout status"): // apply has waited
 			m.run(strings.Replace(line, "rollout status", "get", 1))
@@ -68,7 +69,7 @@ func (p *pods) mountSecrets(m *machine) {
 			Data     map[string][]byte
 		}
 	}
-	must(p.t, json.Unmarshal([]byte(m.run("kubectl get secrets --field-selector type=Opaque -o json")), &secrets))
+	must.NoError(p.t, json.Unmarshal([]byte(m.run("kubectl get secrets --field-selector type=Opaque -o json")), &secrets))
 	for _, s := range secrets.Items {
 		files := map[string]string{}
 		for name, content := range s.Data {

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 var codeBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
@@ -45,7 +47,7 @@ func (m *machine) try(script string) (string, error) { return m.host.output(m.co
 func (m *machine) run(script string) string {
 	m.t.Helper()
 	out, err := m.try(script)
-	must(m.t, err)
+	must.NoError(m.t, err)
 	return out
 }
 
@@ -63,7 +65,7 @@ func (m *machine) serve(server, ready string) {
 	log := filepath.Join(m.t.TempDir(), "log")
 	cmd := m.command("exec " + server + " >" + log + " 2>&1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(m.t, m.host.Do(cmd.Start))
+	must.NoError(m.t, m.host.Do(cmd.Start))
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
 	m.t.Cleanup(func() {
@@ -84,13 +86,13 @@ func (m *machine) serve(server, ready string) {
 func (m *machine) withPodman() string {
 	t := m.t
 	dir, err := os.MkdirTemp("", "podman") // short enough for sockets
-	must(t, err)
-	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, os.RemoveAll(dir)) })
 	write(t, dir+"/containers.conf", fmt.Sprintf("[containers]\ndefault_ulimits = []\n[engine]\nruntime = 'runc'\ncgroup_manager = 'cgroupfs'\n"+
 		"events_logger = 'file'\ntmp_dir = '%s/tmp'\n[network]\nnetwork_backend = 'netavark'\nnetwork_config_dir = '%[1]s/networks'\n", dir))
 	write(t, dir+"/storage.conf", fmt.Sprintf("[storage]\ndriver = 'vfs'\ngraphroot = '%s/root'\nrunroot = '%[1]s/run'\n", dir))
 	goEnv := strings.Fields(run(t, "go", "env", "GOROOT", "GOMODCACHE", "GOCACHE"))
-	must(t, os.WriteFile(dir+"/docker", fmt.Appendf(nil, `#!/bin/sh
+	must.NoError(t, os.WriteFile(dir+"/docker", fmt.Appendf(nil, `#!/bin/sh
 case $1 in
   compose) shift; DOCKER_HOST=unix://%s/socket exec docker-compose "$@" ;;
   build) shift; exec podman build --format docker --pull-never --network none --ulimit nofile=4096:4096 --ulimit nproc=4096:4096 \
@@ -134,9 +136,9 @@ func TestManualOnContainers(t *testing.T) {
 
 	m.run("docker untag quorate:latest\n" + build + "docker save -q -o built.tar quorate")
 	made, err := unpack("oci-archive:"+m.dir+"/bin/quorate-image.tar", t.TempDir())
-	must(t, err)
+	must.NoError(t, err)
 	built, err := unpack("docker-archive:"+m.dir+"/built.tar", t.TempDir())
-	must(t, err)
+	must.NoError(t, err)
 	delete(built.config.Labels, "io.buildah.version")
 	if diff := cmp.Diff(made.config, built.config); diff != "" {
 		t.Errorf("the Dockerfile's settings differ (-make +Dockerfile):\n%s", diff)

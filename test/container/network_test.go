@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/netns"
 )
 
@@ -26,7 +27,7 @@ type namespace struct{ *netns.Namespace }
 func newNamespace(t *testing.T) namespace {
 	t.Helper()
 	n, err := netns.New()
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { n.Close() })
 	return namespace{n}
 }
@@ -67,9 +68,9 @@ type network struct {
 func newNetwork(t *testing.T) *network {
 	t.Helper()
 	w := &network{host: newNamespace(t), last: gateway, names: map[netip.Addr][]string{}}
-	must(t, w.host.AddBridge(bridge, gateway))
+	must.NoError(t, w.host.AddBridge(bridge, gateway))
 	var socket net.PacketConn
-	must(t, w.host.Do(func() (err error) {
+	must.NoError(t, w.host.Do(func() (err error) {
 		socket, err = net.ListenPacket("udp", gateway.String()+":53")
 		return err
 	}))
@@ -87,7 +88,7 @@ func (w *network) attach(t *testing.T, names []string) (namespace, netip.Addr) {
 	w.names[address] = names
 	w.mu.Unlock()
 	n := newNamespace(t)
-	must(t, w.host.Attach(bridge, n.Namespace, address))
+	must.NoError(t, w.host.Attach(bridge, n.Namespace, address))
 	return n, address
 }
 
@@ -97,7 +98,7 @@ func (w *network) detach(t *testing.T, address netip.Addr) {
 	w.mu.Lock()
 	delete(w.names, address)
 	w.mu.Unlock()
-	must(t, w.host.Detach(address))
+	must.NoError(t, w.host.Detach(address))
 }
 
 // hideNames makes no name resolve until restore is called.
@@ -150,7 +151,7 @@ func (w *network) serveNames(socket net.PacketConn) {
 func (w *network) publish(t *testing.T, published int, name string, target int) {
 	t.Helper()
 	var socket net.Listener
-	must(t, w.host.Do(func() (err error) {
+	must.NoError(t, w.host.Do(func() (err error) {
 		socket, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", published))
 		return err
 	}))

@@ -17,6 +17,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -106,11 +108,11 @@ func objectsIn(t *testing.T, manifest string) (all []object) {
 		if errors.Is(err, io.EOF) {
 			return all
 		}
-		must(t, err)
+		must.NoError(t, err)
 		text, err := json.Marshal(tree) // whose decoder matches names in any case
-		must(t, err)
+		must.NoError(t, err)
 		var o object
-		must(t, json.Unmarshal(text, &o))
+		must.NoError(t, json.Unmarshal(text, &o))
 		all = append(all, o)
 	}
 }
@@ -147,15 +149,15 @@ func (p *pods) mount(name string, files map[string]string) {
 	}
 	dir := p.files[name]
 	fresh, err := os.MkdirTemp(dir, "..version")
-	must(t, errors.Join(err, os.Chmod(fresh, 0o755)))
+	must.NoError(t, errors.Join(err, os.Chmod(fresh, 0o755)))
 	for file, content := range files {
 		write(t, filepath.Join(fresh, file), content)
 		if err := os.Symlink("..data/"+file, filepath.Join(dir, file)); !errors.Is(err, os.ErrExist) {
-			must(t, err)
+			must.NoError(t, err)
 		}
 	}
-	must(t, os.Symlink(filepath.Base(fresh), dir+"/..new"))
-	must(t, os.Rename(dir+"/..new", dir+"/..data"))
+	must.NoError(t, os.Symlink(filepath.Base(fresh), dir+"/..new"))
+	must.NoError(t, os.Rename(dir+"/..new", dir+"/..data"))
 	run(t, "find", dir, "-xtype", "l", "-delete") // the files that are gone
 }
 
@@ -163,7 +165,7 @@ func (p *pods) mount(name string, files map[string]string) {
 func (p *pods) upgrade(values string) (replaced int) {
 	p.t.Helper()
 	manifest, err := template(values)
-	must(p.t, err)
+	must.NoError(p.t, err)
 	return p.apply(manifest)
 }
 
@@ -201,7 +203,7 @@ func (p *pods) apply(manifest string) (replaced int) {
 		t.Fatalf("Kubernetes would refuse to change the selector %v to %v", old.Spec.Selector, p.set.Spec.Selector)
 	}
 	if running > 0 {
-		must(t, p.runHook(objects))
+		must.NoError(t, p.runHook(objects))
 	}
 	p.mountConfigs(objects, false)
 	for ; len(p.all) > running; p.all = p.all[:len(p.all)-1] {
@@ -228,7 +230,7 @@ func (p *pods) apply(manifest string) (replaced int) {
 func (p *pods) delete(index int) {
 	p.t.Helper()
 	_, err := p.all[index].exec(p.set.Spec.Template.Spec.Containers[0].Lifecycle.PreStop.Exec.Command...)
-	must(p.t, err)
+	must.NoError(p.t, err)
 	stop(p.all[index])
 }
 
@@ -292,11 +294,11 @@ func (p *pods) launch(c *container, pod podTemplate, fields, sources map[string]
 func (p *pods) claim(pod string) string {
 	if p.volumes[pod] == "" {
 		p.volumes[pod] = p.t.TempDir()
-		must(p.t, os.Mkdir(filepath.Join(p.volumes[pod], "lost+found"), 0o700))
+		must.NoError(p.t, os.Mkdir(filepath.Join(p.volumes[pod], "lost+found"), 0o700))
 	}
 	dir, ids := p.volumes[pod], p.set.Spec.Template.Spec.SecurityContext
 	var top syscall.Stat_t
-	must(p.t, syscall.Stat(dir, &top))
+	must.NoError(p.t, syscall.Stat(dir, &top))
 	if ids.FSGroupChangePolicy != "OnRootMismatch" || int(top.Gid) != ids.FSGroup {
 		shell(p.t, dir, fmt.Sprintf("chgrp -R %d . && chmod -R g+rwX . && find . -type d -exec chmod g+s {} +", ids.FSGroup))
 	}

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // checkout copies the repository's files, so that a test can build in it. With the umask it differs from the original
@@ -30,7 +32,7 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 	cmd := exec.Command("bash", "-e", "-o", "pipefail", "-c", script)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
 	out, err := output(cmd)
-	must(t, err)
+	must.NoError(t, err)
 	return out
 }
 
@@ -67,7 +69,7 @@ func TestRelease(t *testing.T) {
 		Metadata   struct{ Component struct{ Version string } }
 		Components []struct{ Name, Version string }
 	}
-	must(t, json.Unmarshal([]byte(read(t, dir+"/quorate-v1.2.3.cdx.json")), &bom))
+	must.NoError(t, json.Unmarshal([]byte(read(t, dir+"/quorate-v1.2.3.cdx.json")), &bom))
 	if got := bom.Metadata.Component.Version; got != "v1.2.3" {
 		t.Errorf("the bill of materials is for %q", got)
 	}
@@ -75,7 +77,7 @@ func TestRelease(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "quorate")
 		shell(t, dir, script+" >"+file+" && chmod +x "+file)
 		info, err := buildinfo.ReadFile(file)
-		must(t, err)
+		must.NoError(t, err)
 		goos, goarch, _ := strings.Cut(at[0], "/")
 		wantIn(t, at[1], info.String(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0")
 		if goos == runtime.GOOS && goarch == runtime.GOARCH {

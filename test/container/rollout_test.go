@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 const secured = "tls: {secret: nodes}\nauth: {secret: admin}\n"
@@ -16,8 +17,8 @@ const secured = "tls: {secret: nodes}\nauth: {secret: admin}\n"
 func (p *pods) addSecrets() {
 	t := p.t
 	c, err := lab.NewCertificates(t.TempDir())
-	must(t, err)
-	must(t, c.Issue("nodes", "*."+podsDomain, serviceHost))
+	must.NoError(t, err)
+	must.NoError(t, c.Issue("nodes", "*."+podsDomain, serviceHost))
 	p.mount("nodes", map[string]string{"ca.crt": read(t, c.CA()), "tls.crt": read(t, c.Cert("nodes")), "tls.key": read(t, c.Key("nodes"))})
 	p.mount("admin", map[string]string{"password": "correct horse"})
 }
@@ -25,7 +26,7 @@ func (p *pods) addSecrets() {
 func rendered(t *testing.T, values string, flags ...string) []object {
 	t.Helper()
 	manifest, err := template(values, flags...)
-	must(t, err)
+	must.NoError(t, err)
 	return objectsIn(t, manifest)
 }
 
@@ -33,7 +34,7 @@ func rendered(t *testing.T, values string, flags ...string) []object {
 func TestHookRefusesHarmfulUpgrades(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
-	must(t, p.runHook(rendered(t, secured))) // the first sync may be what creates the secrets
+	must.NoError(t, p.runHook(rendered(t, secured))) // the first sync may be what creates the secrets
 	p.addSecrets()
 	const five = secured + "replicas: 5\n"
 	for running, upgrades := range map[string]map[string]string{

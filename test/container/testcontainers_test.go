@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -24,9 +26,9 @@ func TestTestcontainers(t *testing.T) {
 	img := theImage(t)
 	need(t, "Testcontainers", "podman", "iptables")
 	installed, err := filepath.Abs(repository + "/bin/testcontainers")
-	must(t, err)
+	must.NoError(t, err)
 	sources, err := filepath.Abs(programs)
-	must(t, err)
+	must.NoError(t, err)
 	m := &machine{t: t, dir: t.TempDir(), host: newNamespace(t)}
 	socket := m.withPodman()
 	m.run("docker load -i " + img.archive + " && docker tag quorate:latest quorate:7.0.0")
@@ -36,7 +38,7 @@ func TestTestcontainers(t *testing.T) {
 	check := func(t *testing.T, command, want string) {
 		t.Helper()
 		got, err := m.try(command)
-		must(t, err)
+		must.NoError(t, err)
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -51,7 +53,7 @@ func TestTestcontainers(t *testing.T) {
 
 	t.Run("go", func(t *testing.T) {
 		_, err := output(exec.Command("go", "-C", sources+"/go", "build", "-buildvcs=false", "-o", m.dir+"/roundtrip", "."))
-		must(t, err)
+		must.NoError(t, err)
 		check(t, "./roundtrip", consumed+"stopped with 0\n")
 	})
 	t.Run("java", func(t *testing.T) {

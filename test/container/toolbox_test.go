@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 const kafkaReady = "Transitioning from RECOVERY to RUNNING"
@@ -66,13 +68,13 @@ func TestKafkaScripts(t *testing.T) {
 		{"kafka-console-producer.sh" + at, "use quorate produce\n2\n"},
 	} {
 		got, err := node.exec("/bin/sh", "-c", "{ "+tt.script+"; } 2>&1; echo $?")
-		must(t, err)
+		must.NoError(t, err)
 		if !strings.HasSuffix("\n"+got, tt.want) || len(tt.want) == 2 && got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.script, got, tt.want)
 		}
 	}
 	links, err := os.ReadDir(filepath.Join(node.image.root, "usr/bin"))
-	must(t, err)
+	must.NoError(t, err)
 	for _, link := range links {
 		if name := link.Name(); link.Type() == os.ModeSymlink && name != "quorate-entrypoint" {
 			if _, err := node.exec(name, "--unheard-of"); err == nil || !strings.Contains(err.Error(), "exit status 2\n"+name+": ") || !strings.Contains(err.Error(), "Quorate's image") {
@@ -103,8 +105,8 @@ func TestStartScripts(t *testing.T) {
 			w.publish(t, 40123, "kafka", 9092)
 			file := filepath.Join(node.volumes["/tmp"], "start")
 			write(t, file+".new", "#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://127.0.0.1:40123\n"+script+"\n")
-			must(t, os.Chmod(file+".new", 0o755))
-			must(t, os.Rename(file+".new", file))
+			must.NoError(t, os.Chmod(file+".new", 0o755))
+			must.NoError(t, os.Rename(file+".new", file))
 			eventually(t, "Kafka's log line", func() error {
 				node.mustRun()
 				if !strings.Contains(node.log(), kafkaReady) {
@@ -116,7 +118,7 @@ func TestStartScripts(t *testing.T) {
 			host.must(t, "topic", "create", "first") // without a retry: the line means that the node is ready
 			roundTrip(t, 1, host)
 			_, err := output(node.runc("kill", node.id, "SIGTERM"))
-			must(t, err)
+			must.NoError(t, err)
 			node.wait()
 			wantIn(t, "the log", node.log(), "msg=stopped")
 		})

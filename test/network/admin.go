@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // Brokers are the client addresses of a cluster of Quorate or Apache Kafka, by ascending id.
@@ -40,7 +40,7 @@ func retry(ctx context.Context, what string, seeds []string, step func(context.C
 		if err == nil {
 			return true, ""
 		}
-		if load.Pause(outer, retryPause) == nil || last == nil { // the last failure says more than the timeout
+		if sleep.For(outer, retryPause) || last == nil { // the last failure says more than the timeout
 			last = err
 		}
 		return false, last.Error()

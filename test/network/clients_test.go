@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -64,13 +65,13 @@ func startFranz(t *testing.T, p plan) application {
 	f := &franz{plan: p, producers: map[string]*lab.Workload{}, consumers: map[string]*lab.Consumers{}}
 	for _, topic := range p.topics {
 		w, err := lab.StartLoad(t.Context(), load.Config{Bootstrap: p.brokers, Topic: topic, Partitions: Nodes, Rate: rate, Padding: padding, Patient: true})
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(func() { w.Stop(t.Context()) }) // closes the clients after a failure
 		f.producers[topic] = w
 	}
 	for group, topic := range p.groups() {
 		c, err := lab.StartConsumers(t.Context(), p.brokers, group, topic, 1)
-		must(t, err)
+		must.NoError(t, err)
 		f.consumers[group] = c
 	}
 	return f

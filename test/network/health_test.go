@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // awaitNotReady waits for a refusal. A probe that merely times out does not count.
@@ -52,7 +52,7 @@ func (s *scene) awaitHealth(ctx context.Context, what string, ok func(report) bo
 		if json.Unmarshal([]byte(out), &r) == nil && ok(r) {
 			return true, ""
 		}
-		if load.Pause(ctx, healthPause) == nil { // the last report says more than the timeout
+		if sleep.For(ctx, healthPause) { // the last report says more than the timeout
 			seen = fmt.Sprint(strings.Join(strings.Fields(out), " "), errs, err)
 		}
 		return false, seen

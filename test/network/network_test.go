@@ -17,7 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -67,8 +68,8 @@ func (s *scene) play(t *testing.T, faults []Fault) {
 		}
 	}
 	ctx := within(t, time.Minute)
-	must(t, s.each(func(a application) error { return a.finish(ctx) }))
-	must(t, s.cluster.AwaitSameLogs(ctx, s.topics...))
+	must.NoError(t, s.each(func(a application) error { return a.finish(ctx) }))
+	must.NoError(t, s.cluster.AwaitSameLogs(ctx, s.topics...))
 }
 
 // A scene is a cluster with applications.
@@ -91,19 +92,19 @@ const offsetsTopic = "__consumer_offsets"
 func newScene(t *testing.T, backend string) *scene {
 	ctx := within(t, time.Minute)
 	lan, err := site.NewLAN()
-	must(t, err)
-	t.Cleanup(func() { must(t, lan.Close()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, lan.Close()) })
 	c, err := lab.New(lab.Options{Binary: binary, Dir: t.ArtifactDir(), Backend: backend, Nodes: Nodes, Hosts: lan.Hosts(), Kafka: map[string]any{
 		"default.replication.factor": Nodes, "offsets.topic.num.partitions": Nodes, "group.initial.rebalance.delay.ms": 0,
 	}})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(60))
 		}
-		must(t, c.Close())
+		must.NoError(t, c.Close())
 	})
-	must(t, lan.Start(ctx, c))
+	must.NoError(t, lan.Start(ctx, c))
 	s := &scene{lan: lan, cluster: c, brokers: c.Bootstrap()}
 	mechanisms := []string{lab.ISR, backend}
 	for _, library := range []struct {
@@ -112,14 +113,14 @@ func newScene(t *testing.T, backend string) *scene {
 	}{{"java", startJava}, {"librdkafka", startLibrdkafka}, {"franz-go", startFranz}} {
 		p := newPlan(library.name, s.brokers, mechanisms)
 		for i, topic := range p.topics {
-			must(t, c.CreateTopic(ctx, c.Node(1), topic, Nodes, Nodes, map[string]*string{lab.ReplicationSetting: &mechanisms[i]}))
+			must.NoError(t, c.CreateTopic(ctx, c.Node(1), topic, Nodes, Nodes, map[string]*string{lab.ReplicationSetting: &mechanisms[i]}))
 		}
 		s.topics = append(s.topics, p.topics...)
 		if a := library.start(t, p); a != nil {
 			s.applications = append(s.applications, running{p, a})
 		}
 	}
-	must(t, s.awaitProgress(ctx))
+	must.NoError(t, s.awaitProgress(ctx))
 	s.awaitWhole(ctx, t)
 	s.wantSpreadCoordinators(ctx, t)
 	return s
@@ -127,13 +128,13 @@ func newScene(t *testing.T, backend string) *scene {
 
 func (s *scene) wantSpreadCoordinators(ctx context.Context, t *testing.T) {
 	client, err := lab.Client(s.brokers...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	for _, a := range s.applications {
 		coordinators := map[int32]bool{}
 		for group := range a.groups() {
 			found := kadm.NewClient(client).FindGroupCoordinators(ctx, group)
-			must(t, found.Error())
+			must.NoError(t, found.Error())
 			coordinators[found[group].NodeID] = true
 		}
 		if len(coordinators) != Nodes {
@@ -164,11 +165,11 @@ func (s *scene) awaitProgress(ctx context.Context) error {
 // awaitWhole waits until the cluster is healthy, and each node leads a partition of every topic.
 func (s *scene) awaitWhole(ctx context.Context, t *testing.T) {
 	t.Helper()
-	must(t, s.cluster.AwaitWell(ctx))
-	must(t, s.cluster.AwaitSettled(ctx, s.topics...))
-	must(t, s.brokers.AwaitSpread(ctx, append(slices.Clone(s.topics), offsetsTopic)...))
-	must(t, s.awaitHealth(ctx, "no cause", func(r report) bool { return r.Healthy && len(r.Causes) == 0 }))
-	must(t, s.awaitProgress(ctx))
+	must.NoError(t, s.cluster.AwaitWell(ctx))
+	must.NoError(t, s.cluster.AwaitSettled(ctx, s.topics...))
+	must.NoError(t, s.brokers.AwaitSpread(ctx, append(slices.Clone(s.topics), offsetsTopic)...))
+	must.NoError(t, s.awaitHealth(ctx, "no cause", func(r report) bool { return r.Healthy && len(r.Causes) == 0 }))
+	must.NoError(t, s.awaitProgress(ctx))
 }
 
 // slowest describes the slowest acknowledgements since the last call.
@@ -186,13 +187,13 @@ func (s *scene) slowest() string {
 func (s *scene) endure(t *testing.T, f Fault) {
 	ctx := within(t, 20*time.Second+*hold)
 	controller, err := s.brokers.Controller(ctx)
-	must(t, err)
+	must.NoError(t, err)
 	roles, created := f.Cast(controller, s.lastVictim), f.String()
 	s.lastVictim = roles.Victim
 	began := time.Now()
 	step := func(what string, err error) {
 		t.Helper()
-		must(t, err)
+		must.NoError(t, err)
 		t.Logf("%s, after %.1f s: %s", time.Now().Format(time.TimeOnly), time.Since(began).Seconds(), what)
 	}
 	s.slowest()
@@ -206,9 +207,9 @@ func (s *scene) endure(t *testing.T, f Fault) {
 	if f.Kind != Loss {
 		step("health names the cause", s.awaitCause(ctx, f.Kind, roles))
 	}
-	must(t, load.Pause(ctx, time.Until(began.Add(*hold))))
+	must.NoError(t, sleep.OrError(ctx, time.Until(began.Add(*hold))))
 	step("progress", s.awaitProgress(ctx))
-	must(t, s.cluster.Node(roles.Witness).AwaitReady(ctx))
+	must.NoError(t, s.cluster.Node(roles.Witness).AwaitReady(ctx))
 	t.Log("slowest acknowledgements:", s.slowest())
 
 	ctx = within(t, time.Minute)

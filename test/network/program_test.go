@@ -25,6 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // startLibrdkafka returns nil if the machine lacks the library.
@@ -41,7 +42,7 @@ func startLibrdkafka(t *testing.T, p plan) application {
 func startJava(t *testing.T, p plan) application {
 	jars := filepath.Join(cmp.Or(os.Getenv("QUORATE_JAVA_CLIENT"), "../compat/java/target/dependency"), "*")
 	found, err := filepath.Glob(jars)
-	must(t, err)
+	must.NoError(t, err)
 	if _, err := exec.LookPath("java"); err != nil || len(found) == 0 {
 		t.Log("SKIPPED, and so not tested: the Java client; install it with: test/install.sh java:gate")
 		return nil
@@ -93,8 +94,8 @@ func startProgram(t *testing.T, p plan, name string, args ...string) *program {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stderr, cmd.SysProcAttr = &log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.StdoutPipe()
-	must(t, err)
-	must(t, cmd.Start())
+	must.NoError(t, err)
+	must.NoError(t, cmd.Start())
 	done := make(chan struct{})
 	a := &program{
 		plan: p, stop: func() { cancel(); <-done },

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 var seeds = flag.Int("seeds", 1, "look for each bug with the seeds from 1 to `n`")
@@ -37,7 +39,7 @@ var (
 //test:long -seeds=10
 func TestSimulatorFindsPlantedBugs(t *testing.T) {
 	binary, err := BuildSimulation(t.Context(), t.TempDir())
-	must(t, err)
+	must.NoError(t, err)
 	for _, b := range Bugs {
 		t.Run(b.Name, func(t *testing.T) {
 			var found []string
@@ -74,17 +76,10 @@ func TestSimulatorFindsPlantedBugs(t *testing.T) {
 
 func TestManualListsEveryBug(t *testing.T) {
 	page, err := os.ReadFile("../../docs/plugins/simulation.md")
-	must(t, err)
+	must.NoError(t, err)
 	for _, b := range Bugs {
 		if !regexp.MustCompile(`(?m)^\| ` + strings.ReplaceAll(b.Name, "-", "[- ]") + ` \|.*\| ` + b.Rules + ` \|`).Match(page) {
 			t.Errorf("the table lacks %s with the rules %s", b.Name, b.Rules)
 		}
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/quoratetest"
 )
 
@@ -41,13 +42,6 @@ func TestMain(m *testing.M) {
 }
 
 var backends = []string{quoratetest.EtcdRaft, quoratetest.HashicorpRaft}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func wantError(t *testing.T, err error, text string) {
 	t.Helper()
@@ -79,21 +73,21 @@ func startApp(t *testing.T, cfg quoratetest.Config) *app {
 func (a *app) client(opts ...kgo.Opt) *kgo.Client {
 	a.Helper()
 	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(a.Addrs()...), kgo.MetadataMinAge(50*time.Millisecond))...)
-	must(a.T, err)
+	must.NoError(a.T, err)
 	a.Cleanup(client.Close)
 	return client
 }
 
 func (a *app) write(value string) {
 	a.Helper()
-	must(a.T, a.producer.ProduceSync(a.ctx, kgo.StringRecord(value)).FirstErr())
+	must.NoError(a.T, a.producer.ProduceSync(a.ctx, kgo.StringRecord(value)).FirstErr())
 	a.written = append(a.written, value)
 }
 
 func (a *app) leader() *quoratetest.Node {
 	a.Helper()
 	n, err := a.Leader(a.ctx, "orders", 0)
-	must(a.T, err)
+	must.NoError(a.T, err)
 	return n
 }
 
@@ -104,7 +98,7 @@ func (a *app) verify() {
 	var read []string
 	for len(read) < len(a.written) {
 		fetches := consumer.PollFetches(a.ctx)
-		must(a.T, fetches.Err())
+		must.NoError(a.T, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) { read = append(read, string(r.Value)) })
 	}
 	if !slices.Equal(read, a.written) {
@@ -120,24 +114,24 @@ func TestSingleNode(t *testing.T) {
 			a := startApp(t, quoratetest.Config{Backend: backend, Log: &log})
 			node := a.Nodes()[0]
 			a.write("before")
-			must(t, node.Kill())
+			must.NoError(t, node.Kill())
 			wantError(t, a.WaitReady(a.ctx), "0 of 1 nodes are running")
-			must(t, node.Restart())
-			must(t, a.WaitReady(a.ctx))
+			must.NoError(t, node.Restart())
+			must.NoError(t, a.WaitReady(a.ctx))
 			a.write("after")
 			a.verify()
 
 			req, err := http.NewRequestWithContext(a.ctx, http.MethodGet, node.AdminURL()+"/readyz", nil)
-			must(t, err)
+			must.NoError(t, err)
 			req.Close = true
 			resp, err := http.DefaultClient.Do(req)
-			must(t, err)
+			must.NoError(t, err)
 			resp.Body.Close()
 			if resp.StatusCode != http.StatusOK {
 				t.Errorf("/readyz answers %s", resp.Status)
 			}
 
-			must(t, a.Close())
+			must.NoError(t, a.Close())
 			wantError(t, node.Restart(), "the cluster is closed")
 			if !strings.Contains(log.String(), "backend="+backend) {
 				t.Errorf("the log does not name %s:\n%s", backend, &log)
@@ -167,23 +161,23 @@ func TestApplicationSurvivesFaults(t *testing.T) {
 			t.Run(backend+"/"+mechanism, func(t *testing.T) {
 				a := startApp(t, quoratetest.Config{Nodes: 3, Backend: backend, Settings: map[string]string{"quorate.replication": mechanism}})
 				report, err := replication.Ask(a.ctx, a.producer, "orders")
-				must(t, err)
+				must.NoError(t, err)
 				if now := report.Topics["orders"].Of(0).Now; now != mechanism {
 					t.Fatalf("the topic starts on %s", now)
 				}
 				for _, fault := range faults {
 					a.write("before " + fault.name)
 					old := a.leader()
-					must(t, fault.do(old))
+					must.NoError(t, fault.do(old))
 					a.write("during " + fault.name)
 					if a.leader() == old {
 						t.Fatalf("node %d still leads after %s", old.ID(), fault.name)
 					}
-					must(t, a.WaitReady(a.ctx))
-					must(t, fault.repair(old))
-					must(t, a.WaitReady(a.ctx))
+					must.NoError(t, a.WaitReady(a.ctx))
+					must.NoError(t, fault.repair(old))
+					must.NoError(t, a.WaitReady(a.ctx))
 					topics, err := kadm.NewClient(a.client()).ListTopics(a.ctx, "orders")
-					must(t, err)
+					must.NoError(t, err)
 					if isr := topics["orders"].Partitions[0].ISR; len(isr) != 3 {
 						t.Fatalf("the cluster is ready after %s, but the ISR is %v", fault.name, isr)
 					}
@@ -218,7 +212,7 @@ func TestCutOffLeaderAcknowledgesNothing(t *testing.T) {
 			for _, n := range a.Nodes() {
 				n.Reconnect()
 			}
-			must(t, <-acknowledged)
+			must.NoError(t, <-acknowledged)
 			a.written = append(a.written, "during")
 			a.verify()
 		})
@@ -236,8 +230,8 @@ func TestOnlyStopHandsOver(t *testing.T) {
 			a := startApp(t, quoratetest.Config{Nodes: 3, Backend: quoratetest.HashicorpRaft, Log: &log})
 			leader := a.leader()
 			leader.CutOff()
-			must(t, end(leader))
-			must(t, a.Close())
+			must.NoError(t, end(leader))
+			must.NoError(t, a.Close())
 			if tried := strings.Contains(log.String(), "stopped without transferring leadership"); tried != (name == "stop") {
 				t.Errorf("tried to hand over: %v\n%s", tried, &log)
 			}
@@ -253,16 +247,16 @@ func TestRestartOfAllNodes(t *testing.T) {
 			a := startApp(t, quoratetest.Config{Nodes: 3, Backend: backend})
 			a.write("before")
 			for _, n := range a.Nodes() {
-				must(t, n.Kill())
+				must.NoError(t, n.Kill())
 			}
 			for _, n := range a.Nodes() { // stops that interrupt a start
-				must(t, n.Restart())
-				must(t, n.Kill())
+				must.NoError(t, n.Restart())
+				must.NoError(t, n.Kill())
 			}
 			for _, n := range a.Nodes() {
-				must(t, n.Restart())
+				must.NoError(t, n.Restart())
 			}
-			must(t, a.WaitReady(a.ctx))
+			must.NoError(t, a.WaitReady(a.ctx))
 			a.write("after")
 			a.verify()
 		})

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // connections returns a connection to each broker as alice. Requests on them are not retried, so
@@ -28,13 +29,13 @@ func (c *cluster) connections(t *testing.T) (all []*kgo.Broker) {
 
 func seesOrders(t *testing.T, b *kgo.Broker) bool {
 	resp, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}}).RequestWith(step(t), b)
-	must(t, err)
+	must.NoError(t, err)
 	return resp.Topics[0].ErrorCode == 0
 }
 
 func isThrottled(t *testing.T, b *kgo.Broker) bool {
 	resp, err := kmsg.NewPtrProduceRequest().RequestWith(step(t), b)
-	must(t, err)
+	must.NoError(t, err)
 	return resp.ThrottleMillis > 0
 }
 
@@ -42,7 +43,7 @@ func onEveryBroker(t *testing.T, brokers []*kgo.Broker, what string, probe func(
 	t.Helper()
 	begun := time.Now()
 	for i, b := range brokers {
-		must(t, lab.Await(step(t), what, func(context.Context) (bool, string) { return probe(t, b) == want, fmt.Sprint("not on broker ", i+1) }))
+		must.NoError(t, lab.Await(step(t), what, func(context.Context) (bool, string) { return probe(t, b) == want, fmt.Sprint("not on broker ", i+1) }))
 	}
 	t.Logf("%s: on every broker after %v", what, time.Since(begun).Round(time.Millisecond))
 }
@@ -88,11 +89,11 @@ func (c *cluster) restartOn(t *testing.T, backend string) {
 	for _, n := range c.Nodes() {
 		g.Go(func() error { return n.Stop(step(t)) })
 	}
-	must(t, g.Wait())
+	must.NoError(t, g.Wait())
 	if backend != c.Backend {
 		c.migrate(t, backend)
 	}
-	must(t, c.Start(step(t)))
+	must.NoError(t, c.Start(step(t)))
 	c.admin(t, "cluster", "health", "--wait")
 }
 

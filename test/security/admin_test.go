@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // startWithCertificatesOnly starts a node with ACLs and no passwords, whose super user is CN=root.
@@ -26,25 +27,25 @@ func startWithCertificatesOnly(t *testing.T, backend string) (n *lab.Node, dir s
 	c, err := lab.New(lab.Options{Binary: binary, Dir: t.TempDir(), Backend: backend, Nodes: 1, Kafka: section{
 		"authorizer.enable": true, "super.users": "User:CN=root",
 	}})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(15))
 		}
-		must(t, c.Close())
+		must.NoError(t, c.Close())
 	})
 	certificate := func(clientAuth string) section {
 		return section{"ca": dir + "/node-1/listener-ca.pem", "cert": dir + "/node-1/node.pem", "key": dir + "/node-1/node.key", "client_auth": clientAuth}
 	}
 	n = c.Node(1)
 	var file section
-	must(t, yaml.Unmarshal([]byte(read(t, n.ConfigFile())), &file))
+	must.NoError(t, yaml.Unmarshal([]byte(read(t, n.ConfigFile())), &file))
 	file["listeners"] = []section{{"name": "mutual", "bind": n.Client, "tls": certificate("require")}}
 	file["admin"] = section{"bind": n.Admin, "tls": certificate("request")}
 	content, err := yaml.Marshal(file)
-	must(t, err)
-	must(t, os.WriteFile(n.ConfigFile(), content, 0o600))
-	must(t, n.Start())
+	must.NoError(t, err)
+	must.NoError(t, os.WriteFile(n.ConfigFile(), content, 0o600))
+	must.NoError(t, n.Start())
 	return n, dir
 }
 
@@ -56,7 +57,7 @@ func TestAdminListenerObeysACLsWithCertificatesOnly(t *testing.T) {
 			root, bob := presenting(t, nobody, dir+"/root/client"), presenting(t, nobody, dir+"/bob/client")
 			ask := func(as *tls.Config, method, path string) string {
 				req, err := http.NewRequestWithContext(step(t), method, "https://"+n.Admin+path, http.NoBody)
-				must(t, err)
+				must.NoError(t, err)
 				resp, err := (&http.Transport{TLSClientConfig: as, DisableKeepAlives: true}).RoundTrip(req)
 				if err != nil {
 					return err.Error()
@@ -72,7 +73,7 @@ func TestAdminListenerObeysACLsWithCertificatesOnly(t *testing.T) {
 					}
 				}
 			}
-			must(t, lab.Await(step(t), "the node serves its metadata", func(context.Context) (bool, string) {
+			must.NoError(t, lab.Await(step(t), "the node serves its metadata", func(context.Context) (bool, string) {
 				got := ask(nobody, "GET", "/readyz") + ask(root, "GET", "/consensus/snapshot") + ask(bob, "GET", "/consensus")
 				return got == "200200403", got
 			}))

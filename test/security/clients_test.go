@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // attempt is a login as alice. If it succeeds, the client writes the value to each partition of
@@ -113,16 +115,16 @@ func (c *cluster) extraLogins(t *testing.T) (n float64) {
 	counters := regexp.MustCompile(`(?m)^quorate_(authentications|connections_accepted)_total\{kind="client",listener="sasl"(?:,result="ok")?\} (.*)$`)
 	for _, node := range c.Nodes() {
 		req, err := http.NewRequestWithContext(step(t), http.MethodGet, "http://"+node.Admin+"/metrics", nil)
-		must(t, err)
+		must.NoError(t, err)
 		req.SetBasicAuth("admin", strings.TrimSpace(read(t, c.file("right/admin/password"))))
 		resp, err := http.DefaultClient.Do(req)
-		must(t, err)
+		must.NoError(t, err)
 		page, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
-		must(t, err)
+		must.NoError(t, err)
 		for _, m := range counters.FindAllStringSubmatch(string(page), -1) {
 			value, err := strconv.ParseFloat(m[2], 64)
-			must(t, err)
+			must.NoError(t, err)
 			if m[1] != "authentications" {
 				value = -value
 			}

@@ -30,6 +30,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
+	"github.com/quorate/quorate/test/must"
 )
 
 type section = map[string]any
@@ -51,7 +52,7 @@ func newCluster(t *testing.T, backend string, session time.Duration) *cluster {
 	}))
 	t.Cleanup(provider.Close)
 	trusted := filepath.Join(t.TempDir(), "provider.pem")
-	must(t, os.WriteFile(trusted, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw}), 0o600))
+	must.NoError(t, os.WriteFile(trusted, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw}), 0o600))
 	nodes, err := lab.New(lab.Options{Binary: binary, Dir: dir, Env: []string{"SSL_CERT_FILE=" + trusted}, Backend: backend, Nodes: 3, ClusterTLS: true, Kafka: section{
 		"authorizer.enable": true, "super.users": "User:admin",
 		"ssl.principal.mapping.rules":        "RULE:^CN=(.*)$/$1/L",
@@ -60,23 +61,23 @@ func newCluster(t *testing.T, backend string, session time.Duration) *cluster {
 		"connections.max.reauth.ms":          session.Milliseconds(),
 		"broker.session.timeout.ms":          9000, // a starting JVM may take all CPUs
 	}})
-	must(t, err)
+	must.NoError(t, err)
 	reserved, err := ports.Reserve(3)
-	must(t, err)
+	must.NoError(t, err)
 	c := &cluster{Cluster: nodes}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(15))
 		}
-		must(t, c.Close())
-		must(t, reserved.Release())
+		must.NoError(t, c.Close())
+		must.NoError(t, reserved.Release())
 	})
 	for _, port := range reserved.Numbers {
 		c.mutual = append(c.mutual, fmt.Sprintf("127.0.0.1:%d", port))
 	}
 	writeCredentials(t, c.file("right"))
 	writeCredentials(t, c.file("wrong"))
-	must(t, os.WriteFile(c.file("wrong/alice/ca.pem"), []byte(read(t, c.file("right/alice/ca.pem"))), 0o600))
+	must.NoError(t, os.WriteFile(c.file("wrong/alice/ca.pem"), []byte(read(t, c.file("right/alice/ca.pem"))), 0o600))
 	c.secureConfigs(t)
 	return c
 }
@@ -84,7 +85,7 @@ func newCluster(t *testing.T, backend string, session time.Duration) *cluster {
 func startCluster(t *testing.T, backend string, session time.Duration) *cluster {
 	t.Helper()
 	c := newCluster(t, backend, session)
-	must(t, c.Start(step(t)))
+	must.NoError(t, c.Start(step(t)))
 	c.admin(t, "cluster", "health", "--wait")
 	c.admin(t, "user", "create", "alice", "--new-password-file", c.file("right/alice/password"))
 	c.admin(t, "acl", "add", "--user", "alice", "--operation", "write", "--topic", "orders")
@@ -98,16 +99,16 @@ func writeCredentials(t *testing.T, dir string) {
 	run(t, "", binary, "init", dir)
 	run(t, "", binary, "certificate", "client", dir+"/alice", "Alice", "--authority", dir+"/authority")
 	private, err := rsa.GenerateKey(rand.Reader, 2048)
-	must(t, err)
+	must.NoError(t, err)
 	key := jose.JSONWebKey{Key: private, KeyID: "one"}
 	keys, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{key.Public()}})
-	must(t, err)
+	must.NoError(t, err)
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: key}, nil)
-	must(t, err)
+	must.NoError(t, err)
 	token, err := jwt.Signed(signer).Claims(section{"sub": "alice", "aud": "kafka", "exp": time.Now().Add(time.Hour).Unix()}).Serialize()
-	must(t, err)
+	must.NoError(t, err)
 	for name, content := range map[string]string{"keys.json": string(keys), "alice/token": token, "alice/password": rand.Text()} {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+		must.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
 }
 
@@ -119,15 +120,15 @@ func (c *cluster) secureConfigs(t *testing.T) {
 	}
 	for i, n := range c.Nodes() {
 		var file section
-		must(t, yaml.Unmarshal([]byte(read(t, n.ConfigFile())), &file))
+		must.NoError(t, yaml.Unmarshal([]byte(read(t, n.ConfigFile())), &file))
 		file["first_user"] = section{"name": "admin", "password_file": c.file("right/node-1/admin.password")}
 		file["listeners"] = []section{
 			{"name": "sasl", "bind": n.Client, "tls": certificate("none"), "sasl": mechanisms},
 			{"name": "mutual", "bind": c.mutual[i], "tls": certificate("require")},
 		}
 		content, err := yaml.Marshal(file)
-		must(t, err)
-		must(t, os.WriteFile(n.ConfigFile(), content, 0o600))
+		must.NoError(t, err)
+		must.NoError(t, os.WriteFile(n.ConfigFile(), content, 0o600))
 	}
 }
 
@@ -161,7 +162,7 @@ func (c *cluster) connect(t *testing.T, address, mechanism, dir string) *kgo.Cli
 		secure = presenting(t, secure, dir+"/client")
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DialTLSConfig(secure), kgo.SASL(login...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(client.Close)
 	return client
 }
@@ -184,7 +185,7 @@ func trusting(t *testing.T, ca string) *tls.Config {
 // presenting adds the certificate in path.pem and path.key to a copy of cfg.
 func presenting(t *testing.T, cfg *tls.Config, path string) *tls.Config {
 	pair, err := tls.LoadX509KeyPair(path+".pem", path+".key")
-	must(t, err)
+	must.NoError(t, err)
 	cfg = cfg.Clone()
 	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil } // sent even if the server asks for another CA
 	return cfg

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -39,13 +40,6 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(libraries)
 	m.Run()
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // step returns the context for one step of a test.
@@ -88,6 +82,6 @@ func java(t *testing.T, args ...string) []string {
 func read(t *testing.T, path string) string {
 	t.Helper()
 	content, err := os.ReadFile(path)
-	must(t, err)
+	must.NoError(t, err)
 	return string(content)
 }

@@ -26,6 +26,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The ports that quorate init assigns to the first node.
@@ -46,7 +47,7 @@ func followManual(t *testing.T, backend string) manualCluster {
 	for _, port := range []int{clientPort, adminPort, clusterPort, pluginPort} {
 		for node := range 3 {
 			l, err := net.Listen("tcp", d.address(port+node))
-			must(t, err)
+			must.NoError(t, err)
 			l.Close()
 		}
 	}
@@ -54,16 +55,16 @@ func followManual(t *testing.T, backend string) manualCluster {
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(read(t, "../../docs/security.md"), -1) {
 		steps.WriteString(strings.ReplaceAll(block[1], "127.0.0.1", d.host))
 	}
-	must(t, os.Symlink(binary, filepath.Join(d.dir, "quorate")))
+	must.NoError(t, os.Symlink(binary, filepath.Join(d.dir, "quorate")))
 	shell := exec.CommandContext(t.Context(), "bash", "-exc", "umask 022; trap 'kill $(jobs -p); wait' EXIT\n"+steps.String()+"echo finished; exec >&- 2>&-; read")
 	shell.Env = append(os.Environ(), "PATH="+d.dir+":"+os.Getenv("PATH"), "QUORATE_CONSENSUS__BACKEND="+backend, "QUORATE_KAFKA__BROKER_SESSION_TIMEOUT_MS=9000")
 	_, err := shell.StdinPipe() // closed when this process exits, which stops the shell and the cluster
-	must(t, err)
+	must.NoError(t, err)
 	output, err := shell.StdoutPipe()
-	must(t, err)
+	must.NoError(t, err)
 	shell.Dir, shell.Stderr = d.dir, shell.Stdout
 	shell.Cancel = func() error { return shell.Process.Signal(syscall.SIGTERM) }
-	must(t, shell.Start())
+	must.NoError(t, shell.Start())
 	t.Cleanup(func() { shell.Wait() })
 	out, err := io.ReadAll(output)
 	if err != nil || !strings.Contains(string(out), "\nhello\n") || !strings.Contains(string(out), "\nfinished\n") {
@@ -77,7 +78,7 @@ func followManual(t *testing.T, backend string) manualCluster {
 func (d manualCluster) checkEffects(t *testing.T) {
 	for _, user := range []string{"shop", "prometheus"} {
 		info, err := os.Stat(filepath.Join(d.dir, user+".password"))
-		must(t, err)
+		must.NoError(t, err)
 		if info.Mode().Perm() != 0o600 {
 			t.Errorf("%s has the mode %v, want it private", info.Name(), info.Mode())
 		}
@@ -90,7 +91,7 @@ func (d manualCluster) checkEffects(t *testing.T) {
 		t.Errorf("the group shop does not exist:\n%s", got)
 	}
 	renewed, err := tls.LoadX509KeyPair(d.dir+"/renewed/node.pem", d.dir+"/renewed/node.key")
-	must(t, err)
+	must.NoError(t, err)
 	authority := trusting(t, d.dir+"/production/node-1/ca.pem").RootCAs
 	if _, err := renewed.Leaf.Verify(x509.VerifyOptions{DNSName: "kafka1", Roots: authority}); err != nil {
 		t.Errorf("the renewed certificate: %v", err)
@@ -128,9 +129,9 @@ func (d manualCluster) anonymous(t *testing.T) *tls.Config {
 func askMetadata(t *testing.T, address string, cfg *tls.Config) error {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
-	must(t, err)
+	must.NoError(t, err)
 	defer conn.Close()
-	must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	must.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 	if cfg != nil {
 		conn = tls.Client(conn, cfg)
 	}
@@ -179,9 +180,9 @@ func (c *eagerConn) Write(p []byte) (int, error) {
 // without a reset, which clients would report instead.
 func (d manualCluster) checkAlert(t *testing.T, address string) {
 	socket, err := net.Dial("tcp", address)
-	must(t, err)
+	must.NoError(t, err)
 	defer socket.Close()
-	must(t, socket.SetDeadline(time.Now().Add(time.Minute)))
+	must.NoError(t, socket.SetDeadline(time.Now().Add(time.Minute)))
 	conn := tls.Client(&eagerConn{Conn: socket}, presenting(t, d.anonymous(t), d.dir+"/production/node-1/node"))
 	_, alert := io.ReadAll(conn)
 	_, end := io.ReadAll(socket)
@@ -194,10 +195,10 @@ func (d manualCluster) checkAlert(t *testing.T, address string) {
 func (d manualCluster) checkNameWithColon(t *testing.T) {
 	profile, file := "--profile="+d.dir+"/secure/admin/profile.yaml", d.dir+"/team.password"
 	password, err := exec.CommandContext(step(t), binary, "user", "create", "team:shop", "--generate", profile).Output()
-	must(t, err)
-	must(t, os.WriteFile(file, password, 0o600))
+	must.NoError(t, err)
+	must.NoError(t, os.WriteFile(file, password, 0o600))
 	run(t, "", binary, "acl", "add", "--user", "team:shop", "--operation", "describe", "--cluster", profile)
-	must(t, lab.Await(step(t), "the nodes to admit team:shop", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(step(t), "the nodes to admit team:shop", func(ctx context.Context) (bool, string) {
 		out, err := exec.CommandContext(ctx, binary, "consensus", "status", "--user", "team:shop", "--password-file", file, profile).CombinedOutput()
 		return err == nil, string(out)
 	}))
@@ -207,9 +208,9 @@ func (d manualCluster) checkNameWithColon(t *testing.T) {
 func (d manualCluster) checkScraper(t *testing.T) {
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: d.anonymous(t)}}
 	defer client.CloseIdleConnections()
-	must(t, lab.Await(step(t), "a complete scrape", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(step(t), "a complete scrape", func(ctx context.Context) (bool, string) {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+d.address(adminPort)+"/metrics/cluster", nil)
-		must(t, err)
+		must.NoError(t, err)
 		req.SetBasicAuth("prometheus", strings.TrimSpace(read(t, d.dir+"/prometheus.password")))
 		resp, err := client.Do(req)
 		if err != nil {
@@ -243,12 +244,12 @@ func (d manualCluster) checkAdminPort(t *testing.T, address string) {
 	} {
 		method, path, _ := strings.Cut(tt.request, " ")
 		req, err := http.NewRequestWithContext(step(t), method, "https://"+address+path, nil)
-		must(t, err)
+		must.NoError(t, err)
 		if tt.user != "" {
 			req.SetBasicAuth(tt.user, strings.TrimSpace(read(t, d.dir+"/"+tt.user+".password")))
 		}
 		resp, err := client.Do(req)
-		must(t, err)
+		must.NoError(t, err)
 		resp.Body.Close()
 		if resp.StatusCode != tt.want {
 			t.Errorf("%s as %q: got %s, want %d", tt.request, tt.user, resp.Status, tt.want)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // awaitPassword waits until every node accepts the password in a directory.
@@ -21,7 +22,7 @@ func (c *cluster) awaitPassword(t *testing.T, dir string) {
 	t.Helper()
 	for _, n := range c.Nodes() {
 		client := c.connect(t, n.Client, "SCRAM-SHA-512", c.file(dir))
-		must(t, lab.Await(step(t), "a login with "+dir, func(ctx context.Context) (bool, string) {
+		must.NoError(t, lab.Await(step(t), "a login with "+dir, func(ctx context.Context) (bool, string) {
 			err := client.Ping(ctx)
 			return err == nil, fmt.Sprint(err)
 		}))
@@ -49,23 +50,23 @@ func TestPasswordChange(t *testing.T) {
 		t.Run(backend, func(t *testing.T) {
 			c := startCluster(t, backend, 0)
 			open := c.connect(t, c.Node(1).Client, "PLAIN", c.file(old))
-			must(t, produce(step(t), open, "before"))
+			must.NoError(t, produce(step(t), open, "before"))
 
 			c.admin(t, "user", "passwd", "admin", "--new-password-file", c.file(changed+"/password"))
 			began := time.Now()
 			c.awaitPassword(t, changed)
 			t.Logf("logged in to all nodes with the new password after %v", time.Since(began))
-			must(t, produce(step(t), open, "after"))
+			must.NoError(t, produce(step(t), open, "after"))
 			c.wantRejected(t, old)
 
 			for _, migrate := range []bool{false, true} {
 				for _, n := range c.Nodes() {
-					must(t, n.Stop(step(t)))
+					must.NoError(t, n.Stop(step(t)))
 				}
 				if migrate {
 					c.migrate(t, backends[1-i])
 				}
-				must(t, c.Start(step(t)))
+				must.NoError(t, c.Start(step(t)))
 				c.awaitPassword(t, changed)
 				c.awaitPassword(t, "right/alice")
 				c.wantRejected(t, old)
@@ -85,15 +86,15 @@ func (c *cluster) migrate(t *testing.T, backend string) {
 				return nil
 			})
 		}
-		must(t, g.Wait())
+		must.NoError(t, g.Wait())
 	}
 	everywhere("export")
 	info, err := os.Stat(c.Node(1).Dir + "/metadata.export")
-	must(t, err)
+	must.NoError(t, err)
 	if info.Mode().Perm() != 0o600 {
 		t.Errorf("got export file mode %v, want 0600 because it contains credentials", info.Mode())
 	}
-	must(t, c.SetBackend(backend))
+	must.NoError(t, c.SetBackend(backend))
 	c.secureConfigs(t)
 	everywhere("import")
 }
@@ -101,9 +102,9 @@ func (c *cluster) migrate(t *testing.T, backend string) {
 func TestDeletedUserCannotReauthenticate(t *testing.T) {
 	c := startCluster(t, backends[0], 3*time.Second)
 	open := c.connect(t, c.Node(1).Client, "SCRAM-SHA-256", c.file("right/alice"))
-	must(t, open.Ping(step(t)))
+	must.NoError(t, open.Ping(step(t)))
 	c.admin(t, "user", "delete", "alice")
-	must(t, lab.Await(step(t), "the end of the session", func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(step(t), "the end of the session", func(ctx context.Context) (bool, string) {
 		err := open.Ping(ctx)
 		return errors.Is(err, kerr.SaslAuthenticationFailed), fmt.Sprint(err)
 	}))
@@ -114,11 +115,11 @@ func TestDeletedUserCannotReauthenticate(t *testing.T) {
 //test:long
 func TestFirstUserAfterIncompleteStart(t *testing.T) {
 	c := newCluster(t, backends[0], 0)
-	must(t, c.Forget(3))
+	must.NoError(t, c.Forget(3))
 	file := c.file("right/node-1/admin.password")
-	must(t, os.Rename(file, file+".late"))
-	must(t, c.Start(step(t)))
+	must.NoError(t, os.Rename(file, file+".late"))
+	must.NoError(t, c.Start(step(t)))
 	c.wantRejected(t, "right/admin")
-	must(t, os.Rename(file+".late", file))
+	must.NoError(t, os.Rename(file+".late", file))
 	c.awaitPassword(t, "right/admin")
 }

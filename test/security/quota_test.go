@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var controlPeriod = flag.Duration("quota.control", 2*time.Second, "length of each control run; use 30s to compare latencies")
@@ -112,7 +113,7 @@ func (b *bystander) logLatency(t *testing.T, phase string, period time.Duration)
 func (c *cluster) bystanders(t *testing.T) []*bystander {
 	c.admin(t, "topic", "create", "payments", "-p", "3")
 	topics, err := kadm.NewClient(c.connect(t, c.Node(1).Client, "SCRAM-SHA-512", c.file("right/admin"))).ListTopics(step(t))
-	must(t, err)
+	must.NoError(t, err)
 	leader := topics["orders"].Partitions[0].Leader
 	partition := slices.IndexFunc(topics["payments"].Partitions.Sorted(), func(p kadm.PartitionDetail) bool { return p.Leader == leader })
 	if partition < 0 {
@@ -124,7 +125,7 @@ func (c *cluster) bystanders(t *testing.T) []*bystander {
 	}
 	for _, b := range all {
 		b.client = c.metered(t, "admin", &b.usage, 64_000)
-		must(t, b.client.ProduceSync(step(t), &kgo.Record{Topic: b.topic, Partition: b.partition}).FirstErr())
+		must.NoError(t, b.client.ProduceSync(step(t), &kgo.Record{Topic: b.topic, Partition: b.partition}).FirstErr())
 	}
 	return all
 }
@@ -134,9 +135,9 @@ func (c *cluster) metered(t *testing.T, user string, u *usage, batchBytes int32)
 	client, err := kgo.NewClient(append(c.connect(t, c.Node(1).Client, "SCRAM-SHA-512", c.file("right/"+user)).Opts(),
 		kgo.ClientID(u.name), kgo.WithHooks(u), kgo.MaxBufferedRecords(500),
 		kgo.ProducerBatchMaxBytes(batchBytes), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(client.Close)
-	must(t, client.ProduceSync(step(t), &kgo.Record{Topic: "orders"}).FirstErr())
+	must.NoError(t, client.ProduceSync(step(t), &kgo.Record{Topic: "orders"}).FirstErr())
 	return client
 }
 
@@ -280,7 +281,7 @@ func (c *cluster) checkWaking(t *testing.T, id string, work func(context.Context
 	u, ctx, done := &usage{name: id}, step(t), make(chan error, 1)
 	client := c.metered(t, "admin", u, 1_000_000)
 	go func() { done <- work(ctx, client) }()
-	must(t, lab.Await(ctx, "pauses of the "+id, func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "pauses of the "+id, func(context.Context) (bool, string) {
 		return u.pauses.Load() >= 2, fmt.Sprint(u.pauses.Load(), " so far")
 	}))
 	if len(done) > 0 {
@@ -288,7 +289,7 @@ func (c *cluster) checkWaking(t *testing.T, id string, work func(context.Context
 	}
 	c.admin(t, "quota", "remove", "--client-id", id)
 	removed := time.Now()
-	must(t, <-done)
+	must.NoError(t, <-done)
 	t.Logf("the %s finished %v after its quota was removed", id, time.Since(removed).Round(time.Millisecond))
 	if long, failed := u.longPauses.Load(), u.failures.Load(); long > 0 || failed > 0 {
 		t.Errorf("%s: got %d long pauses and %d failed requests, want none", id, long, failed)

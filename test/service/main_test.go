@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 var binary string
@@ -46,7 +47,7 @@ func newCluster(t *testing.T, opts lab.Options) *lab.Cluster {
 	t.Helper()
 	opts.Binary, opts.Dir = binary, t.TempDir()
 	c, err := lab.New(opts)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(60))
@@ -64,14 +65,6 @@ func within(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*d)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// must ends the test if a step failed.
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // run runs a program that must succeed, and returns what it prints.

@@ -14,14 +14,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestUnit(t *testing.T) {
 	need(t, "systemd-analyze", "the systemd unit")
 	unit, err := os.ReadFile("../../configs/package/quorate.service")
-	must(t, err)
+	must.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "quorate.service")
-	must(t, os.WriteFile(path, bytes.ReplaceAll(unit, []byte("/usr/libexec/quorate/quorate"), []byte(binary)), 0o644))
+	must.NoError(t, os.WriteFile(path, bytes.ReplaceAll(unit, []byte("/usr/libexec/quorate/quorate"), []byte(binary)), 0o644))
 	if out := run(t, "systemd-analyze", "verify", "--man=no", path); strings.Contains(out, path) {
 		t.Errorf("systemd-analyze: %s", out)
 	}
@@ -45,11 +46,11 @@ func TestMetricsLint(t *testing.T) {
 	for _, backend := range []string{"solo", "etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {
 			c := newCluster(t, lab.Options{Backend: backend, Nodes: 1})
-			must(t, c.Start(within(t, 20*time.Second)))
-			must(t, createTopic(t, c, "orders"))
+			must.NoError(t, c.Start(within(t, 20*time.Second)))
+			must.NoError(t, createTopic(t, c, "orders"))
 			_, page := get(t.Context(), c.Node(1), "/metrics")
 			problems, err := promlint.New(strings.NewReader(page)).Lint()
-			must(t, err)
+			must.NoError(t, err)
 			for _, p := range problems {
 				t.Errorf("%s: %s", p.Metric, p.Text)
 			}

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // The output of `make package` installs, runs as its unit specifies, and keeps the data when it is removed. The .deb
@@ -26,17 +28,17 @@ func TestPackage(t *testing.T) {
 			t.Skipf("SKIPPED, and so not tested: the packages (missing %s)", program)
 		}
 	}
-	run(t, "make", "-C", "../..", "package", "VERSION=v9.8.7")       // install.sh expects this version
-	t.Cleanup(func() { must(t, os.RemoveAll("../../bin/package")) }) // these packages must not be mistaken for a release
+	run(t, "make", "-C", "../..", "package", "VERSION=v9.8.7")               // install.sh expects this version
+	t.Cleanup(func() { must.NoError(t, os.RemoveAll("../../bin/package")) }) // these packages must not be mistaken for a release
 	for _, kind := range []string{"*.deb", "*.rpm", "*.tar.gz"} {
 		t.Run(kind, func(t *testing.T) {
 			found, err := filepath.Glob("../../bin/package/" + kind)
-			must(t, err)
+			must.NoError(t, err)
 			if len(found) != 1 {
 				t.Fatalf("make package built %v", found)
 			}
 			root := t.TempDir()
-			must(t, os.Chmod(root, 0o755)) // the node has a user of its own
+			must.NoError(t, os.Chmod(root, 0o755)) // the node has a user of its own
 			cmd := exec.Command("sh", "testdata/install.sh", found[0], root)
 			cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 			out, err := cmd.CombinedOutput()
@@ -67,7 +69,7 @@ func checkManual(t *testing.T, dir string) {
 			t.Errorf("the manual is incomplete: %v", err)
 		}
 	}
-	must(t, fs.WalkDir(manual, ".", func(name string, _ fs.DirEntry, err error) error {
+	must.NoError(t, fs.WalkDir(manual, ".", func(name string, _ fs.DirEntry, err error) error {
 		if strings.Contains(name, "_test.") {
 			t.Errorf("the manual has the test fixture %s", name)
 		}
@@ -90,7 +92,7 @@ func stripped(t *testing.T, file string) {
 	if os.IsNotExist(err) {
 		return
 	}
-	must(t, err)
+	must.NoError(t, err)
 	defer f.Close()
 	if f.Section(".symtab") != nil || f.Section(".debug_info") != nil {
 		t.Errorf("%s is not stripped", file)

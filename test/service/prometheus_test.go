@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Prometheus scrapes three nodes with the documented configuration and the shipped rules, unchanged.
@@ -28,13 +29,13 @@ func TestPrometheusAlertsOnLag(t *testing.T) {
 	need(t, "prometheus", "the lag alert")
 	c := newCluster(t, lab.Options{Backend: "etcd-raft", Nodes: 3, Kafka: map[string]any{"offsets.topic.num.partitions": 3}})
 	ctx := within(t, time.Minute)
-	must(t, c.Start(ctx))
-	must(t, c.CreateTopic(ctx, c.Node(1), "orders", 3, 3, nil))
+	must.NoError(t, c.Start(ctx))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "orders", 3, 3, nil))
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	for i := range int32(12) {
-		must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Partition: i % 3, Timestamp: time.Now().Add(-time.Hour)}).FirstErr())
+		must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Partition: i % 3, Timestamp: time.Now().Add(-time.Hour)}).FirstErr())
 	}
 	const stuck = "stuck \"<b>\"\\\n\xff"
 	for group, offset := range map[string]int64{stuck: 1, "current": 4} {
@@ -42,12 +43,12 @@ func TestPrometheusAlertsOnLag(t *testing.T) {
 		for partition := range int32(3) {
 			offsets.AddOffset("orders", partition, offset, -1)
 		}
-		must(t, kadm.NewClient(client).CommitAllOffsets(ctx, group, offsets))
+		must.NoError(t, kadm.NewClient(client).CommitAllOffsets(ctx, group, offsets))
 	}
 	silent, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumerGroup("never-commits"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
-	must(t, err)
+	must.NoError(t, err)
 	defer silent.Close()
-	must(t, silent.PollFetches(ctx).Err())
+	must.NoError(t, silent.PollFetches(ctx).Err())
 
 	p := startPrometheus(t, c)
 	p.await(ctx, t, `count(ALERTS{alertname="QuorateConsumerLag", alertstate="firing", consumergroup="never-commits"})`, "1")
@@ -64,17 +65,17 @@ func TestPrometheusAlertsOnLag(t *testing.T) {
 		}
 	}
 
-	must(t, c.Node(3).Kill())
+	must.NoError(t, c.Node(3).Kill())
 	p.await(ctx, t, `sum(kafka_consumergroup_lag) and on () quorate_cluster_broker_answered{id="3"} == 0 and on () kafka_brokers == 2`, "9")
 }
 
 func dashboardQueries(t *testing.T) (all []string) {
 	file, err := os.ReadFile("../../docs/operations/grafana.json")
-	must(t, err)
+	must.NoError(t, err)
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
-	must(t, json.Unmarshal(file, &dashboard))
+	must.NoError(t, json.Unmarshal(file, &dashboard))
 	variables := strings.NewReplacer("$job", ".*", "$instance", ".*", "$cluster_job", ".*", "$__rate_interval", "1m")
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
@@ -89,21 +90,21 @@ type prometheusServer string
 
 func startPrometheus(t *testing.T, c *lab.Cluster) prometheusServer {
 	page, err := os.ReadFile("../../docs/operations/metrics.md")
-	must(t, err)
+	must.NoError(t, err)
 	rules, err := filepath.Abs("../../docs/operations/alerts.yaml")
-	must(t, err)
+	must.NoError(t, err)
 	config := string(regexp.MustCompile("(?s)```yaml\n(.*?)```").FindSubmatch(page)[1])
 	config = strings.NewReplacer("alerts.yaml", fmt.Sprintf("%q", rules), "node1:9644", c.Node(1).Admin, "node2:9644", c.Node(2).Admin, "node3:9644", c.Node(3).Admin).Replace(config)
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "prometheus.yaml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 250ms}\n"+config), 0o644))
+	must.NoError(t, os.WriteFile(filepath.Join(dir, "prometheus.yaml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 250ms}\n"+config), 0o644))
 	port, err := ports.Reserve(1)
-	must(t, err)
-	t.Cleanup(func() { must(t, port.Release()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, port.Release()) })
 	address := fmt.Sprintf("127.0.0.1:%d", port.Numbers[0])
 	cmd := exec.CommandContext(t.Context(), "prometheus", "--config.file=prometheus.yaml", "--web.listen-address="+address, "--storage.tsdb.path=data")
 	var log strings.Builder
 	cmd.Dir, cmd.Stderr = dir, &log
-	must(t, cmd.Start())
+	must.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		if err := cmd.Wait(); t.Failed() { // the test's context has killed it
 			t.Logf("prometheus: %v\n%s", err, &log)
@@ -139,7 +140,7 @@ func (p prometheusServer) query(ctx context.Context, expr string) (string, error
 
 func (p prometheusServer) await(ctx context.Context, t *testing.T, expr, want string) {
 	t.Helper()
-	must(t, lab.Await(ctx, expr+" = "+want, func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, expr+" = "+want, func(ctx context.Context) (bool, string) {
 		got, err := p.query(ctx, expr)
 		return got == want, fmt.Sprintf("got %q, %v", got, err)
 	}))

@@ -12,18 +12,19 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // SIGHUP makes a node reload its certificates, and nothing else.
 func TestHangup(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "solo", Nodes: 1})
 	n := c.Node(1)
-	must(t, n.Start())
-	must(t, n.AwaitReady(within(t, 20*time.Second)))
-	must(t, n.Signal(syscall.SIGHUP))
+	must.NoError(t, n.Start())
+	must.NoError(t, n.AwaitReady(within(t, 20*time.Second)))
+	must.NoError(t, n.Signal(syscall.SIGHUP))
 	logs(t, n, "SIGHUP: looking for new certificates")
-	must(t, createTopic(t, c, "orders"))
-	must(t, n.Stop(within(t, 20*time.Second)))
+	must.NoError(t, createTopic(t, c, "orders"))
+	must.NoError(t, n.Stop(within(t, 20*time.Second)))
 	logs(t, n, "msg=stopped")
 }
 
@@ -31,9 +32,9 @@ func TestHangup(t *testing.T) {
 func TestProbesWhileJoining(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "etcd-raft", Nodes: 3})
 	n, err := c.Add(4, c.Node(1)) // node 1 is not running
-	must(t, err)
-	must(t, n.Start())
-	must(t, lab.Await(within(t, 20*time.Second), "the reason that it is not ready", func(ctx context.Context) (bool, string) {
+	must.NoError(t, err)
+	must.NoError(t, n.Start())
+	must.NoError(t, lab.Await(within(t, 20*time.Second), "the reason that it is not ready", func(ctx context.Context) (bool, string) {
 		status, text := get(ctx, n, "/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(text, "[-] start: waiting to join cluster lab: "+c.Node(1).Broker), text
 	}))
@@ -43,13 +44,13 @@ func TestProbesWhileJoining(t *testing.T) {
 	if _, text := get(t.Context(), n, "/metrics"); !strings.Contains(text, "quorate_build_info{version=") {
 		t.Errorf("/metrics: %s", text)
 	}
-	must(t, n.Stop(within(t, 20*time.Second)))
+	must.NoError(t, n.Stop(within(t, 20*time.Second)))
 }
 
 // logs waits for a line of the node's log.
 func logs(t *testing.T, n *lab.Node, want string) {
 	t.Helper()
-	must(t, lab.Await(within(t, 20*time.Second), want, func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(within(t, 20*time.Second), want, func(context.Context) (bool, string) {
 		log, err := n.Log()
 		return err == nil && strings.Contains(log, want), log
 	}))

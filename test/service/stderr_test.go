@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // unread is a stderr without a reader: a pipe, as a shell or a container runtime provides, or
@@ -29,10 +30,10 @@ type unread struct {
 var kinds = map[string]func(t *testing.T) unread{
 	"pipe": func(t *testing.T) unread {
 		r, w, err := os.Pipe()
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(func() { _ = errors.Join(r.Close(), w.Close()) })
 		fd, err := unix.Open(fmt.Sprintf("/proc/self/fd/%d", w.Fd()), unix.O_WRONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(func() { _ = unix.Close(fd) })
 		return unread{w, func(p []byte) error {
 			_, err := unix.Write(fd, p)
@@ -41,7 +42,7 @@ var kinds = map[string]func(t *testing.T) unread{
 	},
 	"socket": func(t *testing.T) unread {
 		fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-		must(t, err)
+		must.NoError(t, err)
 		r, w := os.NewFile(uintptr(fds[0]), "reader"), os.NewFile(uintptr(fds[1]), "writer")
 		t.Cleanup(func() { _ = errors.Join(r.Close(), w.Close()) })
 		return unread{w, func(p []byte) error { return unix.Send(fds[1], p, unix.MSG_DONTWAIT) }}
@@ -57,7 +58,7 @@ func (u unread) fill(t *testing.T) {
 			if errors.Is(err, unix.EAGAIN) {
 				break
 			}
-			must(t, err)
+			must.NoError(t, err)
 		}
 	}
 }
@@ -71,11 +72,11 @@ func TestUnreadStderr(t *testing.T) {
 			c := newCluster(t, lab.Options{Backend: "solo", Nodes: 1})
 			n := c.Node(1)
 			n.Stderr = u.node
-			must(t, n.Start())
-			must(t, n.AwaitReady(within(t, 20*time.Second)))
+			must.NoError(t, n.Start())
+			must.NoError(t, n.AwaitReady(within(t, 20*time.Second)))
 			u.fill(t) // the node has made more room
-			must(t, createTopic(t, c, "orders"))
-			must(t, n.Stop(within(t, 20*time.Second)))
+			must.NoError(t, createTopic(t, c, "orders"))
+			must.NoError(t, n.Stop(within(t, 20*time.Second)))
 		})
 	}
 }
@@ -87,12 +88,12 @@ func TestCrashWithUnreadStderr(t *testing.T) {
 			u := open(t)
 			n := newCluster(t, lab.Options{Backend: "solo", Nodes: 1}).Node(1)
 			n.Stderr = u.node
-			must(t, n.Start())
-			must(t, n.AwaitReady(within(t, 20*time.Second)))
+			must.NoError(t, n.Start())
+			must.NoError(t, n.AwaitReady(within(t, 20*time.Second)))
 			u.fill(t)
-			must(t, n.Signal(syscall.SIGSEGV)) // simulate a crash in the process's own code
+			must.NoError(t, n.Signal(syscall.SIGSEGV)) // simulate a crash in the process's own code
 			code, err := n.AwaitEnd(within(t, 20*time.Second))
-			must(t, err)
+			must.NoError(t, err)
 			if code != -1 { // ended by a signal, SIGABRT: service managers start it again
 				t.Errorf("got exit code %d, want death by a signal", code)
 			}
@@ -105,26 +106,26 @@ func TestReaderOfStderrEnds(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "solo", Nodes: 1})
 	n := c.Node(1)
 	fifo := filepath.Join(t.TempDir(), "stderr")
-	must(t, unix.Mkfifo(fifo, 0o600))
+	must.NoError(t, unix.Mkfifo(fifo, 0o600))
 	reader, err := os.OpenFile(fifo, os.O_RDWR, 0) // so that neither open waits for the other
-	must(t, err)
+	must.NoError(t, err)
 	n.Stderr, err = os.OpenFile(fifo, os.O_WRONLY, 0)
-	must(t, err)
+	must.NoError(t, err)
 	defer n.Stderr.Close()
-	must(t, n.Start())
-	must(t, n.AwaitReady(within(t, 20*time.Second)))
-	must(t, reader.Close())
-	must(t, createTopic(t, c, "orders"))
-	must(t, createTopic(t, c, "payments"))
+	must.NoError(t, n.Start())
+	must.NoError(t, n.AwaitReady(within(t, 20*time.Second)))
+	must.NoError(t, reader.Close())
+	must.NoError(t, createTopic(t, c, "orders"))
+	must.NoError(t, createTopic(t, c, "payments"))
 
 	again, err := os.Open(fifo)
-	must(t, err)
+	must.NoError(t, err)
 	defer again.Close()
-	must(t, createTopic(t, c, "returns"))
-	must(t, n.Stop(within(t, 20*time.Second)))
-	must(t, n.Stderr.Close())
+	must.NoError(t, createTopic(t, c, "returns"))
+	must.NoError(t, n.Stop(within(t, 20*time.Second)))
+	must.NoError(t, n.Stderr.Close())
 	out, err := io.ReadAll(bufio.NewReader(again))
-	must(t, err)
+	must.NoError(t, err)
 	if !strings.Contains(string(out), "log lines dropped") || !strings.Contains(string(out), "msg=stopped") {
 		t.Errorf("the new reader got %q", out)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The script sets the slack that the node inherits, as systemd's TimerSlackNSec would.
@@ -33,9 +34,9 @@ func TestEveryThreadHasTheTimerSlack(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			n := newCluster(t, lab.Options{Backend: "solo", Nodes: 1}).Node(1)
 			n.Binary = filepath.Join(t.TempDir(), "quorate")
-			must(t, os.WriteFile(n.Binary, fmt.Appendf(nil, withSlack, tt.inherited, binary), 0o700))
-			must(t, n.Start())
-			must(t, n.AwaitReady(within(t, 20*time.Second)))
+			must.NoError(t, os.WriteFile(n.Binary, fmt.Appendf(nil, withSlack, tt.inherited, binary), 0o700))
+			must.NoError(t, n.Start())
+			must.NoError(t, n.AwaitReady(within(t, 20*time.Second)))
 			slacks := threadSlacks(t, n.PID())
 			if len(slacks) != 1 || slacks[tt.want] < 2 {
 				t.Errorf("got these numbers of threads by slack: %v, want all with %s ns", slacks, tt.want)
@@ -47,7 +48,7 @@ func TestEveryThreadHasTheTimerSlack(t *testing.T) {
 // threadSlacks counts the threads of a process by their timer slack.
 func threadSlacks(t *testing.T, pid int) map[string]int {
 	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-	must(t, err)
+	must.NoError(t, err)
 	slacks := map[string]int{}
 	for _, thread := range threads {
 		text, err := os.ReadFile(filepath.Join("/proc", thread.Name(), "timerslack_ns"))
@@ -57,7 +58,7 @@ func threadSlacks(t *testing.T, pid int) map[string]int {
 		case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH):
 			continue // the thread has ended
 		}
-		must(t, err)
+		must.NoError(t, err)
 		slacks[strings.TrimSpace(string(text))]++
 	}
 	return slacks

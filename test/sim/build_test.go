@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -29,7 +31,7 @@ type sources map[string]string
 func brokerSources(t *testing.T) sources {
 	t.Helper()
 	root, err := filepath.Abs("../../core")
-	must(t, err)
+	must.NoError(t, err)
 	files := readSources(t, root)
 	files.replace(t, "partBytes = 512 << 10", "partBytes = 300")
 	files.replace(t, "declinedPause = time.Minute", "declinedPause = 20 * time.Second")
@@ -54,7 +56,7 @@ func (files sources) replace(t *testing.T, code, with string) {
 func readSources(t *testing.T, root string) sources {
 	t.Helper()
 	files := sources{}
-	must(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+	must.NoError(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -92,23 +94,16 @@ func build(t *testing.T, broker sources) string {
 	replace := map[string]string{}
 	for path, text := range files {
 		copied := filepath.Join(dir, fmt.Sprintf("%d.go", len(replace)))
-		must(t, os.WriteFile(copied, []byte(text), 0o600))
+		must.NoError(t, os.WriteFile(copied, []byte(text), 0o600))
 		replace[path] = copied
 	}
 	encoded, err := json.Marshal(map[string]any{"Replace": replace})
-	must(t, err)
+	must.NoError(t, err)
 	overlay, program := filepath.Join(dir, "overlay.json"), cmp.Or(*keep, filepath.Join(dir, "cluster.test"))
-	must(t, os.WriteFile(overlay, encoded, 0o600))
+	must.NoError(t, os.WriteFile(overlay, encoded, 0o600))
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-gcflags=all=-dwarf=false", "-ldflags=-w", "-overlay", overlay, "-o", program, "./cluster")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build the simulation: %v\n%s", err, out)
 	}
 	return program
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // runtimeEdits remove everything that the Go runtime decides by chance or by the real clock. Each
@@ -85,14 +87,14 @@ func simulatedHash(typ *abi.MapType, key unsafe.Pointer, seed uintptr) uintptr {
 func runtimeSources(t *testing.T) sources {
 	t.Helper()
 	root, err := exec.CommandContext(t.Context(), "go", "env", "GOROOT").Output()
-	must(t, err)
+	must.NoError(t, err)
 	dir := filepath.Join(strings.TrimSpace(string(root)), "src", "runtime")
 	files := sources{}
 	for _, e := range runtimeEdits {
 		path := filepath.Join(dir, e.file)
 		if files[path] == "" {
 			text, err := os.ReadFile(path)
-			must(t, err)
+			must.NoError(t, err)
 			files[path] = string(text)
 		}
 		if n := strings.Count(files[path], e.code); n != 1 {

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/sim/cluster"
 )
 
@@ -79,10 +80,10 @@ func (s suite) run(t *testing.T, first, count int) {
 	if *seed != 0 {
 		cmd := s.worker(t.Context(), program, *seed, 1, "-trace")
 		cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
-		must(t, cmd.Run())
+		must.NoError(t, cmd.Run())
 		return
 	}
-	must(t, s.search(t.Context(), program, first, count))
+	must.NoError(t, s.search(t.Context(), program, first, count))
 }
 
 // failure is a seed that violated an invariant, panicked or hung.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 const tagged = "//go:build integration\n\npackage p\n"
@@ -29,13 +31,6 @@ func names(jobs []job) (out []string) {
 	return out
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func same(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	if !slices.Equal(got, want) {
@@ -53,7 +48,7 @@ func TestDeclarationsBecomeJobs(t *testing.T) {
 		"other/go.mod":            "",
 		"other/a_test.go":         "not Go",
 	})
-	must(t, err)
+	must.NoError(t, err)
 	same(t, names(jobs), "unit:quick", "race:gate", "unit:long core TestSlow -race", "new:gate TestSilent",
 		"new:quick TestTwice /a -tags=x", "new:long TestTwice -n=7 -m=2", "shared:gate")
 	same(t, []string{jobs[0].skip, jobs[1].skip}, "^(TestSlow)$", "^(TestSequential|TestSlow)$")
@@ -62,7 +57,7 @@ func TestDeclarationsBecomeJobs(t *testing.T) {
 	same(t, slices.Concat(jobs[6].flags()), "-tags=integration")
 
 	chosen, err := choose(jobs, []string{"quick", "shared", "new:long"}, regexp.MustCompile("^[^u]"))
-	must(t, err)
+	must.NoError(t, err)
 	same(t, names(chosen), names(jobs[4:])...)
 	if _, err := choose(jobs, []string{"quick", "typo"}, regexp.MustCompile("")); err == nil {
 		t.Error("an unknown stage was accepted")

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 var repository = os.DirFS("../..")
@@ -14,20 +16,20 @@ var repository = os.DirFS("../..")
 func read(t *testing.T, name string) string {
 	t.Helper()
 	text, err := fs.ReadFile(repository, name)
-	must(t, err)
+	must.NoError(t, err)
 	return string(text)
 }
 
 func repositoryJobs(t *testing.T) []job {
 	t.Helper()
 	tests, err := readTests(repository)
-	must(t, err)
+	must.NoError(t, err)
 	for _, v := range variants {
 		_, err := omitted(tests, v)
-		must(t, err)
+		must.NoError(t, err)
 	}
 	jobs, err := plan(tests, stages)
-	must(t, err)
+	must.NoError(t, err)
 	return jobs
 }
 

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestJobsShareTheMachine(t *testing.T) {
@@ -32,30 +34,30 @@ func TestJobsShareTheMachine(t *testing.T) {
 
 func TestAJobPassesOnlyIfItsTestsRan(t *testing.T) {
 	events := filepath.Join(t.TempDir(), "events")
-	must(t, os.WriteFile(events, []byte(`{"Action":"output","Test":"TestA","Output":" a.go:1: SKIPPED: no kcat\n"} {"Action":"pass","Test":"TestA"} {"Action":"pass"}`), 0o600))
+	must.NoError(t, os.WriteFile(events, []byte(`{"Action":"output","Test":"TestA","Output":" a.go:1: SKIPPED: no kcat\n"} {"Action":"pass","Test":"TestA"} {"Action":"pass"}`), 0o600))
 	for _, j := range []job{{tests: []string{"TestB"}}, {tests: []string{"TestA"}, args: []string{"/renamed"}}} {
 		if (&result{job: j}).count(events) == nil {
 			t.Errorf("%v %v passed without running", j.tests, j.args)
 		}
 	}
 	r := result{job: job{tests: []string{"TestA"}}}
-	must(t, r.count(events))
+	must.NoError(t, r.count(events))
 	same(t, r.untested, "SKIPPED: no kcat")
 }
 
 func TestAnEchoedScriptLineIsNoSkip(t *testing.T) {
 	events := filepath.Join(t.TempDir(), "events")
-	must(t, os.WriteFile(events, []byte(`{"Output":"    > [!exec:sh] skip 'SKIPPED: no sh'\n"}
+	must.NoError(t, os.WriteFile(events, []byte(`{"Output":"    > [!exec:sh] skip 'SKIPPED: no sh'\n"}
 		{"Output":"    > [!exec:cargo] skip 'SKIPPED: no cargo'\n"} {"Output":"  cmd.go:1: SKIPPED: no cargo\n"}`), 0o600))
 	var r result
-	must(t, r.count(events))
+	must.NoError(t, r.count(events))
 	same(t, r.untested, "SKIPPED: no cargo")
 }
 
 func TestARunPassesOnlyIfEveryJobDid(t *testing.T) {
 	w := &workshop{}
 	t.Chdir(t.TempDir())
-	must(t, os.MkdirAll(logDir, 0o755))
+	must.NoError(t, os.MkdirAll(logDir, 0o755))
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, tt := range []struct {
@@ -83,27 +85,27 @@ func TestPassesHoldUntilTheCodeChanges(t *testing.T) {
 		}
 	}
 	commit()
-	must(t, errors.Join(os.Mkdir("test", 0o755), os.WriteFile("a.go", nil, 0o600)))
+	must.NoError(t, errors.Join(os.Mkdir("test", 0o755), os.WriteFile("a.go", nil, 0o600)))
 	var jobs []job
 	for _, name := range []string{"passed", "failed", "skipped"} {
 		jobs = append(jobs, job{stage: stage{name: name, tier: long}})
 	}
 	reopen := func() *ledger {
 		l, err := openLedger(ledgerFile, jobs)
-		must(t, err)
+		must.NoError(t, err)
 		l.present, err = presentCode(t.Context(), ".")
-		must(t, err)
+		must.NoError(t, err)
 		return l
 	}
 	l := reopen()
 	for _, r := range []result{{job: jobs[0]}, {job: jobs[1], err: io.EOF}, {job: jobs[2], untested: []string{"no kcat"}}} {
-		must(t, l.recordUnlessEdited(t.Context(), r))
+		must.NoError(t, l.recordUnlessEdited(t.Context(), r))
 	}
 	commit()
 	same(t, names(slices.DeleteFunc(slices.Clone(jobs), reopen().current)), "failed:long", "skipped:long")
-	must(t, reopen().status(io.Discard, jobs[:1]))
+	must.NoError(t, reopen().status(io.Discard, jobs[:1]))
 
-	must(t, os.WriteFile("a.go", []byte("changed"), 0o600))
+	must.NoError(t, os.WriteFile("a.go", []byte("changed"), 0o600))
 	if l.recordUnlessEdited(t.Context(), result{job: jobs[1]}) == nil {
 		t.Error("a pass was recorded although the code changed under it")
 	}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/storage/tier"
+	"github.com/quorate/quorate/test/must"
 )
 
 func onBothKindsOfTopic(t *testing.T, test func(t *testing.T, opts lab.Options)) {
@@ -63,7 +64,7 @@ func readUnderFaults(t *testing.T, st store, opts lab.Options) {
 		}
 		return g.Wait
 	}
-	must(t, readTo(10)())
+	must.NoError(t, readTo(10)())
 
 	t.Log("a new leader has nothing cached, and no store")
 	st.kill()
@@ -72,12 +73,12 @@ func readUnderFaults(t *testing.T, st store, opts lab.Options) {
 	before, wait := s.metric(failedReads), readTo(60)
 	await(t, "reads to fail", func(context.Context) (bool, any) { return s.metric(failedReads) >= before+4, nil })
 	st.revive()
-	must(t, wait())
+	must.NoError(t, wait())
 	restart()
 
 	wait = readTo(100)
 	restart = s.killLeader("orders", 1)
-	must(t, wait())
+	must.NoError(t, wait())
 	restart()
 	l.verify()
 }
@@ -86,10 +87,10 @@ func readUnderFaults(t *testing.T, st store, opts lab.Options) {
 func TestMovedReplicaCopiesOnlyTheTail(t *testing.T) {
 	onBothKindsOfTopic(t, func(t *testing.T, opts lab.Options) {
 		s := newSite(t, directory(t), opts).started()
-		must(t, s.CreateTopicOn(step(t), "orders", partitions, s.Node(1)))
+		must.NoError(t, s.CreateTopicOn(step(t), "orders", partitions, s.Node(1)))
 		// No replica deletes anything, so the disk of the new one shows what it has copied.
 		s.alter("orders", "remote.storage.enable=true", "local.retention.bytes=-2", "min.insync.replicas=1")
-		must(t, s.AwaitSettled(step(t), "orders"))
+		must.NoError(t, s.AwaitSettled(step(t), "orders"))
 		l := s.ledger("orders")
 		l.write(10)
 		var move kadm.AlterPartitionAssignmentsReq
@@ -97,17 +98,17 @@ func TestMovedReplicaCopiesOnlyTheTail(t *testing.T) {
 			await(t, "the upload", func(context.Context) (bool, any) { return l.listOffset(p, -6) == l.listOffset(p, -1), p })
 			move.Assign("orders", p, []int32{2})
 		}
-		must(t, l.writers[0].BeginTransaction()) // it stays open during the move
+		must.NoError(t, l.writers[0].BeginTransaction()) // it stays open during the move
 		l.produce(l.writers[0], 10, false)
 
 		moved, err := kadm.NewClient(s.client()).AlterPartitionAssignments(step(t), move)
-		must(t, errors.Join(err, moved.Error()))
-		must(t, s.AwaitPartitions(step(t), "the move", func(p lab.Partition) bool { return slices.Equal(p.Replicas, []int32{2}) }, "orders"))
-		must(t, s.AwaitSettled(step(t), "orders"))
+		must.NoError(t, errors.Join(err, moved.Error()))
+		must.NoError(t, s.AwaitPartitions(step(t), "the move", func(p lab.Partition) bool { return slices.Equal(p.Replicas, []int32{2}) }, "orders"))
+		must.NoError(t, s.AwaitSettled(step(t), "orders"))
 		if size := onDisk(s.Node(2), "orders", 0); size == 0 || size > segmentBytes {
 			t.Errorf("the new replica has copied %d bytes", size)
 		}
-		must(t, l.writers[0].EndTransaction(step(t), kgo.TryAbort))
+		must.NoError(t, l.writers[0].EndTransaction(step(t), kgo.TryAbort))
 		l.write(2)
 		l.verify()
 	})
@@ -125,9 +126,9 @@ func TestShareGroupsReadHistory(t *testing.T) {
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: level,
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}, {Name: "share.isolation.level", Value: &level}},
 		}}}).RequestWith(step(t), s.client())
-		must(t, err)
-		must(t, kerr.ErrorForCode(set.Resources[0].ErrorCode))
-		must(t, l.polling(fmt.Sprint("a share group with ", level), level == "read_committed", kgo.ShareGroup(level)).readTo(step(t), 100))
+		must.NoError(t, err)
+		must.NoError(t, kerr.ErrorForCode(set.Resources[0].ErrorCode))
+		must.NoError(t, l.polling(fmt.Sprint("a share group with ", level), level == "read_committed", kgo.ShareGroup(level)).readTo(step(t), 100))
 	}
 }
 
@@ -146,26 +147,26 @@ func TestDamagedAndMissingObjects(t *testing.T) {
 	s.awaitTiered("orders")
 	name := slices.Min(slices.Collect(maps.Keys(sizes))) // the oldest of partition 0
 	good := make([]byte, sizes[name])
-	must(t, st.ReadAt(step(t), name, good, 0))
+	must.NoError(t, st.ReadAt(step(t), name, good, 0))
 	bad := slices.Clone(good)
 	bad[500] ^= 1
-	must(t, st.Put(step(t), name, bytes.NewReader(bad)))
+	must.NoError(t, st.Put(step(t), name, bytes.NewReader(bad)))
 
 	var reading errgroup.Group
 	r, ctx := l.franz(false), step(t)
 	reading.Go(func() error { return r.readTo(ctx, 100) })
 	s.awaitHealth(name + ".*damaged")
-	must(t, st.Delete(step(t), name))
+	must.NoError(t, st.Delete(step(t), name))
 	s.awaitHealth(name + ".*no such object")
-	must(t, st.Put(step(t), name, bytes.NewReader(good)))
-	must(t, reading.Wait())
+	must.NoError(t, st.Put(step(t), name, bytes.NewReader(good)))
+	must.NoError(t, reading.Wait())
 
 	t.Log("every object of a partition is lost, including the newest")
 	s.stop()
 	var end int64
 	for other := range st.chunks(t) {
 		if parsed, _ := tier.ParseName(path.Base(other)); path.Dir(other) == path.Dir(name) {
-			must(t, st.Delete(step(t), other))
+			must.NoError(t, st.Delete(step(t), other))
 			end = max(end, parsed.End)
 		}
 	}

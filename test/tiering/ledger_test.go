@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -53,13 +55,13 @@ func (l *ledger) write(rounds int) {
 		l.rounds++
 		commits := func(writer int) bool { return (l.rounds+writer)%3 != 0 }
 		for _, w := range l.writers {
-			must(l.t, w.BeginTransaction())
+			must.NoError(l.t, w.BeginTransaction())
 		}
 		for turn := range turns {
 			l.produce(l.writers[turn%2], roundBytes/valueBytes/turns, commits(turn%2))
 		}
 		for i, w := range l.writers {
-			must(l.t, w.EndTransaction(step(l.t), kgo.TransactionEndTry(commits(i))))
+			must.NoError(l.t, w.EndTransaction(step(l.t), kgo.TransactionEndTry(commits(i))))
 		}
 	}
 }
@@ -78,7 +80,7 @@ func (l *ledger) produce(w *kgo.Client, each int, commit bool) {
 			batch, l.records[p] = append(batch, r), append(l.records[p], r)
 		}
 	}
-	must(l.t, w.ProduceSync(step(l.t), batch...).FirstErr())
+	must.NoError(l.t, w.ProduceSync(step(l.t), batch...).FirstErr())
 }
 
 // expected returns the values that a consumer must see.
@@ -97,12 +99,12 @@ func (l *ledger) expected(committedOnly bool) (values [partitions][]string) {
 func (l *ledger) verify() {
 	l.t.Helper()
 	for _, committedOnly := range []bool{true, false} {
-		must(l.t, l.franz(committedOnly).readTo(step(l.t), 100))
+		must.NoError(l.t, l.franz(committedOnly).readTo(step(l.t), 100))
 	}
 	admin, records := kadm.NewClient(l.client()), l.records[0]
 	for _, r := range []*kgo.Record{records[0], records[len(records)/3], records[len(records)-1]} {
 		listed, err := admin.ListOffsetsAfterMilli(step(l.t), r.Timestamp.UnixMilli(), l.topic)
-		must(l.t, errors.Join(err, listed.Error()))
+		must.NoError(l.t, errors.Join(err, listed.Error()))
 		if got := listed[l.topic][0].Offset; got != r.Offset {
 			l.t.Errorf("the time of offset %d leads to offset %d", r.Offset, got)
 		}
@@ -118,6 +120,6 @@ func (l *ledger) forget(partition int32, before int64) {
 func (l *ledger) deleteBefore(partition int32, offset int64) {
 	l.t.Helper()
 	deleted, err := kadm.NewClient(l.client()).DeleteRecords(step(l.t), kadm.Offsets{l.topic: {partition: {Topic: l.topic, Partition: partition, At: offset}}})
-	must(l.t, errors.Join(err, deleted.Error()))
+	must.NoError(l.t, errors.Join(err, deleted.Error()))
 	l.forget(partition, offset)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 func wantMatch(t *testing.T, text, pattern string) {
@@ -37,7 +38,7 @@ func TestLifeOfATopic(t *testing.T) {
 
 func lifeOfATopic(t *testing.T, st store) {
 	s := newSite(t, st, lab.Options{Nodes: 3}).started()
-	must(t, s.CreateTopic(step(t), s.Node(1), "orders", partitions, 3, nil))
+	must.NoError(t, s.CreateTopic(step(t), s.Node(1), "orders", partitions, 3, nil))
 	l := s.ledger("orders")
 	l.write(6)
 
@@ -116,7 +117,7 @@ func (l *ledger) listOffset(partition int32, timestamp int64) int64 {
 	p.Partition, p.Timestamp = partition, timestamp
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: l.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 	resp, err := req.RequestWith(step(l.t), l.writers[0])
-	must(l.t, err)
+	must.NoError(l.t, err)
 	return resp.Topics[0].Partitions[0].Offset
 }
 

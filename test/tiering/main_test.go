@@ -43,13 +43,6 @@ func step(t *testing.T) context.Context {
 	return ctx
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // await polls until ok reports true. Its second result describes what it saw.
 func await(t *testing.T, what string, ok func(context.Context) (bool, any)) {
 	t.Helper()

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // mirrorOfTiered returns the topic "orders" of a source, and a cluster that has copied and tiered it.
@@ -84,7 +85,7 @@ func TestTieredMirrorOfATieredTopic(t *testing.T) {
 	copied.records, copied.clock = l.records, l.clock
 	copied.write(4)
 	target.awaitTiered("orders")
-	must(t, copied.franz(true).readTo(step(t), 100))
+	must.NoError(t, copied.franz(true).readTo(step(t), 100))
 }
 
 //test:long

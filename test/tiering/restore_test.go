@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 func (s site) onAll(f func(context.Context, *lab.Node) error) {
@@ -19,7 +20,7 @@ func (s site) onAll(f func(context.Context, *lab.Node) error) {
 	for _, n := range s.Nodes() {
 		g.Go(func() error { return f(ctx, n) })
 	}
-	must(s.t, g.Wait())
+	must.NoError(s.t, g.Wait())
 }
 
 func (s site) stop() {
@@ -106,7 +107,7 @@ func TestOtherClustersDeleteNothing(t *testing.T) {
 	t.Log("the rehearsal of a restore, on a copy of the disk")
 	rehearsal := newSite(t, st, lab.Options{Nodes: 1})
 	first.stop()
-	must(t, os.CopyFS(rehearsal.Node(1).DataDir(), os.DirFS(first.Node(1).DataDir())))
+	must.NoError(t, os.CopyFS(rehearsal.Node(1).DataDir(), os.DirFS(first.Node(1).DataDir())))
 	first.started()
 	rehearsal.restore(archive)
 	l.write(4)
@@ -123,7 +124,7 @@ func TestOtherClustersDeleteNothing(t *testing.T) {
 //test:long
 func TestRestoreFromBeforeTiering(t *testing.T) {
 	s := newSite(t, directory(t), lab.Options{Nodes: 1}).started()
-	must(t, s.CreateTopic(step(t), s.Node(1), "older", partitions, 1, nil))
+	must.NoError(t, s.CreateTopic(step(t), s.Node(1), "older", partitions, 1, nil))
 	older, newer := s.ledger("older"), s.ledger("newer")
 	older.write(6)
 	archive := s.save()
@@ -151,15 +152,15 @@ func TestRecoveryFromOneSurvivor(t *testing.T) {
 	l.write(4)
 	s.awaitTiered("orders")
 	survivor := s.Node(1)
-	must(t, survivor.Stop(step(t)))
+	must.NoError(t, survivor.Stop(step(t)))
 	l.write(4) // the survivor finds these only in the store
 	s.awaitTiered("orders")
 	chunks := st.chunks(t)
 	for _, n := range survivor.Others() {
-		must(t, n.End())
+		must.NoError(t, n.End())
 	}
 	s.run("consensus", "recover", "--yes", "--i-understand-that-data-may-be-lost", "--config", survivor.ConfigFile())
-	must(t, lab.StartNodes(step(t), survivor))
+	must.NoError(t, lab.StartNodes(step(t), survivor))
 	s.alter("orders", "min.insync.replicas=1", "unclean.leader.election.enable=true")
 	l.verify()
 	st.wantKept(t, chunks)
@@ -177,7 +178,7 @@ func TestBackupOfTheDisk(t *testing.T) {
 	s.awaitTiered("orders")
 	archive, backup, data := s.save(), t.TempDir(), s.Node(1).DataDir()
 	s.stop()
-	must(t, os.CopyFS(backup, os.DirFS(data)))
+	must.NoError(t, os.CopyFS(backup, os.DirFS(data)))
 	s.started()
 	for range 2 {
 		l.write(3)
@@ -186,8 +187,8 @@ func TestBackupOfTheDisk(t *testing.T) {
 	chunks := st.chunks(t)
 	unpack := func() {
 		s.stop()
-		must(t, os.RemoveAll(data))
-		must(t, os.CopyFS(data, os.DirFS(backup)))
+		must.NoError(t, os.RemoveAll(data))
+		must.NoError(t, os.CopyFS(data, os.DirFS(backup)))
 	}
 
 	t.Log("started by mistake without a restore, it deletes nothing")

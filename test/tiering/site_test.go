@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -53,12 +54,12 @@ func newSite(t *testing.T, st store, opts lab.Options) site {
 	opts.Binary, opts.Dir, opts.Backend, opts.Kafka = binary, t.TempDir(), cmp.Or(opts.Backend, "etcd-raft"), settings
 	opts.TopicLimits = map[string]any{"checkpoint_interval": "500ms"}
 	c, err := lab.New(opts)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(30))
 		}
-		must(t, c.Close())
+		must.NoError(t, c.Close())
 	})
 	for _, n := range c.Nodes() {
 		useStore(t, n, st)
@@ -67,7 +68,7 @@ func newSite(t *testing.T, st store, opts lab.Options) site {
 }
 
 func useStore(t *testing.T, n *lab.Node, st store) {
-	must(t, n.Edit(func(file map[string]any) {
+	must.NoError(t, n.Edit(func(file map[string]any) {
 		c := st.config
 		file["tiering"] = map[string]any{"url": c.URL, "endpoint": c.Endpoint, "region": c.Region, "credentials_file": c.CredentialsFile}
 	}))
@@ -75,14 +76,14 @@ func useStore(t *testing.T, n *lab.Node, st store) {
 
 func (s site) started() site {
 	s.t.Helper()
-	must(s.t, s.Start(step(s.t)))
+	must.NoError(s.t, s.Start(step(s.t)))
 	return s
 }
 
 func (s site) client(opts ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(s.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.AlwaysRetryEOF(), kgo.RetryTimeout(time.Minute), kgo.RequestRetries(100))...)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	s.t.Cleanup(client.Close)
 	return client
 }
@@ -101,7 +102,7 @@ func (s site) try(ctx context.Context, args ...string) (string, error) {
 func (s site) run(args ...string) string {
 	s.t.Helper()
 	out, err := s.try(step(s.t), args...)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	return out
 }
 
@@ -127,7 +128,7 @@ func (s site) alter(topic string, settings ...string) {
 
 func (s site) createTiered(topic string) {
 	s.t.Helper()
-	must(s.t, s.CreateTopic(step(s.t), s.Node(1), topic, partitions, int16(min(3, len(s.Nodes()))), map[string]*string{"remote.storage.enable": new("true")}))
+	must.NoError(s.t, s.CreateTopic(step(s.t), s.Node(1), topic, partitions, int16(min(3, len(s.Nodes()))), map[string]*string{"remote.storage.enable": new("true")}))
 }
 
 // onDisk returns the size of a replica's segments.
@@ -165,11 +166,11 @@ func (s site) awaitTiered(topic string) (tiers []storage.TieredPartition) {
 func (s site) page(n *lab.Node, path string) string {
 	s.t.Helper()
 	req, err := http.NewRequestWithContext(step(s.t), http.MethodGet, "http://"+n.Admin+path, nil)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	resp, err := http.DefaultClient.Do(req)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	body, err := io.ReadAll(resp.Body)
-	must(s.t, errors.Join(err, resp.Body.Close()))
+	must.NoError(s.t, errors.Join(err, resp.Body.Close()))
 	return string(body)
 }
 
@@ -183,7 +184,7 @@ func (s site) metric(series string) (sum float64) {
 		if _, rest, ok := strings.Cut(s.page(n, "/metrics"), "\n"+series+" "); ok {
 			text, _, _ := strings.Cut(rest, "\n")
 			value, err := strconv.ParseFloat(text, 64)
-			must(s.t, err)
+			must.NoError(s.t, err)
 			sum += value
 		}
 	}
@@ -194,12 +195,12 @@ func (s site) metric(series string) (sum float64) {
 func (s site) killLeader(topic string, partition int32) (restart func()) {
 	s.t.Helper()
 	n, err := s.Leader(step(s.t), s.Node(1), topic, partition)
-	must(s.t, err)
-	must(s.t, n.Kill())
+	must.NoError(s.t, err)
+	must.NoError(s.t, n.Kill())
 	return func() {
 		s.t.Helper()
-		must(s.t, lab.StartNodes(step(s.t), n))
-		must(s.t, s.AwaitPartitions(step(s.t), "all replicas in sync", func(p lab.Partition) bool { return len(p.ISR) == len(p.Replicas) }))
-		must(s.t, s.AwaitSettled(step(s.t), topic))
+		must.NoError(s.t, lab.StartNodes(step(s.t), n))
+		must.NoError(s.t, s.AwaitPartitions(step(s.t), "all replicas in sync", func(p lab.Partition) bool { return len(p.ISR) == len(p.Replicas) }))
+		must.NoError(s.t, s.AwaitSettled(step(s.t), topic))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/bucket/buckettest"
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/seaweed"
 )
 
@@ -27,8 +28,8 @@ func directory(t *testing.T) store {
 	dir := t.TempDir()
 	return store{
 		Store: bucket.Dir(dir), config: configs.Tiering{URL: "file://" + dir},
-		kill:   func() { must(t, os.Rename(dir, dir+".away")) },
-		revive: func() { must(t, os.Rename(dir+".away", dir)) },
+		kill:   func() { must.NoError(t, os.Rename(dir, dir+".away")) },
+		revive: func() { must.NoError(t, os.Rename(dir+".away", dir)) },
 	}
 }
 
@@ -38,12 +39,12 @@ func seaweedFS(t *testing.T) store {
 		t.Skipf("SKIPPED, and so not tested: %v", err)
 	}
 	server, err := seaweed.New(program, t.TempDir())
-	must(t, err)
-	t.Cleanup(func() { must(t, server.Close()) })
-	s := store{config: server.Tiering("some/prefix"), kill: func() { must(t, server.Kill()) }, revive: func() { must(t, server.Start(step(t))) }}
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, server.Close()) })
+	s := store{config: server.Tiering("some/prefix"), kill: func() { must.NoError(t, server.Kill()) }, revive: func() { must.NoError(t, server.Start(step(t))) }}
 	s.revive()
 	s.Store, err = node.OpenStore(s.config)
-	must(t, err)
+	must.NoError(t, err)
 	return s
 }
 
@@ -81,9 +82,9 @@ func TestS3Store(t *testing.T) {
 	} {
 		cfg := s.config
 		cfg.URL, cfg.CredentialsFile = "s3://"+tt.bucket, filepath.Join(t.TempDir(), "credentials")
-		must(t, seaweed.WriteCredentials(cfg.CredentialsFile, tt.key, tt.secret))
+		must.NoError(t, seaweed.WriteCredentials(cfg.CredentialsFile, tt.key, tt.secret))
 		wrong, err := node.OpenStore(cfg)
-		must(t, err)
+		must.NoError(t, err)
 		if err := bucket.Check(step(t), wrong); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%+v: got %v", tt, err)
 		}

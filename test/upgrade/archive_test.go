@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The metadata that a released version exported, in both of its forms, is imported into
@@ -39,7 +40,7 @@ func TestArchives(t *testing.T) {
 func archiveFile(t *testing.T, backend, form string) string {
 	t.Helper()
 	file, err := filepath.Abs(filepath.Join("testdata", firstRelease, backend+"."+form))
-	must(t, err)
+	must.NoError(t, err)
 	return file
 }
 
@@ -53,9 +54,9 @@ func takesArchive(t *testing.T, data, backend string, want contents, command ...
 	if out, errs, err := c.Run(ctx, args...); err != nil {
 		t.Fatalf("%s: %v\n%s%s", strings.Join(args, " "), err, out, errs)
 	}
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 	found, err := read(ctx, n, "orders", "table")
-	must(t, err)
+	must.NoError(t, err)
 	want.heldBy(t, found)
 }
 
@@ -71,6 +72,6 @@ func recordArchives(t *testing.T, data, backend string) {
 		}
 	}
 	run("snapshot", "save", archiveFile(t, backend, "qa"))
-	must(t, c.Node(1).Stop(ctx))
+	must.NoError(t, c.Node(1).Stop(ctx))
 	run("export", "--config", c.Node(1).ConfigFile(), "--linger", "0s", "--file", archiveFile(t, backend, "export"))
 }

@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
 )
 
 var record = flag.Bool("record", false, "record what the released binary finds in its data directories, instead of testing the current binary")
@@ -50,7 +51,7 @@ func TestDataDirectories(t *testing.T) {
 func samplesOf(t *testing.T, release string, want int) map[string]string {
 	t.Helper()
 	archives, err := filepath.Glob(filepath.Join("testdata", release, "*.tar.xz"))
-	must(t, err)
+	must.NoError(t, err)
 	if len(archives) != want {
 		t.Fatalf("%d data directories in testdata/%s, want %d", len(archives), release, want)
 	}
@@ -69,7 +70,7 @@ func startOn(t *testing.T, binary, archive, backend string) *lab.Cluster {
 		"group.initial.rebalance.delay.ms": 0,
 	}})
 	extract(t, archive, c.Node(1), "data")
-	must(t, c.Start(within(t, time.Minute)))
+	must.NoError(t, c.Start(within(t, time.Minute)))
 	return c
 }
 
@@ -86,18 +87,18 @@ func goldenFile(archive string) string { return strings.TrimSuffix(archive, ".ta
 func recordContents(t *testing.T, c *lab.Cluster, archive string) {
 	t.Helper()
 	found, err := read(within(t, time.Minute), c.Node(1), "orders", "table")
-	must(t, err)
+	must.NoError(t, err)
 	out, err := json.MarshalIndent(found, "", "  ")
-	must(t, err)
-	must(t, os.WriteFile(goldenFile(archive), append(out, '\n'), 0o644))
+	must.NoError(t, err)
+	must.NoError(t, os.WriteFile(goldenFile(archive), append(out, '\n'), 0o644))
 }
 
 // recorded returns what the released binary found.
 func recorded(t *testing.T, archive string) (want contents) {
 	t.Helper()
 	content, err := os.ReadFile(goldenFile(archive))
-	must(t, err)
-	must(t, json.Unmarshal(content, &want))
+	must.NoError(t, err)
+	must.NoError(t, json.Unmarshal(content, &want))
 	return want
 }
 
@@ -106,7 +107,7 @@ func recorded(t *testing.T, archive string) (want contents) {
 func openTwice(t *testing.T, c *lab.Cluster, want contents) {
 	ctx, n := within(t, time.Minute), c.Node(1)
 	first, err := read(ctx, n, "orders", "table")
-	must(t, err)
+	must.NoError(t, err)
 	want.heldBy(t, first)
 	ordersAsWritten(t, first)
 	tableAsWritten(t, first.records["table-0"])
@@ -116,13 +117,13 @@ func openTwice(t *testing.T, c *lab.Cluster, want contents) {
 	resumeGroup(ctx, t, n, want.Groups["readers"], first.count("orders")+added)
 
 	for _, n := range c.Nodes() {
-		must(t, n.Stop(ctx))
-		must(t, n.Start())
-		must(t, n.AwaitReady(ctx))
+		must.NoError(t, n.Stop(ctx))
+		must.NoError(t, n.Start())
+		must.NoError(t, n.AwaitReady(ctx))
 	}
 	quorate(ctx, t, c, "cluster", "health", "--wait", "--timeout", "3m") // loglets elect their leaders after the nodes are ready
 	second, err := read(ctx, n, "orders", "table")
-	must(t, err)
+	must.NoError(t, err)
 	delete(want.Topics, "table") // it was compacted
 	delete(want.Groups, "readers")
 	want.heldBy(t, second)
@@ -240,14 +241,14 @@ func tableAsWritten(t *testing.T, records []*kgo.Record) {
 func produceMore(ctx context.Context, t *testing.T, n *lab.Node, before contents) int {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(n.Client), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	var more []*kgo.Record
 	for i := range 300 {
 		more = append(more, &kgo.Record{Topic: "orders", Partition: int32(i % 3), Value: []byte(strconv.Itoa(7000 + i))})
 	}
 	results := client.ProduceSync(ctx, more...)
-	must(t, results.FirstErr())
+	must.NoError(t, results.FirstErr())
 	for _, r := range results {
 		old := before.records[partitionName("orders", r.Record.Partition)]
 		if slices.ContainsFunc(old, func(o *kgo.Record) bool { return o.ProducerID == r.Record.ProducerID }) {
@@ -264,15 +265,15 @@ func produceMore(ctx context.Context, t *testing.T, n *lab.Node, before contents
 func compactTable(ctx context.Context, t *testing.T, n *lab.Node, before []*kgo.Record) {
 	t.Helper()
 	client, err := lab.Client(n.Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	altered, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{
 		{Name: "min.cleanable.dirty.ratio", Value: new("0.01")},
 		{Name: "segment.bytes", Value: new("3000")}, // unlike segment.ms, it works on any date
 	}, "table")
-	must(t, err)
-	must(t, altered[0].Err)
-	must(t, lab.Await(ctx, "a compaction of table", func(ctx context.Context) (bool, string) {
+	must.NoError(t, err)
+	must.NoError(t, altered[0].Err)
+	must.NoError(t, lab.Await(ctx, "a compaction of table", func(ctx context.Context) (bool, string) {
 		// New records close the segment that has the old ones.
 		filler := kgo.KeyStringRecord("filler", strings.Repeat(rand.Text(), 10))
 		filler.Topic = "table"
@@ -309,7 +310,7 @@ func stillNewest(t *testing.T, before, after []*kgo.Record) {
 func resumeGroup(ctx context.Context, t *testing.T, n *lab.Node, committed map[string]int64, total int) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(n.Client), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	rest := total
 	for _, at := range committed {
@@ -318,7 +319,7 @@ func resumeGroup(ctx context.Context, t *testing.T, n *lab.Node, committed map[s
 	next := maps.Clone(committed)
 	for rest > 0 {
 		fetches := client.PollFetches(ctx)
-		must(t, fetches.Err())
+		must.NoError(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			p := partitionName(r.Topic, r.Partition)
 			if r.Offset != next[p] {
@@ -328,5 +329,5 @@ func resumeGroup(ctx context.Context, t *testing.T, n *lab.Node, committed map[s
 			rest--
 		})
 	}
-	must(t, client.CommitUncommittedOffsets(ctx))
+	must.NoError(t, client.CommitUncommittedOffsets(ctx))
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The backends of two released clusters with the same name would accept each other, and still do after an upgrade.
@@ -25,10 +26,10 @@ func TestUpgradedClustersHaveIdentities(t *testing.T) {
 		for _, n := range c.Nodes() {
 			n.Binary = binary
 		}
-		must(t, c.Start(ctx))
+		must.NoError(t, c.Start(ctx))
 		meanwhile()
 		for _, n := range c.Nodes() {
-			must(t, n.End())
+			must.NoError(t, n.End())
 		}
 	}
 	upgrade := func() {
@@ -43,59 +44,59 @@ func TestUpgradedClustersHaveIdentities(t *testing.T) {
 	runAll(old, func() {})
 	runAll(current, upgrade)
 	for _, n := range c.Nodes() {
-		must(t, os.Rename(n.DataDir(), n.DataDir()+".foreign"))
+		must.NoError(t, os.Rename(n.DataDir(), n.DataDir()+".foreign"))
 	}
 
 	t.Log("an empty founder takes no seat beside a released node")
-	runAll(old, func() { must(t, c.CreateTopic(ctx, n, "kept", 1, 3, nil)) })
-	must(t, os.Rename(n.DataDir(), n.DataDir()+".old"))
+	runAll(old, func() { must.NoError(t, c.CreateTopic(ctx, n, "kept", 1, 3, nil)) })
+	must.NoError(t, os.Rename(n.DataDir(), n.DataDir()+".old"))
 	n.Binary = current
-	must(t, n.Start())
-	must(t, c.Node(1).Start())
+	must.NoError(t, n.Start())
+	must.NoError(t, c.Node(1).Start())
 	if code, err := n.AwaitEnd(ctx); code != 78 {
 		t.Fatalf("got exit code %d, %v; want 78", code, err)
 	}
-	must(t, c.Node(1).End())
+	must.NoError(t, c.Node(1).End())
 	use := func(suffix string) {
-		must(t, os.RemoveAll(n.DataDir()))
-		must(t, os.RemoveAll(filepath.Join(n.DataDir()+suffix, "run"))) // sockets cannot be copied
-		must(t, os.CopyFS(n.DataDir(), os.DirFS(n.DataDir()+suffix)))
+		must.NoError(t, os.RemoveAll(n.DataDir()))
+		must.NoError(t, os.RemoveAll(filepath.Join(n.DataDir()+suffix, "run"))) // sockets cannot be copied
+		must.NoError(t, os.CopyFS(n.DataDir(), os.DirFS(n.DataDir()+suffix)))
 	}
 	use(".old")
-	runAll(current, func() { must(t, c.CreateTopicOn(ctx, "only", 1, n)) })
+	runAll(current, func() { must.NoError(t, c.CreateTopicOn(ctx, "only", 1, n)) })
 
 	t.Log("below the feature level, the loss of the identity file does not count as a lost disk")
-	must(t, os.Remove(filepath.Join(n.DataDir(), "identity")))
+	must.NoError(t, os.Remove(filepath.Join(n.DataDir(), "identity")))
 	runAll(current, func() {
 		if out, errs, err := c.Run(ctx, "topic", "delete", "only", "-b", n.Client); err != nil { // the copy below lacks it
 			t.Fatal(err, out, errs)
 		}
 		upgrade()
-		must(t, n.AwaitTopic(ctx, "kept", 3))
+		must.NoError(t, n.AwaitTopic(ctx, "kept", 3))
 	})
 
 	t.Log("the other cluster's directory stops its backend when the others start")
 	use(".foreign")
-	must(t, n.Start())
+	must.NoError(t, n.Start())
 	readiness := func() (string, error) { _, why := n.Ready(ctx); return why, nil }
 	awaitText(ctx, t, "does not know of a leader", readiness)
-	must(t, lab.StartNodes(ctx, n.Others()...))
+	must.NoError(t, lab.StartNodes(ctx, n.Others()...))
 	awaitText(ctx, t, "another founding", readiness)
 	if pid, err := n.PluginPID(); err == nil {
 		t.Errorf("the foreign node runs its backend as process %d", pid)
 	}
-	must(t, n.Stop(ctx))
+	must.NoError(t, n.Stop(ctx))
 
 	t.Log("a copy from before the upgrade rejoins")
 	use(".old")
-	must(t, lab.StartNodes(ctx, n))
+	must.NoError(t, lab.StartNodes(ctx, n))
 	awaitText(ctx, t, "rejoining with a new one", n.Log)
-	must(t, n.AwaitTopic(ctx, "kept", 3))
+	must.NoError(t, n.AwaitTopic(ctx, "kept", 3))
 }
 
 func awaitText(ctx context.Context, t *testing.T, want string, read func() (string, error)) {
 	t.Helper()
-	must(t, lab.Await(ctx, want, func(context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, want, func(context.Context) (bool, string) {
 		text, err := read()
 		return strings.Contains(text, want), fmt.Sprint(text, err)
 	}))

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // checkTransactions checks the transactional ids and their records. The ids are there on any date,
@@ -25,7 +26,7 @@ func (s sample) checkTransactions(ctx context.Context, t *testing.T) {
 		s.awaitAbort(ctx, t, "teller-open")
 	}
 	described, err := s.admin.DescribeTransactions(ctx, ids...)
-	must(t, err)
+	must.NoError(t, err)
 	for _, id := range ids {
 		if d := described[id]; d.Err != nil || d.State != "CompleteCommit" && d.State != "CompleteAbort" {
 			t.Errorf("transactional id %s: got state %q, %v; want a completed transaction", id, d.State, d.Err)
@@ -38,12 +39,12 @@ func (s sample) checkTransactions(ctx context.Context, t *testing.T) {
 // sample, a new producer with the same id aborts it instead.
 func (s sample) awaitAbort(ctx context.Context, t *testing.T, id string) {
 	t.Helper()
-	must(t, lab.Await(ctx, "the abort of "+id, func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, "the abort of "+id, func(ctx context.Context) (bool, string) {
 		described, err := s.admin.DescribeTransactions(ctx, id)
 		d := described[id]
 		if d.State == "Ongoing" && time.Now().Before(time.UnixMilli(d.StartTimestamp+int64(d.TimeoutMillis))) {
 			client, err := kgo.NewClient(kgo.SeedBrokers(s.Bootstrap()...), kgo.TransactionalID(id))
-			must(t, err)
+			must.NoError(t, err)
 			defer client.Close()
 			_, _, err = client.ProducerID(ctx)
 			return err == nil, fmt.Sprint(err)
@@ -74,18 +75,18 @@ func numbered(prefix string, count int) (values []string) {
 func (s sample) readLedger(ctx context.Context, t *testing.T, isolation kgo.IsolationLevel) (values []string) {
 	t.Helper()
 	ends, err := s.admin.ListEndOffsets(ctx, "ledger")
-	must(t, errors.Join(err, ends.Error()))
+	must.NoError(t, errors.Join(err, ends.Error()))
 	unread := ends["ledger"]
 	if len(unread) != 2 {
 		t.Fatalf("ledger has %d partitions, want 2", len(unread))
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.Bootstrap()...), kgo.ConsumeTopics("ledger"), kgo.FetchIsolationLevel(isolation),
 		kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond), kgo.MetadataMinAge(50*time.Millisecond))
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	for len(unread) > 0 {
 		fetches := client.PollFetches(ctx)
-		must(t, fetches.Err())
+		must.NoError(t, fetches.Err())
 		for r := range fetches.RecordsAll() {
 			if !r.Attrs.IsControl() {
 				values = append(values, string(r.Value))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A new cluster begins at the newest level, even while a founder is missing.
@@ -22,8 +23,8 @@ func TestFirstLevel(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, lab.Options{Binary: current, Backend: "etcd-raft", Nodes: 3})
 	ctx := within(t, time.Minute)
-	must(t, c.Forget(3))
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Forget(3))
+	must.NoError(t, c.Start(ctx))
 	levels(ctx, t, c, metadata.LatestFeatureLevel)
 }
 
@@ -32,9 +33,9 @@ func TestFirstLevel(t *testing.T) {
 func levels(ctx context.Context, t *testing.T, c *lab.Cluster, want int16) {
 	t.Helper()
 	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
-	must(t, lab.Await(ctx, fmt.Sprintf("feature level %d", want), func(ctx context.Context) (bool, string) {
+	must.NoError(t, lab.Await(ctx, fmt.Sprintf("feature level %d", want), func(ctx context.Context) (bool, string) {
 		brokers, err := kadm.NewClient(client).ApiVersions(ctx)
 		if err != nil || len(brokers) != len(c.Nodes()) {
 			return false, fmt.Sprint(len(brokers), " brokers, ", err)
@@ -81,17 +82,17 @@ func refusesUpgrade(ctx context.Context, t *testing.T, c *lab.Cluster, want stri
 // previous binary.
 func refusesReleased(ctx context.Context, t *testing.T, n *lab.Node, old string) {
 	t.Helper()
-	must(t, n.Stop(ctx))
+	must.NoError(t, n.Stop(ctx))
 	n.Binary = old
-	must(t, n.Start())
+	must.NoError(t, n.Start())
 	code, err := n.AwaitEnd(ctx)
 	log, logErr := n.Log()
-	must(t, logErr)
+	must.NoError(t, logErr)
 	if err != nil || code == 0 || !strings.Contains(log, "does not know") {
 		t.Errorf("the released version ended with %d, %v, on a log of a newer level", code, err)
 	}
 	n.Binary = current
-	must(t, n.Start())
-	must(t, n.AwaitReady(ctx))
-	must(t, n.AwaitTopic(ctx, topicName, 3))
+	must.NoError(t, n.Start())
+	must.NoError(t, n.AwaitReady(ctx))
+	must.NoError(t, n.AwaitTopic(ctx, topicName, 3))
 }

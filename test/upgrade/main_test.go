@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/releases"
 )
 
@@ -69,7 +70,7 @@ func released(t *testing.T, release string) string {
 		t.Logf("SKIPPED, and so not tested: upgrades from %s: its commit is not in this clone: git fetch --unshallow", release)
 		t.SkipNow()
 	}
-	must(t, err)
+	must.NoError(t, err)
 	return binary
 }
 
@@ -79,7 +80,7 @@ func cluster(t *testing.T, opts lab.Options) *lab.Cluster {
 	t.Helper()
 	opts.Dir = t.TempDir()
 	c, err := lab.New(opts)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Logs(60))
@@ -97,12 +98,4 @@ func within(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*d)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// must ends the test if a step failed.
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

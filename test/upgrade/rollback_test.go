@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Below feature level 6 this version already writes files that the third release does not know. That release must open
@@ -30,14 +31,14 @@ func TestThirdReleaseOpensWhatThisVersionLeaves(t *testing.T) {
 			r := rollback{t, cluster(t, lab.Options{Binary: current, Backend: backend, Nodes: 3}), map[string][]string{}}
 			ctx := within(t, 3*time.Minute)
 			r.restart(ctx, old)
-			must(t, r.c.CreateTopicOn(ctx, "carried", 1, r.c.Nodes()...))
-			must(t, r.c.Move(ctx, backend, "carried"))
-			must(t, r.c.CreateTopicOn(ctx, "moved", 1, r.c.Node(2), r.c.Node(3)))
+			must.NoError(t, r.c.CreateTopicOn(ctx, "carried", 1, r.c.Nodes()...))
+			must.NoError(t, r.c.Move(ctx, backend, "carried"))
+			must.NoError(t, r.c.CreateTopicOn(ctx, "moved", 1, r.c.Node(2), r.c.Node(3)))
 			r.write(ctx, "carried", "moved")
 
 			r.restart(ctx, current)
 			quorate(ctx, t, r.c, "topic", "reassign", "moved", "--from", "3", "--to", "1", "--wait")
-			must(t, r.c.CreateTopicOn(ctx, "skipped", 1, r.c.Node(1)))
+			must.NoError(t, r.c.CreateTopicOn(ctx, "skipped", 1, r.c.Node(1)))
 			r.write(ctx, "skipped")
 			r.skipFirst(ctx, "skipped")
 			r.write(ctx, "carried", "moved", "skipped")
@@ -53,7 +54,7 @@ func TestThirdReleaseOpensWhatThisVersionLeaves(t *testing.T) {
 
 			for n, binary := range []string{old, current} {
 				created := fmt.Sprint("created-", n) // too late for a checkpoint
-				must(t, r.c.CreateTopicOn(ctx, created, 1, r.c.Nodes()...))
+				must.NoError(t, r.c.CreateTopicOn(ctx, created, 1, r.c.Nodes()...))
 				r.write(ctx, created)
 				r.restart(ctx, binary)
 				r.write(ctx, "carried", "moved", "skipped", created)
@@ -77,26 +78,26 @@ func (r rollback) restart(ctx context.Context, binary string) {
 	r.t.Helper()
 	for _, n := range r.c.Nodes() {
 		if n.Binary = binary; n.Running() {
-			must(r.t, n.End())
+			must.NoError(r.t, n.End())
 		}
 	}
-	must(r.t, lab.Await(ctx, "the plugins to exit", func(context.Context) (bool, string) {
+	must.NoError(r.t, lab.Await(ctx, "the plugins to exit", func(context.Context) (bool, string) {
 		pids, err := r.c.Plugins()
 		return err == nil && len(pids) == 0, fmt.Sprint(pids, err)
 	}))
-	must(r.t, r.c.Start(ctx))
+	must.NoError(r.t, r.c.Start(ctx))
 }
 
 // write adds a record to each topic.
 func (r rollback) write(ctx context.Context, topics ...string) {
 	r.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.c.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	must(r.t, err)
+	must.NoError(r.t, err)
 	defer client.Close()
 	defer context.AfterFunc(ctx, client.Close)() // an idempotent producer does not give up by itself
 	for _, topic := range topics {
 		value := fmt.Sprint("value-", len(r.want[topic]))
-		must(r.t, client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
+		must.NoError(r.t, client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
 		r.want[topic] = append(r.want[topic], value)
 	}
 }
@@ -106,12 +107,12 @@ func (r rollback) skipFirst(ctx context.Context, topic string) {
 	r.t.Helper()
 	name := filepath.Join(r.c.Node(1).DataDir(), topic+"-0", "00000000000000000000.log")
 	var content []byte
-	must(r.t, lab.Await(ctx, "the record to reach its segment", func(context.Context) (bool, string) {
+	must.NoError(r.t, lab.Await(ctx, "the record to reach its segment", func(context.Context) (bool, string) {
 		var err error
 		content, err = os.ReadFile(name)
 		return bytes.Contains(content, []byte("value-0")), fmt.Sprint(err)
 	}))
-	must(r.t, os.WriteFile(name, bytes.Replace(content, []byte("value-0"), []byte("value-?"), 1), 0o600))
+	must.NoError(r.t, os.WriteFile(name, bytes.Replace(content, []byte("value-0"), []byte("value-?"), 1), 0o600))
 	if out, errs, err := r.c.Run(ctx, "cluster", "scrub", topic, "--bootstrap", r.c.Node(1).Client); !strings.Contains(out, "no-copy") {
 		r.t.Fatalf("the scrub has found no damage: %v\n%s%s", err, out, errs)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Three nodes are upgraded from the first release one at a time, under a producer and a consumer group. One is
@@ -43,19 +44,19 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 		n.Binary = old
 	}
 	ctx := within(t, 4*time.Minute)
-	must(t, c.Start(ctx))
+	must.NoError(t, c.Start(ctx))
 	small := map[string]*string{"segment.bytes": new("4096")}
-	must(t, c.CreateTopic(ctx, c.Node(1), topicName, partitions, 3, small))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topicName, partitions, 3, small))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topicName, partitions, 300, 2)
-	must(t, err)
+	must.NoError(t, err)
 	group, err := lab.StartConsumers(ctx, c.Bootstrap(), "readers", topicName, 2)
-	must(t, err)
+	must.NoError(t, err)
 
 	replace(ctx, t, c, w, 1, current)
 	decideEverywhere(ctx, t, c, "one of three")
-	must(t, lead(ctx, c, c.Node(1)))
+	must.NoError(t, lead(ctx, c, c.Node(1)))
 	setEverything(ctx, t, c.Node(1))
-	must(t, c.Node(1).Kill()) // the released version must also read the data left by an unclean stop
+	must.NoError(t, c.Node(1).Kill()) // the released version must also read the data left by an unclean stop
 	replace(ctx, t, c, w, 1, old)
 	replace(ctx, t, c, w, 1, current)
 	replace(ctx, t, c, w, 2, current)
@@ -64,9 +65,9 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 	replace(ctx, t, c, w, 3, current)
 	levels(ctx, t, c, 1)
 	raiseLevel(ctx, t, c)
-	must(t, w.AwaitProgress(ctx, 100))
+	must.NoError(t, w.AwaitProgress(ctx, 100))
 	refusesReleased(ctx, t, c.Node(3), old)
-	must(t, c.Switch(ctx, otherBackend(c)))
+	must.NoError(t, c.Switch(ctx, otherBackend(c)))
 
 	verifyWorkload(ctx, t, c, w, group)
 }
@@ -83,65 +84,65 @@ func TestRollingUpgradeFromSecondRelease(t *testing.T) {
 		n.Binary = old
 	}
 	ctx := within(t, 2*time.Minute)
-	must(t, c.Start(ctx))
-	must(t, c.Node(1).Stop(ctx))
+	must.NoError(t, c.Start(ctx))
+	must.NoError(t, c.Node(1).Stop(ctx))
 	c.Node(1).Binary = current
-	must(t, lab.StartNodes(ctx, c.Node(1)))
-	must(t, lead(ctx, c, c.Node(1)))
+	must.NoError(t, lab.StartNodes(ctx, c.Node(1)))
+	must.NoError(t, lead(ctx, c, c.Node(1)))
 	const segmentBytes = 3000
-	must(t, c.CreateTopic(ctx, c.Node(2), topicName, partitions, 3, map[string]*string{"segment.bytes": new(fmt.Sprint(segmentBytes))}))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(2), topicName, partitions, 3, map[string]*string{"segment.bytes": new(fmt.Sprint(segmentBytes))}))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topicName, partitions, 300, 2)
-	must(t, err)
+	must.NoError(t, err)
 	group, err := lab.StartConsumers(ctx, c.Bootstrap(), "readers", topicName, 2)
-	must(t, err)
+	must.NoError(t, err)
 	for _, n := range c.Nodes() {
-		must(t, lab.Await(ctx, fmt.Sprintf("node %d to roll small segments", n.ID), func(context.Context) (bool, string) {
+		must.NoError(t, lab.Await(ctx, fmt.Sprintf("node %d to roll small segments", n.ID), func(context.Context) (bool, string) {
 			segments, err := filepath.Glob(filepath.Join(n.DataDir(), topicName+"-0", "*.log"))
 			return len(segments) >= 3, fmt.Sprint(segments, err)
 		}))
 	}
 
 	first, second := c.Backend, otherBackend(c)
-	must(t, c.Node(1).SetBackend(second)) // the released version must accept heartbeats of a node with a wish
-	must(t, c.Node(1).Reload(ctx))
+	must.NoError(t, c.Node(1).SetBackend(second)) // the released version must accept heartbeats of a node with a wish
+	must.NoError(t, c.Node(1).Reload(ctx))
 	decideEverywhere(ctx, t, c, "one of three")
 	refusesConsensusTopics(ctx, t, c) // a released node is the controller
-	must(t, lead(ctx, c, c.Node(1)))
+	must.NoError(t, lead(ctx, c, c.Node(1)))
 	refusesConsensusTopics(ctx, t, c)
 	for _, n := range c.Nodes()[1:] {
 		replace(ctx, t, c, w, n.ID, current)
 	}
 	levels(ctx, t, c, 3)
 	refusesConsensusTopics(ctx, t, c, "feature level 5")
-	must(t, c.Wish(ctx, second))
+	must.NoError(t, c.Wish(ctx, second))
 	awaitBlockedByLevel(ctx, t, c, first)
 
-	must(t, c.Node(1).Kill())
-	must(t, c.Node(1).SetBackend(first))
+	must.NoError(t, c.Node(1).Kill())
+	must.NoError(t, c.Node(1).SetBackend(first))
 	replace(ctx, t, c, w, 1, old)
-	must(t, c.Node(1).SetBackend(second))
+	must.NoError(t, c.Node(1).SetBackend(second))
 	replace(ctx, t, c, w, 1, current)
 
 	raiseLevel(ctx, t, c)
-	must(t, c.AwaitBackend(ctx, second))
-	must(t, c.Move(ctx, first, topicName))
+	must.NoError(t, c.AwaitBackend(ctx, second))
+	must.NoError(t, c.Move(ctx, first, topicName))
 	refusesReleasedAfterSwitch(ctx, t, c.Node(2), old, first, second)
-	must(t, c.AwaitReplication(ctx, first, topicName))
-	must(t, w.AwaitEveryPartition(ctx))
+	must.NoError(t, c.AwaitReplication(ctx, first, topicName))
+	must.NoError(t, w.AwaitEveryPartition(ctx))
 	verifyWorkload(ctx, t, c, w, group)
-	must(t, c.AwaitSameLogs(ctx, topicName))
+	must.NoError(t, c.AwaitSameLogs(ctx, topicName))
 }
 
 // verifyWorkload stops the producers and the group, and checks that they lost nothing.
 func verifyWorkload(ctx context.Context, t *testing.T, c *lab.Cluster, w *lab.Workload, group *lab.Consumers) {
 	t.Helper()
-	must(t, group.AwaitProgress(ctx, 100))
-	must(t, w.Stop(ctx))
-	must(t, group.Await(ctx, c.Bootstrap()...))
-	must(t, group.Stop())
-	must(t, group.Verify(ctx, c.Bootstrap()...))
+	must.NoError(t, group.AwaitProgress(ctx, 100))
+	must.NoError(t, w.Stop(ctx))
+	must.NoError(t, group.Await(ctx, c.Bootstrap()...))
+	must.NoError(t, group.Stop())
+	must.NoError(t, group.Verify(ctx, c.Bootstrap()...))
 	for _, n := range c.Nodes() {
-		must(t, w.Verify(ctx, n.Client))
+		must.NoError(t, w.Verify(ctx, n.Client))
 	}
 	t.Logf("%d records, longest time without an acknowledgement on a partition %v", w.Acked(), w.LongestGap())
 }
@@ -152,20 +153,20 @@ func replace(ctx context.Context, t *testing.T, c *lab.Cluster, w *lab.Workload,
 	t.Helper()
 	n := c.Node(id)
 	if n.Running() {
-		must(t, n.Stop(ctx))
+		must.NoError(t, n.Stop(ctx))
 	}
 	n.Binary = binary
-	must(t, n.Start())
-	must(t, n.AwaitReady(ctx))
+	must.NoError(t, n.Start())
+	must.NoError(t, n.AwaitReady(ctx))
 	out, errs, err := c.Run(ctx, "cluster", "health", "--wait", "--timeout", "3m", "--bootstrap", strings.Join(c.Bootstrap(), ","))
 	if err != nil {
 		t.Fatalf("cluster health: %v\n%s%s", err, out, errs)
 	}
 	for _, n := range c.Nodes() {
-		must(t, n.AwaitTopic(ctx, topicName, 3))
-		must(t, n.AwaitTopic(ctx, "__consumer_offsets", 3))
+		must.NoError(t, n.AwaitTopic(ctx, topicName, 3))
+		must.NoError(t, n.AwaitTopic(ctx, "__consumer_offsets", 3))
 	}
-	must(t, w.AwaitProgress(ctx, 100))
+	must.NoError(t, w.AwaitProgress(ctx, 100))
 }
 
 // decideEverywhere makes each node the controller in turn and requests every kind of change through another, so that
@@ -173,7 +174,7 @@ func replace(ctx context.Context, t *testing.T, c *lab.Cluster, w *lab.Workload,
 func decideEverywhere(ctx context.Context, t *testing.T, c *lab.Cluster, mixture string) {
 	t.Helper()
 	for _, n := range c.Nodes() {
-		must(t, lead(ctx, c, n))
+		must.NoError(t, lead(ctx, c, n))
 		via := c.Node(n.ID%3 + 1)
 		if err := changeEverything(ctx, c, via); err != nil {
 			t.Fatalf("%s upgraded, controller %d, request through node %d: %v", mixture, n.ID, via.ID, err)

@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/consensus/consensustest/ports"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The samples of the second release start with their own config files and hold everything that
@@ -88,8 +89,8 @@ func startSample(t *testing.T, binary, archive string) sample {
 	moved := strings.NewReplacer()
 	if n := s.Node(1); opts.Nodes == 1 {
 		reserved, err := ports.Reserve(1)
-		must(t, err)
-		t.Cleanup(func() { must(t, reserved.Release()) })
+		must.NoError(t, err)
+		t.Cleanup(func() { must.NoError(t, reserved.Release()) })
 		s.login = fmt.Sprint("127.0.0.1:", reserved.Numbers[0])
 		moved = strings.NewReplacer("127.0.0.1:25001", n.Admin, "127.0.0.1:25101", n.Client, "127.0.0.1:25401", s.login)
 	} else {
@@ -101,10 +102,10 @@ func startSample(t *testing.T, binary, archive string) sample {
 	for _, n := range s.Nodes() {
 		n.Dir = s.Node(1).Dir // the files name the data directories relative to it
 		config, err := os.ReadFile(filepath.Join(n.Dir, fmt.Sprint(n.ID, ".yaml")))
-		must(t, err)
-		must(t, os.WriteFile(n.ConfigFile(), []byte(moved.Replace(string(config))), 0o644))
+		must.NoError(t, err)
+		must.NoError(t, os.WriteFile(n.ConfigFile(), []byte(moved.Replace(string(config))), 0o644))
 	}
-	must(t, s.Start(within(t, time.Minute)))
+	must.NoError(t, s.Start(within(t, time.Minute)))
 	s.connect(t)
 	return s
 }
@@ -113,7 +114,7 @@ func startSample(t *testing.T, binary, archive string) sample {
 func (s *sample) connect(t *testing.T) {
 	t.Helper()
 	client, err := lab.Client(s.Bootstrap()...)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(client.Close)
 	s.admin = kadm.NewClient(client)
 }
@@ -132,7 +133,7 @@ func useOriginalPorts(t *testing.T, n *lab.Node, bases []int) {
 		if err != nil {
 			t.Fatalf("the sample needs the port: %v", err)
 		}
-		must(t, l.Close())
+		must.NoError(t, l.Close())
 	}
 }
 
@@ -148,7 +149,7 @@ func (s sample) checkGroups(ctx context.Context, t *testing.T) {
 	t.Helper()
 	for group, want := range map[string][3]int64{"readers": {2000, 1500, 500}, "modern": {100, 200, 300}} {
 		offsets, err := s.admin.FetchOffsets(ctx, group)
-		must(t, errors.Join(err, offsets.Error()))
+		must.NoError(t, errors.Join(err, offsets.Error()))
 		for p, want := range want {
 			if got, _ := offsets.Lookup("orders", int32(p)); got.At != want || got.Metadata != group {
 				t.Errorf("group %s, orders-%d: got offset %d with metadata %q, want %d and the group's name", group, p, got.At, got.Metadata, want)
@@ -156,10 +157,10 @@ func (s sample) checkGroups(ctx context.Context, t *testing.T) {
 		}
 	}
 	classic, err := s.admin.ListGroupsByType(ctx, []string{"classic"})
-	must(t, err)
+	must.NoError(t, err)
 	wantLines(t, "classic groups", classic.Groups(), "readers")
 	described, err := s.admin.DescribeConsumerGroups(ctx, "modern")
-	must(t, errors.Join(err, described.Error()))
+	must.NoError(t, errors.Join(err, described.Error()))
 	if members := described["modern"].Members; len(members) > 1 || (len(members) == 1) != s.killed {
 		t.Errorf("group modern has %d members, want one if the node was killed and none otherwise", len(members))
 	}
@@ -169,16 +170,16 @@ func (s sample) checkUsers(ctx context.Context, t *testing.T) {
 	t.Helper()
 	topicsSeenBy := func(user sasl.Mechanism) ([]string, error) {
 		client, err := kgo.NewClient(kgo.SeedBrokers(s.login), kgo.SASL(user))
-		must(t, err)
+		must.NoError(t, err)
 		defer client.Close()
 		topics, err := kadm.NewClient(client).ListTopics(ctx)
 		return topics.Names(), err
 	}
 	topics, err := topicsSeenBy(scram.Auth{User: "alice", Pass: "sample-password"}.AsSha512Mechanism())
-	must(t, err)
+	must.NoError(t, err)
 	wantLines(t, "topics that alice sees", topics, "orders")
 	topics, err = topicsSeenBy(scram.Auth{User: "bob", Pass: "sample-password"}.AsSha256Mechanism())
-	must(t, err)
+	must.NoError(t, err)
 	wantLines(t, "topics that bob sees", topics, append(s.otherTopics, "orders", "table")...)
 	if _, err := topicsSeenBy(scram.Auth{User: "bob", Pass: "another"}.AsSha256Mechanism()); !errors.Is(err, kerr.SaslAuthenticationFailed) {
 		t.Errorf("log in with a wrong password: got %v, want %v", err, kerr.SaslAuthenticationFailed)
@@ -186,10 +187,10 @@ func (s sample) checkUsers(ctx context.Context, t *testing.T) {
 
 	all := kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations().Allow().AllowHosts().Deny().DenyHosts()
 	results, err := s.admin.DescribeACLs(ctx, all)
-	must(t, err)
+	must.NoError(t, err)
 	var acls []string
 	for _, r := range results {
-		must(t, r.Err)
+		must.NoError(t, r.Err)
 		for _, a := range r.Described {
 			acls = append(acls, fmt.Sprintf("%s %s from %s: %s %s %s %s", a.Permission, a.Principal, a.Host, a.Operation, a.Pattern, a.Type, a.Name))
 		}
@@ -201,7 +202,7 @@ func (s sample) checkUsers(ctx context.Context, t *testing.T) {
 		"DENY User:bob from 127.0.0.1: ALL LITERAL TOPIC ledger")
 
 	entities, err := s.admin.DescribeClientQuotas(ctx, false, nil)
-	must(t, err)
+	must.NoError(t, err)
 	var quotas []string
 	for _, e := range entities {
 		for _, v := range e.Values {
@@ -215,8 +216,8 @@ func (s sample) checkSettings(ctx context.Context, t *testing.T) {
 	t.Helper()
 	for _, n := range s.Nodes() {
 		brokers, err := s.admin.DescribeBrokerConfigs(ctx, int32(n.ID))
-		must(t, err)
-		must(t, brokers[0].Err)
+		must.NoError(t, err)
+		must.NoError(t, brokers[0].Err)
 		var got []string
 		for _, c := range brokers[0].Configs {
 			switch c.Source {
@@ -238,6 +239,6 @@ func (s sample) checkSettings(ctx context.Context, t *testing.T) {
 func (s sample) hurryCleaner(ctx context.Context, t *testing.T) {
 	t.Helper()
 	altered, err := s.admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "log.cleaner.backoff.ms"}}, 1)
-	must(t, err)
-	must(t, altered[0].Err)
+	must.NoError(t, err)
+	must.NoError(t, altered[0].Err)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // setEverything sets every setting that this version supports to its current value, on a topic, a broker and all
@@ -21,7 +22,7 @@ import (
 func setEverything(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
 	client, err := lab.Client(n.Client)
-	must(t, err)
+	must.NoError(t, err)
 	defer client.Close()
 	broker := fmt.Sprint(n.ID)
 	for _, r := range []struct {
@@ -33,7 +34,7 @@ func setEverything(ctx context.Context, t *testing.T, n *lab.Node) {
 		{kind: kmsg.ConfigResourceTypeBroker, name: "", shown: broker},
 	} {
 		settings, err := settingsOf(ctx, client, r.kind, r.shown)
-		must(t, err)
+		must.NoError(t, err)
 		settings = slices.DeleteFunc(settings, func(s kmsg.DescribeConfigsResponseResourceConfig) bool {
 			if s.Name == "cordoned.log.dirs" || s.Name == "reassignment.throttled.rate" { // they need feature level 4
 				return true

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // otherBackend returns the replicated backend that the cluster does not use.
@@ -24,7 +25,7 @@ func awaitBlockedByLevel(ctx context.Context, t *testing.T, c *lab.Cluster, runn
 	const command = "cluster upgrade"
 	for _, n := range c.Nodes() {
 		s, err := n.AwaitSwitching(ctx, "why no switch starts", func(s lab.Switching) bool { return strings.Contains(s.Switch.Blocked, command) })
-		must(t, err)
+		must.NoError(t, err)
 		if s.Name != running || s.Switch.Step != "" {
 			t.Errorf("node %d shows %+v, want %s and no switch", n.ID, s, running)
 		}
@@ -38,16 +39,16 @@ func awaitBlockedByLevel(ctx context.Context, t *testing.T, c *lab.Cluster, runn
 // current backend in its file. It must neither revive the retired log nor begin an empty one, nor damage the directory.
 func refusesReleasedAfterSwitch(ctx context.Context, t *testing.T, n *lab.Node, old, from, to string) {
 	t.Helper()
-	must(t, n.Stop(ctx))
+	must.NoError(t, n.Stop(ctx))
 	n.Binary = old
 	for _, backend := range []string{from, to} {
-		must(t, n.SetBackend(backend))
-		must(t, n.Start())
+		must.NoError(t, n.SetBackend(backend))
+		must.NoError(t, n.Start())
 		if code, err := n.AwaitEnd(ctx); err != nil || code == 0 {
 			t.Fatalf("the released version ended with %d, %v, with the backend %s after a switch", code, err, backend)
 		}
 	}
 	n.Binary = current
-	must(t, lab.StartNodes(ctx, n))
-	must(t, n.AwaitTopic(ctx, topicName, 3))
+	must.NoError(t, lab.StartNodes(ctx, n))
+	must.NoError(t, n.AwaitTopic(ctx, topicName, 3))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
 )
 
 // The samples of the third release hold all that those of the second do, after a switch of backends and on consensus
@@ -60,9 +61,9 @@ func (s sample) checkBackends(ctx context.Context, t *testing.T, name string) {
 	}
 	if family, _, replicated := strings.Cut(name, "-raft"); replicated {
 		s.Backend = family + "-raft"
-		must(t, s.AwaitBackend(ctx, s.Backend))
-		must(t, s.AwaitReplication(ctx, s.Backend, "orders", "table", "ledger", "__consumer_offsets", "__transaction_state"))
-		must(t, s.AwaitReplication(ctx, otherBackend(s.Cluster), "jobs"))
+		must.NoError(t, s.AwaitBackend(ctx, s.Backend))
+		must.NoError(t, s.AwaitReplication(ctx, s.Backend, "orders", "table", "ledger", "__consumer_offsets", "__transaction_state"))
+		must.NoError(t, s.AwaitReplication(ctx, otherBackend(s.Cluster), "jobs"))
 	}
 }
 
@@ -103,13 +104,13 @@ func upgradeThirdRelease(t *testing.T, backend, old string) {
 		n.Binary = old
 	}
 	ctx := within(t, 3*time.Minute)
-	must(t, c.Start(ctx))
-	must(t, c.CreateTopic(ctx, c.Node(1), topicName, partitions, 3, map[string]*string{lab.ReplicationSetting: &backend}))
-	must(t, c.AwaitReplication(ctx, backend, topicName))
+	must.NoError(t, c.Start(ctx))
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), topicName, partitions, 3, map[string]*string{lab.ReplicationSetting: &backend}))
+	must.NoError(t, c.AwaitReplication(ctx, backend, topicName))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topicName, partitions, 300, 2)
-	must(t, err)
+	must.NoError(t, err)
 	group, err := lab.StartConsumers(ctx, c.Bootstrap(), "readers", topicName, 2)
-	must(t, err)
+	must.NoError(t, err)
 
 	replace(ctx, t, c, w, 1, current)
 	decideEverywhere(ctx, t, c, "one of three")
@@ -120,30 +121,30 @@ func upgradeThirdRelease(t *testing.T, backend, old string) {
 	replace(ctx, t, c, w, 1, current)
 	levels(ctx, t, c, 5)
 	raiseLevel(ctx, t, c)
-	must(t, c.AwaitReplication(ctx, backend, topicName))
-	must(t, w.AwaitEveryPartition(ctx))
+	must.NoError(t, c.AwaitReplication(ctx, backend, topicName))
+	must.NoError(t, w.AwaitEveryPartition(ctx))
 	verifyWorkload(ctx, t, c, w, group)
 	wantNothingAside(ctx, t, c)
 
 	refusesEmptiedDisk(ctx, t, c)
-	must(t, w.Verify(ctx, c.Node(1).Client))
+	must.NoError(t, w.Verify(ctx, c.Node(1).Client))
 }
 
 // refusesEmptiedDisk stops the nodes in turn, empties the disk of the last, and starts that one first.
 func refusesEmptiedDisk(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	for _, n := range c.Nodes() {
-		must(t, n.Stop(ctx))
+		must.NoError(t, n.Stop(ctx))
 	}
 	emptied := c.Node(3)
-	must(t, os.RemoveAll(emptied.DataDir()))
-	must(t, emptied.Start())
-	must(t, emptied.AwaitAdmin(ctx))
-	must(t, lab.StartNodes(ctx, emptied.Others()...))
+	must.NoError(t, os.RemoveAll(emptied.DataDir()))
+	must.NoError(t, emptied.Start())
+	must.NoError(t, emptied.AwaitAdmin(ctx))
+	must.NoError(t, lab.StartNodes(ctx, emptied.Others()...))
 	const configError = 78
 	code, err := emptied.AwaitEnd(ctx)
 	if created, _ := filepath.Glob(filepath.Join(emptied.DataDir(), topicName+"-*")); err != nil || code != configError || len(created) > 0 {
 		t.Fatalf("the emptied node ended with %d, %v, and has the partitions %s; want it refused", code, err, created)
 	}
-	must(t, c.Node(1).AwaitTopic(ctx, topicName, 2))
+	must.NoError(t, c.Node(1).AwaitTopic(ctx, topicName, 2))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/replication"
@@ -64,20 +65,9 @@ func (c *cluster) ask(ctx context.Context, what string, f func(ctx context.Conte
 		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable {
 			return failure.Of(what, err)
 		}
-		if pause(ctx, retryPause) != nil {
+		if !sleep.For(ctx, retryPause) {
 			return failure.Of(what, err)
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 

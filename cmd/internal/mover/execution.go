@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/balance"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/phrase"
 )
@@ -236,7 +237,7 @@ func (e *execution) wait(ctx context.Context, s *status) error {
 	case time.Since(e.stuckSince) > e.cluster.timeout:
 		return fmt.Errorf("%s\nstart the brokers that are down, drain them, or cancel these moves with quorate topic reassign --cancel", some(obstacles, "\n"))
 	}
-	return pause(ctx, pollPause)
+	return sleep.OrError(ctx, pollPause)
 }
 
 // obstacles returns a sentence for each active move that cannot advance.

@@ -12,7 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // holdKey makes this program create a folder with a frozen process and a file, and wait to be killed.
@@ -81,15 +82,6 @@ func started(t *testing.T) (holder *exec.Cmd, dir string, pid int) {
 	return cmd, fields[0], pid
 }
 
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 func TestKilled(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("finding processes requires /proc")
@@ -99,11 +91,11 @@ func TestKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = holder.Wait() // it was killed
-	eventually(t, "the folder of a command that was killed is gone", func() bool {
+	must.Eventually(t, "the folder of a command that was killed is gone", func() bool {
 		_, err := os.Stat(dir)
 		return os.IsNotExist(err)
 	})
-	eventually(t, "its frozen process is gone", func() bool { return !runs(pid) })
+	must.Eventually(t, "its frozen process is gone", func() bool { return !runs(pid) })
 }
 
 // runs reports whether a process exists and is not a zombie.

@@ -11,19 +11,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/test/must"
 )
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // echoing returns a connection to an echo server at a distance.
 func echoing(t testing.TB, rtt time.Duration) net.Conn {
 	server, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { server.Close() })
 	go func() {
 		if conn, err := server.Accept(); err == nil {
@@ -33,12 +27,12 @@ func echoing(t testing.TB, rtt time.Duration) net.Conn {
 	}()
 	network := links.New(nil)
 	t.Cleanup(network.Close)
-	must(t, network.Connect(map[uint64]string{1: server.Addr().String(), 2: server.Addr().String()}))
+	must.NoError(t, network.Connect(map[uint64]string{1: server.Addr().String(), 2: server.Addr().String()}))
 	line, err := Start(network, Link{1, 2, rtt})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(line.Stop)
 	conn, err := net.Dial("tcp", network.Address(1, 2))
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return conn
 }
@@ -50,7 +44,7 @@ func exchange(t testing.TB, conn net.Conn, sent, received []byte) {
 		written <- err
 	}()
 	_, err := io.ReadFull(conn, received)
-	must(t, errors.Join(err, <-written))
+	must.NoError(t, errors.Join(err, <-written))
 }
 
 func TestBytesArriveUnchangedAndNotEarly(t *testing.T) {

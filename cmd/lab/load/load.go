@@ -174,18 +174,3 @@ func (l *Load) Broken() Faults { return l.ledger.broken() }
 
 // Open returns how many acknowledged records have not been read back yet.
 func (l *Load) Open() int { return l.ledger.open() }
-
-// Pause waits for d, or until ctx ends.
-func Pause(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

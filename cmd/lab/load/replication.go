@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
@@ -54,7 +55,7 @@ func (r Replication) await(ctx context.Context, astray func(context.Context) (st
 		case seen == nil || ctx.Err() == nil:
 			seen = fmt.Errorf("ask how topic %s is replicated: %w", r.Topic, err)
 		}
-		if err := Pause(ctx, awaitEvery); errors.Is(err, context.Canceled) {
+		if err := sleep.OrError(ctx, awaitEvery); errors.Is(err, context.Canceled) {
 			return err
 		} else if err != nil {
 			return seen
@@ -73,7 +74,7 @@ func watch(ctx context.Context, astray func(context.Context) (string, error), me
 	seen := make(chan string, 1)
 	go func() {
 		defer close(seen)
-		for Pause(watching, watchEvery) == nil {
+		for sleep.For(watching, watchEvery) {
 			if why, err := astray(watching); err == nil && why != "" {
 				seen <- why
 				return

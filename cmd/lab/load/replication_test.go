@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 var errSilent = errors.New("no answer")
@@ -59,7 +61,7 @@ func TestWatch(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := timeline(tt.answers...)
 			time.Sleep(time.Millisecond) // polls do not coincide with the end
-			got, err := watch(t.Context(), cluster, func() error { return Pause(t.Context(), 4*time.Second-time.Millisecond) })
+			got, err := watch(t.Context(), cluster, func() error { return sleep.OrError(t.Context(), 4*time.Second-time.Millisecond) })
 			if got != tt.want || err != nil {
 				t.Errorf("%s: got %q, %v, want %q", tt.name, got, err, tt.want)
 			}

@@ -3,6 +3,8 @@ package load
 import (
 	"context"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // steadyStep is the longest wait for an acknowledgement that AwaitSteady takes for no outage.
@@ -15,7 +17,7 @@ func (a *acks) AwaitSteady(ctx context.Context, calm, limit time.Duration) (gap 
 	began := time.Now()
 	for since := began; time.Since(since) < calm; {
 		step := time.Now()
-		if Pause(ctx, steadyStep) != nil {
+		if !sleep.For(ctx, steadyStep) {
 			return a.LongestGap(), false
 		}
 		if _, all := a.Since(step); all {

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 func TestAwaitSteady(t *testing.T) {
@@ -25,7 +27,7 @@ func TestAwaitSteady(t *testing.T) {
 			defer stop()
 			a, began := newAcks(2), time.Now()
 			go func() {
-				for Pause(ctx, tick) == nil {
+				for sleep.For(ctx, tick) {
 					a.add(0, time.Now())
 					if at := time.Since(began); at < tt.from || at >= tt.until {
 						a.add(1, time.Now())

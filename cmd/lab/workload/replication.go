@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // settings returns the settings to create the topic with.
@@ -48,7 +49,7 @@ func replicationSetting(ctx context.Context, client *kgo.Client, topic string) (
 			return "", err
 		}
 		resource, err := described.On(topic, func(r *kadm.ResourceConfig) error { return r.Err })
-		if errors.Is(err, kerr.UnknownTopicOrPartition) && load.Pause(ctx, refreshEvery) == nil {
+		if errors.Is(err, kerr.UnknownTopicOrPartition) && sleep.For(ctx, refreshEvery) {
 			continue // this broker has not heard of the new topic yet
 		}
 		for _, c := range resource.Configs {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // RecordBytes is the size of a Stream's values.
@@ -82,8 +82,8 @@ func (s *Stream) Paced(ctx context.Context, rate, records int) (Outcome, error) 
 		produced, began := kgo.AbortingFirstErrPromise(s.producer), time.Since(s.epoch)
 		for n := range records {
 			due := began + time.Duration(n)*time.Second/time.Duration(rate)
-			if err := load.Pause(ctx, due-time.Since(s.epoch)); err != nil {
-				return 0, err
+			if !sleep.For(ctx, due-time.Since(s.epoch)) {
+				return 0, ctx.Err()
 			}
 			value, promise := make([]byte, RecordBytes), produced.Promise()
 			binary.BigEndian.PutUint64(value, uint64(due))

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/storage"
@@ -82,14 +83,6 @@ func ask[Req, Resp any](ctx context.Context, b brokers, id int32, call storage.C
 	return call.Do(ctx, b.client.Broker(int(id)), req)
 }
 
-func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(pollPause):
-	}
-	return ctx.Err()
-}
-
 type scrubReport struct {
 	Intact  bool          `json:"intact"`
 	Brokers []brokerScrub `json:"brokers"`
@@ -153,7 +146,7 @@ func (r *scrubReport) follow(ctx context.Context, via brokers, order storage.Scr
 			_ = output.Line(progress, "read %s of %s, %d of %s; found %s", phrase.Bytes(sum.BytesRead), phrase.Bytes(sum.Bytes), // the result matters more
 				sum.ReplicasRead, phrase.Plural(sum.Replicas, "replica"), phrase.Plural(sum.Found, "damaged range"))
 		}
-		if done || pause(ctx) != nil {
+		if done || !sleep.For(ctx, pollPause) {
 			r.Intact = r.err() == nil
 			return ctx.Err()
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/storage"
@@ -84,7 +85,7 @@ func skipDamage(ctx context.Context, via brokers, replicas []int32, target stora
 		if d := damage[0]; !slices.ContainsFunc(damage, func(d storage.Damage) bool { return d.State == storage.Repairing }) {
 			return fmt.Errorf("%s are still damaged on broker %d: %s", d.PartitionRange, d.Broker, cmp.Or(d.Obstacle, "--offsets must include all of them"))
 		}
-		if err := pause(ctx); err != nil {
+		if err := sleep.OrError(ctx, pollPause); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/lab/load"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // sideBySide is the largest number of trials that run at the same time: all scenarios on three backends. Trials mostly
@@ -107,7 +107,7 @@ func awaitIdleDisk(ctx context.Context, trials []*trial) {
 	var before usage
 	for deadline := time.Now().Add(stepTimeout); time.Now().Before(deadline); {
 		now, err := usageOf(pids) // it fails if a replica has exited, which its trial reports
-		if err != nil || now.written-before.written < idle || load.Pause(ctx, interval) != nil {
+		if err != nil || now.written-before.written < idle || !sleep.For(ctx, interval) {
 			return
 		}
 		before = now

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // Measures names these durations in its labels.
@@ -76,7 +77,7 @@ func (b *testbed) slowFollower(ctx context.Context) error {
 	}
 	return b.outage(ctx, slowTopic, func(ctx context.Context, l *load.Load) (time.Duration, error) {
 		b.gate.Delay(slowSync)
-		err := load.Pause(ctx, slowFor)
+		err := sleep.OrError(ctx, slowFor)
 		b.gate.Delay(0)
 		if err != nil {
 			return 0, err
@@ -113,7 +114,7 @@ func (b *testbed) freezeFollower(ctx context.Context) error {
 		if err != nil {
 			return 0, err
 		}
-		if err := errors.Join(load.Pause(ctx, frozenFor), thaw()); err != nil {
+		if err := errors.Join(sleep.OrError(ctx, frozenFor), thaw()); err != nil {
 			return 0, err
 		}
 		return lab.AwaitGap(ctx, l)

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -53,8 +53,8 @@ func (t *trial) run(ctx context.Context) error {
 		return err
 	}
 	began, anonymous := time.Now(), t.sentBy(links.Unknown)
-	if err := load.Pause(ctx, cutFor); err != nil {
-		return err
+	if !sleep.For(ctx, cutFor) {
+		return ctx.Err()
 	}
 	healed, leaked := time.Now(), t.sentBy(links.Unknown) > anonymous
 	t.group.heal()
@@ -151,7 +151,7 @@ func await(ctx context.Context, limit time.Duration, condition func() bool) bool
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for !condition() {
-		if load.Pause(ctx, pace/5) != nil {
+		if !sleep.For(ctx, pace/5) {
 			return false
 		}
 	}
@@ -162,7 +162,7 @@ func await(ctx context.Context, limit time.Duration, condition func() bool) bool
 // does not hold up its successor.
 func (t *trial) propose(ctx context.Context, client consensus.Client) {
 	var term, accepted uint64
-	for load.Pause(ctx, pace) == nil {
+	for sleep.For(ctx, pace) {
 		l, _ := client.LeaderFor(consensus.Metadata)
 		if l.Role != consensus.LeaderReady {
 			continue

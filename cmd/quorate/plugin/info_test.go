@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {
@@ -26,7 +27,7 @@ func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {
 	} {
 		p := catalog.Plugin{Name: "mine", Capabilities: tt.capabilities, Limits: catalog.Limits{Members: tt.members}}
 		var info strings.Builder
-		must(t, printPlugin(&info, describedPlugin{Plugin: p}, nil))
+		must.NoError(t, printPlugin(&info, describedPlugin{Plugin: p}, nil))
 		if strings.Contains(info.String(), "fixed;") != tt.fixed || strings.Contains(info.String(), "cannot be transferred") != tt.keepsLeader {
 			t.Errorf("%+v: plugin info says:\n%s", tt, &info)
 		}
@@ -40,9 +41,9 @@ func TestInfoPrintsANamedSectionThatLoads(t *testing.T) {
 	for plugin, want := range map[string]string{"My-Raft": "my-raft", "etcd-raft": "my-backend", "raft: 2": "my-backend"} {
 		path := filepath.Join(t.TempDir(), "node.yaml")
 		section := configSection(catalog.Plugin{Name: plugin, Source: "/opt/my raft", SHA256: strings.Repeat("ab", 32)}, []string{"-x"})
-		must(t, os.WriteFile(path, []byte("node: {id: 1, data_dir: data}\n"+section), 0o600))
+		must.NoError(t, os.WriteFile(path, []byte("node: {id: 1, data_dir: data}\n"+section), 0o600))
 		cfg, err := server.LoadConfig(configs.Source{Path: path}, io.Discard)
-		must(t, err)
+		must.NoError(t, err)
 		if got := cfg.Consensus.Backends[want].External; cfg.Consensus.Backend != want || got.Path != "/opt/my raft" || len(got.Args) != 1 {
 			t.Errorf("%s: want the section %s, got:\n%s", plugin, want, section)
 		}

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/mod/modfile"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // goList runs go list without a network, and returns the distinct lines that it prints.
@@ -29,10 +31,10 @@ func goList(t *testing.T, dir string, args ...string) []string {
 
 func TestCopiesAreCurrent(t *testing.T) {
 	all, err := ownSources()
-	must(t, err)
+	must.NoError(t, err)
 	for name, content := range all {
 		original, err := os.ReadFile(filepath.Join(repository, name))
-		must(t, err)
+		must.NoError(t, err)
 		if content != string(original) {
 			t.Errorf("%s has changed: run go generate ./cmd/quorate/plugin", name)
 		}
@@ -41,8 +43,8 @@ func TestCopiesAreCurrent(t *testing.T) {
 
 func TestGoSDKHasEveryPackageAndNoTest(t *testing.T) {
 	sdk, err := goSDK()
-	must(t, err)
-	must(t, fs.WalkDir(os.DirFS(repository), "consensus", func(name string, d fs.DirEntry, err error) error {
+	must.NoError(t, err)
+	must.NoError(t, fs.WalkDir(os.DirFS(repository), "consensus", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -64,12 +66,12 @@ func TestGoSDKHasEveryPackageAndNoTest(t *testing.T) {
 func TestGoProjectIsComplete(t *testing.T) {
 	for _, args := range []string{"mine", "mine --replicated"} {
 		dir, err := runPluginNew(t, args)
-		must(t, err)
+		must.NoError(t, err)
 		needed := goList(t, dir, "-deps", "-test", "-f", "{{with .Module}}{{.Path}}{{end}}", "./...", quorateModule+"/...")
 		content, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-		must(t, err)
+		must.NoError(t, err)
 		mod, err := modfile.Parse("go.mod", content, nil)
-		must(t, err)
+		must.NoError(t, err)
 		for _, r := range mod.Require {
 			if !slices.Contains(needed, r.Mod.Path) {
 				t.Errorf("%s: nothing needs %s: remove it from transitive", args, r.Mod.Path)
@@ -83,12 +85,12 @@ func TestGoProjectIsComplete(t *testing.T) {
 
 func TestGoProjectOnACheckout(t *testing.T) {
 	checkout := filepath.Join(t.TempDir(), "my checkout")
-	must(t, os.Mkdir(checkout, 0o755))
-	must(t, os.WriteFile(filepath.Join(checkout, "go.mod"), []byte("module "+quorateModule+"\n"), 0o644))
+	must.NoError(t, os.Mkdir(checkout, 0o755))
+	must.NoError(t, os.WriteFile(filepath.Join(checkout, "go.mod"), []byte("module "+quorateModule+"\n"), 0o644))
 	p := project{Name: "mine", language: "go", Source: checkout, files: files{}}
-	must(t, p.plan())
+	must.NoError(t, p.plan())
 	mod, err := modfile.Parse("go.mod", []byte(p.files["go.mod"]), nil)
-	must(t, err)
+	must.NoError(t, err)
 	if len(mod.Replace) != 1 || mod.Replace[0].New.Path != checkout || p.files[goFolder+"/go.mod"] != "" {
 		t.Errorf("want the checkout and no copy of the SDK; go.mod is:\n%s", p.files["go.mod"])
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestOnlyDeadLinksBecomeText(t *testing.T) {
@@ -20,10 +22,10 @@ func TestTheManualOfAProjectHasNoDeadLinks(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)#:]+)[)#]`)
 	for args, folder := range map[string]string{"mine --replicated": goFolder, "mine --language rust": "sdk"} {
 		dir, err := runPluginNew(t, args)
-		must(t, err)
+		must.NoError(t, err)
 		manual := filepath.Join(dir, folder, "docs/plugins")
 		guide, err := os.ReadFile(filepath.Join(manual, "README.md"))
-		must(t, err)
+		must.NoError(t, err)
 		links := link.FindAllStringSubmatch(string(guide), -1)
 		if len(links) == 0 {
 			t.Errorf("%s: the guide has lost all its links", args)

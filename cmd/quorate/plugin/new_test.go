@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func runPluginNew(t *testing.T, args string) (dir string, err error) {
@@ -88,8 +90,8 @@ func TestNextSteps(t *testing.T) {
 func TestProjectsHaveAllOfTheirExample(t *testing.T) {
 	for _, language := range []string{"rust", "python"} {
 		dir, err := runPluginNew(t, "mine --language "+language)
-		must(t, err)
-		must(t, fs.WalkDir(os.DirFS(filepath.Join(repository, "plugins/examples", language)), ".", func(name string, d fs.DirEntry, err error) error {
+		must.NoError(t, err)
+		must.NoError(t, fs.WalkDir(os.DirFS(filepath.Join(repository, "plugins/examples", language)), ".", func(name string, d fs.DirEntry, err error) error {
 			if err != nil {
 				return err
 			}
@@ -108,10 +110,3 @@ func TestProjectsHaveAllOfTheirExample(t *testing.T) {
 }
 
 const repository = "../../.."
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

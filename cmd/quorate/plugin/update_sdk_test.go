@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // oldProject writes a project as a quorate v1 would have, with a file of the author's inside the SDK. Compared with this
@@ -16,19 +18,19 @@ func oldProject(t *testing.T, language, changed string) (dir string) {
 	sdk := languages[language].sdk
 	sdk.sources = func() (files, error) { return files{changed: "old", "former/file": "old"}, nil }
 	old, err := sdk.files("v1")
-	must(t, err)
+	must.NoError(t, err)
 	p := project{dir: t.TempDir(), files: files{"own": "mine", sdk.folder + "/notes": "mine"}}
 	for name, content := range old {
 		p.files[sdk.folder+"/"+name] = content
 	}
-	must(t, p.write())
+	must.NoError(t, p.write())
 	return p.dir
 }
 
 func contentOf(t *testing.T, dir string) files {
 	t.Helper()
 	content, err := readTree(os.DirFS(dir), ".")
-	must(t, err)
+	must.NoError(t, err)
 	return content
 }
 
@@ -41,7 +43,7 @@ func TestUpdateSDK(t *testing.T) {
 				t.Fatalf("got %q, %v", report, err)
 			}
 			current, err := sdk.files("v2")
-			must(t, err)
+			must.NoError(t, err)
 			want := files{"own": "mine", sdk.folder + "/notes": "mine"}
 			for name, content := range current {
 				want[sdk.folder+"/"+name] = content
@@ -71,7 +73,7 @@ func TestUpdateSDKKeepsEdits(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := oldProject(t, "rust", "src/lib.rs")
-			must(t, os.WriteFile(filepath.Join(dir, "sdk", tt.file), []byte(tt.content), 0o644))
+			must.NoError(t, os.WriteFile(filepath.Join(dir, "sdk", tt.file), []byte(tt.content), 0o644))
 			before := contentOf(t, dir)
 			if _, err := updateSDK(dir, "v2", false); err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want an error with %q", err, tt.want)

@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestAShellReadsTheCommandThatRepeatsACase(t *testing.T) {
 	v := verification{options: kit.Options{Level: 3, Quick: true, Seed: 7}, settings: `{"a": "$HOME"}`}
 	command := v.repeat([]string{"./Ann's raft", "", "*"}, kit.Case{Number: 9, Name: "elections"})
 	out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf '%s|' "+command).Output()
-	must(t, err)
+	must.NoError(t, err)
 	want := []string{
 		"quorate", "plugin", "verify", "./Ann's raft", "--level", "3", "--quick", "--seed", "7", "--only", "09 elections",
 		"--options", `{"a": "$HOME"}`, "--", "", "*", "",

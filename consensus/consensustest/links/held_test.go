@@ -8,6 +8,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func wantNothing(t *testing.T, conn net.Conn, when string) {
@@ -24,7 +26,7 @@ func TestReleasePassesOnlyEarlierBytes(t *testing.T) {
 	send(t, dialled)
 	wantNothing(t, served, "before a release")
 	send(t, served)
-	must(t, receive(dialled, time.Minute)) // the other direction is open
+	must.NoError(t, receive(dialled, time.Minute)) // the other direction is open
 
 	for deadline := time.Now().Add(time.Minute); receive(served, 10*time.Millisecond) != nil; {
 		if time.Now().After(deadline) {
@@ -35,7 +37,7 @@ func TestReleasePassesOnlyEarlierBytes(t *testing.T) {
 	send(t, dialled)
 	wantNothing(t, served, "after the time of the release")
 	w.Heal()
-	must(t, receive(served, time.Minute))
+	must.NoError(t, receive(served, time.Minute))
 }
 
 func TestReleaseLimitsBytes(t *testing.T) {
@@ -44,12 +46,12 @@ func TestReleaseLimitsBytes(t *testing.T) {
 	w.Set(1, 2, Traffic{Held: true})
 	const sent, allowed = 8 * pieceBytes, 2 * pieceBytes
 	_, err := dialled.Write(make([]byte, sent))
-	must(t, err)
+	must.NoError(t, err)
 	w.Release(1, 2, time.Now().Add(time.Hour), allowed)
-	must(t, served.SetReadDeadline(time.Now().Add(time.Minute)))
+	must.NoError(t, served.SetReadDeadline(time.Now().Add(time.Minute)))
 	_, err = io.ReadFull(served, make([]byte, allowed))
-	must(t, err)
-	must(t, served.SetReadDeadline(time.Now().Add(100*time.Millisecond)))
+	must.NoError(t, err)
+	must.NoError(t, served.SetReadDeadline(time.Now().Add(100*time.Millisecond)))
 	if more, _ := io.Copy(io.Discard, served); more >= pieceBytes {
 		t.Errorf("%d bytes passed beyond the allowance", more)
 	}

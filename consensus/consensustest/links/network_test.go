@@ -9,36 +9,31 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // connected returns both ends of a connection from replica 1 to replica 2.
 func connected(t *testing.T, w *Network) (dialled, served net.Conn) {
 	t.Helper()
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	defer lis.Close()
 	t.Cleanup(w.Close)
-	must(t, w.Connect(map[uint64]string{1: lis.Addr().String(), 2: lis.Addr().String()}))
+	must.NoError(t, w.Connect(map[uint64]string{1: lis.Addr().String(), 2: lis.Addr().String()}))
 	dialled, err = net.Dial("tcp", w.Address(1, 2))
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { dialled.Close() })
 	served, err = lis.Accept()
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { served.Close() })
 	return dialled, served
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func send(t *testing.T, conn net.Conn) {
 	t.Helper()
 	_, err := io.WriteString(conn, "x")
-	must(t, err)
+	must.NoError(t, err)
 }
 
 func receive(conn net.Conn, patience time.Duration) error {
@@ -50,19 +45,19 @@ func receive(conn net.Conn, patience time.Duration) error {
 // A backend may dial the address that a peer has announced instead of the one in the membership.
 func TestAdvertisedAddressIsNoWayAroundAFault(t *testing.T) {
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	defer lis.Close()
 	w := New(nil)
 	defer w.Close()
-	must(t, w.Connect(map[uint64]string{1: lis.Addr().String(), 2: lis.Addr().String()}))
+	must.NoError(t, w.Connect(map[uint64]string{1: lis.Addr().String(), 2: lis.Addr().String()}))
 	early, err := net.Dial("tcp", w.Address(2, 2))
-	must(t, err)
+	must.NoError(t, err)
 	defer early.Close()
 	served, err := lis.Accept()
-	must(t, err)
+	must.NoError(t, err)
 	defer served.Close()
 	send(t, served)
-	must(t, receive(early, time.Minute))
+	must.NoError(t, receive(early, time.Minute))
 
 	w.Set(1, 2, Traffic{Frozen: true})
 	if err := receive(early, time.Minute); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -99,8 +94,8 @@ func TestFrozenLinkIsSilent(t *testing.T) {
 				t.Errorf("%d bytes count as forwarded on a frozen link", got)
 			}
 			w.Heal()
-			must(t, receive(one, time.Minute))
-			must(t, receive(two, time.Minute))
+			must.NoError(t, receive(one, time.Minute))
+			must.NoError(t, receive(two, time.Minute))
 			if there, back := w.Forwarded(1, 2), w.Forwarded(2, 1); there != 1 || back != 1 {
 				t.Errorf("forwarded %d and %d bytes, want 1 each way", there, back)
 			}
@@ -115,7 +110,7 @@ func TestUnknownDiallerIsCounted(t *testing.T) {
 	one, two := connected(t, w)
 	w.Set(1, 2, Traffic{Frozen: true})
 	send(t, one)
-	must(t, receive(two, time.Minute))
+	must.NoError(t, receive(two, time.Minute))
 	if got := w.Forwarded(Unknown, 2); got != 1 {
 		t.Errorf("forwarded %d bytes from an unknown dialler, want 1", got)
 	}
@@ -136,7 +131,7 @@ func TestEarlyDiallerIsIdentified(t *testing.T) {
 	w.patience = time.Minute
 	one, two := connected(t, w)
 	send(t, one)
-	must(t, receive(two, time.Minute))
+	must.NoError(t, receive(two, time.Minute))
 	if got := w.Forwarded(1, 2); got != 1 {
 		t.Errorf("forwarded %d bytes from replica 1 and %d from an unknown dialler, want 1 and 0", got, w.Forwarded(Unknown, 2))
 	}

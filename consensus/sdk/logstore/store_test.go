@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/queue"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
 	"github.com/quorate/quorate/consensus/sdk/snapshot"
+	"github.com/quorate/quorate/test/must"
 )
 
 // disk is a file system whose syncs call a hook first.
@@ -58,16 +59,9 @@ func open(t *testing.T, dir string) fixture {
 	cfg.Spares = 0
 	var err error
 	f.Store, err = Open(Config{Dir: dir, Log: cfg, FS: f.disk, Logger: slog.New(slog.DiscardHandler), Fatal: func(code int, _ error) { f.exits <- code }})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { f.Close() })
 	return f
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func entries(from, to, term uint64) (es []seglog.Entry) {
@@ -81,8 +75,8 @@ func entries(from, to, term uint64) (es []seglog.Entry) {
 func (f fixture) filled(t *testing.T) *Group {
 	t.Helper()
 	g, err := f.Group(2, consensus.GroupTuning{RetainEntries: 1})
-	must(t, err)
-	must(t, f.Write(seglog.Write{Group: 2, Entries: entries(1, 10, 1)}))
+	must.NoError(t, err)
+	must.NoError(t, f.Write(seglog.Write{Group: 2, Entries: entries(1, 10, 1)}))
 	g.Deliver(10)
 	return g
 }
@@ -111,7 +105,7 @@ func TestWaitingTasksShareOneSync(t *testing.T) {
 		t.Error("a task was done before its sync")
 	}
 	close(release)
-	must(t, f.Flush())
+	must.NoError(t, f.Flush())
 	if got := []int{<-done, <-done, <-done, <-done}; !slices.Equal(got, []int{0, 1, 2, 3}) || len(entered) != 1 {
 		t.Errorf("the tasks were done in the order %v with %d further syncs, want their own order and one sync", got, len(entered))
 	}
@@ -139,13 +133,13 @@ func TestFailedSyncIsFinal(t *testing.T) {
 
 func TestSnapshotTravelsAndSurvivesARestart(t *testing.T) {
 	from := open(t, t.TempDir()).filled(t)
-	must(t, save(t, from, 4))
+	must.NoError(t, save(t, from, 4))
 	dir := t.TempDir()
 	store := open(t, dir)
 	to, err := store.Group(2, consensus.GroupTuning{})
-	must(t, err)
-	must(t, from.SendSnapshot(7, func(at snapshot.Position, meta Meta, r io.Reader) error {
-		must(t, save(t, from, 9))
+	must.NoError(t, err)
+	must.NoError(t, from.SendSnapshot(7, func(at snapshot.Position, meta Meta, r io.Reader) error {
+		must.NoError(t, save(t, from, 9))
 		if first := from.Info().First; first != 5 {
 			t.Errorf("while snapshot 4 is sent, the log begins at %d, want 5", first)
 		}
@@ -153,24 +147,24 @@ func TestSnapshotTravelsAndSurvivesARestart(t *testing.T) {
 			t.Errorf("receive other content: got %v, want ErrSnapshotInvalid", err)
 		}
 		in, err := to.Receive(t.Context(), at, meta, r)
-		must(t, err)
+		must.NoError(t, err)
 		store.Submit(Task{Group: 2, Snapshot: in, Entries: entries(5, 5, 1), Done: func() { to.Installed(in) }})
 		return store.Flush()
 	}))
 	if _, _, _, err := to.Read(1, 1, nil); !errors.Is(err, consensus.ErrCompacted) {
 		t.Errorf("read below the snapshot: got %v, want ErrCompacted", err)
 	}
-	must(t, store.Close())
+	must.NoError(t, store.Close())
 
 	to, err = open(t, dir).Group(2, consensus.GroupTuning{})
-	must(t, err)
+	must.NoError(t, err)
 	m, r, err := to.Snapshot(t.Context())
-	must(t, err)
+	must.NoError(t, err)
 	defer r.Close()
 	content, err := io.ReadAll(r)
-	must(t, err)
+	must.NoError(t, err)
 	meta, err := ParseMeta(to.Info().Mark)
-	must(t, err)
+	must.NoError(t, err)
 	if m.Index != 4 || m.Format != "f" || !bytes.Equal(content, []byte("state 4")) || string(meta.Config) != "[1,2]" || to.Info().Last != 5 {
 		t.Errorf("after a restart the snapshot is %+v with %q and the members %s, and the log ends at %d", m, content, meta.Config, to.Info().Last)
 	}
@@ -178,7 +172,7 @@ func TestSnapshotTravelsAndSurvivesARestart(t *testing.T) {
 
 func TestSaveRefusesWhatWasNotDelivered(t *testing.T) {
 	g := open(t, t.TempDir()).filled(t)
-	must(t, save(t, g, 5))
+	must.NoError(t, save(t, g, 5))
 	for index, want := range map[uint64]error{5: consensus.ErrSnapshotStale, 11: consensus.ErrInvalidArgument} {
 		if err := save(t, g, index); !errors.Is(err, want) {
 			t.Errorf("save at %d: got %v, want %v", index, err, want)
@@ -189,8 +183,8 @@ func TestSaveRefusesWhatWasNotDelivered(t *testing.T) {
 func TestDestroyedGroupStaysAway(t *testing.T) {
 	f := open(t, t.TempDir())
 	g := f.filled(t)
-	must(t, save(t, g, 5))
-	must(t, g.Destroy())
+	must.NoError(t, save(t, g, 5))
+	must.NoError(t, g.Destroy())
 	if err := save(t, g, 6); !errors.Is(err, consensus.ErrShuttingDown) {
 		t.Errorf("save after the destruction: got %v, want ErrShuttingDown", err)
 	}
@@ -206,7 +200,7 @@ func TestAppendsWaitForASlowDisk(t *testing.T) {
 	cancel()
 	big := []seglog.Entry{{Data: make([]byte, 1<<20)}}
 	for queued := 0; queued < queueBytes; queued += len(big[0].Data) {
-		must(t, s.AwaitRoom(ctx))
+		must.NoError(t, s.AwaitRoom(ctx))
 		s.Submit(Task{Entries: big})
 	}
 	if err := s.AwaitRoom(ctx); !errors.Is(err, context.Canceled) {
@@ -217,8 +211,8 @@ func TestAppendsWaitForASlowDisk(t *testing.T) {
 func TestPausedGroupRequestsNoSnapshot(t *testing.T) {
 	f := open(t, t.TempDir())
 	g, err := f.Group(2, consensus.GroupTuning{SnapshotRequestEntries: 1})
-	must(t, err)
-	must(t, f.Write(seglog.Write{Group: 2, Entries: entries(1, 2, 1)}))
+	must.NoError(t, err)
+	must.NoError(t, f.Write(seglog.Write{Group: 2, Entries: entries(1, 2, 1)}))
 	for i, want := range []uint64{0, 2} {
 		g.PauseSnapshotRequests(want == 0)
 		g.Deliver(uint64(i + 1))

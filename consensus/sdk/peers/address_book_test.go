@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestAddressBook(t *testing.T) {
@@ -95,7 +96,7 @@ func TestVisitorIsForgottenWithItsConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the visitor to have a sender", func() bool { return tr.directory.peer(2) != nil })
+	must.Eventually(t, "the visitor to have a sender", func() bool { return tr.directory.peer(2) != nil })
 	conn.Close()
-	eventually(t, "the visitor to be forgotten", func() bool { return tr.directory.peer(2) == nil })
+	must.Eventually(t, "the visitor to be forgotten", func() bool { return tr.directory.peer(2) == nil })
 }

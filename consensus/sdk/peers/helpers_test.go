@@ -17,15 +17,6 @@ const patience = 30 * time.Second
 
 var testProtocol = newProtocol("QRFT", 2)
 
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for: %s", what)
-		}
-	}
-}
-
 func next[T any](t *testing.T, what string, c <-chan T) (v T) {
 	t.Helper()
 	select {

@@ -3,6 +3,8 @@ package peers
 import (
 	"slices"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestMessagesFromBeforeAReconnectionAreNotSent(t *testing.T) {
@@ -35,7 +37,7 @@ func TestFirstMessageAfterAPeerRestartArrives(t *testing.T) {
 		s.send(t.Context(), outgoing{link: from.Link, message: Bytes("vote")})
 		to.expect(t, "vote")
 		there.Close()
-		eventually(t, "the sender to notice the closed connection", s.hungUp.Load)
+		must.Eventually(t, "the sender to notice the closed connection", s.hungUp.Load)
 	}
 }
 
@@ -47,7 +49,7 @@ func TestSenderTriesEveryAddress(t *testing.T) {
 	from, to := open(t, here, 1, outdated, member(2, other.Address())), open(t, there, 1, membersOf(here))
 	to.Send(1, Bytes("announces the address"))
 	from.expect(t, "announces the address")
-	eventually(t, "a message to arrive", func() bool {
+	must.Eventually(t, "a message to arrive", func() bool {
 		from.Send(2, Bytes("reply"))
 		return to.Peer(1).LastContact >= 0
 	})

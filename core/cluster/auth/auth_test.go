@@ -13,14 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
 )
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // users stands in for the metadata image.
 type users map[string]map[metadata.ScramMechanism]metadata.ScramCredential
@@ -32,7 +26,7 @@ func (u users) lookup(user string, m metadata.ScramMechanism) (metadata.ScramCre
 
 func (u users) set(t testing.TB, user, password string) users {
 	req, err := PasswordRequest(user, password)
-	must(t, err)
+	must.NoError(t, err)
 	u[user] = map[metadata.ScramMechanism]metadata.ScramCredential{}
 	for _, c := range req.Upsertions {
 		m := metadata.ScramMechanism(c.Mechanism)
@@ -45,16 +39,16 @@ func (u users) set(t testing.TB, user, password string) users {
 func logIn(t *testing.T, a *Authenticator, m sasl.Mechanism) (*Identity, error) {
 	t.Helper()
 	x, err := a.Start(m.Name())
-	must(t, err)
+	must.NoError(t, err)
 	session, message, err := m.Authenticate(t.Context(), "")
-	must(t, err)
+	must.NoError(t, err)
 	for {
 		reply, id, err := x.Step(t.Context(), message)
 		if err != nil {
 			return nil, err
 		}
 		_, message, err = session.Challenge(reply)
-		must(t, err)
+		must.NoError(t, err)
 		if id != nil {
 			return id, nil
 		}
@@ -90,9 +84,9 @@ func TestScramExample(t *testing.T) {
 	const nonce = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
 	const final = "c=biws,r=rOprNGfwEbeRWgbNEkqO" + nonce + ",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
 	salt, err := base64.StdEncoding.DecodeString("W22ZaJ0SNY7soEsUEjb6gQ==")
-	must(t, err)
+	must.NoError(t, err)
 	salted, err := saltPassword(metadata.ScramSHA256, "pencil", salt, 4096)
-	must(t, err)
+	must.NoError(t, err)
 	for _, tt := range []struct {
 		name, nonce, final string
 		deleted            bool
@@ -106,9 +100,9 @@ func TestScramExample(t *testing.T) {
 		u := users{"user": {metadata.ScramSHA256: metadata.NewScramCredential(metadata.ScramSHA256, salt, salted, 4096)}}
 		x := &scramExchange{auth: New(u.lookup, nil), mechanism: metadata.ScramSHA256, nonce: tt.nonce}
 		_, err := x.auth.CheckPassword(t.Context(), "user", "pencil") // PLAIN falls back to this credential
-		must(t, err)
+		must.NoError(t, err)
 		_, err = x.challenge("n,,n=user,r=rOprNGfwEbeRWgbNEkqO")
-		must(t, err)
+		must.NoError(t, err)
 		if tt.deleted {
 			clear(u)
 		}
@@ -126,7 +120,7 @@ func FuzzExchange(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, second string) {
 		for _, m := range []string{ScramSHA256, ScramSHA512, Plain, OAuthBearer} {
 			x, err := a.Start(m)
-			must(t, err)
+			must.NoError(t, err)
 			_, id, err := x.Step(t.Context(), []byte(first))
 			if id == nil && err == nil {
 				_, id, err = x.Step(t.Context(), []byte(second))
@@ -148,7 +142,7 @@ func TestReadSecretFile(t *testing.T) {
 		"pw": "pw", " p w \n": " p w ", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", //nolint:gocritic // spaces are part of the password
 		"": "", "\n": "", "alice\npw\n": "", strings.Repeat("x", maxSecretBytes+1): "",
 	} {
-		must(t, os.WriteFile(path, []byte(content), 0o600))
+		must.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 		if got, err := ReadSecretFile(path); got != want || (err != nil) != (want == "") {
 			t.Errorf("%.20q: got %.20q, %v; want %q", content, got, err, want)
 		}

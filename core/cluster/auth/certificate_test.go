@@ -5,6 +5,8 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestRules(t *testing.T) {
@@ -16,7 +18,7 @@ func TestRules(t *testing.T) {
 		{{Type: asn1.ObjectIdentifier{2, 5, 4, 10}, Value: "Acme, Inc"}},
 		{{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: "Alice"}},
 	})
-	must(t, err)
+	must.NoError(t, err)
 	const subject = `CN=Alice,O=Acme\, Inc,OU=A/B,DC=org,2.5.4.5=#130137`
 	for text, want := range map[string]string{
 		"":                                      subject,
@@ -27,7 +29,7 @@ func TestRules(t *testing.T) {
 		"RULE:CN=Alice/admin/":                  "", // a pattern must match the whole subject
 	} {
 		rules, err := ParseRules(text)
-		must(t, err)
+		must.NoError(t, err)
 		if id, err := rules.Identify(&x509.Certificate{RawSubject: raw}); id.User != want || (err != nil) != (want == "") {
 			t.Errorf("%q: got %q, %v; want %q", text, id.User, err, want)
 		}

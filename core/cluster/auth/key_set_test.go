@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 type members = map[string]any
@@ -25,27 +27,27 @@ type members = map[string]any
 // publish writes a key set with one key, after changing some of its members.
 func publish(t *testing.T, key jose.JSONWebKey, changes members) (path string) {
 	encoded, err := json.Marshal(key.Public())
-	must(t, err)
+	must.NoError(t, err)
 	var all members
-	must(t, json.Unmarshal(encoded, &all))
+	must.NoError(t, json.Unmarshal(encoded, &all))
 	maps.Copy(all, changes)
 	encoded, err = json.Marshal(members{"keys": []any{all}})
-	must(t, err)
+	must.NoError(t, err)
 	path = filepath.Join(t.TempDir(), "keys.json")
-	must(t, os.WriteFile(path, encoded, 0o600))
+	must.NoError(t, os.WriteFile(path, encoded, 0o600))
 	return path
 }
 
 func TestKeysInLooseForms(t *testing.T) {
 	t.Parallel()
 	r, err := rsa.GenerateKey(rand.Reader, minRSABits)
-	must(t, err)
+	must.NoError(t, err)
 	e, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	must.NoError(t, err)
 	point, err := e.PublicKey.Bytes()
-	must(t, err)
+	must.NoError(t, err)
 	cert, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, r.Public(), r)
-	must(t, err)
+	must.NoError(t, err)
 	rsaKey, ecKey := jose.JSONWebKey{Key: r, KeyID: "one", Algorithm: "RS256"}, jose.JSONWebKey{Key: e, KeyID: "one", Algorithm: "ES256"}
 	standard := base64.StdEncoding.EncodeToString
 	for _, tt := range []struct {
@@ -75,7 +77,7 @@ func TestKeysInLooseForms(t *testing.T) {
 		tokens, err := NewTokens(TokenConfig{
 			KeysURL: publish(t, tt.key, tt.changes), Audiences: []string{"kafka"}, UserClaim: "name", // reloaded for every token
 		}, slog.New(slog.NewTextHandler(&log, nil)))
-		must(t, err)
+		must.NoError(t, err)
 		for range 2 {
 			_, err = tokens.check(t.Context(), mint(t, tt.key, nil))
 		}

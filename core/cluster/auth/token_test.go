@@ -20,20 +20,22 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 type claims = map[string]any
 
 func newKey(t *testing.T, id string) jose.JSONWebKey {
 	_, private, err := ed25519.GenerateKey(nil)
-	must(t, err)
+	must.NoError(t, err)
 	return jose.JSONWebKey{Key: private, KeyID: id, Algorithm: string(jose.EdDSA)}
 }
 
 // published returns a key set that also has a key of an unknown type.
 func published(t *testing.T, key jose.JSONWebKey) []byte {
 	encoded, err := json.Marshal(key.Public())
-	must(t, err)
+	must.NoError(t, err)
 	return fmt.Appendf(nil, `{"keys": [{"kty": "future"}, %s]}`, encoded)
 }
 
@@ -43,9 +45,9 @@ func mint(t *testing.T, key jose.JSONWebKey, changes claims) string {
 	maps.Copy(all, changes)
 	maps.DeleteFunc(all, func(_ string, v any) bool { return v == nil })
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.SignatureAlgorithm(key.Algorithm), Key: key}, nil)
-	must(t, err)
+	must.NoError(t, err)
 	token, err := jwt.Signed(signer).Claims(all).Serialize()
-	must(t, err)
+	must.NoError(t, err)
 	return token
 }
 
@@ -53,7 +55,7 @@ func verifier(t *testing.T, url string, audiences ...string) *Authenticator {
 	tokens, err := NewTokens(TokenConfig{
 		KeysURL: url, Refresh: time.Hour, Issuer: "idp", Audiences: audiences, UserClaim: "name", ClockSkew: 10 * time.Minute,
 	}, slog.New(slog.DiscardHandler))
-	must(t, err)
+	must.NoError(t, err)
 	return New(nil, tokens)
 }
 
@@ -146,7 +148,7 @@ func TestKeyRotation(t *testing.T) {
 			{"the provider is broken", []byte("<html>"), time.Hour, fresh, true},
 			{"the key is withdrawn", []byte(`{"keys": []}`), loadPause, fresh, false},
 		} {
-			must(t, os.WriteFile(path, step.file, 0o600))
+			must.NoError(t, os.WriteFile(path, step.file, 0o600))
 			time.Sleep(step.after)
 			if _, err := a.CheckToken(t.Context(), mint(t, step.key, nil)); (err == nil) != step.want {
 				t.Errorf("%s: got %v, want accepted = %v", step.name, err, step.want)

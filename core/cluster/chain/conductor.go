@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -139,7 +140,7 @@ func (c *conductor) act(ctx context.Context, controller Controller, term uint64,
 	}
 	if err := controller.RecordSwitch(ctx, *next); err != nil {
 		c.l.log.Debug("a step of the switch was not recorded", "step", stepThatRecords(*next), "error", err)
-		sleep(ctx, retryPause)
+		sleep.For(ctx, retryPause)
 		c.heard.Wake() // decide again
 	} else if stepThatRecords(*next) == stepAbort {
 		c.l.log.Warn("switch of the consensus backend given up", "from", next.From, "to", next.To, "step", status.Step, "reason", next.GivenUp)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // retryPause is the time between attempts to use a backend that is busy or restarting.
@@ -47,7 +48,7 @@ func (k *link) locate(ctx context.Context, seen func(preamble)) (origin, error) 
 			k.origin.CompareAndSwap(nil, &o)
 		case !errors.Is(err, consensus.ErrUnavailable) && !errors.Is(err, consensus.ErrTimeout):
 			return o, err
-		case !sleep(ctx, retryPause):
+		case !sleep.For(ctx, retryPause):
 			return o, ctx.Err()
 		}
 	}
@@ -214,16 +215,4 @@ func (k *link) ChangeMembers(ctx context.Context, g consensus.GroupID, expectCon
 	m, err := k.Client.ChangeMembers(ctx, g, expectConfigIndex-o.index, changes)
 	m.ConfigIndex += o.index
 	return m, err
-}
-
-// sleep reports whether d elapsed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // member starts and stops this node's backends as the image demands, and is the only writer of the State.
@@ -237,7 +238,7 @@ func (m *member) try(ctx context.Context, next Generation, pause time.Duration, 
 		if unsaved != nil {
 			return nil, unsaved
 		}
-		if pause > 0 && !sleep(ctx, pause) {
+		if pause > 0 && !sleep.For(ctx, pause) {
 			return nil, ctx.Err()
 		}
 		return m.l.cfg.Node.Launch(ctx, next, mode)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/watched"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -249,7 +250,7 @@ func (t *trial) write(ctx context.Context, backend consensus.Client, seen *pream
 	}
 	if err != nil { // the controller gives up if that lasts
 		t.l.log.Debug("the next consensus backend refused an entry", "error", err)
-		sleep(ctx, retryPause)
+		sleep.For(ctx, retryPause)
 		return true
 	}
 	select {

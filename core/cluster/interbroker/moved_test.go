@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestLaneLeavesAnAddressThatAnotherBrokerHasTaken(t *testing.T) {
@@ -18,7 +20,7 @@ func TestLaneLeavesAnAddressThatAnotherBrokerHasTaken(t *testing.T) {
 	defer p.Close()
 	reaches := func(what string, b *peer) {
 		t.Helper()
-		eventually(t, what, func() bool {
+		must.Eventually(t, what, func() bool {
 			_, err := p.Request(within(t, time.Minute), 2, LaneControl, &kmsg.BrokerHeartbeatRequest{})
 			return err == nil && b.requests() > 0
 		})

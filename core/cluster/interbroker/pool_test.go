@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -137,15 +138,6 @@ func within(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
-		}
-	}
-}
-
 func TestRequestsArePipelined(t *testing.T) {
 	t.Parallel()
 	b := newPeer(t, always)
@@ -203,7 +195,7 @@ func TestFailures(t *testing.T) {
 				result <- err
 			}()
 			if tt.during != nil {
-				eventually(t, "the request arrived", func() bool { return tt.peer.requests() == 1 })
+				must.Eventually(t, "the request arrived", func() bool { return tt.peer.requests() == 1 })
 				tt.during(tt.peer)
 			}
 			err := <-result
@@ -248,7 +240,7 @@ func TestFullConnection(t *testing.T) {
 		_, err := p.Request(ctx, 2, LaneControl, &kmsg.BrokerHeartbeatRequest{})
 		first <- err
 	}()
-	eventually(t, "the request arrived", func() bool { return b.requests() == 1 })
+	must.Eventually(t, "the request arrived", func() bool { return b.requests() == 1 })
 	_, err := p.Request(within(t, 20*time.Millisecond), 2, LaneControl, &kmsg.BrokerHeartbeatRequest{})
 	if !errors.Is(err, ErrUnreachable) {
 		t.Errorf("got %v, want ErrUnreachable", err)
@@ -277,9 +269,9 @@ func TestReconnects(t *testing.T) {
 		t.Fatal(err)
 	}
 	first.cut()
-	eventually(t, "a new connection to the same broker", func() bool { return ask() == nil })
+	must.Eventually(t, "a new connection to the same broker", func() bool { return ask() == nil })
 	first.stop()
-	eventually(t, "the pause after a refusal", func() bool { return errors.Is(ask(), ErrUnreachable) })
+	must.Eventually(t, "the pause after a refusal", func() bool { return errors.Is(ask(), ErrUnreachable) })
 	mu.Lock()
 	addr = second.listener.Addr().String() // a new address is tried immediately, regardless of the back-off
 	mu.Unlock()
@@ -370,7 +362,7 @@ func TestClose(t *testing.T) {
 		_, err := p.Request(t.Context(), 2, LaneControl, &kmsg.BrokerHeartbeatRequest{})
 		result <- err
 	}()
-	eventually(t, "the request arrived", func() bool { return b.requests() == 1 })
+	must.Eventually(t, "the request arrived", func() bool { return b.requests() == 1 })
 	p.Close()
 	if err := <-result; !errors.Is(err, ErrUncertain) {
 		t.Errorf("pending: got %v, want ErrUncertain", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // install reads the backend's newest snapshot and publishes it if it is ahead
@@ -34,10 +35,10 @@ func (l *Loader) install(ctx context.Context) error {
 			// Nothing newer: the backend compacted past us and has yet to expose the corresponding
 			// snapshot.
 			l.log.Warn("metadata log was compacted, but the new snapshot is not available yet", "index", img.Index)
-			return pause(ctx, l.cfg.RetryPause)
+			return sleep.OrError(ctx, l.cfg.RetryPause)
 		case errors.Is(err, consensus.ErrUnavailable), errors.Is(err, consensus.ErrTimeout):
-			if err := pause(ctx, l.cfg.RetryPause); err != nil {
-				return err
+			if !sleep.For(ctx, l.cfg.RetryPause) {
+				return ctx.Err()
 			}
 		default:
 			return err
@@ -138,16 +139,4 @@ func (l *Loader) saveSnapshot(ctx context.Context, img *Image) error {
 		l.log.Debug("metadata snapshot saved", "index", img.Index, "term", img.Term)
 	}
 	return err
-}
-
-// pause waits, and returns ctx's error if ctx ends first.
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

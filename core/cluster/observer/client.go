@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/interbroker"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -142,7 +143,7 @@ func (c *Client) isLocal() bool {
 // TurnLocal waits until the local replica, which must be running, has everything that was fetched,
 // and lets it take over. It fails only if ctx ends. It must not be called again after it succeeds.
 func (c *Client) TurnLocal(ctx context.Context) error {
-	for ; ctx.Err() == nil; pause(ctx, catchUpPoll) {
+	for ; ctx.Err() == nil; sleep.For(ctx, catchUpPoll) {
 		s, err := c.local.Status(ctx, consensus.Metadata)
 		if err == nil && s.Leadership.Leader != consensus.NoLeader && c.turnAt(min(s.CommitIndex, s.LastIndex)) {
 			return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const pollWait = 500 * time.Millisecond
@@ -223,7 +224,7 @@ func (n *node) Call(ctx context.Context, id int32, _, name string, args, result 
 	if b.hung {
 		<-ctx.Done()
 	}
-	pause(ctx, b.perByte*time.Duration(len(resp.ResponseData)))
+	sleep.For(ctx, b.perByte*time.Duration(len(resp.ResponseData)))
 	if ctx.Err() != nil {
 		return nil, interbroker.ErrUncertain
 	}

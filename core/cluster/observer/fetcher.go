@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -69,7 +70,7 @@ func (f *fetcher) run(ctx context.Context) error {
 		f.leave(id, err)
 		f.failures++
 		if f.failures > len(f.memberBrokers()) {
-			pause(ctx, f.shortWait()-time.Since(begun))
+			sleep.For(ctx, f.shortWait()-time.Since(begun))
 		}
 	}
 	return nil
@@ -226,14 +227,4 @@ func (f *fetcher) take(position uint64, at *piece, bulk []byte) error {
 	whole, err := f.download.add(*at, bulk)
 	f.enqueue(whole, nil)
 	return err
-}
-
-// pause waits for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestAddressesAreBounded(t *testing.T) {
@@ -69,7 +71,7 @@ func TestConnectionRateIsRefused(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.MaxConnectionRatePerIP = 1 })
 	refused := h.metrics.refused.WithLabelValues("clients", "max_connection_creation_rate_per_ip")
-	eventually(t, "a connection refused", func() bool {
+	must.Eventually(t, "a connection refused", func() bool {
 		h.dial(t, "clients")
 		return testutil.ToFloat64(refused) > 0
 	})

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // Delegated is the listener of the connections that a broker makes on behalf of a person whom it has
@@ -81,7 +82,7 @@ func (s *Server) serveDelegated(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer s.adopting.Store(false)
-	for sleep(ctx, s.awaitRate(Client)) {
+	for sleep.For(ctx, s.awaitRate(Client)) {
 		select {
 		case <-ctx.Done():
 		case a := <-s.adoptions:

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // waitingHandler answers a request with an odd correlation id once its context ends, and hangs up after number 4.
@@ -33,7 +34,7 @@ func TestServerHangsUpAfterAnswering(t *testing.T) {
 	ask(idle, 2)
 	idle.answer()
 	ask(waiting, 1)
-	eventually(t, "the request begun", func() bool { return h.handler.begunCount() == 2 })
+	must.Eventually(t, "the request begun", func() bool { return h.handler.begunCount() == 2 })
 	h.HangUp()
 	later := h.dial(t, "clients")
 	waiting.answer()

@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 // wideMetadata returns a Metadata request larger than hugeRequest.
@@ -33,7 +35,7 @@ func TestHugeRequests(t *testing.T) {
 	binary.BigEndian.PutUint32(stuck, uint32(h.cfg.MaxRequestBytes))
 	liar := h.dial(t, "clients")
 	liar.send(stuck)
-	eventually(t, "memory reserved for the stalled request", func() bool {
+	must.Eventually(t, "memory reserved for the stalled request", func() bool {
 		m := &h.memory[Client].huge
 		if free := m.free.TryAcquire(1); free {
 			m.free.Release(1)
@@ -51,7 +53,7 @@ func TestHugeRequests(t *testing.T) {
 		t.Errorf("got answer %d, want 1", id)
 	}
 	liar.wantClosed()
-	eventually(t, "the memory released", func() bool {
+	must.Eventually(t, "the memory released", func() bool {
 		m := &h.memory[Client].huge
 		free := m.free.TryAcquire(m.most)
 		if free {
@@ -75,9 +77,9 @@ func TestHugeAnswersWait(t *testing.T) {
 		return slices.Clone(h.handler.called)
 	}
 	first.send(request(1, &kmsg.MetadataRequest{}, 9))
-	eventually(t, "the first answer under way", func() bool { return len(called()) == 1 })
+	must.Eventually(t, "the first answer under way", func() bool { return len(called()) == 1 })
 	second.send(request(2, &kmsg.MetadataRequest{}, 9))
-	eventually(t, "the second request begun", func() bool { return h.handler.begunCount() == 2 })
+	must.Eventually(t, "the second request begun", func() bool { return h.handler.begunCount() == 2 })
 	for range 10 {
 		small.send(request(3, &kmsg.MetadataRequest{}, 9))
 		if id, _ := small.answer(); id != 3 {
@@ -93,7 +95,7 @@ func TestHugeAnswersWait(t *testing.T) {
 			t.Errorf("got answer %d, want %d", id, want)
 		}
 	}
-	eventually(t, "all memory released", func() bool { return testutil.ToFloat64(h.metrics.inFlight) == 0 })
+	must.Eventually(t, "all memory released", func() bool { return testutil.ToFloat64(h.metrics.inFlight) == 0 })
 	wantAllMemory(t, h.memory[Client])
 }
 
@@ -112,7 +114,7 @@ func TestHugeJoinsDoNotWaitForEachOther(t *testing.T) {
 	members := []*client{h.dial(t, "clients"), h.dial(t, "clients")}
 	for i, c := range members {
 		c.send(join(int32(i + 1)))
-		eventually(t, "the member joining", func() bool { return h.handler.begunCount() == i+1 })
+		must.Eventually(t, "the member joining", func() bool { return h.handler.begunCount() == i+1 })
 	}
 	other := h.dial(t, "clients")
 	other.send(wideMetadata(3))
@@ -123,6 +125,6 @@ func TestHugeJoinsDoNotWaitForEachOther(t *testing.T) {
 	for _, c := range members {
 		c.answer()
 	}
-	eventually(t, "all answered", func() bool { return testutil.ToFloat64(h.metrics.inFlight) == 0 })
+	must.Eventually(t, "all answered", func() bool { return testutil.ToFloat64(h.metrics.inFlight) == 0 })
 	wantAllMemory(t, h.memory[Client])
 }

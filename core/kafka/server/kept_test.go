@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // take reserves memory as an arriving request does.
@@ -179,7 +180,7 @@ func TestPartitionsPushBack(t *testing.T) {
 		defer k.mu.Unlock()
 		return len(k.waiting)
 	}
-	eventually(t, "all connections waiting", func() bool { return waiting() == connections })
+	must.Eventually(t, "all connections waiting", func() bool { return waiting() == connections })
 	if more := len(h.begun); more > 4 {
 		t.Errorf("%d requests of 1 MB were read, want at most 4 plus one that overdraws", more+1)
 	}
@@ -196,7 +197,7 @@ func TestTooManyPartitions(t *testing.T) {
 	c := (&harness{Server: s}).dial(t, "clients")
 	c.send(request(1, produceOf(make([]int, 5000)...), 9))
 	c.wantClosed()
-	eventually(t, "memory released", func() bool {
+	must.Eventually(t, "memory released", func() bool {
 		k := s.memory[Client].kept
 		k.mu.Lock()
 		defer k.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestSlowSenderIsCutOff(t *testing.T) {
@@ -45,7 +46,7 @@ func TestIdle(t *testing.T) {
 
 	// The connection that waited longer than the timeout is still read.
 	waiting.send(request(2, &kmsg.MetadataRequest{}, 9))
-	eventually(t, "the next request begun", func() bool { return h.handler.begunCount() == 2 })
+	must.Eventually(t, "the next request begun", func() bool { return h.handler.begunCount() == 2 })
 	close(release)
 	for id := range int32(2) {
 		if got, _ := waiting.answer(); got != id+1 {
@@ -104,7 +105,7 @@ func TestConnectionLimits(t *testing.T) {
 			h.dial(t, "clients").wantClosed()
 			ask(h.dial(t, "cluster")) // does not count
 			closeSocket(first)
-			eventually(t, "room for one more", func() bool {
+			must.Eventually(t, "room for one more", func() bool {
 				h.mu.Lock()
 				defer h.mu.Unlock()
 				return h.counts.all == 1
@@ -128,7 +129,7 @@ func TestMemoryBudgetPushesBack(t *testing.T) {
 
 	first, second, cluster := h.dial(t, "clients"), h.dial(t, "clients"), h.dial(t, "cluster")
 	first.send(one)
-	eventually(t, "the first request begun", func() bool { return h.handler.begunCount() == 1 })
+	must.Eventually(t, "the first request begun", func() bool { return h.handler.begunCount() == 1 })
 	second.send(request(2, &kmsg.MetadataRequest{}, 9))
 	cluster.send(request(3, &kmsg.MetadataRequest{}, 9))
 	if id, _ := cluster.answer(); id != 3 {
@@ -193,7 +194,7 @@ func TestLargeRequestDoesNotBlockOthers(t *testing.T) {
 	h.handler.hold[1], h.handler.hold[2] = release, release
 	waits, large, larger, small := h.dial(t, "clients"), h.dial(t, "clients"), h.dial(t, "clients"), h.dial(t, "clients")
 	waits.send(request(1, &kmsg.MetadataRequest{}, 9))
-	eventually(t, "the first request begun", func() bool { return h.handler.begunCount() == 1 })
+	must.Eventually(t, "the first request begun", func() bool { return h.handler.begunCount() == 1 })
 	wide := &kmsg.MetadataRequest{Topics: make([]kmsg.MetadataRequestTopic, 20_000)}
 	for i := range wide.Topics {
 		wide.Topics[i].Topic = new("a topic with a name of forty-eight characters....")
@@ -220,7 +221,7 @@ func TestDisconnectIsNotAViolation(t *testing.T) {
 		c.send(frame[:len(frame)-1])
 		closeSocket(c.Conn)
 	}
-	eventually(t, "all connections closed", func() bool {
+	must.Eventually(t, "all connections closed", func() bool {
 		return testutil.ToFloat64(h.metrics.accepted.WithLabelValues("clients")) == 2 && testutil.ToFloat64(h.metrics.connections.WithLabelValues("clients")) == 0
 	})
 	if waits := testutil.ToFloat64(h.metrics.penalties.WithLabelValues("clients")); waits != 0 {
@@ -255,7 +256,7 @@ func TestMetrics(t *testing.T) {
 	c.answer()
 	c.send(request(8, &kmsg.MetadataRequest{}, 1))
 	c.answer()
-	eventually(t, "both counted", func() bool {
+	must.Eventually(t, "both counted", func() bool {
 		return testutil.ToFloat64(h.metrics.requests.WithLabelValues("ApiVersions", "UNSUPPORTED_VERSION")) == 1 &&
 			testutil.ToFloat64(h.metrics.requests.WithLabelValues("Metadata", "NONE")) == 1
 	})

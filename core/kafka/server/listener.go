@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // listener is one bound socket.
@@ -30,7 +31,7 @@ func (l *listener) serve(ctx context.Context) error {
 	l.server.metrics.authentications.WithLabelValues(l.cfg.Name, "failed") // at zero, so that an alert sees the first one
 	var pause time.Duration
 	for {
-		if !sleep(ctx, l.server.awaitRate(l.cfg.Kind)) {
+		if !sleep.For(ctx, l.server.awaitRate(l.cfg.Kind)) {
 			return nil
 		}
 		socket, err := l.socket.Accept()
@@ -49,7 +50,7 @@ func (l *listener) serve(ctx context.Context) error {
 			if log, ok := l.server.quiet.Allow(l.server.log, "accept on "+l.cfg.Name); ok {
 				log.Warn("cannot accept connections", "listener", l.cfg.Name, "error", err)
 			}
-			if !sleep(ctx, pause) {
+			if !sleep.For(ctx, pause) {
 				return nil
 			}
 		}
@@ -64,21 +65,6 @@ func (s *Server) awaitRate(kind Kind) time.Duration {
 		return 0
 	}
 	return s.made.until(float64(s.limits.MaxConnectionRate), time.Now())
-}
-
-// sleep waits for d; it returns false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // admit serves a connection in its own goroutines, or fails if there are too many.

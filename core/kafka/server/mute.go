@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -90,7 +91,7 @@ func (c *conn) awaitUnmuted(ctx context.Context) error {
 	muted := false
 	for d := c.mute.left(); d > 0; d = c.mute.left() {
 		muted = true
-		if !sleep(ctx, min(d, liftInterval)) {
+		if !sleep.For(ctx, min(d, liftInterval)) {
 			return ctx.Err()
 		}
 		c.mute.liftIfDue()

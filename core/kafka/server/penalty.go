@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // Delays for a connection that has violated the protocol. They never apply to another connection, which may be that of
@@ -51,5 +53,5 @@ func (c *conn) delayClose(ctx context.Context, x *exchange) {
 	}
 	delay := jitter(penaltyClose)
 	c.server.metrics.penalties.WithLabelValues(c.listener.cfg.Name).Add(delay.Seconds())
-	sleep(ctx, delay)
+	sleep.For(ctx, delay)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -55,7 +56,7 @@ func (c *conn) next(ctx context.Context) (*exchange, error) {
 	if err := c.take(ctx, x); err != nil {
 		c.giveUp(ctx, x)
 		if errors.Is(err, errLogin) {
-			sleep(ctx, c.login.cfg.FailureDelay)
+			sleep.For(ctx, c.login.cfg.FailureDelay)
 		}
 		if errors.Is(err, io.ErrUnexpectedEOF) { // in the middle of a request: killed, or timed out
 			return nil, errPeerGone

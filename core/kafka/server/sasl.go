@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -65,7 +66,7 @@ func (c *conn) beginSASL(ctx context.Context, x *exchange, req kmsg.Request) Ans
 		}
 	}
 	if c.login.failure != nil {
-		sleep(ctx, c.login.cfg.FailureDelay) // KIP-306
+		sleep.For(ctx, c.login.cfg.FailureDelay) // KIP-306
 	}
 	return func(context.Context) (protocol.Response, error) { return resp, nil }
 }

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // counted wraps records to count their releases and inject read errors.
@@ -79,7 +80,7 @@ func TestFetchIsSent(t *testing.T) {
 				t.Errorf("partition %d: %d bytes, want %d", i, len(p.RecordBatches), len(want[i]))
 			}
 		}
-		eventually(t, "all records released", func() bool { return int(released.Load()) == len(want) })
+		must.Eventually(t, "all records released", func() bool { return int(released.Load()) == len(want) })
 		wantAllMemory(t, h.memory[Client])
 	}
 }
@@ -100,7 +101,7 @@ func TestFetchThatCannotBeRead(t *testing.T) {
 	if err != nil || len(got) == 0 || len(got) > 110<<10 {
 		t.Errorf("got %d bytes, %v", len(got), err)
 	}
-	eventually(t, "all records released", func() bool { return released.Load() == 2 })
+	must.Eventually(t, "all records released", func() bool { return released.Load() == 2 })
 	wantAllMemory(t, h.memory[Client])
 }
 
@@ -115,10 +116,10 @@ func TestUnsentFetchIsReleased(t *testing.T) {
 	h.handler.hold[1] = hold
 	c := h.dial(t, "clients")
 	c.send(request(1, &kmsg.MetadataRequest{}, 9), request(2, fetchOf(1), 12), request(3, fetchOf(1), 12))
-	eventually(t, "all begun", func() bool { return h.handler.begunCount() == 3 })
+	must.Eventually(t, "all begun", func() bool { return h.handler.begunCount() == 3 })
 	close(hold)
 	c.wantClosed()
-	eventually(t, "both released", func() bool { return released.Load() == 2 })
+	must.Eventually(t, "both released", func() bool { return released.Load() == 2 })
 }
 
 // inTemp holds records at an offset in a real file.
@@ -206,7 +207,7 @@ func filesAreSent(t *testing.T, listener string, minSendfile int) {
 		})
 	}
 	wg.Wait()
-	eventually(t, "all released", func() bool { return int(released.Load()) == readers*len(sizes) })
+	must.Eventually(t, "all released", func() bool { return int(released.Load()) == readers*len(sizes) })
 }
 
 // watchedFile counts the requests for its file, each of which would flush a log's write buffer.
@@ -264,7 +265,7 @@ func TestShortFileClosesConnection(t *testing.T) {
 			if err != nil || len(got) > 51<<10 {
 				t.Errorf("got %d bytes, %v", len(got), err)
 			}
-			eventually(t, "released", func() bool { return released.Load() == 1 })
+			must.Eventually(t, "released", func() bool { return released.Load() == 1 })
 		})
 	}
 }
@@ -289,7 +290,7 @@ func TestSlowConsumerUsesLittleMemory(t *testing.T) {
 		t.Errorf("got answer %d, want 1", id)
 	}
 	m := h.memory[Client]
-	eventually(t, "memory for others", func() bool {
+	must.Eventually(t, "memory for others", func() bool {
 		if !m.records.TryAcquire(m.recordsMax) {
 			return false
 		}

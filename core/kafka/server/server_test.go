@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -303,16 +304,6 @@ func (c *client) wantClosed() {
 	}
 }
 
-// eventually polls a condition.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out after %v: %s", patience, what)
-		}
-	}
-}
-
 func TestBadInput(t *testing.T) {
 	t.Parallel()
 	metadata := request(1, &kmsg.MetadataRequest{}, 9)
@@ -399,7 +390,7 @@ func TestAnswersInOrder(t *testing.T) {
 	for id := range int32(5) {
 		c.send(request(id+1, &kmsg.MetadataRequest{}, 9))
 	}
-	eventually(t, "five requests begun", func() bool { return h.handler.begunCount() == 5 })
+	must.Eventually(t, "five requests begun", func() bool { return h.handler.begunCount() == 5 })
 	close(release)
 	for _, want := range []int32{1, 2, 4, 5} { // 3 is acks=0
 		if id, _ := c.answer(); id != want {
@@ -417,7 +408,7 @@ func TestMaxInflight(t *testing.T) {
 	for id := range int32(10) {
 		c.send(request(id+1, &kmsg.MetadataRequest{}, 9))
 	}
-	eventually(t, "three requests begun", func() bool { return h.handler.begunCount() == 3 })
+	must.Eventually(t, "three requests begun", func() bool { return h.handler.begunCount() == 3 })
 	close(release)
 	for want := range int32(10) {
 		if id, _ := c.answer(); id != want+1 {
@@ -447,7 +438,7 @@ func TestHangUpEndsAnswers(t *testing.T) {
 	h.handler.hold[1] = make(chan struct{})
 	c := h.dial(t, "clients")
 	c.send(request(1, &kmsg.MetadataRequest{}, 9))
-	eventually(t, "the request begun", func() bool { return h.handler.begunCount() == 1 })
+	must.Eventually(t, "the request begun", func() bool { return h.handler.begunCount() == 1 })
 	closeSocket(c)
 	if err := <-h.handler.ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want context.Canceled", err)
@@ -461,10 +452,10 @@ func TestStopFinishesAnswers(t *testing.T) {
 	h.handler.hold[1] = release
 	c := h.dial(t, "clients")
 	c.send(request(1, &kmsg.MetadataRequest{}, 9))
-	eventually(t, "the request begun", func() bool { return h.handler.begunCount() == 1 })
+	must.Eventually(t, "the request begun", func() bool { return h.handler.begunCount() == 1 })
 	stopped := make(chan struct{})
 	go func() { defer close(stopped); h.stop() }()
-	eventually(t, "the listeners closed", func() bool { return h.Addr("clients") == nil })
+	must.Eventually(t, "the listeners closed", func() bool { return h.Addr("clients") == nil })
 	close(release)
 	if id, _ := c.answer(); id != 1 {
 		t.Errorf("got answer %d, want 1", id)
@@ -483,7 +474,7 @@ func TestOnlyHeartbeatConnectionsReportAHangUp(t *testing.T) {
 		c.answer()
 		c.Close()
 	}
-	eventually(t, "a reported hang-up", func() bool { return len(hungUp) > 0 })
+	must.Eventually(t, "a reported hang-up", func() bool { return len(hungUp) > 0 })
 	h.stop()
 	if id := <-hungUp; id != 7 || len(hungUp) > 0 {
 		t.Errorf("got broker %d and %d more, want only broker 7", id, len(hungUp))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/consensustest/testcert"
+	"github.com/quorate/quorate/test/must"
 )
 
 // issuer is a test CA.
@@ -27,13 +28,6 @@ func newIssuer() issuer {
 func (i issuer) issue(from, until time.Duration) Material {
 	c := i.Issue(testcert.Subject{CommonName: "node", Names: []string{"node"}, NotBefore: time.Now().Add(from), NotAfter: time.Now().Add(until)})
 	return Material{CA: c.CA, Cert: c.Cert, Key: c.Key}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestCheckPeer(t *testing.T) {
@@ -98,7 +92,7 @@ type watching struct {
 func watch(ctx context.Context, t *testing.T, dir string, files Files) *watching {
 	t.Helper()
 	now, err := files.Read()
-	must(t, err)
+	must.NoError(t, err)
 	h := &watching{dir: dir, files: files}
 	h.used.Store(&now)
 	h.w = NewWatcher(Interval, slog.New(slog.NewTextHandler(&h.log, nil)))
@@ -115,7 +109,7 @@ func watch(ctx context.Context, t *testing.T, dir string, files Files) *watching
 
 func (h *watching) write(t *testing.T, m Material) {
 	t.Helper()
-	must(t, errors.Join(os.WriteFile(h.files.CA, m.CA, 0o600), os.WriteFile(h.files.Cert, m.Cert, 0o600), os.WriteFile(h.files.Key, m.Key, 0o600)))
+	must.NoError(t, errors.Join(os.WriteFile(h.files.CA, m.CA, 0o600), os.WriteFile(h.files.Cert, m.Cert, 0o600), os.WriteFile(h.files.Key, m.Key, 0o600)))
 }
 
 func TestWatch(t *testing.T) {
@@ -147,10 +141,10 @@ func TestWatch(t *testing.T) {
 
 		// The certificate comes before its key, and that must not be reported.
 		third := ca.issue(-time.Hour, 300*time.Hour)
-		must(t, os.WriteFile(files.Cert, third.Cert, 0o600))
+		must.NoError(t, os.WriteFile(files.Cert, third.Cert, 0o600))
 		poll(1)
 		uses("new certificate, old key", second)
-		must(t, os.WriteFile(files.Key, third.Key, 0o600))
+		must.NoError(t, os.WriteFile(files.Key, third.Key, 0o600))
 		poll(1)
 		uses("new certificate and key", third)
 		if strings.Contains(h.log.String(), "level=ERROR") {
@@ -175,7 +169,7 @@ func TestWatch(t *testing.T) {
 			}
 		}
 		h.log.Reset()
-		must(t, os.Remove(files.Cert))
+		must.NoError(t, os.Remove(files.Cert))
 		poll(5)
 		uses("no file", third)
 		if got := h.log.String(); strings.Count(got, "level=ERROR") != 1 || !strings.Contains(got, "tls.crt: no such file") {
@@ -201,21 +195,21 @@ func TestWatchSwitchedLink(t *testing.T) {
 		dir := t.TempDir()
 		put := func(version string, m Material) {
 			in := filepath.Join(dir, version)
-			must(t, os.Mkdir(in, 0o700))
+			must.NoError(t, os.Mkdir(in, 0o700))
 			for name, b := range map[string][]byte{"ca.crt": m.CA, "tls.crt": m.Cert, "tls.key": m.Key} {
-				must(t, os.WriteFile(filepath.Join(in, name), b, 0o600))
+				must.NoError(t, os.WriteFile(filepath.Join(in, name), b, 0o600))
 			}
-			must(t, os.Symlink(version, filepath.Join(dir, "..data_tmp")))
-			must(t, os.Rename(filepath.Join(dir, "..data_tmp"), filepath.Join(dir, "..data")))
+			must.NoError(t, os.Symlink(version, filepath.Join(dir, "..data_tmp")))
+			must.NoError(t, os.Rename(filepath.Join(dir, "..data_tmp"), filepath.Join(dir, "..data")))
 		}
 		first, second := ca.issue(-time.Hour, time.Hour), ca.issue(-time.Hour, time.Hour)
 		put("..1", first)
 		for _, name := range []string{"ca.crt", "tls.crt", "tls.key"} {
-			must(t, os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)))
+			must.NoError(t, os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)))
 		}
 		h := watch(ctx, t, dir, Files{filepath.Join(dir, "ca.crt"), filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")})
 		put("..2", second)
-		must(t, os.RemoveAll(filepath.Join(dir, "..1")))
+		must.NoError(t, os.RemoveAll(filepath.Join(dir, "..1")))
 		time.Sleep(Interval + Interval/2)
 		synctest.Wait()
 		if !h.used.Load().equal(second) {
@@ -242,11 +236,11 @@ func TestReadAsSavedByWindows(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		files := Files{CA: filepath.Join(dir, "ca"), Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}
-		must(t, os.WriteFile(files.CA, save(want.CA), 0o600))
-		must(t, os.WriteFile(files.Cert, save(want.Cert), 0o600))
-		must(t, os.WriteFile(files.Key, save(want.Key), 0o600))
+		must.NoError(t, os.WriteFile(files.CA, save(want.CA), 0o600))
+		must.NoError(t, os.WriteFile(files.Cert, save(want.Cert), 0o600))
+		must.NoError(t, os.WriteFile(files.Key, save(want.Key), 0o600))
 		got, err := files.Read()
-		must(t, err)
+		must.NoError(t, err)
 		if err := got.CheckPeer(); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -257,7 +251,7 @@ func TestReadNamesTheUnusableFile(t *testing.T) {
 	good := newIssuer().issue(-time.Hour, time.Hour)
 	t.Chdir(t.TempDir())
 	for name, content := range map[string][]byte{"ca": good.CA, "cert": good.Cert, "key": good.Key, "blank": nil} {
-		must(t, os.WriteFile(name, content, 0o600))
+		must.NoError(t, os.WriteFile(name, content, 0o600))
 	}
 	for files, want := range map[Files]string{
 		{CA: "blank", Cert: "cert", Key: "key"}: "blank is empty", // or any public certificate would log in

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestDataDir(t *testing.T) {
@@ -29,15 +30,15 @@ func TestDataDir(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()
 			first, err := datadir.Open(dir, mine)
-			must(t, err)
-			must(t, first.Close())
+			must.NoError(t, err)
+			must.NoError(t, first.Close())
 			if err := datadir.Check(dir, tt.id); (err == nil) != (tt.want == "") {
 				t.Errorf("check: got %v, want %q", err, tt.want)
 			}
 			again, err := datadir.Open(dir, tt.id)
 			if tt.want == "" {
-				must(t, err)
-				must(t, again.Close())
+				must.NoError(t, err)
+				must.NoError(t, again.Close())
 				return
 			}
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
@@ -51,12 +52,12 @@ func TestDataDir(t *testing.T) {
 func TestNewerDataDir(t *testing.T) {
 	id, dir := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}, t.TempDir()
 	d, err := datadir.Open(dir, id)
-	must(t, err)
-	must(t, d.Close())
+	must.NoError(t, err)
+	must.NoError(t, d.Close())
 	name := filepath.Join(dir, "meta.properties")
 	content, err := os.ReadFile(name)
-	must(t, err)
-	must(t, os.WriteFile(name, []byte(strings.Replace(string(content), "version=1\n", "version=3\n", 1)), 0o600))
+	must.NoError(t, err)
+	must.NoError(t, os.WriteFile(name, []byte(strings.Replace(string(content), "version=1\n", "version=3\n", 1)), 0o600))
 	_, err = datadir.Open(dir, id)
 	if newer, ok := errors.AsType[*wal.VersionError](err); !ok || newer.Version != 3 {
 		t.Errorf("got %v, want a VersionError for version 3", err)
@@ -67,7 +68,7 @@ func TestDataDirInUse(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	dir := t.TempDir()
 	held, err := datadir.Open(dir, id)
-	must(t, err)
+	must.NoError(t, err)
 	defer held.Close()
 	if err := datadir.Check(dir, id); err == nil || !strings.Contains(err.Error(), "in use by another quorate process") {
 		t.Errorf("check: got %v, want an error that says it is in use", err)
@@ -81,15 +82,15 @@ func TestDataDirInUse(t *testing.T) {
 func TestCheckLeavesNoTrace(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	dir := filepath.Join(t.TempDir(), "not", "yet")
-	must(t, datadir.Check(dir, id))
+	must.NoError(t, datadir.Check(dir, id))
 	if _, err := os.Stat(dir); err == nil {
 		t.Errorf("Check created %s", dir)
 	}
 	d, err := datadir.Open(dir, id)
-	must(t, err)
-	must(t, d.Close())
-	must(t, os.Remove(filepath.Join(dir, ".lock")))
-	must(t, datadir.Check(dir, id))
+	must.NoError(t, err)
+	must.NoError(t, d.Close())
+	must.NoError(t, os.Remove(filepath.Join(dir, ".lock")))
+	must.NoError(t, datadir.Check(dir, id))
 }
 
 // Without their metadata log, partitions would be treated as deleted and removed.
@@ -117,16 +118,16 @@ func TestDataDirLostItsMetadata(t *testing.T) {
 			dir := t.TempDir()
 			if tt.owned {
 				d, err := datadir.Open(dir, id)
-				must(t, err)
-				must(t, d.Close())
+				must.NoError(t, err)
+				must.NoError(t, d.Close())
 			}
 			for _, name := range tt.files {
-				must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
-				must(t, os.WriteFile(filepath.Join(dir, name), []byte("version: 0\ntopic_id: -wIDAAAAAAAAAAAAAAAAAA"), 0o600))
+				must.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
+				must.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("version: 0\ntopic_id: -wIDAAAAAAAAAAAAAAAAAA"), 0o600))
 			}
 			d, err := datadir.Open(dir, id)
 			if err == nil {
-				must(t, d.Close())
+				must.NoError(t, d.Close())
 			}
 			if (err != nil) != tt.want || tt.want && !strings.Contains(err.Error(), "has partitions but no metadata log") {
 				t.Errorf("open: got %v, want an error: %t", err, tt.want)
@@ -149,11 +150,11 @@ func TestOpenExisting(t *testing.T) {
 		t.Errorf("left %v behind, %v", left, err)
 	}
 	made, err := datadir.Open(dir, id)
-	must(t, err)
-	must(t, made.Close())
+	must.NoError(t, err)
+	must.NoError(t, made.Close())
 	own, err := datadir.OpenExisting(dir, id)
-	must(t, err)
-	must(t, own.Close())
+	must.NoError(t, err)
+	must.NoError(t, own.Close())
 }
 
 // A start that changes nothing writes nothing: it must succeed on a full disk.
@@ -162,11 +163,11 @@ func TestDataDirIsStampedOnce(t *testing.T) {
 	dir := t.TempDir()
 	start := func(state datadir.ReplicaState) fs.FileInfo {
 		d, err := datadir.Open(dir, id)
-		must(t, err)
+		must.NoError(t, err)
 		defer d.Close()
-		must(t, d.SetReplica(datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: state}))
+		must.NoError(t, d.SetReplica(datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: state}))
 		info, err := os.Stat(filepath.Join(dir, "meta.properties"))
-		must(t, err)
+		must.NoError(t, err)
 		return info
 	}
 	first := start(datadir.ReplicaSettled)
@@ -185,12 +186,5 @@ func TestWarnUnsynced(t *testing.T) {
 	datadir.WarnUnsynced(slog.New(slog.NewTextHandler(&log, nil)), t.TempDir(), "", "/proc/self")
 	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "cannot sync directories") || !strings.Contains(got, "dir=/proc/self") {
 		t.Errorf("got %q, want one warning about /proc/self", got)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -27,22 +28,22 @@ var (
 func founded(t *testing.T) *datadir.Dir {
 	t.Helper()
 	d, err := datadir.Open(t.TempDir(), onEtcd)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { d.Close() })
 	fillLog(t, d, "etcd-raft")
-	must(t, d.SetReplica(settled))
+	must.NoError(t, d.SetReplica(settled))
 	return d
 }
 
 func fillLog(t *testing.T, d *datadir.Dir, name string) {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Join(d.Path, "consensus", name, "group-1"), 0o700))
+	must.NoError(t, os.MkdirAll(filepath.Join(d.Path, "consensus", name, "group-1"), 0o700))
 }
 
 func wantLogs(t *testing.T, d *datadir.Dir, want string) {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Join(d.Path, "consensus"))
-	must(t, err)
+	must.NoError(t, err)
 	var names []string
 	for _, e := range entries {
 		names = append(names, regexp.MustCompile(`before-\d+`).ReplaceAllString(e.Name(), "before"))
@@ -55,23 +56,23 @@ func wantLogs(t *testing.T, d *datadir.Dir, want string) {
 func meta(t *testing.T, d *datadir.Dir) string {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join(d.Path, "meta.properties"))
-	must(t, err)
+	must.NoError(t, err)
 	return string(content)
 }
 
 func TestGenerationsAreRecorded(t *testing.T) {
 	d := founded(t)
 	before := meta(t, d)
-	must(t, d.SetGenerations(chain.State{Current: zero}))
+	must.NoError(t, d.SetGenerations(chain.State{Current: zero}))
 	if got := meta(t, d); got != before || !strings.Contains(got, "version=1\n") {
 		t.Errorf("a node that never switched has\n%s\nwant\n%s", got, before)
 	}
 
 	s := chain.State{Current: one, Previous: &zero, Highest: 1}
-	must(t, d.SetGenerations(chain.State{Current: zero, Next: &one, Highest: 1}))
+	must.NoError(t, d.SetGenerations(chain.State{Current: zero, Next: &one, Highest: 1}))
 	fillLog(t, d, "toy@1")
-	must(t, d.SetGenerations(s))
-	must(t, d.SetReplica(settled)) // keeps the generations
+	must.NoError(t, d.SetGenerations(s))
+	must.NoError(t, d.SetReplica(settled)) // keeps the generations
 	const want = `version=2
 cluster.id=prod
 node.id=1
@@ -82,13 +83,13 @@ quorate.replica.id=1
 	if got := meta(t, d); !strings.Contains(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	must(t, d.Close())
+	must.NoError(t, d.Close())
 
 	again, err := datadir.Open(d.Path, onEtcd)
-	must(t, err)
+	must.NoError(t, err)
 	defer again.Close()
 	got, err := datadir.GenerationsOf(d.Path)
-	must(t, err)
+	must.NoError(t, err)
 	if diff := cmp.Diff(s, got.State); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
@@ -112,19 +113,19 @@ func TestTidy(t *testing.T) {
 		{chain.State{Current: three, Previous: &two, Highest: 3}, "", "etcd-raft.retired etcd-raft@3 toy@2 toy@2.before"},
 		{chain.State{Current: three, Highest: 3}, "", "etcd-raft@3 toy@2.before toy@2.retired"},
 	} {
-		must(t, d.SetGenerations(step.state))
+		must.NoError(t, d.SetGenerations(step.state))
 		if step.create != "" {
 			fillLog(t, d, step.create)
 		}
-		must(t, d.Close()) // what is left to do survives a crash
+		must.NoError(t, d.Close()) // what is left to do survives a crash
 		var err error
 		d, err = datadir.Open(d.Path, onEtcd)
-		must(t, err)
-		must(t, d.Tidy())
-		must(t, d.Tidy())
+		must.NoError(t, err)
+		must.NoError(t, d.Tidy())
+		must.NoError(t, d.Tidy())
 		wantLogs(t, d, foreign+step.want)
 	}
-	must(t, d.Close())
+	must.NoError(t, d.Close())
 }
 
 func TestBackendAtStart(t *testing.T) {
@@ -133,29 +134,29 @@ func TestBackendAtStart(t *testing.T) {
 	opens := func(path string) string {
 		t.Helper()
 		predicted, err := datadir.GenerationsAtStart(path, other)
-		must(t, err)
-		must(t, datadir.Check(path, other))
+		must.NoError(t, err)
+		must.NoError(t, datadir.Check(path, other))
 		d, err := datadir.Open(path, other)
-		must(t, err)
+		must.NoError(t, err)
 		defer d.Close()
 		g, err := datadir.GenerationsOf(path)
-		must(t, err)
+		must.NoError(t, err)
 		return predicted.Current.Backend + " " + g.Current.Backend + " " + g.First
 	}
 	d := founded(t)
-	must(t, d.Close())
+	must.NoError(t, d.Close())
 	if got := opens(d.Path); got != "etcd-raft etcd-raft etcd-raft" {
 		t.Errorf("a directory with a log: got %s", got)
 	}
-	must(t, os.WriteFile(filepath.Join(d.Path, "consensus", "solo.import"), nil, 0o600))
+	must.NoError(t, os.WriteFile(filepath.Join(d.Path, "consensus", "solo.import"), nil, 0o600))
 	if err := datadir.Check(d.Path, other); err == nil || !strings.Contains(err.Error(), "in the middle of an import into solo") {
 		t.Errorf("an interrupted import: got %v", err)
 	}
 
 	d, err := datadir.Open(t.TempDir(), onEtcd)
-	must(t, err)
-	must(t, d.SetReplica(datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}))
-	must(t, d.Close())
+	must.NoError(t, err)
+	must.NoError(t, d.SetReplica(datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}))
+	must.NoError(t, d.Close())
 	if got := opens(d.Path); got != "solo solo solo" {
 		t.Errorf("a directory whose first start failed: got %s", got)
 	}
@@ -163,12 +164,12 @@ func TestBackendAtStart(t *testing.T) {
 
 func TestJoinerTakesTheClustersGeneration(t *testing.T) {
 	d, err := datadir.Open(t.TempDir(), onEtcd)
-	must(t, err)
+	must.NoError(t, err)
 	defer d.Close()
 	if err := d.SetGenerations(chain.State{Current: chain.Generation{Backend: "../wal"}}); err == nil {
 		t.Error("a backend's name may lead out of consensus/")
 	}
-	must(t, d.SetGenerations(chain.State{Current: two, Highest: 2}))
+	must.NoError(t, d.SetGenerations(chain.State{Current: two, Highest: 2}))
 	if g, err := datadir.GenerationsOf(d.Path); err != nil || g.First != "toy" || g.Current.Number != 2 {
 		t.Errorf("got %+v, %v, want generation 2 of toy as the first", g, err)
 	}
@@ -177,12 +178,12 @@ func TestJoinerTakesTheClustersGeneration(t *testing.T) {
 // A rejoin, like a restore, a recovery and an import, starts the record of generations again.
 func TestRetiredLogIsNotForgotten(t *testing.T) {
 	d := founded(t)
-	must(t, d.SetGenerations(chain.State{Current: zero, Next: &one, Highest: 1}))
+	must.NoError(t, d.SetGenerations(chain.State{Current: zero, Next: &one, Highest: 1}))
 	fillLog(t, d, "toy@1")
-	must(t, d.SetGenerations(chain.State{Current: one, Highest: 1}))
-	must(t, d.Tidy())
+	must.NoError(t, d.SetGenerations(chain.State{Current: one, Highest: 1}))
+	must.NoError(t, d.Tidy())
 	wantLogs(t, d, "etcd-raft.retired toy@1")
 	_, err := d.SetAsideLogs()
-	must(t, err)
+	must.NoError(t, err)
 	wantLogs(t, d, "etcd-raft.retired.before toy@1.before")
 }

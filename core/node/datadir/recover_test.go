@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 // recoverable returns a data directory with a partition and a log.
@@ -14,8 +15,8 @@ func recoverable(t *testing.T, id datadir.Identity) string {
 	t.Helper()
 	dir := t.TempDir()
 	d, err := datadir.Open(dir, id)
-	must(t, err)
-	must(t, d.Close())
+	must.NoError(t, err)
+	must.NoError(t, d.Close())
 	put(t, filepath.Join(dir, "orders-0", "partition.metadata"), "version: 0\ntopic_id: -wIDAAAAAAAAAAAAAAAAAA")
 	put(t, filepath.Join(dir, "consensus", id.Backend, "log"), "old")
 	return dir
@@ -23,14 +24,14 @@ func recoverable(t *testing.T, id datadir.Identity) string {
 
 func put(t *testing.T, path, content string) {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Dir(path), 0o700))
-	must(t, os.WriteFile(path, []byte(content), 0o600))
+	must.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	must.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 }
 
 func content(t *testing.T, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	must(t, err)
+	must.NoError(t, err)
 	return string(b)
 }
 
@@ -39,20 +40,20 @@ func TestRecovery(t *testing.T) {
 	dir := recoverable(t, id)
 	for _, incarnation := range []string{"one", "two"} { // a cluster can be recovered twice
 		r, finished, err := datadir.OpenForRecovery(dir, id)
-		must(t, err)
+		must.NoError(t, err)
 		if finished != "" {
 			t.Errorf("an interrupted recovery was found: %q", finished)
 		}
 		before := content(t, filepath.Join(r.LogDir(), "log"))
 		fresh, err := r.NewLogDir()
-		must(t, err)
+		must.NoError(t, err)
 		put(t, filepath.Join(fresh, "rubbish"), "of an attempt that failed")
 		fresh, err = r.NewLogDir()
-		must(t, err)
+		must.NoError(t, err)
 		put(t, filepath.Join(fresh, "log"), incarnation)
 		kept, err := r.Complete(incarnation)
-		must(t, err)
-		must(t, r.Close())
+		must.NoError(t, err)
+		must.NoError(t, r.Close())
 		if got := content(t, filepath.Join(kept, "log")); got != before {
 			t.Errorf("kept %q, want %q", got, before)
 		}
@@ -65,7 +66,7 @@ func TestRecovery(t *testing.T) {
 		if got, err := datadir.IncarnationOf(dir, "other"); err != nil || got != incarnation {
 			t.Errorf("got incarnation %q, %v; want %q", got, err, incarnation)
 		}
-		must(t, datadir.Check(dir, id))
+		must.NoError(t, datadir.Check(dir, id))
 	}
 	id.Incarnation = "one"
 	if err := datadir.Check(dir, id); err == nil || !strings.Contains(err.Error(), `belongs to incarnation "two" of the cluster, but consensus/incarnation is "one"`) {
@@ -96,17 +97,17 @@ func TestRecoveryInterrupted(t *testing.T) {
 			log := filepath.Join(dir, "consensus", id.Backend)
 			put(t, log+".recovery/log", "new")
 			put(t, log+".recovered", "abc\n")
-			must(t, tt.do(log))
+			must.NoError(t, tt.do(log))
 			if err := datadir.Check(dir, id); err == nil || !strings.Contains(err.Error(), "in the middle of a recovery") {
 				t.Errorf("Check: got %v, want an error about the unfinished recovery", err)
 			}
 			r, finished, err := datadir.OpenForRecovery(dir, id)
-			must(t, err)
-			must(t, r.Close())
+			must.NoError(t, err)
+			must.NoError(t, r.Close())
 			if got := content(t, filepath.Join(log, "log")); finished != "abc" || got != "new" {
 				t.Errorf("got incarnation %q and log %q, want abc and new", finished, got)
 			}
-			must(t, datadir.Check(dir, id))
+			must.NoError(t, datadir.Check(dir, id))
 		})
 	}
 }
@@ -116,14 +117,14 @@ func TestAbandonedRecovery(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
 	dir := recoverable(t, id)
 	r, _, err := datadir.OpenForRecovery(dir, id)
-	must(t, err)
+	must.NoError(t, err)
 	fresh, err := r.NewLogDir()
-	must(t, err)
+	must.NoError(t, err)
 	put(t, filepath.Join(fresh, "log"), "half")
-	must(t, r.Close())
+	must.NoError(t, r.Close())
 	d, err := datadir.Open(dir, id)
-	must(t, err)
-	must(t, d.Close())
+	must.NoError(t, err)
+	must.NoError(t, d.Close())
 	if got := content(t, filepath.Join(dir, "consensus", id.Backend, "log")); got != "old" {
 		t.Errorf("got log %q, want old", got)
 	}

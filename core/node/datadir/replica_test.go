@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A data directory's contents determine how its log is opened and whether the node may join.
@@ -34,19 +35,19 @@ func TestReplicaOf(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()
 			d, err := datadir.Open(dir, id)
-			must(t, err)
+			must.NoError(t, err)
 			if tt.oldLog {
-				must(t, os.MkdirAll(filepath.Join(dir, "consensus", "etcd-raft", "log"), 0o700))
+				must.NoError(t, os.MkdirAll(filepath.Join(dir, "consensus", "etcd-raft", "log"), 0o700))
 			}
 			for _, r := range tt.set {
-				must(t, d.SetReplica(r))
+				must.NoError(t, d.SetReplica(r))
 			}
-			must(t, d.Close())
+			must.NoError(t, d.Close())
 			again, err := datadir.Open(dir, id) // reopening preserves the replica
-			must(t, err)
-			must(t, again.Close())
+			must.NoError(t, err)
+			must.NoError(t, again.Close())
 			got, err := datadir.ReplicaOf(dir, id)
-			must(t, err)
+			must.NoError(t, err)
 			if got != tt.want || got.OpenMode() != tt.mode {
 				t.Errorf("got %+v, mode %d, want %+v, %d", got, got.OpenMode(), tt.want, tt.mode)
 			}
@@ -61,12 +62,12 @@ func TestReplicaOf(t *testing.T) {
 func TestReplicaOfDamaged(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 3, Backend: "solo"}
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "meta.properties"), []byte("quorate.replica.id=7\nquorate.replica.origin=join\nquorate.replica.state=\n"), 0o600))
+	must.NoError(t, os.WriteFile(filepath.Join(dir, "meta.properties"), []byte("quorate.replica.id=7\nquorate.replica.origin=join\nquorate.replica.state=\n"), 0o600))
 	if r, err := datadir.ReplicaOf(dir, id); err == nil {
 		t.Errorf("got %+v, want an error", r)
 	}
 	d, err := datadir.Open(t.TempDir(), id)
-	must(t, err)
+	must.NoError(t, err)
 	defer d.Close()
 	if err := d.SetReplica(datadir.Replica{ID: 0, Origin: datadir.Joined, State: datadir.ReplicaAdded}); err == nil {
 		t.Error("replica 0 was recorded")

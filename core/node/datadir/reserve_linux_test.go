@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A node's reserved space is available on restart even if the rest of the disk is full.
@@ -18,11 +19,11 @@ func TestReserveOnAFullDisk(t *testing.T) {
 	if err := unix.Mount("tmpfs", disk, "tmpfs", 0, "size=1m"); err != nil {
 		t.Skipf("SKIPPED, and so not tested: a full disk, which needs the right to mount a small one: %v", err)
 	}
-	t.Cleanup(func() { must(t, unix.Unmount(disk, 0)) })
+	t.Cleanup(func() { must.NoError(t, unix.Unmount(disk, 0)) })
 	d, err := datadir.Open(filepath.Join(disk, "data"), id)
-	must(t, err)
-	must(t, d.Reserve())
-	must(t, d.Close())
+	must.NoError(t, err)
+	must.NoError(t, d.Reserve())
+	must.NoError(t, d.Close())
 	fill(t, filepath.Join(disk, "partitions"))
 
 	small := filepath.Join(disk, "small")
@@ -31,13 +32,13 @@ func TestReserveOnAFullDisk(t *testing.T) {
 	}
 	for range 3 { // each start leaves room for the next one, and for itself
 		d, err := datadir.Open(filepath.Join(disk, "data"), id)
-		must(t, err)
-		must(t, os.WriteFile(small, make([]byte, 64<<10), 0o600))
-		must(t, d.Reserve())
-		must(t, os.WriteFile(small+"er", make([]byte, 32<<10), 0o600))
-		must(t, os.Remove(small))
-		must(t, os.Remove(small+"er"))
-		must(t, d.Close())
+		must.NoError(t, err)
+		must.NoError(t, os.WriteFile(small, make([]byte, 64<<10), 0o600))
+		must.NoError(t, d.Reserve())
+		must.NoError(t, os.WriteFile(small+"er", make([]byte, 32<<10), 0o600))
+		must.NoError(t, os.Remove(small))
+		must.NoError(t, os.Remove(small+"er"))
+		must.NoError(t, d.Close())
 	}
 }
 
@@ -45,14 +46,14 @@ func TestReserveOnAFullDisk(t *testing.T) {
 func fill(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.Create(path)
-	must(t, err)
+	must.NoError(t, err)
 	for err == nil {
 		_, err = f.Write(make([]byte, 4<<10))
 	}
 	if !errors.Is(err, unix.ENOSPC) {
 		t.Fatal(err)
 	}
-	must(t, f.Close())
+	must.NoError(t, f.Close())
 }
 
 // A node that was killed on a disk with space has its reserve; the next start uses it.
@@ -61,14 +62,14 @@ func TestReserveIsReleased(t *testing.T) {
 	dir := t.TempDir()
 	reserve := filepath.Join(dir, ".reserve")
 	d, err := datadir.Open(dir, id)
-	must(t, err)
-	must(t, d.Reserve())
-	must(t, d.Close())
+	must.NoError(t, err)
+	must.NoError(t, d.Reserve())
+	must.NoError(t, d.Close())
 	if _, err := os.Stat(reserve); err != nil {
 		t.Skipf("SKIPPED, and so not tested: the reserve, since the file system cannot allocate ahead: %v", err)
 	}
 	d, err = datadir.Open(dir, id)
-	must(t, err)
+	must.NoError(t, err)
 	defer d.Close()
 	if _, err := os.Stat(reserve); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want the reserve released", err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A switch that was interrupted after any number of its renames is finished by committing it again, and
@@ -22,26 +23,26 @@ func TestInterruptedSwitch(t *testing.T) {
 	for done := range len(renames) + 1 {
 		dir := t.TempDir()
 		r, err := datadir.OpenForRestore(dir, id, false)
-		must(t, err)
+		must.NoError(t, err)
 		for _, m := range renames {
-			must(t, os.MkdirAll(filepath.Join(dir, m.From), 0o700))
-			must(t, os.WriteFile(filepath.Join(dir, m.From, "origin"), []byte(m.From), 0o600))
+			must.NoError(t, os.MkdirAll(filepath.Join(dir, m.From), 0o700))
+			must.NoError(t, os.WriteFile(filepath.Join(dir, m.From, "origin"), []byte(m.From), 0o600))
 		}
-		must(t, r.Prepare(s))
-		must(t, r.Close())
+		must.NoError(t, r.Prepare(s))
+		must.NoError(t, r.Close())
 		for _, m := range renames[:done] {
-			must(t, os.Rename(filepath.Join(dir, m.From), filepath.Join(dir, m.To)))
+			must.NoError(t, os.Rename(filepath.Join(dir, m.From), filepath.Join(dir, m.To)))
 		}
 		if _, err := datadir.Open(dir, id); err == nil || !strings.Contains(err.Error(), "in the middle of a restore") {
 			t.Errorf("start after %d renames: got %v, want a refusal", done, err)
 		}
 
 		r, err = datadir.OpenForRestore(dir, id, false)
-		must(t, err)
+		must.NoError(t, err)
 		pending, err := r.Pending()
-		must(t, err)
-		must(t, r.Commit(*pending))
-		must(t, r.Close())
+		must.NoError(t, err)
+		must.NoError(t, r.Commit(*pending))
+		must.NoError(t, r.Close())
 		for _, m := range renames {
 			if got, err := os.ReadFile(filepath.Join(dir, m.To, "origin")); string(got) != m.From {
 				t.Errorf("after %d renames: %s was %q, want %q: %v", done, m.To, got, m.From, err)
@@ -49,7 +50,7 @@ func TestInterruptedSwitch(t *testing.T) {
 		}
 		restored := id
 		restored.Incarnation = s.Incarnation
-		must(t, datadir.Check(dir, restored))
+		must.NoError(t, datadir.Check(dir, restored))
 		if got, err := datadir.ReplicaOf(dir, id); got != s.Replica {
 			t.Errorf("after %d renames: got replica %+v, %v", done, got, err)
 		}
@@ -69,12 +70,12 @@ func TestInterruptedSwitchToAnotherBackend(t *testing.T) {
 	}
 	for _, recorded := range []datadir.Identity{old, next} {
 		r, err := datadir.OpenForRestore(dir, recorded, false)
-		must(t, err)
-		must(t, r.Commit(s))
-		must(t, r.Close())
-		must(t, datadir.Check(dir, next))
+		must.NoError(t, err)
+		must.NoError(t, r.Commit(s))
+		must.NoError(t, r.Close())
+		must.NoError(t, datadir.Check(dir, next))
 		markers, err := filepath.Glob(filepath.Join(dir, "consensus", "*.restored"))
-		must(t, err)
+		must.NoError(t, err)
 		if log, kept := content(t, filepath.Join(dir, "consensus", "new", "log")), content(t, filepath.Join(dir, "consensus", "old.before", "log")); log != "old.restore" || kept != "old" || len(markers) > 0 {
 			t.Errorf("from %s: the log is %s, %s is kept, and %v are left", recorded.Backend, log, kept, markers)
 		}

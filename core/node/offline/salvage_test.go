@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/plugins/etcdraft"
 	"github.com/quorate/quorate/plugins/hashicorpraft"
+	"github.com/quorate/quorate/test/must"
 )
 
 // Whatever a backend had before it stopped is salvaged: the snapshot, and the entries after it.
@@ -61,13 +62,7 @@ func runOnce(t *testing.T, b consensus.Backend, dir string) (had []consensus.Ent
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(b.Start(ctx, consensus.StartConfig{
+	must.NoError(t, b.Start(ctx, consensus.StartConfig{
 		ClusterID: "c", ReplicaID: 1, BrokerID: 1, DataDir: dir, Timing: consensus.DefaultTiming(),
 		Peer: consensus.PeerEndpoint{Listen: "127.0.0.1:0"},
 	}))
@@ -75,7 +70,7 @@ func runOnce(t *testing.T, b consensus.Backend, dir string) (had []consensus.Ent
 		ID: consensus.Metadata, Mode: consensus.OpenBootstrap,
 		Members: []consensus.Member{{ReplicaID: 1, BrokerID: 1, Address: b.BoundPeerAddress(), Role: consensus.Voter}},
 	})
-	must(err)
+	must.NoError(t, err)
 	lead, changed := g.Leadership()
 	for lead.Role != consensus.LeaderReady {
 		select {
@@ -94,12 +89,12 @@ func runOnce(t *testing.T, b consensus.Backend, dir string) (had []consensus.Ent
 		}
 		if n == 9 {
 			snapshot = r.Index
-			must(awaitEntry(ctx, g, r.Index)) // a host can snapshot only delivered entries
-			must(g.SaveSnapshot(ctx, consensus.SnapshotMeta{Index: r.Index, Term: lead.Term, Format: "test"}, strings.NewReader("state")))
+			must.NoError(t, awaitEntry(ctx, g, r.Index)) // a host can snapshot only delivered entries
+			must.NoError(t, g.SaveSnapshot(ctx, consensus.SnapshotMeta{Index: r.Index, Term: lead.Term, Format: "test"}, strings.NewReader("state")))
 		}
 		had = append(had, consensus.Entry{Index: r.Index, Term: lead.Term, Data: fmt.Appendf(nil, "proposal %d", n)})
 	}
-	must(b.Stop(ctx))
+	must.NoError(t, b.Stop(ctx))
 	return had, snapshot
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/test/must"
 )
 
 // onLoglet returns the records of orders-0 on a loglet of brokers 1 to 3.
@@ -46,7 +47,7 @@ func TestRestoreEndsLoglets(t *testing.T) {
 	// Node 3 led for a while, and the members in sync have not applied its records yet.
 	surveys := surveysOf(t, []int32{1, 2, 3}, img, own(1, epoch-2, 9), own(2, epoch-2, 9), own(3, epoch-1, 12))
 	plan, err := NewPlan(Input{File: img, Surveys: surveys})
-	must(t, err)
+	must.NoError(t, err)
 	wantInSyncReplicas(t, plan.Image, epoch, 3)
 	if got := plan.Report(1).OnBackend; !slices.Equal(got, []string{"orders-0"}) {
 		t.Errorf("the report warns of %v, want orders-0", got)
@@ -57,7 +58,7 @@ func TestRestoreChoosesOneHistoryOfAStoppedLoglet(t *testing.T) {
 	img, suspect := imageOf(t, onLoglet(7, 1, 2, 3)...), own(3, 7, 9)
 	suspect.Suspect = true
 	plan, err := NewPlan(Input{File: img, Surveys: surveysOf(t, []int32{1, 2, 3}, img, own(1, 7, 8), own(2, 7, 9), suspect)})
-	must(t, err)
+	must.NoError(t, err)
 	wantInSyncReplicas(t, plan.Image, 7, 2)
 	if p := plan.Image.Partition(ordersID, 0); p.UncleanEpoch <= 8 || p.UncleanEpoch > p.LeaderEpoch {
 		t.Errorf("got %+v, want an unclean election after an epoch that no log has", p)
@@ -104,7 +105,7 @@ func TestPreferComplete(t *testing.T) {
 		}
 		img, err := PreferComplete(imageOf(t, metadata.TopicRecord{Name: "orders", ID: ordersID},
 			metadata.PartitionRecord{TopicID: ordersID, Replicas: []int32{1, 2, 3}, ISR: tt.isr, ELR: tt.elr, Leader: 1, LeaderEpoch: 7}), copies)
-		must(t, err)
+		must.NoError(t, err)
 		if p := img.Partition(ordersID, 0); fmt.Sprint(p.ISR, p.ELR) != tt.want {
 			t.Errorf("%s: ISR and ELR are %v %v, want %s", name, p.ISR, p.ELR, tt.want)
 		}
@@ -123,7 +124,7 @@ func TestWithoutDiscarded(t *testing.T) {
 	} {
 		img, err := WithoutDiscarded(imageOf(t, metadata.TopicRecord{Name: "orders", ID: ordersID},
 			metadata.PartitionRecord{TopicID: ordersID, Replicas: []int32{1, 2, 3, 4}, ISR: tt.isr, ELR: tt.elr, Leader: 1, LeaderEpoch: 7}), []int32{1, 2})
-		must(t, err)
+		must.NoError(t, err)
 		if p := img.Partition(ordersID, 0); fmt.Sprint(p.ISR, p.ELR) != tt.want {
 			t.Errorf("%s: ISR and ELR are %v %v, want %s", name, p.ISR, p.ELR, tt.want)
 		}
@@ -133,7 +134,7 @@ func TestWithoutDiscarded(t *testing.T) {
 func TestImportKeepsLoglets(t *testing.T) {
 	img := imageOf(t, onLoglet(7, 1, 2, 3)...)
 	ahead, err := img.AheadOfLogs(clock)
-	must(t, err)
+	must.NoError(t, err)
 	if p := ahead.Partition(ordersID, 0); p.LeaderEpoch != 7 || !ahead.SameLoglets(img) {
 		t.Errorf("got %+v, want the loglet and its epoch unchanged", p)
 	}

@@ -10,14 +10,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/consensustest/ports"
+	"github.com/quorate/quorate/test/must"
 )
 
 // meetingConfigs returns the configs of three nodes whose logs know each other.
 func meetingConfigs(t *testing.T) []MeetingConfig {
 	t.Helper()
 	reserved, err := ports.Reserve(3)
-	must(t, err)
-	t.Cleanup(func() { must(t, reserved.Release()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, reserved.Release()) })
 	nodes := map[int32]string{}
 	for i, port := range reserved.Numbers {
 		nodes[int32(i+1)] = fmt.Sprint("127.0.0.1:", port)
@@ -66,7 +67,7 @@ func TestMeeting(t *testing.T) {
 			var nodes sync.WaitGroup
 			for _, cfg := range configs {
 				m, err := NewMeeting(cfg)
-				must(t, err)
+				must.NoError(t, err)
 				nodes.Go(func() {
 					defer m.Close()
 					var values []int32

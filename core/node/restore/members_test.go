@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestMembers(t *testing.T) {
@@ -34,7 +35,7 @@ func TestMembers(t *testing.T) {
 				in.Surveys = append(in.Surveys, s)
 			}
 			p, err := NewPlan(in)
-			must(t, err)
+			must.NoError(t, err)
 			var got []int32
 			for _, m := range p.Members {
 				got = append(got, m.BrokerID)
@@ -68,7 +69,7 @@ func TestCordonsAndSwitchesAreNotRestored(t *testing.T) {
 	}
 	file := imageOf(t, cordon(1), metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Step: metadata.Frozen}})
 	p, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, imageOf(t, cordon(2)))})
-	must(t, err)
+	must.NoError(t, err)
 	if img := p.Image; img.BrokerConfig(1, nil).Cordoned() || !img.BrokerConfig(2, nil).Cordoned() || img.Switch.Highest != 0 {
 		t.Errorf("got %+v", img.Records())
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestRestoreUndoesNoMove(t *testing.T) {
@@ -22,7 +23,7 @@ func TestRestoreUndoesNoMove(t *testing.T) {
 		"a deleted mirror":     {with(), false, true},
 	} {
 		plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, tt.present)})
-		must(t, err)
+		must.NoError(t, err)
 		_, mirrored := plan.Image.MirrorTopic(ordersID)
 		if m, ok := plan.Image.Mirror("old"); !ok || m.Paused != tt.paused || mirrored != tt.mirrored {
 			t.Errorf("%s: got %+v; the topic is mirrored: %t", name, m, mirrored)

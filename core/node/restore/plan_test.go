@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/quota"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
@@ -21,22 +22,15 @@ var (
 	clock             = time.Date(2026, time.March, 1, 0, 0, 0, 0, time.UTC)
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // imageOf returns a cluster of brokers 1 to 3 after the records.
 func imageOf(t *testing.T, records ...metadata.Record) *metadata.Image {
 	t.Helper()
 	d := metadata.NewDelta(metadata.Empty())
-	must(t, d.Replay(metadata.ClusterRecord{ID: "c"}))
+	must.NoError(t, d.Replay(metadata.ClusterRecord{ID: "c"}))
 	for id := range int32(3) {
-		must(t, d.Replay(metadata.RegisterBrokerRecord{ID: id + 1, Epoch: int64(id + 1), Replica: uint64(id + 1)}))
+		must.NoError(t, d.Replay(metadata.RegisterBrokerRecord{ID: id + 1, Epoch: int64(id + 1), Replica: uint64(id + 1)}))
 	}
-	must(t, d.ReplayAll(records))
+	must.NoError(t, d.ReplayAll(records))
 	return d.Image(1, 1, consensus.Gate{})
 }
 
@@ -79,7 +73,7 @@ func surveysOf(t *testing.T, nodes []int32, present *metadata.Image, copies ...h
 	}
 	if present != nil {
 		var b bytes.Buffer
-		must(t, present.WriteSnapshot(&b))
+		must.NoError(t, present.WriteSnapshot(&b))
 		surveys[0].Log, surveys[0].Metadata = &Position{}, b.Bytes()
 	}
 	return surveys
@@ -124,7 +118,7 @@ func TestPlacement(t *testing.T) {
 				present = imageOf(t, tt.present...)
 			}
 			plan, err := NewPlan(Input{File: imageOf(t, tt.file...), Surveys: surveysOf(t, tt.nodes, present, tt.copies...)})
-			must(t, err)
+			must.NoError(t, err)
 			p, r := plan.Image.Partition(ordersID, 0), plan.Report(1)
 			got := fmt.Sprint(p.Replicas, p.ISR) + strings.Repeat(" moved", len(r.Moved)) + strings.Repeat(" empty", len(r.Empty)) +
 				strings.Repeat(" offline", len(r.Offline)) + strings.Repeat(" behind", len(r.Behind))
@@ -143,10 +137,10 @@ func TestPlacement(t *testing.T) {
 func TestCountersOutrunAnEarlierRestore(t *testing.T) {
 	file := imageOf(t, orders(0, []int32{1}, 1)...)
 	earlier, err := file.AheadOfLogs(clock.Add(24 * time.Hour))
-	must(t, err)
+	must.NoError(t, err)
 	epoch := earlier.Partition(ordersID, 0).LeaderEpoch + 1
 	plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, nil, own(1, epoch, 5))})
-	must(t, err)
+	must.NoError(t, err)
 	if img := plan.Image; img.Partition(ordersID, 0).LeaderEpoch <= epoch || img.NextProducerID <= earlier.NextProducerID+1000 || img.NextBrokerEpoch <= earlier.NextBrokerEpoch+1000 {
 		t.Errorf("got leader epoch %d, producer id %d and broker epoch %d, not above the earlier restore's", img.Partition(ordersID, 0).LeaderEpoch, img.NextProducerID, img.NextBrokerEpoch)
 	}
@@ -158,7 +152,7 @@ func TestMembershipAndLevelAreNotRolledBack(t *testing.T) {
 	surveys := surveysOf(t, []int32{1, 3, 4}, present)
 	surveys[1].Replica, surveys[2].Replica = 7, 0 // node 4 has a new disk
 	plan, err := NewPlan(Input{File: imageOf(t), Surveys: surveys})
-	must(t, err)
+	must.NoError(t, err)
 	var got []string
 	for _, m := range plan.Members {
 		b, _ := plan.Image.Broker(m.BrokerID)
@@ -222,7 +216,7 @@ func TestChanges(t *testing.T) {
 	file := imageOf(t, level, user("bob", 1), user("eve", 1), rule(acl.Allow), metadata.ClientQuotaRecord{Entity: quota.Entity{User: quota.Named("bob")}, Kind: quota.Produce, Rate: 5})
 	present := imageOf(t, level, user("bob", 2), user("new", 1), rule(acl.Deny))
 	plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, present)})
-	must(t, err)
+	must.NoError(t, err)
 	var got []string
 	for _, c := range plan.Report(1).Changes {
 		got = append(got, fmt.Sprint(c.Kind, " ", strings.ToLower(strings.Fields(c.Name)[0]), " ", c.Change))
@@ -245,7 +239,7 @@ func TestOnlyAnEmptiedPartitionGetsANewBirth(t *testing.T) {
 		file := imageOf(t, append(orders(0, []int32{1}, 1), metadata.FeatureLevelRecord{Level: level})...)
 		for _, copies := range [][]held{nil, {own(1, 0, 1)}} {
 			plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, file, copies...)})
-			must(t, err)
+			must.NoError(t, err)
 			birth := plan.Image.Partition(ordersID, 0).Birth
 			if renewed := copies == nil && level == metadata.DiskSafetyLevel; (birth > file.NextBrokerEpoch) != renewed || birth > plan.Image.NextBrokerEpoch {
 				t.Errorf("level %d, %d copies: got birth %d", level, len(copies), birth)
@@ -259,7 +253,7 @@ func TestRecreatedInternalTopicStays(t *testing.T) {
 		return imageOf(t, oneTopic("__consumer_offsets", id, 0, []int32{1}, []int32{1})...)
 	}
 	plan, err := NewPlan(Input{File: with(ordersID), Surveys: surveysOf(t, []int32{1, 2, 3}, with(otherID))})
-	must(t, err)
+	must.NoError(t, err)
 	if _, ok := plan.Image.TopicByID(otherID); !ok {
 		t.Error("the topic with the committed offsets was replaced by its deleted predecessor")
 	}

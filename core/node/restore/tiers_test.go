@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestTiersAreNotRolledBack(t *testing.T) {
@@ -22,7 +23,7 @@ func TestTiersAreNotRolledBack(t *testing.T) {
 		"a deleted topic":      {tieredTo(20, metadata.RemoveTopicRecord{ID: ordersID}), 0},
 	} {
 		plan, err := NewPlan(Input{File: tieredTo(10), Surveys: surveysOf(t, []int32{1, 2, 3}, tt.present)})
-		must(t, err)
+		must.NoError(t, err)
 		img := plan.Image
 		if got := img.Tier(ordersID, 0); got.End != tt.end || got.Era != 7 || img.TierEra() != 0 || img.TierPurges() != nil {
 			t.Errorf("%s: got %+v in era %d, and the purges %v", name, got, img.TierEra(), img.TierPurges())
@@ -43,7 +44,7 @@ func TestTieredTopicKeepsItsRetention(t *testing.T) {
 		file := with(map[string]string{"remote.storage.enable": was, "remote.log.delete.on.disable": "true", "retention.bytes": "5", "segment.ms": "1"})
 		present := with(map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "segment.ms": "2"})
 		plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, present)})
-		must(t, err)
+		must.NoError(t, err)
 		if got, want := plan.Image.Config(resource), map[string]string{"remote.storage.enable": "true", "retention.ms": "-1", "segment.ms": "1"}; !maps.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
@@ -57,7 +58,7 @@ func TestTieredTopicKeepsInheritedRetention(t *testing.T) {
 			metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: name, Value: &value})...)
 	}
 	plan, err := NewPlan(Input{File: with("log.retention.bytes", "1000"), Surveys: surveysOf(t, []int32{1, 2, 3}, with("log.retention.ms", "-1"))})
-	must(t, err)
+	must.NoError(t, err)
 	for _, name := range []string{"retention.ms", "retention.bytes"} {
 		if got, _, _ := plan.Image.TopicConfig("orders", plan.Image.BrokerConfig(1, nil)).Value(name); got != "-1" {
 			t.Errorf("%s is %s, want -1", name, got)

@@ -90,15 +90,3 @@ func findTopic(img *metadata.Image, name string) (*metadata.Topic, metadata.Mirr
 	}
 	return t, how, nil
 }
-
-// sleep reports whether ctx is live after d.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/offsets"
 	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/mirrors"
 )
 
@@ -51,7 +52,7 @@ func (v *visit) copyOffsets(ctx context.Context, reports map[copier.ID]copier.Re
 	}
 	due := slices.DeleteFunc(slices.Clone(all), func(c *groupCopy) bool { return c.err != nil || len(c.offsets.Offsets) == 0 })
 	for try := 0; try < coordinatorTries && len(due) > 0; try++ {
-		sleep(ctx, time.Duration(try)*coordinatorPause)
+		sleep.For(ctx, time.Duration(try)*coordinatorPause)
 		v.deliver(ctx, reading, due)
 		due = slices.DeleteFunc(due, func(c *groupCopy) bool { return c.err == nil || errors.Is(c.err, context.DeadlineExceeded) })
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/mirrors"
 )
 
@@ -42,7 +43,7 @@ func newOverseer(s *Service, name string) *overseer {
 func (o *overseer) run(ctx context.Context) {
 	defer o.publish(nil)
 	interval := cmp.Or(o.cfg.Sources[o.name].Refresh, source.DefaultRefresh)
-	for pause := time.Duration(0); sleep(ctx, pause); {
+	for pause := time.Duration(0); sleep.For(ctx, pause); {
 		began := time.Now()
 		if _, active := o.cfg.ActiveTerm(); active {
 			o.refresh(ctx)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/mirrors"
 )
 
@@ -50,7 +51,7 @@ func (p *promotion) readEnds(ctx context.Context) (e sourceEnds, err error) {
 // awaitCopies gives the copies a moment to reach the source's ends, and returns what is still missing.
 func (p *promotion) awaitCopies(ctx context.Context, e sourceEnds) (missing []string) {
 	for deadline := time.Now().Add(catchUpTime); ; {
-		sleep(ctx, quietTime)
+		sleep.For(ctx, quietTime)
 		p.askLeaders(ctx)
 		missing = nil
 		hopeless := false
@@ -91,7 +92,7 @@ func (p *promotion) incomplete(theirs source.Partition, e sourceEnds) (why strin
 // movedSince describes the partitions that may have changed at the source.
 func (p *promotion) movedSince(ctx context.Context, before sourceEnds) (moved []string) {
 	after, err := p.readEnds(ctx)
-	for try := 0; err != nil && try < 3 && sleep(ctx, quietTime); try++ {
+	for try := 0; err != nil && try < 3 && sleep.For(ctx, quietTime); try++ {
 		after, err = p.readEnds(ctx)
 	}
 	if err != nil {

@@ -15,19 +15,13 @@ import (
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 var (
 	orders = Origin{Topic: "orders", TopicID: [16]byte{1}}
 	quiet  = slog.New(slog.DiscardHandler)
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // batches is a Log with one record in each batch. A nil batch is damaged.
 type batches [][]byte
@@ -53,10 +47,10 @@ func (l batches) Read(from, _ int64, _ int, _ bool) ([]byte, error) {
 func readAll(t *testing.T, s *Store, name string) (all []byte, skipped int64) {
 	t.Helper()
 	e, err := s.Find(name)
-	must(t, err)
+	must.NoError(t, err)
 	for at := (&storage.Cursor{}); at != nil; {
 		page, err := s.Read(e, *at)
-		must(t, err)
+		must.NoError(t, err)
 		all, skipped, at = append(all, page.Batches...), skipped+page.Skipped, page.Next
 	}
 	return all, skipped
@@ -72,9 +66,9 @@ func TestPowerCutLeavesAWholeEntryOrNone(t *testing.T) {
 			_, err := s.SaveRange(orders, l, 2, 10, "why")
 			saved = err == nil
 			fsys.Crash(rand.New(rand.NewPCG(seed, 0)))
-			must(t, s.Sweep())
+			must.NoError(t, s.Sweep())
 			entries, err := s.List()
-			must(t, err)
+			must.NoError(t, err)
 			if names, _ := fsys.ReadDir("/data"); len(names) != len(entries) || saved && len(entries) != 1 {
 				t.Fatalf("after %d steps, saved = %v: the directory has %v", budget, saved, names)
 			}
@@ -92,12 +86,12 @@ func TestDamagedRangeIsKeptAndReadAround(t *testing.T) {
 	s, l := New(disk.OS{}, t.TempDir(), quiet), logOf(count)
 	dir := s.path(orders.String())
 	l[damaged][10] ^= 1 // its length
-	must(t, errors.Join(os.Mkdir(dir, 0o700),
+	must.NoError(t, errors.Join(os.Mkdir(dir, 0o700),
 		os.WriteFile(logfile.Name(dir, 0, logfile.LogSuffix), slices.Concat(l[:second]...), 0o600),
 		os.WriteFile(logfile.Name(dir, second, logfile.LogSuffix), slices.Concat(l[second:]...), 0o600)))
 	l[damaged] = nil
 	name, err := s.SaveRange(orders, l, 5, count, "why")
-	must(t, err)
+	must.NoError(t, err)
 	if got, skipped := readAll(t, s, name); !bytes.Equal(got, slices.Concat(l...)) || skipped != int64(len(l[0])) {
 		t.Errorf("read %d bytes and skipped %d, want all but one batch", len(got), skipped)
 	}
@@ -109,21 +103,21 @@ func TestOnlyEntriesAreRemoved(t *testing.T) {
 	entries := []string{"consensus/raft" + before, "consensus/raft@topics/current" + before, "t-0" + stray, "unassigned-0"}
 	others := []string{"", "..", "../t-0" + stray, "t-0", "t-0/t-0" + stray, "my-stray", "wal", "consensus/raft", "consensus/raft.retired", "t" + stray + "-0"}
 	for _, name := range slices.Concat(entries, others) {
-		must(t, os.MkdirAll(s.path(name), 0o700))
+		must.NoError(t, os.MkdirAll(s.path(name), 0o700))
 	}
-	must(t, os.Symlink("t-0", s.path("link-0"+stray)))
+	must.NoError(t, os.Symlink("t-0", s.path("link-0"+stray)))
 	s.Include("unassigned-0")
 	for _, name := range append(entries, "link-0"+stray) {
 		erase, err := s.Detach(name)
-		must(t, err)
-		must(t, erase())
+		must.NoError(t, err)
+		must.NoError(t, erase())
 	}
 	for _, name := range others {
 		if _, err := s.Detach(name); !errors.Is(err, ErrUnknown) {
 			t.Errorf("remove %q: got %v, want %v", name, err, ErrUnknown)
 		}
 		_, err := os.Stat(s.path(name))
-		must(t, err)
+		must.NoError(t, err)
 	}
 	if left, err := s.List(); err != nil || len(left) > 0 {
 		t.Errorf("left: %v, %v", left, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/log/compaction"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestDirtLimitsAreExact(t *testing.T) {
@@ -31,7 +32,7 @@ func TestDirtLimitsAreExact(t *testing.T) {
 		{CleanPolicy{UpTo: 2, MinDirtyRatio: 1, MaxLag: age - 1}, Dirt{0, 2 * size, true}},
 	} {
 		got, err := r.Dirt(tc.policy)
-		must(t, err)
+		must.NoError(t, err)
 		wantSame(t, fmt.Sprintf("%+v", tc.policy), got, tc.want)
 	}
 	wantSame(t, "ratio", Dirt{CleanBytes: 6, DirtyBytes: 2}.Ratio(), 0.25)
@@ -129,7 +130,7 @@ func TestMergedSegmentKeepsAllAbortsAndTheSnapshotAtItsEnd(t *testing.T) {
 	r := newRig(t, DefaultConfig())
 	r.seal(txnBatchOf(1, "t", 1, 0, 0), abortOf(1, 0, 0), txnBatchOf(1, "t", 2, 0, 0), abortOf(2, 0, 0))
 	r.seal(keyed("v", "a"))
-	must(t, r.compact())
+	must.NoError(t, r.compact())
 	r.wantSegments(0, 5)
 	wantSame(t, "aborted transactions", len(mustAborted(t, r.Log, 0, 5)), 2)
 	_, files := directoryFiles(t, r.fs, r.dir.path)
@@ -145,6 +146,6 @@ func TestCompactionNeedsNoFileForAnEmptyIndex(t *testing.T) {
 	r.restart()
 	s := r.segment(0)
 	s.offsets.file = r.dir.files.LazyCreate(r.fs, s.offsets.file.Name()) // as if it had been evicted
-	must(t, r.fs.Remove(s.offsets.file.Name()))
+	must.NoError(t, r.fs.Remove(s.offsets.file.Name()))
 	wantSame(t, "segments replaced", mustClean(t, r.Log, everything(r.Log)).Segments, 1)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 func contextOf(*cleanModel) context.Context { return context.Background() }
@@ -32,36 +33,31 @@ func TestCleanModel(t *testing.T) {
 		m.open()
 		f := &follower{dir: "/data/t-1", m: m}
 		f.open()
-		must := func(err error) {
-			if err != nil {
-				rt.Fatal(err)
-			}
-		}
 		rt.Repeat(map[string]func(*rapid.T){
-			"append": func(*rapid.T) { must(m.append()) },
+			"append": func(*rapid.T) { must.NoError(t, m.append()) },
 			"burst": func(*rapid.T) {
 				for range 12 {
-					must(m.append())
+					must.NoError(t, m.append())
 				}
 			},
-			"sync":     func(*rapid.T) { must(m.sync()) },
-			"clean":    func(*rapid.T) { must(m.clean(m.log)) },
-			"truncate": func(*rapid.T) { must(m.truncate()); f.copy() },
-			"start":    func(*rapid.T) { must(m.setStart()) },
-			"epoch":    func(*rapid.T) { m.epoch++; must(m.log.StartEpoch(m.epoch)) },
-			"restart":  func(*rapid.T) { must(m.close()); m.open() },
+			"sync":     func(*rapid.T) { must.NoError(t, m.sync()) },
+			"clean":    func(*rapid.T) { must.NoError(t, m.clean(m.log)) },
+			"truncate": func(*rapid.T) { must.NoError(t, m.truncate()); f.copy() },
+			"start":    func(*rapid.T) { must.NoError(t, m.setStart()) },
+			"epoch":    func(*rapid.T) { m.epoch++; must.NoError(t, m.log.StartEpoch(m.epoch)) },
+			"restart":  func(*rapid.T) { must.NoError(t, m.close()); m.open() },
 			"kill":     func(*rapid.T) { m.acked = m.log.Durable(); m.open() },
 			"follow":   func(*rapid.T) { f.copy() },
-			"refollow": func(*rapid.T) { must(f.log.Reset(m.log.Start())); f.copy() },
+			"refollow": func(*rapid.T) { must.NoError(t, f.log.Reset(m.log.Start())); f.copy() },
 			"clean follower": func(*rapid.T) {
-				must(m.sync())
+				must.NoError(t, m.sync())
 				f.copy()
-				must(m.clean(f.log))
+				must.NoError(t, m.clean(f.log))
 				m.check(f.log)
 			},
-			"damage":           func(*rapid.T) { must(m.sync()); f.copy(); m.damageAndRepair(m.log, f.log) },
-			"damage follower":  func(*rapid.T) { must(m.sync()); f.copy(); m.damageAndRepair(f.log, m.log) },
-			"restart follower": func(*rapid.T) { must(f.log.Close()); f.open() },
+			"damage":           func(*rapid.T) { must.NoError(t, m.sync()); f.copy(); m.damageAndRepair(m.log, f.log) },
+			"damage follower":  func(*rapid.T) { must.NoError(t, m.sync()); f.copy(); m.damageAndRepair(f.log, m.log) },
+			"restart follower": func(*rapid.T) { must.NoError(t, f.log.Close()); f.open() },
 			"wait": func(*rapid.T) {
 				f.copy() // a follower that is away for longer than the tombstone retention misses tombstones and markers
 				m.now = m.now.Add(time.Duration(10+m.pick.IntN(80)) * time.Minute)

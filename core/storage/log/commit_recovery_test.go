@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/must"
 )
 
 // limitFS opens no more than limit segments at a time.
@@ -76,20 +77,20 @@ func TestMoreLogsThanOpenFilesAreRedone(t *testing.T) {
 	before := fsys.Syncs
 	resolve := func(o wal.Owner) (string, bool) { return fmt.Sprintf("/data/t-%d", o.Partition), true }
 	c, err := wal.OpenCommitter(w.cfg, Directories(resolve), slog.New(slog.DiscardHandler), wal.WithCommitFS(fsys), wal.WithManualSteps())
-	must(t, err)
+	must.NoError(t, err)
 	if syncs := fsys.Syncs - before; syncs > logs+10 {
 		t.Errorf("%d syncs for %d logs", syncs, logs)
 	}
 	want := int64(rounds * len(batchOf(1, "r", 1)))
 	for i := range logs {
 		f, err := fsys.OpenFile(logfile.Name(fmt.Sprintf("/data/t-%d", i), 0, logfile.LogSuffix), 0)
-		must(t, err)
+		must.NoError(t, err)
 		if size, err := f.Size(); size != want || err != nil {
 			t.Errorf("log %d has %d bytes, want %d: %v", i, size, want, err)
 		}
-		must(t, f.Close())
+		must.NoError(t, f.Close())
 	}
-	must(t, c.Close())
+	must.NoError(t, c.Close())
 }
 
 // TestCompactedSegmentsAreNotRedone also covers a later compaction that stopped earlier because min.compaction.lag.ms
@@ -152,18 +153,18 @@ func TestRecordsOfAnEpochBeforeAnEmptyOne(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
 	mustAppend(t, w.logs[0], 0, batchOf(1, "a", 1))
-	must(t, errors.Join(w.logs[0].StartEpoch(2), w.close()))
+	must.NoError(t, errors.Join(w.logs[0].StartEpoch(2), w.close()))
 	w = openCommitted(t, fsys, 1, nil)
 	b := batchOf(1, "b", 2)
 	b.SetBaseOffset(1)
 	b.SetLeaderEpoch(1)
 	_, err := w.logs[0].AppendAsFollower(b, &wal.Reservation{})
-	must(t, err)
+	must.NoError(t, err)
 	mustSync(t, w.logs[0])
 	w.die(fsys)
 	w = openCommitted(t, fsys, 1, nil)
 	if l := w.logs[0]; l.End() != 2 || l.EpochAt(1) != 1 {
 		t.Errorf("the log ends at %d, and offset 1 has epoch %d; want end 2 and epoch 1", l.End(), l.EpochAt(1))
 	}
-	must(t, w.close())
+	must.NoError(t, w.close())
 }

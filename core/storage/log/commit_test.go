@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/core/storage/wal/ring"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // committed is a set of logs that share a commit log.
@@ -360,7 +361,7 @@ func TestDamageInAcknowledgedSegmentIsRefused(t *testing.T) {
 	l = w.logs[0]
 	mustAppend(t, l, 0, batchOf(2, "r", 1))
 	mustSync(t, l)
-	must(t, w.c.CheckpointAll())
+	must.NoError(t, w.c.CheckpointAll())
 	w.die(fsys)
 	flipByte(t, fsys, name, size+16) // the magic
 	_, err := tryCommitted(fsys, 1, nil)
@@ -477,14 +478,14 @@ func TestFailedOpenOfARecreatedLog(t *testing.T) {
 		return nil
 	}
 	w := openCommitted(t, fsys, 2, nil)
-	must(t, w.logs[1].Delete())
+	must.NoError(t, w.logs[1].Delete())
 	w.logs = w.logs[:1]
 	broken.Store(true)
 	_, err := Open("/data/t-1", DefaultConfig(), slog.New(slog.DiscardHandler), WithFS(fsys), WithTopicID([16]byte{1}), WithCommitter(w.c, 1))
 	if !errors.Is(err, full) {
 		t.Errorf("open: got %v, want %v", err, full)
 	}
-	must(t, w.close())
+	must.NoError(t, w.close())
 }
 
 // TestLargestTimestampBeforeThePointIsKept writes the largest timestamp first, so that the time index stays short while
@@ -495,13 +496,13 @@ func TestLargestTimestampBeforeThePointIsKept(t *testing.T) {
 	l := w.logs[0]
 	cfg := DefaultConfig()
 	cfg.IndexIntervalBytes = 1
-	must(t, l.Reconfigure(cfg))
+	must.NoError(t, l.Reconfigure(cfg))
 	mustAppend(t, l, 0, batchOf(1, "new", 1000))
 	for range bufferEntries + 10 {
 		mustAppend(t, l, 0, batchOf(1, "old", 1))
 	}
 	mustSync(t, l)
-	must(t, w.c.CheckpointAll())
+	must.NoError(t, w.c.CheckpointAll())
 	w.die(fsys)
 	fsys.Crash(rand.New(rand.NewPCG(1, 1)))
 	w = openCommitted(t, fsys, 1, nil)
@@ -512,7 +513,7 @@ func TestLargestTimestampBeforeThePointIsKept(t *testing.T) {
 	if offset, _, _, found, err := l.OffsetForTime(1000); offset != 0 || !found || err != nil {
 		t.Errorf("time 1000 is found at offset %d, %v, %v; want 0", offset, found, err)
 	}
-	must(t, w.close())
+	must.NoError(t, w.close())
 }
 
 // TestIndexBeforeThePointIsKept cuts the power after checkpointing a log with more index entries than are kept in
@@ -531,7 +532,7 @@ func TestIndexBeforeThePointIsKept(t *testing.T) {
 			mustAppend(t, l, 0, batchOf(2, "r", int64(n)))
 		}
 		mustSync(t, l)
-		must(t, w.c.CheckpointAll())
+		must.NoError(t, w.c.CheckpointAll())
 		for n := range 10 {
 			mustAppend(t, l, 0, batchOf(2, "r", int64(700+n)))
 		}

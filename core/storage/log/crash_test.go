@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/log/producer"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // crashModel is what a log must hold, whatever happens to the disk.
@@ -312,7 +313,7 @@ func (m *crashModel) model() *producer.State {
 	for _, b := range m.batches {
 		if b.HasProducerID() {
 			_, _, err := ps.Apply(b, m.now)
-			must(m.t, err)
+			must.NoError(m.t, err)
 		}
 	}
 	return ps

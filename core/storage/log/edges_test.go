@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestReadsDoNotWaitForTheMutexes(t *testing.T) {
 	r := newRig(t, DefaultConfig()).populate()
-	must(t, r.exclusively(func(maintainer) error { return errorOf(r.Read(0, r.End(), 1000, true)) }))
+	must.NoError(t, r.exclusively(func(maintainer) error { return errorOf(r.Read(0, r.End(), 1000, true)) }))
 }
 
 //test:omit race portable
@@ -22,7 +23,7 @@ func TestRunFitsIntoAFrame(t *testing.T) {
 		batches = append(batches, placed(offset, 0, b)...)
 	}
 	n, err := l.writer.writeRun(l.pub.view.Load().active(), batches, nil)
-	must(t, err)
+	must.NoError(t, err)
 	wantSame(t, "bytes in the run", n, fit*len(b))
-	must(t, l.Discard()) // saves syncing them
+	must.NoError(t, l.Discard()) // saves syncing them
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestEndOffsetForEpoch(t *testing.T) {
@@ -144,28 +145,28 @@ func TestIdleEpochCostsNoWrite(t *testing.T) {
 		if records > 0 {
 			mustAppend(t, l, 1, batchOf(1, "a", 1))
 			mustSync(t, l)
-			must(t, l.maintain(syncOwnFiles))
+			must.NoError(t, l.maintain(syncOwnFiles))
 		}
 		lead := func(epoch int32) {
 			t.Helper()
-			must(t, l.StartEpoch(epoch))
-			must(t, l.Sync(t.Context(), l.End()))
+			must.NoError(t, l.StartEpoch(epoch))
+			must.NoError(t, l.Sync(t.Context(), l.End()))
 		}
 		fsys.Fail = func(op, name string) error {
 			t.Errorf("%d records: %s %s", records, op, name)
 			return nil
 		}
 		lead(2)
-		must(t, l.Truncate(l.End()))
+		must.NoError(t, l.Truncate(l.End()))
 		fsys.Fail = nil
 
 		lead(3)
-		must(t, l.maintain(syncOwnFiles)) // now the epoch is in the file
-		must(t, l.Truncate(l.End()))
+		must.NoError(t, l.maintain(syncOwnFiles)) // now the epoch is in the file
+		must.NoError(t, l.Truncate(l.End()))
 		epochs, err := logfile.ReadEpochs(fsys, l.dir.path)
 		if err != nil || len(epochs) != records {
 			t.Errorf("%d records: the file has the epochs %v, %v", records, epochs, err)
 		}
-		must(t, w.close())
+		must.NoError(t, w.close())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // countingIndex returns an offset index with the entries 0 to n-1.
@@ -20,7 +21,7 @@ func countingIndex(t *testing.T, n int64) (*index, *probedFS) {
 	fsys := &probedFS{FS: disktest.New()}
 	x := newIndex(filecache.New(1).LazyCreate(fsys, "/i"), logfile.OffsetEntrySize, 0)
 	for i := range n {
-		must(t, x.appendOffset(i, i))
+		must.NoError(t, x.appendOffset(i, i))
 	}
 	return x, fsys
 }
@@ -39,7 +40,7 @@ func TestIndexEntriesMustFit31Bits(t *testing.T) {
 func TestIndexIsWrittenAndReadInPages(t *testing.T) {
 	x, fsys := countingIndex(t, 2*bufferEntries+1)
 	fsys.wantCalls(t, "write", "i i")
-	must(t, errors.Join(x.syncFlushed(), x.syncFlushed()))
+	must.NoError(t, errors.Join(x.syncFlushed(), x.syncFlushed()))
 	fsys.wantCalls(t, "sync", "i")
 	for offset, reads := range map[uint32]string{3: "i i", bufferEntries + 3: "i i", 2 * bufferEntries: ""} {
 		fsys.calls = nil
@@ -49,7 +50,7 @@ func TestIndexIsWrittenAndReadInPages(t *testing.T) {
 		}
 		fsys.wantCalls(t, "read", reads)
 	}
-	must(t, errors.Join(x.flush(), x.file.Truncate(3)))
+	must.NoError(t, errors.Join(x.flush(), x.file.Truncate(3)))
 	if _, _, err := x.lastEntry(); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("short file: got %v, want io.ErrUnexpectedEOF", err)
 	}
@@ -59,7 +60,7 @@ func TestIndexFillsItsBufferBeforeGrowing(t *testing.T) {
 	x, _ := countingIndex(t, 9)
 	tail := x.buffer.Load()
 	for i := int64(9); i < 16; i++ {
-		must(t, x.appendOffset(i, i))
+		must.NoError(t, x.appendOffset(i, i))
 	}
 	if x.buffer.Load() != tail {
 		t.Error("the buffer was replaced while it had room")
@@ -70,9 +71,9 @@ func TestTruncatedIndexKeepsItsPrefix(t *testing.T) {
 	for _, keep := range []int{3, bufferEntries, bufferEntries + 10} {
 		x, _ := countingIndex(t, bufferEntries+20)
 		x = x.truncated(keep)
-		must(t, errors.Join(x.cut(), x.flush()))
+		must.NoError(t, errors.Join(x.cut(), x.flush()))
 		size, err := x.size()
-		must(t, err)
+		must.NoError(t, err)
 		if e, _, err := x.lastEntry(); err != nil || int(e.Relative) != keep-1 || size != int64(keep*x.width) {
 			t.Errorf("%d entries: %d bytes that end with %+v, %v", keep, size, e, err)
 		}
@@ -96,7 +97,7 @@ func TestTruncatedSegmentMatchesARecoveredOne(t *testing.T) {
 	s := newStoredLog(t)
 	for end := int64(33); end < 40; end++ {
 		l, fsys := s.mustRecover(t)
-		must(t, l.Truncate(end))
+		must.NoError(t, l.Truncate(end))
 		want, _ := s.edited(notClosed, withBatchField(end, batchCRCField, 0)).mustRecover(t)
 		if got, want := describeSegments(l)+describeRecords(t, l), describeSegments(want)+describeRecords(t, want); got != want {
 			t.Errorf("end %d: got\n%swant\n%s", end, got, want)
@@ -127,13 +128,13 @@ func TestReopenedSegmentAgesFromItsTimestamps(t *testing.T) {
 			if got := l.pub.view.Load().active().newest(); got != tt.want {
 				t.Errorf("ages from %d, want %d", got, tt.want)
 			}
-			must(t, l.Close())
+			must.NoError(t, l.Close())
 			if _, files := directoryFiles(t, fsys, "/t"); (files[storedName(0, ".index")] != nil) != (tt.want == 0) {
 				t.Error("an offset index must be created if and only if there is a time index")
 			}
 			before := describeSegments(l)
 			l, err := s.recoverFrom(fsys)
-			must(t, err)
+			must.NoError(t, err)
 			if got := describeSegments(l); got != before {
 				t.Errorf("reopened: got %s, want %s", got, before)
 			}
@@ -167,7 +168,7 @@ func TestOldBatchMustNotExtendIntoNewOnes(t *testing.T) {
 	mustAppend(t, l, 2, b)
 	v := l.pub.view.Load()
 	_, err := v.active().file.WriteAt(binary.BigEndian.AppendUint32(nil, uint32(b.Length())+1), s.position[39]+batchLengthField)
-	must(t, err)
+	must.NoError(t, err)
 	if _, err := l.reader.batchAt(v, 39); !errors.Is(err, ErrDamaged) {
 		t.Errorf("got %v, want ErrDamaged", err)
 	}
@@ -177,7 +178,7 @@ func TestReopenedIndexSyncsNewEntries(t *testing.T) {
 	l, fsys := newStoredLog(t).mustRecover(t)
 	mustAppend(t, l, 2, batchOf(1, "r", 1))
 	x := l.pub.view.Load().active().offsets
-	must(t, errors.Join(x.flush(), x.syncFlushed()))
+	must.NoError(t, errors.Join(x.flush(), x.syncFlushed()))
 	fsys.wantCalls(t, "sync", "30.index")
 }
 
@@ -194,7 +195,7 @@ func TestEmptiedBatchAgesItsSegmentButHasNoRecordTime(t *testing.T) {
 func TestEmptySegmentCannotHaveIndexEntries(t *testing.T) {
 	l, _ := newStoredLog(t).mustRecover(t)
 	s := l.dir.newSegment(40)
-	must(t, errors.Join(s.offsets.appendOffset(0, 0), s.offsets.flush()))
+	must.NoError(t, errors.Join(s.offsets.appendOffset(0, 0), s.offsets.flush()))
 	if usable, err := s.loadIndexes(); usable || err != nil {
 		t.Errorf("usable %t, %v", usable, err)
 	}

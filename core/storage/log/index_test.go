@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestIndexSearch looks up every entry in indexes sized around two thresholds: where entries move to the file, and
@@ -53,7 +54,7 @@ func TestIndexIsAheadOfTheLog(t *testing.T) {
 			mustAppend(t, l, 0, batchOf(1, "before", int64(i)))
 		}
 		if again {
-			must(t, l.Close())
+			must.NoError(t, l.Close())
 			l = open(t, "/t", cfg, WithFS(fsys))
 		}
 		s, end := l.pub.view.Load().active(), l.End()
@@ -61,7 +62,7 @@ func TestIndexIsAheadOfTheLog(t *testing.T) {
 		for i := range int64(5) { // as writeRun does
 			b := batchOf(1, "under way", 1_000+i)
 			b.SetBaseOffset(end + i)
-			must(t, s.note(b, at, cfg.IndexIntervalBytes))
+			must.NoError(t, s.note(b, at, cfg.IndexIntervalBytes))
 			at += int64(b.Size())
 		}
 		if b, err := l.Read(end-1, end, 1<<20, true); err != nil || len(b) == 0 {
@@ -80,6 +81,6 @@ func TestIndexIsAheadOfTheLog(t *testing.T) {
 		if s.indexDamaged.Load() {
 			t.Error("the intact index was marked as damaged")
 		}
-		must(t, l.Close())
+		must.NoError(t, l.Close())
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestConfigLimitsAreExact(t *testing.T) {
@@ -47,7 +48,7 @@ func TestSegmentsFillExactly(t *testing.T) {
 	r := newRig(t, cfg)
 	mustAppend(t, r.Log, 0, slices.Repeat(b, 5))
 	r.wantSegments(0, 2, 4)
-	must(t, r.compact())
+	must.NoError(t, r.compact())
 	if _, err := r.AppendAsLeader(0, stamped(1, 1), AppendOptions{}); err == nil {
 		t.Error("a batch above the limit was accepted")
 	}
@@ -56,22 +57,22 @@ func TestSegmentsFillExactly(t *testing.T) {
 func TestRelativeOffsetsFitIn32Bits(t *testing.T) {
 	const base, last = 100, 100 + math.MaxInt32
 	r := newRig(t, DefaultConfig())
-	must(t, r.Reset(base))
+	must.NoError(t, r.Reset(base))
 	add := func(offset int64) error { return errorOf(copyInto(r.Log, placed(offset, 0, stamped(1)))) }
 	if err := add(last + 1); !errors.Is(err, ErrNotContiguous) {
 		t.Errorf("a gap larger than a segment: got %v, want ErrNotContiguous", err)
 	}
-	must(t, add(last))
+	must.NoError(t, add(last))
 
-	must(t, errors.Join(r.Reset(base), add(base), add(last), add(last+1)))
+	must.NoError(t, errors.Join(r.Reset(base), add(base), add(last), add(last+1)))
 	r.wantSegments(base, last+1)
 
-	must(t, r.Reset(base))
+	must.NoError(t, r.Reset(base))
 	for _, offset := range []int64{base, last, last + 1} {
-		must(t, add(offset))
+		must.NoError(t, add(offset))
 		mustRoll(t, r.Log)
 	}
-	must(t, r.compact())
+	must.NoError(t, r.compact())
 	r.wantSegments(base, last+1, last+2)
 }
 
@@ -104,17 +105,17 @@ func TestAppendsDescribeTheirOffsets(t *testing.T) {
 	want.Duplicate = true
 	wantSame(t, "retry", mustAppend(t, r.Log, 0, producerBatchOf(2, "r", 1, 0, 0)), want)
 	got, err := copyInto(r.Log, placed(5, 0, stamped(8, 7)))
-	must(t, err)
+	must.NoError(t, err)
 	wantSame(t, "follower", got, Appended{First: 5, Last: 6, End: 7, MaxTimestamp: 8, AppendTime: record.NoTimestamp})
 	got, err = copyInto(r.Log, nil)
-	must(t, err)
+	must.NoError(t, err)
 	wantSame(t, "end after no batches", got.End, 7)
 }
 
 func TestOnlyAnEmptyFollowerTakesAStraddlingBatch(t *testing.T) {
 	for end, want := range map[int64]error{10: nil, 11: nil, 12: nil, 13: ErrNotContiguous} {
 		r := newRig(t, DefaultConfig())
-		must(t, r.Reset(end))
+		must.NoError(t, r.Reset(end))
 		syncs := r.fs.Syncs
 		if _, err := copyInto(r.Log, placed(10, 0, stamped(1, 1, 1))); !errors.Is(err, want) || r.End() != 13 {
 			t.Errorf("log at %d: now ends at %d, %v", end, r.End(), err)
@@ -144,7 +145,7 @@ func TestRetentionLimitsAreExact(t *testing.T) {
 		r.seal(stamped(1))
 		mustAppend(t, r.Log, 0, stamped(2))
 		got, err := r.Retain(t.Context(), p)
-		must(t, err)
+		must.NoError(t, err)
 		wantSame(t, fmt.Sprintf("%+v", p), got, want)
 	}
 }
@@ -153,10 +154,10 @@ func TestSetStartDoesOnlyWhatIsNeeded(t *testing.T) {
 	r := newRig(t, smallConfig()).populate()
 	var logged strings.Builder
 	r.dir.log = slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	must(t, r.SetStart(0))
+	must.NoError(t, r.SetStart(0))
 	wantSame(t, "durable after a start that did not move", r.Durable(), 0)
 	for _, start := range []int64{3, 4} {
-		must(t, r.SetStart(start))
+		must.NoError(t, r.SetStart(start))
 		wantSame(t, "deletion logged", strings.Contains(logged.String(), "deleted old segments"), start == 4)
 	}
 }
@@ -164,7 +165,7 @@ func TestSetStartDoesOnlyWhatIsNeeded(t *testing.T) {
 func TestTruncatingToTheStartKeepsProducers(t *testing.T) {
 	r := newRig(t, smallConfig())
 	r.seal(producerBatchOf(1, "r", 1, 0, 0), stamped(1))
-	must(t, errors.Join(r.SetStart(1), r.Truncate(1)))
+	must.NoError(t, errors.Join(r.SetStart(1), r.Truncate(1)))
 	wantSame(t, "retry recognized", mustAppend(t, r.Log, 0, producerBatchOf(1, "r", 1, 0, 0)).Duplicate, true)
 }
 
@@ -195,7 +196,7 @@ func TestTimeLookupIgnoresAnUnpublishedAppend(t *testing.T) {
 	r.pub.end.Store(19)
 	wantSame(t, "time 11", fmt.Sprint(r.OffsetForTime(11)), noRecordForTime)
 	last, _, err := r.segment(0).offsets.lastEntry()
-	must(t, err)
+	must.NoError(t, err)
 	_, e, err := r.segment(0).lookup(int64(last.Position), func(logfile.IndexEntry) bool { return false })
 	if err != nil || e.Position >= last.Position {
 		t.Errorf("with %d bytes published: entry %+v, %v", last.Position, e, err)

@@ -5,13 +5,14 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestReopenedLogHoldsNoDescriptorsUntilUsed(t *testing.T) {
 	fsys, files := disktest.New(), filecache.New(100)
 	l := open(t, "/t-0", smallConfig(), WithFS(fsys), WithFiles(files))
 	mustAppend(t, l, 0, batchOf(1, "r", 1))
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 
 	l = open(t, "/t-0", smallConfig(), WithFS(fsys), WithFiles(files))
 	if got := files.Stats(); got.Open != 0 || got.Evictions != 0 {

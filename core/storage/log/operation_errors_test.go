@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/must"
 )
 
 // tappedFS counts reads, and lets a test intercept one of them.
@@ -74,7 +75,7 @@ func newCommittedRig(t *testing.T, cfg Config, opts ...Option) (*rig, *wal.Commi
 	cc.DataDir, cc.Dir, cc.SegmentBytes, cc.SizeBytes = "/data", "/data/wal", 64<<10, 256<<10
 	logs := Directories(func(wal.Owner) (string, bool) { return "/data/t-0", true })
 	c, err := wal.OpenCommitter(cc, logs, textLogger(io.Discard), wal.WithCommitFS(r.fs), wal.WithManualSteps())
-	must(t, err)
+	must.NoError(t, err)
 	r.open(append(opts, WithTopicID([16]byte{1}), WithCommitter(c, 0))...)
 	return r, c
 }
@@ -84,7 +85,7 @@ func (r *rig) open(opts ...Option) {
 }
 
 func (r *rig) restart() {
-	must(r.t, r.Close())
+	must.NoError(r.t, r.Close())
 	r.open()
 }
 
@@ -201,7 +202,7 @@ func TestRemovingRecordsNeedsTheCommitLog(t *testing.T) {
 	for _, name := range []string{"truncate", "reset", "compact"} {
 		r, c := newCommittedRig(t, smallConfig())
 		r.populate()
-		must(t, c.Commit())
+		must.NoError(t, c.Commit())
 		r.fs.Fail = func(_, file string) error {
 			if strings.HasPrefix(file, "/data/wal") {
 				return disktest.ErrDisk
@@ -218,7 +219,7 @@ func TestRemovingRecordsNeedsTheCommitLog(t *testing.T) {
 func TestClosedLogRefusesChanges(t *testing.T) {
 	for name, change := range changes {
 		r := newRig(t, smallConfig()).populate()
-		must(t, r.Close())
+		must.NoError(t, r.Close())
 		if err := change(r); name != "delete" && !errors.Is(err, ErrClosed) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -295,13 +296,13 @@ func TestCanceledDeletionsRemoveNothing(t *testing.T) {
 	r := newRig(t, smallConfig()).populate()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	must(t, r.MoveStart(4))
+	must.NoError(t, r.MoveStart(4))
 	for _, err := range []error{r.RemoveBelowStart(ctx), errorOf(r.Retain(ctx, RetentionPolicy{UpTo: 9}))} {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v, want context.Canceled", err)
 		}
 	}
 	r.wantSegments(0, 4, 6)
-	must(t, r.RemoveBelowStart(t.Context()))
+	must.NoError(t, r.RemoveBelowStart(t.Context()))
 	r.wantSegments(4, 6)
 }

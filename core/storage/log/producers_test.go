@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
 )
 
 // sent is one batch from producer 7 and its expected result.
@@ -156,7 +157,7 @@ func TestMidSegmentSnapshotBecomesABaseSnapshot(t *testing.T) {
 	l := w.logs[0]
 	checkpoint := func() {
 		mustSync(t, l)
-		must(t, w.c.CheckpointAll())
+		must.NoError(t, w.c.CheckpointAll())
 	}
 	mustAppend(t, l, 0, producerBatchOf(1, "r", 7, 0, 0))
 	l.writer.snapshots.mid.position = -snapshotBytes // as if the segment had grown by that much
@@ -167,7 +168,7 @@ func TestMidSegmentSnapshotBecomesABaseSnapshot(t *testing.T) {
 	l.writer.mu.Lock()
 	err := l.writer.roll()
 	l.writer.mu.Unlock()
-	must(t, errors.Join(err, l.SetStart(l.End())))
+	must.NoError(t, errors.Join(err, l.SetStart(l.End())))
 	mustAppend(t, l, 0, batchOf(1, "r", 1))
 	checkpoint()
 	w.die(fsys)
@@ -176,7 +177,7 @@ func TestMidSegmentSnapshotBecomesABaseSnapshot(t *testing.T) {
 	if a := mustAppend(t, w.logs[0], 0, producerBatchOf(1, "r", 7, 0, 0)); !a.Duplicate {
 		t.Errorf("the producer's batch was appended again, at offset %d", a.First)
 	}
-	must(t, w.close())
+	must.NoError(t, w.close())
 }
 
 func TestDamagedSnapshotIsRebuilt(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // placed gives b a position in a leader's log.
@@ -34,7 +35,7 @@ func stamped(timestamps ...int64) record.Batch {
 func only(t *testing.T, b record.Batch, offsets ...int64) record.Batch {
 	keep := func(r record.Record) bool { return slices.Contains(offsets, r.Offset) }
 	out, _, err := b.Filter(nil, record.Filter{Keep: keep, KeepEmpty: true}, record.DefaultDecompressLimits())
-	must(t, err)
+	must.NoError(t, err)
 	return out
 }
 
@@ -70,7 +71,7 @@ func sparseLog(t *testing.T) (*rig, logModel) {
 		if i > 0 {
 			mustRoll(t, r.Log)
 		}
-		must(t, errorOf(copyInto(r.Log, slices.Concat(batches...))))
+		must.NoError(t, errorOf(copyInto(r.Log, slices.Concat(batches...))))
 	}
 	return r, m
 }
@@ -163,7 +164,7 @@ const noRecordForTime = "-1 -1 -1 false <nil>"
 func TestOffsetForTimeMatchesTheModel(t *testing.T) {
 	r, m := sparseLog(t)
 	for start := range r.End() + 1 {
-		must(t, r.SetStart(start))
+		must.NoError(t, r.SetStart(start))
 		for ts := range int64(17) {
 			want := noRecordForTime
 			if found, b := m.first(func(r record.Record) bool { return r.Offset >= start && r.Timestamp >= ts }); b != nil {
@@ -188,11 +189,11 @@ func TestZeroIsATimestamp(t *testing.T) {
 
 func TestMaxTimestampIgnoresDeletedRecords(t *testing.T) {
 	r := newRig(t, DefaultConfig())
-	must(t, errorOf(copyInto(r.Log, slices.Concat(stamped(9, 8, 3), placed(3, 0, only(t, stamped(7))), placed(4, 0, stamped(6, 1))))))
+	must.NoError(t, errorOf(copyInto(r.Log, slices.Concat(stamped(9, 8, 3), placed(3, 0, only(t, stamped(7))), placed(4, 0, stamped(6, 1))))))
 	mustRoll(t, r.Log)
 	r.seal(stamped(2, 0, record.NoTimestamp))
 	for start, want := range []int64{0, 1, 4, 4, 4, 6, 6, 7, -1, -1} {
-		must(t, r.MoveStart(int64(start)))
+		must.NoError(t, r.MoveStart(int64(start)))
 		if got, _, _, found, err := r.MaxTimestamp(); got != want || found != (want >= 0) || err != nil {
 			t.Errorf("start %d: offset %d, %v, %v; want %d", start, got, found, err, want)
 		}
@@ -219,8 +220,8 @@ func TestTruncateMatchesTheModel(t *testing.T) {
 		{10, 10, 9, 9},
 	} {
 		r, _ := sparseLog(t)
-		must(t, r.SetStart(tc.start))
-		must(t, r.Truncate(tc.to))
+		must.NoError(t, r.SetStart(tc.start))
+		must.NoError(t, r.Truncate(tc.to))
 		wantSame(t, fmt.Sprintf("%+v", tc), [2]int64{r.Start(), r.End()}, [2]int64{tc.wantStart, tc.wantEnd})
 	}
 }
@@ -229,7 +230,7 @@ func TestSpanIsAReaderAt(t *testing.T) {
 	r, m := sparseLog(t)
 	want := m[0][1]
 	span, err := r.Span(2, 3, 1000, false)
-	must(t, err)
+	must.NoError(t, err)
 	defer span.Release()
 	for at := range len(want) + 1 {
 		p := make([]byte, 10)
@@ -248,9 +249,9 @@ func TestRepeatedSpansReadOnlyTheirBatches(t *testing.T) {
 	r, _ := sparseLog(t)
 	r.restart()
 	for _, q := range [][2]int64{{0, 3}, {11, 14}, {26, 30}} {
-		must(t, errorOf(r.Span(q[0], q[1], 1000, true)))
+		must.NoError(t, errorOf(r.Span(q[0], q[1], 1000, true)))
 		before := r.fs.reads
-		must(t, errorOf(r.Span(q[0], q[1], 1000, true)))
+		must.NoError(t, errorOf(r.Span(q[0], q[1], 1000, true)))
 		wantSame(t, fmt.Sprint("reads for offsets ", q), r.fs.reads-before, 1)
 	}
 }
@@ -260,8 +261,8 @@ func (r *rig) rot(m logModel, segment, i int, change func(record.Batch)) int64 {
 	at, b := int64(len(slices.Concat(m[segment][:i]...))), slices.Clone(m[segment][i])
 	change(b)
 	f, err := r.fs.OpenFile(r.segment(segment).name(), os.O_RDWR)
-	must(r.t, err)
-	must(r.t, joinClose(errorOf(f.WriteAt(b, at)), f))
+	must.NoError(r.t, err)
+	must.NoError(r.t, joinClose(errorOf(f.WriteAt(b, at)), f))
 	return at
 }
 
@@ -286,11 +287,11 @@ func TestReadersLocateDamageInEveryBatch(t *testing.T) {
 				r.restart()
 				at, what := r.rot(m, s, i, change), fmt.Sprintf("%s at offset %d", name, b.BaseOffset())
 				if i > 0 {
-					must(t, errorOf(r.Read(batches[i-1].BaseOffset(), r.End(), 1, true)))
+					must.NoError(t, errorOf(r.Read(batches[i-1].BaseOffset(), r.End(), 1, true)))
 				}
 				if i > 0 {
 					span, err := r.Span(batches[0].BaseOffset(), r.End(), 1000, true)
-					must(t, err)
+					must.NoError(t, err)
 					wantSame(t, "bytes before "+what, int64(span.Size()), at)
 				}
 				wantCorruptAt(t, "span, "+what, errorOf(r.Span(b.BaseOffset(), r.End(), 1000, true)), at)
@@ -334,7 +335,7 @@ func TestOnlyReadersInAGapVerifyTheBatchBeforeIt(t *testing.T) {
 	r, m := sparseLog(t)
 	r.restart()
 	at := r.rot(m, 0, 3, breakCRC)
-	must(t, errorOf(r.Read(9, 30, 1000, true)))
+	must.NoError(t, errorOf(r.Read(9, 30, 1000, true)))
 	wantCorruptAt(t, "read", errorOf(r.Read(8, 30, 1000, true)), at)
 	wantCorruptAt(t, "span", errorOf(r.Span(8, 30, 1000, true)), at)
 }
@@ -348,7 +349,7 @@ func TestLookupsSurviveEveryWrongIndexEntry(t *testing.T) {
 			for maxBytes := 100; maxBytes < 600; maxBytes += 50 {
 				want, _, _ := m.read(0, 30, maxBytes, false)
 				span, err := r.Span(0, 30, maxBytes, false)
-				must(t, err)
+				must.NoError(t, err)
 				wantSame(t, "span size", span.Size(), len(want))
 				span.Release()
 			}
@@ -381,7 +382,7 @@ func TestTruncateRemovesADamagedBatch(t *testing.T) {
 	r, m := newRig(t, DefaultConfig()), logModel{{stamped(1), stamped(1)}}
 	r.seal(m[0][0], m[0][1])
 	r.rot(m, 0, 1, func(b record.Batch) { b.SetBaseOffset(5) })
-	must(t, r.Truncate(1))
+	must.NoError(t, r.Truncate(1))
 	wantSame(t, "end", r.End(), 1)
 }
 
@@ -389,9 +390,9 @@ func TestTruncateRemovesADamagedBatch(t *testing.T) {
 func TestSpanFileHasTheBufferedBytes(t *testing.T) {
 	f := filecache.New(1).LazyCreate(disk.OS{}, t.TempDir()+"/segment")
 	defer f.Close()
-	must(t, f.Append([]byte("abc"), 0))
+	must.NoError(t, f.Append([]byte("abc"), 0))
 	h, err := f.Hold()
-	must(t, err)
+	must.NoError(t, err)
 	span := &Span{file: h, fileRange: fileRange{at: 1, size: 2}}
 	defer span.Release()
 	_, at, ok := span.File()

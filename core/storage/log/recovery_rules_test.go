@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/test/must"
 )
 
 // recoveryCase is a directory that recovery accepts.
@@ -112,7 +113,7 @@ func TestRecoveryRestoresTheWritersState(t *testing.T) {
 				t.Errorf("got\n%swant\n%s", got, want)
 			}
 			fsys.wantWarnings(t, tt.warnings...)
-			must(t, l.Close())
+			must.NoError(t, l.Close())
 			if fsys.openFiles != 0 {
 				t.Errorf("%d files remain open", fsys.openFiles)
 			}
@@ -134,7 +135,7 @@ func TestRecoveryReportsWhatItDropsAndIsDurable(t *testing.T) {
 			want := describeRecords(t, l)
 			fsys.Crash(nothing{})
 			l, err := s.recoverFrom(fsys)
-			must(t, err)
+			must.NoError(t, err)
 			if got := describeRecords(t, l); got != want {
 				t.Errorf("after a power cut: got\n%swant\n%s", got, want)
 			}
@@ -241,7 +242,7 @@ func TestRecoverySyncsOnlyWhatIsInDoubt(t *testing.T) {
 			}
 			fsys.calls = nil
 			mustAppend(t, l, 2, batchOf(1, "r", 1))
-			must(t, l.pub.view.Load().active().times.syncFlushed())
+			must.NoError(t, l.pub.view.Load().active().times.syncFlushed())
 			mustRoll(t, l)
 			mustSync(t, l)
 			fsys.wantCalls(t, "sync", fmt.Sprintf("30.log 30.index 30.timeindex %d.snapshot dir log-checkpoint.tmp dir %[1]d.log", l.End()))
@@ -281,7 +282,7 @@ func TestCommittedLogScansFromItsRecoveryPoint(t *testing.T) {
 		w := openCommitted(t, disktest.New(), 0, nil)
 		fsys := s.edited(notClosed, withCheckpoint(logfile.Checkpoint{Start: 10, RecoveryPoint: point})).mount(t)
 		l := open(t, "/t", storedConfig(), WithFS(fsys), WithClock(storedClock), WithTopicID([16]byte{1}), WithCommitter(w.c, 0))
-		must(t, errors.Join(l.Close(), w.close()))
+		must.NoError(t, errors.Join(l.Close(), w.close()))
 		fsys.calls = slices.DeleteFunc(fsys.calls, func(call string) bool { return !strings.HasSuffix(call, "index") })
 		fsys.wantCalls(t, "truncate", want)
 	}
@@ -307,14 +308,14 @@ func TestCloseReportsEveryDiskError(t *testing.T) {
 			fsys.calls, fsys.failAt = nil, n
 			err := l.Close()
 			if len(fsys.calls) < n {
-				must(t, err)
+				must.NoError(t, err)
 				break
 			}
 			if !errors.Is(err, disktest.ErrDisk) || fsys.openFiles != 0 {
 				t.Fatalf("%s: got %v and %d open files", fsys.calls[n-1], err, fsys.openFiles)
 			}
 			l, err = s.recoverFrom(fsys)
-			must(t, err)
+			must.NoError(t, err)
 			if got := describeRecords(t, l); got != want {
 				t.Fatalf("%s: got\n%swant\n%s", fsys.calls[n-1], got, want)
 			}
@@ -328,14 +329,14 @@ func TestIdleLogIsNotFlushedAgain(t *testing.T) {
 		w := openCommitted(t, fsys, 1, nil)
 		setSyncMode(t, w.logs[0], SyncOS)
 		mustAppend(t, w.logs[0], 0, batchOf(1, "r", 1))
-		must(t, w.c.FlushLogs())
+		must.NoError(t, w.c.FlushLogs())
 		synctest.Wait()
 		before := fsys.Syncs
-		must(t, w.c.FlushLogs())
+		must.NoError(t, w.c.FlushLogs())
 		synctest.Wait()
 		if fsys.Syncs != before {
 			t.Errorf("%d needless syncs", fsys.Syncs-before)
 		}
-		must(t, w.close())
+		must.NoError(t, w.close())
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/must"
 )
 
 // rottenCopy copies a deletingLog into one segment, and damages the batches at some offsets.
@@ -16,11 +17,11 @@ func rottenCopy(t *testing.T, from *Log, offsets ...int64) *Log {
 	l := open(t, "/t", DefaultConfig(), WithFS(fsys))
 	batchAt := func(offset int64) []byte {
 		b, err := from.Read(offset, from.End(), 1, true)
-		must(t, err)
+		must.NoError(t, err)
 		return b
 	}
 	for l.End() < from.End() {
-		must(t, errorOf(l.AppendAsFollower(batchAt(l.End()), new(wal.Reservation))))
+		must.NoError(t, errorOf(l.AppendAsFollower(batchAt(l.End()), new(wal.Reservation))))
 	}
 	mustSync(t, l)
 	for _, offset := range offsets {
@@ -39,7 +40,7 @@ func TestAPartialSkipKeepsWhatAnotherReplicaHas(t *testing.T) {
 		policy.Others = append(policy.Others, copyingFrom(own, other).Others...)
 	}
 	if err := repairCompacted(t, own, policy); !errors.Is(err, ErrNoWholeCopy) {
-		must(t, err)
+		must.NoError(t, err)
 	}
 	wantSame(t, "the skipped offset", contents(t, own)[1], "a=value")
 }

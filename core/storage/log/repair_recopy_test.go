@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // deletingLog has a segment for each record. Offsets 3 and 4 delete the keys of offsets 0 and 2.
@@ -72,7 +73,7 @@ func TestARecopyIsOneStep(t *testing.T) {
 				own = open(t, "/t", smallConfig(), WithFS(fsys), WithTolerance(Tolerance{}))
 				wantDeleted(t, own)
 				scrubbed(t, own)
-				must(t, repairCompacted(t, own, copyingFrom(own, other)))
+				must.NoError(t, repairCompacted(t, own, copyingFrom(own, other)))
 				wantDeleted(t, own)
 				got := contents(t, own)
 				wantSame(t, "live records", got[1]+got[5]+got[6], "a=valueb=valuec=value")
@@ -99,7 +100,7 @@ func TestARecopyNoticesThatItsSourceIsCompacted(t *testing.T) {
 			return source(ctx, from, to)
 		}
 		if repairCompacted(t, own, policy) != nil {
-			must(t, repairCompacted(t, own, policy))
+			must.NoError(t, repairCompacted(t, own, policy))
 		}
 		wantSame(t, "needs repair", own.NeedsRepair(), false)
 		wantDeleted(t, own)

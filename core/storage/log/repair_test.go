@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // A damageRig holds two replicas of the log from damagedLog. The test damages own.
@@ -38,9 +39,9 @@ func newDamageRig(t *testing.T) *damageRig {
 			r.segments = append(r.segments, "/t/"+name)
 		}
 	}
-	must(t, r.fs.SyncDir("/t"))
+	must.NoError(t, r.fs.SyncDir("/t"))
 	r.other = open(t, "/t", DefaultConfig(), WithFS(others)) // it rolls elsewhere
-	must(t, errorOf(r.other.AppendAsFollower(slices.Concat(want...), new(wal.Reservation))))
+	must.NoError(t, errorOf(r.other.AppendAsFollower(slices.Concat(want...), new(wal.Reservation))))
 	return r
 }
 
@@ -51,25 +52,25 @@ func (r *damageRig) open() {
 
 func (r *damageRig) reopen() {
 	r.Helper()
-	must(r.T, r.own.Close())
+	must.NoError(r.T, r.own.Close())
 	r.open()
 }
 
 // forgetShutdown leaves the files as they are after a sync and a crash.
 func (r *damageRig) forgetShutdown() {
 	putFile(r.T, r.fs, "/t/"+logfile.CleanFile, logfile.CleanMarker{End: r.other.End(), ActiveBase: -1}.Encode(logfile.Version))
-	must(r.T, r.fs.Remove(logfile.Name("/t", r.other.End(), logfile.SnapshotSuffix)))
+	must.NoError(r.T, r.fs.Remove(logfile.Name("/t", r.other.End(), logfile.SnapshotSuffix)))
 }
 
 func (r *damageRig) content(name string) []byte {
 	b, err := disk.ReadFile(r.fs, name)
-	must(r.T, err)
+	must.NoError(r.T, err)
 	return b
 }
 
 func scrubbed(t *testing.T, l *Log) []Damage {
 	t.Helper()
-	must(t, l.Scrub(0, l.End(), func(Scrubbed) error { return nil }))
+	must.NoError(t, l.Scrub(0, l.End(), func(Scrubbed) error { return nil }))
 	return l.Damage()
 }
 
@@ -94,7 +95,7 @@ func (r *damageRig) refused() (n int) {
 			continue
 		}
 		got := make([]byte, s.Size())
-		must(r.T, errorOf(s.ReadAt(got, 0)))
+		must.NoError(r.T, errorOf(s.ReadAt(got, 0)))
 		s.Release()
 		if len(got) < len(b) || !bytes.HasPrefix(slices.Concat(r.want[i:]...), got) {
 			r.Fatalf("batch %d was served with other bytes", i)
@@ -106,13 +107,13 @@ func (r *damageRig) refused() (n int) {
 func (r *damageRig) wantHealed() {
 	r.Helper()
 	scrubbed(r.T, r.own)
-	must(r.T, r.own.Repair(r.Context(), copyingFrom(r.own, r.other)))
+	must.NoError(r.T, r.own.Repair(r.Context(), copyingFrom(r.own, r.other)))
 	for range 2 {
 		if left := scrubbed(r.T, r.own); r.refused() > 0 || r.own.NeedsRepair() {
 			r.Fatalf("still damaged: %+v", left)
 		}
 		aborted, err := r.own.AbortedTransactions(0, r.own.End())
-		must(r.T, err)
+		must.NoError(r.T, err)
 		wantAborted(r.T, aborted, 0, r.want)
 		wantSame(r.T, "producers", fmt.Sprint(r.own.Producers()), fmt.Sprint(r.other.Producers()))
 		r.reopen()
@@ -164,10 +165,10 @@ func TestLostBytesAreRepaired(t *testing.T) {
 		}, (*damageRig).wantHealed)
 		inEveryState(t, "shortened"+name, func(r *damageRig) { putFile(r.T, r.fs, name, r.content(name)[:70]) }, (*damageRig).wantHealed)
 		inEveryState(t, "emptied"+name, func(r *damageRig) { putFile(r.T, r.fs, name, nil) }, (*damageRig).wantHealed)
-		inEveryState(t, "missing"+name, func(r *damageRig) { must(r.T, r.fs.Remove(name)) }, (*damageRig).wantHealed)
+		inEveryState(t, "missing"+name, func(r *damageRig) { must.NoError(r.T, r.fs.Remove(name)) }, (*damageRig).wantHealed)
 		inEveryState(t, "missing from"+name, func(r *damageRig) {
 			for _, name := range segments[i:] {
-				must(r.T, r.fs.Remove(name))
+				must.NoError(r.T, r.fs.Remove(name))
 			}
 		}, (*damageRig).wantHealed)
 	}
@@ -179,7 +180,7 @@ func TestIndexesOfARunningLogAreRebuilt(t *testing.T) {
 		for _, emptied := range []bool{false, true} {
 			r := newDamageRig(t)
 			r.open()
-			must(t, errorOf(r.own.AbortedTransactions(0, r.own.End())))
+			must.NoError(t, errorOf(r.own.AbortedTransactions(0, r.own.End())))
 			if emptied || len(r.content("/t/"+name)) == 0 {
 				putFile(t, r.fs, "/t/"+name, nil)
 			} else {
@@ -242,13 +243,13 @@ func TestDamageWithoutACopyStaysUntilItIsSkipped(t *testing.T) {
 	flipByte(t, r.other.dir.fsys.(*disktest.FS), r.segments[0], size+70)
 	wantSame(t, "refused batches", r.refused(), 2)
 	policy := copyingFrom(r.own, r.other)
-	must(t, r.own.Repair(t.Context(), policy))
+	must.NoError(t, r.own.Repair(t.Context(), policy))
 	r.reopen()
 	wantSame(t, "refused batches after the repair", r.refused(), 1)
 
 	policy = copyingFrom(r.own, r.other)
 	policy.Skip = func(from, to int64) bool { return from == 2 && to == 4 }
-	must(t, r.own.Repair(t.Context(), policy))
+	must.NoError(t, r.own.Repair(t.Context(), policy))
 	r.reopen()
 	r.want[1] = record.NewSkip(2, 1, 0)
 	wantSame(t, "refused batches after the skip", r.refused(), 0)
@@ -263,9 +264,9 @@ func TestTruncationKeepsEarlierDamage(t *testing.T) {
 		clear(b[size : 3*size])
 		putFile(t, r.fs, r.segments[0], b)
 		to := record.Batch(r.want[keep]).BaseOffset()
-		must(t, r.own.Truncate(to))
+		must.NoError(t, r.own.Truncate(to))
 		wantSame(t, "end", r.own.End(), to)
-		must(t, errorOf(r.own.AppendAsFollower(slices.Concat(r.want[keep:]...), new(wal.Reservation))))
+		must.NoError(t, errorOf(r.own.AppendAsFollower(slices.Concat(r.want[keep:]...), new(wal.Reservation))))
 		r.reopen()
 		r.wantHealed()
 	}
@@ -273,7 +274,7 @@ func TestTruncationKeepsEarlierDamage(t *testing.T) {
 
 func TestALostMarkerExposesNoAbortedRecords(t *testing.T) {
 	r := newDamageRig(t)
-	must(t, r.fs.Remove(r.segments[1]))
+	must.NoError(t, r.fs.Remove(r.segments[1]))
 	r.open()
 	for range 2 {
 		wantRefused(t, errorOf(r.own.AbortedTransactions(0, r.own.End())))
@@ -285,10 +286,10 @@ func TestALostMarkerExposesNoAbortedRecords(t *testing.T) {
 func TestAPieceOfAnotherHistoryIsRefused(t *testing.T) {
 	r := newDamageRig(t)
 	r.open()
-	must(t, r.other.Truncate(2))
+	must.NoError(t, r.other.Truncate(2))
 	mustAppend(t, r.other, 5, batchOf(2, "other", 1))
 	p, err := r.other.Piece(2, 4)
-	must(t, err)
+	must.NoError(t, err)
 	if r.own.CheckPiece(2, p) == nil {
 		t.Error("records of another leader epoch were accepted")
 	}
@@ -298,7 +299,7 @@ func TestAPieceOfAnotherHistoryIsRefused(t *testing.T) {
 func TestRepairSurvivesAPowerCut(t *testing.T) {
 	for budget, done := 0, false; !done; budget++ {
 		r := newDamageRig(t)
-		must(t, errors.Join(r.fs.Remove(r.segments[1]), r.fs.SyncDir("/t")))
+		must.NoError(t, errors.Join(r.fs.Remove(r.segments[1]), r.fs.SyncDir("/t")))
 		r.open()
 		last := r.segments[len(r.segments)-1]
 		b := r.content(last)
@@ -339,7 +340,7 @@ func (m *cleanModel) damageAndRepair(own, other *Log) {
 func TestScrubRebuildsAMissingTransactionIndex(t *testing.T) {
 	r := newDamageRig(t)
 	for _, name := range r.segments {
-		must(t, disk.RemoveIfThere(r.fs, strings.TrimSuffix(name, logfile.LogSuffix)+logfile.TxnIndexSuffix))
+		must.NoError(t, disk.RemoveIfThere(r.fs, strings.TrimSuffix(name, logfile.LogSuffix)+logfile.TxnIndexSuffix))
 	}
 	r.open()
 	r.wantHealed()
@@ -384,7 +385,7 @@ func TestAnUnreadableSectorWithoutACopyBlocksNoOtherRepair(t *testing.T) {
 	others.Rot(name, 100, 1)
 	fsys.Rot(name, int(own.Size())-10, 1)
 	wantSame(t, "damaged ranges", len(scrubbed(t, own)), 2)
-	must(t, own.Repair(t.Context(), copyingFrom(own, other)))
+	must.NoError(t, own.Repair(t.Context(), copyingFrom(own, other)))
 	if left := scrubbed(t, own); len(left) != 1 || left[0].To != 1 {
 		t.Errorf("damage %+v, want only offset 0", left)
 	}
@@ -410,6 +411,6 @@ func TestAFailedSkipSetsNothingAside(t *testing.T) {
 	err := r.own.Repair(t.Context(), policy)
 	wantSame(t, "error and copies", fmt.Sprint(err, saved), "interrupted 0")
 	broken = nil
-	must(t, r.own.Repair(t.Context(), policy))
+	must.NoError(t, r.own.Repair(t.Context(), policy))
 	wantSame(t, "copies", saved, 1)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestFullQueueHoldsAppendsBack stalls the disk and expects appends to block instead of filling memory. An append
@@ -132,17 +133,17 @@ func TestReservationAcrossAModeChange(t *testing.T) {
 		w := openCommitted(t, disktest.New(), 1, nil)
 		l, b, cfg := w.logs[0], batchOf(1, "r", 1), DefaultConfig()
 		cfg.Sync = modes[0]
-		must(t, l.Reconfigure(cfg))
+		must.NoError(t, l.Reconfigure(cfg))
 		res, err := l.Reserve(len(b), nil)
-		must(t, err)
+		must.NoError(t, err)
 		cfg.Sync = modes[1]
-		must(t, l.Reconfigure(cfg))
+		must.NoError(t, l.Reconfigure(cfg))
 		_, err = l.AppendAsFollower(b, &res)
-		must(t, err)
-		must(t, w.c.Commit())
+		must.NoError(t, err)
+		must.NoError(t, w.c.Commit())
 		if n := w.queued(); n != 0 {
 			t.Errorf("modes %v: %d bytes are still queued, want 0", modes, n)
 		}
-		must(t, w.close())
+		must.NoError(t, w.close())
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestUnsafeTruncate corrupts, shortens or removes files of a cleanly closed log and forces it open. The log keeps the
@@ -54,7 +55,7 @@ func TestUnsafeTruncate(t *testing.T) {
 			case len(b) > 0:
 				b[rnd.IntN(len(b))] ^= byte(1 + rnd.IntN(255))
 			}
-			must(t, disk.WriteFile(fsys, "/t/"+name, b, true))
+			must.NoError(t, disk.WriteFile(fsys, "/t/"+name, b, true))
 		}
 		open := func(opts ...Option) (*Log, error) {
 			return Open("/t", smallConfig(), slog.New(slog.DiscardHandler), append(opts, WithFS(fsys), WithTopicID([16]byte{1}))...)
@@ -75,24 +76,17 @@ func TestUnsafeTruncate(t *testing.T) {
 			}
 		}
 		mustAppend(t, l, damagedEpoch+1, batchOf(1, "new", 1))
-		must(t, l.Close())
+		must.NoError(t, l.Close())
 		if l, err = open(); err != nil {
 			t.Fatalf("seed %d, %v: reopen: %v", seed, damaged, err)
 		}
 		if l.End() != end+1 {
 			t.Errorf("seed %d: the log ends at %d, want %d", seed, l.End(), end+1)
 		}
-		must(t, l.Close())
+		must.NoError(t, l.Close())
 		if t.Failed() {
 			return
 		}
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -110,7 +104,7 @@ func TestUnsafeTruncateForgetsFrames(t *testing.T) {
 		mustAppend(t, l, 0, batchOf(2, "r", 1))
 		mustSync(t, l)
 		if i == 2 {
-			must(t, w.c.CheckpointAll())
+			must.NoError(t, w.c.CheckpointAll())
 		}
 	}
 	w.die(fsys)
@@ -135,7 +129,7 @@ func TestUnsafeTruncateForgetsFrames(t *testing.T) {
 	if err != nil || record.Batch(b).Count() != 1 {
 		t.Errorf("reading the batch appended after truncation: %d bytes, %v", len(b), err)
 	}
-	must(t, w.close())
+	must.NoError(t, w.close())
 }
 
 // TestUnsafeTruncateWithoutCheckpoint corrupts the log-checkpoint before frames are redone. The log then starts at its
@@ -148,7 +142,7 @@ func TestUnsafeTruncateWithoutCheckpoint(t *testing.T) {
 	l.writer.mu.Lock()
 	err := l.writer.roll()
 	l.writer.mu.Unlock()
-	must(t, errors.Join(err, l.SetStart(1)))
+	must.NoError(t, errors.Join(err, l.SetStart(1)))
 	mustAppend(t, l, 0, batchOf(1, "r", 1))
 	mustSync(t, l)
 	w.die(fsys)
@@ -160,7 +154,7 @@ func TestUnsafeTruncateWithoutCheckpoint(t *testing.T) {
 	if got := offsets(t, w.logs[0]); !slices.Equal(got, []int64{1}) {
 		t.Errorf("batches at %v, want the one that was not deleted", got)
 	}
-	must(t, w.close())
+	must.NoError(t, w.close())
 }
 
 // TestUnsafeTruncateDropsADamagedSwap simulates a crash that leaves a corrupt compacted segment next to the segments it
@@ -171,7 +165,7 @@ func TestUnsafeTruncateDropsADamagedSwap(t *testing.T) {
 	mustAppend(t, l, 0, batchOf(2, "r", 1))
 	mustSync(t, l)
 	b, err := disk.ReadFile(fsys, l.pub.view.Load().active().name())
-	must(t, err)
+	must.NoError(t, err)
 	b[16] ^= 1 // the magic
 	putFile(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix)+logfile.SwapSuffix, b)
 	if _, err := Open("/t", smallConfig(), slog.New(slog.DiscardHandler), WithFS(fsys)); err == nil || !strings.Contains(err.Error(), "--unsafe-truncate") {
@@ -181,5 +175,5 @@ func TestUnsafeTruncateDropsADamagedSwap(t *testing.T) {
 	if got := offsets(t, l); !slices.Equal(got, []int64{0}) {
 		t.Errorf("batches at %v, want what was there before the compaction", got)
 	}
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 }

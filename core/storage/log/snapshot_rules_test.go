@@ -3,6 +3,8 @@ package log
 import (
 	"slices"
 	"testing"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestGrowingSegmentKeepsOneInnerSnapshot(t *testing.T) {
@@ -24,7 +26,7 @@ func TestGrowingSegmentKeepsOneInnerSnapshot(t *testing.T) {
 			v = v.with(l.dir.newSegment(step.base))
 		}
 		v.active().size.Store(step.size)
-		must(t, ss.refresh(l.writer.producers, v, step.end))
+		must.NoError(t, ss.refresh(l.writer.producers, v, step.end))
 		if !slices.Equal(ss.offsets, step.want) {
 			t.Fatalf("%+v: snapshots at %v", step, ss.offsets)
 		}
@@ -34,6 +36,6 @@ func TestGrowingSegmentKeepsOneInnerSnapshot(t *testing.T) {
 func TestSnapshotAtTheEndNeedsNoReplay(t *testing.T) {
 	l, fsys := newStoredLog(t).mustRecover(t)
 	fsys.calls = nil
-	must(t, l.writer.restoreProducers(none, nil))
+	must.NoError(t, l.writer.restoreProducers(none, nil))
 	fsys.wantCalls(t, "read", "40.snapshot")
 }

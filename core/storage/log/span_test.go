@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // content reads a whole span.
@@ -224,9 +225,9 @@ func (r *rig) readInSpans(maxBytes, minBytes int) {
 	r.t.Helper()
 	for next := int64(0); next < r.End(); {
 		s, err := r.Span(next, r.End(), maxBytes, true)
-		must(r.t, err)
+		must.NoError(r.t, err)
 		for batch, err := range record.Split(content(r.t, s)) {
-			must(r.t, err)
+			must.NoError(r.t, err)
 			wantSame(r.t, "base offset", batch.BaseOffset(), next)
 			next = batch.LastOffset() + 1
 		}
@@ -253,7 +254,7 @@ func TestLargeSpansAreWholeAndNearlyFull(t *testing.T) {
 func (r *rig) endsAtIndexEntry(maxBytes int) bool {
 	r.t.Helper()
 	s, err := r.Span(0, r.End(), maxBytes, true)
-	must(r.t, err)
+	must.NoError(r.t, err)
 	defer s.Release()
 	return s.End()%2 == 1
 }
@@ -270,13 +271,13 @@ func TestLargeSpanReadsNoHeaderAtItsEnd(t *testing.T) {
 		}
 	}
 	check("appended", firstPage, secondPage, rest)
-	must(t, r.segment(0).flushIndexes())
+	must.NoError(t, r.segment(0).flushIndexes())
 	check("flushed, as by a roll", firstPage, secondPage, rest)
 	for range 2 * pageEntries {
 		mustAppend(t, r.Log, 0, batchOf(2, strings.Repeat("x", pagedValueBytes), 1))
 	}
 	check("flushed across pages", rest, 7<<20, 8<<20, 11000<<10)
-	must(t, r.Truncate(2*(pageEntries+200)))
+	must.NoError(t, r.Truncate(2*(pageEntries+200)))
 	check("truncated", firstPage)
 	r.readInSpans(secondPage, secondPage-20_000)
 }
@@ -296,12 +297,12 @@ func TestLargeSpansSurviveDamageToTheRunningIndex(t *testing.T) {
 				file := r.segment(0).offsets.file
 				entries, at := make([]byte, bufferEntries*logfile.OffsetEntrySize), int64(page*bufferEntries*logfile.OffsetEntrySize)
 				_, err := file.ReadAt(entries, at)
-				must(t, err)
+				must.NoError(t, err)
 				for entry := range slices.Chunk(entries, logfile.OffsetEntrySize) {
 					damage(entry)
 				}
 				_, err = file.WriteAt(entries, at)
-				must(t, err)
+				must.NoError(t, err)
 				r.readInSpans(1<<20, 1<<20-20_000)
 			})
 		}
@@ -311,9 +312,9 @@ func TestLargeSpansSurviveDamageToTheRunningIndex(t *testing.T) {
 func TestLargeSpansCheckAnIndexFromAnEarlierProcess(t *testing.T) {
 	r := largeLog(t, 8000)
 	name := r.segment(0).offsets.file.Name()
-	must(t, r.Close())
+	must.NoError(t, r.Close())
 	index, err := disk.ReadFile(r.fs, name)
-	must(t, err)
+	must.NoError(t, err)
 	for end := 2 * logfile.OffsetEntrySize; end < len(index)/2; end += logfile.OffsetEntrySize {
 		index[end-1] ^= 1 // the position of an entry that Open does not check
 	}

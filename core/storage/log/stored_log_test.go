@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // storedLog is the directory of a closed log, which a test edits and then recovers.
@@ -45,7 +46,7 @@ func newStoredLog(t *testing.T) *storedLog {
 	t.Helper()
 	fsys := disktest.New()
 	l := open(t, "/t", storedConfig(), WithFS(fsys), WithClock(storedClock), WithTopicID([16]byte{1}))
-	must(t, l.Reset(10))
+	must.NoError(t, l.Reset(10))
 	s := &storedLog{position: map[int64]int64{}, point: wal.NoPoint}
 	for base := int64(10); base < 40; base += 10 {
 		if base > 10 {
@@ -68,7 +69,7 @@ func newStoredLog(t *testing.T) *storedLog {
 		}
 	}
 	s.records, s.segments = describeRecords(t, l), describeSegments(l)
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 	_, s.files = directoryFiles(t, fsys, "/t")
 	return s
 }
@@ -161,7 +162,7 @@ func (s *storedLog) mount(t *testing.T) *probedFS {
 	for name, b := range s.files {
 		putFile(t, fsys, "/t/"+name, b)
 	}
-	must(t, fsys.SyncDir("/t"))
+	must.NoError(t, fsys.SyncDir("/t"))
 	return &probedFS{FS: fsys}
 }
 
@@ -180,7 +181,7 @@ func (s *storedLog) mustRecover(t *testing.T) (*Log, *probedFS) {
 	t.Helper()
 	fsys := s.mount(t)
 	l, err := s.recoverFrom(fsys)
-	must(t, err)
+	must.NoError(t, err)
 	return l, fsys
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestModeChangesWriteWhatTheNewModePromises(t *testing.T) {
@@ -23,7 +24,7 @@ func TestModeChangesWriteWhatTheNewModePromises(t *testing.T) {
 				r := prepare()
 				setSyncMode(t, r.Log, to)
 				file, err := disk.ReadFile(r.fs, r.segment(0).name())
-				must(t, err)
+				must.NoError(t, err)
 				waits := from == SyncAlways && to == SyncAlways
 				wantSame(t, "mode", r.journal.syncMode(), to)
 				wantSame(t, "safe", r.Safe() == 1, !waits)
@@ -41,8 +42,8 @@ func TestModeChangesWriteWhatTheNewModePromises(t *testing.T) {
 
 func TestDurableRecordsStayDurableAfterClose(t *testing.T) {
 	r := newRig(t, smallConfig()).populate()
-	must(t, r.Close())
-	must(t, r.Sync(t.Context(), r.End()))
+	must.NoError(t, r.Close())
+	must.NoError(t, r.Sync(t.Context(), r.End()))
 	if err := r.Sync(t.Context(), r.End()+1); !errors.Is(err, ErrClosed) {
 		t.Errorf("beyond the end: got %v, want ErrClosed", err)
 	}
@@ -61,7 +62,7 @@ func TestSyncAndCheckpointLeaveNothingVolatile(t *testing.T) {
 		},
 	} {
 		r, _ := newCommittedRig(t, smallConfig())
-		must(t, sync(r.populate()))
+		must.NoError(t, sync(r.populate()))
 		wantSame(t, name+": durable", r.Durable(), r.End())
 		_, before := directoryFiles(t, r.fs, r.dir.path)
 		r.fs.Crash(nothing{})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/producer"
+	"github.com/quorate/quorate/test/must"
 )
 
 // withAborted changes entry i of a segment's transaction index.
@@ -18,7 +19,7 @@ func withAborted(t *testing.T, base int64, i int, change func(*AbortedTransactio
 		s.files[name] = bytes.Clone(s.files[name])
 		entry := s.files[name][i*producer.AbortedSize:]
 		a, err := producer.DecodeAborted(entry)
-		must(t, err)
+		must.NoError(t, err)
 		change(&a)
 		copy(entry, producer.EncodeAborted([]AbortedTransaction{a}))
 	}
@@ -85,7 +86,7 @@ func TestAbortLookupReportsEveryDiskError(t *testing.T) {
 		fsys.calls, fsys.failAt = nil, n
 		got, err := l.AbortedTransactions(20, 28)
 		if len(fsys.calls) < n {
-			must(t, err)
+			must.NoError(t, err)
 			return
 		}
 		// A repair restarts the lookup, which hides a failed read of the repaired index.
@@ -103,16 +104,16 @@ func TestRepairFindsATransactionInTheSnapshot(t *testing.T) {
 	mustAppend(t, l, 2, txnBatchOf(1, "r", 7, 0, 0))
 	mustRoll(t, l)
 	mustAppend(t, l, 2, abortOf(7, 0, 0))
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 	_, s.files = directoryFiles(t, fsys, "/t")
 	for _, start := range []int64{10, 41} {
 		l, fsys = s.mustRecover(t)
-		must(t, l.SetStart(start))
+		must.NoError(t, l.SetStart(start))
 		mustAborted(t, l, 41, 42)
 		fsys.wantWarnings(t) // a deleted first batch does not make the entry wrong
 
 		l, fsys = s.edited(withAborted(t, 41, 0, wrongProducer)).mustRecover(t)
-		must(t, l.SetStart(start))
+		must.NoError(t, l.SetStart(start))
 		fsys.calls = nil
 		want := []AbortedTransaction{{ProducerID: 7, First: 40, Last: 41, LastStable: 42}}
 		if got := mustAborted(t, l, 41, 42); !slices.Equal(got, want) {
@@ -130,9 +131,9 @@ func TestTransactionIndexOfSeveralPages(t *testing.T) {
 	for i := range int64(70) {
 		want = append(want, AbortedTransaction{First: i, Last: i + 1})
 		_, err := x.append(want[i])
-		must(t, err)
+		must.NoError(t, err)
 	}
-	must(t, errors.Join(x.sync(), x.sync()))
+	must.NoError(t, errors.Join(x.sync(), x.sync()))
 	fsys.wantCalls(t, "sync", "1.txnindex")
 	var got []AbortedTransaction
 	_, err := x.each(3, func(a AbortedTransaction) bool {
@@ -144,17 +145,17 @@ func TestTransactionIndexOfSeveralPages(t *testing.T) {
 	}
 	for _, keep := range []int64{50, 0} {
 		x, err = x.truncated(keep + 1)
-		must(t, err)
-		must(t, x.cut())
+		must.NoError(t, err)
+		must.NoError(t, x.cut())
 		if usable, err := x.load(1, keep+1); err != nil || !usable || x.count() != keep {
 			t.Errorf("cut to %d entries: loaded %d, usable %t, %v", keep, x.count(), usable, err)
 		}
 	}
-	must(t, x.replace(nil))
+	must.NoError(t, x.replace(nil))
 	if created, err := x.append(want[0]); err != nil || !created {
 		t.Errorf("append after removal: created %t, %v", created, err)
 	}
-	must(t, x.file.Truncate(3))
+	must.NoError(t, x.file.Truncate(3))
 	if _, err := x.search(0); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("short file: got %v, want io.ErrUnexpectedEOF", err)
 	}

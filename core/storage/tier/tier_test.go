@@ -17,14 +17,8 @@ import (
 	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/log/producer"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // slowStore records the reads.
 type slowStore struct {
@@ -69,7 +63,7 @@ func upload(t testing.TB, s bucket.Store, partition int32, chunks int64, valueBy
 		if i > 0 {
 			next.Continue(all[i-1], 4)
 		}
-		must(t, Upload(t.Context(), s, next, func(from int64) ([]byte, error) {
+		must.NoError(t, Upload(t.Context(), s, next, func(from int64) ([]byte, error) {
 			if from == end {
 				return nil, nil
 			}
@@ -142,7 +136,7 @@ func TestEveryDamagedByteIsFound(t *testing.T) {
 	var s bucket.Memory
 	c, _ := upload(t, &s, 0, 6, 3)
 	chunk := make([]byte, c.Head.DataBytes+c.Head.TrailerBytes)
-	must(t, s.ReadAt(t.Context(), c.Folder+c.Head.Name, chunk, 0))
+	must.NoError(t, s.ReadAt(t.Context(), c.Folder+c.Head.Name, chunk, 0))
 	check := func(b []byte) error {
 		trailer, err := Inspect(bytes.NewReader(b), int64(len(b)))
 		if err != nil {
@@ -150,7 +144,7 @@ func TestEveryDamagedByteIsFound(t *testing.T) {
 		}
 		return trailer.Verify(bytes.NewReader(b))
 	}
-	must(t, check(chunk))
+	must.NoError(t, check(chunk))
 	for i := range chunk {
 		for _, damaged := range [][]byte{slices.Concat(chunk[:i], []byte{chunk[i] ^ 1}, chunk[i+1:]), chunk[:i], chunk[i+1:]} {
 			if err := check(damaged); !errors.Is(err, ErrDamaged) {
@@ -158,7 +152,7 @@ func TestEveryDamagedByteIsFound(t *testing.T) {
 			}
 		}
 	}
-	must(t, s.Put(t.Context(), "other/"+c.Head.Name, bytes.NewReader(chunk)))
+	must.NoError(t, s.Put(t.Context(), "other/"+c.Head.Name, bytes.NewReader(chunk)))
 	if _, err := Load(t.Context(), &s, "other/", c.Head); !errors.Is(err, ErrDamaged) {
 		t.Errorf("under another name: got %v", err)
 	}
@@ -185,7 +179,7 @@ func TestReadSearchesNoLaterChunks(t *testing.T) {
 		var s slowStore
 		c, all := upload(t, &s, 0, 100, 1)
 		x, err := read(runReader(t, &s, 1<<20), c, 11, 12)
-		must(t, err)
+		must.NoError(t, err)
 		synctest.Wait()
 		want := []string{all[99].Name, all[7].Name, all[5].Name, all[5].Name}
 		if !slices.Equal(s.reads, want) || !bytes.Equal(x.Batches, batchAt(11, 1)) || !slices.Contains(x.Aborted, longTransaction) {
@@ -204,7 +198,7 @@ func TestReadAheadCrossesChunks(t *testing.T) {
 		r, began := runReader(t, &s, 1<<20), time.Now()
 		for offset := range int64(80) {
 			x, err := read(r, c, offset, 80)
-			must(t, err)
+			must.NoError(t, err)
 			x.Release()
 		}
 		if trips := time.Since(began) / s.latency; len(s.reads) != 120 || trips > 60 {
@@ -256,7 +250,7 @@ func TestBlockLargerThanTheCache(t *testing.T) {
 		r := runReader(t, &s, 100<<10)
 		for offset := range int64(4) {
 			x, err := read(r, c, offset, 4)
-			must(t, err)
+			must.NoError(t, err)
 			if x.End != offset+1 {
 				t.Errorf("offset %d: the excerpt ends at %d", offset, x.End)
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/must"
 )
 
 // slowFS blocks segment syncs until the gate opens.
@@ -92,21 +93,21 @@ func TestDeleteDropsRecoveryPoint(t *testing.T) {
 	w := openCommitted(t, fsys, 1, nil)
 	mustAppend(t, w.logs[0], 0, batchOf(1, "r", 1))
 	mustSync(t, w.logs[0])
-	must(t, w.c.CheckpointAll())
-	must(t, w.logs[0].Delete())
+	must.NoError(t, w.c.CheckpointAll())
+	must.NoError(t, w.logs[0].Delete())
 	_, err := log.Open("/data/t-0", log.DefaultConfig(), slog.New(slog.DiscardHandler), log.WithFS(fsys), log.WithTopicID([16]byte{1}), log.WithCommitter(w.c, 0))
-	must(t, err)
+	must.NoError(t, err)
 	w.die(fsys)
 	w = openCommitted(t, fsys, 1, nil)
 	l := w.logs[0]
 	if l.End() != 0 {
 		t.Errorf("the recreated log ends at %d, want 0", l.End())
 	}
-	must(t, errors.Join(l.Delete(), w.c.SavePoints()))
+	must.NoError(t, errors.Join(l.Delete(), w.c.SavePoints()))
 	if points, deleted := w.c.Remembered(); points+deleted > 0 {
 		t.Errorf("%d points and %d deleted logs are remembered", points, deleted)
 	}
-	must(t, w.c.Close())
+	must.NoError(t, w.c.Close())
 }
 
 // TestQueuedFramesOfADeletedLog deletes a log whose last records are uncommitted, and recreates it after its recovery
@@ -118,19 +119,19 @@ func TestQueuedFramesOfADeletedLog(t *testing.T) {
 	resolve := func(wal.Owner) (string, bool) { return "/data/t-0", true }
 	start := func() (*wal.Committer, *log.Log) {
 		c, err := wal.OpenCommitter(cfg, log.Directories(resolve), slog.New(slog.DiscardHandler), wal.WithCommitFS(fsys), wal.WithManualSteps())
-		must(t, err)
+		must.NoError(t, err)
 		return c, open(t, "/data/t-0", log.DefaultConfig(), log.WithFS(fsys), log.WithTopicID([16]byte{1}), log.WithCommitter(c, 0))
 	}
 	c, l := start()
 	mustAppend(t, l, 0, batchOf(3, "before", 1))
-	must(t, errors.Join(l.Delete(), c.SavePoints()))
+	must.NoError(t, errors.Join(l.Delete(), c.SavePoints()))
 	open(t, "/data/t-0", log.DefaultConfig(), log.WithFS(fsys), log.WithTopicID([16]byte{1}), log.WithCommitter(c, 0))
-	must(t, c.Commit())
+	must.NoError(t, c.Commit())
 	fsys.Kill()
 	if c, l = start(); l.End() != 0 {
 		t.Errorf("the recreated log ends at %d, want 0", l.End())
 	}
-	must(t, errors.Join(l.Close(), c.Close()))
+	must.NoError(t, errors.Join(l.Close(), c.Close()))
 }
 
 // TestDeletedLogIsNotPartlyRestored discards a log, and cuts the power after a checkpoint has
@@ -141,7 +142,7 @@ func TestDeletedLogIsNotPartlyRestored(t *testing.T) {
 	w := openCommitted(t, fsys, 1, nil)
 	mustAppend(t, w.logs[0], 0, batchOf(3, "before", 1))
 	mustSync(t, w.logs[0])
-	must(t, errors.Join(w.logs[0].Discard(), w.c.CheckpointAll()))
+	must.NoError(t, errors.Join(w.logs[0].Discard(), w.c.CheckpointAll()))
 	w.die(fsys)
 	fsys.Crash(nothing{})
 	if files, _ := fsys.ReadDir("/data/t-0"); len(files) > 0 {

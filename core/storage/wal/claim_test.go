@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/must"
 )
 
 // crashedLog returns a log after a power cut, with its single record only in the commit log.
@@ -33,7 +34,7 @@ func wantRecord(t *testing.T, fsys disk.FS, change func(*wal.CommitConfig)) {
 	if end := w.logs[0].End(); end != 1 {
 		t.Errorf("the log ends at %d, want 1", end)
 	}
-	must(t, w.close())
+	must.NoError(t, w.close())
 }
 
 // TestMissingCommitLogIsRefused restarts after a crash with a missing or different commit log, as when its disk is not
@@ -41,10 +42,10 @@ func wantRecord(t *testing.T, fsys disk.FS, change func(*wal.CommitConfig)) {
 func TestMissingCommitLogIsRefused(t *testing.T) {
 	fsys := crashedLog(t)
 	w := openCommitted(t, fsys, 0, func(c *wal.CommitConfig) { c.Dir, c.DataDir = "/other/wal", "/other" })
-	must(t, w.close())
+	must.NoError(t, w.close())
 	for _, dir := range []string{"/mnt/wal", "/other/wal"} {
 		before, err := fsys.ReadDir(dir)
-		must(t, err)
+		must.NoError(t, err)
 		_, err = tryCommitted(fsys, 1, in(dir))
 		if err == nil || !strings.Contains(err.Error(), "/data was not stopped cleanly") || !strings.Contains(err.Error(), "was in /data/wal, but "+dir) {
 			t.Errorf("in %s: %v", dir, err)
@@ -57,8 +58,8 @@ func TestMissingCommitLogIsRefused(t *testing.T) {
 
 	fsys = crashedLog(t)
 	w, err := tryCommitted(fsys, 1, func(c *wal.CommitConfig) { c.Dir, c.UnsafeTruncate = "/mnt/wal", true })
-	must(t, err)
-	must(t, w.close())
+	must.NoError(t, err)
+	must.NoError(t, w.close())
 }
 
 // TestForeignCommitLogIsLeftAlone starts a different node on a commit log that has records. They are preserved for
@@ -80,12 +81,12 @@ func TestCommitLogMovesAfterACleanStop(t *testing.T) {
 	fsys := crashedLog(t)
 	wantRecord(t, fsys, nil)
 	w := openCommitted(t, fsys, 1, in("/mnt/wal"))
-	must(t, errors.Join(w.logs[0].Truncate(0), w.close()))
+	must.NoError(t, errors.Join(w.logs[0].Truncate(0), w.close()))
 	w = openCommitted(t, fsys, 1, nil)
 	if end := w.logs[0].End(); end != 0 {
 		t.Errorf("the log ends at %d, want 0", end)
 	}
-	must(t, w.close())
+	must.NoError(t, w.close())
 }
 
 // TestPowerCutWhileTheCommitLogIsClaimed cuts the power at every call of a start that binds a commit log to its data
@@ -96,7 +97,7 @@ func TestPowerCutWhileTheCommitLogIsClaimed(t *testing.T) {
 		before func(*disktest.FS)
 	}{
 		"from a version without IDs": {"/data/wal", func(fsys *disktest.FS) {
-			must(t, errors.Join(fsys.Remove("/data/wal/"+wal.IDFile), fsys.Remove("/data/"+wal.ReferenceFile), fsys.SyncDir("/data")))
+			must.NoError(t, errors.Join(fsys.Remove("/data/wal/"+wal.IDFile), fsys.Remove("/data/"+wal.ReferenceFile), fsys.SyncDir("/data")))
 		}},
 		"in another directory": {"/mnt/wal", func(fsys *disktest.FS) { wantRecord(t, fsys, nil) }},
 	} {
@@ -123,14 +124,14 @@ func TestCommitLogIsLocked(t *testing.T) {
 	cfg.Dir, cfg.DataDir = t.TempDir(), t.TempDir()
 	noLogs := func(wal.Owner) (string, bool) { return "", false }
 	first, err := wal.OpenCommitter(cfg, log.Directories(noLogs), slog.New(slog.DiscardHandler))
-	must(t, err)
+	must.NoError(t, err)
 	other := cfg
 	other.DataDir = t.TempDir()
 	if _, err := wal.OpenCommitter(other, log.Directories(noLogs), slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), cfg.Dir+" is in use by another quorate process") {
 		t.Errorf("second OpenCommitter: got %v, want a directory-in-use error", err)
 	}
-	must(t, first.Close())
+	must.NoError(t, first.Close())
 	second, err := wal.OpenCommitter(other, log.Directories(noLogs), slog.New(slog.DiscardHandler))
-	must(t, err)
-	must(t, second.Close())
+	must.NoError(t, err)
+	must.NoError(t, second.Close())
 }

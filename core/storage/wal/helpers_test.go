@@ -106,13 +106,6 @@ func mustSync(t *testing.T, l *log.Log) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // nothing simulates a crash that loses all unsynced writes.
 type nothing struct{}
 

@@ -21,20 +21,14 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/test/must"
 )
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func registryAt(t testing.TB, h http.Handler) *Registry {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
 	r, err := NewRegistry(Config{URL: server.URL})
-	must(t, err)
+	must.NoError(t, err)
 	return r
 }
 
@@ -79,15 +73,15 @@ const avroOrder = `{"type":"record","name":"shop.Order","fields":[
 func encodedOrder(t testing.TB) []byte {
 	var known avro.SchemaCache
 	_, err := known.Parse(avroAddress)
-	must(t, err)
+	must.NoError(t, err)
 	order, err := known.Parse(avroOrder)
-	must(t, err)
+	must.NoError(t, err)
 	at := time.Date(2026, 1, 31, 9, 0, 0, 5e6, time.UTC)
 	b, err := order.Encode(map[string]any{
 		"id": int64(math.MaxInt64), "to": map[string]any{"city": "Köln\x1b\"", "kind": "WORK", "was": "HOME"}, "paid": true, "total": big.NewRat(-5, 100),
 		"at": at, "due": at, "slot": 90 * time.Minute, "weights": []float64{1500000, math.NaN()}, "tags": map[string]float32{"a": 0.1}, "hash": []byte{0xff, 0}, "next": nil,
 	})
-	must(t, err)
+	must.NoError(t, err)
 	return b
 }
 
@@ -165,11 +159,11 @@ func TestProtobuf(t *testing.T) {
 
 func TestProtobufAsDescriptor(t *testing.T) {
 	file := new(descriptorpb.FileDescriptorProto)
-	must(t, prototext.Unmarshal([]byte(`name: "a.proto" syntax: "proto3" dependency: "google/protobuf/duration.proto" message_type { name: "M"
+	must.NoError(t, prototext.Unmarshal([]byte(`name: "a.proto" syntax: "proto3" dependency: "google/protobuf/duration.proto" message_type { name: "M"
 		field { name: "id" number: 1 type: TYPE_INT64 }
 		field { name: "time_left" number: 2 type: TYPE_MESSAGE type_name: ".google.protobuf.Duration" } }`), file))
 	descriptor, err := proto.Marshal(file)
-	must(t, err)
+	must.NoError(t, err)
 	mock := new(schemastest.Registry)
 	id := mock.Add("s", schemastest.Schema{Type: "PROTOBUF", Text: base64.StdEncoding.EncodeToString(descriptor)})
 	has(t, read(t, registryAt(t, mock), id, []byte{0}, varint(1, 7), nested(2, varint(1, 90))), `| {"id":7,"time_left":"90s"} |`)
@@ -246,7 +240,7 @@ func TestHostileSchemasAndRecords(t *testing.T) {
 	malformed, err := proto.Marshal(&descriptorpb.FileDescriptorProto{MessageType: []*descriptorpb.DescriptorProto{{
 		Name: new("M"), Field: []*descriptorpb.FieldDescriptorProto{{Name: new("a"), Number: new(int32(1)), OneofIndex: new(int32(5))}},
 	}}})
-	must(t, err)
+	must.NoError(t, err)
 	const recursive = `syntax = "proto3"; message M { repeated M m = 1; }`
 	for name, c := range map[string]struct {
 		kind, schema string

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/view/schemas/schemastest"
+	"github.com/quorate/quorate/test/must"
 )
 
 var stringSchema, hello = schemastest.Schema{Text: `"string"`}, []byte("\x0ahello")
@@ -52,7 +53,7 @@ func TestTLSAndLogin(t *testing.T) {
 	} {
 		cfg.URL = server.URL + "/apis/"
 		r, err := NewRegistry(cfg)
-		must(t, err)
+		must.NoError(t, err)
 		has(t, read(t, r, id, hello), want)
 	}
 }

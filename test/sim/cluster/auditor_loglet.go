@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // longestRetention is how long a loglet with a healthy majority may keep a batch. It allows for a
@@ -46,7 +47,7 @@ func (a *auditor) keptPromise(partition int32, from uint64) bool {
 
 // watchLoglets checks until ctx ends that their logs stay short, even while one member is away.
 func (a *auditor) watchLoglets(ctx context.Context) {
-	for sleep(ctx, time.Second) {
+	for sleep.For(ctx, time.Second) {
 		if time.Since(a.c.outage.over()) <= longestRetention {
 			continue
 		}

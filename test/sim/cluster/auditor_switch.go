@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -49,7 +50,7 @@ func (a *auditor) auditSwitch(before, after *metadata.Image) {
 
 // watchFreezes checks their duration until ctx ends. Only the time with a healthy majority counts.
 func (a *auditor) watchFreezes(ctx context.Context) {
-	for sleep(ctx, 250*time.Millisecond) {
+	for sleep.For(ctx, 250*time.Millisecond) {
 		a.mu.Lock()
 		f := a.freeze
 		a.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -82,7 +83,7 @@ func (c *carrier) group(g consensus.GroupID) (*plugin, <-chan struct{}) {
 // call is a request to the process as a whole.
 func (c *carrier) call(ctx context.Context, f func() error) error {
 	m, ill := c.owner.m, &c.owner.carriers
-	if !sleep(ctx, ill.paused.left()+m.c.seed.latency(syncLatency, m.host)) {
+	if !sleep.For(ctx, ill.paused.left()+m.c.seed.latency(syncLatency, m.host)) {
 		return fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
 	}
 	shim.Yield()

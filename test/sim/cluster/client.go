@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -69,7 +70,7 @@ func (c *client) timeout(req kmsg.Request) time.Duration {
 
 // pause waits for up to most, but wakes just before a fault. It reports whether ctx is live.
 func (c *client) pause(ctx context.Context, most time.Duration) bool {
-	return sleep(ctx, max(time.Millisecond, min(between(c.rand, 0, most), c.untilFault()-between(c.rand, 0, burst))))
+	return sleep.For(ctx, max(time.Millisecond, min(between(c.rand, 0, most), c.untilFault()-between(c.rand, 0, burst))))
 }
 
 // call sends a request to a broker once. The error covers only the transport.

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -133,7 +135,7 @@ func (c *cluster) exercise(ctx context.Context) {
 	}
 	c.began.Store(new(time.Now()))
 	clients.Go(func() {
-		for c.plan.reassignments && sleep(faulty, between(o.rand, 0, 1500*time.Millisecond)) {
+		for c.plan.reassignments && sleep.For(faulty, between(o.rand, 0, 1500*time.Millisecond)) {
 			_ = o.shuffle(ctx) // like any request, it may fail
 		}
 	})
@@ -243,7 +245,7 @@ func (c *cluster) actors(ctx context.Context) []actor {
 // insist repeats a step that must eventually succeed in a cluster without faults.
 func (c *client) insist(ctx context.Context, step func(context.Context) error) {
 	deadline := time.Now().Add(patience)
-	for sleep(ctx, between(c.rand, 50*time.Millisecond, 150*time.Millisecond)) {
+	for sleep.For(ctx, between(c.rand, 50*time.Millisecond, 150*time.Millisecond)) {
 		err := step(ctx)
 		_, named := errors.AsType[*violation](err)
 		switch {

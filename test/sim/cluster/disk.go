@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
@@ -59,7 +60,7 @@ func (d *drive) mount(alive context.Context, s seed, host int, crawl time.Durati
 		if d.slow.left() > 0 {
 			most = slowSyncLatency
 		}
-		sleep(alive, d.delay(crawl)+s.latency(most, host, len(filepath.Ext(name))))
+		sleep.For(alive, d.delay(crawl)+s.latency(most, host, len(filepath.Ext(name))))
 	}}
 }
 

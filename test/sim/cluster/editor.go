@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // editor changes the metadata throughout a switch. Each change sets the quota of a new user, so no
@@ -22,7 +23,7 @@ type editor struct {
 
 // run is busiest just before and during a freeze, where a change is most likely to be lost.
 func (e *editor) run(ctx context.Context) {
-	for turn := 0; sleep(ctx, between(e.rand, time.Millisecond, 60*time.Millisecond)); turn++ {
+	for turn := 0; sleep.For(ctx, between(e.rand, time.Millisecond, 60*time.Millisecond)); turn++ {
 		if s := e.auditor.newest().Switch; s.Frozen() || s.Step == metadata.Prepared && turn%3 == 0 || turn%20 == 0 {
 			_ = e.change(ctx) // faults make requests fail; checkChanges judges the others
 		}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // faultKind is one thing that can go wrong with a machine for some time.
@@ -244,7 +246,7 @@ func (c *cluster) injectFaults(ctx context.Context) {
 	c.ambushes.set(c.plan.ambushes...)
 	defer c.ambushes.set()
 	for _, f := range c.plan.faults {
-		if !sleep(ctx, f.at-time.Since(*c.began.Load())) {
+		if !sleep.For(ctx, f.at-time.Since(*c.began.Load())) {
 			return
 		}
 		c.strike(f.faultKind, c.all()[f.machine], f.lasts)
@@ -272,7 +274,7 @@ func (c *cluster) strike(kind faultKind, m *machine, lasts time.Duration) {
 // outlastFaults returns when the last fault is over.
 func (c *cluster) outlastFaults(ctx context.Context) {
 	for c.faulty.left() > 0 {
-		if !sleep(ctx, c.faulty.left()) {
+		if !sleep.For(ctx, c.faulty.left()) {
 			return
 		}
 	}

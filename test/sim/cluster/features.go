@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // feature is what else happens during an ordeal.
@@ -45,14 +47,14 @@ func swapMechanisms(ctx context.Context, p *patient, _ time.Time) {
 	m := mover{p.loyalClient(ctx, "swapper", p.healthy)}
 	for _, to := range [][2]string{{isrTopic, p.plan.backends[1].name}, {backendTopic, isr}} {
 		m.insist(ctx, func(ctx context.Context) error { return m.set(ctx, kmsg.ConfigResourceTypeTopic, to[0], to[1]) })
-		sleep(ctx, between(m.rand, 0, oneOf(m.rand, 100*time.Millisecond, 5*time.Second)))
+		sleep.For(ctx, between(m.rand, 0, oneOf(m.rand, 100*time.Millisecond, 5*time.Second)))
 	}
 }
 
 // stopAll ends all brokers just as the fault begins, so that they start with it.
 func stopAll(ctx context.Context, p *patient, mended time.Time) {
 	way := oneOf(p.seed.stream("full stop"), stopBroker, killBroker, cutPower)
-	if sleep(ctx, time.Until(mended.Add(-p.lasts))) {
+	if sleep.For(ctx, time.Until(mended.Add(-p.lasts))) {
 		for _, m := range p.machines {
 			p.strike(way, m, time.Second)
 		}
@@ -62,14 +64,14 @@ func stopAll(ctx context.Context, p *patient, mended time.Time) {
 // drain moves the probes' replicas from the ill node to the guest. That must finish while the fault lasts.
 func drain(ctx context.Context, p *patient, mended time.Time) {
 	c, ill := p.loyalClient(ctx, "drainer", p.healthy), int32(p.ill.host)
-	sleep(ctx, between(c.rand, 0, oneOf(c.rand, time.Second, 5*time.Second)))
+	sleep.For(ctx, between(c.rand, 0, oneOf(c.rand, time.Second, 5*time.Second)))
 	c.insist(ctx, func(ctx context.Context) error {
 		return c.rearrange(ctx, []string{isrTopic, backendTopic}, func(replicas []int32) []int32 {
 			replicas = slices.DeleteFunc(replicas, func(id int32) bool { return id == ill || id == guestHost })
 			return append(replicas, guestHost)
 		})
 	})
-	sleep(ctx, time.Until(mended))
+	sleep.For(ctx, time.Until(mended))
 	for _, name := range []string{isrTopic, backendTopic} {
 		t, _ := c.auditor.newest().Topic(name)
 		for i, each := range t.Partitions {

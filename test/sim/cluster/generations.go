@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -133,7 +134,7 @@ func (p *process) Launch(ctx context.Context, g chain.Generation, mode consensus
 	if b.defect.on(m, hangsAtStart) {
 		startup = time.Hour
 	}
-	sleep(ctx, startup)
+	sleep.For(ctx, startup)
 	shim.Yield()
 	switch {
 	case ctx.Err() != nil || p.alive.Err() != nil:
@@ -163,7 +164,7 @@ func (p *process) Save(s chain.State) (err error) {
 		if p.alive.Err() == nil {
 			m.c.reached(point{step, at}, m)
 		}
-		sleep(p.alive, m.drive.delay(m.c.plan.crawl)+m.c.seed.latency(syncLatency, m.host, int(at)))
+		sleep.For(p.alive, m.drive.delay(m.c.plan.crawl)+m.c.seed.latency(syncLatency, m.host, int(at)))
 		shim.Yield()
 		return p.alive.Err() == nil && m.drive.Fail("sync", "") == nil
 	}

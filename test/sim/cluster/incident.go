@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -41,7 +43,7 @@ func (i *incident) found(ctx context.Context) {
 		i.insist(ctx, operator{i.client}.createTopics)
 		for range 8 { // so that its log would outrank the next cluster's
 			i.quorum.depose(false)
-			sleep(ctx, time.Second)
+			sleep.For(ctx, time.Second)
 		}
 		i.stop(ctx, i.machines, time.Millisecond)
 		i.strangers = i.copyVolumes()
@@ -67,7 +69,7 @@ func (i *incident) prepare(ctx context.Context, s *switcher, inspector *inspecto
 		s.choose(ctx, i.plan.backends[1])
 		s.insist(ctx, s.settled)
 	}
-	sleep(ctx, between(i.rand, time.Second, 2*time.Second))
+	sleep.For(ctx, between(i.rand, time.Second, 2*time.Second))
 	if entries, err := i.machines[0].drive.entries(i.partitionDir()); err == nil && len(entries) > 0 {
 		i.replicated = entries[len(entries)-1].offset + 1
 	}
@@ -82,7 +84,7 @@ func (i *incident) prepare(ctx context.Context, s *switcher, inspector *inspecto
 	if i.is(fatal) {
 		inspector.insist(ctx, inspector.addTopic)
 	}
-	sleep(ctx, between(i.rand, copyAge, 2*copyAge))
+	sleep.For(ctx, between(i.rand, copyAge, 2*copyAge))
 }
 
 // run reports whether the cluster is expected to recover.
@@ -104,14 +106,14 @@ func (i *incident) run(ctx context.Context, s *switcher) bool {
 		left := inspector.survivors()
 		i.history.excused.Store(true)
 		i.restart(ctx, stopped)
-		sleep(ctx, apart)
+		sleep.For(ctx, apart)
 		inspector.checkKept(left)
 		return false
 	}
 	if i.is(blocks) {
 		i.unreachable(true) // clients would take a second cluster for the first
 		i.restart(ctx, stopped)
-		sleep(ctx, apart/2)
+		sleep.For(ctx, apart/2)
 	} else {
 		i.restart(ctx, stopped)
 		inspector.insist(ctx, inspector.served)
@@ -135,7 +137,7 @@ func (i *incident) shutDown(ctx context.Context) []*machine {
 		for _, m := range i.shuffled(i.bystanders(i.all())) {
 			m.held.Store(true)
 			i.strike(stopBroker, m, 0)
-			sleep(ctx, between(i.rand, together/2, 2*together))
+			sleep.For(ctx, between(i.rand, together/2, 2*together))
 		}
 	}
 	i.stop(ctx, i.all(), gap)
@@ -149,7 +151,7 @@ func (i *incident) leaveOneBehind(ctx context.Context) {
 	i.stop(ctx, i.behind, together)
 	i.stop(ctx, i.victims, time.Millisecond)
 	i.start(ctx, i.victims, time.Millisecond)
-	sleep(ctx, apart)
+	sleep.For(ctx, apart)
 }
 
 func (i *incident) bystanders(machines []*machine) []*machine {
@@ -166,11 +168,11 @@ func (i *incident) restart(ctx context.Context, stopped []*machine) {
 	}
 	if i.is(fatal) && i.rand.IntN(2) == 0 { // the bad disks get the time to elect each other
 		i.start(ctx, i.victims, together)
-		sleep(ctx, apart)
+		sleep.For(ctx, apart)
 	}
 	if i.behind != nil {
 		i.start(ctx, slices.Concat(i.victims, i.behind), together)
-		sleep(ctx, 2*apart)
+		sleep.For(ctx, 2*apart)
 	}
 	i.start(ctx, stopped, gap)
 }
@@ -221,11 +223,11 @@ func (i *incident) stop(ctx context.Context, machines []*machine, gap time.Durat
 		if m.busy.Load() {
 			i.strike(oneOf(i.rand, ways...), m, 0)
 		}
-		sleep(ctx, between(i.rand, 0, gap))
+		sleep.For(ctx, between(i.rand, 0, gap))
 	}
 	for _, m := range machines {
 		for m.busy.Load() && ctx.Err() == nil {
-			sleep(ctx, restartDelay)
+			sleep.For(ctx, restartDelay)
 		}
 		if m.powerLost.Swap(false) {
 			m.recovered.Store(false)
@@ -237,7 +239,7 @@ func (i *incident) stop(ctx context.Context, machines []*machine, gap time.Durat
 func (i *incident) start(ctx context.Context, machines []*machine, gap time.Duration) {
 	for _, m := range i.shuffled(machines) {
 		m.held.Store(false)
-		sleep(ctx, between(i.rand, 0, gap))
+		sleep.For(ctx, between(i.rand, 0, gap))
 	}
 }
 

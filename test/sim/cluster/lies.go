@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -161,7 +162,7 @@ func (l *lie) run(ctx context.Context, m mover) (recovers bool) {
 		m.moveAll(ctx, m.plan.backends[m.rand.IntN(2)].name)
 		m.insist(ctx, m.carried)
 	}
-	sleep(ctx, between(m.rand, 0, 2*time.Second))
+	sleep.For(ctx, between(m.rand, 0, 2*time.Second))
 	m.outage.extend(4 * patience) // a stopped loglet is not trimmed
 	l.mu.Lock()
 	l.telling = true
@@ -171,7 +172,7 @@ func (l *lie) run(ctx context.Context, m mover) (recovers bool) {
 	}
 	m.insist(ctx, func(context.Context) error { return l.allAlarmed(m.all()) })
 
-	sleep(ctx, oneOf(m.rand, 100*time.Millisecond, 2*time.Second)) // the nodes record the stop, and may sync their partitions
+	sleep.For(ctx, oneOf(m.rand, 100*time.Millisecond, 2*time.Second)) // the nodes record the stop, and may sync their partitions
 	l.mu.Lock()
 	clear(l.alarmed)
 	l.mu.Unlock()

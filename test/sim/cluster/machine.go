@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -92,7 +93,7 @@ func (m *machine) String() string { return fmt.Sprintf("broker %d", m.host) }
 // run restarts the broker until ctx ends.
 func (m *machine) run(ctx context.Context) {
 	r := m.c.seed.stream(m.String())
-	for sleep(ctx, m.down.left()+between(r, restartDelay/2, restartDelay)) {
+	for sleep.For(ctx, m.down.left()+between(r, restartDelay/2, restartDelay)) {
 		if m.down.left() > 0 || m.held.Load() {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // mover is the operator who changes quorate.replication: on the topic, and as the default of the other topics.
@@ -38,7 +39,7 @@ func (m mover) moveAll(ctx context.Context, to string) {
 
 // run makes changes until ctx ends.
 func (m mover) run(ctx context.Context) {
-	for sleep(ctx, between(m.rand, 0, m.plan.moves.pace)) {
+	for sleep.For(ctx, between(m.rand, 0, m.plan.moves.pace)) {
 		// Faults make requests fail. The auditor knows which of them took effect.
 		switch m.rand.IntN(4) {
 		case 0:

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -103,7 +105,7 @@ func (s *sockets) dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, err
 	}
 	n, host := s.net, int(at.Addr().As4()[3])
-	if !sleep(ctx, max(n.delay(s.host, host, int(at.Port()), 0), n.delay(host, s.host, ephemeralPort, 1))) {
+	if !sleep.For(ctx, max(n.delay(s.host, host, int(at.Port()), 0), n.delay(host, s.host, ephemeralPort, 1))) {
 		return nil, ctx.Err()
 	}
 	n.mu.Lock()

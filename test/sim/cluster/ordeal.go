@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -144,12 +146,12 @@ func (o ordeal) run(ctx context.Context, s *switcher) {
 	for _, each := range probes {
 		running.Go(func() { each.run(ctx, probing) })
 	}
-	sleep(ctx, between(p.rand, 2*time.Second, 3*time.Second))
+	sleep.For(ctx, between(p.rand, 2*time.Second, 3*time.Second))
 	lead := between(p.rand, 0, oneOf(p.rand, 100*time.Millisecond, time.Second))
 	if o.beside.run != nil {
 		running.Go(func() { o.beside.run(ctx, p, time.Now().Add(lead+o.lasts)) })
 	}
-	sleep(ctx, lead)
+	sleep.For(ctx, lead)
 
 	before, struck := p.auditor.newest().Index, time.Now()
 	// After a restart, another node may be the controller throughout. A loglet's backend may have chosen another coordinator.
@@ -157,13 +159,13 @@ func (o ordeal) run(ctx context.Context, s *switcher) {
 	spared := o.is(onController) && o.beside.restarts || o.is(onCoordinator) && offsets.Partitions[0].Leader != int32(p.ill.host)
 	p.strike(o.faultKind, p.ill, o.lasts)
 	running.Go(func() { p.watch(probing, probes, struck) })
-	sleep(ctx, o.lasts)
+	sleep.For(ctx, o.lasts)
 	p.trace.add("FAULT", anyPartition, "the fault is mended")
 	if o.is(snags) && !p.ill.snag.Load().Caught() && !spared {
 		p.history.abort(fmt.Errorf("no goroutine ran %s; update illness.go", p.ill.snag.Load().Function))
 	}
 	if o.common() { // leaders must survive the end of the fault too
-		sleep(ctx, rejoinTime)
+		sleep.For(ctx, rejoinTime)
 	}
 	p.checkLeaders(before)
 	p.checkRejoins(ctx)
@@ -237,7 +239,7 @@ func slowOutage(crawl time.Duration) time.Duration { return steadyOutage + 8*cra
 // watch checks the probes until ctx ends.
 func (p *patient) watch(ctx context.Context, probes []*probe, struck time.Time) {
 	first, later := p.limits()
-	for sleep(ctx, 100*time.Millisecond) {
+	for sleep.For(ctx, 100*time.Millisecond) {
 		for _, each := range probes {
 			last, err := each.progress()
 			limit := first
@@ -256,7 +258,7 @@ func (p *patient) watch(ctx context.Context, probes []*probe, struck time.Time) 
 func (p *patient) checkRejoins(ctx context.Context) {
 	index, deadline := p.auditor.newest().Index, time.Now().Add(rejoinTime+p.beside.delay)
 	for _, m := range p.machines {
-		for w := m.process.Load().metadata.Load(); (w == nil || w.settled.Load() < index) && sleep(ctx, 100*time.Millisecond); w = m.process.Load().metadata.Load() {
+		for w := m.process.Load().metadata.Load(); (w == nil || w.settled.Load() < index) && sleep.For(ctx, 100*time.Millisecond); w = m.process.Load().metadata.Load() {
 			if time.Now().After(deadline) {
 				p.history.violate(nodeRejoins, anyPartition, "%v has not reached position %d of the metadata %v after the fault", m, index, rejoinTime+p.beside.delay)
 			}

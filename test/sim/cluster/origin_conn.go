@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/sim/shim"
@@ -39,7 +40,7 @@ func (originConn) Close() {}
 
 func (o originConn) Request(ctx context.Context, broker int32, req kmsg.Request) (resp kmsg.Response, err error) {
 	travel := func(way int) {
-		sleep(ctx, time.Millisecond+o.c.seed.latency(10*time.Millisecond, o.m.host, int(req.Key()), way))
+		sleep.For(ctx, time.Millisecond+o.c.seed.latency(10*time.Millisecond, o.m.host, int(req.Key()), way))
 		shim.Yield()
 	}
 	travel(0)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -170,7 +171,7 @@ func (p *plugin) Run(ctx context.Context) (err error) {
 }
 
 func (p *plugin) stop() {
-	sleep(p.owner.alive, min(p.paused.left(), stopGrace)+between(p.rand, time.Millisecond, p.backend.startup))
+	sleep.For(p.owner.alive, min(p.paused.left(), stopGrace)+between(p.rand, time.Millisecond, p.backend.startup))
 	shim.Yield()
 	p.locked(func() {
 		if p.err == nil {
@@ -318,7 +319,7 @@ func (p *plugin) replicate(ctx context.Context) {
 		steps       []string
 	)
 	travel := func(arrive func()) {
-		sleep(ctx, between(p.rand, p.backend.latency/20, p.backend.latency/2))
+		sleep.For(ctx, between(p.rand, p.backend.latency/20, p.backend.latency/2))
 		p.locked(func() {
 			if p.leads() && !p.frozen() {
 				arrive()

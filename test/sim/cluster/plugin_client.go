@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -111,7 +112,7 @@ func (p *plugin) Subscribe(ctx context.Context, g consensus.GroupID, from uint64
 		if err := cmp.Or(err, failure); err != nil {
 			return err
 		}
-		if !sleep(ctx, p.lag()+p.m.c.seed.latency(p.backend.latency, p.m.host, int(batch.Commit))) {
+		if !sleep.For(ctx, p.lag()+p.m.c.seed.latency(p.backend.latency, p.m.host, int(batch.Commit))) {
 			return ctx.Err()
 		}
 		shim.Yield()
@@ -286,12 +287,12 @@ func (p *plugin) TransferLeadership(ctx context.Context, _ consensus.GroupID, to
 	}
 	var blocked time.Duration
 	p.locked(func() { blocked = p.blocked() })
-	if blocked > 0 && !sleep(ctx, blocked) {
+	if blocked > 0 && !sleep.For(ctx, blocked) {
 		return fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
 	}
 	if p.isLoglet() { // the successor catches up first
 		p.transferring.extend(p.backend.latency)
-		sleep(ctx, p.backend.latency)
+		sleep.For(ctx, p.backend.latency)
 	}
 	return p.call(ctx, func() error {
 		switch {

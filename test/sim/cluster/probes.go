@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -46,7 +47,7 @@ type probe struct {
 
 // run repeats the step until probing ends.
 func (p *probe) run(ctx, probing context.Context) {
-	for p.note(nil); sleep(probing, between(p.rand, p.pace/2, p.pace)); {
+	for p.note(nil); sleep.For(probing, between(p.rand, p.pace/2, p.pace)); {
 		err := p.step(ctx)
 		p.note(err)
 		if err != nil && !errors.Is(err, errNoRecords) {
@@ -258,7 +259,7 @@ func (f *founder) step(ctx context.Context) (err error) {
 			f.founded++
 			break
 		}
-		sleep(ctx, probePace)
+		sleep.For(ctx, probePace)
 	}
 	return err
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // loseDisk strikes at most once in a run, because the cluster survives the loss of only one disk at a time.
@@ -19,7 +21,7 @@ func (m *machine) replaceDisk(ctx context.Context) {
 	for b, _ := m.c.auditor.newest().Broker(id); !b.Fenced; b, _ = m.c.auditor.newest().Broker(id) {
 		m.c.faulty.extend(2 * heartbeat)
 		m.c.outage.extend(2 * heartbeat)
-		if !sleep(ctx, heartbeat) {
+		if !sleep.For(ctx, heartbeat) {
 			return
 		}
 	}

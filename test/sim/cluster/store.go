@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/bucket"
 )
 
@@ -67,13 +68,13 @@ func (c storeClient) mood() mood {
 // travel takes a request to the store. After an error, the request has no effect.
 func (c storeClient) travel(ctx context.Context) (mood, error) {
 	for c.mood() == storeHangs && ctx.Err() == nil {
-		sleep(ctx, spell/2)
+		sleep.For(ctx, spell/2)
 	}
 	m, latency := c.mood(), 20*time.Millisecond
 	if m == storeIsSlow {
 		latency = 1500 * time.Millisecond
 	}
-	sleep(ctx, c.s.c.seed.latency(latency, c.p.m.host))
+	sleep.For(ctx, c.s.c.seed.latency(latency, c.p.m.host))
 	if m == storeFails {
 		return m, errStore
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // trial is one case of the sweep: a switch or a move with a single fault, or a switch to a bad backend.
@@ -130,7 +131,7 @@ func (t trial) move(ctx context.Context, m mover) {
 	if !early {
 		m.moveAll(ctx, first)
 		m.insist(ctx, m.carried)
-		sleep(ctx, between(m.rand, 0, longestCheckpoint))
+		sleep.For(ctx, between(m.rand, 0, longestCheckpoint))
 	}
 	m.ambushes.set(*t.ambush)
 	m.moveAll(ctx, next)
@@ -149,7 +150,7 @@ func (t trial) run(ctx context.Context, s *switcher) {
 	if t.defect != nil {
 		s.wish(ctx, s.plan.bad(), everywhere)
 		s.insist(ctx, s.explained)
-		sleep(ctx, between(s.rand, 0, 2*retryPause)) // the wish is withdrawn during the pause or the next attempt
+		sleep.For(ctx, between(s.rand, 0, 2*retryPause)) // the wish is withdrawn during the pause or the next attempt
 		s.choose(ctx, s.expected)
 		s.insist(ctx, s.settled)
 		return

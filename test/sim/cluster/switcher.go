@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // switcher is the operator who edits consensus/backend in the config files.
@@ -36,7 +37,7 @@ func (s *switcher) wish(ctx context.Context, b *backend, n int) {
 		} else {
 			m.process.Load().reload()
 		}
-		sleep(ctx, between(s.rand, 0, 30*time.Millisecond))
+		sleep.For(ctx, between(s.rand, 0, 30*time.Millisecond))
 	}
 }
 
@@ -53,7 +54,7 @@ func (s *switcher) waver(ctx context.Context) {
 	wavering.Go(func() {
 		for undecided.Err() == nil {
 			s.wish(undecided, oneOf(s.rand, s.plan.backends...), oneOf(s.rand, 1, everywhere, everywhere, everywhere))
-			sleep(undecided, between(s.rand, 0, oneOf(s.rand, 500*time.Millisecond, 2*time.Second)))
+			sleep.For(undecided, between(s.rand, 0, oneOf(s.rand, 500*time.Millisecond, 2*time.Second)))
 		}
 	})
 	s.injectFaults(ctx)

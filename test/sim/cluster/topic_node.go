@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -28,7 +29,7 @@ func (n topicNode) Offers() (offers []metadata.Offer, changed <-chan struct{}) {
 
 func (n topicNode) Launch(ctx context.Context, name string) (loglet.Backend, error) {
 	m, b := n.m, n.m.c.plan.backend(name)
-	sleep(ctx, m.pluginSyncs.delay(m.c.plan.crawl)+m.c.seed.latency(b.startup, m.host, b.port))
+	sleep.For(ctx, m.pluginSyncs.delay(m.c.plan.crawl)+m.c.seed.latency(b.startup, m.host, b.port))
 	shim.Yield()
 	switch {
 	case ctx.Err() != nil || n.alive.Err() != nil:

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // The types of acknowledgement.
@@ -56,7 +58,7 @@ func (w *worker) step(ctx context.Context) (err error) {
 	case 1:
 		return w.close(ctx, w.judge(usual...))
 	case 2: // its locks expire
-		sleep(ctx, between(w.rand, lockDuration/2, 3*lockDuration/2))
+		sleep.For(ctx, between(w.rand, lockDuration/2, 3*lockDuration/2))
 		return nil
 	case 3:
 		return w.acknowledge(ctx, w.judge(renew), true)

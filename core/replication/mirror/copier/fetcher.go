@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/sleep"
 )
 
 const (
@@ -69,7 +70,7 @@ func (f *fetcher) step(ctx context.Context) {
 			<-ctx.Done() // the status says so if it lasts
 		}
 	default:
-		sleep(ctx, r.wait)
+		sleep.For(ctx, r.wait)
 	}
 }
 
@@ -180,16 +181,4 @@ func (f *fetcher) fail(ctx context.Context, p *partition, err error) {
 	}
 	p.fail(err)
 	f.doubt.Store(true)
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/mirrors"
 )
 
@@ -68,7 +69,7 @@ func (l *link) run(ctx context.Context) {
 	}()
 	refresh := cmp.Or(l.cfg.Sources[l.name].Refresh, source.DefaultRefresh)
 	var retry backoff
-	for seen, looked := metadata.Empty(), (time.Time{}); ctx.Err() == nil; sleep(ctx, linkPause) {
+	for seen, looked := metadata.Empty(), (time.Time{}); ctx.Err() == nil; sleep.For(ctx, linkPause) {
 		img := l.cfg.Images.Current()
 		doubted := time.Now().After(retry.until) && l.doubt.Swap(false)
 		if doubted {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
 )
 
 // throttle limits what a broker fetches from a source. The size of an answer is not known in advance, so it is paid for afterwards.
@@ -36,7 +38,7 @@ func (t *throttle) admit(ctx context.Context) (maxBytes int32) {
 		if left <= 0 || ctx.Err() != nil {
 			return int32(min(max(rate*burst.Seconds(), 1), fetchBytes))
 		}
-		sleep(ctx, min(left, time.Second)) // the rate may be raised meanwhile
+		sleep.For(ctx, min(left, time.Second)) // the rate may be raised meanwhile
 	}
 }
 

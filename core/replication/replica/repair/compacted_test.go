@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // compactedNodes returns replicas with one segment for each key. "-k" is a tombstone.
@@ -28,9 +29,9 @@ func compactedNodes(t *testing.T, keys string) []*node {
 			}
 			cfg := log.DefaultConfig()
 			cfg.SegmentBytes = 100
-			must(t, n.log.Reconfigure(cfg))
+			must.NoError(t, n.log.Reconfigure(cfg))
 			_, err := n.log.AppendAsLeader(0, b.Bytes(), log.AppendOptions{})
-			must(t, err)
+			must.NoError(t, err)
 		}
 		n.committed.Store(n.log.End())
 	}
@@ -41,7 +42,7 @@ func compactedNodes(t *testing.T, keys string) []*node {
 func (n *node) compact(upTo int64) {
 	for _, upTo := range []int64{upTo - 1, upTo} {
 		_, err := n.log.Clean(n.t.Context(), log.CleanPolicy{UpTo: upTo, MapBytes: 1 << 10})
-		must(n.t, err)
+		must.NoError(n.t, err)
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -50,7 +51,7 @@ func (n *node) compact(upTo int64) {
 func (n *node) rotBatches(offsets ...int64) {
 	for _, offset := range offsets {
 		b, err := n.log.Read(offset, offset+1, 1, true)
-		must(n.t, err)
+		must.NoError(n.t, err)
 		for name, content := range n.fs.Files() {
 			if at := bytes.Index(content, b); at >= 0 {
 				n.fs.Rot(name, at+len(b)-1, 1)
@@ -60,7 +61,7 @@ func (n *node) rotBatches(offsets ...int64) {
 }
 
 func (n *node) scrub() {
-	must(n.t, n.log.Scrub(0, n.log.End(), func(log.Scrubbed) error { return nil }))
+	must.NoError(n.t, n.log.Scrub(0, n.log.End(), func(log.Scrubbed) error { return nil }))
 }
 
 // wantKeys compares the keys that a consumer ends up with if it seeks past any damage.
@@ -73,7 +74,7 @@ func (n *node) wantKeys(want string) {
 			continue
 		}
 		for r, err := range record.Batch(b).Records(record.DefaultDecompressLimits()) {
-			must(n.t, err)
+			must.NoError(n.t, err)
 			if live[string(r.Key)] = true; r.Value == nil {
 				delete(live, string(r.Key))
 			}
@@ -89,7 +90,7 @@ func TestAStaleReplicaBringsNoKeyBack(t *testing.T) {
 		nodes := compactedNodes(t, "k a -k b c d")
 		nodes[0].compact(5)
 		nodes[2].compact(5)
-		must(t, nodes[1].log.Truncate(2))
+		must.NoError(t, nodes[1].log.Truncate(2))
 		nodes[2].down.Store(true)
 		nodes[0].rotBatches(0)
 		nodes[0].scrub()
@@ -153,8 +154,8 @@ func TestAnOperatorMayAcceptAMix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := compactedNodes(t, "k a -k b c d")
 		nodes[0].compact(5)
-		must(t, nodes[1].log.Truncate(2))
-		must(t, nodes[2].log.Truncate(2))
+		must.NoError(t, nodes[1].log.Truncate(2))
+		must.NoError(t, nodes[2].log.Truncate(2))
 		nodes[0].rotBatches(1)
 		nodes[0].scrub()
 		nodes[0].wantAfter(time.Minute, "1-1 waiting")
@@ -170,7 +171,7 @@ func TestAFollowerThatCatchesUpTakesNoKeyFromAStaleReplica(t *testing.T) {
 		nodes := compactedNodes(t, "k a b -k c d e")
 		nodes[0].compact(6)
 		follower := nodes[2]
-		must(t, follower.log.Truncate(2))
+		must.NoError(t, follower.log.Truncate(2))
 		follower.behind.Store(true)
 		follower.rotBatches(0)
 		follower.scrub()
@@ -190,10 +191,10 @@ func TestASkipOutlastsCompaction(t *testing.T) {
 		n.scrub()
 		n.Repairer.Skip(storage.PartitionRange{Topic: "t", First: 2, Last: 2})
 		n.wantAfter(time.Minute)
-		must(t, n.log.Reconfigure(log.DefaultConfig())) // one segment, which does not end with the skip
+		must.NoError(t, n.log.Reconfigure(log.DefaultConfig())) // one segment, which does not end with the skip
 		n.compact(5)
 		var blank []int64
-		must(t, n.log.Scrub(0, n.log.End(), func(step log.Scrubbed) error {
+		must.NoError(t, n.log.Scrub(0, n.log.End(), func(step log.Scrubbed) error {
 			if step.Blank > 0 {
 				blank = append(blank, step.Offset-step.Blank, step.Offset)
 			}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
@@ -124,7 +125,7 @@ func (q *Orders) carryOut(ctx context.Context, o *order) {
 		q.repairer.retry(own.ID)
 		err := q.scrub(own, 0, own.Log.End(), func(step log.Scrubbed) error {
 			err := q.note(o, own, step)
-			sleep(ctx, min(timeFor(step.Bytes, o.BytesPerSecond), orderLease))
+			sleep.For(ctx, min(timeFor(step.Bytes, o.BytesPerSecond), orderLease))
 			return cmp.Or(err, ctx.Err())
 		})
 		failed = cmp.Or(failed, err)

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 const (
@@ -45,13 +46,6 @@ type node struct {
 	successor, asides atomic.Int32
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func emptyNodes(t *testing.T, pace Pace) []*node {
 	all := make([]*node, 3)
 	for i := range all {
@@ -71,7 +65,7 @@ func newNodes(t *testing.T, pace Pace) []*node {
 			b := record.NewBuilder()
 			b.Add(1, nil, make([]byte, valueBytes))
 			_, err := n.log.AppendAsLeader(0, b.Bytes(), log.AppendOptions{})
-			must(t, err)
+			must.NoError(t, err)
 		}
 	}
 	return all
@@ -82,14 +76,14 @@ func (n *node) start() {
 	n.Service = New(Config{BrokerID: n.id, FS: n.fs, DataDir: "/data", Aside: aside.New(n.fs, "/data", logger)}, n, logger, nil)
 	var err error
 	n.log, err = log.Open("/data/t-0", log.DefaultConfig(), logger, log.WithFS(flakyDisk{n.fs, &n.unreadable}), log.WithWatcher(n), log.WithTolerance(log.Tolerance{}))
-	must(n.t, err)
+	must.NoError(n.t, err)
 	ctx, cancel := context.WithCancel(n.t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { n.Run(ctx) })
 	n.stop = func() {
 		cancel()
 		wg.Wait()
-		must(n.t, n.log.Close())
+		must.NoError(n.t, n.log.Close())
 	}
 }
 
@@ -133,9 +127,9 @@ func (n *node) Call(ctx context.Context, broker int32, _, _ string, args, result
 
 func (n *node) rot(offset int64) {
 	f, err := n.fs.OpenFile(logfile.Name("/data/t-0", 0, logfile.LogSuffix), os.O_RDWR)
-	must(n.t, err)
+	must.NoError(n.t, err)
 	_, err = f.WriteAt([]byte{1}, offset*valueBytes+valueBytes/2)
-	must(n.t, errors.Join(err, f.Close()))
+	must.NoError(n.t, errors.Join(err, f.Close()))
 }
 
 func (n *node) stumble(offset int64) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/storage/log"
 )
 
@@ -51,7 +52,7 @@ func (s *scrubber) run(ctx context.Context) {
 			s.pass(ctx)
 		}
 		s.saveIfDue(false)
-		sleep(ctx, tick)
+		sleep.For(ctx, tick)
 	}
 	s.saveIfDue(true)
 }
@@ -90,7 +91,7 @@ func (s *scrubber) pay(ctx context.Context, n int64) error {
 			return errTurnedOff
 		}
 		part := min(n, cmp.Or(pace.BytesPerSecond, n))
-		sleep(ctx, timeFor(part, pace.BytesPerSecond))
+		sleep.For(ctx, timeFor(part, pace.BytesPerSecond))
 		n -= part
 	}
 	return ctx.Err()
@@ -120,11 +121,4 @@ func timeFor(n, bytesPerSecond int64) time.Duration {
 		return 0
 	}
 	return time.Duration(float64(n) / float64(bytesPerSecond) * float64(time.Second))
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
+	"github.com/quorate/quorate/test/must"
 )
 
 var firstSegment = logfile.Name("/data/t-0", 0, logfile.LogSuffix)
@@ -48,7 +49,7 @@ func TestARewriteKeepsSectorsThatAreUnreadableForAWhile(t *testing.T) {
 		nodes := newNodes(t, Pace{})
 		n := nodes[0]
 		first, err := n.log.Read(0, 1, 1, true)
-		must(t, err)
+		must.NoError(t, err)
 		nodes[1].rot(0)
 		nodes[2].rot(0)
 		n.rot(3)

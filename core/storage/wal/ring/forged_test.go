@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestClientsCannotForgeFrames embeds barriers in a client's record, which remains on disk after the next run's first
@@ -42,14 +43,14 @@ func crashAfterRecord(t *testing.T, forged []place) (end uint64, err error) {
 		seal(h, p)
 	}
 	mustCommit(t, r, Frame{Type: Batches, Payload: batchWith(value)})
-	must(t, r.Close())
+	must.NoError(t, r.Close())
 
 	r, _ = begin(t, fsys, cfg)
 	mustCommit(t, r, frameOf(1, 10))
-	must(t, r.Close())
+	must.NoError(t, r.Close())
 
 	r, err = Open(fsys, testDir, cfg, false, slog.New(slog.DiscardHandler))
-	must(t, err)
+	must.NoError(t, err)
 	frames := 0
 	err = r.Replay(false, func(f Frame) error {
 		frames++

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
 )
 
 const testDir = "/data/wal"
@@ -77,16 +78,9 @@ func commitInParts(r *Ring, perPart int, frames []Frame) error {
 	return r.Commit(parts...)
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func mustCommit(t *testing.T, r *Ring, frames ...Frame) {
 	t.Helper()
-	must(t, commit(r, frames...))
+	must.NoError(t, commit(r, frames...))
 }
 
 // same reports whether two frames are equal.

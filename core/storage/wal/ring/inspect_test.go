@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestInspectListsFramesInOrderAndMarksTheNeededOnes(t *testing.T) {
@@ -13,7 +14,7 @@ func TestInspectListsFramesInOrderAndMarksTheNeededOnes(t *testing.T) {
 	for n := range 8 { // frames 6 and 7 reuse the first file
 		mustCommit(t, r, frameOf(n, 10))
 		if n == 3 || n == 6 {
-			must(t, r.Checkpoint(r.Current()-1, nil))
+			must.NoError(t, r.Checkpoint(r.Current()-1, nil))
 		}
 	}
 	flip(t, fsys, r.current.name, blockSize+HeaderSize+foreign, 0) // tears frame 7

@@ -10,12 +10,13 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/test/must"
 )
 
 func reopen(t *testing.T, fsys *disktest.FS) *Ring {
 	t.Helper()
 	r, err := Open(fsys, testDir, smallConfig(), false, slog.New(slog.DiscardHandler))
-	must(t, err)
+	must.NoError(t, err)
 	return r
 }
 
@@ -27,7 +28,7 @@ func TestReplayStopsAtTheEndOfATruncatedFile(t *testing.T) {
 		fsys := disktest.New()
 		r, _ := begin(t, fsys, smallConfig())
 		mustCommit(t, r, barriers...)
-		must(t, r.current.Truncate(size))
+		must.NoError(t, r.current.Truncate(size))
 		wantFrames(t, replayed(t, reopen(t, fsys)), barriers[:size/HeaderSize])
 	}
 }
@@ -104,7 +105,7 @@ func TestNewerRoundIsRefusedEvenIfTruncated(t *testing.T) {
 		mustCommit(t, r, frameOfSize(blockSize+1000))
 		mustCommit(t, r, frameOfSize(blockSize))
 		setVersion(t, r.current, 2*blockSize, version+1)
-		must(t, r.current.Truncate(2*blockSize+left))
+		must.NoError(t, r.current.Truncate(2*blockSize+left))
 		wantVersionError(t, fsys, false)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestCommitAndReplay(t *testing.T) {
@@ -299,26 +300,26 @@ func TestCheckpointOfAnEarlierRunIsRefused(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
 	old := ringFiles(t, fsys)[checkpointName]
-	must(t, r.Close())
+	must.NoError(t, r.Close())
 	r, _ = begin(t, fsys, smallConfig())
 	for i := range 3 { // the first round is overwritten below by one of the same length
 		mustCommit(t, r, frameOf(i, 50))
 	}
-	must(t, r.Close())
-	must(t, disk.WriteFile(fsys, testDir+"/"+checkpointName, old, true))
+	must.NoError(t, r.Close())
+	must.NoError(t, disk.WriteFile(fsys, testDir+"/"+checkpointName, old, true))
 
 	for _, unsafe := range []bool{false, true} {
 		r, err := Open(fsys, testDir, smallConfig(), unsafe, slog.New(slog.DiscardHandler))
-		must(t, err)
+		must.NoError(t, err)
 		err = r.Replay(unsafe, func(Frame) error { return nil })
 		if damage, ok := errors.AsType[*DamageError](err); ok == unsafe || ok && damage.File != testDir+"/"+checkpointName {
 			t.Fatalf("unsafe %t: replay: %v", unsafe, err)
 		}
 		if unsafe {
-			must(t, r.Begin([]byte("new")))
+			must.NoError(t, r.Begin([]byte("new")))
 			mustCommit(t, r, frameOf(7, 50))
 		}
-		must(t, r.Close())
+		must.NoError(t, r.Close())
 	}
 	_, got := begin(t, fsys, smallConfig())
 	wantFrames(t, got, []Frame{frameOf(7, 50)})

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/test/must"
 )
 
 // frameOfSize returns a frame that takes exactly size bytes, including its header.
@@ -49,7 +50,7 @@ func TestCheckpointFreesFilesAndKeepsState(t *testing.T) {
 	r, _ := begin(t, fsys, smallConfig())
 	commitBlocks(t, r, 4)
 	before := r.Used()
-	must(t, r.Checkpoint(r.Current()-1, state))
+	must.NoError(t, r.Checkpoint(r.Current()-1, state))
 	if after := r.Used(); before != 4*blockSize || after != blockSize {
 		t.Errorf("%d bytes were used before and %d after, want four blocks and one", before, after)
 	}
@@ -82,7 +83,7 @@ func TestNewFileIsSyncedInStepsAndPreferredIfLarger(t *testing.T) {
 		return nil
 	}
 	f, err := r.make(fillStep + blockSize)
-	must(t, err)
+	must.NoError(t, err)
 	if f.size != fillStep+blockSize || syncs != 2 {
 		t.Errorf("%d bytes in %d syncs, want %d in 2", f.size, syncs, fillStep+blockSize)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/test/must"
 )
 
 // TestNewerFramesAreRefused continues the log in a newer format version at each position where a round can start.
@@ -31,7 +32,7 @@ func TestNewerFramesAreRefused(t *testing.T) {
 						setVersion(t, r.current, r.pos-blockSize, version+1)
 					}
 				}
-				must(t, r.Close())
+				must.NoError(t, r.Close())
 				wantVersionError(t, fsys, unsafe)
 			})
 		}
@@ -46,13 +47,13 @@ func TestCheckpointedNewerFramesAreIgnored(t *testing.T) {
 		mustCommit(t, r, frameOf(n, 10))
 		setVersion(t, r.current, r.pos-blockSize, version+1)
 	}
-	must(t, r.Checkpoint(r.Current(), nil))
-	must(t, r.Close())
+	must.NoError(t, r.Checkpoint(r.Current(), nil))
+	must.NoError(t, r.Close())
 
 	r, got := begin(t, fsys, smallConfig())
 	wantFrames(t, got, nil)
 	mustCommit(t, r, frameOf(7, 10))
-	must(t, r.Close())
+	must.NoError(t, r.Close())
 	_, got = begin(t, fsys, smallConfig())
 	wantFrames(t, got, []Frame{frameOf(7, 10)})
 }
@@ -60,13 +61,13 @@ func TestCheckpointedNewerFramesAreIgnored(t *testing.T) {
 func TestNewerCheckpointIsRefused(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
-	must(t, r.Close())
+	must.NoError(t, r.Close())
 	name := filepath.Join(testDir, checkpointName)
 	b, err := disk.ReadFile(fsys, name)
-	must(t, err)
+	must.NoError(t, err)
 	b = append(b[:len(b)-4], "what the later version adds"...)
 	binary.BigEndian.PutUint32(b[4:], version+1)
-	must(t, disk.ReplaceFile(fsys, name, binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))))
+	must.NoError(t, disk.ReplaceFile(fsys, name, binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))))
 	wantVersionError(t, fsys, false)
 	wantVersionError(t, fsys, true)
 }
@@ -75,11 +76,11 @@ func TestNewerCheckpointIsRefused(t *testing.T) {
 func setVersion(t *testing.T, f *file, at int64, v byte) {
 	t.Helper()
 	h := make([]byte, HeaderSize)
-	must(t, f.read(h, at))
+	must.NoError(t, f.read(h, at))
 	h[versionAt] = v
 	binary.BigEndian.PutUint32(h[crcAt:], crc32.Checksum(h[:crcAt], castagnoli))
 	_, err := f.WriteAt(h, at)
-	must(t, errors.Join(err, f.Sync()))
+	must.NoError(t, errors.Join(err, f.Sync()))
 }
 
 func wantVersionError(t *testing.T, fsys *disktest.FS, unsafe bool) {
