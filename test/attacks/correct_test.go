@@ -13,7 +13,6 @@ import (
 
 //test:long -runs=10 -width=4
 func TestCorrectBackendsWithstandTheAttacks(t *testing.T) {
-	quorate := buildQuorate(t)
 	for _, b := range []struct {
 		name   string
 		plugin func(*testing.T) []string

@@ -6,14 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/quorate/quorate/test/executable"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/planted"
 )
@@ -23,18 +22,9 @@ var (
 	width = flag.Int("width", 6, "run `n` cases side by side")
 )
 
-// buildQuorate builds the binary, unless QUORATE_BINARY names one.
-func buildQuorate(t *testing.T) string {
-	t.Helper()
-	if binary := os.Getenv("QUORATE_BINARY"); binary != "" {
-		return binary
-	}
-	binary := filepath.Join(t.TempDir(), "quorate")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
-		t.Fatalf("build quorate: %v\n%s", err, out)
-	}
-	return binary
-}
+var quorate string
+
+func TestMain(m *testing.M) { executable.Main(&quorate, m.Run) }
 
 func buildPlanted(t *testing.T) string {
 	t.Helper()

@@ -43,7 +43,7 @@ func claims(t *testing.T) (all []claim) {
 //test:gate
 //test:long -bugs=all -runs=10 -found=9
 func TestKitFindsPlantedBugs(t *testing.T) {
-	quorate, plugin, all := buildQuorate(t), buildPlanted(t), claims(t)
+	plugin, all := buildPlanted(t), claims(t)
 	if names := strings.Split(*bugs, ","); *bugs != "all" {
 		all = slices.DeleteFunc(all, func(c claim) bool { return !slices.Contains(names, c.bug) })
 		if len(all) != len(names) {
@@ -67,7 +67,6 @@ func TestKitFindsPlantedBugs(t *testing.T) {
 
 // A follower that keeps its stale entries has a good disk, so the report must not blame that.
 func TestAFailureExplainsItself(t *testing.T) {
-	quorate := buildQuorate(t)
 	command := "quorate plugin verify '" + buildPlanted(t) + "' --quick --only '36 a long' -- previous-term-not-checked"
 	for range 2 { // the second time with the command from the report
 		shell := exec.CommandContext(t.Context(), "sh", "-c", command)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 )
 
 // backends lists the interchangeable backends.
@@ -23,35 +23,15 @@ var backends = []string{"etcd-raft", "hashicorp-raft"}
 // bin is a directory with the quorate binary, for PATH.
 var bin string
 
-// TestMain builds the binary, unless QUORATE_BINARY names one.
 func TestMain(m *testing.M) {
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "quorate-cli-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	bin = dir
-	if err := provide(filepath.Join(dir, "quorate")); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return m.Run()
-}
-
-// provide puts the binary to be tested at path.
-func provide(path string) error {
-	if given := os.Getenv("QUORATE_BINARY"); given != "" {
-		return os.Symlink(given, path)
-	}
-	if out, err := exec.Command("go", "build", "-o", path, "../../cmd/quorate").CombinedOutput(); err != nil {
-		return fmt.Errorf("build quorate: %w\n%s", err, out)
-	}
-	return nil
+	var binary string
+	executable.MainWithDir(&binary, &bin, func() int {
+		if err := os.Symlink(binary, filepath.Join(bin, "quorate")); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		return m.Run()
+	})
 }
 
 // Scripts that need no cluster.

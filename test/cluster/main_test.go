@@ -10,12 +10,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -59,50 +59,22 @@ func buildOmniPaxos() (string, error) {
 	return filepath.Abs("../../bin/omnipaxos")
 }
 
-// TestMain builds the binary, unless QUORATE_BINARY names one that has been built with the same tags.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	prepare()
-	os.Exit(run(m))
+	executable.MainWithDir(&binary, &scratch, func() int {
+		if *pluginPath != "" {
+			if err := usePlugin(*pluginPath); err != nil {
+				fmt.Fprintln(os.Stderr, err)
+				return 1
+			}
+		}
+		return m.Run()
+	})
 }
 
 // prepare runs before anything else, because it may start the program again in another network namespace.
 var prepare = func() {}
-
-func run(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "quorate-cluster-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	scratch = dir
-	if *pluginPath != "" {
-		if err := usePlugin(*pluginPath); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-	}
-	if binary = os.Getenv("QUORATE_BINARY"); binary != "" && buildTags() == "integration" {
-		return m.Run()
-	}
-	binary = filepath.Join(dir, "quorate")
-	if out, err := exec.Command("go", "build", "-tags", buildTags(), "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build quorate: %v\n%s", err, out)
-		return 1
-	}
-	return m.Run()
-}
-
-func buildTags() string {
-	info, _ := debug.ReadBuildInfo()
-	for _, s := range info.Settings {
-		if s.Key == "-tags" {
-			return s.Value
-		}
-	}
-	panic("the test binary does not know its build tags")
-}
 
 // forEachBackend runs a test on every backend, each on its own three nodes.
 func forEachBackend(t *testing.T, test func(t *testing.T, c *lab.Cluster)) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -39,24 +40,12 @@ var (
 	clusters  = map[string]*lab.Cluster{}
 )
 
-// TestMain builds the binary, unless QUORATE_BINARY names one, and stops the shared clusters.
-func TestMain(m *testing.M) { os.Exit(run(m)) }
+func TestMain(m *testing.M) {
+	executable.MainWithDir(&binary, &sharedDir, func() int { return run(m) })
+}
 
+// run runs the tests, and stops the shared clusters.
 func run(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "quorate-compat-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	if binary = os.Getenv("QUORATE_BINARY"); binary == "" {
-		binary = filepath.Join(dir, "quorate")
-		if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build quorate: %v\n%s", err, out)
-			return 1
-		}
-	}
-	sharedDir = dir
 	code := m.Run()
 	for backend, c := range clusters {
 		if code != 0 {

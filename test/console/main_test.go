@@ -14,10 +14,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 )
 
 var (
-	binary      = os.Getenv("QUORATE_BINARY")
+	binary      string
 	screenshots = flag.String("screenshots", "", "save pictures of the pages in this `directory`")
 
 	workDir string         // removed when the tests end
@@ -29,27 +30,23 @@ const patience = lab.Slack * 12 * time.Second
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if err := run(m); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	executable.MainWithDir(&binary, &workDir, func() int { return run(m) })
 }
 
-func run(m *testing.M) (err error) {
-	if binary == "" {
-		return errors.New("QUORATE_BINARY is not set; run test/run.sh console")
-	}
-	if workDir, err = os.MkdirTemp("", "quorate-console-test-"); err != nil {
-		return err
-	}
-	defer os.RemoveAll(workDir)
-	if m.Run() == 0 && flag.Lookup("test.run").Value.String() == "" && flag.Lookup("test.skip").Value.String() == "" {
+func run(m *testing.M) int {
+	var err error
+	code := m.Run()
+	if code == 0 && flag.Lookup("test.run").Value.String() == "" && flag.Lookup("test.skip").Value.String() == "" {
 		err = walked.checkComplete()
 	}
 	for _, stop := range slices.Backward(closers) {
 		err = errors.Join(err, stop())
 	}
-	return err
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return code
 }
 
 // step returns the context for one step of a test. It also works during the test's cleanup.

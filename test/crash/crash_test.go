@@ -8,8 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -18,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 )
 
 var (
@@ -90,7 +89,7 @@ func newWorld(t *testing.T, backend string) *world {
 		w.acked[p] = map[int]int64{}
 	}
 	var err error
-	w.cluster, err = lab.New(lab.Options{Binary: binary(t), Dir: dir, Backend: backend, Nodes: 1, Kafka: smallFiles(), TopicLimits: frequentCheckpoints()})
+	w.cluster, err = lab.New(lab.Options{Binary: binary, Dir: dir, Backend: backend, Nodes: 1, Kafka: smallFiles(), TopicLimits: frequentCheckpoints()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,18 +121,9 @@ func frequentCheckpoints() map[string]any {
 	return map[string]any{"checkpoint_bytes": 1 << 20, "checkpoint_interval": "100ms"}
 }
 
-// binary returns QUORATE_BINARY, or builds one.
-func binary(t *testing.T) string {
-	t.Helper()
-	if name := os.Getenv("QUORATE_BINARY"); name != "" {
-		return name
-	}
-	name := filepath.Join(t.TempDir(), "quorate")
-	if out, err := exec.Command("go", "build", "-o", name, "../../cmd/quorate").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
-	return name
-}
+var binary string
+
+func TestMain(m *testing.M) { executable.Main(&binary, m.Run) }
 
 func (w *world) start(ctx context.Context) {
 	w.t.Helper()

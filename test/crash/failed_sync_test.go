@@ -37,7 +37,7 @@ func failUnderLoad(t *testing.T, op operation, backend string) {
 		}
 	}
 	dir := t.TempDir()
-	c, err := lab.New(lab.Options{Binary: binary(t), Dir: dir, Backend: backend, Nodes: 3, Kafka: map[string]any{
+	c, err := lab.New(lab.Options{Binary: binary, Dir: dir, Backend: backend, Nodes: 3, Kafka: map[string]any{
 		"default.replication.factor": 3, "min.insync.replicas": 2,
 	}})
 	must(err)

@@ -92,7 +92,7 @@ func newRack(t *testing.T) *rack {
 	r := &rack{t: t, plan: rand.New(rand.NewPCG(*seed, 19)), rnd: rand.New(rand.NewPCG(*seed, 20))}
 	settings := smallFiles()
 	settings["min.insync.replicas"], settings["offsets.topic.num.partitions"], settings["offsets.topic.replication.factor"] = 2, 2, 3
-	c, err := lab.New(lab.Options{Binary: binary(t), Dir: t.TempDir(), Backend: *backend, Nodes: 3, Kafka: settings, TopicLimits: frequentCheckpoints()})
+	c, err := lab.New(lab.Options{Binary: binary, Dir: t.TempDir(), Backend: *backend, Nodes: 3, Kafka: settings, TopicLimits: frequentCheckpoints()})
 	r.must(err)
 	r.cluster = c
 	t.Cleanup(func() {

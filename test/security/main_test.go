@@ -4,7 +4,6 @@ package security
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,33 +12,26 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 	"github.com/quorate/quorate/test/must"
 )
 
 var (
 	backends  = []string{"etcd-raft", "hashicorp-raft"}
-	binary    = os.Getenv("QUORATE_BINARY")
+	binary    string
 	jars      = os.Getenv("QUORATE_JAVA_CLIENT")
 	libraries string // where the Python and Node.js clients are installed
 )
 
 func TestMain(m *testing.M) {
-	if binary == "" {
-		fmt.Fprintln(os.Stderr, "QUORATE_BINARY is not set; run test/run.sh security")
-		os.Exit(1)
-	}
-	for _, v := range os.Environ() { // a developer's profile must not redirect the commands
-		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "QUORATE_") {
-			os.Unsetenv(name)
+	executable.MainWithDir(&binary, &libraries, func() int {
+		for _, v := range os.Environ() { // a developer's profile must not redirect the commands
+			if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "QUORATE_") {
+				os.Unsetenv(name)
+			}
 		}
-	}
-	var err error
-	if libraries, err = os.MkdirTemp("", "quorate-security-test-"); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	defer os.RemoveAll(libraries)
-	m.Run()
+		return m.Run()
+	})
 }
 
 // step returns the context for one step of a test.

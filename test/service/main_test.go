@@ -4,43 +4,18 @@ package service
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 	"github.com/quorate/quorate/test/must"
 )
 
 var binary string
 
-// TestMain builds the binary, unless QUORATE_BINARY names one.
-func TestMain(m *testing.M) {
-	os.Exit(withBinary(m))
-}
-
-func withBinary(m *testing.M) int {
-	if binary = os.Getenv("QUORATE_BINARY"); binary != "" {
-		return m.Run()
-	}
-	dir, err := os.MkdirTemp("", "quorate-service-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "quorate")
-	build := exec.Command("go", "build", "-o", binary, "../../cmd/quorate")
-	build.Env = append(build.Environ(), "CGO_ENABLED=0") // as in make build
-	if out, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build quorate: %v\n%s", err, out)
-		return 1
-	}
-	return m.Run()
-}
+func TestMain(m *testing.M) { executable.Main(&binary, m.Run) }
 
 // newCluster returns a cluster that ends with the test. Nothing is started.
 func newCluster(t *testing.T, opts lab.Options) *lab.Cluster {

@@ -4,37 +4,16 @@ package tiering
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 )
 
-var binary = os.Getenv("QUORATE_BINARY")
+var binary string
 
-func TestMain(m *testing.M) { os.Exit(run(m)) }
-
-func run(m *testing.M) int {
-	if binary != "" {
-		return m.Run()
-	}
-	dir, err := os.MkdirTemp("", "quorate-tiering-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "quorate")
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build quorate: %v\n%s", err, out)
-		return 1
-	}
-	return m.Run()
-}
+func TestMain(m *testing.M) { executable.Main(&binary, m.Run) }
 
 // step returns the context for one step of a test.
 func step(t *testing.T) context.Context {
