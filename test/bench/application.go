@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -16,8 +15,6 @@ const recordBytes = workload.RecordBytes
 type application struct {
 	topic
 	stream *workload.Stream
-	// skipCPU is set if plugins may be replaced during a turn, which makes their CPU time unknown.
-	skipCPU bool
 }
 
 // outcome is what one turn measured.
@@ -34,7 +31,6 @@ func (o outcome) cpuPerGigabyte() float64 {
 
 func (o outcome) p50() float64        { return samples(o.Latencies).median() }
 func (o outcome) p99() float64        { return samples(o.Latencies).p99() }
-func (o outcome) slowestAck() float64 { return slices.Max(o.Acks) }
 func (o outcome) cpuPercent() float64 { return 100 * o.cpu.Seconds() / o.Took.Seconds() }
 
 func (t topic) newProducer() (*kgo.Client, error) { return workload.NewProducer(t.client, t.name) }
@@ -63,10 +59,6 @@ func (a *application) fullSpeed(ctx context.Context, d time.Duration) (outcome, 
 func (a *application) measure(ctx context.Context, run func(context.Context) (workload.Outcome, error)) (o outcome, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if a.skipCPU {
-		o.Outcome, err = run(ctx)
-		return o, err
-	}
 	o.cpu, err = a.cpuOf(func() (err error) {
 		o.Outcome, err = run(ctx)
 		return err

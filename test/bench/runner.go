@@ -63,7 +63,6 @@ type server struct {
 
 	settings  map[string]*string // of new topics
 	mechanism string             // quorate.replication of new topics; empty: not set
-	replicas  []*lab.Node        // of new topics, the leader first; nil: the cluster chooses
 }
 
 // options returns the description of a cluster with the default settings.

@@ -32,12 +32,6 @@ func (s *server) newTopic(ctx context.Context, partitions int) (topic, error) {
 }
 
 func (t topic) create(ctx context.Context) error {
-	if t.replicas != nil {
-		if err := t.cluster.CreateTopicOn(ctx, t.name, int32(t.partitions), t.replicas...); err != nil {
-			return err
-		}
-		return t.cluster.SetReplication(ctx, t.mechanism, t.name)
-	}
 	settings := map[string]*string{}
 	maps.Copy(settings, t.settings)
 	if t.mechanism != "" {
