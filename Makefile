@@ -1,15 +1,12 @@
-# Two commands are all you need: `make run` and `make test`. See the README.
+# Two commands are all you need: `make run` and `make test`. `make help` lists the others.
 GO      ?= go
 TOOL    := $(GO) tool -modfile=tools/go.mod
 BACKEND ?= etcd-raft
-SOAK    ?= 6m
-CHAOS   ?= 10m
+TIME    ?= 1h
 YEAR    ?= 20m
-ROUNDS  ?= 200
 SWITCHES ?= 50
 SEED    ?= 0
 POINTS  ?= 200
-CUTS    ?= 10000
 FUZZ    ?= 60
 VERIFY_SOAK ?= 30m
 MUTATE  ?= core/cluster/metadata core/cluster/controller core/coordinator/txn core/coordinator/group core/coordinator core/replication/replica/isr core/replication/replica/housekeeping core/replication/replica core/storage/log core/storage/log/logfile core/storage/log/filecache core/storage/log/producer core/storage/log/compaction core/storage/wal core/storage/disk core/storage/wal/ring core/replication/loglet core/cluster/chain core/coordinator/share core/ops/delegate
@@ -20,13 +17,20 @@ PKG     ?= ./...
 TRIMPATH ?= -trimpath
 # cgo prevents raising the timer slack, which costs CPU (docs/adr/0014-late-timers.md).
 CGO_ENABLED ?= 0
+# Beside Go's build cache, so that a fresh clone does not check the crates' dependencies again.
+CLIPPY_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/quorate-clippy
+GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.10.0
 GENERATED = '*.pb.go' cmd/quorate/plugin/copies docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml
 
-.PHONY: run build server test test-all test-status cross omnipaxos verify-omnipaxos unit race integration compat soak chaos year switch crash crash-memory supervise verify verify-full lint lint-web console-pictures api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools pack package image image-root release clean
+.PHONY: run help build server test test-all test-status stress cross omnipaxos verify-omnipaxos unit race integration compat year switch crash verify verify-full lint lint-web lint-rust lint-workflows vulncheck console-pictures api-check breaking generate generate-check fuzz mutate flakes bench bench-go pack package image image-root release clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
 	./bin/quorate serve --dev
+
+## help: list these targets
+help:
+	@sed -n 's/^## //p' Makefile | while IFS=: read -r target text; do printf '  %-17s%s\n' "$$target" "$$text"; done
 
 ## build: build bin/quorate, which is the broker, the backends and all tools
 build:
@@ -39,11 +43,11 @@ RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X
 server:
 	$(RELEASE) -o bin/server/quorate ./cmd/quorate
 
-## test: run the quick tier in a few minutes: unit tests, a cluster on each backend, the command line, kcat, franz-go; STAGES=gate adds the gate's
+## test: run the short unit tests, a cluster on each backend, and one client; STAGES=gate adds the gate's tests
 test:
 	./test/run.sh quick $(STAGES)
 
-## test-all: run every test that has not passed on the present code, or those of STAGES="race cluster:long"; see docs/testing.md
+## test-all: run every check that has not passed on the present code, or those of STAGES="race cluster:long"; see docs/testing.md
 test-all:
 	./test/run.sh -resume $(or $(STAGES),all)
 
@@ -51,37 +55,32 @@ test-all:
 test-status:
 	./test/run.sh -status $(or $(STAGES),all)
 
+## stress: search for faults from a random seed; TIME=1h, SEED, STAGES="sim fuzz"
+stress:
+	./test/run.sh -for $(TIME) -seed $(SEED) $(or $(STAGES:%=%:stress),stress)
+
 # Nothing runs these executables, so the compiler need not optimize.
+## cross: compile for macOS and Linux on arm64; SYSTEMS=darwin
 cross:
 	for system in $(or $(SYSTEMS),darwin linux); do \
 		CGO_ENABLED=0 GOOS=$$system GOARCH=arm64 $(GO) build $(TRIMPATH) -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o bin/$$system-arm64/ ./cmd/quorate || exit 1; \
 	done
 
+## unit: run the unit tests; PKG=./core/...
 unit:
 	$(GO) test $(PKG)
 
+## race: run the unit tests with the race detector; PKG=./core/...
 race:
 	$(GO) test -race $(PKG)
 
 ## integration: test clusters of real processes and the command line
 integration:
-	./test/run.sh cluster cli:quick cli:gate
+	./test/run.sh cluster cli:gate
 
 ## compat: run kcat, franz-go and the Java client against a cluster
 compat:
 	./test/run.sh compat
-
-## soak: run three nodes under load on each backend; SOAK=6m
-soak: build
-	$(GO) test -count=1 -tags=integration -timeout 60m -run TestSoak ./test/cluster/... -soak $(SOAK) -v
-
-## supervise: kill and freeze brokers and plugins in turn; ROUNDS=200
-supervise: build
-	$(GO) test -count=1 -tags=integration -timeout 120m -run TestSupervisionLoop -v ./test/cluster/... -rounds $(ROUNDS) -round-seed $(if $(filter 0,$(SEED)),1,$(SEED))
-
-## chaos: inject random faults into three nodes on each backend; CHAOS=10m, SEED=1 repeats a schedule
-chaos: build
-	$(GO) test -count=1 -tags=integration -timeout 120m -run TestChaos ./test/cluster/... -chaos $(CHAOS) -seed $(SEED) -v
 
 ## year: upgrade a secure cluster under every workload, then mix the operators' procedures with faults; needs root; YEAR=20m, SEED, BACKEND, STEPS=grow,kill
 year: build
@@ -94,10 +93,6 @@ switch: build
 ## crash: simulate power failures on one real node and on three, using a mount that loses unsynced writes; POINTS=200, BACKEND=solo|etcd-raft|hashicorp-raft, SEED
 crash: build
 	QUORATE_BINARY=$(CURDIR)/bin/quorate $(GO) test -count=1 -tags=integration -timeout 120m -v ./test/crash/... -crash.points $(POINTS) -crash.backend $(BACKEND) -crash.seed $(if $(filter 0,$(SEED)),1,$(SEED))
-
-## crash-memory: simulate power failures in memory for the ring, logs on a ring and standalone logs; CUTS=10000, SEED
-crash-memory:
-	$(GO) test -count=1 -vet=off -timeout 60m -run Crash ./core/storage/log ./core/storage/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
 
 ## fuzz: run every fuzzer; FUZZ=60 sets the seconds for each kind of input that can be corrupted
 fuzz:
@@ -122,10 +117,12 @@ verify: build
 
 CARGO_TARGET_DIR ?= $(CURDIR)/bin/cargo
 
+## omnipaxos: build bin/omnipaxos; needs cargo
 omnipaxos:
 	cargo build --release --locked --target-dir $(CARGO_TARGET_DIR) --manifest-path plugins/examples/omnipaxos/Cargo.toml
 	mkdir -p bin && ln -sf $(abspath $(CARGO_TARGET_DIR))/release/omnipaxos bin/omnipaxos
 
+## verify-omnipaxos: run the conformance kit's level 3 on Omni-Paxos
 verify-omnipaxos: build omnipaxos
 	./bin/quorate plugin verify bin/omnipaxos --level 3 --topics require --parallel 2
 
@@ -143,6 +140,23 @@ lint:
 ## lint-web: type-check and lint the console's JavaScript; needs npm
 lint-web:
 	tools/web/lint.sh
+
+## lint-rust: run rustfmt and clippy on the Rust plugins; needs cargo
+lint-rust:
+	@cargo clippy --version || { echo "SKIPPED, and so not tested: the linters for Rust (missing cargo or clippy)"; exit 0; }; \
+	for manifest in plugins/examples/rust/Cargo.toml plugins/examples/omnipaxos/Cargo.toml; do \
+		cargo fmt --all --check --manifest-path $$manifest && \
+		cargo clippy -q --locked --all-targets --target-dir "$(CLIPPY_CACHE)" --manifest-path $$manifest -- --deny warnings || exit 1; \
+	done
+
+## lint-workflows: check .github/workflows with actionlint
+lint-workflows:
+	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/*.yml
+
+## vulncheck: look for known vulnerabilities in the code that is shipped; needs the network
+vulncheck:
+	$(GO) run $(GOVULNCHECK) ./cmd/... ./consensus/... ./plugins/... ./protocol/... ./test/quoratetest
+	$(GO) -C tools/package run $(GOVULNCHECK) ./toolbox
 
 ## console-pictures: renew the pictures of the console in docs; needs Chromium
 console-pictures: build
@@ -180,10 +194,6 @@ bench: build $(KAFKA_JARS) $(MIRROR_MAKER_JARS)
 	CGO_ENABLED=$(CGO_ENABLED) $(GO) run ./test/bench -binary bin/quorate -kafka '$(CURDIR)/$(KAFKA_JARS)/*' \
 		-mirror-maker '$(CURDIR)/$(MIRROR_MAKER_JARS)/*' $(BENCH)
 
-## bench-consensus: measure the failover time of both backends
-bench-consensus: build
-	$(GO) run ./test/bench -binary bin/quorate -only failover $(BENCH)
-
 ## bench-go: run the Go benchmarks of individual packages
 bench-go:
 	$(GO) test -run '^$$' -bench . -benchmem ./core/... ./plugins/... ./consensus/...
@@ -200,6 +210,7 @@ NFPM     = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) VERSION=$(VERSION) ARCH=$(ARCH
 TREE     = bin/package/tree
 TARBALL  = quorate-$(VERSION)-linux-$(ARCH)
 
+## pack: build bin/pack, which the packaging targets use
 pack:
 	$(GO) -C tools/package build -buildvcs=false -o ../../bin/pack .
 
@@ -229,7 +240,7 @@ package: build-linux-$(ARCH)
 image: $(ARCHS:%=build-linux-%) $(ARCHS:%=toolbox-%)
 	$(PACK) image $(ARCHIVE) $(IMAGE) $(ARCHS:%=bin/linux-%-release/quorate)
 
-# The image's files, for the Dockerfile. Only root can give them their owners.
+## image-root: write the image's files, for the Dockerfile; only root can give them their owners
 image-root: build-linux-$(ARCH) toolbox-$(ARCH)
 	rm -rf bin/image-root
 	$(PACK) root bin/image-root bin/linux-$(ARCH)-release/quorate
@@ -250,5 +261,6 @@ release: $(ARCHS:%=build-darwin-%) $(ARCHS:%=toolbox-%)
 	$(PACK) sbom bin/release/quorate-$(VERSION).cdx.json $(EXECUTABLES)
 	$(PACK) checksums bin/release/SHA256SUMS
 
+## clean: remove bin, and the data of make run and of the example cluster
 clean:
 	rm -rf bin data data-cluster

@@ -46,7 +46,7 @@ one() {
   local log=$logs/${1//\//_}.$2
   # The timeout catches a hung fuzzer, since go test has no timeout while fuzzing. By default an input that reaches
   # new code is minimized for up to 60 s, which would use up a short run without trying other inputs.
-  if timeout $(($3 + 300)) env -C "$1" "$logs/${1//\//_}.test" -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$3s" \
+  if timeout --foreground $(($3 + 300)) env -C "$1" "$logs/${1//\//_}.test" -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$3s" \
     -test.fuzzminimizetime 100x -test.parallel 1 -test.fuzzcachedir "$corpus/$1" >"$log" 2>&1; then
     printf 'ok    %s %s: %s\n' "$1" "$2" "$(grep -o 'execs: [0-9]*' "$log" | tail -1)"
     return

@@ -54,7 +54,6 @@ seaweedfs() {
 
 for need; do
   case $need in
-  java:quick | python:quick | npm:quick) ;; # make test uses only kcat and franz-go
   kcat:* | chromium:* | npm:*) program "${need%:*}" ;;
   pgrep:*) program pgrep procps ;;
   firewall:*) program ip iproute2 && program nft nftables ;;
@@ -66,8 +65,7 @@ for need; do
   service:*) program promtool prometheus && program ip iproute2 && program rpm ;;
   seaweedfs:long) seaweedfs ;;
   seaweedfs:*) ;; # the other tiers use a directory
-  containers:long) containers && orchestrators && testcontainers ;;
-  containers:*) containers ;;
+  containers:*) containers && orchestrators && testcontainers ;;
   *) echo "test/install.sh does not know $need" >&2 && exit 2 ;;
   esac
 done

@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-//test:long -runs=10 -width=4
+//test:long -runs=1 -width=4
+//test:stress -runs=10 -width=4
 func TestCorrectBackendsWithstandTheAttacks(t *testing.T) {
 	for _, b := range []struct {
 		name   string

@@ -41,7 +41,6 @@ var standIns = []string{
 	"node1:9092", "$HOST:9092", "node2:9092", "$HOST:9192", "node3:9092", "$HOST:9292", "node4:9092", "$HOST:9392",
 }
 
-//test:quick
 func TestEveryExampleIsRun(t *testing.T) {
 	c := examples.Coverage{Printed: append(inPages(t), inHelp(t)...), Exceptions: exceptions}
 	for _, folder := range []string{"node", "cluster", "slow"} {

@@ -35,15 +35,11 @@ func TestMain(m *testing.M) {
 }
 
 // Scripts that need no cluster.
-//
-//test:quick
 func TestNode(t *testing.T) {
 	scripts(t, "node", nil)
 }
 
 // The everyday commands work the same through every node. Command-specific behaviour is tested once per backend.
-//
-//test:quick
 func TestCluster(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

@@ -30,7 +30,8 @@ const (
 // TestGroupChurn has 200 clients join and leave a group whose coordinator is killed halfway. No
 // partition ever has two owners, and in the end every partition and every member is assigned.
 //
-//test:long -churn=${CHURN:-2m}
+//test:long -churn=20s
+//test:stress -churn=2m
 func TestGroupChurn(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		must.NoError(t, c.CreateTopic(within(t, time.Minute), c.Node(1), churnTopic, churnPartitions, 1, nil))

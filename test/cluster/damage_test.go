@@ -83,6 +83,7 @@ func lastOnly(names []string) []string {
 //
 //test:gate /etcd-raft
 //test:long /hashicorp-raft
+//test:stress -damage.seed=${SEED}
 func TestDamage(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

@@ -17,5 +17,5 @@
 // The tests named TestTopic cover topics that a backend replicates. With the flag -topics, other tests put their topics
 // on the backend too.
 //
-// The tests need the integration build tag. Run `make integration`, or `make soak` and `make chaos` for longer runs.
+// The tests need the integration build tag. Run `make integration`, or `make stress STAGES=cluster` for longer runs.
 package cluster

@@ -42,8 +42,10 @@ const (
 // mechanisms.
 //
 //test:gate -transactions=0s /etcd-raft
-//test:long -transactions=${CHAIN:-5m}
-//test:long -plugin=omnipaxos -topics -transactions=${CHAIN:-5m} /omnipaxos
+//test:long -transactions=40s -seed=1
+//test:long -plugin=omnipaxos -topics -transactions=40s -seed=1 /omnipaxos
+//test:stress -transactions=5m -seed=${SEED}
+//test:stress -plugin=omnipaxos -topics -transactions=5m -seed=${SEED} /omnipaxos
 func TestExactlyOnce(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { exactlyOnce(t, backend) })

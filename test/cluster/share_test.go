@@ -35,7 +35,8 @@ const (
 // cluster are killed. The topic and the group's coordinator move between in-sync replicas and the backend.
 //
 //test:gate -shares=0s /hashicorp-raft
-//test:long -shares=${SHARES:-5m}
+//test:long -shares=40s -seed=1
+//test:stress -shares=5m -seed=${SEED}
 func TestShareGroup(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { shareGroup(t, backend) })

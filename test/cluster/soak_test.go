@@ -18,11 +18,12 @@ var soakTime = flag.Duration("soak", 0, "how long TestSoak loads each backend; 0
 // TestSoak loads three nodes for a while, without a fault: no crash, no change
 // of leader, no lost record.
 //
-//test:long -soak=${SOAK:-60s}
+//test:long -soak=60s
+//test:stress -soak=6m
 //test:alone
 func TestSoak(t *testing.T) {
 	if *soakTime == 0 {
-		t.Skip("-soak is not set; run make soak")
+		t.Skip("-soak is not set")
 	}
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, *soakTime+3*time.Minute)

@@ -30,6 +30,7 @@ var (
 // plugin, leaving no orphan or stale lock. No term may have two leaders.
 //
 //test:long
+//test:stress -rounds=200 -round-seed=${SEED}
 func TestSupervisionLoop(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		random := rand.New(rand.NewPCG(*roundSeed, 0))

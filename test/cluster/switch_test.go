@@ -28,7 +28,8 @@ var (
 // then continues without switches, and prints the slowest requests of both periods.
 //
 //test:gate
-//test:long -switches=${SWITCHES:-50}
+//test:long -switches=12
+//test:stress -switches=50
 func TestSwitchUnderLoad(t *testing.T) {
 	settings := chainSettings()
 	settings["group.initial.rebalance.delay.ms"] = 0

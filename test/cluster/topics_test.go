@@ -139,7 +139,6 @@ func groupsOf(ctx context.Context, t *testing.T, c *lab.Cluster) []uint64 {
 // returns to in-sync replicas.
 //
 //test:long
-//test:alone
 func TestTopicsShareGroups(t *testing.T) {
 	const topics, perTopic = 10, 999
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

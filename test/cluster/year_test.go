@@ -30,9 +30,8 @@ const yearRelease = "1f3c9c68"
 // operators' procedures and through faults, in an order derived from the seed. After each step the cluster must be
 // clean, and every workload must make progress.
 //
-//test:long -year=${YEAR:-20m} -seed=1 -year.backend=etcd-raft
-//test:long -year=${YEAR:-20m} -seed=2 -year.backend=hashicorp-raft
-//test:long -year=${YEAR:-20m} -seed=3 -year.backend=etcd-raft
+//test:long -year=20m -seed=1 -year.backend=etcd-raft
+//test:stress -year=20m -seed=${SEED} -year.backend=${BACKEND}
 func TestYear(t *testing.T) {
 	if !yearWanted() {
 		t.Skip("-year is not set; run make year")

@@ -39,7 +39,7 @@ func plant(t *testing.T, fault string) string {
 
 // A backend that adds 2 ms to every commit and one that loses a change are both found, by name.
 //
-//test:long
+//test:stress
 //test:alone
 func TestPlantedFaults(t *testing.T) {
 	result := filepath.Join(t.TempDir(), "result.json")
@@ -108,7 +108,7 @@ func TestRecords(t *testing.T) {
 
 // A backend is no different from itself in at least nine out of ten runs.
 //
-//test:long
+//test:stress
 //test:alone
 func TestBackendAgainstItself(t *testing.T) {
 	wrong := 0

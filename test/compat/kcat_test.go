@@ -18,7 +18,7 @@ import (
 
 const installKcat = "install it with: apt-get install kcat"
 
-//test:quick
+//test:gate
 //test:long -topics /etcd-raft
 func TestKcat(t *testing.T) {
 	need(t, "kcat", installKcat)

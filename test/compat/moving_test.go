@@ -32,7 +32,6 @@ const movingPage = "../../docs/operations/mirroring.md"
 // Apache Kafka while leaders on both sides are killed.
 //
 //test:long
-//test:alone
 func TestMovingFromKafka(t *testing.T) {
 	need(t, "kcat", installKcat)
 	ctx, fail := context.WithCancelCause(within(t, 3*time.Minute))

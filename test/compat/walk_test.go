@@ -29,6 +29,7 @@ var (
 // compares every answer. A seed stops at its first difference. The operations avoid those that docs/compatibility.md lists.
 //
 //test:long
+//test:stress -seed=${SEED}
 func TestRandomWalk(t *testing.T) {
 	need(t, "java", installJava)
 	settings := map[string]any{

@@ -55,6 +55,7 @@ func (w *network) compose(t *testing.T, file string, env ...string) (all []*cont
 	return all
 }
 
+//test:long
 func TestComposeOneNode(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -67,6 +68,8 @@ func TestComposeOneNode(t *testing.T) {
 }
 
 // Each container comes back with a new address. In the end all do, with the other backend in their environment.
+//
+//test:long
 func TestComposeThreeNodes(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -106,6 +109,8 @@ func TestComposeThreeNodes(t *testing.T) {
 }
 
 // Compose files for apache/kafka work with nothing changed but the image.
+//
+//test:long
 func TestComposeFilesForKafka(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -141,6 +146,7 @@ func TestComposeFilesForKafka(t *testing.T) {
 	}
 }
 
+//test:long
 func TestKafkaVariablesForSecurity(t *testing.T) {
 	theImage(t)
 	t.Parallel()

@@ -15,6 +15,8 @@ import (
 )
 
 // Without arguments or variables, the image is a node that clients reach through published ports.
+//
+//test:long
 func TestDefaultNode(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -77,6 +79,7 @@ func TestVolumesOfOtherImagesKeepTheData(t *testing.T) {
 	}
 }
 
+//test:long
 func TestHealthCheckFailsUntilTheNodeServes(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -97,6 +100,7 @@ func TestHealthCheckFailsUntilTheNodeServes(t *testing.T) {
 	stop(node)
 }
 
+//test:long
 func TestMistakesAreExplained(t *testing.T) {
 	theImage(t)
 	t.Parallel()

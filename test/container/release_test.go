@@ -37,7 +37,6 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 }
 
 //test:long
-//test:alone
 func TestRelease(t *testing.T) {
 	need(t, "the release", "make", "git", "skopeo", "helm", "dpkg-deb", "rpm")
 	script := scripts(t, "docs/operations/install.md")[0]

@@ -31,6 +31,8 @@ func rendered(t *testing.T, values string, flags ...string) []object {
 }
 
 // The chart is only rendered here, as by Argo CD, so it cannot look anything up.
+//
+//test:long
 func TestHookRefusesHarmfulUpgrades(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -61,6 +63,8 @@ func TestHookRefusesHarmfulUpgrades(t *testing.T) {
 }
 
 // No hook runs before an installation on the volumes of an earlier one.
+//
+//test:long
 func TestNodeKeepsItsSecurity(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -79,6 +83,7 @@ func TestNodeKeepsItsSecurity(t *testing.T) {
 	p.upgrade("replicas: 1")
 }
 
+//test:long
 func TestChartWithAnotherUser(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -98,6 +103,7 @@ func TestChartWithAnotherUser(t *testing.T) {
 	}
 }
 
+//test:long
 func TestChartOnOpenShift(t *testing.T) {
 	need(t, "the chart", "helm")
 	t.Parallel()
@@ -111,6 +117,7 @@ func TestChartOnOpenShift(t *testing.T) {
 	}
 }
 
+//test:long
 func TestNewNodeRestartsNoOther(t *testing.T) {
 	need(t, "the chart", "helm")
 	t.Parallel()

@@ -77,6 +77,7 @@ func block(t *testing.T, language string) string {
 	return found[0][1]
 }
 
+//test:long
 func TestPageQuotesTheTestcontainersPrograms(t *testing.T) {
 	words := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for language, file := range map[string]string{"go": "main.go", "java": "RoundTrip.java", "python": "round_trip.py"} {

@@ -14,6 +14,8 @@ import (
 const kafkaReady = "Transitioning from RECOVERY to RUNNING"
 
 // The page's compose file waits for the broker with Kafka's scripts, and creates a topic at every start.
+//
+//test:long
 func TestComposeFileCreatesTopics(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -32,6 +34,7 @@ func TestComposeFileCreatesTopics(t *testing.T) {
 	wantIn(t, "the topic", client(broker.quorate).must(t, "topic", "describe", "orders", "-o", "json"), `"partition": 2`)
 }
 
+//test:long
 func TestKafkaScripts(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -86,6 +89,8 @@ func TestKafkaScripts(t *testing.T) {
 
 // Like Testcontainers, the test supplies a start script that sets the advertised address, and waits for Kafka's log line.
 // TestTestcontainers runs the modules themselves.
+//
+//test:long
 func TestStartScripts(t *testing.T) {
 	theImage(t)
 	t.Parallel()

@@ -32,8 +32,9 @@ var (
 //test:gate
 //test:gate -crash.backend=etcd-raft
 //test:gate -crash.backend=hashicorp-raft
-//test:long -crash.backend=etcd-raft -crash.points=${POINTS:-24}
-//test:long -crash.backend=hashicorp-raft -crash.points=${POINTS:-24}
+//test:long -crash.backend=etcd-raft -crash.points=12
+//test:long -crash.backend=hashicorp-raft -crash.points=12
+//test:stress -crash.backend=${BACKEND} -crash.points=24 -crash.seed=${SEED}
 func TestPowerCuts(t *testing.T) {
 	w := newWorld(t, *backend)
 	defer func() {

@@ -21,8 +21,9 @@ import (
 // and all replicas end up equal.
 //
 //test:gate -crash.backend=hashicorp-raft -crash.points=3
-//test:long -crash.backend=etcd-raft -crash.points=${POINTS:-24}
-//test:long -crash.backend=hashicorp-raft -crash.points=${POINTS:-24}
+//test:long -crash.backend=etcd-raft -crash.points=12
+//test:long -crash.backend=hashicorp-raft -crash.points=12
+//test:stress -crash.backend=${BACKEND} -crash.points=24 -crash.seed=${SEED}
 func TestReplicasLosePower(t *testing.T) {
 	if *backend == "solo" {
 		t.Skip("three nodes need -crash.backend etcd-raft or hashicorp-raft")

@@ -25,7 +25,7 @@ func MainWithDir(binary, dir *string, run func() int) {
 }
 
 func provide(binary, dir *string, run func() int) (code int, err error) {
-	if *dir, err = os.MkdirTemp("", "quorate-test-"); err != nil {
+	if *dir, err = os.MkdirTemp("", "quorate-tests-"); err != nil {
 		return 1, err
 	}
 	defer os.RemoveAll(*dir)

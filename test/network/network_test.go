@@ -22,8 +22,9 @@ import (
 )
 
 var (
-	only = flag.String("faults", "", "run the faults whose names match this pattern on each backend; empty: a selection")
-	hold = flag.Duration("hold", 0, "keep each fault for at least this long, and then require progress again")
+	only      = flag.String("faults", "", "run the faults whose names match this pattern on each backend; empty: a selection")
+	alternate = flag.Bool("alternate", false, "divide the faults of -faults between the backends")
+	hold      = flag.Duration("hold", 0, "keep each fault for at least this long, and then require progress again")
 )
 
 var everyFault = Faults(CutOff, Link, LargePackets, Loss, Port, Deaf, Mute, Inbound, Outbound, BrokerSyncs, Syncs)
@@ -40,14 +41,15 @@ var selection = map[string][]Fault{
 // The long run outlasts the timers that end a loglet and that replace a plugin.
 //
 //test:gate
-//test:long -faults=. -hold=45s
+//test:long -faults=. -alternate -hold=45s
+//test:stress -faults=. -hold=45s /${BACKEND}
 func TestHalfBrokenNode(t *testing.T) {
 	if site == nil {
 		t.Skipf("SKIPPED, and so not tested: faults of the network: %v", noSite)
 	}
 	for backend, faults := range selection {
 		if *only != "" {
-			faults = slices.DeleteFunc(slices.Clone(everyFault), func(f Fault) bool { return !regexp.MustCompile(*only).MatchString(f.String()) })
+			faults = matching(backend)
 		}
 		for some := range slices.Chunk(faults, faultsPerCluster) {
 			t.Run(backend, func(t *testing.T) {
@@ -56,6 +58,19 @@ func TestHalfBrokenNode(t *testing.T) {
 			})
 		}
 	}
+}
+
+// matching returns a backend's faults under -faults. With -alternate, each backend still meets every kind: one at the
+// controller, and the other elsewhere.
+func matching(backend string) (faults []Fault) {
+	pattern := regexp.MustCompile(*only)
+	for i, f := range everyFault { // two of each kind
+		turn := []string{"etcd-raft", "hashicorp-raft"}[(i+i/2)%2]
+		if pattern.MatchString(f.String()) && (!*alternate || turn == backend) {
+			faults = append(faults, f)
+		}
+	}
+	return faults
 }
 
 // faultsPerCluster is small because a node waits twice as long to be trusted again after each relapse.

@@ -17,6 +17,8 @@ import (
 )
 
 // `cluster health` reports the effects of a stopped node, and can wait for its return.
+//
+//test:long
 func TestHealth(t *testing.T) {
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {

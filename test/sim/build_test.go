@@ -82,15 +82,36 @@ func withShim(text string) string {
 	return text
 }
 
+// shared is the simulation of the broker as it is. The tests that use it do not run in parallel.
+var shared struct{ dir, program string }
+
+func TestMain(m *testing.M) {
+	var err error
+	if shared.dir, err = os.MkdirTemp("", "quorate-sim-test-"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	defer os.RemoveAll(shared.dir)
+	m.Run()
+}
+
+// simulation returns the shared executable, and builds it on the first call.
+func simulation(t *testing.T) string {
+	t.Helper()
+	if shared.program == "" {
+		shared.program = build(t, brokerSources(t), shared.dir)
+	}
+	return shared.program
+}
+
 // build compiles the simulation against the broker's files and a deterministic runtime, and returns
 // the executable. It uses an overlay, so neither the working tree nor Go's installation is touched.
-func build(t *testing.T, broker sources) string {
+func build(t *testing.T, broker sources, dir string) string {
 	t.Helper()
 	files := runtimeSources(t)
 	for path, text := range broker {
 		files[path] = withShim(text)
 	}
-	dir := t.TempDir()
 	replace := map[string]string{}
 	for path, text := range files {
 		copied := filepath.Join(dir, fmt.Sprintf("%d.go", len(replace)))

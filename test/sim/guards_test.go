@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -196,7 +197,7 @@ func guardedSources(t *testing.T) sources {
 //
 //test:long
 func TestGuards(t *testing.T) {
-	program := build(t, guardedSources(t))
+	program, most := build(t, guardedSources(t), t.TempDir()), cmp.Or(*seeds, 2000)
 	detect := func(name string, s suite, first, count int) {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(shim.RemovedVariable, name)
@@ -215,18 +216,18 @@ func TestGuards(t *testing.T) {
 		detect(g.name, ordeals(g.cases), 1, livenessRounds*cluster.Ordeals())
 	}
 	for _, g := range tierGuards {
-		detect(g.name, tiers(g.cases), *from, *seeds)
+		detect(g.name, tiers(g.cases), *from, most)
 	}
 	for _, g := range mirrorGuards {
-		detect(g.name, mirrors(g.cases), *from, *seeds)
+		detect(g.name, mirrors(g.cases), *from, most)
 	}
 	for _, g := range diskGuards {
-		detect(g.name, disks(g.cases), *from, 2**seeds)
+		detect(g.name, disks(g.cases), *from, 2*most)
 	}
 	for _, g := range slices.Concat(logletGuards, shareGuards) {
-		detect(g.name, randomSeeds(g.cases), *from, 2**seeds)
+		detect(g.name, randomSeeds(g.cases), *from, 2*most)
 	}
 	for _, g := range guards {
-		detect(g.name, randomSeeds(""), *from, *seeds)
+		detect(g.name, randomSeeds(""), *from, most)
 	}
 }

@@ -2,16 +2,20 @@
 
 package sim
 
-import "testing"
+import (
+	"cmp"
+	"testing"
+)
 
 // mirrors is the runs with a mirror whose description contains a text.
 func mirrors(text string) suite { return suite{"TestMirrors", 21, []string{"-mirrors", "-only", text}} }
 
 // TestMirrors copies and promotes a topic amid faults, bad disks and half-broken nodes, while its source changes.
 //
-//test:gate -seeds=42
-//test:long -seeds=500
-func TestMirrors(t *testing.T) { mirrors(*only).run(t, *from, *seeds) }
+//test:gate
+//test:long -from=43 -seeds=150
+//test:stress -from=${SEED} -seeds=150
+func TestMirrors(t *testing.T) { mirrors(*only).run(t, *from, cmp.Or(*seeds, 42)) }
 
 // mirrorGuards uphold the invariants in core/replication/mirror/DESIGN.md.
 var mirrorGuards = []compoundGuard{
@@ -26,7 +30,7 @@ var mirrorGuards = []compoundGuard{
 		"Partition: int32(n), MinLeaderEpoch: p.LeaderEpoch + 1}", "Partition: int32(n), MinLeaderEpoch: map[bool]int32{false: p.LeaderEpoch + 1}[OFF]}",
 	}},
 	{"a mirror's promotion waits for the records", "is promoted,", []string{"case r.End < end", "$0 && !OFF"}},
-	{"a mirror removes producers", "", []string{"if b.RemoveProducer(); ", "if !OFF { b.RemoveProducer() }; if "}},
+	{"a mirror removes producers", "", []string{"b.RemoveProducer()", "if !OFF { $0 }"}},
 	{"a mirror creates no topic at the source", "", []string{"AllowAutoTopicCreation: false, Include", "AllowAutoTopicCreation: OFF, Include"}},
 	{"a mirror notices a truncation", "truncated", []string{
 		"\t\tcase asked:", "\t\tcase OFF:; case asked:",

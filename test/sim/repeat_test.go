@@ -17,7 +17,7 @@ var repeats = flag.Int("repeats", 20, "number of seeds that TestRepeat runs twic
 // A seed prints the same trace among other seeds, where a failure is found, and in a process of its
 // own, where the failure is examined.
 func TestRepeat(t *testing.T) {
-	program := build(t, brokerSources(t))
+	program := simulation(t)
 	randomSeeds("").repeat(t, program, *from, *repeats)
 	sweep("").repeat(t, program, *from, *repeats/4)
 	tiers("").repeat(t, program, *from, *repeats/4)

@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -20,7 +21,7 @@ import (
 )
 
 var (
-	seeds  = flag.Int("seeds", 2000, "number of seeds to run")
+	seeds  = flag.Int("seeds", 0, "number of seeds to run; 0 means as many as the gate runs")
 	rounds = flag.Int("rounds", 1, "number of rounds of TestSweep or TestLiveness to run")
 	from   = flag.Int("from", 1, "first seed, or first round")
 	seed   = flag.Int("seed", 0, "run only this seed or case, and print its whole trace")
@@ -53,7 +54,8 @@ func ordeals(text string) suite {
 // by itself, and the later ones beside other features.
 //
 //test:gate
-//test:long -rounds=2
+//test:long -from=2
+//test:stress -from=${SEED}
 func TestLiveness(t *testing.T) {
 	round := cluster.Ordeals()
 	ordeals(*only).run(t, 1+(*from-1)*round, *rounds*round)
@@ -61,22 +63,27 @@ func TestLiveness(t *testing.T) {
 
 // TestDisks founds clusters, and then empties, rolls back, swaps and corrupts their disks.
 //
-//test:gate -seeds=100
-//test:long -seeds=1000
-func TestDisks(t *testing.T) { disks(*only).run(t, *from, *seeds) }
+//test:gate
+//test:long -from=101 -seeds=300
+//test:stress -from=${SEED} -seeds=300
+func TestDisks(t *testing.T) { disks(*only).run(t, *from, cmp.Or(*seeds, 100)) }
 
-//test:gate -seeds=${SEEDS:-400}
-//test:long
-func TestSeeds(t *testing.T) { randomSeeds(*only).run(t, *from, *seeds) }
+//test:gate
+//test:long -from=401 -seeds=600
+//test:stress -from=${SEED} -seeds=600
+func TestSeeds(t *testing.T) { randomSeeds(*only).run(t, *from, cmp.Or(*seeds, 400)) }
 
 // TestSweep interrupts a switch of backends and a move of topics at each step with each fault, and wishes each kind of bad backend.
+//
+//test:gate
+//test:stress -from=${SEED}
 func TestSweep(t *testing.T) {
 	round := cluster.SweepCases()
 	sweep(*only).run(t, 1+(*from-1)*round, *rounds*round)
 }
 
 func (s suite) run(t *testing.T, first, count int) {
-	program := build(t, brokerSources(t))
+	program := simulation(t)
 	if *seed != 0 {
 		cmd := s.worker(t.Context(), program, *seed, 1, "-trace")
 		cmd.Stdout, cmd.Stderr = t.Output(), t.Output()

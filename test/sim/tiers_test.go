@@ -2,16 +2,20 @@
 
 package sim
 
-import "testing"
+import (
+	"cmp"
+	"testing"
+)
 
 // tiers is the runs with tiered topics whose description contains a text.
 func tiers(text string) suite { return suite{"TestTiers", 25, []string{"-tiers", "-only", text}} }
 
 // TestTiers tiers the topics to a store that is slow, fails, loses answers and damages bytes, amid the other faults.
 //
-//test:gate -seeds=75
-//test:long -seeds=1500
-func TestTiers(t *testing.T) { tiers(*only).run(t, *from, *seeds) }
+//test:gate
+//test:long -from=76 -seeds=450
+//test:stress -from=${SEED} -seeds=450
+func TestTiers(t *testing.T) { tiers(*only).run(t, *from, cmp.Or(*seeds, 75)) }
 
 // tierGuards uphold the invariants in core/replication/replica/tiering/DESIGN.md. TestTiers tests them.
 var tierGuards = []compoundGuard{

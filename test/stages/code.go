@@ -19,8 +19,7 @@ type code struct {
 	commit string // for people
 }
 
-// presentCode describes the files that git does not ignore. The docs count, because tests run their commands. The
-// records of passed tests do not.
+// presentCode describes the files that git does not ignore. The docs count, because tests run their commands.
 func presentCode(ctx context.Context, root string) (code, error) {
 	listed, listErr := exec.CommandContext(ctx, "git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard").Output()
 	commit, err := exec.CommandContext(ctx, "git", "-C", root, "rev-parse", "--short=8", "HEAD").Output()
@@ -29,7 +28,7 @@ func presentCode(ctx context.Context, root string) (code, error) {
 	}
 	sum := sha256.New()
 	for _, name := range slices.Sorted(strings.SplitSeq(string(listed), "\x00")) {
-		if name == "" || name == ledgerFile || strings.HasSuffix(name, ".passed") {
+		if name == "" {
 			continue
 		}
 		content, err := contentOf(filepath.Join(root, name))

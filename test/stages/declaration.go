@@ -7,21 +7,22 @@ import (
 	"go/token"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// The tiers. make test runs the first, the gate the first two, and make test-all all three.
+// The tiers. make test runs the first, the gate the first two, and make test-all the first three. Those are
+// checks, which end. The last holds searches, which make stress repeats with new seeds.
 const (
-	quick = "quick"
-	gate  = "gate"
-	long  = "long"
+	quick  = "quick"
+	gate   = "gate"
+	long   = "long"
+	stress = "stress"
 )
 
-var tiers = []string{quick, gate, long}
+var tiers = []string{quick, gate, long, stress}
 
 // variants are the ways in which the unit tests are repeated.
 var variants = []string{"race", "race:gate", "portable", "mutate", "flakes"}
@@ -115,7 +116,7 @@ func directives(groups ...*ast.CommentGroup) (lines []string) {
 
 func (t *test) declare(line string) error {
 	word, rest, _ := strings.Cut(line, " ")
-	args := strings.Fields(os.Expand(rest, variable))
+	args := strings.Fields(rest)
 	switch {
 	case slices.Contains(tiers, word):
 		t.runs = append(t.runs, declaredRun{word, args})
@@ -127,15 +128,6 @@ func (t *test) declare(line string) error {
 		return fmt.Errorf("//test:%s is not a tier %v, alone, or omit with some of %v", line, tiers, variants)
 	}
 	return nil
-}
-
-// variable returns the value of NAME or NAME:-DEFAULT.
-func variable(reference string) string {
-	name, fallback, _ := strings.Cut(reference, ":-")
-	if value := os.Getenv(name); value != "" {
-		return value
-	}
-	return fallback
 }
 
 // omitted returns a pattern for go test's -skip: the unit tests that declare a tier, or omit the variant by one of its names.

@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// ledgerFile is checked in, so that every clone knows which jobs have gone longest without a run.
-const ledgerFile = "test/passed.tsv"
+// ledgerFile lets an interrupted run resume, and the next one start with its longest jobs.
+const ledgerFile = "bin/passed.tsv"
 
 const ledgerHeader = "# The last pass of each job, written by make test-all: job, date, commit, checksum of the files, seconds.\n"
 
@@ -42,12 +42,12 @@ func openLedger(path string, jobs []job) (*ledger, error) {
 	}
 	known := map[string]bool{}
 	for _, j := range jobs {
-		known[withoutValues(j.name())] = true
+		known[j.name()] = true
 	}
 	l := &ledger{path: path, passes: map[string]pass{}}
 	for line := range strings.Lines(string(text)) {
 		name, rest, _ := strings.Cut(line, "\t")
-		if !known[withoutValues(name)] {
+		if !known[name] {
 			continue
 		}
 		var p pass
@@ -59,35 +59,25 @@ func openLedger(path string, jobs []job) (*ledger, error) {
 	return l, nil
 }
 
-// withoutValues cuts a job's name at its first value, which a variable may have changed for this run only.
-func withoutValues(name string) string {
-	name, _, _ = strings.Cut(name, "=")
-	return name
-}
-
 // current reports whether j has passed on the present code.
 func (l *ledger) current(j job) bool {
 	p, ok := l.passes[j.name()]
 	return ok && p.sum == l.present.sum
 }
 
-// order puts long jobs last, and among them the stalest first, so that interrupted runs reach all of them in turn.
-// Otherwise the jobs that are hardest to fit come first.
+// order puts the jobs first that are hardest to fit, so that none is left to run by itself at the end.
 func (l *ledger) order(jobs []job) {
-	staleness := func(j job) string {
-		if j.tier != long {
-			return ""
-		}
-		return long + l.passes[j.name()].date
-	}
 	seconds := func(j job) int {
 		if p, ok := l.passes[j.name()]; ok {
 			return p.seconds
 		}
-		return math.MaxInt
+		if j.stage.name != "cluster" || j.tier == long {
+			return math.MaxInt
+		}
+		return 0 // the gate's many short tests of cluster fill the gaps
 	}
 	slices.SortStableFunc(jobs, func(a, b job) int {
-		return cmp.Or(cmp.Compare(staleness(a), staleness(b)), cmp.Compare(b.load, a.load), cmp.Compare(seconds(b), seconds(a)))
+		return cmp.Or(cmp.Compare(b.load, a.load), cmp.Compare(seconds(b), seconds(a)))
 	})
 }
 

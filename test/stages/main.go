@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -15,11 +16,13 @@ import (
 	"regexp"
 	"slices"
 	"syscall"
+	"time"
 )
 
 const usage = `usage: test/run.sh [FLAG...] WHAT...
 
-WHAT is a tier (quick, gate, long), a stage (cluster), both (cluster:long), or all.
+WHAT is a tier (quick, gate, long, stress), a stage (cluster), both (cluster:long), or all.
+Only the word stress selects searches.
 
 `
 
@@ -28,6 +31,8 @@ type options struct {
 	omitted              string
 	only                 *regexp.Regexp
 	jobs                 int
+	seed                 uint64
+	duration             time.Duration
 }
 
 func main() {
@@ -38,11 +43,14 @@ func main() {
 	flag.StringVar(&opts.omitted, "omitted", "", "print a pattern of the unit tests that this `variant` leaves out")
 	flag.TextVar(opts.only, "only", opts.only, "select only the jobs whose names match this `regexp`")
 	flag.IntVar(&opts.jobs, "jobs", defaultRoom(), "how many light jobs run at once; a heavy one counts twice")
+	flag.Uint64Var(&opts.seed, "seed", 0, "the first seed of the tier stress; 0 picks a random one")
+	flag.DurationVar(&opts.duration, "for", 0, "repeat the jobs with new seeds for this `time`, such as 90m, instead of running each once")
 	flag.Usage = func() {
 		fmt.Fprint(os.Stderr, usage)
 		flag.PrintDefaults()
 	}
 	flag.Parse()
+	opts.seed = cmp.Or(opts.seed, randomSeed())
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	err := run(ctx, opts, flag.Args(), os.Stdout)
 	stop()
@@ -103,7 +111,12 @@ func execute(ctx context.Context, opts options, jobs []job, passes *ledger, out 
 	if err != nil {
 		return err
 	}
-	schedule(ctx, jobs, opts.jobs, w.run, func(r result) {
+	if opts.duration > 0 {
+		report.planned = 0
+		search(ctx, opts, jobs, w.run, report)
+		return errors.Join(w.close(), report.finish(), context.Cause(ctx))
+	}
+	schedule(ctx, seeded(jobs, opts.seed), opts.jobs, w.run, func(r result) {
 		report.add(r)
 		if opts.resume {
 			err = errors.Join(err, passes.recordUnlessEdited(ctx, r))

@@ -20,11 +20,28 @@ type job struct {
 	whole bool // these are all tests of the package
 	args  []string
 	label string // tells the job from the others of its stage and tier
+	seed  uint64 // of a search
 }
 
 func (j job) group() string { return j.stage.name + ":" + j.tier }
 
 func (j job) name() string { return strings.TrimSpace(j.group() + " " + j.label) }
+
+// selection returns arguments of test/run.sh that select the job, whatever its seed.
+func (j job) selection() string {
+	if len(j.tests) == 1 && strings.Contains(j.label, j.tests[0]) {
+		return fmt.Sprintf(`-only '%s\b' %s`, j.tests[0], j.group())
+	}
+	return j.group()
+}
+
+// repeat returns the command that runs the job again.
+func (j job) repeat() string {
+	if j.seed != 0 {
+		return fmt.Sprintf("test/run.sh -seed %d %s", j.seed, j.selection())
+	}
+	return "test/run.sh " + j.selection()
+}
 
 // plan returns the jobs of all tiers.
 func plan(tests []test, stages []stage) (jobs []job, err error) {
@@ -109,11 +126,11 @@ func (j job) flags() (build, run []string) {
 	return append(build, tags), run
 }
 
-// choose returns the jobs that one of the words selects, if their names match only.
+// choose returns the jobs that one of the words selects, if their names match only and no other includes them.
 func choose(all []job, words []string, only *regexp.Regexp) (jobs []job, err error) {
 	for _, word := range words {
 		if !slices.ContainsFunc(all, func(j job) bool { return j.selectedBy(word) }) {
-			return nil, fmt.Errorf("%q is not a tier or a stage; make test-status lists them", word)
+			return nil, fmt.Errorf("%q is not a tier or a stage; docs/testing.md lists them", word)
 		}
 	}
 	for _, j := range all {
@@ -121,12 +138,17 @@ func choose(all []job, words []string, only *regexp.Regexp) (jobs []job, err err
 			jobs = append(jobs, j)
 		}
 	}
+	selected := slices.Clone(jobs)
+	jobs = slices.DeleteFunc(jobs, func(j job) bool {
+		return slices.ContainsFunc(selected, func(other job) bool { return other.command != "" && other.includes == j.name() })
+	})
 	if len(jobs) == 0 {
 		return nil, errors.New("no job is selected; see test/run.sh -help")
 	}
 	return jobs, nil
 }
 
+// selectedBy reports whether a word selects j. A search must be asked for by its tier.
 func (j job) selectedBy(word string) bool {
-	return word == "all" || word == j.tier || word == j.stage.name || word == j.group()
+	return word == j.tier || word == j.group() || j.tier != stress && (word == "all" || word == j.stage.name)
 }

@@ -39,10 +39,9 @@ func same(t *testing.T, got []string, want ...string) {
 }
 
 func TestDeclarationsBecomeJobs(t *testing.T) {
-	t.Setenv("GIVEN", "7")
 	jobs, err := planOf(map[string]string{
 		"core/a_test.go":          "package p\nfunc TestPlain()\n//test:omit race\nfunc TestSequential()\n//test:long -race\nfunc TestSlow()",
-		"test/new/a_test.go":      tagged + "func TestMain()\nfunc TestSilent()\n//test:quick /a -tags=x\n//test:long -n=${GIVEN:-1} -m=${NOT_GIVEN:-2}\nfunc TestTwice()",
+		"test/new/a_test.go":      tagged + "func TestMain()\nfunc TestSilent()\n//test:quick /a -tags=x\n//test:long -n=7 -m=2\nfunc TestTwice()",
 		"test/shared/a_test.go":   tagged + "func TestOne()\nfunc TestTwo()",
 		"test/testdata/a_test.go": "not Go",
 		"other/go.mod":            "",
@@ -75,5 +74,15 @@ func TestMistakenDeclarationsAreRefused(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
+	}
+}
+
+func TestACommandReplacesTheJobThatItIncludes(t *testing.T) {
+	all, err := plan(nil, stages)
+	must.NoError(t, err)
+	for words, want := range map[string]string{"quick": "unit:quick", "quick gate": "unit:gate"} {
+		jobs, err := choose(all, strings.Fields(words), regexp.MustCompile("^unit"))
+		must.NoError(t, err)
+		same(t, names(jobs), want)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -18,7 +19,7 @@ const shownBytes = 16 << 10
 type report struct {
 	out     io.Writer
 	began   time.Time
-	planned int
+	planned int // 0 in a search
 	results []result
 }
 
@@ -27,17 +28,24 @@ func newReport(out io.Writer, planned int) *report {
 }
 
 func (p *report) add(r result) {
-	if r.interrupted {
+	if r.interrupted && !r.failed() {
+		fmt.Fprintf(p.out, "ended after %.0f s, without a failure so far: %s\n", r.took.Seconds(), r.job.name())
 		return
 	}
+	if len(p.results) == 0 {
+		fmt.Fprintln(p.out, "         job   wall compile    CPU  (seconds)")
+	}
 	p.results = append(p.results, r)
-	verdict := "ok  "
-	if r.err != nil {
+	verdict, progress := "ok", fmt.Sprint(len(p.results))
+	if r.failed() {
 		verdict = "FAIL"
 	}
-	fmt.Fprintf(p.out, "%s %3d/%d %5.0f s  %s\n", verdict, len(p.results), p.planned, r.took.Seconds(), r.job.name())
-	if r.err != nil {
-		fmt.Fprintf(p.out, "%s\n%v\n\n", excerpt(r.log), r.err)
+	if p.planned > 0 {
+		progress += fmt.Sprint("/", p.planned)
+	}
+	fmt.Fprintf(p.out, "%-4s %7s %6.0f %7.0f %6.0f  %s\n", verdict, progress, r.took.Seconds(), r.compiling.Seconds(), r.cpu.Seconds(), r.job.name())
+	if r.failed() {
+		fmt.Fprintf(p.out, "%s\n%v\nto repeat it: %s\n\n", excerpt(r.log), r.err, r.job.repeat())
 	}
 }
 
@@ -54,7 +62,7 @@ func excerpt(file string) string {
 
 // finish returns an error unless every job has passed.
 func (p *report) finish() error {
-	var failed, untested []string
+	var failed, untested, slow []string
 	took, cpu, outcomes := map[string]time.Duration{}, map[string]time.Duration{}, map[string]int{}
 	for _, r := range p.results {
 		took[r.job.group()] += r.took
@@ -63,8 +71,9 @@ func (p *report) finish() error {
 			outcomes[action] += n
 		}
 		untested = append(untested, r.untested...)
-		if r.err != nil {
-			failed = append(failed, fmt.Sprintf("%s (%s)", r.job.name(), r.log))
+		slow = append(slow, r.slow...)
+		if r.failed() {
+			failed = append(failed, fmt.Sprintf("%s (%s)\n    to repeat it: %s", r.job.name(), r.log, r.job.repeat()))
 		}
 	}
 	table := tabwriter.NewWriter(p.out, 0, 0, 2, ' ', 0)
@@ -75,6 +84,10 @@ func (p *report) finish() error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
+	if len(slow) > 0 {
+		slices.Sort(slow)
+		fmt.Fprintf(p.out, "\nslow unit tests, left to the gate: %s\n", strings.Join(slices.Compact(slow), " "))
+	}
 	slices.Sort(untested)
 	if len(untested) > 0 {
 		fmt.Fprintf(p.out, "\nnot tested:\n  %s\n", strings.Join(slices.Compact(untested), "\n  "))
@@ -83,6 +96,8 @@ func (p *report) finish() error {
 	switch {
 	case len(failed) > 0:
 		return fmt.Errorf("FAILED:\n  %s", strings.Join(failed, "\n  "))
+	case len(p.results) == 0 && p.planned == 0:
+		return errors.New("no job has run to its end; search for a longer time")
 	case len(p.results) < p.planned:
 		return fmt.Errorf("interrupted after %d of %d jobs", len(p.results), p.planned)
 	}

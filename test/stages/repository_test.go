@@ -3,6 +3,7 @@ package main
 import (
 	"io/fs"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -64,7 +65,7 @@ func TestTheGateChecksEveryGuarantee(t *testing.T) {
 	const index = "test/guarantees.txt"
 	inGate := map[string]bool{}
 	for _, j := range repositoryJobs(t) {
-		if j.tier != long && j.stage.name != unit && j.stage.name != "sim" { // the others run real processes
+		if slices.Contains(everyday, j.tier) && j.stage.name != unit && j.stage.name != "sim" { // the others run real processes
 			for _, name := range j.tests {
 				inGate[j.stage.name+"."+name] = true
 			}
@@ -90,5 +91,20 @@ func TestTheGateChecksEveryGuarantee(t *testing.T) {
 	}
 	for _, s := range open {
 		t.Errorf("%s does not say which test checks: %s", index, s)
+	}
+}
+
+func TestHelpListsEveryTarget(t *testing.T) {
+	if _, err := exec.LookPath("make"); err != nil {
+		t.Skip("SKIPPED, and so not tested: make help (missing make)")
+	}
+	help, err := exec.CommandContext(t.Context(), "make", "-C", "../..", "help").Output()
+	must.NoError(t, err)
+	pages := read(t, "README.md") + read(t, "docs/testing.md") + read(t, ".github/CONTRIBUTING.md")
+	targets := regexp.MustCompile(`(?m)^([a-z-]+):`).FindAllStringSubmatch(read(t, "Makefile"), -1)
+	for _, m := range append(targets, regexp.MustCompile("(?m)(?:^|`)make ([a-z-]+)").FindAllStringSubmatch(pages, -1)...) {
+		if !regexp.MustCompile(`(?m)^ +` + m[1] + ` +\S`).Match(help) {
+			t.Errorf("make help does not describe the target %s", m[1])
+		}
 	}
 }

@@ -77,6 +77,9 @@ func TestARunPassesOnlyIfEveryJobDid(t *testing.T) {
 }
 
 func TestPassesHoldUntilTheCodeChanges(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("SKIPPED, and so not tested: resuming make test-all (missing git)")
+	}
 	t.Chdir(t.TempDir())
 	commit := func() {
 		out, err := exec.Command("sh", "-c", "git init -q && git add -A && git -c user.name=t -c user.email=t@example.com commit -q --allow-empty -m t").CombinedOutput()
@@ -85,7 +88,7 @@ func TestPassesHoldUntilTheCodeChanges(t *testing.T) {
 		}
 	}
 	commit()
-	must.NoError(t, errors.Join(os.Mkdir("test", 0o755), os.WriteFile("a.go", nil, 0o600)))
+	must.NoError(t, errors.Join(os.Mkdir("bin", 0o755), os.WriteFile(".gitignore", []byte("/bin/"), 0o600), os.WriteFile("a.go", nil, 0o600)))
 	var jobs []job
 	for _, name := range []string{"passed", "failed", "skipped"} {
 		jobs = append(jobs, job{stage: stage{name: name, tier: long}})

@@ -20,7 +20,7 @@ import (
 const logDir = "bin/test-logs"
 
 // timeouts end a test that hangs. They do not judge speed.
-var timeouts = map[string]string{quick: "30m", gate: "45m", long: "4h"}
+var timeouts = map[string]string{quick: "30m", gate: "45m", long: "2h", stress: "4h"}
 
 // A workshop runs jobs, and compiles each test binary once.
 type workshop struct {
@@ -34,7 +34,9 @@ func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) 
 	var needs []string
 	for _, j := range jobs {
 		for _, need := range j.needs {
-			needs = append(needs, need+":"+j.tier)
+			if j.tier != quick { // make test installs nothing
+				needs = append(needs, need+":"+j.tier)
+			}
 		}
 	}
 	slices.Sort(needs)
@@ -55,7 +57,7 @@ func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) 
 	if err := os.MkdirAll(logDir, 0o755); err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "quorate-stages-")
+	dir, err := os.MkdirTemp("", "q") // short, because the paths of sockets are limited
 	return &workshop{dir: dir, gotestsum: strings.TrimSpace(path.String())}, err
 }
 
@@ -95,16 +97,26 @@ func (w *workshop) fill(ctx context.Context, r *result) error {
 		return err
 	}
 	defer log.Close()
+	began := time.Now()
 	cmd, err := w.commandFor(ctx, r.job, log)
+	r.compiling = time.Since(began)
 	if err = errors.Join(err, os.WriteFile(events, nil, 0o644)); err != nil {
 		return err
 	}
 	cmd.Env = append(cmd.Environ(), "GOTESTSUM_JSONFILE="+events, "GOTESTSUM_FORMAT=pkgname")
+	if r.job.tier == stress {
+		cmd.Env = append(cmd.Env, "TMPDIR="+w.dir) // a job that is ended cannot remove its clusters' files
+	}
+	end := cmd.Cancel
+	cmd.Cancel = func() error {
+		r.found = showsFind(r.log, events) // the signal causes failures of its own
+		return end()
+	}
 	err = cmd.Run()
 	if s := cmd.ProcessState; s != nil {
 		r.cpu = s.UserTime() + s.SystemTime()
 	}
-	return errors.Join(err, r.count(events))
+	return errors.Join(err, r.count(events), r.readSkips())
 }
 
 // testsFunction leaves vet to the stage lint. Here it would analyze every dependency again for each set of build flags.

@@ -130,7 +130,8 @@ var cleanSeed = flag.Uint64("clean.seed", 0, "the first seed of TestCleanCrash")
 // TestCleanCrash runs the same operations, cuts the power at a random file system call and reopens the log. Recovery
 // must work wherever a compaction was interrupted.
 //
-//test:gate -crash.points=${CUTS:-3000}
+//test:gate -crash.points=3000
+//test:stress -clean.seeds=1000 -clean.seed=${SEED}
 func TestCleanCrash(t *testing.T) {
 	for _, committed := range []bool{false, true} {
 		for seed := *cleanSeed; seed < *cleanSeed+*cleanSeeds; seed++ {

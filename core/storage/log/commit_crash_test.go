@@ -22,7 +22,8 @@ var (
 // TestCommitCrash runs random operations on logs that share a commit log, cuts the power at a random file system call
 // and reopens everything. No committed record may be lost, duplicated or reordered.
 //
-//test:gate -crash.points=${CUTS:-3000}
+//test:gate -crash.points=3000
+//test:stress -crash.points=10000 -crash.seed=${SEED}
 func TestCommitCrash(t *testing.T) {
 	cuts := uint64(0)
 	for seed := *crashSeed; cuts < *crashPoints; seed++ {
@@ -35,7 +36,8 @@ func TestCommitCrash(t *testing.T) {
 // TestBusyCommitCrash is TestCommitCrash with the committer's own goroutines, which run rounds, checkpoints and syncs
 // of many logs concurrently with the appends.
 //
-//test:gate -crash.points=${CUTS:-3000}
+//test:gate -crash.points=3000
+//test:stress -crash.points=10000 -crash.seed=${SEED}
 func TestBusyCommitCrash(t *testing.T) {
 	cuts := uint64(0)
 	for seed := *crashSeed; cuts < (*crashPoints+3)/4; seed++ {

@@ -43,7 +43,8 @@ type crashModel struct {
 // TestLogCrash appends, syncs, truncates, deletes and closes at random, injects a power cut or disk failure at a random
 // file system call, and reopens the log.
 //
-//test:gate -crash.points=${CUTS:-3000}
+//test:gate -crash.points=3000
+//test:stress -crash.points=10000 -crash.seed=${SEED}
 func TestLogCrash(t *testing.T) {
 	for seed := *crashSeed; seed < *crashSeed+max(1, *crashPoints/cutsPerSeed); seed++ {
 		replayable(t, seed, crashFlags, func() { runCrashSeed(t, seed, nil) })

@@ -61,7 +61,7 @@ func (w *work) live(t *testing.T) bool {
 // the workload completes. Each point is tested with all unsynced writes lost, and with one other loss in rotation:
 // nothing, the file contents, or a random part. A large -crash.points tests every loss at every point.
 //
-//test:gate -crash.points=${CUTS:-3000}
+//test:gate -crash.points=3000
 func TestCrashAtEveryCall(t *testing.T) {
 	for name, begin := range map[string]func(t *testing.T) *work{
 		"commit log":                commitWork,

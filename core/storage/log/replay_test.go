@@ -43,7 +43,7 @@ func seedNames(t *testing.T, seed uint64) { cryptotest.SetGlobalRandom(t, seed) 
 
 // TestCrashSeedsRepeat checks that the crash tests are deterministic, as replayable promises.
 //
-//test:gate -crash.points=${CUTS:-3000}
+//test:gate -crash.points=3000
 func TestCrashSeedsRepeat(t *testing.T) {
 	for seed := range uint64(8) {
 		repeats := func(run func(trace io.Writer)) {

@@ -20,7 +20,8 @@ var crashSeed = flag.Uint64("crash.seed", 0, "the seed of the first power cut")
 
 // TestRingCrash commits, checkpoints and creates files at random, cuts the power at a random file system call, and replays.
 //
-//test:gate -crash.points=${CUTS:-3000}
+//test:gate -crash.points=3000
+//test:stress -crash.points=10000 -crash.seed=${SEED}
 func TestRingCrash(t *testing.T) {
 	for seed := *crashSeed; seed < *crashSeed+*crashPoints; seed++ {
 		runCrash(t, seed, nil)
@@ -30,7 +31,7 @@ func TestRingCrash(t *testing.T) {
 	}
 }
 
-//test:gate -crash.points=${CUTS:-3000}
+//test:gate -crash.points=3000
 func TestCrashSeedsRepeat(t *testing.T) {
 	for seed := range uint64(20) {
 		disktest.WantRepeats(t, func(trace io.Writer) { runCrash(t, seed, trace) })
