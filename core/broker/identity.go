@@ -46,7 +46,7 @@ func (b *Broker) keepIdentity(ctx context.Context) error {
 			p.Backend = g.Backend
 		}
 		p.Leadership, p.Elected = b.consensus.LeaderFor(consensus.Metadata)
-		p.Image, p.Members, p.Stamp = b.images.Current(), b.roster.Members().Members, b.replicas.Stamp()
+		p.Image, p.Members, p.Stamp = b.images.Current(), b.roster.Members().Members, b.replicas.DiskEpoch()
 		return p
 	})
 }

@@ -155,7 +155,7 @@ func (b *Broker) leave(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.cfg.LeaveTimeout)
 	defer cancel()
-	b.replicas.RaiseStamp()
+	b.replicas.RaiseDiskEpoch()
 	if err := b.registration.Load().Leave(ctx); err != nil {
 		b.log.Warn("stopped without transferring leadership", "component", "broker", "error", err)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/observer"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
 // observe describes a node without a replica to its broker.
@@ -43,7 +43,7 @@ func (b *backends) enter(incarnation string, hasPartitions bool) error {
 	}
 	if hasPartitions {
 		b.log.Warn("the cluster was recovered or restored; keeping any partitions that its metadata lacks", "component", "observer", "incarnation", incarnation)
-		if err := replica.KeepStrays(b.dir.Path); err != nil {
+		if err := logdir.KeepStrays(b.dir.Path); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
 )
 
@@ -53,10 +54,10 @@ func CurrentSpec(cfg configs.Config) (host.Spec, chain.Generation, error) {
 	return spec, g, err
 }
 
-// ReplayCommitLog is [replica.ReplayCommitLog] for a stopped node whose data directory the caller has
+// ReplayCommitLog is [logdir.ReplayCommitLog] for a stopped node whose data directory the caller has
 // locked.
 func ReplayCommitLog(cfg configs.Config, unsafeTruncate bool, log *slog.Logger, images ...*metadata.Image) error {
-	return replica.ReplayCommitLog(stoppedReplicas(cfg, unsafeTruncate), log, images...)
+	return logdir.ReplayCommitLog(stoppedReplicas(cfg, unsafeTruncate).DirConfig(), log, images...)
 }
 
 func stoppedReplicas(cfg configs.Config, unsafeTruncate bool) replica.Config {

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/replica"
 )
@@ -53,7 +54,7 @@ func (t *TopicLogs) Replay(cfg configs.Config, unsafeTruncate bool) error {
 }
 
 // Read passes every batch to sink. It skips a damaged log, because the other members may have its records.
-func (t *TopicLogs) Read(sink replica.Sink) error {
+func (t *TopicLogs) Read(sink logdir.Sink) error {
 	backends, err := datadir.TopicBackendsOf(t.DataDir)
 	if err != nil {
 		return err

@@ -29,6 +29,8 @@ func TestImports(t *testing.T) {
 		{"core/replication/replica", "core/storage/wal", false, ""},
 		{"core/storage/wal", "core/replication/replica", false, "core/replication is above core/storage"},
 		{"core/storage/wal", "core/replication/replica", true, ""},
+		{"core/replication/replica", "core/replication/logdir", false, ""},
+		{"core/replication/logdir", "core/replication/replica", true, "how its partition is replicated"},
 		{"core/view/health", "core/cluster/acl", false, "above"},
 		{"core/broker", "core/kafka/api", false, ""},
 		{"core/kafka/api", "core/broker", false, "above"},

@@ -30,6 +30,9 @@ var rules = []rule{{
 	from: paths{"core/kafka"}, to: paths{"core/storage/log", "core/storage/wal", "!core/storage/log/"},
 	because: "package replica decides on leadership, epochs and acknowledgements, and a handler must not bypass it",
 }, {
+	from: paths{"core/replication/logdir"}, to: paths{"core/replication", "!core/replication/logdir"}, tests: true,
+	because: "what becomes of a directory must not depend on how its partition is replicated, and stopped brokers need it too",
+}, {
 	from: paths{"core/storage", "core/cluster/metadata"}, to: paths{"github.com/twmb/franz-go/pkg/kmsg"},
 	because: "stored data must not depend on the shape of a request",
 }, {

@@ -123,8 +123,8 @@ var diskGuards = []compoundGuard{
 	{"committed records are set aside before a truncation", "two replicas", []string{`case reason == "" || s.from >= s.end`, "$0 || OFF"}},
 	// Elections look at the logs.
 	{"an election compares the logs", "a partition is", []string{"case !comparesLogs(e.draft.delta, p):", "case !comparesLogs(e.draft.delta, p) || OFF:"}},
-	{"a replica reports that it has lost records", "a partition is removed", []string{"if doubt > d.open[key]", "$0 && !OFF"}},
-	{"an unsynced tail needs proof", "unsynced records", []string{"func (l *leadership) syncsLazily() bool {", "$0 if OFF { return false };", "if p.log.End() >= had", "$0 || OFF"}},
+	{"a replica reports that it has lost records", "a partition is removed", []string{"if risk > r.open[id]", "$0 && !OFF"}},
+	{"an unsynced tail needs proof", "unsynced records", []string{"func (l *leadership) syncsLazily() bool {", "$0 if OFF { return false };", "if l.Log.End() >= had", "$0 || OFF"}},
 	{"eligible replicas lead", "a disk dies", []string{"elr = without(p.Candidates(), rec.ISR)", "if !OFF { $0 }"}},
 	// Every way out of a loglet keeps what the backend committed.
 	{"a member without the partition does not hold its seal", "a partition is removed, with moves", []string{"case p.unable(slot):", "case p.unable(slot) && !OFF:"}},

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/inspect"
 	"github.com/quorate/quorate/core/view/failure"
@@ -149,7 +149,7 @@ func dumpsWithin(dir string) (dumps []dump, err error) {
 		}
 	}
 	if len(dumps) > 0 {
-		dumps = append(dumps, dump{dir, func(w io.Writer, opts inspect.Options) error { return replica.DumpHighWatermarks(w, dir, opts) }})
+		dumps = append(dumps, dump{dir, func(w io.Writer, opts inspect.Options) error { return logdir.DumpHighWatermarks(w, dir, opts) }})
 	}
 	return dumps, nil
 }

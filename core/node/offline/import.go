@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -178,7 +178,7 @@ func sameBackendError(cfg configs.Config) error {
 
 // refuseStrays rejects metadata that would make the node lose track of records at startup.
 func refuseStrays(cfg configs.Config, file string, img *metadata.Image) error {
-	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, img)
+	strays, err := logdir.Strays(cfg.Node.DataDir, cfg.Node.ID, img)
 	if err != nil {
 		return fmt.Errorf("look for partitions that %s lacks: %w", file, err)
 	}
@@ -201,7 +201,7 @@ of %s first`, cfg.Node.DataDir)
 const maxNamed = 20
 
 // strayLines describes up to maxNamed partitions, one per line.
-func strayLines(strays []replica.Stray, file string) []string {
+func strayLines(strays []logdir.Stray, file string) []string {
 	var lines []string
 	for _, s := range strays[:min(len(strays), maxNamed)] {
 		lines = append(lines, fmt.Sprintf("%s, topic id %s, %d bytes: %s %s", s, s.TopicID, s.Bytes, file, s.Why))

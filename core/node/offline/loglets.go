@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
@@ -87,8 +87,8 @@ func refuseUnknownBackends(cfg configs.Config, file string, img *metadata.Image,
 
 // surveyCopies returns the partitions of the nodes that keep their data, as they will be once each node has replayed its
 // logs, and the logs that cannot be read. It leaves their files untouched, and works in the data directory of cfg.
-func (o Runner) surveyCopies(ctx context.Context, cfg configs.Config, img *metadata.Image, keeping []survivor) (copies map[int32][]replica.Copy, unread map[int32][]string, err error) {
-	copies, unread = map[int32][]replica.Copy{}, map[int32][]string{}
+func (o Runner) surveyCopies(ctx context.Context, cfg configs.Config, img *metadata.Image, keeping []survivor) (copies map[int32][]logdir.Copy, unread map[int32][]string, err error) {
+	copies, unread = map[int32][]logdir.Copy{}, map[int32][]string{}
 	for _, s := range keeping {
 		var made []string
 		logs := o.topicLogs(s.dir, img)
@@ -101,7 +101,7 @@ func (o Runner) surveyCopies(ctx context.Context, cfg configs.Config, img *metad
 			}
 			return tmp, err
 		}
-		copies[s.node], err = replica.CopiesAfterReplay(s.dir, o.Log, logs.Read, img)
+		copies[s.node], err = logdir.CopiesAfterReplay(s.dir, o.Log, logs.Read, img)
 		for _, tmp := range made {
 			err = errors.Join(err, os.RemoveAll(tmp))
 		}

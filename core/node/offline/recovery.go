@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/restore"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
 // Recovery starts a new metadata log from what is left after the loss of a majority. This node is its only voter.
@@ -67,13 +67,13 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	best := furthest(found)
 	report := newRecoveryReport(cfg, found, observers, best)
 	report.Archive = r.Archive
-	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, best.image)
+	strays, err := logdir.Strays(cfg.Node.DataDir, cfg.Node.ID, best.image)
 	if err != nil {
 		return nil, refused(err)
 	}
 	report.Unknown = strayNames(strays)
 	for _, o := range observers {
-		strays, err := replica.Strays(o.dir, o.node, best.image)
+		strays, err := logdir.Strays(o.dir, o.node, best.image)
 		if err != nil {
 			return nil, refused(err)
 		}
@@ -104,7 +104,7 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 }
 
 // discardedNodes returns the other members of the metadata log. Unlike observers, they can return only with empty disks.
-func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]replica.Copy) ([]int32, error) {
+func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]logdir.Copy) ([]int32, error) {
 	nodes, err := identity.LastMembers(cfg.Node.DataDir)
 	if len(nodes) == 0 {
 		nodes = membership.Founders(cfg.Cluster.Peers)
@@ -119,7 +119,7 @@ func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]re
 }
 
 // recovered returns the image that the new log starts with.
-func recovered(img *metadata.Image, copies map[int32][]replica.Copy, discarded []int32) (*metadata.Image, error) {
+func recovered(img *metadata.Image, copies map[int32][]logdir.Copy, discarded []int32) (*metadata.Image, error) {
 	img, err := restore.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
 	if err != nil {
 		return nil, refused(err)
@@ -195,14 +195,14 @@ func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 
 // keepUnknown makes sure that the partitions that img lacks are complete, and that no start removes them.
 func keepUnknown(cfg configs.Config, img *metadata.Image, log *slog.Logger) error {
-	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, img)
+	strays, err := logdir.Strays(cfg.Node.DataDir, cfg.Node.ID, img)
 	if err != nil || len(strays) == 0 {
 		return err
 	}
 	if err := node.ReplayCommitLog(cfg, false, log, img); err != nil {
 		log.Warn("cannot replay the commit log; partitions that the metadata lacks may be missing their last records", "error", err)
 	}
-	return replica.Disown(cfg.Node.DataDir, cfg.Node.ID, img)
+	return logdir.Disown(cfg.Node.DataDir, cfg.Node.ID, img)
 }
 
 // newIncarnation names the cluster's incarnation after a recovery.

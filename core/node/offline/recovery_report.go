@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/configs"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
 // RecoveryReport describes what a recovery would do and what it would lose.
@@ -108,7 +108,7 @@ func (r *RecoveryReport) addPartitions(img *metadata.Image, alive []int32) {
 }
 
 // strayNames returns the sorted partition names for a recovery report.
-func strayNames(strays []replica.Stray) []string {
+func strayNames(strays []logdir.Stray) []string {
 	names := []string{}
 	for _, s := range strays {
 		names = append(names, s.String())

@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/outfile"
 	"github.com/quorate/quorate/core/node/restore"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/view/phrase"
 )
@@ -313,7 +313,7 @@ func (r *restoration) survey() (restore.Survey, error) {
 		s.Metadata = b.Bytes()
 	}
 	var err error
-	s.Copies, err = replica.Copies(r.dir.Path, r.images()...)
+	s.Copies, err = logdir.Copies(r.dir.Path, r.images()...)
 	return s, err
 }
 
@@ -342,7 +342,7 @@ func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan 
 			return fmt.Errorf("save the present metadata: %w", err)
 		}
 	}
-	if err := replica.Disown(r.dir.Path, r.cfg.Node.ID, plan.Image); err != nil {
+	if err := logdir.Disown(r.dir.Path, r.cfg.Node.ID, plan.Image); err != nil {
 		return err
 	}
 	if err := r.dir.Prepare(s); err != nil {

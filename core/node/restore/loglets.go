@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
 // LeaveLoglets returns the image for a recovery, with every partition on in-sync replicas. copies are those of the
 // nodes that keep their data. The members of a loglet apply its entries at their own pace, so only the furthest of
 // them are in sync afterwards. If none of these nodes kept up, the partition waits for a member that did.
-func LeaveLoglets(img *metadata.Image, copies map[int32][]replica.Copy) *metadata.Image {
+func LeaveLoglets(img *metadata.Image, copies map[int32][]logdir.Copy) *metadata.Image {
 	own := replicasIn(img, copies)
 	return img.WithoutLoglets(func(topic metadata.UUID, n int32, p *metadata.Partition) []int32 {
 		found := candidates(own[partitionID{topic, n}], p.Replicas)
@@ -25,7 +25,7 @@ func LeaveLoglets(img *metadata.Image, copies map[int32][]replica.Copy) *metadat
 // ChooseHistories returns an image without loglets in which each partition of a stopped loglet has had an unclean
 // election. Its copies may differ at the same offsets and epochs, so only one of them is in sync, and the others set their
 // suspect records aside. img must be ahead of the logs.
-func ChooseHistories(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.Image, error) {
+func ChooseHistories(img *metadata.Image, copies map[int32][]logdir.Copy) (*metadata.Image, error) {
 	d := metadata.NewDelta(img)
 	for id, own := range replicasIn(img, copies) {
 		if !slices.ContainsFunc(own, func(c held) bool { return c.Suspect }) {
@@ -48,7 +48,7 @@ func ChooseHistories(img *metadata.Image, copies map[int32][]replica.Copy) (*met
 
 // PreferComplete returns an image without loglets in which only the most complete of the copies may lead. The image may
 // be older than they are. A partition without a candidate among them waits for one, or for an unclean election.
-func PreferComplete(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.Image, error) {
+func PreferComplete(img *metadata.Image, copies map[int32][]logdir.Copy) (*metadata.Image, error) {
 	unseen := func(id int32) bool {
 		_, seen := copies[id]
 		return !seen
@@ -102,7 +102,7 @@ func WithoutDiscarded(img *metadata.Image, discarded []int32) (*metadata.Image, 
 }
 
 // replicasIn returns the copies that img assigns to their nodes.
-func replicasIn(img *metadata.Image, copies map[int32][]replica.Copy) map[partitionID][]held {
+func replicasIn(img *metadata.Image, copies map[int32][]logdir.Copy) map[partitionID][]held {
 	own := map[partitionID][]held{}
 	for _, node := range slices.Sorted(maps.Keys(copies)) {
 		for _, c := range copies[node] {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -78,9 +78,9 @@ func TestLeaveLoglets(t *testing.T) {
 		{[]int32{1, 2, 3}, nil, []int32{1, 2, 3}},
 	} {
 		t.Run(fmt.Sprint(tt.inSync, len(tt.copies)), func(t *testing.T) {
-			copies := map[int32][]replica.Copy{}
+			copies := map[int32][]logdir.Copy{}
 			for _, c := range tt.copies {
-				copies[c.node] = []replica.Copy{c.Copy}
+				copies[c.node] = []logdir.Copy{c.Copy}
 			}
 			wantInSyncReplicas(t, LeaveLoglets(imageOf(t, onLoglet(7, tt.inSync...)...), copies), 7, tt.want...)
 		})
@@ -99,9 +99,9 @@ func TestPreferComplete(t *testing.T) {
 		"an eligible replica stays so":    {[]int32{1}, []int32{2}, []held{own(2, 7, 9), own(3, 7, 5)}, "[1] [2]"},
 		"unless another has overtaken it": {[]int32{1}, []int32{2}, []held{own(2, 7, 9), own(3, 7, 12)}, "[3] []"},
 	} {
-		copies := map[int32][]replica.Copy{}
+		copies := map[int32][]logdir.Copy{}
 		for _, c := range tt.copies {
-			copies[c.node] = []replica.Copy{c.Copy}
+			copies[c.node] = []logdir.Copy{c.Copy}
 		}
 		img, err := PreferComplete(imageOf(t, metadata.TopicRecord{Name: "orders", ID: ordersID},
 			metadata.PartitionRecord{TopicID: ordersID, Replicas: []int32{1, 2, 3}, ISR: tt.isr, ELR: tt.elr, Leader: 1, LeaderEpoch: 7}), copies)

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
 type partitionID struct {
@@ -17,7 +17,7 @@ type partitionID struct {
 // held is a copy of a partition on a node.
 type held struct {
 	node int32
-	replica.Copy
+	logdir.Copy
 }
 
 // location identifies a copy.

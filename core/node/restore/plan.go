@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
 // Input is what a plan depends on. Equal inputs yield equal plans.
@@ -205,7 +205,7 @@ func (p *Plan) build(records []metadata.Record) error {
 	if err != nil {
 		return err
 	}
-	copies := map[int32][]replica.Copy{}
+	copies := map[int32][]logdir.Copy{}
 	for _, s := range p.in.Surveys {
 		copies[s.Node] = s.Copies
 	}

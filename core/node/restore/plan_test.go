@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/quota"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/test/must"
 )
@@ -47,17 +47,17 @@ func orders(epoch int32, replicas []int32, isr ...int32) []metadata.Record {
 }
 
 // own returns a node's replica of orders-0.
-func own(node, epoch int32, end int64, changes ...func(*replica.Copy)) held {
-	c := replica.Copy{Dir: "orders-0", Topic: "orders", TopicID: ordersID, Own: true, Extent: log.Extent{End: end, LastEpoch: epoch, MaxEpoch: epoch}}
+func own(node, epoch int32, end int64, changes ...func(*logdir.Copy)) held {
+	c := logdir.Copy{Dir: "orders-0", Topic: "orders", TopicID: ordersID, Own: true, Extent: log.Extent{End: end, LastEpoch: epoch, MaxEpoch: epoch}}
 	for _, change := range changes {
 		change(&c)
 	}
 	return held{node, c}
 }
 
-func aside(c *replica.Copy)     { c.Dir, c.Aside, c.Own = c.Name()+".x-stray", true, false }
-func byHand(c *replica.Copy)    { c.Own = false }
-func recreated(c *replica.Copy) { c.TopicID = otherID }
+func aside(c *logdir.Copy)     { c.Dir, c.Aside, c.Own = c.Name()+".x-stray", true, false }
+func byHand(c *logdir.Copy)    { c.Own = false }
+func recreated(c *logdir.Copy) { c.TopicID = otherID }
 
 // surveysOf gives the first node the present metadata, if there is any.
 func surveysOf(t *testing.T, nodes []int32, present *metadata.Image, copies ...held) (surveys []Survey) {
@@ -92,9 +92,9 @@ func TestPlacement(t *testing.T) {
 		{"a longer log of an earlier epoch", orders(0, all, 1), nil, all, []held{own(1, 0, 20), own(2, 1, 9), own(3, 1, 8)}, "[1 2 3] [2]"},
 		{"a deposed leader of a later epoch", orders(0, all, 1), orders(3, all, 1), all, []held{own(1, 1, 9), own(2, 2, 9), own(3, 1, 8)}, "[1 2 3] [1]"},
 		{"the present metadata is stale", orders(0, all, 1), orders(1, all, 1), all, []held{own(1, 1, 9), own(2, 2, 12), own(3, 1, 9)}, "[1 2 3] [2]"},
-		{"retention emptied the best replica", orders(0, all, 1), nil, all, []held{own(1, 0, 5), own(2, -1, 9, func(c *replica.Copy) { c.Start = 9 })}, "[1 2 3] [2]"},
-		{"an offloaded replica of a later epoch", orders(0, all, 1), nil, all, []held{own(1, 0, 15), own(2, -1, 12, func(c *replica.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [2]"},
-		{"an offloaded replica that is behind", orders(0, all, 1), nil, all, []held{own(1, 1, 15), own(2, -1, 12, func(c *replica.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [1]"},
+		{"retention emptied the best replica", orders(0, all, 1), nil, all, []held{own(1, 0, 5), own(2, -1, 9, func(c *logdir.Copy) { c.Start = 9 })}, "[1 2 3] [2]"},
+		{"an offloaded replica of a later epoch", orders(0, all, 1), nil, all, []held{own(1, 0, 15), own(2, -1, 12, func(c *logdir.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [2]"},
+		{"an offloaded replica that is behind", orders(0, all, 1), nil, all, []held{own(1, 1, 15), own(2, -1, 12, func(c *logdir.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [1]"},
 		{"the disk of the ISR is lost", orders(0, all, 1), orders(0, all, 1), all, []held{own(2, 0, 5), own(3, 0, 4)}, "[1 2 3] [2] behind"},
 		{"a replica is lost, and another was in sync", orders(0, all, 1), orders(0, all, 1, 2), all, []held{own(2, 0, 5), own(3, 0, 4)}, "[1 2 3] [2]"},
 		{"the ISR was a lost disk and a lost node", orders(0, all, 1), orders(0, all, 1, 3), []int32{1, 2}, []held{own(2, 0, 5)}, "[1 2 3] [2] behind"},
@@ -167,11 +167,11 @@ func TestMembershipAndLevelAreNotRolledBack(t *testing.T) {
 }
 
 func TestKeep(t *testing.T) {
-	partition := func(n int32) func(*replica.Copy) {
-		return func(c *replica.Copy) { c.Partition = n; c.Dir = c.Name() }
+	partition := func(n int32) func(*logdir.Copy) {
+		return func(c *logdir.Copy) { c.Partition = n; c.Dir = c.Name() }
 	}
-	named := func(name string) func(*replica.Copy) {
-		return func(c *replica.Copy) { c.Topic, c.TopicID = name, otherID; c.Dir = c.Name() }
+	named := func(name string) func(*logdir.Copy) {
+		return func(c *logdir.Copy) { c.Topic, c.TopicID = name, otherID; c.Dir = c.Name() }
 	}
 	tests := []struct {
 		name, keep string

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
 // Report describes a plan to the operator of one node.
@@ -51,7 +51,7 @@ type Directory struct {
 	Aside string `json:"directory,omitempty"`
 }
 
-func directoryOf(c replica.Copy) Directory {
+func directoryOf(c logdir.Copy) Directory {
 	d := Directory{Partition: c.Name(), TopicID: c.TopicID.String(), Bytes: c.Bytes}
 	if c.Aside {
 		d.Aside = c.Dir

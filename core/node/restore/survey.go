@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
 // Survey is what a stopped node has on its disk.
@@ -21,7 +21,7 @@ type Survey struct {
 	Clock          time.Time
 	Log            *Position // nil if the metadata log cannot be read
 	Metadata       []byte    // a snapshot of that log
-	Copies         []replica.Copy
+	Copies         []logdir.Copy
 
 	// Backend and Generation are those of the node's log. A node without one names the backend in its config file.
 	Backend    string

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/view/storage"
@@ -242,8 +243,8 @@ func TestDamagedTopicIDCostsOnlyTheReplica(t *testing.T) {
 		}
 		c.isolate(2, true)
 		c.start(2)
-		if got := c.nodes[2].m.doubts.of(partitionKey{topic: topic}); got != election.Truncated {
-			t.Errorf("the empty replica has the doubt %v", got)
+		if got := c.nodes[2].m.risks.Of(logdir.PartitionID{TopicID: topic}); got != election.Truncated {
+			t.Errorf("the empty replica has the loss risk %v", got)
 		}
 		c.isolate(2, false)
 		c.awaitMark(2, topic, a.End)

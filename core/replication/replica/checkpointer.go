@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
-// checkpointer keeps the high watermarks and the doubts on disk up to date.
+// checkpointer keeps the high watermarks and the loss risks on disk up to date.
 type checkpointer struct {
 	cfg        *Config
 	partitions *partitionTable
-	newcomers  *newcomers
-	doubts     *doubts
+	dir        *logdir.Dir
 
 	mu      sync.Mutex                          // orders the writes; taken after a partition's mutex
 	written *trie.Map[partitionKey, *Partition] // the partitions in the last checkpoint
@@ -31,8 +31,8 @@ func (c *checkpointer) run(ctx context.Context) error {
 			if err := c.write(); err != nil {
 				return err
 			}
-		case <-c.doubts.stale:
-			if err := c.doubts.save(); err != nil {
+		case <-c.dir.LossRisks().Stale():
+			if err := c.dir.LossRisks().Save(); err != nil {
 				return err
 			}
 		}
@@ -45,26 +45,25 @@ func (c *checkpointer) write() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	opened := c.partitions.opened.Load() // until then, the file is the record of which directories are ours
-	covered := c.newcomers.size()
+	checkpoint := c.dir.BeginCheckpoint()
 	parts := *c.partitions.Load()
 	if !opened {
 		return nil
 	}
 	if c.written != nil && parts == *c.written && allCheckpointed(parts) {
-		return c.newcomers.drop(covered)
+		return checkpoint.Finish()
 	}
 	c.written = nil // until the write succeeds, the partitions' values are not those on disk
-	marks := make(map[checkpointKey]int64, parts.Len())
+	marks := make(logdir.HighWatermarks, parts.Len())
 	for p := range parts.Values() {
 		p.checkpointed = p.highWatermark.Load()
-		marks[checkpointKey{p.topic, p.key.partition, p.key.topic}] = p.checkpointed
+		marks[p.dirKey()] = p.checkpointed
 	}
-	if err := writeCheckpoint(c.cfg.fs(), c.cfg.DataDir, marks); err != nil {
+	if err := checkpoint.Write(marks); err != nil {
 		return err
 	}
 	c.written = &parts
-	wake(c.doubts.stale) // copies of the disk are outdated now
-	return c.newcomers.drop(covered)
+	return checkpoint.Finish()
 }
 
 func allCheckpointed(parts partitionMap) bool {

@@ -50,15 +50,15 @@ type cluster struct {
 
 // node is one broker, across restarts.
 type node struct {
-	c     *cluster
-	id    int32
-	dir   string
-	epoch atomic.Int64
-	stamp uint64 // for its next registration
-	dead  atomic.Bool
-	m     *Manager
-	stop  context.CancelFunc
-	done  chan error
+	c         *cluster
+	id        int32
+	dir       string
+	epoch     atomic.Int64
+	diskEpoch uint64 // for its next registration
+	dead      atomic.Bool
+	m         *Manager
+	stop      context.CancelFunc
+	done      chan error
 
 	metrics *prometheus.Registry
 }
@@ -96,7 +96,7 @@ func (c *cluster) start(id int32) {
 		c.t.Fatalf("config: %v", err)
 	}
 	epoch := c.image.Load().NextBrokerEpoch
-	c.commit(metadata.RegisterBrokerRecord{ID: id, Epoch: epoch, Incarnation: metadata.UUID{byte(id), byte(epoch)}, Fenced: true, Stamp: n.stamp})
+	c.commit(metadata.RegisterBrokerRecord{ID: id, Epoch: epoch, Incarnation: metadata.UUID{byte(id), byte(epoch)}, Fenced: true, Stamp: n.diskEpoch})
 	n.epoch.Store(epoch)
 	n.metrics = prometheus.NewRegistry()
 	m := NewManager(cfg, nodeImages{c}, peersOf{n}, isrOf{n}, n.epoch.Load, slog.New(slog.DiscardHandler), n.metrics)

@@ -3,11 +3,11 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica/repair"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -42,7 +42,7 @@ type Config struct {
 
 	// FS replaces the operating system's file system in tests. It may be nil.
 	FS disk.FS
-	// Findings names the records that stopped loglets have left in doubt. It may be nil.
+	// Findings names the suspect records that stopped loglets have left. It may be nil.
 	Findings *checksum.Registry
 
 	// ReplicaLagTimeMax is how long a follower may be behind before it leaves the
@@ -134,14 +134,15 @@ func (c Config) fs() disk.FS {
 
 // commit returns the commit log's config with its directories filled in.
 func (c Config) commit() wal.CommitConfig {
-	if c.Commit.Dir == "" {
-		c.Commit.Dir = filepath.Join(c.DataDir, "wal")
-	}
-	c.Commit.DataDir = c.DataDir
 	if c.MaxOpenFiles > 0 {
 		c.Commit.OpenFiles = c.MaxOpenFiles
 	}
-	return c.Commit
+	return logdir.CommitConfig(c.DataDir, c.Commit)
+}
+
+// DirConfig returns the part of the config that package logdir needs.
+func (c Config) DirConfig() logdir.Config {
+	return logdir.Config{BrokerID: c.BrokerID, DataDir: c.DataDir, FS: c.fs(), Commit: c.commit()}
 }
 
 // CommitDir returns the directory of the commit log.

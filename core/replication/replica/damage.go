@@ -27,10 +27,10 @@ type Repairs struct {
 	peers RepairPeers
 }
 
-func newRepairs(d *directory, reg prometheus.Registerer) *Repairs {
+func newRepairs(pl *partitionLogs, reg prometheus.Registerer) *Repairs {
 	r := &Repairs{}
-	cfg := repair.Config{BrokerID: d.cfg.BrokerID, FS: d.cfg.fs(), DataDir: d.cfg.DataDir, Aside: d.aside, Files: d.files}
-	r.Service = repair.New(cfg, repairHost{d.localBroker, d.partitions, r}, d.log, reg)
+	cfg := repair.Config{BrokerID: pl.cfg.BrokerID, FS: pl.cfg.fs(), DataDir: pl.cfg.DataDir, Aside: pl.dir.Aside(), Files: pl.files}
+	r.Service = repair.New(cfg, repairHost{pl.localBroker, pl.partitions, r}, pl.log, reg)
 	return r
 }
 

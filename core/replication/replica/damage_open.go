@@ -33,7 +33,7 @@ func (p *Partition) recoverLog(a assignment, checkpointed int64, opts []log.Opti
 		return l, err
 	}
 	p.logger.Error("log is damaged; keeping what can be verified, and copying the rest from the leader", "error", err)
-	if err := p.host.doubts.raise(p.key, election.Truncated); err != nil {
+	if err := p.host.risks.Raise(p.key.dirID(), election.Truncated); err != nil {
 		return nil, err
 	}
 	l, err = open(log.WithUnsafeTruncate(t.MaxEpoch))
@@ -55,7 +55,7 @@ var errNotSetAside = errors.New("cannot keep a copy of the records that would be
 
 // beforeCut runs before recovery removes records that may be committed.
 func (p *Partition) beforeCut(files []string) error {
-	if err := p.host.doubts.raise(p.key, election.Truncated); err != nil {
+	if err := p.host.risks.Raise(p.key.dirID(), election.Truncated); err != nil {
 		return err
 	}
 	if _, err := p.host.aside.SaveFiles(p.origin(), "the log was cut at its first damage", files...); err != nil {

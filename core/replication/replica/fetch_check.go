@@ -34,7 +34,7 @@ func (f *longPoll) check() {
 	helper.Wait()
 }
 
-// checkPart replaces a doubtful result by the records before the damage, or by an error.
+// checkPart replaces a result that fails its check by the records before the damage, or by an error.
 func (f *longPoll) checkPart(i int) {
 	part, res := &f.parts[i], &f.results[i]
 	if res.Records == nil {

@@ -28,7 +28,7 @@ func TestFlushOfThePageCache(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-				p.background(p.m.dir.runHousekeeping)
+				p.background(p.m.logs.runHousekeeping)
 				for range 3 {
 					if p.log.Durable() != 0 {
 						t.Errorf("durable offset is %d, want 0", p.log.Durable())
@@ -54,7 +54,7 @@ func TestFlushOfThePageCache(t *testing.T) {
 // The log is synced every flush.messages records. A value of 1 syncs before each acknowledgement.
 func TestFlushMessages(t *testing.T) {
 	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		p.background(p.m.dir.runHousekeeping)
+		p.background(p.m.logs.runHousekeeping)
 		for i, want := range []int64{0, 0, 3, 3} {
 			_, err := produce(p.Partition, AcksLeader, "a")
 			p.must(err)
@@ -166,7 +166,7 @@ func TestFollowerIgnoresBatchesFromLaterEpochs(t *testing.T) {
 // A follower counts copied records towards flush.messages, and restarts the count after a truncation.
 func TestFollowerFlushMessages(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
-		p.background(p.m.dir.runHousekeeping)
+		p.background(p.m.logs.runHousekeeping)
 		for i, want := range []int64{0, 0, 3, 1, 1, 1, 4} {
 			resp := p.response(1, 0)
 			if i == 3 {

@@ -29,7 +29,7 @@ type followerRole struct {
 
 // enterEpoch fences appends from earlier epochs and forgets the previous leader. The caller holds mu.
 func (r *followerRole) enterEpoch(epoch int32) {
-	r.leaderHighWatermark, r.rescue.disputed = -1, r.host.doubts.disputes(r.key)
+	r.leaderHighWatermark, r.rescue.disputed = -1, r.host.risks.Disputed(r.key.dirID())
 	r.log.SetEpoch(epoch)
 }
 

@@ -89,15 +89,15 @@ func (r *followerRole) dispute() error {
 		return nil
 	}
 	r.rescue.disputed = true
-	r.host.doubts.noteDispute(r.key, true)
-	return r.host.doubts.save()
+	r.host.risks.NoteDispute(r.key.dirID(), true)
+	return r.host.risks.Save()
 }
 
 // endDispute undoes dispute. The caller holds mu.
 func (r *followerRole) endDispute() {
 	if r.rescue.disputed {
 		r.rescue.disputed = false
-		r.host.doubts.noteDispute(r.key, false)
+		r.host.risks.NoteDispute(r.key.dirID(), false)
 	}
 }
 

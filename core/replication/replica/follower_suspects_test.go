@@ -23,7 +23,7 @@ func TestFollowerReplacesSuspectRecords(t *testing.T) {
 		epoch := c.image.Load().Partition(topic, 0).LeaderEpoch
 		for id, value := range map[int32]string{1: "left", 2: "right"} {
 			p := c.on(id, topic)
-			batch := stamped(1, epoch, value)
+			batch := leaderBatch(1, epoch, value)
 			room, err := p.log.Reserve(len(batch), nil)
 			if err == nil {
 				_, err = p.log.AppendAsFollower(batch, &room)

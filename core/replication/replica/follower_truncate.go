@@ -68,7 +68,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 // discardAll empties the log, so that it is copied from scratch. The replica may still be eligible to lead, so it
 // first records the loss.
 func (r *followerRole) discardAll(leaderStart int64) error {
-	if err := r.host.doubts.raise(r.key, election.Truncated); err != nil {
+	if err := r.host.risks.Raise(r.key.dirID(), election.Truncated); err != nil {
 		return err
 	}
 	// A crash between these steps leaves an empty log; see lacksAll.

@@ -2,15 +2,14 @@ package replica
 
 import (
 	"log/slog"
-	"sync/atomic"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/log/filecache"
-	"github.com/quorate/quorate/core/storage/wal"
 )
 
 // localBroker is what every part of the package knows about the broker that it runs in.
@@ -28,9 +27,9 @@ type host struct {
 	*localBroker
 
 	files       *filecache.Cache
-	committer   *atomic.Pointer[wal.Committer] // the directory's
+	dir         *logdir.Dir
 	aside       *aside.Store
-	doubts      *doubts
+	risks       *logdir.LossRisks
 	checkpoints *checkpointer
 	repairs     *Repairs
 	tiers       *tiering.Service // nil without UseTiering
@@ -52,7 +51,7 @@ type host struct {
 }
 
 func (h *host) startDeferredSync() {
-	if c := h.committer.Load(); c != nil {
+	if c := h.dir.Committer(); c != nil {
 		c.StartDeferredSync()
 	}
 	if h.loglets != nil {

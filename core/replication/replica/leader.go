@@ -40,7 +40,7 @@ func (lr *leaderRole) track(prev, next *leadership, now time.Time) {
 	v := lr.view(next, now)
 	if prev == nil || prev.epoch != next.epoch {
 		lr.followers = isr.NewTracker(&v)
-		lr.disputed = lr.host.doubts.disputes(lr.key)
+		lr.disputed = lr.host.risks.Disputed(lr.key.dirID())
 		return
 	}
 	lr.followers.Update(prev.isr, &v)
@@ -85,7 +85,7 @@ func (lr *leaderRole) decide(now time.Time, propose bool) {
 func (lr *leaderRole) settleDispute(l *leadership) {
 	if slices.ContainsFunc(l.isr, func(id int32) bool { return id != l.leader && lr.followers.Position(id).End >= l.epochStart }) {
 		lr.disputed = false
-		lr.host.doubts.noteDispute(lr.key, false)
+		lr.host.risks.NoteDispute(lr.key.dirID(), false)
 	}
 }
 

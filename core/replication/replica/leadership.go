@@ -85,6 +85,11 @@ func (l *leadership) syncMode() log.SyncMode {
 	return l.settings.log.Sync
 }
 
+// syncsLazily reports whether records are acknowledged before they are on any disk.
+func (l *leadership) syncsLazily() bool {
+	return l.syncMode() == log.SyncInterval || l.syncMode() == log.SyncOS
+}
+
 // mayLose reports whether a leader may lack records that were acknowledged, because it had them
 // only in its page cache or was elected without them.
 func (l *leadership) mayLose() bool { return l.settings.unclean || l.syncMode() != log.SyncAlways }

@@ -53,3 +53,14 @@ func (m *Manager) LogDirPath() string {
 	}
 	return path
 }
+
+// DiskEpoch returns the counter by which the controller recognizes an older copy of this disk. It is 0 until the
+// first image has been applied.
+func (m *Manager) DiskEpoch() uint64 { return m.risks.DiskEpoch() }
+
+// RaiseDiskEpoch outdates every copy of the disk that was taken so far. Call it before the last heartbeat.
+func (m *Manager) RaiseDiskEpoch() {
+	if err := m.risks.Save(); err != nil {
+		m.disk.fail(err)
+	}
+}

@@ -9,19 +9,19 @@ import (
 
 func TestSalvagedRecordsAreAnUncommittedTail(t *testing.T) {
 	asCarried(t, func(t *testing.T, p fixture, c carried) {
-		p.must(c.Salvage(append(stamped(2, 1, "c"), stamped(3, 1, "x", "y")...)))
+		p.must(c.Salvage(append(leaderBatch(2, 1, "c"), leaderBatch(3, 1, "x", "y")...)))
 		for range 2 {
-			p.must(c.Salvage(stamped(2, 1, "c")))
-			p.must(c.Salvage(append(stamped(3, 2, "d"), stamped(4, 2, "z")...)))
+			p.must(c.Salvage(leaderBatch(2, 1, "c")))
+			p.must(c.Salvage(append(leaderBatch(3, 2, "d"), leaderBatch(4, 2, "z")...)))
 		}
 		for name, tt := range map[string]struct {
 			batches []byte
 			want    error
 		}{
-			"over committed records": {stamped(0, 3, "!"), errSuperseded},
-			"over a later epoch":     {stamped(3, 1, "!"), errSuperseded},
-			"after a later epoch":    {stamped(5, 1, "!"), errSuperseded},
-			"after a gap":            {stamped(6, 2, "!"), loglet.ErrIncomplete},
+			"over committed records": {leaderBatch(0, 3, "!"), errSuperseded},
+			"over a later epoch":     {leaderBatch(3, 1, "!"), errSuperseded},
+			"after a later epoch":    {leaderBatch(5, 1, "!"), errSuperseded},
+			"after a gap":            {leaderBatch(6, 2, "!"), loglet.ErrIncomplete},
 		} {
 			if err := c.Salvage(tt.batches); !errors.Is(err, tt.want) {
 				t.Errorf("%s: got %v, want %v", name, err, tt.want)
@@ -33,9 +33,9 @@ func TestSalvagedRecordsAreAnUncommittedTail(t *testing.T) {
 		}
 
 		// The majority returns, without the last record.
-		p.must(commit(c, stamped(2, 1, "c")))
+		p.must(commit(c, leaderBatch(2, 1, "c")))
 		p.must(c.Cut(3, 2))
-		p.must(commit(c, stamped(3, 2, "d")))
+		p.must(commit(c, leaderBatch(3, 2, "d")))
 		p.must(c.Cut(4, 3))
 		p.wantValues("abcd")
 	})

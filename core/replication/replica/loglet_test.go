@@ -72,7 +72,7 @@ func (p fixture) appendLater() <-chan error {
 	return done
 }
 
-func stamped(offset int64, epoch int32, values ...string) []byte {
+func leaderBatch(offset int64, epoch int32, values ...string) []byte {
 	b := record.Batch(batchOf(values...))
 	b.SetBaseOffset(offset)
 	b.SetLeaderEpoch(epoch)
@@ -211,9 +211,9 @@ func TestNewTermCutsOnlyTheUncommittedTail(t *testing.T) {
 			p.must(err)
 		}
 		replay := func() {
-			p.must(commit(c, stamped(2, 1, "c")))
+			p.must(commit(c, leaderBatch(2, 1, "c")))
 			p.must(c.Cut(3, 2))
-			p.must(commit(c, stamped(3, 2, "d", "e")))
+			p.must(commit(c, leaderBatch(3, 2, "d", "e")))
 		}
 		replay()
 		p.wantValues("abcde")
@@ -251,12 +251,12 @@ func TestCutOffMemberSendsConsumersToTheLeader(t *testing.T) {
 
 func TestLogThatDoesNotFitTheLoglet(t *testing.T) {
 	asCarried(t, func(t *testing.T, p fixture, c carried) {
-		corrupt := stamped(2, 1, "c")
+		corrupt := leaderBatch(2, 1, "c")
 		corrupt[len(corrupt)-1]++
 		for want, err := range map[string]error{
 			"had synced up to 3":       c.Restore(3),
-			"continues at 3":           commit(c, stamped(3, 1, "d")),
-			"has leader epoch 0":       commit(c, stamped(0, 1, "a", "b")),
+			"continues at 3":           commit(c, leaderBatch(3, 1, "d")),
+			"has leader epoch 0":       commit(c, leaderBatch(0, 1, "a", "b")),
 			"records from the backend": commit(c, corrupt),
 			"up to 2 are committed":    c.Cut(0, 2),
 		} {
@@ -274,7 +274,7 @@ func TestLogletLeavesAloneWhatHasLeft(t *testing.T) {
 		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Slot: &metadata.Slot{}, MinLeaderEpoch: 2})
 		p.write(batchOf("c"))
 		p.must(c.Cut(2, 9))
-		p.must(commit(c, stamped(3, 9, "x")))
+		p.must(commit(c, leaderBatch(3, 9, "x")))
 		c.Show(loglet.View{Terms: 9, Leader: 2})
 		p.wantValues("abc")
 		if !p.State().Leader {
@@ -294,7 +294,7 @@ func TestRecordsAreDeletedAtACheckpoint(t *testing.T) {
 
 func TestCompactionWaitsForEveryMember(t *testing.T) {
 	asCarried(t, func(t *testing.T, p fixture, c carried) {
-		p.must(commit(c, stamped(2, 1, "c")))
+		p.must(commit(c, leaderBatch(2, 1, "c")))
 		before := p.via().Compactable()
 		c.Settle(3)
 		if before != 2 || p.via().Compactable() != 3 {

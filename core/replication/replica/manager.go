@@ -14,7 +14,7 @@ import (
 type Manager struct {
 	*host
 	partitions *partitionTable
-	dir        *directory
+	logs       *partitionLogs
 	reconciler *reconciler
 	fetches    *fetchService
 	following  *following
@@ -32,15 +32,15 @@ func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger,
 		b.brokerEpoch = func() int64 { return -1 }
 	}
 	partitions := newPartitionTable(images, b.disk)
-	dir := newDirectory(b, partitions, reg)
+	logs := newPartitionLogs(b, partitions, reg)
 	h := &host{
 		localBroker: b,
-		files:       dir.files,
-		committer:   &dir.committer,
-		aside:       dir.aside,
-		doubts:      dir.doubts,
-		checkpoints: &checkpointer{cfg: &b.cfg, partitions: partitions, newcomers: dir.newcomers, doubts: dir.doubts},
-		repairs:     newRepairs(dir, reg),
+		files:       logs.files,
+		dir:         logs.dir,
+		aside:       logs.dir.Aside(),
+		risks:       logs.dir.LossRisks(),
+		checkpoints: &checkpointer{cfg: &b.cfg, partitions: partitions, dir: logs.dir},
+		repairs:     newRepairs(logs, reg),
 		isr:         newISRUpdater(b, isr, partitions),
 		joining:     newPartitionSet[*inSyncReplicas](),
 		listeners:   listeners{},
@@ -51,8 +51,8 @@ func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger,
 	return &Manager{
 		host:       h,
 		partitions: partitions,
-		dir:        dir,
-		reconciler: newReconciler(h, dir, fs, brokerEpoch == nil),
+		logs:       logs,
+		reconciler: newReconciler(h, logs, fs, brokerEpoch == nil),
 		fetches:    newFetchService(partitions, &h.quotas, h.metrics),
 		following:  fs,
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
 
@@ -27,7 +28,7 @@ type reconciler struct {
 	*localBroker
 	host       *host
 	partitions *partitionTable
-	dir        *directory
+	logs       *partitionLogs
 	following  *following
 	leaderless *leaderless
 	ready      chan struct{} // closed once adopted and open
@@ -40,9 +41,9 @@ type reconciler struct {
 	assignments assignments
 }
 
-func newReconciler(h *host, dir *directory, fs *following, adopted bool) *reconciler {
+func newReconciler(h *host, logs *partitionLogs, fs *following, adopted bool) *reconciler {
 	return &reconciler{
-		localBroker: h.localBroker, host: h, partitions: dir.partitions, dir: dir, following: fs, leaderless: newLeaderless(h.localBroker),
+		localBroker: h.localBroker, host: h, partitions: logs.partitions, logs: logs, following: fs, leaderless: newLeaderless(h.localBroker),
 		ready: make(chan struct{}), turn: make(chan struct{}, 1), adopted: adopted, assignments: newAssignments(&h.cfg),
 	}
 }
@@ -53,7 +54,7 @@ func (rc *reconciler) take() { rc.turn <- struct{}{} }
 func (rc *reconciler) give() { <-rc.turn }
 
 func (rc *reconciler) onImage(img *metadata.Image) {
-	rc.dir.housekeeper.ConfigureCleaner(rc.cfg.cleanerSettings(img))
+	rc.logs.housekeeper.ConfigureCleaner(rc.cfg.cleanerSettings(img))
 	rc.take()
 	defer rc.give()
 	rc.reconcile(img)
@@ -74,7 +75,7 @@ func (rc *reconciler) reconcile(img *metadata.Image) {
 	old := rc.assignments.img
 	r := rc.assignments.advance(img)
 	removed, slots := rc.remove(r.removed) // before opening: a recreated topic has the same directory
-	if err := rc.dir.open(rc.host, img, r.changed); err != nil {
+	if err := rc.logs.open(rc.host, img, r.changed); err != nil {
 		rc.disk.fail(err)
 		return
 	}
@@ -90,7 +91,7 @@ func (rc *reconciler) reconcile(img *metadata.Image) {
 		slots = p.apply(leadershipOf(rc.cfg.BrokerID, a), now, slots)
 	}
 	touched := slices.Concat(removed, changed)
-	rc.dir.doubts.update(img, touched)
+	rc.host.risks.Update(img, dirStatuses(rc.cfg.BrokerID, touched))
 	rc.leaderless.add(changed)
 	rc.following.update(touched)
 	if rc.host.loglets != nil {
@@ -116,7 +117,7 @@ func (rc *reconciler) remove(keys []partitionKey) (removed []*Partition, slots [
 		return nil, nil
 	}
 	parts := *rc.partitions.Load()
-	var leaving []departure
+	var retired []logdir.Retired
 	for _, key := range keys {
 		p, _ := parts.Get(key)
 		parts, removed = parts.Without(key), append(removed, p)
@@ -125,9 +126,9 @@ func (rc *reconciler) remove(keys []partitionKey) (removed []*Partition, slots [
 			rc.host.listeners.tell(p.topic, key.partition, false, l.epoch)
 		}
 		p.retire()
-		leaving = append(leaving, p.departure(rc.assignments.img))
+		retired = append(retired, dirRetired(p))
 	}
-	rc.dir.evict(removed, fatesOf(rc.assignments.img, rc.cfg.BrokerID, leaving), parts)
+	rc.logs.evict(rc.assignments.img, retired, parts)
 	return removed, slots
 }
 
@@ -180,5 +181,5 @@ func (rc *reconciler) close() error {
 			return nil
 		})
 	}
-	return rc.dir.close(errors.Join(err, g.Wait()))
+	return rc.logs.close(errors.Join(err, g.Wait()))
 }

@@ -20,10 +20,10 @@ func (m *Manager) Run(ctx context.Context) error {
 		m.following.run,
 		m.isr.run,
 		m.checkpoints.run,
-		m.dir.runHousekeeping,
+		m.logs.runHousekeeping,
 		func(ctx context.Context) error { return m.repairs.runAfter(ctx, m.Ready()) },
 		m.runTiering,
-		m.dir.runPageCache,
+		m.logs.runPageCache,
 		m.reconciler.runAdoption,
 	} {
 		g.Go(func() error { return run(gctx) })

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
 )
@@ -208,13 +209,13 @@ func TestFailedFlushFailsThePartition(t *testing.T) {
 
 func TestRetentionAndCheckpointsRunPeriodically(t *testing.T) {
 	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		p.background(p.m.dir.runHousekeeping)
+		p.background(p.m.logs.runHousekeeping)
 		p.background(p.m.checkpoints.run)
 		for end := int64(1); end <= 2; end++ {
 			p.write(batchOf("from 1970"))
 			pass(p.m.cfg.RetentionInterval + time.Second) // longer than CheckpointInterval
 			p.wantOffsets(end, end, end)
-			if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || highWatermarkOf(marks, p.Partition) != end {
+			if marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks.Of(p.dirKey()) != end {
 				t.Errorf("the checkpoint has %v, %v; want %d", marks, err, end)
 			}
 		}
@@ -227,7 +228,7 @@ func TestFailureToDeleteSegmentsFailsThePartition(t *testing.T) {
 		"DeleteRecords": func(p fixture) {
 			_, err := p.DeleteRecords(t.Context(), 1)
 			p.must(err)
-			p.background(p.m.dir.runHousekeeping)
+			p.background(p.m.logs.runHousekeeping)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -60,12 +60,12 @@ func (a *attempt) run(ctx context.Context, id ID) outcome {
 		own.Owner.Failed("repair", err)
 	}
 	if errors.Is(err, log.ErrNoWholeCopy) {
-		err = cmp.Or(a.others.doubt, err) // the replica that has not answered may have one
+		err = cmp.Or(a.others.inconclusive, err) // the replica that has not answered may have one
 	}
 	own.Owner.Rewritten()
 	o.whole = !own.Log.NeedsRepair()
 	o.left = slices.DeleteFunc(own.Log.Damage(), func(d log.Damage) bool { return !slices.Contains(damage, d) })
-	if obstacle := cmp.Or(err, a.others.doubt); obstacle != nil {
+	if obstacle := cmp.Or(err, a.others.inconclusive); obstacle != nil {
 		o.obstacle = obstacle.Error()
 	}
 	if ctx.Err() == nil {
@@ -93,7 +93,7 @@ func (a *attempt) resign(ctx context.Context, own Replica, damage []log.Damage) 
 // skip implements log.RepairPolicy.Skip. It agrees only if the operator has named all the offsets, and every replica has
 // answered.
 func (a *attempt) skip(from, to int64) bool {
-	return a.others.doubt == nil && slices.ContainsFunc(a.skips, func(r storage.PartitionRange) bool { return r.First <= from && to-1 <= r.Last })
+	return a.others.inconclusive == nil && slices.ContainsFunc(a.skips, func(r storage.PartitionRange) bool { return r.First <= from && to-1 <= r.Last })
 }
 
 // beforeSkip implements log.RepairPolicy.BeforeSkip.

@@ -77,8 +77,8 @@ type others struct {
 	*shared
 	own     Replica
 	holders []holder // those in sync first; one that fails is dropped
-	// doubt is why a replica might have records that it did not supply.
-	doubt error
+	// inconclusive is why a replica might have records that it did not supply.
+	inconclusive error
 }
 
 func (s *shared) othersOf(own Replica, spares []holder) *others {
@@ -105,12 +105,12 @@ func (o *others) ask(ctx context.Context, h holder, from, to int64) (p log.Piece
 		err = o.own.Log.CheckPiece(from, p)
 	}
 	if err != nil {
-		o.doubt = fmt.Errorf("cannot copy from broker %d: %w", h.broker, err)
+		o.inconclusive = fmt.Errorf("cannot copy from broker %d: %w", h.broker, err)
 		o.holders = slices.DeleteFunc(slices.Clone(o.holders), func(other holder) bool { return other == h })
 		return p, resp, false
 	}
 	if resp.Uncommitted {
-		o.doubt = fmt.Errorf("broker %d has offset %d, but it is not committed yet", h.broker, from)
+		o.inconclusive = fmt.Errorf("broker %d has offset %d, but it is not committed yet", h.broker, from)
 	}
 	o.metrics.fetched.Add(float64(len(batches)))
 	return p, resp, true
@@ -147,7 +147,7 @@ func (o *others) fromStore(ctx context.Context, from, to int64) (log.Piece, erro
 			o.metrics.fetched.Add(float64(len(p.Batches)))
 			return p, nil
 		}
-		o.own.Tiered, o.doubt = nil, fmt.Errorf("cannot copy from the object store: %w", err)
+		o.own.Tiered, o.inconclusive = nil, fmt.Errorf("cannot copy from the object store: %w", err)
 	}
 	return log.Piece{Next: to, Missing: true}, context.Cause(ctx)
 }

@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"fmt"
@@ -38,7 +38,7 @@ func Copies(dataDir string, images ...*metadata.Image) ([]Copy, error) {
 	if err != nil {
 		return nil, err
 	}
-	marks, err := readCheckpoint(disk.OS{}, dataDir)
+	marks, err := ReadCheckpoint(disk.OS{}, dataDir)
 	if err != nil {
 		return nil, err
 	}
@@ -47,10 +47,10 @@ func Copies(dataDir string, images ...*metadata.Image) ([]Copy, error) {
 		return nil, err
 	}
 	names := map[metadata.UUID]string{}
-	had := map[checkpointKey]bool{} // by name alone
+	had := map[Key]bool{} // by name alone
 	for key := range marks {
-		names[key.id] = key.topic
-		had[checkpointKey{topic: key.topic, partition: key.partition}] = true
+		names[key.TopicID] = key.Topic
+		had[Key{Topic: key.Topic, Partition: key.Partition}] = true
 	}
 	for _, img := range images {
 		for t := range img.Topics() {
@@ -59,7 +59,7 @@ func Copies(dataDir string, images ...*metadata.Image) ([]Copy, error) {
 	}
 	var copies []Copy
 	for _, e := range entries {
-		if e.err != nil && !e.aside && had[checkpointKey{topic: e.topic, partition: e.partition}] {
+		if e.err != nil && !e.aside && had[Key{Topic: e.topic, Partition: e.partition}] {
 			return nil, fmt.Errorf("read the topic id of %s: %w; to continue without this replica, move it out of the data directory", e.dir, e.err)
 		}
 		if name, known := names[e.id]; e.err != nil || known && name != e.topic {
@@ -112,23 +112,16 @@ func ReplayCommitLog(cfg Config, logger *slog.Logger, images ...*metadata.Image)
 	return nil
 }
 
-func directoriesOf(dirs map[wal.Owner]string) log.Directories {
-	return func(o wal.Owner) (dir string, ok bool) {
-		dir, ok = dirs[o]
-		return dir, ok
-	}
-}
-
 // Disown makes a stopped broker forget that it had the partitions that img does not assign to it. No
 // later start removes their directories.
 func Disown(dataDir string, broker int32, img *metadata.Image) error {
-	marks, err := readCheckpoint(disk.OS{}, dataDir)
+	marks, err := ReadCheckpoint(disk.OS{}, dataDir)
 	if err != nil {
 		return err
 	}
 	before := len(marks)
-	maps.DeleteFunc(marks, func(key checkpointKey, _ int64) bool {
-		return whyStray(img, broker, key.id, key.topic, key.partition) != ""
+	maps.DeleteFunc(marks, func(key Key, _ int64) bool {
+		return whyStray(img, broker, key.TopicID, key.Topic, key.Partition) != ""
 	})
 	if len(marks) == before {
 		return nil

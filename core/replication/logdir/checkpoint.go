@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"bufio"
@@ -37,24 +37,40 @@ var errCheckpointVersion = errors.New("a later release has written it")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checkpointKey identifies a partition. It includes the topic ID so that a recreated topic does not
-// inherit the old high watermark. The ID is zero in version 0.
-type checkpointKey struct {
-	topic     string
-	partition int32
-	id        metadata.UUID
-}
+// HighWatermarks is the content of a checkpoint. The topic ids are zero in version 0.
+type HighWatermarks map[Key]int64
 
-// highWatermarkOf returns the checkpointed high watermark of a partition, or 0 if there is none.
-func highWatermarkOf(marks map[checkpointKey]int64, p *Partition) int64 {
-	if mark, ok := marks[checkpointKey{p.topic, p.key.partition, p.key.topic}]; ok {
+// Of returns the high watermark of a partition, or 0 if there is none.
+func (marks HighWatermarks) Of(key Key) int64 {
+	if mark, ok := marks[key]; ok {
 		return mark
 	}
-	return marks[checkpointKey{topic: p.topic, partition: p.key.partition}]
+	return marks[Key{Topic: key.Topic, Partition: key.Partition}]
 }
 
+// Checkpoint is one update of the stored high watermarks, which also record which directories are the broker's own.
+type Checkpoint struct {
+	dir     *Dir
+	covered int // see newPartitions.size
+}
+
+// BeginCheckpoint must be called before the caller lists its partitions. Checkpoints must not overlap.
+func (d *Dir) BeginCheckpoint() Checkpoint { return Checkpoint{d, d.newPartitions.size()} }
+
+// Write durably stores the high watermarks of all open partitions.
+func (c Checkpoint) Write(marks HighWatermarks) error {
+	if err := writeCheckpoint(c.dir.cfg.FS, c.dir.cfg.DataDir, marks); err != nil {
+		return err
+	}
+	c.dir.risks.markStale() // copies of the disk are outdated now
+	return nil
+}
+
+// Finish follows a successful Write, or replaces it if nothing has changed since the last one.
+func (c Checkpoint) Finish() error { return c.dir.newPartitions.drop(c.covered) }
+
 // writeCheckpoint replaces the file atomically.
-func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) error {
+func writeCheckpoint(fsys disk.FS, dir string, marks HighWatermarks) error {
 	if err := disk.ReplaceFile(fsys, filepath.Join(dir, checkpointFile), encodeCheckpoint(marks)); err != nil {
 		return fmt.Errorf("write high watermarks: %w", err)
 	}
@@ -62,23 +78,23 @@ func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) er
 }
 
 // sortedKeys returns the keys in name order.
-func sortedKeys(marks map[checkpointKey]int64) []checkpointKey {
-	keys := slices.AppendSeq(make([]checkpointKey, 0, len(marks)), maps.Keys(marks))
-	slices.SortFunc(keys, func(a, b checkpointKey) int {
-		return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition), bytes.Compare(a.id[:], b.id[:]))
+func sortedKeys(marks map[Key]int64) []Key {
+	keys := slices.AppendSeq(make([]Key, 0, len(marks)), maps.Keys(marks))
+	slices.SortFunc(keys, func(a, b Key) int {
+		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), bytes.Compare(a.TopicID[:], b.TopicID[:]))
 	})
 	return keys
 }
 
 // encodeCheckpoint avoids fmt for the entries, because a busy broker encodes all of them every few seconds.
-func encodeCheckpoint(marks map[checkpointKey]int64) []byte {
+func encodeCheckpoint(marks map[Key]int64) []byte {
 	const usualLineBytes = 64
 	b := fmt.Appendf(make([]byte, 0, (len(marks)+1)*usualLineBytes), "%d\n%d\n", checkpointVersion, len(marks))
 	for _, k := range sortedKeys(marks) {
-		b = append(append(b, k.topic...), ' ')
-		b = append(strconv.AppendInt(b, int64(k.partition), 10), ' ')
+		b = append(append(b, k.Topic...), ' ')
+		b = append(strconv.AppendInt(b, int64(k.Partition), 10), ' ')
 		b = append(strconv.AppendInt(b, marks[k], 10), ' ')
-		b = append(hex.AppendEncode(b, k.id[:]), '\n')
+		b = append(hex.AppendEncode(b, k.TopicID[:]), '\n')
 	}
 	return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, castagnoli))
 }
@@ -86,24 +102,24 @@ func encodeCheckpoint(marks map[checkpointKey]int64) []byte {
 // DumpHighWatermarks prints a data directory's high watermarks in the format of package inspect. It
 // prints nothing if the file is missing.
 func DumpHighWatermarks(w io.Writer, dir string, opts inspect.Options) error {
-	marks, err := readCheckpoint(disk.OS{}, dir)
+	marks, err := ReadCheckpoint(disk.OS{}, dir)
 	if err == nil && len(marks) == 0 {
 		return nil
 	}
 	return inspect.File(w, filepath.Join(dir, checkpointFile), opts, func(line inspect.Line) error {
 		for _, k := range sortedKeys(marks) {
-			line("highWatermark", "topic", k.topic, "partition", k.partition, "highWatermark", marks[k], "topicId", base64.RawURLEncoding.EncodeToString(k.id[:]))
+			line("highWatermark", "topic", k.Topic, "partition", k.Partition, "highWatermark", marks[k], "topicId", base64.RawURLEncoding.EncodeToString(k.TopicID[:]))
 		}
 		return err
 	})
 }
 
-// readCheckpoint returns the high watermarks of the last run, or an empty map.
-func readCheckpoint(fsys disk.FS, dir string) (map[checkpointKey]int64, error) {
+// ReadCheckpoint returns the high watermarks of the last run, or an empty map.
+func ReadCheckpoint(fsys disk.FS, dir string) (HighWatermarks, error) {
 	path := filepath.Join(dir, checkpointFile)
 	b, err := disk.ReadFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return map[checkpointKey]int64{}, nil
+		return HighWatermarks{}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read high watermarks: %w", err)
@@ -115,7 +131,7 @@ func readCheckpoint(fsys disk.FS, dir string) (map[checkpointKey]int64, error) {
 	return marks, nil
 }
 
-func decodeCheckpoint(b []byte) (map[checkpointKey]int64, error) {
+func decodeCheckpoint(b []byte) (map[Key]int64, error) {
 	body, summed := withoutChecksum(b)
 	lines := bufio.NewScanner(bytes.NewReader(body))
 	number := func(what string) (int, error) {
@@ -146,7 +162,7 @@ func decodeCheckpoint(b []byte) (map[checkpointKey]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	marks := map[checkpointKey]int64{}
+	marks := map[Key]int64{}
 	for lines.Scan() {
 		key, mark, err := decodeEntry(lines.Text(), version)
 		if err != nil {
@@ -169,23 +185,23 @@ func withoutChecksum(b []byte) (body []byte, ok bool) {
 	return b[:at], true
 }
 
-func decodeEntry(line string, version int) (checkpointKey, int64, error) {
+func decodeEntry(line string, version int) (Key, int64, error) {
 	fields := strings.Fields(line)
 	if len(fields) != 3+min(version, 1) {
-		return checkpointKey{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)
+		return Key{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)
 	}
 	var id metadata.UUID
 	if version > 0 {
 		b, err := hex.DecodeString(fields[3])
 		if err != nil || len(b) != len(id) {
-			return checkpointKey{}, 0, fmt.Errorf("not a topic id: %q", line)
+			return Key{}, 0, fmt.Errorf("not a topic id: %q", line)
 		}
 		id = metadata.UUID(b)
 	}
 	partition, perr := strconv.ParseInt(fields[1], 10, 32)
 	mark, oerr := strconv.ParseInt(fields[2], 10, 64)
 	if err := errors.Join(perr, oerr); err != nil {
-		return checkpointKey{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)
+		return Key{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)
 	}
-	return checkpointKey{fields[0], int32(partition), id}, mark, nil
+	return Key{fields[0], int32(partition), id}, mark, nil
 }

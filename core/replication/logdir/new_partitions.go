@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"bytes"
@@ -6,19 +6,18 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
-// newcomersFile holds entries of checkpointFile.
-const newcomersFile = "new-partitions"
+// newPartitionsFile holds entries of checkpointFile.
+const newPartitionsFile = "new-partitions"
 
-// newcomers lists the partitions that the broker has opened since its last checkpoint, so that it knows them as its
+// newPartitions lists the partitions that the broker has opened since its last checkpoint, so that it knows them as its
 // own after a crash. The file is never synced: a partition that it lacks is merely left where it is.
-type newcomers struct {
+type newPartitions struct {
 	fs   disk.FS
 	path string
 
@@ -26,12 +25,8 @@ type newcomers struct {
 	lines []byte     // its content
 }
 
-func newNewcomers(fsys disk.FS, dataDir string) *newcomers {
-	return &newcomers{fs: fsys, path: filepath.Join(dataDir, newcomersFile)}
-}
-
 // read returns those of the last run, without the lines that a power cut has torn.
-func (n *newcomers) read() (keys []checkpointKey, err error) {
+func (n *newPartitions) read() (keys []Key, err error) {
 	b, err := disk.ReadFile(n.fs, n.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -51,11 +46,11 @@ func (n *newcomers) read() (keys []checkpointKey, err error) {
 }
 
 // add lists partitions that have been published, except those among the marks of the last run.
-func (n *newcomers) add(parts []*Partition, marks map[checkpointKey]int64) error {
-	keys := map[checkpointKey]int64{}
-	for _, p := range parts {
-		if _, known := marks[p.checkpointKey()]; !known {
-			keys[p.checkpointKey()] = 0
+func (n *newPartitions) add(opened []OpenLog, marks HighWatermarks) error {
+	keys := map[Key]int64{}
+	for _, l := range opened {
+		if _, known := marks[l.Key]; !known {
+			keys[l.Key] = 0
 		}
 	}
 	if len(keys) == 0 {
@@ -65,7 +60,7 @@ func (n *newcomers) add(parts []*Partition, marks map[checkpointKey]int64) error
 	defer n.mu.Unlock()
 	at := len(n.lines)
 	for _, k := range sortedKeys(keys) {
-		n.lines = fmt.Appendf(n.lines, "%s %d 0 %s\n", k.topic, k.partition, k.id)
+		n.lines = fmt.Appendf(n.lines, "%s %d 0 %s\n", k.Topic, k.Partition, k.TopicID)
 	}
 	f, err := n.fs.OpenFile(n.path, os.O_RDWR|os.O_CREATE)
 	if err == nil {
@@ -79,14 +74,14 @@ func (n *newcomers) add(parts []*Partition, marks map[checkpointKey]int64) error
 }
 
 // size returns the argument of drop for a checkpoint that has yet to read the partitions.
-func (n *newcomers) size() int {
+func (n *newPartitions) size() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return len(n.lines)
 }
 
 // drop forgets the partitions that a checkpoint has covered.
-func (n *newcomers) drop(size int) error {
+func (n *newPartitions) drop(size int) error {
 	if size == 0 {
 		return nil
 	}

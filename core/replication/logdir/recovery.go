@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"errors"
@@ -9,28 +9,20 @@ import (
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
-// prepare makes the data directory ready for the logs of the assigned partitions that are not open yet.
-func (d *directory) prepare(img *metadata.Image, assigned map[partitionKey]assignment) error {
-	if d.marks == nil {
-		if err := d.recoverLastRun(img, assigned); err != nil {
-			return err
-		}
-	}
-	return d.tenancy.admit(assigned, *d.partitions.Load(), d.partitions.opened.Load(), d.marks)
-}
-
 // recoverLastRun reads what the last run has left, and compares it with the first image.
-func (d *directory) recoverLastRun(img *metadata.Image, assigned map[partitionKey]assignment) error {
-	if err := d.cfg.fs().MkdirAll(d.cfg.DataDir); err != nil {
+func (d *Dir) recoverLastRun(img *metadata.Image, assigned map[PartitionID]Assignment) error {
+	if err := d.cfg.FS.MkdirAll(d.cfg.DataDir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	marks, err := readCheckpoint(d.cfg.fs(), d.cfg.DataDir)
-	if isDamaged(err) && !errors.Is(err, errCheckpointVersion) {
+	marks, err := ReadCheckpoint(d.cfg.FS, d.cfg.DataDir)
+	damaged := errors.Is(err, disk.ErrDamaged) || disk.IsUnreadable(err)
+	if damaged && !errors.Is(err, errCheckpointVersion) {
 		d.log.Warn("file is damaged; learning the high watermarks from the other replicas", "file", checkpointFile)
-		marks, err = map[checkpointKey]int64{}, nil
+		marks, err = HighWatermarks{}, nil
 	}
 	if err != nil {
 		return err
@@ -38,7 +30,7 @@ func (d *directory) recoverLastRun(img *metadata.Image, assigned map[partitionKe
 	if err := d.disownStrays(assigned, marks); err != nil {
 		return err
 	}
-	recent, err := d.newcomers.read()
+	recent, err := d.newPartitions.read()
 	if err != nil {
 		return err
 	}
@@ -46,22 +38,22 @@ func (d *directory) recoverLastRun(img *metadata.Image, assigned map[partitionKe
 	for _, key := range recent {
 		own[key] = marks[key]
 	}
-	if d.tenancy, err = openTenancy(&d.cfg, d.aside, d.doubts); err != nil {
+	if d.dirs, err = openPartitionDirs(&d.cfg, d.aside, d.risks, d.log); err != nil {
 		return err
 	}
-	c, err := takeCensus(d.tenancy, img, assigned, own, d.log)
+	scan, err := newStartupScan(d.dirs, img, assigned, own)
 	if err != nil {
 		return err
 	}
-	if err := c.deleteRecorded(); err != nil {
+	if err := scan.deleteRecorded(); err != nil {
 		return err
 	}
-	d.housekeeper.RemoveLeftovers()
-	if err := d.openCommitter(c); err != nil {
+	d.remover.RemoveLeftovers()
+	if err := d.openCommitter(scan); err != nil {
 		return err
 	}
 	d.marks = marks
-	return c.setRestAside()
+	return scan.setRestAside()
 }
 
 // keepStraysFile is in the data directory from KeepStrays until the next start has acted on it.
@@ -74,8 +66,8 @@ func KeepStrays(dataDir string) error {
 }
 
 // disownStrays carries out KeepStrays: it drops the partitions that are not assigned from marks.
-func (d *directory) disownStrays(assigned map[partitionKey]assignment, marks map[checkpointKey]int64) error {
-	names, err := d.cfg.fs().ReadDir(d.cfg.DataDir)
+func (d *Dir) disownStrays(assigned map[PartitionID]Assignment, marks HighWatermarks) error {
+	names, err := d.cfg.FS.ReadDir(d.cfg.DataDir)
 	if err != nil {
 		return fmt.Errorf("list data directory: %w", err)
 	}
@@ -83,23 +75,23 @@ func (d *directory) disownStrays(assigned map[partitionKey]assignment, marks map
 		return nil
 	}
 	had := len(marks)
-	maps.DeleteFunc(marks, func(key checkpointKey, _ int64) bool {
-		_, ok := assigned[partitionKey{topic: key.id, partition: key.partition}]
+	maps.DeleteFunc(marks, func(key Key, _ int64) bool {
+		_, ok := assigned[key.id()]
 		return !ok
 	})
 	if len(marks) < had {
 		d.log.Warn("keeping the directories of partitions that the metadata does not assign to this broker", "partitions", had-len(marks))
-		if err := writeCheckpoint(d.cfg.fs(), d.cfg.DataDir, marks); err != nil {
+		if err := writeCheckpoint(d.cfg.FS, d.cfg.DataDir, marks); err != nil {
 			return err
 		}
 	}
-	return d.cfg.fs().Remove(filepath.Join(d.cfg.DataDir, keepStraysFile))
+	return d.cfg.FS.Remove(filepath.Join(d.cfg.DataDir, keepStraysFile))
 }
 
 // openCommitter opens the commit log, which brings the logs on disk up to date.
-func (d *directory) openCommitter(c *census) (err error) {
-	defer func() { err = errors.Join(err, c.closeCatchments()) }()
-	dirs, err := c.replayTargets()
+func (d *Dir) openCommitter(scan *startupScan) (err error) {
+	defer func() { err = errors.Join(err, scan.closeCatchments()) }()
+	dirs, err := scan.replayTargets()
 	if err != nil {
 		return err
 	}

@@ -4,14 +4,13 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"reflect"
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-func TestDoubtsAtStartup(t *testing.T) {
+func TestLossRisksAtStartup(t *testing.T) {
 	// restore returns a change that puts back a part of the copy that was taken while the broker ran.
 	restore := func(name string) func(dir, old string) error {
 		return func(dir, old string) error {
@@ -20,7 +19,7 @@ func TestDoubtsAtStartup(t *testing.T) {
 	}
 	tests := []struct {
 		name, sync string
-		recorded   bool // the controller has the last stamp
+		recorded   bool // the controller has the last disk epoch
 		change     func(dir, old string) error
 		want       election.Doubt
 	}{
@@ -30,7 +29,7 @@ func TestDoubtsAtStartup(t *testing.T) {
 		{"a crash and no commit log", "always", false, func(dir, old string) error {
 			return errors.Join(restore(stateFile)(dir, old), os.Remove(filepath.Join(dir, "commit-log")), os.RemoveAll(filepath.Join(dir, "wal")))
 		}, election.Unsynced},
-		{"an older stamp", "always", true, restore(stateFile), election.RolledBack},
+		{"an older disk epoch", "always", true, restore(stateFile), election.RolledBack},
 		{"a damaged file", "always", true, func(dir, _ string) error { return os.Truncate(filepath.Join(dir, stateFile), 9) }, election.RolledBack},
 		{"a missing partition", "always", true, func(dir, _ string) error { return os.RemoveAll(filepath.Join(dir, "t-0")) }, election.Truncated},
 		{"an older partition", "os", true, restore("t-0"), election.Truncated},
@@ -40,7 +39,7 @@ func TestDoubtsAtStartup(t *testing.T) {
 			c := testCluster(t, 1, nil)
 			c.commit(metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel})
 			id, n, old := c.topic("t", 1, []int32{1}, "durability.sync", tt.sync), c.nodes[1], t.TempDir()
-			n.m.RaiseStamp()
+			n.m.RaiseDiskEpoch()
 			state, err := os.ReadFile(filepath.Join(n.dir, stateFile))
 			if err := errors.Join(err, os.WriteFile(filepath.Join(old, stateFile), state, 0o600), os.Mkdir(filepath.Join(old, "t-0"), 0o700)); err != nil {
 				t.Fatal(err)
@@ -49,7 +48,7 @@ func TestDoubtsAtStartup(t *testing.T) {
 			n.halt()
 			c.fence(1)
 			if tt.recorded {
-				n.stamp = n.m.Stamp()
+				n.diskEpoch = n.m.DiskEpoch()
 			}
 			if err := tt.change(n.dir, old); err != nil {
 				t.Fatal(err)
@@ -78,23 +77,5 @@ func TestNoStateFileBelowItsLevel(t *testing.T) {
 	c.nodes[1].halt()
 	if _, err := os.Stat(filepath.Join(c.nodes[1].dir, stateFile)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v, want no file", err)
-	}
-}
-
-func TestStateFileFormat(t *testing.T) {
-	state := diskState{stamp: 12, replica: 3, stopped: true, logs: map[partitionKey]logState{{metadata.UUID{0xab}, 7}: {election.Truncated, 100, true}}}
-	content := state.encode()
-	if body, _ := withoutChecksum(content); string(body) != "1\nstamp 12\nreplica 3\nstopped true\nab000000000000000000000000000000 7 3 100 true\n" {
-		t.Errorf("got\n%s", content)
-	}
-	if got, err := decodeDiskState(content); err != nil || !reflect.DeepEqual(got, state) {
-		t.Errorf("got %+v, %v", got, err)
-	}
-	for at := range content {
-		content[at] ^= 1
-		if _, err := decodeDiskState(content); err == nil {
-			t.Errorf("damage at byte %d goes unnoticed", at)
-		}
-		content[at] ^= 1
 	}
 }

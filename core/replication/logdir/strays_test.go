@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"encoding/base64"
@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 )
@@ -35,16 +35,11 @@ func partitionOnDisk(t *testing.T, dataDir, name string, id *metadata.UUID) {
 // Strays lists the partitions that starting the broker would remove, with the reason for each.
 func TestStrays(t *testing.T) {
 	orders, old, late := metadata.UUID{1}, metadata.UUID{2}, metadata.UUID{3}
-	delta := metadata.NewDelta(metadata.Empty())
-	err := delta.ReplayAll([]metadata.Record{
+	img := imageOf(t,
 		metadata.TopicRecord{Name: "orders", ID: orders},
 		metadata.PartitionRecord{TopicID: orders, Partition: 0, Replicas: []int32{1, 2}, ISR: []int32{1}, Leader: 1},
 		metadata.PartitionRecord{TopicID: orders, Partition: 1, Replicas: []int32{2, 3}, ISR: []int32{2}, Leader: 2},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	img := delta.Image(1, 1, consensus.Gate{})
+	)
 	dir := t.TempDir()
 	partitionOnDisk(t, dir, "orders-0", &orders)
 	partitionOnDisk(t, dir, "orders-1", &orders)
@@ -60,7 +55,7 @@ func TestStrays(t *testing.T) {
 	}
 	partitionOnDisk(t, dir, "saved-orders-0", &orders)
 	partitionOnDisk(t, dir, "saved-late-0", &late)
-	err = writeCheckpoint(disk.OS{}, dir, map[checkpointKey]int64{
+	err := writeCheckpoint(disk.OS{}, dir, HighWatermarks{
 		{"orders", 0, orders}: 0, {"orders", 1, orders}: 0, {"orders", 2, orders}: 0, {"orders", 3, old}: 0,
 		{"renamed", 0, orders}: 0, {"late", 0, late}: 0, {"link", 0, orders}: 0,
 	})
@@ -94,29 +89,26 @@ func TestStrays(t *testing.T) {
 	}
 }
 
-// A partition with another topic's id is kept, because its partition.metadata may merely be damaged.
-func TestPartitionOfAnotherTopicIsSetAside(t *testing.T) {
-	c := testCluster(t, 2, nil)
-	topic := c.topic("orders", 1, []int32{1, 2})
-	a := c.mustProduce(c.on(1, topic), AcksAll, "a", "b")
-	c.nodes[2].halt()
-	dir := filepath.Join(c.nodes[2].dir, "orders-0")
-	log := filepath.Join(dir, "00000000000000000000.log")
-	records, err := os.ReadFile(log)
-	if err != nil || len(records) == 0 {
-		t.Fatalf("%d bytes of records, %v", len(records), err)
+func TestParsePartitionDir(t *testing.T) {
+	tests := []struct {
+		name      string
+		topic     string
+		partition int32
+		ok        bool
+	}{
+		{"orders-3", "orders", 3, true},
+		{"a-b-10", "a-b", 10, true},
+		{"orders", "", 0, false},
+		{"orders-", "", 0, false},
+		{"orders-03", "", 0, false},
+		{"orders-x", "", 0, false},
+		{"-3", "", 0, false},
+		{"orders-3.abc.deleted", "", 0, false},
 	}
-	other := metadata.UUID{1: 64}
-	if err := os.WriteFile(filepath.Join(dir, "partition.metadata"), fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", base64.RawURLEncoding.EncodeToString(other[:])), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c.start(2)
-	c.awaitMark(2, topic, a.End)
-	aside, err := filepath.Glob(dir + ".*-stray/00000000000000000000.log")
-	if err != nil || len(aside) != 1 {
-		t.Fatalf("set aside: %v, %v", aside, err)
-	}
-	if kept, err := os.ReadFile(aside[0]); err != nil || string(kept) != string(records) {
-		t.Errorf("%d bytes were kept of %d, %v", len(kept), len(records), err)
+	for _, tt := range tests {
+		topic, partition, ok := aside.ParsePartition(tt.name)
+		if topic != tt.topic || partition != tt.partition || ok != tt.ok {
+			t.Errorf("%q is %q, %d, %v; want %q, %d, %v", tt.name, topic, partition, ok, tt.topic, tt.partition, tt.ok)
+		}
 	}
 }

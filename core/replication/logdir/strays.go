@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"cmp"
@@ -42,7 +42,7 @@ func Strays(dataDir string, broker int32, img *metadata.Image) ([]Stray, error) 
 	if err != nil {
 		return nil, err
 	}
-	marks, err := readCheckpoint(disk.OS{}, dataDir)
+	marks, err := ReadCheckpoint(disk.OS{}, dataDir)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ type listed struct {
 	err       error // why id could not be read
 }
 
-func (l listed) key() checkpointKey { return checkpointKey{l.topic, l.partition, l.id} }
+func (l listed) key() Key { return Key{l.topic, l.partition, l.id} }
 
 // listPartitions returns the entries of a data directory that look like partitions, sorted by name. It
 // omits directories without a topic id. The name alone does not show that the broker created an entry.

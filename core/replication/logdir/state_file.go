@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"bytes"
@@ -21,14 +21,14 @@ const stateHeader = "1\nstamp %d\nreplica %d\nstopped %t\n"
 
 // diskState is what one run of the broker tells the next about its logs.
 type diskState struct {
-	stamp   uint64 // grows with every write; the controller records it
+	epoch   uint64 // the disk epoch, which grows with every write; the controller records it
 	replica uint64
 	stopped bool // the logs were closed, and are all on disk
-	logs    map[partitionKey]logState
+	logs    map[PartitionID]logState
 }
 
 type logState struct {
-	doubt    election.Doubt
+	risk     election.Doubt
 	end      int64 // 0 unless stopped
 	disputed bool
 }
@@ -36,13 +36,13 @@ type logState struct {
 // encode avoids fmt for the entries: after a crash, every partition on a loglet has one at every checkpoint.
 func (s diskState) encode() []byte {
 	const usualLineBytes = 56
-	b := fmt.Appendf(make([]byte, 0, (len(s.logs)+2)*usualLineBytes), stateHeader, s.stamp, s.replica, s.stopped)
-	keys := slices.AppendSeq(make([]partitionKey, 0, len(s.logs)), maps.Keys(s.logs))
-	slices.SortFunc(keys, partitionKey.compare)
+	b := fmt.Appendf(make([]byte, 0, (len(s.logs)+2)*usualLineBytes), stateHeader, s.epoch, s.replica, s.stopped)
+	keys := slices.AppendSeq(make([]PartitionID, 0, len(s.logs)), maps.Keys(s.logs))
+	slices.SortFunc(keys, PartitionID.compare)
 	for _, key := range keys {
 		if l := s.logs[key]; l != (logState{}) {
-			b = append(hex.AppendEncode(b, key.topic[:]), ' ')
-			for _, n := range []int64{int64(key.partition), int64(l.doubt), l.end} {
+			b = append(hex.AppendEncode(b, key.TopicID[:]), ' ')
+			for _, n := range []int64{int64(key.Partition), int64(l.risk), l.end} {
 				b = append(strconv.AppendInt(b, n, 10), ' ')
 			}
 			b = append(strconv.AppendBool(b, l.disputed), '\n')
@@ -56,8 +56,8 @@ func decodeDiskState(b []byte) (diskState, error) {
 	if !ok {
 		return diskState{}, errors.New("its checksum is missing or does not match")
 	}
-	s, r := diskState{logs: map[partitionKey]logState{}}, bytes.NewReader(body)
-	if _, err := fmt.Fscanf(r, stateHeader, &s.stamp, &s.replica, &s.stopped); err != nil {
+	s, r := diskState{logs: map[PartitionID]logState{}}, bytes.NewReader(body)
+	if _, err := fmt.Fscanf(r, stateHeader, &s.epoch, &s.replica, &s.stopped); err != nil {
 		return diskState{}, fmt.Errorf("header: %w", err)
 	}
 	for r.Len() > 0 {
@@ -66,10 +66,10 @@ func decodeDiskState(b []byte) (diskState, error) {
 			partition int32
 			l         logState
 		)
-		if _, err := fmt.Fscanf(r, "%x %d %d %d %t\n", &id, &partition, &l.doubt, &l.end, &l.disputed); err != nil || len(id) != len(metadata.UUID{}) {
+		if _, err := fmt.Fscanf(r, "%x %d %d %d %t\n", &id, &partition, &l.risk, &l.end, &l.disputed); err != nil || len(id) != len(metadata.UUID{}) {
 			return diskState{}, fmt.Errorf("entry %d is malformed", len(s.logs)+1)
 		}
-		s.logs[partitionKey{metadata.UUID(id), partition}] = l
+		s.logs[PartitionID{metadata.UUID(id), partition}] = l
 	}
 	return s, nil
 }

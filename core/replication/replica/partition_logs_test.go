@@ -1,16 +1,23 @@
 package replica
 
 import (
+	"encoding/base64"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/logdir"
 )
 
-const firstSegment = "00000000000000000000.log"
+const (
+	firstSegment   = "00000000000000000000.log"
+	checkpointFile = "replication-offset-checkpoint"
+	stateFile      = "replica-state"
+)
 
 func copyDirectory(t *testing.T, dataDir, from string, to ...string) {
 	t.Helper()
@@ -111,7 +118,7 @@ func TestKeepStrays(t *testing.T) {
 	c.mustProduce(c.on(1, unknown), AcksAll, "b")
 	c.nodes[1].halt()
 	dir := c.nodes[1].dir
-	if err := KeepStrays(dir); err != nil {
+	if err := logdir.KeepStrays(dir); err != nil {
 		t.Fatal(err)
 	}
 	c.commit(metadata.RemoveTopicRecord{ID: unknown})
@@ -130,4 +137,31 @@ func TestKeepStrays(t *testing.T) {
 		return len(left) == 0
 	})
 	wantRecordsIn(t, dir, "unknown-0")
+}
+
+// A partition with another topic's id is kept, because its partition.metadata may merely be damaged.
+func TestPartitionOfAnotherTopicIsSetAside(t *testing.T) {
+	c := testCluster(t, 2, nil)
+	topic := c.topic("orders", 1, []int32{1, 2})
+	a := c.mustProduce(c.on(1, topic), AcksAll, "a", "b")
+	c.nodes[2].halt()
+	dir := filepath.Join(c.nodes[2].dir, "orders-0")
+	log := filepath.Join(dir, "00000000000000000000.log")
+	records, err := os.ReadFile(log)
+	if err != nil || len(records) == 0 {
+		t.Fatalf("%d bytes of records, %v", len(records), err)
+	}
+	other := metadata.UUID{1: 64}
+	if err := os.WriteFile(filepath.Join(dir, "partition.metadata"), fmt.Appendf(nil, "version: 0\ntopic_id: %s\n", base64.RawURLEncoding.EncodeToString(other[:])), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.start(2)
+	c.awaitMark(2, topic, a.End)
+	aside, err := filepath.Glob(dir + ".*-stray/00000000000000000000.log")
+	if err != nil || len(aside) != 1 {
+		t.Fatalf("set aside: %v, %v", aside, err)
+	}
+	if kept, err := os.ReadFile(aside[0]); err != nil || string(kept) != string(records) {
+		t.Errorf("%d bytes were kept of %d, %v", len(kept), len(records), err)
+	}
 }

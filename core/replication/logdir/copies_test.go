@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"os"
@@ -23,7 +23,7 @@ func TestCopiesRefusesOwnPartitionWithDamagedTopicID(t *testing.T) {
 	if copies, err := Copies(dir); err != nil || len(copies) > 0 {
 		t.Errorf("an operator's directory: got %v, %v; want it ignored", copies, err)
 	}
-	if err := writeCheckpoint(disk.OS{}, dir, map[checkpointKey]int64{{"orders", 0, metadata.UUID{1}}: 5}); err != nil {
+	if err := writeCheckpoint(disk.OS{}, dir, HighWatermarks{{"orders", 0, metadata.UUID{1}}: 5}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Copies(dir); err == nil || !strings.Contains(err.Error(), "orders-0") {

@@ -1,4 +1,4 @@
-package replica
+package logdir
 
 import (
 	"errors"
@@ -7,15 +7,25 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/core/storage/wal/ring"
 )
 
+// CommitConfig returns cfg with its directories filled in for a data directory.
+func CommitConfig(dataDir string, cfg wal.CommitConfig) wal.CommitConfig {
+	if cfg.Dir == "" {
+		cfg.Dir = filepath.Join(dataDir, "wal")
+	}
+	cfg.DataDir = dataDir
+	return cfg
+}
+
 // openCommitLog opens the commit log and replays it into dirs. If UnsafeTruncate has to cut it, its files are set
 // aside first, because the frames after the damage may be intact.
 func openCommitLog(cfg Config, dirs map[wal.Owner]string, logger *slog.Logger, opts ...wal.CommitOption) (*wal.Committer, error) {
-	opts = append(opts, wal.WithCommitFS(cfg.fs()))
-	strict := cfg.commit()
+	opts = append(opts, wal.WithCommitFS(cfg.FS))
+	strict := cfg.Commit
 	strict.UnsafeTruncate = false
 	committer, err := wal.OpenCommitter(strict, directoriesOf(dirs), logger, opts...)
 	if err == nil || !cfg.Commit.UnsafeTruncate {
@@ -26,21 +36,28 @@ func openCommitLog(cfg Config, dirs map[wal.Owner]string, logger *slog.Logger, o
 			return nil, fmt.Errorf("copy the damaged commit log before truncating it: %w", err)
 		}
 	}
-	return wal.OpenCommitter(cfg.commit(), directoriesOf(dirs), logger, opts...)
+	return wal.OpenCommitter(cfg.Commit, directoriesOf(dirs), logger, opts...)
 }
 
 func saveCommitLog(cfg Config, logger *slog.Logger) error {
-	names, err := cfg.fs().ReadDir(cfg.CommitDir())
+	names, err := cfg.FS.ReadDir(cfg.Commit.Dir)
 	if err != nil {
 		return err
 	}
 	var paths []string
 	for _, name := range names {
 		if ring.IsOwn(name) {
-			paths = append(paths, filepath.Join(cfg.CommitDir(), name))
+			paths = append(paths, filepath.Join(cfg.Commit.Dir, name))
 		}
 	}
 	const reason = "--unsafe-truncate cut the damaged commit log; quorate log dump shows this copy"
-	_, err = aside.New(cfg.fs(), cfg.DataDir, logger).SaveFiles(aside.Origin{}, reason, paths...)
+	_, err = aside.New(cfg.FS, cfg.DataDir, logger).SaveFiles(aside.Origin{}, reason, paths...)
 	return err
+}
+
+func directoriesOf(dirs map[wal.Owner]string) log.Directories {
+	return func(o wal.Owner) (dir string, ok bool) {
+		dir, ok = dirs[o]
+		return dir, ok
+	}
 }

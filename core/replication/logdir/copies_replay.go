@@ -1,0 +1,67 @@
+package logdir
+
+import (
+	"log/slog"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// A Sink receives a partition's batches from a backend's log, in order.
+type Sink func(topic metadata.UUID, partition int32, batches []byte) error
+
+// InUse indexes the copies that are not set aside.
+func InUse(copies []Copy) map[PartitionID]*Copy {
+	index := map[PartitionID]*Copy{}
+	for n, c := range copies {
+		if !c.Aside {
+			index[PartitionID{c.TopicID, c.Partition}] = &copies[n]
+		}
+	}
+	return index
+}
+
+// CopiesAfterReplay returns what [Copies] would after [ReplayCommitLog] and after writing the batches that read passes
+// to its sink. It changes nothing.
+func CopiesAfterReplay(dataDir string, logger *slog.Logger, read func(Sink) error, images ...*metadata.Image) ([]Copy, error) {
+	copies, err := Copies(dataDir, images...)
+	if err != nil {
+		return nil, err
+	}
+	index, onDisk := InUse(copies), map[*Copy]log.Extent{}
+	for _, c := range index {
+		onDisk[c] = c.Extent
+	}
+	err = wal.Peek(disk.OS{}, CommitConfig(dataDir, wal.CommitConfig{}), func(o wal.Owner, batches []byte) {
+		if c := index[PartitionID{o.TopicID, o.Partition}]; c != nil && batches == nil {
+			c.Extent = onDisk[c]
+		} else if c != nil {
+			c.extend(batches, true)
+		}
+	})
+	if err != nil {
+		logger.Warn("cannot read a commit log; that node's partitions may seem shorter than they are", "data_dir", dataDir, "error", err)
+	}
+	return copies, read(func(topic metadata.UUID, partition int32, batches []byte) error {
+		if c := index[PartitionID{topic, partition}]; c != nil {
+			c.extend(batches, false)
+		}
+		return nil
+	})
+}
+
+// extend counts the batches that would move the copy's end. gaps allows for those that a follower has copied from a
+// compacted log.
+func (c *Copy) extend(batches []byte, gaps bool) {
+	for b, err := range record.Split(batches) {
+		if err != nil || b.BaseOffset() > c.End && !gaps {
+			return
+		}
+		if epoch := b.LeaderEpoch(); b.LastOffset() >= c.Start && (epoch > c.LastEpoch || epoch == c.LastEpoch && b.LastOffset() >= c.End) {
+			c.End, c.LastEpoch, c.MaxEpoch = b.LastOffset()+1, epoch, max(c.MaxEpoch, epoch)
+		}
+	}
+}
