@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -152,7 +151,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 		}
 	}
 	b := &Broker{cfg: cfg, consensus: metadataLog, log: log, registry: registry, store: store}
-	b.pool = interbroker.New(cfg.Interbroker, b.peerAddresses, log)
+	b.pool = interbroker.New(cfg.Interbroker, b.addressBook().Resolve, log)
 	if metadataLog.Observer != nil {
 		b.observe(metadataLog.Observer)
 	}
@@ -281,7 +280,7 @@ func (b *Broker) Addr(listener string) net.Addr { return b.clients.Addr(listener
 
 // identity returns what this broker registers with the controller.
 func (b *Broker) identity() (controller.RegistrationConfig, error) {
-	who := controller.RegistrationConfig{Config: b.cfg.Controller, Rack: b.cfg.Rack, Ready: b.replicas.Ready(), Stamp: b.replicas.DiskEpoch, Replica: b.consensus.ReplicaID}
+	who := controller.RegistrationConfig{Config: b.cfg.Controller, Rack: b.cfg.Rack, Ready: b.replicas.Ready(), DiskEpoch: b.replicas.DiskEpoch, Replica: b.consensus.ReplicaID}
 	for _, l := range b.cfg.Listeners {
 		e := metadata.Endpoint{Name: l.Name, Host: l.Host, Port: l.Port, Security: securityOf(l.TLS != nil)}
 		if len(l.SASL) > 0 {
@@ -316,32 +315,6 @@ func securityOf(tls bool) string {
 		return "SSL"
 	}
 	return "PLAINTEXT"
-}
-
-// peerAddresses returns a broker's configured and registered addresses. Only the configured address is
-// known before the metadata is loaded; the registered one covers brokers that joined later or moved.
-func (b *Broker) peerAddresses(id int32) []string {
-	var addresses []string
-	if a := b.cfg.Peers[id]; a != "" {
-		addresses = append(addresses, a)
-	}
-	if b.locator != nil { // a broker that has moved cannot register while there is no controller
-		if a := b.locator.Listener(id); a != "" && !slices.Contains(addresses, a) {
-			addresses = append(addresses, a)
-		}
-	}
-	if peer, ok := b.images.Current().Broker(id); ok && peer.Cluster.Host != "" {
-		a := net.JoinHostPort(peer.Cluster.Host, strconv.Itoa(int(peer.Cluster.Port)))
-		if !slices.Contains(addresses, a) {
-			addresses = append(addresses, a)
-		}
-	}
-	if b.observer != nil { // it has to reach a member before it has any metadata
-		if a := b.observer.Address(id); a != "" && !slices.Contains(addresses, a) {
-			addresses = append(addresses, a)
-		}
-	}
-	return addresses
 }
 
 // brokerEpoch is the epoch of this broker's registration, or -1.

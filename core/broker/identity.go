@@ -33,7 +33,7 @@ func (c Config) openDoor(ctx context.Context, calls interbroker.Calls) (identity
 func (c Config) identified(keeper *identity.Keeper) Config {
 	if keeper != nil {
 		id := keeper.Identity()
-		c.Controller.Directory, c.Controller.Founding, c.Controller.Chartered = id.Directory, id.Founding, id.Chartered
+		c.Controller.Directory, c.Controller.Founding, c.Controller.FoundersAgreed = id.Directory, id.Founding, id.FoundersAgreed
 		c.Interbroker.ClientID = id.ClientID
 	}
 	return c
@@ -46,7 +46,7 @@ func (b *Broker) keepIdentity(ctx context.Context) error {
 			p.Backend = g.Backend
 		}
 		p.Leadership, p.Elected = b.consensus.LeaderFor(consensus.Metadata)
-		p.Image, p.Members, p.Stamp = b.images.Current(), b.roster.Members().Members, b.replicas.DiskEpoch()
+		p.Image, p.Members, p.DiskEpoch = b.images.Current(), b.roster.Members().Members, b.replicas.DiskEpoch()
 		return p
 	})
 }

@@ -82,7 +82,7 @@ func (b *Broker) voters() (voters []consensus.Member) {
 
 // clusterAddress returns the address at which a broker is first dialled, or "".
 func (b *Broker) clusterAddress(id int32) string {
-	if addresses := b.peerAddresses(id); len(addresses) > 0 {
+	if addresses := b.addressBook().Resolve(id); len(addresses) > 0 {
 		return addresses[0]
 	}
 	return ""

@@ -16,26 +16,26 @@ import (
 	"github.com/quorate/quorate/core/replication/loglet"
 )
 
-// stampInterval is the least time between two stamps. A copy that is younger at a crash passes for the original.
-const stampInterval = time.Second
+// dirEpochInterval is the least time between two directory epochs. A copy that is younger at a crash passes for the original.
+const dirEpochInterval = time.Second
 
 // carrier is a backend that has been launched for topics.
 type carrier struct {
 	plugin
-	dir     datadir.TopicsDir
-	stamp   *datadir.Stamp
-	grown   chan struct{} // capacity 1: a log has grown since the last stamp
-	log     *slog.Logger
-	stopped func()
+	dir      datadir.TopicsDir
+	dirEpoch *datadir.DirEpoch
+	grown    chan struct{} // capacity 1: a log has grown in this directory epoch
+	log      *slog.Logger
+	stopped  func()
 }
 
 // Run implements loglet.Backend.
 func (c *carrier) Run(ctx context.Context) error {
 	defer c.stopped()
 	ended := make(chan struct{})
-	var stamping sync.WaitGroup
-	stamping.Go(func() { c.keepStamped(ended) })
-	defer stamping.Wait()
+	var advancing sync.WaitGroup
+	advancing.Go(func() { c.advanceDirEpoch(ended) })
+	defer advancing.Wait()
 	defer close(ended)
 	return c.plugin.Run(ctx)
 }
@@ -47,19 +47,19 @@ func (c *carrier) Restart(why error) {
 	}
 }
 
-// keepStamped advances the stamp now, while the logs grow, and once the backend has ended.
-func (c *carrier) keepStamped(ended <-chan struct{}) {
+// advanceDirEpoch advances the directory epoch now, while the logs grow, and once the backend has ended.
+func (c *carrier) advanceDirEpoch(ended <-chan struct{}) {
 	for last, failing := false, false; ; {
-		err := c.stamp.Advance()
+		err := c.dirEpoch.Advance()
 		if err != nil && !failing { // a node must be able to run on a full disk
-			c.log.Warn("cannot stamp the directory for topics; an older copy of it would go unnoticed", "directory", c.dir.Root, "error", err)
+			c.log.Warn("cannot advance the epoch of the directory for topics; an older copy of it would go unnoticed", "directory", c.dir.Root, "error", err)
 		}
 		failing = err != nil
 		if last {
 			return
 		}
 		select {
-		case <-time.After(stampInterval):
+		case <-time.After(dirEpochInterval):
 		case <-ended:
 		}
 		select {

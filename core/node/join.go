@@ -44,7 +44,7 @@ func (n *Node) local(dir *datadir.Dir) (l identity.Local, err error) {
 	if err != nil {
 		return l, err
 	}
-	l = identity.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing), Stamp: datadir.LogStamp{Dir: dir}}
+	l = identity.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing), LogPosition: datadir.LogPosition{Dir: dir}}
 	if l.Observer {
 		l.Addresses, _ = dir.Members() // only a hint; observe reports the error
 	}
@@ -60,58 +60,58 @@ func (n *Node) founders() (members []consensus.Member) {
 	return members
 }
 
-// seat records a node's place in its data directory. It implements identity.Directory.
-type seat struct {
+// nodeDir records a node's place in its data directory. It implements identity.Directory.
+type nodeDir struct {
 	*backends
 	node    int32
 	members []consensus.Member // of the log that the node has just been admitted to
 }
 
 // Found implements identity.Directory.
-func (s *seat) Found(incarnation string) error {
-	return s.dir.SetNewReplica(datadir.Replica{ID: uint64(s.node), Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}, incarnation)
+func (d *nodeDir) Found(incarnation string) error {
+	return d.dir.SetNewReplica(datadir.Replica{ID: uint64(d.node), Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}, incarnation)
 }
 
 // CanRun implements identity.Directory.
-func (s *seat) CanRun(ctx context.Context, g observer.Generation) error { return s.canJoin(ctx, g) }
+func (d *nodeDir) CanRun(ctx context.Context, g observer.Generation) error { return d.canJoin(ctx, g) }
 
 // addressFor returns where a new replica of g would be reached. CanRun reports the errors.
-func (s *seat) addressFor(g observer.Generation) string {
-	r, err := s.resolver(s.get().cfg)
+func (d *nodeDir) addressFor(g observer.Generation) string {
+	r, err := d.resolver(d.get().cfg)
 	if err != nil {
 		return ""
 	}
 	r.logs.First = g.Backend
-	d, _ := r.merged(chainGeneration(g))
-	peer, _ := peerOf(r.cfg, d)
+	definition, _ := r.merged(chainGeneration(g))
+	peer, _ := peerOf(r.cfg, definition)
 	return peer.Advertise
 }
 
 // Join implements identity.Directory.
-func (s *seat) Join(a membership.Admission) error {
-	s.keepCommitted() // the new replica cannot open the loglets of the former one
-	kept, err := s.dir.SetAsideLogs()
+func (d *nodeDir) Join(a membership.Admission) error {
+	d.keepCommitted() // the new replica cannot open the loglets of the former one
+	kept, err := d.dir.SetAsideLogs()
 	if len(kept) > 0 {
-		s.log.Warn("the metadata log of this node's former replica was set aside", "component", "join", "kept_in", kept)
+		d.log.Warn("the metadata log of this node's former replica was set aside", "component", "join", "kept_in", kept)
 	}
 	if err != nil {
 		return err
 	}
 	if !a.Observer {
-		s.log.Info("the cluster expects this node", "component", "join", "replica", a.Replica, "members", len(a.Members))
-		s.members = a.Members
-		_, err := recordAdded(s.dir, a.Replica, a.Generation)
+		d.log.Info("the cluster expects this node", "component", "join", "replica", a.Replica, "members", len(a.Members))
+		d.members = a.Members
+		_, err := recordAdded(d.dir, a.Replica, a.Generation)
 		return err
 	}
-	s.log.Info("the cluster expects this node as an observer", "component", "join", "replica", a.Replica)
-	if slices.ContainsFunc(a.Members, func(m consensus.Member) bool { return m.BrokerID == s.node }) {
-		s.log.Warn("this node cannot vote again yet", "component", "join", "reason", switching.DescribeLostVoter(s.node))
+	d.log.Info("the cluster expects this node as an observer", "component", "join", "replica", a.Replica)
+	if slices.ContainsFunc(a.Members, func(m consensus.Member) bool { return m.BrokerID == d.node }) {
+		d.log.Warn("this node cannot vote again yet", "component", "join", "reason", switching.DescribeLostVoter(d.node))
 	}
 	r := datadir.Replica{ID: a.Replica, Origin: datadir.Joined, State: datadir.ReplicaObserver}
-	if s.dir.CheckIncarnation(a.Generation.Incarnation) == nil {
-		return s.dir.SetNewReplica(r, a.Generation.Incarnation)
+	if d.dir.CheckIncarnation(a.Generation.Incarnation) == nil {
+		return d.dir.SetNewReplica(r, a.Generation.Incarnation)
 	}
-	return s.dir.SetReplica(r) // an observer can follow another incarnation than its file names
+	return d.dir.SetReplica(r) // an observer can follow another incarnation than its file names
 }
 
 // metadataLog describes an opened replica, or an observer, to the broker.

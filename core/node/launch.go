@@ -33,7 +33,7 @@ func (n *Node) takePart(ctx context.Context, b *backends) error {
 	if err != nil {
 		return configError(err)
 	}
-	place := &seat{backends: b, node: n.cfg.Node.ID}
+	place := &nodeDir{backends: b, node: n.cfg.Node.ID}
 	self := n.entrant()
 	self.AddressFor, self.LogDir, self.CanRejoin = place.addressFor, b.dir.LogDirInUse, b.dir.CanSetAsideLogs
 	n.broker.Admin.Starting("looking for this node in the cluster")

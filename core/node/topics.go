@@ -114,7 +114,7 @@ func (t *topics) launch(ctx context.Context, name string, d definition) (_ *carr
 	if err := s.check(ctx, cfg); err != nil {
 		return nil, nil, err
 	}
-	stamp, older, err := dir.Stamp(spec.Start.ReplicaID)
+	dirEpoch, older, err := dir.Epoch(spec.Start.ReplicaID)
 	if err == nil && older { // its groups have forgotten votes and entries
 		t.log.Warn("setting aside a backend's logs for topics, which are an older copy or a former replica's", "directory", dir.Root)
 		err = dir.SetAside()
@@ -132,7 +132,7 @@ func (t *topics) launch(ctx context.Context, name string, d definition) (_ *carr
 	if t.launched != nil {
 		t.launched(spec, h.Describe())
 	}
-	c := &carrier{plugin: h, dir: dir, stamp: stamp, grown: make(chan struct{}, 1), log: t.log}
+	c := &carrier{plugin: h, dir: dir, dirEpoch: dirEpoch, grown: make(chan struct{}, 1), log: t.log}
 	return c, watchPluginTLS(d.tlsKey(), peer.TLS, spec.Start.Peer.TLS, t.certs, h), nil
 }
 

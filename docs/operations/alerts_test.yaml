@@ -159,7 +159,7 @@ tests:
             exp_annotations:
               summary: a disk of a has only 4% free
               action: Free some space now. The node stops when the disk is full.
-  - name: records lie aside until they are removed
+  - name: set-aside records stay until they are removed
     interval: 1m
     input_series:
       - {series: 'quorate_aside_entries{instance="a"}', values: 0 2 2 0}

@@ -193,18 +193,18 @@ func TestDelegatedClients(t *testing.T) {
 			}
 		}
 	})
-	t.Run("each broker checks the password's stamp", func(t *testing.T) {
-		stamp := func(broker int) auth.Stamp {
-			return auth.Credentials(p.brokers[broker].Image().ScramCredential).Stamp("alice")
+	t.Run("each broker checks the password's fingerprint", func(t *testing.T) {
+		fingerprint := func(broker int) auth.Fingerprint {
+			return auth.Credentials(p.brokers[broker].Image().ScramCredential).Fingerprint("alice")
 		}
 		setPassword := func() { // the salt is new each time
-			before := stamp(0)
+			before := fingerprint(0)
 			p.addUsers(t)
-			until(p.ctx, t, "both brokers have the password", func() bool { return stamp(0) != before && stamp(0) == stamp(1) })
+			until(p.ctx, t, "both brokers have the password", func() bool { return fingerprint(0) != before && fingerprint(0) == fingerprint(1) })
 		}
 		setPassword()
 		who := alice
-		who.Stamp = stamp(0)
+		who.Fingerprint = fingerprint(0)
 		expect := func(when string, refused bool) {
 			t.Helper()
 			for broker := int32(1); broker <= 2; broker++ {

@@ -80,7 +80,7 @@ func (c tally) wantRejoined(ctx context.Context, n *lab.Node, before uint64) (re
 }
 
 // The empty founder led the second topic, and with node 1 it would be a majority that lacks it.
-func TestDiskEmptyFounderTakesNoSeat(t *testing.T) {
+func TestDiskEmptyFounderIsRefused(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 3, Kafka: map[string]any{"wal.sync": "interval"}}, func(ctx context.Context, t *testing.T, c tally) {
 		behind, complete, emptied := c.Node(1), c.Node(2), c.Node(3)
 		c.create(ctx, "early", lab.ISR, c.Nodes()...)
@@ -271,7 +271,7 @@ func TestDiskRefusedJoinChangesNothing(t *testing.T) {
 }
 
 // The learner is registered, and the new leader has not seen it arrive.
-func TestDiskLearnerKeepsItsSeatAcrossARestart(t *testing.T) {
+func TestDiskLearnerIsNotReplacedAfterARestart(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 5}, func(ctx context.Context, t *testing.T, c tally) {
 		leader, err := c.AwaitController(ctx)
 		must.NoError(t, err)
@@ -287,7 +287,7 @@ func TestDiskLearnerKeepsItsSeatAcrossARestart(t *testing.T) {
 	})
 }
 
-// A founder that starts late gets its seat once, also behind proxies and TLS.
+// A founder that starts late can claim its replica once, also behind proxies and TLS.
 //
 //test:long
 func TestLateFounder(t *testing.T) {

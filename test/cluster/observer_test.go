@@ -198,7 +198,7 @@ func rejoinsFromOld(ctx context.Context, t *testing.T, n *lab.Node) {
 	}
 }
 
-// Ten peers are too many for a backend. The first five found the cluster, and observers take their seats one by one,
+// Ten peers are too many for a backend. The first five found the cluster, and observers replace them one by one,
 // until the others have outlived every voter that they began with.
 //
 //test:long
@@ -228,7 +228,7 @@ func TestObserversReplaceTheFounders(t *testing.T) {
 	must.NoError(t, c.CreateTopic(ctx, last, "after", 6, 3, nil))
 }
 
-// Nodes that start together with the founders take the two free seats and no more. A sixth voter joins after a switch.
+// Nodes that start together with the founders fill the two vacancies and no more. A sixth voter joins after a switch.
 //
 //test:long
 func TestNodesJoinTogether(t *testing.T) {
@@ -246,7 +246,7 @@ func TestNodesJoinTogether(t *testing.T) {
 	for _, n := range append(joiners, c.Node(1), c.Node(2)) {
 		must.NoError(t, n.Start())
 	}
-	must.NoError(t, joiners[0].AwaitReady(ctx)) // the last founder's seat stays open
+	must.NoError(t, joiners[0].AwaitReady(ctx)) // no joiner replaces the last founder
 	must.NoError(t, c.Node(3).Start())
 	for _, n := range c.Nodes() {
 		must.NoError(t, n.AwaitReady(ctx))

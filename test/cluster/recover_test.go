@@ -174,7 +174,7 @@ func runRecover(ctx context.Context, n *lab.Node, answers string, args ...string
 // refusesToGuess checks that nothing happens unless both prompts are answered correctly.
 func refusesToGuess(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
-	stamp, err := os.ReadFile(filepath.Join(n.DataDir(), "meta.properties"))
+	properties, err := os.ReadFile(filepath.Join(n.DataDir(), "meta.properties"))
 	must.NoError(t, err)
 	for _, tt := range []struct {
 		name, answers string
@@ -199,7 +199,7 @@ func refusesToGuess(ctx context.Context, t *testing.T, n *lab.Node) {
 	must.NoError(t, err)
 	logs, err := os.ReadDir(filepath.Join(n.DataDir(), "consensus"))
 	must.NoError(t, err)
-	if !bytes.Equal(after, stamp) || len(logs) != 1 {
+	if !bytes.Equal(after, properties) || len(logs) != 1 {
 		t.Errorf("something was changed: %s\n%v", after, logs)
 	}
 }

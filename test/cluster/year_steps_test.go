@@ -64,21 +64,21 @@ var liveSteps = []yearStep{
 	{"outside", func(y *year, ctx context.Context) { y.inject(ctx, y.hideStore(), y.killSource()) }},
 }
 
-// A card is a step with a number, which together with the seed decides the step's choices.
-type card struct {
+// A seededStep is a step with a number, which together with the seed decides the step's choices.
+type seededStep struct {
 	yearStep
 	number uint64
 }
 
-func (c card) String() string { return fmt.Sprint(c.name, ":", c.number) }
+func (s seededStep) String() string { return fmt.Sprint(s.name, ":", s.number) }
 
 // deal yields one shuffled deck of the steps however long that takes, and further decks until the end.
-func deal(seed uint64, steps []yearStep, end time.Time) iter.Seq[card] {
-	return func(yield func(card) bool) {
+func deal(seed uint64, steps []yearStep, end time.Time) iter.Seq[seededStep] {
+	return func(yield func(seededStep) bool) {
 		random := rand.New(rand.NewPCG(seed, uint64(len(steps))))
 		for deck := 0; ; deck++ {
 			for _, i := range random.Perm(len(steps)) {
-				if deck > 0 && time.Now().After(end) || !yield(card{steps[i], random.Uint64N(1000)}) {
+				if deck > 0 && time.Now().After(end) || !yield(seededStep{steps[i], random.Uint64N(1000)}) {
 					return
 				}
 			}
@@ -86,7 +86,7 @@ func deal(seed uint64, steps []yearStep, end time.Time) iter.Seq[card] {
 	}
 }
 
-func parseCards(list string) (cards []card, err error) {
+func parseSteps(list string) (parsed []seededStep, err error) {
 	steps := slices.Concat(restartingSteps, liveSteps)
 	for position, word := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
 		name, digits, _ := strings.Cut(word, ":")
@@ -95,9 +95,9 @@ func parseCards(list string) (cards []card, err error) {
 		if i < 0 || err != nil {
 			return nil, fmt.Errorf("-year.steps: %q is not a step; year_steps_test.go lists them", word)
 		}
-		cards = append(cards, card{steps[i], number})
+		parsed = append(parsed, seededStep{steps[i], number})
 	}
-	return cards, nil
+	return parsed, nil
 }
 
 func oneOf[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }

@@ -36,7 +36,7 @@ func TestYear(t *testing.T) {
 	if !yearWanted() {
 		t.Skip("-year is not set; run make year")
 	}
-	listed, err := parseCards(*yearSteps)
+	listed, err := parseSteps(*yearSteps)
 	must.NoError(t, err)
 	y := &year{t: t, seed: cmp.Or(*chaosSeed, uint64(time.Now().UnixNano()))}
 	t.Cleanup(func() {
@@ -44,7 +44,7 @@ func TestYear(t *testing.T) {
 	})
 	y.found(within(t, time.Minute))
 	begun := time.Now()
-	y.take(card{yearStep: yearStep{name: "upgrade", do: (*year).upgrade}})
+	y.take(seededStep{yearStep: yearStep{name: "upgrade", do: (*year).upgrade}})
 	for _, c := range listed {
 		y.take(c)
 	}
@@ -94,9 +94,9 @@ func (y *year) takeDecks(begun time.Time) {
 	}
 	switch size := len(y.c.Nodes()); { // the last deck was cut short
 	case size < yearNodes:
-		y.take(card{yearStep: growStep})
+		y.take(seededStep{yearStep: growStep})
 	case size > yearNodes:
-		y.take(card{yearStep: drainStep})
+		y.take(seededStep{yearStep: drainStep})
 	}
 	y.must(y.c.Move(within(y.t, time.Minute), lab.ISR, movingTopics()...))
 	y.note("no broker restarts from here on")
@@ -110,7 +110,7 @@ func (y *year) takeDecks(begun time.Time) {
 }
 
 // take takes one step, and checks what must hold after each.
-func (y *year) take(c card) {
+func (y *year) take(c seededStep) {
 	ctx := within(y.t, time.Minute)
 	y.events.record(time.Now(), c)
 	y.t.Log(y.events[len(y.events)-1])

@@ -177,7 +177,7 @@ func TestChartGrows(t *testing.T) {
 	p.upgrade("replicas: 1")
 	records := roundTrip(t, 1, p.all[0].quorate)
 	p.upgrade("{replicas: 3, founders: 1}")
-	awaitVoters(t, p.all[0].quorate, 3) // a leader that has restarted does not keep a seat for an earlier learner
+	awaitVoters(t, p.all[0].quorate, 3) // a leader that has restarted does not reserve a vacancy for an earlier learner
 	if replaced := p.upgrade("{replicas: 6, founders: 1}"); replaced > 0 {
 		t.Errorf("more nodes replaced %d pods", replaced)
 	}

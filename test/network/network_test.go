@@ -215,7 +215,7 @@ func (s *scene) endure(t *testing.T, f Fault) {
 	step(fmt.Sprintf("broken: %+v", roles), s.lan.Break(f.Kind, roles))
 	step("created a topic", s.brokers.CreateTopic(ctx, created, 2, nil))
 	step("progress", s.awaitProgress(ctx))
-	// Either end of a link may give way. On a busy machine, a broker cannot tell lost packets from a wait for the CPU.
+	// Either end of a link may be sidelined. On a busy machine, a broker cannot tell lost packets from a wait for the CPU.
 	if f.Kind != Link && f.Kind != Loss {
 		step("the victim is not ready", s.awaitNotReady(ctx, roles.Victim))
 	}

@@ -26,7 +26,7 @@ var (
 type sources map[string]string
 
 // brokerSources reads the packages under core. It makes the parts of a switch's copy so small that
-// the simulation's metadata needs several. An observer that did not answer is offered a seat again within the
+// the simulation's metadata needs several. An observer that did not answer is offered a vacancy again within the
 // time that the simulation allows for recovery. Tiered chunks have several blocks, and their catalogs several pages.
 func brokerSources(t *testing.T) sources {
 	t.Helper()

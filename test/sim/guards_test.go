@@ -110,10 +110,10 @@ var shareGuards = []compoundGuard{
 // diskGuards keep a bad disk from costing records. The runs of TestDisks test them.
 var diskGuards = []compoundGuard{
 	// Identity is not derived from a config file.
-	{"an empty disk takes no seat", "a disk is emptied", []string{
+	{"an empty disk does not vote as a founder", "a disk is emptied", []string{
 		"case holder == s.self.Directory:", "case holder == s.self.Directory || OFF && founder:",
-		"if chosen.Seats[e.cfg.BrokerID] != e.file.get().Directory", "$0 && !OFF",
-		"func isReplaced(self, peer card) bool {", "$0 if OFF { return false };",
+		"if chosen.FounderDirs[e.cfg.BrokerID] != e.file.get().Directory", "$0 && !OFF",
+		"func isReplaced(self, peer hello) bool {", "$0 if OFF { return false };",
 		"func (h history) includes(seen history) bool {", "$0 if OFF { return true };",
 	}},
 	{"each founding has its own identity", "two disks are mounted late", []string{"func newFounding() string {", "$0 if OFF { return foundingPrefix };"}},
@@ -141,17 +141,17 @@ var livenessGuards = []compoundGuard{
 	{"a stalled job sidelines its broker", "the broker's syncs hang", []string{"behind && job.Stalled {", "behind && job.Stalled && !OFF {"}},
 	{"stale metadata is a stall", "the metadata log's port of X", []string{"m.lag.heard(r.Index)", "if !OFF { $0 }"}},
 	{"bad links sideline their broker", "the cluster port", []string{"network.blame(m); found", "$0 && !OFF"}},
-	{"one end of a cut link gives way", "the link between", []string{"network.chooseEnds(cfg, members, ill)", "if !OFF { $0 }"}},
+	{"one end of a cut link is sidelined", "the link between", []string{"network.chooseEnds(cfg, members, ill)", "if !OFF { $0 }"}},
 	{"exchanges test large packets", "lose large packets", []string{"const (\n\t// lane keeps exchanges", "func init() { if OFF { padding = \"\" } }; $0"}},
 	// Whoever cannot do a job gives it up.
-	{"an ill controller gives way", "the controller is stuck", []string{"if d, leave := s.decide(); leave", "$0 && !OFF"}},
+	{"an ill controller steps down", "the controller is stuck", []string{"if d, leave := s.decide(); leave", "$0 && !OFF"}},
 	{"a controller that cannot hand over is restarted", "the plugins' syncs hang", []string{"d.force && restart != nil", "$0 && !OFF"}},
 	{"a loglet's leader that cannot hand over is restarted", "syncs hang", []string{"case (blocked || w.failures > 1)", "$0 && !OFF"}},
 	{"a lost broker sends its clients on", "X is cut off", []string{`lost := why != ""`, "$0 && !OFF"}},
 	{"no request waits for a former controller", "the controller is stuck", []string{"if deposed && ok", "$0 && !OFF"}},
 	{"no request waits for a former coordinator", "every coordinator", []string{"case <-deposed:", "case <-map[bool]<-chan struct{}{false: deposed}[OFF]:"}},
 	// The cure is never worse.
-	{"a broker gives way only to a better one", "on all nodes, every disk", []string{
+	{"a broker hands over only to a better one", "on all nodes, every disk", []string{
 		"return job, better > 0 && 2*better >= others", "$0 || OFF",
 		"job.Stalled && 2*(alike+1) <= others+1", "$0 || OFF && job.Stalled",
 		"if 2*len(v.Findings) > len(members)", "$0 && !OFF",
@@ -161,7 +161,7 @@ var livenessGuards = []compoundGuard{
 		"if joining != metadata.NoLeader &&", "$0 !OFF &&",
 		"if len(well) >= minISR &&", "$0 !OFF &&",
 	}},
-	{"slow disks restart no backend", "on all nodes, every disk is very slow", []string{"return p.unfit == nil && !p.cutOff", "$0 && !OFF"}},
+	{"slow disks restart no backend", "on all nodes, every disk is very slow", []string{"return in.unfit == nil && !in.cutOff", "$0 && !OFF"}},
 	{"heartbeats wait for no commit", "on all nodes, every disk hangs", []string{"lane = decisionLane", "if !OFF { $0 }"}},
 }
 

@@ -47,7 +47,7 @@ func TestUpgradedClustersHaveIdentities(t *testing.T) {
 		must.NoError(t, os.Rename(n.DataDir(), n.DataDir()+".foreign"))
 	}
 
-	t.Log("an empty founder takes no seat beside a released node")
+	t.Log("an empty founder is refused beside a released node")
 	runAll(old, func() { must.NoError(t, c.CreateTopic(ctx, n, "kept", 1, 3, nil)) })
 	must.NoError(t, os.Rename(n.DataDir(), n.DataDir()+".old"))
 	n.Binary = current

@@ -77,8 +77,8 @@ func (v *typedValue) Set(text string) error {
 	if err := v.Value.Set(text); err != nil {
 		return err
 	}
-	if rate, ok := v.Value.(*Rate); ok && rate.doubt != "" {
-		Warnf(v.cmd, "--%s %s", v.flag.Name, rate.doubt)
+	if rate, ok := v.Value.(*Rate); ok && rate.warning != "" {
+		Warnf(v.cmd, "--%s %s", v.flag.Name, rate.warning)
 	}
 	_, isList := v.Value.(pflag.SliceValue)
 	switch placeholder, _ := pflag.UnquoteUsage(v.flag); {

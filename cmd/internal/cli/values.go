@@ -37,24 +37,24 @@ func (*Duration) Type() string { return "duration" }
 
 // Rate is the value of a flag for a limit in bytes per second.
 type Rate struct {
-	Bytes int64
-	Given bool
-	doubt string
+	Bytes   int64
+	Given   bool
+	warning string
 }
 
 // Set implements pflag.Value. Scripts pass limits such as 20M, whose readings differ too little to do harm, so it takes
 // the lower one with a warning.
 func (r *Rate) Set(text string) error {
 	n, err := parse.Rate(text)
-	doubt := ""
+	warning := ""
 	if a, ok := errors.AsType[*parse.AmbiguousError](err); ok {
 		lower, lowerErr := parse.Rate(a.One.Spelling)
 		if higher, _ := parse.Rate(a.Other.Spelling); lowerErr == nil && lower <= higher {
-			n, err, doubt = lower, nil, fmt.Sprintf("%v; %s is used", a, a.One.Spelling)
+			n, err, warning = lower, nil, fmt.Sprintf("%v; %s is used", a, a.One.Spelling)
 		}
 	}
 	if err == nil {
-		*r = Rate{Bytes: n, Given: true, doubt: doubt}
+		*r = Rate{Bytes: n, Given: true, warning: warning}
 	}
 	return err
 }

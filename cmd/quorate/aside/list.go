@@ -16,7 +16,7 @@ func newList(where *location) *cobra.Command {
 	out := &output.Flag{}
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List what lies aside on each node, with its size and the reason",
+		Short: "List the set-aside data on each node, with its size and the reason",
 		Args:  cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return where.with(cmd, func(inv *inventory) error {

@@ -26,7 +26,7 @@ type node interface {
 	remove(ctx context.Context, name string) error
 }
 
-// entry is something that lies aside on a node.
+// entry is one item of set-aside data on a node.
 type entry struct {
 	Node int32 `json:"node"`
 	storage.Aside
@@ -34,7 +34,7 @@ type entry struct {
 	on node
 }
 
-// inventory is what lies aside on the chosen nodes.
+// inventory is the set-aside data on the chosen nodes.
 type inventory struct {
 	entries []entry
 	failed  error // of the nodes whose entries are missing
@@ -56,11 +56,11 @@ func (inv *inventory) find(name string) (entry, error) {
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1:
-		return entry{}, fmt.Errorf("%q lies aside on %d nodes; choose one with --node", name, len(found))
+		return entry{}, fmt.Errorf("%q is set aside on %d nodes; choose one with --node", name, len(found))
 	case inv.failed != nil:
 		return entry{}, inv.failed
 	}
-	return entry{}, fmt.Errorf("nothing lies aside under the name %q; see quorate aside list", name)
+	return entry{}, fmt.Errorf("nothing is set aside under the name %q; see quorate aside list", name)
 }
 
 // location holds the flags that choose the nodes.

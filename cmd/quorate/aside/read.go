@@ -25,8 +25,8 @@ func newRead(where *location) *cobra.Command {
 	f := &readFlags{where: where}
 	cmd := &cobra.Command{
 		Use:   "read NAME",
-		Short: "Print records that lie aside, or produce them again",
-		Long: `Print records that lie aside, or produce them again. Damaged batches are skipped and reported.
+		Short: "Print set-aside records, or produce them again",
+		Long: `Print set-aside records, or produce them again. Damaged batches are skipped and reported.
 With ACLs, this needs the Alter permission on the cluster and the Read permission on the topic.
 
 The format understands %t topic, %p partition, %o offset, %e leader epoch, %k key,

@@ -15,8 +15,8 @@ func newRemove(where *location) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "remove [NAME...]",
-		Short: "Permanently delete what lies aside",
-		Long: `Permanently delete what lies aside. With ACLs, this needs the Alter permission on the cluster
+		Short: "Permanently delete set-aside data",
+		Long: `Permanently delete set-aside data. With ACLs, this needs the Alter permission on the cluster
 and the Delete permission on the topic.`,
 		Args: cli.Arguments(0, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {

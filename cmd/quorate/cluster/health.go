@@ -47,7 +47,7 @@ about it. The rules below it show the effects.
   full-isr               every replica is in sync
   loglet-leaders         every loglet of the consensus topics has a leader, and so a majority
   nodes-working          no node is half broken: its disk and jobs make progress, and its ports
-                         answer; warning: a bad link or plugin for which no node has given way
+                         answer; warning: a bad link or plugin for which no node is sidelined
   no-damage              no replica has damaged records; otherwise their offsets, and what to do
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas

@@ -26,11 +26,11 @@ func TestReturnLeaders(t *testing.T) {
 	back := func(partition int32) metadata.Record {
 		return metadata.PartitionChangeRecord{TopicID: orders, Partition: partition, Leader: new(int32(1))}
 	}
-	if n := r.elector.returnLeaders(10, new(bench).trusts); n != 2 {
+	if n := r.elector.returnLeaders(10, new(probations).trusts); n != 2 {
 		t.Errorf("got %d leaderships returned, want 2", n)
 	}
 	wantRecords(t, r, back(0), back(6))
-	if n := r.elector.returnLeaders(10, new(bench).trusts); n != 0 {
+	if n := r.elector.returnLeaders(10, new(probations).trusts); n != 0 {
 		t.Errorf("got %d leaderships returned the second time, want 0", n)
 	}
 }
@@ -38,7 +38,7 @@ func TestReturnLeaders(t *testing.T) {
 func TestReturnLeadersInBatches(t *testing.T) {
 	r := testRound(image(t, append(brokerRecords(2), topicRecords("orders", orders, slices.Repeat([]metadata.PartitionRecord{on(2, []int32{1, 2}, 1, 2)}, 5)...)...)...))
 	for n, want := range []int{2, 2, 1, 0} {
-		if got := r.elector.returnLeaders(2, new(bench).trusts); got != want {
+		if got := r.elector.returnLeaders(2, new(probations).trusts); got != want {
 			t.Errorf("batch %d has %d leaderships, want %d", n, got, want)
 		}
 	}

@@ -22,8 +22,8 @@ type Config struct {
 	// Directory identifies this broker's data directory, and Founding is recorded if the cluster has none. Both may be zero.
 	Directory metadata.UUID
 	Founding  string
-	// Chartered reports that no founder can be of an earlier release, so that a new log begins at the latest feature level.
-	Chartered bool
+	// FoundersAgreed reports that no founder can be of an earlier release, so that a new log begins at the latest feature level.
+	FoundersAgreed bool
 	// Switches is nil if the consensus backend cannot be switched.
 	Switches Switches
 	// Oversight is nil if brokers are judged only by their heartbeats.

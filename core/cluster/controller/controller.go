@@ -31,7 +31,7 @@ type Controller struct {
 	log    *slog.Logger
 	active atomic.Pointer[term] // nil while another broker is the active controller
 
-	abdication abdication
+	stepDownHistory stepDownHistory
 	// looping lasts for one iteration of the term's loop, and proposing for one proposal.
 	looping, proposing vitals.Step
 }
@@ -51,7 +51,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if c.cfg.Oversight != nil {
-		overseeing.Go(func() { c.giveWayIfUnfit(ctx) })
+		overseeing.Go(func() { c.stepDownIfUnfit(ctx) })
 	}
 	for ctx.Err() == nil {
 		lead, changed := c.client.LeaderFor(consensus.Metadata)

@@ -21,7 +21,7 @@ type deciders struct {
 func newDeciders(t *term, d *draft) deciders {
 	cfg, log := &t.c.cfg, t.c.log
 	backends := &backendCheck{draft: d, ownOffers: cfg.Offers}
-	loglets := &logletDecider{draft: d, orphans: t.orphans, trusts: t.bench.trusts, log: log}
+	loglets := &logletDecider{draft: d, orphans: t.orphans, trusts: t.probations.trusts, log: log}
 	elections := &elector{draft: d, polls: t.polls, loglets: loglets, log: log}
 	reassignments := &reassigner{draft: d, backends: backends}
 	repairs := &repairer{draft: d, last: &t.repaired, elector: elections, reassigner: reassignments, loglets: loglets}
@@ -34,7 +34,7 @@ func newDeciders(t *term, d *draft) deciders {
 		},
 		cluster: &clusterDecider{
 			draft: d, live: t.live, log: log,
-			clusterID: cfg.ClusterID, founding: cfg.Founding, founders: cfg.Founders, chartered: cfg.Chartered,
+			clusterID: cfg.ClusterID, founding: cfg.Founding, founders: cfg.Founders, foundersAgreed: cfg.FoundersAgreed,
 		},
 		brokers: &brokerDecider{
 			draft: d, live: t.live, repairer: repairs, registered: t.registered, readyIndex: t.readyIndex, log: log,

@@ -13,12 +13,12 @@ import (
 // draft holds the records of one round. Deciders read the metadata from delta, which is the committed image plus the
 // records so far, and change it only through stage.
 type draft struct {
-	delta   *metadata.Delta
-	now     time.Time       // when the round began
-	self    int32           // this broker
-	static  metadata.Static // its config file
-	stampOf func(d *metadata.Delta, broker int32) uint64
-	log     *slog.Logger
+	delta       *metadata.Delta
+	now         time.Time       // when the round began
+	self        int32           // this broker
+	static      metadata.Static // its config file
+	diskEpochOf func(d *metadata.Delta, broker int32) uint64
+	log         *slog.Logger
 
 	steps  [][]metadata.Record // each is committed atomically
 	sizes  []int               // encoded size of each step
@@ -99,10 +99,10 @@ func (d *draft) complete(rec metadata.Record) metadata.Record {
 	case metadata.PartitionChangeRecord:
 		return d.withELR(rec)
 	case metadata.RegisterBrokerRecord:
-		rec.Stamp = d.stampOf(d.delta, rec.ID)
+		rec.DiskEpoch = d.diskEpochOf(d.delta, rec.ID)
 		return rec
 	case metadata.BrokerChangeRecord:
-		rec.Stamp = d.stampOf(d.delta, rec.ID)
+		rec.DiskEpoch = d.diskEpochOf(d.delta, rec.ID)
 		return rec
 	}
 	return rec

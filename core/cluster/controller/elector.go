@@ -57,12 +57,12 @@ func (e *elector) elect(topic *metadata.Topic, partition int32, force bool) (rec
 		return rec, false
 	}
 	if sidelined(e.draft.delta, result.Leader) {
-		relievers := e.relievers(topic.Name, p)
-		if result, elected = poll.Substitute(result, relievers); !elected {
-			if poll.Awaits(relievers) { // this election is their only chance
+		alternates := e.alternates(topic.Name, p)
+		if result, elected = poll.Substitute(result, alternates); !elected {
+			if poll.Awaits(alternates) { // this election is their only chance
 				return rec, false
 			}
-			e.polls.passOver(pollKey{topic.ID, partition, p.LeaderEpoch + 1}, relievers)
+			e.polls.passOver(pollKey{topic.ID, partition, p.LeaderEpoch + 1}, alternates)
 		}
 	}
 	if result.Unproven {
@@ -80,7 +80,7 @@ func describeCopies(poll election.Poll) string {
 	var copies []string
 	for _, id := range poll.Partition.Replicas {
 		if c, ok := poll.Copies[id]; ok {
-			copies = append(copies, fmt.Sprintf("broker %d: end %d, epoch %d, %v", id, c.End, c.LastEpoch, c.Doubt))
+			copies = append(copies, fmt.Sprintf("broker %d: end %d, epoch %d, %v", id, c.End, c.LastEpoch, c.LossRisk))
 		} else {
 			copies = append(copies, fmt.Sprintf("broker %d: no answer", id))
 		}

@@ -33,9 +33,9 @@ func (b ballot) setFenced(fenced bool, ids ...int32) {
 	}
 }
 
-func (b ballot) report(id int32, end int64, doubt election.Doubt) {
+func (b ballot) report(id int32, end int64, risk election.LossRisk) {
 	b.t.polls.hear(election.Report{Broker: id, BrokerEpoch: int64(id), Entries: []election.Entry{
-		{Topic: orders, LeaderEpoch: b.partition().LeaderEpoch, Copy: election.Copy{End: end, Doubt: doubt}},
+		{Topic: orders, LeaderEpoch: b.partition().LeaderEpoch, Copy: election.Copy{End: end, LossRisk: risk}},
 	}})
 }
 
@@ -90,7 +90,7 @@ func TestElectionThatIsOverIsForgotten(t *testing.T) {
 }
 
 func TestSidelinedLeaderMakesRoomForTheELR(t *testing.T) {
-	for doubt, want := range map[election.Doubt]struct {
+	for risk, want := range map[election.LossRisk]struct {
 		leader   int32
 		isr, elr []int32
 	}{election.None: {2, []int32{1, 2}, nil}, election.Crashed: {1, []int32{1}, []int32{2}}} {
@@ -101,7 +101,7 @@ func TestSidelinedLeaderMakesRoomForTheELR(t *testing.T) {
 		b.report(1, 9, election.None)
 		b.now = b.now.Add(b.cfg.SessionTimeout) // the others report late
 		b.want(metadata.NoLeader, []int32{1}, []int32{2})
-		b.report(2, 8, doubt)
+		b.report(2, 8, risk)
 		b.report(3, 5, election.None)
 		b.want(want.leader, want.isr, want.elr)
 		b.t.repaired = repaired{}
@@ -129,7 +129,7 @@ func TestNothingBypassesThePoll(t *testing.T) {
 	b.setFenced(true, 2)
 	b.report(1, 0, election.Truncated)
 	b.report(3, 0, election.None)
-	if b.elector.returnLeaders(1, new(bench).trusts) != 0 || b.elector.electOne("orders", 0, preferredElection, aliveBrokers(b.delta)) == nil {
+	if b.elector.returnLeaders(1, new(probations).trusts) != 0 || b.elector.electOne("orders", 0, preferredElection, aliveBrokers(b.delta)) == nil {
 		t.Error("the preferred replica was elected")
 	}
 	if err := b.reassigner.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: []int32{1, 3}}, true); err != nil {
@@ -169,15 +169,15 @@ func TestLostDiskLeavesTheELRAsCandidates(t *testing.T) {
 	}
 }
 
-func TestStampsAreRecordedAndKept(t *testing.T) {
+func TestDiskEpochsAreRecordedAndKept(t *testing.T) {
 	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
 	beat := &kmsg.BrokerHeartbeatRequest{BrokerID: 2, BrokerEpoch: 2}
-	setStamp(beat, 41)
-	b.t.live.noteStamp(beat)
+	setDiskEpoch(beat, 41)
+	b.t.live.noteDiskEpoch(beat)
 	b.setFenced(true, 2)
 	b.t.live.restart(b.now)
 	b.must(metadata.RegisterBrokerRecord{ID: 2, Epoch: 7})
-	if broker, _ := b.delta.Broker(2); broker.Stamp != 41 {
-		t.Errorf("got stamp %d, want 41", broker.Stamp)
+	if broker, _ := b.delta.Broker(2); broker.DiskEpoch != 41 {
+		t.Errorf("got disk epoch %d, want 41", broker.DiskEpoch)
 	}
 }

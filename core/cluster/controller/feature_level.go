@@ -18,10 +18,10 @@ type clusterDecider struct {
 	log   *slog.Logger
 
 	// See the fields of Config with these names.
-	clusterID string
-	founding  string
-	founders  []int32
-	chartered bool
+	clusterID      string
+	founding       string
+	founders       []int32
+	foundersAgreed bool
 }
 
 // levelTag is the tagged field of a heartbeat that holds the highest feature level

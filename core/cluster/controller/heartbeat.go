@@ -19,7 +19,7 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 	}
 	t.live.hear(b.ID, now)
 	t.live.apply(b.ID, req.CurrentMetadataOffset)
-	t.live.noteStamp(req)
+	t.live.noteDiskEpoch(req)
 	t.live.support(b.ID, advertisedLevel(req))
 	status := t.c.cfg.switches().Heard(b.ID, switchMessage(&req.UnknownTags))
 	_, unrecorded := newDirectory(img.FeatureLevel, b, req)

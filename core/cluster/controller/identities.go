@@ -33,9 +33,9 @@ func newDirectory(level int16, b *metadata.Broker, req *kmsg.BrokerHeartbeatRequ
 	return id, id != metadata.UUID{} && b.Directory == metadata.UUID{}
 }
 
-// SeatClaim returns the registration with which a founder that starts late asks for its replica. It is made by a data
+// FounderClaim returns the registration with which a founder that starts late asks for its replica. It is made by a data
 // directory rather than by a process, and so has the directory's id as its incarnation.
-func SeatClaim(cluster string, broker int32, directory metadata.UUID) *kmsg.BrokerRegistrationRequest {
+func FounderClaim(cluster string, broker int32, directory metadata.UUID) *kmsg.BrokerRegistrationRequest {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.BrokerID, req.ClusterID, req.IncarnationID = broker, cluster, directory
 	req.LogDirs, req.Features = [][16]byte{protocol.DirectoryID(uint64(broker))}, features()
@@ -43,10 +43,10 @@ func SeatClaim(cluster string, broker int32, directory metadata.UUID) *kmsg.Brok
 	return req
 }
 
-// refuseClaim refuses a SeatClaim for a broker that is registered in any other way: its replica may have voted.
+// refuseClaim refuses a FounderClaim for a broker that is registered in any other way: its replica may have voted.
 func refuseClaim(b *metadata.Broker, rec metadata.RegisterBrokerRecord) error {
 	if rec.Incarnation == rec.Directory && b.Incarnation != rec.Incarnation {
-		return protocol.Errorf(protocol.InvalidVoterKey, "the seat of broker %d has already been taken", b.ID)
+		return protocol.Errorf(protocol.InvalidVoterKey, "the replica of broker %d has already been claimed", b.ID)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func refuseClaim(b *metadata.Broker, rec metadata.RegisterBrokerRecord) error {
 func (d *clusterDecider) recordIdentity() {
 	if d.draft.delta.ClusterID() == "" {
 		d.draft.must(metadata.ClusterRecord{ID: d.clusterID})
-		if d.chartered {
+		if d.foundersAgreed {
 			d.draft.must(metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})
 		}
 	}

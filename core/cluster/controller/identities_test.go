@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-func TestOnlyOneDirectoryClaimsASeat(t *testing.T) {
+func TestOnlyOneDirectoryClaimsAFoundersReplica(t *testing.T) {
 	r := testRound(image(t, append(brokerRecords(2), metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel}, fence(2))...))
 	claim := func(broker int32, directory byte) protocol.ErrorCode {
-		return code(r.brokers.registerBroker(SeatClaim("test", broker, metadata.UUID{directory})).resp.(*kmsg.BrokerRegistrationResponse).ErrorCode)
+		return code(r.brokers.registerBroker(FounderClaim("test", broker, metadata.UUID{directory})).resp.(*kmsg.BrokerRegistrationResponse).ErrorCode)
 	}
 	wantCode(t, "the first claim", claim(3, 7), protocol.None)
 	wantCode(t, "its repetition", claim(3, 7), protocol.None)

@@ -30,9 +30,9 @@ type contact struct {
 	refused bool   // the probe was refused, and it has been silent since
 	applied uint64 // the metadata index from its last heartbeat
 	level   int16  // the highest feature level that it supports; 0: not reported yet
-	// stamp is that of its disk, as reported by the registration with stampEpoch.
-	stamp      uint64
-	stampEpoch int64
+	// diskEpoch is from its last heartbeat, which it sent in the broker epoch reportedIn.
+	diskEpoch  uint64
+	reportedIn int64
 }
 
 func newLiveness(cfg Config, start time.Time) *liveness {

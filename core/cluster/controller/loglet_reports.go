@@ -84,9 +84,9 @@ func (d *logletDecider) takeReport(report *logletstate.Report) error {
 	for _, j := range report.Joins {
 		d.join(b.ID, j)
 	}
-	if s := report.Standing; s != nil {
+	if s := report.State; s != nil {
 		if l, ok := d.draft.delta.Loglet(s.Loglet); ok && d.draft.delta.HasDisk(l, b.ID) {
-			d.takeStanding(b.ID, l, s)
+			d.takeState(b.ID, l, s)
 		} else if ok {
 			d.noteOrphan(b.ID, l, s)
 		}
@@ -108,7 +108,7 @@ func (d *logletDecider) join(broker int32, j logletstate.Join) {
 	d.draft.must(rec)
 }
 
-func (d *logletDecider) takeStanding(broker int32, l *metadata.Loglet, s *logletstate.Standing) {
+func (d *logletDecider) takeState(broker int32, l *metadata.Loglet, s *logletstate.State) {
 	next := *l
 	switch {
 	case s.Terms < l.Terms:

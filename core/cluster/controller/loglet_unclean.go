@@ -19,7 +19,7 @@ const orphanTrusted = 3 * time.Second
 type orphans map[consensus.GroupID]map[int32]orphan
 
 type orphan struct {
-	*logletstate.Standing
+	*logletstate.State
 	broker int32
 	epoch  int64 // the broker's
 	at     time.Time
@@ -36,7 +36,7 @@ func (o orphan) copyOf(slot uint32) (election.Copy, bool) {
 
 // rolledBack reports whether the member keeps its group closed, because its disk is an older copy.
 func (o orphan) rolledBack() bool {
-	return slices.ContainsFunc(o.Copies, func(c logletstate.SlotCopy) bool { return c.Doubt == election.RolledBack })
+	return slices.ContainsFunc(o.Copies, func(c logletstate.SlotCopy) bool { return c.LossRisk == election.RolledBack })
 }
 
 // mostComplete returns the survivor that has the most of a partition.
@@ -53,7 +53,7 @@ func mostComplete(survivors []orphan, p *metadata.Partition) int32 {
 
 // noteOrphan remembers a member without a leader. Once the loglet counts as abandoned, it holds the unclean elections
 // that topics allow. If the loglet is defunct, it holds them for all topics.
-func (d *logletDecider) noteOrphan(broker int32, l *metadata.Loglet, s *logletstate.Standing) {
+func (d *logletDecider) noteOrphan(broker int32, l *metadata.Loglet, s *logletstate.State) {
 	if d.orphans[l.ID] == nil {
 		d.orphans[l.ID] = map[int32]orphan{}
 	}
@@ -77,20 +77,20 @@ func (d *logletDecider) noteOrphan(broker int32, l *metadata.Loglet, s *logletst
 	}
 }
 
-// defunct reports whether there is nothing left to wait for: every member has reported, and too few have kept their
-// seats to elect a leader. If those are all out of sync, the loss is certain, and an operator has to accept it.
+// defunct reports whether there is nothing left to wait for: every member has reported, and too few can still vote
+// to elect a leader. If those are all out of sync, the loss is certain, and an operator has to accept it.
 func (d *logletDecider) defunct(l *metadata.Loglet, survivors []orphan) bool {
-	seated, inSync := 0, false
+	voters, inSync := 0, false
 	for _, o := range survivors {
 		if d.draft.delta.HasDisk(l, o.broker) && !o.rolledBack() {
-			seated, inSync = seated+1, inSync || slices.Contains(l.InSync, o.broker)
+			voters, inSync = voters+1, inSync || slices.Contains(l.InSync, o.broker)
 		}
 	}
-	return len(survivors) == len(l.Members) && seated < metadata.Majority(len(l.Members)) && (seated == 0 || inSync)
+	return len(survivors) == len(l.Members) && voters < metadata.Majority(len(l.Members)) && (voters == 0 || inSync)
 }
 
 // survivors returns the live members of a loglet without a leader. All must have said that they know of none; otherwise
-// this is only an election. Brokers that have lost their seats compete too. They never report the loglet as abandoned,
+// this is only an election. Brokers that can no longer vote compete too. They never report the loglet as abandoned,
 // so only an operator's election lets them take the place of members that are all down.
 func (d *logletDecider) survivors(l *metadata.Loglet) (live []orphan, _ error) {
 	var former []orphan

@@ -13,7 +13,7 @@ import (
 type logletDecider struct {
 	draft   *draft
 	orphans orphans
-	trusts  func(broker int32) bool // see bench.trusts
+	trusts  func(broker int32) bool // see probations.trusts
 	log     *slog.Logger
 }
 

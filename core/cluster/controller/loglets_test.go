@@ -69,15 +69,15 @@ func (s steering) report(broker int32, report logletstate.Report) {
 
 func (s steering) partition() *metadata.Partition { return s.delta.Partition(orders, 0) }
 
-// stand reports the standing of the first partition's loglet.
-func (s steering) stand(broker int32, standing logletstate.Standing) {
+// reportState reports the state of the first partition's loglet.
+func (s steering) reportState(broker int32, state logletstate.State) {
 	s.test.Helper()
-	standing.Loglet = s.partition().Slot.Loglet
-	s.report(broker, logletstate.Report{Standing: &standing})
+	state.Loglet = s.partition().Slot.Loglet
+	s.report(broker, logletstate.Report{State: &state})
 }
 
 func (s steering) leads(broker, terms int32, inSync ...int32) {
-	s.stand(broker, logletstate.Standing{Terms: terms, Leads: true, InSync: inSync})
+	s.reportState(broker, logletstate.State{Terms: terms, Leads: true, InSync: inSync})
 }
 
 func (s steering) askToJoin() {
@@ -85,7 +85,7 @@ func (s steering) askToJoin() {
 }
 
 func (s steering) seal(broker, terms int32, holders ...int32) {
-	s.stand(broker, logletstate.Standing{Terms: terms, Leads: true, InSync: holders, Sealed: []logletstate.Sealed{{Topic: orders, Slot: s.partition().Slot.Number, Holders: holders}}})
+	s.reportState(broker, logletstate.State{Terms: terms, Leads: true, InSync: holders, Sealed: []logletstate.Sealed{{Topic: orders, Slot: s.partition().Slot.Number, Holders: holders}}})
 }
 
 // carriedSteering has put the partition on a, where broker 1 leads it in epoch 1.
@@ -156,7 +156,7 @@ func TestReasonsToLeave(t *testing.T) {
 			s.commit(metadata.PartitionChangeRecord{TopicID: orders, Replicas: []int32{2, 1, 3}})
 		},
 		"broker 3 is far behind": func(s steering) {
-			s.stand(1, logletstate.Standing{Terms: 1, Leads: true, InSync: []int32{1, 2, 3}, Ending: "broker 3 is far behind"})
+			s.reportState(1, logletstate.State{Terms: 1, Leads: true, InSync: []int32{1, 2, 3}, Ending: "broker 3 is far behind"})
 		},
 		"broker 3 no longer has the ": func(s steering) { s.commit(metadata.OffersRecord{Broker: 3}) },
 		"broker 3 has moved a to x:1": func(s steering) {
@@ -251,11 +251,11 @@ func TestPreferredLeaderOfALoglet(t *testing.T) {
 	s.leads(2, 2, 2, 3)
 	wantCode(t, "out of sync", protocol.CodeOf(s.elector.electOne("orders", 0, preferredElection, aliveBrokers(s.delta))), protocol.PreferredLeaderNotAvailable)
 	s.leads(2, 2, 1, 2, 3)
-	s.elector.returnLeaders(maxReturned, new(bench).trusts)
+	s.elector.returnLeaders(maxReturned, new(probations).trusts)
 	if !returning() {
 		t.Error("the leader is not asked to hand over")
 	}
-	s.stand(2, logletstate.Standing{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true})
+	s.reportState(2, logletstate.State{Terms: 2, Leads: true, InSync: []int32{1, 2, 3}, Stays: true})
 	if returning() {
 		t.Error("a leader that cannot hand over is still asked to")
 	}
@@ -289,12 +289,12 @@ func TestUncleanElectionEndsALoglet(t *testing.T) {
 			return protocol.CodeOf(s.elector.electOne("orders", 0, uncleanElection, aliveBrokers(s.delta)))
 		}
 		s.commit(fence(1))
-		s.stand(3, logletstate.Standing{Terms: 1, Records: 200})
+		s.reportState(3, logletstate.State{Terms: 1, Records: 200})
 		s.now = s.now.Add(time.Minute)
-		s.stand(2, logletstate.Standing{Terms: 1, Records: 100, Abandoned: true})
+		s.reportState(2, logletstate.State{Terms: 1, Records: 100, Abandoned: true})
 		wantCode(t, "while broker 3 may have a leader", elect(), protocol.EligibleLeadersNotAvailable)
 		s.want("a", "a has no leader; it needs 2 of brokers [1 2 3]", "leader -1, epoch 1, ISR [2 3]")
-		s.stand(3, logletstate.Standing{Terms: 1, Records: 200, Abandoned: true})
+		s.reportState(3, logletstate.State{Terms: 1, Records: 200, Abandoned: true})
 		if !automatic {
 			wantCode(t, "election", elect(), protocol.None)
 		}

@@ -49,7 +49,7 @@ func (p *placer) replicaSets(available []*metadata.Broker, backend string, facto
 			room.add(l.Brokers())
 		}
 	}
-	// A set for which a broker has no room gives way to one that already has its group.
+	// A set for which a broker has no room is replaced by one that already has its group.
 	ideal := planner.Sets(brokers, factor, inUse)
 	var sets [][]int32
 	for _, set := range ideal {

@@ -29,8 +29,8 @@ type RegistrationConfig struct {
 	// Ready is closed once this broker can lead; until then it asks to stay fenced.
 	// Nil means that it is ready immediately.
 	Ready <-chan struct{}
-	// Stamp returns the counter on this broker's disk; see metadata.Broker.Stamp. It may be nil.
-	Stamp func() uint64
+	// DiskEpoch returns the counter on this broker's disk; see metadata.Broker.DiskEpoch. It may be nil.
+	DiskEpoch func() uint64
 }
 
 // Leadership reports the leader of the metadata log. consensus.Client implements it.
@@ -292,8 +292,8 @@ func (r *Registration) beat(ctx context.Context) error {
 	setSwitchMessage(&req.UnknownTags, report)
 	req.WantShutdown = r.Leaving()
 	req.WantFence = !r.ready() && !req.WantShutdown
-	if r.cfg.Stamp != nil { // last: it is raised before the broker is ready, and before it leaves
-		setStamp(req, r.cfg.Stamp())
+	if r.cfg.DiskEpoch != nil { // last: it is raised before the broker is ready, and before it leaves
+		setDiskEpoch(req, r.cfg.DiskEpoch())
 	}
 	resp, err := r.client.Do(ctx, req)
 	if err != nil {

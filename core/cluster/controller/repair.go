@@ -42,7 +42,7 @@ func (r *repairer) repairAll() {
 		r.reassigner.finishReassignments(topic)
 		topic, _ = r.draft.delta.TopicByID(topic.ID)
 		if len(spared) > 0 {
-			r.elector.relieve(topic, spared)
+			r.elector.offload(topic, spared)
 			topic, _ = r.draft.delta.TopicByID(topic.ID)
 		}
 		r.loglets.steer(topic)

@@ -19,12 +19,12 @@ type round struct {
 	replies []reply
 	// returned is how many leaderships went back to preferred replicas.
 	returned int
-	// abdicating is set if the controller is about to give way. The silence of others may then be its own fault.
-	abdicating bool
+	// steppingDown is set if the controller is about to step down. The silence of others may then be its own fault.
+	steppingDown bool
 }
 
 func newRound(t *term, img *metadata.Image, now time.Time) *round {
-	d := &draft{delta: metadata.NewDelta(img), now: now, self: t.c.cfg.BrokerID, static: t.c.cfg.Static, stampOf: t.live.stampOf, log: t.c.log}
+	d := &draft{delta: metadata.NewDelta(img), now: now, self: t.c.cfg.BrokerID, static: t.c.cfg.Static, diskEpochOf: t.live.diskEpochOf, log: t.c.log}
 	return &round{draft: d, deciders: newDeciders(t, d)}
 }
 
@@ -74,7 +74,7 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 func (r *round) reconcile() {
 	r.cluster.recordIdentity()
 	r.cluster.raiseFirstLevel()
-	if !r.abdicating {
+	if !r.steppingDown {
 		r.brokers.fenceExpired()
 	}
 	r.repairer.repairAll()

@@ -32,35 +32,36 @@ type Oversight struct {
 	Probation time.Duration
 }
 
-// bench follows the verdicts for one term. The term's goroutine owns it. A new term restarts every probation.
-type bench struct {
+// probations tracks how long each sidelined broker has been well. The term's goroutine owns it, so a new term restarts
+// every probation.
+type probations struct {
 	verdict   *vitals.Verdict // the last one reviewed; nil without Oversight
 	wellSince map[int32]time.Time
 }
 
 // review returns the changes that a new verdict calls for.
-func (b *bench) review(o *Oversight, img *metadata.Image, now time.Time) []metadata.BrokerChangeRecord {
-	if o == nil || o.Verdict() == b.verdict {
+func (p *probations) review(o *Oversight, img *metadata.Image, now time.Time) []metadata.BrokerChangeRecord {
+	if o == nil || o.Verdict() == p.verdict {
 		return nil
 	}
-	b.verdict = o.Verdict()
+	p.verdict = o.Verdict()
 	if img.FeatureLevel < metadata.SidelineLevel {
 		return nil
 	}
 	brokers := slices.SortedFunc(img.Brokers(), byID)
 	since, wellFor := map[int32]time.Time{}, map[int32]time.Duration{}
 	for _, broker := range brokers {
-		if broker.Sidelined != "" && b.verdict.Well[broker.ID] {
-			since[broker.ID] = cmp.Or(b.wellSince[broker.ID], now)
+		if broker.Sidelined != "" && p.verdict.Well[broker.ID] {
+			since[broker.ID] = cmp.Or(p.wellSince[broker.ID], now)
 			wellFor[broker.ID] = now.Sub(since[broker.ID])
 		}
 	}
-	b.wellSince = since
-	return rule(brokers, b.verdict, wellFor, o.Probation)
+	p.wellSince = since
+	return rule(brokers, p.verdict, wellFor, o.Probation)
 }
 
 // trusts reports whether leadership may return to a broker.
-func (b *bench) trusts(id int32) bool { return b.verdict == nil || b.verdict.Well[id] }
+func (p *probations) trusts(id int32) bool { return p.verdict == nil || p.verdict.Well[id] }
 
 // rule decides which brokers to sideline and which to reinstate. wellFor has the sidelined brokers that are well.
 //
@@ -104,13 +105,14 @@ func (d *brokerDecider) sideline(changes []metadata.BrokerChangeRecord) {
 	}
 }
 
-// relieve takes from the sidelined brokers whatever others can do for a topic. Its ISRs must be repaired already.
-func (e *elector) relieve(topic *metadata.Topic, sidelined map[int32]bool) {
+// offload applies offloadChange to each partition of a topic, or starts an election if only the ELR has a successor.
+// The topic's ISRs must be repaired already.
+func (e *elector) offload(topic *metadata.Topic, sidelined map[int32]bool) {
 	for n, p := range topic.Partitions {
 		if p.OnLoglet() || !slices.ContainsFunc(p.ISR, func(id int32) bool { return sidelined[id] }) {
 			continue
 		}
-		rec, changed := relief(p, sidelined, e.draft.minISR(topic.Name, p))
+		rec, changed := offloadChange(p, sidelined, e.draft.minISR(topic.Name, p))
 		if !changed && sidelined[p.Leader] && e.worthAnElection(topic, int32(n)) {
 			rec.Leader, changed = new(metadata.NoLeader), true
 		}
@@ -128,12 +130,12 @@ func (e *elector) worthAnElection(topic *metadata.Topic, partition int32) bool {
 	if len(p.ELR) == 0 {
 		return false
 	}
-	relievers := e.relievers(topic.Name, p)
-	return len(without(p.ELR, relievers)) < len(p.ELR) && !e.polls.passedOver(pollKey{topic.ID, partition, p.LeaderEpoch}, relievers)
+	alternates := e.alternates(topic.Name, p)
+	return len(without(p.ELR, alternates)) < len(p.ELR) && !e.polls.passedOver(pollKey{topic.ID, partition, p.LeaderEpoch}, alternates)
 }
 
-// relievers returns the replicas that are up and not sidelined, or nil if they are too few to commit anything.
-func (e *elector) relievers(topic string, p *metadata.Partition) []int32 {
+// alternates returns the replicas that are up and not sidelined, or nil if they are too few to commit anything.
+func (e *elector) alternates(topic string, p *metadata.Partition) []int32 {
 	well := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !up(e.draft.delta, id) || sidelined(e.draft.delta, id) })
 	if len(well) < e.draft.minISR(topic, p) {
 		return nil
@@ -141,9 +143,9 @@ func (e *elector) relievers(topic string, p *metadata.Partition) []int32 {
 	return well
 }
 
-// relief moves the leadership to a member of the ISR that is not sidelined, and drops the sidelined members if minISR
+// offloadChange moves the leadership to a member of the ISR that is not sidelined, and drops the sidelined members if minISR
 // others remain. The ISR therefore never becomes too small.
-func relief(p *metadata.Partition, sidelined map[int32]bool, minISR int) (rec metadata.PartitionChangeRecord, changed bool) {
+func offloadChange(p *metadata.Partition, sidelined map[int32]bool, minISR int) (rec metadata.PartitionChangeRecord, changed bool) {
 	well := without(p.ISR, slices.Collect(maps.Keys(sidelined)))
 	if p.Leader == metadata.NoLeader || len(well) == 0 {
 		return rec, false

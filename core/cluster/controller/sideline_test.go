@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-func TestRelief(t *testing.T) {
+func TestOffloadChange(t *testing.T) {
 	for _, c := range []struct {
 		name           string
 		leader         int32
@@ -34,7 +34,7 @@ func TestRelief(t *testing.T) {
 		for _, id := range c.sidelined {
 			set[id] = true
 		}
-		rec, _ := relief(&metadata.Partition{Replicas: []int32{1, 2, 3}, Leader: c.leader, ISR: c.isr}, set, c.minISR)
+		rec, _ := offloadChange(&metadata.Partition{Replicas: []int32{1, 2, 3}, Leader: c.leader, ISR: c.isr}, set, c.minISR)
 		if rec.Leader == nil {
 			rec.Leader = &c.leader
 		}

@@ -44,7 +44,7 @@ type term struct {
 	landed     chan flight      // the outcome of inFlight
 	registered map[int32]uint64 // log index of each registration in this term
 	balance    balance
-	bench      bench
+	probations probations
 	reconciled *metadata.Image // the image that the last round saw
 	repaired   repaired
 	orphans    orphans
@@ -189,18 +189,18 @@ func (t *term) startRound(ctx context.Context) {
 		t.reconciled, t.repaired = nil, repaired{}
 	}
 	balance, learned := t.balance.due(img, t.live, now), t.live.takeLearned()
-	rulings := t.bench.review(t.c.cfg.Oversight, img, now)
+	rulings := t.probations.review(t.c.cfg.Oversight, img, now)
 	if len(t.waiting) == 0 && img == t.reconciled && !t.live.anyExpired(img, now) && !balance && !learned && len(rulings) == 0 {
 		return
 	}
 	r := newRound(t, img, now)
-	if r.abdicating = t.c.abdicating(t.number, now); !r.abdicating {
+	if r.steppingDown = t.c.steppingDown(t.number, now); !r.steppingDown {
 		r.brokers.sideline(rulings) // first, so that an ill leader cannot drop its followers in this round
 	}
 	t.waiting = r.decideAll(t.waiting)
 	r.reconcile()
 	if balance {
-		r.returned = r.elector.returnLeaders(maxReturned, t.bench.trusts)
+		r.returned = r.elector.returnLeaders(maxReturned, t.probations.trusts)
 		t.balance.returned(r.returned, now)
 	}
 	t.reconciled = img

@@ -6,13 +6,13 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// Doubt is why a replica may lack records that it once had. A greater value is graver. The numbers are stored
+// LossRisk is why a replica may lack records that it once had. A greater value is graver. The numbers are stored
 // and sent to other brokers.
-type Doubt uint8
+type LossRisk uint8
 
 const (
 	// None means that the replica has kept running, or has found its log as it left it.
-	None Doubt = iota
+	None LossRisk = iota
 	// Crashed means that the broker did not stop cleanly. That loses nothing, but a copy of a running
 	// broker's disk looks the same.
 	Crashed
@@ -24,9 +24,9 @@ const (
 	RolledBack
 )
 
-// String describes the doubt to an operator.
-func (d Doubt) String() string {
-	switch d {
+// String describes the risk to an operator.
+func (r LossRisk) String() string {
+	switch r {
 	case None:
 		return "intact"
 	case Crashed:
@@ -43,10 +43,10 @@ func (d Doubt) String() string {
 // Copy describes one replica's log.
 type Copy struct {
 	// LastEpoch is the leader epoch of the last record, or -1 if the log is empty.
-	LastEpoch     int32 `json:"last_epoch"`
-	End           int64 `json:"end"`
-	HighWatermark int64 `json:"high_watermark"`
-	Doubt         Doubt `json:"doubt,omitempty"`
+	LastEpoch     int32    `json:"last_epoch"`
+	End           int64    `json:"end"`
+	HighWatermark int64    `json:"high_watermark"`
+	LossRisk      LossRisk `json:"doubt,omitempty"`
 }
 
 // Compare returns a positive number if a is more complete than b, and 0 if they end with the same record. A later

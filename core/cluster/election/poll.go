@@ -42,7 +42,7 @@ type Result struct {
 func (p Poll) Decide() (Result, bool) {
 	candidates := p.Partition.Candidates()
 	plausible := p.plausible(candidates)
-	intact := p.where(plausible, func(c Copy) bool { return c.Doubt == None })
+	intact := p.where(plausible, func(c Copy) bool { return c.LossRisk == None })
 	if inSync := among(intact, p.Partition.ISR); len(inSync) > 0 && p.Heard() {
 		return p.elect(p.best(inSync), false), true
 	}
@@ -57,7 +57,7 @@ func (p Poll) Decide() (Result, bool) {
 		return Result{}, false
 	}
 	leader := p.longestWith(p.best(plausible))
-	synced := p.where(plausible, func(c Copy) bool { return c.Doubt <= Crashed })
+	synced := p.where(plausible, func(c Copy) bool { return c.LossRisk <= Crashed })
 	switch {
 	case len(intact) > 0, len(synced) > 1, p.reported(p.Partition.Replicas), p.reported(candidates) && p.Patience > Fresh:
 		return p.elect(leader, false), true
@@ -71,8 +71,8 @@ func (p Poll) Decide() (Result, bool) {
 // election without r's leader, it can use that leader's copy as proof.
 func (p Poll) Substitute(r Result, ids []int32) (Result, bool) {
 	plausible := p.plausible(among(p.Partition.Candidates(), ids))
-	synced := p.where(plausible, func(c Copy) bool { return c.Doubt <= Crashed })
-	proven := p.where(plausible, func(c Copy) bool { return c.Doubt == None || Compare(c, p.Copies[r.Leader]) == 0 })
+	synced := p.where(plausible, func(c Copy) bool { return c.LossRisk <= Crashed })
+	proven := p.where(plausible, func(c Copy) bool { return c.LossRisk == None || Compare(c, p.Copies[r.Leader]) == 0 })
 	if len(proven) == 0 && len(synced) > 1 {
 		proven = synced
 	}
@@ -103,7 +103,7 @@ func (p Poll) Heard() bool { return p.Patience > Fresh || p.reported(p.Live) }
 // plausible returns those of ids that have reported, and are not known to lack committed records.
 func (p Poll) plausible(ids []int32) []int32 {
 	committed := p.committed()
-	return p.where(ids, func(c Copy) bool { return c.Doubt < Truncated && c.End >= committed })
+	return p.where(ids, func(c Copy) bool { return c.LossRisk < Truncated && c.End >= committed })
 }
 
 // committed returns the highest offset that any replica knows to be committed. What a replica knew before an unclean
@@ -125,7 +125,7 @@ func (p Poll) longestWith(id int32) int32 {
 		continues := own.End == 0 || own.LastEpoch < 0 && c.HighWatermark >= own.End && c.LastEpoch >= p.Partition.UncleanEpoch
 		return c.End > own.End && c.LastEpoch >= 0 && (c.LastEpoch == own.LastEpoch || continues)
 	})
-	if own.Doubt == None || len(longer) == 0 {
+	if own.LossRisk == None || len(longer) == 0 {
 		return id
 	}
 	return p.best(longer)
@@ -140,7 +140,7 @@ func (p Poll) elect(leader int32, unproven bool) Result {
 	for _, id := range p.Partition.Replicas {
 		c, reported := p.Copies[id]
 		good := slices.Contains(plausible, id)
-		proven := good && (c.Doubt == None || Compare(c, p.Copies[leader]) == 0)
+		proven := good && (c.LossRisk == None || Compare(c, p.Copies[leader]) == 0)
 		switch {
 		case id == leader, proven && slices.Contains(p.Partition.ISR, id):
 			r.ISR = append(r.ISR, id)

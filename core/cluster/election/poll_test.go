@@ -17,10 +17,10 @@ type (
 
 const never = Exhausted + 1
 
-func at(end int64, doubt Doubt) Copy { return Copy{LastEpoch: 4, End: end, Doubt: doubt} }
+func at(end int64, risk LossRisk) Copy { return Copy{LastEpoch: 4, End: end, LossRisk: risk} }
 
 func TestDecide(t *testing.T) {
-	empty := Copy{LastEpoch: -1, Doubt: Truncated}
+	empty := Copy{LastEpoch: -1, LossRisk: Truncated}
 	tests := []struct {
 		name     string
 		isr, elr ids

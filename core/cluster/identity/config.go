@@ -62,8 +62,8 @@ type Local struct {
 	Addresses map[int32]string
 	// Fault is why the replica cannot be used, if that is already known.
 	Fault error
-	// Stamp is that of the current metadata log. It may be nil.
-	Stamp LogStamp
+	// LogPosition is stored with the current metadata log. It may be nil.
+	LogPosition LogPosition
 }
 
 // Directory records durably what Enter has decided.

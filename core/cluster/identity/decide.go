@@ -15,7 +15,7 @@ import (
 // situation is what a starting node knows. Its methods decide and change nothing. Each returns a refusal, or else the
 // reason to wait, or else nil.
 type situation struct {
-	self    card
+	self    hello
 	replies []reply
 }
 
@@ -30,14 +30,14 @@ func (s situation) nodes(match func(reply) bool) (nodes []int32) {
 
 func (s situation) any(match func(reply) bool) bool { return slices.ContainsFunc(s.replies, match) }
 
-func is(standing standing) func(reply) bool {
-	return func(r reply) bool { return r.standing == standing }
+func is(want peerState) func(reply) bool {
+	return func(r reply) bool { return r.state == want }
 }
 
 // vouches reports whether a peer is a member of a working cluster. That has a majority without this node, so the vote of
 // this node decides nothing. A peer of an earlier release remembers nothing that is worth waiting for.
 func vouches(r reply) bool {
-	return r.standing == current && r.card.Led && !r.card.Observer || r.standing == earlier
+	return r.state == current && r.hello.Led && !r.hello.Observer || r.state == earlier
 }
 
 // unanswered is the reason to wait for the peers that have not answered.
@@ -46,8 +46,8 @@ func (s situation) unanswered() error {
 		return foreignError(nodes)
 	}
 	for _, r := range s.replies {
-		if !r.standing.answered() && r.err != nil {
-			return fmt.Errorf("nodes %v have not answered: %w", s.nodes(func(r reply) bool { return !r.standing.answered() }), r.err)
+		if !r.state.answered() && r.err != nil {
+			return fmt.Errorf("nodes %v have not answered: %w", s.nodes(func(r reply) bool { return !r.state.answered() }), r.err)
 		}
 	}
 	return errors.New("too few nodes have answered")
@@ -67,7 +67,7 @@ const minorityPatiences = 40
 // to run, because each of them greets this node first.
 func (s situation) mayResume() error {
 	unfit := func(r reply) bool {
-		return (r.standing == outdated || r.standing == foreign) && r.card.Running && couldMerge(s.self, r.card)
+		return (r.state == outdated || r.state == foreign) && r.hello.Running && couldMerge(s.self, r.hello)
 	}
 	if nodes := s.nodes(unfit); len(nodes) > 0 {
 		return fmt.Errorf("nodes %v still run a replica from an old copy or another founding: stop them if this persists", nodes)
@@ -75,16 +75,16 @@ func (s situation) mayResume() error {
 	count := s.countVoters()
 	switch majority := s.hasMajority(); {
 	case s.any(vouches) && count[unasked] > 0:
-		// The cluster may rest on an older copy, which only that voter's card shows. Its leader would overwrite this log.
+		// The cluster may rest on an older copy, which only that voter's hello shows. Its leader would overwrite this log.
 		return patienceError{s.unanswered(), 1}
 	case s.any(vouches):
 		return nil
-	case !majority && s.any(func(r reply) bool { return r.standing == foreign && r.card.Led && r.card.rebuilt() }) && len(s.self.Members) > 0:
+	case !majority && s.any(func(r reply) bool { return r.state == foreign && r.hello.Led && r.hello.rebuilt() }) && len(s.self.Members) > 0:
 		return fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
-	case !majority && s.any(func(r reply) bool { return r.standing == foreign && couldMerge(s.self, r.card) }):
+	case !majority && s.any(func(r reply) bool { return r.state == foreign && couldMerge(s.self, r.hello) }):
 		return s.unanswered()
-	case s.doubted() != nil && count[unasked]+count[silent]+count[down] > 0:
-		return s.doubted()
+	case s.reported() != nil && count[unasked]+count[silent]+count[down] > 0:
+		return s.reported()
 	case !majority && count[unasked]+count[silent] > 0:
 		return patienceError{s.unanswered(), minorityPatiences}
 	case s.any(is(unasked)), majority && count[silent]+count[down] > 0:
@@ -98,18 +98,18 @@ func (s situation) hasMajority() bool {
 	return 2*s.countVoters()[current] > len(s.self.Members.voters())
 }
 
-// countVoters returns the number of voters by standing.
-func (s situation) countVoters() map[standing]int {
-	count := map[standing]int{}
+// countVoters returns the number of voters in each state.
+func (s situation) countVoters() map[peerState]int {
+	count := map[peerState]int{}
 	for _, m := range s.self.Members.voters() {
 		at := slices.IndexFunc(s.replies, func(r reply) bool { return r.node == m.Node })
 		switch {
 		case m.Node == s.self.Node:
 			count[current]++
-		case at < 0 || s.replies[at].standing == current && s.replies[at].card.Node != m.Node:
+		case at < 0 || s.replies[at].state == current && s.replies[at].hello.Node != m.Node:
 			count[silent]++
 		default:
-			count[s.replies[at].standing]++
+			count[s.replies[at].state]++
 		}
 	}
 	return count
@@ -121,8 +121,8 @@ func (s situation) mayObserve() (incarnation string, err error) {
 		return s.self.Incarnation, nil
 	}
 	for _, r := range s.replies {
-		if r.standing == foreign && r.card.Led && !r.card.Observer && mayFollow(s.self, r.card) {
-			return r.card.Incarnation, nil
+		if r.state == foreign && r.hello.Led && !r.hello.Observer && mayFollow(s.self, r.hello) {
+			return r.hello.Incarnation, nil
 		}
 	}
 	if nodes := s.nodes(is(outdated)); len(nodes) > 0 {
@@ -136,28 +136,29 @@ func (s situation) mayObserve() (incarnation string, err error) {
 
 // hasCluster reports whether a peer shows that a cluster exists.
 func hasCluster(r reply) bool {
-	return r.standing == earlier || r.standing.answered() && (r.card.Replica != 0 || r.card.Seats != nil)
+	return r.state == earlier || r.state.answered() && (r.hello.Replica != 0 || r.hello.FounderDirs != nil)
 }
 
-// seat returns the charter in which an empty founder has a seat: its own, or an open one that it has yet to claim.
-func (s situation) seat() (charter, error) {
-	var open *charter
+// findBootstrapRecord returns the peers' bootstrap record if an empty founder may start under it. The record must name
+// either this directory, or none for this node, which then has to claim its replica.
+func (s situation) findBootstrapRecord() (bootstrapRecord, error) {
+	var open *bootstrapRecord
 	known, listed := false, true
 	for _, r := range s.replies {
 		if !hasCluster(r) {
 			continue
 		}
-		holder, founder := r.card.Seats[s.self.Node]
+		holder, founder := r.hello.FounderDirs[s.self.Node]
 		switch {
-		case r.standing != earlier && r.card.Cluster != s.self.Cluster:
-			return charter{}, refusal("cluster/peers has nodes of cluster %q, but cluster/id is %q: correct one of them", r.card.Cluster, s.self.Cluster)
+		case r.state != earlier && r.hello.Cluster != s.self.Cluster:
+			return bootstrapRecord{}, refusal("cluster/peers has nodes of cluster %q, but cluster/id is %q: correct one of them", r.hello.Cluster, s.self.Cluster)
 		case holder == s.self.Directory:
-			return charter{r.card.Founding, r.card.Seats}, nil
-		case holder != uuid.Nil || r.card.Seen.Replica != 0:
+			return bootstrapRecord{r.hello.Founding, r.hello.FounderDirs}, nil
+		case holder != uuid.Nil || r.hello.Seen.Replica != 0:
 			known = true
 		case founder:
-			open = &charter{r.card.Founding, r.card.Seats}
-		case r.card.Seats != nil:
+			open = &bootstrapRecord{r.hello.Founding, r.hello.FounderDirs}
+		case r.hello.FounderDirs != nil:
 			listed = false
 		}
 	}
@@ -165,12 +166,12 @@ func (s situation) seat() (charter, error) {
 	case !known && open != nil:
 		return *open, nil
 	case !known && !listed:
-		return charter{}, refusal("cluster %q is already running, and node %d is not one of its founders: set cluster/join: true", s.self.Cluster, s.self.Node)
+		return bootstrapRecord{}, refusal("cluster %q is already running, and node %d is not one of its founders: set cluster/join: true", s.self.Cluster, s.self.Node)
 	}
-	return charter{}, seatTaken(s.self)
+	return bootstrapRecord{}, replicaTaken(s.self)
 }
 
-func seatTaken(self card) error {
+func replicaTaken(self hello) error {
 	return refusal("node %d has no data here, but cluster %q exists: the node's replica of the metadata log may have voted, and must not start over without its log. If the data is lost, set cluster/join: true to bring the node back with a new replica; otherwise mount it, or set node/data_dir to its location", self.Node, self.Cluster)
 }
 
@@ -183,9 +184,9 @@ const unreachablePatiences = 10
 func (s situation) mayFound(beside bool) (present []int32, err error) {
 	founders := s.self.Founders
 	present = append(s.nodes(func(r reply) bool {
-		return r.standing == empty && r.card.Cluster == s.self.Cluster && slices.Equal(r.card.Founders, founders)
+		return r.state == empty && r.hello.Cluster == s.self.Cluster && slices.Equal(r.hello.Founders, founders)
 	}), s.self.Node)
-	absent := s.any(func(r reply) bool { return !r.standing.answered() })
+	absent := s.any(func(r reply) bool { return !r.state.answered() })
 	wait := patienceError{error: s.unanswered()}
 	switch {
 	case 2*len(present) <= len(founders) && !absent:
@@ -194,7 +195,7 @@ func (s situation) mayFound(beside bool) (present []int32, err error) {
 		return nil, fmt.Errorf("this data directory is empty, and a new cluster needs a majority of nodes %v: %w", founders, wait.error)
 	case absent && beside:
 		return nil, fmt.Errorf("this data directory is empty, but a peer had a cluster at an earlier start: %w", wait.error)
-	case s.any(func(r reply) bool { return r.standing == unasked || isUnreachable(r.err) }):
+	case s.any(func(r reply) bool { return r.state == unasked || isUnreachable(r.err) }):
 		wait.patiences = unreachablePatiences
 	case absent:
 		wait.patiences = 1

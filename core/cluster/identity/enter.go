@@ -58,7 +58,7 @@ func Enter(ctx context.Context, cfg Config, dir Directory, local Local, log *slo
 		}
 	}
 	if local.Fault == nil && !local.Observer {
-		local.Fault = olderLog(f.get(), cfg.DataDir, local.Stamp)
+		local.Fault = olderLog(f.get(), cfg.DataDir, local.LogPosition)
 	}
 	k := newKeeper(cfg, f, local, own)
 	if cfg.OpenDoor != nil {
@@ -93,7 +93,7 @@ func adopt(f *file, cfg Config, local Local) error {
 			s.enter(local.Incarnation)
 		}
 		if s.StoredBy != local.Backend {
-			s.StoredBy, s.LogStamp = "", 0
+			s.StoredBy, s.LogPosition = "", 0
 		}
 	})
 	return nil
@@ -143,11 +143,11 @@ func (e *entry) await(ctx context.Context, decide func(situation) error) error {
 	for e.greeter.greetAll(); ctx.Err() == nil; {
 		_, changed := e.changed.Get()
 		e.greeter.aim(ctx, e.widerTargets())
-		replies := e.greeter.replies() // first, so that the card and the objection reflect them
+		replies := e.greeter.replies() // first, so that the hello and the objection reflect them
 		if err := e.objection(); err != nil {
 			return err
 		}
-		err := decide(situation{self: e.cardFor(0), replies: replies})
+		err := decide(situation{self: e.helloFor(0), replies: replies})
 		if err == nil || errors.Is(err, ErrRefused) {
 			return err
 		}
@@ -187,8 +187,8 @@ func (e *entry) lapse(reason error) error {
 func (e *entry) widerTargets() []int32 {
 	nodes := slices.AppendSeq(e.targets(), maps.Keys(e.local.Addresses))
 	for _, r := range e.greeter.replies() {
-		if r.standing == current || mayFollow(r.sent, r.card) {
-			for _, m := range r.card.Members {
+		if r.state == current || mayFollow(r.sent, r.hello) {
+			for _, m := range r.hello.Members {
 				nodes = append(nodes, m.Node)
 			}
 		}
@@ -229,19 +229,19 @@ func (e *entry) resume(ctx context.Context) error {
 	return nil
 }
 
-// found gives an empty founder its seat.
+// found gives an empty founder its replica.
 func (e *entry) found(ctx context.Context) error {
-	chosen, err := e.awaitCharter(ctx)
+	chosen, err := e.awaitBootstrapRecord(ctx)
 	if err != nil {
 		return err
 	}
-	if chosen.Seats[e.cfg.BrokerID] != e.file.get().Directory {
+	if chosen.FounderDirs[e.cfg.BrokerID] != e.file.get().Directory {
 		if err := e.claim(ctx, chosen); err != nil {
 			return err
 		}
 	}
 	o := e.originOf(chosen)
-	e.file.update(func(s *state) { s.origin, s.Seats = o, chosen.Seats })
+	e.file.update(func(s *state) { s.origin, s.FounderDirs = o, chosen.FounderDirs })
 	if err := e.file.save(ctx); err != nil {
 		return err
 	}
@@ -254,23 +254,23 @@ func (e *entry) found(ctx context.Context) error {
 }
 
 // originOf keeps an incarnation that the configuration prescribes.
-func (e *entry) originOf(c charter) origin {
-	return origin{Incarnation: cmp.Or(e.local.Incarnation, c.Founding), Founding: c.Founding}
+func (e *entry) originOf(record bootstrapRecord) origin {
+	return origin{Incarnation: cmp.Or(e.local.Incarnation, record.Founding), Founding: record.Founding}
 }
 
-func (e *entry) awaitCharter(ctx context.Context) (chosen charter, err error) {
+func (e *entry) awaitBootstrapRecord(ctx context.Context) (chosen bootstrapRecord, err error) {
 	own := e.file.get()
 	p := &proposer{founders: e.cfg.founders(), ask: e.askFounder}
 	switch {
-	case own.Seats != nil: // an earlier start was interrupted
-		return charter{own.Founding, own.Seats}, nil
+	case own.FounderDirs != nil: // an earlier start was interrupted
+		return bootstrapRecord{own.Founding, own.FounderDirs}, nil
 	case len(p.founders) == 1:
-		return charter{newFounding(), seats{own.Node: own.Directory}}, nil
+		return bootstrapRecord{newFounding(), founderDirs{own.Node: own.Directory}}, nil
 	}
 	err = e.await(ctx, func(s situation) (err error) {
 		if s.any(hasCluster) {
 			e.file.update(func(s *state) { s.Beside = true })
-			chosen, err = s.seat()
+			chosen, err = s.findBootstrapRecord()
 			return err
 		}
 		present, err := s.mayFound(own.Beside)
@@ -290,19 +290,19 @@ func (e *entry) askFounder(ctx context.Context, node int32, p proposal) (v vote,
 	return v, err
 }
 
-// claim has the metadata log record that this directory takes a seat which the charter left open.
-func (e *entry) claim(ctx context.Context, c charter) error {
-	if holder, founder := c.Seats[e.cfg.BrokerID]; !founder || holder != uuid.Nil {
-		return seatTaken(e.cardFor(0))
+// claim has the metadata log record that this directory holds the replica of a founder that was absent at the founding.
+func (e *entry) claim(ctx context.Context, record bootstrapRecord) error {
+	if holder, founder := record.FounderDirs[e.cfg.BrokerID]; !founder || holder != uuid.Nil {
+		return replicaTaken(e.helloFor(0))
 	}
 	if err := e.file.save(ctx); err != nil {
 		return err
 	}
 	self := e.applicant()
-	self.Interbroker.ClientID = e.originOf(c).clientID()
+	self.Interbroker.ClientID = e.originOf(record).clientID()
 	err := membership.Claim(ctx, self, e.joinLog)
-	if errors.Is(err, membership.ErrSeatTaken) {
-		return seatTaken(e.cardFor(0))
+	if errors.Is(err, membership.ErrReplicaTaken) {
+		return replicaTaken(e.helloFor(0))
 	}
 	return err
 }

@@ -20,7 +20,7 @@ func TestRejoinIsCheckedBeforeTheClusterIsAsked(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		stuck := errors.New("a mount point")
-		e := &entry{witness: witnessOf(cardOf(1)), joinLog: slog.New(slog.DiscardHandler)}
+		e := &entry{witness: witnessOf(helloOf(1)), joinLog: slog.New(slog.DiscardHandler)}
 		e.cfg.CanRejoin = func() error { return stuck }
 		if err := e.join(ctx, ErrLogUnreadable); !errors.Is(err, stuck) || !errors.Is(err, ErrRefused) {
 			t.Errorf("got %v, want a refusal because of %v", err, stuck)
@@ -32,7 +32,7 @@ func TestUnreadableLogIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		w := witnessOf(cardOf(1)) // it knows no address, so it finds no leader
+		w := witnessOf(helloOf(1)) // it knows no address, so it finds no leader
 		w.file.turn = make(chan struct{}, 1)
 		w.cfg.BrokerID, w.cfg.Patience, w.cfg.Interbroker = 1, 3*time.Second, interbroker.DefaultConfig()
 		e := &entry{witness: w, greeter: newGreeter(w, nil), dir: struct{ Directory }{}, joinLog: w.log, begun: time.Now()}

@@ -23,7 +23,7 @@ func (f oneFull) Free(dir string) (int64, error) {
 func TestFullDiskIsNoReasonToRejoin(t *testing.T) {
 	for full, want := range map[string]bool{"elsewhere": true, "data": false, "log": false} {
 		cfg := Config{FS: oneFull{dir: full}, DataDir: "data", LogDir: func() (string, error) { return "log", nil }}
-		k := &Keeper{witness: witnessOf(cardOf(1))}
+		k := &Keeper{witness: witnessOf(helloOf(1))}
 		k.witness.cfg = cfg
 		if rejoins := k.Again(ErrLogUnreadable) != nil; rejoins != want {
 			t.Errorf("%s is full: the node rejoins: %t, want %t", full, rejoins, want)
@@ -31,10 +31,10 @@ func TestFullDiskIsNoReasonToRejoin(t *testing.T) {
 	}
 }
 
-func witnessOf(c card) *witness {
-	s := &state{Node: c.Node, Directory: c.Directory, origin: c.origin, Replica: c.Replica, Members: c.Members}
+func witnessOf(h hello) *witness {
+	s := &state{Node: h.Node, Directory: h.Directory, origin: h.origin, Replica: h.Replica, Members: h.Members}
 	w := &witness{file: &file{}, foreigners: &foreigners{}, log: slog.New(slog.DiscardHandler)}
-	w.cfg.ClusterID = c.Cluster
+	w.cfg.ClusterID = h.Cluster
 	w.file.now.Store(s)
 	w.file.saved.Store(s)
 	return w

@@ -168,7 +168,7 @@ func ForgetLog(ctx context.Context, dir string) error {
 		return err
 	}
 	f.update(func(s *state) {
-		s.Position, s.StoredBy, s.Members, s.Peers, s.Seats, s.Retired, s.Stranded = position{}, "", nil, nil, nil, "", ""
+		s.Position, s.StoredBy, s.Members, s.Peers, s.FounderDirs, s.Retired, s.Stranded = position{}, "", nil, nil, nil, "", ""
 	})
 	return f.save(ctx)
 }

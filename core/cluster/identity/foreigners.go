@@ -20,7 +20,7 @@ type foreigners struct {
 	heard map[int32]time.Time
 }
 
-func (f *foreigners) add(self, peer card) {
+func (f *foreigners) add(self, peer hello) {
 	f.mu.Lock()
 	f.expireLocked()
 	_, known := f.heard[peer.Node]

@@ -20,19 +20,19 @@ const (
 
 func newFounding() string { return foundingPrefix + randomID() }
 
-// founded reports whether the incarnation began with empty directories and a charter.
+// founded reports whether the incarnation began with empty directories and a bootstrap record.
 func (o origin) founded() bool { return strings.HasPrefix(o.Incarnation, foundingPrefix) }
 
 // rebuilt reports whether the incarnation began with a recovery or restore.
 func (o origin) rebuilt() bool { return o.Incarnation != "" && !o.founded() }
 
-// seats are the directories of the founders. That of a founder who was absent is zero.
-type seats map[int32]uuid.UUID
+// founderDirs maps each founder to the id of its data directory, or to zero if the founder was absent.
+type founderDirs map[int32]uuid.UUID
 
-// charter is what the founders agree on, by single-decree Paxos (Lamport, "Paxos Made Simple", section 2.2).
-type charter struct {
-	Founding string `json:"founding"`
-	Seats    seats  `json:"seats"`
+// bootstrapRecord is what the founders agree on, by single-decree Paxos (Lamport, "Paxos Made Simple", section 2.2).
+type bootstrapRecord struct {
+	Founding    string      `json:"founding"`
+	FounderDirs founderDirs `json:"seats"`
 }
 
 type ballot struct {
@@ -46,15 +46,15 @@ func (b ballot) less(c ballot) bool {
 
 // acceptor is a founder's durable part in the agreement.
 type acceptor struct {
-	Promised ballot   `json:"promised"`
-	Accepted ballot   `json:"accepted,omitzero"`
-	Charter  *charter `json:"charter,omitempty"`
+	Promised ballot           `json:"promised"`
+	Accepted ballot           `json:"accepted,omitzero"`
+	Record   *bootstrapRecord `json:"charter,omitempty"`
 }
 
-// proposal asks for a promise, or with a charter for its acceptance.
+// proposal asks for a promise, or for the acceptance of Record if that is set.
 type proposal struct {
-	Ballot  ballot   `json:"ballot"`
-	Charter *charter `json:"charter,omitempty"`
+	Ballot ballot           `json:"ballot"`
+	Record *bootstrapRecord `json:"charter,omitempty"`
 }
 
 func (a acceptor) after(p proposal) acceptor {
@@ -62,8 +62,8 @@ func (a acceptor) after(p proposal) acceptor {
 		return a
 	}
 	a.Promised = p.Ballot
-	if p.Charter != nil {
-		a.Accepted, a.Charter = p.Ballot, p.Charter
+	if p.Record != nil {
+		a.Accepted, a.Record = p.Ballot, p.Record
 	}
 	return a
 }
@@ -76,7 +76,7 @@ type vote struct {
 // vote answers a proposal.
 func (w *witness) vote(ctx context.Context, p proposal) (v vote, err error) {
 	w.file.update(func(s *state) {
-		if s.Replica != 0 || s.Seats != nil {
+		if s.Replica != 0 || s.FounderDirs != nil {
 			err = protocol.Errorf(protocol.InvalidRequest, "node %d already belongs to a cluster", s.Node)
 			return
 		}
@@ -91,31 +91,31 @@ func (w *witness) vote(ctx context.Context, p proposal) (v vote, err error) {
 
 var errNoAgreement = errors.New("the founders have not agreed yet")
 
-// proposer tries to get a charter chosen.
+// proposer tries to get a bootstrap record chosen.
 type proposer struct {
 	founders []int32
 	ask      func(ctx context.Context, node int32, p proposal) (vote, error)
 	round    uint64 // the highest that it has seen
 }
 
-// propose runs one ballot among the founders that are present. The charter that it returns may be an earlier ballot's.
-func (p *proposer) propose(ctx context.Context, present []int32) (charter, error) {
+// propose runs one ballot among the founders that are present. The record that it returns may be an earlier ballot's.
+func (p *proposer) propose(ctx context.Context, present []int32) (bootstrapRecord, error) {
 	p.round++
 	b := ballot{Round: p.round, By: randomID()}
 	promises, err := p.poll(ctx, present, proposal{Ballot: b})
 	if err != nil {
-		return charter{}, err
+		return bootstrapRecord{}, err
 	}
-	chosen, highest := charter{Founding: newFounding(), Seats: seats{}}, ballot{}
+	chosen, highest := bootstrapRecord{Founding: newFounding(), FounderDirs: founderDirs{}}, ballot{}
 	for _, node := range p.founders {
-		chosen.Seats[node] = promises[node].Directory
+		chosen.FounderDirs[node] = promises[node].Directory
 	}
 	for _, node := range p.founders {
-		if v := promises[node]; v.Charter != nil && highest.less(v.Accepted) {
-			chosen, highest = *v.Charter, v.Accepted
+		if v := promises[node]; v.Record != nil && highest.less(v.Accepted) {
+			chosen, highest = *v.Record, v.Accepted
 		}
 	}
-	_, err = p.poll(ctx, present, proposal{Ballot: b, Charter: &chosen})
+	_, err = p.poll(ctx, present, proposal{Ballot: b, Record: &chosen})
 	return chosen, err
 }
 

@@ -30,11 +30,11 @@ const (
 
 // reply is the outcome of the latest greeting of a peer.
 type reply struct {
-	node     int32
-	standing standing
-	sent     card
-	card     card
-	err      error
+	node  int32
+	state peerState
+	sent  hello
+	hello hello
+	err   error
 }
 
 // contact is a peer that is being greeted.
@@ -68,26 +68,26 @@ func newGreeter(w *witness, hints map[int32]string) *greeter {
 	maps.Copy(g.hints, hints)
 	cfg := w.cfg.Interbroker
 	cfg.BackoffMin, cfg.BackoffMax = time.Nanosecond, time.Nanosecond // a remembered refusal would prove nothing
-	g.pool = interbroker.New(cfg, g.addresses, slog.New(slog.DiscardHandler))
+	book := interbroker.AddressBook{interbroker.AddressesIn(w.cfg.Peers), g.hintedAddress, g.storedAddress}
+	g.pool = interbroker.New(cfg, book.Resolve, slog.New(slog.DiscardHandler))
 	return g
 }
 
-// addresses returns where a peer may be. Current addresses come before stored ones.
-func (g *greeter) addresses(node int32) (known []string) {
+// hintedAddress returns the address that peers have last named for a node.
+func (g *greeter) hintedAddress(node int32) string {
 	g.mu.Lock()
-	all := []string{g.witness.cfg.Peers[node], g.hints[node]}
-	g.mu.Unlock()
+	defer g.mu.Unlock()
+	return g.hints[node]
+}
+
+// storedAddress returns a node's address in the identity file. All replicas of a node have the same one.
+func (g *greeter) storedAddress(node int32) string {
 	for _, m := range g.witness.file.get().Members {
 		if m.Node == node {
-			all = append(all, m.Address)
+			return m.Address
 		}
 	}
-	for _, address := range all {
-		if address != "" && !slices.Contains(known, address) {
-			known = append(known, address)
-		}
-	}
-	return known
+	return ""
 }
 
 // known returns the addresses of the members and of the peers that have greeted this node.
@@ -137,31 +137,31 @@ func (g *greeter) interval(last reply) time.Duration {
 	switch {
 	case !last.sent.Running:
 		return min(max(time.Since(g.begun)/20, eagerInterval), retryInterval)
-	case last.standing != current || last.sent.Position.after(last.card.Position):
+	case last.state != current || last.sent.Position.after(last.hello.Position):
 		return retryInterval
 	}
 	return idleInterval
 }
 
 func (g *greeter) greet(ctx context.Context, node int32) reply {
-	r := reply{node: node, standing: silent, sent: g.witness.cardFor(node)}
-	r.err = g.call(ctx, node, greetCall, r.sent, &r.card)
-	if r.err == nil && r.card.Node != node {
+	r := reply{node: node, state: silent, sent: g.witness.helloFor(node)}
+	r.err = g.call(ctx, node, greetCall, r.sent, &r.hello)
+	if r.err == nil && r.hello.Node != node {
 		g.pool.Misdirected(node, greetLane)
 	}
 	_, unknown := errors.AsType[*protocol.Error](r.err)
 	switch {
-	case r.err == nil && r.card.Node != node && r.card.Replica == 0:
-		r.err = fmt.Errorf("node %d answers at its address", r.card.Node)
+	case r.err == nil && r.hello.Node != node && r.hello.Replica == 0:
+		r.err = fmt.Errorf("node %d answers at its address", r.hello.Node)
 	case r.err == nil:
-		g.learn(r.card)
-		r.standing = g.witness.answered(r.sent, r.card)
+		g.learn(r.hello)
+		r.state = g.witness.answered(r.sent, r.hello)
 	case unknown && r.sent.Replica != 0 && r.sent.founded():
-		r.standing = foreign
+		r.state = foreign
 	case unknown:
-		r.standing = earlier
+		r.state = earlier
 	case errors.Is(r.err, syscall.ECONNREFUSED) && g.pool.Probe(ctx, node) == interbroker.Refused: // at every address
-		r.standing = down
+		r.state = down
 	}
 	return r
 }
@@ -174,19 +174,19 @@ func (g *greeter) call(ctx context.Context, node int32, name string, args, resul
 }
 
 // greeted answers a greeting, and returns it at once if the sender has news for a waiting node.
-func (g *greeter) greeted(ctx context.Context, peer card) (card, error) {
+func (g *greeter) greeted(ctx context.Context, peer hello) (hello, error) {
 	g.learn(peer)
 	answer := g.witness.greeted(ctx, peer)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if c := g.contacts[peer.Node]; c != nil && (c.reply.standing == down || c.reply.err == nil && c.reply.card.Node == peer.Node && c.reply.card.Running != peer.Running) {
+	if c := g.contacts[peer.Node]; c != nil && (c.reply.state == down || c.reply.err == nil && c.reply.hello.Node == peer.Node && c.reply.hello.Running != peer.Running) {
 		c.poke()
 	}
 	return answer, nil
 }
 
-// learn notes the addresses on a card. A node's word about itself outranks the others'.
-func (g *greeter) learn(peer card) {
+// learn notes the addresses in a hello. A node's word about itself outranks the others'.
+func (g *greeter) learn(peer hello) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if peer.Cluster != g.witness.cfg.ClusterID || len(g.hints)+len(peer.Members) >= maxPeers {
@@ -231,7 +231,7 @@ func (g *greeter) announce(ctx context.Context, limit time.Duration) {
 	count := g.witness.file.saved.Load().History.Count
 	for g.greetAll(); ctx.Err() == nil; {
 		_, changed := g.witness.changed.Get()
-		if !slices.ContainsFunc(g.replies(), func(r reply) bool { return r.standing.answered() && r.sent.History.Count < count }) {
+		if !slices.ContainsFunc(g.replies(), func(r reply) bool { return r.state.answered() && r.sent.History.Count < count }) {
 			return
 		}
 		pause(ctx, limit, changed)

@@ -8,7 +8,7 @@ const maxRuns = 16
 // history is how far a data directory has got. A count alone would not do: an older copy that keeps running reaches the
 // same count again, but never with the same runs. A history is immutable.
 type history struct {
-	// Count grows at every start and stop, when the node's replica of the metadata log changes, and with Progress.Stamp.
+	// Count grows at every start and stop, when the node's replica of the metadata log changes, and with Progress.DiskEpoch.
 	Count uint64 `json:"count"`
 	Runs  []run  `json:"runs,omitempty"` // the latest last
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// card is what a node tells a peer in a greeting, and in the answer to one.
-type card struct {
+// hello is what a node tells a peer in a greeting, and in the answer to one.
+type hello struct {
 	Cluster string `json:"cluster"`
 	origin
 	memory         // of itself; the history is durable
@@ -18,43 +18,43 @@ type card struct {
 	Running  bool `json:"running,omitempty"` // its consensus backends may be running
 	Led      bool `json:"led,omitempty"`     // it knows a leader of the metadata log
 	Retired  bool `json:"retired,omitempty"` // its replica will not be started again
-	// DoubtedBy is an observer that has lately taken its directory for an old copy.
-	DoubtedBy int32 `json:"doubted_by,omitempty"`
+	// ReportedBy is an observer that has lately taken its directory for an old copy.
+	ReportedBy int32 `json:"doubted_by,omitempty"`
 
 	Position position `json:"position,omitzero"`
 	// Lead is an early entry of the node's term, if it leads the metadata log.
-	Lead    position `json:"lead,omitzero"`
-	Members members  `json:"members,omitempty"`
-	Seats   seats    `json:"seats,omitempty"`
+	Lead        position    `json:"lead,omitzero"`
+	Members     members     `json:"members,omitempty"`
+	FounderDirs founderDirs `json:"seats,omitempty"`
 	// Founders are the nodes with which it would found a cluster, if its directory is empty.
 	Founders []int32 `json:"founders,omitempty"`
 }
 
 // justLed reports whether a member has found a leader, and has yet to note with which members.
-func (c card) justLed() bool {
-	return c.Led && !c.Observer && (len(c.Members) == 0 || !c.History.latest().Led)
+func (h hello) justLed() bool {
+	return h.Led && !h.Observer && (len(h.Members) == 0 || !h.History.latest().Led)
 }
 
-// standing is what a node makes of a peer.
-type standing int
+// peerState is what a node concludes about a peer from greeting it.
+type peerState int
 
 const (
-	unasked  standing = iota
-	silent            // it may be running
-	down              // nothing listens, so it will greet this node before it starts a backend
-	earlier           // its release has no identities
-	empty             // its directory, or this node's, has no replica
-	foreign           // it belongs to another founding
-	outdated          // its directory is an older copy, or was replaced
-	diverged          // it is part of a working cluster that has lost what this node has
+	unasked  peerState = iota
+	silent             // it may be running
+	down               // nothing listens, so it will greet this node before it starts a backend
+	earlier            // its release has no identities
+	empty              // its directory, or this node's, has no replica
+	foreign            // it belongs to another founding
+	outdated           // its directory is an older copy, or was replaced
+	diverged           // it is part of a working cluster that has lost what this node has
 	current
 )
 
-func (s standing) answered() bool { return s > down }
+func (s peerState) answered() bool { return s > down }
 
-// judge returns the standing of peer in the eyes of self. self.Seen must date from before peer made its card, because a
-// card that was overtaken on its way looks like an older copy's.
-func judge(self, peer card) standing {
+// judge returns the state of peer as self sees it. self.Seen must date from before peer made its hello, because a
+// hello that was overtaken on its way looks like an older copy's.
+func judge(self, peer hello) peerState {
 	seen := self.Seen
 	switch {
 	case self.Replica == 0 || peer.Replica == 0:
@@ -73,17 +73,17 @@ func judge(self, peer card) standing {
 
 // areForeign reports whether two nodes belong to different clusters. If neither has a founding yet, they do when each
 // remembers another directory in the other's place.
-func areForeign(a, b card) bool {
+func areForeign(a, b hello) bool {
 	if a.Cluster != b.Cluster || a.differs(b.origin) {
 		return true
 	}
-	mistakes := func(a, b card) bool { return a.Seen.Node == b.Node && a.Seen.Directory != b.Directory }
+	mistakes := func(a, b hello) bool { return a.Seen.Node == b.Node && a.Seen.Directory != b.Directory }
 	proven := a.Incarnation != "" || a.Founding != "" && b.Founding != ""
 	return !proven && mistakes(a, b) && mistakes(b, a) && (a.Seen.Replica == b.Replica || b.Seen.Replica == a.Replica)
 }
 
 // isReplaced reports whether self knows peer's node with a later replica, or its replica in another directory.
-func isReplaced(self, peer card) bool {
+func isReplaced(self, peer hello) bool {
 	if seen := self.Seen; seen.Node == peer.Node && (seen.Replica > peer.Replica || seen.Replica == peer.Replica && seen.Directory != peer.Directory) {
 		return true
 	}
@@ -93,7 +93,7 @@ func isReplaced(self, peer card) bool {
 
 // judgeCopy judges a peer that runs on an older copy. Once the copy has helped a cluster to continue without self, it is
 // too late to take it out: self is then the one that does not fit.
-func judgeCopy(self, peer card) standing {
+func judgeCopy(self, peer hello) peerState {
 	from, led := peer.History.fork(self.Seen.History)
 	switch {
 	case peer.Observer || !led && !peer.Led || self.Led && !self.Observer || !speaksFor(peer, self):
@@ -106,7 +106,7 @@ func judgeCopy(self, peer card) standing {
 
 // speaksFor reports whether peer's majority is one that self has to accept. A copy from before the cluster grew can have
 // a majority of its own.
-func speaksFor(peer, self card) bool {
+func speaksFor(peer, self hello) bool {
 	if self.Observer {
 		return len(peer.Members.voters()) >= len(self.Members.voters())
 	}
@@ -114,7 +114,7 @@ func speaksFor(peer, self card) bool {
 }
 
 // accusation returns why a peer does not accept self's replica, or "".
-func accusation(self, peer card) string {
+func accusation(self, peer hello) string {
 	switch {
 	case self.Retired || judge(peer, self) != outdated:
 		return ""

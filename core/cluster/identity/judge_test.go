@@ -10,8 +10,8 @@ import (
 
 var threeVoters = members{{Node: 1, Replica: 1, Voter: true}, {Node: 2, Replica: 2, Voter: true}, {Node: 3, Replica: 3, Voter: true}}
 
-func cardOf(node int32) card {
-	return card{
+func helloOf(node int32) hello {
+	return hello{
 		Cluster: "test", origin: origin{"f-1", "f-1"}, Members: threeVoters, Position: position{Term: 2, Index: 20},
 		memory: memory{Node: node, Directory: uuid.UUID{byte(node)}, Replica: uint64(node)},
 	}
@@ -29,47 +29,47 @@ func TestJudge(t *testing.T) {
 	}
 	tests := []struct {
 		name    string
-		change  func(self, peer *card)
-		want    standing
+		change  func(self, peer *hello)
+		want    peerState
 		retires bool
 	}{
-		{"as seen", func(_, _ *card) {}, current, false},
-		{"never seen", func(s, _ *card) { s.Seen = memory{} }, current, false},
-		{"restarted often", func(_, p *card) { p.History = restarted }, current, false},
-		{"rejoined", func(_, p *card) { p.Replica, p.History = 4, copied }, current, false},
-		{"emptied", func(_, p *card) { p.memory = memory{Node: 3} }, empty, false},
-		{"a copy", func(_, p *card) { p.History = copied }, outdated, true},
-		{"a copy from the same run", func(_, p *card) { p.History.Count-- }, outdated, true},
-		{"a copy from long ago", func(s, p *card) { s.Seen.History, p.History = restarted, copied }, outdated, true},
-		{"a copy whose count has caught up", func(_, p *card) { p.History = overtaken(5, false) }, outdated, true},
-		{"a copy that has had a majority", func(_, p *card) { p.History = overtaken(5, true) }, diverged, false},
-		{"such a copy that lacked nothing", func(_, p *card) { p.History = overtaken(20, true) }, current, false},
-		{"such a copy in this node's majority", func(s, p *card) { s.Led, p.History = true, overtaken(5, true) }, outdated, true},
-		{"a copy from when it was alone", func(_, p *card) { p.History, p.Members = overtaken(5, true), threeVoters[2:] }, outdated, true},
-		{"a copy that has just found a leader", func(_, p *card) { p.Led, p.History, p.Members = true, overtaken(5, false), threeVoters[2:] }, outdated, false},
-		{"a led copy that has noted no members", func(_, p *card) { p.Led, p.History, p.Members = true, overtaken(5, true), nil }, outdated, false},
-		{"a copy that has noted that it leads alone", func(_, p *card) { p.Led, p.History, p.Members = true, overtaken(5, true), threeVoters[2:] }, outdated, true},
-		{"a replaced replica", func(s, _ *card) { s.Seen.Replica = 4 }, outdated, true},
-		{"replaced by one that never ran", func(s, _ *card) { s.Members = members{{Node: 3, Replica: 4}} }, outdated, true},
-		{"another directory", func(_, p *card) { p.Directory = uuid.UUID{9} }, outdated, true},
-		{"another incarnation", func(_, p *card) { p.Incarnation = "f-2" }, foreign, false},
-		{"another upgraded cluster", func(s, p *card) { s.origin, p.origin = origin{"", "f-1"}, origin{"", "f-2"} }, foreign, false},
-		{"has yet to learn the founding", func(s, p *card) { s.origin, p.origin = origin{"", "f-1"}, origin{} }, current, false},
-		{"another cluster without a founding", func(s, p *card) {
+		{"as seen", func(_, _ *hello) {}, current, false},
+		{"never seen", func(s, _ *hello) { s.Seen = memory{} }, current, false},
+		{"restarted often", func(_, p *hello) { p.History = restarted }, current, false},
+		{"rejoined", func(_, p *hello) { p.Replica, p.History = 4, copied }, current, false},
+		{"emptied", func(_, p *hello) { p.memory = memory{Node: 3} }, empty, false},
+		{"a copy", func(_, p *hello) { p.History = copied }, outdated, true},
+		{"a copy from the same run", func(_, p *hello) { p.History.Count-- }, outdated, true},
+		{"a copy from long ago", func(s, p *hello) { s.Seen.History, p.History = restarted, copied }, outdated, true},
+		{"a copy whose count has caught up", func(_, p *hello) { p.History = overtaken(5, false) }, outdated, true},
+		{"a copy that has had a majority", func(_, p *hello) { p.History = overtaken(5, true) }, diverged, false},
+		{"such a copy that lacked nothing", func(_, p *hello) { p.History = overtaken(20, true) }, current, false},
+		{"such a copy in this node's majority", func(s, p *hello) { s.Led, p.History = true, overtaken(5, true) }, outdated, true},
+		{"a copy from when it was alone", func(_, p *hello) { p.History, p.Members = overtaken(5, true), threeVoters[2:] }, outdated, true},
+		{"a copy that has just found a leader", func(_, p *hello) { p.Led, p.History, p.Members = true, overtaken(5, false), threeVoters[2:] }, outdated, false},
+		{"a led copy that has noted no members", func(_, p *hello) { p.Led, p.History, p.Members = true, overtaken(5, true), nil }, outdated, false},
+		{"a copy that has noted that it leads alone", func(_, p *hello) { p.Led, p.History, p.Members = true, overtaken(5, true), threeVoters[2:] }, outdated, true},
+		{"a replaced replica", func(s, _ *hello) { s.Seen.Replica = 4 }, outdated, true},
+		{"replaced by one that never ran", func(s, _ *hello) { s.Members = members{{Node: 3, Replica: 4}} }, outdated, true},
+		{"another directory", func(_, p *hello) { p.Directory = uuid.UUID{9} }, outdated, true},
+		{"another incarnation", func(_, p *hello) { p.Incarnation = "f-2" }, foreign, false},
+		{"another upgraded cluster", func(s, p *hello) { s.origin, p.origin = origin{"", "f-1"}, origin{"", "f-2"} }, foreign, false},
+		{"has yet to learn the founding", func(s, p *hello) { s.origin, p.origin = origin{"", "f-1"}, origin{} }, current, false},
+		{"another cluster without a founding", func(s, p *hello) {
 			s.origin, p.origin, p.Directory, p.Seen.Directory = origin{}, origin{}, uuid.UUID{9}, uuid.UUID{8}
 		}, foreign, false},
-		{"leads a shorter log", func(_, p *card) { p.Lead = position{Term: 3, Index: 20} }, diverged, false},
-		{"leads a longer log", func(_, p *card) { p.Lead = position{Term: 3, Index: 21} }, current, false},
-		{"leads an imported log", func(_, p *card) { p.Lead = position{Term: 3, Index: 5, Epoch: epochJump} }, current, false},
+		{"leads a shorter log", func(_, p *hello) { p.Lead = position{Term: 3, Index: 20} }, diverged, false},
+		{"leads a longer log", func(_, p *hello) { p.Lead = position{Term: 3, Index: 21} }, current, false},
+		{"leads an imported log", func(_, p *hello) { p.Lead = position{Term: 3, Index: 5, Epoch: epochJump} }, current, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			self, peer := cardOf(1), cardOf(3)
+			self, peer := helloOf(1), helloOf(3)
 			peer.History = seen
 			self.Seen, peer.Seen = peer.memory, self.memory
 			tt.change(&self, &peer)
 			if got := judge(self, peer); got != tt.want {
-				t.Errorf("got standing %d, want %d", got, tt.want)
+				t.Errorf("got state %d, want %d", got, tt.want)
 			}
 			if reason := accusation(peer, self); (reason != "") != tt.retires {
 				t.Errorf("the peer gives up its replica because of %q, want %v", reason, tt.retires)
@@ -94,11 +94,11 @@ func outcome(err error) string {
 	return "waits"
 }
 
-// among returns node 1's situation. change alters the card of node 2.
-func among(two, three standing, change func(*card)) situation {
-	s := situation{cardOf(1), []reply{{node: 2, standing: two, card: cardOf(2)}, {node: 3, standing: three, card: cardOf(3)}}}
+// among returns node 1's situation. change alters the hello of node 2.
+func among(two, three peerState, change func(*hello)) situation {
+	s := situation{helloOf(1), []reply{{node: 2, state: two, hello: helloOf(2)}, {node: 3, state: three, hello: helloOf(3)}}}
 	if change != nil {
-		change(&s.replies[0].card)
+		change(&s.replies[0].hello)
 	}
 	return s
 }
@@ -109,19 +109,19 @@ func TestMayResume(t *testing.T) {
 		want string
 	}{
 		"all answer":                  {among(current, current, nil), "now"},
-		"a working cluster":           {among(current, silent, func(c *card) { c.Led = true }), "now"},
-		"an answer is on its way":     {among(current, unasked, func(c *card) { c.Led = true }), "after 1"},
+		"a working cluster":           {among(current, silent, func(h *hello) { h.Led = true }), "now"},
+		"an answer is on its way":     {among(current, unasked, func(h *hello) { h.Led = true }), "after 1"},
 		"an earlier release":          {among(earlier, down, nil), "now"},
 		"a bare majority":             {among(current, down, nil), "after 1"},
 		"the first to start":          {among(down, down, nil), "now"},
 		"cut off":                     {among(silent, down, nil), "after 40"},
-		"an old copy runs":            {among(outdated, current, func(c *card) { c.Running = true }), "waits"},
-		"a doubted peer runs":         {among(current, down, func(c *card) { c.Running, c.DoubtedBy = true, 4 }), "waits"},
-		"no voter shares the doubt":   {among(current, current, func(c *card) { c.Running, c.DoubtedBy = true, 4 }), "now"},
+		"an old copy runs":            {among(outdated, current, func(h *hello) { h.Running = true }), "waits"},
+		"a reported peer runs":        {among(current, down, func(h *hello) { h.Running, h.ReportedBy = true, 4 }), "waits"},
+		"no voter confirms a report":  {among(current, current, func(h *hello) { h.Running, h.ReportedBy = true, 4 }), "now"},
 		"an old copy has stopped":     {among(outdated, current, nil), "now"},
 		"a foreigner that may merge":  {among(foreign, down, nil), "waits"},
-		"a foreigner that cannot":     {among(foreign, down, func(c *card) { c.Incarnation, c.Running = "f-2", true }), "now"},
-		"recovered without this node": {among(foreign, down, func(c *card) { c.Incarnation, c.Led = "ab", true }), "refused"},
+		"a foreigner that cannot":     {among(foreign, down, func(h *hello) { h.Incarnation, h.Running = "f-2", true }), "now"},
+		"recovered without this node": {among(foreign, down, func(h *hello) { h.Incarnation, h.Led = "ab", true }), "refused"},
 	} {
 		if got := outcome(tt.mayResume()); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
@@ -129,21 +129,21 @@ func TestMayResume(t *testing.T) {
 	}
 }
 
-func TestSeat(t *testing.T) {
+func TestFindBootstrapRecord(t *testing.T) {
 	for name, tt := range map[string]struct {
 		situation
 		want string
 	}{
-		"its own":             {among(empty, down, func(c *card) { c.Seats = seats{1: {1}} }), "now"},
-		"an open one":         {among(empty, down, func(c *card) { c.Seats = seats{1: {}} }), "now"},
-		"since taken":         {among(empty, down, func(c *card) { c.Seats, c.Seen.Replica = seats{1: {}}, 1 }), "refused"},
-		"another directory's": {among(empty, down, func(c *card) { c.Seats = seats{1: {9}} }), "refused"},
-		"not a founder":       {among(empty, down, func(c *card) { c.Seats = seats{2: {2}} }), "refused"},
+		"its own":             {among(empty, down, func(h *hello) { h.FounderDirs = founderDirs{1: {1}} }), "now"},
+		"an open one":         {among(empty, down, func(h *hello) { h.FounderDirs = founderDirs{1: {}} }), "now"},
+		"since taken":         {among(empty, down, func(h *hello) { h.FounderDirs, h.Seen.Replica = founderDirs{1: {}}, 1 }), "refused"},
+		"another directory's": {among(empty, down, func(h *hello) { h.FounderDirs = founderDirs{1: {9}} }), "refused"},
+		"not a founder":       {among(empty, down, func(h *hello) { h.FounderDirs = founderDirs{2: {2}} }), "refused"},
 		"an upgraded cluster": {among(empty, down, nil), "refused"},
 		"an earlier release":  {among(earlier, down, nil), "refused"},
-		"another name":        {among(empty, down, func(c *card) { c.Seats, c.Cluster = seats{1: {}}, "prod" }), "refused"},
+		"another name":        {among(empty, down, func(h *hello) { h.FounderDirs, h.Cluster = founderDirs{1: {}}, "prod" }), "refused"},
 	} {
-		if _, err := tt.seat(); outcome(err) != tt.want {
+		if _, err := tt.findBootstrapRecord(); outcome(err) != tt.want {
 			t.Errorf("%s: got %v, want %q", name, err, tt.want)
 		}
 	}
@@ -151,7 +151,7 @@ func TestSeat(t *testing.T) {
 
 func TestMayFound(t *testing.T) {
 	for name, tt := range map[string]struct {
-		two, three standing
+		two, three peerState
 		beside     bool
 		want       string
 	}{
@@ -163,7 +163,7 @@ func TestMayFound(t *testing.T) {
 		"the third was emptied as well": {empty, empty, true, "now"},
 	} {
 		s, founders := among(tt.two, tt.three, nil), []int32{1, 2, 3}
-		s.self.Founders, s.replies[0].card.Founders, s.replies[1].card.Founders = founders, founders, founders
+		s.self.Founders, s.replies[0].hello.Founders, s.replies[1].hello.Founders = founders, founders, founders
 		if _, err := s.mayFound(tt.beside); outcome(err) != tt.want {
 			t.Errorf("%s: got %q, want %q", name, outcome(err), tt.want)
 		}

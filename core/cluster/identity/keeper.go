@@ -31,15 +31,15 @@ type Keeper struct {
 	greeter *greeter
 	door    Door // nil without a cluster listener
 
-	stamp      LogStamp
-	stampFails bool // belongs to Run
+	logPosition      LogPosition
+	logPositionFails bool // belongs to Run
 }
 
 func newKeeper(cfg Config, f *file, local Local, log *slog.Logger) *Keeper {
 	w := &witness{cfg: cfg, file: f, log: log, foreigners: &foreigners{log: log, heard: map[int32]time.Time{}}}
 	w.observer.Store(local.Observer)
 	w.faulty.Store(local.Fault != nil)
-	return &Keeper{witness: w, greeter: newGreeter(w, local.Addresses), stamp: local.Stamp}
+	return &Keeper{witness: w, greeter: newGreeter(w, local.Addresses), logPosition: local.LogPosition}
 }
 
 // Identity is what a broker tells others about its data directory.
@@ -47,8 +47,8 @@ type Identity struct {
 	Directory metadata.UUID
 	// Founding is the cluster's id, or a proposal for a cluster that has none yet.
 	Founding string
-	// Chartered is set if the founders agreed on Founding, so that none of them is of an earlier release.
-	Chartered bool
+	// FoundersAgreed is set if the founders agreed on Founding, so that none of them is of an earlier release.
+	FoundersAgreed bool
 	// FirstReplica is the replica id that the directory had before it first rejoined, or else its present one.
 	FirstReplica uint64
 	// ClientID is for requests to other brokers.
@@ -59,7 +59,7 @@ type Identity struct {
 func (k *Keeper) Identity() Identity {
 	s := k.witness.file.get()
 	return Identity{
-		Directory: metadata.UUID(s.Directory), Founding: cmp.Or(s.Founding, newFounding()), Chartered: s.Seats != nil,
+		Directory: metadata.UUID(s.Directory), Founding: cmp.Or(s.Founding, newFounding()), FoundersAgreed: s.FounderDirs != nil,
 		FirstReplica: cmp.Or(s.Former, s.Replica), ClientID: s.clientID(),
 	}
 }
@@ -83,8 +83,8 @@ type Progress struct {
 	Members    []consensus.Member
 	// Backend has stored the image's entries on this node. It is empty on an observer.
 	Backend string
-	// Stamp changes now and then while partitions are written to.
-	Stamp uint64
+	// DiskEpoch changes now and then while partitions are written to.
+	DiskEpoch uint64
 }
 
 func (p Progress) led() bool { return p.Leadership.Leader != consensus.NoLeader }
@@ -112,7 +112,7 @@ func (s *state) note(p, last Progress) {
 		s.Members = p.members()
 	}
 	s.Founding = cmp.Or(s.Founding, p.Image.Founding)
-	if p.Backend != "" && (further || p.Leadership != last.Leadership) || p.Stamp != last.Stamp {
+	if p.Backend != "" && (further || p.Leadership != last.Leadership) || p.DiskEpoch != last.DiskEpoch {
 		s.History = s.History.advanced(p.led())
 	}
 }
@@ -125,7 +125,7 @@ func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
 	w := k.witness
 	w.broker.Store(&progress)
 	defer w.broker.Store(nil)
-	tick := time.NewTicker(retryInterval) // the members and the stamp have no signal
+	tick := time.NewTicker(retryInterval) // the members and the disk epoch have no signal
 	defer tick.Stop()
 	for last := (Progress{}); ; {
 		_, changed := w.changed.Get()
@@ -134,7 +134,7 @@ func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
 		}
 		p, before := progress(), w.file.get()
 		w.file.update(func(s *state) { s.note(p, last) })
-		k.stampLog()
+		k.saveLogPosition()
 		now := w.file.get()
 		news := p.Leadership != last.Leadership || now.Position != before.Position || now.History.Count != before.History.Count
 		last = p
@@ -173,7 +173,7 @@ func (k *Keeper) verdict() error {
 // Check is a condition of readiness. A stray node must not make a working cluster unready, so it fails only if this node
 // has no leader, or its founding is outnumbered by another.
 func (k *Keeper) Check() error {
-	nodes, self := k.witness.foreigners.nodes(), k.witness.cardFor(0)
+	nodes, self := k.witness.foreigners.nodes(), k.witness.helloFor(0)
 	if len(nodes) > 0 && (!self.Led || self.founded() && len(nodes) > len(self.Members)) {
 		return foreignError(nodes)
 	}

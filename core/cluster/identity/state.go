@@ -22,16 +22,16 @@ type state struct {
 	Former  uint64  `json:"former,omitempty"`
 	History history `json:"history"`
 
-	Position position `json:"position,omitzero"`
-	StoredBy string   `json:"stored_by,omitempty"`
-	LogStamp uint64   `json:"log_stamp,omitempty"`
+	Position    position `json:"position,omitzero"`
+	StoredBy    string   `json:"stored_by,omitempty"`
+	LogPosition uint64   `json:"log_stamp,omitempty"`
 
 	Members members          `json:"members,omitempty"`
 	Peers   map[int32]memory `json:"peers,omitempty"`
 
-	Seats  seats    `json:"seats,omitempty"`
-	Vote   acceptor `json:"vote,omitzero"`
-	Beside bool     `json:"beside,omitempty"`
+	FounderDirs founderDirs `json:"seats,omitempty"`
+	Vote        acceptor    `json:"vote,omitzero"`
+	Beside      bool        `json:"beside,omitempty"`
 
 	Retired  string `json:"retired,omitempty"`
 	Stranded string `json:"stranded,omitempty"`
@@ -96,7 +96,7 @@ func (s *state) become(replica uint64) {
 	if s.Replica != replica {
 		s.Former, s.Replica = cmp.Or(s.Former, s.Replica), replica
 		s.Position, s.StoredBy, s.Retired, s.Vote, s.Beside = position{}, "", "", acceptor{}, false
-		s.LogStamp = 0
+		s.LogPosition = 0
 	}
 }
 

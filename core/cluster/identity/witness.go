@@ -17,59 +17,59 @@ import (
 
 var errForeignReplica = errors.New("a node of another founding is starting, and the consensus backend cannot tell it from a member")
 
-// witness makes this node's cards, and draws the consequences from its peers'. It is safe for concurrent use.
+// witness builds this node's hellos, and acts on those of its peers. It is safe for concurrent use.
 type witness struct {
 	cfg        Config
 	file       *file
 	foreigners *foreigners
 	log        *slog.Logger
 
-	observer, running atomic.Bool                     // as on the card
+	observer, running atomic.Bool                     // as in the hello
 	faulty            atomic.Bool                     // the metadata log cannot be used
 	lone              atomic.Bool                     // it started without a majority, and has had no leader since
 	unsaved           atomic.Bool                     // the last save failed
 	broker            atomic.Pointer[func() Progress] // nil unless the broker runs
 	halted            atomic.Pointer[error]           // the first reason to stop that is not in the file
-	doubt             atomic.Pointer[doubt]           // the latest
+	observerReport    atomic.Pointer[observerReport]  // the latest
 	// changed wakes the goroutine that decides and saves: Enter's, and then Run's.
 	changed watched.Value[struct{}]
 }
 
-// cardFor returns this node's card for a peer.
-func (w *witness) cardFor(peer int32) card {
+// helloFor returns this node's hello for a peer.
+func (w *witness) helloFor(peer int32) hello {
 	s := w.file.get()
-	c := card{
+	h := hello{
 		Cluster: w.cfg.ClusterID, origin: s.origin, Address: w.cfg.Advertise, Seen: s.Peers[peer],
 		memory:   memory{Node: s.Node, Directory: s.Directory, Replica: s.Replica, History: w.file.saved.Load().History},
 		Observer: w.observer.Load(), Running: w.running.Load(), Retired: s.Retired != "" || w.faulty.Load(),
-		Position: s.Position, Members: s.Members, Seats: s.Seats, DoubtedBy: w.doubt.Load().holder(s.Replica),
+		Position: s.Position, Members: s.Members, FounderDirs: s.FounderDirs, ReportedBy: w.observerReport.Load().reporter(s.Replica),
 	}
 	if s.Replica == 0 {
-		c.Founders = w.cfg.founders()
+		h.Founders = w.cfg.founders()
 	}
 	if progress := w.broker.Load(); progress != nil {
 		p := (*progress)()
-		c.Led, c.Observer = p.led(), p.Backend == ""
+		h.Led, h.Observer = p.led(), p.Backend == ""
 		if l := p.Leadership; l.Role == consensus.LeaderReady && l.ReadyIndex > 0 && p.Image.Index >= l.ReadyIndex {
-			c.Lead = position{Term: l.Term, Index: l.ReadyIndex, Epoch: p.Image.NextBrokerEpoch}
+			h.Lead = position{Term: l.Term, Index: l.ReadyIndex, Epoch: p.Image.NextBrokerEpoch}
 		}
 	}
-	return c
+	return h
 }
 
 // greeted answers a peer's greeting. A new run is recorded first, because the peer is about to vote.
-func (w *witness) greeted(ctx context.Context, peer card) card {
+func (w *witness) greeted(ctx context.Context, peer hello) hello {
 	before := w.file.saved.Load().Peers[peer.Node].History.latest().ID
 	w.meet(peer)
 	if w.file.get().Peers[peer.Node].History.latest().ID != before {
 		w.save(ctx)
 	}
-	return w.cardFor(peer.Node)
+	return w.helloFor(peer.Node)
 }
 
-// meet takes from a card what holds however late it arrives.
-func (w *witness) meet(peer card) {
-	self := w.cardFor(peer.Node)
+// meet applies the parts of a hello that stay true however late it arrives.
+func (w *witness) meet(peer hello) {
+	self := w.helloFor(peer.Node)
 	if self.Replica == 0 || peer.Replica == 0 || peer.Node == self.Node {
 		return
 	}
@@ -81,7 +81,7 @@ func (w *witness) meet(peer card) {
 	w.foreigners.remove(peer.Node)
 	reason := accusation(self, peer)
 	if reason != "" && peer.Observer {
-		w.doubt.Store(&doubt{observer: peer.Node, replica: self.Replica, at: time.Now()})
+		w.observerReport.Store(&observerReport{observer: peer.Node, replica: self.Replica, at: time.Now()})
 		reason = ""
 	}
 	w.file.update(func(s *state) {
@@ -98,13 +98,13 @@ func (w *witness) meet(peer card) {
 		if peer.supersedes(s.Peers[peer.Node]) {
 			s.remember(peer.memory)
 		}
-		if s.Seats == nil && s.Founding == peer.Founding {
-			s.Seats = peer.Seats
+		if s.FounderDirs == nil && s.Founding == peer.Founding {
+			s.FounderDirs = peer.FounderDirs
 		}
 	})
 }
 
-func (w *witness) meetForeigner(self, peer card) {
+func (w *witness) meetForeigner(self, peer hello) {
 	switch idle := self.Running && !self.Led; {
 	case mayFollow(self, peer):
 		if idle && peer.Led {
@@ -113,24 +113,24 @@ func (w *witness) meetForeigner(self, peer card) {
 		return
 	case mayFollow(peer, self):
 		return
-	case idle && w.lone.Load() && couldMerge(self, peer): // a majority stays, or both sides would keep giving way
+	case idle && w.lone.Load() && couldMerge(self, peer): // a majority stays, or both sides would keep stopping for each other
 		w.halt(errForeignReplica)
 	}
 	w.foreigners.add(self, peer)
 }
 
 // mayFollow reports whether self is an observer, and peer's cluster has been recovered or restored.
-func mayFollow(self, peer card) bool {
+func mayFollow(self, peer hello) bool {
 	return self.Observer && self.Cluster == peer.Cluster && self.Incarnation != peer.Incarnation && peer.rebuilt()
 }
 
 // couldMerge reports whether the backends of two nodes would accept each other.
-func couldMerge(a, b card) bool {
+func couldMerge(a, b hello) bool {
 	return a.Cluster == b.Cluster && a.Incarnation == b.Incarnation && !a.Observer && !b.Observer
 }
 
-// answered judges the answer to a greeting with the card sent.
-func (w *witness) answered(sent, peer card) standing {
+// answered judges a peer's answer against the hello that this node sent.
+func (w *witness) answered(sent, peer hello) peerState {
 	w.meet(peer)
 	verdict := judge(sent, peer)
 	switch {

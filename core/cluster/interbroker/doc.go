@@ -5,6 +5,8 @@
 // fetches, therefore have their own lane. A connection is opened when it is first needed, and
 // opened again after a pause when it breaks. One whose packets no longer arrive breaks within seconds: see package tcpwatch.
 //
+// A broker may be known under several addresses. An [AddressBook] merges them for the Pool.
+//
 // The brokers of a cluster run the same release or adjacent ones, so each request has one
 // pinned version (versions.go) instead of a negotiated one.
 //

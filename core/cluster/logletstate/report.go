@@ -13,9 +13,9 @@ type Report struct {
 	Broker      int32 `json:"broker"`
 	BrokerEpoch int64 `json:"broker_epoch"`
 
-	Offers   *[]metadata.Offer `json:"offers,omitempty"`
-	Joins    []Join            `json:"joins,omitempty"`
-	Standing *Standing         `json:"standing,omitempty"`
+	Offers *[]metadata.Offer `json:"offers,omitempty"`
+	Joins  []Join            `json:"joins,omitempty"`
+	State  *State            `json:"standing,omitempty"`
 }
 
 // A Join says that a partition's leader holds its appends, and that every replica has the log durably up to End.
@@ -27,8 +27,8 @@ type Join struct {
 	End            int64         `json:"end"`
 }
 
-// A Standing is the state of a loglet, from its leader or from a member that knows of none.
-type Standing struct {
+// A State describes a loglet, as seen by its leader or by a member that knows of none.
+type State struct {
 	Loglet consensus.GroupID `json:"loglet"`
 	Terms  int32             `json:"terms"`
 	Leads  bool              `json:"leads,omitempty"`

@@ -110,7 +110,7 @@ func (s *Steward) newReplicaID(ctx context.Context, broker int32) (uint64, error
 }
 
 // place removes the node's previous replicas, whose logs are gone, and adds the new one if it is to
-// vote. A voter that has lost its disk gets its seat back, because no observer can take it meanwhile.
+// vote. A voter that has lost its disk becomes a voter again, because no observer can replace it meanwhile.
 // If the backend's members are fixed, it observes instead, and its lost replica stays until a switch.
 func (s *Steward) place(ctx context.Context, members consensus.Membership, req admitRequest, replica uint64) (_ consensus.Membership, err error) {
 	backend := s.cfg.Log.Describe()
@@ -129,7 +129,7 @@ func (s *Steward) place(ctx context.Context, members consensus.Membership, req a
 		}
 	}
 	switch {
-	case req.Role == Observer, req.Role != Voter && !s.seats.free(s.cfg.Images.Current(), backend):
+	case req.Role == Observer, req.Role != Voter && !s.vacancies.free(s.cfg.Images.Current(), backend):
 		return members, nil
 	case !hasLearners(backend):
 		return members, fmt.Errorf("%w: %s has fixed members: set consensus/role to auto to join as an observer, or first switch to a backend with learners, such as etcd-raft", consensus.ErrUnsupported, backend.Backend)

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// ErrSeatTaken is returned when a founder's replica was removed, or another data directory has had it.
-var ErrSeatTaken = fmt.Errorf("%w: the founder's seat is no longer open", errRefused)
+// ErrReplicaTaken is returned when a founder's replica was removed, or another data directory has had it.
+var ErrReplicaTaken = fmt.Errorf("%w: the founder's replica can no longer be claimed", errRefused)
 
 // Claim records in the metadata log that n's data directory takes the replica that the founding left for the node. It
 // succeeds for one directory only, and changes no member. It retries until the cluster has a leader or ctx ends.
@@ -31,14 +31,14 @@ func (j *joiner) claim(ctx context.Context) error {
 	if member, err := j.fetchMembers(ctx, leader); err != nil {
 		return err
 	} else if !member {
-		return ErrSeatTaken
+		return ErrReplicaTaken
 	}
-	resp, err := joinRoundTrip[*kmsg.BrokerRegistrationResponse](ctx, j, leader, controller.SeatClaim(j.ClusterID, j.BrokerID, j.Directory))
+	resp, err := joinRoundTrip[*kmsg.BrokerRegistrationResponse](ctx, j, leader, controller.FounderClaim(j.ClusterID, j.BrokerID, j.Directory))
 	if err != nil {
 		return err
 	}
 	if protocol.ErrorCode(resp.ErrorCode) == protocol.InvalidVoterKey {
-		return ErrSeatTaken
+		return ErrReplicaTaken
 	}
 	return answerError(resp.ErrorCode, nil)
 }

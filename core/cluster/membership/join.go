@@ -153,16 +153,10 @@ func newJoiner(n Node, log *slog.Logger) *joiner {
 			j.addresses[seed(id)] = address
 		}
 	}
-	j.pool = interbroker.New(n.Interbroker, j.resolve, slog.New(slog.DiscardHandler))
+	// A discovered broker may be reachable only at its configured address.
+	book := interbroker.AddressBook{interbroker.AddressesIn(j.addresses), interbroker.AddressesIn(n.Peers)}
+	j.pool = interbroker.New(n.Interbroker, book.Resolve, slog.New(slog.DiscardHandler))
 	return j
-}
-
-// resolve returns a node's addresses. A broker may be reachable only at the configured one.
-func (j *joiner) resolve(id int32) []string {
-	if configured := j.Peers[id]; configured != "" && configured != j.addresses[id] {
-		return []string{j.addresses[id], configured}
-	}
-	return []string{j.addresses[id]}
 }
 
 // attempt finds the leader, and joins in the way that the cluster's feature level calls for.

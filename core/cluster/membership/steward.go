@@ -23,7 +23,7 @@ const (
 	vacancyInterval = time.Second
 	// offerTimeout bounds an observer's answer to an offer. It may start a plugin to check it.
 	offerTimeout = 5 * time.Second
-	// declinedPause is how long an observer that declined a seat is not asked again.
+	// declinedPause is how long an observer that declined to become a voter is not asked again.
 	declinedPause = time.Minute
 	// offerLane keeps offers from delaying heartbeats and forwarded requests.
 	offerLane = "offer"
@@ -44,8 +44,8 @@ type StewardConfig struct {
 }
 
 // Steward decides which nodes have a replica of the metadata log, from feature level 4 and while
-// its broker leads. It admits joining nodes as learners or observers (admit.go), fills a vacant
-// seat with an observer, and applies an operator's changes to observers (operator.go).
+// its broker leads. It admits joining nodes as learners or observers (admit.go), replaces a missing
+// voter with an observer, and applies an operator's changes to observers (operator.go).
 //
 // It only adds a learner. That learner asks for its vote itself, so nothing is left half done when
 // the leader changes.
@@ -53,10 +53,10 @@ type Steward struct {
 	cfg StewardConfig
 	log *slog.Logger
 
-	// turn is held by whoever counts the seats and then changes the members; capacity 1. Unlike a
+	// turn is held while the voters are counted and the members changed; capacity 1. Unlike a
 	// mutex, it can be waited for with a context.
-	turn  chan struct{}
-	seats seats
+	turn      chan struct{}
+	vacancies vacancies
 
 	declined map[int64]time.Time // until when, by broker epoch; owned by Run
 }
@@ -68,7 +68,7 @@ func NewSteward(cfg StewardConfig, calls interbroker.Calls, log *slog.Logger) *S
 	return s
 }
 
-// Run fills vacant seats until ctx ends, and then returns nil.
+// Run fills vacancies among the voters until ctx ends, and then returns nil.
 func (s *Steward) Run(ctx context.Context) error {
 	tick := time.NewTicker(vacancyInterval)
 	defer tick.Stop()
@@ -101,7 +101,7 @@ func (s *Steward) inTurn(ctx context.Context, f func(consensus.Membership) error
 	if err != nil {
 		return err
 	}
-	s.seats.note(members, time.Now())
+	s.vacancies.note(members, time.Now())
 	return f(members)
 }
 
@@ -111,11 +111,11 @@ func (s *Steward) change(ctx context.Context, members consensus.Membership, op c
 	if err != nil {
 		return members, err
 	}
-	s.seats.note(now, time.Now())
+	s.vacancies.note(now, time.Now())
 	return now, nil
 }
 
-// seemsVacant checks the seats without calling the plugin.
+// seemsVacant looks for a vacancy without calling the plugin.
 func (s *Steward) seemsVacant(members consensus.Membership) bool {
 	select {
 	case s.turn <- struct{}{}:
@@ -123,15 +123,17 @@ func (s *Steward) seemsVacant(members consensus.Membership) bool {
 	default:
 		return false
 	}
-	if members.ConfigIndex >= s.seats.members.ConfigIndex {
-		s.seats.note(members, time.Now())
+	if members.ConfigIndex >= s.vacancies.members.ConfigIndex {
+		s.vacancies.note(members, time.Now())
 	}
 	return s.leads() && s.vacant()
 }
 
-func (s *Steward) vacant() bool { return s.seats.vacant(s.cfg.Images.Current(), s.cfg.Log.Describe()) }
+func (s *Steward) vacant() bool {
+	return s.vacancies.vacant(s.cfg.Images.Current(), s.cfg.Log.Describe())
+}
 
-// fill offers a vacant seat to one observer after another, until one takes it.
+// fill offers a vacancy to one observer after another, until one accepts.
 func (s *Steward) fill(ctx context.Context) error {
 	members := s.cfg.Members()
 	if !s.seemsVacant(members) {
@@ -145,20 +147,20 @@ func (s *Steward) fill(ctx context.Context) error {
 		if _, declined := s.declined[b.Epoch]; declined || b.Fenced || b.InControlledShutdown {
 			continue
 		}
-		err := s.seat(ctx, b)
+		err := s.fillWith(ctx, b)
 		if !errors.Is(err, consensus.ErrInvalidArgument) && !errors.Is(err, errNoAnswer) {
 			return err
 		}
 		s.declined[b.Epoch] = now.Add(declinedPause)
 		if !errors.Is(err, errStaysObserver) {
-			s.log.Warn("an observer cannot take a vacant seat among the voters", "node", b.ID, "error", err)
+			s.log.Warn("an observer cannot fill a vacancy among the voters", "node", b.ID, "error", err)
 		}
 	}
 	return nil
 }
 
-// seat adds an observer as a learner if it agrees and the seat is still vacant.
-func (s *Steward) seat(ctx context.Context, b *metadata.Broker) error {
+// fillWith adds an observer as a learner if it agrees and the vacancy still exists.
+func (s *Steward) fillWith(ctx context.Context, b *metadata.Broker) error {
 	m, err := s.offer(ctx, b, forVacancy)
 	if err != nil {
 		return err
@@ -172,7 +174,7 @@ func (s *Steward) seat(ctx context.Context, b *metadata.Broker) error {
 		if _, err := s.change(ctx, members, consensus.AddLearner, m); err != nil {
 			return err
 		}
-		s.log.Info("promoting an observer to a vacant seat among the voters", "node", b.ID, "replica", b.Replica, "rack", b.Rack)
+		s.log.Info("promoting an observer to fill a vacancy among the voters", "node", b.ID, "replica", b.Replica, "rack", b.Rack)
 		return nil
 	})
 }

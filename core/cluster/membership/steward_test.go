@@ -170,7 +170,7 @@ func (l *led) admit(id int32, role Role) (admitResponse, error) {
 	return l.steward.admit(l.t.Context(), admitRequest{Cluster: "test", Broker: id, Role: role, Address: "node:1", Backend: generation.Backend})
 }
 
-func TestNodesThatJoinTogetherTakeOnlyTheFreeSeats(t *testing.T) {
+func TestNodesThatJoinTogetherOnlyFillTheVacancies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLed(t, 3)
 		var learners atomic.Int32
@@ -242,7 +242,7 @@ func TestAdmit(t *testing.T) {
 	}
 }
 
-func TestVacantSeat(t *testing.T) {
+func TestVacancy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLed(t, 5)
 		l.observe(10, "a", Auto, nil)
@@ -267,7 +267,7 @@ func TestVacantSeat(t *testing.T) {
 	})
 }
 
-func TestVacantSeatBesideOldLearners(t *testing.T) {
+func TestVacancyBesideOldLearners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLed(t, 6)
 		l.must(l.change(consensus.Demote, 6))

@@ -68,7 +68,7 @@ func decodeRecord(r *metadatapb.Record) (Record, error) {
 		c := k.BrokerChange
 		directory, err := decodeOptionalUUID(c.GetDirectory())
 		return BrokerChangeRecord{
-			ID: c.GetId(), Epoch: c.GetEpoch(), Fenced: c.Fenced, InControlledShutdown: c.InControlledShutdown, Stamp: c.GetStamp(), Directory: directory,
+			ID: c.GetId(), Epoch: c.GetEpoch(), Fenced: c.Fenced, InControlledShutdown: c.InControlledShutdown, DiskEpoch: c.GetStamp(), Directory: directory,
 			Sidelined: c.Sidelined, Sidelinings: c.GetSidelinings(),
 		}, err
 	case *metadatapb.Record_UnregisterBroker:
@@ -162,7 +162,7 @@ func decodeRegisterBroker(r *metadatapb.RegisterBroker) (Record, error) {
 	rec := RegisterBrokerRecord{
 		ID: r.GetId(), Epoch: r.GetEpoch(), Incarnation: incarnation, Rack: r.GetRack(),
 		Cluster: decodeEndpoint(r.GetCluster()), Fenced: r.GetFenced(), InControlledShutdown: r.GetInControlledShutdown(),
-		Replica: r.GetReplica(), FeatureLevel: level, Stamp: r.GetStamp(), Sidelined: r.GetSidelined(), Sidelinings: r.GetSidelinings(),
+		Replica: r.GetReplica(), FeatureLevel: level, DiskEpoch: r.GetStamp(), Sidelined: r.GetSidelined(), Sidelinings: r.GetSidelinings(),
 	}
 	for _, e := range r.GetListeners() {
 		rec.Listeners = append(rec.Listeners, decodeEndpoint(e))

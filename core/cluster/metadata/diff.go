@@ -153,7 +153,7 @@ func describe(i *Image) map[object]fields {
 			{"cluster listener", endpoints(b.Cluster)},
 			{"fenced", fmt.Sprint(b.Fenced)},
 			{"in controlled shutdown", fmt.Sprint(b.InControlledShutdown)},
-			{"stamp", fmt.Sprint(b.Stamp)},
+			{"stamp", fmt.Sprint(b.DiskEpoch)},
 			{"sidelined", b.Sidelined},
 			{"sidelinings", fmt.Sprint(b.Sidelinings)},
 		}

@@ -47,7 +47,7 @@ func encodeRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_RegisterBroker{RegisterBroker: encodeRegisterBroker(rec)}}, nil
 	case BrokerChangeRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_BrokerChange{BrokerChange: &metadatapb.BrokerChange{
-			Id: rec.ID, Epoch: rec.Epoch, Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown, Stamp: rec.Stamp,
+			Id: rec.ID, Epoch: rec.Epoch, Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown, Stamp: rec.DiskEpoch,
 			Directory: encodeOptionalUUID(rec.Directory), Sidelined: rec.Sidelined, Sidelinings: rec.Sidelinings,
 		}}}, nil
 	case UnregisterBrokerRecord:
@@ -116,7 +116,7 @@ func encodeRegisterBroker(rec RegisterBrokerRecord) *metadatapb.RegisterBroker {
 	out := &metadatapb.RegisterBroker{
 		Id: rec.ID, Epoch: rec.Epoch, Incarnation: rec.Incarnation[:], Rack: rec.Rack, Directory: encodeOptionalUUID(rec.Directory),
 		Cluster: encodeEndpoint(rec.Cluster), Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown,
-		Replica: rec.Replica, FeatureLevel: int32(rec.FeatureLevel), Stamp: rec.Stamp, Sidelined: rec.Sidelined, Sidelinings: rec.Sidelinings,
+		Replica: rec.Replica, FeatureLevel: int32(rec.FeatureLevel), Stamp: rec.DiskEpoch, Sidelined: rec.Sidelined, Sidelinings: rec.Sidelinings,
 	}
 	for _, e := range rec.Listeners {
 		out.Listeners = append(out.Listeners, encodeEndpoint(e))

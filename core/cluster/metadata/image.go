@@ -86,9 +86,9 @@ type Broker struct {
 	FeatureLevel int16
 	// Offers are the backends that it can run for topics.
 	Offers []Offer
-	// Stamp is the highest value known of a counter that the broker keeps beside its partitions. A disk with a
+	// DiskEpoch is the highest value known of a counter that the broker keeps beside its partitions. A disk with a
 	// lower one is an older copy.
-	Stamp uint64
+	DiskEpoch uint64
 	// Sidelined is why the broker leads only what no other broker can, or empty. Sidelinings counts how often that
 	// has happened lately. A new registration resets both.
 	Sidelined   string

@@ -60,7 +60,7 @@ func (i *Image) appendBrokers(records []Record) []Record {
 		records = append(records, RegisterBrokerRecord{
 			ID: b.ID, Epoch: b.Epoch, Incarnation: b.Incarnation, Directory: b.Directory, Rack: b.Rack, Listeners: b.Listeners,
 			Cluster: b.Cluster, Fenced: b.Fenced, InControlledShutdown: b.InControlledShutdown, Replica: b.Replica, FeatureLevel: b.FeatureLevel,
-			Stamp: b.Stamp, Sidelined: b.Sidelined, Sidelinings: b.Sidelinings,
+			DiskEpoch: b.DiskEpoch, Sidelined: b.Sidelined, Sidelinings: b.Sidelinings,
 		})
 		if len(b.Offers) > 0 {
 			records = append(records, OffersRecord{Broker: b.ID, Offers: b.Offers})

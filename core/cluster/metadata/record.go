@@ -34,7 +34,7 @@ type RegisterBrokerRecord struct {
 	Replica              uint64 // metadata log replica id; 0 if not reported
 	FeatureLevel         int16  // the highest level that the broker supports; 0 if not reported
 	Directory            UUID   // zero if not reported
-	Stamp                uint64 // see Broker.Stamp
+	DiskEpoch            uint64 // see Broker.DiskEpoch
 	Sidelined            string // empty except in snapshots
 	Sidelinings          int32  // 0 except in snapshots
 }
@@ -46,7 +46,7 @@ type BrokerChangeRecord struct {
 	Fenced               *bool
 	InControlledShutdown *bool
 	Directory            UUID   // zero: unchanged
-	Stamp                uint64 // raises Broker.Stamp
+	DiskEpoch            uint64 // raises Broker.DiskEpoch
 	Sidelined            *string
 	Sidelinings          int32 // 0: unchanged
 }

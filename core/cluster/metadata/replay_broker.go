@@ -36,7 +36,7 @@ func (d *Delta) replayRegisterBroker(rec RegisterBrokerRecord) error {
 		Directory:            rec.Directory,
 		FeatureLevel:         rec.FeatureLevel,
 		Offers:               d.next.Offers(rec.ID),
-		Stamp:                rec.Stamp,
+		DiskEpoch:            rec.DiskEpoch,
 		Sidelined:            rec.Sidelined,
 		Sidelinings:          rec.Sidelinings,
 	}
@@ -52,7 +52,7 @@ func (d *Delta) replayBrokerChange(rec BrokerChangeRecord) error {
 	}
 	changed := *b
 	changed.Directory = cmp.Or(rec.Directory, b.Directory)
-	changed.Stamp = max(b.Stamp, rec.Stamp)
+	changed.DiskEpoch = max(b.DiskEpoch, rec.DiskEpoch)
 	changed.Sidelinings = cmp.Or(rec.Sidelinings, b.Sidelinings)
 	if rec.Sidelined != nil {
 		changed.Sidelined = *rec.Sidelined

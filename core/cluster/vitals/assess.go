@@ -29,7 +29,7 @@ const (
 	KindStalled     Kind = "stalled"     // a job makes no progress, or very little
 	KindUnreachable Kind = "unreachable" // its links to most peers are down
 	KindLossy       Kind = "lossy"       // its links to most peers are bad, but not all of those are down
-	KindLink        Kind = "link"        // one link stays down, and this end was chosen to give way
+	KindLink        Kind = "link"        // one link stays down, and this end was chosen to be sidelined
 )
 
 // A Finding names an ill broker.
@@ -66,7 +66,7 @@ func (v *Verdict) Ill(id int32) (Finding, bool) {
 	return v.Findings[at], true
 }
 
-// Assess names the members that should give way. A member is ill only by comparison with others that do better, so a
+// Assess names the members that should be sidelined. A member is ill only by comparison with others that do better, so a
 // fault that affects most members blames none.
 func Assess(cfg Config, members []Member) *Verdict {
 	v := &Verdict{Well: map[int32]bool{}, CalmFor: map[int32]time.Duration{}}

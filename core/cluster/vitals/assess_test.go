@@ -161,26 +161,26 @@ func TestLost(t *testing.T) {
 	replaced, all := []Report{{Broker: 2, Index: 9, Out: ids(1)}}, ids(1, 2, 3)
 	for _, c := range []struct {
 		name string
-		b    bearings
+		in   connectivity
 		want bool
 	}{
-		{"cut off", bearings{own: links(Unreachable, Unanswered), voters: all, unanswered: time.Hour}, true},
-		{"an observer that is cut off", bearings{own: links(Unreachable, Unreachable), voters: ids(2), unanswered: time.Hour}, true},
-		{"its zone is cut off", bearings{own: among(2, 3, 9), voters: all, unanswered: time.Hour}, true},
-		{"another zone is cut off", bearings{own: among(3, 8, 9), voters: all, unanswered: time.Hour}, false},
-		{"only voters are silent", bearings{own: among(2, 3), voters: all, unanswered: time.Hour}, false},
-		{"the controller still answers", bearings{own: links(Unreachable, Unreachable), voters: all}, false},
-		{"no controller anywhere", bearings{own: links(Up, Up), voters: all, unanswered: time.Hour}, false},
-		{"one peer is dead, so the other has no quorum", bearings{own: links(Refused, Unreachable), voters: all, unanswered: time.Hour}, false},
-		{"the others need this voter", bearings{own: links(Unreachable, Unreachable), voters: ids(1, 2), unanswered: time.Hour}, false},
-		{"a single node", bearings{own: Report{Broker: 1}, voters: ids(1), unanswered: time.Hour}, false},
-		{"replaced in newer metadata", bearings{own: links(Up, Up), heard: replaced, voters: all, lagging: time.Second}, true},
-		{"only heartbeats pass", bearings{own: links(Unanswered, Unanswered), voters: all, sidelinedAt: 9, lagging: time.Second}, true},
-		{"sidelined, and it knows", bearings{own: links(Unanswered, Unanswered), voters: all, sidelinedAt: 7, lagging: time.Second}, false},
-		{"that metadata is on its way", bearings{own: links(Up, Up), heard: replaced, voters: all, lagging: time.Millisecond}, false},
-		{"replaced in older metadata", bearings{own: links(Up, Up), heard: []Report{{Broker: 2, Index: 6, Out: ids(1)}}, lagging: time.Second}, false},
+		{"cut off", connectivity{own: links(Unreachable, Unanswered), voters: all, unanswered: time.Hour}, true},
+		{"an observer that is cut off", connectivity{own: links(Unreachable, Unreachable), voters: ids(2), unanswered: time.Hour}, true},
+		{"its zone is cut off", connectivity{own: among(2, 3, 9), voters: all, unanswered: time.Hour}, true},
+		{"another zone is cut off", connectivity{own: among(3, 8, 9), voters: all, unanswered: time.Hour}, false},
+		{"only voters are silent", connectivity{own: among(2, 3), voters: all, unanswered: time.Hour}, false},
+		{"the controller still answers", connectivity{own: links(Unreachable, Unreachable), voters: all}, false},
+		{"no controller anywhere", connectivity{own: links(Up, Up), voters: all, unanswered: time.Hour}, false},
+		{"one peer is dead, so the other has no quorum", connectivity{own: links(Refused, Unreachable), voters: all, unanswered: time.Hour}, false},
+		{"the others need this voter", connectivity{own: links(Unreachable, Unreachable), voters: ids(1, 2), unanswered: time.Hour}, false},
+		{"a single node", connectivity{own: Report{Broker: 1}, voters: ids(1), unanswered: time.Hour}, false},
+		{"replaced in newer metadata", connectivity{own: links(Up, Up), heard: replaced, voters: all, lagging: time.Second}, true},
+		{"only heartbeats pass", connectivity{own: links(Unanswered, Unanswered), voters: all, sidelinedAt: 9, lagging: time.Second}, true},
+		{"sidelined, and it knows", connectivity{own: links(Unanswered, Unanswered), voters: all, sidelinedAt: 7, lagging: time.Second}, false},
+		{"that metadata is on its way", connectivity{own: links(Up, Up), heard: replaced, voters: all, lagging: time.Millisecond}, false},
+		{"replaced in older metadata", connectivity{own: links(Up, Up), heard: []Report{{Broker: 2, Index: 6, Out: ids(1)}}, lagging: time.Second}, false},
 	} {
-		if why := c.b.lost(DefaultConfig()); (why != "") != c.want {
+		if why := c.in.lost(DefaultConfig()); (why != "") != c.want {
 			t.Errorf("%s: got %q, want lost = %v", c.name, why, c.want)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// bearings is what decides whether a broker has lost the cluster.
-type bearings struct {
+// connectivity holds the facts that decide whether a broker has lost the cluster.
+type connectivity struct {
 	own    Report
 	heard  []Report // the recent reports of peers
 	voters []int32
@@ -21,53 +21,53 @@ type bearings struct {
 
 // lost returns why the rest of the cluster has probably carried on without this broker, or "". Peers that refuse
 // connections are dead and carry on with nothing.
-func (b bearings) lost(cfg Config) string {
-	self := b.own.Broker
-	for _, r := range b.heard {
-		if b.lagging >= cfg.interval() && r.Index > b.own.Index && slices.Contains(r.Out, self) {
+func (c connectivity) lost(cfg Config) string {
+	self := c.own.Broker
+	for _, r := range c.heard {
+		if c.lagging >= cfg.interval() && r.Index > c.own.Index && slices.Contains(r.Out, self) {
 			return fmt.Sprintf("node %d has newer metadata, in which this broker has been replaced", r.Broker)
 		}
 	}
-	if b.lagging >= cfg.interval() && b.sidelinedAt > b.own.Index {
+	if c.lagging >= cfg.interval() && c.sidelinedAt > c.own.Index {
 		return "the controller has newer metadata, in which this broker has been replaced"
 	}
 	silent, silentVoters := 0, 0
-	for _, l := range b.own.Links {
+	for _, l := range c.own.Links {
 		if l.State.Down() && l.State != Refused {
 			silent++
-			if slices.Contains(b.voters, l.Peer) {
+			if slices.Contains(c.voters, l.Peer) {
 				silentVoters++
 			}
 		}
 	}
-	otherVoters := len(b.voters)
-	if slices.Contains(b.voters, self) {
+	otherVoters := len(c.voters)
+	if slices.Contains(c.voters, self) {
 		otherVoters--
 	}
 	switch {
-	case b.unanswered < cfg.SessionTimeout:
-	case 2*silent > len(b.own.Links) && 2*otherVoters > len(b.voters):
+	case c.unanswered < cfg.SessionTimeout:
+	case 2*silent > len(c.own.Links) && 2*otherVoters > len(c.voters):
 		return "this broker reaches neither a controller nor most other brokers"
 	// A whole zone may be cut off. If only voters are silent, they are more likely down, and no leader has changed.
-	case 2*silentVoters > len(b.voters) && silent > silentVoters:
+	case 2*silentVoters > len(c.voters) && silent > silentVoters:
 		return "this broker reaches neither a controller nor most voters"
 	}
 	return ""
 }
 
 // reach returns the fields Cut and Gone of a Verdict.
-func (b bearings) reach() (cut, gone map[int32]bool) {
+func (c connectivity) reach() (cut, gone map[int32]bool) {
 	cut, gone = map[int32]bool{}, map[int32]bool{}
-	for _, l := range b.own.Links {
-		alive := slices.ContainsFunc(b.heard, func(r Report) bool { return r.Broker == l.Peer })
+	for _, l := range c.own.Links {
+		alive := slices.ContainsFunc(c.heard, func(r Report) bool { return r.Broker == l.Peer })
 		if l.State == Refused && !alive {
 			gone[l.Peer] = true
 		} else if l.State.Down() {
 			cut[l.Peer] = true
 		}
 	}
-	for _, r := range b.heard {
-		if slices.ContainsFunc(r.Links, func(l Link) bool { return l.Peer == b.own.Broker && l.State.Down() }) {
+	for _, r := range c.heard {
+		if slices.ContainsFunc(r.Links, func(l Link) bool { return l.Peer == c.own.Broker && l.State.Down() }) {
 			cut[r.Broker] = true
 		}
 	}

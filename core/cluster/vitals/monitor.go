@@ -277,17 +277,17 @@ func (m *Monitor) review(now time.Time) {
 	}
 	sidelinedAt := m.node.SidelinedAt()
 	m.lag.heard(sidelinedAt)
-	b := bearings{own: s.Report, sidelinedAt: sidelinedAt, voters: m.node.Voters(), lagging: m.lag.step.Age(), unanswered: now.Sub(m.node.Answered())}
+	c := connectivity{own: s.Report, sidelinedAt: sidelinedAt, voters: m.node.Voters(), lagging: m.lag.step.Age(), unanswered: now.Sub(m.node.Answered())}
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
-		b.heard = append(b.heard, reports[id].Report)
+		c.heard = append(c.heard, reports[id].Report)
 	}
-	if m.probe.due(m.cfg, b.heard, m.node.Work(), now) {
+	if m.probe.due(m.cfg, c.heard, m.node.Work(), now) {
 		m.testing.Go(func() { m.probe.run(m.node.Probe, m.log) })
 	}
 	v := Assess(m.cfg, members)
-	v.Cut, v.Gone = b.reach()
-	v.Stall, v.Idle = ownStall(m.cfg, b.own, b.heard)
-	s.Findings, s.Lost = v.Findings, b.lost(m.cfg)
+	v.Cut, v.Gone = c.reach()
+	v.Stall, v.Idle = ownStall(m.cfg, c.own, c.heard)
+	s.Findings, s.Lost = v.Findings, c.lost(m.cfg)
 	if self, ok := img.Broker(m.cfg.BrokerID); ok {
 		s.Sidelined = self.Sidelined
 	}

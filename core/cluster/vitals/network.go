@@ -12,7 +12,7 @@ type quality int
 const (
 	clean   quality = iota
 	working         // with a few late exchanges
-	doubtful
+	uncertain
 	lossy
 	down
 )
@@ -48,7 +48,7 @@ func qualityOf(l Link) quality {
 	case l.State == Lossy:
 		return lossy
 	case l.State != Up:
-		return doubtful
+		return uncertain
 	case l.Late > cleanLate:
 		return working
 	}
@@ -110,7 +110,7 @@ func (n network) chooseEnds(cfg Config, members []Member, ill map[int32]Finding)
 	}
 }
 
-// yields reports whether a gives way rather than b.
+// yields reports whether a is sidelined rather than b.
 func yields(a, b Member) bool {
 	switch {
 	case a.Sidelined != b.Sidelined:

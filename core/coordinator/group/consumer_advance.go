@@ -24,14 +24,14 @@ type memberStep struct {
 }
 
 // position returns where the member stands before the step.
-func (s *memberStep) position() standing {
+func (s *memberStep) position() currentAssignment {
 	switch {
 	case s.before == nil:
-		return standing{}
+		return currentAssignment{}
 	case s.rejoins:
-		return standing{assigned: s.before.assigned}
+		return currentAssignment{assigned: s.before.assigned}
 	default:
-		return s.before.standing
+		return s.before.currentAssignment
 	}
 }
 
@@ -40,7 +40,7 @@ func (s *memberStep) replaces() bool { return s.before != nil && s.before.id != 
 
 // advance brings the group up to date with its members and topics, and moves the member one step closer
 // to its target. It returns where the member will stand once the records are in the log.
-func (c *consumerGroup) advance(t *coordinator.Turn, s memberStep) standing {
+func (c *consumerGroup) advance(t *coordinator.Turn, s memberStep) currentAssignment {
 	img := c.images.Current()
 	if s.replaces() {
 		writeMemberTombstones(t, c.id, s.before.id)
@@ -57,7 +57,7 @@ func (c *consumerGroup) advance(t *coordinator.Turn, s memberStep) standing {
 	})
 	moved := isNew || !s.before.same(next)
 	if moved {
-		t.Write(consumerKey(consumerCurrentKey, c.id, s.id), standingValue(next))
+		t.Write(consumerKey(consumerCurrentKey, c.id, s.id), currentAssignmentValue(next))
 	}
 	t.OnApplied(func(err error) {
 		stored, ok := c.groups.find(c.id).(*consumerGroup) // not c, if these records created the group
@@ -75,7 +75,7 @@ func (c *consumerGroup) advance(t *coordinator.Turn, s memberStep) standing {
 	return next
 }
 
-func (s standing) same(other standing) bool {
+func (s currentAssignment) same(other currentAssignment) bool {
 	return s.epoch == other.epoch && s.previous == other.previous && s.state == other.state &&
 		slices.Equal(s.assigned, other.assigned) && slices.Equal(s.revoked, other.revoked)
 }

@@ -46,7 +46,7 @@ type consumerGroup struct {
 type consumerMember struct {
 	id string
 	subscription
-	standing
+	currentAssignment
 	subscribed bool // there is a record of the subscription
 
 	session *coordinator.Timer
@@ -122,7 +122,7 @@ func (c *consumerGroup) release(m *consumerMember) {
 }
 
 // move changes what the member owns.
-func (c *consumerGroup) move(m *consumerMember, s standing) {
+func (c *consumerGroup) move(m *consumerMember, s currentAssignment) {
 	for _, ps := range []partitions{m.assigned, m.revoked} {
 		for _, p := range ps {
 			if c.owners[p] == m.id {
@@ -130,7 +130,7 @@ func (c *consumerGroup) move(m *consumerMember, s standing) {
 			}
 		}
 	}
-	m.standing = s
+	m.currentAssignment = s
 	for _, ps := range []partitions{s.assigned, s.revoked} {
 		for _, p := range ps {
 			c.owners[p] = m.id

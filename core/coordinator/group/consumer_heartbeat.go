@@ -186,7 +186,7 @@ func (c *consumerGroup) find(id string, instance *string, joins bool) (*consumer
 
 // accepts reports whether epoch is valid for the member: its current epoch, or its previous epoch
 // if it missed the response that advanced it.
-func (s standing) accepts(epoch int32, owned ownership) bool {
+func (s currentAssignment) accepts(epoch int32, owned ownership) bool {
 	return epoch == s.epoch || epoch == s.previous && owned != nil && len(owned.without(s.assigned).without(s.revoked)) == 0
 }
 
@@ -246,8 +246,8 @@ func (c *consumerGroup) consumerLeave(t *coordinator.Turn, req *kmsg.ConsumerGro
 		return
 	}
 	if req.MemberEpoch == epochStaticLeave {
-		away := standing{epoch: epochStaticLeave, previous: epochStaticLeave, assigned: mem.assigned}
-		t.Write(consumerKey(consumerCurrentKey, c.id, mem.id), standingValue(away))
+		away := currentAssignment{epoch: epochStaticLeave, previous: epochStaticLeave, assigned: mem.assigned}
+		t.Write(consumerKey(consumerCurrentKey, c.id, mem.id), currentAssignmentValue(away))
 		t.OnApplied(func(error) {
 			c.watch(t.Now, mem)
 			c.limitRevocation(t.Now, mem, false)

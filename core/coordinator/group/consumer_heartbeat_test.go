@@ -116,7 +116,7 @@ func TestRevocationTimeoutStartsWithTheRevocation(t *testing.T) {
 // A member may regain a partition in the step in which it confirms the revocation.
 func TestRegainedPartitionHasANewAssignmentEpoch(t *testing.T) {
 	both := parts(1, 0, 1)
-	from := standing{epoch: 1, state: revoking, assigned: both[:1], revoked: both[1:], since: map[partition]int32{both[0]: 1, both[1]: 1}}
+	from := currentAssignment{epoch: 1, state: revoking, assigned: both[:1], revoked: both[1:], since: map[partition]int32{both[0]: 1, both[1]: 1}}
 	got := reconcile(from, target{3, both}, &from.assigned, func(partition) bool { return true })
 	if kept, regained := got.assignedIn(both[0]), got.assignedIn(both[1]); kept != 1 || regained != 3 {
 		t.Errorf("assignment epochs are %d and %d, want 1 and 3", kept, regained)

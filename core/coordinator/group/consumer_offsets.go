@@ -45,7 +45,7 @@ func (c *consumerGroup) committer(req *kmsg.OffsetCommitRequest, img *metadata.I
 }
 
 // ownedThroughout reports whether the member has owned every partition of req since req's epoch.
-func (s standing) ownedThroughout(req *kmsg.OffsetCommitRequest, img *metadata.Image) bool {
+func (s currentAssignment) ownedThroughout(req *kmsg.OffsetCommitRequest, img *metadata.Image) bool {
 	for _, rt := range req.Topics {
 		topic, ok := img.Topic(rt.Topic)
 		if !ok {

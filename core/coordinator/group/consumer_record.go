@@ -17,7 +17,7 @@ const (
 	consumerMemberKey  = 5 // a member's subscription
 	targetEpochKey     = 6 // the epoch of the targets
 	targetKey          = 7 // a member's target
-	consumerCurrentKey = 8 // a member's standing
+	consumerCurrentKey = 8 // a member's current assignment
 )
 
 // memberKeys are the records of a member, in the order in which they are deleted.
@@ -58,7 +58,7 @@ func targetEpochValue(epoch int32) []byte { return endValue(kbin.AppendInt32(new
 func targetValue(ps partitions) []byte { return endValue(appendPartitions(newValue(), ps, nil)) }
 
 // assignmentEpochsTag is the tagged field that holds the assignment epochs of one topic's
-// partitions in a member's standing.
+// partitions in a member's current assignment.
 const assignmentEpochsTag = 0
 
 // appendPartitions appends ps, with their assignment epochs unless epochOf is nil.
@@ -86,7 +86,7 @@ func appendPartitions(b []byte, ps partitions, epochOf func(partition) int32) []
 	return b
 }
 
-func standingValue(s standing) []byte {
+func currentAssignmentValue(s currentAssignment) []byte {
 	b := kbin.AppendInt32(kbin.AppendInt32(newValue(), s.epoch), s.previous)
 	b = kbin.AppendInt8(b, int8(s.state))
 	return endValue(appendPartitions(appendPartitions(b, s.assigned, s.assignedIn), s.revoked, s.assignedIn))
@@ -160,8 +160,8 @@ func (r *valueReader) partitions(since map[partition]int32) partitions {
 	return newPartitions(ps)
 }
 
-func (r *valueReader) standing() standing {
-	s := standing{epoch: r.Int32(), previous: r.Int32(), state: memberState(r.Int8()), since: map[partition]int32{}}
+func (r *valueReader) currentAssignment() currentAssignment {
+	s := currentAssignment{epoch: r.Int32(), previous: r.Int32(), state: memberState(r.Int8()), since: map[partition]int32{}}
 	s.assigned, s.revoked = r.partitions(s.since), r.partitions(s.since)
 	return s
 }
@@ -236,7 +236,7 @@ func readConsumer(version int16, member string, r *valueReader) (apply func(*con
 		ps := r.partitions(nil)
 		return func(c *consumerGroup) { c.targets[member] = ps }, nil
 	case consumerCurrentKey:
-		s := r.standing()
+		s := r.currentAssignment()
 		return func(c *consumerGroup) { c.move(c.member(member), s) }, nil
 	default:
 		s := r.subscription()
@@ -263,7 +263,7 @@ func (c *consumerGroup) replayTombstone(version int16, member string) {
 		delete(c.targets, member)
 	case mem == nil:
 	case version == consumerCurrentKey:
-		c.move(mem, standing{})
+		c.move(mem, currentAssignment{})
 		c.forget(mem)
 	case version == consumerMemberKey:
 		c.release(mem)

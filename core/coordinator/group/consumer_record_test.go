@@ -15,12 +15,12 @@ func TestConsumerRecords(t *testing.T) {
 		rebalanceTimeout: time.Minute, assignor: "range",
 		classic: &classicJoin{sessionTimeout: time.Second, protocols: []protocolMetadata{{name: "range", metadata: []byte("md")}}},
 	}
-	stands := standing{epoch: 7, previous: 6, state: revoking, assigned: parts(1, 0, 2).with(parts(2, 1)), revoked: parts(1, 1)}
+	current := currentAssignment{epoch: 7, previous: 6, state: revoking, assigned: parts(1, 0, 2).with(parts(2, 1)), revoked: parts(1, 1)}
 	m := newMachine(DefaultConfig(), &images{}, &coordinator.Timers{}, discard)
 	for _, r := range []struct{ key, value []byte }{
 		{consumerKey(consumerMemberKey, "g", "m"), subscriptionValue(sub)},
 		{consumerKey(targetKey, "g", "m"), targetValue(parts(1, 5))},
-		{consumerKey(consumerCurrentKey, "g", "m"), standingValue(stands)},
+		{consumerKey(consumerCurrentKey, "g", "m"), currentAssignmentValue(current)},
 		{consumerKey(targetEpochKey, "g"), targetEpochValue(8)},
 		{consumerKey(consumerEpochKey, "g"), epochValue(9, -3)},
 	} {
@@ -30,7 +30,7 @@ func TestConsumerRecords(t *testing.T) {
 	}
 	c := m.consumer("g")
 	mem := c.members["m"]
-	if !reflect.DeepEqual(mem.subscription, sub) || !mem.same(stands) || c.epoch != 9 || c.topicsHash != -3 || c.targetEpoch != 8 || !reflect.DeepEqual(c.targets["m"], parts(1, 5)) {
+	if !reflect.DeepEqual(mem.subscription, sub) || !mem.same(current) || c.epoch != 9 || c.topicsHash != -3 || c.targetEpoch != 8 || !reflect.DeepEqual(c.targets["m"], parts(1, 5)) {
 		t.Errorf("replayed member %+v and group %+v do not match the records", mem, c)
 	}
 	if len(mem.since) != 4 {
@@ -43,7 +43,7 @@ func TestConsumerRecords(t *testing.T) {
 		1, 0, 5, 2, 0, 0, 0, 7, // its assignment epoch
 		1, 0, // nothing revoked, no tags
 	}
-	if got := standingValue(standing{epoch: 7, previous: 6, state: revoking, assigned: parts(9, 3)}); !reflect.DeepEqual(got, want) {
+	if got := currentAssignmentValue(currentAssignment{epoch: 7, previous: 6, state: revoking, assigned: parts(9, 3)}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%v, want\n%v", got, want)
 	}
 	c.erase(func(key []byte) {

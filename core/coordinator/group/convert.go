@@ -40,7 +40,7 @@ func upgrade(t *coordinator.Turn, g *classicGroup, fail func(error)) {
 	for _, mem := range members {
 		t.Write(consumerKey(consumerMemberKey, g.id, mem.id), subscriptionValue(mem.subscription))
 		t.Write(consumerKey(targetKey, g.id, mem.id), targetValue(mem.assigned))
-		t.Write(consumerKey(consumerCurrentKey, g.id, mem.id), standingValue(standing{epoch: epoch, previous: epoch, assigned: mem.assigned}))
+		t.Write(consumerKey(consumerCurrentKey, g.id, mem.id), currentAssignmentValue(currentAssignment{epoch: epoch, previous: epoch, assigned: mem.assigned}))
 	}
 	t.Write(consumerKey(targetEpochKey, g.id), targetEpochValue(epoch))
 	t.Write(consumerKey(consumerEpochKey, g.id), epochValue(epoch, 0))
@@ -90,7 +90,7 @@ func upgraded(g *classicGroup) ([]*consumerMember, error) {
 		sub.instance, sub.clientID, sub.clientHost = old.instance, old.clientID, old.clientHost
 		sub.rebalanceTimeout, sub.classic.sessionTimeout = old.rebalanceTimeout, old.sessionTimeout
 		assigned := claim(readAssignment(img, old.assignment))
-		members = append(members, &consumerMember{id: old.id, subscription: sub, standing: standing{assigned: assigned}})
+		members = append(members, &consumerMember{id: old.id, subscription: sub, currentAssignment: currentAssignment{assigned: assigned}})
 		reported[old.id] = owned
 	}
 	// A member may still be revoking what it reported when it last joined. That report can be older

@@ -137,7 +137,7 @@ const twoKinds = " is a classic group and a consumer group"
 func (c *consumerGroup) snapshot(id string) []string {
 	out := []string{fmt.Sprint(id, " epochs ", c.epoch, c.topicsHash, c.targetEpoch), fmt.Sprint(id, c.instances, c.owners, c.targets)}
 	for _, m := range c.inOrder() {
-		out = append(out, fmt.Sprint(id, " member ", m.id, m.standing, m.topics, m.clientID, deref(m.instance), m.rebalanceTimeout, m.classic != nil))
+		out = append(out, fmt.Sprint(id, " member ", m.id, m.currentAssignment, m.topics, m.clientID, deref(m.instance), m.rebalanceTimeout, m.classic != nil))
 	}
 	return out
 }

@@ -12,8 +12,8 @@ const (
 	awaiting memberState = 2
 )
 
-// standing is what a member owns, and the epoch it has reached (KIP-848).
-type standing struct {
+// currentAssignment is what a member owns, and the epoch it has reached (KIP-848).
+type currentAssignment struct {
 	epoch    int32
 	previous int32 // the previous epoch, still used by a member that missed the last response
 	state    memberState
@@ -25,7 +25,7 @@ type standing struct {
 }
 
 // assignedIn returns the epoch since which the member has owned p without interruption.
-func (s standing) assignedIn(p partition) int32 {
+func (s currentAssignment) assignedIn(p partition) int32 {
 	if epoch, ok := s.since[p]; ok {
 		return epoch
 	}
@@ -46,7 +46,7 @@ type ownership = *partitions
 //
 // A partition never moves directly from one member to another: first the former owner is told to
 // revoke it, then it confirms the revocation, and only then is the partition free.
-func reconcile(s standing, to target, owned ownership, isFree func(partition) bool) standing {
+func reconcile(s currentAssignment, to target, owned ownership, isFree func(partition) bool) currentAssignment {
 	epoch := s.epoch
 	switch s.state {
 	case following:
@@ -59,7 +59,7 @@ func reconcile(s standing, to target, owned ownership, isFree func(partition) bo
 		}
 	case awaiting:
 	}
-	next := standing{previous: s.previous, since: s.since, assigned: s.assigned.and(to.partitions)}
+	next := currentAssignment{previous: s.previous, since: s.since, assigned: s.assigned.and(to.partitions)}
 	if lost := s.assigned.without(next.assigned); len(lost) > 0 && owns(owned, lost) {
 		next.epoch, next.state, next.revoked = epoch, revoking, lost
 		return next

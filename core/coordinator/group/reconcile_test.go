@@ -9,81 +9,81 @@ func TestReconcile(t *testing.T) {
 	owned := func(ps partitions) ownership { return &ps }
 	tests := []struct {
 		name  string
-		from  standing
+		from  currentAssignment
 		to    target
 		owned ownership
 		taken partitions // owned by other members
-		want  standing
+		want  currentAssignment
 	}{
 		{
 			"a new member gets the free partitions",
-			standing{},
+			currentAssignment{},
 			target{1, parts(1, 0, 1)},
 			&none, nil,
-			standing{epoch: 1, assigned: parts(1, 0, 1)},
+			currentAssignment{epoch: 1, assigned: parts(1, 0, 1)},
 		},
 		{
 			"a new member waits for partitions that others own",
-			standing{},
+			currentAssignment{},
 			target{1, parts(1, 0, 1)},
 			&none, parts(1, 1),
-			standing{epoch: 1, state: awaiting, assigned: parts(1, 0)},
+			currentAssignment{epoch: 1, state: awaiting, assigned: parts(1, 0)},
 		},
 		{
 			"a waiting member gets a partition once it is free",
-			standing{epoch: 1, state: awaiting, assigned: parts(1, 0)},
+			currentAssignment{epoch: 1, state: awaiting, assigned: parts(1, 0)},
 			target{1, parts(1, 0, 1)},
 			nil, nil,
-			standing{epoch: 1, assigned: parts(1, 0, 1)},
+			currentAssignment{epoch: 1, assigned: parts(1, 0, 1)},
 		},
 		{
 			"nothing new",
-			standing{epoch: 2, previous: 1, assigned: parts(1, 0)},
+			currentAssignment{epoch: 2, previous: 1, assigned: parts(1, 0)},
 			target{2, parts(1, 0)},
 			nil, nil,
-			standing{epoch: 2, previous: 1, assigned: parts(1, 0)},
+			currentAssignment{epoch: 2, previous: 1, assigned: parts(1, 0)},
 		},
 		{
 			"reassigned partitions are revoked first",
-			standing{epoch: 1, assigned: parts(1, 0, 1)},
+			currentAssignment{epoch: 1, assigned: parts(1, 0, 1)},
 			target{2, parts(1, 0, 2)},
 			nil, nil,
-			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
+			currentAssignment{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 		},
 		{
 			"a heartbeat without partitions confirms no revocation",
-			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
+			currentAssignment{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 			target{2, parts(1, 0, 2)},
 			nil, nil,
-			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
+			currentAssignment{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 		},
 		{
 			"a heartbeat that still lists the partition confirms no revocation",
-			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
+			currentAssignment{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 			target{2, parts(1, 0, 2)},
 			owned(parts(1, 0, 1)), nil,
-			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
+			currentAssignment{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 		},
 		{
 			"the member advances after revoking",
-			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
+			currentAssignment{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 			target{3, parts(1, 0, 2)},
 			owned(parts(1, 0)), nil,
-			standing{epoch: 3, previous: 1, assigned: parts(1, 0, 2)},
+			currentAssignment{epoch: 3, previous: 1, assigned: parts(1, 0, 2)},
 		},
 		{
 			"a new target requires another revocation",
-			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
+			currentAssignment{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 			target{3, parts(1, 2)},
 			owned(parts(1, 0)), nil,
-			standing{epoch: 1, state: revoking, revoked: parts(1, 0)},
+			currentAssignment{epoch: 1, state: revoking, revoked: parts(1, 0)},
 		},
 		{
 			"a waiting member may lose its partitions",
-			standing{epoch: 2, previous: 1, state: awaiting, assigned: parts(1, 0)},
+			currentAssignment{epoch: 2, previous: 1, state: awaiting, assigned: parts(1, 0)},
 			target{3, parts(1, 1)},
 			nil, parts(1, 1),
-			standing{epoch: 2, previous: 1, state: revoking, revoked: parts(1, 0)},
+			currentAssignment{epoch: 2, previous: 1, state: revoking, revoked: parts(1, 0)},
 		},
 	}
 	for _, tt := range tests {

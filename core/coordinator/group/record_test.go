@@ -61,7 +61,7 @@ func FuzzReplay(f *testing.F) {
 	f.Add(offsetKey("g", tp("t", 1)), offsetValue(offset{offset: 1, metadata: "x", topicID: [16]byte{1}, birth: 7}, 6))
 	f.Add(offsetKey("g", tp("t", 1)), offsetValue(offset{offset: 1, expires: time.UnixMilli(9)}, 5))
 	f.Add(consumerKey(consumerMemberKey, "g", "m"), subscriptionValue(subscription{topics: []string{"t"}, classic: &classicJoin{protocols: []protocolMetadata{{name: "range"}}}}))
-	f.Add(consumerKey(consumerCurrentKey, "g", "m"), standingValue(standing{epoch: 1, assigned: parts(1, 0, 1)}))
+	f.Add(consumerKey(consumerCurrentKey, "g", "m"), currentAssignmentValue(currentAssignment{epoch: 1, assigned: parts(1, 0, 1)}))
 	f.Add(consumerKey(targetKey, "g", "m"), targetValue(parts(1, 0, 1)))
 	f.Add(consumerKey(consumerEpochKey, "g"), epochValue(1, 1))
 	f.Add(consumerKey(targetEpochKey, "g"), targetEpochValue(1))

@@ -41,12 +41,12 @@ type shareGroup struct {
 
 type shareMember struct {
 	id string
-	shareStanding
+	shareMemberState
 	session *coordinator.Timer
 }
 
-// shareStanding is a member's record.
-type shareStanding struct {
+// shareMemberState is a member's record.
+type shareMemberState struct {
 	epoch, previous      int32
 	rack                 *string
 	clientID, clientHost string

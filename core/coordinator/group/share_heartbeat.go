@@ -76,11 +76,11 @@ func (g *shareGroup) heartbeat(t *coordinator.Turn, req *kmsg.ShareGroupHeartbea
 }
 
 // advance starts a new epoch if the member or the topics have changed, and moves the member to the group's epoch.
-func (g *shareGroup) advance(t *coordinator.Turn, req *kmsg.ShareGroupHeartbeatRequest, client ClientInfo) shareStanding {
-	var before shareStanding
+func (g *shareGroup) advance(t *coordinator.Turn, req *kmsg.ShareGroupHeartbeatRequest, client ClientInfo) shareMemberState {
+	var before shareMemberState
 	m, img := g.members[req.MemberID], g.images.Current()
 	if m != nil {
-		before = m.shareStanding
+		before = m.shareMemberState
 		g.watch(t.Now, m)
 	}
 	next := before
@@ -119,11 +119,11 @@ func (g *shareGroup) advance(t *coordinator.Turn, req *kmsg.ShareGroupHeartbeatR
 }
 
 // subscribers returns all members in order, with one of them replaced or added.
-func (g *shareGroup) subscribers(id string, s shareStanding) []shareSubscriber {
-	byID := map[string]shareStanding{id: s}
+func (g *shareGroup) subscribers(id string, s shareMemberState) []shareSubscriber {
+	byID := map[string]shareMemberState{id: s}
 	for other, m := range g.members {
 		if other != id {
-			byID[other] = m.shareStanding
+			byID[other] = m.shareMemberState
 		}
 	}
 	all := make([]shareSubscriber, 0, len(byID))
@@ -137,7 +137,7 @@ func (g *shareGroup) subscribers(id string, s shareStanding) []shareSubscriber {
 	return all
 }
 
-func (s shareStanding) equal(other shareStanding) bool {
+func (s shareMemberState) equal(other shareMemberState) bool {
 	return s.epoch == other.epoch && deref(s.rack) == deref(other.rack) && s.clientID == other.clientID && s.clientHost == other.clientHost &&
 		slices.Equal(s.topics, other.topics) && slices.Equal(s.assigned, other.assigned)
 }

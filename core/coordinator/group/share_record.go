@@ -14,7 +14,7 @@ import (
 // docs/formats.
 const (
 	shareEpochKey    = 10000 // the group's epoch
-	shareMemberKey   = 10001 // a member's standing
+	shareMemberKey   = 10001 // a member's state
 	shareProgressKey = 10002 // the progress in a partition
 )
 
@@ -22,7 +22,7 @@ func progressKey(group string, key progress.Key) []byte {
 	return kbin.AppendInt32(kbin.AppendUuid(consumerKey(shareProgressKey, group), key.Topic), key.Partition)
 }
 
-func (s shareStanding) value() []byte {
+func (s shareMemberState) value() []byte {
 	b := kbin.AppendInt32(kbin.AppendInt32(newValue(), s.epoch), s.previous)
 	b = kbin.AppendCompactNullableString(b, s.rack)
 	b = kbin.AppendCompactString(kbin.AppendCompactString(b, s.clientID), s.clientHost)
@@ -33,8 +33,8 @@ func (s shareStanding) value() []byte {
 	return endValue(appendPartitions(b, s.assigned, nil))
 }
 
-func (r *valueReader) shareStanding() shareStanding {
-	s := shareStanding{epoch: r.Int32(), previous: r.Int32(), rack: r.CompactNullableString(), clientID: r.CompactString(), clientHost: r.CompactString()}
+func (r *valueReader) shareMemberState() shareMemberState {
+	s := shareMemberState{epoch: r.Int32(), previous: r.Int32(), rack: r.CompactNullableString(), clientID: r.CompactString(), clientHost: r.CompactString()}
 	for n := r.CompactArrayLen(); n > 0 && r.Ok(); n-- {
 		s.topics = append(s.topics, r.CompactString())
 	}
@@ -115,7 +115,7 @@ func (g *shareGroup) replayMember(id string, r *valueReader) error {
 		m.session = g.timers.New(g.id, func(t *coordinator.Turn) { g.expireMember(t, m) })
 		g.members[id] = m
 	}
-	m.shareStanding = r.shareStanding()
+	m.shareMemberState = r.shareMemberState()
 	r.tags(nil)
 	return r.Complete()
 }

@@ -16,7 +16,7 @@ func TestRation(t *testing.T) {
 }
 
 func TestALastAttemptJoinsNoRation(t *testing.T) {
-	b := newBench(defaults, batch{first: 0, last: 15})
+	b := newTestQueue(defaults, batch{first: 0, last: 15})
 	b.window = restore(progress.State{Ranges: []progress.Range{{First: 0, Last: 0, Deliveries: 3}, {First: 1, Last: 1, Deliveries: 4}}})
 	expect(t, "the fourth attempt", b.fetch("a", 100, false), "[{0 0 4}]")
 	expect(t, "the last", b.fetch("a", 100, false), "[{1 1 5}]")
@@ -29,12 +29,12 @@ func TestALastAttemptJoinsNoRation(t *testing.T) {
 func TestAHugeBatchEndsAtWhatCanBeStored(t *testing.T) {
 	settings := defaults
 	settings.MaxLocks = 1
-	b := newBench(settings, batch{first: 0, last: 2 * maxSpan})
+	b := newTestQueue(settings, batch{first: 0, last: 2 * maxSpan})
 	expect(t, "whole batches", b.fetch("a", 1, false), fmt.Sprintf("[{0 %d 1}]", maxSpan-1))
 }
 
 func TestEqualNeighboursAreJoined(t *testing.T) {
-	b := newBench(defaults, batch{first: 0, last: 0}, batch{first: 1, last: 9})
+	b := newTestQueue(defaults, batch{first: 0, last: 0}, batch{first: 1, last: 9})
 	b.fetch("a", 2, true)
 	b.fetch("b", 2, true)
 	if ranges := b.window.progress().Ranges; len(b.window.runs) != 2 || len(ranges) != 1 {

@@ -16,16 +16,16 @@ import (
 
 var defaults = Settings{LockDuration: time.Hour, DeliveryLimit: 5, MaxLocks: 2000, Renew: true}
 
-// bench is a queue on a log of batches, without sessions or a coordinator.
-type bench struct {
+// testQueue is a queue on a log of batches, without sessions or a coordinator.
+type testQueue struct {
 	*queue
 	settings Settings
 	batches  []batch
 	now      time.Time
 }
 
-func newBench(settings Settings, batches ...batch) *bench {
-	b := &bench{settings: settings, batches: batches, now: time.Now()}
+func newTestQueue(settings Settings, batches ...batch) *testQueue {
+	b := &testQueue{settings: settings, batches: batches, now: time.Now()}
 	m := New(Config{Settings: func(string) Settings { return b.settings }}, nil, nil, slog.New(slog.DiscardHandler), nil)
 	b.queue = newQueue(newGroup(m, "g"), progress.Key{}, nil, 0)
 	for i := range batches {
@@ -34,7 +34,7 @@ func newBench(settings Settings, batches ...batch) *bench {
 	return b
 }
 
-func (b *bench) fetch(member string, records int64, exact bool) []protocol.AcquiredRecords {
+func (b *testQueue) fetch(member string, records int64, exact bool) []protocol.AcquiredRecords {
 	b.now = b.now.Add(time.Millisecond)
 	a := &appetite{member: member, settings: b.settings, expires: b.now.Add(time.Hour), records: records, bytes: 1 << 20, exact: exact}
 	p := new(portion)
@@ -49,7 +49,7 @@ func (b *bench) fetch(member string, records int64, exact bool) []protocol.Acqui
 	return p.acquired
 }
 
-func (b *bench) ack(member string, first, last int64, types ...int8) error {
+func (b *testQueue) ack(member string, first, last int64, types ...int8) error {
 	return b.acknowledge(member, []Acknowledgement{{first, last, types}}, b.settings, b.now)
 }
 
@@ -61,7 +61,7 @@ func expect(t *testing.T, what string, got []protocol.AcquiredRecords, want stri
 }
 
 func TestAcquireModes(t *testing.T) {
-	b := newBench(defaults, batch{first: 0, last: 9}, batch{first: 10, last: 19}, batch{first: 20, last: 29})
+	b := newTestQueue(defaults, batch{first: 0, last: 9}, batch{first: 10, last: 19}, batch{first: 20, last: 29})
 	expect(t, "exactly 3", b.fetch("a", 3, true), "[{0 2 1}]")
 	expect(t, "at least 8", b.fetch("b", 8, false), "[{3 19 1}]")
 	if err := b.ack("a", 0, 2, accept, release, reject); err != nil {
@@ -73,7 +73,7 @@ func TestAcquireModes(t *testing.T) {
 func TestOneSlowRecordFillsTheWindow(t *testing.T) {
 	settings := defaults
 	settings.MaxLocks = 15
-	b := newBench(settings, batch{first: 0, last: 9}, batch{first: 10, last: 19}, batch{first: 20, last: 29})
+	b := newTestQueue(settings, batch{first: 0, last: 9}, batch{first: 10, last: 19}, batch{first: 20, last: 29})
 	b.fetch("slow", 1, true)
 	expect(t, "up to the limit", b.fetch("a", 100, true), "[{1 14 1}]")
 	if err := b.ack("a", 1, 14, accept); err != nil {
@@ -89,7 +89,7 @@ func TestOneSlowRecordFillsTheWindow(t *testing.T) {
 func TestAFullWindowAnswersItsHoldersEarly(t *testing.T) {
 	settings := defaults
 	settings.MaxLocks = 15
-	b := newBench(settings, batch{first: 0, last: 9}, batch{first: 10, last: 19})
+	b := newTestQueue(settings, batch{first: 0, last: 9}, batch{first: 10, last: 19})
 	wait := func(member string, after time.Duration) string {
 		now := b.now.Add(after)
 		if at, ok := b.answerBy(member, b.settings, now); ok {
@@ -116,7 +116,7 @@ func TestAFullWindowAnswersItsHoldersEarly(t *testing.T) {
 func TestLastAttemptGoesAlone(t *testing.T) {
 	settings := defaults
 	settings.DeliveryLimit = 3
-	b := newBench(settings, batch{first: 0, last: 1})
+	b := newTestQueue(settings, batch{first: 0, last: 1})
 	for _, want := range []string{"[{0 1 1}]", "[{0 1 2}]", "[{0 0 3}]", "[{1 1 3}]", "[]"} {
 		expect(t, "a consumer that always crashes", b.fetch("a", 100, false), want)
 		b.release(func(status) bool { return true })
@@ -127,7 +127,7 @@ func TestLastAttemptGoesAlone(t *testing.T) {
 }
 
 func TestLateAttemptsHalveTheBatch(t *testing.T) {
-	b := newBench(defaults, batch{first: 0, last: 3})
+	b := newTestQueue(defaults, batch{first: 0, last: 3})
 	for _, want := range []string{"0 3 1", "0 3 2", "0 3 3", "0 1 4", "0 0 5", "1 1 5", "2 3 4", "2 2 5", "3 3 5"} {
 		expect(t, "a consumer that always crashes", b.fetch("a", 100, false), "[{"+want+"}]")
 		b.release(func(status) bool { return true })
@@ -135,7 +135,7 @@ func TestLateAttemptsHalveTheBatch(t *testing.T) {
 }
 
 func TestGapsAndMarkersArePassed(t *testing.T) {
-	b := newBench(defaults, batch{first: 5, last: 5}, batch{first: 6, last: 8, void: true}, batch{first: 1e9, last: 1e9})
+	b := newTestQueue(defaults, batch{first: 5, last: 5}, batch{first: 6, last: 8, void: true}, batch{first: 1e9, last: 1e9})
 	expect(t, "before the gap", b.fetch("a", 100, false), "[{5 5 1}]")
 	if err := b.ack("a", 5, 5, accept); err != nil {
 		t.Fatal(err)
@@ -144,7 +144,7 @@ func TestGapsAndMarkersArePassed(t *testing.T) {
 }
 
 func TestAcknowledgementsApplyTogether(t *testing.T) {
-	b := newBench(defaults, batch{first: 0, last: 9})
+	b := newTestQueue(defaults, batch{first: 0, last: 9})
 	b.fetch("a", 5, true)
 	b.fetch("b", 5, true)
 	err := b.acknowledge("a", []Acknowledgement{{0, 3, []int8{accept}}, {4, 5, []int8{accept}}}, b.settings, b.now)
@@ -197,7 +197,7 @@ func TestEveryRecordEndsOnce(t *testing.T) {
 			}
 			batches, end = append(batches, b), b.last+1
 		}
-		b := newBench(Settings{LockDuration: time.Hour, DeliveryLimit: rapid.Int16Range(2, 4).Draw(t, "limit"), MaxLocks: 10}, batches...)
+		b := newTestQueue(Settings{LockDuration: time.Hour, DeliveryLimit: rapid.Int16Range(2, 4).Draw(t, "limit"), MaxLocks: 10}, batches...)
 		letGo := func(f *fate) {
 			f.holder, f.done = "", f.done || f.holder != "" && f.deliveries >= b.settings.DeliveryLimit
 		}
@@ -280,7 +280,7 @@ func (s shortened) EpochEnd(_, epoch int32) (int32, int64, error) { return epoch
 func TestOffsetsThatTheLogHasLostAreDeliveredAgain(t *testing.T) {
 	stored := progress.State{Start: 10, Epoch: 3, Ranges: []progress.Range{{First: 10, Last: 11, Deliveries: 1}, {First: 12, Last: 19}}}
 	for end, want := range map[int64]string{0: "[{0 29 1}]", 5: "[{5 29 1}]", 15: "[{10 11 2} {15 29 1}]", 20: "[{10 11 2} {20 29 1}]", -1: "[{10 11 2} {20 29 1}]"} {
-		b := newBench(defaults, batch{first: 0, last: 29})
+		b := newTestQueue(defaults, batch{first: 0, last: 29})
 		b.source = shortened{end: end}
 		if err := b.load(stored); err != nil {
 			t.Fatal(err)

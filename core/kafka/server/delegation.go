@@ -41,8 +41,8 @@ func DelegatedBroker(address string) (id int32, ok bool) {
 type Person struct {
 	Principal string     `json:"principal"`
 	Host      netip.Addr `json:"host"`
-	// Stamp is set after a login with a password. The broker that checked it may have outdated metadata.
-	Stamp auth.Stamp `json:"stamp,omitzero"`
+	// Fingerprint is set after a login with a password. The broker that checked it may have outdated metadata.
+	Fingerprint auth.Fingerprint `json:"stamp,omitzero"`
 }
 
 // adoption asks the Delegated listener to serve a socket.
@@ -64,8 +64,8 @@ func (s *Server) Adopt(ctx context.Context, socket net.Conn, p Person) error {
 	if !s.adopting.Load() {
 		return errNotServing
 	}
-	if users := s.cfg.Authentication.Authenticator; p.Stamp != (auth.Stamp{}) && (users == nil || !users.IsCurrent(p.Stamp)) {
-		return fmt.Errorf("user %q has another password there, or does not exist; log in again, on another node if this persists", p.Stamp.User)
+	if users := s.cfg.Authentication.Authenticator; p.Fingerprint != (auth.Fingerprint{}) && (users == nil || !users.IsCurrent(p.Fingerprint)) {
+		return fmt.Errorf("user %q has another password there, or does not exist; log in again, on another node if this persists", p.Fingerprint.User)
 	}
 	a := adoption{socket: socket, person: p, verdict: make(chan error, 1)}
 	select {

@@ -44,8 +44,8 @@ func (l *loader) checkNode(c *Config) {
 	if c.Node.DataDir == "" {
 		l.wrong("node/data_dir", "is empty")
 	}
-	l.checkStamp("cluster/id", c.Cluster.ID)
-	l.checkStamp("consensus/incarnation", c.Consensus.Incarnation)
+	l.checkProperty("cluster/id", c.Cluster.ID)
+	l.checkProperty("consensus/incarnation", c.Consensus.Incarnation)
 	if c.Cluster.ID == "" {
 		l.wrong("cluster/id", "is empty")
 	}
@@ -61,8 +61,8 @@ func (l *loader) checkNode(c *Config) {
 	}
 }
 
-// checkStamp rejects values that would not survive a round trip through a line of meta.properties.
-func (l *loader) checkStamp(key, text string) {
+// checkProperty rejects values that would not survive a round trip through a line of meta.properties.
+func (l *loader) checkProperty(key, text string) {
 	if strings.TrimSpace(text) != text || strings.ContainsFunc(text, unicode.IsControl) {
 		l.wrong(key, "%q has surrounding spaces or control characters", text)
 	}

@@ -77,7 +77,7 @@ func (l *loader) checkFirstUser(c *Config) {
 	if (c.FirstUser.Name == "") != (c.FirstUser.PasswordFile == "") {
 		l.wrong("first_user", "needs both name and password_file")
 	}
-	l.checkStamp("first_user/name", c.FirstUser.Name)
+	l.checkProperty("first_user/name", c.FirstUser.Name)
 }
 
 func (l *loader) checkAuthSettings(c *Config) {

@@ -96,7 +96,7 @@ func (d *Dir) checkForStart() error {
 }
 
 // Open locks a data directory and checks that it belongs to id. A new directory is created and
-// stamped with id. GenerationsOf then returns the same as GenerationsAtStart.
+// assigned to id. GenerationsOf then returns the same as GenerationsAtStart.
 func Open(path string, id Identity) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o750); err != nil {
 		return nil, unusable(path, err)
@@ -134,10 +134,10 @@ func (d *Dir) chooseBackend() error {
 	if err != nil || g.Current.Backend == recorded.Current.Backend {
 		return err
 	}
-	return d.stamp()
+	return d.recordOwner()
 }
 
-// OpenExisting locks a data directory that must already belong to id. It stamps nothing, so a
+// OpenExisting locks a data directory that must already belong to id. It records no owner, so a
 // command that is given the wrong directory leaves no trace.
 func OpenExisting(path string, id Identity) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, metaFile)); errors.Is(err, fs.ErrNotExist) {
@@ -235,7 +235,7 @@ func (d *Dir) Close() error {
 // kafkaMetadataLog is a directory that every node of Apache Kafka has.
 const kafkaMetadataLog = "__cluster_metadata-0"
 
-// belongs compares the stamp with id. The error is fs.ErrNotExist if there is no stamp.
+// belongs compares the recorded owner with id. The error is fs.ErrNotExist if there is none.
 func (d *Dir) belongs(id Identity) error {
 	file := filepath.Join(d.Path, metaFile)
 	found, err := readProperties(file)
@@ -315,29 +315,29 @@ func hasLog(dir string) (bool, error) {
 		return false, nil
 	}
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return e.Name() != "lost+found" && e.Name() != ".snapshot" && !strings.Contains(e.Name(), logStampFile)
+		return e.Name() != "lost+found" && e.Name() != ".snapshot" && !strings.Contains(e.Name(), logPositionFile)
 	}), err
 }
 
-// begin stamps a directory that has no owner yet.
+// begin records the owner of a directory that has none yet.
 func (d *Dir) begin() error {
 	if err := d.whole(); err != nil {
 		return err
 	}
-	return d.stamp()
+	return d.recordOwner()
 }
 
-// stamp records the directory's owner, and keeps its replica.
-func (d *Dir) stamp() error {
+// recordOwner writes the directory's owner to meta.properties, and keeps its replica.
+func (d *Dir) recordOwner() error {
 	r, err := ReplicaOf(d.Path, d.id)
 	if err != nil {
-		return fmt.Errorf("stamp data directory: %w", err)
+		return fmt.Errorf("record the data directory's owner: %w", err)
 	}
-	return d.stampAnew(d.id, r)
+	return d.resetMeta(d.id, r)
 }
 
-// stampAnew records that the directory's only log is generation 0 of id's backend.
-func (d *Dir) stampAnew(id Identity, r Replica) error {
+// resetMeta records that the directory's only log is generation 0 of id's backend.
+func (d *Dir) resetMeta(id Identity, r Replica) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	// No later switch would remove a retired log that is no longer recorded, so the operator has to learn of it.
@@ -349,8 +349,8 @@ func (d *Dir) stampAnew(id Identity, r Replica) error {
 	return d.writeMeta(id, r, firstGeneration(id.Backend))
 }
 
-// stampWith records the owner and the replica, and keeps the generations.
-func (d *Dir) stampWith(id Identity, r Replica) error {
+// updateMeta records the owner and the replica, and keeps the generations.
+func (d *Dir) updateMeta(id Identity, r Replica) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
 	g, err := GenerationsOf(d.Path)
@@ -366,7 +366,7 @@ func (d *Dir) stampWith(id Identity, r Replica) error {
 func (d *Dir) writeMeta(id Identity, r Replica, g Generations) error {
 	logs, err := g.properties()
 	if err != nil {
-		return fmt.Errorf("stamp data directory: %w", err)
+		return fmt.Errorf("record the data directory's owner: %w", err)
 	}
 	version := metaVersion
 	if g.plain() {
@@ -375,7 +375,7 @@ func (d *Dir) writeMeta(id Identity, r Replica, g Generations) error {
 	content := fmt.Sprintf("# Whose data this is. Changing it does not change the data.\nversion=%d\ncluster.id=%s\nnode.id=%d\n%s", version, id.ClusterID, id.NodeID, logs)
 	own, err := IncarnationOf(d.Path, "")
 	if err != nil {
-		return fmt.Errorf("stamp data directory: %w", err)
+		return fmt.Errorf("record the data directory's owner: %w", err)
 	}
 	if incarnation := cmp.Or(id.Incarnation, own); incarnation != "" {
 		content += incarnationKey + "=" + incarnation + "\n"

@@ -99,7 +99,7 @@ func TestDataDirLostItsMetadata(t *testing.T) {
 	tests := []struct {
 		name  string
 		files []string
-		owned bool // the directory is stamped
+		owned bool // the directory has a recorded owner
 		want  bool // an error
 	}{
 		{"new", nil, false, false},
@@ -158,7 +158,7 @@ func TestOpenExisting(t *testing.T) {
 }
 
 // A start that changes nothing writes nothing: it must succeed on a full disk.
-func TestDataDirIsStampedOnce(t *testing.T) {
+func TestDataDirRecordsItsOwnerOnce(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	dir := t.TempDir()
 	start := func(state datadir.ReplicaState) fs.FileInfo {

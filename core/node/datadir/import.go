@@ -142,7 +142,7 @@ func (d *Dir) adopt(r Replica) error {
 	if err != nil {
 		return err
 	}
-	if err := d.stampAnew(d.id, r); err != nil {
+	if err := d.resetMeta(d.id, r); err != nil {
 		return err
 	}
 	// The numbers start again, so a later switch may need the name of a later generation.

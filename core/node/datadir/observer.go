@@ -115,7 +115,7 @@ func (d *Dir) SetNewReplica(r Replica, incarnation string) error {
 	}
 	id := d.id
 	id.Incarnation = incarnation
-	if err := d.stampWith(id, r); err != nil {
+	if err := d.updateMeta(id, r); err != nil {
 		return err
 	}
 	return d.forgetObserved()

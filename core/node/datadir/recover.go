@@ -147,7 +147,7 @@ func (r *Recovery) swap(incarnation string) (kept string, err error) {
 	id.Incarnation = incarnation
 	replica, err := ReplicaOf(r.Path, id)
 	if err == nil {
-		err = r.stampAnew(id, replica.Settled()) // even a learner: it is the only voter now
+		err = r.resetMeta(id, replica.Settled()) // even a learner: it is the only voter now
 	}
 	if err != nil {
 		return kept, err

@@ -84,7 +84,7 @@ func TestRecoveryInterrupted(t *testing.T) {
 	}{
 		{"before the old log was moved", func(string) error { return nil }},
 		{"before the new log was in place", func(log string) error { return os.Rename(log, log+".before-1") }},
-		{"before the stamp", func(log string) error {
+		{"before meta.properties is written", func(log string) error {
 			if err := os.Rename(log, log+".before-1"); err != nil {
 				return err
 			}

@@ -83,7 +83,7 @@ func (d *Dir) SetAsideLogs() (kept []string, err error) {
 	}
 	for _, dir := range dirs {
 		if used, err := hasLog(dir); err == nil && !used {
-			if err := removeLogStamp(dir); err != nil {
+			if err := removeLogPosition(dir); err != nil {
 				return kept, unusable(d.Path, err)
 			}
 			continue // it may be a mount point
@@ -99,5 +99,5 @@ func (d *Dir) SetAsideLogs() (kept []string, err error) {
 			return kept, unusable(d.Path, err)
 		}
 	}
-	return kept, d.stampAnew(d.id, r)
+	return kept, d.resetMeta(d.id, r)
 }

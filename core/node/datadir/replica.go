@@ -124,7 +124,7 @@ func (d *Dir) SetReplica(r Replica) error {
 	if !r.valid() {
 		return fmt.Errorf("invalid replica: %+v", r)
 	}
-	return d.stampWith(d.id, r)
+	return d.updateMeta(d.id, r)
 }
 
 // properties returns r as lines of metaFile, or nothing if it has no id yet.

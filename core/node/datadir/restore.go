@@ -162,7 +162,7 @@ func (r *Restore) Commit(s Switch) error {
 	}
 	id := r.id
 	id.Incarnation = s.Incarnation
-	if err := r.stampAnew(id, s.Replica); err != nil {
+	if err := r.resetMeta(id, s.Replica); err != nil {
 		return err
 	}
 	r.current = chain.Generation{Backend: id.Backend}

@@ -27,8 +27,8 @@ const (
 // Login is a credential that has been checked. It holds no secret, and may be kept in a session.
 type Login struct {
 	auth.Identity
-	Proof Proof
-	Stamp auth.Stamp // taken when the password was checked; zero for other proofs
+	Proof       Proof
+	Fingerprint auth.Fingerprint // taken when the password was checked; zero for other proofs
 }
 
 // Person is the sender of a request to the console.
@@ -159,7 +159,7 @@ func (g *Gate) check(r *http.Request, users *Users, user, secret string) (login 
 		login.Proof = Token
 		login.Identity, err = users.Authenticator.CheckToken(ctx, secret)
 	case user != "" && ways.Password:
-		login.Proof, login.Stamp = Password, g.credentials.Stamp(user) // before the check, so that a concurrent change ends the login
+		login.Proof, login.Fingerprint = Password, g.credentials.Fingerprint(user) // before the check, so that a concurrent change ends the login
 		login.Identity, err = users.Authenticator.CheckPassword(ctx, user, secret)
 	default:
 		err = errors.New("the console does not take this kind of credential")
@@ -199,7 +199,7 @@ func (g *Gate) Admit(r *http.Request, login Login) (Person, error) {
 		return Person{}, ErrStarting
 	}
 	expired := !login.Expires.IsZero() && !time.Now().Before(login.Expires)
-	if expired || login.Proof == Password && login.Stamp != g.credentials.Stamp(login.User) {
+	if expired || login.Proof == Password && login.Fingerprint != g.credentials.Fingerprint(login.User) {
 		return Person{}, ErrNoLogin
 	}
 	from := g.guard.cfg.originOf(r)

@@ -98,7 +98,7 @@ func TestGateGrantsOnlyWhatAKafkaListenerWould(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			gate, _ := newGate(t, tc.authenticate, tc.kafka...)
-			login := Login{Identity: auth.Identity{User: "alice"}, Proof: tc.proof, Stamp: gate.credentials.Stamp("alice")}
+			login := Login{Identity: auth.Identity{User: "alice"}, Proof: tc.proof, Fingerprint: gate.credentials.Fingerprint("alice")}
 			p, err := gate.Admit(arrivingAt(tc.at, tc.cert), login)
 			if p.Principal != tc.want || errors.Is(err, ErrNoLogin) != (tc.want == refused) {
 				t.Errorf("got %q, %v; want %q", p.Principal, err, tc.want)

@@ -28,8 +28,8 @@ var ErrUnreachable = errors.New("unreachable")
 type Identity struct {
 	Principal string // such as "User:alice"
 	Host      string // the IP address that the person connects from
-	// Stamp is set after a login with a password. A broker that knows another one refuses the person's connections.
-	Stamp auth.Stamp
+	// Fingerprint is set after a login with a password. A broker that knows another one refuses the person's connections.
+	Fingerprint auth.Fingerprint
 }
 
 // Config connects a Dialer to its broker. Every field is required.
@@ -66,7 +66,7 @@ func (d *Dialer) Client(id Identity, opts ...kgo.Opt) (*kgo.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the host of %s: %w", id.Principal, err)
 	}
-	person := server.Person{Principal: id.Principal, Host: address, Stamp: id.Stamp}
+	person := server.Person{Principal: id.Principal, Host: address, Fingerprint: id.Fingerprint}
 	host, port := server.DelegatedEndpoint(d.cfg.BrokerID)
 	return kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(net.JoinHostPort(host, strconv.Itoa(int(port)))),

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/core/kafka/server"
 )
 
-var alice = server.Person{Principal: "User:alice", Host: netip.MustParseAddr("127.0.0.7"), Stamp: auth.Stamp{User: "alice"}}
+var alice = server.Person{Principal: "User:alice", Host: netip.MustParseAddr("127.0.0.7"), Fingerprint: auth.Fingerprint{User: "alice"}}
 
 func (c *cluster) open(broker int32) (net.Conn, error) {
 	host, port := server.DelegatedEndpoint(broker)
@@ -38,7 +38,7 @@ func TestAClientActsAsItsPerson(t *testing.T) {
 		_, err := c.Client(Identity{Principal: alice.Principal, Host: "a name"})
 		c.want("a host that is no address is refused", err != nil, true)
 		c.become(down) // its own broker needs no network
-		client, err := c.Client(Identity{alice.Principal, alice.Host.String(), alice.Stamp})
+		client, err := c.Client(Identity{alice.Principal, alice.Host.String(), alice.Fingerprint})
 		c.must(err)
 		defer client.Close()
 		_, err = client.SeedBrokers()[0].Request(c.t.Context(), kmsg.NewPtrApiVersionsRequest())

@@ -32,7 +32,7 @@ const (
 )
 
 // Backends finds the peers that this node's plugins cannot reach. The contract does not report connections, so it goes
-// by when a leader last heard from each peer. While there is doubt, it also dials the peer's port. It works only when asked.
+// by when a leader last heard from each peer. While a link is suspect, it also dials the peer's port. It works only when asked.
 type Backends struct {
 	Log    Log
 	Topics Topics
@@ -115,20 +115,20 @@ func (b *Backends) examine(ctx context.Context, p process) causes.Backend {
 	if !out.Runs() {
 		return out
 	}
-	var doubts []causes.Link
-	doubts, out.Leaderless = b.doubts(ctx, p)
+	var suspects []causes.Link
+	suspects, out.Leaderless = b.suspects(ctx, p)
 	var probes sync.WaitGroup
-	for n := range doubts {
-		probes.Go(func() { b.probe(ctx, &doubts[n]) })
+	for n := range suspects {
+		probes.Go(func() { b.probe(ctx, &suspects[n]) })
 	}
 	probes.Wait()
-	out.Links = slices.DeleteFunc(doubts, func(l causes.Link) bool { return l.State == causes.Up })
+	out.Links = slices.DeleteFunc(suspects, func(l causes.Link) bool { return l.State == causes.Up })
 	return out
 }
 
-// doubts returns the links that are worth a probe, each in the state that holds if the probe succeeds. A group about which
+// suspects returns the links that are worth a probe, each in the state that holds if the probe succeeds. A group about which
 // the plugin does not answer in time is left out; the supervisor reports a plugin that hangs.
-func (b *Backends) doubts(ctx context.Context, p process) (doubts []causes.Link, leaderless bool) {
+func (b *Backends) suspects(ctx context.Context, p process) (suspects []causes.Link, leaderless bool) {
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
 	links, heard := map[int32]causes.Link{}, map[int32]bool{b.Topics.Broker: true}
@@ -169,10 +169,10 @@ func (b *Backends) doubts(ctx context.Context, p process) (doubts []causes.Link,
 	}
 	for _, peer := range slices.Sorted(maps.Keys(links)) {
 		if !heard[peer] {
-			doubts = append(doubts, links[peer])
+			suspects = append(suspects, links[peer])
 		}
 	}
-	return doubts, leaderless
+	return suspects, leaderless
 }
 
 // lastContacts returns how long ago a leader heard from each replica, as far as that tells anything about the link.

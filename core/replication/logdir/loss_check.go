@@ -33,10 +33,10 @@ func (r *LossRisks) beginCheck(img *metadata.Image, assigned map[PartitionID]Ass
 		self = &metadata.Broker{}
 	}
 	// A node gets a higher replica id when its metadata log turns out to be missing, damaged or outdated.
-	rolledBack := c.last.epoch < self.Stamp || c.last.epoch > 0 && c.last.replica < self.Replica
+	rolledBack := c.last.epoch < self.DiskEpoch || c.last.epoch > 0 && c.last.replica < self.Replica
 	if rolledBack && len(assigned) > 0 {
 		log.Warn("the data directory is empty or an older copy; its replicas must catch up before they lead",
-			"data_dir", r.cfg.DataDir, "stamp", c.last.epoch, "expected_stamp", self.Stamp)
+			"data_dir", r.cfg.DataDir, "stamp", c.last.epoch, "expected_stamp", self.DiskEpoch)
 	}
 	for key, was := range c.last.logs {
 		r.NoteDispute(key, was.disputed)
@@ -48,7 +48,7 @@ func (r *LossRisks) beginCheck(img *metadata.Image, assigned map[PartitionID]Ass
 		}
 	}
 	r.saving.Lock()
-	r.header = diskState{epoch: max(c.last.epoch, self.Stamp), replica: self.Replica}
+	r.header = diskState{epoch: max(c.last.epoch, self.DiskEpoch), replica: self.Replica}
 	r.saving.Unlock()
 	r.stored.Store(img.FeatureLevel >= metadata.DiskSafetyLevel)
 	return c, r.Save()
@@ -79,7 +79,7 @@ func (c *lossCheck) read() (err error) {
 	return nil
 }
 
-func (c *lossCheck) riskOf(key PartitionID, a Assignment) election.Doubt {
+func (c *lossCheck) riskOf(key PartitionID, a Assignment) election.LossRisk {
 	was, missing := c.last.logs[key], c.missing(a.Topic, key.Partition)
 	switch {
 	case missing && was.end > 0:

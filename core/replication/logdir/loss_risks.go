@@ -25,29 +25,29 @@ type LossRisks struct {
 	header diskState  // without logs
 
 	mu       sync.Mutex
-	open     map[PartitionID]election.Doubt
+	open     map[PartitionID]election.LossRisk
 	disputed map[PartitionID]bool // see NoteDispute
 }
 
 func newLossRisks(cfg *Config, logs iter.Seq[OpenLog]) *LossRisks {
-	return &LossRisks{cfg: cfg, logs: logs, stale: make(chan struct{}, 1), open: map[PartitionID]election.Doubt{}, disputed: map[PartitionID]bool{}}
+	return &LossRisks{cfg: cfg, logs: logs, stale: make(chan struct{}, 1), open: map[PartitionID]election.LossRisk{}, disputed: map[PartitionID]bool{}}
 }
 
 // Of returns a replica's risk of having lost records.
-func (r *LossRisks) Of(id PartitionID) election.Doubt {
+func (r *LossRisks) Of(id PartitionID) election.LossRisk {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.open[id]
 }
 
 // Raise records a risk durably. Call it before removing records that may be committed.
-func (r *LossRisks) Raise(id PartitionID, risk election.Doubt) error {
+func (r *LossRisks) Raise(id PartitionID, risk election.LossRisk) error {
 	r.note(id, risk)
 	return r.Save()
 }
 
 // note is like Raise, but leaves saving to the caller.
-func (r *LossRisks) note(id PartitionID, risk election.Doubt) {
+func (r *LossRisks) note(id PartitionID, risk election.LossRisk) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if risk > r.open[id] {
@@ -105,7 +105,7 @@ func (r *LossRisks) Update(img *metadata.Image, touched iter.Seq[Status]) {
 		delete(r.open, s.ID)
 	}
 	if had > 0 && len(r.open) == 0 {
-		r.open = map[PartitionID]election.Doubt{} // a map does not shrink, and a crash puts every replica at risk
+		r.open = map[PartitionID]election.LossRisk{} // a map does not shrink, and a crash puts every replica at risk
 	}
 }
 

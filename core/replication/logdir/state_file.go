@@ -28,7 +28,7 @@ type diskState struct {
 }
 
 type logState struct {
-	risk     election.Doubt
+	risk     election.LossRisk
 	end      int64 // 0 unless stopped
 	disputed bool
 }

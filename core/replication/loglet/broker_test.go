@@ -241,12 +241,12 @@ func (b *broker) told() (r logletstate.Report) {
 	return r
 }
 
-// standing is like told. It returns zero if there was no report.
-func (b *broker) standing() logletstate.Standing {
-	if s := b.told().Standing; s != nil {
+// state is like told. It returns zero if there was no report.
+func (b *broker) state() logletstate.State {
+	if s := b.told().State; s != nil {
 		return *s
 	}
-	return logletstate.Standing{}
+	return logletstate.State{}
 }
 
 // reported returns and forgets the last report to the leader.

@@ -183,8 +183,8 @@ func TestStoppedMemberOnlyOffersItsPartitions(t *testing.T) {
 			b.took("process")
 			b.locked(func() { b.stable = index })
 			b.pass(2 * b.cfg.MaxLagTime)
-			s := b.standing()
-			equal(t, "standing", []any{s.Leads, s.Abandoned, s.Unread, s.Ending, len(s.Copies)}, []any{false, false, false, "", 2})
+			s := b.state()
+			equal(t, "state", []any{s.Leads, s.Abandoned, s.Unread, s.Ending, len(s.Copies)}, []any{false, false, false, "", 2})
 			b.want("peers")
 			b.want("snapshots")
 			b.want("process")
@@ -206,7 +206,7 @@ func TestMemberThatStopsEarlySearchesItsLog(t *testing.T) {
 		b.cfg.Findings.Add(checksum.Stop{Lineage: 1, Group: theLoglet})
 		b.start()
 		b.pass(4 * interval)
-		s := b.standing()
+		s := b.state()
 		equal(t, "unread, and the end", []any{s.Unread, s.Copies[0].End}, []any{false, len("acknowledged")})
 		b.took("disk")
 		b.dissolve(true)
@@ -222,7 +222,7 @@ func TestLeaderObeysAnotherMembersStop(t *testing.T) {
 		b.want("slot 1", "sync 0")
 		b.pass(3 * interval)
 		equal(t, "view", b.view(1), View{Terms: 1, Leader: metadata.NoLeader})
-		if s := b.standing(); s.Leads || s.Loglet != theLoglet {
+		if s := b.state(); s.Leads || s.Loglet != theLoglet {
 			t.Errorf("the controller was told %+v, want that there is no leader", s)
 		}
 		b.want("leadership")

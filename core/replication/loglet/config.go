@@ -74,5 +74,5 @@ func (c Config) silentAfter() time.Duration { return 4 * c.ReportInterval }
 // behindAfter is how far a member may be behind and count as in sync.
 func (c Config) behindAfter() time.Duration { return min(20*c.ReportInterval, c.MaxLagTime) }
 
-// stalledAfter is how long a leader may fail to commit, without a known cause, before it gives way.
+// stalledAfter is how long a leader may fail to commit, without a known cause, before it steps down.
 func (c Config) stalledAfter() time.Duration { return min(10*c.ReportInterval, c.MaxLagTime) }

@@ -1,7 +1,7 @@
 // Package loglet replicates partitions through a consensus backend.
 //
 // A loglet is one group of one backend with fixed members. It carries all partitions that have the same backend,
-// replicas and preferred leader. Its leader appends to the partition's log and proposes the stamped batches; every
+// replicas and preferred leader. Its leader appends to the partition's log and proposes the appended batches; every
 // member applies the committed entries to its own logs. A loglet never changes members and never sends a snapshot.
 // For anything of that kind its partitions leave, use in-sync replicas, and join again. DESIGN.md has the details.
 //

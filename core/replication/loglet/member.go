@@ -22,7 +22,7 @@ type member struct {
 	*shared
 	id  consensus.GroupID
 	log *slog.Logger
-	// former reports that the broker has a new replica id, and so no seat. See runFormer.
+	// former reports that the broker has a new replica id, and so cannot vote. See runFormer.
 	former bool
 
 	// Safe for concurrent use.
@@ -157,7 +157,7 @@ func (m *member) run(ctx context.Context) {
 
 // rolledBack reports whether the group may have forgotten votes and entries. It must then stay closed.
 func (m *member) rolledBack() bool {
-	return slices.ContainsFunc(byNumber(m.machine.slots), func(s *slot) bool { return s.Partition.Copy().Doubt == election.RolledBack })
+	return slices.ContainsFunc(byNumber(m.machine.slots), func(s *slot) bool { return s.Partition.Copy().LossRisk == election.RolledBack })
 }
 
 func (m *member) leadership() (consensus.Leadership, <-chan struct{}) {

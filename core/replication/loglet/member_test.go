@@ -42,13 +42,13 @@ func TestNewTermCutsWhatTheLeaderHasNotCommitted(t *testing.T) {
 		b.produce(1, "c") // before the controller has recorded the term
 		b.pass(interval)
 		b.want("slot 1", "commit ab", "cut 2", "cut 2", "commit c")
-		equal(b, "standing", b.standing(), logletstate.Standing{
+		equal(b, "state", b.state(), logletstate.State{
 			Loglet: theLoglet, Terms: 3, Leads: true, InSync: []int32{2, 1, 3}, Epochs: map[int32]int64{1: 1, 2: 2, 3: 3},
 		})
 
 		b.change(func(l *metadata.Loglet) { l.Terms = 3 })
 		b.pass(interval)
-		equal(b, "standing once the image has it", b.standing(), logletstate.Standing{})
+		equal(b, "state once the image has it", b.state(), logletstate.State{})
 	})
 }
 
@@ -82,7 +82,7 @@ func TestUnrecordedTermsAreBounded(t *testing.T) {
 		b.elect(1)
 		equal(b, "view beyond it", b.view(1), View{Terms: metadata.MaxUnrecordedTerms + 2, Leader: metadata.NoLeader})
 		b.pass(3 * interval)
-		b.change(func(l *metadata.Loglet) { l.Terms = b.standing().Terms })
+		b.change(func(l *metadata.Loglet) { l.Terms = b.state().Terms })
 		equal(b, "leader once the terms are recorded", b.view(1).Leader, 1)
 	})
 }
@@ -160,13 +160,13 @@ func TestMemberContinuesWithoutAnIncompletePartition(t *testing.T) {
 		b.want("snapshots")
 		equal(b, "lacks", b.reported().Lacks, "[0 1]")
 		equal(b, "leaders", []int32{b.view(1).Leader, b.view(2).Leader}, []int32{metadata.NoLeader, 2})
-		equal(b, "standing", b.standing(), logletstate.Standing{})
+		equal(b, "state", b.state(), logletstate.State{})
 	})
 }
 
 func TestOlderCopyOfADiskDoesNotVote(t *testing.T) {
 	onBroker(t, func(b *broker) {
-		b.partitions[2].log.Doubt = election.RolledBack
+		b.partitions[2].log.LossRisk = election.RolledBack
 		b.change(func(l *metadata.Loglet) { l.Leader = 2 })
 		b.start()
 		b.pass(interval)

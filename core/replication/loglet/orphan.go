@@ -39,7 +39,7 @@ func (m *member) reviewSpell(now time.Time) *spell {
 }
 
 // describeOrphan adds what an unclean election needs to s.
-func (m *member) describeOrphan(s *logletstate.Standing, now time.Time) {
+func (m *member) describeOrphan(s *logletstate.State, now time.Time) {
 	s.Unread = m.view.Leader == metadata.NoLeader && !m.spell.searched.Load() // first, because the search extends the copies
 	s.Records, s.Abandoned = m.machine.records(), now.Sub(m.spell.began) > m.cfg.MaxLagTime
 	for _, slot := range byNumber(m.machine.slots) {
@@ -142,7 +142,7 @@ func salvageInto(slots []Change, open Salvager, g consensus.GroupID) error {
 	return errors.Join(err, misfit)
 }
 
-// runFormer replaces run for a broker that has lost its seat, but perhaps not its partitions. It touches neither them
+// runFormer replaces run for a broker that has lost its replica of the loglet, but perhaps not its partitions. It touches neither them
 // nor the backend, and only offers them to an unclean election.
 func (m *member) runFormer(ctx context.Context) {
 	partitions := map[uint32]Partition{}
@@ -157,12 +157,12 @@ func (m *member) runFormer(ctx context.Context) {
 		if l.Leader != metadata.NoLeader {
 			continue
 		}
-		s := logletstate.Standing{Loglet: m.id}
+		s := logletstate.State{Loglet: m.id}
 		for _, number := range slices.Sorted(maps.Keys(partitions)) {
 			s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: number, Copy: partitions[number].Copy()})
 		}
 		limited, cancel := context.WithTimeout(ctx, m.cfg.silentAfter())
-		if err := m.report(limited, logletstate.Report{Standing: &s}); err != nil {
+		if err := m.report(limited, logletstate.Report{State: &s}); err != nil {
 			m.log.Debug("cannot report a loglet to the controller", "error", err)
 		}
 		cancel()

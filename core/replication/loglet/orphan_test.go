@@ -25,20 +25,20 @@ func TestOrphanReportsItsCopies(t *testing.T) {
 		b.commit(appendOf(1, "ab"))
 		b.orphan()
 		b.pass(interval)
-		equal(b, "during an ordinary election", b.standing(), logletstate.Standing{})
+		equal(b, "during an ordinary election", b.state(), logletstate.State{})
 		b.pass(interval)
-		equal(b, "unread at first", b.standing().Unread, true)
+		equal(b, "unread at first", b.state().Unread, true)
 		b.pass(b.cfg.MaxLagTime - 2*interval)
-		equal(b, "standing", b.standing(), logletstate.Standing{
+		equal(b, "state", b.state(), logletstate.State{
 			Loglet: theLoglet, Terms: 1, Records: 2, Copies: []logletstate.SlotCopy{{Slot: 1, Copy: election.Copy{End: 2, HighWatermark: 2}}, {Slot: 2}},
 		})
 		b.pass(interval)
-		equal(b, "abandoned", b.standing().Abandoned, true)
+		equal(b, "abandoned", b.state().Abandoned, true)
 		b.want("process") // there was nothing to read
 
 		b.elect(3)
 		b.pass(4 * interval)
-		equal(b, "with a leader", b.standing(), logletstate.Standing{})
+		equal(b, "with a leader", b.state(), logletstate.State{})
 	})
 }
 
@@ -50,7 +50,7 @@ func TestOrphanAppendsWhatItHasNotApplied(t *testing.T) {
 		b.want("process", "stop", "read", "launch")
 		b.want("slot 1", "salvage abc", "sync 3")
 		b.wantLogged("unclean election", 0)
-		s := b.standing()
+		s := b.state()
 		equal(b, "unread", s.Unread, false)
 		equal(b, "copy", s.Copies[0].Copy, election.Copy{End: 3})
 	})
@@ -97,7 +97,7 @@ func TestUncleanElectionKeepsALogWithRecordsOfItsOwn(t *testing.T) {
 				b.fail(tt.operation, tt.err)
 				b.orphan(appendOf(1, "a"), appendOf(2, "b"))
 				b.pass(12 * interval)
-				s := b.standing()
+				s := b.state()
 				equal(b, "unread", s.Unread, false)
 				equal(b, "copied", s.Copies[1].End, tt.copied)
 				if errors.Is(tt.err, errBroken) {
@@ -116,7 +116,7 @@ func TestLeaderThatLacksAPartitionReportsItsCopies(t *testing.T) {
 		failCommit(b, ErrIncomplete)
 		b.change(func(l *metadata.Loglet) { l.Leader = metadata.NoLeader })
 		b.pass(2 * interval)
-		if s := b.standing(); !s.Leads || s.Unread || len(s.Copies) != 2 || s.Ending == "" {
+		if s := b.state(); !s.Leads || s.Unread || len(s.Copies) != 2 || s.Ending == "" {
 			b.Errorf("got %+v, want a leader with two copies that ends the loglet", s)
 		}
 	})
@@ -128,10 +128,10 @@ func TestFormerMemberOnlyReportsItsCopies(t *testing.T) {
 		b.startUnder(2)
 		b.release(1, false)
 		b.pass(interval)
-		equal(b, "with a leader", b.standing(), logletstate.Standing{})
+		equal(b, "with a leader", b.state(), logletstate.State{})
 		b.orphan()
 		b.pass(interval)
-		equal(b, "standing", b.standing(), logletstate.Standing{Loglet: theLoglet, Copies: []logletstate.SlotCopy{{Slot: 2, Copy: election.Copy{End: 5}}}})
+		equal(b, "state", b.state(), logletstate.State{Loglet: theLoglet, Copies: []logletstate.SlotCopy{{Slot: 2, Copy: election.Copy{End: 5}}}})
 		equal(b, "backends", len(b.set.Backends()), 0)
 		equal(b, "status", b.set.Status(), "[]")
 	})
@@ -162,7 +162,7 @@ func TestOrphanKeepsALogWithRecordsThatItCouldNotApply(t *testing.T) {
 				b.commit(appendOf(1, "a"), appendOf(2, "b"))
 				b.orphan()
 				b.pass(12 * interval)
-				equal(b, "the end of the other partition", b.standing().Copies[1].End, 1)
+				equal(b, "the end of the other partition", b.state().Copies[1].End, 1)
 				b.dissolve(true)
 				b.want("disk", "set aside")
 			})

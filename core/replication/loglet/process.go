@@ -78,7 +78,7 @@ func (p *process) run(ctx context.Context) {
 		if time.Since(launched) > maxRelaunchPause {
 			pause = minRelaunchPause
 		}
-		if _, ok := errors.AsType[abdication](err); ok { // its log may be the longest, so it would win again
+		if _, ok := errors.AsType[stepDownError](err); ok { // its log may be the longest, so it would win again
 			pause = max(pause, p.cfg.silentAfter())
 		}
 		p.log.Error("the consensus backend for topics has failed", "error", err, "retry_in", pause)
@@ -164,16 +164,16 @@ func (p *process) restart(why error) {
 	}
 }
 
-// An abdication is why a backend was stopped to end its leaderships.
-type abdication struct{ error }
+// A stepDownError is why a backend was stopped to end its leaderships.
+type stepDownError struct{ error }
 
-// abdicate is like restart, for a backend that may be unable to stop in good order. It stays down while the other members
+// forceStepDown is like restart, for a backend that may be unable to stop in good order. It stays down while the other members
 // elect a leader.
-func (p *process) abdicate(backend Backend, why error) {
+func (p *process) forceStepDown(backend Backend, why error) {
 	if b, ok := backend.(interface{ Restart(why error) }); ok {
 		b.Restart(why)
 	}
-	p.restart(abdication{why})
+	p.restart(stepDownError{why})
 }
 
 // keepTidy destroys the groups of loglets that are gone, including those that went while the broker was down.

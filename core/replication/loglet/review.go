@@ -63,7 +63,7 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 	case due:
 		m.reportProgress(progress)
 		if orphaned {
-			s := logletstate.Standing{Loglet: m.id, Terms: m.machine.terms}
+			s := logletstate.State{Loglet: m.id, Terms: m.machine.terms}
 			m.describeOrphan(&s, now)
 			m.tellController(s)
 		}
@@ -137,7 +137,7 @@ func (m *member) reviewAsLeader(own Progress, backlog backlog, orphaned bool, no
 	m.term.pipeline.block(unsavedBytes/2 > m.cfg.MaxLagBytes)
 
 	l := m.loglet
-	s := logletstate.Standing{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync}
+	s := logletstate.State{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync}
 	s.Epochs = m.roster.epochs() // first: a member may restart in between
 	s.Sealed = m.sealed(now)
 	if orphaned {
@@ -174,10 +174,10 @@ func (m *member) sealed(now time.Time) (sealed []logletstate.Sealed) {
 	return sealed
 }
 
-func (m *member) tellController(s logletstate.Standing) {
+func (m *member) tellController(s logletstate.State) {
 	spell := m.spell
 	m.outbox.toController.post(func(ctx context.Context) {
-		if err := m.report(ctx, logletstate.Report{Standing: &s}); err != nil {
+		if err := m.report(ctx, logletstate.Report{State: &s}); err != nil {
 			m.log.Debug("cannot report a loglet to the controller", "error", err)
 		} else if spell != nil {
 			spell.heard.Store(true)

@@ -14,15 +14,15 @@ func TestSilentMemberFallsOutOfSyncAndEndsTheLoglet(t *testing.T) {
 	ledBy(t, 1, func(b *broker) {
 		b.followers = []int32{2}
 		b.pass(4 * interval)
-		equal(b, "standing", b.standing(), logletstate.Standing{})
+		equal(b, "state", b.state(), logletstate.State{})
 		b.pass(interval)
-		equal(b, "in sync", b.standing().InSync, "[2 1]")
+		equal(b, "in sync", b.state().InSync, "[2 1]")
 		equal(b, "lag", b.set.Status()[0].Members[2], Lag{Broker: 3, Bytes: -1, Time: 5 * interval, Silent: 5 * interval})
 		b.change(func(l *metadata.Loglet) { l.InSync = []int32{2, 1} })
 		b.pass(b.cfg.MaxLagTime - 5*interval)
-		equal(b, "standing", b.standing(), logletstate.Standing{})
+		equal(b, "state", b.state(), logletstate.State{})
 		b.pass(interval)
-		contains(b, b.standing().Ending, "broker 3 has been silent")
+		contains(b, b.state().Ending, "broker 3 has been silent")
 	})
 }
 
@@ -35,7 +35,7 @@ func TestBackendLogStaysBoundedWithoutAController(t *testing.T) {
 		for n := 1; n <= 3; n++ {
 			b.produce(1, strings.Repeat("x", 1000-checkpointed))
 			b.pass(interval)
-			equal(b, "ending", b.standing().Ending == "broker 3 is more than 1000 bytes behind", n > 1)
+			equal(b, "ending", b.state().Ending == "broker 3 is more than 1000 bytes behind", n > 1)
 			equal(b, "producers wait", b.view(1).Pipeline.Full() != nil, n > 2)
 		}
 		is(b, b.hear(b.level(3)), nil)
@@ -142,10 +142,10 @@ func TestLeaderStaysIfItCannotReturnTheLoglet(t *testing.T) {
 			b.fail("transfer", err)
 			returning(b)
 			for range attempts - 1 {
-				equal(b, "stays", b.standing().Stays, false)
+				equal(b, "stays", b.state().Stays, false)
 				b.pass(interval)
 			}
-			equal(b, "stays", b.standing().Stays, true)
+			equal(b, "stays", b.state().Stays, true)
 			equal(b, "attempts", len(b.took("leadership")), attempts)
 			b.want("process")
 		})
@@ -177,9 +177,9 @@ func TestBackendWithoutTransfersIsRestartedOnlyIfItBlocks(t *testing.T) {
 func TestAppendsCauseNoReports(t *testing.T) {
 	ledBy(t, 2, func(b *broker) {
 		b.elect(1)
-		equal(b, "leads", b.standing().Leads, true)
+		equal(b, "leads", b.state().Leads, true)
 		b.produce(1, "a")
-		equal(b, "standing", b.standing(), logletstate.Standing{})
+		equal(b, "state", b.state(), logletstate.State{})
 	})
 }
 

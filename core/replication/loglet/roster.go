@@ -60,7 +60,7 @@ func (r *roster) see(img *metadata.Image, l *metadata.Loglet) {
 	}
 }
 
-// epochs returns Standing.Epochs.
+// epochs returns State.Epochs.
 func (r *roster) epochs() map[int32]int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()

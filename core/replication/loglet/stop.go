@@ -55,7 +55,7 @@ func (m *member) reviewStopped(due bool, now time.Time) {
 		m.secure()
 	}
 	if due {
-		s := logletstate.Standing{Loglet: m.id, Terms: m.machine.terms}
+		s := logletstate.State{Loglet: m.id, Terms: m.machine.terms}
 		m.describeOrphan(&s, now)
 		s.Unread, s.Abandoned = !secured, false // not even unclean.leader.election.enable may choose a history
 		m.tellController(s)

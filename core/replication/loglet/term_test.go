@@ -70,21 +70,21 @@ func TestPartitionLeavesWithTheHoldersOfItsSeal(t *testing.T) {
 		b.produce(1, "a")
 		b.beginLeaving(1)
 		b.pass(interval)
-		equal(b, "before the seal", b.standing().Sealed, "[]")
+		equal(b, "before the seal", b.state().Sealed, "[]")
 		b.followers = nil
 		b.fail("propose", nil)
 		b.pass(interval)
 		b.want("slot 1", "commit a", "sync 1")
 		equal(b, "view", b.view(1), View{Terms: 1, Leader: 1})
-		equal(b, "with one holder", b.standing().Sealed, "[]")
+		equal(b, "with one holder", b.state().Sealed, "[]")
 		is(b, b.hear(b.level(3)), nil)
-		equal(b, "with a majority", b.standing().Sealed, []logletstate.Sealed{{Topic: theTopic, Slot: 1, Holders: []int32{1, 3}}})
+		equal(b, "with a majority", b.state().Sealed, []logletstate.Sealed{{Topic: theTopic, Slot: 1, Holders: []int32{1, 3}}})
 
 		b.release(1, false)
 		b.beginLeaving(2)
 		is(b, b.hear(b.level(2)), nil)
 		is(b, b.hear(b.level(3)), nil)
-		equal(b, "the next one", b.standing().Sealed, []logletstate.Sealed{{Topic: theTopic, Partition: 1, Slot: 2, Holders: []int32{2, 1, 3}}})
+		equal(b, "the next one", b.state().Sealed, []logletstate.Sealed{{Topic: theTopic, Partition: 1, Slot: 2, Holders: []int32{2, 1, 3}}})
 	})
 }
 
@@ -93,9 +93,9 @@ func TestSealWaitsBrieflyForTheLastMember(t *testing.T) {
 		b.followers = []int32{2}
 		b.beginLeaving(1)
 		b.pass(interval - time.Millisecond)
-		equal(b, "sealed early", len(b.standing().Sealed), 0)
+		equal(b, "sealed early", len(b.state().Sealed), 0)
 		b.pass(time.Millisecond)
-		equal(b, "sealed", len(b.standing().Sealed), 1)
+		equal(b, "sealed", len(b.state().Sealed), 1)
 	})
 }
 

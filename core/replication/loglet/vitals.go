@@ -20,7 +20,7 @@ type Vitals interface {
 	Watch(name string, age func() time.Duration) (stop func())
 }
 
-// UseVitals makes this broker's leaders give way when it is ill. Call it before the first image.
+// UseVitals makes this broker's leaders step down when it is ill. Call it before the first image.
 func (s *Set) UseVitals(v Vitals) { s.vitals = v }
 
 // unwatched is the Vitals of a broker that is always well.

@@ -26,13 +26,13 @@ type warden struct {
 	log    *slog.Logger
 
 	unready  time.Time // since when the member has led without having committed the term's first entry
-	attempts int       // to give way, since the last quiet spell
+	attempts int       // to step down, since the last quiet spell
 	failures int       // of those, in a row
 	tried    time.Time // when the last one ended
 }
 
-// A plight is what a warden knows about its leader at one instant.
-type plight struct {
+// A stepDownInput is what a warden knows about its leader at one instant.
+type stepDownInput struct {
 	stalled   time.Duration // since anything that is pending was committed
 	slowSync  time.Duration // see roster.slowSync
 	unfit     error         // the verdict on this broker, or nil
@@ -59,27 +59,27 @@ func (w *warden) run(ctx context.Context) {
 		if now.Sub(w.tried) > 2*w.cfg.MaxLagTime {
 			w.attempts, w.failures = 0, 0
 		}
-		p := w.observe(ctx, *backend, now)
-		if why, _ := w.decide(p); why != nil && now.Sub(w.tried) >= w.cfg.ReportInterval<<min(w.attempts, maxDoublings) {
-			w.giveWay(ctx, *backend, p)
+		in := w.observe(ctx, *backend, now)
+		if why, _ := w.decide(in); why != nil && now.Sub(w.tried) >= w.cfg.ReportInterval<<min(w.attempts, maxDoublings) {
+			w.stepDown(ctx, *backend, in)
 		}
 	}
 }
 
-// observe returns the zero plight unless the member leads.
-func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (p plight) {
+// observe returns the zero stepDownInput unless the member leads.
+func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (in stepDownInput) {
 	lead, _ := backend.LeaderFor(w.member.id)
 	named := lead.Leader == w.cfg.ReplicaID
-	p.stalled = since(&w.unready, named && lead.Role != consensus.LeaderReady, now)
+	in.stalled = since(&w.unready, named && lead.Role != consensus.LeaderReady, now)
 	if !named {
-		return p
+		return in
 	}
 	if pipeline := w.member.pipeline.Load(); pipeline != nil && pipeline.term == lead.Term {
-		p.stalled = max(p.stalled, pipeline.stalled(now))
+		in.stalled = max(in.stalled, pipeline.stalled(now))
 	}
 	img, l := w.member.inbox.newest()
 	if _, stopped := w.cfg.Findings.Current().Stop(img.Lineage, l.ID); stopped { // no other leader would do better
-		return plight{}
+		return stepDownInput{}
 	}
 	reached, electors := 0, 0
 	for _, id := range l.Brokers() {
@@ -90,45 +90,45 @@ func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (p
 			electors++
 		}
 	}
-	p.needed = electors < metadata.Majority(len(l.Members))
-	p.cutOff = reached < metadata.Majority(len(l.Members))
-	p.slowSync = w.member.roster.slowSync(w.member.feed.process.syncs.slowest())
-	p.successor = w.member.roster.successor(func(id int32) bool { return well(img, id) || !up(img, id) && w.vitals.Outdoes(id) })
-	p.unfit = w.vitals.Check(ctx)
-	return p
+	in.needed = electors < metadata.Majority(len(l.Members))
+	in.cutOff = reached < metadata.Majority(len(l.Members))
+	in.slowSync = w.member.roster.slowSync(w.member.feed.process.syncs.slowest())
+	in.successor = w.member.roster.successor(func(id int32) bool { return well(img, id) || !up(img, id) && w.vitals.Outdoes(id) })
+	in.unfit = w.vitals.Check(ctx)
+	return in
 }
 
-// decide returns why the leader has to give way, or nil. blocked reports that the loglet takes no writes meanwhile.
+// decide returns why the leader has to step down, or nil. blocked reports that the loglet takes no writes meanwhile.
 //
 // A stall that nothing explains may be the followers' fault, or everyone's. It is borne for longer, in proportion to the
 // members' syncs, and for twice as long after each attempt.
-func (w *warden) decide(p plight) (why error, blocked bool) {
-	patience := max(w.cfg.stalledAfter(), slowCommit*p.slowSync) << min(w.attempts, maxDoublings)
-	halted := p.stalled > 2*w.cfg.ReportInterval
+func (w *warden) decide(in stepDownInput) (why error, blocked bool) {
+	patience := max(w.cfg.stalledAfter(), slowCommit*in.slowSync) << min(w.attempts, maxDoublings)
+	halted := in.stalled > 2*w.cfg.ReportInterval
 	switch {
-	case p.successor == consensus.NoLeader:
+	case in.successor == consensus.NoLeader:
 		return nil, false
-	case p.unfit != nil:
-		return p.unfit, halted
-	case halted && p.cutOff:
+	case in.unfit != nil:
+		return in.unfit, halted
+	case halted && in.cutOff:
 		return errors.New("proposals are not committed, and most members cannot be reached"), true
-	case p.stalled > patience:
+	case in.stalled > patience:
 		return errors.New("proposals are not committed"), true
 	}
 	return nil, false
 }
 
 // allSlow reports whether slow disks are all that is known against the leader. An election might then never finish.
-func (w *warden) allSlow(p plight) bool {
-	return p.unfit == nil && !p.cutOff && p.slowSync > w.cfg.ReportInterval
+func (w *warden) allSlow(in stepDownInput) bool {
+	return in.unfit == nil && !in.cutOff && in.slowSync > w.cfg.ReportInterval
 }
 
-// giveWay asks the backend to transfer the leadership, and restarts it if that does not help. A transfer needs the very
+// stepDown asks the backend to transfer the leadership, and restarts it if that does not help. A transfer needs the very
 // disk and links that may be at fault. A restart costs an election in every loglet that the backend leads, so a leader
 // that still commits gets a second chance.
-func (w *warden) giveWay(ctx context.Context, backend Backend, p plight) {
-	why, blocked := w.decide(p)
-	to, limit := p.successor, w.cfg.silentAfter()
+func (w *warden) stepDown(ctx context.Context, backend Backend, in stepDownInput) {
+	why, blocked := w.decide(in)
+	to, limit := in.successor, w.cfg.silentAfter()
 	if blocked { // the backend knows best whose log is longest
 		to, limit = consensus.NoLeader, w.cfg.ReportInterval
 	}
@@ -143,9 +143,9 @@ func (w *warden) giveWay(ctx context.Context, backend Backend, p plight) {
 		w.log.Info("handed over a loglet", "replica", to, "reason", why)
 	case still == nil || ctx.Err() != nil:
 		w.failures = 0
-	case (blocked || w.failures > 1) && !w.allSlow(p) && !p.needed:
+	case (blocked || w.failures > 1) && !w.allSlow(in) && !in.needed:
 		w.failures = 0
-		w.member.feed.process.abdicate(backend, fmt.Errorf("it cannot hand over loglet %d (%w), although %w", w.member.id, err, why))
+		w.member.feed.process.forceStepDown(backend, fmt.Errorf("it cannot hand over loglet %d (%w), although %w", w.member.id, err, why))
 	default:
 		w.log.Debug("cannot hand over a loglet", "replica", to, "reason", why, "error", err)
 	}

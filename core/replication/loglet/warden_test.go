@@ -20,7 +20,7 @@ func (b *broker) stall() {
 	b.produce(1, "a")
 }
 
-func TestIllLeaderGivesWayToAWellMember(t *testing.T) {
+func TestIllLeaderHandsOverToAWellMember(t *testing.T) {
 	for name, tt := range map[string]struct {
 		sidelined []int32
 		want      []string
@@ -127,7 +127,7 @@ func TestBlockedReportsDoNotEndALoglet(t *testing.T) {
 		b.followers = nil
 		b.produce(1, "a")
 		b.pass(2 * b.cfg.MaxLagTime)
-		equal(b, "ending without a majority of reports", b.standing().Ending, "")
+		equal(b, "ending without a majority of reports", b.state().Ending, "")
 	})
 	ledBy(t, 1, func(b *broker) {
 		b.followers = []int32{2}
@@ -136,8 +136,8 @@ func TestBlockedReportsDoNotEndALoglet(t *testing.T) {
 		b.pass(2 * b.cfg.MaxLagTime)
 		b.fail("link 3", nil)
 		b.pass(b.cfg.MaxLagTime - interval)
-		equal(b, "ending after a blocked link", b.standing().Ending, "")
+		equal(b, "ending after a blocked link", b.state().Ending, "")
 		b.pass(2 * interval)
-		contains(b, b.standing().Ending, "broker 3 has been silent")
+		contains(b, b.state().Ending, "broker 3 has been silent")
 	})
 }

@@ -96,7 +96,7 @@ func (c *cluster) start(id int32) {
 		c.t.Fatalf("config: %v", err)
 	}
 	epoch := c.image.Load().NextBrokerEpoch
-	c.commit(metadata.RegisterBrokerRecord{ID: id, Epoch: epoch, Incarnation: metadata.UUID{byte(id), byte(epoch)}, Fenced: true, Stamp: n.diskEpoch})
+	c.commit(metadata.RegisterBrokerRecord{ID: id, Epoch: epoch, Incarnation: metadata.UUID{byte(id), byte(epoch)}, Fenced: true, DiskEpoch: n.diskEpoch})
 	n.epoch.Store(epoch)
 	n.metrics = prometheus.NewRegistry()
 	m := NewManager(cfg, nodeImages{c}, peersOf{n}, isrOf{n}, n.epoch.Load, slog.New(slog.DiscardHandler), n.metrics)

@@ -21,7 +21,7 @@ type suffix struct {
 // rescue is what a follower knows about records that its leader lacks. localReplica.mu guards it.
 type rescue struct {
 	disputed bool   // it has refused to discard committed records, and has not matched a leader since
-	saved    suffix // lies aside already
+	saved    suffix // already set aside
 	failure  error  // of the last attempt
 	failedAt time.Time
 }
@@ -55,7 +55,7 @@ func (r *followerRole) leaderLacks() string {
 	return fmt.Sprintf("the leader, broker %d, lacked committed records", r.current().leader)
 }
 
-// requireAside returns nil if the records from an offset on lie aside, or if there is no reason to keep them. The caller
+// requireAside returns nil if the records from an offset on have been set aside, or if there is no reason to keep them. The caller
 // holds mu.
 func (r *followerRole) requireAside(from int64, reason string) error {
 	s, saved := suffix{max(from, r.log.Start()), r.log.End(), r.lastEpoch()}, r.rescue.saved

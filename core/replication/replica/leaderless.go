@@ -136,6 +136,6 @@ func (p *Partition) electionEntry() (election.Entry, bool) {
 		return election.Entry{}, false
 	}
 	return election.Entry{Topic: p.key.topic, Partition: p.key.partition, LeaderEpoch: l.epoch, Copy: election.Copy{
-		LastEpoch: p.lastEpoch(), End: p.log.End(), HighWatermark: p.highWatermark.Load(), Doubt: p.host.risks.Of(p.key.dirID()),
+		LastEpoch: p.lastEpoch(), End: p.log.End(), HighWatermark: p.highWatermark.Load(), LossRisk: p.host.risks.Of(p.key.dirID()),
 	}}, true
 }

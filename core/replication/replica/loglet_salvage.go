@@ -24,7 +24,7 @@ func (c carried) Copy() election.Copy {
 	r := c.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	own := election.Copy{LastEpoch: -1, End: r.log.End(), HighWatermark: r.highWatermark.Load(), Doubt: r.host.risks.Of(r.key.dirID())}
+	own := election.Copy{LastEpoch: -1, End: r.log.End(), HighWatermark: r.highWatermark.Load(), LossRisk: r.host.risks.Of(r.key.dirID())}
 	if own.End > r.log.Start() {
 		own.LastEpoch = r.log.EpochAt(own.End - 1)
 	}

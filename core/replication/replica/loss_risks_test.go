@@ -21,7 +21,7 @@ func TestLossRisksAtStartup(t *testing.T) {
 		name, sync string
 		recorded   bool // the controller has the last disk epoch
 		change     func(dir, old string) error
-		want       election.Doubt
+		want       election.LossRisk
 	}{
 		{"a clean stop", "os", true, func(_, _ string) error { return nil }, election.None},
 		{"a crash", "always", false, restore(stateFile), election.Crashed},
@@ -53,10 +53,10 @@ func TestLossRisksAtStartup(t *testing.T) {
 			if err := tt.change(n.dir, old); err != nil {
 				t.Fatal(err)
 			}
-			start := func(want election.Doubt) {
+			start := func(want election.LossRisk) {
 				t.Helper()
 				c.start(1)
-				if entry, ok := c.on(1, id).electionEntry(); !ok || entry.Doubt != want {
+				if entry, ok := c.on(1, id).electionEntry(); !ok || entry.LossRisk != want {
 					t.Fatalf("got %+v, want a replica that is %v", entry, want)
 				}
 			}

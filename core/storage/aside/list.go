@@ -22,7 +22,7 @@ import (
 const remeasure = time.Minute
 
 // ErrUnknown is returned for a name that is not an entry's.
-var ErrUnknown = errors.New("nothing lies aside under that name; see quorate aside list")
+var ErrUnknown = errors.New("nothing is set aside under that name; see quorate aside list")
 
 // Include makes an entry of a partition's directory that is out of use but keeps its name.
 func (s *Store) Include(name string) {
@@ -74,7 +74,7 @@ func (s *Store) candidates() (names []string, err error) {
 	for dirs := []string{"", backendsDir}; len(dirs) > 0; dirs = dirs[1:] {
 		found, failed := s.fs.ReadDir(s.path(dirs[0]))
 		if failed != nil && !errors.Is(failed, fs.ErrNotExist) && !errors.Is(failed, syscall.ENOTDIR) {
-			err = errors.Join(err, fmt.Errorf("list what lies aside: %w", failed))
+			err = errors.Join(err, fmt.Errorf("list set-aside data: %w", failed))
 		}
 		for _, name := range found {
 			name = filepath.Join(dirs[0], name)

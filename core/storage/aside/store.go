@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/core/view/storage"
 )
 
-// Store is what lies aside in one data directory. It is safe for concurrent use.
+// Store is the set-aside data in one data directory. It is safe for concurrent use.
 type Store struct {
 	fs  disk.FS
 	dir string

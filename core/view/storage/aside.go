@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The calls for what lies aside.
+// The calls for set-aside data.
 const (
 	// ListAside returns the next entries after a name, and none at the end of the list.
 	ListAside Call[string, []Aside] = "aside.list"
@@ -51,7 +51,7 @@ type Range struct {
 // summarized is how many entries an AsideSummary names.
 const summarized = 20
 
-// AsideSummary is all that lies aside on one node.
+// AsideSummary sums up the set-aside data on one node.
 type AsideSummary struct {
 	Entries int     `json:"entries"`
 	Bytes   int64   `json:"bytes"`

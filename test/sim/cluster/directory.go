@@ -11,12 +11,12 @@ import (
 type directory struct {
 	term uint64
 	// log[0] only stands for the compacted entries: it has their last index, term and membership.
-	log      []stored
-	snapshot consensus.SnapshotMeta
-	image    []byte // the snapshot's content
-	commit   uint64 // read at a restart only by a backend that remembers it
-	retain   uint64 // entries before the snapshot, if the group was opened with a limit
-	stamp    uint64 // the broker's
+	log         []stored
+	snapshot    consensus.SnapshotMeta
+	image       []byte // the snapshot's content
+	commit      uint64 // read at a restart only by a backend that remembers it
+	retain      uint64 // entries before the snapshot, if the group was opened with a limit
+	logPosition uint64 // the broker's
 }
 
 // stored is an entry, with the membership that holds from it on.

@@ -36,7 +36,7 @@ type generations struct {
 
 // place is the part of generations that is in the data directory.
 type place struct {
-	standing    standing
+	joinState   joinState
 	incarnation string
 	replicaID   uint64
 	members     map[int32]string // an observer's sources
@@ -45,10 +45,10 @@ type place struct {
 	directories map[uint64]*directory // by generation; nil once it is discarded
 }
 
-func (g *generations) load() (chain.State, standing) {
+func (g *generations) load() (chain.State, joinState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.state, g.standing
+	return g.state, g.joinState
 }
 
 // address returns where a backend listens on this machine.

@@ -20,14 +20,14 @@ const (
 	mayBePromoted = "auto"
 )
 
-// standing is how far a machine has come in the metadata log.
-type standing int
+// joinState is how far a machine has come in joining the metadata log.
+type joinState int
 
 const (
-	blank standing = iota // its disk is empty
+	blank joinState = iota // its disk is empty
 	observing
 	joining // it has a replica, and has yet to ask for its vote
-	seated
+	joined
 )
 
 // all returns the machines and the guest, if there is one.
@@ -66,14 +66,14 @@ func (p *process) observe(metadata *chain.Log) *broker.Observer {
 		Start: func(ctx context.Context, current observer.Generation) error {
 			first := chain.Generation{Number: current.Number, Backend: current.Backend}
 			err := p.record(func() {
-				g.standing, g.first, g.state = joining, p.m.c.plan.backend(first.Backend), chain.State{Current: first, Highest: first.Number}
+				g.joinState, g.first, g.state = joining, p.m.c.plan.backend(first.Backend), chain.State{Current: first, Highest: first.Number}
 			})
 			if err != nil {
 				return err
 			}
 			p.reload() // the first backend's port is now taken
 			if err = metadata.Join(ctx, first); err != nil && ctx.Err() == nil {
-				return errors.Join(err, p.record(func() { g.standing = observing }))
+				return errors.Join(err, p.record(func() { g.joinState = observing }))
 			}
 			return err
 		},

@@ -24,7 +24,7 @@ type illness struct {
 type symptom int
 
 const (
-	ofLink        symptom = 1 << iota // between BROKER and NEXT; either of them may give way
+	ofLink        symptom = 1 << iota // between BROKER and NEXT; either of them may be sidelined
 	erratic                           // the node still works now and then, and so may keep its roles
 	onController                      // it affects no other node
 	snags                             // a goroutine must get stuck
@@ -133,7 +133,7 @@ func (p *plan) addIllnessHabits(r *rand.Rand) {
 }
 
 // addPartialFaults turns half of the faults into illnesses. They overlap with the others, and often last long enough for
-// a node to give way.
+// a node to hand over its leaderships.
 func (p *plan) addPartialFaults(r *rand.Rand) {
 	p.partial = true
 	p.addIllnessHabits(r)

@@ -91,7 +91,7 @@ func (in *inspector) survivors() (left []survivor) {
 	return left
 }
 
-// checkKept verifies that each batch is still in some partition or the store, or lies aside. The commit log counts only on a
+// checkKept verifies that each batch is still in some partition or the store, or is set aside. The commit log counts only on a
 // machine whose broker has not replayed it.
 func (in *inspector) checkKept(left []survivor) {
 	all := in.tiers.contents()

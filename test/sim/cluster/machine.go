@@ -169,9 +169,9 @@ func (m *machine) runBroker(ctx context.Context) error {
 
 // takePart finds the disk's place in the cluster, and runs the broker there.
 func (p *process) takePart(ctx context.Context, n *node.Node, log *slog.Logger) error {
-	local := seat{p}.local(p.m.fault)
+	local := nodeDir{p}.local(p.m.fault)
 	p.m.fault = nil
-	keeper, err := n.Enter(ctx, seat{p}, local)
+	keeper, err := n.Enter(ctx, nodeDir{p}, local)
 	if err != nil && ctx.Err() != nil {
 		return nil // it was told to stop
 	}
@@ -200,11 +200,11 @@ func (m *machine) checkLogged(message string) {
 
 // serve runs the broker and its metadata log, which stops last.
 func (p *process) serve(ctx context.Context, n *node.Node, keeper *identity.Keeper, log *slog.Logger) error {
-	state, standing := p.m.stored.load()
+	state, joinState := p.m.stored.load()
 	var current chain.Backend
-	if standing != observing {
+	if joinState != observing {
 		mode := consensus.OpenRecover
-		if standing == joining {
+		if joinState == joining {
 			mode = consensus.OpenJoin
 		}
 		var err error
@@ -222,10 +222,10 @@ func (p *process) serve(ctx context.Context, n *node.Node, keeper *identity.Keep
 	if !p.m.c.auditor.follows(p) {
 		replica.Client = metadata
 	}
-	if standing != seated {
-		replica.Settled = func() error { return p.record(func() { p.m.stored.standing = seated }) }
+	if joinState != joined {
+		replica.Settled = func() error { return p.record(func() { p.m.stored.joinState = joined }) }
 	}
-	if standing == observing {
+	if joinState == observing {
 		replica.Observer, w.late = p.observe(metadata), true
 	}
 

@@ -86,16 +86,16 @@ func (s *switcher) settled(context.Context) error {
 }
 
 func (s *switcher) settledOn(m *machine, newest *metadata.Image) error {
-	state, standing := m.stored.load()
+	state, joinState := m.stored.load()
 	running, w := s.quorum.of(m), m.process.Load().metadata.Load()
 	switch {
 	case w == nil || !m.recovered.Load():
 		return errors.New("does not serve clients")
 	case newest.Switch.Step != metadata.NoSwitch || !reflect.DeepEqual(w.chain.Switch(), chain.Status{}):
 		return fmt.Errorf("is still switching: %+v", w.chain.Switch())
-	case standing == observing && s.plan.guest == staysObserver && len(running) == 0:
+	case joinState == observing && s.plan.guest == staysObserver && len(running) == 0:
 		return nil // the editor checks its image
-	case standing != seated:
+	case joinState != joined:
 		return fmt.Errorf("has not found its place in the metadata log, and runs the plugins %v", running)
 	case state.Current.Backend != s.expected.name || state.Current.Number != newest.Switch.Generation:
 		return fmt.Errorf("is on %s@%d instead of %s@%d", state.Current.Backend, state.Current.Number, s.expected.name, newest.Switch.Generation)

@@ -716,7 +716,7 @@ type RegisterBroker struct {
 	Replica uint64 `protobuf:"varint,9,opt,name=replica,proto3" json:"replica,omitempty"`
 	// The highest feature level that the broker supports. 0 if not reported.
 	FeatureLevel int32 `protobuf:"varint,10,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
-	// The highest stamp that the broker's disk is known to have reached.
+	// The highest disk epoch that the broker is known to have reached.
 	Stamp uint64 `protobuf:"varint,11,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	// Sixteen random bytes that identify its data directory. Empty if not reported.
 	Directory []byte `protobuf:"bytes,12,opt,name=directory,proto3" json:"directory,omitempty"`
@@ -867,7 +867,7 @@ type BrokerChange struct {
 	Fenced *bool `protobuf:"varint,3,opt,name=fenced,proto3,oneof" json:"fenced,omitempty"`
 	// Absent: unchanged.
 	InControlledShutdown *bool `protobuf:"varint,4,opt,name=in_controlled_shutdown,json=inControlledShutdown,proto3,oneof" json:"in_controlled_shutdown,omitempty"`
-	// The stamp of its disk grows at least to this value.
+	// Its disk epoch grows at least to this value.
 	Stamp uint64 `protobuf:"varint,5,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	// Its data directory, if it registered without one. Empty: unchanged.
 	Directory []byte `protobuf:"bytes,6,opt,name=directory,proto3" json:"directory,omitempty"`

@@ -31,7 +31,7 @@ func (anyPassword) Confidential(*http.Request) bool { return true }
 func (anyPassword) Ways(*http.Request) admin.Ways   { return admin.Ways{Password: true} }
 
 func (anyPassword) LogIn(_ http.ResponseWriter, _ *http.Request, user, _ string) (admin.Login, error) {
-	return admin.Login{Identity: auth.Identity{User: user}, Proof: admin.Password, Stamp: auth.Stamp{User: user}}, nil
+	return admin.Login{Identity: auth.Identity{User: user}, Proof: admin.Password, Fingerprint: auth.Fingerprint{User: user}}, nil
 }
 
 func (anyPassword) Identify(http.ResponseWriter, *http.Request) (admin.Login, error) {
@@ -234,11 +234,11 @@ func TestSlowFormsDelayNoPage(t *testing.T) {
 	})
 }
 
-func TestClientsCarryTheStampOfTheLogin(t *testing.T) {
+func TestClientsCarryTheFingerprintOfTheLogin(t *testing.T) {
 	s := newSite(t)
-	var got auth.Stamp
+	var got auth.Fingerprint
 	s.cfg.Client = func(who delegate.Identity, _ ...kgo.Opt) (*kgo.Client, error) {
-		got = who.Stamp
+		got = who.Fingerprint
 		return kgo.NewClient(kgo.DisableClientMetrics())
 	}
 	s.want(http.StatusOK, "", s.logIn("alice"), "/page", nil)

@@ -65,7 +65,7 @@ func (r *Request) who() acl.Client { return acl.Client{Principal: r.Principal, H
 
 // Identity returns the person as packages delegate and history take it.
 func (r *Request) Identity() delegate.Identity {
-	return delegate.Identity{Principal: r.Principal, Host: r.Host, Stamp: r.person.Stamp}
+	return delegate.Identity{Principal: r.Principal, Host: r.Host, Fingerprint: r.person.Fingerprint}
 }
 
 // Local returns this node, for requests that any broker can answer. It is never down, and it answers a

@@ -180,5 +180,5 @@ func (f *fetcher) fail(ctx context.Context, p *partition, err error) {
 		return
 	}
 	p.fail(err)
-	f.doubt.Store(true)
+	f.leadersStale.Store(true)
 }

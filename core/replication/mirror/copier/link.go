@@ -28,12 +28,12 @@ const (
 
 // reach is what a link shares with its fetchers.
 type reach struct {
-	cfg      *Config
-	name     string
-	log      *slog.Logger
-	client   *source.Client // set before the first fetcher starts
-	throttle throttle
-	doubt    atomic.Bool // a request has failed, so a leader may have changed
+	cfg          *Config
+	name         string
+	log          *slog.Logger
+	client       *source.Client // set before the first fetcher starts
+	throttle     throttle
+	leadersStale atomic.Bool // a request has failed, so a leader may have changed
 }
 
 func (r *reach) recordPositions(ctx context.Context, changes []controller.PositionChange) error {
@@ -71,13 +71,13 @@ func (l *link) run(ctx context.Context) {
 	var retry backoff
 	for seen, looked := metadata.Empty(), (time.Time{}); ctx.Err() == nil; sleep.For(ctx, linkPause) {
 		img := l.cfg.Images.Current()
-		doubted := time.Now().After(retry.until) && l.doubt.Swap(false)
-		if doubted {
+		stale := time.Now().After(retry.until) && l.leadersStale.Swap(false)
+		if stale {
 			retry.delay()
 		} else if time.Since(retry.until) > refresh {
 			retry = backoff{}
 		}
-		if doubted || img.MirrorsChanged(seen) || time.Since(looked) >= refresh {
+		if stale || img.MirrorsChanged(seen) || time.Since(looked) >= refresh {
 			l.look(ctx, img)
 			looked = time.Now()
 		}
@@ -113,7 +113,7 @@ func (l *link) look(ctx context.Context, img *metadata.Image) {
 			tasks[t.from.Leader] = append(tasks[t.from.Leader], t)
 		default:
 			l.meters.of(d.id).wait(trouble.Error())
-			l.doubt.Store(true)
+			l.leadersStale.Store(true)
 		}
 		if isGone && !d.rests {
 			since := cmp.Or(l.replaced[d.id.Topic], time.Now())

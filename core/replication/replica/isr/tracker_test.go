@@ -107,7 +107,7 @@ func TestNewLogStartIsAnnouncedOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyAReplacedFollowerLosesItsStanding(t *testing.T) {
+func TestOnlyAReplacedFollowerLeavesTheISR(t *testing.T) {
 	for next, want := range map[Position]bool{{PartitionEpoch: 1}: true, {BrokerEpoch: 1}: false} {
 		l := newLeader(1, 2)
 		l.Tracker = NewTracker(&l.View) // members start out caught up

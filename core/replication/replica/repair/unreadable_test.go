@@ -63,7 +63,7 @@ func TestARewriteKeepsSectorsThatAreUnreadableForAWhile(t *testing.T) {
 			}
 		}
 		if len(kept) != 1 || !strings.Contains(kept[0], "-aside/") {
-			t.Errorf("the first record is in %q, want one file that lies aside", kept)
+			t.Errorf("the first record is in %q, want one set-aside file", kept)
 		}
 	})
 }

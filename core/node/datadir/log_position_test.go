@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-func TestStampOfAnEmptiedLogIsRemoved(t *testing.T) {
+func TestPositionOfAnEmptiedLogIsRemoved(t *testing.T) {
 	d, err := datadir.Open(t.TempDir(), datadir.Identity{ClusterID: "prod", NodeID: 3, Backend: "etcd-raft"})
 	must.NoError(t, err)
 	defer d.Close()
@@ -16,7 +16,7 @@ func TestStampOfAnEmptiedLogIsRemoved(t *testing.T) {
 	dir, err := d.LogDirInUse()
 	must.NoError(t, err)
 	must.NoError(t, os.MkdirAll(dir, 0o700))
-	must.NoError(t, datadir.LogStamp{Dir: d}.Write(5))
+	must.NoError(t, datadir.LogPosition{Dir: d}.Write(5))
 	_, err = d.SetAsideLogs()
 	must.NoError(t, err)
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {

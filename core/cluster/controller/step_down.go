@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// freeAttempts is how often a controller gives way on a suspicion before it begins to rest in between.
+	// freeAttempts is how often a controller steps down on a suspicion before it begins to rest in between.
 	freeAttempts = 2
 	// maxRestDoublings bounds that rest: by default to about six minutes.
 	maxRestDoublings = 8
@@ -20,11 +20,11 @@ const (
 	forgetAfter = 40
 )
 
-// seat is what decides whether the leader of the metadata log gives way.
-type seat struct {
+// stepDownInput holds the facts that decide whether the leader of the metadata log steps down.
+type stepDownInput struct {
 	// ill is the cause, if witnesses show that this broker is at fault.
 	ill string
-	// suspicious allows giving way without witnesses. If every broker is cut off, one of them must stay in the end.
+	// suspicious allows stepping down without witnesses. If every broker is cut off, one of them must stay in the end.
 	suspicious bool
 	others     []voter
 }
@@ -37,17 +37,17 @@ type voter struct {
 	silent bool // it sends no heartbeats or its link is down, although its process is not known to be gone
 }
 
-// A departure is a decision to give way.
-type departure struct {
+// A stepDown is a decision to hand over the leadership of the metadata log.
+type stepDown struct {
 	why        string
 	successors []consensus.Member
 	// force allows a restart of the plugin, because the other voters can elect a leader without this one.
 	force bool
 }
 
-// decide returns a departure if another voter would do better. A backend that still leads has a quorum, so if a
+// decide returns a stepDown if another voter would do better. A backend that still leads has a quorum, so if a
 // majority of the voters seems silent, the fault is more likely here.
-func (s seat) decide() (d departure, leave bool) {
+func (s stepDownInput) decide() (d stepDown, leave bool) {
 	var well, silent []consensus.Member
 	up, majority := 0, metadata.Majority(len(s.others)+1)
 	for _, v := range s.others {
@@ -63,15 +63,15 @@ func (s seat) decide() (d departure, leave bool) {
 	}
 	switch {
 	case s.ill != "" && len(well) > 0:
-		return departure{s.ill, well, up >= majority}, true
+		return stepDown{s.ill, well, up >= majority}, true
 	case s.suspicious && len(silent) >= majority:
-		return departure{"most voters are out of its reach", silent, true}, true
+		return stepDown{"most voters are out of its reach", silent, true}, true
 	}
-	return departure{}, false
+	return stepDown{}, false
 }
 
-// abdication remembers this controller's attempts to give way.
-type abdication struct {
+// stepDownHistory remembers this controller's attempts to step down.
+type stepDownHistory struct {
 	mu       sync.Mutex
 	attempts int
 	last     time.Time // when the last one ended
@@ -79,35 +79,35 @@ type abdication struct {
 }
 
 // rest returns the pause that follows the attempts so far. The caller holds mu.
-func (a *abdication) rest(session time.Duration) time.Duration {
-	if a.attempts < freeAttempts {
+func (h *stepDownHistory) rest(session time.Duration) time.Duration {
+	if h.attempts < freeAttempts {
 		return 0
 	}
-	return session << min(a.attempts-freeAttempts+1, maxRestDoublings)
+	return session << min(h.attempts-freeAttempts+1, maxRestDoublings)
 }
 
-func (a *abdication) state(term uint64, session time.Duration, now time.Time) (attempts int, rested, failed bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.attempts, now.Sub(a.last) >= a.rest(session), a.failedIn == term
+func (h *stepDownHistory) state(term uint64, session time.Duration, now time.Time) (attempts int, rested, failed bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.attempts, now.Sub(h.last) >= h.rest(session), h.failedIn == term
 }
 
-func (a *abdication) note(term uint64, failed bool, session time.Duration, now time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if now.Sub(a.last) > a.rest(session)+forgetAfter*session {
-		a.attempts = 0
+func (h *stepDownHistory) note(term uint64, failed bool, session time.Duration, now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if now.Sub(h.last) > h.rest(session)+forgetAfter*session {
+		h.attempts = 0
 	}
-	a.attempts, a.last = a.attempts+1, now
+	h.attempts, h.last = h.attempts+1, now
 	if failed {
-		a.failedIn = term
+		h.failedIn = term
 	}
 }
 
-// seat gathers the facts. A voter is silent after patience without a heartbeat.
-func (c *Controller) seat(rested bool, patience time.Duration, now time.Time) seat {
+// stepDownInput gathers the facts. A voter is silent after patience without a heartbeat.
+func (c *Controller) stepDownInput(rested bool, patience time.Duration, now time.Time) stepDownInput {
 	img, verdict, t := c.images.Current(), c.cfg.Oversight.Verdict(), c.active.Load()
-	s := seat{suspicious: rested || t != nil && t.beganOut && !c.failedIn(t.number)}
+	s := stepDownInput{suspicious: rested || t != nil && t.beganOut && !c.failedIn(t.number)}
 	if f, ill := verdict.Ill(c.cfg.BrokerID); ill {
 		s.ill = f.Cause
 	} else if self, ok := img.Broker(c.cfg.BrokerID); ok && !verdict.Well[self.ID] {
@@ -131,7 +131,7 @@ func (c *Controller) seat(rested bool, patience time.Duration, now time.Time) se
 }
 
 func (c *Controller) failedIn(term uint64) bool {
-	_, _, failed := c.abdication.state(term, c.cfg.SessionTimeout, time.Now())
+	_, _, failed := c.stepDownHistory.state(term, c.cfg.SessionTimeout, time.Now())
 	return failed
 }
 
@@ -141,20 +141,20 @@ func isOut(img *metadata.Image, id int32) bool {
 	return ok && (b.Fenced || b.Sidelined != "")
 }
 
-// abdicating reports whether the controller is about to give way. Sessions do not expire at the same instant, so it
-// counts a voter as silent early. A controller that has failed to give way carries on as best it can.
-func (c *Controller) abdicating(term uint64, now time.Time) bool {
+// steppingDown reports whether the controller is about to step down. Sessions do not expire at the same instant, so it
+// counts a voter as silent early. A controller that has failed to step down carries on as best it can.
+func (c *Controller) steppingDown(term uint64, now time.Time) bool {
 	if c.cfg.Oversight == nil {
 		return false
 	}
-	_, rested, failed := c.abdication.state(term, c.cfg.SessionTimeout, now)
-	_, leave := c.seat(rested, c.cfg.SessionTimeout/2, now).decide()
+	_, rested, failed := c.stepDownHistory.state(term, c.cfg.SessionTimeout, now)
+	_, leave := c.stepDownInput(rested, c.cfg.SessionTimeout/2, now).decide()
 	return leave && !failed
 }
 
-// giveWayIfUnfit ends each leadership of this replica that another would fill better, until ctx ends. It does not
+// stepDownIfUnfit ends each leadership of this replica that another would fill better, until ctx ends. It does not
 // depend on the term's goroutine or on the loader, either of which may be what is stuck.
-func (c *Controller) giveWayIfUnfit(ctx context.Context) {
+func (c *Controller) stepDownIfUnfit(ctx context.Context) {
 	session := c.cfg.SessionTimeout
 	var term uint64
 	var began, last time.Time // since when it has led without a pause, and the last iteration
@@ -172,14 +172,14 @@ func (c *Controller) giveWayIfUnfit(ctx context.Context) {
 			term, began = lead.Term, now
 		}
 		last = now
-		attempts, rested, _ := c.abdication.state(term, session, now)
-		s := c.seat(rested, session, now)
+		attempts, rested, _ := c.stepDownHistory.state(term, session, now)
+		s := c.stepDownInput(rested, session, now)
 		// Links may still show the outage that ended with this election, or a pause of this process.
 		s.suspicious = s.suspicious && now.Sub(began) >= session
 		// Two voters may each believe that the other is better. They must not pass the leadership to and fro without a pause.
 		if d, leave := s.decide(); leave && (rested || now.Sub(began) >= session) {
-			left := c.giveWay(ctx, lead.Term, d, d.successors[attempts%len(d.successors)])
-			c.abdication.note(lead.Term, !left, session, time.Now())
+			left := c.stepDown(ctx, lead.Term, d, d.successors[attempts%len(d.successors)])
+			c.stepDownHistory.note(lead.Term, !left, session, time.Now())
 			wait(ctx, changed, session)
 		}
 		wait(ctx, changed, c.cfg.HeartbeatInterval)
@@ -192,8 +192,8 @@ func (c *Controller) Vacate(ctx context.Context) {
 	o := c.cfg.Oversight
 	for wait(ctx, nil, o.Probation); ctx.Err() == nil; wait(ctx, nil, c.cfg.SessionTimeout) {
 		if lead, _ := c.client.LeaderFor(consensus.Metadata); leads(lead) && len(o.Voters()) > 1 {
-			d := departure{why: "its broker takes long to stop", force: len(o.Voters()) > 2}
-			c.giveWay(ctx, lead.Term, d, consensus.Member{ReplicaID: consensus.NoLeader, BrokerID: metadata.NoLeader})
+			d := stepDown{why: "its broker takes long to stop", force: len(o.Voters()) > 2}
+			c.stepDown(ctx, lead.Term, d, consensus.Member{ReplicaID: consensus.NoLeader, BrokerID: metadata.NoLeader})
 		}
 	}
 }
@@ -202,9 +202,9 @@ func leads(l consensus.Leadership) bool {
 	return l.Role == consensus.Leader || l.Role == consensus.LeaderReady
 }
 
-// giveWay reports whether the leadership in term has ended.
-func (c *Controller) giveWay(ctx context.Context, term uint64, d departure, to consensus.Member) bool {
-	c.log.Warn("controller is giving way", "term", term, "successor", to.BrokerID, "reason", d.why)
+// stepDown reports whether the leadership in term has ended.
+func (c *Controller) stepDown(ctx context.Context, term uint64, d stepDown, to consensus.Member) bool {
+	c.log.Warn("controller is stepping down", "term", term, "successor", to.BrokerID, "reason", d.why)
 	transfer, cancel := context.WithTimeout(ctx, c.cfg.SessionTimeout*2/3)
 	err := c.client.TransferLeadership(transfer, consensus.Metadata, to.ReplicaID)
 	cancel()
@@ -215,7 +215,7 @@ func (c *Controller) giveWay(ctx context.Context, term uint64, d departure, to c
 	if d.force && restart != nil && restart(fmt.Errorf("it did not hand over the metadata log, although %s", d.why)) && c.awaitEnd(ctx, term, c.cfg.SessionTimeout) {
 		return true
 	}
-	c.log.Warn("controller could not give way", "term", term, "error", err)
+	c.log.Warn("controller could not step down", "term", term, "error", err)
 	return false
 }
 

@@ -81,7 +81,7 @@ func (c *cluster) leadership() consensus.Leadership {
 	return lead
 }
 
-func TestIllControllerGivesWay(t *testing.T) {
+func TestIllControllerStepsDown(t *testing.T) {
 	for _, transfers := range []bool{true, false} {
 		inOverseenCluster(t, transfers, func(t *testing.T, c *cluster, o *overseer) {
 			o.ill.Store(1)
@@ -148,24 +148,24 @@ func TestOneControllerStaysIfNoneIsReachable(t *testing.T) {
 	})
 }
 
-func TestSeat(t *testing.T) {
+func TestStepDownDecision(t *testing.T) {
 	well, unproven, silent, dead := voter{well: true, up: true}, voter{up: true}, voter{up: true, silent: true}, voter{}
 	for _, c := range []struct {
 		name         string
-		seat         seat
+		input        stepDownInput
 		leave, force bool
 	}{
-		{"no fault", seat{suspicious: true, others: []voter{well, well}}, false, false},
-		{"ill", seat{ill: "x", others: []voter{well, unproven}}, true, true},
-		{"ill, and needed for the quorum", seat{ill: "x", others: []voter{well, dead}}, true, false},
-		{"ill, but no other is well", seat{ill: "x", others: []voter{unproven, unproven}}, false, false},
-		{"ill, and the only voter", seat{ill: "x", suspicious: true}, false, false},
-		{"all are silent", seat{suspicious: true, others: []voter{silent, silent}}, true, true},
-		{"all are silent, but giving way has not helped", seat{others: []voter{silent, silent}}, false, false},
-		{"one is silent and one dead", seat{suspicious: true, others: []voter{silent, dead}}, false, false},
-		{"two of five are silent", seat{suspicious: true, others: []voter{silent, silent, well, well}}, false, false},
+		{"no fault", stepDownInput{suspicious: true, others: []voter{well, well}}, false, false},
+		{"ill", stepDownInput{ill: "x", others: []voter{well, unproven}}, true, true},
+		{"ill, and needed for the quorum", stepDownInput{ill: "x", others: []voter{well, dead}}, true, false},
+		{"ill, but no other is well", stepDownInput{ill: "x", others: []voter{unproven, unproven}}, false, false},
+		{"ill, and the only voter", stepDownInput{ill: "x", suspicious: true}, false, false},
+		{"all are silent", stepDownInput{suspicious: true, others: []voter{silent, silent}}, true, true},
+		{"all are silent, but stepping down has not helped", stepDownInput{others: []voter{silent, silent}}, false, false},
+		{"one is silent and one dead", stepDownInput{suspicious: true, others: []voter{silent, dead}}, false, false},
+		{"two of five are silent", stepDownInput{suspicious: true, others: []voter{silent, silent, well, well}}, false, false},
 	} {
-		if d, leave := c.seat.decide(); leave != c.leave || d.force != c.force {
+		if d, leave := c.input.decide(); leave != c.leave || d.force != c.force {
 			t.Errorf("%s: got leave = %v and force = %v", c.name, leave, d.force)
 		}
 	}

@@ -2,15 +2,15 @@ package identity
 
 import "testing"
 
-type fixedStamp uint64
+type fixedPosition uint64
 
-func (s fixedStamp) Read() uint64     { return uint64(s) }
-func (fixedStamp) Write(uint64) error { return nil }
+func (s fixedPosition) Read() uint64     { return uint64(s) }
+func (fixedPosition) Write(uint64) error { return nil }
 
-func TestOlderLogShowsByItsStamp(t *testing.T) {
+func TestOlderLogShowsByItsPosition(t *testing.T) {
 	three := members{{Replica: 1, Voter: true}, {Replica: 2, Voter: true}, {Replica: 3, Voter: true}}
 	for name, tt := range map[string]struct {
-		found   fixedStamp
+		found   fixedPosition
 		members members
 		older   bool
 	}{
@@ -20,7 +20,7 @@ func TestOlderLogShowsByItsStamp(t *testing.T) {
 		"an earlier release's log":      {0, three, false},
 		"the only voter":                {9, three[:1], false},
 	} {
-		s := &state{Replica: 1, StoredBy: "raft", LogStamp: 10, Members: tt.members}
+		s := &state{Replica: 1, StoredBy: "raft", LogPosition: 10, Members: tt.members}
 		if err := olderLog(s, "data", tt.found); (err != nil) != tt.older {
 			t.Errorf("%s: got %v", name, err)
 		}

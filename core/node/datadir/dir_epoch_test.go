@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestStampTellsAnOlderCopyFromALateMount(t *testing.T) {
+func TestDirEpochTellsAnOlderCopyFromALateMount(t *testing.T) {
 	check := func(errs ...error) {
 		t.Helper()
 		if err := errors.Join(errs...); err != nil {
@@ -19,7 +19,7 @@ func TestStampTellsAnOlderCopyFromALateMount(t *testing.T) {
 	replica := uint64(1)
 	run := func(what string, wantOlder bool) {
 		t.Helper()
-		s, older, err := dir.Stamp(replica)
+		s, older, err := dir.Epoch(replica)
 		check(err, dir.Create(), s.Advance())
 		if older != wantOlder {
 			t.Errorf("%s: older is %t", what, older)

@@ -14,20 +14,20 @@ import (
 // be a learner by choice, once its broker has registered.
 const joiningTime = time.Minute
 
-// seats tracks whether the metadata log needs another voter. Every member keeps track, so that a
+// vacancies tracks whether the metadata log needs another voter. Every member keeps track, so that a
 // new leader knows what its predecessor knew.
-type seats struct {
+type vacancies struct {
 	members consensus.Membership
 	joining map[uint64]time.Time // learners that have never voted, and when they appeared
 	lost    bool                 // a voter was removed, and there have been too few since
 }
 
 // note takes the present membership. A learner that is there at the first look may be joining too.
-func (s *seats) note(now consensus.Membership, at time.Time) {
+func (v *vacancies) note(now consensus.Membership, at time.Time) {
 	joining := map[uint64]time.Time{}
 	for _, m := range now.Members {
-		since, known := s.joining[m.ReplicaID]
-		if _, old := find(s.members.Members, m.ReplicaID); !old {
+		since, known := v.joining[m.ReplicaID]
+		if _, old := find(v.members.Members, m.ReplicaID); !old {
 			since, known = at, true
 		}
 		if known && m.Role != consensus.Voter {
@@ -35,33 +35,33 @@ func (s *seats) note(now consensus.Membership, at time.Time) {
 		}
 	}
 	maps.DeleteFunc(joining, func(_ uint64, since time.Time) bool { return at.Sub(since) > joiningTime })
-	for _, m := range s.members.Members {
+	for _, m := range v.members.Members {
 		if _, stays := find(now.Members, m.ReplicaID); !stays && m.Role == consensus.Voter {
-			s.lost = true
+			v.lost = true
 		}
 	}
-	s.members, s.joining = now, joining
-	s.lost = s.lost && countVoters(now.Members) < maxVoters
+	v.members, v.joining = now, joining
+	v.lost = v.lost && countVoters(now.Members) < maxVoters
 }
 
 // free reports whether a joining node should become a voter. Learners that are on their way count
 // as voters, so that nodes which join together do not overshoot.
-func (s *seats) free(img *metadata.Image, backend consensus.Description) bool {
+func (v *vacancies) free(img *metadata.Image, backend consensus.Description) bool {
 	taken := 0
-	for _, m := range s.members.Members {
-		_, joining := s.joining[m.ReplicaID]
+	for _, m := range v.members.Members {
+		_, joining := v.joining[m.ReplicaID]
 		b, registered := img.Broker(m.BrokerID)
 		if m.Role == consensus.Voter || joining || !registered || b.Replica != m.ReplicaID {
 			taken++
 		}
 	}
-	return taken < maxVoters && hasRoom(backend, len(s.members.Members))
+	return taken < maxVoters && hasRoom(backend, len(v.members.Members))
 }
 
-// vacant reports whether an observer should be promoted. A voter that was demoted keeps its seat,
-// because it is expected back.
-func (s *seats) vacant(img *metadata.Image, backend consensus.Description) bool {
-	return (len(s.members.Members) < maxVoters || s.lost) && s.free(img, backend)
+// vacant reports whether an observer should be promoted. Demoting a voter leaves no vacancy,
+// because that voter is expected back.
+func (v *vacancies) vacant(img *metadata.Image, backend consensus.Description) bool {
+	return (len(v.members.Members) < maxVoters || v.lost) && v.free(img, backend)
 }
 
 // hasRoom reports whether a backend with that many members can add a learner.
