@@ -14,6 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/slow"
 )
 
 // produced is the result of reading a ProduceRequest.
@@ -138,6 +140,7 @@ func someProduce(random *rand.Rand, version int16) *kmsg.ProduceRequest {
 //
 //test:omit race
 func TestProduceAgreesWithKmsg(t *testing.T) {
+	slow.Test(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	for version := int16(0); version <= new(kmsg.ProduceRequest).MaxVersion(); version++ {
 		for range 20 {

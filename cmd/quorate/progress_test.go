@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // afterFirstOutput runs command lines while the next command is writing its first output, and collects all of its output.
@@ -50,6 +51,7 @@ func TestConsumersReadAddedPartitionsFromTheStart(t *testing.T) {
 //
 //test:long
 func TestConsumersDoNotContinueInARecreatedTopic(t *testing.T) {
+	slow.Test(t)
 	for name, flags := range consumerKinds {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func gone(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }
@@ -61,6 +62,7 @@ func TestLaunchAndStop(t *testing.T) {
 
 // TestCrash kills the plugin in every possible way. An open subscription must be unaffected.
 func TestCrash(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := launch(t, specIn(t.TempDir()))
 	ctx, cancel := context.WithCancel(t.Context())

@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // with returns a spec with its own directory and the given backend options.
@@ -44,6 +45,7 @@ func order(t *testing.T, h *launched, term, sequence uint64, what string) {
 }
 
 func TestCrashLoop(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := launch(t, patientWithDeaths(with(t, nil, func(s *Spec) { s.Supervision.CrashLimit, s.Supervision.BackoffReset = 2, 2*time.Second })))
 	term := uint64(0)
@@ -79,6 +81,7 @@ func TestRestartReplacesTheProcess(t *testing.T) {
 
 // A killed process that is slow to exit also misses its health checks. That must not hide why it was killed.
 func TestFirstReasonToKillIsReported(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := launch(t, with(t, nil))
 	term := leader(t, h, 0).Term
@@ -111,6 +114,7 @@ func TestKilledProcessThatStaysIsHung(t *testing.T) {
 
 // A long sync marks a plugin as slow. The plugin is killed only if the sync never finishes.
 func TestDiskStall(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := launch(t, with(t, nil, func(s *Spec) {
 		s.Supervision.SlowSync, s.Supervision.StuckSync = 20*time.Millisecond, 3*time.Second
@@ -414,6 +418,7 @@ func (l *triesLog) Write(p []byte) (int, error) {
 
 // A broken stream is reopened to the same process. A process whose streams keep breaking is replaced.
 func TestStreamBreaks(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := launch(t, specIn(t.TempDir()))
 	term := leader(t, h, 0).Term

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // protections are the values that a node refuses, because it would not provide what they ask for.
@@ -55,6 +56,7 @@ func TestKafkasValuesTogether(t *testing.T) {
 //
 //test:long
 func TestKafkasValuesOneByOne(t *testing.T) {
+	slow.Test(t)
 	for _, entry := range slices.Concat(kafkaEnvironments(t)...) {
 		if err := newInImage(entry); (err != nil) != slices.Contains(protections, entry) {
 			t.Errorf("%s: got %v", entry, err)

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/plugins/etcdraft"
 	"github.com/quorate/quorate/plugins/solo"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // TestMain makes the test binary serve as every backend. Each is solo under another name, except that those
@@ -189,6 +190,7 @@ func (s *site) awaitFiles(want string) {
 }
 
 func TestSwitchBetweenPluginsOfOneSection(t *testing.T) {
+	slow.Test(t)
 	s := newSite(t)
 	s.start("consensus: {backend: external, external: " + s.plugin("a1", "a") + "}")
 	s.reload("consensus: {backend: external, external: " + s.plugin("a2", "a") + "}")
@@ -208,6 +210,7 @@ func TestSwitchBetweenPluginsOfOneSection(t *testing.T) {
 }
 
 func TestBackendOutlivesItsSection(t *testing.T) {
+	slow.Test(t)
 	s := newSite(t)
 	s.start("consensus: {backend: solo}")
 	s.awaitFiles("solo")
@@ -238,6 +241,7 @@ func TestBackendOutlivesItsSection(t *testing.T) {
 }
 
 func TestWishNamesItsProblem(t *testing.T) {
+	slow.Test(t)
 	s := newSite(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	s.must(err)

@@ -12,11 +12,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/consensus/sdk/seglog"
+	"github.com/quorate/quorate/test/slow"
 )
 
-//test:quick
+//test:gate
 //test:long -race
 func TestConformance(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	consensustest.Run(t, consensustest.Config{
 		New: newMortal, Kill: kill, Options: json.RawMessage(smallSegments),

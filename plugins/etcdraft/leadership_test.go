@@ -7,9 +7,11 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func TestReadIndexOnEveryReplica(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := newCluster(t, 3, "")
 	c.openAll()

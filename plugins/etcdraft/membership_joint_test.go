@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func change(op consensus.ChangeOp, i int) consensus.Change {
@@ -57,6 +58,7 @@ func (c *cluster) saveSnapshot(i int, content string) consensus.SnapshotMeta {
 }
 
 func TestRestartInTheMiddleOfAJointChange(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := newCluster(t, 3, "")
 	c.tuning = consensus.GroupTuning{RetainEntries: 1, RetainBytes: 1}

@@ -11,11 +11,13 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/test/slow"
 )
 
-//test:quick
+//test:gate
 //test:long -race
 func TestConformance(t *testing.T) {
+	slow.Test(t)
 	t.Parallel() // it mostly waits for elections
 	onBothStores(t, func(t *testing.T, name string) {
 		t.Parallel()

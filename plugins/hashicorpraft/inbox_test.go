@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // sendHeartbeat sends a heartbeat as if from led the given term.
@@ -23,6 +24,7 @@ func sendHeartbeat(t *testing.T, from, to *node, term uint64) raft.AppendEntries
 }
 
 func TestDeposedLeaderAppendsNothingInTheNewTerm(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := bootstrap(t, 2)
 	for range 3 {

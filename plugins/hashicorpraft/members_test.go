@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // One node grows to three. The first node's log is compacted, so the second learns the membership from a snapshot. The
@@ -67,6 +68,7 @@ func TestGrow(t *testing.T) {
 
 // Every node, including the leader, is replaced in turn.
 func TestReplaceEveryNodeUnderLoad(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := bootstrap(t, 3)
 	c.tuning.RetainEntries = 20
@@ -98,6 +100,7 @@ func TestReplaceEveryNodeUnderLoad(t *testing.T) {
 }
 
 func TestRemoveTheLeaderAndADeadFollower(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	c := bootstrap(t, 4)
 	stop := c.load(8)

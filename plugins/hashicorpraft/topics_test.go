@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // meteredLog records how a segment log is used.
@@ -81,6 +82,7 @@ func countSegments(t testing.TB, g *group) int {
 //
 //test:omit race:gate
 func TestLongLogOfLargeEntries(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	var late meter
 	f := newFleet(t, 3, steadyTiming, func(i int, b *backend) {

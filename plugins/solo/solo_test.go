@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/seglog"
 )
 
-//test:quick
+//test:gate
 //test:long -race
 func TestConformance(t *testing.T) {
 	consensustest.Run(t, consensustest.Config{New: New})

@@ -14,6 +14,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
+
+	"github.com/quorate/quorate/test/slow"
 )
 
 // zstdFrame compresses src with a window. A stream does not know its size in advance, as with Java's producer;
@@ -48,6 +50,7 @@ func farMatch(back int) []byte {
 
 // The windows of all zstd levels and all kinds of frame can be read.
 func TestZstdWindows(t *testing.T) {
+	slow.Test(t)
 	small := []byte(strings.Repeat("a small batch of a high level ", 100))
 	far := farMatch(20 << 20)
 	farFrame := zstdFrame(t, far, 64<<20, true)

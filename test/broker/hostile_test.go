@@ -36,6 +36,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // attack is what a hostile client does with its connection.
@@ -295,9 +296,7 @@ const wantedRatio = 2
 //
 //test:long -idle=5000
 func TestHostileClients(t *testing.T) {
-	if testing.Short() {
-		t.Skip("thousands of connections")
-	}
+	slow.Test(t)
 	idle := *idleFlag
 	var limit syscall.Rlimit
 	must.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))

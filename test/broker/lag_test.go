@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // wantLag waits until a group has the same lag in the list and the description of the command line, and in the survey
@@ -38,6 +39,7 @@ func (s *scraped) wantLag(t *testing.T, group string, want int64) {
 }
 
 func TestEveryViewHasTheSameLag(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Metrics.ShowAllNames = true })
 	s.fill(t, "t", 6, time.Now().Add(-time.Hour))

@@ -14,12 +14,14 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // The large requests that administrators of big clusters send are all answered.
 //
 //test:omit race
 func TestLargeRequests(t *testing.T) {
+	slow.Test(t)
 	b := startBroker(t, func(c *broker.Config) { c.API.AutoCreateTopics = false })
 	const n = 25_000
 	names := make([]string, n)

@@ -15,10 +15,12 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // A client that knows only a broker that is cut off finds the others, and so does one whose request waits there.
 func TestLostBrokerSendsClientsOn(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	ctx, log := within(t, time.Minute), consensustest.NewFakeCluster(3)
 	log.Elect(2, 1)

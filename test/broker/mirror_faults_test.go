@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // rewriter changes the requests to a source, and its responses.
@@ -111,6 +112,7 @@ func TestIdlePartitionsOutliveTheirFetchSession(t *testing.T) {
 }
 
 func TestMirrorIsNoFasterThanItsThrottle(t *testing.T) {
+	slow.Test(t)
 	const rate, records = 256 << 10, 16
 	m := startMirrored(t, nil)
 	must.NoError(t, order(m, mirrors.Create, mirrors.Order{Source: "old", BytesPerSecond: new(int64(rate))}))

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // mirrored is a broker that mirrors every topic of another.
@@ -84,6 +85,7 @@ func (m mirrored) refused(err error, want string) {
 }
 
 func TestMirrorIsReadOnlyUntilPromoted(t *testing.T) {
+	slow.Test(t)
 	m := startMirrored(t, nil)
 	_, err := mirrors.Create.Do(m.ctx, m.as(t, "alice").SeedBrokers()[0], mirrors.Order{Source: "old"})
 	m.refused(err, "AUTHORIZATION")

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // TestProduceReturnsAppendTime checks that the response carries a broker-assigned timestamp,
@@ -125,6 +126,7 @@ func TestProduceToTooManyAppendsNothing(t *testing.T) {
 //
 //test:omit race
 func TestManyPartitionsUseLittleMemory(t *testing.T) {
+	slow.Test(t)
 	const connections, partitions = 20, 40_000
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 1, 1, nil, "orders")

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // stallingFS wraps the real file system and can stall the commit log.
@@ -84,6 +85,7 @@ func (f stallingFile) WritevAt(pieces [][]byte, at int64) (int64, error) {
 // use its budget and no more: the rest stays in the sockets. When the disk resumes, everything is
 // acknowledged.
 func TestStalledDiskPushesBack(t *testing.T) {
+	slow.Test(t)
 	// The request budget plus the commit log's budget.
 	stallDisk(t, stall{clients: 20, requests: 60, recordSize: 1000, maxMiB: 64 + 64, pushesBack: true})
 }
@@ -93,6 +95,7 @@ func TestStalledDiskPushesBack(t *testing.T) {
 //
 //test:omit race
 func TestStalledDiskPushesBackPartitions(t *testing.T) {
+	slow.Test(t)
 	stallDisk(t, stall{clients: 40, requests: 16, recordSize: 1, maxMiB: 64})
 }
 
@@ -106,9 +109,6 @@ type stall struct {
 
 func stallDisk(t *testing.T, s stall) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("hundreds of megabytes")
-	}
 	const partitions = 1000
 	g := &gate{}
 	t.Cleanup(g.open)

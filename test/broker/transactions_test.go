@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // transactionalClients are clients of both protocols: those before KIP-890 add partitions
@@ -98,6 +99,7 @@ func TestZombieProducer(t *testing.T) {
 
 // A chain that consumes, transforms and produces: offsets and records are committed together.
 func TestExactlyOnceChain(t *testing.T) {
+	slow.Test(t)
 	for name, opts := range transactionalClients {
 		t.Run(name, func(t *testing.T) {
 			b := startBroker(t, nil)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -70,10 +71,14 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// These take minutes each. Some build plugins, so they need the caller's toolchains and caches.
+// These take minutes each. Some build plugins, so they need the caller's toolchains and caches. The searches
+// have the scripts that only repeat, at full length and with random seeds, what the checks run once or with --quick.
 //
-//test:long
-//test:alone
+//test:long /(bench|demo)
+//test:long /(go|python|replicated)
+//test:long /rust
+//test:stress /compare
+//test:stress /verify
 func TestSlowExamples(t *testing.T) {
 	var env []string
 	for _, v := range os.Environ() {
@@ -82,6 +87,9 @@ func TestSlowExamples(t *testing.T) {
 		}
 	}
 	for _, s := range exampleScripts(t, "slow") { // one at a time, because they measure
+		if !regexp.MustCompile(`(?m)^//test:\w+ /.*\b` + strings.TrimSuffix(filepath.Base(s.Path), ".txtar") + `\b`).MatchString(read(t, "examples_test.go")) {
+			t.Errorf("no comment above %s gives %s a tier", t.Name(), s.Path)
+		}
 		t.Run(filepath.Base(s.Path), func(t *testing.T) { runExamples(t, []examples.Script{s}, backends[0], env...) })
 	}
 }

@@ -23,7 +23,8 @@ var dumpedRecord = regexp.MustCompile(`(?m)^\| offset: \d+ .* key: "([^"]*)" pay
 //
 //test:gate /etcd-raft
 //test:long /hashicorp-raft
-//test:long -topics
+//test:long -topics /etcd-raft
+//test:stress -topics /hashicorp-raft
 func TestCompactionSurvivesKills(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

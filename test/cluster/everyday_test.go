@@ -24,7 +24,8 @@ import (
 //
 //test:gate /etcd-raft
 //test:long /hashicorp-raft
-//test:long -topics
+//test:long -topics /hashicorp-raft
+//test:stress -topics /etcd-raft
 func TestEverydayOperations(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

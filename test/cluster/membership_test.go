@@ -66,7 +66,8 @@ func loseDisk(t *testing.T, n *lab.Node) {
 // duplicated or reordered.
 //
 //test:long
-//test:long -topics
+//test:long -topics /etcd-raft
+//test:stress -topics /hashicorp-raft
 func TestReplaceEveryNode(t *testing.T) {
 	seed := *replaceSeed
 	if seed == 0 {
@@ -107,7 +108,8 @@ func TestReplaceEveryNode(t *testing.T) {
 // old one is removed and forgotten.
 //
 //test:long
-//test:long -topics
+//test:long -topics /hashicorp-raft
+//test:stress -topics /etcd-raft
 func TestReplaceByNewBrokers(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 3*time.Minute)

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/quoratetest"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // TestMain checks what all clusters of these tests have left in the process that they ran in.
@@ -145,6 +146,7 @@ func TestSingleNode(t *testing.T) {
 //test:gate /hashicorp-raft
 //test:long
 func TestApplicationSurvivesFaults(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	cutOff := func(n *quoratetest.Node) error { n.CutOff(); return nil }
 	reconnect := func(n *quoratetest.Node) error { n.Reconnect(); return nil }
@@ -192,6 +194,7 @@ func TestApplicationSurvivesFaults(t *testing.T) {
 //
 //test:long
 func TestCutOffLeaderAcknowledgesNothing(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -223,6 +226,7 @@ func TestCutOffLeaderAcknowledgesNothing(t *testing.T) {
 //
 //test:long
 func TestOnlyStopHandsOver(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for name, end := range map[string]func(*quoratetest.Node) error{"stop": (*quoratetest.Node).Stop, "kill": (*quoratetest.Node).Kill} {
 		t.Run(name, func(t *testing.T) {
@@ -241,6 +245,7 @@ func TestOnlyStopHandsOver(t *testing.T) {
 
 //test:long
 func TestRestartOfAllNodes(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

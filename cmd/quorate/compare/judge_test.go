@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/slow"
 )
 
 func TestHolm(t *testing.T) {
@@ -57,6 +59,7 @@ func simulated(seed uint64, rounds int, slower func(measure string) float64) *Re
 
 // A backend compared with itself shows no difference in at least nine runs out of ten.
 func TestNoDifference(t *testing.T) {
+	slow.Test(t)
 	const runs = 40
 	wrong := 0
 	for seed := range uint64(runs) {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/quorate/quorate/test/slow"
 )
 
 // outcomes counts the runs in which two backends were found to differ or to be equal after any round. The second one is
@@ -35,6 +37,7 @@ func normal(deviation float64) func(*rand.Rand) float64 {
 }
 
 func TestErrorRatesHoldUnderRepeatedLooks(t *testing.T) {
+	slow.Test(t)
 	const runs = 1000
 	allowed := int(math.Ceil(runs * significant / float64((&Result{Contenders: make([]Contender, 2)}).comparisons())))
 	for name, noise := range map[string]func(*rand.Rand) float64{

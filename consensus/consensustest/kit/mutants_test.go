@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 	"github.com/quorate/quorate/consensus/sdk/faults"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // judge runs the cases whose name matches one of only, or all cases, width at a time. It returns the violated rules and
@@ -79,6 +80,7 @@ var rejectUnknownFields = []grpc.DialOption{grpc.WithChainUnaryInterceptor(
 //
 //test:omit race flakes
 func TestReferencePasses(t *testing.T) {
+	slow.Test(t)
 	if rules, report := judge(t, 4, 1, time.Minute, mutation{}); len(rules) > 0 {
 		t.Fatalf("the reference breaks %v:\n%s", rules, report.Text())
 	}
@@ -155,6 +157,7 @@ const (
 //
 //test:gate
 func TestMutants(t *testing.T) {
+	slow.Test(t)
 	t.Run("levels", levelMutants)
 	t.Run("topics", topicMutants)
 }

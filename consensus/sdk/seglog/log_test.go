@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func mustOpen(t *testing.T, dir string, cfg Config, fs FS) *Log {
@@ -299,6 +300,7 @@ func TestSparesArePreallocatedAndReused(t *testing.T) {
 }
 
 func TestConcurrentReadersAndWriter(t *testing.T) {
+	slow.Test(t)
 	l, err := Open(t.TempDir(), testConfig(), OS(), quiet)
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/test/slow"
 )
 
 // pair returns both ends of a connection. Only the first is watched.
@@ -55,6 +57,7 @@ func dropFrom(t *testing.T, socket *net.TCPConn, size uint32) {
 }
 
 func TestOnlySilentConnectionsEnd(t *testing.T) {
+	slow.Test(t)
 	ends := func(dropped uint32, sent int) func(*testing.T) {
 		return func(t *testing.T) {
 			watched, peer := pair(t)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/test/slow"
 )
 
 type cluster struct {
@@ -180,6 +182,7 @@ func TestRebalanceExamples(t *testing.T) {
 
 //test:omit race
 func TestRebalanceOfAnyCluster(t *testing.T) {
+	slow.Test(t)
 	eachSeed(t, 1500, func(random *rand.Rand) {
 		c := troubledCluster(random)
 		moves := Rebalance(c.brokers, c.partitions)

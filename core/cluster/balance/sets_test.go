@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/test/slow"
 )
 
 // equalRacks are layouts in which every broker can be in the same number of sets.
@@ -107,6 +109,7 @@ func TestRebalanceGathersScatteredPartitions(t *testing.T) {
 
 //test:omit race
 func TestRebalanceOfAnyClusterWithGroups(t *testing.T) {
+	slow.Test(t)
 	eachSeed(t, 700, func(random *rand.Rand) {
 		c := troubledCluster(random)
 		c.group(func() bool { return random.IntN(3) > 0 })

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func TestReturnLeaders(t *testing.T) {
@@ -81,6 +82,7 @@ func TestBalanceDue(t *testing.T) {
 
 // TestLeadershipReturns restarts a broker and waits for its leaderships.
 func TestLeadershipReturns(t *testing.T) {
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/quota"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // TestEveryImageRoundTrips replays random valid records. Every record must survive encoding, every
@@ -20,6 +21,7 @@ import (
 //
 //test:omit race
 func TestEveryImageRoundTrips(t *testing.T) {
+	slow.Test(t)
 	rapid.Check(t, func(t *rapid.T) {
 		img := Empty()
 		for n := range rapid.IntRange(1, 40).Draw(t, "batches") {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // A fault returns how long a call of that size is delayed, and its error.
@@ -109,6 +110,7 @@ func (c *trio) expect(t *testing.T, d time.Duration, want string, judges ...int3
 
 //test:omit race:gate
 func TestMonitorsFindTheIllBroker(t *testing.T) {
+	slow.Test(t)
 	when := func(delay time.Duration, err error, hit func(from, to int32, bytes int) bool) fault {
 		return func(from, to int32, bytes int) (time.Duration, error) {
 			if hit(from, to, bytes) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // ledger records the consumer of each partition, as the clients see it.
@@ -175,6 +176,7 @@ func (c *classicClient) end(crash bool) {
 //test:omit mutate
 //test:omit race:gate
 func TestChurn(t *testing.T) {
+	slow.Test(t)
 	const clients, partitionCount = 200, 250
 	for _, tt := range []struct {
 		name    string

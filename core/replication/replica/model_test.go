@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // TestNoAcknowledgedRecordIsLost runs a producer against random power cuts, network
@@ -22,6 +23,7 @@ import (
 //
 //test:omit mutate
 func TestNoAcknowledgedRecordIsLost(t *testing.T) {
+	slow.Test(t)
 	lag := max(50*time.Millisecond, 10*slowestSync(t)) // otherwise followers keep leaving the ISR
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {

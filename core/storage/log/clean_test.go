@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func contextOf(*cleanModel) context.Context { return context.Background() }
@@ -28,6 +29,7 @@ func (d drawn) IntN(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
 //
 //test:omit race portable mutate
 func TestCleanModel(t *testing.T) {
+	slow.Test(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newCleanModel(rt.Fatalf, drawn{rt})
 		m.open()
@@ -133,6 +135,7 @@ var cleanSeed = flag.Uint64("clean.seed", 0, "the first seed of TestCleanCrash")
 //test:gate -crash.points=3000
 //test:stress -clean.seeds=1000 -clean.seed=${SEED}
 func TestCleanCrash(t *testing.T) {
+	slow.Test(t)
 	for _, committed := range []bool{false, true} {
 		for seed := *cleanSeed; seed < *cleanSeed+*cleanSeeds; seed++ {
 			replayable(t, seed, cleanFlags, newCleanWorld(t, seed, committed).run)

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // These flags match those in package ring. The default suits everyday runs; use 10000 or more to find rare failures.
@@ -25,6 +26,7 @@ var (
 //test:gate -crash.points=3000
 //test:stress -crash.points=10000 -crash.seed=${SEED}
 func TestCommitCrash(t *testing.T) {
+	slow.Test(t)
 	cuts := uint64(0)
 	for seed := *crashSeed; cuts < *crashPoints; seed++ {
 		w := newCrashWorld(t, seed)
@@ -39,6 +41,7 @@ func TestCommitCrash(t *testing.T) {
 //test:gate -crash.points=3000
 //test:stress -crash.points=10000 -crash.seed=${SEED}
 func TestBusyCommitCrash(t *testing.T) {
+	slow.Test(t)
 	cuts := uint64(0)
 	for seed := *crashSeed; cuts < (*crashPoints+3)/4; seed++ {
 		w := newCrashWorld(t, seed)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // TestReadsDuringConcurrentChanges reads during appends, rolls, truncations and deletions. Readers get either whole batches
@@ -15,6 +16,7 @@ import (
 //
 //test:omit portable mutate
 func TestReadsDuringConcurrentChanges(t *testing.T) {
+	slow.Test(t)
 	l := open(t, t.TempDir(), smallConfig(), WithFiles(filecache.New(3)))
 	var stop atomic.Bool
 	var wg sync.WaitGroup

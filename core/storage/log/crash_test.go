@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/producer"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // crashModel is what a log must hold, whatever happens to the disk.
@@ -46,6 +47,7 @@ type crashModel struct {
 //test:gate -crash.points=3000
 //test:stress -crash.points=10000 -crash.seed=${SEED}
 func TestLogCrash(t *testing.T) {
+	slow.Test(t)
 	for seed := *crashSeed; seed < *crashSeed+max(1, *crashPoints/cutsPerSeed); seed++ {
 		replayable(t, seed, crashFlags, func() { runCrashSeed(t, seed, nil) })
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // losses lists the ways a power cut can affect unsynced writes.
@@ -63,6 +64,7 @@ func (w *work) live(t *testing.T) bool {
 //
 //test:gate -crash.points=3000
 func TestCrashAtEveryCall(t *testing.T) {
+	slow.Test(t)
 	for name, begin := range map[string]func(t *testing.T) *work{
 		"commit log":                commitWork,
 		"standalone log":            ownWork,

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // recoveryCase is a directory that recovery accepts.
@@ -173,6 +174,7 @@ func failEachRecoveryCall(t *testing.T, s *storedLog) {
 
 //test:omit race portable
 func TestDiskErrorDuringRecoveryLosesNothing(t *testing.T) {
+	slow.Test(t)
 	s := newStoredLog(t)
 	for _, tt := range append(losslessRecoveries(s), lossyRecoveries(s)...) {
 		t.Run(tt.name, func(t *testing.T) { failEachRecoveryCall(t, tt.log) })

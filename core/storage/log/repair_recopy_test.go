@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // deletingLog has a segment for each record. Offsets 3 and 4 delete the keys of offsets 0 and 2.
@@ -53,6 +54,7 @@ func repairCompacted(t *testing.T, own *Log, policy RepairPolicy) error {
 
 //test:omit race portable
 func TestARecopyIsOneStep(t *testing.T) {
+	slow.Test(t)
 	for _, ownCompacted := range []bool{false, true} {
 		for budget, done := 0, false; !done && !t.Failed(); budget++ {
 			t.Run(fmt.Sprint(ownCompacted, budget), func(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // A damageRig holds two replicas of the log from damagedLog. The test damages own.
@@ -144,6 +145,7 @@ func inEveryState(t *testing.T, name string, harm, check func(*damageRig)) {
 
 //test:omit race portable
 func TestAFlippedBitCostsOneBatchUntilItIsRepaired(t *testing.T) {
+	slow.Test(t)
 	sample := newDamageRig(t)
 	for _, name := range sample.segments {
 		for at := 0; at < len(sample.content(name)) && !t.Failed(); at += 17 {

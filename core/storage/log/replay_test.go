@@ -7,6 +7,7 @@ import (
 	"testing/cryptotest"
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // Flags that replay one seed of the power cut tests and of TestCleanCrash.
@@ -45,6 +46,7 @@ func seedNames(t *testing.T, seed uint64) { cryptotest.SetGlobalRandom(t, seed) 
 //
 //test:gate -crash.points=3000
 func TestCrashSeedsRepeat(t *testing.T) {
+	slow.Test(t)
 	for seed := range uint64(8) {
 		repeats := func(run func(trace io.Writer)) {
 			disktest.WantRepeats(t, func(trace io.Writer) {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // TestUnsafeTruncate corrupts, shortens or removes files of a cleanly closed log and forces it open. The log keeps the
@@ -22,6 +23,7 @@ import (
 //
 //test:omit race portable mutate
 func TestUnsafeTruncate(t *testing.T) {
+	slow.Test(t)
 	names, files, want := damagedLog(t)
 	for seed := range uint64(2000) {
 		rnd := rand.New(rand.NewPCG(seed, 4))

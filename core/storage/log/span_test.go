@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // content reads a whole span.
@@ -148,6 +149,7 @@ func TestSpanOutlivesItsSegment(t *testing.T) {
 //
 //test:omit portable mutate
 func TestSpansDuringConcurrentChanges(t *testing.T) {
+	slow.Test(t)
 	l := open(t, t.TempDir(), smallConfig(), WithFiles(filecache.New(3)))
 	var stop atomic.Bool
 	var wg sync.WaitGroup

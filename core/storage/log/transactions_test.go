@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/core/storage/log/producer"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func abortOf(id int64, epoch int16, coordinator int32) record.Batch {
@@ -292,6 +293,7 @@ func TestDamagedTransactionIndexIsRebuilt(t *testing.T) {
 //
 //test:omit race portable mutate
 func TestTransactionIndexIsVerifiedAgainstTheLog(t *testing.T) {
+	slow.Test(t)
 	_, files, batches := damagedLog(t)
 	for name, index := range files {
 		if !strings.HasSuffix(name, logfile.TxnIndexSuffix) {

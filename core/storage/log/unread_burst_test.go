@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // openBursting opens a log for which every load is a burst.
@@ -78,6 +79,7 @@ func TestBurstKeepsABacklogUntilItIsRead(t *testing.T) {
 
 //test:omit race portable mutate
 func TestCrashDuringAnUnreadBurst(t *testing.T) {
+	slow.Test(t)
 	for name, end := range map[string]func(*testing.T, *disktest.FS, *committed){
 		"a kill": func(_ *testing.T, fsys *disktest.FS, w *committed) { w.die(fsys) },
 		"a power cut": func(_ *testing.T, fsys *disktest.FS, w *committed) {

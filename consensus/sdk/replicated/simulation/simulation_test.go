@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/replicated"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // altered is viewstamped with something added to its ticks. test/planted has the bugs that need faults.
@@ -43,12 +44,14 @@ func try(t *testing.T, cfg Config, req request) (report, notices string) {
 
 //test:omit race flakes
 func TestAnotherAlgorithmPasses(t *testing.T) {
+	slow.Test(t)
 	if report, notices := try(t, Config{New: newViewstamped}, request{seed: flags.seed, effort: flags.effort / 5, shrink: true}); report+notices != "" {
 		t.Error(report, notices)
 	}
 }
 
 func TestMistakesAreExplained(t *testing.T) {
+	slow.Test(t)
 	leading := func(mistake func(*viewstamped)) func(*viewstamped) {
 		return func(a *viewstamped) {
 			a.Tick()

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // compactedNodes returns replicas with one segment for each key. "-k" is a tombstone.
@@ -103,6 +104,7 @@ func TestAStaleReplicaBringsNoKeyBack(t *testing.T) {
 
 //test:omit race
 func TestReplicasThatAreCompactedAndDamagedDifferentlyHeal(t *testing.T) {
+	slow.Test(t)
 	const offsets = 6
 	for i := range int64(offsets * offsets * offsets) {
 		places := []int64{i % offsets, i / offsets % offsets, i / offsets / offsets}

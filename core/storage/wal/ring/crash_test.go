@@ -10,6 +10,7 @@ import (
 	"testing/cryptotest"
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/test/slow"
 )
 
 // crashPoints is small for everyday runs; use 10000 or more to find rare failures.
@@ -23,6 +24,7 @@ var crashSeed = flag.Uint64("crash.seed", 0, "the seed of the first power cut")
 //test:gate -crash.points=3000
 //test:stress -crash.points=10000 -crash.seed=${SEED}
 func TestRingCrash(t *testing.T) {
+	slow.Test(t)
 	for seed := *crashSeed; seed < *crashSeed+*crashPoints; seed++ {
 		runCrash(t, seed, nil)
 		if t.Failed() {
@@ -33,6 +35,7 @@ func TestRingCrash(t *testing.T) {
 
 //test:gate -crash.points=3000
 func TestCrashSeedsRepeat(t *testing.T) {
+	slow.Test(t)
 	for seed := range uint64(20) {
 		disktest.WantRepeats(t, func(trace io.Writer) { runCrash(t, seed, trace) })
 	}
