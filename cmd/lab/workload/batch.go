@@ -23,9 +23,9 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// stampBytes is the space at the start of a value for the run id and the record
+// markerBytes is the space at the start of a value for the run id and the record
 // number.
-const stampBytes = 16
+const markerBytes = 16
 
 // payloadBytes is the size of the random text that values are cut from.
 const payloadBytes = 1 << 20
@@ -37,7 +37,7 @@ const recordOverhead = 12
 type batcher struct {
 	recordBytes int
 	keys        *keys  // nil: no keys
-	stamp       uint64 // run id that prefixes each value, or 0 for none
+	runID       uint64 // prefixes each value, or 0 for none
 	payload     []byte
 	compressor  kgo.Compressor // nil: no compression
 	builder     *record.Builder
@@ -62,8 +62,8 @@ func newPayload(recordBytes int) []byte {
 	return out
 }
 
-func newBatcher(c ProduceConfig, payload []byte, k *keys, stamp uint64) (*batcher, error) {
-	b := &batcher{recordBytes: c.RecordBytes, keys: k, stamp: stamp, payload: payload, builder: record.NewBuilder()}
+func newBatcher(c ProduceConfig, payload []byte, k *keys, runID uint64) (*batcher, error) {
+	b := &batcher{recordBytes: c.RecordBytes, keys: k, runID: runID, payload: payload, builder: record.NewBuilder()}
 	if c.Compression == "none" {
 		return b, nil
 	}
@@ -88,9 +88,9 @@ func (b *batcher) build(indexes []int64) []byte {
 			key = b.key
 		}
 		value := b.payload[int(uint64(i)*64%payloadBytes):][:b.recordBytes]
-		if b.stamp != 0 {
+		if b.runID != 0 {
 			b.value = append(b.value[:0], value...)
-			binary.BigEndian.PutUint64(b.value, b.stamp)
+			binary.BigEndian.PutUint64(b.value, b.runID)
 			binary.BigEndian.PutUint64(b.value[8:], uint64(i))
 			value = b.value
 		}
@@ -113,9 +113,9 @@ func (b *batcher) compress(batch []byte) []byte {
 	return out
 }
 
-// stampOf returns the record number in value, if it carries the given stamp.
-func stampOf(stamp uint64, value []byte) (index int64, ok bool) {
-	if len(value) < stampBytes || binary.BigEndian.Uint64(value) != stamp {
+// recordNumber returns the record number in value, if it carries the given run id.
+func recordNumber(runID uint64, value []byte) (index int64, ok bool) {
+	if len(value) < markerBytes || binary.BigEndian.Uint64(value) != runID {
 		return 0, false
 	}
 	return int64(binary.BigEndian.Uint64(value[8:])), true

@@ -39,7 +39,7 @@ func checkBatch(t *testing.T, codec string, keyed bool, built []byte, indexes []
 		if err != nil {
 			t.Fatalf("%s, keyed %v: %v", codec, keyed, err)
 		}
-		i, ok := stampOf(7, r.Value)
+		i, ok := recordNumber(7, r.Value)
 		if !ok || len(r.Value) != 100 || (r.Key != nil) != keyed {
 			t.Fatalf("%s, keyed %v: unexpected record %+v", codec, keyed, r)
 		}

@@ -14,7 +14,7 @@ import (
 
 // MinEndToEndBytes is the smallest value that an end-to-end workload can send: the value identifies
 // its record.
-const MinEndToEndBytes = stampBytes
+const MinEndToEndBytes = markerBytes
 
 // set is a set of record numbers.
 type set []uint64
@@ -34,7 +34,7 @@ func (s set) has(i int64) bool { return int(i/64) < len(s) && s[i/64]&(1<<(i%64)
 
 // arrivals tracks the records of a run that have been read back.
 type arrivals struct {
-	stamp  uint64
+	runID  uint64
 	plan   schedule
 	from   time.Time
 	failed failures
@@ -55,8 +55,8 @@ func EndToEnd(ctx context.Context, c ProduceConfig) (*EndToEndResult, error) {
 		return nil, err
 	}
 	defer p.close()
-	a := &arrivals{stamp: rand.Uint64() | 1, latency: newHistogram(), changed: make(chan struct{}, 1)} //nolint:gosec // not a secret
-	p.stamp, p.observe = a.stamp, a.acknowledged
+	a := &arrivals{runID: rand.Uint64() | 1, latency: newHistogram(), changed: make(chan struct{}, 1)} //nolint:gosec // not a secret
+	p.runID, p.observe = a.runID, a.acknowledged
 	lookupCtx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	spans, err := spansOf(lookupCtx, p.clients[0], c.Topic.Name, true)
@@ -120,7 +120,7 @@ func (a *arrivals) note(fetches kgo.Fetches) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	fetches.EachRecord(func(r *kgo.Record) {
-		i, ok := stampOf(a.stamp, r.Value)
+		i, ok := recordNumber(a.runID, r.Value)
 		switch {
 		case !ok:
 			return // not from this run

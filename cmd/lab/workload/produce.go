@@ -72,8 +72,8 @@ type producer struct {
 	issued  atomic.Int64
 	ended   chan struct{} // closed when no more records are to be started
 	endOnce sync.Once
-	// stamp, if not 0, prefixes every value. observe is called with the numbers of acknowledged records.
-	stamp   uint64
+	// runID, if not 0, prefixes every value. observe is called with the numbers of acknowledged records.
+	runID   uint64
 	observe func(indexes []int64)
 
 	failed  failures
@@ -213,7 +213,7 @@ func (p *producer) workers() ([]*worker, error) {
 	for _, client := range p.clients {
 		for i, broker := range p.top.brokers {
 			for range p.InFlight {
-				b, err := newBatcher(p.ProduceConfig, payload, p.keys, p.stamp)
+				b, err := newBatcher(p.ProduceConfig, payload, p.keys, p.runID)
 				if err != nil {
 					return nil, err
 				}

@@ -165,6 +165,6 @@ func (g *group) elect(ctx context.Context) error {
 // next returns the next proposal and its serial number.
 func (g *group) next(size int) (p consensus.Proposal, serial uint64) {
 	g.sequence++
-	data, serial := g.witness.stamp(size)
+	data, serial := g.witness.nextProposal(size)
 	return consensus.Proposal{Group: consensus.Metadata, Term: g.term, Sequence: g.sequence, Data: data}, serial
 }

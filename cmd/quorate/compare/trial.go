@@ -170,7 +170,7 @@ func (t *trial) propose(ctx context.Context, client consensus.Client) {
 		if l.Term != term {
 			term, accepted = l.Term, 0
 		}
-		data, serial := t.group.witness.stamp(small)
+		data, serial := t.group.witness.nextProposal(small)
 		sent := time.Now()
 		r := client.Propose(ctx, consensus.Proposal{Group: consensus.Metadata, Term: term, Sequence: accepted + 1, Data: data})
 		if r.Outcome != consensus.Rejected { // rule P2

@@ -70,8 +70,8 @@ func newWitness(replicas int, seed uint64) *witness {
 	return w
 }
 
-// stamp returns the data of the next proposal, which begins with its serial number.
-func (w *witness) stamp(size int) (data []byte, serial uint64) {
+// nextProposal returns the data of the next proposal, which begins with its serial number.
+func (w *witness) nextProposal(size int) (data []byte, serial uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.serial++

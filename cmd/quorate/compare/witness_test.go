@@ -50,7 +50,7 @@ func TestInterruptIsNotAViolation(t *testing.T) {
 
 func TestChangedData(t *testing.T) {
 	w := newWitness(1, 1)
-	data, _ := w.stamp(small)
+	data, _ := w.nextProposal(small)
 	flipped := slices.Clone(data)
 	flipped[small-1]++
 	if !w.intact(consensus.Entry{Data: data}) || !w.intact(consensus.Entry{Internal: true}) {

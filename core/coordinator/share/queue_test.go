@@ -176,8 +176,8 @@ func TestMalformedAcknowledgements(t *testing.T) {
 	}
 }
 
-// fate is what the model knows of one record.
-type fate struct {
+// modelRecord is what the model knows of one record.
+type modelRecord struct {
 	deliveries int16
 	holder     string
 	done       bool
@@ -187,18 +187,18 @@ type fate struct {
 // has one entry per record.
 func TestEveryRecordEndsOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		model, end := map[int64]*fate{}, int64(0)
+		model, end := map[int64]*modelRecord{}, int64(0)
 		var batches []batch
 		for range 12 {
 			b := batch{first: end + rapid.SampledFrom([]int64{0, 0, 0, 2, 1e6}).Draw(t, "gap"), void: rapid.IntRange(0, 5).Draw(t, "void") == 0}
 			b.last = b.first + rapid.Int64Range(0, 6).Draw(t, "size")
 			for offset := b.first; offset <= b.last && !b.void; offset++ {
-				model[offset] = new(fate)
+				model[offset] = new(modelRecord)
 			}
 			batches, end = append(batches, b), b.last+1
 		}
 		b := newTestQueue(Settings{LockDuration: time.Hour, DeliveryLimit: rapid.Int16Range(2, 4).Draw(t, "limit"), MaxLocks: 10}, batches...)
-		letGo := func(f *fate) {
+		letGo := func(f *modelRecord) {
 			f.holder, f.done = "", f.done || f.holder != "" && f.deliveries >= b.settings.DeliveryLimit
 		}
 		fetch := func(member string, records int64, exact bool) (got int64) {

@@ -11,21 +11,21 @@ import (
 // shelf is a Node with one stored group, and notes what becomes of it.
 type shelf struct {
 	Node
-	group StoredGroup
-	fate  string
+	group       StoredGroup
+	disposition string
 }
 
 func (s *shelf) Stored() ([]string, error) {
-	if s.fate != "kept" {
+	if s.disposition != "kept" {
 		return nil, nil
 	}
 	return []string{"raft"}, nil
 }
 
 func (s *shelf) Groups(string) ([]StoredGroup, error) { return []StoredGroup{s.group}, nil }
-func (s *shelf) Discard(string) error                 { s.fate = "discarded"; return nil }
-func (s *shelf) CopyAside(string) error               { s.fate = "copied"; return nil }
-func (s *shelf) SetAside(string) error                { s.fate = "set aside"; return nil }
+func (s *shelf) Discard(string) error                 { s.disposition = "discarded"; return nil }
+func (s *shelf) CopyAside(string) error               { s.disposition = "copied"; return nil }
+func (s *shelf) SetAside(string) error                { s.disposition = "set aside"; return nil }
 
 func TestGroupIsDestroyedOnlyOnARecordedDecision(t *testing.T) {
 	id := metadata.UUID{1}
@@ -53,11 +53,11 @@ func TestGroupIsDestroyedOnlyOnARecordedDecision(t *testing.T) {
 		if err := d.ReplayAll(tt.records); err != nil {
 			t.Fatal(name, err)
 		}
-		node := &shelf{group: StoredGroup{ID: 2, Labels: []Label{{Slot: 1, Topic: id, Epoch: 7}}}, fate: "kept"}
+		node := &shelf{group: StoredGroup{ID: 2, Labels: []Label{{Slot: 1, Topic: id, Epoch: 7}}}, disposition: "kept"}
 		set := NewSet(DefaultConfig(), node, nil, nil, nil, slog.New(slog.DiscardHandler))
 		set.Update(d.Snapshot(), nil)
-		if err := newSupervisor(set).match(t.Context(), set.state.Load()); err != nil || node.fate != tt.want {
-			t.Errorf("%s: %s with error %v, want %s", name, node.fate, err, tt.want)
+		if err := newSupervisor(set).match(t.Context(), set.state.Load()); err != nil || node.disposition != tt.want {
+			t.Errorf("%s: %s with error %v, want %s", name, node.disposition, err, tt.want)
 		}
 	}
 }
