@@ -29,7 +29,7 @@ func TestCorrectBackendsWithstandTheAttacks(t *testing.T) {
 			for run := 1; run <= *runs; run++ {
 				for _, r := range attack(t, quorate, "36 ", args...) {
 					if fixed := b.name == "omnipaxos" && r.NotRun == "the backend's members are fixed"; r.Status != "passed" && !fixed {
-						t.Errorf("run %d: %+v", run, r)
+						t.Fatalf("run %d: %+v", run, r)
 					}
 				}
 			}

@@ -32,8 +32,8 @@ func (r *result) complete() bool { return r.err == nil && len(r.untested) == 0 }
 // failed reports whether the job has failed for another reason than its interruption.
 func (r *result) failed() bool { return r.found || r.err != nil && !r.interrupted }
 
-// find matches a failure in the events of go test, or in the output of make fuzz or make flakes.
-var find = regexp.MustCompile(`(?m)"Action":"fail"|^FOUND |^FLAKY `)
+// find matches a failure in the events of go test, or in the output of make fuzz, flakes or verify.
+var find = regexp.MustCompile(`(?m)"Action":"fail"|^FOUND |^FLAKY |s  (FAILED|cannot carry topics): `)
 
 // showsFind reports whether the output of a running job already has a failure. An unreadable file counts as one.
 func showsFind(files ...string) bool {

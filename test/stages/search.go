@@ -14,14 +14,21 @@ const maxSeed = 1_000_000_000
 
 func randomSeed() uint64 { return 1 + rand.Uint64N(maxSeed) }
 
-// seeded returns the jobs with values for ${SEED} and ${BACKEND}, which both follow from the seed.
+// seeded returns a search with values for ${SEED} and ${BACKEND}, which both follow from the seed. A check has none.
+func (j job) seeded(seed uint64) job {
+	if j.tier != stress {
+		return j
+	}
+	backend := []string{"hashicorp-raft", "etcd-raft"}[seed%2]
+	fill := strings.NewReplacer("${SEED}", fmt.Sprint(seed), "${BACKEND}", backend).Replace
+	j.seed, j.label, j.command = seed, fill(j.label), fill(j.command)
+	j.args = strings.Fields(fill(strings.Join(j.args, " ")))
+	return j
+}
+
 func seeded(jobs []job, seed uint64) (out []job) {
-	fill := strings.NewReplacer("${SEED}", fmt.Sprint(seed), "${BACKEND}", []string{"hashicorp-raft", "etcd-raft"}[seed%2]).Replace
 	for _, j := range jobs {
-		if j.tier == stress {
-			j.seed, j.label, j.command, j.args = seed, fill(j.label), fill(j.command), strings.Fields(fill(strings.Join(j.args, " ")))
-		}
-		out = append(out, j)
+		out = append(out, j.seeded(seed))
 	}
 	return out
 }
@@ -60,7 +67,7 @@ func search(ctx context.Context, opts options, jobs []job, run func(context.Cont
 		schedule(timed, some, opts.jobs, runTimed, func(r result) {
 			report.add(r)
 			if r.failed() {
-				jobs = slices.DeleteFunc(jobs, func(j job) bool { return j.selection() == r.job.selection() })
+				jobs = slices.DeleteFunc(jobs, func(j job) bool { return j.seeded(r.job.seed).name() == r.job.name() })
 			}
 		})
 	}

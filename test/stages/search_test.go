@@ -76,10 +76,11 @@ func TestAFindSurvivesTheEndOfTheSearch(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must.NoError(t, os.MkdirAll(logDir, 0o755))
 	for script, want := range map[string]bool{
-		`echo ok`:                     false,
-		`trap 'echo FOUND late' TERM`: false,
-		`echo FOUND ./protocol FuzzA`: true,
-		`echo FLAKY TestA in core`:    true,
+		`echo ok`:                               false,
+		`trap 'echo FOUND late' TERM`:           false,
+		`echo FOUND ./protocol FuzzA`:           true,
+		`echo FLAKY TestA in core`:              true,
+		`echo "04 restart    1.2s  FAILED: S1"`: true,
 		`echo '{"Action":"fail","Test":"TestA/a"}' >$GOTESTSUM_JSONFILE`: true,
 	} {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -45,7 +45,7 @@ const (
 
 var stages = []stage{
 	{name: "attacks", together: everyday, lock: "plugins"},
-	{name: "cli", together: everyday, needs: []string{"python"}},
+	{name: "cli", together: everyday, needs: []string{"python"}, lock: "examples"},
 	{name: "cluster", needs: []string{"firewall"}},
 	{name: "compare", needs: []string{"chromium"}},
 	{name: "compat", together: everyday, needs: clients, lock: "clients"},

@@ -63,6 +63,7 @@ func (w *work) live(t *testing.T) bool {
 // nothing, the file contents, or a random part. A large -crash.points tests every loss at every point.
 //
 //test:gate -crash.points=3000
+//test:long -crash.points=10000
 func TestCrashAtEveryCall(t *testing.T) {
 	slow.Test(t)
 	for name, begin := range map[string]func(t *testing.T) *work{

@@ -99,11 +99,11 @@ type plan struct {
 	switching bool       // an operator keeps changing the wished backend
 	ambushes  []ambush
 	moves     moves
-	tiers     *tierPlan // set in the series of Tiers
-	trial     *trial    // replaces the faults and the switching in a run of the sweep
-	mishap    *mishap   // likewise in the series of Disks
-	ordeal    *ordeal   // likewise in the series of Liveness
-	mirror    fate      // empty outside the series of Mirrors
+	tiers     *tierPlan    // set in the series of Tiers
+	trial     *trial       // replaces the faults and the switching in a run of the sweep
+	mishap    *mishap      // likewise in the series of Disks
+	ordeal    *ordeal      // likewise in the series of Liveness
+	mirror    mirrorEnding // empty outside the series of Mirrors
 }
 
 // String returns the description that -only searches.

@@ -23,22 +23,22 @@ const (
 	promotedIsWhole   invariant = "a promoted topic lacks nothing"
 )
 
-// fate is what becomes of a mirror amid the faults.
-type fate string
+// mirrorEnding is what becomes of a mirror amid the faults.
+type mirrorEnding string
 
 const (
-	followsOn   fate = "the mirror follows"
-	isPromoted  fate = "the mirror is promoted"
-	isForced    fate = "the mirror is promoted by force"
-	isTruncated fate = "the source is truncated"
-	isRewritten fate = "the source is restored"
-	isOvertaken fate = "the source overtakes the mirror"
-	isReplaced  fate = "the source is replaced"
+	followsOn   mirrorEnding = "the mirror follows"
+	isPromoted  mirrorEnding = "the mirror is promoted"
+	isForced    mirrorEnding = "the mirror is promoted by force"
+	isTruncated mirrorEnding = "the source is truncated"
+	isRewritten mirrorEnding = "the source is restored"
+	isOvertaken mirrorEnding = "the source overtakes the mirror"
+	isReplaced  mirrorEnding = "the source is replaced"
 )
 
-var fates = []fate{followsOn, isPromoted, isForced, isTruncated, isRewritten, isOvertaken, isReplaced}
+var mirrorEndings = []mirrorEnding{followsOn, isPromoted, isForced, isTruncated, isRewritten, isOvertaken, isReplaced}
 
-func (f fate) stops() bool { return f != followsOn && f != isPromoted && f != isForced }
+func (f mirrorEnding) stops() bool { return f != followsOn && f != isPromoted && f != isForced }
 
 // Mirrors is like Run, for the series that adds a mirror to random faults, bad disks and lasting faults.
 func Mirrors(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
@@ -46,7 +46,7 @@ func Mirrors(ctx context.Context, number uint64, w io.Writer, verbose bool) erro
 }
 
 func mirrorPlan(s seed) plan {
-	p, r, f := newPlan(s), s.stream("mirror"), fates[int(s)%len(fates)]
+	p, r, f := newPlan(s), s.stream("mirror"), mirrorEndings[int(s)%len(mirrorEndings)]
 	switch o := ordealOf(1 + r.Uint64N(2*uint64(Ordeals()))); {
 	case s%10 == 0 && !o.common():
 		p, f = o.newPlan(s), followsOn
@@ -64,7 +64,7 @@ func mirrorPlan(s seed) plan {
 type migration struct {
 	*origin
 	copied    atomic.Int64 // the offset of a record that has been read from the first partition's copy, or -1
-	struck    atomic.Bool  // the fate has happened
+	struck    atomic.Bool  // the ending has happened
 	quiet     atomic.Bool  // the source's producers have stopped
 	promoting atomic.Bool  // a promotion has been requested
 }
@@ -110,7 +110,7 @@ func (m *migration) live(context.Context) error {
 	return nil
 }
 
-// migrator is the mirror's operator, and brings about its fate.
+// migrator is the mirror's operator, and brings about its ending.
 type migrator struct {
 	*client
 	m     *migration
