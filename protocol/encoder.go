@@ -32,10 +32,11 @@ func (e *encoder) length(n int) {
 }
 
 func (e *encoder) string(s string) {
+	s = shorten(s) // only an error message can be too long
 	if e.flexible {
 		e.uvarint(len(s) + 1)
 	} else {
-		e.int16(int16(len(s))) // topic names are short
+		e.int16(int16(len(s)))
 	}
 	e.dst = append(e.dst, s...)
 }

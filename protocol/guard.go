@@ -1,9 +1,6 @@
 package protocol
 
-import (
-	"errors"
-	"math"
-)
+import "errors"
 
 // mapMemory and tagMemory are what an unknown tag costs once it is decoded: kmsg
 // puts it into a map, which begins with a table of eight slots.
@@ -56,7 +53,7 @@ func (g *guard) walk(s *shape) {
 		g.skip(s.size)
 	case kindString:
 		n := g.stringLength(g.flexible)
-		if n > math.MaxInt16 { // as in Kafka: stored keys have 16-bit lengths
+		if n > maxString { // the coordinators rely on this: kmsg would encode their record as nil, a tombstone
 			g.fail()
 			return
 		}

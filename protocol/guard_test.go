@@ -1,12 +1,14 @@
 package protocol
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"reflect"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -215,8 +217,10 @@ func TestWeightHasRoom(t *testing.T) {
 
 func TestFlexibleStringsFitSixteenBits(t *testing.T) {
 	for size, fits := range map[int]bool{math.MaxInt16: true, math.MaxInt16 + 1: false} {
-		req := &kmsg.HeartbeatRequest{Version: 4, Group: string(make([]byte, size))}
-		if _, err := ParseRequest(RequestHeader{Key: req.Key(), Version: req.Version}, req.AppendTo(nil)); (err == nil) != fits {
+		req := &kmsg.HeartbeatRequest{Version: 4}
+		// kmsg does not encode the longer id, so it is put in place of the empty one that begins the body.
+		body := slices.Concat(binary.AppendUvarint(nil, uint64(size+1)), make([]byte, size), req.AppendTo(nil)[1:])
+		if _, err := ParseRequest(RequestHeader{Key: req.Key(), Version: req.Version}, body); (err == nil) != fits {
 			t.Errorf("a group id of %d bytes: %v", size, err)
 		}
 	}

@@ -143,8 +143,11 @@ func decode(into interface{ ReadFrom([]byte) error }, body []byte) (err error) {
 }
 
 // AppendRequest appends a length-prefixed request at the version that is set in req. Key and
-// Version of h are ignored.
+// Version of h are ignored. If a field is too long, such as a string above 32767 bytes, nothing is appended.
 func AppendRequest(dst []byte, h RequestHeader, req kmsg.Request) []byte {
+	if h.ClientID != nil && len(*h.ClientID) > maxString {
+		return dst
+	}
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(req.Key()))
@@ -153,13 +156,17 @@ func AppendRequest(dst []byte, h RequestHeader, req kmsg.Request) []byte {
 	if h.ClientID == nil {
 		dst = append(dst, 0xff, 0xff)
 	} else {
-		dst = binary.BigEndian.AppendUint16(dst, uint16(len(*h.ClientID))) // our own client ids are short
+		dst = binary.BigEndian.AppendUint16(dst, uint16(len(*h.ClientID)))
 		dst = append(dst, *h.ClientID...)
 	}
 	if req.IsFlexible() {
 		dst = append(dst, 0) // no tags
 	}
-	return setLength(req.AppendTo(dst), start)
+	frame := req.AppendTo(dst)
+	if frame == nil {
+		return dst[:start]
+	}
+	return setLength(frame, start)
 }
 
 // setLength writes the length of the frame that begins at start.

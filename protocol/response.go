@@ -3,6 +3,7 @@ package protocol
 import (
 	"encoding/binary"
 	"fmt"
+	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -18,7 +19,7 @@ type Response interface {
 // WholeResponse is a response that is encoded in one piece, which is every response except those with records.
 type WholeResponse interface {
 	Response
-	// AppendTo appends the response without its header.
+	// AppendTo appends the response without its header. It returns nil if a field is too long.
 	AppendTo(dst []byte) []byte
 }
 
@@ -26,6 +27,9 @@ type WholeResponse interface {
 // resp. That is the request's version, except for an ApiVersions request of an
 // unknown version. The header of ApiVersions never has tagged fields, so that a
 // client that knows nothing yet can read it (KIP-511).
+//
+// A string has at most 32767 bytes. Longer error messages are shortened, in resp too. If
+// another field is too long, nothing is appended.
 func AppendResponse(dst []byte, h RequestHeader, resp WholeResponse) []byte {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
@@ -33,7 +37,15 @@ func AppendResponse(dst []byte, h RequestHeader, resp WholeResponse) []byte {
 	if flexibleResponseHeader(resp) {
 		dst = append(dst, 0) // no tags
 	}
-	return setLength(resp.AppendTo(dst), start)
+	frame := resp.AppendTo(dst)
+	if frame == nil {
+		shortenMessages(reflect.ValueOf(resp))
+		frame = resp.AppendTo(dst)
+	}
+	if frame == nil {
+		return dst[:start]
+	}
+	return setLength(frame, start)
 }
 
 func flexibleResponseHeader(resp Response) bool {

@@ -161,10 +161,14 @@ func (c *Client) cancelIfDeposed(ctx context.Context, id int32, cancel func()) {
 
 // forward sends a client's request in an Envelope (KIP-590).
 func (c *Client) forward(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, uint64, error) {
+	sealed, err := seal(req)
+	if err != nil {
+		return nil, 0, err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go c.cancelIfDeposed(ctx, id, cancel)
-	resp, err := c.pool.Request(ctx, id, interbroker.LaneForward, seal(req))
+	resp, err := c.pool.Request(ctx, id, interbroker.LaneForward, sealed)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -34,10 +35,14 @@ func reasonOf(tags *kmsg.Tags) (reason string) {
 const decisionTimeout = 30 * time.Second
 
 // seal puts a request in an Envelope.
-func seal(req kmsg.Request) *kmsg.EnvelopeRequest {
+func seal(req kmsg.Request) (*kmsg.EnvelopeRequest, error) {
+	frame := protocol.AppendRequest(nil, protocol.RequestHeader{}, req)
+	if len(frame) == 0 {
+		return nil, protocol.Errorf(protocol.InvalidRequest, "a field of the %s request is too long", kmsg.NameForKey(req.Key()))
+	}
 	e := kmsg.NewPtrEnvelopeRequest()
-	e.RequestData = protocol.AppendRequest(nil, protocol.RequestHeader{}, req)[lengthBytes:]
-	return e
+	e.RequestData = frame[lengthBytes:]
+	return e, nil
 }
 
 // lengthBytes is the size of the length prefix, which frames have on a socket but not in an
@@ -78,7 +83,12 @@ func (c *Client) HandleForwarded(ctx context.Context, e *kmsg.EnvelopeRequest) *
 		out.ErrorCode = c.codeOf(err, req)
 		return out
 	}
-	out.ResponseData = protocol.AppendResponse(nil, header, resp)[lengthBytes:]
+	frame := protocol.AppendResponse(nil, header, resp)
+	if len(frame) == 0 {
+		out.ErrorCode = c.codeOf(errors.New("a field of the response is too long"), req)
+		return out
+	}
+	out.ResponseData = frame[lengthBytes:]
 	writeIndex(&out.UnknownTags, index)
 	return out
 }

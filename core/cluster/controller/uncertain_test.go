@@ -228,6 +228,13 @@ func TestNoControllerAtAll(t *testing.T) {
 	})
 }
 
+func TestEnvelopeRefusesLongString(t *testing.T) {
+	req := &kmsg.DeleteTopicsRequest{TopicNames: []string{string(make([]byte, 1<<15))}}
+	if _, err := seal(req); protocol.CodeOf(err) != protocol.InvalidRequest {
+		t.Errorf("got %v, want INVALID_REQUEST", err)
+	}
+}
+
 func TestEnvelopeAcceptsOnlyClientRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
@@ -235,7 +242,11 @@ func TestEnvelopeAcceptsOnlyClientRequests(t *testing.T) {
 		c.awaitUnfenced()
 		alter := kmsg.NewPtrAlterPartitionRequest()
 		alter.SetVersion(3)
-		bad := []*kmsg.EnvelopeRequest{seal(alter), {RequestData: []byte("rubbish")}, {}}
+		sealed, err := seal(alter)
+		if err != nil {
+			t.Fatal(err)
+		}
+		bad := []*kmsg.EnvelopeRequest{sealed, {RequestData: []byte("rubbish")}, {}}
 		for _, e := range bad {
 			if got := c.node[1].client.HandleForwarded(t.Context(), e); protocol.ErrorCode(got.ErrorCode) != protocol.InvalidRequest {
 				t.Errorf("got %v, want INVALID_REQUEST", protocol.ErrorCode(got.ErrorCode))

@@ -96,6 +96,10 @@ func (c *conn) enqueue(ctx context.Context, req kmsg.Request, buffer []byte) (*c
 	id := c.nextID.Add(1)
 	header := protocol.RequestHeader{CorrelationID: id, ClientID: &c.lane.pool.cfg.ClientID}
 	k := &call{id: id, frame: protocol.AppendRequest(nil, header, req), buffer: buffer, answer: make(chan []byte, 1)}
+	if len(k.frame) == 0 {
+		<-c.slots
+		return nil, protocol.Errorf(protocol.InvalidRequest, "a field of the %s request is too long", kmsg.NameForKey(req.Key()))
+	}
 	c.queue <- k // never blocks: a slot is held
 	return k, nil
 }

@@ -394,3 +394,14 @@ func TestConfig(t *testing.T) {
 		t.Error("a negative timeout is accepted")
 	}
 }
+
+func TestRequestWithLongStringIsRefused(t *testing.T) {
+	t.Parallel()
+	p := newPool(t, Config{MaxPending: 1}, newPeer(t, always).listener.Addr().String)
+	long := &kmsg.BrokerRegistrationRequest{ClusterID: string(make([]byte, 1<<15))}
+	if _, err := p.Request(within(t, time.Minute), 2, LaneControl, long); protocol.CodeOf(err) != protocol.InvalidRequest {
+		t.Errorf("got %v, want %v", err, protocol.InvalidRequest)
+	}
+	_, err := p.Request(within(t, time.Minute), 2, LaneControl, &kmsg.BrokerHeartbeatRequest{}) // needs the only slot
+	must.NoError(t, err)
+}

@@ -89,3 +89,25 @@ func TestCommitSizeCountsEveryRepeatedField(t *testing.T) {
 		want(t, "commit", b.sendCommit(req), protocol.InvalidCommitOffsetSize)
 	})
 }
+
+// A request's strings have at most 32767 bytes. A stored string derived from one, such as a member id, must not be
+// longer: kmsg would encode the record as a tombstone, and kbin would leave the string out.
+func TestLongestStringsSurviveFailover(t *testing.T) {
+	long := strings.Repeat("x", maxGroupIDBytes)
+	scenario(t, func(c *Config) { c.MaxOffsetMetadataBytes = len(long) }, func(t *testing.T, b *broker) {
+		c := b.static(long)
+		c.group, c.kind, c.protocols = long, long, []string{long}
+		join(t, c)
+		req := c.commitRequest("orders", 0, 5)
+		req.Topics[0].Partitions[0].Metadata = &long
+		want(t, "commit", b.sendCommit(req), protocol.None)
+		a := b.agent("orders")
+		a.id, a.instance = long, &long
+		want(t, "join with the new protocol", a.join(), protocol.None)
+
+		b.failover()
+		want(t, "classic heartbeat", c.heartbeat(), protocol.None)
+		want(t, "heartbeat with the new protocol", a.beat(), protocol.None)
+		b.wantOffsets(long, map[topicPartition]int64{{"orders", 0}: 5})
+	})
+}

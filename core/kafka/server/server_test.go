@@ -37,6 +37,7 @@ type fakeHandler struct {
 	throttle    map[int32]int32         // throttle_time_ms of responses to Metadata
 	malformed   map[int32]bool          // requests to mark as malformed
 	answerBytes map[int32]int           // estimated sizes of huge responses
+	clusterID   *string                 // of responses to Metadata
 	called      []int32                 // answers
 	seen        chan Session            // each request's session, dropped if the channel is full
 	ended       chan error              // contexts of answers that ended while they waited
@@ -116,7 +117,7 @@ func (h *fakeHandler) Begin(_ context.Context, s *Session, r *Request) Answer {
 			v.ErrorCode = int16(protocol.UnsupportedVersion)
 		}
 		if m, ok := resp.(*kmsg.MetadataResponse); ok {
-			m.ThrottleMillis = throttle
+			m.ThrottleMillis, m.ClusterID = throttle, h.clusterID
 		}
 		if quiet {
 			return nil, nil
@@ -427,6 +428,19 @@ func TestFailedAnswerCloses(t *testing.T) {
 	c.wantClosed()
 	h.stop()
 	if !strings.Contains(h.log.String(), "cannot go on") {
+		t.Errorf("got log %q, want the reason", h.log)
+	}
+}
+
+func TestAnswerWithLongStringCloses(t *testing.T) {
+	t.Parallel()
+	h := start(t, nil)
+	h.handler.clusterID = new(strings.Repeat("x", 1<<15))
+	c := h.dial(t, "clients")
+	c.send(request(1, &kmsg.MetadataRequest{}, 9))
+	c.wantClosed()
+	h.stop()
+	if !strings.Contains(h.log.String(), "too long") {
 		t.Errorf("got log %q, want the reason", h.log)
 	}
 }

@@ -128,6 +128,9 @@ func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
 		defer func() { putBuffer(b) }()
 		b.b = protocol.AppendResponse(b.b, x.header, resp) // the last use of resp
 		x.reserved.release()
+		if len(b.b) == 0 {
+			return 0, fmt.Errorf("%s v%d: a field of the response is too long", x.api, x.header.Version)
+		}
 		if x.answerBytes > 0 {
 			return len(b.b), c.sendSteadily(b.b, hugeStep)
 		}
