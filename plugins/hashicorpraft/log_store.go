@@ -8,10 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/raft-wal/metadb"
-
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/plugins/hashicorpraft/internal/raftwal"
 )
 
 // Values of the log_store option.
@@ -47,7 +46,7 @@ func openLog(dir string, o Options) (wal, error) {
 	}
 	var w wal
 	if made == storeRaftWAL {
-		w, err = openRaftWAL(filepath.Join(dir, logFolder), int(o.LogSegmentBytes), o.logger())
+		w, err = raftwal.Open(filepath.Join(dir, logFolder), uint32(o.LogSegmentBytes), o.logger().With("component", "raft-wal"))
 	} else {
 		w, err = openSegmentLog(filepath.Join(dir, logFolder), o)
 	}
@@ -76,7 +75,7 @@ func storeOf(dir string) (string, error) {
 		return "", nil
 	case err != nil:
 		return "", fmt.Errorf("%w: %w", consensus.ErrStorageFailed, err)
-	case slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == metadb.FileName }):
+	case slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == raftwal.MetaFile }):
 		return storeRaftWAL, nil
 	}
 	return "", fmt.Errorf("%w: %s contains a log, but its %s file is missing", consensus.ErrStorageFailed, dir, storeMark)

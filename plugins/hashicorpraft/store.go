@@ -104,8 +104,7 @@ func (s *store) FirstIndex() (uint64, error) { return s.wal.FirstIndex() }
 func (s *store) LastIndex() (uint64, error) { return s.wal.LastIndex() }
 
 // GetLog implements raft.LogStore. It returns a command as an outline. It synthesizes the entry at the
-// snapshot's index, whose term the library compares with the leader's. It hides deleted entries, which
-// raft-wal returns as long as their segment exists.
+// snapshot's index, whose term the library compares with the leader's. It hides the entries below floor.
 func (s *store) GetLog(index uint64, l *raft.Log) error {
 	first, err := s.firstReadable()
 	switch {

@@ -7,10 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/hashicorp/raft-wal/metadb"
 )
 
 // The library's Shutdown does not wait for every user of the log: a leader's metrics goroutine
@@ -63,42 +61,6 @@ func TestLogClosesWhileInUse(t *testing.T) {
 			})
 		}
 	})
-}
-
-// stalledMeta is a metadata store whose writes are delayed, as on a busy machine.
-type stalledMeta struct {
-	metadb.BoltMetaDB
-	writing, closed chan struct{}
-}
-
-func (m *stalledMeta) SetStable(key, value []byte) error {
-	close(m.writing)
-	select {
-	case <-m.closed:
-	case <-time.After(50 * time.Millisecond): // Close is waiting, as it should
-	}
-	return m.BoltMetaDB.SetStable(key, value)
-}
-
-func TestRaftWALClosesAfterAWriteInProgress(t *testing.T) {
-	for name, write := range map[string]func(wal) error{
-		"term": func(w wal) error { return w.SetUint64([]byte("term"), 2) },
-		"vote": func(w wal) error { return w.Set([]byte("vote"), []byte("1")) },
-	} {
-		meta := &stalledMeta{writing: make(chan struct{}), closed: make(chan struct{})}
-		w, err := openRaftWALOn(meta, t.TempDir(), 1<<20, Options{}.logger())
-		if err != nil {
-			t.Fatal(err)
-		}
-		written := make(chan error)
-		go func() { written <- write(w) }()
-		<-meta.writing
-		err = w.Close()
-		close(meta.closed)
-		if err := errors.Join(err, <-written); err != nil {
-			t.Errorf("write the %s during Close: %v", name, err)
-		}
-	}
 }
 
 // A leader reads old entries for a follower while the host compacts the log. The entry may be

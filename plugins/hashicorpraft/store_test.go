@@ -58,7 +58,7 @@ func wantTerms(t *testing.T, s *store, first, last uint64, term func(uint64) uin
 	}
 }
 
-// raft-wal alone cannot read the log again after its end was cut off.
+// With raft-wal, this leaves a sealed segment without an index.
 func TestLogIsReadableAfterItsEndWasCutOff(t *testing.T) {
 	onBothStores(t, logIsReadableAfterItsEndWasCutOff)
 }
