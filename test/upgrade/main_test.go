@@ -17,18 +17,16 @@ import (
 	"github.com/quorate/quorate/test/releases"
 )
 
-// The released commits.
+// The released commits. The gate builds only the latest: a test that runs an older one belongs in the long tier.
 const (
 	firstRelease  = "c58f4ae"  // feature level 1
 	secondRelease = "277b7e80" // feature level 3
 	thirdRelease  = "1f3c9c68" // feature level 5
+	fourthRelease = "f82efde0" // feature level 6
 )
 
 // current is the binary of this version.
 var current string
-
-// scratch is a directory for binaries, removed at the end.
-var scratch string
 
 // TestMain builds the binary, unless QUORATE_BINARY names one.
 func TestMain(m *testing.M) {
@@ -42,7 +40,6 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	scratch = dir
 	if current = os.Getenv("QUORATE_BINARY"); current != "" {
 		return m.Run()
 	}
@@ -54,18 +51,16 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// releasedBinaries builds each release once.
-var releasedBinaries = map[string]func() (string, error){
-	firstRelease:  sync.OnceValues(func() (string, error) { return releases.Binary(firstRelease, scratch) }),
-	secondRelease: sync.OnceValues(func() (string, error) { return releases.Binary(secondRelease, scratch) }),
-	thirdRelease:  sync.OnceValues(func() (string, error) { return releases.Binary(thirdRelease, scratch) }),
-}
+// building keeps parallel tests from building the same release.
+var building sync.Mutex
 
 // released returns the binary of a released version, or skips the test loudly if the
 // clone is too shallow to have its commit.
 func released(t *testing.T, release string) string {
 	t.Helper()
-	binary, err := releasedBinaries[release]()
+	building.Lock()
+	defer building.Unlock()
+	binary, err := releases.Binary(release, "../../bin/releases")
 	if errors.Is(err, releases.ErrNoHistory) {
 		t.Logf("SKIPPED, and so not tested: upgrades from %s: its commit is not in this clone: git fetch --unshallow", release)
 		t.SkipNow()

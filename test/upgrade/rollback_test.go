@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -22,12 +23,17 @@ import (
 // a directory with all of them after a crash, and this version must open it again afterwards.
 //
 //test:long
-func TestThirdReleaseOpensWhatThisVersionLeaves(t *testing.T) {
+func TestThirdReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, thirdRelease, 5) }
+
+//test:long
+func TestFourthReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, fourthRelease, 6) }
+
+func rollBackTo(t *testing.T, release string, level int16) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {
 			t.Parallel()
-			old := released(t, thirdRelease)
+			old := released(t, release)
 			r := rollback{t, cluster(t, lab.Options{Binary: current, Backend: backend, Nodes: 3}), map[string][]string{}}
 			ctx := within(t, 3*time.Minute)
 			r.restart(ctx, old)
@@ -42,9 +48,11 @@ func TestThirdReleaseOpensWhatThisVersionLeaves(t *testing.T) {
 			r.write(ctx, "skipped")
 			r.skipFirst(ctx, "skipped")
 			r.write(ctx, "carried", "moved", "skipped")
-			levels(ctx, t, r.c, 5)
-			if _, errs, _ := r.c.Run(ctx, "mirror", "create", "old", "--topics", "*", "--bootstrap", r.c.Node(1).Client); !strings.Contains(errs, "require feature level 6") {
-				t.Errorf("mirror create printed %q", errs)
+			levels(ctx, t, r.c, level)
+			if level < metadata.MirrorLevel {
+				if _, errs, _ := r.c.Run(ctx, "mirror", "create", "old", "--topics", "*", "--bootstrap", r.c.Node(1).Client); !strings.Contains(errs, "require feature level 6") {
+					t.Errorf("mirror create printed %q", errs)
+				}
 			}
 			for _, pattern := range []string{"identity", "identity.spare", "moved-here", "*@topics.stamp", "consensus/*@topics/current/groups/*.labels", "*-aside/aside.json"} {
 				if found, _ := filepath.Glob(filepath.Join(r.c.Node(1).DataDir(), pattern)); len(found) == 0 {

@@ -19,6 +19,8 @@ import (
 // Three nodes are upgraded from the first release one at a time, under a producer and a consumer group. One is
 // rolled back midway, as a cautious operator might. In every mix, each version takes a turn as controller. Finally the
 // feature level is raised, which locks out the released version, and the cluster switches to the other backend.
+//
+//test:long
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
@@ -76,6 +78,8 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 // The topic has small segments, which only this version's controller accepts but both must write.
 // A wish for another backend leaves no trace on disk until the feature level is raised, and until then no topic
 // can choose a backend.
+//
+//test:long
 func TestRollingUpgradeFromSecondRelease(t *testing.T) {
 	t.Parallel()
 	old := released(t, secondRelease)

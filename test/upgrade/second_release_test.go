@@ -29,19 +29,35 @@ import (
 
 // The samples of the second release start with their own config files and hold everything that
 // testdata/README.md lists.
-//
-// Samples of three nodes need their original ports, which are in their Raft logs. They therefore
-// run before the parallel tests, which might reserve those ports.
 func TestSecondReleaseSamples(t *testing.T) {
-	for name, archive := range samplesOf(t, secondRelease, 8) {
+	eachSample(t, secondRelease, 8, func(t *testing.T, binary, _, archive string) {
+		s := startSample(t, binary, archive)
+		if *record {
+			recordContents(t, s.Cluster, archive)
+			return
+		}
+		s.checkAll(within(t, time.Minute), t, archive, 3)
+	})
+}
+
+// eachSample runs a subtest for each of a release's samples, with this version's binary or, to record, the release's.
+//
+// Samples of several nodes need their original ports, which are in their Raft logs. They therefore
+// run before the parallel tests, which might reserve those ports.
+func eachSample(t *testing.T, release string, count int, test func(t *testing.T, binary, name, archive string)) {
+	binary := current
+	if *record {
+		binary = released(t, release)
+	}
+	for name, archive := range samplesOf(t, release, count) {
 		t.Run(name, func(t *testing.T) {
-			if *record {
-				recordContents(t, startSample(t, released(t, secondRelease), archive).Cluster, archive)
-				return
+			if !strings.Contains(name, "-three-") && !strings.Contains(name, "-four-") {
+				t.Parallel()
 			}
-			startSample(t, current, archive).checkAll(within(t, time.Minute), t, archive, 3)
+			test(t, binary, name, archive)
 		})
 	}
+	t.Parallel()
 }
 
 // checkAll checks what the samples have held since the second release.
@@ -60,7 +76,7 @@ func (s sample) checkAll(ctx context.Context, t *testing.T, archive string, leve
 	s.checkUsers(ctx, t)
 }
 
-// sample is a running cluster on data of the second or third release.
+// sample is a running cluster on data of the second release or a later one.
 type sample struct {
 	*lab.Cluster
 	killed bool
@@ -72,11 +88,21 @@ type sample struct {
 
 func startSample(t *testing.T, binary, archive string) sample {
 	t.Helper()
+	s := unpackSample(t, binary, archive)
+	s.start(t)
+	return s
+}
+
+// goneSource is the address of the mirror source in the samples of the fourth release. Nothing may listen there.
+const goneSource = "127.0.0.1:25109"
+
+func unpackSample(t *testing.T, binary, archive string) sample {
+	t.Helper()
 	s := sample{killed: strings.Contains(archive, "-killed"), login: "127.0.0.1:25401"}
 	opts := lab.Options{Binary: binary, Nodes: 1, Flags: []string{
 		"--set", "kafka/log.cleaner.backoff.ms=100", "--set", "kafka/group.initial.rebalance.delay.ms=0",
 	}}
-	if strings.Contains(archive, thirdRelease) { // compaction waits for a loglet's checkpoint
+	if !strings.Contains(archive, secondRelease) { // compaction waits for a loglet's checkpoint
 		opts.Flags = append(opts.Flags, "--set", "consensus/topics/checkpoint_interval=200ms")
 	}
 	bases := []int{25000, 25100, 25200, 25300, 25400}
@@ -88,26 +114,35 @@ func startSample(t *testing.T, binary, archive string) sample {
 	s.Cluster = cluster(t, opts)
 	moved := strings.NewReplacer()
 	if n := s.Node(1); opts.Nodes == 1 {
-		reserved, err := ports.Reserve(1)
+		reserved, err := ports.Reserve(2)
 		must.NoError(t, err)
 		t.Cleanup(func() { must.NoError(t, reserved.Release()) })
 		s.login = fmt.Sprint("127.0.0.1:", reserved.Numbers[0])
-		moved = strings.NewReplacer("127.0.0.1:25001", n.Admin, "127.0.0.1:25101", n.Client, "127.0.0.1:25401", s.login)
+		moved = strings.NewReplacer("127.0.0.1:25001", n.Admin, "127.0.0.1:25101", n.Client, "127.0.0.1:25401", s.login,
+			goneSource, fmt.Sprint("127.0.0.1:", reserved.Numbers[1]))
 	} else {
+		wantFree(t, goneSource)
 		for _, n := range s.Nodes() {
 			useOriginalPorts(t, n, bases)
 		}
 	}
 	extract(t, archive, s.Node(1))
+	if strings.Contains(archive, fourthRelease) {
+		s.Env = append(s.Env, "QUORATE_TIERING__URL=file://"+filepath.Join(s.Node(1).Dir, "objects"))
+	}
 	for _, n := range s.Nodes() {
 		n.Dir = s.Node(1).Dir // the files name the data directories relative to it
 		config, err := os.ReadFile(filepath.Join(n.Dir, fmt.Sprint(n.ID, ".yaml")))
 		must.NoError(t, err)
 		must.NoError(t, os.WriteFile(n.ConfigFile(), []byte(moved.Replace(string(config))), 0o644))
 	}
+	return s
+}
+
+func (s *sample) start(t *testing.T) {
+	t.Helper()
 	must.NoError(t, s.Start(within(t, time.Minute)))
 	s.connect(t)
-	return s
 }
 
 // connect gives the sample a new admin client.
@@ -129,12 +164,17 @@ func useOriginalPorts(t *testing.T, n *lab.Node, bases []int) {
 		if i < len(known) {
 			*known[i] = address
 		}
-		l, err := net.Listen("tcp", address)
-		if err != nil {
-			t.Fatalf("the sample needs the port: %v", err)
-		}
-		must.NoError(t, l.Close())
+		wantFree(t, address)
 	}
+}
+
+func wantFree(t *testing.T, address string) {
+	t.Helper()
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatalf("the sample needs the port: %v", err)
+	}
+	must.NoError(t, l.Close())
 }
 
 // wantLines compares two sets of lines.

@@ -11,44 +11,36 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/test/must"
 )
 
 // The samples of the third release hold all that those of the second do, after a switch of backends and on consensus
-// topics, and a share group. Those of four nodes need their original ports, so they run before the parallel tests.
+// topics, and a share group.
 func TestThirdReleaseSamples(t *testing.T) {
-	checkThirdRelease(t, true)
-	t.Parallel()
-	checkThirdRelease(t, false)
+	eachSample(t, thirdRelease, 5, func(t *testing.T, binary, name, archive string) {
+		s := startSample(t, binary, archive)
+		s.otherTopics = []string{"jobs"}
+		ctx := within(t, 2*time.Minute)
+		s.checkBackends(ctx, t, name)
+		if *record {
+			recordContents(t, s.Cluster, archive)
+			return
+		}
+		s.checkAll(ctx, t, archive, 5)
+		raiseLevel(ctx, t, s.Cluster)
+		s.checkJobs(ctx, t)
+		wantNothingAside(ctx, t, s.Cluster)
+	})
 }
 
-func checkThirdRelease(t *testing.T, fourNodes bool) {
-	for name, archive := range samplesOf(t, thirdRelease, 5) {
-		if strings.Contains(name, "-four-") != fourNodes {
-			continue
-		}
-		t.Run(name, func(t *testing.T) {
-			binary := current
-			if *record {
-				binary = released(t, thirdRelease)
-			}
-			s := startSample(t, binary, archive)
-			s.otherTopics = []string{"jobs"}
-			ctx := within(t, 2*time.Minute)
-			s.checkBackends(ctx, t, name)
-			if *record {
-				recordContents(t, s.Cluster, archive)
-				return
-			}
-			s.checkAll(ctx, t, archive, 5)
-			raiseLevel(ctx, t, s.Cluster)
-			wantLines(t, "jobs", strings.Fields(quorate(ctx, t, s.Cluster, "consume", "jobs", "-e")), numbered("", 100)...)
-			wantLines(t, "jobs of the share group", strings.Fields(quorate(ctx, t, s.Cluster, "consume", "jobs", "--share", "workers", "-e")), numbered("", 100)[40:]...)
-			if settings := strings.Join(strings.Fields(quorate(ctx, t, s.Cluster, "group", "settings", "workers")), " "); !strings.Contains(settings, "share.auto.offset.reset earliest") {
-				t.Errorf("the share group has lost its setting: %s", settings)
-			}
-			wantNothingAside(ctx, t, s.Cluster)
-		})
+// checkJobs checks the topic jobs and its share group, which accepts the remaining records.
+func (s sample) checkJobs(ctx context.Context, t *testing.T) {
+	t.Helper()
+	wantLines(t, "jobs", strings.Fields(quorate(ctx, t, s.Cluster, "consume", "jobs", "-e")), numbered("", 100)...)
+	wantLines(t, "jobs of the share group", strings.Fields(quorate(ctx, t, s.Cluster, "consume", "jobs", "--share", "workers", "-e")), numbered("", 100)[40:]...)
+	if settings := strings.Join(strings.Fields(quorate(ctx, t, s.Cluster, "group", "settings", "workers")), " "); !strings.Contains(settings, "share.auto.offset.reset earliest") {
+		t.Errorf("the share group has lost its setting: %s", settings)
 	}
 }
 
@@ -86,20 +78,22 @@ func wantNothingAside(ctx context.Context, t *testing.T, c *lab.Cluster) {
 
 // A cluster of the third release, with a consensus topic and a group on in-sync replicas, is upgraded under load, and one
 // node is rolled back on the way. At the new level it refuses an emptied disk, even if that node starts first.
+//
+//test:long
 func TestRollingUpgradeFromThirdRelease(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {
 			t.Parallel()
-			upgradeThirdRelease(t, backend, released(t, thirdRelease))
+			upgradeWithConsensusTopic(t, lab.Options{Backend: backend}, released(t, thirdRelease), 5)
 		})
 	}
 }
 
-func upgradeThirdRelease(t *testing.T, backend, old string) {
-	c := cluster(t, lab.Options{Binary: current, Backend: backend, Nodes: 3, Kafka: map[string]any{
-		"offsets.topic.num.partitions": 2, "group.initial.rebalance.delay.ms": 0,
-	}})
+func upgradeWithConsensusTopic(t *testing.T, opts lab.Options, old string, oldLevel int16) {
+	opts.Binary, opts.Nodes = current, 3
+	opts.Kafka = map[string]any{"offsets.topic.num.partitions": 2, "group.initial.rebalance.delay.ms": 0}
+	c, backend := cluster(t, opts), opts.Backend
 	for _, n := range c.Nodes() {
 		n.Binary = old
 	}
@@ -117,9 +111,11 @@ func upgradeThirdRelease(t *testing.T, backend, old string) {
 	replace(ctx, t, c, w, 2, current)
 	replace(ctx, t, c, w, 1, old)
 	replace(ctx, t, c, w, 3, current)
-	refusesUpgrade(ctx, t, c, "broker 1 only supports")
+	if oldLevel < metadata.LatestFeatureLevel {
+		refusesUpgrade(ctx, t, c, "broker 1 only supports")
+	}
 	replace(ctx, t, c, w, 1, current)
-	levels(ctx, t, c, 5)
+	levels(ctx, t, c, oldLevel)
 	raiseLevel(ctx, t, c)
 	must.NoError(t, c.AwaitReplication(ctx, backend, topicName))
 	must.NoError(t, w.AwaitEveryPartition(ctx))
