@@ -45,6 +45,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/txn"
 	"github.com/quorate/quorate/cmd/quorate/user"
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 func main() {
@@ -69,5 +70,5 @@ func rootFor(args []string) *cobra.Command {
 		topic.NewCommand(), produce.NewCommand(), consume.NewCommand(), group.NewCommand(), txn.NewCommand(),
 		user.NewCommand(), acl.NewCommand(), quota.NewCommand(), mirror.NewCommand(),
 		broker.NewCommand(), cluster.NewCommand(), consensus.NewCommand(), log.NewCommand(), aside.NewCommand(),
-		plugin.NewCommand(), bench.NewCommand(), demo.NewCommand(), compare.NewCommand(), cli.NewVersion())
+		plugin.NewCommand(), bench.NewCommand(), demo.NewCommand(), compare.NewCommand(), cli.NewVersion(metadata.LatestFeatureLevel))
 }
