@@ -2,6 +2,7 @@ package controller
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 
@@ -187,6 +188,9 @@ func (c change) result(resource metadata.ConfigResource, now map[string]string) 
 			current = def.Default
 		}
 		value = def.Edit(current, value, c.op == kmsg.IncrementalAlterConfigOpAppend)
+		if len(value) > max(math.MaxInt16, len(current)) { // no response could carry it
+			return nil, protocol.Errorf(badValue(resource), "The value of %s would be longer than %d bytes.", c.name, math.MaxInt16)
+		}
 	default:
 		return nil, protocol.Errorf(protocol.InvalidRequest, "Unknown operation %d for %s.", int8(c.op), c.name)
 	}

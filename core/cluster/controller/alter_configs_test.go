@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -34,5 +35,16 @@ func TestInvalidUTF8FailsOnlyItsOwnRequest(t *testing.T) {
 	wantCode(t, "a UTF-8 name", setConfig(r, metadata.ClientMetricsResource, "café", "metrics", "*"), protocol.None)
 	if payloads, err := r.payloads(); err != nil || len(payloads) != 1 {
 		t.Errorf("got %d proposals, %v; want 1", len(payloads), err)
+	}
+}
+
+func TestAppendRefusesLongString(t *testing.T) {
+	resource := metadata.ConfigResource{Type: metadata.ClientMetricsResource, Name: "all"}
+	now := map[string]string{"metrics": strings.Repeat("a", 32765)}
+	for added, fits := range map[string]bool{"b": true, "bb": false} {
+		c := change{name: "metrics", op: kmsg.IncrementalAlterConfigOpAppend, value: &added}
+		if _, err := c.result(resource, now); (err == nil) != fits {
+			t.Errorf("append %q: %v", added, err)
+		}
 	}
 }
