@@ -19,6 +19,8 @@ TRIMPATH ?= -trimpath
 CGO_ENABLED ?= 0
 # Beside Go's build cache, so that a fresh clone does not check the crates' dependencies again.
 CLIPPY_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/quorate-clippy
+CLI     = $(shell $(GO) list -m)/cmd/internal/cli
+COMMIT  ?= $(shell git describe --always --dirty --exclude '*' 2>/dev/null || echo unknown)
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.10.0
 GENERATED = '*.pb.go' cmd/quorate/plugin/copies docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml
 
@@ -34,10 +36,10 @@ help:
 
 ## build: build bin/quorate, which is the broker, the backends and all tools
 build:
-	CGO_ENABLED=$(CGO_ENABLED) $(GO) build $(TRIMPATH) -o bin/quorate ./cmd/quorate
+	CGO_ENABLED=$(CGO_ENABLED) $(GO) build $(TRIMPATH) -ldflags '-X $(CLI).commit=$(COMMIT)' -o bin/quorate ./cmd/quorate
 
 # Packages hold static, stripped executables.
-RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X $(shell $(GO) list -m)/cmd/internal/cli.version=$(VERSION)'
+RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X $(CLI).version=$(VERSION)'
 
 ## server: build bin/server/quorate, which is static and stripped like the executable in the packages
 server:

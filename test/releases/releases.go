@@ -31,7 +31,7 @@ func Binary(commit, dir string) (string, error) {
 		return "", err
 	}
 	unfinished := fmt.Sprint(binary, ".", os.Getpid())
-	if err := Build(source, unfinished); err != nil {
+	if err := build(source, unfinished); err != nil {
 		return "", err
 	}
 	return binary, os.Rename(unfinished, binary)
@@ -56,8 +56,8 @@ func extract(commit, dir string) error {
 	return nil
 }
 
-// Build compiles the source tree in a directory.
-func Build(source, binary string) error {
+// build compiles the source tree in a directory.
+func build(source, binary string) error {
 	cmd := exec.Command("go", "build", "-trimpath", "-o", binary, "./cmd/quorate")
 	cmd.Dir = source
 	if out, err := cmd.CombinedOutput(); err != nil {

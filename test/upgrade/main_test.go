@@ -5,14 +5,12 @@ package upgrade
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/executable"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/releases"
 )
@@ -28,28 +26,7 @@ const (
 // current is the binary of this version.
 var current string
 
-// TestMain builds the binary, unless QUORATE_BINARY names one.
-func TestMain(m *testing.M) {
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "quorate-upgrade-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	if current = os.Getenv("QUORATE_BINARY"); current != "" {
-		return m.Run()
-	}
-	current = filepath.Join(dir, "current")
-	if err := releases.Build("../..", current); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return m.Run()
-}
+func TestMain(m *testing.M) { executable.Main(&current, m.Run) }
 
 // building keeps parallel tests from building the same release.
 var building sync.Mutex

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"runtime/debug"
 
@@ -11,34 +10,22 @@ import (
 // version is set by a release build; otherwise the module version is shown.
 var version = ""
 
-// commit is set by the Makefile; otherwise the revision that the go command has recorded is shown, if any.
+// commit is set by make build, whose version says too little. A release prints only its version, which scripts compare.
 var commit = ""
 
 // NewVersion returns the version command of a build that supports the feature levels up to featureLevel.
 func NewVersion(featureLevel int16) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print the version, the commit and the highest feature level",
+		Short: "Print the version",
 		Args:  Arguments(0, 0),
 		Run: func(cmd *cobra.Command, _ []string) {
-			fmt.Fprintf(cmd.OutOrStdout(), "quorate %s\ncommit: %s\nfeature level: %d\n", Version(), buildCommit(), featureLevel)
+			fmt.Fprintf(cmd.OutOrStdout(), "quorate %s\n", Version())
+			if commit != "" {
+				fmt.Fprintf(cmd.OutOrStdout(), "commit: %s\nfeature level: %d\n", commit, featureLevel)
+			}
 		},
 	}
-}
-
-func buildCommit() string {
-	var revision, suffix string
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			switch {
-			case s.Key == "vcs.revision":
-				revision = s.Value
-			case s.Key == "vcs.modified" && s.Value == "true":
-				suffix = "-dirty"
-			}
-		}
-	}
-	return cmp.Or(commit, revision+suffix, "unknown")
 }
 
 // Version returns the version of this build.

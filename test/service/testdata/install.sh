@@ -57,7 +57,7 @@ chroot --userspec=quorate:quorate "$root" $command >"$root/tmp/log" 2>&1 &
 node=$!
 quorate() { chroot "$root" /usr/bin/quorate "$@"; }
 quorate cluster health --wait --timeout 5m || { cat "$root/tmp/log"; fail "the node is not healthy"; }
-[ "$(quorate version | sed -n 1p)" = "quorate v9.8.7" ] || fail "the tools are $(quorate version)"
+[ "$(quorate version)" = "quorate v9.8.7" ] || fail "the tools are $(quorate version)"
 grep -qF "version=v9.8.7 " "$root/tmp/log" || fail "the node has another version: $(cat "$root/tmp/log")"
 quorate produce orders first
 [ "$(quorate consume orders -o start -e)" = first ] || fail "the record is not there"
