@@ -25,9 +25,6 @@ var seeds = flag.Int("seeds", 1, "number of randomized runs")
 // smallSegments reduces disk writes, since spare segments are zero-filled in advance.
 const smallSegments = `{"log_segment_bytes": 1048576}`
 
-// patience is how long a test waits for something that must eventually happen.
-const patience = 30 * time.Second
-
 // cluster is a set of replicas in this process, over real sockets and directories.
 type cluster struct {
 	t        *testing.T
