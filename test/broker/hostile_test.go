@@ -297,6 +297,9 @@ const wantedRatio = 2
 //test:long -idle=5000
 func TestHostileClients(t *testing.T) {
 	slow.Test(t)
+	if _, err := exec.LookPath("chrt"); err != nil {
+		t.Skip("SKIPPED, and so not tested: hostile clients (missing chrt, of util-linux)")
+	}
 	idle := *idleFlag
 	var limit syscall.Rlimit
 	must.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))

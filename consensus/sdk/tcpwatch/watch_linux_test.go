@@ -51,6 +51,9 @@ func dropFrom(t *testing.T, socket *net.TCPConn, size uint32) {
 	raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]})
 	})
+	if errors.Is(err, unix.EPERM) {
+		t.Skipf("SKIPPED, and so not tested: lost packets, which need the right to filter a socket: %v", err)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
