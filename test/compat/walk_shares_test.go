@@ -78,7 +78,8 @@ func (g *groupProbe) subscribe(topic string, id [16]byte, partitions int32) (res
 // records until both brokers have delivered the newest one, and compares only those that were there before. The last of
 // these gets the given acknowledgement, and all others are accepted.
 func (w *walk) drainShare(group, topic string, partition int32, last int8) {
-	end, held := w.sides[0].end(topic, partition), map[*side]deliveries{}
+	kafka := w.sides[0]
+	start, end, held := kafka.start(topic, partition), kafka.end(topic, partition), map[*side]deliveries{}
 	for newest, done := end, 0; done < len(w.sides); newest++ {
 		must.NoError(w.t, w.sides[0].ctx.Err())
 		w.write(topic, partition, 1)
@@ -97,7 +98,8 @@ func (w *walk) drainShare(group, topic string, partition int32, last int8) {
 		slices.SortFunc(held[s], func(a, b delivery) int { return a.offset - b.offset })
 		for _, d := range held[s] {
 			offset, how := int64(d.offset), accept
-			if offset < end {
+			trimmed := s == kafka && offset < start // Kafka may deliver the whole batch that holds the log start
+			if offset < end && !trimmed {
 				older = append(older, d)
 			}
 			if offset == end-1 {

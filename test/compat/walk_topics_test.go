@@ -82,9 +82,13 @@ func (w *walk) awaitPublished() {
 }
 
 // end returns a partition's end offset, or -1.
-func (s *side) end(topic string, partition int32) int64 {
+func (s *side) end(topic string, partition int32) int64 { return s.listOffset(topic, partition, -1) }
+
+func (s *side) start(topic string, partition int32) int64 { return s.listOffset(topic, partition, -2) }
+
+func (s *side) listOffset(topic string, partition int32, timestamp int64) int64 {
 	return ask[*kmsg.ListOffsetsResponse](s.probe, &kmsg.ListOffsetsRequest{Version: 7, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{
-		{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: partition, CurrentLeaderEpoch: -1, Timestamp: -1}}},
+		{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: partition, CurrentLeaderEpoch: -1, Timestamp: timestamp}}},
 	}}).Topics[0].Partitions[0].Offset
 }
 
