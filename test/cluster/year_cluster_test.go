@@ -20,8 +20,9 @@ import (
 )
 
 const (
-	yearNodes  = 5
-	yearSource = "old" // the mirror's name for its source
+	yearNodes   = 5
+	yearSource  = "old" // the mirror's name for its source
+	yearPartner = "partner"
 )
 
 // What prepare has found.
@@ -69,7 +70,8 @@ func (y *year) found(ctx context.Context) {
 		_, err := lan.Place(id)
 		y.must(err)
 	}
-	y.source = start(y.t, lab.Options{Backend: "solo", Nodes: 1, Hosts: map[int]string{1: lan.SiteAddress()}, Kafka: map[string]any{"wal.segment.bytes": 1 << 20}})
+	outside := lab.Options{Backend: "solo", Nodes: 1, Hosts: map[int]string{1: lan.SiteAddress()}, Kafka: map[string]any{"wal.segment.bytes": 1 << 20}}
+	y.source, y.partner = start(y.t, outside), newCluster(y.t, outside)
 	y.c = newCluster(y.t, lab.Options{
 		Backend: *yearBackend, Nodes: yearNodes, Hosts: lan.Hosts(), Gated: true, Kafka: yearSettings(),
 		SnapshotEntries: 200, RetainEntries: 50, TopicLimits: map[string]any{"checkpoint_interval": "5s", "max_lag_time": "5s"},
@@ -127,7 +129,10 @@ func (y *year) amend(n *lab.Node, file map[string]any) {
 // addNewKeys adds what the released version does not know to a config file.
 func (y *year) addNewKeys(file map[string]any) {
 	file["tiering"] = map[string]any{"url": "file://" + y.store}
-	file["mirror"] = map[string]any{"sources": map[string]any{yearSource: map[string]any{"bootstrap": y.source.Bootstrap()}}}
+	file["mirror"] = map[string]any{"sources": map[string]any{
+		yearSource:  map[string]any{"bootstrap": y.source.Bootstrap()},
+		yearPartner: map[string]any{"bootstrap": y.partner.Bootstrap(), "refresh": "1s"},
+	}}
 }
 
 // stop stops nodes at the same time. Each must exit with code 0.

@@ -11,9 +11,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/volume"
 )
 
 // Only one disk is bad at a time, which is what guarantees.md covers.
@@ -54,6 +56,32 @@ func (y *year) rejoin(ctx context.Context, n *lab.Node) {
 	y.must(lab.StartNodes(ctx, n))
 	y.awaitVoters(ctx)
 	y.removeOldLogs(ctx)
+}
+
+// fillDisk moves a node to a small volume, which another program fills for a while.
+func (y *year) fillDisk(ctx context.Context) {
+	const room, left = 256, 24 // in MiB; the floor lies between them
+	n, small := y.victim(ctx), y.t.TempDir()
+	data, ballast := filepath.Join(small, "data"), filepath.Join(small, "ballast")
+	y.stop(ctx, n)
+	volume.Mount(y.t, small, int(changingSize(y.t, n.DataDir())>>20)+room)
+	runProgram(y.t, "mv", n.DataDir(), data)
+	y.must(os.Symlink(data, n.DataDir()))
+	y.must(lab.StartNodes(ctx, n))
+	y.awaitClean(ctx)
+
+	var space syscall.Statfs_t
+	y.must(syscall.Statfs(small, &space))
+	runProgram(y.t, "fallocate", "-l", fmt.Sprint(int64(space.Bavail)*space.Bsize-left<<20), ballast)
+	y.awaitOutput(ctx, y.c, "cluster health", fmt.Sprintf("the disk of node %d is full", n.ID))
+	y.awaitProgress(ctx)
+	y.must(os.Remove(ballast))
+	y.awaitClean(ctx)
+
+	y.stop(ctx, n)
+	y.must(os.Remove(n.DataDir()))
+	runProgram(y.t, "mv", data, n.DataDir())
+	y.must(lab.StartNodes(ctx, n))
 }
 
 // rot flips a bit in up to five segments of a running node, and scrubs as damage.md describes.

@@ -14,18 +14,21 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view/health"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
 // try runs a command as the administrator. It returns the standard output even if the command fails.
-func (y *year) try(ctx context.Context, line string) (string, error) {
+func (y *year) try(ctx context.Context, line string) (string, error) { return tryOn(ctx, y.c, line) }
+
+func tryOn(ctx context.Context, c *lab.Cluster, line string) (string, error) {
 	args := strings.Fields(line)
-	if args[0] != "consensus" && args[0] != "config" {
-		args = append(args, "--bootstrap", strings.Join(y.c.Bootstrap(), ","))
+	if args[0] != "consensus" && args[0] != "config" && !strings.HasPrefix(line, "backup verify") && !strings.HasPrefix(line, "backup prune") {
+		args = append(args, "--bootstrap", strings.Join(c.Bootstrap(), ","))
 	}
-	stdout, stderr, err := y.c.Run(ctx, args...)
+	stdout, stderr, err := c.Run(ctx, args...)
 	if err != nil {
 		err = fmt.Errorf("quorate %s: %w\n%s%s", line, err, stdout, stderr)
 	}
@@ -35,8 +38,14 @@ func (y *year) try(ctx context.Context, line string) (string, error) {
 // quorate runs a command that must succeed at the first attempt.
 func (y *year) quorate(ctx context.Context, format string, args ...any) string {
 	y.t.Helper()
+	return y.on(ctx, y.c, format, args...)
+}
+
+// on is like quorate, for any cluster.
+func (y *year) on(ctx context.Context, c *lab.Cluster, format string, args ...any) string {
+	y.t.Helper()
 	y.note("quorate "+format, args...)
-	out, err := y.try(ctx, fmt.Sprintf(format, args...))
+	out, err := tryOn(ctx, c, fmt.Sprintf(format, args...))
 	y.must(err)
 	return out
 }
@@ -65,6 +74,18 @@ func (y *year) await(ctx context.Context, what string, check func() error) {
 		}
 		err = next
 	}
+}
+
+// awaitOutput repeats a command until it prints a text, whatever its exit code.
+func (y *year) awaitOutput(ctx context.Context, c *lab.Cluster, line, text string) {
+	y.t.Helper()
+	y.await(ctx, fmt.Sprintf("%q from quorate %s", text, line), func() error {
+		out, err := tryOn(ctx, c, line)
+		if strings.Contains(out, text) {
+			return nil
+		}
+		return cmp.Or(err, errors.New(out))
+	})
 }
 
 func (y *year) awaitHealthy(ctx context.Context) {

@@ -45,6 +45,8 @@ var restartingSteps = []yearStep{
 	{"kill-coordinator", (*year).killCoordinator},
 	{"old-disk", (*year).rollDiskBack},
 	{"lost-log", (*year).loseConsensusLogs},
+	{"full-disk", (*year).fillDisk},
+	{"staging", (*year).stage},
 }
 
 // liveSteps leave every broker running.
@@ -54,6 +56,8 @@ var liveSteps = []yearStep{
 	{"rebalance", (*year).rebalance},
 	{"renew", (*year).renewCertificates},
 	{"backup", (*year).backUp},
+	{"online-backup", (*year).backUpOnline},
+	{"drill", (*year).drill},
 	{"kill-plugins", func(y *year, ctx context.Context) { n := y.victim(ctx); y.inject(ctx, killAllPlugins(n)) }},
 	{"freeze", func(y *year, ctx context.Context) { y.inject(ctx, freeze(y.victim(ctx))) }},
 	{"rot", (*year).rot},

@@ -63,8 +63,10 @@ type year struct {
 	events timeline
 	random *rand.Rand // of the current step
 	usage  []usage    // after each step
+	stacks []usage    // likewise, the brokers' goroutines by function
 
 	c, source *lab.Cluster // source is what c mirrors
+	partner   *lab.Cluster // runs only during a drill
 	lan       *network.LAN
 	keys      *keyring
 	lastID    int    // node ids are never reused
@@ -106,7 +108,8 @@ func (y *year) takeDecks(begun time.Time) {
 	}
 	y.wantLevel("over the whole run", y.usage, goroutines, descriptors, consensusSegments, commitLog, tieredTail, compactedLogs, otherFiles)
 	// A heap takes minutes to reach its size, so memory is comparable only without restarts.
-	y.wantLevel("since the last restart", y.usage[restless:], goroutines, descriptors, memory)
+	y.wantLevel("since the last restart", y.usage[restless:], goroutines, descriptors, memory, liveHeap)
+	y.wantNoGoroutineLeak(y.stacks[restless:])
 }
 
 // take takes one step, and checks what must hold after each.

@@ -5,10 +5,7 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +18,7 @@ import (
 // The resources. Files are counted by kind, so that large ones do not hide the growth of others.
 const (
 	memory            = "memory-KiB"
+	liveHeap          = "live-heap-KiB"
 	goroutines        = "goroutines"
 	descriptors       = "descriptors"
 	consensusLogs     = "consensus-KiB"
@@ -37,9 +35,10 @@ type usage map[string]int64
 // measure notes the cluster's usage. Only samples of five nodes are kept, because others are not comparable.
 func (y *year) measure(ctx context.Context) {
 	processes := costOf(y.t, y.c.Nodes())
-	u := usage{memory: processes.kib, descriptors: processes.files}
+	u, byFunction := usage{memory: processes.kib, descriptors: processes.files}, usage{}
 	for _, n := range y.c.Nodes() {
-		u[goroutines] += y.countGoroutines(ctx, n)
+		u[goroutines] += y.countGoroutines(ctx, n, byFunction)
+		u[liveHeap] += y.liveHeap(ctx, n) >> 10
 		u[consensusSegments] += y.countSegments(n)
 		entries, err := os.ReadDir(n.DataDir())
 		y.must(err)
@@ -54,7 +53,7 @@ func (y *year) measure(ctx context.Context) {
 		y.t.Errorf("the backends use %d KiB for %d segments", u[consensusLogs], u[consensusSegments])
 	}
 	if len(y.c.Nodes()) == yearNodes {
-		y.usage = append(y.usage, u)
+		y.usage, y.stacks = append(y.usage, u), append(y.stacks, byFunction)
 	}
 }
 
@@ -104,19 +103,11 @@ func useOf(entry string) string {
 	return otherFiles
 }
 
-// countGoroutines returns the broker's count. Plugins do not export theirs.
-func (y *year) countGoroutines(ctx context.Context, n *lab.Node) (count int64) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/metrics", http.NoBody)
-	y.must(err)
-	resp, err := y.c.Login.Admin.RoundTrip(req)
-	y.must(err)
-	page, err := io.ReadAll(resp.Body)
-	y.must(errors.Join(err, resp.Body.Close()))
-	_, rest, _ := strings.Cut(string(page), "\ngo_goroutines ")
-	if _, err := fmt.Sscan(rest, &count); err != nil {
-		y.t.Fatalf("node %d has no go_goroutines: %s: %.200s", n.ID, resp.Status, page)
+func seriesOf(samples []usage, resource string) (series []int64) {
+	for _, u := range samples {
+		series = append(series, u[resource])
 	}
-	return count
+	return series
 }
 
 func (y *year) wantLevel(period string, samples []usage, resources ...string) {
@@ -125,10 +116,8 @@ func (y *year) wantLevel(period string, samples []usage, resources ...string) {
 		return
 	}
 	for _, resource := range resources {
-		var series []int64
-		for _, u := range samples {
-			series = append(series, u[resource])
-		}
+		series := seriesOf(samples, resource)
+		y.note("%s, %s: %v", period, resource, series)
 		if err := audit.LevelsOff(series); err != nil {
 			y.t.Errorf("%s, %s %v", period, resource, err)
 		}

@@ -27,6 +27,22 @@ func TestLevelsOff(t *testing.T) {
 	}
 }
 
+func TestAccumulates(t *testing.T) {
+	for name, tt := range map[string]struct {
+		series []int64
+		want   bool
+	}{
+		"slow leak": {[]int64{100, 100, 101, 101, 101, 102, 102, 102, 103}, true},
+		"warm-up":   {[]int64{10, 50, 80, 95, 100, 100, 100, 100, 100}, false},
+		"sawtooth":  {[]int64{10, 50, 20, 10, 30, 40, 50, 70, 90}, false},
+		"too short": {[]int64{1, 2, 3, 4}, false},
+	} {
+		if got := Accumulates(tt.series); got != tt.want {
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
 // segments returns a batch for each word: key=value, a key alone for a tombstone, either after + in a transaction,
 // commit or abort. A dot is an offset without a record.
 func segments(words string) (log []byte) {

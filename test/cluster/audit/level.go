@@ -22,3 +22,11 @@ func LevelsOff(series []int64) error {
 	}
 	return nil
 }
+
+// Accumulates reports whether a series never falls, and rises in each of its thirds. It needs no tolerance, so it finds
+// a leak that is small beside the level.
+func Accumulates(series []int64) bool {
+	last := len(series) - 1
+	return len(series) >= MinSamples && slices.IsSorted(series) &&
+		series[0] < series[last/3] && series[last/3] < series[last*2/3] && series[last*2/3] < series[last]
+}

@@ -1,0 +1,117 @@
+//go:build integration && linux
+
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/lab"
+)
+
+// backUpOnline follows backup.md. One location serves the whole year, so its points span restores and new addresses.
+func (y *year) backUpOnline(ctx context.Context) {
+	const restored = "restored"
+	location, f := filepath.Join(y.c.Dir, "safe"), oneOf(y.random, y.flows...)
+	ends := f.records.Ends()
+	y.must(f.group.AwaitCommitted(ctx, ends)) // a mirrored topic has them by then
+	y.quorate(ctx, "backup create %s", location)
+	y.quorate(ctx, "backup prune %s --keep 1m", location)
+	y.quorate(ctx, "backup verify %s", location)
+	y.quorate(ctx, "backup restore %s %s --as %s -c quorate.replication=%s", location, f.topic, restored, lab.ISR)
+	for p, end := range ends {
+		y.wantPrefix(y.read(ctx, restored, int32(p)), y.read(ctx, f.topic, int32(p)), end)
+	}
+	y.quorate(ctx, "topic delete %s", restored)
+}
+
+func (y *year) wantPrefix(copied, original []*kgo.Record, atLeast int64) {
+	y.t.Helper()
+	same := func(a, b *kgo.Record) bool { return a.Offset == b.Offset && bytes.Equal(a.Value, b.Value) }
+	if int64(len(copied)) < atLeast || len(copied) > len(original) || !slices.EqualFunc(copied, original[:len(copied)], same) {
+		y.t.Fatalf("the copy has %d records, want at least the first %d of the original's %d", len(copied), atLeast, len(original))
+	}
+}
+
+// stage runs a copy of one node beside the cluster, as offline-restore.md describes, and deletes the tiered topic there.
+// The copy has the cluster's authority, object store and mirror.
+func (y *year) stage(ctx context.Context) {
+	const certificateID = 0 // no node has it
+	original, host := y.victim(ctx), y.lan.SiteAddress()
+	y.keys.issue(certificateID, host)
+	settings := yearSettings()
+	settings["remote.log.delete.delay.ms"], settings["remote.log.manager.task.interval.ms"] = 500, 200
+	staging := newCluster(y.t, lab.Options{
+		Backend: y.c.Backend, Nodes: 1, Joinable: true, Hosts: map[int]string{1: host}, Kafka: settings, Login: y.c.Login,
+		Amend: func(n *lab.Node, file map[string]any) {
+			y.amend(&lab.Node{ID: certificateID, Client: n.Client, Admin: n.Admin}, file)
+			file["node"].(map[string]any)["id"] = original.ID
+			file["cluster"].(map[string]any)["peers"] = map[int]string{original.ID: n.Broker}
+			file["consensus"].(map[string]any)["peers"] = map[int]string{original.ID: n.Raft}
+		},
+	})
+	n := staging.Node(1)
+	y.backUp(ctx)
+	y.stop(ctx, original)
+	runProgram(y.t, "cp", "-a", original.DataDir(), n.DataDir())
+	y.must(lab.StartNodes(ctx, original))
+	var others []string
+	for _, other := range original.Others() {
+		others = append(others, fmt.Sprint(other.ID))
+	}
+	y.on(ctx, staging, "consensus snapshot restore --config %s --file %s --without %s", n.ConfigFile(), y.backupFile(), strings.Join(others, ","))
+	y.must(staging.Start(ctx))
+	y.on(ctx, staging, "topic delete %s", tieredTopic)
+	y.awaitOutput(ctx, staging, "cluster health", "remote.log.delete.inherited")
+	y.awaitProgress(ctx)
+	y.must(errors.Join(n.Stop(ctx), os.RemoveAll(n.DataDir())))
+	for p := range int32(yearPartitions) {
+		if first := y.read(ctx, tieredTopic, p)[0].Offset; first != 0 {
+			y.t.Fatalf("%s-%d begins at %d", tieredTopic, p, first)
+		}
+	}
+}
+
+// drill takes a topic over from a lost site and hands it back, as mirroring.md describes.
+func (y *year) drill(ctx context.Context) {
+	const topic = "drill"
+	site := y.partner
+	y.must(site.SetSource("standby", map[string]any{
+		"bootstrap": y.c.Bootstrap(), "refresh": "1s", "tls": map[string]any{"ca": y.keys.caFile()},
+		"sasl": map[string]any{"user": adminUser, "password_file": y.keys.passwordFile(adminUser)},
+	}))
+	y.must(site.Start(ctx))
+	y.on(ctx, site, "topic create %s --partitions 1", topic)
+	y.on(ctx, site, "produce %s before", topic)
+	y.quorate(ctx, "mirror create %s --topics %s", yearPartner, topic)
+	y.awaitOutput(ctx, y.c, "consume -o start -e "+topic, "before")
+
+	y.crash(ctx, site.Node(1))
+	y.quorate(ctx, "mirror promote %s --all --force", yearPartner)
+	y.quorate(ctx, "produce %s during", topic)
+
+	y.must(site.Start(ctx))
+	y.on(ctx, site, "produce %s astray", topic)
+	y.awaitOutput(ctx, y.c, "mirror status "+yearPartner, "only at the source")
+	y.quorate(ctx, "mirror delete %s", yearPartner)
+	y.on(ctx, site, "topic delete %s", topic)
+	y.on(ctx, site, "mirror create standby --topics %s", topic)
+	y.awaitOutput(ctx, site, "consume -o start -e "+topic, "during")
+	y.on(ctx, site, "mirror promote standby --all")
+	y.on(ctx, site, "mirror delete standby")
+	y.quorate(ctx, "topic delete %s", topic)
+	y.on(ctx, site, "produce %s after", topic)
+	if got, want := y.on(ctx, site, "consume -o start -e %s", topic), "before\nduring\nafter\n"; got != want {
+		y.t.Fatalf("after the way back, the site has %q, want %q", got, want)
+	}
+	y.on(ctx, site, "topic delete %s", topic)
+	y.stop(ctx, site.Nodes()...)
+}
