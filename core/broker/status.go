@@ -20,7 +20,8 @@ func (b *Broker) buildStatus() {
 		Broker: b.cfg.BrokerID, Log: b.logView(), Topics: b.topicsView(), Members: b.roster.Members, CaughtUp: b.caughtUp.Load,
 		Commits: b.replicas.CommitLatencies,
 		Vitals: status.Vitals{
-			Status: b.vitals.Status, Image: b.images.Current, CommitDir: b.cfg.Replica.CommitDir(),
+			Cluster: func() string { return b.localLog().Cluster(b.cfg.ClusterID) },
+			Status:  b.vitals.Status, Image: b.images.Current, CommitDir: b.cfg.Replica.CommitDir(),
 			Backends: &status.Backends{
 				Log: b.logView(), Topics: b.topicsView(), Dial: b.cfg.Interbroker.Dial,
 				Dir: filepath.Join(b.cfg.DataDir, "consensus"), StallTimeout: b.cfg.Vitals.StallTimeout,

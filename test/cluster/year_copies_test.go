@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +27,7 @@ func (y *year) backUpOnline(ctx context.Context) {
 	y.quorate(ctx, "backup create %s", location)
 	y.quorate(ctx, "backup prune %s --keep 1m", location)
 	y.quorate(ctx, "backup verify %s", location)
-	y.quorate(ctx, "backup restore %s %s --as %s -c quorate.replication=%s", location, f.topic, restored, lab.ISR)
+	y.quorate(ctx, "backup restore %s %s --as %s -c remote.storage.enable=false -c quorate.replication=%s", location, f.topic, restored, lab.ISR)
 	for p, end := range ends {
 		y.wantPrefix(y.read(ctx, restored, int32(p)), y.read(ctx, f.topic, int32(p)), end)
 	}
@@ -48,7 +49,9 @@ func (y *year) stage(ctx context.Context) {
 	original, host := y.victim(ctx), y.lan.SiteAddress()
 	y.keys.issue(certificateID, host)
 	settings := yearSettings()
+	maps.DeleteFunc(settings, func(name string, _ any) bool { return strings.HasSuffix(name, "replication.factor") })
 	settings["remote.log.delete.delay.ms"], settings["remote.log.manager.task.interval.ms"] = 500, 200
+	settings["remote.log.upload.interval.ms"] = 1000
 	staging := newCluster(y.t, lab.Options{
 		Backend: y.c.Backend, Nodes: 1, Joinable: true, Hosts: map[int]string{1: host}, Kafka: settings, Login: y.c.Login,
 		Amend: func(n *lab.Node, file map[string]any) {
@@ -59,6 +62,7 @@ func (y *year) stage(ctx context.Context) {
 		},
 	})
 	n := staging.Node(1)
+	y.awaitStoredTopics(ctx, 1)
 	y.backUp(ctx)
 	y.stop(ctx, original)
 	runProgram(y.t, "cp", "-a", original.DataDir(), n.DataDir())
@@ -70,7 +74,10 @@ func (y *year) stage(ctx context.Context) {
 	y.on(ctx, staging, "consensus snapshot restore --config %s --file %s --without %s", n.ConfigFile(), y.backupFile(), strings.Join(others, ","))
 	y.must(staging.Start(ctx))
 	y.on(ctx, staging, "topic delete %s", tieredTopic)
-	y.awaitOutput(ctx, staging, "cluster health", "remote.log.delete.inherited")
+	y.awaitPurge(ctx, staging)
+	if out, err := tryOn(ctx, staging, "cluster health"); err == nil {
+		y.t.Fatalf("the copy lacks most brokers, and reports the health of the original:\n%s", out)
+	}
 	y.awaitProgress(ctx)
 	y.must(errors.Join(n.Stop(ctx), os.RemoveAll(n.DataDir())))
 	for p := range int32(yearPartitions) {
@@ -78,6 +85,27 @@ func (y *year) stage(ctx context.Context) {
 			y.t.Fatalf("%s-%d begins at %d", tieredTopic, p, first)
 		}
 	}
+}
+
+// awaitPurge lets a cluster upload and delete a topic of its own. By then, it has dealt with the earlier deletions.
+func (y *year) awaitPurge(ctx context.Context, c *lab.Cluster) {
+	y.on(ctx, c, "topic create own --partitions 1 --config remote.storage.enable=true")
+	y.on(ctx, c, "produce own first")
+	y.awaitStoredTopics(ctx, 2)
+	y.on(ctx, c, "topic delete own")
+	y.awaitStoredTopics(ctx, 1)
+}
+
+// awaitStoredTopics waits until a number of topics have chunks in the store.
+func (y *year) awaitStoredTopics(ctx context.Context, want int) {
+	y.must(lab.Await(ctx, fmt.Sprint("the chunks of ", want, " topics"), func(context.Context) (bool, string) {
+		paths, err := filepath.Glob(filepath.Join(y.store, "*", "*", "*.chunk"))
+		for i, chunk := range paths {
+			paths[i] = filepath.Dir(filepath.Dir(chunk))
+		}
+		paths = slices.Compact(paths)
+		return len(paths) == want, fmt.Sprint(paths, err)
+	}))
 }
 
 // drill takes a topic over from a lost site and hands it back, as mirroring.md describes.

@@ -33,6 +33,18 @@ func (l LocalLog) Generation() (g observer.Generation, ok bool) {
 	return g, ok
 }
 
+// Cluster returns the cluster's id with its incarnation, or "" on an observer that has yet to learn it.
+func (l LocalLog) Cluster(id string) string {
+	if l.Observer == nil {
+		return consensus.ClusterIncarnation(id, l.Incarnation)
+	}
+	view, _ := l.Observer.View()
+	if view.Generation.Backend == "" {
+		return ""
+	}
+	return consensus.ClusterIncarnation(id, view.Generation.Incarnation)
+}
+
 // Generations returns the logs that this node has, the current one first, or none if unknown.
 func (l LocalLog) Generations() (all []observer.Generation) {
 	if l.Chain == nil {

@@ -15,6 +15,7 @@ import (
 
 // Vitals tells operators what this broker sees of its links, its disks and its plugins. It implements api.Vitals.
 type Vitals struct {
+	Cluster  func() string // as in causes.View
 	Status   func() vitals.Status
 	Image    func() *metadata.Image
 	Backends *Backends
@@ -27,7 +28,7 @@ func (v Vitals) View(ctx context.Context) causes.View {
 	s, img, plugins := v.Status(), v.Image(), v.Backends.survey(ctx)
 	view := causes.View{
 		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, Lost: s.Lost, Sidelined: map[int32]string{},
-		Backends: plugins.backends,
+		Cluster: v.Cluster(), Backends: plugins.backends,
 	}
 	for b := range img.Brokers() {
 		if b.Sidelined != "" {

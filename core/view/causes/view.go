@@ -11,6 +11,8 @@ const Describe storage.Call[struct{}, View] = "vitals"
 // View is what one broker knows about itself and its links.
 type View struct {
 	Broker int32 `json:"broker"`
+	// Cluster is the cluster's id with its incarnation. Earlier releases leave it empty.
+	Cluster string `json:"cluster,omitempty"`
 	// Index is the last entry of the metadata log that it has applied.
 	Index uint64 `json:"index"`
 	// Leads reports that its replica leads the metadata log.

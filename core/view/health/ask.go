@@ -42,6 +42,7 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 	}
 	defer each.close()
 	f.Evidence = each.views(ctx, relay != nil)
+	dropForeignViews(&f.Evidence, f.Brokers)
 	// The client would ask any broker, also one that hangs or whose metadata is old.
 	var source kmsg.Requestor = client
 	if freshest, ok := f.Evidence.Freshest(); ok {

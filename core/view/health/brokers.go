@@ -76,6 +76,23 @@ func (d direct) views(ctx context.Context, relayed bool) causes.Evidence {
 	return e
 }
 
+// dropForeignViews counts a fenced broker as silent if another cluster answers at its address. A copy of a cluster has
+// the addresses of the original's brokers, and would otherwise report the original's health.
+func dropForeignViews(e *causes.Evidence, brokers []kmsg.DescribeClusterResponseBroker) {
+	ours := map[string]bool{}
+	for _, b := range brokers {
+		if cluster := e.Views[b.NodeID].Cluster; cluster != "" && !b.IsFenced {
+			ours[cluster] = true
+		}
+	}
+	for _, b := range brokers {
+		if cluster := e.Views[b.NodeID].Cluster; cluster != "" && len(ours) > 0 && !ours[cluster] {
+			delete(e.Views, b.NodeID)
+			e.Unanswered = append(e.Unanswered, b.NodeID)
+		}
+	}
+}
+
 // patiently limits a step, so that a broker that hangs leaves at least half of the remaining time to the next steps.
 func patiently(ctx context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
