@@ -73,6 +73,11 @@ func (s *Steward) ChangeMembers(ctx context.Context, expectConfigIndex uint64, c
 			return s.changeObserver(ctx, members, b, c)
 		}
 	}
+	if s.leads() && members.ConfigIndex == expectConfigIndex && hasLearners(s.cfg.Log.Describe()) { // otherwise the backend refuses
+		if err := s.checkMajority(ctx, members.Members, changes); err != nil {
+			return members, err
+		}
+	}
 	return s.cfg.Log.ChangeMembers(ctx, consensus.Metadata, expectConfigIndex, changes)
 }
 
