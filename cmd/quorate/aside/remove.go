@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 func newRemove(where *location) *cobra.Command {
@@ -39,6 +40,11 @@ and the Delete permission on the topic.`,
 // choose returns the named entries, or all if there are no names.
 func (inv *inventory) choose(names []string) (chosen []entry, err error) {
 	if len(names) == 0 {
+		for _, e := range inv.entries {
+			if e.Reason == storage.AwaitsCheck {
+				return nil, fmt.Errorf("%s on node %d may be the only intact copy, and goes by itself once a remaining replica is checked; wait for that, or name the entries", e.Name, e.Node)
+			}
+		}
 		return inv.entries, inv.failed
 	}
 	for _, name := range cli.Unique(names) {

@@ -25,7 +25,7 @@ type Spare struct {
 
 // KeepSpare is like MovePartition, and adds the entry to Spares. Calls must not overlap.
 func (s *Store) KeepSpare(o Origin, highWatermark int64, leaderEpoch int32) error {
-	n := newNote(o, storage.Partition, "it was moved away, and is removed once a remaining replica is found intact")
+	n := newNote(o, storage.Partition, storage.AwaitsCheck)
 	n.Name, n.SpareUpTo, n.SpareEpoch = log.StrayName(o.String()), &highWatermark, leaderEpoch
 	s.mu.Lock()
 	s.arriving = n.Name

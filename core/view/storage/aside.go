@@ -27,6 +27,9 @@ const (
 	BackendLog Kind = "backend-log" // in the format of a consensus backend
 )
 
+// AwaitsCheck is the reason of a replica that may still be needed for a repair. Released nodes send the same words.
+const AwaitsCheck = "it was moved away, and is removed once a remaining replica is found intact"
+
 // Aside is something that a node has taken out of use without deleting it.
 type Aside struct {
 	// Name is its path in the data directory.

@@ -1,0 +1,17 @@
+package aside
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+func TestUncheckedReplicaIsRemovedOnlyByName(t *testing.T) {
+	inv := &inventory{entries: []entry{{Aside: storage.Aside{Name: "cut"}}, {Aside: storage.Aside{Name: "moved", Reason: storage.AwaitsCheck}}}}
+	if chosen, err := inv.choose(nil); err == nil {
+		t.Errorf("--all chose %v", chosen)
+	}
+	if chosen, err := inv.choose([]string{"cut", "moved"}); len(chosen) != 2 {
+		t.Errorf("two names chose %v: %v", chosen, err)
+	}
+}
