@@ -62,7 +62,7 @@ func (c *cluster) ask(ctx context.Context, what string, f func(ctx context.Conte
 			return nil
 		}
 		c.controller = -1
-		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable {
+		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable || errors.Is(err, replication.ErrHiddenTopics) {
 			return failure.Of(what, err)
 		}
 		if !sleep.For(ctx, retryPause) {

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/view/replication"
 )
 
 // Drain cordons brokers and moves their replicas to the others. The ids are distinct.
@@ -69,6 +70,9 @@ func (d drain) plan(s *snapshot) ([]balance.Move, error) {
 
 // begin cordons the brokers, and warns of what the drain costs.
 func (d drain) begin(ctx context.Context, r *run, s *snapshot, moves []balance.Move) error {
+	if err := r.cluster.ask(ctx, "drain "+d.String(), replication.CheckAllVisible); err != nil {
+		return err
+	}
 	if err := r.cluster.configure(ctx, "cordon "+d.String(), settings.Cordon, new("*"), r.dryRun, d.names()...); err != nil {
 		return err
 	}

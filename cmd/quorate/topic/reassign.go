@@ -83,19 +83,13 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 	case r.cancel:
 		return r.stop(ctx, cmd, client, names)
 	}
-	topics, err := view.LookupTopics(ctx, kadm.NewClient(client), names...)
+	req, shrunk, err := r.plan(ctx, client, names)
 	if err != nil {
 		return err
 	}
-	var req kadm.AlterPartitionAssignmentsReq
 	partitions := 0
-	for _, t := range topics.Sorted() {
-		for _, p := range t.Partitions.Sorted() {
-			if replicas, moved := r.target(p.Replicas); moved {
-				req.Assign(t.Topic, p.Partition, replicas)
-				partitions++
-			}
-		}
+	for _, assigned := range req {
+		partitions += len(assigned)
 	}
 	if partitions == 0 {
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "broker %d has no replicas to move\n", r.from)
@@ -104,6 +98,9 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 	if err := alterAssignments(ctx, client, req); err != nil {
 		return err
 	}
+	if shrunk > 0 {
+		cmd.PrintErrf("warning: %s will have one replica fewer, because broker %d has one already\n", phrase.Plural(shrunk, "partition"), r.to)
+	}
 	if !r.wait {
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d %s moving to broker %d; see quorate topic reassign --list\n", phrase.Plural(partitions, "partition"), r.from, phrase.IsOrAre(partitions), r.to)
 		return err
@@ -111,23 +108,11 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 	if err := r.awaitEnd(ctx, client, names); err != nil {
 		return err
 	}
+	if err := r.confirm(ctx, client, req); err != nil {
+		return err
+	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d moved to broker %d\n", phrase.Plural(partitions, "partition"), r.from, r.to)
 	return err
-}
-
-// target returns replicas with one broker replaced by another. A broker cannot hold two replicas,
-// so if the new broker already has one, the departing broker is not replaced.
-func (r *reassignment) target(replicas []int32) ([]int32, bool) {
-	at := slices.Index(replicas, r.from)
-	if at < 0 {
-		return nil, false
-	}
-	out := slices.Clone(replicas)
-	if slices.Contains(out, r.to) {
-		return slices.Delete(out, at, at+1), true
-	}
-	out[at] = r.to
-	return out, true
 }
 
 func alterAssignments(ctx context.Context, client *kgo.Client, req kadm.AlterPartitionAssignmentsReq) error {

@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -69,6 +70,18 @@ func Ask(ctx context.Context, broker kmsg.Requestor, topics ...string) (Report, 
 		return Report{}, err
 	}
 	return Read(resp)
+}
+
+// ErrHiddenTopics is returned by CheckAllVisible.
+var ErrHiddenTopics = errors.New("this login may not describe every topic, so some replicas would stay behind; grant it Describe on all topics")
+
+// CheckAllVisible fails if ACLs hide topics from the client, which would then take a broker that has only those for empty.
+func CheckAllVisible(ctx context.Context, broker kmsg.Requestor) error {
+	r, err := Ask(ctx, broker)
+	if err == nil && r.Hidden != nil && r.Hidden.Partitions > 0 {
+		return ErrHiddenTopics
+	}
+	return err
 }
 
 // AddLags replaces each loglet with what its leader reports. A loglet whose leader does not answer stays as it is.
