@@ -200,7 +200,5 @@ var differences = map[string][]difference{
 	"settings": {
 		{"share.auto.offset.reset=EARLIEST", "error InvalidConfigurationException", "ok"},
 		{"share.isolation.level=READ_COMMITTED", "error InvalidConfigurationException", "ok"},
-		{"dead letters", "ok", "error InvalidConfigurationException"},
-		{"an assignment interval", "ok", "error InvalidConfigurationException"},
 	},
 }
