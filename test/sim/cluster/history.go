@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// invariant is a promise that no fault may break. docs/simulation.md defines each.
+// invariant is a promise that no fault may break. See docs/simulation.md.
 type invariant string
 
 const (
