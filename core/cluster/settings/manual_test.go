@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,7 +24,7 @@ func TestManual(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := string(content)
-	for name, table := range map[string]string{"differences": differences(), "topics": tableOf(Topics), "brokers": tableOf(Brokers), "groups": tableOf(Groups), "client metrics": tableOf(ClientMetrics)} {
+	for name, table := range map[string]string{"differences": differences(), "topics": tableOf(Topics), "brokers": tableOf(ownToBrokers()), "groups": tableOf(Groups), "client metrics": tableOf(ClientMetrics)} {
 		begin, end := fmt.Sprintf("<!-- begin %s -->\n", name), fmt.Sprintf("<!-- end %s -->\n", name)
 		before, rest, ok := strings.Cut(want, begin)
 		_, after, closed := strings.Cut(rest, end)
@@ -41,6 +42,25 @@ func TestManual(t *testing.T) {
 	if diff := gocmp.Diff(want, string(content)); diff != "" {
 		t.Errorf("run go test ./core/cluster/settings -update (-want +got):\n%s", diff)
 	}
+}
+
+// ownToBrokers returns the broker settings, except those whose row would repeat that of a topic's or a group's setting.
+func ownToBrokers() []Setting {
+	heirs := slices.Concat(Topics, Groups)
+	return slices.DeleteFunc(slices.Clone(Brokers), func(b Setting) bool {
+		return slices.ContainsFunc(heirs, func(s Setting) bool {
+			_, ofTopic := Topic(s.Name) // the page says that only topics' defaults change at run time
+			return !s.Internal && s.brokerName() == b.Name && b.Dynamic == ofTopic && s.Doc == b.Doc && s.usual() == b.usual() && s.values() == b.values()
+		})
+	})
+}
+
+// brokerName returns the first broker setting that s inherits, if any.
+func (s Setting) brokerName() string {
+	if len(s.Inherits) == 0 {
+		return ""
+	}
+	return s.Inherits[0].Name
 }
 
 func tableOf(table []Setting) string {
@@ -67,7 +87,11 @@ func tableOf(table []Setting) string {
 		case s.Dynamic:
 			changes = "at once"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", s.Name, s.usual(), s.values(), changes, s.Doc)
+		name := "`" + s.Name + "`"
+		if s.brokerName() != "" {
+			name += " (`" + s.brokerName() + "`)"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", name, s.usual(), s.values(), changes, s.Doc)
 	}
 	return b.String()
 }
