@@ -2,7 +2,12 @@ package api
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
 
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -13,8 +18,16 @@ type Vitals interface {
 
 // describeVitals answers also while this broker has lost the cluster, which is when it matters.
 func (a *storageAPI) describeVitals(ctx context.Context, _ access, _ struct{}) (causes.View, error) {
-	if a.vitals == nil {
-		return causes.View{Broker: a.self.id, Index: a.images.Current().Index}, nil
+	view := causes.View{Broker: a.self.id, Index: a.images.Current().Index}
+	if a.vitals != nil {
+		view = a.vitals.View(ctx)
 	}
-	return a.vitals.View(ctx), nil
+	view.Authorization = authorizationOf(a.auth.policy)
+	return view, nil
+}
+
+func authorizationOf(p *acl.Policy) *causes.Authorization {
+	users := slices.Compact(slices.Sorted(slices.Values(p.SuperUsers)))
+	digest := sha256.Sum256([]byte(strings.Join(users, ";")))
+	return &causes.Authorization{Enabled: p.Enabled, AllowIfNoACL: p.AllowIfNoACL, SuperUsers: hex.EncodeToString(digest[:])}
 }

@@ -23,6 +23,16 @@ type View struct {
 	Links    []Link    `json:"links,omitempty"`
 	Stalls   []Stall   `json:"stalls,omitempty"`
 	Backends []Backend `json:"backends,omitempty"`
+	// Authorization is nil if the broker is too old to report it.
+	Authorization *Authorization `json:"authorization,omitempty"`
+}
+
+// Authorization holds the settings by which a broker decides requests. They come from its own config file.
+type Authorization struct {
+	Enabled      bool `json:"enabled"`
+	AllowIfNoACL bool `json:"allow_if_no_acl"`
+	// SuperUsers is a digest of the set, because reading the setting takes a further permission.
+	SuperUsers string `json:"super_users"`
 }
 
 // Link is a connection that a node dials.

@@ -123,6 +123,7 @@ var rules = []struct {
 	{NodesRule, Warning, nodesWorking},
 	{"no-damage", Failed, noDamage},
 	{SpaceRule, Warning, diskSpace},
+	{authorizationRule, Warning, sameAuthorization},
 	{"metadata-learners", Warning, metadataLearners},
 	{"preferred-leaders", Warning, partitions(func(_ Facts, p kadm.PartitionDetail) string {
 		if p.Leader < 0 || len(p.Replicas) == 0 || p.Leader == p.Replicas[0] {

@@ -32,6 +32,8 @@ type Unseen struct {
 	Silent, Views, Storage []int32
 	// Space lists the brokers that are too old to report their free space.
 	Space []int32
+	// Authorization lists the brokers that are not fenced, and did not say how they authorize.
+	Authorization []int32
 	// Fenced brokers are not asked for their versions and storage reports.
 	Fenced []int32
 }
@@ -51,6 +53,9 @@ func (u *Unseen) addBrokers(f Facts) {
 		_, hasView := f.Evidence.Views[id]
 		if !hasView {
 			u.Views = append(u.Views, id)
+		}
+		if f.Evidence.Views[id].Authorization == nil {
+			u.Authorization = append(u.Authorization, id)
 		}
 		if f.Versions[id] == nil {
 			u.Silent = append(u.Silent, id)
@@ -137,6 +142,8 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 		return silent, true
 	case NodesRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), false
+	case authorizationRule:
+		return cmp.Or(denied, ofBrokers(f.Unseen.Authorization, noReport)), true
 	case SpaceRule:
 		return cmp.Or(denied, silent, ofBrokers(slices.Concat(f.Unseen.Storage, f.Unseen.Space), noReport)), true
 	default: // the other rules read the storage reports
