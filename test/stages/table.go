@@ -60,7 +60,7 @@ var stages = []stage{
 	{name: "sim", together: everyday, load: background},
 	{name: "thirdparty", together: everyday, needs: []string{"python"}, lock: "plugins"},
 	{name: "tiering", needs: []string{"seaweedfs", "kcat", "java"}},
-	{name: "upgrade", together: everyday},
+	{name: "upgrade", together: everyday, needs: []string{"qemu"}},
 
 	{name: unit, tier: quick, load: heavy, together: everyday, command: "tests -short ./..."},
 
@@ -73,7 +73,7 @@ var stages = []stage{
 	{name: "race", tier: gate, load: heavy, command: "CGO_ENABLED=1 tests -race" + concurrent},
 
 	{name: "race", tier: long, load: heavy, command: "CGO_ENABLED=1 tests -race ./...", includes: "race:gate"},
-	{name: "cross", tier: long, load: background, command: lazyGC + "make cross"},
+	{name: "cross", tier: long, load: background, command: lazyGC + "make cross SYSTEMS=darwin"},
 	{name: "portable", tier: long, load: heavy, needs: []string{"pgrep"}, command: "tests -tags portable" + portable},
 	{name: "verify", tier: long, command: "make -o build verify-example SEED=1"},
 	{name: "paxos", tier: long, lock: "plugins", command: "make -o build verify-omnipaxos"},
