@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/storage/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
 )
 
 // frameOf returns a request's length-prefixed wire form.

@@ -1,6 +1,6 @@
 // Package datadir provides what every data directory needs from the operating system: a lock that other processes
-// respect, files that are replaced atomically, renames that survive a power cut, and content that survives a failed
-// sync.
+// respect, files that are replaced atomically, renames that survive a power cut, content that survives a failed
+// sync, and writes that bypass the page cache.
 package datadir
 
 import (

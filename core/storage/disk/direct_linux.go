@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
 // directAlign is the alignment required for the position of a direct write and for the address and size
@@ -26,7 +28,7 @@ type directFile struct {
 // withDirect adds direct writes to f, if its file system supports them.
 func withDirect(f osFile) (File, error) {
 	direct, err := os.OpenFile(f.Name(), os.O_WRONLY|unix.O_DIRECT, 0)
-	if refusesDirect(err) {
+	if datadir.RefusesDirect(err) {
 		return f, nil
 	}
 	if err != nil {
@@ -37,17 +39,12 @@ func withDirect(f osFile) (File, error) {
 
 func (f *directFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
 	if aligned(pieces, off) && !f.refused.Load() {
-		if n, err := f.direct.WritevAt(pieces, off); !refusesDirect(err) {
+		if n, err := f.direct.WritevAt(pieces, off); !datadir.RefusesDirect(err) {
 			return n, err
 		}
 		f.refused.Store(true)
 	}
 	return f.osFile.WritevAt(pieces, off)
-}
-
-// refusesDirect reports whether err rejects direct I/O or its alignment, rather than the write itself.
-func refusesDirect(err error) bool {
-	return errors.Is(err, unix.EINVAL) || errors.Is(err, errors.ErrUnsupported)
 }
 
 func aligned(pieces [][]byte, off int64) bool {

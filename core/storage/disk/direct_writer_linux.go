@@ -2,12 +2,7 @@
 
 package disk
 
-import (
-	"os"
-	"strconv"
-
-	"golang.org/x/sys/unix"
-)
+import "github.com/quorate/quorate/consensus/sdk/datadir"
 
 // A DirectWriter adds direct writes to one file that was not opened with Direct. It keeps a second
 // descriptor from its first write until Close. The zero value is ready for use; calls must not overlap.
@@ -17,7 +12,7 @@ type DirectWriter struct{ direct osFile }
 // still needs Sync.
 func (w *DirectWriter) WritevAt(f File, pieces [][]byte, off int64) (bypassed bool, err error) {
 	if aligned(pieces, off) && w.open(f) {
-		if _, err := w.direct.WritevAt(pieces, off); !refusesDirect(err) {
+		if _, err := w.direct.WritevAt(pieces, off); !datadir.RefusesDirect(err) {
 			return err == nil, err
 		}
 		w.Close()
@@ -31,7 +26,7 @@ func (w *DirectWriter) open(f File) (ok bool) {
 		return true
 	}
 	if opened, isOS := f.(osFile); isOS {
-		w.direct, ok = opened.reopenDirect()
+		w.direct.File, ok = datadir.ReopenDirect(opened.File)
 	}
 	return ok
 }
@@ -42,17 +37,4 @@ func (w *DirectWriter) Close() {
 		_ = w.direct.Close() // its writes have finished, and the file's own descriptor has to sync them
 		w.direct = osFile{}
 	}
-}
-
-// reopenDirect opens f again for direct writes. It avoids the name, which may belong to another file by
-// now. It fails without /proc, a free descriptor, or support in the file system.
-func (f osFile) reopenDirect() (direct osFile, ok bool) {
-	err := f.control("open", func(fd int) error {
-		reopened, err := unix.Open("/proc/self/fd/"+strconv.Itoa(fd), unix.O_WRONLY|unix.O_DIRECT|unix.O_CLOEXEC, 0)
-		if err == nil {
-			direct = osFile{os.NewFile(uintptr(reopened), f.Name())}
-		}
-		return err
-	})
-	return direct, err == nil
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
 // uncachedBytes is the size of a direct read. The kernel does not read ahead of these.
@@ -41,7 +43,7 @@ func (f *uncachedFile) ReadAt(p []byte, at int64) (n int, err error) {
 			return err
 		})
 		switch {
-		case refusesDirect(err) && f.setFlags(0) == nil:
+		case datadir.RefusesDirect(err) && f.setFlags(0) == nil:
 			return f.osFile.ReadAt(p, at)
 		case err != nil:
 			return n, err

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
-	"github.com/quorate/quorate/core/storage/hugepage"
 	"github.com/quorate/quorate/protocol/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/quorate/quorate/core/storage/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
 )
 
 // start runs rounds, maintenance and callbacks until Close.

@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
-	"github.com/quorate/quorate/core/storage/hugepage"
 )
 
 // backlogged is a file that collects a backlog, and everything that was appended to it.

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
 	"github.com/quorate/quorate/core/storage/disk"
-	"github.com/quorate/quorate/core/storage/hugepage"
 )
 
 // A tail's buffer starts at minTail bytes and doubles each time it fills, up to MaxTail. The kernel

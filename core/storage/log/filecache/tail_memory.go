@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/core/storage/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
 )
 
 const (

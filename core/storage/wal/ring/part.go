@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"sync"
 
-	"github.com/quorate/quorate/core/storage/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
 )
 
 // chunkSize is the unit that a part's memory grows by, in bytes. Larger frames get

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/quorate/quorate/core/storage/hugepage"
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
 )
 
 func TestPartBorrowsHugePagesUntilItIsReleased(t *testing.T) {
