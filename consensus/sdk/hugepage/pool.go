@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// BufferSize is the capacity of every buffer, in bytes.
+	// BufferSize is the capacity of a buffer from Get, in bytes.
 	BufferSize = pageSize / perPage
 
 	pageSize = 2 << 20
@@ -51,10 +51,7 @@ type page struct {
 func (p *Pool) Get() []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.reserved {
-		p.reserved, p.memory = true, Allocate(maxPages*pageSize)
-	}
-	for i := range len(p.memory) / pageSize {
+	for i := range p.reservePages() {
 		if pg := &p.pages[i]; pg.taken != allTaken {
 			slot := bits.TrailingZeros8(^pg.taken)
 			pg.taken, pg.resident = pg.taken|1<<slot, true
@@ -65,9 +62,30 @@ func (p *Pool) Get() []byte {
 	return nil
 }
 
-// Put takes b back if it came from Get, and reports whether it did.
+// GetPage returns an empty buffer that is a whole huge page, or nil if none is left.
+func (p *Pool) GetPage() []byte {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range p.reservePages() {
+		if pg := &p.pages[i]; pg.taken == 0 {
+			pg.taken, pg.resident = allTaken, true
+			return p.memory[i*pageSize:][:0:pageSize]
+		}
+	}
+	return nil
+}
+
+// reservePages reserves the range on its first call, and returns the number of pages in it. The caller holds mu.
+func (p *Pool) reservePages() int {
+	if !p.reserved {
+		p.reserved, p.memory = true, Allocate(maxPages*pageSize)
+	}
+	return len(p.memory) / pageSize
+}
+
+// Put takes b back if it came from Get or GetPage, and reports whether it did.
 func (p *Pool) Put(b []byte) bool {
-	if cap(b) != BufferSize {
+	if cap(b) != BufferSize && cap(b) != pageSize {
 		return false
 	}
 	p.mu.Lock()
@@ -76,15 +94,18 @@ func (p *Pool) Put(b []byte) bool {
 	if at >= uintptr(len(p.memory)) {
 		return false
 	}
-	pg, bit := &p.pages[at/pageSize], uint8(1)<<(at%pageSize/BufferSize)
-	if pg.taken&bit == 0 {
+	pg, slots := &p.pages[at/pageSize], uint8(1)<<(at%pageSize/BufferSize)
+	if cap(b) == pageSize {
+		slots = allTaken
+	}
+	if pg.taken&slots != slots {
 		panic("hugepage: a buffer was returned twice")
 	}
-	pg.taken, pg.recent = pg.taken&^bit, true
+	pg.taken, pg.recent = pg.taken&^slots, true
 	return true
 }
 
-// Lent returns the number of buffers that have not been returned.
+// Lent returns the number of buffers that have not been returned. A page counts as the buffers that it covers.
 func (p *Pool) Lent() (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

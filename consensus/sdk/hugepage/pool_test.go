@@ -88,3 +88,19 @@ func TestBuffersKeepTheirContentsUnderConcurrentUse(t *testing.T) {
 	}
 	wg.Wait()
 }
+
+func TestPagesAndBuffersDoNotOverlap(t *testing.T) {
+	var p Pool
+	first, page := p.Get(), p.GetPage()
+	if len(page) != 0 || cap(page) != pageSize || address(page) != address(first)+pageSize || p.Lent() != 1+perPage {
+		t.Fatalf("got a page of %d bytes at %p after a buffer at %p; %d buffers are lent", cap(page), page, first, p.Lent())
+	}
+	for b := p.Get(); b != nil; b = p.Get() {
+		if address(b)-address(page) < pageSize {
+			t.Fatalf("the buffer at %p is in the page at %p", b, page)
+		}
+	}
+	if p.GetPage() != nil || p.Put(make([]byte, pageSize)) || !p.Put(page) || address(p.GetPage()) != address(page) {
+		t.Error("a full pool must lend exactly the page that was returned")
+	}
+}

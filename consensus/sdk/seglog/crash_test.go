@@ -174,11 +174,12 @@ func crashRun(t *testing.T, seed uint64) {
 		if err != nil {
 			t.Fatalf("round %d: open: %v", round, err)
 		}
+		l.block = sector << (seed % 3)
 		if seed%2 == 1 {
 			l.step = 1 << 10 // many batches count as large writes, and extend the file themselves
 		}
 		if seed%4 == 3 {
-			l.step = 1 << 8 // many entries are written apart from their headers
+			l.step = 1 << 8 // most batches are written in three parts
 		}
 		got := dumpLog(t, l)
 		i := slices.IndexFunc(possible, func(m model) bool { return m.dump() == got })

@@ -47,7 +47,9 @@ type Log struct {
 	synced  int64 // offset in active up to which data is on stable storage
 	filled  int64 // size of active
 	step    int64 // growStep, except in tests
+	block   int64 // blockSize, except in tests
 	buf     []byte
+	buffers buffers
 	spares  spares
 	closing sync.WaitGroup               // removed segments
 	atRoll  struct{ bytes, syncs int64 } // the Counters when the last segment ended
@@ -134,63 +136,6 @@ func (l *Log) write(records []record) error {
 	return nil
 }
 
-// bufferBytes is how much of a batch is gathered for one system call.
-const bufferBytes = 256 << 10
-
-// writeFile writes records and a terminator at the end of the log. Large entries go to the file without a copy.
-func (l *Log) writeFile(records []record) error {
-	at, buf := l.end, l.buf[:0]
-	put := func(b []byte) error {
-		_, err := l.active.file.WriteAt(b, at)
-		at += int64(len(b))
-		return err
-	}
-	for i := range records {
-		r := &records[i]
-		r.synced = uint32(l.synced)
-		buf = appendHeader(buf, l.active.sequence, r)
-		large := int64(len(r.data)) >= l.largeWrite()
-		if !large {
-			buf = append(buf, r.data...)
-		}
-		if large || len(buf) >= bufferBytes {
-			if err := put(buf); err != nil {
-				return err
-			}
-			buf = buf[:0]
-		}
-		if large {
-			if err := put(r.data); err != nil {
-				return err
-			}
-		}
-	}
-	buf = append(buf, terminator...)
-	end := at + int64(len(buf))
-	l.appended.Add(end - l.end)
-	buf = append(buf, make([]byte, l.fillAhead(end))...)
-	l.buf = buf
-	return put(buf)
-}
-
-// growStep is the growth increment of a segment that was not preallocated, such as a log's
-// first.
-const growStep = 256 << 10
-
-// largeWrite returns the size in bytes at or above which writing zeros first costs more than extending the file.
-func (l *Log) largeWrite() int64 { return l.step / 4 }
-
-// fillAhead returns how many zeros must follow a write that ends at end. A small write that extends the file gets
-// some, so that the next writes do not. Syncing an extended file has to wait for the file system's shared journal.
-func (l *Log) fillAhead(end int64) int64 {
-	if end <= l.filled || end-l.end >= l.largeWrite() {
-		l.filled = max(l.filled, end)
-		return 0
-	}
-	l.filled = max(end, min((end/l.step+1)*l.step, l.cfg.SegmentBytes))
-	return l.filled - end
-}
-
 // apply applies one record in memory. The caller holds mu or has exclusive access.
 func (l *Log) apply(r *record, s *segment, offset int64) error {
 	s.used += r.size()
@@ -252,6 +197,7 @@ func (l *Log) Close() error {
 		return nil
 	}
 	l.closed = true
+	l.buffers.close()
 	l.closing.Wait()
 	var errs []error
 	if l.failed == nil {

@@ -30,7 +30,7 @@ func open(dir string, cfg Config, fs FS, log *slog.Logger) (*Log, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("segment log: %w", err)
 	}
-	l := &Log{step: growStep, dir: dir, cfg: cfg, fs: fs, log: log, groups: make(map[uint64]*group)}
+	l := &Log{step: growStep, block: blockSize, dir: dir, cfg: cfg, fs: fs, log: log, groups: make(map[uint64]*group)}
 	l.spares.wanted = make(chan struct{}, 1)
 	if err := l.recover(); err != nil {
 		l.abandon()

@@ -1,0 +1,93 @@
+//go:build !portable
+
+package seglog
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/hugepage"
+)
+
+func sized(index uint64, size int) Write {
+	return Write{Group: 1, Entries: []Entry{{Index: index, Term: 1, Data: randomBytes(size)}}}
+}
+
+// openDirect returns a new log and its segment's file, if the file system has direct writes.
+func openDirect(t *testing.T) (*Log, osFile) {
+	t.Helper()
+	l := mustOpen(t, t.TempDir(), DefaultConfig(), OS())
+	f := l.active.file.(osFile)
+	probe, ok := datadir.ReopenDirect(f.File)
+	if !ok {
+		t.Skip("SKIPPED direct writes: the file system has none")
+	}
+	probe.Close()
+	return l, f
+}
+
+func TestOnlyLargeWritesAreDirect(t *testing.T) {
+	l, f := openDirect(t)
+	mustAppend(t, l, sized(1, 100_000))
+	if f.direct.file != nil {
+		t.Error("a small write was direct")
+	}
+	mustAppend(t, l, sized(2, 1<<20))
+	if f.direct.file == nil || f.direct.refused.Load() {
+		t.Fatal("a large write was not direct")
+	}
+	if err := l.Close(); err != nil || !errors.Is(f.direct.file.Close(), os.ErrClosed) {
+		t.Errorf("the second descriptor was not closed: %v", err)
+	}
+}
+
+func TestFailedDirectWriteIsFinal(t *testing.T) {
+	l, f := openDirect(t)
+	mustAppend(t, l, sized(1, 1<<20))
+	f.direct.file.Close()
+	for _, size := range []int{1 << 20, 1} {
+		if err := l.Append(true, sized(2, size)); !errors.Is(err, consensus.ErrStorageFailed) {
+			t.Errorf("append of %d bytes: got %v, want ErrStorageFailed", size, err)
+		}
+	}
+	l.Close()
+	if info, _ := mustOpen(t, l.dir, DefaultConfig(), OS()).Info(1); info.Last != 1 {
+		t.Errorf("the log ends at %d, want 1", info.Last)
+	}
+}
+
+// A disk with larger blocks refuses an aligned write just as this one refuses an odd offset.
+func TestRefusedDirectWriteUsesThePageCache(t *testing.T) {
+	_, f := openDirect(t)
+	want, got := randomBytes(1000), make([]byte, 1000)
+	_, writeErr := f.direct.writeAt(f.File, want, 101)
+	_, readErr := f.ReadAt(got, 101)
+	if err := errors.Join(writeErr, readErr); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the bytes were not written: %v", err)
+	}
+}
+
+func TestIdleLogFreesItsBuffer(t *testing.T) {
+	for name, rest := range map[string]func(*Log){
+		"idle":   func(*Log) { time.Sleep(2 * buffersIdle) },
+		"closed": func(l *Log) { l.Close() },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := mustOpen(t, t.TempDir(), DefaultConfig(), OS())
+			defer l.Close()
+			mustAppend(t, l, sized(1, 1<<20))
+			rest(l)
+			page := hugepage.Buffers.GetPage()
+			defer hugepage.Buffers.Put(page)
+			if !bytes.Equal(page[:1<<20], make([]byte, 1<<20)) { // a freed page reads as zeros
+				t.Errorf("%s: the buffer is still in memory", name)
+			}
+		})
+	}
+}
