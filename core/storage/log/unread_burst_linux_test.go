@@ -14,13 +14,19 @@ import (
 
 // TestUnreadBurstBypassesThePageCache needs a real file system.
 func TestUnreadBurstBypassesThePageCache(t *testing.T) {
-	dir := t.TempDir()
+	t.Run("in-sync replicas", func(t *testing.T) { testUnreadBurst(t, SyncAlways) })
+	t.Run("consensus", func(t *testing.T) { testUnreadBurst(t, SyncElsewhere) })
+}
+
+func testUnreadBurst(t *testing.T, mode SyncMode) {
+	dir, cfg := t.TempDir(), DefaultConfig()
+	cfg.Sync = mode
 	fd, err := unix.Open(filepath.Join(dir, "probe"), unix.O_CREAT|unix.O_WRONLY|unix.O_DIRECT, 0o600)
 	if err != nil {
 		t.Skipf("SKIPPED direct writes: %v", err)
 	}
 	defer unix.Close(fd)
-	l, err := Open(filepath.Join(dir, "t-0"), DefaultConfig(), slog.New(slog.DiscardHandler), WithFiles(filecache.New(10)))
+	l, err := Open(filepath.Join(dir, "t-0"), cfg, slog.New(slog.DiscardHandler), WithFiles(filecache.New(10)))
 	if err != nil {
 		t.Fatal(err)
 	}

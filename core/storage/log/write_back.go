@@ -12,7 +12,8 @@ func (c cached) WriteBack(bypass bool) (pagecache.Extent, error) {
 	s := c.pub.view.Load().active()
 	from, to := s.writtenBack, s.wholeUnits()
 	// The other sync modes rely on the page cache to survive the death of this process.
-	direct, err := s.file.WriteBacklog(bypass && c.journal.syncMode() == SyncAlways)
+	mode := c.journal.syncMode()
+	direct, err := s.file.WriteBacklog(bypass && (mode == SyncAlways || mode == SyncElsewhere))
 	if to = max(to, direct.Position+direct.Bytes); err != nil || to <= from {
 		return pagecache.Extent{}, err
 	}
