@@ -1,6 +1,7 @@
 package etcdraft
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -25,7 +26,7 @@ func (g *group) Propose(expectedTerm uint64, data []byte, done func(consensus.Re
 		g.answer(done, rejected(err))
 		return
 	}
-	marked := append(append(make([]byte, 0, len(data)+1), proposalMark), data...)
+	marked := bytes.Join([][]byte{{proposalMark}, data}, nil) // unlike make, Join does not clear its buffer first
 	p := proposal{term: expectedTerm, data: marked, done: func(r consensus.Result) {
 		g.inflight.Release(len(data))
 		g.answer(done, r)
