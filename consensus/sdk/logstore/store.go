@@ -21,7 +21,14 @@ const (
 	snapshotsFolder = "snapshots"
 )
 
-// Config holds the settings of a Store. All fields are required.
+// Large entries are not in the page cache, so a host that is slightly behind would have them read from the disk.
+const (
+	unconsumedCaches   = 7
+	maxUnconsumedBytes = 28 << 20
+)
+
+// Config holds the settings of a Store. All fields are required. If Log.UnconsumedBytes is 0, it is seven times
+// Log.CacheBytes, and at most 28 MiB.
 type Config struct {
 	Dir    string // the backend's data directory
 	Log    seglog.Config
@@ -51,6 +58,9 @@ func Open(cfg Config) (*Store, error) {
 	}
 	if err := seglog.OS().SyncDir(cfg.Dir); err != nil {
 		return nil, fmt.Errorf("sync data directory: %w", err)
+	}
+	if cfg.Log.UnconsumedBytes == 0 {
+		cfg.Log.UnconsumedBytes = min(unconsumedCaches*cfg.Log.CacheBytes, maxUnconsumedBytes)
 	}
 	log, err := seglog.Open(dir, cfg.Log, cfg.FS, cfg.Logger)
 	if err != nil {

@@ -78,7 +78,7 @@ func (b *backend[M]) Start(_ context.Context, start consensus.StartConfig) (err 
 		return err
 	}
 	log := seglog.DefaultConfig()
-	log.UnconsumedBytes, log.RandomSequence = 7*log.CacheBytes, true
+	log.RandomSequence = true
 	if b.store, err = logstore.Open(logstore.Config{Dir: start.DataDir, Log: log, FS: seglog.OS(), Logger: b.log, Fatal: b.fatal}); err != nil {
 		transport.Close()
 		return err
