@@ -15,15 +15,11 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/hugepage"
 )
 
-func sized(index uint64, size int) Write {
-	return Write{Group: 1, Entries: []Entry{{Index: index, Term: 1, Data: randomBytes(size)}}}
-}
-
 // openDirect returns a new log and its segment's file, if the file system has direct writes.
 func openDirect(t *testing.T) (*Log, osFile) {
 	t.Helper()
 	l := mustOpen(t, t.TempDir(), DefaultConfig(), OS())
-	f := l.active.file.(osFile)
+	f, _ := l.active.file.(osFile)
 	probe, ok := datadir.ReopenDirect(f.File)
 	if !ok {
 		t.Skip("SKIPPED direct writes: the file system has none")
@@ -33,24 +29,25 @@ func openDirect(t *testing.T) (*Log, osFile) {
 }
 
 func TestOnlyLargeWritesAreDirect(t *testing.T) {
-	l, f := openDirect(t)
+	l, _ := openDirect(t)
 	mustAppend(t, l, sized(1, 100_000))
-	if f.direct.file != nil {
+	if l.direct.file != nil {
 		t.Error("a small write was direct")
 	}
 	mustAppend(t, l, sized(2, 1<<20))
-	if f.direct.file == nil || f.direct.refused.Load() {
+	direct := l.direct.file
+	if direct == nil {
 		t.Fatal("a large write was not direct")
 	}
-	if err := l.Close(); err != nil || !errors.Is(f.direct.file.Close(), os.ErrClosed) {
+	if err := l.Close(); err != nil || !errors.Is(direct.Close(), os.ErrClosed) {
 		t.Errorf("the second descriptor was not closed: %v", err)
 	}
 }
 
 func TestFailedDirectWriteIsFinal(t *testing.T) {
-	l, f := openDirect(t)
+	l, _ := openDirect(t)
 	mustAppend(t, l, sized(1, 1<<20))
-	f.direct.file.Close()
+	l.direct.file.Close()
 	for _, size := range []int{1 << 20, 1} {
 		if err := l.Append(true, sized(2, size)); !errors.Is(err, consensus.ErrStorageFailed) {
 			t.Errorf("append of %d bytes: got %v, want ErrStorageFailed", size, err)
@@ -64,15 +61,16 @@ func TestFailedDirectWriteIsFinal(t *testing.T) {
 
 // A disk with larger blocks refuses an aligned write just as this one refuses an odd offset.
 func TestRefusedDirectWriteUsesThePageCache(t *testing.T) {
-	_, f := openDirect(t)
+	l, f := openDirect(t)
 	want, got := randomBytes(1000), make([]byte, 1000)
-	_, writeErr := f.direct.writeAt(f.File, want, 101)
+	_, writeErr := l.direct.writeAt(f, want, 101)
 	_, readErr := f.ReadAt(got, 101)
 	if err := errors.Join(writeErr, readErr); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("the bytes were not written: %v", err)
 	}
 }
 
+// This test inspects the process's pool, so it cannot run in parallel.
 func TestIdleLogFreesItsBuffer(t *testing.T) {
 	for name, rest := range map[string]func(*Log){
 		"idle":   func(*Log) { time.Sleep(2 * buffersIdle) },

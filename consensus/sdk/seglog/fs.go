@@ -1,7 +1,6 @@
 package seglog
 
 import (
-	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -34,7 +33,7 @@ type File interface {
 	Sync() error
 }
 
-// OS is the operating system's file system. Writes of several aligned blocks bypass the page cache where they can.
+// OS is the operating system's file system.
 func OS() FS { return osFS{} }
 
 type osFS struct{}
@@ -44,7 +43,7 @@ func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f, new(directFile)}, nil
+	return osFile{f}, nil
 }
 
 func (osFS) Rename(oldName, newName string) error { return os.Rename(oldName, newName) }
@@ -67,12 +66,7 @@ func (osFS) List(dir string) ([]string, error) {
 
 func (osFS) SyncDir(dir string) error { return datadir.Sync(dir) }
 
-type osFile struct {
-	*os.File
-	direct *directFile
-}
-
-func (f osFile) Close() error { return errors.Join(f.direct.close(), f.File.Close()) }
+type osFile struct{ *os.File }
 
 func (f osFile) Size() (int64, error) {
 	info, err := f.Stat()
@@ -92,9 +86,6 @@ func (f osFile) ReadAt(p []byte, off int64) (int, error) {
 func (f osFile) WriteAt(p []byte, off int64) (int, error) {
 	if err := faults.BeforeWrite(); err != nil {
 		return 0, err
-	}
-	if wholeBlocks(p, off) {
-		return f.direct.writeAt(f.File, p, off)
 	}
 	return f.File.WriteAt(p, off)
 }

@@ -50,6 +50,7 @@ type Log struct {
 	block   int64 // blockSize, except in tests
 	buf     []byte
 	buffers buffers
+	direct  directWriter
 	spares  spares
 	closing sync.WaitGroup               // removed segments
 	atRoll  struct{ bytes, syncs int64 } // the Counters when the last segment ended
@@ -198,6 +199,7 @@ func (l *Log) Close() error {
 	}
 	l.closed = true
 	l.buffers.close()
+	l.direct.reset()
 	l.closing.Wait()
 	var errs []error
 	if l.failed == nil {

@@ -64,6 +64,7 @@ func (l *Log) begin(sequence uint64) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return fmt.Errorf("sync directory: %w", err)
 	}
+	l.direct.reset()
 	l.active, l.head, l.end, l.synced, l.filled = s, head, head, head, max(size, int64(len(b)))
 	l.mu.Lock()
 	l.segments = append(l.segments, s)

@@ -36,7 +36,7 @@ func (l *Log) writeFile(records []record) error {
 func (l *Log) writeBlocks(records []record, zeros int64) error {
 	buf := l.buffers.get()
 	defer l.buffers.put(buf)
-	w := newBlockWriter(l.active.file, l.end, l.block, buf)
+	w := newBlockWriter(l.active.file, &l.direct, l.end, l.block, buf)
 	for i := range records {
 		l.buf = appendHeader(l.buf[:0], l.active.sequence, &records[i])
 		w.add(l.buf)

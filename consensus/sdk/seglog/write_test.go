@@ -46,7 +46,7 @@ func TestBlockWriterSeparatesSharedBlocks(t *testing.T) {
 		data := randomBytes(int(to - from))
 		for failAt := range len(want) + 1 {
 			f := &recordingFile{failAt: failAt}
-			w := newBlockWriter(f, from, 10, make([]byte, 0, 40))
+			w := newBlockWriter(f, new(directWriter), from, 10, make([]byte, 0, 40))
 			w.add(data[:3])
 			w.add(data[3:])
 			err := w.finish()
@@ -62,10 +62,10 @@ func TestBlockWriterSeparatesSharedBlocks(t *testing.T) {
 
 // However a batch is written, the file holds the plain sequence of records that every release reads.
 func TestLargeAndSmallWritesHaveOneFormat(t *testing.T) {
-	for name, prepare := range map[string]func(*testing.T, *directFile){
-		"as the system allows":  func(*testing.T, *directFile) {},
-		"without direct writes": func(_ *testing.T, d *directFile) { d.opened.Do(func() {}) },
-		"without huge pages": func(t *testing.T, _ *directFile) {
+	for name, prepare := range map[string]func(*testing.T, *directWriter){
+		"as the system allows":  func(*testing.T, *directWriter) {},
+		"without direct writes": func(_ *testing.T, d *directWriter) { d.tried = true },
+		"without huge pages": func(t *testing.T, _ *directWriter) {
 			for b := hugepage.Buffers.GetPage(); b != nil; b = hugepage.Buffers.GetPage() {
 				t.Cleanup(func() { hugepage.Buffers.Put(b) })
 			}
@@ -75,7 +75,7 @@ func TestLargeAndSmallWritesHaveOneFormat(t *testing.T) {
 			cfg := DefaultConfig()
 			cfg.CacheBytes = 0
 			l := mustOpen(t, t.TempDir(), cfg, OS())
-			prepare(t, l.active.file.(osFile).direct)
+			prepare(t, &l.direct)
 			lent, want := hugepage.Buffers.Lent(), appendSegmentHeader(nil, 1)
 			for i, size := range []int{10, 200_000, 1 << 20, 0, 5000, 100_000, 5 << 20, 1} {
 				r := record{synced: uint32(len(want)), kind: kindEntry, group: 1, index: uint64(i + 1), term: 1, data: randomBytes(size)}
@@ -101,6 +101,31 @@ func TestFirstWriteToABlockFillsIt(t *testing.T) {
 	for end, want := range map[int64]int64{190: 0, 200: 0, 201: 99, 399: 1, 400: 0, 420: 30, 460: 0} {
 		if got := l.fillBlock(end); got != want {
 			t.Errorf("a write up to %d gets %d zeros, want %d", end, got, want)
+		}
+	}
+}
+
+func sized(index uint64, size int) Write {
+	return Write{Group: 1, Entries: []Entry{{Index: index, Term: 1, Data: randomBytes(size)}}}
+}
+
+// Reads fill the page cache with a file's old content, which direct writes must replace.
+func TestLargeWritesToReusedFiles(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.SegmentBytes, cfg.CacheBytes = 1<<20, 0
+	l := mustOpen(t, t.TempDir(), cfg, OS())
+	for index := uint64(1); index <= 40; index++ {
+		w := sized(index, int(index%3*150_000+index))
+		if index > 2 {
+			w.Mark = &Mark{Index: index - 2, Term: 1, CompactedIndex: index - 2, CompactedTerm: 1}
+		}
+		mustAppend(t, l, w)
+		if index%20 == 0 {
+			l.Close()
+			l = mustOpen(t, l.dir, cfg, OS())
+		}
+		if got, err := l.Entries(1, index, index+1, 1); err != nil || !bytes.Equal(got[0].Data, w.Entries[0].Data) {
+			t.Fatalf("entry %d is not read back: %v", index, err)
 		}
 	}
 }
