@@ -22,7 +22,8 @@
 //	spare-00000003         a file of segment size, zero-filled or used before
 //
 // A segment that was not made from a spare is extended with zeros, 256 KiB at a time,
-// unless the write is a large one.
+// unless the write is a large one. On Linux, batches of 128 KiB or more bypass the page
+// cache, so [Config] should let the log cache the entries that are still to be read.
 //
 // A segment:
 //
