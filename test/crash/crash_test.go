@@ -80,6 +80,7 @@ type world struct {
 	made    [partitions]int           // records that were produced
 	acked   [partitions]map[int]int64 // those acknowledged, and their offsets
 	lost    int                       // number of pages lost
+	large   bool                      // some records are large enough to be written once
 }
 
 func newWorld(t *testing.T, backend string) *world {
@@ -168,9 +169,13 @@ func (w *world) settle(ctx context.Context, mechanism string) {
 // produceUntilCut produces until the power is cut, and remembers what was acknowledged. Meanwhile it moves the topic to
 // a mechanism, unless that is empty.
 func (w *world) produceUntilCut(ctx context.Context, cut int, moveTo string) {
+	buffered, codec, size := 200, kgo.SnappyCompression(), func(rnd *rand.Rand) int { return rnd.IntN(3000) }
+	if w.large {
+		buffered, codec, size = 10, kgo.NoCompression(), mixedSize
+	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(w.node.Client), kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordRetries(1), kgo.ProducerLinger(0),
-		kgo.RecordDeliveryTimeout(5*time.Second), kgo.MaxBufferedRecords(200))
+		kgo.RecordDeliveryTimeout(5*time.Second), kgo.MaxBufferedRecords(buffered), kgo.ProducerBatchCompression(codec))
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -199,7 +204,7 @@ func (w *world) produceUntilCut(ctx context.Context, cut int, moveTo string) {
 		p := int32(w.rnd.IntN(partitions))
 		n := w.made[p]
 		w.made[p]++
-		value := fmt.Appendf(nil, "%d/%d/%0*d", cut, n, w.rnd.IntN(3000), 0)
+		value := fmt.Appendf(nil, "%d/%d/%0*d", cut, n, size(w.rnd), 0)
 		client.Produce(producing, &kgo.Record{Topic: topic, Partition: p, Value: value}, func(r *kgo.Record, err error) {
 			if err == nil {
 				acks <- ack{r.Partition, n, r.Offset}

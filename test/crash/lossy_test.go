@@ -49,6 +49,11 @@ type lossyFS struct {
 	dir    string      // the backing directory
 	slow   atomic.Bool // every sync takes slowSync
 
+	// Only the test itself uses these.
+	tears  bool  // see tear
+	torn   int64 // bytes
+	ranges int   // frames of appends that were written once
+
 	mu      sync.Mutex
 	files   map[uint64]*unsynced // by inode number
 	off     bool                 // the power is cut: all mutations fail
@@ -191,6 +196,9 @@ func (l *lossyFS) lose(rnd *rand.Rand) (lost int, err error) {
 		n, ferr := l.files[ino].lose(rnd)
 		lost += n
 		err = errors.Join(err, ferr, l.files[ino].backing.Close())
+	}
+	if l.tears {
+		err = errors.Join(err, l.tear())
 	}
 	clear(l.files)
 	return lost, err

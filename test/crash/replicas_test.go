@@ -86,11 +86,12 @@ type rack struct {
 	cluster *lab.Cluster
 	disks   []*lossyFS // in the order of the nodes
 	lost    int        // number of pages lost
+	changes int        // a cut comes after fewer changes than this
 }
 
 func newRack(t *testing.T) *rack {
 	t.Helper()
-	r := &rack{t: t, plan: rand.New(rand.NewPCG(*seed, 19)), rnd: rand.New(rand.NewPCG(*seed, 20))}
+	r := &rack{t: t, changes: 1000, plan: rand.New(rand.NewPCG(*seed, 19)), rnd: rand.New(rand.NewPCG(*seed, 20))}
 	settings := smallFiles()
 	settings["min.insync.replicas"], settings["offsets.topic.num.partitions"], settings["offsets.topic.replication.factor"] = 2, 2, 3
 	c, err := lab.New(lab.Options{Binary: binary, Dir: t.TempDir(), Backend: *backend, Nodes: 3, Kafka: settings, TopicLimits: frequentCheckpoints()})
@@ -126,7 +127,7 @@ func (r *rack) must(err error) {
 func (r *rack) cutPower(ctx context.Context, victims []int) {
 	r.t.Helper()
 	first := r.disks[victims[0]]
-	first.allow(r.plan.IntN(1000))
+	first.allow(r.plan.IntN(r.changes))
 	r.must(lab.Await(ctx, "the power cut", func(context.Context) (bool, string) { return first.isOff(), "too few changes" }))
 	var nodes []*lab.Node
 	for _, i := range victims {

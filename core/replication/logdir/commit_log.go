@@ -12,6 +12,9 @@ import (
 	"github.com/quorate/quorate/core/storage/wal/ring"
 )
 
+// inPlaceLevel is the first feature level at which large appends are written once, which needs a new kind of frame.
+const inPlaceLevel int16 = 7
+
 // CommitConfig returns cfg with its directories filled in for a data directory.
 func CommitConfig(dataDir string, cfg wal.CommitConfig) wal.CommitConfig {
 	if cfg.Dir == "" {

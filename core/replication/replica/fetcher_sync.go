@@ -30,8 +30,8 @@ func (c *copied) add(l *log.Log, bytes int) {
 	}
 }
 
-// awaitDurable waits for the records of a small response. The commit log syncs appends in order, so the
-// last one covers the others.
+// awaitDurable waits for the records of a small response. The commit log syncs small appends in order, so
+// the last one usually covers the others. A report follows for the rest.
 func (c copied) awaitDurable(ctx context.Context) {
 	if c.last == nil || c.bytes > smallResponseBytes {
 		return

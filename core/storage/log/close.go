@@ -15,6 +15,7 @@ func (l *Log) Close() error {
 		if l.health.closed.Load() {
 			return nil
 		}
+		l.journal.drain()
 		err := l.writer.seal(m.syncer.sync)
 		l.health.closed.Store(true)
 		l.journal.detach()

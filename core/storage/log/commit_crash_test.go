@@ -10,7 +10,10 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/filecache"
+	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/core/storage/wal/waltest"
+	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
 )
 
@@ -55,6 +58,29 @@ func TestBusyCommitCrash(t *testing.T) {
 	}
 }
 
+// TestInPlaceCrash mixes small appends with large ones that are written once, on a disk that tears blocks. With odd
+// seeds the committer is busy.
+//
+//test:gate -crash.points=1200
+//test:stress -crash.points=10000 -crash.seed=${SEED}
+func TestInPlaceCrash(t *testing.T) {
+	slow.Test(t)
+	cuts := uint64(0)
+	for seed := *crashSeed; cuts < *crashPoints; seed++ {
+		w := newCrashWorld(t, seed)
+		w.inPlace, w.busy = true, seed%2 == 1
+		for _, m := range w.logs {
+			m.padding, m.cfg.SegmentBytes = 2*waltest.Block, 8*waltest.Block
+		}
+		again := fmt.Sprintf("seed %d reproduces the operations, and the scheduling too if it is even", seed)
+		holds(t, again, "-count=100 -failfast", fmt.Sprintf(crashFlags, seed), func() {
+			w.run()
+			w.halt()
+		})
+		cuts += w.cuts
+	}
+}
+
 // crashWorld is a set of logs and their committer. Unless busy is set, the committer runs only on request, so the seed
 // determines the whole run.
 type crashWorld struct {
@@ -65,6 +91,8 @@ type crashWorld struct {
 	logs []*crashModel
 	cuts uint64
 	busy bool // the committer runs in the background
+
+	inPlace bool // large appends are written once, and power cuts tear blocks
 }
 
 func newCrashWorld(t *testing.T, seed uint64) *crashWorld {
@@ -107,7 +135,7 @@ func (w *crashWorld) run() {
 		if w.fs.Failed || w.rnd.IntN(5) == 0 {
 			w.fs.Kill()
 		} else {
-			w.fs.Crash(w.rnd)
+			w.crash()
 		}
 		if w.rnd.IntN(2) == 0 {
 			w.fs.Budget = w.rnd.IntN(60) // crash again during recovery
@@ -115,7 +143,7 @@ func (w *crashWorld) run() {
 				w.fs.Budget = -1
 			}
 			w.halt()
-			w.fs.Crash(w.rnd)
+			w.crash()
 		}
 		w.fs.Budget = -1
 		if w.t.Failed() || !w.open() {
@@ -128,6 +156,21 @@ func (w *crashWorld) run() {
 			w.closeAll()
 		}
 	}
+}
+
+// crash loses unsynced data, as a power cut does.
+func (w *crashWorld) crash() {
+	if !w.inPlace {
+		w.fs.Crash(w.rnd)
+		return
+	}
+	unsynced := w.fs.Unsynced(waltest.Block)
+	w.fs.Crash(w.rnd)
+	_, err := waltest.Tear(w.fs, "/data/wal", func(o wal.Owner, base int64) (string, []int64) {
+		path := logfile.Name(w.logs[o.Partition].dir, base, logfile.LogSuffix)
+		return path, unsynced[path]
+	})
+	must.NoError(w.t, err)
 }
 
 // halt cuts the power if it is still on, and waits for a busy committer's goroutines.
@@ -148,6 +191,9 @@ func (w *crashWorld) open() bool {
 	cfg.DataDir = "/data"
 	cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data/wal", 3*4096, 12*4096
 	cfg.PartBytes = 150 // so that the power also fails between the parts and rounds of one Commit
+	if w.inPlace {
+		cfg.InPlaceBytes, cfg.SegmentBytes, cfg.SizeBytes = 5000, 16*4096, 64*4096
+	}
 	opts := []wal.CommitOption{wal.WithCommitFS(w.fs)}
 	if w.busy {
 		cfg.FlushInterval = time.Millisecond
@@ -161,6 +207,7 @@ func (w *crashWorld) open() bool {
 		return w.survived(err)
 	}
 	w.c = c
+	c.AllowInPlace(w.inPlace)
 	files := filecache.New(1 + w.rnd.IntN(20))
 	for i, m := range w.logs {
 		m.options = []Option{WithCommitter(c, int32(i)), WithFiles(files)}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +35,7 @@ type crashModel struct {
 	epoch   int32
 	next    map[int64]int32 // producer's next sequence
 	made    int
+	padding int  // one batch in three has up to this many more bytes in each record
 	resets  bool // a Reset was interrupted and may have taken effect
 
 	dir     string
@@ -123,6 +125,9 @@ func (m *crashModel) open() {
 		return
 	}
 	m.log = l
+	if l.End() < m.acked {
+		m.t.Errorf("seed %d: %s ends at %d, but was acknowledged up to %d", m.seed, m.dir, l.End(), m.acked)
+	}
 	if m.resets && l.Size() == 0 && len(l.Producers()) == 0 {
 		m.batches = nil
 	}
@@ -179,6 +184,9 @@ func (m *crashModel) append() error {
 	m.made++
 	n := m.rnd.IntN(3) + 1
 	name := fmt.Sprintf("%d", m.made)
+	if m.padding > 0 && m.rnd.IntN(3) == 0 {
+		name += strings.Repeat("x", m.rnd.IntN(m.padding))
+	}
 	b := batchOf(n, name, int64(m.made))
 	if id := int64(m.rnd.IntN(9)); id > 5 {
 		b = m.transactional(n, name, id)
@@ -269,7 +277,7 @@ func (m *crashModel) deleteRecords() error {
 }
 
 func (m *crashModel) retain() error {
-	p := RetentionPolicy{MaxAge: -1, MaxBytes: m.rnd.Int64N(3000), UpTo: m.log.Durable()}
+	p := RetentionPolicy{MaxAge: -1, MaxBytes: m.rnd.Int64N(5 * m.cfg.SegmentBytes), UpTo: m.log.Durable()}
 	_, err := m.log.Retain(m.t.Context(), p)
 	if err == nil {
 		m.start = max(m.start, m.log.Start())

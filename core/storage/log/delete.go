@@ -79,6 +79,7 @@ func (l *Log) Discard() error { return l.DiscardAs(GoneName(l.dir.path)) }
 func (l *Log) DiscardAs(gone string) error {
 	defer l.compaction.shut()()
 	return l.exclusively(func(maintainer) error {
+		l.journal.drain()
 		var err error
 		if !l.health.closed.Swap(true) {
 			err = closeAll(l.pub.view.Load().segments)

@@ -22,9 +22,16 @@ func (j *journal) active() bool { return j.participant != nil && j.syncMode() < 
 
 // append queues batches that were just written to a segment. The caller holds writer.mu, which keeps
 // frames in offset order.
-func (j *journal) append(r *wal.Reservation, at wal.Place, batches []byte, end int64) {
+func (j *journal) append(r *wal.Reservation, s *segment, at int64, batches []byte, end int64) {
 	if j.active() {
-		j.participant.Append(r, at, batches, end, j.syncMode() == SyncInterval)
+		j.participant.Append(r, s.file, wal.Place{Segment: s.base, Position: at}, batches, end, j.syncMode() == SyncInterval)
+	}
+}
+
+// drain ends the commit log's use of the segments written so far. An error fails the log.
+func (j *journal) drain() {
+	if j.participant != nil {
+		j.participant.Drain()
 	}
 }
 

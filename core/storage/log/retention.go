@@ -189,7 +189,11 @@ func (p *pruner) moveStart(offset int64) (gone []*segment, err error) {
 // removeBefore publishes start, which is already in the checkpoint, and renames the files of earlier
 // segments, oldest first. The caller unlinks them.
 func (p *pruner) removeBefore(start int64) (gone []*segment, err error) {
-	if gone, err = p.writer.dropBefore(start); err != nil {
+	gone, err = p.writer.dropBefore(start)
+	if len(gone) > 0 {
+		p.journal.drain()
+	}
+	if err != nil {
 		return nil, errors.Join(err, closeAll(gone))
 	}
 	for _, s := range gone {

@@ -243,7 +243,7 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n i
 	}
 	s.size.Store(at + int64(n))
 	w.pub.end.Store(end)
-	w.journal.append(res, wal.Place{Segment: s.base, Position: at}, batches[:n], end)
+	w.journal.append(res, s, at, batches[:n], end)
 	return n, nil
 }
 

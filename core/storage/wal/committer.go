@@ -17,7 +17,7 @@ import (
 // Committer makes the appends of all logs in a data directory durable together. A round starts as soon
 // as an append needs one (see urgency), and the next round collects frames meanwhile.
 //
-// The lock order is: checkpointing, a log's locks, turn, mu. mu is never held during I/O.
+// The lock order is: checkpointing, a log's locks, its backlog's, turn, mu. mu is never held during I/O.
 type Committer struct {
 	cfg     CommitConfig
 	fsys    disk.FS
@@ -25,6 +25,9 @@ type Committer struct {
 	ring    *ring.Ring
 	metrics *commitMetrics
 	claim   *claim
+
+	separate bool        // the commit log is on another device than the logs
+	inPlace  atomic.Bool // see AllowInPlace
 
 	turn  sync.Mutex // held for a whole Commit; guards the rest of this group
 	round round
@@ -47,6 +50,7 @@ type Committer struct {
 	redone     map[Owner]Place    // the end of the last replayed frame of each log, until it is opened
 	deleted    map[Owner]struct{} // deleted logs that may still have a point or frames on disk
 	pending    []*Participant     // waiting for the notifier
+	drainers   drainers
 	failure    error
 
 	stop    context.CancelFunc // nil with WithManualSteps
@@ -102,7 +106,9 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 		return nil, errors.Join(err, c.ring.Close(), c.claim.lock.Close())
 	}
 	c.metrics.watch(c)
+	c.separate = disk.Separate(o.fsys, cfg.DataDir, cfg.Dir)
 	if !o.manual {
+		c.drainers.limit = cfg.SyncParallel
 		c.start()
 	}
 	return c, nil

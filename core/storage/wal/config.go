@@ -32,6 +32,9 @@ type CommitConfig struct {
 	QueueBytes int64
 	// PartBytes is the unit in which a backlog of lazy appends is committed. Default 1 MiB.
 	PartBytes int64
+	// InPlaceBytes is how much a log must have waiting for its segment to be synced, rather than the bytes
+	// copied to the commit log. See Committer.AllowInPlace. Default 256 KiB.
+	InPlaceBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.
 	CheckpointInterval time.Duration
@@ -39,7 +42,7 @@ type CommitConfig struct {
 	// lose and what recovery rewrites. Default 15 s.
 	FlushInterval time.Duration
 	// SyncParallel is how many logs a checkpoint syncs at a time once half of SizeBytes
-	// is used. Below that, it syncs two at a time. Default 8.
+	// is used. Below that, it syncs two at a time. It also limits the syncs of large appends. Default 8.
 	SyncParallel int
 	// OpenFiles is how many partitions a replay writes to at a time. Default 500.
 	OpenFiles int
@@ -59,6 +62,7 @@ func DefaultCommitConfig() CommitConfig {
 		SyncIntervalBytes:  16 << 20,
 		QueueBytes:         32 << 20,
 		PartBytes:          1 << 20,
+		InPlaceBytes:       256 << 10,
 		CheckpointInterval: 5 * time.Second,
 		FlushInterval:      15 * time.Second,
 		SyncParallel:       8,
@@ -86,6 +90,7 @@ func (c CommitConfig) Validate() error {
 	check(c.SyncIntervalBytes > 0, "sync interval must be at least one byte, not %d", c.SyncIntervalBytes)
 	check(c.QueueBytes > 0, "the commit log queue must hold at least one byte, not %d", c.QueueBytes)
 	check(c.PartBytes > 0, "a part of the commit log queue must hold at least one byte, not %d", c.PartBytes)
+	check(c.InPlaceBytes > 0, "an append that is synced in place must have at least one byte, not %d", c.InPlaceBytes)
 	check(c.CheckpointInterval > 0, "checkpoint interval must be above 0, not %v", c.CheckpointInterval)
 	check(c.FlushInterval > 0, "flush interval must be above 0, not %v", c.FlushInterval)
 	check(c.SyncParallel > 0, "at least one log must be synced at a time, not %d", c.SyncParallel)

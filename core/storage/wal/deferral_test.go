@@ -11,7 +11,7 @@ func TestDeferredAppendIsCommittedIfNoOtherFollows(t *testing.T) {
 		for offset := range int64(3) { // the timer has to start again
 			var r Reservation
 			r.DeferSync()
-			m.Append(&r, Place{Position: offset * batchSize}, batchAt(offset), offset+1, false)
+			m.Append(&r, nil, Place{Position: offset * batchSize}, batchAt(offset), offset+1, false)
 			time.Sleep(maxDeferral - time.Nanosecond)
 			equal(t, "durable end before maxDeferral", m.durable.Load(), offset)
 			time.Sleep(time.Nanosecond)
@@ -25,7 +25,7 @@ func TestLaterDeferredAppendsDoNotExtendTheDeferral(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		m.c.deferral.add()
 		time.Sleep(maxDeferral / 2)
-		m.Append(&Reservation{deferSync: true}, Place{}, batchAt(0), 1, false)
+		m.Append(&Reservation{deferSync: true}, nil, Place{}, batchAt(0), 1, false)
 		time.Sleep(maxDeferral / 2)
 		synctest.Wait()
 		equal(t, "durable end", m.durable.Load(), 1)
@@ -34,7 +34,7 @@ func TestLaterDeferredAppendsDoNotExtendTheDeferral(t *testing.T) {
 
 func TestStartDeferredSyncCommitsOnlyForDeferredAppends(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
-		m.Append(&Reservation{deferSync: true}, Place{}, batchAt(0), 1, false)
+		m.Append(&Reservation{deferSync: true}, nil, Place{}, batchAt(0), 1, false)
 		m.c.StartDeferredSync()
 		synctest.Wait()
 		equal(t, "durable end after a held append", m.durable.Load(), 1)
@@ -50,7 +50,7 @@ func TestTimerOfAnEarlierDeferralDoesNotShortenTheNext(t *testing.T) {
 		m.c.deferral.add()
 		m.c.StartDeferredSync()
 		time.Sleep(maxDeferral / 2)
-		m.Append(&Reservation{deferSync: true}, Place{}, batchAt(0), 1, false)
+		m.Append(&Reservation{deferSync: true}, nil, Place{}, batchAt(0), 1, false)
 		time.Sleep(maxDeferral - time.Nanosecond)
 		equal(t, "durable end before maxDeferral", m.durable.Load(), 0)
 		time.Sleep(time.Nanosecond)

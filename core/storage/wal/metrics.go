@@ -27,6 +27,7 @@ type commitMetrics struct {
 	reg              prometheus.Registerer
 	frames           prometheus.Counter
 	bytes            prometheus.Counter
+	inPlace          prometheus.Counter
 	stalls           prometheus.Counter
 	expiredDeferrals prometheus.Counter
 	checkpoints      prometheus.Counter
@@ -52,6 +53,7 @@ func newCommitMetrics(reg prometheus.Registerer) *commitMetrics {
 		reg:              reg,
 		frames:           counter("quorate_wal_frames_total", "Appends that were committed through the commit log."),
 		bytes:            counter("quorate_wal_bytes_total", "Bytes of record batches that were committed through the commit log."),
+		inPlace:          counter("quorate_wal_in_place_bytes_total", "The part of quorate_wal_bytes_total that was written only once, to its partition."),
 		stalls:           counter("quorate_wal_stalls_total", "Appends that had to wait because the disk was behind."),
 		expiredDeferrals: counter("quorate_wal_expired_holds_total", "Syncs that waited 5 ms for more records from a producer, and then started without them."),
 		checkpoints:      counter("quorate_wal_checkpoints_total", "Checkpoints: logs were synced so that commit log files can be reused."),
@@ -60,8 +62,7 @@ func newCommitMetrics(reg prometheus.Registerer) *commitMetrics {
 		latency:          histogram("quorate_wal_sync_seconds", "Time of one write and one sync of the commit log.", 0.0001, 2, 14),
 	}
 	if reg != nil {
-		reg.MustRegister(m.frames, m.bytes, m.stalls, m.expiredDeferrals, m.checkpoints, m.roundFrames, m.roundBytes, m.latency)
-		reg.MustRegister(counter("quorate_wal_in_place_bytes_total", "Always 0. It remains for dashboards that query it."))
+		reg.MustRegister(m.frames, m.bytes, m.inPlace, m.stalls, m.expiredDeferrals, m.checkpoints, m.roundFrames, m.roundBytes, m.latency)
 	}
 	return m
 }
@@ -83,8 +84,9 @@ func (m *commitMetrics) watch(c *Committer) {
 // committed counts a round.
 func (m *commitMetrics) committed(r *round, took time.Duration) {
 	m.frames.Add(float64(r.count))
-	m.bytes.Add(float64(r.bytes))
+	m.bytes.Add(float64(r.copied + r.inPlace))
+	m.inPlace.Add(float64(r.inPlace))
 	m.roundFrames.Observe(float64(r.count))
-	m.roundBytes.Observe(float64(r.bytes))
+	m.roundBytes.Observe(float64(r.copied + r.inPlace))
 	m.latency.Observe(took.Seconds())
 }

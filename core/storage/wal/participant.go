@@ -2,6 +2,7 @@ package wal
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/core/storage/wal/ring"
 )
@@ -37,6 +38,9 @@ type Participant struct {
 	c     *Committer
 	owner Owner
 	dir   string
+
+	inQueue atomic.Int64            // bytes of its batches that wait for a round
+	backlog atomic.Pointer[backlog] // nil until its first large append
 
 	// Guarded by c.mu.
 	hooks      Hooks  // set once, by Attach
@@ -92,10 +96,10 @@ func (p *Participant) Reserve(n int, waits func()) (Reservation, error) {
 	return Reservation{committer: p.c, bytes: n}, nil
 }
 
-// Append queues a copy of batches, which the log has written at the given place and which end before
+// Append commits batches, which the log has written to s at the given place and which end before
 // offset end. A lazy append may wait up to SyncInterval for its round; see also Reservation.DeferSync.
 // Append never waits for the disk. Calls must be in offset order, so that a torn round leaves no hole.
-func (p *Participant) Append(r *Reservation, at Place, batches []byte, end int64, lazy bool) {
+func (p *Participant) Append(r *Reservation, s Segment, at Place, batches []byte, end int64, lazy bool) {
 	f := ring.Frame{Type: ring.Batches, Owner: p.owner.ring(), Base: at.Segment, Position: uint32(at.Position), Payload: batches}
 	urgency := immediate
 	if lazy {
@@ -103,7 +107,18 @@ func (p *Participant) Append(r *Reservation, at Place, batches []byte, end int64
 	} else if r.deferSync {
 		urgency = deferred
 	}
-	p.c.add(p, f, end, r.consume(len(batches)), urgency)
+	if missing := r.consume(len(batches)); missing > 0 {
+		p.c.overdraw(missing)
+	}
+	held := p.holdBack(s, at, batches, end, p.isLarge(len(batches), lazy))
+	if !held {
+		p.c.add(f, commitEnd{log: p, end: end, appends: 1}, urgency)
+		return
+	}
+	p.c.scheduleDrain(p)
+	if urgency == immediate {
+		p.c.deferral.release()
+	}
 }
 
 // Await requests rounds until done returns true or an error, or ctx ends.
@@ -133,7 +148,8 @@ func (p *Participant) SetPoint(point Point) {
 // the log's files and blocks appends.
 func (p *Participant) Barrier() error {
 	c := p.c
-	if err := c.Commit(); err != nil { // queued frames count too, even those of a deleted log
+	p.Drain()
+	if err := c.commitQueue(); err != nil { // queued frames count too, even those of a deleted log
 		return err
 	}
 	c.mu.Lock()
@@ -149,7 +165,8 @@ func (p *Participant) Barrier() error {
 // segments and may then replace them. Appends may continue.
 func (p *Participant) Floor(base int64) error {
 	c := p.c
-	if err := c.Commit(); err != nil {
+	p.Drain()
+	if err := c.commitQueue(); err != nil {
 		return err
 	}
 	c.mu.Lock()
@@ -162,8 +179,8 @@ func (p *Participant) Floor(base int64) error {
 }
 
 func (p *Participant) commitBarrier(base int64) error {
-	p.c.add(p, ring.Frame{Type: ring.Barrier, Owner: p.owner.ring(), Base: base}, -1, 0, immediate)
-	return p.c.Commit()
+	p.c.add(ring.Frame{Type: ring.Barrier, Owner: p.owner.ring(), Base: base}, commitEnd{log: p, end: -1, appends: 1}, immediate)
+	return p.c.commitQueue()
 }
 
 // Detach unregisters a closed log. Its frames stay until the next checkpoint; replaying them is

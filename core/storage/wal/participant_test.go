@@ -90,7 +90,7 @@ func withMember(t *testing.T, f func(*testing.T, *member), opts ...CommitOption)
 
 // queue lazily appends the record at an offset. Segments hold ten records.
 func (m *member) queue(offset int64) {
-	m.Append(&Reservation{}, Place{offset - offset%10, offset % 10 * batchSize}, batchAt(offset), offset+1, true)
+	m.Append(&Reservation{}, nil, Place{offset - offset%10, offset % 10 * batchSize}, batchAt(offset), offset+1, true)
 	synctest.Wait()
 }
 
@@ -136,7 +136,7 @@ func TestReserveWaitsOnlyBeyondQueueBytes(t *testing.T) {
 			return r
 		}
 		oversized := reserve(1000) // an empty queue admits any size
-		m.Append(&oversized, Place{}, batchAt(0), 1, false)
+		m.Append(&oversized, nil, Place{}, batchAt(0), 1, false)
 		oversized.Release()
 		oversized.Release()
 		synctest.Wait()
@@ -179,7 +179,7 @@ func TestLazyAppendIsCommittedAtOnceIfOthersWaitForItsSpace(t *testing.T) {
 			equal(t, "error", err, nil)
 		}()
 		synctest.Wait()
-		m.Append(&first, Place{}, batchAt(0), 1, true)
+		m.Append(&first, nil, Place{}, batchAt(0), 1, true)
 		synctest.Wait()
 		equal(t, "durable end", m.durable.Load(), 1)
 		equal(t, "queued", m.c.Stats().QueuedBytes, 100)

@@ -6,11 +6,12 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/wal/ring"
+	"github.com/quorate/quorate/protocol/record"
 )
 
 // Peek reads what a replay would write into the logs of a stopped broker, and changes nothing. visit gets each log's
 // batches in order, and nil when those so far no longer count. cfg.Dir is tried before the commit log's recorded place,
-// because the data directory may be a copy.
+// because the data directory may be a copy. Batches that were synced in place appear as one empty batch at their last offset.
 func Peek(fsys disk.FS, cfg CommitConfig, visit func(o Owner, batches []byte)) error {
 	needed, err := (&claim{cfg: cfg, fsys: fsys}).recall()
 	if err != nil || needed.clean {
@@ -23,9 +24,14 @@ func Peek(fsys disk.FS, cfg CommitConfig, visit func(o Owner, batches []byte)) e
 			continue
 		}
 		found, err := ring.Inspect(fsys, dir, func(ring.Inspection) {}, func(f ring.Inspected) error {
-			if f.Needed && f.Type == ring.Batches {
+			switch {
+			case !f.Needed:
+			case f.Type == ring.Batches:
 				visit(ownerOf(f.Owner), f.Payload)
-			} else if f.Needed && f.Type == ring.Barrier && f.Base == 0 {
+			case f.Type == ring.InPlace:
+				r := f.Range()
+				visit(ownerOf(f.Owner), record.NewPlaceholder(r.End-1, 0, r.LastEpoch()))
+			case f.Type == ring.Barrier && f.Base == 0:
 				visit(ownerOf(f.Owner), nil)
 			}
 			return nil

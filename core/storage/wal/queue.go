@@ -33,8 +33,11 @@ func (p *part) release() {
 
 // commitEnd is what a frame makes durable.
 type commitEnd struct {
-	log *Participant
-	end int64 // -1 for a barrier
+	log     *Participant
+	end     int64 // -1 for a barrier
+	appends int
+
+	copied, inPlace int64 // bytes of batches in the frame, or named by it; set by partQueue.add
 }
 
 // partQueue holds the parts that wait for a round. The newest one collects frames.
@@ -50,6 +53,12 @@ func (q *partQueue) add(f ring.Frame, end commitEnd, u urgency, limit int64) rin
 		q.parts = append(q.parts, newPart())
 	}
 	p := q.parts[len(q.parts)-1]
+	if f.Type == ring.InPlace {
+		end.inPlace = f.RecordBytes()
+	} else {
+		end.copied = f.RecordBytes()
+		end.log.inQueue.Add(end.copied)
+	}
 	p.ends = append(p.ends, end)
 	p.bytes += int64(len(f.Payload))
 	q.bytes += int64(len(f.Payload))
@@ -60,8 +69,10 @@ func (q *partQueue) add(f ring.Frame, end commitEnd, u urgency, limit int64) rin
 type round struct {
 	parts  []*part
 	frames []*ring.Part // of each part
-	count  int          // of frames
+	count  int          // of appends
 	bytes  int64        // total payload size
+
+	copied, inPlace int64 // as in commitEnd
 }
 
 // take moves the oldest parts into the empty round r, as far as they fit in limit bytes,
@@ -72,7 +83,12 @@ func (q *partQueue) take(r *round, limit int64) {
 			break
 		}
 		r.parts, r.frames = append(r.parts, p), append(r.frames, &p.frames)
-		r.count += len(p.ends)
+		for _, e := range p.ends {
+			r.count += e.appends
+			r.copied += e.copied
+			r.inPlace += e.inPlace
+			e.log.inQueue.Add(-e.copied)
+		}
 		r.bytes += p.bytes
 	}
 	q.parts = slices.Delete(q.parts, 0, len(r.parts))

@@ -32,9 +32,12 @@ func (c *Committer) recover(layout Logs) error {
 		return &ring.DamageError{File: filepath.Join(c.cfg.Dir, "checkpoint"), Reason: err.Error()}
 	}
 	barriers, floors, frames := map[ring.Owner]int{}, map[ring.Owner]floor{}, 0
+	synced := syncedEnds{}
 	err = c.ring.Replay(c.cfg.UnsafeTruncate, func(f ring.Frame) error {
 		frames++
 		switch {
+		case f.Type == ring.InPlace:
+			synced.note(f)
 		case f.Type == ring.Barrier && f.Base > 0:
 			if f.Base >= floors[f.Owner].base { // a later compaction may have covered less
 				floors[f.Owner] = floor{frames, f.Base}
@@ -43,6 +46,7 @@ func (c *Committer) recover(layout Logs) error {
 			barriers[f.Owner] = frames
 			delete(floors, f.Owner) // a segment that was compacted may be the active segment again
 			delete(points, ownerOf(f.Owner))
+			delete(synced, f.Owner)
 		}
 		return nil
 	})
@@ -55,13 +59,13 @@ func (c *Committer) recover(layout Logs) error {
 		}
 		points = map[Owner]Point{} // they are outdated, or belong to other logs
 	}
-	r := &redo{maxOpen: c.cfg.OpenFiles, fsys: c.fsys, layout: layout, points: points, logs: map[ring.Owner]*redoLog{}, redone: map[Owner]Place{}}
+	r := &redo{maxOpen: c.cfg.OpenFiles, fsys: c.fsys, layout: layout, points: points, synced: synced, logs: map[ring.Owner]*redoLog{}, redone: map[Owner]Place{}}
 	for r.left = true; r.left; {
 		r.left, r.taken = false, 0
 		n := 0
 		err = c.ring.Replay(c.cfg.UnsafeTruncate, func(f ring.Frame) error {
 			n++
-			if f.Type != ring.Batches || n < barriers[f.Owner] || floors[f.Owner].ends(n, f.Base) {
+			if f.Type == ring.Barrier || n < barriers[f.Owner] || floors[f.Owner].ends(n, f.Base) {
 				return nil
 			}
 			return r.frame(f)
@@ -99,6 +103,7 @@ type redo struct {
 	fsys    disk.FS
 	layout  Logs
 	points  map[Owner]Point
+	synced  syncedEnds
 	redone  map[Owner]Place // where the last frame of each log ends
 	logs    map[ring.Owner]*redoLog
 	order   []ring.Owner // keys of logs, ordered by first frame
@@ -124,26 +129,50 @@ func (r *redo) frame(f ring.Frame) error {
 	if err != nil || l == nil || l.dir == "" {
 		return err
 	}
-	last := int64(-1)
-	for b, err := range record.Split(f.Payload) {
-		if err != nil {
-			return fmt.Errorf("commit log of %s: %w", l.dir, err)
-		}
-		last = b.LastOffset()
+	last, err := lastOffset(f)
+	if err != nil {
+		return fmt.Errorf("commit log of %s: %w", l.dir, err)
 	}
-	if l.point.Segment > f.Base || l.point.Segment == f.Base && l.point.Position >= int64(f.Position)+int64(len(f.Payload)) {
+	if l.point.Segment > f.Base || l.point.Segment == f.Base && l.point.Position >= int64(f.Position)+f.RecordBytes() {
 		return nil
 	}
 	if err := r.open(l, f, last); err != nil || l.file == nil {
 		return err
 	}
-	if _, err := l.file.WriteAt(f.Payload, int64(f.Position)); err != nil {
+	if err := l.write(f); err != nil {
 		return fmt.Errorf("redo %s: %w", r.layout.Segment(l.dir, f.Base), err)
 	}
-	l.redone = Place{Segment: f.Base, Position: int64(f.Position) + int64(len(f.Payload))}
+	l.redone = Place{Segment: f.Base, Position: int64(f.Position) + f.RecordBytes()}
 	l.point.Durable = max(l.point.Durable, last+1)
 	r.written++
 	return nil
+}
+
+// lastOffset returns the last offset that a frame carries or names.
+func lastOffset(f ring.Frame) (last int64, err error) {
+	if f.Type == ring.InPlace {
+		return f.Range().End - 1, nil
+	}
+	for b, err := range record.Split(f.Payload) {
+		if err != nil {
+			return 0, err
+		}
+		last = b.LastOffset()
+	}
+	return last, nil
+}
+
+// write puts the bytes of a frame into the open segment.
+func (l *redoLog) write(f ring.Frame) error {
+	var from int64 // the recovery point may lie between the appends of one frame
+	if l.point.Segment == f.Base {
+		from = l.point.Position
+	}
+	if f.Type == ring.InPlace {
+		return restoreRange(l.file, f.Range(), from)
+	}
+	_, err := l.file.WriteAt(f.Payload, int64(f.Position))
+	return err
 }
 
 // logOf returns the log of an owner, or nil if it has to wait for a later pass.
@@ -194,12 +223,13 @@ func (r *redo) open(l *redoLog, frame ring.Frame, last int64) error {
 	}
 	l.file, l.segment = f, base
 	// Writing into pages that an earlier process failed to sync is not enough; see datadir.Rewrite.
-	// Everything before the first frame is durable.
+	// Everything before the first frame is durable. So is everything up to the end of a range that was synced in
+	// place, which has no other copy and must not be written again.
 	size, err := f.Size()
 	if err != nil {
 		return fmt.Errorf("redo: %w", err)
 	}
-	return datadir.Rewrite(f, int64(frame.Position), size)
+	return datadir.Rewrite(f, max(int64(frame.Position), r.synced[frame.Owner][base]), size)
 }
 
 // settle makes the open segment durable and closes it.

@@ -91,6 +91,13 @@ func (c *Committer) queueBytes() int64 {
 	return c.cfg.QueueBytes
 }
 
+// overdraw takes n bytes of the queue whether or not there is room.
+func (c *Committer) overdraw(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queued += int64(n)
+}
+
 // unreserve returns reserved bytes that were not queued.
 func (c *Committer) unreserve(n int) {
 	c.mu.Lock()

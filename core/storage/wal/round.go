@@ -16,12 +16,10 @@ const (
 	whenDue           // a lazy append: within SyncInterval
 )
 
-// add queues a frame that makes l durable up to end. unreserved is the part of its payload that no
-// reservation covers.
-func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, u urgency) {
+// add queues a frame, whose batches are already counted in queued.
+func (c *Committer) add(f ring.Frame, end commitEnd, u urgency) {
 	c.mu.Lock()
-	c.queued += int64(unreserved)
-	slot := c.queue.add(f, commitEnd{l, end}, u, c.cfg.PartBytes)
+	slot := c.queue.add(f, end, u, c.cfg.PartBytes)
 	if u == whenDue && c.queue.bytes >= c.cfg.SyncIntervalBytes || len(c.applicants) > 0 {
 		u = immediate
 	}
@@ -37,8 +35,14 @@ func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int,
 	}
 }
 
-// Commit makes everything in the queue durable. An error is permanent.
+// Commit makes all appends so far durable. An error is permanent.
 func (c *Committer) Commit() error {
+	c.drainAll()
+	return c.commitQueue()
+}
+
+// commitQueue makes the queued frames durable.
+func (c *Committer) commitQueue() error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
 	c.mu.Lock()
@@ -97,7 +101,7 @@ func (c *Committer) publish(r *round) {
 			c.notify(e.log)
 		}
 	}
-	c.queued -= r.bytes
+	c.queued -= r.copied + r.inPlace
 	c.blocked = c.full()
 	c.progress.mark(awaitingRoom, c.blocked)
 	c.wakeAll()

@@ -82,7 +82,7 @@ func (m *member) burst(n int, appended func()) (longestWait time.Duration) {
 		check(m.t, err)
 		longestWait = max(longestWait, time.Since(asked))
 		end++
-		m.Append(&r, Place{}, batch, end, true)
+		m.Append(&r, nil, Place{}, batch, end, true)
 		atRisk = max(atRisk, (end-m.durable.Load())*int64(len(batch)))
 	}
 	if atRisk > slowQueueBytes {

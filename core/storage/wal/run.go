@@ -40,7 +40,7 @@ func (c *Committer) runRounds(ctx context.Context) {
 		// The goroutines that the last round woke are queued on this thread's processor, and would wait
 		// there while it blocks on the disk.
 		runtime.Gosched()
-		_ = c.Commit()                      // every log is notified of an error
+		_ = c.commitQueue()                 // every log is notified of an error
 		if armed = len(c.soon) > 0; armed { // these appends may have waited for the whole Commit already
 			timer.Reset(c.cfg.SyncInterval - time.Since(began))
 		}

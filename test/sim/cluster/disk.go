@@ -129,6 +129,7 @@ func (d *drive) frames(dir string) (frames []ring.Frame, err error) {
 		case f.Type == ring.Batches:
 			f.Payload = slices.Clone(f.Payload)
 			frames = append(frames, f.Frame)
+		case f.Type == ring.InPlace: // the segment has these batches
 		default:
 			frames = slices.DeleteFunc(frames, func(old ring.Frame) bool { return f.Base == 0 || old.Base < f.Base })
 		}

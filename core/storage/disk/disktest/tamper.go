@@ -45,3 +45,19 @@ func (m *FS) Rot(name string, at int, bits byte) {
 		}
 	}
 }
+
+// Unsynced returns the numbers of the blocks that have been written since their file's last sync, ascending, by path.
+func (m *FS) Unsynced(blockSize int64) map[string][]int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	files := map[string][]int64{}
+	for name, node := range m.names {
+		var blocks []int64
+		for s := range node.dirty {
+			blocks = append(blocks, s*sector/blockSize)
+		}
+		slices.Sort(blocks)
+		files[name] = slices.Compact(blocks)
+	}
+	return files
+}

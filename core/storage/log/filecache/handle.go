@@ -2,6 +2,7 @@ package filecache
 
 import (
 	"io"
+	"sync"
 	"sync/atomic"
 	"syscall"
 
@@ -13,6 +14,10 @@ type Handle struct {
 	file    disk.File
 	holders atomic.Int64 // users plus the File itself; the last one closes the handle
 	tail    tail
+
+	// Syncs take turns, because the kernel reports a lost write to only one of them.
+	syncing sync.Mutex
+	syncErr error // permanent
 }
 
 // hold adds a holder. It returns false if the handle is being closed.
@@ -65,5 +70,10 @@ func (h *Handle) sync() error {
 	if err := h.flush(); err != nil {
 		return err
 	}
-	return h.file.Sync()
+	h.syncing.Lock()
+	defer h.syncing.Unlock()
+	if h.syncErr == nil {
+		h.syncErr = h.file.Sync()
+	}
+	return h.syncErr
 }

@@ -58,6 +58,8 @@ func (d *dumper) frame(f ring.Inspected) {
 		kind = "padding"
 	case f.Type == ring.Batches:
 		kind = "batches"
+	case f.Type == ring.InPlace:
+		kind = "inPlace"
 	}
 	pairs := []any{
 		"type", kind, "position", f.At, "size", ring.HeaderSize + len(f.Payload), "sequence", f.Sequence,
@@ -78,6 +80,10 @@ func (d *dumper) frame(f ring.Inspected) {
 			last = b.LastOffset()
 		}
 		pairs = append(pairs, "segment", f.Base, "segmentPosition", f.Position, "baseOffset", first, "lastOffset", last, "isvalid", f.Whole)
+	}
+	if f.Type == ring.InPlace {
+		r := f.Range()
+		pairs = append(pairs, "segment", f.Base, "segmentPosition", f.Position, "segmentBytes", r.Bytes, "baseOffset", r.BaseOffset(), "lastOffset", r.End-1)
 	}
 	d.line("frame", "", pairs...)
 	if !f.Whole && f.Needed {

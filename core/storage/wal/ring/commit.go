@@ -12,10 +12,11 @@ import (
 // Commit writes the parts as one round and makes them durable. An error is permanent. Calls must not
 // overlap.
 func (r *Ring) Commit(parts ...*Part) error {
-	var size int64
+	var size, named int64
 	for _, p := range parts {
 		p.filling.Wait()
 		size += p.size + int64(p.padding())
+		named += p.named
 	}
 	if size == 0 {
 		return nil
@@ -24,7 +25,9 @@ func (r *Ring) Commit(parts ...*Part) error {
 	if err != nil {
 		return err
 	}
-	at := place{sequence: f.sequence, lsn: r.lsn, durable: r.lsn}
+	// The version never falls within a run, or an earlier release would take the newer rounds for damage.
+	r.inPlace = r.inPlace || named > 0
+	at := place{sequence: f.sequence, lsn: r.lsn, durable: r.lsn, inPlace: r.inPlace}
 	r.pieces = r.pieces[:0]
 	for _, p := range parts {
 		at = p.seal(at)
@@ -44,6 +47,7 @@ func (r *Ring) Commit(parts ...*Part) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.pos += size
+	f.covered += size + named
 	r.lsn += uint64(size)
 	f.size = max(f.size, r.pos)
 	return nil
@@ -61,7 +65,7 @@ func fillPadding(b []byte, p place) {
 
 // fileFor returns a file with room for size bytes: the current file, or a file that no replay needs.
 func (r *Ring) fileFor(size int64) (*file, error) {
-	if r.current != nil && r.pos+size <= r.current.size {
+	if r.current != nil && r.pos+size <= r.current.size && !r.namesEnough() {
 		return r.current, nil
 	}
 	if r.current != nil && r.pos == 0 {
@@ -82,12 +86,19 @@ func (r *Ring) fileFor(size int64) (*file, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f.sequence, f.start = r.next, r.lsn
+	f.sequence, f.start, f.covered = r.next, r.lsn, 0
 	f.size = max(f.size, min(limits.SegmentBytes, max(firstBytes, r.largest)))
 	r.largest = max(r.largest, f.size)
 	r.next++
 	r.current, r.pos, r.choosing = f, 0, false
 	return f, nil
+}
+
+// namesEnough reports whether InPlace frames have made the current file as costly to recover as a full one. It then
+// ends early, so that a checkpoint becomes due.
+func (r *Ring) namesEnough() bool {
+	limits, _ := r.Limits()
+	return r.current.covered > r.pos && r.current.covered >= limits.SegmentBytes
 }
 
 // free returns the largest free file, or nil if there is none. The caller holds mu.
@@ -139,7 +150,7 @@ func (r *Ring) wanted() int64 {
 		total += f.size
 	}
 	// Wait a little: a checkpoint may be about to free the previous file.
-	begun := r.current == nil || r.pos > r.current.size/8
+	begun := r.current == nil || r.pos > r.current.size/8 || r.current.covered-r.pos > limits.SegmentBytes/2
 	if !begun || total > limits.SizeBytes {
 		return 0
 	}

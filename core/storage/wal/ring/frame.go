@@ -19,6 +19,8 @@ const (
 	Barrier Type = 2
 	// pad fills a round up to a multiple of blockSize.
 	pad Type = 3
+	// InPlace names batches that are durable in their own file. Its payload is a Range.
+	InPlace Type = 4
 )
 
 const (
@@ -65,6 +67,8 @@ const (
 const (
 	magic   = 0x5157 // "QW"
 	version = 1
+	// inPlaceVersion adds the type InPlace. Checkpoints do not have this version.
+	inPlaceVersion = 2
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -87,6 +91,9 @@ func payloadCRC(t Type, payload []byte) (crc uint32, ok bool) {
 			crc = crc32.Update(crc, castagnoli, b[:foreign])
 		}
 		return crc, len(payload) > 0
+	case InPlace:
+		_, ok := decodeRange(payload)
+		return crc32.Checksum(payload, castagnoli), ok
 	case Barrier:
 		return 0, len(payload) == 0
 	case pad:
@@ -136,6 +143,7 @@ type place struct {
 	sequence uint64 // file sequence number: the run in the upper half, a count in the lower
 	lsn      uint64
 	durable  uint64 // everything before this LSN was durable when the frame was written
+	inPlace  bool   // its run has had an InPlace frame by the end of its round, so it has inPlaceVersion
 }
 
 // runOf returns the run in which the file with that number was written.
@@ -143,6 +151,9 @@ func runOf(sequence uint64) uint64 { return sequence >> 32 }
 
 // seal fills in the frame's position and CRC.
 func seal(h []byte, p place) {
+	if p.inPlace {
+		h[versionAt] = inPlaceVersion
+	}
 	binary.BigEndian.PutUint64(h[sequenceAt:], p.sequence)
 	binary.BigEndian.PutUint64(h[lsnAt:], p.lsn)
 	binary.BigEndian.PutUint32(h[behindAt:], uint32(p.lsn-p.durable))
@@ -160,7 +171,7 @@ type header struct {
 
 // decodeHeader decodes a header. ok is false if it is malformed.
 func decodeHeader(h []byte) (d header, ok bool) {
-	if binary.BigEndian.Uint16(h[magicAt:]) != magic || h[versionAt] != version {
+	if binary.BigEndian.Uint16(h[magicAt:]) != magic || !knownVersion(h[versionAt]) {
 		return d, false
 	}
 	length := binary.BigEndian.Uint32(h[lengthAt:])

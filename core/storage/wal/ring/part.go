@@ -16,6 +16,7 @@ type Part struct {
 	chunks  [][]byte // each sliced to its used length
 	headers [][]byte // frame headers; they point into chunks
 	size    int64    // bytes
+	named   int64    // bytes that its InPlace frames name
 	filling sync.WaitGroup
 }
 
@@ -33,6 +34,9 @@ func (p *Part) Reserve(f Frame) Slot {
 	b := p.room(n)
 	p.headers = append(p.headers, b[:HeaderSize])
 	p.size += int64(n)
+	if f.Type == InPlace {
+		p.named += f.RecordBytes()
+	}
 	p.filling.Add(1)
 	return Slot{p, b, f}
 }
@@ -104,7 +108,7 @@ func (p *Part) Release() {
 	if cap(p.headers) > maxKeptHeaders {
 		p.headers = nil
 	}
-	p.chunks, p.headers, p.size = p.chunks[:0], p.headers[:0], 0
+	p.chunks, p.headers, p.size, p.named = p.chunks[:0], p.headers[:0], 0, 0
 }
 
 // maxKeptHeaders is the largest header capacity that a released part retains.

@@ -36,6 +36,7 @@ type Ring struct {
 	// Owned by Commit.
 	pieces           [][]byte
 	writing, syncing time.Duration // of the last round
+	inPlace          bool          // see place.inPlace
 
 	mu      sync.Mutex
 	files   []*file
@@ -57,6 +58,7 @@ type file struct {
 	size     int64  // bytes ever written
 	sequence uint64 // 0 if the file is free
 	start    uint64 // LSN of its first frame
+	covered  int64  // bytes of its rounds, and those that their InPlace frames name
 }
 
 const fileSuffix = ".ring"
@@ -215,7 +217,7 @@ func (r *Ring) save(sequence, lsn uint64, state []byte) error {
 	return nil
 }
 
-// Used returns the bytes that no checkpoint has freed yet.
+// Used returns the bytes that no checkpoint has freed yet, including those that InPlace frames name.
 func (r *Ring) Used() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -223,9 +225,9 @@ func (r *Ring) Used() int64 {
 	for _, f := range r.files {
 		switch {
 		case f == r.current:
-			used += r.pos
+			used += f.covered
 		case f.sequence != 0:
-			used += f.size
+			used += max(f.size, f.covered)
 		}
 	}
 	return used
@@ -235,14 +237,14 @@ func (r *Ring) Used() int64 {
 func (r *Ring) Wants() bool { return r.wanted() > 0 }
 
 // Full returns the number of the last completed file, or 0 if a checkpoint could free no file, and
-// the total size of the completed files.
+// the total size of the completed files, counted as in Used.
 func (r *Ring) Full() (sequence uint64, size int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, f := range r.files {
 		if f.sequence != 0 && f != r.current {
 			sequence = max(sequence, f.sequence)
-			size += f.size
+			size += max(f.size, f.covered)
 		}
 	}
 	return sequence, size

@@ -10,6 +10,8 @@ import (
 // positions, all frames of a round have one version, and rounds start at multiples of blockSize. A
 // torn write therefore never separates these fields.
 
+func knownVersion(v byte) bool { return v == version || v == inPlaceVersion }
+
 // checkVersions returns a *disk.VersionError if rounds of another version continue the log at or after
 // LSN end. The log would otherwise appear to end there.
 func (r *Ring) checkVersions(end uint64) error {
@@ -30,7 +32,7 @@ func (r *Ring) checkVersions(end uint64) error {
 				return err
 			}
 			if !damaged {
-				return &disk.VersionError{File: f.name, Version: int(h[versionAt]), Newest: version}
+				return &disk.VersionError{File: f.name, Version: int(h[versionAt]), Newest: inPlaceVersion}
 			}
 		}
 	}
@@ -41,7 +43,7 @@ func (r *Ring) checkVersions(end uint64) error {
 // version that was committed at LSN end or later.
 func (r *Ring) continues(h []byte, at int64, end uint64) bool {
 	sequence, lsn := binary.BigEndian.Uint64(h[sequenceAt:]), binary.BigEndian.Uint64(h[lsnAt:])
-	if binary.BigEndian.Uint16(h[magicAt:]) != magic || h[versionAt] == version || sequence < r.replay.sequence || lsn < end {
+	if binary.BigEndian.Uint16(h[magicAt:]) != magic || knownVersion(h[versionAt]) || sequence < r.replay.sequence || lsn < end {
 		return false
 	}
 	// Client records may hold frames of a later run, but cannot begin a file.
@@ -59,5 +61,7 @@ func (f *file) validExceptVersion(h [HeaderSize]byte, at int64) (bool, error) {
 	if err := f.read(payload, at+HeaderSize); err != nil {
 		return false, err
 	}
-	return d.valid(h[:], payload), nil
+	valid := d.valid(h[:], payload)
+	h[versionAt] = inPlaceVersion
+	return valid || d.valid(h[:], payload), nil
 }

@@ -29,7 +29,7 @@ func TestNewerFramesAreRefused(t *testing.T) {
 				for n := range 6 {
 					mustCommit(t, r, frameOf(n, 10))
 					if n >= newer {
-						setVersion(t, r.current, r.pos-blockSize, version+1)
+						setVersion(t, r.current, r.pos-blockSize, inPlaceVersion+1)
 					}
 				}
 				must.NoError(t, r.Close())
@@ -45,7 +45,7 @@ func TestCheckpointedNewerFramesAreIgnored(t *testing.T) {
 	r, _ := begin(t, fsys, smallConfig())
 	for n := range 6 {
 		mustCommit(t, r, frameOf(n, 10))
-		setVersion(t, r.current, r.pos-blockSize, version+1)
+		setVersion(t, r.current, r.pos-blockSize, inPlaceVersion+1)
 	}
 	must.NoError(t, r.Checkpoint(r.Current(), nil))
 	must.NoError(t, r.Close())
@@ -66,7 +66,7 @@ func TestNewerCheckpointIsRefused(t *testing.T) {
 	b, err := disk.ReadFile(fsys, name)
 	must.NoError(t, err)
 	b = append(b[:len(b)-4], "what the later version adds"...)
-	binary.BigEndian.PutUint32(b[4:], version+1)
+	binary.BigEndian.PutUint32(b[4:], inPlaceVersion+1)
 	must.NoError(t, disk.ReplaceFile(fsys, name, binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))))
 	wantVersionError(t, fsys, false)
 	wantVersionError(t, fsys, true)
@@ -90,7 +90,7 @@ func wantVersionError(t *testing.T, fsys *disktest.FS, unsafe bool) {
 		err = r.Replay(unsafe, func(Frame) error { return nil })
 	}
 	refused, ok := errors.AsType[*disk.VersionError](err)
-	if !ok || refused.Version != version+1 {
-		t.Errorf("unsafe %t: got %v, want a VersionError for version %d", unsafe, err, version+1)
+	if !ok || refused.Version != inPlaceVersion+1 {
+		t.Errorf("unsafe %t: got %v, want a VersionError for version %d", unsafe, err, inPlaceVersion+1)
 	}
 }
