@@ -205,12 +205,13 @@ func (w *cleanWorld) open() bool {
 	cfg := wal.DefaultCommitConfig()
 	cfg.DataDir = "/data"
 	cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data/wal", 4*4096, 16*4096
-	cfg.SyncParallel = 1
+	cfg.SyncParallel, cfg.InPlaceBytes = 1, 200
 	c, err := wal.OpenCommitter(cfg, Directories(func(wal.Owner) (string, bool) { return w.dir, true }), slog.New(slog.DiscardHandler), wal.WithCommitFS(w.fs), wal.WithManualSteps())
 	if !w.survived(err) {
 		return false
 	}
 	w.c = c
+	c.AllowInPlace(true)
 	if !w.cleanModel.open(WithCommitter(c, 0)) {
 		return false
 	}
