@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/test/sim/shim"
 )
 
 const (
@@ -55,6 +56,7 @@ func Run(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
 }
 
 func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
+	shim.InPlaceBytes = p.inPlaceBytes
 	ctx, abort := context.WithCancelCause(ctx)
 	c := &cluster{seed: s, plan: p, trace: &trace{began: time.Now()}, history: newHistory(abort), net: newNetwork(s, p)}
 	c.trace.add("plan", anyPartition, "seed %d, segments of %s bytes, %v", s, c.plan.segmentBytes, c.plan.settings)

@@ -85,6 +85,7 @@ type plan struct {
 	settings      map[string]string // broker settings
 	crawl         time.Duration     // how long each sync of a very slow disk takes
 	distance      time.Duration     // between brokers, one way; followers then fetch early
+	inPlaceBytes  int64             // see shim.InPlaceBytes
 	segmentBytes  string
 	classicGroup  bool
 	reassignments bool
@@ -127,6 +128,7 @@ func (p plan) String() string {
 		{p.moves.transactions, "with transactions"},
 		{slices.ContainsFunc(p.faults, func(f fault) bool { return f.text == loseDisk.text }), "with a lost disk"},
 		{p.hasShares(), "with shares"},
+		{p.inPlaceBytes > 0, "with syncs in place"},
 		{p.distance > 0, "with distance"},
 		{p.partial, "with partial faults"},
 	} {
@@ -162,9 +164,12 @@ func newPlan(s seed) plan {
 	if r := s.stream("partial faults"); r.IntN(4) == 0 {
 		p.addPartialFaults(r)
 	}
-	p.distance = distanceOf(s)
+	p.distance, p.inPlaceBytes = distanceOf(s), inPlaceBytesOf(s)
 	return p
 }
+
+// inPlaceBytesOf makes some of the simulation's small appends count as large, in one seed of four.
+func inPlaceBytesOf(s seed) int64 { return oneOf[int64](s.stream("in place"), 0, 0, 0, 100) }
 
 // distanceOf is 0 for all but one seed in twenty, because early fetches make a run slow.
 func distanceOf(s seed) time.Duration {

@@ -79,7 +79,7 @@ func Disks(ctx context.Context, number uint64, w io.Writer, verbose bool) error 
 // diskPlan takes the mishaps in turn.
 func diskPlan(s seed) plan {
 	p, r := planWithoutMoves(s), s.stream("disks")
-	p.distance = distanceOf(s)
+	p.distance, p.inPlaceBytes = distanceOf(s), inPlaceBytesOf(s)
 	p.mishap = &mishaps[int(s)%len(mishaps)]
 	p.faults, p.ambushes, p.learner, p.reassignments, p.switching = nil, nil, 0, false, false
 	p.guest = oneOf(r, "", "", "", staysObserver)

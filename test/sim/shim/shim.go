@@ -93,3 +93,14 @@ func Removed(guard string) bool { return guard == removed }
 
 // Unprotected switches off sidelining, stepping down and sending clients on. Change it only between runs.
 var Unprotected bool
+
+// InPlaceBytes is the size from which appends are written once, or 0 for the broker's own. Change it only between runs.
+var InPlaceBytes int64
+
+// InPlaceBytesOr returns InPlaceBytes if that is set.
+func InPlaceBytesOr(usual int64) int64 {
+	if InPlaceBytes > 0 {
+		return InPlaceBytes
+	}
+	return usual
+}

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-func batchWith(valueBytes int) []byte {
+func countingBatch(valueBytes int) []byte {
 	value := make([]byte, valueBytes)
 	for i := range value {
 		value[i] = byte(i % 251)
@@ -23,7 +23,7 @@ func batchWith(valueBytes int) []byte {
 
 func inPlaceFrame(valueBytes int) Frame {
 	var r Range
-	r.Extend(batchWith(valueBytes))
+	r.Extend(countingBatch(valueBytes))
 	return Frame{Type: InPlace, Payload: r.Encode()}
 }
 
@@ -32,7 +32,7 @@ func TestRangeKeepsItsPartialBlocks(t *testing.T) {
 	for position := range int64(blockSize + 1) {
 		r, all := Range{Position: position}, []byte(nil)
 		for range 4 {
-			b := batchWith(rnd.IntN(100 << rnd.IntN(8)))
+			b := countingBatch(rnd.IntN(100 << rnd.IntN(8)))
 			r.Extend(b)
 			all = append(all, b...)
 			head := min(len(all), int((blockSize-position%blockSize)%blockSize))
