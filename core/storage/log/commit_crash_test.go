@@ -72,6 +72,7 @@ func TestInPlaceCrash(t *testing.T) {
 		for _, m := range w.logs {
 			m.padding, m.cfg.SegmentBytes = 2*waltest.Block, 8*waltest.Block
 		}
+		w.logs[0].cfg.Sync, w.logs[1].cfg.Sync = SyncAlways, SyncAlways
 		again := fmt.Sprintf("seed %d reproduces the operations, and the scheduling too if it is even", seed)
 		holds(t, again, "-count=100 -failfast", fmt.Sprintf(crashFlags, seed), func() {
 			w.run()

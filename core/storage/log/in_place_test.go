@@ -61,7 +61,7 @@ func TestWhichAppendsAreWrittenOnce(t *testing.T) {
 		"large":                {SyncAlways, true, inPlaceBytes, []ring.Type{ring.InPlace, ring.InPlace}},
 		"small":                {SyncAlways, true, inPlaceBytes - 100, []ring.Type{ring.Batches, ring.Batches}},
 		"below the level":      {SyncAlways, false, inPlaceBytes, []ring.Type{ring.Batches, ring.Batches}},
-		"interval":             {SyncInterval, true, inPlaceBytes, []ring.Type{ring.InPlace, ring.InPlace}},
+		"interval":             {SyncInterval, true, inPlaceBytes, []ring.Type{ring.Batches, ring.Batches}},
 		"os":                   {SyncOS, true, inPlaceBytes, nil},
 		"on a consensus topic": {SyncElsewhere, true, inPlaceBytes, nil},
 	} {
@@ -167,6 +167,30 @@ func TestSegmentSyncHangs(t *testing.T) {
 	}
 }
 
+func TestSmallAppendsPassAQueueFullOfLargeOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fsys := &hangingSegment{FS: disktest.New(), result: make(chan error)}
+		large := paddedBatch(inPlaceBytes)
+		w := openCommitted(t, fsys, 2, func(c *wal.CommitConfig) { c.InPlaceBytes, c.QueueBytes = inPlaceBytes, int64(len(large)) })
+		defer w.close()
+		w.c.AllowInPlace(true)
+		mustAppend(t, w.logs[0], 0, large)
+		second := make(chan error)
+		go func() {
+			_, err := w.logs[0].AppendAsLeader(0, large, AppendOptions{})
+			second <- err
+		}()
+		synctest.Wait()
+		mustAppend(t, w.logs[1], 0, paddedBatch(10))
+		mustSync(t, w.logs[1])
+		if w.logs[0].End() != 1 {
+			t.Error("the full queue took a large append")
+		}
+		fsys.result <- nil
+		must.NoError(t, <-second)
+	})
+}
+
 // crashAfterRange acknowledges a small batch and a range of three more, and cuts the power. It returns the segment.
 func crashAfterRange(t *testing.T, fsys *disktest.FS) []byte {
 	w := openInPlace(t, fsys)
@@ -216,6 +240,17 @@ func TestDamageInARange(t *testing.T) {
 				t.Error("the segment was not restored")
 			}
 		})
+	}
+}
+
+// The error makes the replica record its loss before it truncates, so that it is not elected as complete.
+func TestAReplicaReportsTheDamagedEndOfARange(t *testing.T) {
+	fsys := disktest.New()
+	fsys.Rot(inPlaceSegment, len(crashAfterRange(t, fsys))-inPlaceBytes/4, 4)
+	for range 2 {
+		if _, err := tryCommitted(fsys, 1, nil, WithTolerance(Tolerance{MaxEpoch: 9})); !errors.Is(err, ErrDamaged) {
+			t.Fatalf("got %v, want ErrDamaged", err)
+		}
 	}
 }
 

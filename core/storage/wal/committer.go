@@ -108,7 +108,7 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 	c.metrics.watch(c)
 	c.separate = disk.Separate(o.fsys, cfg.DataDir, cfg.Dir)
 	if !o.manual {
-		c.drainers.limit = cfg.SyncParallel
+		c.drainers.limit = maxDrainers
 		c.start()
 	}
 	return c, nil

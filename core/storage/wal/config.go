@@ -42,7 +42,7 @@ type CommitConfig struct {
 	// lose and what recovery rewrites. Default 15 s.
 	FlushInterval time.Duration
 	// SyncParallel is how many logs a checkpoint syncs at a time once half of SizeBytes
-	// is used. Below that, it syncs two at a time. It also limits the syncs of large appends. Default 8.
+	// is used. Below that, it syncs two at a time. Default 8.
 	SyncParallel int
 	// OpenFiles is how many partitions a replay writes to at a time. Default 500.
 	OpenFiles int

@@ -2,6 +2,9 @@ package wal
 
 import "slices"
 
+// maxDrainers limits the segments that are synced at once. Syncs that overlap share the flushes of the disk's cache.
+const maxDrainers = 32
+
 // drainers tracks the goroutines that drain the logs' backlogs. They run beside the rounds, so that small appends never
 // wait for the sync of another log's segment. Committer.mu guards it.
 type drainers struct {
@@ -9,6 +12,11 @@ type drainers struct {
 	running int
 	due     []*Participant // have appends that no drainer has seen; oldest first
 	busy    []*Participant // are being drained, and may be due again
+}
+
+// busyWithOthers reports whether some logs have a backlog, and p has none.
+func (d *drainers) busyWithOthers(p *Participant) bool {
+	return len(d.busy) > 0 && !slices.Contains(d.busy, p) && !slices.Contains(d.due, p)
 }
 
 // scheduleDrain has the backlog of p drained.

@@ -3,6 +3,7 @@ package wal
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate/core/storage/wal/ring"
 )
@@ -21,12 +22,9 @@ type Segment interface {
 func (c *Committer) AllowInPlace(allow bool) { c.inPlace.Store(allow && !c.separate) }
 
 // isLarge reports whether an append of n bytes is worth a sync of its segment. A log's frames accumulate in the queue
-// when the disk falls behind, so they count too. Lazy ones accumulate on any disk.
-func (p *Participant) isLarge(n int, lazy bool) bool {
-	waiting := int64(n)
-	if !lazy {
-		waiting += p.inQueue.Load()
-	}
+// when the disk falls behind, so they count too.
+func (p *Participant) isLarge(n int) bool {
+	waiting := int64(n) + p.inQueue.Load()
 	return waiting >= p.c.cfg.InPlaceBytes && p.c.inPlace.Load()
 }
 
@@ -145,9 +143,11 @@ func (p *Participant) syncRun(b *backlog, r *run) error {
 		return nil
 	}
 	defer p.c.progress.markSegmentSync(p)()
+	began := time.Now()
 	if err := r.segment.Sync(); err != nil {
 		return fmt.Errorf("segment %d of %s: %w", r.base, p.dir, err)
 	}
+	p.c.metrics.latency.Observe(time.Since(began).Seconds())
 	if b.named == r.segment {
 		return nil
 	}

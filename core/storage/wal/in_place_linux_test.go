@@ -20,7 +20,7 @@ func TestACommitLogOnAnotherDeviceTakesLargeAppends(t *testing.T) {
 		c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler))
 		check(t, err)
 		c.AllowInPlace(true)
-		equal(t, "written once with "+dir, new(Participant).Join(c, Owner{}, cfg.DataDir).isLarge(int(cfg.InPlaceBytes), false), want)
+		equal(t, "written once with "+dir, new(Participant).Join(c, Owner{}, cfg.DataDir).isLarge(int(cfg.InPlaceBytes)), want)
 		check(t, c.Close())
 	}
 }

@@ -59,7 +59,7 @@ func newCommitMetrics(reg prometheus.Registerer) *commitMetrics {
 		checkpoints:      counter("quorate_wal_checkpoints_total", "Checkpoints: logs were synced so that commit log files can be reused."),
 		roundFrames:      histogram("quorate_wal_round_frames", "Appends that one write and one sync made durable.", 1, 4, 8),
 		roundBytes:       histogram("quorate_wal_round_bytes", "Bytes that one write and one sync made durable.", 1024, 4, 9),
-		latency:          histogram("quorate_wal_sync_seconds", "Time of one write and one sync of the commit log.", 0.0001, 2, 14),
+		latency:          histogram("quorate_wal_sync_seconds", "Time of one write and one sync of the commit log, or of the sync of a large append.", 0.0001, 2, 14),
 	}
 	if reg != nil {
 		reg.MustRegister(m.frames, m.bytes, m.inPlace, m.stalls, m.expiredDeferrals, m.checkpoints, m.roundFrames, m.roundBytes, m.latency)

@@ -90,7 +90,7 @@ func (p *Participant) Attach(hooks Hooks, point Point) error {
 // The caller must not hold another reservation, or a lock that Hooks.Checkpoint needs, because
 // checkpoints free the space.
 func (p *Participant) Reserve(n int, waits func()) (Reservation, error) {
-	if err := p.c.admit(n, waits); err != nil {
+	if err := p.c.admit(p, n, waits); err != nil {
 		return Reservation{}, err
 	}
 	return Reservation{committer: p.c, bytes: n}, nil
@@ -110,7 +110,9 @@ func (p *Participant) Append(r *Reservation, s Segment, at Place, batches []byte
 	if missing := r.consume(len(batches)); missing > 0 {
 		p.c.overdraw(missing)
 	}
-	held := p.holdBack(s, at, batches, end, p.isLarge(len(batches), lazy))
+	// Lazy appends are already acknowledged, so they must become durable in one order across all logs. A power cut
+	// could otherwise keep the commit of a transaction, and lose its records.
+	held := p.holdBack(s, at, batches, end, !lazy && p.isLarge(len(batches)))
 	if !held {
 		p.c.add(f, commitEnd{log: p, end: end, appends: 1}, urgency)
 		return

@@ -171,7 +171,17 @@ func (l *redoLog) write(f ring.Frame) error {
 	if f.Type == ring.InPlace {
 		return restoreRange(l.file, f.Range(), from)
 	}
-	_, err := l.file.WriteAt(f.Payload, int64(f.Position))
+	return writeFrom(l.file, f.Payload, int64(f.Position), from)
+}
+
+// writeFrom writes b at a position, except for the bytes before position from. A log's recovery recognizes an older
+// copy of its files by what they lack before the recovery point.
+func writeFrom(file disk.File, b []byte, at, from int64) error {
+	skip := max(0, from-at)
+	if skip >= int64(len(b)) {
+		return nil
+	}
+	_, err := file.WriteAt(b[skip:], at+skip)
 	return err
 }
 

@@ -23,22 +23,18 @@ func (s syncedEnds) note(f ring.Frame) {
 // restoreRange writes what a frame has of its range. Afterwards each batch is either as it was acknowledged or fails
 // its CRC, which the log's own recovery reports as damage. The bytes before position from need no replay.
 func restoreRange(file disk.File, r ring.Range, from int64) error {
-	if len(r.Head) > 0 && r.Position+int64(len(r.Head)) > from {
-		if _, err := file.WriteAt(r.Head, r.Position); err != nil {
-			return err
-		}
+	if err := writeFrom(file, r.Head, r.Position, from); err != nil {
+		return err
 	}
-	if len(r.Tail) > 0 {
-		if _, err := file.WriteAt(r.Tail, r.Position+r.Bytes-int64(len(r.Tail))); err != nil {
-			return err
-		}
+	if err := writeFrom(file, r.Tail, r.Position+r.Bytes-int64(len(r.Tail)), from); err != nil {
+		return err
 	}
-	return restorePrefixes(file, r)
+	return restorePrefixes(file, r, from)
 }
 
 // restorePrefixes corrects the fields that no CRC covers. It writes only where the file is damaged, because the
 // commit log could not restore a block that this write tears.
-func restorePrefixes(file disk.File, r ring.Range) error {
+func restorePrefixes(file disk.File, r ring.Range, from int64) error {
 	ahead := bufio.NewReader(nil) // saves a read for each of many small batches
 	for at, want := range r.Prefixes() {
 		if ahead.Buffered() == 0 {
@@ -50,7 +46,7 @@ func restorePrefixes(file disk.File, r ring.Range) error {
 		case err != nil:
 			return err
 		case !bytes.Equal(got, want):
-			if _, err := file.WriteAt(want, at); err != nil {
+			if err := writeFrom(file, want, at, from); err != nil {
 				return err
 			}
 		}

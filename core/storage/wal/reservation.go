@@ -36,14 +36,14 @@ type applicant struct {
 
 // admit implements Participant.Reserve. It keeps the queue from exhausting memory and the ring from
 // overflowing. Callers are admitted in order, or small appends would starve a large one.
-func (c *Committer) admit(n int, waits func()) error {
+func (c *Committer) admit(p *Participant, n int, waits func()) error {
 	c.mu.Lock()
-	if waits != nil && c.mustWait(n) {
+	if waits != nil && c.mustWait(p, n) {
 		c.mu.Unlock()
 		waits()
 		c.mu.Lock()
 	}
-	if !c.mustWait(n) {
+	if !c.mustWait(p, n) {
 		defer c.mu.Unlock()
 		return c.reserve(n)
 	}
@@ -56,8 +56,18 @@ func (c *Committer) admit(n int, waits func()) error {
 }
 
 // mustWait reports whether a new request for n bytes has to wait. c.mu is held.
-func (c *Committer) mustWait(n int) bool {
-	return c.err() == nil && (len(c.applicants) > 0 || !c.roomFor(n))
+func (c *Committer) mustWait(p *Participant, n int) bool {
+	return c.err() == nil && (len(c.applicants) > 0 || !c.roomFor(n)) && !c.mayOvertake(p, n)
+}
+
+// overtakingShare is the fraction by which small appends may overfill the queue.
+const overtakingShare = 8
+
+// mayOvertake keeps a small append from waiting for the space that the syncs of other logs' segments will free. It
+// starves no applicant, because those syncs end while the large appends wait. c.mu is held.
+func (c *Committer) mayOvertake(p *Participant, n int) bool {
+	limit := c.queueBytes()
+	return !c.blocked && c.drainers.busyWithOthers(p) && !p.isLarge(n) && c.queued+int64(n) <= limit+limit/overtakingShare
 }
 
 // admitApplicants answers the oldest applicants that fit, or all once the committer has stopped. c.mu is held.
