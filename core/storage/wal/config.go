@@ -33,7 +33,7 @@ type CommitConfig struct {
 	// PartBytes is the unit in which a backlog of lazy appends is committed. Default 1 MiB.
 	PartBytes int64
 	// InPlaceBytes is how much a log must have waiting for its segment to be synced, rather than the bytes
-	// copied to the commit log. See Committer.AllowInPlace. Default 256 KiB.
+	// copied to the commit log. See Committer.AllowInPlace. Default 128 KiB.
 	InPlaceBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.
@@ -62,7 +62,7 @@ func DefaultCommitConfig() CommitConfig {
 		SyncIntervalBytes:  16 << 20,
 		QueueBytes:         32 << 20,
 		PartBytes:          1 << 20,
-		InPlaceBytes:       256 << 10,
+		InPlaceBytes:       128 << 10,
 		CheckpointInterval: 5 * time.Second,
 		FlushInterval:      15 * time.Second,
 		SyncParallel:       8,

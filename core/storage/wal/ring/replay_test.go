@@ -104,7 +104,7 @@ func TestNewerRoundIsRefusedEvenIfTruncated(t *testing.T) {
 		r, _ := begin(t, fsys, smallConfig())
 		mustCommit(t, r, frameOfSize(blockSize+1000))
 		mustCommit(t, r, frameOfSize(blockSize))
-		setVersion(t, r.current, 2*blockSize, version+1)
+		setVersion(t, r.current, 2*blockSize, inPlaceVersion+1)
 		must.NoError(t, r.current.Truncate(2*blockSize+left))
 		wantVersionError(t, fsys, false)
 	}
@@ -115,7 +115,7 @@ func TestNewerFileOfALaterRunIsRefused(t *testing.T) {
 	r, _ := begin(t, fsys, smallConfig())
 	r.next = firstAfter(runOf(r.next))
 	commitBlocks(t, r, 1)
-	setVersion(t, r.current, 0, version+1)
+	setVersion(t, r.current, 0, inPlaceVersion+1)
 	wantVersionError(t, fsys, false)
 }
 
