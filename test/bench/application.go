@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -23,10 +24,27 @@ type outcome struct {
 	cpu       time.Duration // the servers' CPU time
 	megabytes float64       // their memory, if the turn measures it
 	fellBack  string        // why the topic left its backend during the turn
+
+	// Set by a bulkLoad:
+	valueBytes int // 0 means recordBytes
+	replicas   int
+	usage      usage
+}
+
+// bytes returns the size of all values before compression.
+func (o outcome) bytes() float64 {
+	return float64(o.Records) * float64(cmp.Or(o.valueBytes, recordBytes))
+}
+
+// MegabytesPerSecond replaces the method of workload.Outcome, which knows only one size of values.
+func (o outcome) MegabytesPerSecond() float64 { return o.bytes() / 1e6 / o.Took.Seconds() }
+
+func (o outcome) writtenPerByte() float64 {
+	return (o.usage.written + o.usage.dirty) / o.bytes() / float64(o.replicas)
 }
 
 func (o outcome) cpuPerGigabyte() float64 {
-	return o.cpu.Seconds() / (float64(o.Records) * recordBytes / 1e9)
+	return o.cpu.Seconds() / (o.bytes() / 1e9)
 }
 
 func (o outcome) p50() float64        { return samples(o.Latencies).median() }

@@ -10,15 +10,12 @@ import (
 	"time"
 )
 
-// kafkaWarmup is how long Kafka runs unmeasured. A JVM that is still compiling needs up to three times the CPU.
-const kafkaWarmup = time.Minute
-
 // A contest runs loads on several servers in turns. The servers stay up in between, so that Kafka stays warm.
 type contest struct {
 	*runner
 	nodes      int
 	rtt        time.Duration // between the nodes that open starts
-	warmup     []scenario    // what Kafka runs before it is measured; nil: producers and consumers
+	warmup     []scenario    // what Kafka runs before it is measured; nil: the loads of hold, or else a mix
 	moreWarmup time.Duration // beyond kafkaWarmup
 	servers    []*server
 }
@@ -36,18 +33,51 @@ func (c *contest) hold(ctx context.Context, loads ...scenario) (rows []row, err 
 	if len(loads) == 0 {
 		return nil, nil
 	}
+	if c.warmup == nil {
+		// Each load has code of its own for the JVM to compile. Many partitions would take too long to create.
+		c.warmup = slices.DeleteFunc(slices.Clone(loads), func(l scenario) bool { return l.partitions > usualPartitions })
+	}
 	defer c.close()
 	if err := c.open(ctx); err != nil {
 		return nil, err
 	}
 	for _, l := range loads {
-		outcomes, err := c.run(ctx, l)
+		measured, err := c.measure(ctx, l)
 		if err != nil {
 			return rows, fmt.Errorf("%s: %w", l.name, err)
 		}
-		rows = append(rows, c.rows(l, outcomes)...)
+		for _, r := range measured {
+			fmt.Fprintln(c.log, r.line(c.baselines))
+		}
+		rows = append(rows, measured...)
 	}
 	return rows, nil
+}
+
+// measure runs a load and returns its rows.
+func (c *contest) measure(ctx context.Context, l scenario) ([]row, error) {
+	outcomes, err := c.run(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	if !l.saturates {
+		return c.rows(l, outcomes), nil
+	}
+	if err := c.settle(ctx); err != nil {
+		return nil, err
+	}
+	speed, err := c.diskSpeed()
+	if err != nil {
+		return nil, fmt.Errorf("measure the disk: %w", err)
+	}
+	limits := map[string]string{}
+	for name, turns := range outcomes {
+		limits[name] = bottleneck(turns, speed)
+	}
+	return append(c.rows(l, outcomes),
+		row{name: c.rowName(l, "the disk's own throughput"), format: "%.0f MB/s", ours: samples{speed}},
+		row{name: c.rowName(l, "limited by"), text: limits[c.binary], reference: kafkaName, otherTexts: limits},
+	), nil
 }
 
 // openBuilds starts Quorate and the baselines. Each warms up for one turn, in which it creates its commit log's files.
@@ -77,21 +107,19 @@ func (c *contest) open(ctx context.Context) error {
 		return err
 	}
 	c.servers = append(c.servers, s)
-	if c.warmup == nil {
+	if len(c.warmup) == 0 {
 		c.warmup = []scenario{fullSpeed, atRate(5000, usualPartitions, target{}), atRate(1000, usualPartitions, target{})}
 	}
-	for began := time.Now(); time.Since(began) < kafkaWarmup+c.moreWarmup && err == nil; {
-		err = warm(ctx, s, c.warmup...)
+	for n, began := 0, time.Now(); (n < len(c.warmup) || time.Since(began) < c.kafkaWarmup+c.moreWarmup) && err == nil; n++ {
+		err = warm(ctx, s, c.warmup[n%len(c.warmup)])
 	}
 	return err
 }
 
-func warm(ctx context.Context, s *server, loads ...scenario) error {
-	t, err := s.newTopic(ctx, loads[0].partitions)
-	for _, l := range loads {
-		if err == nil {
-			_, err = l.run(ctx, t)
-		}
+func warm(ctx context.Context, s *server, l scenario) error {
+	t, err := s.newTopic(ctx, l.partitions)
+	if err == nil {
+		_, err = l.run(ctx, t)
 	}
 	if err != nil {
 		return fmt.Errorf("warm up %s: %w", s.name, err)
@@ -112,7 +140,10 @@ func (c *contest) run(ctx context.Context, l scenario) (map[string][]outcome, er
 	if l.noisy {
 		rounds *= 2
 	}
-	err := inTurns(ctx, rounds, c.servers, func(s *server) (err error) {
+	servers := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool {
+		return s.cluster != nil && s.cluster.Binary != c.binary && !c.baselineLoads.MatchString(l.name)
+	})
+	err := inTurns(ctx, rounds, servers, func(s *server) (err error) {
 		t, exists := topics[s]
 		if !exists || l.bulk {
 			if t, err = s.newTopic(ctx, l.partitions); err != nil {
@@ -147,15 +178,18 @@ func (c *contest) logTurn(l scenario, s *server, o outcome) {
 	fmt.Fprintln(c.log)
 }
 
+func (c *contest) rowName(l scenario, figure string) string {
+	return fmt.Sprintf("%s, %s: %s", map[int]string{1: "one node", 3: "three nodes"}[c.nodes], l.name, figure)
+}
+
 func (c *contest) rows(l scenario, outcomes map[string][]outcome) (rows []row) {
-	size := map[int]string{1: "one node", 3: "three nodes"}[c.nodes]
 	for _, f := range l.figures {
 		values := map[string]samples{}
 		for name, turns := range outcomes {
 			values[name] = f.values(turns)
 		}
 		rows = append(rows, row{
-			name: fmt.Sprintf("%s, %s: %s", size, l.name, f.name), format: f.format, ours: values[c.binary],
+			name: c.rowName(l, f.name), format: f.format, ours: values[c.binary],
 			reference: kafkaName, theirs: values[kafkaName], target: f.target, baselines: values,
 		})
 	}

@@ -32,7 +32,7 @@ func javaDefaults(ctx context.Context, r *runner) ([]row, error) {
 	l.name, l.run = "Java client with its defaults, full speed", client.fullSpeed
 	l.figures = []figure{throughput(target{atLeast: 1}), {"CPU per GB", "%.2f s", outcome.cpuPerGigabyte, target{atMost: 0.5}}}
 	// Four JVMs compile on the same cores, so the usual warm-up is too short.
-	c := &contest{runner: r, nodes: 3, warmup: []scenario{l}, moreWarmup: 2 * kafkaWarmup}
+	c := &contest{runner: r, nodes: 3, warmup: []scenario{l}, moreWarmup: 2 * r.kafkaWarmup}
 	return c.hold(ctx, l)
 }
 

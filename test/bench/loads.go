@@ -17,6 +17,7 @@ type scenario struct {
 	partitions int
 	bulk       bool // it writes gigabytes, so each turn gets a topic of its own
 	noisy      bool // its turns vary widely, so it gets twice as many
+	saturates  bool // its outcomes have the machine's usage, from which the table names the limit
 	run        func(context.Context, topic) (outcome, error)
 	figures    []figure
 }
@@ -39,13 +40,21 @@ const usualPartitions = 12
 
 var (
 	oneNodeLoads = []scenario{
-		fullSpeed,
+		plainBulk.scenario("full speed", target{atLeast: 1}, target{atMost: 0.8}, target{atMost: 1.2}),
+		bulkLoad{plainBulk.values, kgo.NoCompression(), 8}.scenario("eight readers", target{atLeast: 0.9}, target{atMost: 0.8}, target{}),
+		bulkLoad{randomValues(100), kgo.NoCompression(), 1}.scenario("100-byte records", target{atLeast: 0.9}, target{atMost: 1}, target{}),
+		compressed("lz4", kgo.Lz4Compression()),
+		compressed("zstd", kgo.ZstdCompression()),
+		compressed("gzip", kgo.GzipCompression()),
+		besideBulk,
 		atRate(5000, usualPartitions, target{}),
 		atRate(200, usualPartitions, target{}),
 		backlog(900, target{atLeast: 1}),
 	}
 	threeNodeLoads = []scenario{
-		fullSpeed,
+		plainBulk.scenario("full speed", target{atLeast: 1.2}, target{atMost: 0.5}, target{atMost: 1.2}),
+		besideBulk,
+		manyProducers(500, 5000),
 		atRate(5000, usualPartitions, target{}),
 		atRate(200, usualPartitions, target{}),
 		backlog(400, target{}),
@@ -53,8 +62,9 @@ var (
 	}
 )
 
+// fullSpeed has one producer that does not linger, like the load of quorate compare.
 var fullSpeed = scenario{
-	name: "full speed", partitions: usualPartitions, bulk: true, noisy: true,
+	name: "one producer at full speed", partitions: usualPartitions, bulk: true, noisy: true,
 	run: connected(func(ctx context.Context, a *application) (outcome, error) { return a.fullSpeed(ctx, turnTime) }),
 	figures: []figure{
 		{name: "throughput", format: "%.0f MB/s", of: outcome.MegabytesPerSecond},
@@ -71,11 +81,13 @@ func atRate(rate, partitions int, t target) scenario {
 	return scenario{
 		name: name, partitions: partitions,
 		run: connected(func(ctx context.Context, a *application) (outcome, error) {
-			return a.paced(ctx, rate, rate*int(turnTime/time.Second))
+			return a.paced(ctx, rate, recordsInATurn(rate))
 		}),
 		figures: []figure{{"p99 latency", "%.1f ms", outcome.p99, t}, {"CPU", "%.0f %% of a core", outcome.cpuPercent, t}},
 	}
 }
+
+func recordsInATurn(rate int) int { return int(float64(rate) * turnTime.Seconds()) }
 
 func connected(run func(context.Context, *application) (outcome, error)) func(context.Context, topic) (outcome, error) {
 	return func(ctx context.Context, t topic) (outcome, error) {

@@ -62,7 +62,7 @@ func main() {
 func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	r, only := &runner{log: os.Stderr, loads: regexp.MustCompile("")}, regexp.MustCompile("")
+	r, only := &runner{log: os.Stderr, loads: regexp.MustCompile(""), baselineLoads: regexp.MustCompile("")}, regexp.MustCompile("")
 	flag.StringVar(&r.binary, "binary", "bin/quorate", "the program to measure")
 	flag.Func("baseline", "another build to run the loads on; may be repeated", func(path string) error {
 		path, err := executable(path)
@@ -75,12 +75,18 @@ func run() error {
 	flag.IntVar(&r.rounds, "rounds", 3, "the number of turns that each server gets")
 	flag.TextVar(only, "only", only, "run only the parts whose names match this pattern")
 	flag.TextVar(r.loads, "loads", r.loads, "run only the loads whose names match this pattern")
+	flag.TextVar(r.baselineLoads, "baseline-loads", r.baselineLoads, "run the baselines only on the loads whose names match this pattern")
+	flag.DurationVar(&turnTime, "turn", turnTime, "how long each turn of a load lasts")
+	flag.DurationVar(&r.kafkaWarmup, "warmup", time.Minute, "how long Kafka runs before it is measured")
 	flag.StringVar(&r.profiles, "profiles", "", "save CPU profiles of Quorate's first node in this directory")
 	flag.DurationVar(&r.faultTime, "fault-time", 30*time.Second, "how long each fault of the part outages lasts")
 	flag.StringVar(&r.kafkaOutages, "kafka-outages", "", "keep Kafka's outages in this file, and measure only those that it lacks")
 	flag.IntVar(&r.backupMegabytes, "backup-megabytes", 1000, "how much the part backup copies")
 	dir := flag.String("dir", "", "where to put the data (default: the temporary directory)")
 	flag.Parse()
+	if turnTime < time.Second || turnTime > patience/2 {
+		return fmt.Errorf("-turn must be between 1s and %v, not %v", patience/2, turnTime)
+	}
 	if only.MatchString(outagesPart) {
 		r.site, r.noSite = network.Enter()
 	}

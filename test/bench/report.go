@@ -23,6 +23,10 @@ type row struct {
 	target    target             // for the ratio if there is a reference, and otherwise for ours
 	limit     target             // for ours, if there is a reference
 	baselines map[string]samples // by executable
+
+	// A row in words has these in place of samples.
+	text       string
+	otherTexts map[string]string // by reference or executable
 }
 
 // A target is a bound on a figure. The zero value sets none.
@@ -30,6 +34,9 @@ type target struct{ atLeast, atMost float64 }
 
 // cells returns the row's text, with one more cell for each baseline.
 func (r row) cells(baselines []string) table.Row {
+	if r.text != "" {
+		return r.textCells(baselines)
+	}
 	judged, format := r.ours.median(), r.format
 	var reference, ratio, goal string
 	if len(r.theirs) > 0 {
@@ -51,6 +58,24 @@ func (r row) cells(baselines []string) table.Row {
 		cells = append(cells, cell)
 	}
 	return cells
+}
+
+func (r row) textCells(baselines []string) table.Row {
+	var reference string
+	if text, ok := r.otherTexts[r.reference]; ok {
+		reference = r.reference + ": " + text
+	}
+	cells := table.Row{r.name, r.text, reference, "", ""}
+	for _, b := range baselines {
+		cells = append(cells, r.otherTexts[b])
+	}
+	return cells
+}
+
+// line returns the row outside of a table, to show progress.
+func (r row) line(baselines []string) string {
+	cells := r.cells(baselines)
+	return fmt.Sprintf(strings.Repeat("| %v ", len(cells))+"|", cells...)
 }
 
 func (t target) verdict(value float64, format string) string {

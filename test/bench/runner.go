@@ -19,12 +19,11 @@ import (
 	"github.com/quorate/quorate/test/network"
 )
 
-const (
-	// patience bounds a single wait.
-	patience = 2 * time.Minute
-	// turnTime is how long a load is measured. It covers a checkpoint interval.
-	turnTime = 5 * time.Second
-)
+// patience bounds a single wait.
+const patience = 2 * time.Minute
+
+// turnTime is how long a load is measured; only -turn changes it. The default covers a checkpoint interval.
+var turnTime = 5 * time.Second
 
 // runner holds the options, and starts servers.
 type runner struct {
@@ -37,6 +36,10 @@ type runner struct {
 	profiles  string // directory for CPU profiles, or empty
 	scratch   string
 	log       io.Writer
+
+	baselineLoads *regexp.Regexp // those of loads that the baselines run too
+	// kafkaWarmup is how long Kafka runs unmeasured. A JVM that is still compiling needs up to three times the CPU.
+	kafkaWarmup time.Duration
 
 	mirrorMaker string // its class path, or empty
 
@@ -133,6 +136,27 @@ func (r *runner) discard(c *lab.Cluster) {
 
 func (s *server) client(opts ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.SeedBrokers(s.bootstrap...), kgo.MetadataMinAge(100 * time.Millisecond)}, s.login, opts)...)
+}
+
+type clients []*kgo.Client
+
+// clients returns a number of clients with the same options. The caller must close them.
+func (s *server) clients(count int, opts ...kgo.Opt) (all clients, err error) {
+	for range count {
+		client, err := s.client(append(slices.Clip(opts), kgo.DisableClientMetrics())...)
+		if err != nil {
+			all.close()
+			return nil, err
+		}
+		all = append(all, client)
+	}
+	return all, nil
+}
+
+func (all clients) close() {
+	for _, client := range all {
+		client.Close()
+	}
 }
 
 // admin calls do with a new admin client.
