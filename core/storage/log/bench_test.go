@@ -124,6 +124,7 @@ func BenchmarkCheck(b *testing.B) {
 			defer l.Close()
 			b.SetBytes(1 << 20)
 			for from := int64(0); b.Loop(); {
+				l.reader.checks.Store(nil) // the first reader's cost
 				s, err := l.Span(from, l.End(), 1<<20, true)
 				if err != nil {
 					b.Fatal(err)

@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/logfile"
@@ -17,6 +18,7 @@ type reader struct {
 	writer *writer
 
 	positions positionCache
+	checks    atomic.Pointer[sharedChecks] // nil unless a large span was checked recently
 }
 
 // Read returns a copy of whole batches as they are on disk, starting with the one that contains offset

@@ -80,7 +80,8 @@ func (l *Log) Locate(from, upTo int64, maxBytes int, minOne bool) (*Span, error)
 	return l.span(request{from, upTo, maxBytes, minOne}, false)
 }
 
-// Intact reads and checks a span from Locate. If it returns false, Span finds out what is wrong.
+// Intact checks a span from Locate, except for what other spans have just checked (see sharedChecks).
+// If it returns false, Span finds out what is wrong.
 func (l *Log) Intact(s *Span) bool {
 	return s == nil || s.segment == nil || l.reader.intact(&s.fileRange, s.request)
 }
@@ -125,11 +126,7 @@ func (l *Log) span(q request, check bool) (*Span, error) {
 // retention has removed them, AbortedTransactions may no longer list their transactions. Call it after
 // AbortedTransactions.
 func (l *Log) Covers(s *Span) bool {
-	if s == nil {
-		return true
-	}
-	v := l.pub.view.Load()
-	return v.segments[v.covering(s.segment.base)] == s.segment
+	return s == nil || l.pub.view.Load().has(s.segment)
 }
 
 // fileRange is a part of a segment's file.

@@ -52,25 +52,49 @@ func (c *rangeSet) add(from, to int64) {
 	}
 }
 
-// intact reads the batches that a search for q has found by their headers, and reports whether they are beyond doubt.
-// Nothing is remembered: the page cache may drop the bytes at any time, and the disk may return others.
+// intact reports whether the batches that a search for q has found by their headers are beyond doubt. It reads those
+// that no shared check covers.
 func (r *reader) intact(found *fileRange, q request) bool {
+	checks := r.checksFor(found)
+	if checks != nil {
+		defer checks.begin(segmentPosition{found.segment, found.at})()
+	}
 	w := r.pub.walk(found.segment, found.bound)
 	defer w.release()
-	end, gaps := found.at+found.size, r.pub.gaps.Load()
+	end, evicted := found.at+found.size, r.pub.pages.Evictions()
 	w.sc.Pos, w.sc.Limit, w.adrift = found.at, min(w.sc.Limit, end+record.HeaderSize), true
+	var own checkedRun // read here, and not yet shared
 	for w.sc.Pos < end {
-		first := w.adrift
-		b, err := w.step()
-		if err != nil || b.BaseOffset() >= q.upTo || b.LastOffset() < q.from {
+		at := w.sc.Pos
+		run, shared := checks.find(segmentPosition{w.s, at}, evicted)
+		if shared = shared && at+run.size <= end && w.continuesWith(run); shared {
+			w.skip(run)
+		} else {
+			b, err := w.step()
+			if err != nil {
+				return false
+			}
+			run = runOf(b, at, evicted)
+			own = own.joined(run)
+		}
+		if run.last.base >= q.upTo || run.first.last < q.from || at == found.at && !r.startsAt(found, run.first.base, q.from) {
 			return false
 		}
-		if first && gaps && b.BaseOffset() != q.from && !r.leadsTo(found, q.from) || first && !gaps && b.BaseOffset() > q.from {
-			return false
+		if shared || own.size >= sharedCheckBytes || w.sc.Pos == end {
+			checks.add(w.s, own)
+			own = checkedRun{}
 		}
 	}
 	found.end = max(found.end, w.offset) // upTo may be inside the last batch
 	return w.sc.Pos == end && (end < w.sc.Limit || w.done())
+}
+
+// startsAt reports whether found, whose first batch has a base offset, omits no record from an offset on.
+func (r *reader) startsAt(found *fileRange, base, offset int64) bool {
+	if r.pub.gaps.Load() {
+		return base == offset || r.leadsTo(found, offset)
+	}
+	return base <= offset
 }
 
 // leadsTo reports whether found begins with the first batch for an offset. A damaged length can hide batches from a

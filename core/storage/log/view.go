@@ -28,6 +28,8 @@ func (v *view) covering(offset int64) int {
 	return max(i, 0)
 }
 
+func (v *view) has(s *segment) bool { return v.segments[v.covering(s.base)] == s }
+
 // beginsAt reports whether a segment begins at offset.
 func (v *view) beginsAt(offset int64) bool { return v.segments[v.covering(offset)].base == offset }
 

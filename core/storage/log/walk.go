@@ -139,6 +139,16 @@ func (w *walk) step() (record.Batch, error) {
 	return b, nil
 }
 
+// continuesWith reports whether the offsets of a run that another walk has checked can come next.
+func (w *walk) continuesWith(run checkedRun) bool {
+	return run.last.last < w.bound && (run.first.base == w.offset || run.first.base > w.offset && (w.adrift || w.pub.gaps.Load()))
+}
+
+// skip passes a run without reading it.
+func (w *walk) skip(run checkedRun) {
+	w.sc.Pos, w.offset, w.adrift = run.at+run.size, run.last.last+1, false
+}
+
 func (w *walk) inRange(b record.Batch) bool {
 	return b.BaseOffset() >= w.offset && b.LastOffset() < w.bound && b.LastOffset()-w.s.base <= math.MaxInt32
 }

@@ -127,6 +127,7 @@ func (m *Manager) writeBack(t *Tracker) error {
 		if err := m.fsys.Evict(e.File, e.Position, e.Bytes); err != nil {
 			return err
 		}
+		e.tracker.evicted(e.Extent)
 	}
 	return nil
 }

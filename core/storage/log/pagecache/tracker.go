@@ -37,6 +37,8 @@ type Tracker struct {
 	uncached atomic.Bool // the last extent was written directly
 	readers  readers
 
+	evictions, evictedEnd atomic.Int64 // see Evictions; written by Run
+
 	lastInBurst int64 // when the window last found it in a burst, in Unix nanoseconds; owned by Run
 }
 
@@ -64,6 +66,22 @@ func (t *Tracker) Appended(from, to int64, asFollower bool) {
 
 // idleFollower reports whether the log copies records that it will probably never read.
 func (t *Tracker) idleFollower() bool { return t.follower.Load() && t.readers.absent() }
+
+// Evictions describes what the Manager has evicted of a log so far.
+type Evictions struct{ count, end int64 }
+
+// Spared reports whether no record from an offset on was evicted between earlier and e.
+func (e Evictions) Spared(offset int64, earlier Evictions) bool {
+	return e.count == earlier.count || offset >= e.end
+}
+
+// Evictions lets a reader tell whether records that it has seen will next come from the disk.
+func (t *Tracker) Evictions() Evictions { return Evictions{t.evictions.Load(), t.evictedEnd.Load()} }
+
+func (t *Tracker) evicted(e Extent) {
+	t.evictedEnd.Store(max(t.evictedEnd.Load(), e.End))
+	t.evictions.Add(1)
+}
 
 // Read records a read at an offset, so that the records that readers need stay cached.
 func (t *Tracker) Read(offset int64) {
