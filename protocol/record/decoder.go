@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
@@ -44,14 +45,14 @@ func decoderError(codec Codec, err error) error {
 
 type gzipDecoder struct {
 	gzip.Reader
-	src bytes.Reader
+	src bytes.Buffer // the library decodes from this type in place, and copies from a bytes.Reader
 }
 
 var gzipDecoders = sync.Pool{New: func() any { return new(gzipDecoder) }}
 
 func openGzip(src []byte) (decoder, error) {
 	d := gzipDecoders.Get().(*gzipDecoder) //nolint:errcheck // the pool holds nothing else
-	d.src.Reset(src)
+	d.src = *bytes.NewBuffer(src)
 	if err := d.Reset(&d.src); err != nil {
 		d.close()
 		return nil, err
@@ -60,13 +61,16 @@ func openGzip(src []byte) (decoder, error) {
 }
 
 func (d *gzipDecoder) close() {
-	d.src.Reset(nil)
+	d.src = bytes.Buffer{}
 	gzipDecoders.Put(d)
 }
 
 type lz4Decoder struct {
 	*lz4.Reader
 	src bytes.Reader
+	// mem replaces a window's memory. The library decodes straight into a buffer that has room for a whole block, and
+	// copies into any other.
+	mem []byte
 }
 
 var lz4Decoders = sync.Pool{New: func() any { return &lz4Decoder{Reader: lz4.NewReader(nil)} }}
@@ -78,6 +82,8 @@ func openLZ4(src []byte) (decoder, error) {
 	d := lz4Decoders.Get().(*lz4Decoder) //nolint:errcheck // the pool holds nothing else
 	d.src.Reset(src)
 	d.Reset(&d.src)
+	size := windowCarry + lz4BlockSize(src)
+	d.mem = slices.Grow(d.mem[:0], size)[:size]
 	return d, nil
 }
 
@@ -98,6 +104,9 @@ const (
 	lz4MustBeZero   = 0x03 // a reserved bit, and a dictionary
 	lz4Uncompressed = 1 << 31
 )
+
+// lz4BlockSize returns the limit that a frame declares for its blocks, which is at most 4 MiB.
+func lz4BlockSize(frame []byte) int { return 1 << (8 + 2*(frame[5]>>4&7)) }
 
 var errLZ4Frame = errors.New("not a single LZ4 frame of independent blocks, which the Java consumer requires")
 

@@ -9,7 +9,7 @@ import (
 
 // quickLane and bombLane bound how many batches are decompressed for clients at a time: each holds
 // memory, up to the window of zstd or a block of snappy. A batch that becomes more than quickRatio
-// times as large, and more than quickBytes, restarts in bombLane, so that ordinary batches never
+// times as large, and more than quickBytes, moves to bombLane, so that ordinary batches never
 // wait behind decompression bombs. Bombs share protocol's slow lane with other slow work, and yield
 // to it.
 var (
@@ -25,17 +25,18 @@ const (
 	quickBytes = 1 << 20
 )
 
-// read calls f with a window onto the records of b, once they may be decompressed. It calls f
+// read calls f with a window onto the records of b, once they may be decompressed. It may call f
 // again from the beginning if the records turn out to be unusually large or need a larger window.
 // The error comes from f, or wraps ErrMalformed.
 func (b Batch) read(limits DecompressLimits, f func(*window) error) error {
 	if b.Codec() == None {
-		return b.readWith(decoderLimits{limits, false}, runtime.Gosched, f)
+		_, err := b.readWith(decoderLimits{limits, false}, turn{}, f)
+		return err
 	}
 	quick := limits
 	quick.MaxBytes = min(limits.MaxBytes, max(quickBytes, quickRatio*len(b.Payload())))
-	err := b.readQuickly(quick, f)
-	if errors.Is(err, ErrTooLarge) && quick.MaxBytes < limits.MaxBytes {
+	hadReserve, err := b.readWith(decoderLimits{quick, false}, quickTurn(limits.MaxBytes-quick.MaxBytes), f)
+	if errors.Is(err, ErrTooLarge) && hadReserve {
 		err = b.readSlowly(decoderLimits{limits, false}, f)
 	}
 	if errors.Is(err, errFarMatch) {
@@ -54,23 +55,66 @@ func enterWideLane() (leave func()) {
 
 func (b Batch) readSlowly(limits decoderLimits, f func(*window) error) error {
 	bombLane <- struct{}{}
-	defer func() { <-bombLane }()
-	defer protocol.EnterSlowLane()()
-	return b.readWith(limits, protocol.YieldSlowLane, f)
+	_, err := b.readWith(limits, slowTurn(), f)
+	return err
 }
 
-func (b Batch) readQuickly(limits DecompressLimits, f func(*window) error) error {
-	quickLane <- struct{}{}
-	defer func() { <-quickLane }()
-	return b.readWith(decoderLimits{limits, false}, runtime.Gosched, f)
-}
-
-// readWith calls pause after each time slice.
-func (b Batch) readWith(limits decoderLimits, pause func(), f func(*window) error) error {
-	w, err := openWindow(b.Codec(), b.Payload(), limits, pause)
+// readWith ends the turn. It reports whether the turn had a reserve that it did not get to use.
+func (b Batch) readWith(limits decoderLimits, t turn, f func(*window) error) (hadReserve bool, err error) {
+	w, err := openWindow(b.Codec(), b.Payload(), limits, t)
 	if err != nil {
-		return err
+		return t.reserve > 0, err
 	}
 	defer w.close()
-	return f(w)
+	err = f(w)
+	return w.turn.reserve > 0, err
+}
+
+// A turn is a batch's place in quickLane or bombLane. The zero value is in neither.
+type turn struct {
+	lane          chan struct{}
+	reserve       int64  // how many more bytes the batch may decompress to in bombLane
+	leaveSlowLane func() // set in bombLane
+}
+
+// quickTurn waits for a place in quickLane.
+func quickTurn(reserve int) turn {
+	quickLane <- struct{}{}
+	return turn{lane: quickLane, reserve: int64(reserve)}
+}
+
+// slowTurn is for a caller that has entered bombLane.
+func slowTurn() turn { return turn{lane: bombLane, leaveSlowLane: protocol.EnterSlowLane()} }
+
+// extend moves to bombLane if that has room, and returns the bytes gained. Ordinary logs can exceed quickRatio, and a
+// restart would nearly double their cost. Waiting for room would hold the decoder's memory.
+func (t *turn) extend() (gained int64) {
+	if t.reserve == 0 {
+		return 0
+	}
+	select {
+	case bombLane <- struct{}{}:
+		gained = t.reserve
+		t.leave()
+		*t = slowTurn()
+	default:
+	}
+	return gained
+}
+
+func (t *turn) yield() {
+	if t.lane == bombLane {
+		protocol.YieldSlowLane()
+	} else {
+		runtime.Gosched()
+	}
+}
+
+func (t *turn) leave() {
+	if t.lane == bombLane {
+		t.leaveSlowLane()
+	}
+	if t.lane != nil {
+		<-t.lane
+	}
 }

@@ -44,7 +44,7 @@ func (b Batch) Recompress(r Recompression) (out Batch, release func(), err error
 		return nil
 	}
 	if b.Codec() == None { // an encoder uses enough memory to need a lane slot too
-		err = b.readQuickly(r.Limits, write)
+		_, err = b.readWith(decoderLimits{r.Limits, false}, quickTurn(0), write)
 	} else {
 		err = b.read(r.Limits, write)
 	}

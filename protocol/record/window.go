@@ -11,6 +11,9 @@ import (
 // windowSize is how much of a compressed batch is in memory at a time, in bytes, excluding the decoder's buffers.
 const windowSize = 32 << 10
 
+// windowCarry is the room for unread bytes that a window keeps when it moves on.
+const windowCarry = 16
+
 // timeSlice is how much is decompressed at a stretch, in bytes.
 const timeSlice = 256 << 10
 
@@ -23,18 +26,19 @@ type window struct {
 	source decoder // nil if absent or exhausted
 	opened decoder // to close
 	limit  int64   // bytes that may still be read from source
-	slice  int     // bytes that may be read before pause is called
-	pause  func()  // yields the CPU
+	slice  int     // bytes that may be read before the CPU is yielded
 	err    error   // wraps ErrMalformed
 	mem    []byte
+	room   []byte // where source decodes to: mem, or the decoder's own memory
+	turn   turn
 }
 
-var windows = sync.Pool{New: func() any { return &window{mem: make([]byte, windowSize)} }}
+var windows = sync.Pool{New: func() any { return &window{mem: make([]byte, windowCarry+windowSize)} }}
 
-// openWindow starts reading a payload. The caller must close the window.
-func openWindow(codec Codec, payload []byte, limits decoderLimits, pause func()) (*window, error) {
+// openWindow starts reading a payload. The caller must close the window, which ends the turn. So does an error.
+func openWindow(codec Codec, payload []byte, limits decoderLimits, t turn) (*window, error) {
 	w := windows.Get().(*window) //nolint:errcheck // the pool holds nothing else
-	*w = window{mem: w.mem, codec: codec}
+	*w = window{mem: w.mem, room: w.mem, codec: codec, turn: t}
 	if codec == None {
 		w.buf = payload
 		return w, nil
@@ -44,7 +48,10 @@ func openWindow(codec Codec, payload []byte, limits decoderLimits, pause func())
 		w.close()
 		return nil, decoderError(codec, err)
 	}
-	w.source, w.opened, w.limit, w.slice, w.pause = d, d, int64(limits.MaxBytes), timeSlice, pause
+	w.source, w.opened, w.limit, w.slice = d, d, int64(limits.MaxBytes), timeSlice
+	if blocks, ok := d.(*lz4Decoder); ok {
+		w.room = blocks.mem
+	}
 	return w, nil
 }
 
@@ -52,6 +59,7 @@ func (w *window) close() {
 	if w.opened != nil {
 		w.opened.close()
 	}
+	w.turn.leave()
 	*w = window{mem: w.mem}
 	windows.Put(w)
 }
@@ -67,20 +75,23 @@ func (w *window) fail(err error) {
 	w.buf, w.source = nil, nil
 }
 
-// fill buffers n bytes if that many remain. n must be much smaller than a window.
+// fill buffers n bytes if that many remain. n must not exceed windowCarry.
 func (w *window) fill(n int) {
 	if w.source == nil || len(w.buf) >= n {
 		return
 	}
-	have := copy(w.mem, w.buf)
+	have := copy(w.room, w.buf)
 	for have < n {
-		m, err := w.source.Read(w.mem[have:])
+		m, err := w.source.Read(w.room[have:][:len(w.room)-windowCarry])
 		have += m
 		if w.slice -= m; w.slice < 0 {
-			w.pause() // bombs must not make others wait for ten milliseconds at a time
+			w.turn.yield() // bombs must not make others wait for ten milliseconds at a time
 			w.slice = timeSlice
 		}
 		if w.limit -= int64(m); w.limit < 0 {
+			w.limit += w.turn.extend()
+		}
+		if w.limit < 0 {
 			w.fail(decoderError(w.codec, ErrTooLarge))
 			return
 		}
@@ -93,7 +104,7 @@ func (w *window) fill(n int) {
 			return
 		}
 	}
-	w.buf = w.mem[:have]
+	w.buf = w.room[:have]
 }
 
 // more reports whether another byte follows. At the end, the decoder has verified its checksums.
