@@ -68,9 +68,7 @@ func (d *gzipDecoder) close() {
 type lz4Decoder struct {
 	*lz4.Reader
 	src bytes.Reader
-	// mem replaces a window's memory. The library decodes straight into a buffer that has room for a whole block, and
-	// copies into any other.
-	mem []byte
+	mem []byte // see room
 }
 
 var lz4Decoders = sync.Pool{New: func() any { return &lz4Decoder{Reader: lz4.NewReader(nil)} }}
@@ -82,9 +80,18 @@ func openLZ4(src []byte) (decoder, error) {
 	d := lz4Decoders.Get().(*lz4Decoder) //nolint:errcheck // the pool holds nothing else
 	d.src.Reset(src)
 	d.Reset(&d.src)
-	size := windowCarry + lz4BlockSize(src)
-	d.mem = slices.Grow(d.mem[:0], size)[:size]
 	return d, nil
+}
+
+// room returns the memory to decode a frame to. The library decodes straight into a buffer that can hold the largest
+// block, and copies into any other. A frame that is tiny beside its declared blocks is not worth such a buffer.
+func (d *lz4Decoder) room(frame, usual []byte) []byte {
+	size := windowCarry + lz4BlockSize(frame)
+	if len(frame) < size/64 || size < len(usual) {
+		return usual
+	}
+	d.mem = slices.Grow(d.mem[:0], size)
+	return d.mem[:size]
 }
 
 func (d *lz4Decoder) close() {

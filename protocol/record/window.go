@@ -14,7 +14,7 @@ const windowSize = 32 << 10
 // windowCarry is the room for unread bytes that a window keeps when it moves on.
 const windowCarry = 16
 
-// timeSlice is how much is decompressed at a stretch, in bytes.
+// timeSlice is how much is decompressed at a stretch, in bytes, unless a codec's block is larger.
 const timeSlice = 256 << 10
 
 // window reads the records of a batch from front to back. Uncompressed bytes are read in place; compressed bytes come
@@ -50,7 +50,7 @@ func openWindow(codec Codec, payload []byte, limits decoderLimits, t turn) (*win
 	}
 	w.source, w.opened, w.limit, w.slice = d, d, int64(limits.MaxBytes), timeSlice
 	if blocks, ok := d.(*lz4Decoder); ok {
-		w.room = blocks.mem
+		w.room = blocks.room(payload, w.mem)
 	}
 	return w, nil
 }
