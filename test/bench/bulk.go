@@ -38,7 +38,11 @@ func (b bulkLoad) scenario(name string, speed, cpu, written target) scenario {
 }
 
 func compressed(name string, codec kgo.CompressionCodec) scenario {
-	return bulkLoad{jsonEvents, codec, 1}.scenario("JSON events with "+name, target{}, target{atMost: 1}, target{})
+	l := bulkLoad{jsonEvents, codec, 1}.scenario("JSON events with "+name, target{}, target{atMost: 1}, target{})
+	for i := range l.figures {
+		l.figures[i].name += " (before compression)"
+	}
+	return l
 }
 
 // run needs an empty topic.

@@ -56,6 +56,11 @@ func (c *contest) hold(ctx context.Context, loads ...scenario) (rows []row, err 
 
 // measure runs a load and returns its rows.
 func (c *contest) measure(ctx context.Context, l scenario) ([]row, error) {
+	if l.saturates { // compiles Kafka's code for this load, and grows the clients' heap
+		if err := warm(ctx, c.servers[len(c.servers)-1], l); err != nil {
+			return nil, err
+		}
+	}
 	outcomes, err := c.run(ctx, l)
 	if err != nil {
 		return nil, err

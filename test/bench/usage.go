@@ -9,11 +9,13 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // usage is what the whole machine has done, clients and kernel included.
 type usage struct {
-	busy, ioWait, idle float64 // in ticks of all CPUs
+	busy, ioWait, idle float64 // in ticks of the CPUs that this process may use
 	written            float64 // bytes sent to disks
 	dirty              float64 // bytes that the page cache has yet to send
 }
@@ -32,14 +34,26 @@ func usageOf(run func() error) (usage, error) {
 }
 
 func readUsage() (u usage, err error) {
-	var user, nice, system, irq, softIRQ, stolen, kibibytes, pages float64
-	err = errors.Join(
-		scanLine("/proc/stat", "cpu", &user, &nice, &system, &u.idle, &u.ioWait, &irq, &softIRQ, &stolen),
-		scanLine("/proc/vmstat", "pgpgout", &kibibytes),
-		scanLine("/proc/vmstat", "nr_dirty", &pages),
-	)
-	u.busy, u.written, u.dirty = user+nice+system+irq+softIRQ+stolen, 1024*kibibytes, pages*float64(os.Getpagesize())
+	var kibibytes, pages float64
+	var cpus unix.CPUSet
+	err = errors.Join(scanLine("/proc/vmstat", "pgpgout", &kibibytes), scanLine("/proc/vmstat", "nr_dirty", &pages), unix.SchedGetaffinity(0, &cpus))
+	u.written, u.dirty = 1024*kibibytes, pages*float64(os.Getpagesize())
+	for cpu, left := 0, cpus.Count(); left > 0 && err == nil; cpu++ {
+		if cpus.IsSet(cpu) {
+			err = u.addCPU(cpu)
+			left--
+		}
+	}
 	return u, err
+}
+
+func (u *usage) addCPU(cpu int) error {
+	var user, nice, system, idle, ioWait, irq, softIRQ, stolen float64
+	err := scanLine("/proc/stat", fmt.Sprint("cpu", cpu), &user, &nice, &system, &idle, &ioWait, &irq, &softIRQ, &stolen)
+	u.busy += user + nice + system + irq + softIRQ + stolen
+	u.ioWait += ioWait
+	u.idle += idle
+	return err
 }
 
 // scanLine reads the values of the line that begins with name.
