@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -158,7 +159,22 @@ func TestDiskDamageIsRepaired(t *testing.T) {
 
 func TestDiskDamageOnASingleNode(t *testing.T) {
 	ctx := within(t, 2*time.Minute)
-	newRotting(ctx, t, backends[0], 1).withoutACopy(ctx)
+	r := newRotting(ctx, t, backends[0], 1)
+	r.withoutACopy(ctx)
+	r.afterASharedCheck(ctx)
+}
+
+// afterASharedCheck damages a record that has just been served, and is large enough for fetches to share its check.
+func (r *rotting) afterASharedCheck(ctx context.Context) {
+	must.NoError(r.T, r.c.CreateTopic(ctx, r.c.Node(1), "large", 1, 1, nil))
+	client := r.client()
+	defer client.Close()
+	must.NoError(r.T, client.ProduceSync(ctx, &kgo.Record{Topic: "large", Value: []byte(strings.Repeat(rotValue(0), 500))}).FirstErr())
+	const consume = "consume large --offset 0 -n 1"
+	r.command(ctx, true, rotValue(0), consume)
+	r.flip(ctx, r.c.Node(1), "large", rotValue(0))
+	must.NoError(r.T, sleep.OrError(ctx, time.Second)) // the window that damage.md states
+	r.command(ctx, false, "damaged", consume)
 }
 
 // underAReader damages an old and the active segment of a leader that has served them before.

@@ -66,7 +66,7 @@ func (r *reader) intact(found *fileRange, q request) bool {
 	var own checkedRun // read here, and not yet shared
 	for w.sc.Pos < end {
 		at := w.sc.Pos
-		run, shared := checks.find(segmentPosition{w.s, at}, evicted)
+		run, shared := checks.find(segmentPosition{w.s, at}, r.pub.pages.Evictions())
 		if shared = shared && at+run.size <= end && w.continuesWith(run); shared {
 			w.skip(run)
 		} else {
