@@ -3,9 +3,10 @@ package examples
 
 import "embed"
 
-// Source contains the python, replicated and rust directories, without consensus.proto. The files are
+// Source contains the library, python, replicated and rust directories, without consensus.proto. The files are
 // listed explicitly so that build output is never embedded.
 //
+//go:embed library/*.go library/library.mod library/library.sum library/internal/glue/*.go
 //go:embed python/.gitignore python/requirements.txt python/run.sh python/pysolo/*.py
 //go:embed replicated/*.go
 //go:embed rust/.gitignore rust/*.toml rust/Cargo.lock rust/DESIGN.md rust/src

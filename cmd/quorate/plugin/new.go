@@ -13,6 +13,7 @@ import (
 	"text/template"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/mod/modfile"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
@@ -25,6 +26,7 @@ type project struct {
 	dir        string
 	language   string
 	replicated bool
+	library    bool
 
 	// Go only.
 	Package    string // myraft; empty for a replicated backend, which is one main package
@@ -32,8 +34,9 @@ type project struct {
 	Module     string // example.org/my-raft
 	Source     string // the directory of Quorate's repository; empty if the project carries the SDK
 
-	files files
-	next  []string // the commands that build and verify it
+	files    files
+	requires []*modfile.Require // Go modules besides those of the SDK
+	next     []string           // the commands that build and verify it
 }
 
 // language says how to write a project in one programming language.
@@ -57,12 +60,14 @@ func newScaffold() *cobra.Command {
 
   go               a single node with a log on one disk, and a test that runs the conformance kit
   go --replicated  a replicated backend whose algorithm is one file, and the same test
+  go --library     a replicated backend on the library Dragonboat, and glue that fits other libraries
   rust             a replicated backend on tikv's raft-rs, and a crate with everything but the algorithm
   python           a single node with a log on one disk
 
 The project carries a copy of what it needs from Quorate, so it builds in any directory and on
 any machine. "quorate plugin update-sdk" refreshes that copy.`,
 		Example: `  quorate plugin new my-raft --replicated
+  quorate plugin new my-raft --library
   quorate plugin new my-raft
   quorate plugin new my-raft --language rust
   quorate plugin new my-raft --module example.com/team/my-raft --dir ~/src/my-raft`,
@@ -71,6 +76,7 @@ any machine. "quorate plugin update-sdk" refreshes that copy.`,
 	f := cmd.Flags()
 	f.StringVar(&p.language, "language", "go", "go, rust or python")
 	f.BoolVar(&p.replicated, "replicated", false, "start from a backend for several nodes; in Rust that is always so, and Python has none")
+	f.BoolVar(&p.library, "library", false, "Go only: start from a backend that wraps a consensus library, Dragonboat")
 	f.StringVar(&p.dir, "dir", "", "the `directory` to create (default ./NAME)")
 	f.StringVar(&p.Module, "module", "", "Go only: the module's `path` (default example.org/NAME)")
 	f.StringVar(&p.Source, "source", "", "Go only: build against the checkout of Quorate in this `directory`, instead of a copy of the SDK")
@@ -122,6 +128,12 @@ func (p *project) validate() error {
 	}
 	if p.language != "go" && (p.Module != "" || p.Source != "") {
 		return cli.Usagef("--module and --source apply only to Go, not to %s", p.language)
+	}
+	if p.library && p.language != "go" {
+		return cli.Usagef("--library applies only to Go, not to %s; the Rust project wraps the library raft-rs without it", p.language)
+	}
+	if p.library && p.replicated {
+		return cli.Usagef("--library and --replicated are different projects: use --library to wrap a library, or --replicated to write an algorithm")
 	}
 	if p.replicated && p.language == "python" {
 		return cli.Usagef("Python has no SDK with a peer transport, so its project is a single node; for a replicated one, use --language go or rust")

@@ -41,6 +41,8 @@ func (p *project) planGo() error {
 	copyExample := p.copySolo
 	if p.replicated {
 		copyExample = p.copyReplicated
+	} else if p.library {
+		copyExample = p.copyLibrary
 	}
 	if err := copyExample(); err != nil {
 		return err
@@ -50,8 +52,7 @@ func (p *project) planGo() error {
 
 // copyReplicated copies the replicated example, which is one main package.
 func (p *project) copyReplicated() error {
-	p.Executable = p.Name
-	p.next = append(p.next, "go build -o "+p.Name+" .", "quorate plugin verify ./"+p.Name+" --level 3 --quick --topics require --parallel 4")
+	p.addReplicatedSteps()
 	sources, err := readTree(examples.Source, "replicated")
 	if err != nil {
 		return err
@@ -61,6 +62,11 @@ func (p *project) copyReplicated() error {
 		p.files[name] = rename.Replace(content)
 	}
 	return p.render("new/go/*", "new/replicated/*")
+}
+
+func (p *project) addReplicatedSteps() {
+	p.Executable = p.Name
+	p.next = append(p.next, "go build -o "+p.Name+" .", "quorate plugin verify ./"+p.Name+" --level 3 --quick --topics require --parallel 4")
 }
 
 var (
@@ -96,11 +102,12 @@ func (p *project) addModuleFiles(replacement string) error {
 	if err != nil {
 		return err
 	}
-	if p.files["go.mod"], err = (goModule{path: p.Module, own: p.files, sdk: sdk, sdkDir: replacement}).format(); err != nil {
+	if p.files["go.mod"], err = (goModule{path: p.Module, own: p.files, sdk: sdk, sdkDir: replacement, others: p.requires}).format(); err != nil {
 		return err
 	}
 	sums, err := copies.ReadFile("copies/go.sum.txt") // a superset, which go mod tidy trims
-	p.files["go.sum"] = string(sums)
+	lines := slices.Sorted(strings.Lines(string(sums) + p.files["go.sum"]))
+	p.files["go.sum"] = strings.Join(slices.Compact(lines), "")
 	return err
 }
 

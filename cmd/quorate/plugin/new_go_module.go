@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"go/parser"
 	"go/token"
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
 )
 
 const quorateModule = "github.com/quorate/quorate"
@@ -31,8 +33,9 @@ var transitive = []string{
 type goModule struct {
 	path   string
 	own    files
-	sdk    files  // nil for the SDK itself
-	sdkDir string // where the SDK is, as a replace directive names it
+	sdk    files              // nil for the SDK itself
+	sdkDir string             // where the SDK is, as a replace directive names it
+	others []*modfile.Require // required too, at these versions or Quorate's higher ones
 }
 
 func (m goModule) format() (string, error) {
@@ -64,7 +67,7 @@ func (m goModule) format() (string, error) {
 
 // requirements selects from pinned what the module needs.
 func (m goModule) requirements(pinned []*modfile.Require) (required []*modfile.Require, err error) {
-	direct, err := importedModules(m.own, pinned)
+	direct, err := importedModules(m.own, slices.Concat(pinned, m.others))
 	if err != nil {
 		return nil, err
 	}
@@ -72,10 +75,19 @@ func (m goModule) requirements(pinned []*modfile.Require) (required []*modfile.R
 	if err != nil {
 		return nil, err
 	}
+	versions := map[string]string{}
+	for _, r := range m.others {
+		versions[r.Mod.Path] = r.Mod.Version
+	}
 	for _, r := range pinned {
-		if name := r.Mod.Path; direct[name] || bySDK[name] || slices.Contains(transitive, name) {
-			required = append(required, &modfile.Require{Mod: r.Mod, Indirect: !direct[name]})
+		name := r.Mod.Path
+		needed := direct[name] || bySDK[name] || slices.Contains(transitive, name) || versions[name] != ""
+		if needed && semver.Compare(r.Mod.Version, versions[name]) > 0 {
+			versions[name] = r.Mod.Version
 		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(versions)) {
+		required = append(required, &modfile.Require{Mod: module.Version{Path: name, Version: versions[name]}, Indirect: !direct[name]})
 	}
 	return required, nil
 }

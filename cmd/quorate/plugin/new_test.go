@@ -35,6 +35,10 @@ func TestPluginNewWritesProjects(t *testing.T) {
 			"main.go": `const name = "paxos"`, "algorithm.go": "func newAlgorithm", "conformance_test.go": "consensustest.Run",
 			"simulation_test.go": "func TestAlgorithmInSimulation", "README.md": "switch ./paxos", ".gitignore": "/paxos\n", "third_party/quorate/VERSION": "quorate ",
 		},
+		"boat --library --module example.com/a/b": {
+			"main.go": `const name = "boat"`, "library.go": `"example.com/a/b/internal/glue"`, "internal/glue/library.go": "type Library interface",
+			"go.mod": "github.com/lni/dragonboat/v4 v4", "go.sum": "github.com/lni/dragonboat/v4 v4", "README.md": "switch ./boat",
+		},
 		"mine --language rust --replicated": {"Cargo.toml": `name = "mine"`},
 		"paxos":                             {"paxos/backend.go": "package paxos", "README.md": "go build -o quorate-paxos ."},
 	} {
@@ -61,6 +65,9 @@ func TestPluginNewRefusesWhatWouldNotBuild(t *testing.T) {
 		"mine --language python --replicated": "no SDK with a peer transport",
 		"mine --module a//b":                  "--module: malformed",
 		"mine --source .":                     "is not the directory of Quorate's repository",
+		"mine --library --language rust":      "only to Go",
+		"mine --library --replicated":         "different projects",
+		"internal --library":                  "try my-internal",
 		"go-to":                               "is taken",
 	} {
 		dir, err := runPluginNew(t, args)

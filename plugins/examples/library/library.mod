@@ -1,0 +1,42 @@
+// The modules that Dragonboat adds to a project; library.sum has their checksums. `quorate plugin new --library` uses
+// Quorate's version of a module if that is higher. To update both files, run go get and go mod tidy in such a project.
+require (
+	github.com/DataDog/zstd v1.5.2
+	github.com/HdrHistogram/hdrhistogram-go v1.4.0
+	github.com/VictoriaMetrics/metrics v1.18.1
+	github.com/armon/go-metrics v0.4.1
+	github.com/cespare/xxhash/v2 v2.3.0
+	github.com/cockroachdb/errors v1.9.0
+	github.com/cockroachdb/logtags v0.0.0-20211118104740-dabe8e521a4f
+	github.com/cockroachdb/pebble v0.0.0-20221207173255-0f086d933dac
+	github.com/cockroachdb/redact v1.1.3
+	github.com/getsentry/sentry-go v0.12.0
+	github.com/gogo/protobuf v1.3.2
+	github.com/golang/snappy v0.0.4
+	github.com/google/btree v1.0.0
+	github.com/google/uuid v1.6.0
+	github.com/hashicorp/errwrap v1.0.0
+	github.com/hashicorp/go-immutable-radix v1.3.1
+	github.com/hashicorp/go-msgpack v1.1.5
+	github.com/hashicorp/go-multierror v1.0.0
+	github.com/hashicorp/go-sockaddr v1.0.0
+	github.com/hashicorp/golang-lru v1.0.2
+	github.com/hashicorp/memberlist v0.3.1
+	github.com/klauspost/compress v1.21.0
+	github.com/kr/pretty v0.3.1
+	github.com/kr/text v0.2.0
+	github.com/lni/dragonboat/v4 v4.0.0-20250723143628-076c7f6497dc
+	github.com/lni/goutils v1.4.0
+	github.com/lni/vfs v0.2.1-0.20220616104132-8852fd867376
+	github.com/miekg/dns v1.1.26
+	github.com/pierrec/lz4/v4 v4.2.0
+	github.com/pkg/errors v0.9.1
+	github.com/rogpeppe/go-internal v1.16.0
+	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529
+	github.com/stretchr/testify v1.12.1
+	github.com/valyala/fastrand v1.1.0
+	github.com/valyala/histogram v1.2.0
+	go.yaml.in/yaml/v3 v3.0.6
+	golang.org/x/crypto v0.62.0
+	golang.org/x/exp v0.0.0-20231006140011-7918f672742d
+)
