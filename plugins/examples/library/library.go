@@ -138,10 +138,15 @@ func (m *machine) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	return entries, nil
 }
 
+// SaveSnapshot writes one byte, because Dragonboat panics if it receives none.
+func (*machine) SaveSnapshot(_ any, w io.Writer, _ <-chan struct{}) error {
+	_, err := w.Write([]byte{0})
+	return err
+}
+
 func (m *machine) Open(<-chan struct{}) (uint64, error)               { return m.host.Sync() }
 func (m *machine) Sync() error                                        { _, err := m.host.Sync(); return err }
 func (m *machine) Close() error                                       { close(m.closed); return nil }
 func (*machine) Lookup(any) (any, error)                              { return nil, nil }
 func (*machine) PrepareSnapshot() (any, error)                        { return nil, nil }
-func (*machine) SaveSnapshot(any, io.Writer, <-chan struct{}) error   { return nil }
 func (*machine) RecoverFromSnapshot(io.Reader, <-chan struct{}) error { return nil }
