@@ -53,23 +53,23 @@ func (r *Result) abilities() []ability {
 		}
 		capabilities = append(capabilities, c.Abilities.Capabilities...)
 	}
-	row := func(label string, cell func(*Abilities) string) ability {
+	row := func(label string, cell func(Contender) string) ability {
 		a := ability{Label: label}
 		for _, c := range r.Contenders {
-			a.Cells = append(a.Cells, cell(c.Abilities))
+			a.Cells = append(a.Cells, cell(c))
 		}
 		return a
 	}
 	rows := []ability{
-		row("conformance level", (*Abilities).level),
-		row("carries topics", (*Abilities).topics),
-		row("most groups", func(a *Abilities) string { return limit(a.Limits.Groups) }),
-		row("most members of a group", func(a *Abilities) string { return limit(a.Limits.Members) }),
+		row("conformance level", Contender.level),
+		row("carries topics", Contender.topics),
+		row("most groups", func(c Contender) string { return limit(c.Abilities.Limits.Groups) }),
+		row("most members of a group", func(c Contender) string { return limit(c.Abilities.Limits.Members) }),
 	}
 	slices.Sort(capabilities)
 	for _, name := range slices.Compact(capabilities) {
-		rows = append(rows, row(name, func(a *Abilities) string {
-			if slices.Contains(a.Capabilities, name) {
+		rows = append(rows, row(name, func(c Contender) string {
+			if slices.Contains(c.Abilities.Capabilities, name) {
 				return "yes"
 			}
 			return "no"
@@ -78,18 +78,49 @@ func (r *Result) abilities() []ability {
 	return rows
 }
 
-func (a *Abilities) level() string {
-	if a.Level == 0 {
-		return "no certificate"
-	}
-	return kit.Certificate{Level: a.Level, Quick: a.Quick}.Grade()
+// builtIn reports whether the contender is one of the backends that `make verify-builtin` checks for every change.
+func (c Contender) builtIn() bool {
+	return c.Path == "" && (c.Backend == "etcd-raft" || c.Backend == "hashicorp-raft")
 }
 
-func (a *Abilities) topics() string {
-	switch {
+func (c Contender) level() string {
+	switch a := c.Abilities; {
+	case a.Level > 0:
+		return kit.Certificate{Level: a.Level, Quick: a.Quick}.Grade()
+	case c.builtIn():
+		return "built in"
+	default:
+		return "no certificate"
+	}
+}
+
+// certificateNotes says what is known of the contenders without a certificate, and how to get one.
+func (r *Result) certificateNotes() (out []string) {
+	var builtIn []string
+	missing := false
+	for _, c := range r.Contenders {
+		if c.Abilities == nil || c.Abilities.Level > 0 {
+			continue
+		}
+		missing = true
+		if c.builtIn() && !slices.Contains(builtIn, c.Backend) {
+			builtIn = append(builtIn, c.Backend)
+		}
+	}
+	if len(builtIn) > 0 {
+		out = append(out, fmt.Sprintf("Quorate's own tests verify %s to level 3 (quick), with topics and default settings", enumerate(builtIn)))
+	}
+	if missing {
+		out = append(out, "to certify a build, run `quorate plugin verify BACKEND --level 3 --certificate DIR` with the directory of its executable")
+	}
+	return out
+}
+
+func (c Contender) topics() string {
+	switch a := c.Abilities; {
 	case a.NoTopics != "":
 		return "no"
-	case a.Topics.Earned():
+	case a.Topics.Earned(), a.Level == 0 && c.builtIn():
 		return "yes"
 	case a.Topics.Answer == kit.TopicsNo:
 		return "yes, but it failed the kit"

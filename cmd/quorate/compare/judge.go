@@ -196,7 +196,7 @@ func verdict(r *Result, findings []Finding) []string {
 	}
 	out = append(out, partialVerdict(r, findings)...)
 	out = append(out, halfBrokenVerdict(r, findings)...)
-	for _, f := range clearest(findings) {
+	for _, f := range clearest(r, findings) {
 		out = append(out, subject+f.sentence(r))
 	}
 	if len(r.Faults) == 0 && !decidable(findings) {
@@ -229,11 +229,15 @@ func (d difference) sentence(r *Result) string {
 }
 
 // clearest returns the largest difference of each topic, for every pair and winner. Records, partial network failures
-// and half-broken nodes have their own sentences.
-func clearest(findings []Finding) []difference {
+// and half-broken nodes have their own sentences. In a crowded report, only the widest pair of each figure counts.
+func clearest(r *Result, findings []Finding) []difference {
 	var out []difference
 	for _, f := range findings {
-		for _, p := range f.Pairs {
+		pairs := f.Pairs
+		if l, ok := f.lead(r); ok && r.crowded() {
+			pairs = []Pair{l.widest}
+		}
+		for _, p := range pairs {
 			if p.Winner < 0 || onTopics(f.Topic) || f.Topic == partial {
 				continue
 			}

@@ -35,9 +35,8 @@ func (s scenario) findings(all []Finding) []Finding {
 	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !strings.HasPrefix(f.Key, s.measure("")) })
 }
 
-// recital says what each backend did in one figure of a scenario, the best first.
-func (f Finding) recital(r *Result, s scenario) string {
-	var columns []int
+// ranked returns the columns that have a finite median, the best first.
+func (f Finding) ranked() (columns []int) {
 	for c, e := range f.Estimates {
 		if e.Count > 0 && !math.IsInf(e.Median, 1) {
 			columns = append(columns, c)
@@ -49,8 +48,13 @@ func (f Finding) recital(r *Result, s scenario) string {
 		}
 		return cmp.Compare(f.Estimates[a].Median, f.Estimates[b].Median)
 	})
+	return columns
+}
+
+// recital says what each backend did in one figure of a scenario, the best first.
+func (f Finding) recital(r *Result, s scenario) string {
 	var medians sharedTexts
-	for _, c := range columns {
+	for _, c := range f.ranked() {
 		medians.add(f.value(f.Estimates[c].Median), r.label(c))
 	}
 	subject, never := "commits pause for", "never resumed commits"

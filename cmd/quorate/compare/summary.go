@@ -25,10 +25,14 @@ func summary(r *Result, findings []Finding) []list {
 	for _, f := range findings {
 		picks = append(picks, f.picks(r)...)
 	}
+	equal, open := byPair(r, findings, func(p Pair) bool { return p.Equal }), byPair(r, findings, Pair.open)
+	if r.crowded() {
+		equal, open = equalSets(r, findings), openFigures(r, findings)
+	}
 	return slices.DeleteFunc([]list{
 		{"What to pick", picks},
-		{fmt.Sprintf("Equal within %g %% (outages: plus %g s)", 100*margin, outageMargin), byPair(r, findings, func(p Pair) bool { return p.Equal })},
-		{fmt.Sprintf("Still open after %s (--full measures for longer)", phrase.Plural(r.Rounds, "round")), byPair(r, findings, Pair.open)},
+		{fmt.Sprintf("Equal within %g %% (outages: plus %g s)", 100*margin, outageMargin), equal},
+		{fmt.Sprintf("Still open after %s (--full measures for longer)", phrase.Plural(r.Rounds, "round")), open},
 	}, func(l list) bool { return len(l.Items) == 0 })
 }
 
@@ -41,7 +45,7 @@ func (f Finding) picks(r *Result) (out []string) {
 		}
 	}
 	for c := range losers {
-		if len(losers[c]) > 0 {
+		if len(losers[c]) > 0 && (!r.crowded() || !f.beatenByBackend(r, c)) {
 			order = append(order, c)
 		}
 	}
@@ -54,6 +58,11 @@ func (f Finding) picks(r *Result) (out []string) {
 		out = append(out, fmt.Sprintf("%s: %s, over %s", headlines[f.Key], strings.Join(w.labels, " or "), w.text))
 	}
 	return out
+}
+
+// beatenByBackend reports whether a column has lost to one other than isr. A crowded report does not recommend it.
+func (f Finding) beatenByBackend(r *Result, column int) bool {
+	return slices.ContainsFunc(f.Pairs, func(p Pair) bool { return p.Winner >= 0 && p.Winner < len(r.Contenders) && p.loser() == column })
 }
 
 // labelled returns a column's name with its median.

@@ -16,6 +16,9 @@ import (
 func (r *Result) PrintTable(w io.Writer) error {
 	findings := judge(r)
 	for _, t := range r.tables(findings) {
+		if r.crowded() {
+			t.narrow()
+		}
 		for _, row := range t.rows {
 			row[0] = fmt.Sprint("  ", row[0])
 		}
@@ -96,13 +99,13 @@ func (f Finding) cell(e Estimate) string {
 // include a fallback.
 func (f Finding) difference(r *Result) string {
 	var out []string
-	if l, ok := f.lead(r); ok && f.Topic == records {
-		out = append(out, l.String())
-	} else if ok && (f.Topic == partial || f.Topic == halfBroken) {
+	if l, ok := f.lead(r); ok && (f.Topic == partial || f.Topic == halfBroken) {
 		out = append(out, l.choices)
+	} else if ok && (f.Topic == records || r.crowded()) {
+		out = append(out, l.String())
 	}
 	for _, p := range f.Pairs {
-		if p.Winner < 0 || onTopics(f.Topic) || f.Topic == partial {
+		if p.Winner < 0 || onTopics(f.Topic) || f.Topic == partial || r.crowded() {
 			continue
 		}
 		text := fmt.Sprintf("%s, %.1f x", r.label(p.Winner), ratio(p.Ratio, 1))
@@ -164,5 +167,5 @@ func (r *Result) remarks() []string {
 	if note := r.partialNote(); note != "" {
 		out = append(out, note)
 	}
-	return append(out, r.Warnings...)
+	return slices.Concat(out, r.certificateNotes(), r.Warnings)
 }
