@@ -1,6 +1,6 @@
 // Command rpcdoc writes docs/plugins/rpc from the comments of consensus.proto: a page per call, one for the messages
 // that several calls share, and an index. It parses the file line by line and relies on its formatting: one declaration
-// per line, with its comment above it. The rules that a call names are quoted from contract.md.
+// per line, with its comment above it. The rules that a call names must exist in contract.md.
 package main
 
 import (

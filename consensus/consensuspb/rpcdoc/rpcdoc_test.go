@@ -90,7 +90,7 @@ func TestPages(t *testing.T) {
 			"| `shared` | [Shared](messages.md#shared) | What is shared. |",
 			"| `COLOR_UNSPECIFIED` | 0 | Not set. |",
 			"| `words` | `string` | Words. *(one of `what`)* |",
-			"## Rules\n\n- **T1** It MUST hold.\n- **LEARNERS** Learn.\n",
+			"## Rules\n\nIn [the contract](../contract.md): T1, LEARNERS.\n",
 			"| `LATE` | Too late. |",
 			"## Example: about nothing\n\nThe host sends\n\n```json\n{}\n```\n\nThe plugin sends\n\n```json\n{\"words\": \"a\"}\n```\n\nThe call fails",
 		},

@@ -8,14 +8,12 @@ import (
 )
 
 func writeRules(b *strings.Builder, r rpc, ruleText map[string]string) error {
-	b.WriteString("\n## Rules\n\n")
 	for _, id := range r.rules {
-		text := ruleText[id]
-		if text == "" {
+		if ruleText[id] == "" {
 			return fmt.Errorf("contract.md has no rule %s", id)
 		}
-		fmt.Fprintf(b, "- **%s** %s\n", id, text)
 	}
+	fmt.Fprintf(b, "\n## Rules\n\nIn [the contract](../contract.md): %s.\n", strings.Join(r.rules, ", "))
 	return nil
 }
 
