@@ -76,6 +76,7 @@ func TestExamples(t *testing.T) {
 //
 //test:long /(bench|demo)
 //test:long /(go|python|replicated)
+//test:long /library
 //test:long /rust
 //test:stress /compare
 //test:stress /verify
