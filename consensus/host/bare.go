@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -42,16 +41,15 @@ func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.D
 	}
 	proc, err := startProcess(ctx, spec, log.With("plugin", spec.Label), dial...)
 	if err != nil {
-		return nil, judge(err, -1).exitError()
+		return nil, judge(err, -1).withLastWords()
 	}
 	b := &Bare{client: newClient(spec.Groups, catalog(spec.GroupsDir), log.With("component", "consensus")), proc: proc, started: time.Now()}
 	s, err := b.bringUp(ctx, proc.conn, spec.Start, spec.Groups)
 	if err != nil {
-		proc.hasExited(exitWait)
+		byItself := proc.hasExited(exitWait)
 		proc.kill()
-		end := judge(err, proc.exitCode())
 		proc.reap()
-		return nil, end.exitError(proc.stderr.complaints()...)
+		return nil, proc.failure(err, byItself).withLastWords()
 	}
 	b.current = s
 	return b, nil
@@ -70,14 +68,8 @@ func (b *Bare) Exited() <-chan struct{} { return b.proc.exited }
 func (b *Bare) ExitCode() int { return b.proc.exitCode() }
 
 // LastWords returns the plugin's last warnings and errors, oldest first, or its last
-// stderr line if there were none. They include the first line of a panic.
-func (b *Bare) LastWords() []string {
-	words := b.proc.stderr.complaints()
-	if crash := b.proc.stderr.crashed(); crash != "" && !slices.Contains(words, crash) {
-		return append([]string{crash}, words...)
-	}
-	return words
-}
+// stderr line if there were none. The first lines of a panic precede them, as one item.
+func (b *Bare) LastWords() []string { return b.proc.stderr.lastWords() }
 
 // HangUp closes the pipe that tells the plugin its host is alive, as the kernel does when the host dies.
 func (b *Bare) HangUp() { _ = b.proc.death.Close() }

@@ -18,13 +18,17 @@ func Describe(ctx context.Context, spec Spec, log *slog.Logger) (consensus.Descr
 	}
 	p, err := startProcess(ctx, spec, log)
 	if err != nil {
-		return consensus.Description{}, nil, judge(err, -1).exitError()
+		return consensus.Description{}, nil, judge(err, -1).withLastWords()
 	}
 	defer p.reap()
 	defer p.kill()
 	d, ds, err := describe(ctx, p.conn, spec.Start.Options)
 	if err != nil {
-		return d, nil, fmt.Errorf("query the consensus plugin %s: %w", spec.Label, err)
+		err = fmt.Errorf("query the consensus plugin %s: %w", spec.Label, err)
+		if ctx.Err() == nil && p.hasExited(exitWait) {
+			return d, nil, p.failure(p.unanswered(err), true).withLastWords()
+		}
+		return d, nil, err
 	}
 	return d, ds, nil
 }

@@ -3,6 +3,7 @@ package host
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -13,6 +14,8 @@ type ExitError struct {
 	Code   int
 	Reason string
 	Err    error // the cause, if any
+	// Exited is how the process ended, if it did so by itself. Only LaunchBare and Describe set it.
+	Exited *os.ProcessState
 	// Stderr is never nil in an error returned by this package. It is a pointer because a
 	// slice field would make ExitError incomparable.
 	*Stderr
@@ -20,7 +23,7 @@ type ExitError struct {
 
 // Stderr is what a plugin wrote to its standard error before it failed.
 type Stderr struct {
-	// LastWords holds the plugin's last warnings and errors. Only LaunchBare collects them.
+	// LastWords holds the plugin's last warnings and errors. Only LaunchBare and Describe collect them.
 	LastWords []string
 }
 
@@ -45,14 +48,17 @@ type attemptError struct {
 	err   error
 	code  int  // exit code for the broker
 	final bool // another attempt would not help
+
+	lastWords []string
+	exited    *os.ProcessState // nil unless the process ended by itself
 }
 
 func (e *attemptError) Error() string { return e.err.Error() }
 func (e *attemptError) Unwrap() error { return e.err }
 
 // exitError returns the error that callers see when this attempt is the last.
-func (e *attemptError) exitError(lastWords ...string) *ExitError {
-	return &ExitError{Code: e.code, Reason: e.Error(), Err: e.err, Stderr: &Stderr{LastWords: lastWords}}
+func (e *attemptError) exitError() *ExitError {
+	return &ExitError{Code: e.code, Reason: e.Error(), Err: e.err, Stderr: &Stderr{}}
 }
 
 // specError returns the error that callers see for an invalid Spec.

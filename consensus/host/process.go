@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -128,7 +129,7 @@ func (p *process) startFailure(spec Spec, err error) error {
 	}
 	err = errors.New(firstWords(err.Error()))
 	if tail := p.stderr.last(); len(tail) > 0 {
-		err = fmt.Errorf("it said: %s", tail[len(tail)-1])
+		err = fmt.Errorf("it said: %s", cmp.Or(p.stderr.crashed(), tail[len(tail)-1]))
 	}
 	name := spec.Name
 	if name == External {
@@ -138,7 +139,7 @@ func (p *process) startFailure(spec Spec, err error) error {
 	if p.exitCode() < 0 { // killed by go-plugin after a bad handshake
 		how = "was stopped during its start"
 	}
-	return judge(fmt.Errorf("the consensus plugin %s %s: %w", name, how, err), p.exitCode())
+	return p.failure(fmt.Errorf("the consensus plugin %s %s: %w", name, how, err), p.exitCode() >= 0)
 }
 
 // unanswered explains a call that failed because the process ended. gRPC does not tell a server that its answer has

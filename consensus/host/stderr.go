@@ -27,6 +27,7 @@ type stderrLog struct {
 	mu       sync.Mutex
 	line     []byte
 	panicked bool
+	dump     crashDump
 	crash    string   // the first line of a panic
 	failure  string   // the last line of level error, in human-readable form
 	tail     []string // at most tailLines, oldest first
@@ -128,7 +129,10 @@ func (s *stderrLog) take(line []byte) {
 			s.crash = text[:min(len(text), maxTailBytes)]
 		}
 	}
-	s.complain(text)
+	inDump := s.dump.take(text)
+	if !inDump && s.crash == "" { // the rest of Go's stacks would only push out the errors before the panic
+		s.complain(text)
+	}
 	level := slog.LevelInfo
 	if s.panicked {
 		level = slog.LevelError
