@@ -4,7 +4,7 @@
 // A [Gate] starts the program through [Exec], which installs a seccomp filter, sends the filter's listener to the gate
 // and becomes the program. From then on the kernel asks the gate before each fsync, fdatasync, syncfs, sync,
 // sync_file_range and msync of the process and its children. An open gate lets them pass; a closed gate keeps them
-// waiting until it is opened. [Gate.Delay] makes the disk look slow.
+// waiting until it is opened. [Gate.Delay] makes the disk look slow, and [Gate.Fail] fails the syncs of one file.
 //
 // The kernel does not ask before a write to a file that was opened with O_SYNC or
 // O_DSYNC, nor before operations submitted through io_uring; see [Bypass]. Gates exist

@@ -35,6 +35,8 @@ type Gate struct {
 	only     int      // the process that the gate is shut for; 0: all
 	waiting  []uint64 // the syncs that are held back
 	delay    time.Duration
+	synced   map[string]int // syncs by file; nil until CountSyncs
+	failing  string         // the file whose syncs fail
 }
 
 // readyWithin is how long a process may take to exec the program, on a busy machine.
@@ -202,9 +204,12 @@ func (g *Gate) ask(listener int) bool {
 	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(listener), ioctlReceive, uintptr(unsafe.Pointer(&n))); errno != 0 {
 		return true // the process was killed in between, or a signal interrupted the call
 	}
+	fails := g.count(n)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
+	case fails:
+		g.answerLocked(response{id: n.id, errno: -int32(unix.EIO)})
 	case g.shut && (g.only == 0 || hasThread(g.only, int(n.pid))):
 		g.waiting = append(g.waiting, n.id)
 	case g.delay > 0:
@@ -222,13 +227,15 @@ func (g *Gate) ask(listener int) bool {
 // hasThread reports whether a thread belongs to a process. The signal 0 is checked but not sent.
 func hasThread(pid, thread int) bool { return unix.Tgkill(pid, thread, 0) == nil }
 
-// passLocked lets a sync proceed. It is not an error if the sync is no longer waiting because its process was killed or
+// passLocked lets a sync proceed.
+func (g *Gate) passLocked(id uint64) { g.answerLocked(response{id: id, flags: flagContinue}) }
+
+// answerLocked ends a sync's wait. It is not an error if the sync is no longer waiting because its process was killed or
 // interrupted.
-func (g *Gate) passLocked(id uint64) {
+func (g *Gate) answerLocked(r response) {
 	if g.listener < 0 {
 		return
 	}
-	r := response{id: id, flags: flagContinue}
 	_, _, _ = unix.Syscall(unix.SYS_IOCTL, uintptr(g.listener), ioctlSend, uintptr(unsafe.Pointer(&r)))
 }
 

@@ -28,6 +28,15 @@ func (*Gate) Open() {}
 // Delay does nothing.
 func (*Gate) Delay(time.Duration) {}
 
+// CountSyncs does nothing.
+func (*Gate) CountSyncs() {}
+
+// Fail does nothing.
+func (*Gate) Fail(string) {}
+
+// Synced returns nil.
+func (*Gate) Synced() map[string]int { return nil }
+
 // Waiting returns 0.
 func (*Gate) Waiting() int { return 0 }
 
