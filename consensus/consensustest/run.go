@@ -26,7 +26,7 @@ type Config struct {
 	// Kill stops a backend as abruptly as is possible in process, and releases its port. If it is nil, Stop is called
 	// with a cancelled context.
 	Kill func(consensus.Backend)
-	// Only, if not empty, runs only the cases whose name contains it.
+	// Only, if not empty, runs only the cases that match it; see kit.Options.Only.
 	Only string
 	// Level is the conformance level, 1 to 4; see package kit. It defaults to 2.
 	Level int

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -67,8 +68,8 @@ case is selected.`,
 	f.IntVar(&v.options.Level, "level", 2, "the level to check, 1 to 4")
 	f.Uint64Var(&v.options.Seed, "seed", 0, "seed of an earlier run, to repeat its random choices (0: random)")
 	f.BoolVar(&v.options.Quick, "quick", false, "the short form of every case, for CI")
-	f.StringVar(&v.options.Skip, "skip", "", "skip the cases with this `text` in their number or name, such as known deviations")
-	f.StringVar(&v.options.Only, "only", "", "run only the cases with this `text` in their number or name")
+	f.StringArrayVar(&v.options.SkipAny, "skip", nil, "skip the cases with this number, or this `text` in their name; may be repeated")
+	f.StringArrayVar(&v.options.OnlyAny, "only", nil, "run only the cases with this number, or this `text` in their name; may be repeated")
 	f.IntVar(&v.options.Parallel, "parallel", 1, "`number` of cases to run at once; cases that take measurements run alone")
 	cli.DurationVar(f, &v.options.Soak, "soak", 30*time.Minute, "how long level 4 mixes all faults")
 	f.StringVar(&v.topics, "topics", "check", "`mode` for the verdict \"can carry topics\": check, require or skip")
@@ -101,6 +102,9 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	}
 	if v.options.Topics = topicsModes[v.topics]; v.options.Topics == kit.TopicsRequired && v.options.Level < 2 {
 		return cli.Usagef("--topics require needs --level 2 or higher")
+	}
+	if err := checkOnly(v.options); err != nil {
+		return err
 	}
 	for v.options.Seed == 0 {
 		v.options.Seed = uint64(rand.Uint32())
@@ -138,6 +142,20 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 		}
 	}
 	return v.judge(cmd, out, front, verifyTarget{path, sum})
+}
+
+// checkOnly refuses an --only that selects nothing. Beside another, it would pass for a case that has run.
+func checkOnly(o kit.Options) error {
+	for _, pattern := range o.OnlyAny {
+		cases := kit.Selected(kit.Options{Level: 4, Topics: kit.TopicsChecked, Only: pattern})
+		if len(cases) == 0 {
+			return fmt.Errorf("no case was run: --only %q matches none; give one number or a part of one name, and repeat the flag for more", pattern)
+		}
+		if lowest := slices.MinFunc(cases, func(a, b kit.Case) int { return a.Level - b.Level }); lowest.Level > o.Level {
+			return fmt.Errorf("no case was run: --only %q needs --level %d", pattern, lowest.Level)
+		}
+	}
+	return nil
 }
 
 // verifyTarget is the executable under test.

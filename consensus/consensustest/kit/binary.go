@@ -178,8 +178,13 @@ func (p process) gate() (gate, error) { return p.syncs, p.syncs.Ready() }
 
 // exitCodeOf returns the exit code that a failed launch carries, or -1.
 func exitCodeOf(err error) int {
-	if exit, ok := errors.AsType[*host.ExitError](err); ok {
+	exit, ok := errors.AsType[*host.ExitError](err)
+	switch {
+	case !ok:
+		return -1
+	case exit.Exited != nil && isCrash(exit.Exited.ExitCode()):
+		return exit.Exited.ExitCode() // Code is what a broker would exit with
+	default:
 		return exit.Code
 	}
-	return -1
 }

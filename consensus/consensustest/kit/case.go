@@ -10,9 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -27,11 +25,13 @@ type Options struct {
 	Quick bool
 	// Seed determines all random choices. A case makes the same choices for the same seed.
 	Seed uint64
-	// Only, if not empty, selects the cases whose name contains it.
+	// Only, if not empty, selects cases by a pattern: a whole number ("16"), a number and the beginning of a name
+	// ("16 damaged"), or any part of a name.
 	Only string
-	// Skip, if not empty, excludes the cases whose name contains it, for known deviations. Such a run earns no
-	// certificate.
+	// Skip, if not empty, excludes the cases that match it, for known deviations. Such a run earns no certificate.
 	Skip string
+	// OnlyAny and SkipAny hold further patterns. A case needs to match only one.
+	OnlyAny, SkipAny []string
 	// Nodes is the maximum cluster size; 0 = the backend's limit.
 	Nodes int
 	// Backend is passed to the backend as its options.
@@ -99,15 +99,11 @@ type Case struct {
 	Needs   consensus.Capability
 	run     func(*lab)
 
-	formerly string // its String in an earlier release, which scripts may still select it by
+	formerly string // its Name in an earlier release, which scripts may still select it by
 }
 
 // String returns the case's number and name, which Options.Only is matched against.
 func (c Case) String() string { return fmt.Sprintf("%02d %s", c.Number, c.Name) }
-
-func (c Case) matches(text string) bool {
-	return strings.Contains(c.String(), text) || strings.Contains(c.formerly, text)
-}
 
 // charge files a topic case's finding under one of its own rules, so that it cannot count against a level.
 func (c Case) charge(f Finding) Finding {
@@ -144,6 +140,7 @@ type Result struct {
 	told       bool // the findings have been printed
 	unfinished bool // the case was abandoned, so rules without findings are unchecked
 	leaderless bool // it ended because no leader was elected
+	crashed    bool // a replica ended because of a bug
 	committed  bool // something was committed in it
 }
 
@@ -234,6 +231,7 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 	l := newLab(t, newCluster(t, front, dir), c, d)
 	l.runCase(c, cancel)
 	result.Findings = l.cluster.exits.explain(c, result.Findings)
+	result.crashed = l.cluster.exits.anyCrash()
 	result.committed = l.checks.count() > 0
 	if result.Failed() {
 		result.LastWords, result.Timeline = l.cluster.lastWords(), events.list()
@@ -250,9 +248,6 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 	return result
 }
 
-// noLeader is why the rest of a run is skipped.
-const noLeader = "no leader became ready in the cases before"
-
 // seedOf makes the random choices of one case independent of those of other cases.
 func seedOf(c Case) uint64 {
 	h := fnv.New64a()
@@ -260,16 +255,14 @@ func seedOf(c Case) uint64 {
 	return h.Sum64()
 }
 
-// maxLeaderlessCases is the number of leaderless cases after which a run ends, since nothing else could pass.
-const maxLeaderlessCases = 2
-
 // Run runs every case of the level selected by o and calls done for each, one at a time. It skips the remaining cases
-// if the first few elect no leader. It returns an error only if the backend cannot even describe itself.
+// once a replica has crashed, or if the first few elect no leader.
+// It returns an error only if the backend cannot even describe itself.
 func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Report, error) {
 	o = o.complete()
 	d, err := front.Describe(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("describe the backend: %w", err)
+		return nil, fmt.Errorf("describe the backend: %w%s", err, panicSuffix(err))
 	}
 	report := NewReport(front, o, d)
 	cases := Selected(o)
@@ -282,8 +275,7 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 		}
 	})
 	slots := make(chan struct{}, max(o.Parallel, 1))
-	var leaderless atomic.Int32 // cases so far that elected no leader
-	var committed atomic.Bool   // whether any case committed anything
+	var end earlyEnd
 	for i, c := range cases {
 		if c.Topics && i > 0 && !cases[i-1].Topics {
 			running.Wait() // their load must not fail a case of the level
@@ -296,18 +288,13 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 			slots <- struct{}{}
 		}
 		running.Go(func() {
-			switch {
+			switch why := end.reason(); {
 			case ctx.Err() != nil:
-			case leaderless.Load() >= maxLeaderlessCases && !committed.Load():
-				results[i] = Result{Case: c, Skipped: noLeader}
+			case why != "":
+				results[i] = Result{Case: c, Skipped: why}
 			default:
 				results[i] = RunCase(ctx, front, o, c, d)
-				if results[i].leaderless {
-					leaderless.Add(1)
-				}
-				if results[i].committed {
-					committed.Store(true)
-				}
+				end.add(results[i])
 				finished <- results[i]
 			}
 			for range weight {

@@ -2,6 +2,7 @@ package kit
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -48,10 +49,10 @@ func commands(s *scene, count, size int) (all []string) {
 func staleTail(s *scene) {
 	old, term, last := s.calm()
 	s.links.isolate(old, withheld)
-	s.strand(old, term, last, commands(s, 30, 0))
+	s.strand(old, term, last, commands(s, int(min(30, s.described.Limits.MaxInflightProposals)), 0))
 	next := s.commitAmong(s.cluster.others(old), 3)
 	voter := s.cluster.others(old, next)[0]
-	s.need(s.status(old).LastIndex > s.status(voter).LastIndex, "the stale log was not the longest")
+	s.need(s.status(old).LastIndex > s.status(voter).LastIndex, "the stale log was not the longest", needsWindow, needsIdleLog)
 	next.kill()
 	s.favour(old, voter)
 }
@@ -64,8 +65,8 @@ func lacksOneEntry(s *scene) {
 	s.links.isolate(behind, withheld)
 	r := s.load.await(s.load.propose(leader, term, s.load.command()))
 	leader.kill()
-	s.need(r.Outcome == consensus.Committed, "the leader did not commit with one follower: %v", r.Err)
-	s.need(s.status(behind).LastIndex == last, "the entry reached a follower that was cut off")
+	s.need(r.Outcome == consensus.Committed, fmt.Sprintf("the leader did not commit with one follower: %v", r.Err), needsTimeout)
+	s.need(s.status(behind).LastIndex == last, "the entry reached a follower that was cut off", needsIdleLog, needsAddresses)
 	s.note("index %d is committed, and replica %d lacks it", r.Index, behind.id)
 	s.links.discard(leader, behind)
 	s.favour(behind, voter)
@@ -84,13 +85,13 @@ func shareVoter(s *scene, restarts bool) {
 	s.links.discard(rivals[0], rivals[1]) // neither may be a handshake ahead
 	s.await("no replica has a leader", func() bool {
 		return !slices.ContainsFunc(s.cluster.nodes, func(n *node) bool { return n.leadership().Leader != consensus.NoLeader })
-	})
+	}, needsNoLeader)
 	// The requests now wait for new connections, which the proxies make only on release: to the voter's next process.
 	s.links.discard(voter, rivals...)
 	dialled := time.Now()
 	s.note("traffic between %s passes in steps until both are in a new term", named(rivals...))
 	// The steps are slow, so that each replica has answered the other before it gets its own answer.
-	_, campaigned := s.step("both replicas are in a new term", rivals, 2, 4*s.pulse(), func(l consensus.Leadership) bool { return l.Term > term })
+	_, campaigned := s.step("both replicas are in a new term", rivals, 2, 4*s.pulse(), needsTerms, func(l consensus.Leadership) bool { return l.Term > term })
 	// Where no two replicas share a term, as with ballots, the danger is a vote for the lower one after the higher.
 	first, second := rivals[0], rivals[1]
 	a, b := s.status(first).Leadership, s.status(second).Leadership
@@ -98,15 +99,15 @@ func shareVoter(s *scene, restarts bool) {
 		first, second, a, b = second, first, b, a
 	}
 	s.note("replica %d is in term %d, and replica %d in term %d", first.id, a.Term, second.id, b.Term)
-	s.need(s.elect(first, voter) == first, "the voter won the election")
-	s.need(s.status(voter).LastIndex == last, "the first leader's entry reached the voter")
+	s.need(s.elect(first, voter) == first, "the voter won the election", needsTimeout, needsRedial)
+	s.need(s.status(voter).LastIndex == last, "the first leader's entry reached the voter", needsLeader)
 	if restarts {
 		voter.kill()
 		voter.start(consensus.OpenRecover)
 	}
-	s.need(s.status(second).Leadership.Term == b.Term, "the second candidate had begun another election")
+	s.need(s.status(second).Leadership.Term == b.Term, "the second candidate had begun another election", needsTimeout, needsRedial)
 	s.introduce(second, voter)
-	s.need(time.Since(campaigned) < s.timeout && time.Since(dialled) < dialPatience, "the second candidate reached the voter too late")
+	s.need(time.Since(campaigned) < s.timeout && time.Since(dialled) < dialPatience, "the second candidate reached the voter too late", needsRedial)
 	s.observe(s.timeout/2, func() bool { return leads(second.leadership()) })
 }
 
@@ -134,7 +135,7 @@ func oldEntryOnMajority(s *scene) {
 
 	rival := s.elect(rest...)
 	voter, between := s.cluster.others(old, rival)[0], s.status(rival).Leadership.Term
-	s.need(s.status(voter).LastIndex == last, "the second leader's first entry reached its voter")
+	s.need(s.status(voter).LastIndex == last, "the second leader's first entry reached its voter", needsLeader)
 
 	s.links.discard(old, rest...)
 	s.links.set(voter, old, traffic{})
@@ -145,9 +146,9 @@ func oldEntryOnMajority(s *scene) {
 		s.pause(s.pulse())
 		has = s.status(voter)
 		return has.LastIndex > last
-	})
+	}, needsLastIndex, needsRedial)
 	s.links.set(old, voter, withheld)
-	s.need(has.Leadership.Term > between, "the entry arrived before a third term began")
+	s.need(has.Leadership.Term > between, "the entry arrived before a third term began", needsTerms)
 	s.note("the log of replica %d ends at %d, in term %d", voter.id, has.LastIndex, has.Leadership.Term)
 	s.observe(s.timeout, func() bool { return old.applied() > last })
 
@@ -168,7 +169,7 @@ func deposedReads(s *scene) {
 	}
 	s.pause(2 * heartbeat) // answers pile up
 	now := s.status(old).Leadership
-	s.need(now.Role == consensus.LeaderReady && now.Term == term, "the leader stepped down before it was suspended")
+	s.need(now.Role == consensus.LeaderReady && now.Term == term, "the leader stepped down before it was suspended", needsTimeout)
 	old.signal(syscall.SIGSTOP)
 	suspended := time.Now()
 	defer func() { _ = old.process().Signal(syscall.SIGCONT) }() // a suspended process could not be stopped

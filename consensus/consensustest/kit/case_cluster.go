@@ -125,14 +125,24 @@ func withoutFollowers(l *lab) {
 	if r := l.load.await(lost); r.Outcome == consensus.Committed {
 		l.checks.breaks("P3", "committed without a quorum, at %d", r.Index)
 	}
-	if index, _, err := leader.readIndex(500 * time.Millisecond); err == nil {
-		l.checks.breaks("R1", "a read index without a quorum: %d", index)
-	}
+	wantReadsToEnd(l, leader)
 	for _, n := range l.cluster.others(leader) {
 		n.start(consensus.OpenRecover)
 	}
 	l.load.commit(10, 4)
 	l.load.converge()
+}
+
+// wantReadsToEnd checks that a replica without a quorum stops answering reads. Its lease may outlast its leadership.
+func wantReadsToEnd(l *lab, n *node) {
+	longestLease := quiet * l.cluster.timing.ElectionTimeout
+	refused := l.within(longestLease, func() bool {
+		_, _, err := n.readIndex(500 * time.Millisecond)
+		return err != nil
+	})
+	if !refused {
+		l.checks.breaks("R1", "replica %d has had no quorum for %s, but still returns a read index", n.id, longestLease)
+	}
 }
 
 // staleReads is the number of reads sent to a frozen leader.

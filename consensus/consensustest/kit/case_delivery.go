@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -46,13 +44,11 @@ func positions(l *lab) {
 	last := n.applied()
 	for _, from := range []uint64{1, last / 2, last} {
 		entries, err := readEntries(l, n.client(), consensus.Metadata, from, int(last-from)+1, l.opts.Patience)
-		if err != nil || len(entries) != int(last-from)+1 || entries[0].Index != from {
+		if err != nil || len(entries) < int(last-from)+1 || entries[0].Index != from {
 			l.checks.breaks("D2", "from %d of %d: %d entries, %v", from, last, len(entries), err)
 		}
 	}
-	if _, err := readEntries(l, n.client(), consensus.Metadata, last+2, 1, l.opts.Patience); !errors.Is(err, consensus.ErrAheadOfLog) {
-		l.checks.breaks("D4", "from %d, the log ends at %d: %v", last+2, last, err)
-	}
+	wantAheadOfLog(l, n)
 	type answer struct {
 		entries []consensus.Entry
 		err     error
@@ -69,6 +65,29 @@ func positions(l *lab) {
 	}
 }
 
+// wantAheadOfLog subscribes just beyond the end of the log. A backend may append INTERNAL entries at any time, so if the
+// log has grown meanwhile, it subscribes far beyond.
+func wantAheadOfLog(l *lab, n *node) {
+	end := func() uint64 {
+		s, err := statusOf(l, n)
+		if err != nil {
+			l.giveUp("L3", "replica %d does not report its status: %v", n.id, err)
+		}
+		return max(s.LastIndex, n.applied())
+	}
+	for _, distance := range []uint64{2, 1 << 30} {
+		from := end() + distance
+		_, err := readEntries(l, n.client(), consensus.Metadata, from, 1, l.opts.Patience)
+		if errors.Is(err, consensus.ErrAheadOfLog) {
+			return
+		}
+		if last := end(); from > last+1 {
+			l.checks.breaks("D4", "from %d, the log ends at %d: %v", from, last, err)
+			return
+		}
+	}
+}
+
 // slowReader leaves a subscription unread while the log grows.
 func slowReader(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
@@ -82,10 +101,11 @@ func slowReader(l *lab) {
 		})
 	})
 	padding := strings.Repeat("x", 64<<10)
+	inflight := int(min(8, l.described.Limits.MaxInflightProposals))
 	grow := func(count int) {
 		var window []<-chan consensus.Result
 		for range count {
-			if window = append(window, l.load.propose(n, at.Term, l.load.command()+padding)); len(window) == 8 {
+			if window = append(window, l.load.propose(n, at.Term, l.load.command()+padding)); len(window) == inflight {
 				l.load.mustCommit(window[0])
 				window = window[1:]
 			}
@@ -95,31 +115,17 @@ func slowReader(l *lab) {
 		}
 	}
 	grow(200)
-	before := residentBytes(n.process().PID())
+	before := privateBytes(n.process())
 	const step = 800 // 50 MiB
 	for done := range l.scale(2, 5, 20) {
 		grow(step)
-		if after := residentBytes(n.process().PID()); after > before+192<<20 {
+		if after := privateBytes(n.process()); after > before+192<<20 {
 			l.giveUp("P6", "%d MiB were committed while a subscriber did not read, and the process grew from %d to %d MiB",
 				(done+1)*step/16, before>>20, after>>20)
 		}
-		if done > 0 { // a live host saves snapshots even if a subscriber is stalled
-			l.load.converge()
-			mustSave(l, n, 0)
-		}
+		l.load.converge()
+		mustSave(l, n, 0) // a live host saves snapshots even if a subscriber is stalled
 	}
-	l.load.converge()
-}
-
-// residentBytes returns a process's resident memory, or 0 if it is unavailable.
-func residentBytes(pid int) int {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
-	if f := strings.Fields(string(data)); err == nil && len(f) > 1 {
-		if pages, err := strconv.Atoi(f[1]); err == nil {
-			return pages * os.Getpagesize()
-		}
-	}
-	return 0
 }
 
 // manyGroups opens several groups and writes to all of them.

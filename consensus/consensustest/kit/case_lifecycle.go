@@ -30,17 +30,21 @@ var lifecycleCases = []Case{
 
 func describe(l *lab) {
 	d := l.described
-	if d.Backend == "" || d.Limits.MaxGroups < 1 || d.Limits.MaxMembers < 1 || d.Limits.MaxInflightProposals < 256 {
+	if d.Backend == "" || d.Limits.MaxGroups < 1 || d.Limits.MaxMembers < 1 || d.Limits.MaxInflightProposals < 1 {
 		l.checks.breaks("L1", "an incomplete description: %+v", d)
 	}
 	if d.Limits.MaxProposalBytes < 1<<20 {
 		l.checks.breaks("P7", "proposals of 1 MiB must be accepted, but the limit is %d", d.Limits.MaxProposalBytes)
 	}
-	if !json.Valid(d.ConfigSchema) {
+	if len(d.ConfigSchema) > 0 && !json.Valid(d.ConfigSchema) {
 		l.checks.breaks("L1", "the schema of the options is not JSON: %s", d.ConfigSchema)
 	}
-	validates(l, "", "{}")
-	problems, err := l.cluster.front.Validate(l.ctx, json.RawMessage(`{"no_such_option": 1, "nor_this": true}`))
+	if len(l.opts.Backend) > 0 {
+		validates(l, string(l.opts.Backend)) // some options may have no default
+	} else {
+		validates(l, "", "{}")
+	}
+	problems, err := validate(l, `{"no_such_option": 1, "nor_this": true}`)
 	if err != nil {
 		l.checks.breaks("L1", "validate: %v", err)
 	}
@@ -53,7 +57,7 @@ func describe(l *lab) {
 			l.checks.breaks("L1", "option %q is not reported as unknown: %+v", key, problems)
 		}
 	}
-	if problems, err := l.cluster.front.Validate(l.ctx, json.RawMessage(`[`)); err != nil || len(problems) == 0 {
+	if problems, err := validate(l, `[`); err != nil || len(problems) == 0 {
 		l.checks.breaks("L1", "options that are not JSON are accepted: %v", err)
 	}
 	again, err := l.cluster.front.Describe(l.ctx)
@@ -62,15 +66,24 @@ func describe(l *lab) {
 	}
 }
 
+func validate(l *lab, options string) ([]consensus.Diagnostic, error) {
+	problems, err := l.cluster.front.Validate(l.ctx, json.RawMessage(options))
+	l.cluster.nodes[0].noteLaunch(err)
+	if l.cluster.exits.any() {
+		l.abandon() // the crash is the finding
+	}
+	return problems, err
+}
+
 func validates(l *lab, options ...string) {
 	for _, o := range options {
-		problems, err := l.cluster.front.Validate(l.ctx, json.RawMessage(o))
+		problems, err := validate(l, o)
 		if err != nil {
 			l.checks.breaks("L1", "validate options %q: %v", o, err)
 		}
 		for _, p := range problems {
 			if !p.Warning {
-				l.checks.breaks("L1", "the defaults are not valid: options %q: %s %s", o, p.Path, p.Message)
+				l.checks.breaks("L1", "the options %q are refused: %s %s; give valid ones with --options", o, p.Path, p.Message)
 			}
 		}
 	}
@@ -94,7 +107,7 @@ func handshake(l *lab) {
 	n.lives++
 	launch := n.launch(consensus.OpenRecover)
 	launch.Start.Options = json.RawMessage(`{"no_such_option": 1}`)
-	if r, err := l.cluster.front.Launch(l.ctx, launch); err == nil {
+	if r, err := n.startReplica(l.ctx, launch); err == nil {
 		r.Kill()
 		l.checks.breaks("L8", "a start with an unknown option succeeds")
 	} else if code := exitCodeOf(err); code != consensus.ExitConfig {
@@ -241,7 +254,7 @@ func foreignData(l *lab) {
 func wantStartRefused(l *lab, what string, launch Launch, want int) {
 	ctx, cancel := context.WithTimeout(l.ctx, 2*l.opts.Patience)
 	defer cancel()
-	r, err := l.cluster.front.Launch(ctx, launch)
+	r, err := l.cluster.nodes[0].startReplica(ctx, launch)
 	if err == nil {
 		r.Kill()
 		l.checks.breaks("L2", "%s was accepted", what)

@@ -2,11 +2,8 @@ package kit
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
@@ -146,7 +143,7 @@ func footprints(l *lab) []footprint {
 	all := make([]footprint, len(l.cluster.nodes))
 	for i, n := range l.cluster.nodes {
 		if p := n.process(); p != nil {
-			all[i] = footprint{memory: residentBytes(p.PID()), descriptors: openFiles(p.PID()), disk: sizeOf(l, n.dir)}
+			all[i] = footprint{memory: privateBytes(p), descriptors: openFiles(p.PID()), disk: allocatedIn(l, n.dir)}
 		}
 	}
 	return all
@@ -160,15 +157,23 @@ const (
 	diskGrowth        = 512 << 20
 )
 
+func (f footprint) isNear(before footprint) bool {
+	return f.memory-before.memory <= memoryGrowth && f.descriptors-before.descriptors <= descriptorsGrowth && f.disk-before.disk <= diskGrowth
+}
+
 // checkGrowth checks that resource usage does not grow with running time.
 func checkGrowth(l *lab, before []footprint) {
 	for _, n := range l.cluster.nodes {
 		_, _ = n.save(0) // an equally recent snapshot may exist
 	}
+	var after []footprint
+	l.within(l.opts.Patience, func() bool { // a backend may compact in the background
+		after = footprints(l)
+		return slices.EqualFunc(after, before, footprint.isNear)
+	})
 	var worst footprint
-	for i, now := range footprints(l) {
-		grown := footprint{now.memory - before[i].memory, now.descriptors - before[i].descriptors, now.disk - before[i].disk}
-		if grown.memory > memoryGrowth || grown.descriptors > descriptorsGrowth || grown.disk > diskGrowth {
+	for i, now := range after {
+		if !now.isNear(before[i]) {
 			l.checks.breaks("L9", "in %s replica %d grew from %+v to %+v (bytes, files, bytes)", l.opts.Soak, l.cluster.nodes[i].id, before[i], now)
 		}
 		worst = footprint{max(worst.memory, now.memory), max(worst.descriptors, now.descriptors), max(worst.disk, now.disk)}
@@ -185,21 +190,4 @@ func openFiles(pid int) int {
 		return 0
 	}
 	return len(entries)
-}
-
-// sizeOf returns the total size of a directory. Files may vanish during the walk.
-func sizeOf(l *lab, dir string) (size int) {
-	l.must(filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if err != nil || d.IsDir() {
-			return err
-		}
-		if info, err := d.Info(); err == nil {
-			size += int(info.Size())
-		}
-		return nil
-	}))
-	return size
 }

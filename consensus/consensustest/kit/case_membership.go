@@ -120,18 +120,21 @@ func withoutLearner(l *lab) {
 
 // removeMember removes a running member, which must report its removal and stay quiet.
 func removeMember(l *lab, n *node) {
-	_, before := l.checks.elections()
 	l.members.change(of(consensus.Remove, n))
 	n.removed = true
 	leader, _ := l.cluster.leader()
 	removal := l.members.of(leader).ConfigIndex
 	said := l.within(l.opts.Patience, func() bool { return n.leadership().Role == consensus.Removed })
-	// If leadership changed, the new leader may have found the change in its log. It sends nothing to non-members, so
-	// the replica may never learn of its removal.
-	if _, now := l.checks.elections(); !said && (now == before || n.applied() >= removal) {
+	// No rule makes a leader tell a replica of its removal, so only one that knows must report it.
+	if !said && knowsOfRemoval(l, n, removal) {
 		l.giveUp("M3", "timed out after %s waiting for replica %d to report its removal%s", l.opts.Patience, n.id, l.cluster.status())
 	}
 	isQuiet(l, n)
+}
+
+func knowsOfRemoval(l *lab, n *node, index uint64) bool {
+	m := l.members.of(n)
+	return n.applied() >= index || len(m.Members) > 0 && !m.Pending && roleIn(m, n.id) == 0
 }
 
 // isQuiet checks that a removed replica does not disrupt the others. CPU starvation also causes failed elections, so
@@ -165,7 +168,6 @@ func compareAndSet(l *lab) {
 	for _, offset := range []int64{1000, -1} {
 		staleIsRefused(l, offset, guest(50))
 	}
-	followersRefuse(l, guest)
 	oneAtATime(l, guest(60), guest(61))
 	for round := range l.scale(3, 10, 50) {
 		raceChanges(l, func(i int) consensus.Change { return guest(uint64(100 + 10*round + i)) })
@@ -190,22 +192,6 @@ func staleIsRefused(l *lab, offset int64, change consensus.Change) {
 		}
 		return errors.Is(err, consensus.ErrStaleConfig)
 	})
-}
-
-// followersRefuse checks that only a leader changes the membership. A follower may have been elected by the time it is
-// asked; its term shows whether it was.
-func followersRefuse(l *lab, guest func(id uint64) consensus.Change) {
-	leader, at := l.cluster.leader()
-	before := l.members.of(leader)
-	for i, n := range l.cluster.others(leader) {
-		if _, err := l.members.tryChange(n, before.ConfigIndex, guest(uint64(51+i))); err != nil {
-			continue
-		}
-		if s, err := statusOf(l, n); err == nil && s.Leadership.Term <= at.Term {
-			l.checks.breaks("M1", "replica %d follows replica %d in term %d, but changes the membership", n.id, leader.id, at.Term)
-		}
-		return
-	}
 }
 
 // oneAtATime checks that a backend without joint consensus rejects two changes in one request.

@@ -35,12 +35,12 @@ func overlappingChanges(s *scene) {
 
 	config := s.members.of(old).ConfigIndex
 	made := []*atomic.Bool{askToDemote(ctx, s, old, config, rest[0])}
-	s.need(s.observe(s.timeout, func() bool { return s.status(old).LastIndex > last }), "the leader did not append the first change")
+	s.need(s.observe(s.timeout, func() bool { return s.status(old).LastIndex > last }), "the leader's last_index never covered the first change", needsLastIndex)
 	for _, n := range rest[1:] {
 		// A backend may take either the committed or the pending configuration for the current one.
 		made = append(made, askToDemote(ctx, s, old, s.status(old).LastIndex, n), askToDemote(ctx, s, old, config, n))
 	}
-	s.need(leads(s.status(old).Leadership) || slices.ContainsFunc(made, (*atomic.Bool).Load), "the leader stepped down before the last change")
+	s.need(leads(s.status(old).Leadership) || slices.ContainsFunc(made, (*atomic.Bool).Load), "the leader stepped down before the last change", needsTimeout)
 
 	next := s.elect(rest...)
 	if slices.ContainsFunc(made, (*atomic.Bool).Load) {
@@ -51,7 +51,7 @@ func overlappingChanges(s *scene) {
 	partner := s.cluster.others(old, next, behind)[0]
 	s.introduce(next, partner)
 	s.observe(s.timeout/2, askToDemote(ctx, s, next, s.members.of(next).ConfigIndex, old).Load)
-	s.need(s.status(behind).LastIndex == last, "the second leader's first entry reached a majority")
+	s.need(s.status(behind).LastIndex == last, "the second leader's first entry reached a majority", needsLeader)
 	cancel()
 
 	s.links.split(next, partner, withheld)

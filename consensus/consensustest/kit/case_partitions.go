@@ -2,7 +2,6 @@ package kit
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -37,9 +36,7 @@ func cutOff(l *lab) {
 		if r := l.load.await(doomed); r.Outcome == consensus.Committed {
 			l.checks.breaks("P3", "committed at %d by a leader that was cut off", r.Index)
 		}
-		if index, _, err := leader.readIndex(500 * time.Millisecond); err == nil {
-			l.checks.breaks("R1", "a replica that is cut off returned read index %d", index)
-		}
+		wantReadsToEnd(l, leader)
 		l.cluster.eventually("T4", "the others elect a leader", func() bool {
 			n, _ := readyAmong(l.cluster.others(leader))
 			return n != nil
@@ -164,7 +161,10 @@ func flapping(l *lab) {
 // snapshot.
 func slowLinks(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
-	down := fallBehind(l, l.scale(1<<20, 4<<20, 16<<20))
+	sendSnapshot(l, l.scale(1<<20, 4<<20, 16<<20), func(down *node) { returnOverSlowLinks(l, down) })
+}
+
+func returnOverSlowLinks(l *lab, down *node) {
 	for _, n := range l.cluster.others(down) {
 		l.cluster.links.set(n, down, traffic{delay: 10 * time.Millisecond})
 		l.cluster.links.set(down, n, traffic{delay: 10 * time.Millisecond})
@@ -179,12 +179,4 @@ func slowLinks(l *lab) {
 	stop()
 	l.load.converge()
 	l.cluster.links.heal()
-	meta, r, err := down.client().Snapshot(l.ctx, consensus.Metadata)
-	if err != nil {
-		l.checks.breaks("D5", "replica %d was down past the compaction, and has no snapshot: %v", down.id, err)
-		return
-	}
-	if _, err := readMachine(meta, r); err != nil && !errors.Is(err, consensus.ErrNoSnapshot) {
-		l.checks.breaks("S4", "replica %d: snapshot %+v: %v", down.id, meta, err)
-	}
 }

@@ -69,7 +69,9 @@ func followersReject(l *lab) {
 			if leader.leadership() == at && r.Outcome == consensus.Committed {
 				l.checks.breaks("P1", "replica %d follows replica %d in term %d, but commits a proposal", n.id, leader.id, at.Term)
 			}
-			if leader.leadership() == at && r.Outcome == consensus.Rejected && !errors.Is(r.Err, consensus.ErrNotLeader) {
+			// The sequence is wrong too, the follower may not know the term yet, and no rule orders these checks.
+			fitting := errors.Is(r.Err, consensus.ErrNotLeader) || errors.Is(r.Err, consensus.ErrTermMismatch) || errors.Is(r.Err, consensus.ErrOutOfSequence)
+			if leader.leadership() == at && r.Outcome == consensus.Rejected && !fitting {
 				l.checks.breaks("P1", "a follower's proposal is rejected with %v, want %v", r.Err, consensus.ErrNotLeader)
 			}
 		}

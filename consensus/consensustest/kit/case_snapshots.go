@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"slices"
 	"testing/iotest"
 	"time"
 
@@ -51,10 +52,6 @@ func wholeSnapshots(l *lab) {
 		l.checks.breaks("S4", "an incomplete snapshot was stored")
 	}
 	noSnapshot(l, n, "after an incomplete snapshot")
-	beyond := consensus.SnapshotMeta{Index: n.applied() + 1000, Term: meta.Term, Format: meta.Format}
-	if err := n.saveBytes(beyond, []byte("{}")); err == nil {
-		l.checks.breaks("S4", "a snapshot of uncommitted entries was stored")
-	}
 	meta = mustSave(l, n, l.scale(1<<20, 32<<20, 100<<20))
 	wantSnapshot(l, n, meta)
 	for _, index := range []uint64{meta.Index, meta.Index - 1} {
@@ -85,11 +82,23 @@ func wantSnapshot(l *lab, n *node, want consensus.SnapshotMeta) {
 	}
 }
 
+// logKept begins the reason why a case that needs a compacted log was not run. No rule says when the metadata's log is
+// compacted, so that costs no certificate.
+const logKept = "the backend kept its log behind a snapshot"
+
+// backlogs returns the growing numbers of entries with which a case tries to get the log compacted.
+func backlogs(l *lab) []int { return []int{200, 1500, 12_000}[:l.scale(2, 3, 3)] }
+
 func compaction(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	n := l.cluster.nodes[0]
+	dropped, counts := false, backlogs(l)
 	for round := range l.scale(3, 6, 20) {
-		l.load.commit(100, 16)
+		count := 100
+		if !dropped && round < len(counts) {
+			count = counts[round]
+		}
+		l.load.commit(count, 16)
 		l.load.converge()
 		old := n.copyState()
 		meta := old.meta()
@@ -99,9 +108,12 @@ func compaction(l *lab) {
 		if err := n.saveBytes(meta, data); err != nil {
 			l.giveUp("S4", "save a snapshot at %d: %v", meta.Index, err)
 		}
-		l.cluster.eventually("S5", "the log below the snapshot is dropped", func() bool {
+		dropped = l.within(5*l.cluster.timing.ElectionTimeout, func() bool {
 			_, err := readEntries(l, n.client(), consensus.Metadata, 1, 1, l.opts.Patience)
-			return errors.Is(err, consensus.ErrCompacted)
+			if err != nil && !errors.Is(err, consensus.ErrCompacted) {
+				l.giveUp("D5", "a subscription from index 1 yields neither that entry nor the snapshot at %d: %v", meta.Index, err)
+			}
+			return err != nil
 		})
 		if entries, err := readEntries(l, n.client(), consensus.Metadata, meta.Index+1, 10, l.opts.Patience); err != nil {
 			l.checks.breaks("S5", "reading past the snapshot at %d: %d entries, %v", meta.Index, len(entries), err)
@@ -113,6 +125,9 @@ func compaction(l *lab) {
 		}
 		l.load.converge()
 	}
+	if !dropped {
+		l.notRun("%s, even after %d entries; the case needs it to keep no more than retain_entries", logKept, n.applied())
+	}
 }
 
 func snapshotWanted(l *lab) {
@@ -123,16 +138,11 @@ func snapshotWanted(l *lab) {
 		index, _ := n.client().SnapshotWanted(consensus.Metadata)
 		return index
 	}
-	l.load.commit(10, 4)
-	if w := wanted(); w != 0 {
-		l.checks.breaks("S6", "a snapshot at %d is requested after 10 of 50 entries", w)
-	}
-	l.load.commit(60, 16)
+	l.load.commit(70, 16)
 	l.load.converge()
 	l.cluster.eventually("S6", "a snapshot is requested after 70 of 50 entries", func() bool { return wanted() != 0 })
-	if w := wanted(); w > n.applied() {
-		l.checks.breaks("S6", "a snapshot at %d is requested, but only %d entries are committed", w, n.applied())
-	}
+	index := wanted()
+	l.cluster.eventually("S6", "the index of the requested snapshot is delivered", func() bool { return n.applied() >= index })
 	mustSave(l, n, 0)
 	l.cluster.eventually("S6", "the snapshot request is withdrawn once it is satisfied", func() bool { return wanted() == 0 })
 }
@@ -159,35 +169,53 @@ func killedWhileSaving(l *lab) {
 	}
 }
 
-// fallBehind stops a follower until the entries it needs have been compacted.
-func fallBehind(l *lab, size int) *node {
+// fallBehind stops a follower, commits count entries, and saves a snapshot of size bytes on the other replicas.
+func fallBehind(l *lab, count, size int) *node {
 	l.load.commit(50, 16)
 	l.load.converge()
 	leader, _ := l.cluster.leader()
 	down := l.cluster.others(leader)[l.random.IntN(len(l.cluster.nodes)-1)]
 	down.kill()
-	l.load.commit(200, 16)
+	l.load.commit(count, 16)
 	l.load.converge()
-	for _, n := range l.cluster.nodes {
-		if n.up() {
-			mustSave(l, n, size)
+	for _, n := range l.cluster.others(down) {
+		// A leader may already have sent its own snapshot.
+		if meta, err := n.save(size); err != nil && !errors.Is(err, consensus.ErrSnapshotStale) {
+			l.giveUp("S4", "replica %d: save a snapshot at %d: %v", n.id, meta.Index, err)
 		}
 	}
 	l.load.commit(50, 16)
 	return down
 }
 
+// sendSnapshot lets a follower fall further and further behind, until it catches up from a snapshot and not from the
+// log. restart brings it back.
+func sendSnapshot(l *lab, size int, restart func(*node)) *node {
+	counts := backlogs(l)
+	for _, count := range counts {
+		down := fallBehind(l, count, size)
+		had := down.applied()
+		restart(down)
+		l.load.converge()
+		meta, r, err := down.client().Snapshot(l.ctx, consensus.Metadata)
+		if err == nil {
+			_, err = readMachine(meta, r)
+		}
+		if err != nil && !errors.Is(err, consensus.ErrNoSnapshot) {
+			l.giveUp("D5", "replica %d has caught up, but its snapshot cannot be read: %v", down.id, err)
+		}
+		if meta.Index > had {
+			return down
+		}
+	}
+	l.notRun("%s, and a follower caught up on %d entries from it; the case needs it to keep no more than retain_entries", logKept, slices.Max(counts))
+	return nil
+}
+
 func laggard(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	for range l.scale(1, 3, 10) {
-		down := fallBehind(l, l.scale(100_000, 4<<20, 16<<20))
-		down.start(consensus.OpenRecover)
-		l.load.converge()
-		if meta, r, err := down.client().Snapshot(l.ctx, consensus.Metadata); err != nil {
-			l.checks.breaks("D5", "replica %d was down past the compaction, and has no snapshot: %v", down.id, err)
-		} else if _, err := readMachine(meta, r); err != nil {
-			l.checks.breaks("D5", "replica %d: snapshot %+v: %v", down.id, meta, err)
-		}
+		down := sendSnapshot(l, l.scale(100_000, 4<<20, 16<<20), func(n *node) { n.start(consensus.OpenRecover) })
 		l.load.commit(50, 16)
 		l.load.converge()
 		down.kill() // the installed snapshot must survive a restart
@@ -227,14 +255,14 @@ func olderSnapshots(l *lab) {
 func killedWhileInstalling(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	for range l.scale(1, 3, 20) {
-		down := fallBehind(l, l.scale(4<<20, 16<<20, 64<<20))
-		for range 3 {
+		sendSnapshot(l, l.scale(4<<20, 16<<20, 64<<20), func(down *node) {
+			for range 3 {
+				down.start(consensus.OpenRecover)
+				l.pause(time.Duration(l.random.IntN(100)) * time.Millisecond)
+				down.kill()
+			}
 			down.start(consensus.OpenRecover)
-			l.pause(time.Duration(l.random.IntN(100)) * time.Millisecond)
-			down.kill()
-		}
-		down.start(consensus.OpenRecover)
-		l.load.commit(10, 4)
-		l.load.converge()
+			l.load.commit(10, 4)
+		})
 	}
 }

@@ -1,7 +1,7 @@
 package kit
 
 import (
-	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -16,6 +16,7 @@ import (
 var storageCases = []Case{
 	{Number: 6, Name: "more proposals than the window takes", Level: 1, Nodes: 1, Rules: []string{"P2", "P6", "P3"}, Faults: true, run: overrun},
 	{Number: 16, Name: "writes and syncs fail", Level: 1, Nodes: 1, Rules: []string{"S1", "S2", "L8"}, Faults: true, run: failingStorage},
+	{Number: 16, Name: "each log's real sync fails", Level: 1, Nodes: 1, Rules: []string{"S2", "L8"}, Process: true, Gate: true, run: failingSyncs},
 	{Number: 16, Name: "reads fail at recovery", Level: 1, Nodes: 1, Rules: []string{"S2", "L8", "D3"}, Process: true, Faults: true, run: failingReads},
 	{Number: 16, Name: "the file system is full", Level: 1, Nodes: 1, Rules: []string{"S1", "S2", "L8"}, Process: true, run: fullFileSystem},
 	{Number: 16, Name: "a leader's disk fails under load", Level: 3, Nodes: 3, Rules: []string{"S1", "S2", "P3", "D3"}, Process: true, Faults: true, run: leadersDiskFails},
@@ -23,34 +24,11 @@ var storageCases = []Case{
 	{Number: 17, Name: "slow disks elect nobody", Level: 3, Nodes: 3, Rules: []string{"T7", "P3"}, Faults: true, Alone: true, run: slowDisks},
 }
 
-// withFaults gives n a fault directory, effective from its next start.
-func (n *node) withFaults() {
-	n.faults = filepath.Join(n.cluster.dir, fmt.Sprintf("faults-%d", n.id))
-	n.t.must(os.MkdirAll(n.faults, 0o700))
-}
-
-// fault injects a fault into one of n's storage operations, or clears it if what is empty.
-func (n *node) fault(operation, what string) {
-	n.t.note("each %s of replica %d now has this fault: %s", operation, n.id, cmp.Or(what, "none"))
-	path := filepath.Join(n.faults, operation)
-	if what == "" {
-		if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
-			n.t.must(err)
-		}
-		return
-	}
-	draft := path + ".tmp" // so that it is not read half written
-	n.t.must(os.WriteFile(draft, []byte(what), 0o600))
-	n.t.must(os.Rename(draft, path))
-}
-
-// requireArmed skips the case unless n supports fault injection. Support is optional, and without it the case proves
-// nothing.
-func requireArmed(l *lab, n *node) {
-	if _, err := os.Stat(filepath.Join(n.faults, faults.Armed)); err != nil {
-		l.notRun("the plugin does not read injected faults from %s", faults.DirKey)
-	}
-}
+// The most proposals that overrun keeps in flight, and a bound for the size of each.
+const (
+	maxFlood   = 1 << 16
+	floodBytes = 64
+)
 
 // overrun overfills the window while the disk is slow. Exactly the excess proposals must be rejected, immediately.
 func overrun(l *lab) {
@@ -60,11 +38,14 @@ func overrun(l *lab) {
 	l.load.commit(20, 4)
 	requireArmed(l, n)
 	limit := int(l.described.Limits.MaxInflightProposals)
+	if window := l.described.Limits.MaxInflightBytes; limit > maxFlood || window > 0 && window < uint64(limit)*floodBytes {
+		l.notRun("the kit cannot fill a window of %d proposals and %d bytes", limit, window)
+	}
 	overrun, slow := 0, 2*time.Second
 	for round := 0; overrun < l.scale(1, 3, 10) && round < 3+l.scale(1, 3, 10); round++ {
 		_, at := l.cluster.leader()
-		n.fault(faults.Sync, "delay "+slow.String())
-		results := flood(l, n, at.Term, limit+limit/4)
+		fault := n.inject(faults.Sync, "delay "+slow.String())
+		results := flood(l, n, at.Term, limit+limit/4+1)
 		last := l.load.await(results[len(results)-1])
 		select {
 		case r := <-results[0]:
@@ -79,7 +60,9 @@ func overrun(l *lab) {
 			}
 		}
 		results[len(results)-1] = answered(last)
-		n.fault(faults.Sync, "")
+		l.within(l.opts.Patience, func() bool { return fault.watch.opened() || len(results[0]) > 0 })
+		fault.requireSeen()
+		fault.clear()
 		withinWindow(l, at.Term, results, limit)
 		l.load.commit(20, 4)
 	}
@@ -151,23 +134,42 @@ func failingStorage(l *lab) {
 	n.start(consensus.OpenBootstrap)
 	l.load.commit(20, 4)
 	requireArmed(l, n)
-	ways := [][2]string{{faults.Sync, "error EIO"}, {faults.Write, "error ENOSPC"}, {faults.Write, "error EIO"}, {faults.Sync, "error ENOSPC"}}
+	// A write comes first, because it shows whether the faults reach every file.
+	ways := [][2]string{{faults.Write, "error ENOSPC"}, {faults.Sync, "error EIO"}, {faults.Write, "error EIO"}, {faults.Sync, "error ENOSPC"}}
 	for i := range l.scale(2, 4, 20) {
-		operation, what := ways[i%len(ways)][0], ways[i%len(ways)][1]
-		_, at := l.cluster.leader()
-		n.fault(operation, what)
-		r := l.load.await(l.load.propose(n, at.Term, l.load.command()))
-		if r.Outcome == consensus.Committed {
-			l.checks.breaks("S2", "every %s fails with %q, and a proposal is committed at %d", operation, what, r.Index)
-		}
-		storageExit(l, n, fmt.Sprintf("every %s fails with %q", operation, what))
-		n.fault(operation, "")
+		failOperation(l, ways[i%len(ways)][0], ways[i%len(ways)][1])
 		n.start(consensus.OpenRecover)
 		l.cluster.leader()
 		l.load.converge()
 		l.load.commit(20, 4)
 	}
 	l.load.converge()
+}
+
+// failOperation injects an error into the leader, proposes, and expects the leader to exit. It returns that replica,
+// whose disk works again.
+func failOperation(l *lab, operation, what string) *node {
+	n, at := l.cluster.leader()
+	n.ending.Store(true)
+	fault, command := n.inject(operation, what), l.load.command()
+	why := fmt.Sprintf("every %s fails with %q", operation, what)
+	r := l.load.await(l.load.propose(n, at.Term, command))
+	if r.Outcome == consensus.Rejected && len(l.cluster.nodes) > 1 {
+		l.load.commit(1, 1) // it may have lost its leadership, and then writes only what its successor sends
+	}
+	l.within(l.opts.Patience, func() bool { return fault.watch.opened() || n.hasApplied(command) })
+	fault.requireSeen()
+	storageExit(l, n, why)
+	if operation == faults.Write {
+		if files := filesWith(l, n, command); len(files) > 0 {
+			l.notRun("%s: it wrote an entry to %s without checking %s", faultMissed, strings.Join(files, " and "), faults.DirKey)
+		}
+	}
+	if r.Outcome == consensus.Committed && len(l.cluster.nodes) == 1 { // followers could commit it without their leader
+		l.checks.breaks("S2", "%s, and a proposal is committed at %d", why, r.Index)
+	}
+	fault.clear()
+	return n
 }
 
 // storageExit expects n to exit with 74. An in-process replica cannot exit, so it must reject all proposals instead,
@@ -191,6 +193,9 @@ func storageExit(l *lab, n *node, why string) {
 		l.checks.breaks("L8", "%s, and the process exits with %d, want %d", why, code, consensus.ExitStorage)
 	}
 	n.kill()
+	if l.checks.anyBroken() {
+		l.abandon() // further rounds would report the same
+	}
 }
 
 func hasExited(p Process) bool {
@@ -212,11 +217,13 @@ func failingReads(l *lab) {
 	l.load.converge()
 	requireArmed(l, n)
 	n.kill()
-	n.fault(faults.Read, "error EIO")
+	fault := n.inject(faults.Read, "error EIO")
 	if err := n.tryStart(consensus.OpenRecover); err == nil {
 		// It may not have read anything yet, in which case it must fail soon.
 		p := n.process()
 		n.ending.Store(true)
+		l.within(l.opts.Patience, func() bool { return fault.watch.opened() || hasExited(p) || n.applied() >= l.checks.highestCommitted() })
+		fault.requireSeen()
 		if !l.within(3*l.cluster.timing.ElectionTimeout, func() bool { return hasExited(p) }) {
 			if leader, _ := l.cluster.ready(); leader != nil {
 				l.checks.breaks("S2", "every read of the log fails, but the replica recovers and becomes the leader")
@@ -226,7 +233,7 @@ func failingReads(l *lab) {
 	} else if code := exitCodeOf(err); code != consensus.ExitStorage {
 		l.checks.breaks("L8", "every read of the log fails, and the plugin exits at startup with %d, want %d: %v", code, consensus.ExitStorage, err)
 	}
-	n.fault(faults.Read, "")
+	fault.clear()
 	n.start(consensus.OpenRecover)
 	l.cluster.leader()
 	l.load.converge()
@@ -244,19 +251,23 @@ func fullFileSystem(l *lab) {
 	if err := mountTmpfs(n.dir, tmpfsBytes); err != nil {
 		l.notRun("a small file system cannot be mounted: %v", err)
 	}
-	l.cluster.unmount = append(l.cluster.unmount, func() { l.checkMachine(unmountTmpfs(n.dir)) })
+	l.cluster.cleanups = append(l.cluster.cleanups, func() { l.checkMachine(unmountTmpfs(n.dir)) })
 	l.must(os.Chmod(n.dir, 0o700))
-	n.start(consensus.OpenBootstrap)
+	err := n.tryStart(consensus.OpenBootstrap)
+	if exitCodeOf(err) == consensus.ExitStorage { // it may preallocate more, or need O_DIRECT
+		l.notRun("the plugin does not start on a tmpfs of %s: %v", size(tmpfsBytes), err)
+	}
+	n.mustHaveStarted(err)
 	l.load.commit(20, 4)
 	filler := filepath.Join(n.dir, "ballast")
-	fillFileSystem(l, filler)
-	p := n.process()
-	n.ending.Store(true)
-	padding := strings.Repeat("x", 256<<10)
 	_, at := l.cluster.leader()
+	n.ending.Store(true) // a write of its own may end it before the first proposal
+	fillFileSystem(l, filler)
+	padding := make([]byte, 256<<10)
 	ended := false
 	for range 2 * tmpfsBytes / len(padding) {
-		if r := l.load.await(l.load.propose(n, at.Term, l.load.command()+padding)); r.Outcome != consensus.Committed {
+		_, _ = rand.Read(padding) // it never fails; a backend may compress anything else
+		if r := l.load.await(l.load.propose(n, at.Term, l.load.command()+string(padding))); r.Outcome != consensus.Committed {
 			ended = true
 			break
 		}
@@ -264,12 +275,7 @@ func fullFileSystem(l *lab) {
 	if !ended {
 		l.giveUp("S2", "%d MiB were committed on a full file system of %d MiB", 2*tmpfsBytes>>20, tmpfsBytes>>20)
 	}
-	if !l.within(l.opts.Patience, func() bool { return hasExited(p) }) {
-		l.checks.breaks("S2", "the file system is full, nothing can be committed, and the process keeps running")
-	} else if code := p.ExitCode(); code != consensus.ExitStorage {
-		l.checks.breaks("L8", "the file system is full, and the process exits with %d, want %d", code, consensus.ExitStorage)
-	}
-	n.kill()
+	storageExit(l, n, "the file system is full")
 	l.must(os.Remove(filler))
 	n.start(consensus.OpenRecover)
 	l.cluster.leader()
@@ -300,19 +306,18 @@ func leadersDiskFails(l *lab) {
 	}
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(20, 4)
+	l.load.converge()
 	for _, n := range l.cluster.nodes {
 		requireArmed(l, n)
 	}
+	// Only without load is it certain that the proposal precedes the exit, and shows the files that the faults miss.
+	failOperation(l, faults.Write, "error EIO").start(consensus.OpenRecover)
 	stop := l.load.start(16)
-	for i := range l.scale(3, 8, 40) {
+	for i := range l.scale(2, 8, 40) {
 		l.load.advance(20)
-		leader, _ := l.cluster.leader()
-		operation := []string{faults.Sync, faults.Write}[i%2]
-		leader.fault(operation, "error EIO")
-		storageExit(l, leader, fmt.Sprintf("every %s fails", operation))
+		failed := failOperation(l, []string{faults.Sync, faults.Write}[i%2], "error EIO")
 		l.load.advance(20)
-		leader.fault(operation, "")
-		leader.start(consensus.OpenRecover)
+		failed.start(consensus.OpenRecover)
 	}
 	stop()
 	l.load.converge()
@@ -326,8 +331,11 @@ func slowSyncsAreSeen(l *lab) {
 	l.load.commit(20, 4)
 	requireArmed(l, n)
 	_, at := l.cluster.leader()
-	n.fault(faults.Sync, "delay 700ms")
-	pending := l.load.propose(n, at.Term, l.load.command())
+	fault := n.inject(faults.Sync, "delay 700ms")
+	command := l.load.command()
+	pending := l.load.propose(n, at.Term, command)
+	l.within(l.opts.Patience, func() bool { return fault.watch.opened() || n.hasApplied(command) })
+	fault.requireSeen()
 	var longest time.Duration
 	l.cluster.eventually("L3", "a sync of 700 ms shows as current_sync_ms", func() bool {
 		_, sync, err := n.process().Ask(l.ctx)
@@ -338,7 +346,7 @@ func slowSyncsAreSeen(l *lab) {
 		return longest >= 100*time.Millisecond
 	})
 	l.figure("current_sync_ms", float64(longest.Milliseconds()))
-	n.fault(faults.Sync, "")
+	fault.clear()
 	l.load.mustCommit(pending)
 	l.cluster.eventually("L3", "a finished sync is no longer reported", func() bool {
 		_, sync, err := n.process().Ask(l.ctx)
@@ -351,15 +359,7 @@ func slowSyncsAreSeen(l *lab) {
 // slowDisks checks that disk delays below the election timeout add latency but cause no election.
 func slowDisks(l *lab) {
 	l.cluster.timing = consensus.Timing{Heartbeat: 100 * time.Millisecond, ElectionTimeout: time.Second}
-	for _, n := range l.cluster.nodes {
-		n.withFaults()
-	}
-	l.cluster.startAll(consensus.OpenBootstrap)
-	l.load.commit(20, 4)
-	for _, n := range l.cluster.nodes {
-		requireArmed(l, n)
-		n.fault(faults.Sync, "delay 150ms")
-	}
+	restore := startOnSlowDisks(l, 150*time.Millisecond)
 	stop := l.load.start(8)
 	l.cluster.persists("T7", func() (what string, stalled bool) {
 		leader, before := l.cluster.leader()
@@ -377,9 +377,7 @@ func slowDisks(l *lab) {
 		return fmt.Sprintf("every sync takes 150 ms, the election timeout is %s, and replica %d lost its leadership in term %d: the term is now %d",
 			l.cluster.timing.ElectionTimeout, leader.id, before.Term, after.Term), stalled
 	})
-	for _, n := range l.cluster.nodes {
-		n.fault(faults.Sync, "")
-	}
+	restore()
 	stop()
 	l.load.converge()
 }

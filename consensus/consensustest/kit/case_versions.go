@@ -96,10 +96,8 @@ func unknownEnumValues(l *lab) {
 	launch.Groups = nil
 	ctx, cancel := context.WithTimeout(l.ctx, max(startPatience, l.opts.Patience))
 	defer cancel()
-	r, err := l.cluster.front.Launch(ctx, launch)
-	if err != nil {
-		l.giveUp("L2", "a replica without groups does not start: %v", err)
-	}
+	r, err := n.startReplica(ctx, launch)
+	n.mustHaveStarted(err)
 	rpc, err := r.RPC()
 	l.must(err)
 	m := opened.Members[0]
@@ -107,7 +105,7 @@ func unknownEnumValues(l *lab) {
 		GroupId: uint64(opened.ID), Name: opened.Name, Mode: laterValue,
 		InitialMembers: []*consensuspb.Member{{ReplicaId: m.ReplicaID, BrokerId: m.BrokerID, Address: m.Address, Role: consensuspb.MemberRole_MEMBER_ROLE_VOTER}},
 	})
-	r.Kill()
+	n.endReplica(r, Replica.Kill)
 	if err == nil {
 		l.checks.breaks("V2", "a group was opened in unknown mode %d", laterValue)
 		return

@@ -53,7 +53,7 @@ func (r *Report) Certificate() (Certificate, error) {
 	var notRun []string
 	for _, one := range r.Results {
 		if strings.HasPrefix(one.Skipped, notSetUp) {
-			return Certificate{}, fmt.Errorf("the attack %q could not be set up; repeat the run on a quieter machine", one.Case)
+			return Certificate{}, fmt.Errorf("the attack %q was not run: %s", one.Case, one.Skipped)
 		}
 		if one.Skipped != "" && one.Case.Nodes <= r.Members { // the others lower the level
 			notRun = append(notRun, one.Case.String()+": "+one.Skipped)

@@ -31,10 +31,10 @@ type cluster struct {
 
 	groupless bool // replicas start without any group, as a broker's process for topics does
 
-	links   *network // nil without proxies
-	ports   []*ports.Set
-	unmount []func()
-	exits   exits
+	links    *network // nil without proxies
+	ports    []*ports.Set
+	cleanups []func()
+	exits    exits
 
 	mu              sync.Mutex
 	nodes           []*node // only the case's goroutine appends; other goroutines call allNodes
@@ -58,13 +58,13 @@ func (cl *cluster) form(c Case) {
 	cl.addNodes(c.Nodes)
 }
 
-// release frees the links, mounts and ports once all replicas have stopped.
+// release frees the links, mounts, watches and ports once all replicas have stopped.
 func (cl *cluster) release() {
 	if cl.links != nil {
 		cl.links.close()
 	}
-	for _, unmount := range cl.unmount {
-		unmount()
+	for _, cleanup := range cl.cleanups {
+		cleanup()
 	}
 	for _, p := range cl.ports {
 		cl.t.checkMachine(p.Release())
@@ -140,9 +140,7 @@ func (cl *cluster) startAll(mode consensus.OpenMode) {
 	}
 	starting.Wait()
 	for i, err := range errs {
-		if err != nil {
-			cl.t.giveUp("L2", "replica %d does not start: %v", i+1, err)
-		}
+		cl.nodes[i].mustHaveStarted(err)
 	}
 }
 

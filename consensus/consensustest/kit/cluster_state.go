@@ -50,7 +50,7 @@ func (cl *cluster) status() string {
 // statusText describes one replica of a group, whose host has applied the log up to an index.
 func statusText(c consensus.Client, group consensus.GroupID, applied uint64) string {
 	if p, ok := c.(Process); ok && hasExited(p) {
-		return howItEnded(p)
+		return howItEnded(p.ExitCode())
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -118,7 +118,7 @@ func (cl *cluster) lastWords() (words []string) {
 	for _, n := range cl.nodes {
 		n.mu.Lock()
 		for _, line := range n.words {
-			if !cl.exits.any() || !strings.HasPrefix(line, "INFO ") {
+			if !cl.exits.any() || !strings.HasPrefix(line, "INFO ") && !cl.exits.quotes(line) {
 				words = append(words, fmt.Sprintf("replica %d: %s", n.id, line))
 			}
 		}

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,41 +10,56 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
 )
 
-// crashGrace is how long a case keeps waiting beside a crashed replica. It may be about to restart that replica anyway.
+// crashGrace is how long a case keeps waiting beside a crashed replica. Its peers may yet show which rule was broken.
 const crashGrace = 2 * time.Second
 
-// exits records the processes of one case that ended by themselves. They are the likely cause of its other findings.
+// exits records the processes of one case that ended by themselves. They fail it, and are the likely cause of its other findings.
 type exits struct {
 	mu       sync.Mutex
 	seen     map[int]time.Time // process id to when it was first found dead
 	findings []Finding
-	decisive bool // the case needed one of them, so it fails even without another finding
+	crashed  bool // only a bug explains one of them
 }
 
 // note records that p has exited, and returns how long that has been known.
 func (e *exits) note(replica uint64, p Process) time.Duration {
+	var words []string
+	if r, ok := p.(StderrReporter); ok {
+		words = r.LastWords()
+	}
+	return e.add(replica, p.PID(), p.ExitCode(), words)
+}
+
+func (e *exits) add(replica uint64, pid, code int, words []string) time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if since, ok := e.seen[p.PID()]; ok {
+	if since, ok := e.seen[pid]; ok {
 		return time.Since(since)
 	}
 	if e.seen == nil {
 		e.seen = map[int]time.Time{}
 	}
-	e.seen[p.PID()] = time.Now()
+	e.seen[pid], e.crashed = time.Now(), e.crashed || isCrash(code)
 	if len(e.findings) < maxFindings {
-		e.findings = append(e.findings, Finding{Rule: "L8", What: fmt.Sprintf("replica %d %s: %s", replica, howItEnded(p), whyItEnded(p))})
+		e.findings = append(e.findings, Finding{Rule: "L8", What: fmt.Sprintf("replica %d %s: %s", replica, howItEnded(code), whyItEnded(words))})
 	}
 	return 0
 }
 
-// failCase makes the recorded exits fail the case.
-func (e *exits) failCase() {
+func (e *exits) anyCrash() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.decisive = true
+	return e.crashed
+}
+
+// quotes reports whether a finding already shows text.
+func (e *exits) quotes(text string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.ContainsFunc(e.findings, func(f Finding) bool { return strings.HasSuffix(f.What, text) })
 }
 
 func (e *exits) any() bool {
@@ -52,13 +68,10 @@ func (e *exits) any() bool {
 	return len(e.findings) > 0
 }
 
-// explain puts the exits in front of the other findings of c. It adds none to a case that has passed.
+// explain puts the exits in front of the other findings of c.
 func (e *exits) explain(c Case, others []Finding) []Finding {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(others) == 0 && !e.decisive {
-		return nil
-	}
 	var all []Finding
 	for _, f := range e.findings {
 		all = append(all, c.charge(f))
@@ -66,37 +79,62 @@ func (e *exits) explain(c Case, others []Finding) []Finding {
 	return append(all, others...)
 }
 
-// hasCrashed reports whether p has exited with a code that only a bug explains (L8).
-func hasCrashed(p Process) bool {
-	return hasExited(p) && !slices.Contains([]int{consensus.ExitOK, consensus.ExitStorage, consensus.ExitLocked, consensus.ExitConfig}, p.ExitCode())
+// isCrash reports whether only a bug explains an exit code (L8).
+func isCrash(code int) bool {
+	return !slices.Contains([]int{consensus.ExitOK, consensus.ExitStorage, consensus.ExitLocked, consensus.ExitConfig}, code)
 }
 
-func howItEnded(p Process) string {
-	if code := p.ExitCode(); code >= 0 {
+func hasCrashed(p Process) bool { return hasExited(p) && isCrash(p.ExitCode()) }
+
+// crashedFirst reports whether a process that the kit has ended crashed before that. A signal may be the kit's own.
+func crashedFirst(r Replica) bool {
+	p, ok := r.(Process)
+	return ok && hasCrashed(p) && p.ExitCode() >= 0
+}
+
+func howItEnded(code int) string {
+	if code >= 0 {
 		return fmt.Sprintf("exited with code %d", code)
 	}
 	return "was killed by a signal"
 }
 
-// whyItEnded picks the line of p's stderr that is most likely to say why it exited.
-func whyItEnded(p Process) string {
-	var words []string
-	if r, ok := p.(StderrReporter); ok {
-		words = r.LastWords()
-	}
+// whyItEnded picks those of a process's last words that are most likely to say why it exited.
+func whyItEnded(words []string) string {
 	why := "it logged no error"
-	for _, line := range words {
-		line, _, _ = strings.Cut(line, "\n") // the report has the rest among the last words
+	for _, item := range words {
+		line, _, long := strings.Cut(item, "\n")
 		switch level, rest, _ := strings.Cut(line, " "); {
-		case level == "panic:" || strings.HasPrefix(line, "fatal error:"):
-			return line // the stack follows
 		case level == "ERROR":
-			why = rest
-		case level != "WARN" && level != "INFO" && level != "DEBUG":
+			why = rest // the report has any further lines among the last words
+		case level == "WARN" || level == "INFO" || level == "DEBUG":
+		case long || level == "panic:":
+			return item
+		default:
 			why = line
 		}
 	}
 	return why
+}
+
+// panicSuffix returns the panic that a failed launch carries, for appending to its error.
+func panicSuffix(err error) string {
+	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Stderr != nil && len(exit.LastWords) > 0 && strings.Contains(exit.LastWords[0], "\n") {
+		return "\n" + exit.LastWords[0]
+	}
+	return ""
+}
+
+// noteLaunch keeps the last words of a process whose launch has returned err, and records its crash.
+func (n *node) noteLaunch(err error) {
+	exit, ok := errors.AsType[*host.ExitError](err)
+	if !ok || exit.Stderr == nil {
+		return
+	}
+	n.said(exit.LastWords)
+	if exit.Exited != nil && isCrash(exit.Exited.ExitCode()) {
+		n.cluster.exits.add(n.id, exit.Exited.Pid(), exit.Exited.ExitCode(), exit.LastWords)
+	}
 }
 
 // crash returns an error once a replica that should be running has been dead from a bug for grace. The case has then
@@ -108,8 +146,7 @@ func (cl *cluster) crash(grace time.Duration) error {
 		ending := n.ending
 		n.mu.Unlock()
 		if ok && !ending.Load() && hasCrashed(p) && cl.exits.note(n.id, p) >= grace {
-			cl.exits.failCase()
-			return fmt.Errorf("replica %d %s", n.id, howItEnded(p))
+			return fmt.Errorf("replica %d %s", n.id, howItEnded(p.ExitCode()))
 		}
 	}
 	return nil
@@ -132,6 +169,5 @@ func (n *node) crashedDuring(c consensus.Client, ending *atomic.Bool) bool {
 		return false
 	}
 	n.cluster.exits.note(n.id, p)
-	n.cluster.exits.failCase()
 	return true
 }

@@ -63,7 +63,10 @@ func TestExitsComeFirst(t *testing.T) {
 			n.follow(l.ctx, n.replica, lifeOf(n), n.ending)
 			kills(l)
 		}, []string{crash + "it logged no error"}},
-		{"a case that passes stays passed", exitedWith(70), kills, nil},
+		{"a crash fails a case that would have killed it", exitedWith(70), kills, []string{crash + "it logged no error"}},
+		{"a panic has its first lines", exitedWith(70, "thread 'main' panicked at a.rs:\noh", "ERROR late"), kills, []string{crash + "thread 'main' panicked at a.rs:\noh"}},
+		{"a crash in place of an expected exit", exitedWith(70, "panic: EIO"), func(l *lab) { storageExit(l, l.cluster.nodes[0], "syncs fail") },
+			[]string{crash + "panic: EIO", "L8: syncs fail, and the process exits with 70, want 74"}},
 		{"another finding follows", exitedWith(70, "KeyError: 3"), func(l *lab) {
 			l.checks.breaks("D3", "entries differ")
 			kills(l)

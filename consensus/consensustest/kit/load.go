@@ -126,7 +126,15 @@ func (w *workload) converge() {
 		if !n.up() || n.removed {
 			continue
 		}
-		reached := w.t.whileProgress(n.applied, func() bool { return n.applied() >= target })
+		reached := w.t.whileProgress(n.applied, func() bool {
+			if n.applied() >= target {
+				return true
+			}
+			if p := n.process(); p != nil && hasCrashed(p) && w.cluster.crash(crashGrace) != nil {
+				w.t.abandon() // the crash is the finding
+			}
+			return false
+		})
 		missing, at := w.missing(n, target)
 		if missing == "" {
 			continue

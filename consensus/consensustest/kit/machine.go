@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"maps"
 	"strings"
@@ -75,12 +76,15 @@ func (m *machine) execute(command string, index uint64) {
 	}
 }
 
+// hashSeed may differ between runs, because only this process compares the hashes.
+var hashSeed = maphash.MakeSeed()
+
 // nameOf returns a command's identifier: the command itself, or its digest if it is long.
 func nameOf(command string) string {
 	if len(command) <= 64 {
 		return command
 	}
-	return fmt.Sprintf("%d bytes, %x", len(command), sha256.Sum256([]byte(command)))
+	return fmt.Sprintf("%d bytes, %x", len(command), maphash.String(hashSeed, command))
 }
 
 func (m *machine) clone() *machine {

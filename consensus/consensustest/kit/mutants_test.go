@@ -93,6 +93,12 @@ func TestRefusalsAreNotViolations(t *testing.T) {
 	}
 }
 
+func TestInternalEntriesMayAppearAtAnyTime(t *testing.T) {
+	if rules, report := judge(t, 2, 1, time.Minute, mutation{idleEntries: true}, "07 positions"); len(rules) > 0 {
+		t.Fatalf("a reference that appends while it is idle breaks %v:\n%s", rules, report.Text())
+	}
+}
+
 // Versions that declare themselves incompatible are not tested together, and the report says why.
 func TestVersionsThatRefuseEachOther(t *testing.T) {
 	this, before := newReference(mutation{})

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
@@ -41,6 +40,7 @@ type node struct {
 	gated     bool               // its syncs can be held back
 	joined    bool               // not an initial member
 	removed   bool               // no longer a member
+	failures  chan error         // if not nil, receives the error that ends the delivery, which is then no finding
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -48,6 +48,7 @@ type node struct {
 
 	mu      sync.Mutex
 	words   []string // its last errors on stderr
+	late    bool     // its process started after the case had failed, so its errors explain nothing
 	replica Replica  // nil while it is down
 	state   *machine
 	moved   chan struct{} // closed when state advances
@@ -77,23 +78,39 @@ func (n *node) launch(mode consensus.OpenMode) Launch {
 }
 
 // start starts the replica and its host.
-func (n *node) start(mode consensus.OpenMode) {
-	if err := n.tryStart(mode); err != nil {
-		n.t.giveUp("L2", "replica %d does not start: %v", n.id, err)
+func (n *node) start(mode consensus.OpenMode) { n.mustHaveStarted(n.tryStart(mode)) }
+
+// mustHaveStarted ends the case if a start has failed.
+func (n *node) mustHaveStarted(err error) {
+	if err == nil {
+		return
 	}
+	if n.cluster.exits.anyCrash() {
+		n.t.abandon() // the crash is the finding
+	}
+	n.t.leaderless = true
+	n.t.giveUp("L2", "replica %d does not start: %v", n.id, err)
+}
+
+// startReplica starts the replica without a host.
+func (n *node) startReplica(ctx context.Context, launch Launch) (Replica, error) {
+	front := n.cluster.front
+	if n.front != nil {
+		front = n.front
+	}
+	late := n.t.checks.anyBroken() || n.cluster.exits.any()
+	n.mu.Lock()
+	n.late = late
+	n.mu.Unlock()
+	r, err := front.Launch(ctx, launch)
+	n.noteLaunch(err)
+	return r, err
 }
 
 func (n *node) tryStart(mode consensus.OpenMode) error {
 	ctx, cancel := context.WithTimeout(n.t.ctx, max(startPatience, n.t.opts.Patience))
 	defer cancel()
-	front := n.cluster.front
-	if n.front != nil {
-		front = n.front
-	}
-	r, err := front.Launch(ctx, n.launch(mode))
-	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Stderr != nil {
-		n.said(exit.LastWords)
-	}
+	r, err := n.startReplica(ctx, n.launch(mode))
 	if err != nil {
 		return err
 	}
@@ -125,14 +142,8 @@ func (n *node) end(how func(Replica)) {
 	if r == nil {
 		return
 	}
-	expected := n.ending.Swap(true)
-	if p, ok := r.(Process); ok && !expected && hasCrashed(p) {
-		n.cluster.exits.note(n.id, p)
-	}
-	how(r)
-	if p, ok := r.(StderrReporter); ok {
-		n.said(p.LastWords())
-	}
+	n.ending.Store(true)
+	n.endReplica(r, how)
 	n.stop()
 	n.running.Wait()
 	n.mu.Lock()
@@ -140,11 +151,24 @@ func (n *node) end(how func(Replica)) {
 	n.replica = nil
 }
 
+// endReplica calls how, and then keeps r's last words and records its crash.
+func (n *node) endReplica(r Replica, how func(Replica)) {
+	p, ok := r.(Process)
+	crashed := ok && hasCrashed(p)
+	how(r)
+	if crashed || crashedFirst(r) {
+		n.cluster.exits.note(n.id, p)
+	}
+	if reporter, ok := r.(StderrReporter); ok {
+		n.said(reporter.LastWords())
+	}
+}
+
 // said saves a process's last errors. If it has none, the earlier errors are kept.
 func (n *node) said(words []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if len(words) > 0 {
+	if len(words) > 0 && !n.late {
 		n.words = words
 	}
 }
@@ -174,9 +198,8 @@ func (n *node) shutDown() {
 		n.t.note("replica %d is stopped", n.id)
 		if p, ok := r.(Process); ok && hasExited(p) {
 			n.cluster.exits.note(n.id, p)
-			n.cluster.exits.failCase()
 			r.Kill() // frees its resources
-		} else if err := r.Stop(); err != nil {
+		} else if err := r.Stop(); err != nil && !crashedFirst(r) {
 			n.t.checks.breaks("L6", "replica %d: %v", n.id, err)
 		}
 	})
@@ -239,6 +262,10 @@ func (n *node) follow(ctx context.Context, c consensus.Client, who life, ending 
 		if errors.Is(err, consensus.ErrCompacted) {
 			err = n.install(ctx, c)
 		}
+	}
+	if n.failures != nil {
+		n.failures <- err
+		return
 	}
 	if ctx.Err() != nil || ending.Load() || errors.Is(err, errReported) || n.crashedDuring(c, ending) {
 		return

@@ -62,7 +62,8 @@ type mutation struct {
 	forgetsOldData     bool // data from an earlier version is not read
 
 	// These are allowed.
-	refuses bool // every other read index and change is refused, as by a leader that is stepping down
+	refuses     bool // every other read index and change is refused, as by a leader that is stepping down
+	idleEntries bool // an INTERNAL entry follows every status and read index
 }
 
 // reference simulates replicas in one process: their durable state, which of them are up, and an appointed leader. It
@@ -307,6 +308,13 @@ func (c *cluster) append(e consensus.Entry) uint64 {
 	return e.Index
 }
 
+func (c *cluster) appendIdle() {
+	if c.wrong.idleEntries && c.leader != 0 {
+		c.append(consensus.Entry{Internal: true})
+		c.settle()
+	}
+}
+
 // replicate copies the leader's state to all running replicas.
 func (c *cluster) replicate() {
 	l := c.disks[c.leader]
@@ -459,6 +467,7 @@ func (b *replica) ReadIndex(context.Context) (uint64, uint64, error) {
 	if c.leader != b.id || !c.quorum() || c.refuses() {
 		return 0, 0, consensus.ErrNotLeader
 	}
+	defer c.appendIdle()
 	return c.commit, c.term, nil
 }
 
@@ -527,6 +536,7 @@ func (b *replica) Status() consensus.Status {
 		<-time.After(7 * time.Second)
 		c.mu.Lock()
 	}
+	defer c.appendIdle()
 	d := c.disks[b.id]
 	if c.wrong.removedCampaigns && c.removed[b.id] {
 		c.term, c.leader = c.term+5, 0

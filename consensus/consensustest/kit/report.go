@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,29 +41,13 @@ type Report struct {
 func NewReport(front Front, o Options, d consensus.Description) *Report {
 	r := &Report{
 		Backend: d.Backend, Version: d.Version, Contract: fmt.Sprintf("1.%d", d.ContractMinor), Front: front.Name(),
-		Level: o.Level, Quick: o.Quick, Seed: o.Seed, Partial: o.Only != "" || o.Skip != "" || o.Nodes > 0 && o.Nodes < 3, Started: time.Now(),
+		Level: o.Level, Quick: o.Quick, Seed: o.Seed, Partial: o.partial(), Started: time.Now(),
 		Members: int(d.Limits.MaxMembers), Limits: d.Limits, Capabilities: d.Capabilities, topicsRequired: o.Topics == TopicsRequired,
 	}
 	if err := d.CheckTopics(); err != nil {
 		r.unfitForTopics = err.Error()
 	}
 	return r
-}
-
-// Selected returns the cases that o asks for.
-func Selected(o Options) []Case {
-	var out []Case
-	all := Cases()
-	if o.Topics != TopicsSkipped {
-		all = append(all, topicCases...)
-	}
-	for _, c := range all {
-		skipped := o.Skip != "" && c.matches(o.Skip)
-		if c.Level <= o.Level && c.matches(o.Only) && !skipped {
-			out = append(out, c)
-		}
-	}
-	return out
 }
 
 // Add adds the result of one case.
@@ -110,7 +95,7 @@ type RuleResult struct {
 	Judged int      `json:"judged"` // number of cases that checked it
 	Broken []string `json:"broken_in,omitempty"`
 	// NotJudged explains why the rule is unconfirmed although its cases found nothing: none of them could observe
-	// whether data was on disk.
+	// whether data was on disk, or the injected faults missed a part of the plugin.
 	NotJudged string `json:"not_judged,omitempty"`
 	// NotRun lists the distinct reasons why cases that check the rule were skipped.
 	NotRun []string `json:"not_run,omitempty"`
@@ -173,12 +158,22 @@ func (r *Report) rulesOf(results []Result) []RuleResult {
 	for _, rule := range slices.Sorted(maps.Keys(byRule)) {
 		one := byRule[rule]
 		one.NotOffered = slices.Contains(notOffered, strings.ReplaceAll(strings.ToLower(rule), "_", "-"))
-		if one.NotJudged = r.diskNotSeen(rule); one.NotJudged != "" {
+		if one.NotJudged = cmp.Or(r.diskNotSeen(rule), r.faultNotFelt(rule)); one.NotJudged != "" {
 			one.Judged = 0
 		}
 		out = append(out, *one)
 	}
 	return out
+}
+
+// faultNotFelt returns why S2 is unconfirmed: the cases that passed say nothing about files that a fault has missed.
+func (r *Report) faultNotFelt(rule string) string {
+	for _, one := range r.Results {
+		if rule == "S2" && slices.Contains(one.Case.Rules, rule) && strings.HasPrefix(one.Skipped, faultMissed) {
+			return one.Skipped
+		}
+	}
+	return ""
 }
 
 // diskNotSeen returns why no case could check a durability rule. It returns "" if one did, and for all other rules.

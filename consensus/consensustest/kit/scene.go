@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -33,8 +34,11 @@ type scene struct {
 	timeout time.Duration // the election timeout
 }
 
-// missed is the panic that ends an attempt. It says which step did not succeed.
-type missed string
+// missed is the panic that ends an attempt.
+type missed struct {
+	step  string // what did not succeed
+	needs []requirement
+}
 
 // attack returns a case that repeats play until it has set up its situation. pace multiplies the timeouts.
 func attack(pace int, play func(*scene)) func(*lab) {
@@ -42,23 +46,29 @@ func attack(pace int, play func(*scene)) func(*lab) {
 		l.endsAtFinding = true
 		var played, misses int
 		var why missed
+		var needs []string // of the steps that failed, in any attempt
 		for mode := consensus.OpenBootstrap; played < l.scale(1, 3, 10) && misses < len(slowdowns); mode = consensus.OpenRecover {
 			t, factor := l.opts.Timing, pace*slowdowns[misses]
 			s := &scene{lab: l, links: l.cluster.links, timeout: time.Duration(factor) * t.ElectionTimeout}
 			// The longest lease leaves the most time to use a leader that is cut off.
 			l.cluster.timing = consensus.Timing{Heartbeat: time.Duration(factor) * t.Heartbeat, ElectionTimeout: s.timeout, LeaderLease: s.timeout}
-			if why = s.attempt(mode, play); why == "" {
+			if why = s.attempt(mode, play); why.step == "" {
 				played++
 			} else {
 				misses++
-				l.note("the attempt is abandoned: %s", why)
+				l.note("the attempt is abandoned: %s", why.step)
+				for _, r := range why.needs {
+					if !slices.Contains(needs, string(r)) {
+						needs = append(needs, string(r))
+					}
+				}
 			}
 			l.cluster.killAll()
 			s.links.hangUp()
 			s.links.heal()
 		}
 		if played == 0 {
-			l.notRun("%s in %d attempts; in the last, %s", notSetUp, misses, why)
+			l.notRun("%s in %d attempts; in the last, %s. It needs the plugin to %s", notSetUp, misses, why.step, strings.Join(needs, "; and to "))
 		}
 	}
 }
@@ -84,18 +94,18 @@ func (s *scene) attempt(mode consensus.OpenMode, play func(*scene)) (why missed)
 	}
 	s.load.commit(3, 1)
 	s.load.converge()
-	return ""
+	return missed{}
 }
 
-// need ends the attempt unless ok.
-func (s *scene) need(ok bool, format string, args ...any) {
+// need ends the attempt unless ok. otherwise says what happened instead, and needs what the step depends on.
+func (s *scene) need(ok bool, otherwise string, needs ...requirement) {
 	if ok {
 		return
 	}
 	if s.cluster.crash(0) != nil {
 		s.abandon() // the crash is the finding
 	}
-	panic(missed(fmt.Sprintf(format, args...)))
+	panic(missed{otherwise, needs})
 }
 
 // observe waits for done, for up to d. Time in which the machine stalls does not count.
@@ -105,13 +115,13 @@ func (s *scene) observe(d time.Duration, done func() bool) bool {
 }
 
 // await ends the attempt unless done becomes true.
-func (s *scene) await(what string, done func() bool) {
-	s.need(s.observe(setUpTimeouts*s.timeout, done), "the kit waited in vain until %s", what)
+func (s *scene) await(what string, done func() bool, needs ...requirement) {
+	s.need(s.observe(setUpTimeouts*s.timeout, done), "the kit waited in vain until "+what, needs...)
 }
 
 func (s *scene) status(n *node) consensus.Status {
 	status, err := statusOf(s.lab, n)
-	s.need(err == nil, "replica %d had no status: %v", n.id, err)
+	s.need(err == nil, fmt.Sprintf("replica %d had no status: %v", n.id, err), needsStatus)
 	return status
 }
 
@@ -133,7 +143,7 @@ func (s *scene) calm() (leader *node, term, last uint64) {
 			l := n.leadership()
 			return l.Term != term || l.Leader != leader.id || n.applied() != last
 		})
-	})
+	}, needsIdleLog)
 	s.note("all replicas have applied index %d", last)
 	return leader, term, last
 }
@@ -150,8 +160,8 @@ func (s *scene) strand(leader *node, term, last uint64, commands []string) {
 		status := s.status(leader)
 		isLong = status.LastIndex >= end
 		return isLong || !leads(status.Leadership)
-	})
-	s.need(isLong, "the leader stepped down before it had appended the proposals")
+	}, needsLastIndex)
+	s.need(isLong, "the leader's last_index never covered the proposals that it could not commit", needsLastIndex)
 	s.note("replica %d has appended entries %d to %d, which reach no peer", leader.id, last+1, end)
 }
 
@@ -165,7 +175,7 @@ func (s *scene) commitAmong(nodes []*node, count int) (leader *node) {
 			leader = n
 		}
 		return leader != nil && s.checks.count() >= want
-	})
+	}, needsTimeout, needsRedial)
 	s.note("replica %d has committed index %d", leader.id, s.checks.highestCommitted())
 	return leader
 }
@@ -176,14 +186,14 @@ func (s *scene) pulse() time.Duration { return min(s.timeout/40, 25*time.Millise
 // elect lets nodes elect a leader, and keeps everything held that it sends as such.
 func (s *scene) elect(nodes ...*node) *node {
 	s.note("traffic among %s passes in steps until one leads", named(nodes...))
-	leaders, _ := s.step("one replica leads", nodes, 1, s.pulse(), leads)
+	leaders, _ := s.step("one replica leads", nodes, 1, s.pulse(), needsLeader, leads)
 	return leaders[0]
 }
 
 // step releases the held traffic among nodes once per interval, until count of them have reached a state within one
 // election timeout. It returns those, and when none had yet. What a replica sends in that state stays held, because
 // traffic is released only after its sender has been seen without it.
-func (s *scene) step(what string, nodes []*node, count int, interval time.Duration, reached func(consensus.Leadership) bool) (arrived []*node, since time.Time) {
+func (s *scene) step(what string, nodes []*node, count int, interval time.Duration, shown requirement, reached func(consensus.Leadership) bool) (arrived []*node, since time.Time) {
 	since = time.Now()
 	s.await(what, func() bool {
 		s.pause(interval)
@@ -204,7 +214,7 @@ func (s *scene) step(what string, nodes []*node, count int, interval time.Durati
 		case len(arrived) == 0:
 			since = asked
 		default:
-			s.need(time.Since(since) < s.timeout, "the kit waited in vain until %s", what)
+			s.need(time.Since(since) < s.timeout, "the kit waited in vain until "+what, shown, needsRedial)
 		}
 		sentBefore := asked.Add(-s.pulse() / 2) // a replica may send a moment before its status changes
 		for _, from := range others {
@@ -215,7 +225,7 @@ func (s *scene) step(what string, nodes []*node, count int, interval time.Durati
 			}
 		}
 		return false
-	})
+	}, shown, needsRedial)
 	return arrived, since
 }
 
@@ -225,7 +235,7 @@ func (s *scene) introduce(a, b *node) {
 	s.links.split(a, b, traffic{})
 	s.await(named(a, b)+" have heard each other", func() bool {
 		return s.links.forwarded(a, b) > there && s.links.forwarded(b, a) > back
-	})
+	}, needsRedial, needsAddresses)
 }
 
 // favour gives candidate the first chance to lead voter, the only other replica that runs. Either may lead afterwards,

@@ -14,10 +14,10 @@ func TestAnAttackThatIsNotSetUpIsNotRun(t *testing.T) {
 	var timeouts []time.Duration
 	c := Case{Links: true, Rules: []string{"D3"}, run: attack(1, func(s *scene) {
 		timeouts = append(timeouts, s.timeout)
-		s.need(false, "nothing happened")
+		s.need(false, "nothing happened", needsTerms)
 	})}
 	r := RunCase(t.Context(), InProcess{}, Options{Dir: t.TempDir()}, c, consensus.Description{})
-	if r.Failed() || !strings.HasPrefix(r.Skipped, notSetUp) || !strings.HasSuffix(r.Skipped, "nothing happened") {
+	if r.Failed() || !strings.HasPrefix(r.Skipped, notSetUp) || !strings.HasSuffix(r.Skipped, "nothing happened. It needs the plugin to "+string(needsTerms)) {
 		t.Errorf("got %+v, want a case that was not run", r)
 	}
 	if len(timeouts) < 2 || timeouts[len(timeouts)-1] <= timeouts[0] {

@@ -37,9 +37,14 @@ func (r *Report) body() string {
 	}
 	fmt.Fprintf(&b, "can carry topics: %s\n", r.CarriesTopics())
 	if r.Hopeless {
-		b.WriteString("\nNo leader ever became ready, so the run ended early. Begin with --only \"04 \" -v.\n")
+		b.WriteString("\nNo leader ever became ready, so the run ended early. Begin with --only 4 -v.\n")
 	}
-	for _, one := range slices.Concat(r.Results, r.TopicResults) {
+	all := slices.Concat(r.Results, r.TopicResults)
+	cutShort := slices.ContainsFunc(all, func(one Result) bool { return one.Skipped == afterCrash })
+	for _, one := range all {
+		if one.crashed && cutShort {
+			fmt.Fprintf(&b, "\nThe plugin crashed, so the run ended early. --skip %q runs the other cases.\n", one.Case)
+		}
 		if one.Failed() && !one.told {
 			fmt.Fprintf(&b, "\n%s, seed %d\n%s", one.Case, r.Seed, one.Details())
 		}
@@ -76,7 +81,7 @@ func (r Result) Details() string {
 		fmt.Fprintf(&b, "    %s: %s\n", f.Rule, strings.ReplaceAll(f.What, "\n", "\n      "))
 	}
 	for _, line := range r.LastWords {
-		fmt.Fprintf(&b, "    stderr of %s\n", line)
+		fmt.Fprintf(&b, "    stderr of %s\n", strings.ReplaceAll(line, "\n", "\n      "))
 	}
 	if len(r.Timeline) > 0 {
 		b.WriteString("    timeline:\n")

@@ -7,8 +7,8 @@ import (
 )
 
 // Version is the version of the kit. It grows when the kit finds a kind of mistake that it did not find before. Version 2
-// attacks the algorithm; the certificates of version 1 name no version.
-const Version = 2
+// attacks the algorithm; version 3 damages every file and fails real syncs. The certificates of version 1 name no version.
+const Version = 3
 
 // Verdict returns the outcome of the run in one line.
 func (r *Report) Verdict() string {
@@ -83,7 +83,7 @@ func (r *Report) NotShown() []string {
 		list = append(list, "what only the full form finds: --quick repeats each fault a few times at most")
 	}
 	for _, one := range r.Results {
-		if one.Case.Number == attackNumber && one.Skipped != "" {
+		if one.Case.Number == attackNumber && one.Skipped != "" || strings.HasPrefix(one.Skipped, faultMissed) || strings.HasPrefix(one.Skipped, logKept) {
 			list = append(list, fmt.Sprintf("that the backend passes %q: %s", one.Case, one.Skipped))
 		}
 	}
