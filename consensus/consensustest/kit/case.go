@@ -113,7 +113,7 @@ func (c Case) charge(f Finding) Finding {
 	return Finding{Rule: c.Rules[0], What: fmt.Sprintf("%s (%s)", f.What, f.Rule)}
 }
 
-// Cases returns every case of the levels, in the order in which they run. [Selected] adds the topic cases.
+// Cases returns every case of the levels, in the order of a report. [Selected] adds the topic cases.
 func Cases() []Case {
 	all := slices.Concat(lifecycleCases, proposalCases, deliveryCases, durabilityCases, snapshotCases, clusterCases, partitionCases, membershipCases,
 		storageCases, diskCases, peerCases, versionCases, longCases, attackCases)
@@ -255,6 +255,23 @@ func seedOf(c Case) uint64 {
 	return h.Sum64()
 }
 
+// startOrder returns the indexes of cases in the order in which they start. In a parallel run, those that run alone
+// follow the others of the levels, so that the slots are drained for them only once.
+func startOrder(cases []Case, parallel int) []int {
+	var shared, alone, topics []int
+	for i, c := range cases {
+		switch {
+		case c.Topics:
+			topics = append(topics, i)
+		case c.Alone && parallel > 1:
+			alone = append(alone, i)
+		default:
+			shared = append(shared, i)
+		}
+	}
+	return slices.Concat(shared, alone, topics)
+}
+
 // Run runs every case of the level selected by o and calls done for each, one at a time. It skips the remaining cases
 // once a replica has crashed, or if the first few elect no leader.
 // It returns an error only if the backend cannot even describe itself.
@@ -276,7 +293,8 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 	})
 	slots := make(chan struct{}, max(o.Parallel, 1))
 	var end earlyEnd
-	for i, c := range cases {
+	for _, i := range startOrder(cases, o.Parallel) {
+		c := cases[i]
 		if c.Topics && i > 0 && !cases[i-1].Topics {
 			running.Wait() // their load must not fail a case of the level
 		}
