@@ -32,7 +32,7 @@
 //	P1  an entry is appended only by the leader of the expected term
 //	P2  per group and term in sequence order, without gaps
 //	P3  exactly one outcome per proposal; REJECTED means never appended, anywhere
-//	P4  a proposal is delivered at most once, and never in another leader's term
+//	P4  proposals are neither forwarded nor retried, unless the host cannot tell
 //	P5  one stream of proposals, which begins with the last accepted sequences
 //	P6  beyond the window proposals are refused at once, and memory is bounded
 //	P7  proposals of 1 MiB are accepted

@@ -78,9 +78,9 @@ func (r *Result) abilities() []ability {
 	return rows
 }
 
-// builtIn reports whether the contender is one of the backends that `make verify-builtin` checks for every change.
+// builtIn reports whether the contender is a backend that `make verify-builtin` checks, with the same settings.
 func (c Contender) builtIn() bool {
-	return c.Path == "" && (c.Backend == "etcd-raft" || c.Backend == "hashicorp-raft")
+	return c.Path == "" && len(c.Options) == 0 && (c.Backend == "etcd-raft" || c.Backend == "hashicorp-raft")
 }
 
 func (c Contender) level() string {
@@ -88,7 +88,7 @@ func (c Contender) level() string {
 	case a.Level > 0:
 		return kit.Certificate{Level: a.Level, Quick: a.Quick}.Grade()
 	case c.builtIn():
-		return "built in"
+		return "3 (quick), built in"
 	default:
 		return "no certificate"
 	}

@@ -52,7 +52,7 @@ func TestVerdictOfFiveNamesOnlyTheBest(t *testing.T) {
 
 func TestBuiltInBackendWithoutACertificate(t *testing.T) {
 	got := printed(t, fiveBackends(true).PrintTable)
-	for _, want := range []string{"conformance level built in no certificate", "carries topics yes yes, not certified", "etcd-raft to level 3", "--certificate DIR"} {
+	for _, want := range []string{"conformance level 3 (quick), built in no certificate", "carries topics yes yes, not certified", "etcd-raft to level 3", "--certificate DIR"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the report lacks %q:\n%s", want, got)
 		}

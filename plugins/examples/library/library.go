@@ -71,10 +71,14 @@ func (l *library) Open(group uint64, voters []uint64, host glue.Host) error {
 	}
 	m, heartbeat := &machine{host, make(chan struct{})}, uint64(max(l.cfg.Timing.Heartbeat/tick, 1))
 	l.machines.Store(group, m)
-	return l.nodes.StartOnDiskReplica(members, false, func(_, _ uint64) sm.IOnDiskStateMachine { return m }, config.Config{
+	err := l.nodes.StartOnDiskReplica(members, false, func(_, _ uint64) sm.IOnDiskStateMachine { return m }, config.Config{
 		ShardID: group, ReplicaID: l.cfg.ReplicaID, CheckQuorum: true, PreVote: true, WaitReady: true,
 		HeartbeatRTT: heartbeat, ElectionRTT: max(uint64(l.cfg.Timing.ElectionTimeout/tick), 2*heartbeat+1),
 	})
+	if err != nil {
+		l.machines.Delete(group)
+	}
+	return err
 }
 
 func (l *library) Propose(group uint64, command []byte) error {

@@ -72,7 +72,9 @@ func (b *backend) Start(_ context.Context, start consensus.StartConfig) error {
 	if err != nil {
 		return err
 	}
-	store, err := logstore.Open(logstore.Config{Dir: start.DataDir, Log: logConfig(), FS: seglog.OS(), Logger: slog.Default(), Fatal: fatal})
+	log := logConfig()
+	log.UnconsumedBytes = backlogBytes // the broker then reads new entries from memory
+	store, err := logstore.Open(logstore.Config{Dir: start.DataDir, Log: log, FS: seglog.OS(), Logger: slog.Default(), Fatal: fatal})
 	if err != nil {
 		transport.Close()
 		return err

@@ -146,7 +146,7 @@ func (l *leader) elapse(d time.Duration) {
 	}
 	l.waited += d
 	if l.waited >= l.wait {
-		l.waited, l.wait = 0, 2*l.wait
+		l.waited, l.wait = 0, min(2*l.wait, 16*l.patience)
 		l.submitPendingLocked()
 	}
 }

@@ -3,6 +3,7 @@ package glue
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 
@@ -47,7 +48,8 @@ func (b *backend) open(spec consensus.GroupSpec) (_ *group, err error) {
 		b.groups.Forget(spec.ID, g)
 		return err
 	})
-	if len(g.members) == 0 { // it joins, which with fixed members only serves to destroy it (rule G2)
+	if len(g.members) == 0 { // the broker may want to destroy it (rule G2)
+		slog.Info("the group has no data here and its members are fixed, so this replica stays idle", "group", g.id)
 		return g, nil
 	}
 	var voters []uint64
