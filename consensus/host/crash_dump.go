@@ -12,22 +12,28 @@ const dumpLines = 12
 // dumpStart matches the first line that the runtimes of Go, Rust, Python, Java and C++ print when a program crashes.
 var dumpStart = regexp.MustCompile(`^(panic:|fatal error:|SIG(SEGV|ABRT|BUS):|thread .* panicked at|Traceback \(most|Exception in thread|terminate called)`)
 
-// crashDump holds the first lines of a plugin's first panic. Its last lines show only the outermost frames.
-type crashDump []string
+// crashDump holds the first lines of a plugin's panic. Its last lines show only the outermost frames.
+type crashDump struct {
+	lines    []string
+	survived bool // the plugin has logged since, so a later panic replaces this one
+}
 
 // take is given each line of stderr that is not a log message, and reports whether it has kept it.
 func (d *crashDump) take(line string) bool {
-	if len(*d) == dumpLines || len(*d) == 0 && !dumpStart.MatchString(line) {
+	switch {
+	case (len(d.lines) == 0 || d.survived) && dumpStart.MatchString(line):
+		*d = crashDump{}
+	case len(d.lines) == 0 || len(d.lines) == dumpLines:
 		return false
 	}
-	*d = append(*d, line[:min(len(line), maxTailBytes)])
+	d.lines = append(d.lines, line[:min(len(line), maxTailBytes)])
 	return true
 }
 
 // lastWords returns the complaints. The first lines of a panic precede them, as one item.
 func (s *stderrLog) lastWords() []string {
 	s.mu.Lock()
-	dump, worst := strings.Join(s.dump, "\n"), slices.Clone(s.worst)
+	dump, worst := strings.Join(s.dump.lines, "\n"), slices.Clone(s.worst)
 	s.mu.Unlock()
 	if dump == "" {
 		return s.complaints()

@@ -16,7 +16,8 @@ func TestLastWordsBeginWithThePanic(t *testing.T) {
 		{`Exception in thread "main" java.lang.Error`, "the end"},
 	} {
 		s := &stderrLog{log: slog.New(slog.DiscardHandler)}
-		fmt.Fprintf(s, "noise\n%s\n\ninner\n%sthe end\n", tt.first, strings.Repeat("outer\n", 100))
+		fmt.Fprintln(s, "noise\nException in thread that was harmless\n"+`{"@message": "still here"}`)
+		fmt.Fprintf(s, "%s\n\ninner\n%sthe end\n", tt.first, strings.Repeat("outer\n", 100))
 		words := s.lastWords()
 		if words[0] != tt.first+"\ninner"+strings.Repeat("\nouter", dumpLines-2) || words[len(words)-1] != tt.last {
 			t.Errorf("got %q, want the lines from %q first, and %q last", words, tt.first, tt.last)

@@ -112,6 +112,7 @@ func (s *stderrLog) take(line []byte) {
 	}
 	s.tail = append(s.tail, string(line[:min(len(line), maxTailBytes)]))
 	if level, message, attrs, ok := parseHclog(line); ok {
+		s.dump.survived = true
 		if level > slog.LevelInfo {
 			s.complain(readable(level, message, attrs))
 		}
