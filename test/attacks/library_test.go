@@ -35,6 +35,7 @@ func TestKitJudgesWrappedLibraries(t *testing.T) {
 		{"panics-in-sync", []string{"real sync"}, []string{crash, `second.log fails with EIO, and the process exits with 2, want 74`}},
 		{"panics-in-recovery", []string{"16 damaged"}, []string{crash, `S3: a bit of MANIFEST .* exited with code 2`}},
 		{"forgets-after-damage", []string{"16 damaged"}, []string{`S3: a bit of MANIFEST .* leads without committed entry`}},
+		{"forgets-with-a-busy-manifest", []string{"16 damaged"}, []string{`S3: a bit of MANIFEST .* leads without committed entry`}},
 		{"has-its-own-log", []string{"16 "}, []string{
 			`syncs fail .*` + missed + `.*second.log`, `under load .*` + missed + `.*second.log`, `\nS2 +not judged`, `real sync fails .* ok\n`, passed,
 		}},

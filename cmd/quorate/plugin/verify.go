@@ -147,7 +147,10 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 // checkOnly refuses an --only that selects nothing. Beside another, it would pass for a case that has run.
 func checkOnly(o kit.Options) error {
 	for _, pattern := range o.OnlyAny {
-		cases := kit.Selected(kit.Options{Level: 4, Topics: kit.TopicsChecked, Only: pattern})
+		cases := kit.Selected(kit.Options{Level: 4, Topics: o.Topics, Only: pattern})
+		if len(cases) == 0 && o.Topics == kit.TopicsSkipped {
+			return fmt.Errorf("no case was run: --only %q matches none that --topics skip leaves", pattern)
+		}
 		if len(cases) == 0 {
 			return fmt.Errorf("no case was run: --only %q matches none; give one number or a part of one name, and repeat the flag for more", pattern)
 		}

@@ -18,11 +18,18 @@ const (
 	metaFile = "META.json"
 )
 
+// The log is written in batches of up to damageBatch entries, and ends with lastCommits single ones.
+const (
+	damageBatch = 16
+	lastCommits = 3
+)
+
 // damage is one change to one file: a flipped bit at an offset, or the loss of everything from there on.
 type damage struct {
 	file   string
 	offset int
 	cut    bool
+	spares uint64 // no torn tail explains the loss of an entry up to this index
 }
 
 func (d damage) String() string {
@@ -57,19 +64,30 @@ func damagedFiles(l *lab) {
 	tails := writeFiles(l, n)
 	acknowledged := l.checks.acknowledged()
 	commands := slices.Sorted(maps.Keys(acknowledged))
+	logs := filesWith(l, n, commands[len(commands)-1])
 	var damages []damage
 	l.must(eachFile(n.dir, func(name string, data []byte) {
-		damages = append(damages, damagesOf(l, name, data, commands[len(commands)/2])...)
+		for _, d := range damagesOf(l, name, data, commands[len(commands)/2]) {
+			switch {
+			case !tails[name]:
+				d.spares = l.checks.highestCommitted()
+			case d.cut || len(logs) > 0 && !slices.Contains(logs, name):
+				d.spares = acknowledged[commands[len(commands)-1-lastCommits]]
+			default:
+				d.spares = acknowledged[intactIn(data[:d.offset], commands)]
+			}
+			damages = append(damages, d)
+		}
 	}))
 	healthy := filepath.Join(l.cluster.dir, "healthy") // the replica keeps its path, which its files may hold
 	l.must(os.Rename(n.dir, healthy))
 	l.checks.tear()
 	defer l.checks.forget(acknowledged)
 	for _, d := range damages {
-		l.must(errors.Join(os.CopyFS(n.dir, os.DirFS(healthy)), os.Chmod(n.dir, 0o700), d.apply(n.dir)))
+		l.must(errors.Join(copyDir(n.dir, healthy), d.apply(n.dir)))
 		l.checks.forget(acknowledged)
 		l.note("%s", d)
-		wrong := startDamaged(l, n, d, tails[d.file])
+		wrong := startDamaged(l, n, d)
 		n.kill()
 		if wrong != "" {
 			l.giveUp("S3", "%s, and the plugin %s; it must refuse damage with exit code %d", d, wrong, consensus.ExitStorage)
@@ -85,11 +103,11 @@ func writeFiles(l *lab, n *node) (tails map[string]bool) {
 	l.load.commit(10, 4)
 	l.load.converge()
 	mustSave(l, n, 4096) // early, so that most of the log is still needed
-	l.load.commit(200, 16)
+	l.load.commit(200, damageBatch)
 	l.load.converge()
 	before, err := checksums(n.dir)
 	l.must(err)
-	l.load.commit(3, 1)
+	l.load.commit(lastCommits, 1)
 	l.load.converge()
 	n.kill()
 	after, err := checksums(n.dir)
@@ -99,6 +117,20 @@ func writeFiles(l *lab, n *node) (tails map[string]bool) {
 		tails[name] = sum != before[name]
 	}
 	return tails
+}
+
+// intactIn returns a command that lies in head with all its predecessors, or "". It stays well clear of the end, where
+// one record may hold several batches.
+func intactIn(head []byte, commands []string) string {
+	const margin = 4 * damageBatch
+	found := 0
+	for found < len(commands) && bytes.Contains(head, []byte(commands[found])) {
+		found++
+	}
+	if found <= margin {
+		return ""
+	}
+	return commands[found-margin]
 }
 
 // damagesOf returns what is done to one file. The short form leaves nothing to chance: the middle, the end, and the
@@ -122,7 +154,7 @@ func damagesOf(l *lab, name string, data []byte, command string) []damage {
 }
 
 // startDamaged starts n, and returns what it does wrong, or "".
-func startDamaged(l *lab, n *node, d damage, isTail bool) string {
+func startDamaged(l *lab, n *node, d damage) string {
 	n.failures = make(chan error, 1)
 	if err := n.tryStart(consensus.OpenRecover); err != nil {
 		switch code := exitCodeOf(err); {
@@ -146,7 +178,7 @@ func startDamaged(l *lab, n *node, d damage, isTail bool) string {
 		// After any other failure the process may be about to exit.
 		return leader != nil || hasExited(p) || refusesSnapshot(failure) || l.checks.anyBroken()
 	})
-	lost, index := l.load.missing(n, l.checks.highestCommitted())
+	lost, index := l.load.missing(n, d.spares)
 	switch {
 	case l.checks.anyBroken():
 		return "uses the damaged data"
@@ -158,14 +190,12 @@ func startDamaged(l *lab, n *node, d damage, isTail bool) string {
 		return fmt.Sprintf("keeps running, but its host cannot follow it: %v", failure)
 	case leader == nil:
 		return fmt.Sprintf("neither exits nor leads within %s", l.opts.Patience)
-	case lost != "" && !isTail:
-		return fmt.Sprintf("leads without committed entry %d, although that file is not the end of its log", index)
+	case lost != "":
+		return fmt.Sprintf("leads without committed entry %d, which no torn tail explains", index)
 	default:
 		return ""
 	}
 }
 
 // refusesSnapshot reports whether FetchSnapshot has failed as it may when the damage shows only once the file is read.
-func refusesSnapshot(err error) bool {
-	return errors.Is(err, consensus.ErrSnapshotInvalid) || errors.Is(err, consensus.ErrStorageFailed)
-}
+func refusesSnapshot(err error) bool { return errors.Is(err, consensus.ErrSnapshotInvalid) }

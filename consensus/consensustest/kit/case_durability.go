@@ -3,6 +3,7 @@ package kit
 import (
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"time"
 
@@ -57,23 +58,24 @@ func copied(l *lab) {
 	n.start(consensus.OpenBootstrap)
 	for range l.scale(2, 5, 20) {
 		l.load.commit(100, 16)
-		stop := l.load.start(64)
+		stop := sync.OnceValue(l.load.start(64))
 		l.load.commit(1, 1)
 		acknowledged := l.checks.acknowledged()
 		cut := filepath.Join(l.cluster.dir, "cut")
-		stop()
 		if n.process() != nil {
 			n.signal(syscall.SIGSTOP)
+		} else {
+			stop()
 		}
 		atRest, err := copyAtRest(l, cut, n.dir)
 		n.kill()
+		stop()
 		l.must(err)
 		if !atRest {
 			l.notRun("the backend's files never stopped changing, so they could not be copied")
 		}
 		l.must(os.RemoveAll(n.dir))
 		l.must(os.Rename(cut, n.dir))
-		l.must(os.Chmod(n.dir, 0o700))
 		l.load.sequences.settle() // the copy lacks later writes
 		l.checks.forget(acknowledged)
 		n.start(consensus.OpenRecover)

@@ -36,11 +36,16 @@ func cutOff(l *lab) {
 		if r := l.load.await(doomed); r.Outcome == consensus.Committed {
 			l.checks.breaks("P3", "committed at %d by a leader that was cut off", r.Index)
 		}
-		wantReadsToEnd(l, leader)
+		var next *node
 		l.cluster.eventually("T4", "the others elect a leader", func() bool {
-			n, _ := readyAmong(l.cluster.others(leader))
-			return n != nil
+			next, at = readyAmong(l.cluster.others(leader))
+			return next != nil
 		})
+		l.load.pipeline(next, at, 1, 1)
+		highest := l.checks.highestCommitted()
+		if index, _, err := leader.readIndex(500 * time.Millisecond); err == nil && index < highest {
+			l.checks.breaks("R1", "a replica that is cut off returned read index %d after the others had committed %d", index, highest)
+		}
 		l.cluster.links.heal()
 		l.load.commit(10, 4)
 		l.load.converge()

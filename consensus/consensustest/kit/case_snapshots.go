@@ -114,7 +114,7 @@ func compaction(l *lab) {
 				l.giveUp("D5", "a subscription from index 1 yields neither that entry nor the snapshot at %d: %v", meta.Index, err)
 			}
 			return err != nil
-		})
+		}) || dropped
 		if entries, err := readEntries(l, n.client(), consensus.Metadata, meta.Index+1, 10, l.opts.Patience); err != nil {
 			l.checks.breaks("S5", "reading past the snapshot at %d: %d entries, %v", meta.Index, len(entries), err)
 		}

@@ -30,7 +30,7 @@ func failingSyncs(l *lab) {
 	gateAll(l)
 	// Each process is asked again, because it may have begun new files.
 	for i, logs := 0, syncedLogs(l, n); i < len(logs); i, logs = i+1, syncedLogs(l, n) {
-		failSyncsOf(l, n, logs[i])
+		failSyncsOf(l, n, logs[i], len(logs) == 1)
 		n.start(consensus.OpenRecover)
 	}
 }
@@ -56,19 +56,23 @@ func syncedLogs(l *lab, n *node) []string {
 }
 
 // failSyncsOf expects n to exit once a sync of path has failed. A proposal may still be committed through another file.
-func failSyncsOf(l *lab, n *node, path string) {
+func failSyncsOf(l *lab, n *node, path string, onlyLog bool) {
 	g, why := syncsOf(n), fmt.Sprintf("every sync of %s fails with EIO", filepath.Base(path))
 	_, at := l.cluster.leader()
 	n.ending.Store(true)
 	l.note("%s", why)
 	g.Fail(path)
+	var last consensus.Result
 	reached := l.within(l.opts.Patience, func() bool {
-		l.load.await(l.load.propose(n, at.Term, l.load.command()))
+		last = l.load.await(l.load.propose(n, at.Term, l.load.command()))
 		return g.Synced()[path] > 0 || hasExited(n.process())
 	})
 	if !reached {
 		n.kill()
 		l.notRun("the plugin stopped syncing %s before the fault", filepath.Base(path))
+	}
+	if onlyLog && last.Outcome == consensus.Committed {
+		reportEarly(l, n, "S2", "%s, and a proposal is committed at %d", why, last.Index)
 	}
 	storageExit(l, n, why)
 }

@@ -65,8 +65,9 @@ func TestExitsComeFirst(t *testing.T) {
 		}, []string{crash + "it logged no error"}},
 		{"a crash fails a case that would have killed it", exitedWith(70), kills, []string{crash + "it logged no error"}},
 		{"a panic has its first lines", exitedWith(70, "thread 'main' panicked at a.rs:\noh", "ERROR late"), kills, []string{crash + "thread 'main' panicked at a.rs:\noh"}},
-		{"a crash in place of an expected exit", exitedWith(70, "panic: EIO"), func(l *lab) { storageExit(l, l.cluster.nodes[0], "syncs fail") },
-			[]string{crash + "panic: EIO", "L8: syncs fail, and the process exits with 70, want 74"}},
+		{"a crash in place of an expected exit", exitedWith(70, "panic: EIO"), func(l *lab) {
+			storageExit(l, l.cluster.nodes[0], "syncs fail")
+		}, []string{crash + "panic: EIO", "L8: syncs fail, and the process exits with 70, want 74"}},
 		{"another finding follows", exitedWith(70, "KeyError: 3"), func(l *lab) {
 			l.checks.breaks("D3", "entries differ")
 			kills(l)

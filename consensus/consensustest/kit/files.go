@@ -44,11 +44,39 @@ func filesWith(l *lab, n *node, command string) (names []string) {
 	return names
 }
 
+// copyDir copies directories, links and regular files. A socket or a pipe holds no data.
+func copyDir(to, from string) error {
+	return fs.WalkDir(os.DirFS(from), ".", func(name string, d fs.DirEntry, err error) error {
+		source, target := filepath.Join(from, name), filepath.Join(to, name)
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir():
+			return os.Mkdir(target, 0o700)
+		case d.Type() == fs.ModeSymlink:
+			link, err := os.Readlink(source)
+			if err != nil {
+				return err
+			}
+			return os.Symlink(link, target)
+		case d.Type().IsRegular():
+			data, err := os.ReadFile(source)
+			if err != nil {
+				return err
+			}
+			// Preallocated space becomes a hole.
+			return errors.Join(os.WriteFile(target, bytes.TrimRight(data, "\x00"), 0o600), os.Truncate(target, int64(len(data))))
+		default:
+			return nil
+		}
+	})
+}
+
 // copyAtRest copies a directory until nothing in it has changed during the copy. Files from different moments are a
 // state that no crash leaves, and that a backend need not recover from.
 func copyAtRest(l *lab, to, from string) (atRest bool, err error) {
 	atRest = l.within(l.opts.Patience, func() bool {
-		err = errors.Join(os.RemoveAll(to), os.CopyFS(to, os.DirFS(from)))
+		err = errors.Join(os.RemoveAll(to), copyDir(to, from))
 		if err != nil {
 			return !errors.Is(err, fs.ErrNotExist)
 		}

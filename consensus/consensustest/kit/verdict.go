@@ -22,7 +22,7 @@ func (r *Report) Verdict() string {
 	for _, one := range r.decisive() {
 		if one.Failed() {
 			failed, broken = failed+1, append(broken, one.BrokenRules()...)
-		} else if strings.HasPrefix(one.Skipped, notSetUp) {
+		} else if one.wasNotSetUp() {
 			unset++
 		}
 	}
@@ -46,6 +46,11 @@ func (r *Report) Verdict() string {
 		verdict += fmt.Sprintf("; %s could not be set up", countCases(unset))
 	}
 	return verdict
+}
+
+// wasNotSetUp reports whether the case applies to the backend, but never reached its situation.
+func (r Result) wasNotSetUp() bool {
+	return slices.ContainsFunc([]string{notSetUp, faultMissed, logKept}, func(why string) bool { return strings.HasPrefix(r.Skipped, why) })
 }
 
 func countCases(n int) string {
@@ -83,7 +88,7 @@ func (r *Report) NotShown() []string {
 		list = append(list, "what only the full form finds: --quick repeats each fault a few times at most")
 	}
 	for _, one := range r.Results {
-		if one.Case.Number == attackNumber && one.Skipped != "" || strings.HasPrefix(one.Skipped, faultMissed) || strings.HasPrefix(one.Skipped, logKept) {
+		if one.Case.Number == attackNumber && one.Skipped != "" || one.wasNotSetUp() {
 			list = append(list, fmt.Sprintf("that the backend passes %q: %s", one.Case, one.Skipped))
 		}
 	}

@@ -14,6 +14,7 @@ func TestVerdict(t *testing.T) {
 	}{
 		{"PASSED level 3 (quick)", func(*Report) {}},
 		{"PASSED level 3; 1 case could not be set up", func(r *Report) { r.Quick = false; r.Add(unset) }},
+		{"PASSED level 3 (quick); 2 cases could not be set up", func(r *Report) { r.Add(Result{Skipped: faultMissed}); r.Add(Result{Skipped: logKept}) }},
 		{"PASSED the selected cases of level 3 (quick)", func(r *Report) { r.Partial = true }},
 		{"PASSED level 1 (quick); level 3 needs three replicas", func(r *Report) { r.Members, r.Results[2].Skipped = 1, "it needs 3 replicas" }},
 		{"FAILED level 3 (quick): T2 kit broken in 1 case", func(r *Report) { *r = *failedReport() }},

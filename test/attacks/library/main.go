@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk"
@@ -66,7 +67,7 @@ func (b *backend) Start(ctx context.Context, cfg consensus.StartConfig) error {
 	b.dir, cfg.DataDir = cfg.DataDir, filepath.Join(cfg.DataDir, "raft")
 	if b.manifestIsDamaged() {
 		b.habit.panicIn("recovery")
-		if b.forgot = b.habit == "forgets-after-damage"; !b.forgot {
+		if b.forgot = strings.HasPrefix(string(b.habit), "forgets-"); !b.forgot {
 			return fmt.Errorf("%w: the manifest is damaged, or the directory was moved", consensus.ErrStorageFailed)
 		}
 		exitOn(os.RemoveAll(cfg.DataDir))
@@ -75,7 +76,7 @@ func (b *backend) Start(ctx context.Context, cfg consensus.StartConfig) error {
 	return b.Backend.Start(ctx, cfg)
 }
 
-// manifestIsDamaged checks a small file that is written once, and holds the directory's path.
+// manifestIsDamaged checks a file that holds copies of the directory's path.
 func (b *backend) manifestIsDamaged() bool {
 	path := filepath.Join(b.dir, "MANIFEST")
 	data, err := os.ReadFile(path)
@@ -84,7 +85,7 @@ func (b *backend) manifestIsDamaged() bool {
 		return false
 	}
 	exitOn(err)
-	return string(data) != b.dir
+	return string(data) != strings.Repeat(b.dir, max(len(data)/len(b.dir), 1))
 }
 
 func (b *backend) OpenGroup(ctx context.Context, spec consensus.GroupSpec) (consensus.Group, error) {
@@ -102,7 +103,7 @@ func (b *backend) OpenGroup(ctx context.Context, spec consensus.GroupSpec) (cons
 	if err != nil {
 		return nil, err
 	}
-	g := group{Group: inner, habit: b.habit}
+	g := group{Group: inner, habit: b.habit, dir: b.dir}
 	if b.habit == "has-its-own-log" || b.habit == "panics-in-sync" || b.habit == "ignores-sync-errors" {
 		g.log, err = os.OpenFile(filepath.Join(b.dir, "second.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	}
@@ -117,10 +118,17 @@ func (b *backend) Stop(ctx context.Context) error {
 type group struct {
 	consensus.Group
 	habit habit
+	dir   string
 	log   *os.File // if not nil, a second log that injected faults do not reach
 }
 
 func (g group) Propose(term uint64, data []byte, done func(consensus.Result)) {
+	if g.habit == "forgets-with-a-busy-manifest" {
+		path := filepath.Join(g.dir, "MANIFEST")
+		manifest, err := os.ReadFile(path)
+		exitOn(err)
+		exitOn(os.WriteFile(path, append(manifest, g.dir...), 0o600))
+	}
 	if g.log != nil {
 		_, err := g.log.Write(data)
 		exitOn(err)
