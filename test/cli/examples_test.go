@@ -33,6 +33,8 @@ var followedPages = map[string]string{
 // exceptions gives the reason for each example that no test runs.
 var exceptions = map[string]string{
 	"quorate compare etcd-raft ./my-plugin --full": "20 rounds with 10 000 partitions are too long for any stage; slow/rust.txtar compares a plugin in a quick run",
+
+	"quorate compare etcd-raft hashicorp-raft ./raft-rs ./omnipaxos ./dragonboat --html report.html": "three builds and ten minutes of rounds are too long for any stage; slow/compare.txtar runs it with two backends",
 }
 
 // standIns maps the printed addresses to the nodes of configs/examples/cluster on the script's own address.
