@@ -27,6 +27,7 @@ type stderrLog struct {
 	mu       sync.Mutex
 	line     []byte
 	panicked bool
+	dump     crashDump
 	crash    string   // the first line of a panic
 	failure  string   // the last line of level error, in human-readable form
 	tail     []string // at most tailLines, oldest first
@@ -111,6 +112,7 @@ func (s *stderrLog) take(line []byte) {
 	}
 	s.tail = append(s.tail, string(line[:min(len(line), maxTailBytes)]))
 	if level, message, attrs, ok := parseHclog(line); ok {
+		s.dump.survived = true
 		if level > slog.LevelInfo {
 			s.complain(readable(level, message, attrs))
 		}
@@ -128,7 +130,10 @@ func (s *stderrLog) take(line []byte) {
 			s.crash = text[:min(len(text), maxTailBytes)]
 		}
 	}
-	s.complain(text)
+	inDump := s.dump.take(text)
+	if !inDump && s.crash == "" { // the rest of Go's stacks would only push out the errors before the panic
+		s.complain(text)
+	}
 	level := slog.LevelInfo
 	if s.panicked {
 		level = slog.LevelError

@@ -7,8 +7,8 @@ import (
 )
 
 // Version is the version of the kit. It grows when the kit finds a kind of mistake that it did not find before. Version 2
-// attacks the algorithm; the certificates of version 1 name no version.
-const Version = 2
+// attacks the algorithm; version 3 damages every file and fails real syncs. The certificates of version 1 name no version.
+const Version = 3
 
 // Verdict returns the outcome of the run in one line.
 func (r *Report) Verdict() string {
@@ -22,7 +22,7 @@ func (r *Report) Verdict() string {
 	for _, one := range r.decisive() {
 		if one.Failed() {
 			failed, broken = failed+1, append(broken, one.BrokenRules()...)
-		} else if strings.HasPrefix(one.Skipped, notSetUp) {
+		} else if one.wasNotSetUp() {
 			unset++
 		}
 	}
@@ -46,6 +46,11 @@ func (r *Report) Verdict() string {
 		verdict += fmt.Sprintf("; %s could not be set up", countCases(unset))
 	}
 	return verdict
+}
+
+// wasNotSetUp reports whether the case applies to the backend, but never reached its situation.
+func (r Result) wasNotSetUp() bool {
+	return slices.ContainsFunc([]string{notSetUp, faultMissed, logKept}, func(why string) bool { return strings.HasPrefix(r.Skipped, why) })
 }
 
 func countCases(n int) string {
@@ -83,7 +88,7 @@ func (r *Report) NotShown() []string {
 		list = append(list, "what only the full form finds: --quick repeats each fault a few times at most")
 	}
 	for _, one := range r.Results {
-		if one.Case.Number == attackNumber && one.Skipped != "" {
+		if one.Case.Number == attackNumber && one.Skipped != "" || one.wasNotSetUp() {
 			list = append(list, fmt.Sprintf("that the backend passes %q: %s", one.Case, one.Skipped))
 		}
 	}
