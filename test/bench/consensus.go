@@ -107,7 +107,7 @@ func consensusLoads(ctx context.Context, r *runner) ([]row, error) {
 	full.noisy, full.figures = false, slices.Clone(full.figures) // six turns of three mechanisms would add minutes
 	full.figures[0].target, full.figures[1].target = target{atLeast: 0.85}, target{atMost: 1.6}
 	// Full speed comes first, because the topics of the other loads stay, and their idle plugins would count as its CPU.
-	return r.onMechanisms(ctx, builds.servers[0], []scenario{full, medianAt(200), medianAt(5000)}, builds.servers[1:]...)
+	return r.onMechanisms(ctx, builds.servers[0], []scenario{full, besideBulk, medianAt(200), medianAt(5000)}, builds.servers[1:]...)
 }
 
 func medianAt(rate int) scenario {
