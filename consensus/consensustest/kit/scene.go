@@ -68,7 +68,8 @@ func attack(pace int, play func(*scene)) func(*lab) {
 			s.links.heal()
 		}
 		if played == 0 {
-			l.notRun("%s in %d attempts; in the last, %s. It needs the plugin to %s", notSetUp, misses, why.step, strings.Join(needs, "; and to "))
+			l.notRun("%s in %d attempts; in the last, %s. It needs the plugin to %s. If the plugin does so, repeat the run on a quieter machine",
+				notSetUp, misses, why.step, strings.Join(needs, "; and to "))
 		}
 	}
 }

@@ -17,7 +17,7 @@ func TestAnAttackThatIsNotSetUpIsNotRun(t *testing.T) {
 		s.need(false, "nothing happened", needsTerms)
 	})}
 	r := RunCase(t.Context(), InProcess{}, Options{Dir: t.TempDir()}, c, consensus.Description{})
-	if r.Failed() || !strings.HasPrefix(r.Skipped, notSetUp) || !strings.HasSuffix(r.Skipped, "nothing happened. It needs the plugin to "+string(needsTerms)) {
+	if r.Failed() || !strings.HasPrefix(r.Skipped, notSetUp) || !strings.Contains(r.Skipped, "nothing happened. It needs the plugin to "+string(needsTerms)) {
 		t.Errorf("got %+v, want a case that was not run", r)
 	}
 	if len(timeouts) < 2 || timeouts[len(timeouts)-1] <= timeouts[0] {
