@@ -59,8 +59,9 @@ func TestLargeAppendsLosePower(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	w.fs.failNext(opSync, logfile.LogSuffix)
-	client, result := producer(t, w.cluster), make(chan error, 1)
-	value := fmt.Appendf(nil, "0/%d/%0*d", slices.Max(w.made[:]), largeValue, 0)
+	client, result := producer(t, w.cluster, kgo.RecordPartitioner(kgo.ManualPartitioner())), make(chan error, 1)
+	value := fmt.Appendf(nil, "0/%d/%0*d", w.made[0], largeValue, 0)
+	w.made[0]++ // the record may survive
 	client.Produce(ctx, &kgo.Record{Topic: topic, Value: value}, func(_ *kgo.Record, err error) { result <- err })
 	code, err := w.node.AwaitEnd(ctx)
 	must.NoError(t, err)

@@ -92,13 +92,13 @@ func TestAppendsThatWaitTogetherAreWrittenOnce(t *testing.T) {
 		w := openInPlace(t, fsys)
 		defer w.close()
 		release := fsys.hold()
-		for range 3 { // the first is in the round that hangs
+		for range 5 { // the first is in the round that hangs
 			mustAppend(t, w.logs[0], 0, paddedBatch(inPlaceBytes/2))
 			synctest.Wait()
 		}
 		release()
 		mustSync(t, w.logs[0])
-		wantFrameTypes(t, fsys, ring.Batches, ring.Batches, ring.InPlace)
+		wantFrameTypes(t, fsys, ring.Batches, ring.Batches, ring.Batches, ring.Batches, ring.InPlace)
 	})
 }
 

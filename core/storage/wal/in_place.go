@@ -22,9 +22,9 @@ type Segment interface {
 func (c *Committer) AllowInPlace(allow bool) { c.inPlace.Store(allow && !c.separate) }
 
 // isLarge reports whether an append of n bytes is worth a sync of its segment. A log's frames accumulate in the queue
-// when the disk falls behind, so they count too.
+// when the disk falls behind, so they count too. That takes twice the bytes, because those frames are copied already.
 func (p *Participant) isLarge(n int) bool {
-	waiting := int64(n) + p.inQueue.Load()
+	waiting := max(int64(n), (int64(n)+p.inQueue.Load())/2)
 	return waiting >= p.c.cfg.InPlaceBytes && p.c.inPlace.Load()
 }
 
