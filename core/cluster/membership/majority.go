@@ -31,7 +31,7 @@ func (s *Steward) checkMajority(ctx context.Context, members []consensus.Member,
 		return err
 	}
 	for _, p := range status.Peers {
-		if p.LastContact > 0 && p.LastContact < answerTime {
+		if p.LastContact >= 0 && p.LastContact < answerTime {
 			delete(down, p.ReplicaID)
 		}
 	}
