@@ -7,7 +7,7 @@ import (
 
 func fiveBackends(focused bool) *Result {
 	r := &Result{Focused: focused, Rounds: 10}
-	for _, label := range strings.Fields("a b c d e") {
+	for label := range strings.FieldsSeq("a b c d e") {
 		r.Contenders = append(r.Contenders, Contender{Label: label, Backend: label, Path: "/" + label, Abilities: &Abilities{}})
 	}
 	r.Contenders[0].Path, r.Contenders[0].Backend = "", "etcd-raft"
