@@ -144,5 +144,6 @@ func runBesideBulk(ctx context.Context, t topic) (o outcome, err error) {
 	err = errors.Join(err, bulk.Wait())
 	a.close()
 	o.Latencies = paced.Latencies
+	small.server = t.on("") // the bulk topic keeps the plugins running, so the deletion must not wait for their end
 	return o, errors.Join(err, small.delete(ctx))
 }
