@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -65,7 +66,7 @@ type flags struct {
 // isURL also matches mistyped URLs and the remote paths of scp, which must not become local directories.
 var isURL = regexp.MustCompile(`^([\w.@+-]+:|(?i:s3)//)`)
 
-// open opens a location. With mayCreate, it makes a missing directory, but not its parent, which may be a missing mount.
+// open opens a location. With mayCreate, it makes a missing directory.
 func (f *flags) open(cmd *cobra.Command, text string, mayCreate bool) (*location.Location, error) {
 	if err := cli.RefuseEmptyFlags(cmd); err != nil {
 		return nil, err
@@ -75,11 +76,26 @@ func (f *flags) open(cmd *cobra.Command, text string, mayCreate bool) (*location
 		return nil, cli.Usagef("LOCATION: %s", wording.Replace(strings.TrimPrefix(err.Error(), "tiering/url: ")))
 	}
 	if dir, ok := store.(bucket.Dir); ok && mayCreate {
-		if err := os.Mkdir(string(dir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-			return nil, fmt.Errorf("%w; create or mount its parent, and let this user write there", err)
+		if err := prepare(string(dir)); err != nil {
+			return nil, err
 		}
 	}
 	return location.Open(cmd.Context(), store)
+}
+
+// prepare makes a missing directory, but not its parent, which may be a missing mount.
+func prepare(dir string) error {
+	absolute, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	if err := checkMounted(os.DirFS("/"), resolved(absolute)); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%w; create or mount its parent, and let this user write there", err)
+	}
+	return nil
 }
 
 func (f *flags) storeAt(text string) (bucket.Store, error) {

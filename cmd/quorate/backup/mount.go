@@ -1,0 +1,57 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"strings"
+)
+
+// checkMounted refuses a directory whose disk is missing. A backup would otherwise begin on the disk below, report
+// success, and vanish with the next mount. dir is absolute and has no symbolic links.
+func checkMounted(root fs.FS, dir string) error {
+	mounted := mountPointOf(root, "proc/self/mounts", dir)
+	if mounted == "" { // only Linux has the table
+		return nil
+	}
+	if declared := mountPointOf(root, "etc/fstab", dir); len(declared) > len(mounted) {
+		return fmt.Errorf("%s is in /etc/fstab, but is not mounted; mount it, or back up elsewhere", declared)
+	}
+	// Disks that are mounted by hand are in no table.
+	_, err := fs.Stat(root, dir[1:])
+	if errors.Is(err, fs.ErrNotExist) && mounted == "/" && (contains("/mnt", dir) || contains("/media", dir)) {
+		return fmt.Errorf("%s does not exist, and would be on the root file system; mount its disk, or create the directory yourself", dir)
+	}
+	return nil
+}
+
+// mountPointOf returns the innermost mount point around dir in a table of fstab's format, or "".
+func mountPointOf(root fs.FS, table, dir string) (innermost string) {
+	text, _ := fs.ReadFile(root, table) // containers often have no fstab
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Fields(line)
+		if len(fields) < 2 || strings.HasPrefix(fields[0], "#") {
+			continue
+		}
+		if at := filepath.Clean(strings.ReplaceAll(fields[1], `\040`, " ")); contains(at, dir) && len(at) > len(innermost) {
+			innermost = at
+		}
+	}
+	return innermost
+}
+
+func contains(outer, dir string) bool {
+	return strings.HasPrefix(dir+"/", strings.TrimSuffix(outer, "/")+"/")
+}
+
+// resolved returns an absolute path without symbolic links, as far as it exists.
+func resolved(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(resolved(parent), filepath.Base(path))
+	}
+	return path
+}
