@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -149,6 +150,10 @@ func (n *Node) Run(ctx context.Context) error {
 	if err := n.checkGuards(dir); err != nil {
 		return configError(err)
 	}
+	ignored, err := n.dropSpentFlags(dir)
+	if err != nil {
+		return configError(err)
+	}
 	if err := n.broker.Admin.Listen(); err != nil {
 		return err
 	}
@@ -166,10 +171,11 @@ func (n *Node) Run(ctx context.Context) error {
 		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, builtIn: n.opts.BuiltIn, embed: n.opts.Embed, log: n.log}
 		return n.takePart(ctx, b)
 	})
-	if err == nil {
-		n.log.Info("stopped")
+	if err != nil {
+		return fmt.Errorf("%w%s", err, ignored)
 	}
-	return err
+	n.log.Info("stopped")
+	return nil
 }
 
 // serve runs the broker and supervises the backends. They stop last, because the broker
@@ -197,6 +203,7 @@ func (n *Node) serve(ctx context.Context, b *backends, keeper *identity.Keeper, 
 		metadata.Topics, metadata.Identity = topics, keeper
 		return n.runBroker(ctx, metadata, func(featureLevel int16) {
 			n.recordGuards(b.dir, featureLevel)
+			n.spendFlags(b.dir, featureLevel)
 			if err := b.dir.Reserve(); err != nil {
 				n.log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)
 			}
