@@ -26,6 +26,7 @@ func applySecurity(c *broker.Config, cfg configs.Config, log *slog.Logger) (err 
 		SuperUsers:   cfg.Kafka.SuperUsers(),
 		AllowIfNoACL: k.Bool("allow.everyone.if.no.acl.found"),
 	}
+	c.API.AdmitsAnonymous, c.API.HasLogins, c.API.DeletesTopics = cfg.AdmitsAnonymous(), cfg.HasLogins(), k.Bool("delete.topic.enable")
 	a := &c.Server.Authentication
 	a.MaxSession, a.FailureDelay = millis("connections.max.reauth.ms"), millis("connection.failed.authentication.delay.ms")
 	if a.Certificates, err = auth.ParseRules(text("ssl.principal.mapping.rules")); err != nil {

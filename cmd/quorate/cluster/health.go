@@ -53,7 +53,8 @@ with what to do about it. The rules below it show the effects, and what could no
   no-damage              no replica has damaged records; otherwise their offsets, and what to do
   disk-space             no disk is full; otherwise its largest topics, and how much to free;
                          warning: a disk is low on space
-  same-authorization     warning: all brokers enforce ACLs alike, and have the same super users
+  same-authorization     warning: all brokers enforce logins, ACLs and delete.topic.enable alike,
+                         and no listener bypasses the logins of another
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version

@@ -37,6 +37,9 @@ type Config struct {
 	RequestTimeout time.Duration
 	// Authorization decides what clients may do.
 	Authorization acl.Policy
+	// AdmitsAnonymous and HasLogins say whether there is a listener without a login, and one with. DeletesTopics is
+	// delete.topic.enable. The APIs only report these, so that health can compare the brokers.
+	AdmitsAnonymous, HasLogins, DeletesTopics bool
 }
 
 // DefaultConfig returns Kafka's defaults. BrokerID and Static have none.

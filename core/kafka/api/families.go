@@ -80,7 +80,10 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 		&topicAPI{images: c.Images, quotas: quotas, forwarder: forward, log: log},
 		&configAPI{self: self, images: c.Images, forwarder: forward, log: log},
 		&securityAPI{images: c.Images, forwarder: forward, policy: &cfg.Authorization, log: log},
-		&storageAPI{self: self, images: c.Images, replicas: c.Replicas, txns: c.Transactions, mirrors: c.Mirrors, vitals: c.Vitals, tiers: c.Tiers, stopped: c.Stopped, auth: auth, log: log},
+		&storageAPI{
+			self: self, images: c.Images, replicas: c.Replicas, txns: c.Transactions, mirrors: c.Mirrors, vitals: c.Vitals,
+			tiers: c.Tiers, stopped: c.Stopped, auth: auth, authorization: authorizationOf(cfg), log: log,
+		},
 		&quorumAPI{
 			self: self, images: c.Images, controller: c.Controller,
 			quorum: c.Quorum, log: log, requestTimeout: cfg.RequestTimeout,

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
@@ -23,6 +24,8 @@ type storageAPI struct {
 	stopped  func() []storage.StoppedLog
 	auth     *authorizer
 	log      *slog.Logger
+
+	authorization *causes.Authorization
 }
 
 func (a *storageAPI) entries(p *pipeline) []entry {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -22,12 +22,17 @@ func (a *storageAPI) describeVitals(ctx context.Context, _ access, _ struct{}) (
 	if a.vitals != nil {
 		view = a.vitals.View(ctx)
 	}
-	view.Authorization = authorizationOf(a.auth.policy)
+	view.Authorization = a.authorization
 	return view, nil
 }
 
-func authorizationOf(p *acl.Policy) *causes.Authorization {
+func authorizationOf(cfg Config) *causes.Authorization {
+	p := cfg.Authorization
 	users := slices.Compact(slices.Sorted(slices.Values(p.SuperUsers)))
 	digest := sha256.Sum256([]byte(strings.Join(users, ";")))
-	return &causes.Authorization{Enabled: p.Enabled, AllowIfNoACL: p.AllowIfNoACL, SuperUsers: hex.EncodeToString(digest[:])}
+	return &causes.Authorization{
+		Enabled: p.Enabled, AllowIfNoACL: p.AllowIfNoACL, SuperUsers: hex.EncodeToString(digest[:]),
+		Anonymous: cfg.AdmitsAnonymous, DeletesTopics: cfg.DeletesTopics,
+		LoginsBypassed: p.Enabled && cfg.AdmitsAnonymous && cfg.HasLogins && slices.Contains(users, server.Anonymous),
+	}
 }

@@ -26,6 +26,11 @@ func (c *Config) AdmitsAnonymous() bool {
 	return slices.ContainsFunc(c.Listeners, Listener.admitsAnonymous)
 }
 
+// HasLogins reports whether any Kafka listener requires a login.
+func (c *Config) HasLogins() bool {
+	return slices.ContainsFunc(c.Listeners, func(l Listener) bool { return !l.admitsAnonymous() })
+}
+
 func (l Listener) admitsAnonymous() bool { return len(l.SASL) == 0 && !l.TLS.requiresCertificate() }
 
 // SuperUsers returns the principals in super.users. Semicolons separate them, because the

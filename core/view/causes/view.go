@@ -35,6 +35,11 @@ type Authorization struct {
 	AllowIfNoACL bool `json:"allow_if_no_acl"`
 	// SuperUsers is a digest of the set, because reading the setting takes a further permission.
 	SuperUsers string `json:"super_users"`
+	// Anonymous reports that a listener needs no login.
+	Anonymous bool `json:"anonymous"`
+	// LoginsBypassed reports that the clients of such a listener are super users, while another listener needs a login.
+	LoginsBypassed bool `json:"logins_bypassed"`
+	DeletesTopics  bool `json:"deletes_topics"`
 }
 
 // Link is a connection that a node dials.

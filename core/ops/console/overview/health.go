@@ -97,7 +97,7 @@ func titles() map[string]string {
 		health.NodesRule:        "Nodes are half broken",
 		"metadata-learners":     "Metadata replicas do not vote",
 		"preferred-leaders":     "Leaders are not the preferred ones",
-		"same-authorization":    "Brokers enforce different permissions",
+		"same-authorization":    "Permissions are not enforced everywhere",
 		"same-version":          "Versions differ",
 		"feature-level":         "An upgrade is not finished",
 		"backend-switch":        "The backend is being switched",
