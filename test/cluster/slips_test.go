@@ -5,6 +5,8 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -75,4 +77,72 @@ func TestSlipsWhileEmptyingABroker(t *testing.T) {
 	c.eventually(ctx, "broker", "drain", "1")
 	c.write(ctx) // which needs two replicas
 	c.verify(ctx)
+}
+
+// The operator skips the scrub, and erases a node as soon as a command says that its replicas have moved.
+//
+//test:long
+func TestSlipErasesAnEmptiedBroker(t *testing.T) {
+	ctx := within(t, 4*time.Minute)
+	r := newRotting(ctx, t, backends[0], 3)
+	r.command(ctx, true, "", "topic delete agreed") // which cannot have two replicas
+	emptied := r.c.Node(3)
+	for _, n := range emptied.Others() {
+		r.flip(ctx, n, "isr", rotValue(12))
+	}
+	r.command(ctx, true, "moved to broker 1", "topic reassign --from 3 --to 1 --wait --timeout 4m")
+	must.NoError(t, emptied.Kill())
+	if left, err := filepath.Glob(filepath.Join(emptied.DataDir(), "*-stray")); err != nil || len(left) > 0 {
+		t.Errorf("the node still has %v: %v", left, err)
+	}
+	r.wantRecords(ctx, "isr", 0, r.written)
+	must.NoError(t, lab.StartNodes(ctx, emptied))
+	r.awaitCommand(ctx, true, "", "cluster scrub")
+
+	for _, n := range emptied.Others() {
+		r.flip(ctx, n, "isr", rotValue(30))
+	}
+	r.command(ctx, true, "moved to broker 1", "topic reassign isr --from 2 --to 1 --wait --timeout 4m")
+	r.command(ctx, false, "the checks of 1 partition keep failing", "broker drain 2")
+	r.awaitCommand(ctx, true, "skipped", "cluster skip-damage isr --partition 0 --offsets 30-30")
+	r.awaitCommand(ctx, true, "broker 2 is empty", "broker drain 2")
+}
+
+// The flag stays in the unit, and after a later crash the commit log's disk is not mounted.
+//
+//test:long
+func TestSlipLeavesUnsafeTruncateInTheUnit(t *testing.T) {
+	withEveryKindOfTopic(t, func(ctx context.Context, t *testing.T, c tally) {
+		n := c.Node(3)
+		c.Flags = []string{"--unsafe-truncate"}
+		c.stopEach(ctx, n)
+		must.NoError(t, lab.StartNodes(ctx, n))
+		c.write(ctx)
+		must.NoError(t, n.Kill())
+		wal, unmounted := filepath.Join(n.DataDir(), "wal"), filepath.Join(c.Dir, "unmounted")
+		must.NoError(t, os.Rename(wal, unmounted))
+		refusalOf(ctx, t, n, "--unsafe-truncate was ignored")
+		must.NoError(t, os.Rename(unmounted, wal))
+		must.NoError(t, lab.StartNodes(ctx, n))
+		c.wantUsable(ctx)
+	})
+}
+
+//test:long
+func TestSlipLeavesTakeOverInTheUnit(t *testing.T) {
+	withEveryKindOfTopic(t, func(ctx context.Context, t *testing.T, c tally) {
+		n := c.Node(3)
+		c.Flags = []string{"--take-over"}
+		c.stopEach(ctx, n)
+		must.NoError(t, lab.StartNodes(ctx, n))
+		rollBack := c.snapshot(ctx, n, "")
+		c.write(ctx)
+		c.stopEach(ctx, n)
+		rollBack()
+		must.NoError(t, c.Readdress(n))
+		refusalOf(ctx, t, n, "--take-over was ignored")
+		c.Flags = nil
+		refusalOf(ctx, t, n, saysMaybeCopy)
+		c.startOnceWith(ctx, n, "--take-over")
+	})
 }

@@ -146,6 +146,8 @@ func (d drain) check(s *status) error {
 	return nil
 }
 
+func (d drain) emptied() []int32 { return d }
+
 func (d drain) verdict(s *snapshot) (string, error) {
 	if err := d.checkLeaders(s); err != nil {
 		return "", err

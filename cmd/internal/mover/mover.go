@@ -58,6 +58,8 @@ type goal interface {
 	awaits(r reassignment) bool
 	// check returns an error if the goal no longer applies.
 	check(s *status) error
+	// emptied lists the brokers that are to keep no replica.
+	emptied() []int32
 	// verdict returns the last line of the report, or an error if the goal is out of reach.
 	verdict(s *snapshot) (string, error)
 }
@@ -118,6 +120,11 @@ func (r *run) pursue(ctx context.Context, g goal) error {
 	r.progress.clear()
 	if err != nil {
 		return r.stopped(ctx, err)
+	}
+	for _, id := range g.emptied() {
+		if err := AwaitChecks(ctx, r.cmd, r.cluster.client, r.cluster.timeout, id); err != nil {
+			return r.stopped(ctx, err)
+		}
 	}
 	r.report.compare(before, after)
 	r.report.verdict, err = g.verdict(after)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/internal/mover"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
@@ -42,7 +43,8 @@ func newReassign(conn *kafka.Connection) *cobra.Command {
 internal ones.
 
 The new replica is added and catches up while clients keep writing and reading. Once it is
-in sync, the old one is removed. With --wait the command returns when all are moved.`,
+in sync, the old one is removed. With --wait the command returns when all are moved; without
+names, it also waits until the remaining replicas are checked for damage.`,
 		Example: `  quorate topic reassign --from 1 --to 4 --wait
   quorate topic reassign --list
   quorate topic reassign --cancel orders`,
@@ -92,6 +94,9 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 		partitions += len(assigned)
 	}
 	if partitions == 0 {
+		if err := r.awaitChecks(ctx, cmd, client, names); err != nil {
+			return err
+		}
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "broker %d has no replicas to move\n", r.from)
 		return err
 	}
@@ -111,8 +116,19 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 	if err := r.confirm(ctx, client, req); err != nil {
 		return err
 	}
+	if err := r.awaitChecks(ctx, cmd, client, names); err != nil {
+		return err
+	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d moved to broker %d\n", phrase.Plural(partitions, "partition"), r.from, r.to)
 	return err
+}
+
+// awaitChecks waits only if the broker is being emptied, because its disk may be erased next.
+func (r *reassignment) awaitChecks(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
+	if !r.wait || len(names) > 0 {
+		return nil
+	}
+	return mover.AwaitChecks(ctx, cmd, client, r.conn.Timeout, r.from)
 }
 
 func alterAssignments(ctx context.Context, client *kgo.Client, req kadm.AlterPartitionAssignmentsReq) error {

@@ -1,9 +1,26 @@
 package replica
 
-import "github.com/quorate/quorate/core/storage/aside"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/aside"
+)
 
 // Aside returns what this broker has set aside. Remove entries with RemoveAside.
 func (m *Manager) Aside() *aside.Store { return m.aside }
+
+// Unassigned counts the open replicas that img no longer gives to this broker. Each is set aside or deleted before it
+// stops counting.
+func (m *Manager) Unassigned(img *metadata.Image) (count int) {
+	for key := range m.partitions.Load().All() {
+		t, ok := img.TopicByID(key.topic)
+		if ok && int(key.partition) < len(t.Partitions) && !slices.Contains(t.Partitions[key.partition].Replicas, m.cfg.BrokerID) {
+			count++
+		}
+	}
+	return count
+}
 
 // RemoveAside permanently deletes an entry.
 func (m *Manager) RemoveAside(name string) error {

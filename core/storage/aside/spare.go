@@ -23,6 +23,9 @@ type Spare struct {
 	hidden bool
 }
 
+// Revealed reports whether Reveal was called for the spare.
+func (s Spare) Revealed() bool { return !s.hidden }
+
 // KeepSpare is like MovePartition, and adds the entry to Spares. Calls must not overlap.
 func (s *Store) KeepSpare(o Origin, highWatermark int64, leaderEpoch int32) error {
 	n := newNote(o, storage.Partition, storage.AwaitsCheck)

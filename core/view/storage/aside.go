@@ -14,7 +14,18 @@ const (
 	ReadAside Call[Cursor, Page] = "aside.read"
 	// RemoveAside permanently deletes the entry with a name.
 	RemoveAside Call[string, struct{}] = "aside.remove"
+	// CountLeftovers returns what would be lost with a drained broker's disk.
+	CountLeftovers Call[struct{}, Leftovers] = "aside.leftovers"
 )
+
+// Leftovers counts what a broker has besides the replicas that are assigned to it.
+type Leftovers struct {
+	Index     uint64 `json:"index"`     // of the metadata that the broker has
+	Open      int    `json:"open"`      // replicas that it has yet to close
+	Unchecked int    `json:"unchecked"` // replicas that it keeps until a remaining one is found intact
+	Failing   int    `json:"failing"`   // those of them whose checks keep failing
+	Aside     int    `json:"aside"`     // entries that ListAside shows
+}
 
 // Kind says what an entry consists of.
 type Kind string

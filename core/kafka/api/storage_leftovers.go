@@ -1,0 +1,21 @@
+package api
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+// countLeftovers counts in the order in which a replica passes the stages, so that it misses none.
+func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (storage.Leftovers, error) {
+	left := storage.Leftovers{Index: c.img.Index, Open: a.replicas.Unassigned(c.img)}
+	for _, spare := range a.replicas.Aside().Spares() {
+		left.Unchecked++
+		if spare.Revealed() {
+			left.Failing++
+		}
+	}
+	entries, err := a.replicas.Aside().List()
+	left.Aside = len(entries)
+	return left, err
+}
