@@ -85,7 +85,7 @@ func BuildSimulation(ctx context.Context, dir string) (string, error) {
 		return "", err
 	}
 	replaced := filepath.Join(example, "conformance_test.go") // which would only link the kit
-	return build(ctx, dir, map[string]string{replaced: simulationTest + declarations}, "test", "-c", "-vet=off")
+	return build(ctx, dir, example, map[string]string{replaced: simulationTest + declarations}, "test", "-c", "-vet=off")
 }
 
 const pluginMain = `package main
@@ -127,11 +127,11 @@ func BuildPlugin(ctx context.Context, dir string) (string, error) {
 			return "", err
 		}
 	}
-	return build(ctx, dir, map[string]string{filepath.Join(example, "main.go"): pluginMain + declarations, path: leader}, "build")
+	return build(ctx, dir, example, map[string]string{filepath.Join(example, "main.go"): pluginMain + declarations, path: leader}, "build")
 }
 
-// build runs a go command on the example, with other contents for some files, and returns the executable.
-func build(ctx context.Context, dir string, contents map[string]string, command ...string) (string, error) {
+// build runs a go command on a package, with other contents for some files, and returns the executable.
+func build(ctx context.Context, dir, pkg string, contents map[string]string, command ...string) (string, error) {
 	replacements := map[string]string{}
 	for path, content := range contents {
 		original, err := filepath.Abs(path)
@@ -151,7 +151,7 @@ func build(ctx context.Context, dir string, contents map[string]string, command 
 	if err := os.WriteFile(overlay, encoded, 0o644); err != nil {
 		return "", err
 	}
-	args := slices.Concat(command, []string{"-ldflags=-w", "-overlay", overlay, "-o", binary, example})
+	args := slices.Concat(command, []string{"-ldflags=-w", "-overlay", overlay, "-o", binary, pkg})
 	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the variants: %w\n%s", err, out)
 	}
