@@ -53,7 +53,7 @@ func topicRow(mechanism, name string, f figure, turns []outcome) row {
 	return r
 }
 
-// besideISR returns a row for each backend that has outcomes.
+// besideISR returns a row for each backend that has outcomes, and one for in-sync replicas if there are baselines.
 func besideISR(name string, f figure, outcomes map[string][]outcome) (rows []row) {
 	for _, backend := range backends {
 		turns := outcomes[backend]
@@ -61,25 +61,36 @@ func besideISR(name string, f figure, outcomes map[string][]outcome) (rows []row
 			continue
 		}
 		r := topicRow(backend, name, f, turns)
-		r.reference, r.theirs, r.baselines = load.ISR, f.values(outcomes[load.ISR]), map[string]samples{}
-		for server, turns := range outcomes {
-			if build, ok := strings.CutPrefix(server, backend+inBuild); ok {
-				r.baselines[build] = f.values(turns)
-			}
-		}
+		r.reference, r.theirs, r.baselines = load.ISR, f.values(outcomes[load.ISR]), inBaselines(backend, f, outcomes)
+		rows = append(rows, r)
+	}
+	if baselines := inBaselines(load.ISR, f, outcomes); len(baselines) > 0 {
+		r := topicRow(load.ISR, name, f, outcomes[load.ISR])
+		r.baselines, r.target = baselines, target{}
 		rows = append(rows, r)
 	}
 	return rows
 }
 
-// inBuild separates a backend from a baseline in the name of a server.
+// inBaselines returns a mechanism's values in each of the other builds.
+func inBaselines(mechanism string, f figure, outcomes map[string][]outcome) map[string]samples {
+	values := map[string]samples{}
+	for server, turns := range outcomes {
+		if build, ok := strings.CutPrefix(server, mechanism+inBuild); ok {
+			values[build] = f.values(turns)
+		}
+	}
+	return values
+}
+
+// inBuild separates a mechanism from a baseline in the name of a server.
 const inBuild = " in "
 
-// onMechanisms runs the selected loads on one cluster, with a topic for each mechanism, and on the backends of baselines.
+// onMechanisms runs the selected loads on one cluster and on baselines, with a topic for each mechanism.
 func (r *runner) onMechanisms(ctx context.Context, s *server, loads []scenario, baselines ...*server) (rows []row, err error) {
 	c := &contest{runner: r, nodes: 3, servers: s.onEach("")}
 	for _, b := range baselines {
-		c.servers = append(c.servers, slices.DeleteFunc(b.onEach(inBuild+b.name), func(s *server) bool { return s.mechanism == load.ISR })...)
+		c.servers = append(c.servers, b.onEach(inBuild+b.name)...)
 	}
 	for _, l := range loads {
 		if !r.loads.MatchString(l.name) {
@@ -116,6 +127,6 @@ func medianAt(rate int) scenario {
 		run: connected(func(ctx context.Context, a *application) (outcome, error) {
 			return a.paced(ctx, rate, rate*int(shortTurn/time.Second))
 		}),
-		figures: []figure{{"p50 latency", "%.1f ms", outcome.p50, target{atMost: 1.3}}},
+		figures: []figure{{"p50 latency", "%.1f ms", outcome.p50, target{atMost: 1.3}}, {"p99 latency", "%.1f ms", outcome.p99, target{}}},
 	}
 }
