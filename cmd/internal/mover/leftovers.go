@@ -20,54 +20,78 @@ import (
 )
 
 // AwaitChecks waits until a broker has deleted the replicas that were moved away. Until then it may have the only intact
-// copies, and operators erase a broker once a command calls it empty. timeout applies to a broker that does not answer.
-func AwaitChecks(ctx context.Context, cmd *cobra.Command, client *kgo.Client, timeout time.Duration, broker int32) error {
-	c, progress := &cluster{client: client, timeout: timeout, controller: -1}, newProgress(cmd.ErrOrStderr())
+// copies, and operators erase a broker once a command calls it empty. timeout applies only to a broker that does not
+// answer, and to checks that fail.
+func AwaitChecks(cmd *cobra.Command, client *kgo.Client, timeout time.Duration, broker int32) error {
+	w := checkWatch{cluster: &cluster{client: client, timeout: timeout, controller: -1}, broker: broker}
+	progress := newProgress(cmd.ErrOrStderr())
 	progress.next = time.Now().Add(pipeInterval) // small replicas need no mention
-	defer progress.clear()
-	for {
-		left, err := c.leftovers(ctx, broker)
-		switch {
-		case err != nil:
-		case left.Failing > 0:
-			err = fmt.Errorf("the checks of %s keep failing; see quorate cluster health", phrase.Plural(left.Failing, "partition"))
-		case left.Unchecked == 0:
-			if left.Aside > 0 {
-				progress.clear()
-				cli.Warnf(cmd, "broker %d has set-aside data, which does not move; see quorate aside list before you erase its disk", broker)
-			}
-			return nil
-		default:
-			remaining := phrase.Plural(left.Unchecked, "partition") + " still to check for damage"
-			progress.show(time.Now(), func() string { return remaining })
-			if sleep.For(ctx, retryPause) {
-				continue
-			}
-			err = errors.New(remaining)
+	err := w.await(cmd.Context(), progress)
+	progress.clear()
+	switch {
+	case err != nil:
+		return fmt.Errorf("the replicas have moved, but do not erase broker %d, which may have their only intact copies: %w", broker, err)
+	case !w.answered:
+		cli.Warnf(cmd, "broker %d is down or cannot report its checks for damage; run quorate cluster scrub before you erase its disk", broker)
+	case w.left.Aside > 0:
+		cli.Warnf(cmd, "broker %d has set-aside data, which does not move; see quorate aside list before you erase its disk", broker)
+	}
+	return nil
+}
+
+// A checkWatch follows the leftovers of one broker.
+type checkWatch struct {
+	cluster  *cluster
+	broker   int32
+	answered bool
+	left     storage.Leftovers // the last answer
+}
+
+func (w *checkWatch) await(ctx context.Context, progress *progress) error {
+	for wellAt := time.Now(); ; {
+		if err := w.cluster.ask(ctx, "ask the broker", w.poll); err != nil {
+			return errors.New(err.Error() + "; if it is broken, stop it") // a wrapped timeout would be reported as the cluster's
 		}
-		return fmt.Errorf("the replicas have moved, but broker %d may have their only intact copies, so keep it running: %w", broker, err)
+		switch {
+		case w.left.Unchecked == 0:
+			return nil
+		case w.left.Failing == 0:
+			wellAt = time.Now()
+		case time.Since(wellAt) >= w.cluster.timeout:
+			return fmt.Errorf("the checks of %s keep failing; see quorate cluster health", phrase.Plural(w.left.Failing, "partition"))
+		}
+		progress.show(time.Now(), func() string { return phrase.Plural(w.left.Unchecked, "partition") + " still to check for damage" })
+		if err := sleep.OrError(ctx, retryPause); err != nil {
+			return err
+		}
 	}
 }
 
-// leftovers returns none for a broker that is down, or that cannot tell this client.
-func (c *cluster) leftovers(ctx context.Context, id int32) (left storage.Leftovers, err error) {
-	err = c.ask(ctx, "ask the broker", func(ctx context.Context, controller kmsg.Requestor) error {
-		brokers, _, err := view.RegisteredBrokers(ctx, controller)
-		if err != nil || !slices.ContainsFunc(brokers, func(b view.Broker) bool { return b.ID == id && !b.Fenced }) {
-			left = storage.Leftovers{}
-			return err
-		}
-		latest, err := storage.CountLeftovers.Do(ctx, controller, struct{}{})
-		if err == nil {
-			left, err = storage.CountLeftovers.Do(ctx, c.client.Broker(int(id)), struct{}{})
-		}
-		if errors.Is(err, storage.ErrUnsupported) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			return nil
-		}
-		if err == nil && (left.Index < latest.Index || left.Open > 0) {
-			return errors.New("it has not applied the moves yet")
-		}
+// poll succeeds without an answer if the broker has been down from the start, or cannot tell this client.
+func (w *checkWatch) poll(ctx context.Context, controller kmsg.Requestor) error {
+	brokers, _, err := view.RegisteredBrokers(ctx, controller)
+	if err != nil {
 		return err
-	})
-	return left, err
+	}
+	if !slices.ContainsFunc(brokers, func(b view.Broker) bool { return b.ID == w.broker && !b.Fenced }) {
+		if w.answered {
+			return errors.New("it has gone down")
+		}
+		return nil
+	}
+	var left storage.Leftovers
+	latest, err := storage.CountLeftovers.Do(ctx, controller, struct{}{}) // for the index that includes the moves
+	if err == nil {
+		left, err = storage.CountLeftovers.Do(ctx, w.cluster.client.Broker(int(w.broker)), struct{}{})
+	}
+	if !w.answered && (errors.Is(err, storage.ErrUnsupported) || errors.Is(err, kerr.ClusterAuthorizationFailed)) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if w.left, w.answered = left, true; left.Index < latest.Index || left.Open > 0 {
+		return errors.New("it has not applied the moves yet")
+	}
+	return nil
 }

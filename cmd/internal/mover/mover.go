@@ -121,13 +121,14 @@ func (r *run) pursue(ctx context.Context, g goal) error {
 	if err != nil {
 		return r.stopped(ctx, err)
 	}
-	for _, id := range g.emptied() {
-		if err := AwaitChecks(ctx, r.cmd, r.cluster.client, r.cluster.timeout, id); err != nil {
-			return r.stopped(ctx, err)
+	r.report.compare(before, after)
+	if r.report.verdict, err = g.verdict(after); err == nil {
+		for _, id := range g.emptied() {
+			if err := AwaitChecks(r.cmd, r.cluster.client, r.cluster.timeout, id); err != nil {
+				return r.stopped(ctx, err)
+			}
 		}
 	}
-	r.report.compare(before, after)
-	r.report.verdict, err = g.verdict(after)
 	return errors.Join(err, r.out.Show(r.cmd.OutOrStdout(), r.report, r.report.printResult))
 }
 

@@ -16,7 +16,7 @@ func checkMounted(root fs.FS, dir string) error {
 		return nil
 	}
 	if declared := mountPointOf(root, "etc/fstab", dir); len(declared) > len(mounted) {
-		return fmt.Errorf("%s is in /etc/fstab, but is not mounted; mount it, or back up elsewhere", declared)
+		return fmt.Errorf("%s is in /etc/fstab, but is not mounted; mount it, or remove that line if it is out of date", declared)
 	}
 	// Disks that are mounted by hand are in no table.
 	_, err := fs.Stat(root, dir[1:])

@@ -44,7 +44,7 @@ internal ones.
 
 The new replica is added and catches up while clients keep writing and reading. Once it is
 in sync, the old one is removed. With --wait the command returns when all are moved; without
-names, it also waits until the remaining replicas are checked for damage.`,
+names, it then waits for the checks for damage, which may outlast --timeout.`,
 		Example: `  quorate topic reassign --from 1 --to 4 --wait
   quorate topic reassign --list
   quorate topic reassign --cancel orders`,
@@ -94,7 +94,7 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 		partitions += len(assigned)
 	}
 	if partitions == 0 {
-		if err := r.awaitChecks(ctx, cmd, client, names); err != nil {
+		if err := r.awaitChecks(cmd, client, names); err != nil {
 			return err
 		}
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "broker %d has no replicas to move\n", r.from)
@@ -116,7 +116,7 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 	if err := r.confirm(ctx, client, req); err != nil {
 		return err
 	}
-	if err := r.awaitChecks(ctx, cmd, client, names); err != nil {
+	if err := r.awaitChecks(cmd, client, names); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d moved to broker %d\n", phrase.Plural(partitions, "partition"), r.from, r.to)
@@ -124,11 +124,11 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 }
 
 // awaitChecks waits only if the broker is being emptied, because its disk may be erased next.
-func (r *reassignment) awaitChecks(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
+func (r *reassignment) awaitChecks(cmd *cobra.Command, client *kgo.Client, names []string) error {
 	if !r.wait || len(names) > 0 {
 		return nil
 	}
-	return mover.AwaitChecks(ctx, cmd, client, r.conn.Timeout, r.from)
+	return mover.AwaitChecks(cmd, client, r.conn.Timeout, r.from)
 }
 
 func alterAssignments(ctx context.Context, client *kgo.Client, req kadm.AlterPartitionAssignmentsReq) error {

@@ -19,12 +19,10 @@ type Spare struct {
 	Name          string
 	HighWatermark int64
 	LeaderEpoch   int32 // of the partition when the replica became a spare
+	Failing       bool  // Reveal was called, and the check has made no progress since
 
 	hidden bool
 }
-
-// Revealed reports whether Reveal was called for the spare.
-func (s Spare) Revealed() bool { return !s.hidden }
 
 // KeepSpare is like MovePartition, and adds the entry to Spares. Calls must not overlap.
 func (s *Store) KeepSpare(o Origin, highWatermark int64, leaderEpoch int32) error {
@@ -52,7 +50,7 @@ func (s *Store) LoadSpares() error {
 func (s *Store) addSpare(o Origin, n note) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.spares[n.Name], s.arriving = Spare{o, n.Name, *n.SpareUpTo, n.SpareEpoch, true}, ""
+	s.spares[n.Name], s.arriving = Spare{Origin: o, Name: n.Name, HighWatermark: *n.SpareUpTo, LeaderEpoch: n.SpareEpoch, hidden: true}, ""
 	select {
 	case s.spareAdded <- struct{}{}:
 	default:
@@ -72,15 +70,25 @@ func (s *Store) Spares() []Spare {
 // Reveal makes List show a spare, and logs once why it is still needed.
 func (s *Store) Reveal(name, reason string) {
 	s.mu.Lock()
-	spare := s.spares[name]
+	spare, ok := s.spares[name]
 	news := spare.hidden
-	spare.hidden = false
-	if news {
+	if ok {
+		spare.hidden, spare.Failing = false, true
 		s.spares[name] = spare
 	}
 	s.mu.Unlock()
 	if news {
 		s.announce(name, reason)
+	}
+}
+
+// NoteProgress records that a step of a spare's check has succeeded.
+func (s *Store) NoteProgress(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if spare, ok := s.spares[name]; ok {
+		spare.Failing = false
+		s.spares[name] = spare
 	}
 }
 

@@ -84,6 +84,7 @@ func (k *spareKeeper) attend(ctx context.Context, s aside.Spare) time.Duration {
 		k.remove(s)
 	}
 	if err == nil {
+		k.cfg.Aside.NoteProgress(s.Name)
 		return 0
 	}
 	q.failures++
