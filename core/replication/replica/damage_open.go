@@ -25,18 +25,25 @@ func (p *Partition) recoverLog(a assignment, checkpointed int64, opts []log.Opti
 	if cfg.Sync == log.SyncOS { // in the other modes, another log has the unsynced records
 		t.Committed = checkpointed
 	}
-	if p.host.cfg.Commit.UnsafeTruncate {
-		return open(log.WithUnsafeTruncate(t.MaxEpoch))
+	salvage, forced := []log.Option{log.WithUnsafeTruncate(t.MaxEpoch)}, p.host.cfg.Commit.UnsafeTruncate
+	copied := len(a.part.Replicas) > 1 // even a replica that is being added may have the first records
+	if copied {
+		salvage = append(salvage, log.WithStartKept())
+	}
+	if forced {
+		if l, err := open(salvage...); !copied || !errors.Is(err, log.ErrDamaged) {
+			return l, err
+		}
 	}
 	l, err := open(log.WithTolerance(t))
-	if t.Alone || !isDamaged(err) {
+	if t.Alone && !forced || !isDamaged(err) {
 		return l, err
 	}
 	p.logger.Error("log is damaged; keeping what can be verified, and copying the rest from the leader", "error", err)
 	if err := p.host.risks.Raise(p.key.dirID(), election.Truncated); err != nil {
 		return nil, err
 	}
-	l, err = open(log.WithUnsafeTruncate(t.MaxEpoch))
+	l, err = open(salvage...)
 	if !isDamaged(err) {
 		return l, err
 	}

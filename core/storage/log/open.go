@@ -28,6 +28,7 @@ type options struct {
 	files     *filecache.Cache
 	pages     *pagecache.Manager
 	salvage   bool
+	keepStart bool
 	maxEpoch  int32
 	beforeCut func(files []string) error
 	tolerance *Tolerance

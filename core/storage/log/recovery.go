@@ -22,6 +22,7 @@ type recovery struct {
 	*logParts
 
 	salvage        bool      // truncate at the first damage instead of failing
+	keepStart      bool      // see WithStartKept
 	maxEpoch       int32     // when salvaging, a higher leader epoch counts as damage
 	point          wal.Point // where scanning starts
 	replayed       wal.Place // the end of the last frame replayed from the commit log
@@ -69,7 +70,7 @@ func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery
 	p.syncer = syncer{dir: dir, health: h, pub: pub}
 	p.pruner = pruner{dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y, generation: o.now().UnixNano()}
 	return &recovery{
-		logParts: p, salvage: o.salvage, maxEpoch: o.maxEpoch, beforeCut: o.beforeCut, tolerance: o.tolerance,
+		logParts: p, salvage: o.salvage, keepStart: o.keepStart, maxEpoch: o.maxEpoch, beforeCut: o.beforeCut, tolerance: o.tolerance,
 		point: wal.NoPoint, txns: txnRebuild{from: none, marker: none},
 	}
 }

@@ -14,6 +14,10 @@ func WithUnsafeTruncate(leaderEpoch int32) Option {
 	return func(o *options) { o.salvage, o.maxEpoch = true, leaderEpoch }
 }
 
+// WithStartKept makes a missing first segment a *CorruptError even with WithUnsafeTruncate. A log with other replicas
+// needs that: once it leads, they would delete their records up to its new start.
+func WithStartKept() Option { return func(o *options) { o.keepStart = true } }
+
 // WithBeforeCut makes Open call f with the segments that it is about to shorten or remove. An error leaves them.
 func WithBeforeCut(f func(files []string) error) Option {
 	return func(o *options) { o.beforeCut = f }
@@ -53,14 +57,27 @@ func (r *recovery) tolerates(err error) bool {
 // segments. The impossible recovery point -1 forces the file to be rewritten.
 func (r *recovery) readCheckpoint(bases []int64) (logfile.Checkpoint, error) {
 	c, err := logfile.ReadCheckpoint(r.dir.fsys, r.dir.path)
-	if !r.tolerates(err) {
+	missing := r.keepStart && err == nil && c == logfile.Checkpoint{} && len(bases) > 0 && bases[0] > 0
+	if !missing && !r.tolerates(err) {
 		return c, err
 	}
 	c = logfile.Checkpoint{RecoveryPoint: -1, Gaps: true}
 	if len(bases) > 0 {
 		c.Start = bases[0]
 	}
+	if r.keepStart {
+		c.Start = min(c.Start, r.startOfEpochs())
+	}
 	return c, nil
+}
+
+// startOfEpochs returns the log's start according to leader-epoch-checkpoint, or 0 if that file cannot tell.
+func (r *recovery) startOfEpochs() int64 {
+	epochs, err := logfile.ReadEpochs(r.dir.fsys, r.dir.path)
+	if err != nil || len(epochs) == 0 {
+		return 0
+	}
+	return epochs[0].Start
 }
 
 // readEpochs reads the leader epochs. Salvaging rebuilds them from the batches instead, because the

@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/core/storage/disk"
@@ -13,7 +14,7 @@ import (
 // openSegments opens the segments at bases, which must not be empty, and makes the log consistent and
 // durable. Everything before proven is already durable.
 func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
-	if bases[0] > r.syncer.checkpoint.Start && !r.salvage {
+	if bases[0] > r.syncer.checkpoint.Start && (!r.salvage || r.keepStart) {
 		return &CorruptError{
 			File:   r.dir.offsetFile(r.syncer.checkpoint.Start, logfile.LogSuffix),
 			Reason: fmt.Sprintf("expected records from offset %d, but the first file begins at %d", r.syncer.checkpoint.Start, bases[0]),
@@ -70,11 +71,7 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 	if err := r.loadTxnIndexes(segments, end); err != nil {
 		return err
 	}
-	for _, s := range segments {
-		if s.newest() < 0 && (s.size.Load() > 0 || s.damaged() != nil) { // no timestamps, so age it from now
-			s.noteArrival(r.dir.now().UnixMilli())
-		}
-	}
+	r.estimateAges(segments)
 	r.pub.view.Store(&view{segments})
 	r.pub.epochs.truncateEnd(end)
 	r.pub.epochs.truncateStart(r.syncer.checkpoint.Start)
@@ -101,6 +98,22 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 		return r.health.fail("delete old segments", err)
 	}
 	return nil
+}
+
+// estimateAges dates the segments that have no timestamps, or may have lost their newest ones to damage.
+func (r *recovery) estimateAges(segments []*segment) {
+	now := r.dir.now().UnixMilli()
+	next := now
+	for _, s := range slices.Backward(segments) {
+		if s.newest() < 0 && (s.size.Load() > 0 || s.damaged() != nil) {
+			s.noteArrival(now)
+		} else if s.damaged() != nil {
+			s.noteArrival(next)
+		}
+		if s.newest() >= 0 {
+			next = s.newest()
+		}
+	}
 }
 
 // resumeAll opens cleanly closed segments, reading only their ends.

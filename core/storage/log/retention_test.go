@@ -106,6 +106,29 @@ func TestRetentionWithoutTimestamps(t *testing.T) {
 	retain("the last record has expired", 4)
 }
 
+func TestShortenedSegmentDoesNotExpireEarly(t *testing.T) {
+	began := time.UnixMilli(1e12)
+	dir, now := t.TempDir(), began
+	clock := WithClock(func() time.Time { return now })
+	l := open(t, dir, smallConfig(), clock)
+	first := keyedAt(began, "old", "a")
+	mustAppend(t, l, 0, first)
+	mustAppend(t, l, 0, keyedAt(began.Add(4*time.Minute), "young", "a"))
+	mustRoll(t, l)
+	mustAppend(t, l, 0, keyedAt(began.Add(5*time.Minute), "next", "a"))
+	err := errors.Join(l.Close(), os.Truncate(filepath.Join(dir, segmentName(0)), int64(len(first))))
+	now = began.Add(8 * time.Minute)
+	if l = open(t, dir, smallConfig(), clock, WithTolerance(Tolerance{})); err != nil || len(l.Damage()) != 1 {
+		t.Fatalf("got the damage %v, %v", l.Damage(), err)
+	}
+	for _, want := range []int64{0, 3} {
+		if _, err := l.Retain(t.Context(), RetentionPolicy{MaxAge: 5 * time.Minute, MaxBytes: -1, UpTo: l.End()}); err != nil || l.Start() != want {
+			t.Errorf("after %v, the log starts at %d, want %d (%v)", now.Sub(began), l.Start(), want, err)
+		}
+		now = now.Add(3 * time.Minute)
+	}
+}
+
 func TestSetStart(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir, smallConfig())

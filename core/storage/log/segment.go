@@ -91,12 +91,13 @@ func (s *segment) noteArrival(millis int64) {
 }
 
 // newest returns the time in milliseconds from which s ages: its largest record timestamp, else the
-// time of its last batch, else record.NoTimestamp.
+// time of its last batch, else record.NoTimestamp. Damage may hide the largest, so then the later time counts.
 func (s *segment) newest() int64 {
-	if t := s.maxTime.Load(); t >= 0 {
+	t := s.maxTime.Load()
+	if t >= 0 && s.damaged() == nil {
 		return t
 	}
-	return s.arrival.Load()
+	return max(t, s.arrival.Load())
 }
 
 // noteTime adds the largest timestamp to the time index, if it is not there yet.
