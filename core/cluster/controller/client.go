@@ -87,6 +87,9 @@ func (c *Client) try(ctx context.Context, req kmsg.Request) (kmsg.Response, uint
 	if isDirect(req) {
 		return c.direct(ctx, id, req)
 	}
+	if _, ok := req.(*kmsg.AddRaftVoterRequest); ok { // a step of a change of members, which a deposed leader cannot finish
+		return nil, 0, protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d leads the metadata log now", id)
+	}
 	return c.forward(ctx, id, req)
 }
 

@@ -36,6 +36,14 @@ func TestOtherBrokersAnswerNotController(t *testing.T) {
 	})
 }
 
+// A joining node exits after INVALID_REQUEST, with which the new leader would refuse the Envelope.
+func TestDeposedLeaderLetsAJoiningNodeRetry(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		_, err := c.node[2].client.Do(t.Context(), AnyReplicaFrom(3, 3))
+		wantCode(t, "a request for a replica id", protocol.CodeOf(err), protocol.NotLeaderOrFollower)
+	})
+}
+
 func TestOnlyIdempotentRequestsAreRepeatedAfterATimeout(t *testing.T) {
 	for req, want := range map[kmsg.Request]bool{
 		kmsg.NewPtrBrokerHeartbeatRequest(): true,
