@@ -106,24 +106,29 @@ func TestSlipErasesAnEmptiedBroker(t *testing.T) {
 	}
 	r.command(ctx, true, "moved to broker 1", "topic reassign isr --from 2 --to 1 --wait --timeout 4m")
 	r.command(ctx, false, "the checks of 1 partition keep failing", "broker drain 2 --timeout 10s")
-	r.stopDuringTheChecks(ctx, r.c.Node(2))
+	r.disturbTheChecks(ctx, r.c.Node(2), func(drain *os.Process) error { return drain.Signal(os.Interrupt) })
+	r.disturbTheChecks(ctx, r.c.Node(2), func(*os.Process) error { return r.c.Node(2).Stop(ctx) })
 	r.command(ctx, true, "run quorate cluster scrub before you erase", "broker drain 2")
+	r.command(ctx, false, "could not be repaired", "cluster scrub")
 	must.NoError(t, lab.StartNodes(ctx, r.c.Node(2)))
 	r.awaitCommand(ctx, true, "skipped", "cluster skip-damage isr --partition 0 --offsets 30-30")
 	r.awaitCommand(ctx, true, "broker 2 is empty", "broker drain 2")
+	must.NoError(t, r.c.Node(2).Stop(ctx))
+	r.awaitCommand(ctx, true, "", "cluster scrub")
 }
 
-// stopDuringTheChecks requires that a drain fails if its broker goes down while it waits.
-func (r *rotting) stopDuringTheChecks(ctx context.Context, n *lab.Node) {
+// disturbTheChecks requires that a drain which is disturbed while it waits fails, and warns of erasing the broker.
+func (r *rotting) disturbTheChecks(ctx context.Context, n *lab.Node, disturb func(drain *os.Process) error) {
 	drain := exec.CommandContext(ctx, r.c.Binary, "broker", "drain", fmt.Sprint(n.ID), "--timeout", "10s", "-b", r.c.Node(1).Client)
 	stderr, err := drain.StderrPipe()
 	must.NoError(r.T, err)
 	must.NoError(r.T, drain.Start())
 	var said string
 	for lines := bufio.NewScanner(stderr); lines.Scan(); {
-		if said += lines.Text(); strings.Contains(said, "still to check") && n.Running() {
-			must.NoError(r.T, n.Stop(ctx))
+		if strings.Contains(lines.Text(), "still to check") && !strings.Contains(said, "still to check") {
+			must.NoError(r.T, disturb(drain.Process))
 		}
+		said += lines.Text()
 	}
 	if err := drain.Wait(); err == nil || !strings.Contains(said, "do not erase") {
 		r.Fatalf("got %v: %s", err, said)

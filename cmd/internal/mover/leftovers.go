@@ -19,9 +19,12 @@ import (
 	"github.com/quorate/quorate/core/view/storage"
 )
 
+// stallGrace is longer than a step of a check, and than the time after which a broker calls a check failing.
+const stallGrace = time.Minute
+
 // AwaitChecks waits until a broker has deleted the replicas that were moved away. Until then it may have the only intact
 // copies, and operators erase a broker once a command calls it empty. timeout applies only to a broker that does not
-// answer, and to checks that fail.
+// answer, and to checks that fail or stall.
 func AwaitChecks(cmd *cobra.Command, client *kgo.Client, timeout time.Duration, broker int32) error {
 	w := checkWatch{cluster: &cluster{client: client, timeout: timeout, controller: -1}, broker: broker}
 	progress := newProgress(cmd.ErrOrStderr())
@@ -29,6 +32,9 @@ func AwaitChecks(cmd *cobra.Command, client *kgo.Client, timeout time.Duration, 
 	err := w.await(cmd.Context(), progress)
 	progress.clear()
 	switch {
+	case err != nil && cmd.Context().Err() != nil: // an interrupted command prints no error
+		cli.Warnf(cmd, "do not erase broker %d, which may have the only intact copies of its replicas", broker)
+		return cmd.Context().Err()
 	case err != nil:
 		return fmt.Errorf("the replicas have moved, but do not erase broker %d, which may have their only intact copies: %w", broker, err)
 	case !w.answered:
@@ -48,17 +54,16 @@ type checkWatch struct {
 }
 
 func (w *checkWatch) await(ctx context.Context, progress *progress) error {
-	for wellAt := time.Now(); ; {
+	patience := checkPatience{timeout: w.cluster.timeout}
+	for {
 		if err := w.cluster.ask(ctx, "ask the broker", w.poll); err != nil {
 			return errors.New(err.Error() + "; if it is broken, stop it") // a wrapped timeout would be reported as the cluster's
 		}
-		switch {
-		case w.left.Unchecked == 0:
+		if w.left.Unchecked == 0 {
 			return nil
-		case w.left.Failing == 0:
-			wellAt = time.Now()
-		case time.Since(wellAt) >= w.cluster.timeout:
-			return fmt.Errorf("the checks of %s keep failing; see quorate cluster health", phrase.Plural(w.left.Failing, "partition"))
+		}
+		if err := patience.observe(time.Now(), w.left); err != nil {
+			return err
 		}
 		progress.show(time.Now(), func() string { return phrase.Plural(w.left.Unchecked, "partition") + " still to check for damage" })
 		if err := sleep.OrError(ctx, retryPause); err != nil {
@@ -92,6 +97,29 @@ func (w *checkWatch) poll(ctx context.Context, controller kmsg.Requestor) error 
 	}
 	if w.left, w.answered = left, true; left.Index < latest.Index || left.Open > 0 {
 		return errors.New("it has not applied the moves yet")
+	}
+	return nil
+}
+
+// checkPatience decides when to stop waiting for checks.
+type checkPatience struct {
+	timeout         time.Duration
+	last            storage.Leftovers
+	wellAt, movedAt time.Time
+}
+
+func (p *checkPatience) observe(now time.Time, left storage.Leftovers) error {
+	if left.Failing == 0 || p.wellAt.IsZero() {
+		p.wellAt = now
+	}
+	if left.Unchecked != p.last.Unchecked || left.Steps != p.last.Steps {
+		p.last, p.movedAt = left, now
+	}
+	switch {
+	case left.Failing > 0 && now.Sub(p.wellAt) >= p.timeout:
+		return fmt.Errorf("the checks of %s keep failing; see quorate cluster health", phrase.Plural(left.Failing, "partition"))
+	case now.Sub(p.movedAt)-stallGrace >= p.timeout:
+		return fmt.Errorf("the checks of %s make no progress; see quorate cluster health", phrase.Plural(left.Unchecked, "partition"))
 	}
 	return nil
 }

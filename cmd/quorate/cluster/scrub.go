@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
@@ -93,7 +94,7 @@ type brokerScrub struct {
 	storage.Scrub
 }
 
-// planScrub lists the brokers that have replicas of a topic, or all.
+// planScrub lists the brokers that have replicas of a topic, or all except those that are down and empty.
 func planScrub(ctx context.Context, client *kgo.Client, topic string) (*scrubReport, error) {
 	registered, _, err := view.RegisteredBrokers(ctx, client)
 	if err != nil {
@@ -102,7 +103,9 @@ func planScrub(ctx context.Context, client *kgo.Client, topic string) (*scrubRep
 	var ids []int32
 	if topic == "" {
 		for _, b := range registered {
-			ids = append(ids, b.ID)
+			if !b.Fenced || !isEmpty(ctx, client, b.ID) {
+				ids = append(ids, b.ID)
+			}
 		}
 	} else {
 		details, err := view.LookupTopics(ctx, kadm.NewClient(client), topic)
@@ -121,6 +124,14 @@ func planScrub(ctx context.Context, client *kgo.Client, topic string) (*scrubRep
 		report.Brokers = append(report.Brokers, b)
 	}
 	return report, nil
+}
+
+// isEmpty reports whether a broker is known to have no replica.
+func isEmpty(ctx context.Context, client *kgo.Client, broker int32) bool {
+	details, err := view.LookupTopics(ctx, kadm.NewClient(client))
+	empty := err == nil && details.Error() == nil
+	details.EachPartition(func(p kadm.PartitionDetail) { empty = empty && !slices.Contains(p.Replicas, broker) })
+	return empty && replication.CheckAllVisible(ctx, client) == nil
 }
 
 // follow starts the scrub on each broker, and returns when all have ended or failed.

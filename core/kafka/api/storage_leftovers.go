@@ -11,6 +11,7 @@ func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (st
 	left := storage.Leftovers{Index: c.img.Index, Open: a.replicas.Unassigned(c.img)}
 	for _, spare := range a.replicas.Aside().Spares() {
 		left.Unchecked++
+		left.Steps += spare.Steps
 		if spare.Failing {
 			left.Failing++
 		}

@@ -19,6 +19,7 @@ type Spare struct {
 	Name          string
 	HighWatermark int64
 	LeaderEpoch   int32 // of the partition when the replica became a spare
+	Steps         int   // of its check that have succeeded
 	Failing       bool  // Reveal was called, and the check has made no progress since
 
 	hidden bool
@@ -87,7 +88,7 @@ func (s *Store) NoteProgress(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if spare, ok := s.spares[name]; ok {
-		spare.Failing = false
+		spare.Steps, spare.Failing = spare.Steps+1, false
 		s.spares[name] = spare
 	}
 }

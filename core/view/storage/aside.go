@@ -24,6 +24,7 @@ type Leftovers struct {
 	Open      int    `json:"open"`      // replicas that it has yet to close
 	Unchecked int    `json:"unchecked"` // replicas that it keeps until a remaining one is found intact
 	Failing   int    `json:"failing"`   // those of them whose checks keep failing
+	Steps     int    `json:"steps"`     // that their checks have taken
 	Aside     int    `json:"aside"`     // entries that ListAside shows
 }
 
