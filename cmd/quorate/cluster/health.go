@@ -55,6 +55,8 @@ with what to do about it. The rules below it show the effects, and what could no
                          warning: a disk is low on space
   same-authorization     warning: all brokers enforce logins, ACLs and delete.topic.enable alike,
                          and no listener bypasses the logins of another
+  same-retention         warning: all brokers have the same default retention and cleanup policy,
+                         and their clocks agree within 20 minutes
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/view/causes"
@@ -22,8 +23,14 @@ func (a *storageAPI) describeVitals(ctx context.Context, _ access, _ struct{}) (
 	if a.vitals != nil {
 		view = a.vitals.View(ctx)
 	}
-	view.Authorization = a.authorization
+	view.Authorization, view.Retention = a.authorization, a.retention()
 	return view, nil
+}
+
+func (a *storageAPI) retention() *causes.Retention {
+	img := a.images.Current()
+	t := img.TopicConfig("", img.BrokerConfig(a.self.id, a.self.static))
+	return &causes.Retention{Millis: t.RetentionMillis(), Bytes: t.RetentionBytes(), Deletes: t.Deletes(), Compacts: t.Compacts(), Clock: time.Now()}
 }
 
 func authorizationOf(cfg Config) *causes.Authorization {

@@ -3,7 +3,11 @@
 // views that could be had.
 package causes
 
-import "github.com/quorate/quorate/core/view/storage"
+import (
+	"time"
+
+	"github.com/quorate/quorate/core/view/storage"
+)
 
 // Describe returns a broker's View. It touches no disk.
 const Describe storage.Call[struct{}, View] = "vitals"
@@ -27,6 +31,17 @@ type View struct {
 	Backends []Backend `json:"backends,omitempty"`
 	// Authorization is nil if the broker is too old to report it.
 	Authorization *Authorization `json:"authorization,omitempty"`
+	// Retention is nil if the broker is too old to report it.
+	Retention *Retention `json:"retention,omitempty"`
+}
+
+// Retention is what a broker goes by when it deletes from a topic that has no settings of its own.
+type Retention struct {
+	Millis   int64     `json:"ms"`
+	Bytes    int64     `json:"bytes"`
+	Deletes  bool      `json:"deletes"`
+	Compacts bool      `json:"compacts"`
+	Clock    time.Time `json:"clock"`
 }
 
 // Authorization holds the settings by which a broker decides requests. They come from its own config file.

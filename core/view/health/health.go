@@ -124,6 +124,7 @@ var rules = []struct {
 	{"no-damage", Failed, noDamage},
 	{SpaceRule, Warning, diskSpace},
 	{authorizationRule, Warning, sameAuthorization},
+	{retentionRule, Warning, sameRetention},
 	{"metadata-learners", Warning, metadataLearners},
 	{"preferred-leaders", Warning, partitions(func(_ Facts, p kadm.PartitionDetail) string {
 		if p.Leader < 0 || len(p.Replicas) == 0 || p.Leader == p.Replicas[0] {

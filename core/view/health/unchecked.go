@@ -142,7 +142,7 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 		return silent, true
 	case NodesRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), false
-	case authorizationRule:
+	case authorizationRule, retentionRule: // a broker reports both or neither
 		return cmp.Or(denied, ofBrokers(f.Unseen.Authorization, noReport)), true
 	case SpaceRule:
 		return cmp.Or(denied, silent, ofBrokers(slices.Concat(f.Unseen.Storage, f.Unseen.Space), noReport)), true

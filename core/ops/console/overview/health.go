@@ -98,6 +98,7 @@ func titles() map[string]string {
 		"metadata-learners":     "Metadata replicas do not vote",
 		"preferred-leaders":     "Leaders are not the preferred ones",
 		"same-authorization":    "Permissions are not enforced everywhere",
+		"same-retention":        "Brokers keep records for different times",
 		"same-version":          "Versions differ",
 		"feature-level":         "An upgrade is not finished",
 		"backend-switch":        "The backend is being switched",
