@@ -281,7 +281,6 @@ func honest(t *testing.T, b *testBroker, topic string, n int) (p50, p99 time.Dur
 	return took[n/2], took[n*99/100]
 }
 
-// idleFlag is the number of idle connections; the test stage "hostile" uses 5000.
 var idleFlag = flag.Int("idle", 500, "idle connections of TestHostileClients")
 
 // hostileEnv marks the hostile child process. It holds the target address and the number of idle connections.
@@ -323,7 +322,7 @@ func TestHostileClients(t *testing.T) {
 	defer stop()
 	endAttack := startAttack(t, b.addr, idle)
 	runtime.GC()
-	t.Logf("%d idle connections: %d MiB", idle, heap()-before)
+	t.Logf("%d idle connections and the first attacks: %d MiB", idle, heap()-before)
 	most := make(chan int, 1)
 	go func() {
 		largest := 0
@@ -349,9 +348,9 @@ func TestHostileClients(t *testing.T) {
 		verdict = "ABOVE"
 	}
 	t.Logf("p99 with hostile clients is %.1f times the baseline: %s the target of %d times", stormy99.Seconds()/calm99.Seconds(), verdict, wantedRatio)
-	// The normal and the huge request budgets, doubled for uncollected garbage, plus the idle connections and the
-	// decoded requests.
-	if bound := before + 2*(64+32) + idle*20/1024 + 100; largest > bound {
+	// The normal and the huge request budgets and the idle connections, doubled because the collector lets as much
+	// garbage pile up as there is live heap and stack, plus the decoded requests.
+	if bound := before + 2*(64+32+idle*20/1024) + 100; largest > bound {
 		t.Errorf("%d MiB were in use, want at most %d", largest, bound)
 	}
 }
