@@ -162,6 +162,7 @@ func TestSlipLeavesTakeOverInTheUnit(t *testing.T) {
 		c.Flags = []string{"--take-over"}
 		c.stopEach(ctx, n)
 		must.NoError(t, lab.StartNodes(ctx, n))
+		c.write(ctx) // the node records the flag before its first client, but may be ready earlier
 		rollBack := c.snapshot(ctx, n, "")
 		c.write(ctx)
 		c.stopEach(ctx, n)
