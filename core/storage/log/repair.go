@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 )
 
@@ -38,6 +39,9 @@ func firstOf(sources []Source) Source {
 		return Piece{Next: to, Missing: true}, nil
 	}
 }
+
+// ErrRepairInterrupted is returned by Repair if a log has changed under it, so that another call may succeed.
+var ErrRepairInterrupted = errors.New("the repair was interrupted")
 
 // RepairPolicy says how Repair replaces damage.
 type RepairPolicy struct {
@@ -83,7 +87,11 @@ func (l *Log) Repair(ctx context.Context, policy RepairPolicy) error {
 	if left := l.Damage(); len(left) > 0 && left[0].From < r.mixer.refused {
 		errs = append(errs, r.recopy(ctx, max(r.mixer.refused, r.mixer.compacted)))
 	}
-	errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, errAbandoned) || isClosed(err) })
+	abandoned := func(err error) bool { return errors.Is(err, errAbandoned) || isClosed(err) }
+	if slices.ContainsFunc(errs, abandoned) && len(l.Damage()) > 0 {
+		errs = append(errs, fmt.Errorf("%w: the log was truncated or trimmed meanwhile", ErrRepairInterrupted))
+	}
+	errs = slices.DeleteFunc(errs, abandoned)
 	if l.pub.replay.Load() != nil && (r.changed || len(l.Damage()) == 0) {
 		errs = append(errs, r.change("replay producers", func(m maintainer) error {
 			if err := m.syncer.sync(); err != nil {

@@ -15,7 +15,7 @@ var (
 	// ErrNoWholeCopy is returned by Repair if other replicas have damaged offsets, but using them is not safe.
 	ErrNoWholeCopy = errors.New("the other replicas are compacted differently, and none of them can replace the whole log; " +
 		"quorate cluster skip-damage takes the damaged offsets from them anyway, which may bring back deleted keys")
-	errSourceChanged = errors.New("the other replica was compacted or repaired while it was being copied")
+	errSourceChanged = fmt.Errorf("%w: the other replica was compacted or repaired while it was being copied", ErrRepairInterrupted)
 )
 
 // recopy replaces everything before offset upTo with what one other replica has, in one atomic step. The log must have

@@ -20,6 +20,8 @@ const (
 	resignPause = time.Minute
 	// resignTimeout bounds the wait for the controller, which a repair does not need.
 	resignTimeout = 2 * time.Second
+	// quietInterruptions is how many attempts in a row may be interrupted before that is reported as an obstacle.
+	quietInterruptions = 3
 )
 
 // An attempt is one try to repair one replica.
@@ -39,6 +41,7 @@ type outcome struct {
 	whole, gone bool
 	left        []log.Damage // what it tried in vain
 	obstacle    string       // why; empty if no replica has the records
+	interrupted int          // attempts in a row
 	resigned    time.Time
 }
 
@@ -67,6 +70,9 @@ func (a *attempt) run(ctx context.Context, id ID) outcome {
 	o.left = slices.DeleteFunc(own.Log.Damage(), func(d log.Damage) bool { return !slices.Contains(damage, d) })
 	if obstacle := cmp.Or(err, a.others.inconclusive); obstacle != nil {
 		o.obstacle = obstacle.Error()
+	}
+	if errors.Is(err, log.ErrRepairInterrupted) {
+		o.interrupted = a.previous.interrupted + 1
 	}
 	if ctx.Err() == nil {
 		a.announce(o)

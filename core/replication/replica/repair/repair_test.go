@@ -39,6 +39,8 @@ type node struct {
 	pace Pace
 	stop func()
 
+	beforeCall func()
+
 	down, compacted   atomic.Bool
 	behind            atomic.Bool // out of sync, as far as the node itself knows
 	unreadable        atomic.Bool // the log's first bytes
@@ -118,6 +120,9 @@ func (n *node) Replica(ID) (Replica, bool) {
 }
 
 func (n *node) Call(ctx context.Context, broker int32, _, _ string, args, result any) (bulk []byte, err error) {
+	if n.beforeCall != nil {
+		n.beforeCall()
+	}
 	if n.all[broker].down.Load() {
 		return nil, errors.New("connection refused")
 	}
@@ -161,6 +166,28 @@ func TestOverlappingDamageHeals(t *testing.T) {
 		}
 		nodes[0].stumble(0)
 		nodes[0].wantAfter(time.Minute)
+	})
+}
+
+// A damaged leader hands over, and then cuts its uncommitted records while the repair runs.
+func TestAnInterruptedRepairIsNoLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, calm := newNodes(t, Pace{})[1], time.Now().Add(time.Minute)
+		n.beforeCall = func() {
+			if time.Now().Before(calm) {
+				b := record.NewBuilder()
+				b.Add(1, nil, nil)
+				_, err := n.log.AppendAsLeader(0, b.Bytes(), log.AppendOptions{})
+				if err = errors.Join(err, n.log.Truncate(batches)); err != nil {
+					t.Error(err)
+				}
+			}
+		}
+		n.rot(2)
+		n.stumble(2)
+		n.wantAfter(0, "2-2 repairing")
+		n.wantAfter(maxPause, "2-2 waiting")
+		n.wantAfter(time.Minute + maxPause)
 	})
 }
 

@@ -171,7 +171,7 @@ func (r *Repairer) List(topic string) (all []storage.Damage) {
 		for _, d := range own.Log.Damage() {
 			out := r.describe(own, d)
 			switch {
-			case !slices.Contains(last.left, d):
+			case !slices.Contains(last.left, d), last.interrupted > 0 && last.interrupted <= quietInterruptions:
 			case last.obstacle == "":
 				out.State = storage.NoCopy
 			default:
