@@ -43,6 +43,7 @@ func TestLargeCluster(t *testing.T) {
 		t.Run(backend, func(t *testing.T) {
 			c := start(t, lab.Options{Backend: backend, Nodes: largeVoters, Kafka: map[string]any{
 				"wal.size.bytes": 8 << 20, "wal.segment.bytes": 2 << 20, // fifty commit logs share one disk
+				"broker.session.timeout.ms": 9000, "broker.heartbeat.interval.ms": 1000, // and fifty brokers may share two slow cores
 			}})
 			ctx := within(t, 3*time.Minute)
 			voters, brokers := c.Nodes(), *largeBrokers
