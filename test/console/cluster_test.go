@@ -62,7 +62,7 @@ var startShared = sync.OnceValues(func() (*cluster, error) {
 	nodes, err := lab.New(lab.Options{Binary: binary, Dir: workDir, Backend: "etcd-raft", Nodes: 3, ClusterTLS: true, Kafka: section{
 		"authorizer.enable": true, "super.users": "User:" + admin,
 		"offsets.topic.num.partitions": 6, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0,
-		"log.cleaner.backoff.ms": 200,
+		"log.cleaner.backoff.ms": 200, "transaction.max.timeout.ms": openFor.Milliseconds(),
 	}})
 	if err != nil {
 		return nil, err

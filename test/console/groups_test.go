@@ -134,7 +134,7 @@ func TestResetAndDeleteGroup(t *testing.T) {
 func TestTransactions(t *testing.T) {
 	b := visit(t, admin, "transactions")
 	equal(t, "transactions", b.Texts("#transactions tbody th"), []string{"checkout-1", frame.Visible(hostileTxn)})
-	b.Want("Ongoing", "15 min payments 0")
+	b.Want("Ongoing", "3 h payments 0")
 	b.Check("transactions")
 }
 

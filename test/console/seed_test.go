@@ -132,9 +132,12 @@ func (c *cluster) seedRecords(ctx context.Context) error {
 	return nil
 }
 
+// openFor lets the transactions outlast all tests, which share them.
+const openFor = 3 * time.Hour
+
 func (c *cluster) seedTransactions(ctx context.Context) error {
 	for partition, id := range []string{"checkout-1", hostileTxn} {
-		client, err := c.sharedClient(kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute))
+		client, err := c.sharedClient(kgo.TransactionalID(id), kgo.TransactionTimeout(openFor))
 		if err != nil {
 			return err
 		}
