@@ -273,7 +273,8 @@ func fillAndCrash(ctx context.Context, t *testing.T, c smallCluster, run flooder
 	for _, topic := range topics {
 		floods = append(floods, startFlood(ctx, run, c.Cluster, topic, strings.HasSuffix(topic, "-txn")))
 	}
-	c.await(ctx, "cluster health", `the disk of broker [12] is full`)
+	// Node 3 alone stops the writes if the others are nearly full too.
+	c.await(ctx, "cluster health", `(?s)the disk of broker [12] is full|broker [12] has [^\n]* free in .*the disk of broker 3 is full`)
 	c.awaitRefusal(ctx)
 	c.crash()
 	c.awaitRefusal(ctx)
