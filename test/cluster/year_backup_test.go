@@ -54,6 +54,7 @@ func (y *year) restoreAll(ctx context.Context) {
 
 // restore runs the command on all hosts at the same time.
 func (y *year) restore(ctx context.Context, flags ...string) {
+	y.restores++
 	y.note("quorate consensus snapshot restore %s", strings.Join(flags, " "))
 	g, ctx := errgroup.WithContext(ctx) // the others would wait for the one that failed
 	for _, n := range y.c.Nodes() {

@@ -18,10 +18,10 @@ import (
 	"github.com/quorate/quorate/cmd/lab"
 )
 
-// backUpOnline follows backup.md. One location serves the whole year, so its points span restores and new addresses.
+// backUpOnline follows backup.md. A location serves until the next offline restore, which founds the cluster anew.
 func (y *year) backUpOnline(ctx context.Context) {
 	const restored = "restored"
-	location, f := filepath.Join(y.c.Dir, "safe"), oneOf(y.random, y.flows...)
+	location, f := filepath.Join(y.c.Dir, fmt.Sprint("safe-", y.restores)), oneOf(y.random, y.flows...)
 	ends := f.records.Ends()
 	y.must(f.group.AwaitCommitted(ctx, ends)) // a mirrored topic has them by then
 	y.quorate(ctx, "backup create %s", location)

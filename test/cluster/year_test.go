@@ -70,6 +70,7 @@ type year struct {
 	lan       *network.LAN
 	keys      *keyring
 	lastID    int    // node ids are never reused
+	restores  int    // numbers the location of backups
 	store     string // the directory for tiered topics
 	upgraded  bool   // all config files may have the new version's keys
 
