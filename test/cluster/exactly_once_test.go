@@ -125,7 +125,7 @@ type chain struct {
 // chainSettings returns the settings that a cluster needs for a chain.
 func chainSettings() map[string]any {
 	return map[string]any{
-		"transaction.state.log.num.partitions": 4,
+		"transaction.state.log.num.partitions": coordinatorPartitions,
 		"group.consumer.session.timeout.ms":    chainSession.Milliseconds(),
 		"group.consumer.heartbeat.interval.ms": 1000,
 	}

@@ -19,6 +19,9 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
+// coordinatorPartitions is the size of the topics of offsets and of transactions.
+const coordinatorPartitions = 4
+
 // backends lists the two interchangeable backends. With -plugin, the first is that plugin.
 var backends = []string{"etcd-raft", "hashicorp-raft"}
 
@@ -102,7 +105,7 @@ func newCluster(t *testing.T, opts lab.Options) *lab.Cluster {
 	settings := map[string]any{
 		"default.replication.factor":       opts.Nodes,
 		"min.insync.replicas":              min(2, opts.Nodes),
-		"offsets.topic.num.partitions":     4,
+		"offsets.topic.num.partitions":     coordinatorPartitions,
 		"offsets.topic.replication.factor": opts.Nodes,
 	}
 	maps.Copy(settings, opts.Kafka)

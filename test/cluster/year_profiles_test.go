@@ -9,7 +9,9 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/cmd/lab"
@@ -59,11 +61,21 @@ func (y *year) countGoroutines(ctx context.Context, n *lab.Node, byFunction usag
 	return total
 }
 
+// startedOnFirstUse holds the most goroutines that a broker needs of the functions that stay once they have started.
+// Their number rises while leaders move.
+var startedOnFirstUse = map[string]int64{
+	// One for each partition of the two coordinators' topics that it has led.
+	"coordinator.(*Shards[...]).Run.func1": 2 * coordinatorPartitions,
+	// For each of the two mirror sources, one client oversees and one copies.
+	"kgo.(*Client).updateMetadataLoop":  4,
+	"kgo.(*Client).reapConnectionsLoop": 4,
+}
+
 // wantNoGoroutineLeak judges each function by itself, because a slow leak disappears in the total.
 func (y *year) wantNoGoroutineLeak(samples []usage) {
 	for function := range samples[len(samples)-1] {
 		series := seriesOf(samples, function)
-		if audit.Accumulates(series) {
+		if audit.Accumulates(series) && slices.Max(series) > yearNodes*startedOnFirstUse[path.Base(function)] {
 			y.t.Errorf("the goroutines of %s accumulate: %v", function, series)
 		}
 	}
