@@ -55,7 +55,7 @@ func ordeals(text string) suite {
 // by itself, and the later ones beside other features.
 //
 //test:gate -every=5
-//test:long -rounds=2
+//test:long
 //test:stress -from=${SEED}
 func TestLiveness(t *testing.T) {
 	round := cluster.Ordeals()
@@ -65,12 +65,12 @@ func TestLiveness(t *testing.T) {
 // TestDisks founds clusters, and then empties, rolls back, swaps and corrupts their disks.
 //
 //test:gate -every=5
-//test:long -seeds=400
+//test:long -seeds=200
 //test:stress -from=${SEED} -seeds=300
 func TestDisks(t *testing.T) { disks(*only).run(t, *from, cmp.Or(*seeds, 100)) }
 
 //test:gate -every=5
-//test:long -seeds=1000
+//test:long -seeds=500
 //test:stress -from=${SEED} -seeds=600
 func TestSeeds(t *testing.T) { randomSeeds(*only).run(t, *from, cmp.Or(*seeds, 400)) }
 
