@@ -51,7 +51,7 @@ test:
 
 ## test-all: run every check that has not passed on the present code, or those of STAGES="race cluster:long"; see docs/testing.md
 test-all:
-	./test/run.sh -resume $(or $(STAGES),all)
+	./test/run.sh -resume $(JOBS:%=-jobs %) $(or $(STAGES),all)
 
 ## test-status: show which stages have passed on the present code; it must succeed before a release
 test-status:

@@ -89,6 +89,9 @@ func TestSlowExamples(t *testing.T) {
 			env = append(env, v)
 		}
 	}
+	if shared := os.Getenv("CARGO_TARGET_DIR"); shared != "" {
+		env = append(env, "CARGO_BUILD_BUILD_DIR="+shared) // dependencies compile once, and the program is where the page says
+	}
 	for _, s := range exampleScripts(t, "slow") { // one at a time, because they measure
 		if !regexp.MustCompile(`(?m)^//test:\w+ /.*\b` + strings.TrimSuffix(filepath.Base(s.Path), ".txtar") + `\b`).MatchString(read(t, "examples_test.go")) {
 			t.Errorf("no comment above %s gives %s a tier", t.Name(), s.Path)

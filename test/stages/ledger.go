@@ -76,8 +76,14 @@ func (l *ledger) order(jobs []job) {
 		}
 		return 0 // the gate's many short tests of cluster fill the gaps
 	}
+	queue := map[string]int{} // the jobs of a lock run in a row, so they must begin early
+	for _, j := range jobs {
+		if j.lock != "" {
+			queue[j.lock]++
+		}
+	}
 	slices.SortStableFunc(jobs, func(a, b job) int {
-		return cmp.Or(cmp.Compare(b.load, a.load), cmp.Compare(seconds(b), seconds(a)))
+		return cmp.Or(cmp.Compare(b.load, a.load), cmp.Compare(queue[b.lock], queue[a.lock]), cmp.Compare(seconds(b), seconds(a)))
 	})
 }
 

@@ -6,7 +6,7 @@ type load int
 const (
 	light      load = iota // it mostly waits for real nodes
 	heavy                  // it computes, and has time limits
-	background             // it only computes, so it runs at the lowest priority
+	background             // it only computes, so it runs at a low priority
 	alone                  // it measures, or rewrites sources
 )
 

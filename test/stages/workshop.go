@@ -124,16 +124,17 @@ const testsFunction = `sum=$1 timeout=$2 skip=$3; tests() { "$sum" --hide-summar
 
 func (w *workshop) commandFor(ctx context.Context, j job, out io.Writer) (*exec.Cmd, error) {
 	var args []string
+	timeout := timeouts[j.tier]
 	if j.load == background {
-		args = []string{"nice", "-n", "19"}
+		args, timeout = []string{"nice", "-n", "10"}, timeouts[stress] // it may wait for all the others
 	}
 	if j.command != "" {
-		return command(ctx, out, append(args, "bash", "-c", testsFunction+j.command, j.name(), w.gotestsum, timeouts[j.tier], j.skip)...), nil
+		return command(ctx, out, append(args, "bash", "-c", testsFunction+j.command, j.name(), w.gotestsum, timeout, j.skip)...), nil
 	}
 	build, run := j.flags()
 	binary, err := w.compile(ctx, j.dir, build)
 	args = append(args, w.gotestsum, "--hide-summary", "skipped", "--raw-command", "--", "go", "tool", "test2json", "-t", "-p", j.dir,
-		binary, "-test.v=test2json", "-test.paniconexit0", "-test.timeout="+timeouts[j.tier])
+		binary, "-test.v=test2json", "-test.paniconexit0", "-test.timeout="+timeout)
 	cmd := command(ctx, out, append(args, run...)...)
 	cmd.Dir = j.dir
 	return cmd, err
