@@ -10,6 +10,9 @@ export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/bin/cargo}                     
 export GORACE=${GORACE:-atexit_sleep_ms=0}                                          # the default is a second for each process
 export QUORATE_BINARY=$PWD/bin/quorate
 export QUORATE_JAVA_CLIENT=$PWD/test/compat/java/target/dependency
+# go tool passes these to the tests. Cargo compiles C again whenever they differ, so the commands get them too.
+CC=$(go env CC) CXX=$(go env CXX) AR=$(go env AR)
+export CC CXX AR
 
 go build -buildvcs=false -o bin/stages ./test/stages
 exec bin/stages "$@"

@@ -125,17 +125,30 @@ func (s Spec) Checksum() string {
 	return ""
 }
 
+// knownSumVariable spares the thousands of nodes of a test run from hashing the same executable. Its value is the file's
+// size, modification time in nanoseconds, and checksum. That checksum is only displayed, and admits no plugin.
+const knownSumVariable = "TEST_QUORATE_SHA256"
+
 // selfSum is the checksum of the running executable.
 var selfSum = sync.OnceValue(func() string {
 	path, err := selfPath()
 	if err != nil {
 		return ""
 	}
-	if sum := fileSum(path); sum != unreadable {
+	if sum := sumUnlessKnown(path, os.Getenv(knownSumVariable)); sum != unreadable {
 		return sum
 	}
 	return ""
 })
+
+func sumUnlessKnown(path, known string) string {
+	if info, err := os.Stat(path); err == nil {
+		if sum, ok := strings.CutPrefix(known, fmt.Sprintf("%d %d ", info.Size(), info.ModTime().UnixNano())); ok {
+			return sum
+		}
+	}
+	return fileSum(path)
+}
 
 // unreadable is shown in place of a checksum that could not be computed.
 const unreadable = "(unreadable)"

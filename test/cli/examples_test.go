@@ -153,7 +153,7 @@ func runExamples(t *testing.T, scripts []examples.Script, backend string, env ..
 		Setup: func(e *testscript.Env) error {
 			host := fmt.Sprintf("127.%d.%d.%d", 1+rand.N(250), rand.N(250), 1+rand.N(250))
 			e.Vars = append(e.Vars, env...)
-			e.Vars = append(e.Vars, "HOST="+host, "BACKEND="+backend, "REPOSITORY="+root,
+			e.Vars = append(e.Vars, "HOST="+host, "BACKEND="+backend, "REPOSITORY="+root, knownSum,
 				"QUORATE_BOOTSTRAP="+host+":9092", "QUORATE_ADMIN="+host+":9644", // the defaults, on this address
 				"PATH="+bin+string(os.PathListSeparator)+e.Getenv("PATH"))
 			return checkout(e.WorkDir, strings.NewReplacer("127.0.0.1", host, "backend: etcd-raft", "backend: "+backend))

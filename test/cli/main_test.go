@@ -66,6 +66,9 @@ func scripts(t *testing.T, folder string, env []string) {
 	testscript.Run(t, scriptParams(filepath.Join("testdata", folder), env))
 }
 
+// knownSum is the executable's checksum from test/run.sh. Scripts inherit no variables.
+var knownSum = "TEST_QUORATE_SHA256=" + os.Getenv("TEST_QUORATE_SHA256")
+
 func scriptParams(dir string, env []string) testscript.Params {
 	return testscript.Params{
 		Dir:           dir,
@@ -73,7 +76,7 @@ func scriptParams(dir string, env []string) testscript.Params {
 		Condition:     condition,
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
 		Setup: func(e *testscript.Env) error {
-			e.Vars = append(e.Vars, env...)
+			e.Vars = append(append(e.Vars, knownSum), env...)
 			e.Setenv("PATH", bin+string(os.PathListSeparator)+e.Getenv("PATH"))
 			return nil
 		},

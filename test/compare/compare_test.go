@@ -31,7 +31,7 @@ func TestMain(m *testing.M) { executable.Main(&binary, m.Run) }
 func plant(t *testing.T, fault string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), fault+"-raft")
-	if out, err := exec.Command("go", "build", "-ldflags", "-X main.fault="+fault, "-o", path, "./planted").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags", "-w -X main.fault="+fault, "-o", path, "./planted").CombinedOutput(); err != nil {
 		t.Fatalf("build the plugin: %v\n%s", err, out)
 	}
 	return path

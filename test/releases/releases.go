@@ -58,7 +58,7 @@ func extract(commit, dir string) error {
 
 // build compiles the source tree in a directory.
 func build(source, binary string) error {
-	cmd := exec.Command("go", "build", "-trimpath", "-o", binary, "./cmd/quorate")
+	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-w", "-o", binary, "./cmd/quorate")
 	cmd.Dir = source
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build quorate in %s: %w\n%s", source, err, out)

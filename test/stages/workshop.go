@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -45,6 +46,9 @@ func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) 
 			return nil, fmt.Errorf("%s: %w", strings.Join(args, " "), err)
 		}
 	}
+	if err := shareChecksum("bin/quorate"); err != nil {
+		return nil, err
+	}
 	var path strings.Builder
 	for range 2 { // the call that builds the tool may name a temporary file
 		path.Reset()
@@ -59,6 +63,17 @@ func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) 
 	}
 	dir, err := os.MkdirTemp("", "q") // short, because the paths of sockets are limited
 	return &workshop{dir: dir, gotestsum: strings.TrimSpace(path.String())}, err
+}
+
+// shareChecksum tells the jobs' nodes the checksum of their executable, as package host reads it. On a processor without
+// SHA instructions, computing it takes a third of their time.
+func shareChecksum(executable string) error {
+	info, statErr := os.Stat(executable)
+	content, err := os.ReadFile(executable)
+	if err = errors.Join(statErr, err); err != nil {
+		return err
+	}
+	return os.Setenv("TEST_QUORATE_SHA256", fmt.Sprintf("%d %d %x", info.Size(), info.ModTime().UnixNano(), sha256.Sum256(content)))
 }
 
 func (w *workshop) close() error { return os.RemoveAll(w.dir) }
