@@ -25,7 +25,7 @@ func comparisons(text string) suite { return suite{"TestNoHarm", 2, []string{"-h
 // slow disk, and the later ones any illness.
 //
 //test:gate -every=5
-//test:long
+//test:long -rounds=2
 //test:stress -from=${SEED}
 func TestNoHarm(t *testing.T) {
 	round := cluster.Comparisons()

@@ -55,7 +55,7 @@ func ordeals(text string) suite {
 // by itself, and the later ones beside other features.
 //
 //test:gate -every=5
-//test:long
+//test:long -rounds=2
 //test:stress -from=${SEED}
 func TestLiveness(t *testing.T) {
 	round := cluster.Ordeals()
