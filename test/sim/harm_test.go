@@ -26,6 +26,7 @@ func comparisons(text string) suite { return suite{"TestNoHarm", 2, []string{"-h
 //
 //test:gate -every=5
 //test:long -rounds=2
+//test:long -seed=9248933868
 //test:stress -from=${SEED}
 func TestNoHarm(t *testing.T) {
 	round := cluster.Comparisons()

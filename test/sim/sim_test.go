@@ -56,6 +56,7 @@ func ordeals(text string) suite {
 //
 //test:gate -every=5
 //test:long -rounds=2
+//test:long -seed=12413042808
 //test:stress -from=${SEED}
 func TestLiveness(t *testing.T) {
 	round := cluster.Ordeals()

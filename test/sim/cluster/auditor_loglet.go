@@ -47,11 +47,15 @@ func (a *auditor) keptPromise(partition int32, from uint64) bool {
 
 // watchLoglets checks until ctx ends that their logs stay short, even while one member is away.
 func (a *auditor) watchLoglets(ctx context.Context) {
+	limit := longestRetention
+	if limits := a.c.plan.moves.limits; limits != nil {
+		limit += max(0, limits.MaxLagTime-longestLag) // an ordeal has the default timers
+	}
 	for sleep.For(ctx, time.Second) {
-		if time.Since(a.c.outage.over()) <= longestRetention {
+		if time.Since(a.c.outage.over()) <= limit {
 			continue
 		}
-		if err := a.checkTrimmed(longestRetention); err != nil {
+		if err := a.checkTrimmed(limit); err != nil {
 			a.c.history.abort(err)
 		}
 	}

@@ -150,12 +150,22 @@ func (c *comparison) mayEnd(client string) bool {
 	switch {
 	case ofNetwork && (sole || thirdIsDown && !strings.HasPrefix(client, "editor")):
 		return true // X takes silence for a cluster that carries on
-	case c.illness.is(snags) && !c.illness.is(ofFollowers) && strings.HasSuffix(client, neededTopic):
+	case c.illness.is(snags) && !c.illness.is(ofFollowers) && c.writesNeedX(client):
 		return true // X hangs, and writes need it
 	}
 	// X has handed over, and its successor fails too. X is then too far behind to lead, or too slow to vote.
 	needsX := strings.Contains(client, " two-") || strings.HasSuffix(client, "carried") || !c.shape.observer
 	return c.complication == partnerStops && !sole && needsX
+}
+
+// writesNeedX reports whether a client's topic has too few replicas to commit without X.
+func (c *comparison) writesNeedX(client string) bool {
+	for _, l := range layouts {
+		if strings.HasSuffix(client, " "+l.topic) {
+			return l.minISR == "2" && min(len(l.replicas), c.shape.voters) == 2
+		}
+	}
+	return false
 }
 
 func (c *comparison) newPlan(s seed) plan {

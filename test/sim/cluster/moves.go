@@ -17,7 +17,7 @@ const (
 	replicationSetting = "quorate.replication"
 	isr                = metadata.InSyncReplicas
 
-	longestLag        = 2 * time.Second // the highest loglet.Config.MaxLagTime
+	longestLag        = 2 * time.Second // the highest loglet.Config.MaxLagTime outside ordeals
 	longestCheckpoint = time.Second     // the highest loglet.Config.CheckpointInterval
 )
 
