@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,7 +75,7 @@ func (r *inSyncReplicas) DeleteRecords(_ *leadership, offset int64) error {
 	return nil
 }
 
-// AwaitLowWatermark waits until the start of every replica on a live broker has reached
+// AwaitLowWatermark waits until the start of every live or electable replica has reached
 // offset, and returns the smallest start. The error is NOT_LEADER_OR_FOLLOWER if
 // leadership is lost meanwhile. When ctx ends, it returns REQUEST_TIMED_OUT with the
 // current low watermark.
@@ -96,19 +97,20 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 		case <-c:
 		case <-tick.C:
 		case <-ctx.Done():
-			return low, protocol.Errorf(protocol.RequestTimedOut, "some replicas of %s have not yet deleted the records before offset %d; the slowest replica still starts at offset %d and will catch up", p, offset, low)
+			return low, protocol.Errorf(protocol.RequestTimedOut, "some replicas of %s have not yet deleted the records before offset %d; the slowest replica still starts at offset %d and will catch up once its broker runs", p, offset, low)
 		}
 	}
 }
 
 func (r *inSyncReplicas) LowWatermark() (int64, error) {
-	if _, err := r.checkLeader(r.leadership.Load(), -1); err != nil {
+	l := r.leadership.Load()
+	if _, err := r.checkLeader(l, -1); err != nil {
 		return -1, err
 	}
 	img := r.host.images.Current()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.leader.followers.LowWatermark(r.log.Start(), img), nil
+	return r.leader.followers.LowWatermark(r.log.Start(), img, slices.Concat(l.isr, l.elr)), nil
 }
 
 // announceStart reports whether the log start is new to a follower; see isr.Tracker.AnnounceStart.

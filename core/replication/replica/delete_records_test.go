@@ -177,3 +177,31 @@ func TestDeleteRecordsRefuses(t *testing.T) {
 		})
 	}
 }
+
+// Below min.insync.replicas, a replica that is down can still be elected, and would bring the records back.
+func TestDeletionAwaitsAnElectableReplica(t *testing.T) {
+	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
+		p.write(batchOf("a"))
+		p.followersAt(1)
+		p.publish(
+			metadata.BrokerChangeRecord{ID: 2, Epoch: 2, Fenced: new(true)},
+			metadata.PartitionChangeRecord{TopicID: p.key.topic, ISR: []int32{1}, ELR: &metadata.Eligible{Replicas: []int32{2}}},
+		)
+		_, err := p.DeleteRecords(t.Context(), 1)
+		p.must(err)
+		await := func() error {
+			ctx, cancel := contextWithin(time.Second)
+			defer cancel()
+			_, err := p.AwaitLowWatermark(ctx, 1)
+			return err
+		}
+		wantCode(t, await(), protocol.RequestTimedOut)
+		p.wantOffsets(1, 1, 1) // the leader frees its own disk meanwhile
+
+		p.publish(metadata.BrokerChangeRecord{ID: 2, Epoch: 2, Fenced: new(false)})
+		returned := replicaAt(2, 1)
+		returned.LogStart = 1
+		p.m.Fetch(t.Context(), FetchPlan{MaxBytes: 1 << 20, Replica: true, ReplicaID: 2, Parts: []FetchPart{{p.key.topic, 0, returned}}})
+		p.must(await())
+	}, "min.insync.replicas", "2")
+}

@@ -27,7 +27,7 @@ func (lr *leaderRole) view(l *leadership, now time.Time) isr.View {
 	return isr.View{
 		Now: now, Brokers: lr.host.images.Current(), Links: lr.host.vitals, HandingOver: lr.host.handover.expected(),
 		Disks:  lr.localReplica,
-		Leader: l.leader, Replicas: l.replicas, ISR: l.isr, HasELR: l.hasELR, PartitionEpoch: l.partitionEpoch,
+		Leader: l.leader, Replicas: l.replicas, ISR: l.isr, HasELR: len(l.elr) > 0, PartitionEpoch: l.partitionEpoch,
 		EpochStart: l.epochStart, HighWatermark: lr.highWatermark.Load(), Safe: lr.log.Safe(), End: lr.log.End(),
 		MinISR: l.minISR(), CountDurable: l.syncMode() == log.SyncAlways,
 		MaxLag: lr.host.cfg.ReplicaLagTimeMax, MaxSilence: lr.host.cfg.silentAfter(),

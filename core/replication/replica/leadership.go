@@ -17,7 +17,7 @@ type leadership struct {
 	uncleanEpoch   int32 // the last epoch started by an unclean election, or 0
 	replicas, isr  []int32
 	adding         []int32 // replicas that a reassignment is still adding
-	hasELR         bool    // see metadata.Partition.ELR
+	elr            []int32 // see metadata.Partition.ELR
 	mine           bool    // this broker leads
 	movingAway     bool    // a reassignment is removing this replica
 	mirrored       bool    // a mirror writes in this epoch, and clients do not
@@ -44,7 +44,7 @@ func leadershipOf(self int32, a assignment) *leadership {
 		replicas:       part.Replicas,
 		isr:            part.ISR,
 		adding:         part.Adding,
-		hasELR:         len(part.ELR) > 0,
+		elr:            part.ELR,
 		mine:           part.Leader == self,
 		movingAway:     slices.Contains(part.Removing, self),
 		settings:       a.settings,

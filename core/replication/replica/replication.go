@@ -37,7 +37,7 @@ type replication interface {
 	Compactable() int64
 	// NearbyFollower returns a follower in a consumer's rack that the leader l may send it to, or nil.
 	NearbyFollower(l *leadership, r ReadRequest) *int32
-	// LowWatermark returns the smallest log start among the replicas on live brokers. Only the leader knows it.
+	// LowWatermark returns the smallest log start among the live or electable replicas. Only the leader knows it.
 	LowWatermark() (int64, error)
 }
 

@@ -134,11 +134,12 @@ func (t *Tracker) Position(id int32) Position {
 	return unknown
 }
 
-// LowWatermark returns the smallest log start among the leader and the followers on live brokers.
-func (t *Tracker) LowWatermark(leaderStart int64, brokers Brokers) int64 {
+// LowWatermark returns the smallest log start among the leader, the followers on live brokers, and the electable ones.
+// One of those that is down would bring deleted records back by taking over.
+func (t *Tracker) LowWatermark(leaderStart int64, brokers Brokers, electable []int32) int64 {
 	low := leaderStart
 	for id, f := range t.followers {
-		if b, ok := brokers.Broker(id); ok && !b.Fenced {
+		if b, ok := brokers.Broker(id); ok && !b.Fenced || slices.Contains(electable, id) {
 			low = min(low, f.Start)
 		}
 	}

@@ -85,7 +85,7 @@ func TestLowWatermarkIgnoresFencedBrokers(t *testing.T) {
 	l.followers[2].Start, l.followers[3].Start = 4, 2
 	for fenced, want := range map[bool]int64{false: 2, true: 4} {
 		l.third.Fenced = fenced
-		if got := l.LowWatermark(5, l.Brokers); got != want {
+		if got := l.LowWatermark(5, l.Brokers, nil); got != want {
 			t.Errorf("fenced %v: low watermark is %d, want %d", fenced, got, want)
 		}
 	}
