@@ -22,7 +22,7 @@ type deletion struct {
 // deleteRecords answers DeleteRecords (key 21), v0 to v2, as the partitions' leader: it deletes the
 // records before an offset, or all committed records for -1.
 //
-// The response waits until every replica on a live broker has advanced its start offset, within the
+// The response waits until every live or electable replica has advanced its start offset, within the
 // request's timeout; then LowWatermark is the lowest start offset among them.
 func (a *partitionAPI) deleteRecords(ctx context.Context, _ *Session, req *kmsg.DeleteRecordsRequest) (*kmsg.DeleteRecordsResponse, error) {
 	timeout := a.requestTimeout
