@@ -235,7 +235,7 @@ func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 		defer timer.Stop()
 		up = timer.C
 	}
-	var begun usage
+	var begun usages
 	var began time.Time
 	var own time.Duration
 	var records, bytes, reported, reportedBytes int64
@@ -244,7 +244,7 @@ func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 		select {
 		case <-warm.C:
 			began, own, records, bytes = time.Now(), ownCPU(), k.records.Load(), k.bytes.Load()
-			if begun, err = usageOf(k.ServerPIDs); err != nil {
+			if begun, err = usageAtStart(k.ServerPIDs); err != nil {
 				return err
 			}
 		case <-up:
@@ -273,6 +273,9 @@ func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 			ended, err := usageOf(k.ServerPIDs)
 			if err != nil {
 				return err
+			}
+			if begun == nil { // the run ended within the warm-up
+				begun = ended
 			}
 			r.Throughput = throughput(k.records.Load()-records, k.bytes.Load()-bytes, end.Sub(began))
 			r.End, r.Errors, r.Lost = end, k.failed.count(), k.lost.Load()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -12,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/core/view/failure"
 )
 
 // clockTicks is USER_HZ: the unit of times in /proc, the same on every Linux.
@@ -26,35 +29,68 @@ type Server struct {
 	CPUSecondsPerGB float64 `json:"cpu_seconds_per_gb"`
 	RSSBytes        int64   `json:"rss_bytes"`      // at the end
 	PeakRSSBytes    int64   `json:"peak_rss_bytes"` // since the processes started
+	// ExitedPIDs were asked for, but did not last to the end. The figures leave them out.
+	ExitedPIDs []int `json:"exited_pids,omitempty"`
 }
 
-// usage is the cumulative resource usage of a set of processes.
+// usage is the cumulative resource usage of a process and its descendants.
 type usage struct {
 	pids      []int
 	cpu       time.Duration
 	rss, peak int64
 }
 
+// usages holds the usage of each process that the user named.
+type usages map[int]usage
+
+// usageAtStart is usageOf, but refuses a run that would measure no process.
+func usageAtStart(roots []int) (usages, error) {
+	all, err := usageOf(roots)
+	if err == nil && len(roots) > 0 && !slices.ContainsFunc(roots, all.running) {
+		err = fmt.Errorf("--server-pid names no running process (%s): give the id of a server on this machine", pidList(roots))
+	}
+	return all, err
+}
+
 // usageOf reads /proc for the processes and their descendants.
-func usageOf(roots []int) (usage, error) {
-	var u usage
+func usageOf(roots []int) (usages, error) {
+	all := usages{}
 	if len(roots) == 0 {
-		return u, nil
+		return all, nil
 	}
 	if runtime.GOOS != "linux" {
-		return u, errors.New("measuring the server's processes needs Linux: omit --server-pid")
+		return nil, errors.New("measuring the server's processes needs Linux: omit --server-pid")
 	}
 	children, err := processTree()
 	if err != nil {
-		return u, err
+		return nil, err
 	}
-	for todo := roots; len(todo) > 0; todo = todo[1:] {
-		if err := u.add(todo[0]); err != nil && (slices.Contains(roots, todo[0]) || !errors.Is(err, fs.ErrNotExist)) {
-			return u, err // a child may have exited in the meantime
+	for _, root := range roots {
+		var u usage
+		for todo := []int{root}; len(todo) > 0; todo = todo[1:] {
+			switch err := u.add(todo[0]); {
+			case err == nil:
+				todo = append(todo, children[todo[0]]...)
+			case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ESRCH):
+				return nil, fmt.Errorf("cannot measure server process %d: %s", todo[0], failure.Reason(err))
+			}
 		}
-		todo = append(todo, children[todo[0]]...)
+		all[root] = u
 	}
-	return u, nil
+	return all, nil
+}
+
+// running goes by memory, because a process that has exited stays in /proc until its parent has waited for it.
+func (all usages) running(root int) bool { return all[root].rss > 0 }
+
+// nested reports whether a process is also counted as another's descendant.
+func (all usages) nested(pid int) bool {
+	for root, u := range all {
+		if root != pid && slices.Contains(u.pids, pid) {
+			return true
+		}
+	}
+	return false
 }
 
 // processTree maps every process to its children.
@@ -99,13 +135,13 @@ func statFields(name string) ([]string, error) {
 func (u *usage) add(pid int) error {
 	fields, err := statFields(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
-		return fmt.Errorf("server process %d: %w", pid, err)
+		return err
 	}
 	ticks := int64(0)
 	for _, f := range fields[11:15] { // utime stime cutime cstime
 		n, err := strconv.ParseInt(f, 10, 64)
 		if err != nil {
-			return fmt.Errorf("server process %d: %w", pid, err)
+			return err
 		}
 		ticks += n
 	}
@@ -122,7 +158,7 @@ func (u *usage) add(pid int) error {
 func memoryOf(pid int) (rss, peak int64, err error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
-		return 0, 0, fmt.Errorf("server process %d: %w", pid, err)
+		return 0, 0, err
 	}
 	for line := range strings.Lines(string(b)) {
 		fields := strings.Fields(line)
@@ -141,11 +177,23 @@ func memoryOf(pid int) (rss, peak int64, err error) {
 }
 
 // between returns the usage from a to b for the given number of bytes.
-func between(a, b usage, bytes int64) *Server {
-	if len(b.pids) == 0 {
+func between(a, b usages, bytes int64) *Server {
+	if len(b) == 0 {
 		return nil
 	}
-	s := &Server{PIDs: b.pids, CPUSeconds: (b.cpu - a.cpu).Seconds(), RSSBytes: b.rss, PeakRSSBytes: b.peak}
+	s := &Server{PIDs: []int{}}
+	for _, root := range slices.Sorted(maps.Keys(b)) {
+		switch {
+		case a.nested(root):
+		case !a.running(root) || !b.running(root):
+			s.ExitedPIDs = append(s.ExitedPIDs, root)
+		default:
+			s.PIDs = append(s.PIDs, b[root].pids...)
+			s.CPUSeconds += (b[root].cpu - a[root].cpu).Seconds()
+			s.RSSBytes += b[root].rss
+			s.PeakRSSBytes += b[root].peak
+		}
+	}
 	if bytes > 0 {
 		s.CPUSecondsPerGB = s.CPUSeconds / (float64(bytes) / 1e9)
 	}

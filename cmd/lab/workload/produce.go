@@ -276,7 +276,7 @@ func (p *producer) partitionOf() func(int64) int32 {
 
 // measurement holds the readings at the start and end of the measured period.
 type measurement struct {
-	begun, ended       usage
+	begun, ended       usages
 	ownBegun, ownEnded time.Duration
 	beganTime, endTime time.Time // the first is zero if the run ended early
 	acked              int64
@@ -307,7 +307,7 @@ func (p *producer) watch(ctx context.Context, done <-chan struct{}, stop func())
 		select {
 		case <-warm.C:
 			m.beganTime, m.ownBegun = time.Now(), ownCPU()
-			if m.begun, err = usageOf(p.ServerPIDs); err != nil {
+			if m.begun, err = usageAtStart(p.ServerPIDs); err != nil {
 				return m, err
 			}
 		case <-up:

@@ -120,9 +120,16 @@ func (s *Server) print(w io.Writer) {
 	if s == nil {
 		return
 	}
-	fmt.Fprintf(w, "server: %.2f CPU-seconds, %.2f per GB; %.1f MB of memory, %.1f at most (pids %s)\n",
-		s.CPUSeconds, s.CPUSecondsPerGB, float64(s.RSSBytes)/1e6, float64(s.PeakRSSBytes)/1e6, strings.Trim(fmt.Sprint(s.PIDs), "[]"))
+	if len(s.PIDs) > 0 {
+		fmt.Fprintf(w, "server: %.2f CPU-seconds, %.2f per GB; %.1f MB of memory, %.1f at most (pids %s)\n",
+			s.CPUSeconds, s.CPUSecondsPerGB, float64(s.RSSBytes)/1e6, float64(s.PeakRSSBytes)/1e6, pidList(s.PIDs))
+	}
+	if len(s.ExitedPIDs) > 0 {
+		fmt.Fprintf(w, "warning: server processes that have exited are not measured (pids %s)\n", pidList(s.ExitedPIDs))
+	}
 }
+
+func pidList(pids []int) string { return strings.Trim(fmt.Sprint(pids), "[]") }
 
 // ConsumeResult is what a consume workload measured.
 type ConsumeResult struct {
