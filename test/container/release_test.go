@@ -39,8 +39,7 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 //test:long
 func TestRelease(t *testing.T) {
 	need(t, "the release", "make", "git", "skopeo", "helm", "dpkg-deb", "rpm")
-	// Minutes of compiling must not starve the nodes of other tests.
-	script := "renice -n 10 $$\n" + scripts(t, "docs/operations/install.md")[0]
+	script := scripts(t, "docs/operations/install.md")[0]
 	first, second := checkout(t, "022"), checkout(t, "077")
 	const epoch = "SOURCE_DATE_EPOCH=1800000000"
 	checked := shell(t, first, "umask 022\n"+script, epoch)
