@@ -195,6 +195,17 @@ func guardedSources(t *testing.T) sources {
 	return files
 }
 
+// likelySeeds are tried first where the search takes long. If one no longer detects its guard's absence, the search runs.
+var likelySeeds = map[string]int{
+	"a discarded generation is not prepared again":          1094,
+	"a new leader that misses the hand-over yields":         120,
+	"the tiered start only grows":                           270,
+	"a replica reports that it has lost records":            527,
+	"a member without the partition does not hold its seal": 475,
+	"an entry waits for its slot":                           285,
+	"a follower joins at the high watermark":                70,
+}
+
 // TestGuards tests the simulation: without any one guard, some seed must violate an invariant.
 //
 //test:long
@@ -203,7 +214,13 @@ func TestGuards(t *testing.T) {
 	detect := func(name string, s suite, first, count int) {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(shim.RemovedVariable, name)
-			err := s.search(t.Context(), program, first, count)
+			var err error
+			if likely, ok := likelySeeds[name]; ok {
+				err = s.search(t.Context(), program, likely, 1)
+			}
+			if err == nil {
+				err = s.search(t.Context(), program, first, count)
+			}
 			f, ok := errors.AsType[*failure](err)
 			if !ok || !violated.MatchString(f.output) {
 				t.Fatalf("%d seeds violate no invariant: got %v", count, err)
