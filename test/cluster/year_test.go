@@ -32,6 +32,7 @@ const yearRelease = "1f3c9c68"
 //
 //test:long -year=20m -seed=1 -year.backend=etcd-raft
 //test:stress -year=20m -seed=${SEED} -year.backend=${BACKEND}
+//test:wide
 func TestYear(t *testing.T) {
 	if !yearWanted() {
 		t.Skip("-year is not set; run make year")

@@ -33,7 +33,7 @@ type test struct {
 	integration bool
 	runs        []declaredRun // empty for a unit test that runs with the rest of its package
 	omit        []string      // variants
-	alone       bool
+	load        load          // overrides that of its stage, unless light
 }
 
 // A declaredRun is one //test:TIER comment.
@@ -89,7 +89,7 @@ func readFile(tree fs.FS, name string) (tests []test, err error) {
 			}
 			unused--
 		}
-		if len(t.runs) == 0 && (integration || t.alone) {
+		if len(t.runs) == 0 && (integration || t.load != light) {
 			t.runs = []declaredRun{{tier: gate}}
 		}
 		tests = append(tests, t)
@@ -121,11 +121,13 @@ func (t *test) declare(line string) error {
 	case slices.Contains(tiers, word):
 		t.runs = append(t.runs, declaredRun{word, args})
 	case line == "alone":
-		t.alone = true
+		t.load = alone
+	case line == "wide":
+		t.load = wide
 	case word == "omit" && !slices.ContainsFunc(args, func(v string) bool { return !slices.Contains(variants, v) }):
 		t.omit = append(t.omit, args...)
 	default:
-		return fmt.Errorf("//test:%s is not a tier %v, alone, or omit with some of %v", line, tiers, variants)
+		return fmt.Errorf("//test:%s is not a tier %v, alone, wide, or omit with some of %v", line, tiers, variants)
 	}
 	return nil
 }

@@ -89,12 +89,12 @@ func jobFor(t test, r declaredRun, s stage) job {
 	if s.command != "" {
 		label = append(label, t.dir)
 	}
-	if t.alone || !slices.Contains(s.together, r.tier) {
+	if t.load != light || !slices.Contains(s.together, r.tier) {
 		label = append(label, t.name)
 	}
 	s.tier, s.command = r.tier, ""
-	if t.alone {
-		s.load = alone
+	if t.load != light {
+		s.load = t.load
 	}
 	return job{stage: s, dir: t.dir, args: r.args, label: strings.Join(append(label, r.args...), " ")}
 }

@@ -32,6 +32,21 @@ func TestJobsShareTheMachine(t *testing.T) {
 	})
 }
 
+func TestOnlyBackgroundJobsRunBesideAWideOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var jobs []job
+		for i, l := range []load{light, wide, light, background, background} {
+			jobs = append(jobs, job{stage: stage{load: l}, label: fmt.Sprint(i)})
+		}
+		began, ends := time.Now(), make([]string, len(jobs))
+		schedule(t.Context(), jobs, 3, func(_ context.Context, j job) result {
+			time.Sleep(map[load]time.Duration{light: 10, wide: 50, background: 20}[j.load])
+			return result{job: j}
+		}, func(r result) { ends[slices.Index(names(jobs), r.job.name())] = time.Since(began).String() })
+		same(t, ends, "10ns", "60ns", "70ns", "20ns", "40ns")
+	})
+}
+
 func TestAJobPassesOnlyIfItsTestsRan(t *testing.T) {
 	events := filepath.Join(t.TempDir(), "events")
 	must.NoError(t, os.WriteFile(events, []byte(`{"Action":"output","Test":"TestA","Output":" a.go:1: SKIPPED: no kcat\n"} {"Action":"pass","Test":"TestA"} {"Action":"pass"}`), 0o600))

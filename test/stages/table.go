@@ -7,6 +7,7 @@ const (
 	light      load = iota // it mostly waits for real nodes
 	heavy                  // it computes, and has time limits
 	background             // it only computes, so it runs at a low priority
+	wide                   // its many nodes starve beside any but a background job
 	alone                  // it measures, or rewrites sources
 )
 
