@@ -48,8 +48,16 @@ func NewClient(self int32, c *Controller, pool Forwarder, leader func() (int32, 
 // retried only if that is harmless. The error is a *protocol.Error, or maps to REQUEST_TIMED_OUT
 // if it is unknown whether the request was decided.
 func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.DoWhileLost(ctx, req, func() bool { return false })
+}
+
+// DoWhileLost is like Do, but does not wait for the image if the broker has still lost the cluster when the controller answers.
+func (c *Client) DoWhileLost(ctx context.Context, req kmsg.Request, lost func() bool) (kmsg.Response, error) {
 	for {
 		resp, index, err := c.try(ctx, req)
+		if err == nil && lost() {
+			return resp, nil
+		}
 		if err == nil {
 			if err := c.images.AwaitIndex(ctx, index); err != nil {
 				return nil, fmt.Errorf("the controller processed the request, but the result is not yet visible on this broker: %w", err)

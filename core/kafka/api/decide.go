@@ -24,12 +24,12 @@ type forwarder struct {
 
 // decide passes req to the active controller, local or remote, and waits up to the client's
 // timeout. When decide returns, the change is visible in this broker's image, so a subsequent
-// Metadata request reflects it.
+// Metadata request reflects it, unless the broker has lost the cluster.
 func decide[Resp kmsg.Response](ctx context.Context, f *forwarder, timeoutMillis int32, req kmsg.Request) (resp Resp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout(timeoutMillis))
 	defer cancel()
 	f.awaitOffers(ctx, req)
-	answer, err := f.controller.Do(ctx, req)
+	answer, err := f.ask(ctx, req)
 	if err != nil {
 		return resp, undecided(err)
 	}
@@ -38,6 +38,15 @@ func decide[Resp kmsg.Response](ctx context.Context, f *forwarder, timeoutMillis
 		return resp, fmt.Errorf("request with API key %d got unexpected response %T", req.Key(), answer)
 	}
 	return resp, nil
+}
+
+// ask spares the clients of a lost broker the wait for its image, which may stand still. They would time out on a change
+// that has been made.
+func (f *forwarder) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if f.self.isLost() {
+		return f.controller.DoWhileLost(ctx, req, f.self.isLost)
+	}
+	return f.controller.Do(ctx, req)
 }
 
 // timeout returns how long a request may wait, given its own timeout.

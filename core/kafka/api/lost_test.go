@@ -128,6 +128,32 @@ func TestLostBrokerRefusesAsACoordinator(t *testing.T) {
 	}
 }
 
+// stalledImage is a controller that decides at once, on a broker whose image stands still.
+type stalledImage struct{ Controller }
+
+func (stalledImage) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
+	return nil, context.DeadlineExceeded
+}
+
+func (c stalledImage) DoWhileLost(ctx context.Context, req kmsg.Request, lost func() bool) (kmsg.Response, error) {
+	if lost() {
+		return req.ResponseKind(), nil
+	}
+	return c.Do(ctx, req)
+}
+
+// The other brokers list a sidelined one, so admin clients keep reaching it.
+func TestOnlyALostBrokerConfirmsAChangeThatItCannotSee(t *testing.T) {
+	self, img := lostBroker(t)
+	f := &forwarder{self: self, images: published{img}, controller: stalledImage{}}
+	for _, lost := range []bool{true, false} {
+		self.lost.Store(lost)
+		if _, err := decide[*kmsg.AlterClientQuotasResponse](t.Context(), f, 1000, &kmsg.AlterClientQuotasRequest{}); (err == nil) != lost {
+			t.Errorf("lost %t: got %v", lost, err)
+		}
+	}
+}
+
 // The newest versions name a topic only by its id.
 func TestRefusedCommitNamesItsTopics(t *testing.T) {
 	id := [16]byte{7}
