@@ -21,6 +21,8 @@ const (
 	maxPairs = 20
 	// copyDistance lets a follower copy about 20 batches a second.
 	copyDistance = 22 * time.Millisecond
+	// notice is the time for the cluster to get around a node that is down.
+	notice = 4 * time.Second
 )
 
 // A shape is a cluster, and the ill node X in it.
@@ -58,7 +60,8 @@ type comparison struct {
 	illness      illness
 	shape        shape
 	complication complication
-	outcome      outcome // of the run
+	delay        time.Duration // from a power cut to the illness; the same in both runs
+	outcome      outcome       // of the run
 	// cutsController is set if the illness was a bad link of the controller. Its other end is fenced even without the protections.
 	cutsController bool
 }
@@ -81,6 +84,7 @@ func Comparisons() int { return len(comparisons) }
 // comparisonOf returns a case; they count from 1.
 func comparisonOf(number uint64) comparison {
 	c := comparisons[int(number-1)%len(comparisons)]
+	c.delay = between(seed(number).stream("delay"), 0, notice)
 	c.illness = illnesses[slices.IndexFunc(illnesses, func(i illness) bool { return i.is(slowsDown) })]
 	if int(number) > len(comparisons) {
 		c.illness = oneOf(seed(number).stream("illness"), illnesses...)
@@ -135,8 +139,10 @@ func (c *comparison) harms(without outcome) (harms []string) {
 func (c *comparison) mayCut(writer string) bool {
 	backlog := strings.HasSuffix(writer, backlogTopic) && slices.Contains([]complication{followersLag, followersReturn, restarts}, c.complication)
 	switch {
-	case c.illness.outage == networkOutage && !c.illness.is(erratic|ofLoglets):
-		return true // a link of the leader is down
+	case c.illness.outage == networkOutage && !c.illness.is(ofLoglets):
+		return true // a link of the leader is down, or loses packets
+	case c.complication == partnerStops && c.illness.is(slowsDown) && strings.HasSuffix(writer, " two-followed"):
+		return true // the leader is stopped before X, its only follower, has them
 	case c.complication == restarts:
 		return backlog // X is stopped before its followers have it
 	}
@@ -239,14 +245,13 @@ func (c *comparison) run(ctx context.Context, in *cluster) {
 
 // prepare causes the complications that precede the illness.
 func (c *comparison) prepare(ctx context.Context, s *services, nodes []*machine) {
-	const notice = 4 * time.Second // for the cluster to get around a node that is down
 	switch c.complication {
 	case thirdIsStopped:
 		s.strike(stopBroker, nodes[2], notice+settling+judged)
 		sleep.For(ctx, notice)
 	case thirdLosesPower:
 		s.strike(cutPower, nodes[2], notice+settling+judged)
-		sleep.For(ctx, between(s.rand, 0, notice))
+		sleep.For(ctx, c.delay)
 	case followersLag:
 		s.writeBacklog(ctx, 170)
 	case followersReturn, restarts:
