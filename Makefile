@@ -61,11 +61,10 @@ test-status:
 stress:
 	./test/run.sh -for $(TIME) -seed $(SEED) $(or $(STAGES:%=%:stress),stress)
 
-# Nothing runs these executables, so the compiler need not optimize.
 ## cross: compile for macOS and Linux on arm64; SYSTEMS=darwin
 cross:
 	for system in $(or $(SYSTEMS),darwin linux); do \
-		CGO_ENABLED=0 GOOS=$$system GOARCH=arm64 $(GO) build $(TRIMPATH) -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o bin/$$system-arm64/ ./cmd/quorate || exit 1; \
+		CGO_ENABLED=0 GOOS=$$system GOARCH=arm64 $(GO) build $(TRIMPATH) -ldflags='-s -w' -o bin/$$system-arm64/ ./cmd/quorate || exit 1; \
 	done
 
 ## unit: run the unit tests; PKG=./core/...

@@ -41,7 +41,7 @@ func claims(t *testing.T) (all []claim) {
 }
 
 //test:gate
-//test:long -bugs=all -runs=10 -found=9
+//test:stress -bugs=all -runs=10 -found=9
 func TestKitFindsPlantedBugs(t *testing.T) {
 	plugin, all := buildPlanted(t), claims(t)
 	if names := strings.Split(*bugs, ","); *bugs != "all" {

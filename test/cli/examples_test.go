@@ -79,7 +79,7 @@ func TestExamples(t *testing.T) {
 //test:long /(bench|demo)
 //test:long /(go|python|replicated)
 //test:long /library
-//test:long /rust
+//test:stress /rust
 //test:stress /compare
 //test:stress /verify
 func TestSlowExamples(t *testing.T) {

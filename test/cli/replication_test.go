@@ -20,7 +20,8 @@ import (
 
 // Scripts that kill and start the nodes of a cluster with consensus topics.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 func TestReplication(t *testing.T) {
 	for n, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

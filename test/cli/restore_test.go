@@ -24,7 +24,8 @@ import (
 // The file names a leader that has since fallen behind, and a replica that has since moved. The other
 // nodes are killed with records that only their commit logs have, and every metadata log is lost.
 //
-//test:long
+//test:long /hashicorp-raft
+//test:stress /etcd-raft
 func TestRestoreAfterTheClusterMovedOn(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

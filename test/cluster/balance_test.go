@@ -97,8 +97,9 @@ func (o operator) awaitBroker(ctx context.Context, id int32, fenced bool) {
 
 // A cluster grows and shrinks under load. Runs are interrupted, and brokers die while partitions move.
 //
-//test:long
+//test:long /hashicorp-raft
 //test:long -topics /etcd-raft
+//test:stress /etcd-raft
 //test:stress -topics /hashicorp-raft
 func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 	const partitions, bulkRecords = 12, 40

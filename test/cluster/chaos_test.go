@@ -26,7 +26,7 @@ var (
 // everything and checks all guarantees. One topic is on in-sync replicas, one is on the backend, and one moves between
 // all mechanisms. Every third step also begins a switch of the metadata log's backend.
 //
-//test:long -seed=1
+//test:long -seed=1 /etcd-raft
 //test:stress -chaos=5m -seed=${SEED}
 func TestChaos(t *testing.T) {
 	for _, backend := range backends {

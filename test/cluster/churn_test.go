@@ -30,7 +30,7 @@ const (
 // TestGroupChurn has 200 clients join and leave a group whose coordinator is killed halfway. No
 // partition ever has two owners, and in the end every partition and every member is assigned.
 //
-//test:long -churn=20s
+//test:long -churn=20s /hashicorp-raft
 //test:stress -churn=2m
 func TestGroupChurn(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

@@ -42,8 +42,7 @@ const (
 // mechanisms.
 //
 //test:gate -transactions=0s /etcd-raft
-//test:long -transactions=40s -seed=1
-//test:long -plugin=omnipaxos -topics -transactions=40s -seed=1 /omnipaxos
+//test:long -transactions=40s -seed=1 /hashicorp-raft
 //test:stress -transactions=5m -seed=${SEED}
 //test:stress -plugin=omnipaxos -topics -transactions=5m -seed=${SEED} /omnipaxos
 func TestExactlyOnce(t *testing.T) {

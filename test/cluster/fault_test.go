@@ -69,7 +69,7 @@ func TestKillLeader(t *testing.T) {
 }
 
 //test:long
-//test:long -plugin=omnipaxos -topics /omnipaxos
+//test:stress -plugin=omnipaxos -topics /omnipaxos
 func TestKillPlugin(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
@@ -122,7 +122,7 @@ func TestPauseLeader(t *testing.T) {
 // silent.
 //
 //test:gate
-//test:long -plugin=omnipaxos -topics /omnipaxos
+//test:stress -plugin=omnipaxos -topics /omnipaxos
 func TestPauseController(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)

@@ -23,7 +23,7 @@ var fullLoadTime = flag.Duration("full-load", 0, "how long TestFullLoadChangesNo
 // Producers and consumers run as fast as they can, on in-sync replicas and on a backend. A busy node must not be taken
 // for an ill one. Epochs and terms also show a change that was undone.
 //
-//test:long -full-load=1m
+//test:long -full-load=1m /hashicorp-raft
 //test:stress -full-load=10m
 //test:alone
 func TestFullLoadChangesNoLeader(t *testing.T) {

@@ -26,7 +26,8 @@ import (
 // consoles and the metrics.
 //
 //test:gate /etcd-raft/port
-//test:long
+//test:long /hashicorp-raft
+//test:stress /etcd-raft
 func TestHealthNamesTheCause(t *testing.T) {
 	for _, backend := range backends {
 		for _, tt := range []struct {

@@ -21,7 +21,8 @@ import (
 // write for each of them would stall it for many seconds, so the test counts writes; it only
 // reports the time.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 func TestPausedLeaderOfIdlePartitions(t *testing.T) {
 	const partitions = 2000
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

@@ -36,7 +36,8 @@ const (
 // metadata log's leader together with ten observers, and a switch of backends. The test prints the figures of
 // docs/operations/sizing.md.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 //test:alone
 func TestLargeCluster(t *testing.T) {
 	for i, backend := range backends {

@@ -65,8 +65,9 @@ func loseDisk(t *testing.T, n *lab.Node) {
 // Nodes are replaced one by one under load until none of the original disks is left. No acknowledged record is lost,
 // duplicated or reordered.
 //
-//test:long
+//test:long /hashicorp-raft
 //test:long -topics /etcd-raft
+//test:stress /etcd-raft
 //test:stress -topics /hashicorp-raft
 func TestReplaceEveryNode(t *testing.T) {
 	seed := *replaceSeed
@@ -107,8 +108,9 @@ func TestReplaceEveryNode(t *testing.T) {
 // Three nodes are replaced by three with new ids, under load. Each time the new one joins, the replicas move, and the
 // old one is removed and forgotten.
 //
-//test:long
+//test:long /etcd-raft
 //test:long -topics /hashicorp-raft
+//test:stress /hashicorp-raft
 //test:stress -topics /etcd-raft
 func TestReplaceByNewBrokers(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
@@ -214,7 +216,8 @@ func TestJoin(t *testing.T) {
 //
 //test:gate /hashicorp-raft
 //test:long /etcd-raft
-//test:long -topics
+//test:long -topics /etcd-raft
+//test:stress -topics /hashicorp-raft
 func TestLostDisk(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {

@@ -25,7 +25,8 @@ import (
 // TestMemoryIsBounded sends a real broker wide produce requests over a hundred connections, while consumers fetch
 // everything and read nothing. Peak memory must follow the broker's budgets, not the offered load.
 //
-//test:long
+//test:long /hashicorp-raft
+//test:stress /etcd-raft
 func TestMemoryIsBounded(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { memoryIsBounded(t, start(t, lab.Options{Backend: backend, Nodes: 1}), 1000, 5) })

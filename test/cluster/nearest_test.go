@@ -29,7 +29,8 @@ func (s *lastSource) OnFetchBatchRead(from kgo.BrokerMetadata, _ string, _ int32
 //
 //test:gate /hashicorp-raft
 //test:long /etcd-raft
-//test:long -topics
+//test:long -topics /hashicorp-raft
+//test:stress -topics /etcd-raft
 func TestNearestReplica(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

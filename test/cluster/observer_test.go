@@ -92,7 +92,8 @@ func wantNoPlugin(t *testing.T, nodes ...*lab.Node) {
 
 // Observers go through every event of a node's life, over TLS and under load.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 func TestObserverLife(t *testing.T) {
 	for i, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

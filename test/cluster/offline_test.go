@@ -88,7 +88,8 @@ func filledTopic(ctx context.Context, t *testing.T, c *lab.Cluster, topic string
 
 // Import, restore and recovery each follow a live switch, in a cluster with an observer and a voter that joined later.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 func TestOfflineCommandsAfterASwitch(t *testing.T) {
 	for i, first := range backends {
 		t.Run(first, func(t *testing.T) {
@@ -183,7 +184,8 @@ quorate.generations={"current":{"number":0,"backend":%[1]q},"next":{"number":1,"
 
 // Node 1 has a new log that has begun, node 2 has only the old log, and node 3 has finished the switch.
 //
-//test:long
+//test:long /hashicorp-raft
+//test:stress /etcd-raft
 func TestOfflineCommandsDuringASwitch(t *testing.T) {
 	for i, from := range backends {
 		t.Run(from, func(t *testing.T) {

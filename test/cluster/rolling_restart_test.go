@@ -19,8 +19,9 @@ import (
 // afterwards every partition is led by its first replica again.
 //
 //test:gate
-//test:long -topics
-//test:long -plugin=omnipaxos -topics /omnipaxos
+//test:long -topics /etcd-raft
+//test:stress -topics /hashicorp-raft
+//test:stress -plugin=omnipaxos -topics /omnipaxos
 func TestRollingRestart(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

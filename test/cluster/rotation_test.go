@@ -19,7 +19,8 @@ import (
 // certificates from it, then stop trusting the first. No restart is needed, and nodes that restart later reconnect.
 // Invalid files change nothing.
 //
-//test:long
+//test:long /hashicorp-raft
+//test:stress /etcd-raft
 func TestCertificatesRotate(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

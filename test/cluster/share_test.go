@@ -35,7 +35,7 @@ const (
 // cluster are killed. The topic and the group's coordinator move between in-sync replicas and the backend.
 //
 //test:gate -shares=0s /hashicorp-raft
-//test:long -shares=40s -seed=1
+//test:long -shares=40s -seed=1 /etcd-raft
 //test:stress -shares=5m -seed=${SEED}
 func TestShareGroup(t *testing.T) {
 	for _, backend := range backends {

@@ -18,7 +18,7 @@ var soakTime = flag.Duration("soak", 0, "how long TestSoak loads each backend; 0
 // TestSoak loads three nodes for a while, without a fault: no crash, no change
 // of leader, no lost record.
 //
-//test:long -soak=60s
+//test:long -soak=60s /etcd-raft
 //test:stress -soak=6m
 //test:alone
 func TestSoak(t *testing.T) {

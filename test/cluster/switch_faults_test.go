@@ -140,7 +140,8 @@ var switchSteps = []struct {
 // Each kind of fault hits each step of a switch, at the leader that is about to record the step. The other nodes keep
 // changing the metadata while the fault lasts, and the switch ends on the wished backend after the repair.
 //
-//test:long
+//test:long /(cut_off_node|kill_plugin|kill_all_nodes)
+//test:stress /(kill_node|pause_node|pause_plugin)
 func TestSwitchWithFaultAtEveryStep(t *testing.T) {
 	t.Parallel()
 	for i, tt := range []struct {

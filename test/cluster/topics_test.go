@@ -138,7 +138,8 @@ func groupsOf(ctx context.Context, t *testing.T, c *lab.Cluster) []uint64 {
 // Ten thousand partitions use the groups of the first ten. Each takes a record, keeps it through a kill of a node, and
 // returns to in-sync replicas.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 func TestTopicsShareGroups(t *testing.T) {
 	const topics, perTopic = 10, 999
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

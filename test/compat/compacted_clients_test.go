@@ -24,7 +24,8 @@ type reader func(ctx context.Context, c *lab.Cluster, topic string) ([]string, e
 // Clients that never move past a response without records read a compacted topic of twenty
 // segments as kcat does.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 func TestCompactedTopicWithOtherClients(t *testing.T) {
 	need(t, "kcat", installKcat)
 	readers := map[string]reader{

@@ -23,7 +23,7 @@ import (
 //
 //test:gate /etcd-raft
 //test:long /hashicorp-raft
-//test:long -topics /etcd-raft
+//test:stress -topics /etcd-raft
 func TestCompactedTopic(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 2*time.Minute)

@@ -19,7 +19,7 @@ import (
 // gives them back; in between two members share the partitions, and Kafka's tool and ours show them.
 //
 //test:long
-//test:long -topics /etcd-raft
+//test:stress -topics /etcd-raft
 func TestJavaConsumerProtocol(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

@@ -26,7 +26,7 @@ const dumpLogSegments = "org.apache.kafka.tools.DumpLogSegments"
 // several leader epochs.
 //
 //test:long
-//test:long -topics /etcd-raft
+//test:stress -topics /etcd-raft
 func TestDumpLogSegments(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

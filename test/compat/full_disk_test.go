@@ -292,7 +292,8 @@ func fillAndCrash(ctx context.Context, t *testing.T, c smallCluster, run flooder
 
 // A node that only follows is full. Its partitions continue, even one with two replicas, and their retention frees its disk.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 func TestFullFollower(t *testing.T) {
 	onEachBackend(t, func(ctx context.Context, t *testing.T, backend string) {
 		c := startSmallCluster(ctx, t, backend, 2000, 2000, 100)
@@ -333,7 +334,8 @@ func TestFullFollowersWithoutAcks(t *testing.T) {
 
 // A mirror fills a single node, which says so everywhere.
 //
-//test:long
+//test:long /hashicorp-raft
+//test:stress /etcd-raft
 func TestFullMirror(t *testing.T) {
 	onEachBackend(t, func(ctx context.Context, t *testing.T, backend string) {
 		source := startSmallCluster(ctx, t, "solo", 500)

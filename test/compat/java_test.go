@@ -27,7 +27,7 @@ const (
 //
 //test:gate /etcd-raft
 //test:long /hashicorp-raft
-//test:long -topics /etcd-raft
+//test:stress -topics /etcd-raft
 func TestJava(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

@@ -18,7 +18,7 @@ import (
 // the consumers that wait behind it.
 //
 //test:long
-//test:long -topics /etcd-raft
+//test:stress -topics /etcd-raft
 func TestTransactionsTool(t *testing.T) {
 	need(t, "java", installJava)
 	jars := javaClient(t)
@@ -54,7 +54,7 @@ func TestTransactionsTool(t *testing.T) {
 //
 //test:gate /etcd-raft
 //test:long /hashicorp-raft
-//test:long -topics /etcd-raft
+//test:stress -topics /etcd-raft
 func TestJavaTransactions(t *testing.T) {
 	need(t, "java", installJava)
 	jars := javaClient(t)

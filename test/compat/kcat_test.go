@@ -20,7 +20,7 @@ const installKcat = "install it with: apt-get install kcat"
 
 //test:gate /etcd-raft
 //test:long /hashicorp-raft
-//test:long -topics /etcd-raft
+//test:stress -topics /etcd-raft
 func TestKcat(t *testing.T) {
 	need(t, "kcat", installKcat)
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {

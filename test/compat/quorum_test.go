@@ -23,7 +23,8 @@ import (
 
 // Kafka's own tool describes the metadata log's replicas on any backend, promotes a learner and removes a voter.
 //
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 func TestMetadataQuorumTool(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

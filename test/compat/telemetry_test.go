@@ -19,7 +19,8 @@ import (
 
 // An operator subscribes with Kafka's tool, and finds what Java and franz-go push on /metrics.
 //
-//test:long
+//test:long /hashicorp-raft
+//test:stress /etcd-raft
 func TestClientMetrics(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

@@ -27,8 +27,8 @@ const toolsTime = 3 * time.Minute
 // TestTools runs Kafka's own command line tools as documented.
 //
 //test:gate /etcd-raft
-//test:long
-//test:long -topics /etcd-raft
+//test:long /hashicorp-raft
+//test:stress -topics /etcd-raft
 func TestTools(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

@@ -58,7 +58,7 @@ func TestRelease(t *testing.T) {
 		wantIn(t, deb, shell(t, dir, "dpkg-deb -f "+deb), "Version: 1.2.3\n", "Architecture: "+arch)
 		wantIn(t, rpm, shell(t, dir, "rpm -qp --qf '%{version} %{arch}' "+rpm), "1.2.3 "+rpmArch)
 		executables[[2]string{"linux/" + arch, deb}] = "dpkg-deb --fsys-tarfile " + deb + " | tar -xO ./usr/bin/quorate"
-		executables[[2]string{"linux/" + arch, rpm}] = "rpm2archive - <" + rpm + " | tar -xzO ./usr/bin/quorate"
+		executables[[2]string{"linux/" + arch, rpm}] = "rpm2archive -n - <" + rpm + " | tar -xO ./usr/bin/quorate"
 		executables[[2]string{"linux/" + arch, linux}] = "tar -xzOf " + linux + ".tar.gz " + linux + "/tree/usr/bin/quorate"
 		executables[[2]string{"darwin/" + arch, darwin}] = "tar -xzOf " + darwin + ".tar.gz " + darwin + "/quorate"
 		executables[[2]string{"linux/" + arch, "the image"}] = layerOf("--override-arch "+arch, "oci-archive", t.TempDir())

@@ -36,7 +36,7 @@ var (
 )
 
 //test:gate
-//test:long -seeds=10
+//test:stress -seeds=10
 func TestSimulatorFindsPlantedBugs(t *testing.T) {
 	binary, err := BuildSimulation(t.Context(), t.TempDir())
 	must.NoError(t, err)

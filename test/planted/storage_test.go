@@ -65,7 +65,7 @@ func TestPowerCutsInMemoryFindPlantedBugs(t *testing.T) {
 	wantLoss(t, test, "-test.run=^TestInPlaceCrash$", "-crash.points=1200")
 }
 
-//test:long
+//test:stress
 func TestPowerCutsUnderANodeFindPlantedBugs(t *testing.T) {
 	node, err := build(t.Context(), t.TempDir(), "../../cmd/quorate", withStorageBugs(t), "build")
 	must.NoError(t, err)

@@ -144,7 +144,7 @@ func TestSingleNode(t *testing.T) {
 // Each fault hits the partition's leader, on in-sync replicas and on the backend.
 //
 //test:gate /hashicorp-raft
-//test:long
+//test:long /etcd-raft
 func TestApplicationSurvivesFaults(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -47,7 +47,8 @@ var clients = []struct {
 }
 
 //test:gate /etcd-raft/(franz-go|java)
-//test:long
+//test:long /hashicorp-raft
+//test:stress /etcd-raft
 func TestClients(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

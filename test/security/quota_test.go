@@ -141,7 +141,8 @@ func (c *cluster) metered(t *testing.T, user string, u *usage, batchBytes int32)
 	return client
 }
 
-//test:long
+//test:long /etcd-raft
+//test:stress /hashicorp-raft
 //test:alone
 func TestQuotasHoldTheirRates(t *testing.T) {
 	for _, backend := range backends {

@@ -11,7 +11,7 @@ import (
 // power cut, and the topics of a stopped loglet must come back with all acknowledged records.
 //
 //test:gate -every=5
-//test:long -seeds=126
+//test:long
 //test:stress -from=${SEED} -seeds=210
 func TestLies(t *testing.T) {
 	suite{"TestLies", 50, []string{"-lies", "-only", *only}}.run(t, *from, cmp.Or(*seeds, 42))

@@ -13,7 +13,7 @@ func mirrors(text string) suite { return suite{"TestMirrors", 21, []string{"-mir
 // TestMirrors copies and promotes a topic amid faults, bad disks and half-broken nodes, while its source changes.
 //
 //test:gate -every=5
-//test:long -seeds=96
+//test:long
 //test:stress -from=${SEED} -seeds=150
 func TestMirrors(t *testing.T) { mirrors(*only).run(t, *from, cmp.Or(*seeds, 42)) }
 

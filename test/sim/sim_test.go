@@ -66,12 +66,12 @@ func TestLiveness(t *testing.T) {
 // TestDisks founds clusters, and then empties, rolls back, swaps and corrupts their disks.
 //
 //test:gate -every=5
-//test:long -seeds=200
+//test:long
 //test:stress -from=${SEED} -seeds=300
 func TestDisks(t *testing.T) { disks(*only).run(t, *from, cmp.Or(*seeds, 100)) }
 
 //test:gate -every=5
-//test:long -seeds=500
+//test:long -seeds=200
 //test:stress -from=${SEED} -seeds=600
 func TestSeeds(t *testing.T) { randomSeeds(*only).run(t, *from, cmp.Or(*seeds, 400)) }
 

@@ -13,7 +13,7 @@ func tiers(text string) suite { return suite{"TestTiers", 25, []string{"-tiers",
 // TestTiers tiers the topics to a store that is slow, fails, loses answers and damages bytes, amid the other faults.
 //
 //test:gate -every=5
-//test:long -seeds=225
+//test:long
 //test:stress -from=${SEED} -seeds=450
 func TestTiers(t *testing.T) { tiers(*only).run(t, *from, cmp.Or(*seeds, 75)) }
 

@@ -76,12 +76,11 @@ var stages = []stage{
 	{name: "race", tier: long, load: heavy, command: "CGO_ENABLED=1 tests -race ./...", includes: "race:gate"},
 	{name: "cross", tier: long, load: background, command: lazyGC + "make cross SYSTEMS=darwin"},
 	{name: "portable", tier: long, load: heavy, needs: []string{"pgrep"}, command: "tests -tags portable" + portable},
-	{name: "verify", tier: long, command: "make -o build verify-example SEED=1"},
-	{name: "paxos", tier: long, lock: "plugins", command: "make -o build verify-omnipaxos"},
 	{name: "tools", tier: long, command: "go -C tools test -vet=off ./flakes ./mutate/... && go -C tools/package test -vet=off ./..."},
 	{name: "bench", tier: long, load: alone, command: "go run ./test/bench -only transactions -rounds 1"},
 
 	{name: "verify", tier: stress, command: "make -o build verify SEED=${SEED}"},
+	{name: "paxos", tier: stress, lock: "plugins", command: "make -o build verify-omnipaxos"},
 	{name: "flakes", tier: stress, load: heavy, command: "make flakes"},
 	{name: "fuzz", tier: stress, load: heavy, command: "make fuzz"},
 }
