@@ -123,6 +123,12 @@ func metadataGroup(cfg configs.Config) consensus.GroupSpec {
 	return spec
 }
 
+// withoutGuesses returns the configured members for a log that exists. A backend may prefer them to the log's addresses
+// until the first change of members, and a restored log has had none.
+func withoutGuesses(cfg configs.Config, members []consensus.Member) []consensus.Member {
+	return slices.DeleteFunc(members, func(m consensus.Member) bool { return cfg.GuessesReplica(m.BrokerID) })
+}
+
 func supervision(c configs.Supervision) host.Supervision {
 	s := host.DefaultSupervision()
 	s.StartTimeout, s.HealthInterval, s.HangAfter = c.StartTimeout, c.HealthInterval, c.HangAfter

@@ -119,6 +119,8 @@ func (b *backends) prepare(ctx context.Context, cfg configs.Config, g chain.Gene
 	group.Mode = mode
 	if len(g.Members) > 0 || g.Number > 0 {
 		group.Members = g.Members
+	} else if mode == consensus.OpenRecover {
+		group.Members = withoutGuesses(cfg, group.Members)
 	}
 	moved := func(m consensus.Member) bool {
 		return m.ReplicaID == spec.Start.ReplicaID && m.Address != spec.Start.Peer.Advertise

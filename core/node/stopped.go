@@ -48,10 +48,15 @@ func CurrentSpec(cfg configs.Config) (host.Spec, chain.Generation, error) {
 		return host.Spec{}, g, err
 	}
 	spec, err := hostSpec(cfg, d)
-	if err == nil && g.Number > 0 {
-		spec.Groups[0].Members = g.Members
+	if err != nil {
+		return spec, g, err
 	}
-	return spec, g, err
+	if group := &spec.Groups[0]; g.Number > 0 {
+		group.Members = g.Members
+	} else {
+		group.Members = withoutGuesses(cfg, group.Members)
+	}
+	return spec, g, nil
 }
 
 // ReplayCommitLog is [logdir.ReplayCommitLog] for a stopped node whose data directory the caller has

@@ -251,3 +251,31 @@ func TestOfflineCommandsOnAGrownSingleNode(t *testing.T) {
 	awaitMembers(ctx, t, c.Nodes(), 1, 2)
 	must.NoError(t, load.Verify(ctx, c.Bootstrap()...))
 }
+
+// The config file of a joined node has only its seeds, whose backends are not at the default port here.
+//
+//test:gate /hashicorp-raft
+//test:long /etcd-raft
+func TestJoinedNodeLeadsAfterARestore(t *testing.T) {
+	for _, backend := range backends {
+		t.Run(backend, func(t *testing.T) {
+			c := start(t, lab.Options{Backend: backend, Nodes: 1, Joinable: true})
+			ctx, backup := within(t, time.Minute), filepath.Join(c.Dir, "metadata.qa")
+			added, err := c.Grow(1, "voter")
+			must.NoError(t, err)
+			must.NoError(t, lab.StartNodes(ctx, added...))
+			joined := awaitMembers(ctx, t, c.Nodes(), 1, 2)[2]
+			says(ctx, t, c, true, "", "consensus", "snapshot", "save", backup)
+			endNodes(ctx, t, c)
+			offline(ctx, t, c.Nodes(), 0, "Restored", "snapshot", "restore", "--file", backup)
+
+			must.NoError(t, c.Start(ctx))
+			must.NoError(t, lab.Await(within(t, 10*time.Second), "the joined node to lead", func(ctx context.Context) (bool, string) {
+				out, errs, runErr := c.Run(ctx, "consensus", "transfer-leader", "--to", fmt.Sprint(joined))
+				id, err := c.Controller(ctx, c.Node(1))
+				return err == nil && id == 2, fmt.Sprint(out, errs, runErr, err)
+			}))
+			filledTopic(ctx, t, c, "orders", c.Nodes()...)
+		})
+	}
+}

@@ -56,6 +56,12 @@ func (c *Config) resolveConsensus() {
 	}
 }
 
+// GuessesReplica reports whether a node's entry in consensus/peers is only derived from a seed. Unlike a founder, a node
+// that joins need not be told the ports of the other backends.
+func (c *Config) GuessesReplica(node int32) bool {
+	return c.Cluster.Join && node != c.Node.ID && c.Consensus.Peers[node] == raftAddress(c.Cluster.Peers[node])
+}
+
 // dialledReplica is where the backend listens by default: on the host of the cluster listener, at
 // the port that its peers dial.
 func (c *Config) dialledReplica() string {
