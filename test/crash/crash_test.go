@@ -33,6 +33,7 @@ var (
 //test:gate -crash.backend=etcd-raft
 //test:gate -crash.backend=hashicorp-raft
 //test:long -crash.backend=etcd-raft -crash.points=12
+//test:long -crash.backend=hashicorp-raft -crash.points=12
 //test:stress -crash.backend=${BACKEND} -crash.points=24 -crash.seed=${SEED}
 func TestPowerCuts(t *testing.T) {
 	w := newWorld(t, *backend)

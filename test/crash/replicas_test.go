@@ -22,6 +22,7 @@ import (
 //
 //test:gate -crash.backend=hashicorp-raft -crash.points=3
 //test:long -crash.backend=etcd-raft -crash.points=12
+//test:long -crash.backend=hashicorp-raft -crash.points=12
 //test:stress -crash.backend=${BACKEND} -crash.points=24 -crash.seed=${SEED}
 func TestReplicasLosePower(t *testing.T) {
 	if *backend == "solo" {
