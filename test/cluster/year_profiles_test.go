@@ -72,9 +72,12 @@ var startedOnFirstUse = map[string]int64{
 }
 
 // wantNoGoroutineLeak judges each function by itself, because a slow leak disappears in the total.
-func (y *year) wantNoGoroutineLeak(samples []usage) {
+func (y *year) wantNoGoroutineLeak(samples []usage, openLanes []int64) {
 	for function := range samples[len(samples)-1] {
 		series := seriesOf(samples, function)
+		if dialsLane(function) || servesLane(function) {
+			series = withAllLanes(series, openLanes, 1)
+		}
 		if audit.Accumulates(series) && slices.Max(series) > yearNodes*startedOnFirstUse[path.Base(function)] {
 			y.t.Errorf("the goroutines of %s accumulate: %v", function, series)
 		}

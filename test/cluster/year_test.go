@@ -111,7 +111,7 @@ func (y *year) takeDecks(begun time.Time) {
 	y.wantLevel("over the whole run", y.usage, goroutines, descriptors, consensusSegments, commitLog, tieredTail, compactedLogs, otherFiles)
 	// A heap takes minutes to reach its size, so memory is comparable only without restarts.
 	y.wantLevel("since the last restart", y.usage[restless:], goroutines, descriptors, memory, liveHeap)
-	y.wantNoGoroutineLeak(y.stacks[restless:])
+	y.wantNoGoroutineLeak(y.stacks[restless:], seriesOf(y.usage[restless:], lanes))
 }
 
 // take takes one step, and checks what must hold after each.

@@ -48,6 +48,7 @@ func (y *year) measure(ctx context.Context) {
 			}
 		}
 	}
+	u[lanes] = y.countLanes(byFunction)
 	y.note("%d nodes use %v", len(y.c.Nodes()), u)
 	if u[consensusLogs]<<10 > u[consensusSegments]*filesPerSegment*consensusSegmentBytes {
 		y.t.Errorf("the backends use %d KiB for %d segments", u[consensusLogs], u[consensusSegments])
@@ -116,7 +117,7 @@ func (y *year) wantLevel(period string, samples []usage, resources ...string) {
 		return
 	}
 	for _, resource := range resources {
-		series := seriesOf(samples, resource)
+		series := withAllLanes(seriesOf(samples, resource), seriesOf(samples, lanes), laneCost[resource])
 		y.note("%s, %s: %v", period, resource, series)
 		if err := audit.LevelsOff(series); err != nil {
 			y.t.Errorf("%s, %s %v", period, resource, err)
