@@ -11,8 +11,12 @@ import (
 	"testing"
 )
 
+// A voter must restart before a dial times out, which the kit cannot postpone. Beside other jobs, Omni-Paxos may miss that
+// in every attempt.
+//
 //test:long -runs=1 -width=4
 //test:stress -runs=10 -width=4
+//test:wide
 func TestCorrectBackendsWithstandTheAttacks(t *testing.T) {
 	for _, b := range []struct {
 		name   string
