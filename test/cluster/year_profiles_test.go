@@ -33,11 +33,11 @@ func (y *year) profile(ctx context.Context, n *lab.Node, name string) string {
 	return string(page)
 }
 
-// liveHeap returns the bytes that survive a collection. Unlike the resident size, they need no warm-up.
-func (y *year) liveHeap(ctx context.Context, n *lab.Node) (size int64) {
+// liveHeap returns the bytes that survive a collection. It leaves out the cache of tiered reads, which each online backup
+// fills further, up to a limit that the year does not reach.
+func (y *year) liveHeap(ctx context.Context, n *lab.Node) int64 {
 	y.profile(ctx, n, "heap") // a pool keeps its buffers through one collection
-	_, rest, _ := strings.Cut(y.profile(ctx, n, "heap"), "\n# HeapAlloc = ")
-	_, err := fmt.Sscan(rest, &size)
+	size, err := audit.LiveHeap(y.profile(ctx, n, "heap"), "tier.Block.read")
 	y.must(err)
 	return size
 }
