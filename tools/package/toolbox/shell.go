@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -78,7 +79,11 @@ func shell(c call) error {
 			name, params = params[0], params[1:]
 		}
 	case len(params) > 0:
-		f, err := os.Open(params[0])
+		var f *os.File
+		err := onArrival(context.Background(), params[0], func() (err error) {
+			f, err = os.Open(params[0])
+			return err
+		})
 		if err != nil {
 			return exitError{127, err}
 		}
@@ -168,7 +173,7 @@ func shellError(err error) error {
 // execute runs a program. Unlike the library's handler, it lets the program take as long as it needs to stop.
 func execute(ctx context.Context, args []string) error {
 	h := interp.HandlerCtx(ctx)
-	path, err := interp.LookPathDir(h.Dir, h.Env, args[0])
+	path, err := findProgram(h, args[0])
 	if err != nil {
 		fmt.Fprintf(h.Stderr, "sh: %v\n", err)
 		return interp.ExitStatus(127)
@@ -181,7 +186,13 @@ func execute(ctx context.Context, args []string) error {
 		err := runWithHangUps(cmd)
 		return cmd.ProcessState, err
 	}
-	state, err := runAs(path, args)
+	var state *os.ProcessState
+	err = onArrival(ctx, path, func() (err error) {
+		if state, err = runAs(path, args); state != nil {
+			return nil // it has run, and must not run again
+		}
+		return err
+	})
 	if errors.Is(err, syscall.ENOEXEC) { // a script without #!
 		state, err = runAs(shellPath, append([]string{"sh", path}, args[1:]...))
 	}
@@ -195,6 +206,15 @@ func execute(ctx context.Context, args []string) error {
 		return interp.ExitStatus(exitCode(state))
 	}
 	return nil
+}
+
+// findProgram does not judge the mode of a file with an absolute path, which may be about to change.
+func findProgram(h interp.HandlerContext, name string) (string, error) {
+	if filepath.IsAbs(name) {
+		_, err := os.Stat(name)
+		return name, err
+	}
+	return interp.LookPathDir(h.Dir, h.Env, name)
 }
 
 // runWithHangUps passes SIGHUP on, with which a node reloads its config. The shell stays its parent even after exec.
