@@ -79,6 +79,23 @@ func TestHeartbeatsAreEmptyWithoutASwitch(t *testing.T) {
 	})
 }
 
+func TestSwitchEndsOnlyWithItsRecord(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		c.switchUntil(StepRetire)
+		pass(3 * heartbeat)
+		n, retiring := c.node(1), Status{From: "old", To: "new", Step: StepRetire}
+		late := n.encode(retiring)
+		for _, told := range [][]byte{nil, n.encode(Status{From: "old", To: "new", Step: StepHandOver}), late} {
+			n.Told(told)
+			equal(c, "the status after being told "+string(told), n.Switch(), retiring)
+		}
+		c.resume(StepRetire)
+		c.wantSettled(1)
+		n.Told(late)
+		equal(c, "the status after a late response", n.Switch(), Status{})
+	})
+}
+
 func TestSwitchWaitsForAnEarlierChangeOfMembers(t *testing.T) {
 	inCluster(t, 3, func(c *cluster) {
 		c.fail("change", consensus.ErrTimeout)

@@ -77,15 +77,14 @@ func shorten(text string) string {
 	return strings.ToValidUTF8(text, "?")
 }
 
-// Switch returns the status that the controller sent last, and this node's own wish.
+// Switch returns the status that the controller sent last, corrected by this node's image and its own wish.
 func (l *Log) Switch() Status {
 	var s Status
 	if told := l.told.Load(); told != nil {
 		s = *told
 	}
-	if img, _ := l.image.Get(); img.Switch.Step == metadata.HandedOver { // there is no controller
-		s = Status{Wishes: s.Wishes, From: img.Switch.From, To: img.Switch.To, Step: StepBegin}
-	}
+	img, _ := l.image.Get()
+	s = s.reconciled(img.Switch)
 	wishes := map[int32]string{}
 	maps.Copy(wishes, s.Wishes)
 	delete(wishes, l.cfg.BrokerID)
@@ -99,6 +98,21 @@ func (l *Log) Switch() Status {
 		s.Wishes = wishes
 	}
 	return s
+}
+
+// reconciled lets the recorded state decide when a switch ends. The controller's status arrives with a heartbeat, so it
+// may be missing or late, and a script that waits for the end would see the switch end twice.
+func (s Status) reconciled(recorded metadata.Switch) Status {
+	switch {
+	case recorded.Step == metadata.HandedOver: // there is no controller
+		return Status{Wishes: s.Wishes, From: recorded.From, To: recorded.To, Step: StepBegin}
+	case recorded.Step == metadata.Begun && s.Step != StepRetire: // the new controller has not reported yet
+		return Status{Wishes: s.Wishes, From: recorded.From, To: recorded.To, Step: StepRetire}
+	case recorded.Step == metadata.NoSwitch && s.Step == StepRetire && s.To == recorded.To:
+		return Status{Wishes: s.Wishes}
+	default:
+		return s
+	}
 }
 
 // wish returns this node's wish, or zero if that is the backend of k.

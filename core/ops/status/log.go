@@ -50,9 +50,6 @@ func (v Log) Overview(members []consensus.Member) switching.Overview {
 		Wishes: s.Wishes, From: s.From, To: s.To, Step: s.Step, WaitingFor: s.WaitingFor,
 		Blocked: s.Blocked, Checking: s.Checking, GivenUp: s.GivenUp, Failures: failedAttempts(img.Switch),
 	}
-	if s.Step == "" && img.Switch.Step == metadata.Begun { // the new controller has not reported yet
-		o.Switch.From, o.Switch.To, o.Switch.Step = img.Switch.From, img.Switch.To, chain.StepRetire
-	}
 	return o
 }
 
