@@ -24,6 +24,7 @@ import (
 //test:long -crash.backend=etcd-raft -crash.points=12
 //test:long -crash.backend=hashicorp-raft -crash.points=12
 //test:stress -crash.backend=${BACKEND} -crash.points=24 -crash.seed=${SEED}
+//test:heavy
 func TestReplicasLosePower(t *testing.T) {
 	if *backend == "solo" {
 		t.Skip("three nodes need -crash.backend etcd-raft or hashicorp-raft")

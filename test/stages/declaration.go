@@ -124,10 +124,12 @@ func (t *test) declare(line string) error {
 		t.load = alone
 	case line == "wide":
 		t.load = wide
+	case line == "heavy":
+		t.load = heavy
 	case word == "omit" && !slices.ContainsFunc(args, func(v string) bool { return !slices.Contains(variants, v) }):
 		t.omit = append(t.omit, args...)
 	default:
-		return fmt.Errorf("//test:%s is not a tier %v, alone, wide, or omit with some of %v", line, tiers, variants)
+		return fmt.Errorf("//test:%s is not a tier %v, alone, wide, heavy, or omit with some of %v", line, tiers, variants)
 	}
 	return nil
 }

@@ -63,6 +63,16 @@ func TestDeclarationsBecomeJobs(t *testing.T) {
 	}
 }
 
+func TestATestDeclaresItsLoad(t *testing.T) {
+	for word, want := range map[string]load{"gate": light, "heavy": heavy, "wide": wide, "alone": alone} {
+		jobs, err := planOf(map[string]string{"test/new/a_test.go": tagged + "//test:" + word + "\nfunc TestA()"})
+		must.NoError(t, err)
+		if got := jobs[len(jobs)-1].load; got != want {
+			t.Errorf("//test:%s: got the load %d, want %d", word, got, want)
+		}
+	}
+}
+
 func TestMistakenDeclarationsAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"//test:lng\nfunc TestA()":         "is not a tier",

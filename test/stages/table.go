@@ -5,7 +5,7 @@ type load int
 
 const (
 	light      load = iota // it mostly waits for real nodes
-	heavy                  // it computes, and has time limits
+	heavy                  // it computes or keeps up a load, and has time limits
 	background             // it only computes, so it runs at a low priority
 	wide                   // its many nodes starve beside any but a background job
 	alone                  // it measures, or rewrites sources
@@ -54,7 +54,7 @@ var stages = []stage{
 	{name: "console", together: checks, needs: []string{"chromium", "npm", "python"}, lock: "browser"},
 	{name: "container", together: checks, needs: []string{"containers"}, lock: "packages"},
 	{name: "crash", mounts: true},
-	{name: "network", needs: []string{"firewall", "java", "python"}},
+	{name: "network", load: heavy, needs: []string{"firewall", "java", "python"}},
 	{name: "planted", together: everyday, load: background},
 	{name: "security", together: everyday, needs: clients, lock: "clients"},
 	{name: "service", together: checks, needs: []string{"service"}, lock: "packages"},

@@ -31,6 +31,7 @@ func onBothKindsOfTopic(t *testing.T, test func(t *testing.T, opts lab.Options))
 }
 
 //test:long
+//test:heavy
 func TestClientsReadHistoryUnderFaults(t *testing.T) {
 	t.Run("directory", func(t *testing.T) {
 		onBothKindsOfTopic(t, func(t *testing.T, opts lab.Options) { readUnderFaults(t, directory(t), opts) })
