@@ -8,17 +8,25 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/rogpeppe/go-internal/lockedfile"
 )
 
 // ErrNoHistory is returned when the clone is too shallow to have a released commit.
 var ErrNoHistory = errors.New("the released commit is not in this repository")
 
-// Binary returns the executable of a commit, and builds it unless dir already has it. Processes may share dir.
+// Binary returns the executable of a commit, and builds it unless dir already has it. Processes may share dir: one
+// builds, and the others wait for it.
 func Binary(commit, dir string) (string, error) {
 	binary, err := filepath.Abs(filepath.Join(dir, commit))
+	if err = errors.Join(err, os.MkdirAll(dir, 0o755)); err != nil {
+		return "", err
+	}
+	unlock, err := lockedfile.MutexAt(binary + ".lock").Lock()
 	if err != nil {
 		return "", err
 	}
+	defer unlock()
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
 	}
@@ -30,7 +38,7 @@ func Binary(commit, dir string) (string, error) {
 	if err := extract(commit, source); err != nil {
 		return "", err
 	}
-	unfinished := fmt.Sprint(binary, ".", os.Getpid())
+	unfinished := binary + ".new"
 	if err := build(source, unfinished); err != nil {
 		return "", err
 	}

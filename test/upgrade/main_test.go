@@ -5,7 +5,6 @@ package upgrade
 import (
 	"context"
 	"errors"
-	"sync"
 	"testing"
 	"time"
 
@@ -28,15 +27,10 @@ var current string
 
 func TestMain(m *testing.M) { executable.Main(&current, m.Run) }
 
-// building keeps parallel tests from building the same release.
-var building sync.Mutex
-
 // released returns the binary of a released version, or skips the test loudly if the
 // clone is too shallow to have its commit.
 func released(t *testing.T, release string) string {
 	t.Helper()
-	building.Lock()
-	defer building.Unlock()
 	binary, err := releases.Binary(release, "../../bin/releases")
 	if errors.Is(err, releases.ErrNoHistory) {
 		t.Logf("SKIPPED, and so not tested: upgrades from %s: its commit is not in this clone: git fetch --unshallow", release)
