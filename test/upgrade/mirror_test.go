@@ -67,8 +67,13 @@ func TestMirrorUnderAnOlderController(t *testing.T) {
 	c := cluster(t, lab.Options{Binary: current, Backend: "etcd-raft", Nodes: 3})
 	must.NoError(t, source.Start(ctx))
 	must.NoError(t, c.SetSource("old", map[string]any{"bootstrap": source.Bootstrap(), "refresh": "200ms"}))
-	c.Node(1).Binary, c.Node(2).Binary = old, old
+	for _, n := range c.Nodes() { // a newer founder could choose a feature level that the others lack
+		n.Binary = old
+	}
 	must.NoError(t, c.Start(ctx))
+	must.NoError(t, c.Node(3).Stop(ctx))
+	c.Node(3).Binary = current
+	must.NoError(t, lab.StartNodes(ctx, c.Node(3)))
 	must.NoError(t, lead(ctx, c, c.Node(1)))
 	run := func(command, want string) {
 		t.Helper()
