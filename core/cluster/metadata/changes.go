@@ -4,6 +4,7 @@ import (
 	"iter"
 	"maps"
 
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/cluster/settings"
 )
 
@@ -14,13 +15,13 @@ import (
 // It costs in proportion to the changes, unless a snapshot was installed between the two images.
 func (i *Image) ChangedTopics(since *Image) iter.Seq2[*Topic, *Topic] {
 	return func(yield func(before, after *Topic) bool) {
-		for id := range i.topics.Changed(since.topics) {
+		for id := range trie.Changed(i.topics, since.topics) {
 			before, _ := since.TopicByID(id)
 			if after, _ := i.TopicByID(id); before != after && !yield(before, after) {
 				return
 			}
 		}
-		for r := range i.topicConfigs.Changed(since.topicConfigs) {
+		for r := range trie.Changed(i.topicConfigs, since.topicConfigs) {
 			before, _ := since.Topic(r.Name)
 			if after, ok := i.Topic(r.Name); ok && before == after && !yield(before, after) {
 				return

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/cluster/quota"
 )
 
@@ -144,7 +145,7 @@ func (d *Delta) mutableTopic(id UUID) *Topic {
 
 // putTopic stores a topic that the delta owns.
 func (d *Delta) putTopic(t *Topic) {
-	d.next.topics, d.next.names = d.next.topics.With(t.ID, t), d.next.names.With(topicName(t.Name), t)
+	d.next.topics, d.next.names = trie.With(d.next.topics, t.ID, t), trie.With(d.next.names, topicName(t.Name), t)
 	if d.owned.topic == nil {
 		d.owned.topic = map[UUID]bool{}
 	}
@@ -155,9 +156,9 @@ func (d *Delta) putTopic(t *Topic) {
 func (d *Delta) putConfig(r ConfigResource, values map[string]string) {
 	all := d.next.configsOf(r.Type)
 	if len(values) == 0 {
-		*all = all.Without(r)
+		*all = trie.Without(*all, r)
 	} else {
-		*all = all.With(r, values)
+		*all = trie.With(*all, r, values)
 	}
 }
 

@@ -185,12 +185,12 @@ func (i *Image) Brokers() iter.Seq[*Broker] {
 
 // Topic returns a topic by name.
 func (i *Image) Topic(name string) (*Topic, bool) {
-	return i.names.Get(topicName(name))
+	return trie.Get(i.names, topicName(name))
 }
 
 // CollidingTopic returns a topic whose name collides with name; see TopicNamesCollide.
 func (i *Image) CollidingTopic(name string) (*Topic, bool) {
-	for _, t := range i.names.SameHash(topicName(name)) {
+	for _, t := range trie.SameHash(i.names, topicName(name)) {
 		if TopicNamesCollide(name, t.Name) {
 			return t, true
 		}
@@ -200,17 +200,17 @@ func (i *Image) CollidingTopic(name string) (*Topic, bool) {
 
 // TopicByID returns a topic by id.
 func (i *Image) TopicByID(id UUID) (*Topic, bool) {
-	return i.topics.Get(id)
+	return trie.Get(i.topics, id)
 }
 
 // Topics yields every topic, in no particular order.
 func (i *Image) Topics() iter.Seq[*Topic] {
-	return i.topics.Values()
+	return trie.Values(i.topics)
 }
 
 // Partition returns a partition, or nil.
 func (i *Image) Partition(id UUID, partition int32) *Partition {
-	t, ok := i.topics.Get(id)
+	t, ok := trie.Get(i.topics, id)
 	if !ok || partition < 0 || int(partition) >= len(t.Partitions) {
 		return nil
 	}
@@ -231,7 +231,7 @@ func (i *Image) LeaderFor(topic string, partition int32) (leader, epoch int32, o
 // Config returns only the values that were explicitly set for a resource. The map
 // must not be changed.
 func (i *Image) Config(r ConfigResource) map[string]string {
-	values, _ := i.configsOf(r.Type).Get(r)
+	values, _ := trie.Get(*i.configsOf(r.Type), r)
 	return values
 }
 
@@ -248,16 +248,16 @@ func (i *Image) configsOf(t ResourceType) *configs {
 
 // allConfigs returns the values of every resource.
 func (i *Image) allConfigs() map[ConfigResource]map[string]string {
-	all := maps.Collect(i.topicConfigs.All())
-	maps.Insert(all, i.groupConfigs.All())
-	maps.Insert(all, i.otherConfigs.All())
+	all := maps.Collect(trie.All(i.topicConfigs))
+	maps.Insert(all, trie.All(i.groupConfigs))
+	maps.Insert(all, trie.All(i.otherConfigs))
 	return all
 }
 
 // ConfigNames returns the names of the resources of a type that have values set, sorted.
 func (i *Image) ConfigNames(t ResourceType) []string {
 	var names []string
-	for r := range i.configsOf(t).All() {
+	for r := range trie.All(*i.configsOf(t)) {
 		if r.Type == t {
 			names = append(names, r.Name)
 		}

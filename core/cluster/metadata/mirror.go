@@ -111,7 +111,9 @@ type mirrors struct {
 }
 
 // Mirror returns the mirror of a source.
-func (i *Image) Mirror(source string) (Mirror, bool) { return i.mirrors.sources.Get(topicName(source)) }
+func (i *Image) Mirror(source string) (Mirror, bool) {
+	return trie.Get(i.mirrors.sources, topicName(source))
+}
 
 // Mirrors returns the mirrors of other clusters, sorted by name.
 func (i *Image) Mirrors() []Mirror {
@@ -119,11 +121,11 @@ func (i *Image) Mirrors() []Mirror {
 }
 
 func (i *Image) allMirrors() []Mirror {
-	return slices.SortedFunc(i.mirrors.sources.Values(), func(a, b Mirror) int { return cmp.Compare(a.Source, b.Source) })
+	return slices.SortedFunc(trie.Values(i.mirrors.sources), func(a, b Mirror) int { return cmp.Compare(a.Source, b.Source) })
 }
 
 // MirrorTopic reports whether a topic is mirrored, and how.
-func (i *Image) MirrorTopic(id UUID) (MirrorTopic, bool) { return i.mirrors.topics.Get(id) }
+func (i *Image) MirrorTopic(id UUID) (MirrorTopic, bool) { return trie.Get(i.mirrors.topics, id) }
 
 // IsMirrored reports whether a mirror writes a topic, instead of clients.
 func (i *Image) IsMirrored(id UUID) bool {
@@ -135,7 +137,7 @@ func (i *Image) IsMirrored(id UUID) bool {
 func (i *Image) MirrorTopics(source string) iter.Seq2[*Topic, MirrorTopic] {
 	return func(yield func(*Topic, MirrorTopic) bool) {
 		var topics []*Topic
-		for id, m := range i.mirrors.topics.All() {
+		for id, m := range trie.All(i.mirrors.topics) {
 			if t, ok := i.TopicByID(id); ok && m.Source == source {
 				topics = append(topics, t)
 			}
@@ -151,7 +153,7 @@ func (i *Image) MirrorTopics(source string) iter.Seq2[*Topic, MirrorTopic] {
 
 // MirrorPosition returns the position of a mirrored partition.
 func (i *Image) MirrorPosition(topic UUID, partition int32) MirrorPosition {
-	p, ok := i.mirrors.positions.Get(positionKey{topic, partition})
+	p, ok := trie.Get(i.mirrors.positions, positionKey{topic, partition})
 	if !ok {
 		return p.WithoutEpochs()
 	}
@@ -160,13 +162,13 @@ func (i *Image) MirrorPosition(topic UUID, partition int32) MirrorPosition {
 
 // HasMirrorMark reports whether a mark is set.
 func (i *Image) HasMirrorMark(m MirrorMark) bool {
-	_, ok := i.mirrors.marks.Get(m)
+	_, ok := trie.Get(i.mirrors.marks, m)
 	return ok
 }
 
 // MirrorMarks returns the names of a mirror's marks of one kind, sorted.
 func (i *Image) MirrorMarks(source, kind string) (names []string) {
-	for m := range i.mirrors.marks.All() {
+	for m := range trie.All(i.mirrors.marks) {
 		if m.Source == source && m.Kind == kind {
 			names = append(names, m.Name)
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
 // PromotedEndsLevel is the first feature level with an EndsMark.
@@ -47,7 +49,7 @@ func ParseEndsMark(mark string) (e PromotedEnds, err error) {
 
 // CountMirrorTopics returns the number of topics that follow a source.
 func (i *Image) CountMirrorTopics(source string) (n int) {
-	for how := range i.mirrors.topics.Values() {
+	for how := range trie.Values(i.mirrors.topics) {
 		if how.Source == source {
 			n++
 		}

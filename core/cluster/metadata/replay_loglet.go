@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
 func (d *Delta) replayOffers(rec OffersRecord) error {
@@ -63,7 +64,7 @@ func (l *Loglet) check(old *Loglet, unused consensus.GroupID) error {
 // followLoglet gives the partitions on a loglet its leader and members in sync, so that an election takes one record.
 func (d *Delta) followLoglet(l *Loglet, newTerms int32) {
 	on := func(p *Partition) bool { return p.OnLoglet() && p.Slot.Loglet == l.ID }
-	for t := range d.next.topics.Values() { // the trie is immutable, so this is unaffected by the changes
+	for t := range trie.Values(d.next.topics) { // the trie is immutable, so this is unaffected by the changes
 		if !slices.ContainsFunc(t.Partitions, on) {
 			continue
 		}

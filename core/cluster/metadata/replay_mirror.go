@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata/metadatapb"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
 // mirrorChange is one of the records below.
@@ -47,18 +48,18 @@ func (MirrorMarkRecord) isRecord()     {}
 func (rec MirrorRecord) replay(next *Image) error {
 	all := &next.mirrors
 	if !rec.Remove {
-		all.sources = all.sources.With(topicName(rec.Source), rec.Mirror)
+		all.sources = trie.With(all.sources, topicName(rec.Source), rec.Mirror)
 		return nil
 	}
 	for t := range next.MirrorTopics(rec.Source) {
 		return fmt.Errorf("replay the removal of mirror %q: it still has topic %s", rec.Source, t.Name)
 	}
-	for m := range all.marks.All() {
+	for m := range trie.All(all.marks) {
 		if m.Source == rec.Source {
-			all.marks = all.marks.Without(m)
+			all.marks = trie.Without(all.marks, m)
 		}
 	}
-	all.sources = all.sources.Without(topicName(rec.Source))
+	all.sources = trie.Without(all.sources, topicName(rec.Source))
 	return nil
 }
 
@@ -70,7 +71,7 @@ func (rec MirrorTopicRecord) replay(next *Image) error {
 	case rec.Remove:
 		next.mirrors.forget(t)
 	default:
-		next.mirrors.topics = next.mirrors.topics.With(t.ID, rec.MirrorTopic)
+		next.mirrors.topics = trie.With(next.mirrors.topics, t.ID, rec.MirrorTopic)
 	}
 	return nil
 }
@@ -79,7 +80,7 @@ func (rec MirrorPositionRecord) replay(next *Image) error {
 	if !next.IsMirrored(rec.TopicID) || next.Partition(rec.TopicID, rec.Partition) == nil {
 		return fmt.Errorf("replay mirror position: %s-%d is not mirrored", rec.TopicID, rec.Partition)
 	}
-	next.mirrors.positions = next.mirrors.positions.With(positionKey{rec.TopicID, rec.Partition}, rec.MirrorPosition)
+	next.mirrors.positions = trie.With(next.mirrors.positions, positionKey{rec.TopicID, rec.Partition}, rec.MirrorPosition)
 	return nil
 }
 
@@ -88,28 +89,28 @@ func (rec MirrorMarkRecord) replay(next *Image) error {
 	case !known || !slices.Contains(markKinds, rec.Kind):
 		return fmt.Errorf("replay mirror mark: unknown mirror %q or kind %q", rec.Source, rec.Kind)
 	case rec.Remove:
-		next.mirrors.marks = next.mirrors.marks.Without(rec.MirrorMark)
+		next.mirrors.marks = trie.Without(next.mirrors.marks, rec.MirrorMark)
 	default:
-		next.mirrors.marks = next.mirrors.marks.With(rec.MirrorMark, struct{}{})
+		next.mirrors.marks = trie.With(next.mirrors.marks, rec.MirrorMark, struct{}{})
 	}
 	return nil
 }
 
 // forget drops a topic that is promoted or deleted.
 func (m *mirrors) forget(t *Topic) {
-	if _, mirrored := m.topics.Get(t.ID); !mirrored {
+	if _, mirrored := trie.Get(m.topics, t.ID); !mirrored {
 		return
 	}
-	m.topics = m.topics.Without(t.ID)
+	m.topics = trie.Without(m.topics, t.ID)
 	for n := range t.Partitions {
-		m.positions = m.positions.Without(positionKey{t.ID, int32(n)})
+		m.positions = trie.Without(m.positions, positionKey{t.ID, int32(n)})
 	}
 }
 
 // forgetEpochs is for an image that may be older than the logs. Its epochs would make later records look diverged.
 func (m *mirrors) forgetEpochs() {
-	for key, p := range m.positions.All() {
-		m.positions = m.positions.With(key, p.WithoutEpochs())
+	for key, p := range trie.All(m.positions) {
+		m.positions = trie.With(m.positions, key, p.WithoutEpochs())
 	}
 }
 
@@ -119,7 +120,7 @@ func (i *Image) appendMirrors(records []Record) []Record {
 		for t, how := range i.MirrorTopics(m.Source) {
 			records = append(records, MirrorTopicRecord{MirrorTopic: how})
 			for n := range int32(len(t.Partitions)) {
-				if p, ok := i.mirrors.positions.Get(positionKey{t.ID, n}); ok {
+				if p, ok := trie.Get(i.mirrors.positions, positionKey{t.ID, n}); ok {
 					records = append(records, MirrorPositionRecord{t.ID, n, p})
 				}
 			}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
 func (d *Delta) replayTopic(rec TopicRecord) error {
@@ -143,7 +145,7 @@ func (d *Delta) replayRemoveTopic(rec RemoveTopicRecord) error {
 			return err
 		}
 	}
-	d.next.topics, d.next.names = d.next.topics.Without(t.ID), d.next.names.Without(topicName(t.Name))
+	d.next.topics, d.next.names = trie.Without(d.next.topics, t.ID), trie.Without(d.next.names, topicName(t.Name))
 	d.putConfig(ConfigResource{Type: TopicResource, Name: t.Name}, nil)
 	d.removeTiers(t)
 	d.next.mirrors.forget(t)

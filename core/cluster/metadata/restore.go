@@ -6,6 +6,8 @@ import (
 	"math"
 	"reflect"
 	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
 // leaderEpochsSince is the time origin of the leader epochs that AheadOfLogs derives from the
@@ -34,7 +36,7 @@ func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 	d := NewDelta(i)
 	d.next.Switch, d.next.Checksum, d.next.Lineage = Switch{}, 0, 0
 	d.endTierEra()
-	for id := range i.topics.All() {
+	for id := range trie.All(i.topics) {
 		partitions := d.mutableTopic(id).Partitions
 		for n, old := range partitions {
 			if old.OnLoglet() {
@@ -68,7 +70,7 @@ func (p *Partition) LastPossibleEpoch() int32 {
 func (i *Image) WithoutLoglets(isr func(topic UUID, partition int32, p *Partition) []int32) *Image {
 	d := NewDelta(i)
 	d.next.loglets = nil
-	for id, t := range i.topics.All() {
+	for id, t := range trie.All(i.topics) {
 		for n, old := range t.Partitions {
 			if old.Slot == nil {
 				continue
@@ -97,7 +99,7 @@ type partitionID struct {
 
 func (i *Image) slots() map[partitionID]Slot {
 	slots := map[partitionID]Slot{}
-	for id, t := range i.topics.All() {
+	for id, t := range trie.All(i.topics) {
 		for n, p := range t.Partitions {
 			if p.Slot != nil {
 				slots[partitionID{id, n}] = *p.Slot

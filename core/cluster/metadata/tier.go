@@ -115,7 +115,7 @@ func (d *Delta) TierEra() int64 { return d.next.tiers.era }
 
 // Tier returns a partition's pointer, or nil if it has never been tiered.
 func (i *Image) Tier(topic UUID, partition int32) *Tier {
-	t, _ := i.tiers.pointers.Get(TierKey{topic, partition})
+	t, _ := trie.Get(i.tiers.pointers, TierKey{topic, partition})
 	return t
 }
 
@@ -124,12 +124,12 @@ func (d *Delta) Tier(topic UUID, partition int32) *Tier { return d.next.Tier(top
 
 // ChangedTiers yields the partitions whose pointers may differ from those in since.
 func (i *Image) ChangedTiers(since *Image) iter.Seq[TierKey] {
-	return i.tiers.pointers.Changed(since.tiers.pointers)
+	return trie.Changed(i.tiers.pointers, since.tiers.pointers)
 }
 
 // TierPurges returns the deleted topics that may still have objects, in order.
 func (i *Image) TierPurges() (topics []UUID) {
-	for id := range i.tiers.purges.All() {
+	for id := range trie.All(i.tiers.purges) {
 		topics = append(topics, id)
 	}
 	slices.SortFunc(topics, func(a, b UUID) int { return bytes.Compare(a[:], b[:]) })
@@ -144,18 +144,18 @@ func (d *Delta) replayTier(rec TierRecord) error {
 	if err != nil {
 		return fmt.Errorf("replay tier of %s-%d: %w", rec.Topic, rec.Partition, err)
 	}
-	d.next.tiers.pointers = d.next.tiers.pointers.With(rec.TierKey, &rec.Tier)
+	d.next.tiers.pointers = trie.With(d.next.tiers.pointers, rec.TierKey, &rec.Tier)
 	return nil
 }
 
 func (d *Delta) replayTierPurge(rec TierPurgeRecord) error {
 	switch _, exists := d.TopicByID(rec.Topic); {
 	case rec.Done:
-		d.next.tiers.purges = d.next.tiers.purges.Without(rec.Topic)
+		d.next.tiers.purges = trie.Without(d.next.tiers.purges, rec.Topic)
 	case exists:
 		return fmt.Errorf("replay tier purge: topic %s exists", rec.Topic)
 	default:
-		d.next.tiers.purges = d.next.tiers.purges.With(rec.Topic, struct{}{})
+		d.next.tiers.purges = trie.With(d.next.tiers.purges, rec.Topic, struct{}{})
 	}
 	return nil
 }
@@ -163,12 +163,12 @@ func (d *Delta) replayTierPurge(rec TierPurgeRecord) error {
 // removeTiers replaces the pointers of a deleted topic by the decision to delete its objects.
 func (d *Delta) removeTiers(t *Topic) {
 	all := &d.next.tiers
-	had := all.pointers.Len()
+	had := trie.Len(all.pointers)
 	for n := range int32(len(t.Partitions)) {
-		all.pointers = all.pointers.Without(TierKey{t.ID, n})
+		all.pointers = trie.Without(all.pointers, TierKey{t.ID, n})
 	}
-	if all.pointers.Len() < had {
-		all.purges = all.purges.With(t.ID, struct{}{})
+	if trie.Len(all.pointers) < had {
+		all.purges = trie.With(all.purges, t.ID, struct{}{})
 	}
 }
 
@@ -183,7 +183,7 @@ func (d *Delta) endTierEra() {
 		}
 		for n := range int32(len(t.Partitions)) {
 			if d.Tier(t.ID, n) == nil {
-				all.pointers = all.pointers.With(TierKey{t.ID, n}, empty)
+				all.pointers = trie.With(all.pointers, TierKey{t.ID, n}, empty)
 			}
 		}
 	}
@@ -194,7 +194,7 @@ func (i *Image) appendTiers(records []Record) []Record {
 	if i.tiers.era != 0 {
 		records = append(records, TierEraRecord{i.tiers.era})
 	}
-	pointers := maps.Collect(i.tiers.pointers.All())
+	pointers := maps.Collect(trie.All(i.tiers.pointers))
 	order := func(a, b TierKey) int {
 		return cmp.Or(bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
 	}
@@ -216,7 +216,7 @@ func describeTiers(i *Image, out map[object]fields) {
 	if purges := i.TierPurges(); len(purges) > 0 {
 		add(object{rank: rankCluster}, "deleted topics with objects", fmt.Sprint(purges))
 	}
-	for key, p := range i.tiers.pointers.All() {
+	for key, p := range trie.All(i.tiers.pointers) {
 		t, _ := i.TopicByID(key.Topic)
 		add(object{rankPartition, t.Name, key.Partition}, "tiered", fmt.Sprintf("offsets %d to %d, version %d", p.Start, p.End, p.Version))
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
 // TierOwnersLevel is the first feature level at which a running cluster may replace its era.
@@ -37,11 +39,11 @@ func (d *Delta) replayTierEra(rec TierEraRecord) error {
 	if rec.Era <= 0 || old.era != 0 && d.FeatureLevel() < TierOwnersLevel {
 		return fmt.Errorf("replay tier era: %d cannot follow %d", rec.Era, old.era)
 	}
-	for key, p := range old.pointers.All() {
+	for key, p := range trie.All(old.pointers) {
 		if p.Era == old.era {
 			next := *p
 			next.Era = rec.Era
-			d.next.tiers.pointers = d.next.tiers.pointers.With(key, &next)
+			d.next.tiers.pointers = trie.With(d.next.tiers.pointers, key, &next)
 		}
 	}
 	d.next.tiers.era = rec.Era

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/storage/aside"
 )
 
@@ -13,7 +14,7 @@ func (m *Manager) Aside() *aside.Store { return m.aside }
 // Unassigned counts the open replicas that img no longer gives to this broker. Each is set aside or deleted before it
 // stops counting.
 func (m *Manager) Unassigned(img *metadata.Image) (count int) {
-	for key := range m.partitions.Load().All() {
+	for key := range trie.All(m.partitions.current()) {
 		t, ok := img.TopicByID(key.topic)
 		if ok && int(key.partition) < len(t.Partitions) && !slices.Contains(t.Partitions[key.partition].Replicas, m.cfg.BrokerID) {
 			count++

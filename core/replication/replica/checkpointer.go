@@ -46,7 +46,7 @@ func (c *checkpointer) write() error {
 	defer c.mu.Unlock()
 	opened := c.partitions.opened.Load() // until then, the file is the record of which directories are ours
 	checkpoint := c.dir.BeginCheckpoint()
-	parts := *c.partitions.Load()
+	parts := c.partitions.current()
 	if !opened {
 		return nil
 	}
@@ -54,8 +54,8 @@ func (c *checkpointer) write() error {
 		return checkpoint.Finish()
 	}
 	c.written = nil // until the write succeeds, the partitions' values are not those on disk
-	marks := make(logdir.HighWatermarks, parts.Len())
-	for p := range parts.Values() {
+	marks := make(logdir.HighWatermarks, trie.Len(parts))
+	for p := range trie.Values(parts) {
 		p.checkpointed = p.highWatermark.Load()
 		marks[p.dirKey()] = p.checkpointed
 	}
@@ -67,7 +67,7 @@ func (c *checkpointer) write() error {
 }
 
 func allCheckpointed(parts partitionMap) bool {
-	for p := range parts.Values() {
+	for p := range trie.Values(parts) {
 		if p.checkpointed != p.highWatermark.Load() {
 			return false
 		}

@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/replica/housekeeping"
 	"github.com/quorate/quorate/core/storage/log"
 )
@@ -71,7 +72,7 @@ func (o logOwner) Failed(doing string, err error) {
 
 // allChores yields the chores of every open partition.
 func (t *partitionTable) allChores(yield func(*housekeeping.Chores) bool) {
-	for p := range t.Load().Values() {
+	for p := range trie.Values(t.current()) {
 		if !yield(p.chores) {
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -16,7 +17,7 @@ func (c *cluster) crash(id int32) {
 	n.dead.Store(true) // drops its requests and responses
 	c.restarts++
 	dir := fmt.Sprintf("%s/%d-%d", c.root, id, c.restarts)
-	for p := range n.m.partitions.Load().Values() {
+	for p := range trie.Values(n.m.partitions.current()) {
 		copyCrashed(c.t, p, fmt.Sprintf("%s/%s", dir, p))
 	}
 	n.stop()

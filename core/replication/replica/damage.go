@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/replica/repair"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
@@ -61,7 +62,7 @@ func (k partitionKey) repairID() repair.ID { return repair.ID{Topic: k.topic, Pa
 
 func (h repairHost) IDs() iter.Seq[repair.ID] {
 	return func(yield func(repair.ID) bool) {
-		for key := range h.partitions.Load().All() {
+		for key := range trie.All(h.partitions.current()) {
 			if !yield(key.repairID()) {
 				return
 			}
@@ -70,7 +71,7 @@ func (h repairHost) IDs() iter.Seq[repair.ID] {
 }
 
 func (h repairHost) Replica(id repair.ID) (repair.Replica, bool) {
-	p, ok := h.partitions.Load().Get(partitionKey{id.Topic, id.Partition})
+	p, ok := trie.Get(h.partitions.current(), partitionKey{id.Topic, id.Partition})
 	if !ok {
 		return repair.Replica{}, false
 	}

@@ -1,6 +1,9 @@
 package replica
 
-import "github.com/quorate/quorate/core/cluster/metadata"
+import (
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
+)
 
 // Extent is the range of offsets that consumers can read in a partition that this broker leads.
 type Extent struct {
@@ -12,7 +15,7 @@ type Extent struct {
 
 // Extents returns what ListOffsets would say about every partition that this broker leads.
 func (m *Manager) Extents() (all []Extent) {
-	for key, p := range m.partitions.Load().All() {
+	for key, p := range trie.All(m.partitions.current()) {
 		l := p.leadership.Load()
 		if l == nil || !l.mine || l.withheld || p.failure.Load() != nil {
 			continue
@@ -37,7 +40,7 @@ func (m *Manager) TimeAt(topic metadata.UUID, partition int32, offset int64) (ti
 // Sizes returns the bytes that the replicas of each topic take on this broker.
 func (m *Manager) Sizes() map[metadata.UUID]int64 {
 	sizes := map[metadata.UUID]int64{}
-	for key, p := range m.partitions.Load().All() {
+	for key, p := range trie.All(m.partitions.current()) {
 		sizes[key.topic] += p.log.Size()
 	}
 	return sizes

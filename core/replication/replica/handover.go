@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -27,7 +28,7 @@ func (h *handover) expected() bool { return h.ill.Load() || h.stopping.Load() }
 func (m *Manager) HoldAcks(hold bool) {
 	held := m.handover.ill.Swap(hold)
 	if held && !hold {
-		for p := range m.partitions.Load().Values() {
+		for p := range trie.Values(m.partitions.current()) {
 			p.waiters.safe.all()
 		}
 	}
@@ -38,7 +39,7 @@ func (m *Manager) AckedEarly() bool { return m.handover.ackedEarly.Swap(false) }
 
 // Unreplicated implements vitals.Leaders.
 func (m *Manager) Unreplicated() (records int64) {
-	for p := range m.partitions.Load().Values() {
+	for p := range trie.Values(m.partitions.current()) {
 		l := p.inSync.current()
 		if l != nil && l.mine && l.canHandOver() {
 			records += max(0, max(p.inSync.acknowledged.Load(), l.epochStart)-p.highWatermark.Load())

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -25,7 +26,7 @@ func (m *Manager) PrepareHandovers(ctx context.Context, all []election.Handover)
 	defer cancel()
 	planned := make([]*plannedHandover, len(all))
 	for n, h := range all {
-		p, ok := m.partitions.Load().Get(partitionKey{h.Topic, h.Partition})
+		p, ok := trie.Get(m.partitions.current(), partitionKey{h.Topic, h.Partition})
 		if ok && p.leadership.Load() != nil { // a log that is not open has acknowledged nothing
 			planned[n] = p.inSync.planHandover(h.LeaderEpoch)
 		}

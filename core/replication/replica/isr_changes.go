@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/replication/replica/isr"
 	"github.com/quorate/quorate/protocol"
@@ -81,7 +82,7 @@ func (u *isrUpdater) anyUnreachable() bool {
 }
 
 func (u *isrUpdater) reviewAll(now time.Time) {
-	for p := range u.partitions.Load().Values() {
+	for p := range trie.Values(u.partitions.current()) {
 		p.inSync.leader.reviewISR(now)
 	}
 }

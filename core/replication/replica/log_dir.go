@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/protocol"
 )
@@ -36,7 +37,7 @@ func (m *Manager) LogDir() (LogDir, error) {
 		return dir, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", dir.Path)
 	}
 	dir.Total, dir.Usable = total, usable
-	for key, p := range m.partitions.Load().All() {
+	for key, p := range trie.All(m.partitions.current()) {
 		dir.Logs = append(dir.Logs, LogSize{p.topic, key.partition, p.log.Size(), max(0, p.highWatermark.Load()-p.log.End())})
 	}
 	slices.SortFunc(dir.Logs, func(a, b LogSize) int {

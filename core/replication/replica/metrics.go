@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
 // metrics holds the package's counters. Gauges over partitions are computed on each scrape.
@@ -113,7 +115,7 @@ func newMetrics(partitions *partitionTable, reg prometheus.Registerer) *metrics 
 
 func (t *partitionTable) countPartitions(counts func(*Partition, *leadership) bool) float64 {
 	n := 0
-	for p := range t.Load().Values() {
+	for p := range trie.Values(t.current()) {
 		if l := p.leadership.Load(); l != nil && counts(p, l) {
 			n++
 		}
@@ -123,7 +125,7 @@ func (t *partitionTable) countPartitions(counts func(*Partition, *leadership) bo
 
 func (t *partitionTable) openTransactions() float64 {
 	n := 0
-	for p := range t.Load().Values() {
+	for p := range trie.Values(t.current()) {
 		if l := p.leadership.Load(); l != nil && l.mine {
 			n += p.log.OpenTransactions()
 		}
@@ -133,7 +135,7 @@ func (t *partitionTable) openTransactions() float64 {
 
 func (t *partitionTable) lastStableLag() float64 {
 	most := int64(0)
-	for p := range t.Load().Values() {
+	for p := range trie.Values(t.current()) {
 		if l := p.leadership.Load(); l != nil && l.mine {
 			mark := p.highWatermark.Load()
 			most = max(most, mark-p.log.LastStable(mark))

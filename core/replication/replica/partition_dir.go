@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/logdir"
 )
 
@@ -24,7 +25,7 @@ func (r *localReplica) dirLog() logdir.OpenLog {
 
 // allLogs yields the log of every open partition.
 func (t *partitionTable) allLogs(yield func(logdir.OpenLog) bool) {
-	for p := range t.Load().Values() {
+	for p := range trie.Values(t.current()) {
 		if !yield(p.dirLog()) {
 			return
 		}
@@ -34,7 +35,7 @@ func (t *partitionTable) allLogs(yield func(logdir.OpenLog) bool) {
 func dirAssignments(self int32, assigned map[partitionKey]assignment, open partitionMap) map[logdir.PartitionID]logdir.Assignment {
 	out := make(map[logdir.PartitionID]logdir.Assignment, len(assigned))
 	for key, a := range assigned {
-		_, isOpen := open.Get(key)
+		_, isOpen := trie.Get(open, key)
 		out[key.dirID()] = logdir.Assignment{Topic: a.topic.Name, Partition: a.part, Open: isOpen, SyncsLazily: leadershipOf(self, a).syncsLazily()}
 	}
 	return out

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica/housekeeping"
 	"github.com/quorate/quorate/core/storage/log"
@@ -52,13 +53,13 @@ func newPartitionLogs(b *localBroker, partitions *partitionTable, reg prometheus
 // open opens the logs of the partitions that are new here, a few at a time, and publishes them.
 // For the first image, assigned holds every replica.
 func (pl *partitionLogs) open(h *host, img *metadata.Image, assigned map[partitionKey]assignment) error {
-	parts := *pl.partitions.Load()
+	parts := pl.partitions.current()
 	if err := pl.dir.Prepare(img, dirAssignments(pl.cfg.BrokerID, assigned, parts)); err != nil {
 		return err
 	}
 	var fresh []*Partition
 	for key, a := range assigned {
-		if _, ok := parts.Get(key); !ok {
+		if _, ok := trie.Get(parts, key); !ok {
 			fresh = append(fresh, newPartition(h, key, a))
 		}
 	}
@@ -77,7 +78,7 @@ func (pl *partitionLogs) open(h *host, img *metadata.Image, assigned map[partiti
 		p.restore(pl.dir.HighWatermark(p.dirKey()))
 		added[p.key] = p
 	}
-	pl.partitions.Store(new(parts.WithAll(maps.All(added))))
+	pl.partitions.Store(new(trie.WithAll(parts, maps.All(added))))
 	pl.partitions.opened.Store(true)
 	return pl.dir.RecordOpened(opened)
 }

@@ -26,9 +26,12 @@ func newPartitionTable(images metadata.Images, failure *diskFailure) *partitionT
 	return t
 }
 
+// current returns the partitions that are open now.
+func (t *partitionTable) current() partitionMap { return *t.Load() }
+
 // find implements Manager.Partition.
 func (t *partitionTable) find(topicID metadata.UUID, partition int32) (*Partition, error) {
-	if p, ok := t.Load().Get(partitionKey{topicID, partition}); ok {
+	if p, ok := trie.Get(t.current(), partitionKey{topicID, partition}); ok {
 		return p, nil
 	}
 	img := t.images.Current()

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
@@ -84,7 +85,7 @@ func (rc *reconciler) reconcile(img *metadata.Image) {
 	now := time.Now()
 	var changed []*Partition
 	for key, a := range r.changed {
-		p, _ := rc.partitions.Load().Get(key)
+		p, _ := trie.Get(rc.partitions.current(), key)
 		if p.applied.part == a.part && *p.applied.settings == *a.settings {
 			continue
 		}
@@ -117,11 +118,11 @@ func (rc *reconciler) remove(keys []partitionKey) (removed []*Partition, slots [
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	parts := *rc.partitions.Load()
+	parts := rc.partitions.current()
 	var retired []logdir.Retired
 	for _, key := range keys {
-		p, _ := parts.Get(key)
-		parts, removed = parts.Without(key), append(removed, p)
+		p, _ := trie.Get(parts, key)
+		parts, removed = trie.Without(parts, key), append(removed, p)
 		slots = p.leave(slots)
 		if l := p.leadership.Load(); l != nil && l.mine {
 			rc.host.listeners.tell(p.topic, key.partition, false, l.epoch)
@@ -173,7 +174,7 @@ func (rc *reconciler) close() error {
 	err := rc.host.checkpoints.write()
 	var g errgroup.Group
 	g.SetLimit(rc.cfg.SyncParallel)
-	for p := range rc.partitions.Load().Values() {
+	for p := range trie.Values(rc.partitions.current()) {
 		p.leave(nil)
 		p.retire()
 		p.inSync.keepAcknowledged()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
 )
@@ -169,7 +170,7 @@ func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.Fe
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			part := &t.Partitions[j]
-			p, ok := f.set.partitions.Load().Get(partitionKey{metadata.UUID(t.TopicID), part.Partition})
+			p, ok := trie.Get(f.set.partitions.current(), partitionKey{metadata.UUID(t.TopicID), part.Partition})
 			if !ok {
 				continue
 			}

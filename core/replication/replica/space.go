@@ -5,6 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/cluster/quiet"
 	table "github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/storage/log"
@@ -24,7 +25,7 @@ type diskSpace struct {
 
 func newDiskSpace(b *localBroker, partitions *partitionTable, reg prometheus.Registerer) *diskSpace {
 	own := space.New(space.Config{FS: b.cfg.fs(), DataDir: b.cfg.DataDir, CommitDir: b.cfg.CommitDir(), Records: func() (bytes int64) {
-		for p := range partitions.Load().Values() {
+		for p := range trie.Values(partitions.current()) {
 			bytes += p.log.Size()
 		}
 		return bytes

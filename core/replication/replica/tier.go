@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/log"
@@ -67,11 +68,11 @@ func (rc *reconciler) updateTiers(old, img *metadata.Image, changed map[partitio
 		}
 	}
 	for key, a := range changed {
-		p, _ := rc.partitions.Load().Get(key)
+		p, _ := trie.Get(rc.partitions.current(), key)
 		p.updateTier(img, a.settings.tiering.Enabled)
 	}
 	for key := range img.ChangedTiers(old) {
-		if p, ok := rc.partitions.Load().Get(partitionKey{key.Topic, key.Partition}); ok {
+		if p, ok := trie.Get(rc.partitions.current(), partitionKey{key.Topic, key.Partition}); ok {
 			p.updateTier(img, false)
 		}
 	}

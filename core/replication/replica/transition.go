@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/protocol"
 )
@@ -143,7 +144,7 @@ func (m *Manager) Leader(topicID metadata.UUID, partition int32, part *metadata.
 	if !part.OnLoglet() {
 		return part.Leader, part.LeaderEpoch
 	}
-	if p, ok := m.partitions.Load().Get(partitionKey{topicID, partition}); ok {
+	if p, ok := trie.Get(m.partitions.current(), partitionKey{topicID, partition}); ok {
 		if l := p.leadership.Load(); l != nil && l.epoch > part.LeaderEpoch && l.leader != metadata.NoLeader {
 			return l.leader, l.epoch
 		}

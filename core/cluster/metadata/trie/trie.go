@@ -1,8 +1,11 @@
 // Package trie is an immutable hash map. A changed copy shares all but a few nodes with its original, so
 // changing a large map is cheap, and so is finding what has changed.
 //
-// A map's shape and iteration order depend only on its keys, unless their hashes collide. All methods are safe
+// A map's shape and iteration order depend only on its keys, unless their hashes collide. All functions are safe
 // for concurrent use.
+//
+// The types have no methods, to keep builds short. Go compiles every method of a generic type again in each package
+// that can reach the type, and most of the broker reaches these through the metadata image.
 package trie
 
 import "iter"
@@ -38,67 +41,67 @@ type node[K Key, V any] struct {
 func slot(hash uint64, shift int) int { return int(hash >> shift % fanout) }
 
 // Len returns the number of keys.
-func (m Map[K, V]) Len() int { return m.size }
+func Len[K Key, V any](m Map[K, V]) int { return m.size }
 
 // Get returns the value of a key.
-func (m Map[K, V]) Get(key K) (value V, ok bool) {
-	if n := m.leaf(key.Hash()).find(key); n != nil {
+func Get[K Key, V any](m Map[K, V], key K) (value V, ok bool) {
+	if n := find(leafAt(m, key.Hash()), key); n != nil {
 		return n.value, true
 	}
 	return value, false
 }
 
 // SameHash yields the entries whose keys have the same hash as key, which need not be in the map.
-func (m Map[K, V]) SameHash(key K) iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { m.leaf(key.Hash()).walk(yield) }
+func SameHash[K Key, V any](m Map[K, V], key K) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) { walk(leafAt(m, key.Hash()), yield) }
 }
 
 // All yields every entry.
-func (m Map[K, V]) All() iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { m.root.walk(yield) }
+func All[K Key, V any](m Map[K, V]) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) { walk(m.root, yield) }
 }
 
 // Values yields every value.
-func (m Map[K, V]) Values() iter.Seq[V] {
-	return func(yield func(V) bool) { m.root.walk(func(_ K, value V) bool { return yield(value) }) }
+func Values[K Key, V any](m Map[K, V]) iter.Seq[V] {
+	return func(yield func(V) bool) { walk(m.root, func(_ K, value V) bool { return yield(value) }) }
 }
 
 // With returns a copy in which key has the value.
-func (m Map[K, V]) With(key K, value V) Map[K, V] { return m.with(key, value, nil) }
+func With[K Key, V any](m Map[K, V], key K, value V) Map[K, V] { return with(m, key, value, nil) }
 
 // WithAll is like With for each entry, but copies each node only once. The discarded copies would lie between the
 // nodes that remain, and keep several times their memory in use.
-func (m Map[K, V]) WithAll(entries iter.Seq2[K, V]) Map[K, V] {
+func WithAll[K Key, V any](m Map[K, V], entries iter.Seq2[K, V]) Map[K, V] {
 	copied := map[*node[K, V]]bool{}
 	for key, value := range entries {
-		m = m.with(key, value, copied)
+		m = with(m, key, value, copied)
 	}
 	return m
 }
 
-func (m Map[K, V]) with(key K, value V, copied map[*node[K, V]]bool) Map[K, V] {
+func with[K Key, V any](m Map[K, V], key K, value V, copied map[*node[K, V]]bool) Map[K, V] {
 	leaf := &node[K, V]{hash: key.Hash(), key: key, value: value}
-	old := m.leaf(leaf.hash)
-	if old.find(key) == nil {
+	old := leafAt(m, leaf.hash)
+	if find(old, key) == nil {
 		m.size++
 	}
-	leaf.next = old.without(key)
-	m.root = m.root.replace(leaf.hash, 0, leaf, copied)
+	leaf.next = without(old, key)
+	m.root = replace(m.root, leaf.hash, 0, leaf, copied)
 	return m
 }
 
 // Without returns a copy that lacks key.
-func (m Map[K, V]) Without(key K) Map[K, V] {
+func Without[K Key, V any](m Map[K, V], key K) Map[K, V] {
 	hash := key.Hash()
-	if old := m.leaf(hash); old.find(key) != nil {
-		m.root, m.size = m.root.replace(hash, 0, old.without(key), nil), m.size-1
+	if old := leafAt(m, hash); find(old, key) != nil {
+		m.root, m.size = replace(m.root, hash, 0, without(old, key), nil), m.size-1
 	}
 	return m
 }
 
 // Changed yields, once each, the keys that were added, removed or set since old. It may also yield keys whose
 // value is the same. If the maps have no common ancestor, it visits all keys of both.
-func (m Map[K, V]) Changed(old Map[K, V]) iter.Seq[K] {
+func Changed[K Key, V any](m Map[K, V], old Map[K, V]) iter.Seq[K] {
 	return func(yield func(K) bool) { changed(old.root, m.root, 0, yield) }
 }
 
@@ -106,22 +109,22 @@ func changed[K Key, V any](a, b *node[K, V], shift int, yield func(K) bool) bool
 	switch {
 	case a == b:
 		return true
-	case a.isBranch() || b.isBranch():
+	case isBranch(a) || isBranch(b):
 		for i := range fanout {
-			if !changed(a.child(i, shift), b.child(i, shift), shift+levelBits, yield) {
+			if !changed(child(a, i, shift), child(b, i, shift), shift+levelBits, yield) {
 				return false
 			}
 		}
 		return true
 	}
-	return a.walk(func(key K, _ V) bool { return yield(key) }) &&
-		b.walk(func(key K, _ V) bool { return a.find(key) != nil || yield(key) })
+	return walk(a, func(key K, _ V) bool { return yield(key) }) &&
+		walk(b, func(key K, _ V) bool { return find(a, key) != nil || yield(key) })
 }
 
-// leaf returns the leaf with a hash, or nil.
-func (m Map[K, V]) leaf(hash uint64) *node[K, V] {
+// leafAt returns the leaf with a hash, or nil.
+func leafAt[K Key, V any](m Map[K, V], hash uint64) *node[K, V] {
 	n := m.root
-	for shift := 0; n.isBranch(); shift += levelBits {
+	for shift := 0; isBranch(n); shift += levelBits {
 		n = n.children[slot(hash, shift)]
 	}
 	if n == nil || n.hash != hash {
@@ -130,14 +133,14 @@ func (m Map[K, V]) leaf(hash uint64) *node[K, V] {
 	return n
 }
 
-// The methods of node accept a nil receiver, which is an empty tree.
+// The functions below accept a nil node, which is an empty tree.
 
-func (n *node[K, V]) isBranch() bool { return n != nil && n.children != nil }
+func isBranch[K Key, V any](n *node[K, V]) bool { return n != nil && n.children != nil }
 
 // child returns a subtree of a node at the given depth. A leaf counts as a branch with itself as the only child.
-func (n *node[K, V]) child(i, shift int) *node[K, V] {
+func child[K Key, V any](n *node[K, V], i, shift int) *node[K, V] {
 	switch {
-	case n.isBranch():
+	case isBranch(n):
 		return n.children[i]
 	case n != nil && slot(n.hash, shift) == i:
 		return n
@@ -147,20 +150,20 @@ func (n *node[K, V]) child(i, shift int) *node[K, V] {
 
 // replace returns a tree in which leaf, which may be nil, holds the keys with the given hash. If copied is not
 // nil, leaf is not either, and copied collects the new branches, which may be changed in place.
-func (n *node[K, V]) replace(hash uint64, shift int, leaf *node[K, V], copied map[*node[K, V]]bool) *node[K, V] {
-	if n == nil || !n.isBranch() && n.hash == hash {
+func replace[K Key, V any](n *node[K, V], hash uint64, shift int, leaf *node[K, V], copied map[*node[K, V]]bool) *node[K, V] {
+	if n == nil || !isBranch(n) && n.hash == hash {
 		return leaf
 	}
 	at := slot(hash, shift)
 	if copied[n] {
-		n.children[at] = n.children[at].replace(hash, shift+levelBits, leaf, copied)
+		n.children[at] = replace(n.children[at], hash, shift+levelBits, leaf, copied)
 		return n
 	}
 	children := new([fanout]*node[K, V])
 	for i := range children {
-		children[i] = n.child(i, shift)
+		children[i] = child(n, i, shift)
 	}
-	children[at] = children[at].replace(hash, shift+levelBits, leaf, copied)
+	children[at] = replace(children[at], hash, shift+levelBits, leaf, copied)
 
 	var last *node[K, V]
 	count := 0
@@ -169,7 +172,7 @@ func (n *node[K, V]) replace(hash uint64, shift int, leaf *node[K, V], copied ma
 			last, count = c, count+1
 		}
 	}
-	if count == 1 && !last.isBranch() {
+	if count == 1 && !isBranch(last) {
 		return last
 	}
 	branch := &node[K, V]{children: children}
@@ -180,7 +183,7 @@ func (n *node[K, V]) replace(hash uint64, shift int, leaf *node[K, V], copied ma
 }
 
 // find searches a leaf.
-func (n *node[K, V]) find(key K) *node[K, V] {
+func find[K Key, V any](n *node[K, V], key K) *node[K, V] {
 	for n != nil && n.key != key {
 		n = n.next
 	}
@@ -188,7 +191,7 @@ func (n *node[K, V]) find(key K) *node[K, V] {
 }
 
 // without returns a leaf that lacks key.
-func (n *node[K, V]) without(key K) *node[K, V] {
+func without[K Key, V any](n *node[K, V], key K) *node[K, V] {
 	switch {
 	case n == nil:
 		return nil
@@ -196,15 +199,15 @@ func (n *node[K, V]) without(key K) *node[K, V] {
 		return n.next
 	}
 	rest := *n
-	rest.next = n.next.without(key)
+	rest.next = without(n.next, key)
 	return &rest
 }
 
 // walk reports whether yield accepted every entry of the tree.
-func (n *node[K, V]) walk(yield func(K, V) bool) bool {
-	if n.isBranch() {
+func walk[K Key, V any](n *node[K, V], yield func(K, V) bool) bool {
+	if isBranch(n) {
 		for _, c := range n.children {
-			if c != nil && !c.walk(yield) {
+			if c != nil && !walk(c, yield) {
 				return false
 			}
 		}

@@ -3,7 +3,9 @@ package trie
 import (
 	"maps"
 	"math/rand/v2"
+	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"testing"
 )
@@ -37,28 +39,28 @@ func compareWithBuiltIn[K interface {
 			for range 8 {
 				several[K(random.IntN(keys))] = step
 			}
-			m = m.WithAll(maps.All(several))
+			m = WithAll(m, maps.All(several))
 			maps.Copy(model, several)
 		case kind < 8:
-			m, model[key] = m.With(key, step), step
+			m, model[key] = With(m, key, step), step
 		default:
-			m = m.Without(key)
+			m = Without(m, key)
 			delete(model, key)
 		}
 		versions, models = append(versions, m), append(models, model)
 
 		earlier := random.IntN(step)
 		for _, at := range []int{earlier, step - 1, step} {
-			if got := maps.Collect(versions[at].All()); !maps.Equal(got, models[at]) || versions[at].Len() != len(got) {
-				t.Fatalf("step %d: version %d has %d keys, %v; want %v", step, at, versions[at].Len(), got, models[at])
+			if got := maps.Collect(All(versions[at])); !maps.Equal(got, models[at]) || Len(versions[at]) != len(got) {
+				t.Fatalf("step %d: version %d has %d keys, %v; want %v", step, at, Len(versions[at]), got, models[at])
 			}
 		}
 		reported := map[K]int{}
-		for key := range m.Changed(versions[earlier]) {
+		for key := range Changed(m, versions[earlier]) {
 			reported[key]++
 		}
 		for key := range K(keys) {
-			if got, ok := m.Get(key); got != model[key] || ok != (got != 0) {
+			if got, ok := Get(m, key); got != model[key] || ok != (got != 0) {
 				t.Fatalf("step %d: key %d has %d, %v; want %d", step, key, got, ok, model[key])
 			}
 			if n := reported[key]; n > 1 || n == 0 && model[key] != models[earlier][key] {
@@ -70,14 +72,14 @@ func compareWithBuiltIn[K interface {
 
 func upTo(n number) (m Map[number, int]) {
 	for key := range n {
-		m = m.With(key, 0)
+		m = With(m, key, 0)
 	}
 	return m
 }
 
 func TestChangedSkipsSharedNodes(t *testing.T) {
 	old := upTo(10_000)
-	got := slices.Sorted(old.With(7, 1).Without(8).With(10_000, 1).Changed(old))
+	got := slices.Sorted(Changed(With(Without(With(old, 7, 1), 8), 10_000, 1), old))
 	if want := []number{7, 8, 10_000}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -86,7 +88,7 @@ func TestChangedSkipsSharedNodes(t *testing.T) {
 func TestShapeDependsOnlyOnKeys(t *testing.T) {
 	shrunk := upTo(1000)
 	for key := number(20); key < 1000; key++ {
-		shrunk = shrunk.Without(key)
+		shrunk = Without(shrunk, key)
 	}
 	if !reflect.DeepEqual(shrunk, upTo(20)) {
 		t.Error("removed keys have left nodes behind")
@@ -94,23 +96,34 @@ func TestShapeDependsOnlyOnKeys(t *testing.T) {
 }
 
 func TestSameHash(t *testing.T) {
-	m := Map[clumsy, int]{}.With(2, 0).With(3, 0).With(5, 0)
-	if got := slices.Sorted(maps.Keys(maps.Collect(m.SameHash(4)))); !slices.Equal(got, []clumsy{3, 5}) {
+	m := With(With(With(Map[clumsy, int]{}, 2, 0), 3, 0), 5, 0)
+	if got := slices.Sorted(maps.Keys(maps.Collect(SameHash(m, 4)))); !slices.Equal(got, []clumsy{3, 5}) {
 		t.Errorf("got %v, want [3 5]", got)
 	}
 }
 
 func TestIterationStopsEarly(t *testing.T) {
 	m, seen := upTo(100), 0
-	for range m.Values() {
+	for range Values(m) {
 		seen++
 		break
 	}
-	for range m.Changed(Map[number, int]{}) {
+	for range Changed(m, Map[number, int]{}) {
 		seen++
 		break
 	}
 	if seen != 2 {
 		t.Errorf("got %d entries, want 2", seen)
+	}
+}
+
+// A method would be compiled again by every package that uses the metadata; see the package comment.
+func TestGenericTypesHaveNoMethods(t *testing.T) {
+	source, err := os.ReadFile("trie.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, method := range regexp.MustCompile(`(?m)^func \(.*`).FindAll(source, -1) {
+		t.Errorf("make this a function: %s", method)
 	}
 }
