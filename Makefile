@@ -1,6 +1,6 @@
 # Two commands are all you need: `make run` and `make test`. `make help` lists the others.
 GO      ?= go
-TOOL    := $(GO) tool -modfile=tools/go.mod
+BUF     := $(GO) tool -modfile=tools/go.mod buf
 BACKEND ?= etcd-raft
 TIME    ?= 1h
 YEAR    ?= 20m
@@ -14,9 +14,6 @@ MUTATE_SKIP ?= $(shell test/run.sh -omitted mutate)
 FLAKES  ?= ./core/... ./consensus/... ./plugins/... ./cmd/... ./test/broker/...
 FLAKES_SKIP ?= $(shell test/run.sh -omitted flakes)
 PKG     ?= ./...
-TRIMPATH ?= -trimpath
-# cgo prevents raising the timer slack, which costs CPU (docs/adr/0014-late-timers.md).
-CGO_ENABLED ?= 0
 # Beside Go's build cache, so that a fresh clone does not check the crates' dependencies again.
 CLIPPY_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/quorate-clippy
 CLI     = $(shell $(GO) list -m)/cmd/internal/cli
@@ -24,7 +21,18 @@ COMMIT  ?= $(shell git describe --always --dirty --exclude '*' 2>/dev/null || ec
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.10.0
 GENERATED = '*.pb.go' cmd/quorate/plugin/copies docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml
 
-.PHONY: run help build server test test-all test-status stress cross omnipaxos verify-omnipaxos unit race integration compat year switch crash verify verify-builtin verify-example verify-full lint lint-web lint-rust lint-workflows vulncheck console-pictures api-check breaking generate generate-check fuzz mutate flakes bench bench-go pack package image image-root release clean
+# All targets, and the builds that tests start, use one set of flags, so that each package is compiled once.
+# -trimpath shares that cache between checkouts. `make build NO_DEBUG=` keeps the information that debuggers need.
+TRIMPATH ?= -trimpath
+NO_DEBUG ?= -gcflags=all=-dwarf=false -ldflags=-w
+# The compiler and the linker save a sixth of their time by collecting garbage late. Tests do not inherit these variables.
+LAZY_GC  ?= '-toolexec=/usr/bin/env GOGC=off GOMEMLIMIT=1GiB'
+BUILD_FLAGS = $(strip $(TRIMPATH) $(NO_DEBUG) $(LAZY_GC))
+export GOFLAGS := $(strip $(BUILD_FLAGS) $(subst $(BUILD_FLAGS),,$(shell $(GO) env GOFLAGS)))
+# cgo prevents raising the timer slack, which costs CPU (docs/adr/0014-late-timers.md).
+export CGO_ENABLED ?= 0
+
+.PHONY: run help env build server test test-long test-dist test-tools test-all test-status stress cross omnipaxos verify-omnipaxos unit race integration compat year switch crash verify verify-builtin verify-example verify-full lint lint-tool lint-package lint-web lint-rust lint-workflows vulncheck console-pictures api-check breaking generate generate-proto generate-check fuzz mutate flakes bench bench-go pack package image image-root release clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
@@ -34,9 +42,13 @@ run: build
 help:
 	@sed -n 's/^## //p' Makefile | while IFS=: read -r target text; do printf '  %-17s%s\n' "$$target" "$$text"; done
 
+## env: print the build flags; after eval "$(make -s env)", go commands share the cache of these targets
+env:
+	@echo "export CGO_ENABLED=$$CGO_ENABLED GOFLAGS=\"$$GOFLAGS\""
+
 ## build: build bin/quorate, which is the broker, the backends and all tools
 build:
-	CGO_ENABLED=$(CGO_ENABLED) $(GO) build $(TRIMPATH) -ldflags '-X $(CLI).commit=$(COMMIT)' -o bin/quorate ./cmd/quorate
+	$(GO) build -ldflags '$(if $(NO_DEBUG),-w )-X $(CLI).commit=$(COMMIT)' -o bin/quorate ./cmd/quorate
 
 # Packages hold static, stripped executables.
 RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '-s -w -X $(CLI).version=$(VERSION)'
@@ -49,13 +61,25 @@ server:
 test:
 	./test/run.sh quick $(STAGES)
 
-## test-all: run every check that has not passed on the present code, or those of STAGES="race cluster:long"; see docs/testing.md
+## test-long: run the long tests of the broker that have not passed on the present code
+test-long:
+	./test/run.sh -resume $(JOBS:%=-jobs %) long
+
+## test-dist: run the tests of packages, images, other platforms and older releases that have not passed on the present code
+test-dist:
+	./test/run.sh -resume $(JOBS:%=-jobs %) dist
+
+## test-all: run what has not passed of the gate, test-long and test-dist, or of STAGES="race cluster:long"; see docs/testing.md
 test-all:
 	./test/run.sh -resume $(JOBS:%=-jobs %) $(or $(STAGES),all)
 
 ## test-status: show which stages have passed on the present code; it must succeed before a release
 test-status:
 	./test/run.sh -status $(or $(STAGES),all)
+
+## test-tools: build the programs with which test/run.sh reads the output of tests
+test-tools:
+	$(GO) build -buildvcs=false -modfile=tools/go.mod -o bin/tools/ gotest.tools/gotestsum cmd/test2json
 
 ## stress: search for faults from a random seed; TIME=1h, SEED, STAGES="sim fuzz"
 stress:
@@ -64,7 +88,7 @@ stress:
 ## cross: compile for macOS and Linux on arm64; SYSTEMS=darwin
 cross:
 	for system in $(or $(SYSTEMS),darwin linux); do \
-		CGO_ENABLED=0 GOOS=$$system GOARCH=arm64 $(GO) build $(TRIMPATH) -ldflags='-s -w' -o bin/$$system-arm64/ ./cmd/quorate || exit 1; \
+		CGO_ENABLED=0 GOOS=$$system GOARCH=arm64 $(GO) build -ldflags='-s -w' -o bin/$$system-arm64/ ./cmd/quorate || exit 1; \
 	done
 
 ## unit: run the unit tests; PKG=./core/...
@@ -73,7 +97,7 @@ unit:
 
 ## race: run the unit tests with the race detector; PKG=./core/...
 race:
-	$(GO) test -race $(PKG)
+	CGO_ENABLED=1 $(GO) test -race $(PKG)
 
 ## integration: test clusters of real processes and the command line
 integration:
@@ -119,7 +143,7 @@ verify-builtin: build
 
 ## verify-example: verify only the replicated example
 verify-example: build
-	$(GO) build -trimpath -o bin/replicated ./plugins/examples/replicated
+	$(GO) build -o bin/replicated ./plugins/examples/replicated
 	./bin/quorate plugin verify bin/replicated --topics require --level 3 --quick --parallel 4 --seed $(SEED)
 
 CARGO_TARGET_DIR ?= $(CURDIR)/bin/cargo
@@ -139,10 +163,19 @@ verify-full: build
 	./bin/quorate plugin verify etcd-raft --topics require --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 	./bin/quorate plugin verify hashicorp-raft --topics require --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 
+GOLANGCI = GOGC=400 GOMEMLIMIT=4GiB "$(CURDIR)/bin/tools/golangci-lint"
+
 ## lint: run golangci-lint, which includes gofumpt and go vet
-lint:
-	$(TOOL) golangci-lint run ./...
-	cd tools/package && "$$($(GO) -C ../.. tool -n -modfile=tools/go.mod golangci-lint)" run ./...
+lint: lint-tool lint-package
+	$(GOLANGCI) run ./...
+
+## lint-package: run golangci-lint only on tools/package
+lint-package: lint-tool
+	cd tools/package && $(GOLANGCI) run ./...
+
+## lint-tool: build bin/tools/golangci-lint
+lint-tool:
+	$(GO) build -buildvcs=false -modfile=tools/go.mod -o bin/tools/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
 ## lint-web: type-check and lint the console's JavaScript; needs npm
 lint-web:
@@ -167,7 +200,7 @@ vulncheck:
 
 ## console-pictures: renew the pictures of the console in docs; needs Chromium
 console-pictures: build
-	QUORATE_BINARY=$(CURDIR)/bin/quorate $(GO) test $(TRIMPATH) -tags integration -count=1 -run '^TestPictures$$' ./test/console -args -pictures-after $(or $(LOAD),3m) -screenshots $(CURDIR)/docs
+	QUORATE_BINARY=$(CURDIR)/bin/quorate $(GO) test -tags integration -count=1 -run '^TestPictures$$' ./test/console -args -pictures-after $(or $(LOAD),3m) -screenshots $(CURDIR)/docs
 
 ## api-check: check that programs written against a release still compile; see tools/apicheck
 api-check:
@@ -175,13 +208,17 @@ api-check:
 
 ## breaking: check the .proto files for breaking changes against tools/proto/baseline.yaml
 breaking:
-	$(TOOL) buf breaking --against tools/proto/baseline.yaml
+	$(BUF) breaking --against tools/proto/baseline.yaml
 
 ## generate: generate code and docs from the .proto files, and copy the alerts into the chart; new declarations become part of the baseline
-generate: breaking
-	$(GO) generate ./...
-	$(TOOL) buf build --exclude-source-info -o tools/proto/baseline.yaml
+generate: generate-proto
+	$(GO) generate -skip 'buf generate' ./...
 	cp docs/operations/alerts.yaml configs/helm/quorate # a chart can read only its own files
+
+## generate-proto: generate only what needs buf
+generate-proto: breaking
+	$(GO) generate -run 'buf generate' ./...
+	$(BUF) build --exclude-source-info -o tools/proto/baseline.yaml
 
 ## generate-check: check that the generated files are up to date
 generate-check: generate
@@ -198,7 +235,7 @@ $(KAFKA_JARS) $(MIRROR_MAKER_JARS): %/target/dependency: %/pom.xml
 
 ## bench: measure what applications do, beside Apache Kafka; BENCH='-only PATTERN' selects parts
 bench: build $(KAFKA_JARS) $(MIRROR_MAKER_JARS)
-	CGO_ENABLED=$(CGO_ENABLED) $(GO) run ./test/bench -binary bin/quorate -kafka '$(CURDIR)/$(KAFKA_JARS)/*' \
+	$(GO) run ./test/bench -binary bin/quorate -kafka '$(CURDIR)/$(KAFKA_JARS)/*' \
 		-mirror-maker '$(CURDIR)/$(MIRROR_MAKER_JARS)/*' $(BENCH)
 
 ## bench-go: run the Go benchmarks of individual packages
@@ -213,7 +250,7 @@ ARCHIVE ?= bin/quorate-image.tar
 # The time of every packaged file, so that a commit always gives the same bytes.
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 0)
 PACK     = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) VERSION=$(VERSION) bin/pack
-NFPM     = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) VERSION=$(VERSION) ARCH=$(ARCH) $(GO) tool -modfile=tools/package/go.mod nfpm package --config configs/package/nfpm.yaml
+NFPM     = SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) VERSION=$(VERSION) ARCH=$(ARCH) $(GO) run -modfile=tools/package/go.mod github.com/goreleaser/nfpm/v2/cmd/nfpm package --config configs/package/nfpm.yaml
 TREE     = bin/package/tree
 TARBALL  = quorate-$(VERSION)-linux-$(ARCH)
 

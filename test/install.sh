@@ -63,7 +63,7 @@ for need; do
     /usr/bin/python3 -c 'import confluent_kafka' 2>/dev/null || package python3-confluent-kafka
     ;;
   service:*) program promtool prometheus && program ip iproute2 && program rpm ;;
-  qemu:long) program qemu-aarch64 qemu-user && program kcat ;; # only a recommended package would register binary formats
+  qemu:dist) program qemu-aarch64 qemu-user && program kcat ;; # only a recommended package would register binary formats
   qemu:*) ;;
   seaweedfs:long) seaweedfs ;;
   seaweedfs:*) ;; # the other tiers use a directory

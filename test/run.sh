@@ -4,15 +4,12 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 PATH=$("${GO:-go}" env GOROOT)/bin:$PATH
 PATH=$PATH:$PWD/bin/helm/bin:$PWD/bin/python-kubernetes/bin:$PWD/bin/kubernetes/bin # filled by test/install.sh
-export GOFLAGS="${GOFLAGS:-} -trimpath"                                             # one build cache, wherever the checkout is
-export CGO_ENABLED=${CGO_ENABLED:-0}                                                # as in make build, so that packages are compiled once
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/bin/cargo}                         # Rust dependencies compile once
 export GORACE=${GORACE:-atexit_sleep_ms=0}                                          # the default is a second for each process
 export QUORATE_BINARY=$PWD/bin/quorate
 export QUORATE_JAVA_CLIENT=$PWD/test/compat/java/target/dependency
-# go tool passes these to the tests. Cargo compiles C again whenever they differ, so the commands get them too.
-CC=$(go env CC) CXX=$(go env CXX) AR=$(go env AR)
-export CC CXX AR
+build_flags=$(make -s --no-print-directory env)
+eval "$build_flags"
 
 go build -buildvcs=false -o bin/stages ./test/stages
 exec bin/stages "$@"

@@ -15,7 +15,7 @@
 //	stdout '^orders '
 //
 // The scripts in examples/node run once, those in examples/cluster once on each backend, and those in examples/slow only
-// in the tiers long and stress. Package test/examples describes the $, map and follows lines.
+// in the tiers dist and stress. Package test/examples describes the $, map and follows lines.
 //
 // Each script has a loopback address of its own, $HOST, which stands in for 127.0.0.1 and for node1 to node4, so the
 // printed ports are free. Its directory looks like a checkout, with bin/quorate and configs/examples. Processes that

@@ -76,9 +76,9 @@ func TestExamples(t *testing.T) {
 // These take minutes each. Some build plugins, so they need the caller's toolchains and caches. The searches
 // have the scripts that only repeat, at full length and with random seeds, what the checks run once or with --quick.
 //
-//test:long /(bench|demo)
-//test:long /(go|python|replicated)
-//test:long /library
+//test:dist /(bench|demo)
+//test:dist /(go|python|replicated)
+//test:dist /library
 //test:stress /rust
 //test:stress /compare
 //test:stress /verify

@@ -67,7 +67,7 @@ func levelSixRelease(t *testing.T) string {
 
 // The originals run the last release without addresses in its identity files. Voter 3 and observer 5 are not copied.
 //
-//test:long
+//test:dist
 func TestCopiesAtLevelSixStayApart(t *testing.T) {
 	released := levelSixRelease(t)
 	for _, backend := range backends {
@@ -145,7 +145,7 @@ func TestMemberThatWasLeftBehindReturns(t *testing.T) {
 
 // At that level an observer's directory does not say where it ran, and the members do not tell it in their greetings.
 //
-//test:long
+//test:dist
 func TestObserverAtLevelSixLearnsWhetherItMoved(t *testing.T) {
 	t.Parallel()
 	c := tally{newCluster(t, lab.Options{Backend: backends[0], Nodes: 3}), t, map[string]int{}}

@@ -30,7 +30,6 @@ const yearRelease = "1f3c9c68"
 // operators' procedures and through faults, in an order derived from the seed. After each step the cluster must be
 // clean, and every workload must make progress.
 //
-//test:long -year=20m -seed=1 -year.backend=etcd-raft
 //test:stress -year=20m -seed=${SEED} -year.backend=${BACKEND}
 //test:wide
 func TestYear(t *testing.T) {

@@ -46,7 +46,7 @@ extraVolumeMounts: [{name: plugins, mountPath: /opt/plugins}]
 // nearlyNothing turns off what is on by default.
 const nearlyNothing = `{replicas: 1, backend: solo, skipChecks: [hook], waitForHealthSeconds: 0, disruptionBudget: {enabled: false}, networkPolicy: {enabled: false}, resources: null}`
 
-//test:long
+//test:dist
 func TestChartIsValid(t *testing.T) {
 	need(t, "the chart's schema", "helm", "kubernetes-validate")
 	t.Parallel()
@@ -67,7 +67,7 @@ func TestChartIsValid(t *testing.T) {
 	wantIn(t, "the validation", run(t, "kubernetes-validate", args...), "statefulset/events-quorate", "service/events-quorate-6-external")
 }
 
-//test:long
+//test:dist
 func TestChartAlerts(t *testing.T) {
 	need(t, "the chart's alerts", "helm")
 	t.Parallel()
@@ -90,7 +90,7 @@ func TestChartAlerts(t *testing.T) {
 	run(t, "promtool", "test", "rules", dir+"/test.yaml")
 }
 
-//test:long
+//test:dist
 func TestChartRefusals(t *testing.T) {
 	need(t, "the chart's checks", "helm")
 	t.Parallel()
@@ -119,7 +119,7 @@ func TestChartRefusals(t *testing.T) {
 
 // Changing the backend switches the cluster without a restart. Changing a setting replaces the pods one by one.
 //
-//test:long
+//test:dist
 func TestChartRunsAndSwitches(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -143,7 +143,7 @@ func TestChartRunsAndSwitches(t *testing.T) {
 	wantRecords(t, outside, records)
 }
 
-//test:long
+//test:dist
 func TestChartWithSecrets(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -170,7 +170,7 @@ func TestChartWithSecrets(t *testing.T) {
 
 // A cluster grows from one node to six, of which five vote, and replaces the volume of its only founder.
 //
-//test:long
+//test:dist
 func TestChartGrows(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()

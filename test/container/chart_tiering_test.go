@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-//test:long
+//test:dist
 func TestChartTiering(t *testing.T) {
 	need(t, "the chart's object store", "helm")
 	t.Parallel()

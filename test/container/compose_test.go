@@ -55,7 +55,7 @@ func (w *network) compose(t *testing.T, file string, env ...string) (all []*cont
 	return all
 }
 
-//test:long
+//test:dist
 func TestComposeOneNode(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -69,7 +69,7 @@ func TestComposeOneNode(t *testing.T) {
 
 // Each container comes back with a new address. In the end all do, with the other backend in their environment.
 //
-//test:long
+//test:dist
 func TestComposeThreeNodes(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -110,7 +110,7 @@ func TestComposeThreeNodes(t *testing.T) {
 
 // Compose files for apache/kafka work with nothing changed but the image.
 //
-//test:long
+//test:dist
 func TestComposeFilesForKafka(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -146,7 +146,7 @@ func TestComposeFilesForKafka(t *testing.T) {
 	}
 }
 
-//test:long
+//test:dist
 func TestKafkaVariablesForSecurity(t *testing.T) {
 	theImage(t)
 	t.Parallel()

@@ -16,7 +16,7 @@ import (
 
 // Without arguments or variables, the image is a node that clients reach through published ports.
 //
-//test:long
+//test:dist
 func TestDefaultNode(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -61,7 +61,7 @@ func TestDefaultNode(t *testing.T) {
 
 // The second container has only the volume that a compose file for another image names.
 //
-//test:long
+//test:dist
 func TestVolumesOfOtherImagesKeepTheData(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -79,7 +79,7 @@ func TestVolumesOfOtherImagesKeepTheData(t *testing.T) {
 	}
 }
 
-//test:long
+//test:dist
 func TestHealthCheckFailsUntilTheNodeServes(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -100,7 +100,7 @@ func TestHealthCheckFailsUntilTheNodeServes(t *testing.T) {
 	stop(node)
 }
 
-//test:long
+//test:dist
 func TestMistakesAreExplained(t *testing.T) {
 	theImage(t)
 	t.Parallel()

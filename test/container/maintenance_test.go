@@ -69,7 +69,7 @@ func (p *pods) startWaiting(reason string, indexes ...int) {
 	}
 }
 
-//test:long
+//test:dist
 func TestChartAfterLostVolumes(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -111,7 +111,7 @@ func TestChartAfterLostVolumes(t *testing.T) {
 	wantIn(t, "the restored topics", client(p.all[0].quorate).must(t, "topic", "list"), "orders")
 }
 
-//test:long
+//test:dist
 func TestChartKnowsThatItIsFounded(t *testing.T) {
 	need(t, "the chart", "helm")
 	t.Parallel()

@@ -97,7 +97,7 @@ func (m *machine) installWithFewRights() {
 
 // Follows docs/operations/kubernetes.md.
 //
-//test:long
+//test:dist
 func TestManualOnKubernetes(t *testing.T) {
 	p := newPods(t)
 	need(t, "the commands in kubernetes.md", "kube-apiserver", "etcd", "kubectl", "git")
@@ -162,7 +162,7 @@ func TestManualOnKubernetes(t *testing.T) {
 		" --set serviceMonitor.enabled=false,alerts.enabled=false | kubectl apply --warnings-as-errors -f -")
 }
 
-//test:long
+//test:dist
 func TestHelmLimitsTheFounding(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("SKIPPED, and so not tested: the chart's lookups, whose API server only root can isolate here")

@@ -112,7 +112,7 @@ esac
 
 // Follows docs/operations/containers.md.
 //
-//test:long
+//test:dist
 func TestManualOnContainers(t *testing.T) {
 	theImage(t) // which also downloads what the build needs
 	need(t, "the commands in containers.md", "podman", "docker-compose", "iptables", "git", "shasum")

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-//test:long
+//test:dist
 func TestPodIsReadyOnceItHasCaughtUp(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()

@@ -36,7 +36,7 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 	return out
 }
 
-//test:long
+//test:dist
 func TestRelease(t *testing.T) {
 	need(t, "the release", "make", "git", "skopeo", "helm", "dpkg-deb", "rpm")
 	script := scripts(t, "docs/operations/install.md")[0]

@@ -32,7 +32,7 @@ func rendered(t *testing.T, values string, flags ...string) []object {
 
 // The chart is only rendered here, as by Argo CD, so it cannot look anything up.
 //
-//test:long
+//test:dist
 func TestHookRefusesHarmfulUpgrades(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -64,7 +64,7 @@ func TestHookRefusesHarmfulUpgrades(t *testing.T) {
 
 // No hook runs before an installation on the volumes of an earlier one.
 //
-//test:long
+//test:dist
 func TestNodeKeepsItsSecurity(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -83,7 +83,7 @@ func TestNodeKeepsItsSecurity(t *testing.T) {
 	p.upgrade("replicas: 1")
 }
 
-//test:long
+//test:dist
 func TestChartWithAnotherUser(t *testing.T) {
 	p := newPods(t)
 	t.Parallel()
@@ -103,7 +103,7 @@ func TestChartWithAnotherUser(t *testing.T) {
 	}
 }
 
-//test:long
+//test:dist
 func TestChartOnOpenShift(t *testing.T) {
 	need(t, "the chart", "helm")
 	t.Parallel()
@@ -117,7 +117,7 @@ func TestChartOnOpenShift(t *testing.T) {
 	}
 }
 
-//test:long
+//test:dist
 func TestNewNodeRestartsNoOther(t *testing.T) {
 	need(t, "the chart", "helm")
 	t.Parallel()

@@ -21,7 +21,7 @@ const (
 // The real modules start the image, and their languages' clients produce and consume. The machine has no way out, so no
 // image can be pulled.
 //
-//test:long
+//test:dist
 func TestTestcontainers(t *testing.T) {
 	img := theImage(t)
 	need(t, "Testcontainers", "podman", "iptables")
@@ -77,7 +77,7 @@ func block(t *testing.T, language string) string {
 	return found[0][1]
 }
 
-//test:long
+//test:dist
 func TestPageQuotesTheTestcontainersPrograms(t *testing.T) {
 	words := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for language, file := range map[string]string{"go": "main.go", "java": "RoundTrip.java", "python": "round_trip.py"} {

@@ -15,7 +15,7 @@ const kafkaReady = "Transitioning from RECOVERY to RUNNING"
 
 // The page's compose file waits for the broker with Kafka's scripts, and creates a topic at every start.
 //
-//test:long
+//test:dist
 func TestComposeFileCreatesTopics(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -34,7 +34,7 @@ func TestComposeFileCreatesTopics(t *testing.T) {
 	wantIn(t, "the topic", client(broker.quorate).must(t, "topic", "describe", "orders", "-o", "json"), `"partition": 2`)
 }
 
-//test:long
+//test:dist
 func TestKafkaScripts(t *testing.T) {
 	theImage(t)
 	t.Parallel()
@@ -90,7 +90,7 @@ func TestKafkaScripts(t *testing.T) {
 // Like Testcontainers, the test supplies a start script that sets the advertised address, and waits for Kafka's log line.
 // TestTestcontainers runs the modules themselves.
 //
-//test:long
+//test:dist
 func TestStartScripts(t *testing.T) {
 	theImage(t)
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 
 // `cluster health` reports the effects of a stopped node, and can wait for its return.
 //
-//test:long
+//test:dist
 func TestHealth(t *testing.T) {
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-//test:long
+//test:dist
 func TestUnit(t *testing.T) {
 	need(t, "systemd-analyze", "the systemd unit")
 	unit, err := os.ReadFile("../../configs/package/quorate.service")
@@ -29,7 +29,7 @@ func TestUnit(t *testing.T) {
 	}
 }
 
-//test:long
+//test:dist
 func TestAlertRules(t *testing.T) {
 	need(t, "promtool", "the alert rules")
 	run(t, "promtool", "check", "rules", "../../docs/operations/alerts.yaml")
@@ -45,7 +45,7 @@ func need(t *testing.T, program, what string) {
 
 // A real node's metrics page, including its plugin's metrics, passes the Prometheus linter.
 //
-//test:long
+//test:dist
 func TestMetricsLint(t *testing.T) {
 	for _, backend := range []string{"solo", "etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 // The output of `make package` installs, runs as its unit specifies, and keeps the data when it is removed. The .deb
 // also runs a cluster and switches its backend.
 //
-//test:long
+//test:dist
 func TestPackage(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("SKIPPED, and so not tested: the packages, which only root can install")
@@ -55,7 +55,7 @@ func TestPackage(t *testing.T) {
 	}
 }
 
-//test:long
+//test:dist
 func TestPackagedManual(t *testing.T) {
 	dir := t.TempDir()
 	run(t, "sh", "-c", `cd ../.. && tools/package/docs.sh "$0"`, dir)

@@ -26,7 +26,7 @@ import (
 
 // Prometheus scrapes three nodes with the documented configuration and the shipped rules, unchanged.
 //
-//test:long
+//test:dist
 func TestPrometheusAlertsOnLag(t *testing.T) {
 	need(t, "prometheus", "the lag alert")
 	c := newCluster(t, lab.Options{Backend: "etcd-raft", Nodes: 3, Kafka: map[string]any{"offsets.topic.num.partitions": 3}})

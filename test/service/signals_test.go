@@ -17,7 +17,7 @@ import (
 
 // SIGHUP makes a node reload its certificates, and nothing else.
 //
-//test:long
+//test:dist
 func TestHangup(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "solo", Nodes: 1})
 	n := c.Node(1)
@@ -32,7 +32,7 @@ func TestHangup(t *testing.T) {
 
 // A node that is waiting to join an unreachable cluster is alive, and reports what it is waiting for.
 //
-//test:long
+//test:dist
 func TestProbesWhileJoining(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "etcd-raft", Nodes: 3})
 	n, err := c.Add(4, c.Node(1)) // node 1 is not running

@@ -65,7 +65,7 @@ func (u unread) fill(t *testing.T) {
 
 // A node whose stderr is never read becomes ready, creates topics and stops on SIGTERM.
 //
-//test:long
+//test:dist
 func TestUnreadStderr(t *testing.T) {
 	for kind, open := range kinds {
 		t.Run(kind, func(t *testing.T) {
@@ -85,7 +85,7 @@ func TestUnreadStderr(t *testing.T) {
 
 // A crash ends the process, even if nothing reads its final output.
 //
-//test:long
+//test:dist
 func TestCrashWithUnreadStderr(t *testing.T) {
 	for kind, open := range kinds {
 		t.Run(kind, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestCrashWithUnreadStderr(t *testing.T) {
 
 // A node keeps running when the reader of its stderr ends, and tells the next reader how many lines are missing.
 //
-//test:long
+//test:dist
 func TestReaderOfStderrEnds(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "solo", Nodes: 1})
 	n := c.Node(1)

@@ -20,7 +20,7 @@ import (
 // The script sets the slack that the node inherits, as systemd's TimerSlackNSec would.
 const withSlack = "#!/bin/sh\necho %s > /proc/$$/timerslack_ns && exec '%s' \"$@\"\n"
 
-//test:long
+//test:dist
 func TestEveryThreadHasTheTimerSlack(t *testing.T) {
 	if _, err := os.Stat("/proc/self/timerslack_ns"); err != nil {
 		t.Skipf("SKIPPED: this kernel has no timer slack: %v", err)

@@ -13,16 +13,17 @@ import (
 	"strings"
 )
 
-// The tiers. make test runs the first, the gate the first two, and make test-all the first three. Those are
+// The tiers. make test runs the first, the gate the first two, and make test-all the first four. Those are
 // checks, which end. The last holds searches, which make stress repeats with new seeds.
 const (
 	quick  = "quick"
 	gate   = "gate"
-	long   = "long"
+	long   = "long" // of the broker
+	dist   = "dist" // packages, images, other platforms and older releases
 	stress = "stress"
 )
 
-var tiers = []string{quick, gate, long, stress}
+var tiers = []string{quick, gate, long, dist, stress}
 
 // variants are the ways in which the unit tests are repeated.
 var variants = []string{"race", "race:gate", "portable", "mutate", "flakes"}

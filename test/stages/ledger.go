@@ -19,7 +19,7 @@ import (
 // ledgerFile lets an interrupted run resume, and the next one start with its longest jobs.
 const ledgerFile = "bin/passed.tsv"
 
-const ledgerHeader = "# The last pass of each job, written by make test-all: job, date, commit, checksum of the files, seconds.\n"
+const ledgerHeader = "# The last pass of each check: job, date, commit, checksum of the files, seconds, CPU seconds.\n"
 
 // A ledger holds the last pass of each job.
 type ledger struct {
@@ -30,8 +30,8 @@ type ledger struct {
 
 type pass struct {
 	code
-	date    string
-	seconds int
+	date                string
+	seconds, cpuSeconds int
 }
 
 // openLedger forgets the jobs that no longer exist.
@@ -51,7 +51,8 @@ func openLedger(path string, jobs []job) (*ledger, error) {
 			continue
 		}
 		var p pass
-		if _, err := fmt.Sscan(rest, &p.date, &p.commit, &p.sum, &p.seconds); err != nil {
+		const required = 4 // older ledgers lack the CPU time
+		if n, err := fmt.Sscan(rest, &p.date, &p.commit, &p.sum, &p.seconds, &p.cpuSeconds); n < required {
 			return nil, fmt.Errorf("%s: remove the line of %s, which is malformed: %w", path, name, err)
 		}
 		l.passes[name] = p
@@ -71,7 +72,7 @@ func (l *ledger) order(jobs []job) {
 		if p, ok := l.passes[j.name()]; ok {
 			return p.seconds
 		}
-		if j.stage.name != "cluster" || j.tier == long {
+		if j.stage.name != "cluster" || !slices.Contains(everyday, j.tier) {
 			return math.MaxInt
 		}
 		return 0 // the gate's many short tests of cluster fill the gaps
@@ -87,9 +88,11 @@ func (l *ledger) order(jobs []job) {
 	})
 }
 
+var errEdited = errors.New("files changed during the run")
+
 // recordUnlessEdited ignores r if files have changed since the run began, because it may have tested a mixture.
 func (l *ledger) recordUnlessEdited(ctx context.Context, r result) error {
-	if r.interrupted {
+	if r.interrupted || r.job.tier == stress || l.present == (code{}) {
 		return nil
 	}
 	now, err := presentCode(ctx, ".")
@@ -97,21 +100,23 @@ func (l *ledger) recordUnlessEdited(ctx context.Context, r result) error {
 		return err
 	}
 	if now.sum != l.present.sum {
-		return fmt.Errorf("%s is not recorded, because files changed during the run", r.job.name())
+		return fmt.Errorf("%s is not recorded, because %w", r.job.name(), errEdited)
 	}
 	return l.record(r)
 }
 
-// record saves a pass at once.
+// record saves a pass at once. A failure cancels the job's earlier pass.
 func (l *ledger) record(r result) error {
-	if !r.complete() {
-		return nil
+	switch {
+	case r.complete():
+		l.passes[r.job.name()] = pass{l.present, time.Now().UTC().Format(time.DateOnly), int(r.took.Seconds()), int(r.cpu.Seconds())}
+	case r.failed():
+		delete(l.passes, r.job.name())
 	}
-	l.passes[r.job.name()] = pass{l.present, time.Now().UTC().Format(time.DateOnly), int(r.took.Seconds())}
 	text := []byte(ledgerHeader)
 	for _, name := range slices.Sorted(maps.Keys(l.passes)) {
 		p := l.passes[name]
-		text = fmt.Appendf(text, "%s\t%s\t%s\t%s\t%d\n", name, p.date, p.commit, p.sum, p.seconds)
+		text = fmt.Appendf(text, "%s\t%s\t%s\t%s\t%d\t%d\n", name, p.date, p.commit, p.sum, p.seconds, p.cpuSeconds)
 	}
 	return os.WriteFile(l.path, text, 0o644)
 }

@@ -21,7 +21,7 @@ import (
 
 const usage = `usage: test/run.sh [FLAG...] WHAT...
 
-WHAT is a tier (quick, gate, long, stress), a stage (cluster), both (cluster:long), or all.
+WHAT is a tier (quick, gate, long, dist, stress), a stage (cluster), both (cluster:long), or all.
 Only the word stress selects searches.
 
 `
@@ -37,7 +37,7 @@ type options struct {
 
 func main() {
 	opts := options{only: regexp.MustCompile("")}
-	flag.BoolVar(&opts.resume, "resume", false, "skip the jobs that have passed on the present code, and record the others in "+ledgerFile)
+	flag.BoolVar(&opts.resume, "resume", false, "skip the jobs that have passed on the present code, according to "+ledgerFile)
 	flag.BoolVar(&opts.status, "status", false, "show which stages have passed on the present code, and fail unless all have")
 	flag.BoolVar(&opts.list, "list", false, "print the jobs instead of running them")
 	flag.StringVar(&opts.omitted, "omitted", "", "print a pattern of the unit tests that this `variant` leaves out")
@@ -82,11 +82,10 @@ func run(ctx context.Context, opts options, what []string, out io.Writer) error 
 	if err != nil {
 		return err
 	}
-	if opts.resume || opts.status {
-		if passes.present, err = presentCode(ctx, "."); err != nil {
-			return err
-		}
+	if passes.present, err = presentCode(ctx, "."); err != nil && (opts.resume || opts.status) {
+		return err // other runs work without git, and then record nothing
 	}
+	jobs = withoutUnchanged(ctx, jobs, lastRelease, out)
 	if opts.status {
 		return passes.status(out, jobs)
 	}
@@ -118,8 +117,8 @@ func execute(ctx context.Context, opts options, jobs []job, passes *ledger, out 
 	}
 	schedule(ctx, seeded(jobs, opts.seed), opts.jobs, w.run, func(r result) {
 		report.add(r)
-		if opts.resume {
-			err = errors.Join(err, passes.recordUnlessEdited(ctx, r))
+		if recordErr := passes.recordUnlessEdited(ctx, r); opts.resume || !errors.Is(recordErr, errEdited) {
+			err = errors.Join(err, recordErr)
 		}
 	})
 	return errors.Join(err, w.close(), report.finish())

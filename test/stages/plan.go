@@ -32,6 +32,9 @@ func (j job) selection() string {
 	if len(j.tests) == 1 && strings.Contains(j.label, j.tests[0]) {
 		return fmt.Sprintf(`-only '%s\b' %s`, j.tests[0], j.group())
 	}
+	if j.part != "" {
+		return fmt.Sprintf("-only ' %s$' %s", j.part, j.group())
+	}
 	return j.group()
 }
 
@@ -53,7 +56,11 @@ func plan(tests []test, stages []stage) (jobs []job, err error) {
 		if err != nil {
 			return nil, err
 		}
-		jobs = append(jobs, job{stage: s, skip: skip})
+		j := job{stage: s, skip: skip, label: s.part}
+		jobs = append(jobs, j)
+		if len(s.inputs) > 0 {
+			jobs = append(jobs, j.unconditional())
+		}
 	}
 	inPackage := map[string]int{}
 	for _, t := range tests {

@@ -43,6 +43,35 @@ func TestTheManualNamesEveryStage(t *testing.T) {
 	}
 }
 
+// After the three parts, make test-all has nothing left to run, even if the gate has skipped all that it may.
+func TestThreePartsMakeTheReleaseCheck(t *testing.T) {
+	planned := repositoryJobs(t)
+	chosen := func(words ...string) []job {
+		jobs, err := choose(planned, words, regexp.MustCompile(""))
+		must.NoError(t, err)
+		return jobs
+	}
+	parts := slices.DeleteFunc(slices.Concat(chosen(quick, gate), chosen(long), chosen(dist)), func(j job) bool { return len(j.inputs) > 0 })
+	same(t, slices.Sorted(slices.Values(names(parts))), slices.Sorted(slices.Values(names(chosen("all"))))...)
+}
+
+// A pathspec that matches nothing, for example after a folder has moved, would let the gate skip a check permanently.
+func TestEveryInputExists(t *testing.T) {
+	if exec.Command("git", "ls-files", "--error-unmatch", "table.go").Run() != nil {
+		t.Skip("SKIPPED, and so not tested: the inputs of the linters (not a git checkout)")
+	}
+	args := []string{"-C", "../..", "ls-files", "--error-unmatch", "--"}
+	for _, s := range stages {
+		args = append(args, s.inputs...)
+	}
+	var complaint strings.Builder
+	list := exec.Command("git", args...)
+	list.Stderr = &complaint
+	if err := list.Run(); err != nil {
+		t.Errorf("%v: %s", err, &complaint)
+	}
+}
+
 var (
 	notProse    = regexp.MustCompile(`(?m)^#.*|^\|.*\n\|---.*|\]\([^)]*\)|[*\[` + "`]")
 	sentenceEnd = regexp.MustCompile(`(?m)\.\s+|\n\n|^- `)

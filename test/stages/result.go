@@ -26,6 +26,13 @@ type result struct {
 	untested    []string       // what tests have reported as SKIPPED, because the machine lacks something
 }
 
+// addCPU counts a process and the children that it has waited for. ended is nil if it never started.
+func (r *result) addCPU(ended *os.ProcessState) {
+	if ended != nil {
+		r.cpu += ended.UserTime() + ended.SystemTime()
+	}
+}
+
 // complete reports whether the job has passed, and has left nothing untested.
 func (r *result) complete() bool { return r.err == nil && len(r.untested) == 0 }
 

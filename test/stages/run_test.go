@@ -91,17 +91,73 @@ func TestARunPassesOnlyIfEveryJobDid(t *testing.T) {
 	}
 }
 
-func TestPassesHoldUntilTheCodeChanges(t *testing.T) {
+// inNewRepository changes to an empty directory, and returns a function that commits its files.
+func inNewRepository(t *testing.T) (commit func()) {
+	t.Helper()
 	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("SKIPPED, and so not tested: resuming make test-all (missing git)")
+		t.Skip("SKIPPED, and so not tested: skipping the checks that have passed (missing git)")
 	}
 	t.Chdir(t.TempDir())
-	commit := func() {
-		out, err := exec.Command("sh", "-c", "git init -q && git add -A && git -c user.name=t -c user.email=t@example.com commit -q --allow-empty -m t").CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+	return func() {
+		shell(t, "git init -q && git add -A && git -c user.name=t -c user.email=t@example.com commit -q --allow-empty -m t")
 	}
+}
+
+func shell(t *testing.T, script string) {
+	t.Helper()
+	if out, err := exec.Command("sh", "-c", script).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", script, err, out)
+	}
+}
+
+func TestAJobIsSkippedOnlyWhileItsInputsAreUnchanged(t *testing.T) {
+	for change, want := range map[string][]string{
+		"true":                  {"always:"},
+		"echo >a.go":            {"always:"},
+		"echo >src/a.rs":        {"always:", "rust:"},
+		"touch src/new.rs":      {"always:", "rust:"},
+		"rm src/a.rs":           {"always:", "rust:"},
+		"chmod +x src/a.rs":     {"always:", "rust:"},
+		"git branch -D release": {"always:", "rust:"},
+		"rm -rf .git":           {"always:", "rust:"},
+	} {
+		t.Run(change, func(t *testing.T) {
+			commit := inNewRepository(t)
+			shell(t, "mkdir src && touch a.go src/a.rs")
+			commit()
+			shell(t, "git branch release && "+change)
+			jobs := []job{{stage: stage{name: "always"}}, {stage: stage{name: "rust", inputs: []string{"*.rs"}}}}
+			same(t, names(withoutUnchanged(t.Context(), jobs, "release", io.Discard)), want...)
+			commit()
+			same(t, names(withoutUnchanged(t.Context(), jobs, "release", io.Discard)), want...)
+		})
+	}
+}
+
+func TestTheLedgerKeepsCPUTimeUntilAJobFails(t *testing.T) {
+	path, j := filepath.Join(t.TempDir(), "passed.tsv"), job{stage: stage{name: "a", tier: gate}}
+	must.NoError(t, os.WriteFile(path, []byte("a:gate\t2026-01-01\tcommit\tsum\t5\n"), 0o600))
+	reopen := func() *ledger {
+		l, err := openLedger(path, []job{j})
+		must.NoError(t, err)
+		l.present = code{"sum", "commit"}
+		return l
+	}
+	if !reopen().current(j) {
+		t.Error("a pass without a CPU time does not count")
+	}
+	must.NoError(t, reopen().record(result{job: j, took: 3 * time.Second, cpu: 7 * time.Second}))
+	if p := reopen().passes[j.name()]; p.seconds != 3 || p.cpuSeconds != 7 {
+		t.Errorf("got %+v, want 3 seconds and 7 CPU seconds", p)
+	}
+	must.NoError(t, reopen().record(result{job: j, err: io.EOF}))
+	if reopen().current(j) {
+		t.Error("a job that has failed since its pass counts as passed")
+	}
+}
+
+func TestPassesHoldUntilTheCodeChanges(t *testing.T) {
+	commit := inNewRepository(t)
 	commit()
 	must.NoError(t, errors.Join(os.Mkdir("bin", 0o755), os.WriteFile(".gitignore", []byte("/bin/"), 0o600), os.WriteFile("a.go", nil, 0o600)))
 	var jobs []job

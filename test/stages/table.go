@@ -22,21 +22,22 @@ type stage struct {
 	together []string
 
 	tier     string // of the command
+	part     string // tells the command from others of its stage and tier
 	command  string // for bash; tests is go test, without the tests that omit the stage
 	includes string // a job that need not run if this command does
+	// inputs are git's pathspecs for all files that the command checks or is configured by. The gate skips the command
+	// while they are those of the last release.
+	inputs []string
 }
 
 var (
 	everyday = []string{quick, gate}
-	checks   = []string{quick, gate, long}
+	checks   = []string{quick, gate, long, dist}
 	clients  = []string{"kcat", "java", "python", "npm"}
 )
 
 const (
 	unit = "unit" // also the stage of the unit tests that declare a tier
-
-	// Compilers and linters finish sooner with a larger heap. Tests must not inherit it, because some measure memory.
-	lazyGC = "GOGC=400 GOMEMLIMIT=4GiB "
 
 	// The packages that records and metadata pass through, in which goroutines share state.
 	concurrent = " ./core/cluster/... ./core/coordinator/... ./core/kafka/... ./core/replication/... ./core/storage/... ./consensus/... ./plugins/... ./test/broker"
@@ -66,18 +67,44 @@ var stages = []stage{
 	{name: unit, tier: quick, load: heavy, together: everyday, command: "tests -short ./..."},
 
 	{name: unit, tier: gate, load: heavy, command: "tests ./...", includes: "unit:quick"},
-	{name: "generated", tier: gate, load: alone, command: "make generate-check"},
-	{name: "lint", tier: gate, load: background, needs: []string{"java", "python", "npm"}, command: lazyGC + "make lint lint-web lint-rust lint-workflows && test/compat/lint.sh && test/container/testcontainers.sh lint"},
+	{name: "generated", tier: gate, part: "copies", load: alone, command: "make -o generate-proto generate-check"},
+	{
+		name: "generated", tier: gate, part: "proto", load: alone, command: "make generate-check",
+		inputs: []string{"*.proto", "*.pb.go", "*pb/doc.go", "buf*.yaml", "tools/proto", "tools/go.mod", "go.mod"},
+	},
+	{name: "lint", tier: gate, part: "go", load: background, command: "make -o lint-package lint"},
+	{
+		name: "lint", tier: gate, part: "package", load: background, command: "make lint-package",
+		inputs: []string{"tools/package", "tools/go.mod", ".golangci.yml"},
+	},
+	{
+		name: "lint", tier: gate, part: "web", load: background, needs: []string{"npm"}, command: "make lint-web",
+		inputs: []string{"core/ops/console/*/static/*", "tools/web"},
+	},
+	{
+		name: "lint", tier: gate, part: "rust", load: background, command: "make lint-rust",
+		inputs: []string{"plugins/examples/rust", "plugins/examples/omnipaxos", "consensus/*.proto"},
+	},
+	{
+		name: "lint", tier: gate, part: "workflows", load: background, command: "make lint-workflows",
+		inputs: []string{".github/workflows"},
+	},
+	{
+		name: "lint", tier: gate, part: "clients", load: background, needs: []string{"java", "python"},
+		command: "test/compat/lint.sh && test/container/testcontainers.sh lint",
+		inputs:  []string{"test/*.py", "test/*.java", "test/*/pom.xml", "test/*/requirements.txt", "test/compat/lint.sh", "test/container/testcontainers.sh"},
+	},
 	{name: "api", tier: gate, load: background, command: "make api-check"},
 	{name: "tools", tier: gate, command: "go -C tools test -vet=off ./apicheck"},
 	{name: "verify", tier: gate, command: "make -o build verify-builtin SEED=1"},
 	{name: "race", tier: gate, load: heavy, command: "CGO_ENABLED=1 tests -race" + concurrent},
 
-	{name: "race", tier: long, load: heavy, command: "CGO_ENABLED=1 tests -race ./...", includes: "race:gate"},
-	{name: "cross", tier: long, load: background, command: lazyGC + "make cross SYSTEMS=darwin"},
-	{name: "portable", tier: long, load: heavy, needs: []string{"pgrep"}, command: "tests -tags portable" + portable},
-	{name: "tools", tier: long, command: "go -C tools test -vet=off ./flakes ./mutate/... && go -C tools/package test -vet=off ./..."},
+	{name: "race", tier: long, part: "slow", load: heavy, command: `CGO_ENABLED=1 tests -race -run "$(bin/stages -omitted race:gate)"` + concurrent},
+	{name: "race", tier: long, part: "rest", load: heavy, command: `CGO_ENABLED=1 tests -race $(go list ./... | grep -vxF "$(go list` + concurrent + `)")`},
 	{name: "bench", tier: long, load: alone, command: "go run ./test/bench -only transactions -rounds 1"},
+
+	{name: "portable", tier: dist, load: heavy, needs: []string{"pgrep"}, command: "tests -tags portable" + portable},
+	{name: "tools", tier: dist, command: "go -C tools test -vet=off ./flakes ./mutate/... && go -C tools/package test -vet=off ./..."},
 
 	{name: "verify", tier: stress, command: "make -o build verify SEED=${SEED}"},
 	{name: "paxos", tier: stress, lock: "plugins", command: "make -o build verify-omnipaxos"},

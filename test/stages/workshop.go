@@ -20,14 +20,17 @@ import (
 // logDir keeps the output of each job's last run.
 const logDir = "bin/test-logs"
 
+// toolDir is where make test-tools puts gotestsum and test2json.
+const toolDir = "bin/tools"
+
 // timeouts end a test that hangs. They do not judge speed.
-var timeouts = map[string]string{quick: "30m", gate: "45m", long: "2h", stress: "4h"}
+var timeouts = map[string]string{quick: "30m", gate: "45m", long: "2h", dist: "2h", stress: "4h"}
 
 // A workshop runs jobs, and compiles each test binary once.
 type workshop struct {
-	dir       string // temporary
-	gotestsum string
-	binaries  sync.Map // func() error, by path
+	dir      string   // temporary
+	tools    string   // the absolute path of toolDir
+	binaries sync.Map // func() error, by path
 }
 
 // prepare builds quorate, and installs what the jobs need.
@@ -41,7 +44,7 @@ func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) 
 		}
 	}
 	slices.Sort(needs)
-	for _, args := range [][]string{{"make", "build"}, append([]string{"test/install.sh"}, slices.Compact(needs)...)} {
+	for _, args := range [][]string{{"make", "--no-print-directory", "build", "test-tools"}, append([]string{"test/install.sh"}, slices.Compact(needs)...)} {
 		if err := command(ctx, out, args...).Run(); err != nil {
 			return nil, fmt.Errorf("%s: %w", strings.Join(args, " "), err)
 		}
@@ -49,20 +52,12 @@ func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) 
 	if err := shareChecksum("bin/quorate"); err != nil {
 		return nil, err
 	}
-	var path strings.Builder
-	for range 2 { // the call that builds the tool may name a temporary file
-		path.Reset()
-		find := command(ctx, out, "go", "tool", "-n", "-modfile=tools/go.mod", "gotestsum")
-		find.Stdout = &path
-		if err := find.Run(); err != nil {
-			return nil, fmt.Errorf("build gotestsum: %w", err)
-		}
-	}
-	if err := os.MkdirAll(logDir, 0o755); err != nil {
+	tools, err := filepath.Abs(toolDir)
+	if err = errors.Join(err, os.MkdirAll(logDir, 0o755)); err != nil {
 		return nil, err
 	}
 	dir, err := os.MkdirTemp("", "q") // short, because the paths of sockets are limited
-	return &workshop{dir: dir, gotestsum: strings.TrimSpace(path.String())}, err
+	return &workshop{dir: dir, tools: tools}, err
 }
 
 // shareChecksum tells the jobs' nodes the checksum of their executable, as package host reads it. On a processor without
@@ -113,7 +108,7 @@ func (w *workshop) fill(ctx context.Context, r *result) error {
 	}
 	defer log.Close()
 	began := time.Now()
-	cmd, err := w.commandFor(ctx, r.job, log)
+	cmd, err := w.commandFor(ctx, r, log)
 	r.compiling = time.Since(began)
 	if err = errors.Join(err, os.WriteFile(events, nil, 0o644)); err != nil {
 		return err
@@ -128,34 +123,35 @@ func (w *workshop) fill(ctx context.Context, r *result) error {
 		return end()
 	}
 	err = cmd.Run()
-	if s := cmd.ProcessState; s != nil {
-		r.cpu = s.UserTime() + s.SystemTime()
-	}
+	r.addCPU(cmd.ProcessState)
 	return errors.Join(err, r.count(events), r.readSkips())
 }
 
 // testsFunction leaves vet to the stage lint. Here it would analyze every dependency again for each set of build flags.
 const testsFunction = `sum=$1 timeout=$2 skip=$3; tests() { "$sum" --hide-summary skipped -- -vet=off -ldflags=-w -timeout "$timeout" -skip "$skip" "$@"; }; `
 
-func (w *workshop) commandFor(ctx context.Context, j job, out io.Writer) (*exec.Cmd, error) {
+func (w *workshop) commandFor(ctx context.Context, r *result, out io.Writer) (*exec.Cmd, error) {
+	j, gotestsum := r.job, filepath.Join(w.tools, "gotestsum")
 	var args []string
 	timeout := timeouts[j.tier]
 	if j.load == background {
 		args, timeout = []string{"nice", "-n", "10"}, timeouts[stress] // it may wait for all the others
 	}
 	if j.command != "" {
-		return command(ctx, out, append(args, "bash", "-c", testsFunction+j.command, j.name(), w.gotestsum, timeout, j.skip)...), nil
+		return command(ctx, out, append(args, "bash", "-c", testsFunction+j.command, j.name(), gotestsum, timeout, j.skip)...), nil
 	}
 	build, run := j.flags()
-	binary, err := w.compile(ctx, j.dir, build)
-	args = append(args, w.gotestsum, "--hide-summary", "skipped", "--raw-command", "--", "go", "tool", "test2json", "-t", "-p", j.dir,
+	binary, err := w.compile(ctx, r, build)
+	args = append(args, gotestsum, "--hide-summary", "skipped", "--raw-command", "--", filepath.Join(w.tools, "test2json"), "-t", "-p", j.dir,
 		binary, "-test.v=test2json", "-test.paniconexit0", "-test.timeout="+timeout)
 	cmd := command(ctx, out, append(args, run...)...)
 	cmd.Dir = j.dir
 	return cmd, err
 }
 
-func (w *workshop) compile(ctx context.Context, dir string, flags []string) (string, error) {
+// compile returns the test binary of r's job. The first job that needs it is charged with the compiler's CPU time.
+func (w *workshop) compile(ctx context.Context, r *result, flags []string) (string, error) {
+	dir := r.job.dir
 	binary := filepath.Join(w.dir, fileName(append([]string{dir}, flags...)...)+".test")
 	once, _ := w.binaries.LoadOrStore(binary, sync.OnceValue(func() error {
 		var out strings.Builder
@@ -163,7 +159,9 @@ func (w *workshop) compile(ctx context.Context, dir string, flags []string) (str
 		if slices.Contains(flags, "-race") {
 			cmd.Env = append(cmd.Environ(), "CGO_ENABLED=1")
 		}
-		if err := cmd.Run(); err != nil {
+		err := cmd.Run()
+		r.addCPU(cmd.ProcessState)
+		if err != nil {
 			return fmt.Errorf("compile the tests of %s: %w\n%s", dir, err, &out)
 		}
 		return nil
