@@ -137,3 +137,24 @@ func TestHelpListsEveryTarget(t *testing.T) {
 		}
 	}
 }
+
+// Other flags, or the same ones in a nested make, would compile every package again.
+func TestMakeHasOneSetOfBuildFlags(t *testing.T) {
+	if _, err := exec.LookPath("make"); err != nil {
+		t.Skip("SKIPPED, and so not tested: make env (missing make)")
+	}
+	const load = `eval "$(make -s env)"; `
+	output := func(script string) string {
+		out, err := exec.CommandContext(t.Context(), "sh", "-ec", "cd ../..; unset MAKEFLAGS MAKELEVEL; export GOFLAGS=-tags=own; "+script).Output()
+		must.NoError(t, err)
+		return string(out)
+	}
+	once := output(load + "go env GOFLAGS")
+	same(t, []string{output(load + load + "go env GOFLAGS")}, once)
+	if !strings.Contains(once, "-trimpath") || !strings.HasSuffix(once, " -tags=own\n") {
+		t.Errorf("GOFLAGS is %q, want ours and then the caller's", once)
+	}
+	if debug := output("make -s env NO_DEBUG= && make -n build NO_DEBUG="); regexp.MustCompile(`dwarf|-w\b`).MatchString(debug) {
+		t.Errorf("NO_DEBUG= still leaves out the information for debuggers:\n%s", debug)
+	}
+}
