@@ -21,7 +21,8 @@ import (
 var fullLoadTime = flag.Duration("full-load", 0, "how long TestFullLoadChangesNoLeader loads each backend; 0 skips it")
 
 // Producers and consumers run as fast as they can, on in-sync replicas and on a backend. A busy node must not be taken
-// for an ill one. Epochs and terms also show a change that was undone.
+// for an ill one. Epochs and terms also show a change that was undone. Meanwhile no node may exit, and a third topic may
+// lose no record.
 //
 //test:long -full-load=1m /hashicorp-raft
 //test:stress -full-load=10m
@@ -36,22 +37,34 @@ func TestFullLoadChangesNoLeader(t *testing.T) {
 				// The disk holds the last few seconds, however long the load runs.
 				"log.segment.bytes": 32 << 20, "log.retention.bytes": 64 << 20, "log.retention.check.interval.ms": 1000,
 			}})
-			ctx, topics := within(t, *fullLoadTime+time.Minute), []string{lab.ISR, backend}
-			for _, mechanism := range topics {
+			ctx, flooded := within(t, *fullLoadTime+3*time.Minute), []string{lab.ISR, backend}
+			for _, mechanism := range flooded {
 				createOn(ctx, t, c, mechanism, 6, mechanism)
 			}
+			const checked = "checked"
+			must.NoError(t, c.CreateTopic(ctx, c.Node(1), checked, 6, 3, map[string]*string{"retention.bytes": new("-1")}))
+			topics := append([]string{checked}, flooded...)
 			must.NoError(t, c.AwaitPartitions(ctx, "with their preferred leaders", func(p lab.Partition) bool {
 				return p.Leader == p.Replicas[0] && len(p.ISR) == len(p.Replicas)
 			}, topics...))
 			before := leadership(ctx, t, c, topics)
+			w, err := lab.StartWorkload(ctx, c.Bootstrap(), checked, 6, 1000, 1)
+			must.NoError(t, err)
 			var loads errgroup.Group
-			for _, topic := range topics {
+			for _, topic := range flooded {
 				loads.Go(func() error { return flood(ctx, t, c, topic) })
 			}
 			must.NoError(t, loads.Wait())
 			if after := leadership(ctx, t, c, topics); !maps.Equal(before, after) {
 				t.Errorf("leaders changed without a fault:\nbefore %v\nafter  %v", before, after)
 			}
+			must.NoError(t, w.Stop(ctx))
+			for _, n := range c.Nodes() {
+				if !n.Running() {
+					t.Errorf("node %d has exited", n.ID)
+				}
+			}
+			must.NoError(t, w.Verify(ctx, c.Bootstrap()...))
 		})
 	}
 }
@@ -69,6 +82,19 @@ func leadership(ctx context.Context, t *testing.T, c *lab.Cluster, topics []stri
 		found[fmt.Sprint("node ", n.ID)] = fmt.Sprintf("%s in term %d", s.Replica.Role, s.Replica.Term)
 	}
 	return found
+}
+
+// leaders returns the leader and epoch of each partition and of the metadata log.
+func leaders(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, partitions int32) string {
+	t.Helper()
+	out, err := c.Leaders(ctx, c.Node(1), topic)
+	must.NoError(t, err)
+	if len(out) != int(partitions) {
+		t.Fatalf("%d partitions, want %d", len(out), partitions)
+	}
+	controller, err := c.AwaitController(ctx)
+	must.NoError(t, err)
+	return fmt.Sprintf("controller %d, %v", controller.ID, out)
 }
 
 // flood writes and reads a topic at full speed.
