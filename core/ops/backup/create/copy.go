@@ -14,17 +14,17 @@ import (
 	"github.com/quorate/quorate/core/storage/tier"
 )
 
-// copying takes one partition to a goal.
-type copying struct {
+// partitionCopy copies one partition up to a goal.
+type partitionCopy struct {
 	*run
 	*partition
 	goal goal
-	// afterCut is set while records that have gone missing may be needed.
+	// afterCut is set while copying up to the cut. From then on, the point may need a record that the broker removes.
 	afterCut bool
 }
 
 // catchUp copies up to the last stable offset, and follows changes of the leader.
-func (c *copying) catchUp(ctx context.Context) error {
+func (c *partitionCopy) catchUp(ctx context.Context) error {
 	stale := false
 	return c.cluster.Retry(ctx, func(advanced func()) error {
 		if stale {
@@ -32,7 +32,7 @@ func (c *copying) catchUp(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			// A partition that retention keeps overtaking would otherwise be followed without end.
+			// Keep the earlier end. Otherwise the copy would never finish if retention keeps overtaking it.
 			next := goals[c.key]
 			if next.from == c.goal.from && c.goal.err == nil {
 				next.end, next.asked = min(next.end, c.goal.end), c.goal.asked
@@ -50,8 +50,8 @@ func (c *copying) catchUp(ctx context.Context) error {
 	})
 }
 
-// finish copies up to the cut. An error that is not final calls for another cut.
-func (c *copying) finish(ctx context.Context) error {
+// finish copies up to the cut. After an error that is not final, the caller must make a new cut.
+func (c *partitionCopy) finish(ctx context.Context) error {
 	c.afterCut = true
 	if err := c.awaitTransactions(ctx); err != nil {
 		return err
@@ -60,14 +60,14 @@ func (c *copying) finish(ctx context.Context) error {
 		return err
 	}
 	if c.saved.End != c.goal.end {
-		c.compared = source.Partition{}
+		c.checkedLeader = source.Partition{}
 		return fmt.Errorf("it ends at offset %d, and its copy at %d", c.goal.end, c.saved.End)
 	}
 	return nil
 }
 
 // awaitTransactions waits until all records before the goal are either committed or aborted.
-func (c *copying) awaitTransactions(ctx context.Context) error {
+func (c *partitionCopy) awaitTransactions(ctx context.Context) error {
 	if len(c.goal.open) == 0 {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (c *copying) awaitTransactions(ctx context.Context) error {
 	return cmp.Or(err, stable.Err)
 }
 
-func (c *copying) copy(ctx context.Context, advanced func()) error {
+func (c *partitionCopy) copy(ctx context.Context, advanced func()) error {
 	if err := c.align(ctx); err != nil {
 		return err
 	}
@@ -97,14 +97,15 @@ func (c *copying) copy(ctx context.Context, advanced func()) error {
 		}
 	}
 	next := c.saved
-	next.History.CaughtUp, c.recopied = c.goal.asked, false
+	next.History.CaughtUp = c.goal.asked
+	c.recopied = false
 	c.draft.set(c.partition, next)
 	return nil
 }
 
-// copyChunk keeps what it has fetched before an error.
-func (c *copying) copyChunk(ctx context.Context) error {
-	f := &fetcher{copying: c, position: c.saved.End, history: c.saved.History, began: time.Now()}
+// copyChunk adds one chunk to the chain. If a fetch fails, it still stores the batches that came before.
+func (c *partitionCopy) copyChunk(ctx context.Context) error {
+	f := &fetcher{partitionCopy: c, position: c.saved.End, history: c.saved.History, began: time.Now()}
 	block := f.next(ctx)
 	if f.position == c.saved.End {
 		return f.err
@@ -127,8 +128,8 @@ func (c *copying) copyChunk(ctx context.Context) error {
 	return f.err
 }
 
-// checkChunks makes sure that the point will name no missing chunk.
-func (c *copying) checkChunks(ctx context.Context) error {
+// checkChunks checks that all chunks of the chain exist, and recomputes the partition's size from them.
+func (c *partitionCopy) checkChunks(ctx context.Context) error {
 	chunks, err := remote.Get(ctx, c.cluster, func(ctx context.Context) ([]tier.Entry, error) { return c.at.Present(ctx, c.saved.Chain) })
 	if err != nil {
 		return c.discardIfUnusable(err)
@@ -142,8 +143,9 @@ func (c *copying) checkChunks(ctx context.Context) error {
 	return nil
 }
 
-// discardIfUnusable makes the next attempt begin a new chain, if err says that this one cannot be trusted.
-func (c *copying) discardIfUnusable(err error) error {
+// discardIfUnusable discards the chain if err shows that it is damaged or may lack a tombstone, so that the next attempt
+// copies from scratch. If the new chain also fails before it has caught up, the error is final.
+func (c *partitionCopy) discardIfUnusable(err error) error {
 	switch missed := errors.Is(err, errMissedTombstone); {
 	case !missed && !location.IsFault(err):
 		return err
@@ -154,5 +156,5 @@ func (c *copying) discardIfUnusable(err error) error {
 	}
 	c.recopied = true
 	c.draft.set(c.partition, discarded(c.saved))
-	return errors.New("copying it again: " + err.Error()) // no longer final
+	return errors.New("copying it again: " + err.Error()) // not wrapped, because a fault would be final
 }

@@ -20,10 +20,10 @@ import (
 
 const (
 	maxCuts = 10
-	// The bulk is copied again while a pass takes longer than quickPass, so that little is left after the cut.
+	// To leave little for after the cut, the bulk copy is repeated until a pass takes less than quickPass.
 	maxPasses = 3
 	quickPass = 2 * time.Second
-	// savePause is the time between incomplete points.
+	// savePause is the shortest time between two saves of an incomplete point.
 	savePause = 5 * time.Second
 )
 
@@ -41,18 +41,18 @@ type Result struct {
 	Copied   int64    `json:"copied_bytes"`
 	Excluded []string `json:"excluded"`
 	Warnings []string `json:"warnings"`
-	// Faults were found in earlier points. The new one does not depend on those objects.
+	// Faults lists damaged or missing objects of earlier points. The new point does not depend on them.
 	Faults []string `json:"faults"`
 }
 
 // run is one backup.
 type run struct {
-	cluster *remote.Cluster
-	at      *location.Location
-	lock    *location.Lock
-	opts    Options
-	draft   *draft
-	lapses  int // of holds
+	cluster      *remote.Cluster
+	at           *location.Location
+	lock         *location.Lock
+	opts         Options
+	draft        *draft
+	holdTimeouts int // how often a hold on commits has timed out
 }
 
 // Run makes a point. If it fails, it leaves an incomplete one for the next run to continue.
@@ -107,14 +107,14 @@ func (r *run) loadNewest(ctx context.Context) error {
 	return err
 }
 
-// keepSaving writes incomplete points until stop is called.
+// keepSaving saves the progress as incomplete points, until stop is called.
 func (r *run) keepSaving(ctx context.Context) (stop func()) {
 	running, cancel := context.WithCancel(ctx)
 	var saver sync.WaitGroup
 	saver.Go(func() {
 		for pause := savePause; sleep.For(running, pause); {
 			began := time.Now()
-			if err := r.saveProgress(ctx); err != nil { // only a repetition would suffer
+			if err := r.saveProgress(ctx); err != nil { // not fatal: only a later run would need this progress
 				r.cluster.Meter.Waiting(err)
 			}
 			pause = max(savePause, 20*time.Since(began))
@@ -133,9 +133,9 @@ func (r *run) saveProgress(ctx context.Context) error {
 	return r.at.Save(ctx, r.lock, r.draft.point())
 }
 
-// copyAll returns a cut at which all partitions of the draft end.
+// copyAll copies all partitions up to a cut, and returns that cut. It makes a new one if a partition cannot reach it.
 func (r *run) copyAll(ctx context.Context, state remote.State) (*cut, error) {
-	partitions, err := r.draft.follow(state)
+	partitions, err := r.draft.updateTopics(state)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func (r *run) copyAll(ctx context.Context, state remote.State) (*cut, error) {
 		if err != nil {
 			return nil, fmt.Errorf("find a consistent end for all partitions: %w", err)
 		}
-		if partitions, err = r.draft.follow(c.state); err != nil {
+		if partitions, err = r.draft.updateTopics(c.state); err != nil {
 			return nil, err
 		}
 		err = r.copyUpTo(ctx, c, partitions)
@@ -168,7 +168,7 @@ func (r *run) copyBulk(ctx context.Context, partitions []*partition) error {
 		if err != nil {
 			return err
 		}
-		err = r.each(ctx, partitions, goals, (*copying).catchUp)
+		err = r.eachPartition(ctx, partitions, goals, (*partitionCopy).catchUp)
 		if err != nil || time.Since(began) < quickPass {
 			return err
 		}
@@ -177,16 +177,17 @@ func (r *run) copyBulk(ctx context.Context, partitions []*partition) error {
 }
 
 func (r *run) copyUpTo(ctx context.Context, c *cut, partitions []*partition) error {
-	// Those that wait for a transaction come last, so that the others are copied before they change.
+	// Partitions with open transactions come last, so that the others do not change while the workers wait.
 	slices.SortStableFunc(partitions, func(a, b *partition) int { return cmp.Compare(len(c.goals[a.key].open), len(c.goals[b.key].open)) })
-	if err := r.each(ctx, partitions, c.goals, (*copying).finish); err != nil {
+	if err := r.eachPartition(ctx, partitions, c.goals, (*partitionCopy).finish); err != nil {
 		return err
 	}
-	return r.each(ctx, partitions, c.goals, (*copying).checkChunks)
+	return r.eachPartition(ctx, partitions, c.goals, (*partitionCopy).checkChunks)
 }
 
-// each takes a step on all partitions. A few failures do not stop the others, whose progress the next run keeps.
-func (r *run) each(ctx context.Context, partitions []*partition, goals map[source.Key]goal, step func(*copying, context.Context) error) error {
+// eachPartition runs step on all partitions. It continues after a few final errors, because the next run can use the
+// progress of the other partitions.
+func (r *run) eachPartition(ctx context.Context, partitions []*partition, goals map[source.Key]goal, step func(*partitionCopy, context.Context) error) error {
 	var left int64
 	for _, p := range partitions {
 		left += max(0, goals[p.key].end-max(p.saved.End, goals[p.key].start))
@@ -196,7 +197,7 @@ func (r *run) each(ctx context.Context, partitions []*partition, goals map[sourc
 	var failures []error
 	var transient error
 	err := location.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
-		err := step(&copying{run: r, partition: p, goal: goals[p.key]}, ctx)
+		err := step(&partitionCopy{run: r, partition: p, goal: goals[p.key]}, ctx)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}

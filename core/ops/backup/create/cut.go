@@ -23,11 +23,11 @@ import (
 	"github.com/quorate/quorate/core/view/storage"
 )
 
-// goal is how far a partition is to be copied. It holds only in the leader epoch of from.
+// goal is the range of a partition to copy. It is valid only in the leader epoch of from.
 type goal struct {
 	from       source.Partition
 	start, end int64
-	asked      time.Time       // before end was read
+	asked      time.Time       // a time before end was read
 	open       map[int64]int64 // see location.Partition
 	err        error           // why there is no goal
 }
@@ -61,20 +61,20 @@ func (r *run) stableGoals(ctx context.Context, partitions []*partition) (map[sou
 	return goals, nil
 }
 
-// cut is a moment at which each transaction was either open, or had ended in all its partitions.
+// cut is the consistent state that a point stores: each transaction is either open, or has ended in all its partitions.
 type cut struct {
 	cluster *remote.Cluster
 	state   remote.State
 	began   time.Time
 
-	partitions []source.Partition            // to copy
-	internal   map[string][]source.Partition // of the coordinators, by topic
+	partitions []source.Partition            // the partitions to copy
+	internal   map[string][]source.Partition // the coordinators' partitions, by topic
 
 	goals  map[source.Key]goal
 	groups []*source.Group
 }
 
-// makeCut tries once.
+// makeCut makes one attempt at a cut. ../DESIGN.md lists the steps.
 func (r *run) makeCut(ctx context.Context) (_ *cut, err error) {
 	c := &cut{cluster: r.cluster, began: time.Now(), internal: map[string][]source.Partition{}, goals: map[source.Key]goal{}}
 	if c.state, err = r.cluster.State(ctx); err != nil {
@@ -83,21 +83,21 @@ func (r *run) makeCut(ctx context.Context) (_ *cut, err error) {
 	if err := c.locate(ctx, r.opts); err != nil {
 		return nil, err
 	}
-	// The starts precede the groups' offsets, because Streams deletes what its group has committed. The answers also show that
-	// the coordinators know of their partitions; otherwise they would list too few groups.
+	// Read the log starts before the groups' offsets, because Streams deletes the records that its group has committed. The
+	// request also checks that the coordinators know their partitions; otherwise they would list too few groups.
 	starts := c.cluster.Reader().Offsets(ctx, slices.Concat(c.partitions, c.internal[settings.OffsetsTopic]), source.Start)
 	if err := source.AnyError(starts); err != nil {
 		return nil, err
 	}
-	// Share groups take part in no transaction, and need a request each, so they do not lengthen the hold.
+	// Read share groups before the hold, to keep it short. They need a request each, and take part in no transaction.
 	if c.groups, err = c.readGroups(ctx, nil); err != nil {
 		return nil, err
 	}
 	c.groups = slices.DeleteFunc(c.groups, func(g *source.Group) bool { return !g.Share })
-	if err := c.held(ctx, func() error { return c.read(ctx, starts) }); err != nil {
-		return nil, r.countLapse(err)
+	if err := c.withCommitsHeld(ctx, func() error { return c.read(ctx, starts) }); err != nil {
+		return nil, r.countHoldTimeout(err)
 	}
-	// A coordinator that has stepped down leaves its groups out without an error.
+	// Check that the coordinators still lead. One that has stepped down omits its groups without an error.
 	stillLed := c.cluster.Reader().Offsets(ctx, c.internal[settings.OffsetsTopic], source.Start)
 	if err := source.AnyError(stillLed); err != nil {
 		return nil, err
@@ -105,13 +105,13 @@ func (r *run) makeCut(ctx context.Context) (_ *cut, err error) {
 	return c, c.confirm(ctx, r.opts)
 }
 
-// countLapse ends a run whose holds keep lapsing, because each of them delays the clients.
-func (r *run) countLapse(err error) error {
+// countHoldTimeout makes err final once maxCuts holds have timed out, because each hold delays the clients' commits.
+func (r *run) countHoldTimeout(err error) error {
 	if errors.Is(err, kerr.RequestTimedOut) {
-		r.lapses++
+		r.holdTimeouts++
 	}
-	if r.lapses >= maxCuts {
-		return remote.Final(fmt.Errorf("%d holds took too long; run the command closer to the cluster, or when that is less busy: %w", r.lapses, err))
+	if r.holdTimeouts >= maxCuts {
+		return remote.Final(fmt.Errorf("%d holds took too long; run the command closer to the cluster, or when that is less busy: %w", r.holdTimeouts, err))
 	}
 	return err
 }
@@ -149,8 +149,9 @@ func eachLeader(partitions []source.Partition, f func(broker int32, led []source
 	return all.Wait()
 }
 
-// held calls f, and fails if a transaction may have committed meanwhile.
-func (c *cut) held(ctx context.Context, f func() error) error {
+// withCommitsHeld calls f while the transaction coordinators delay commits. It fails if a transaction may have
+// committed meanwhile.
+func (c *cut) withCommitsHeld(ctx context.Context, f func() error) error {
 	id := rand.Text()
 	tell := func(call storage.Call[backups.Held, struct{}]) error {
 		return eachLeader(c.internal[settings.TransactionsTopic], func(broker int32, led []source.Partition) error {
@@ -169,9 +170,9 @@ func (c *cut) held(ctx context.Context, f func() error) error {
 	return cmp.Or(err, tell(backups.Release))
 }
 
-// readGroups asks each coordinator itself, so that none is passed over.
+// readGroups returns the groups that are not in except. It asks each coordinator directly, so that none is missed.
 func (c *cut) readGroups(ctx context.Context, except []*source.Group) (all []*source.Group, _ error) {
-	known := map[string]bool{"": true} // offsets without a group's name cannot be stored again
+	known := map[string]bool{"": true} // a group with an empty name cannot be restored
 	for _, g := range except {
 		known[g.Name] = true
 	}
@@ -188,7 +189,8 @@ func (c *cut) readGroups(ctx context.Context, except []*source.Group) (all []*so
 	return all, err
 }
 
-// read takes the groups' offsets first, so that a group has consumed nothing whose results lie beyond the ends.
+// read reads the groups' offsets, the high watermarks and the open transactions, and sets the goals. The offsets come
+// first, so that the point has the output for every record that a group has consumed.
 func (c *cut) read(ctx context.Context, starts map[source.Key]source.Offset) error {
 	groups, err := c.readGroups(ctx, c.groups)
 	if err != nil {
@@ -196,7 +198,7 @@ func (c *cut) read(ctx context.Context, starts map[source.Key]source.Offset) err
 	}
 	c.groups = append(c.groups, groups...)
 	ends := map[source.Key]source.Offset{}
-	for _, some := range c.inOrder() {
+	for _, some := range c.readOrder() {
 		found, err := fromLeaders(some, func(led []source.Partition) (map[source.Key]source.Offset, error) {
 			found := c.cluster.Reader().Offsets(ctx, led, source.End)
 			return found, source.AnyError(found)
@@ -217,7 +219,7 @@ func (c *cut) read(ctx context.Context, starts map[source.Key]source.Offset) err
 	return err
 }
 
-// fromLeaders asks all leaders at once, so that the hold does not grow with their number.
+// fromLeaders merges the answers of all leaders. It asks them concurrently, so that more brokers do not lengthen the hold.
 func fromLeaders[T any](partitions []source.Partition, ask func(led []source.Partition) (map[source.Key]T, error)) (map[source.Key]T, error) {
 	var mu sync.Mutex
 	all := map[source.Key]T{}
@@ -231,8 +233,9 @@ func fromLeaders[T any](partitions []source.Partition, ask func(led []source.Par
 	return all, err
 }
 
-// inOrder puts what refers to records before them, as Connect's compacted offsets do, and the schemas that records refer to last.
-func (c *cut) inOrder() (steps [3][]source.Partition) {
+// readOrder orders the reads of the high watermarks, so that no record in the point refers to one outside it. Compacted
+// topics come first, because they may refer to other records, as Connect's offsets do. Schemas come last.
+func (c *cut) readOrder() (steps [3][]source.Partition) {
 	for _, p := range c.partitions {
 		step := 1
 		if p.Topic == "_schemas" {
@@ -245,8 +248,8 @@ func (c *cut) inOrder() (steps [3][]source.Partition) {
 	return steps
 }
 
-// confirm fails if any live broker knows of a newer leader or another partition. A deposed leader may have answered with an
-// old end, and a transaction may have reached a partition that the cut lacks.
+// confirm checks that the cut used current metadata. It fails if a live broker knows a newer leader or a new partition: a
+// deposed leader may have reported an old end, and a transaction may have written to a partition that the cut lacks.
 func (c *cut) confirm(ctx context.Context, opts Options) error {
 	epochs := map[source.Key]source.Partition{}
 	for _, p := range slices.Concat(c.partitions, c.internal[settings.OffsetsTopic], c.internal[settings.TransactionsTopic]) {
@@ -255,7 +258,7 @@ func (c *cut) confirm(ctx context.Context, opts Options) error {
 	live := slices.DeleteFunc(slices.Collect(c.state.Image.Brokers()), func(b *metadata.Broker) bool { return b.Fenced })
 	return location.Each(ctx, live, func(ctx context.Context, b *metadata.Broker) error {
 		layout, err := c.cluster.ReaderOf(b.ID).Layout(ctx, nil)
-		if err != nil && !mayLead(b.ID, c.state.Image) { // it cannot have taken over, and may be unwell for long
+		if err != nil && !mayLead(b.ID, c.state.Image) { // it cannot have become a leader, and may stay unreachable
 			return ctx.Err()
 		}
 		for name, t := range layout.Topics {
@@ -282,7 +285,8 @@ func mayLead(broker int32, img *metadata.Image) bool {
 	return false
 }
 
-// complete adds the cut to a point whose partitions end there.
+// complete marks a point as complete, and adds the cut's metadata, open transactions and group offsets. The point's
+// partitions must end at the cut.
 func (c *cut) complete(point *location.Point) {
 	point.Complete, point.Time, point.Metadata = true, c.began.UTC(), c.state.Snapshot
 	for _, t := range point.Topics {

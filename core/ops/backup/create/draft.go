@@ -19,7 +19,8 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror/source"
 )
 
-// maxCompactedAge is how long a compacted partition's chain is continued. Deleted keys leave the backup only with their chain.
+// maxCompactedAge limits the age of a compacted partition's chain, so that deleted keys eventually leave the backup.
+// They stay until their chain is pruned.
 const maxCompactedAge = 7 * 24 * time.Hour
 
 // draft is the point that a run is making. Workers change it while it is being saved.
@@ -39,19 +40,21 @@ type draftTopic struct {
 	partitions     []*partition
 }
 
-// partition belongs to one worker at a time, which changes saved and secured through the draft.
+// partition is the state of one partition's copy. One worker owns it at a time, and must change saved and secured through
+// the draft's methods.
 type partition struct {
 	key   source.Key
 	id    metadata.UUID
 	birth int64
-	// compacted and tombstoneLife are the worst that has applied since the earlier point.
+	// compacted is set if the topic was compacted at the earlier point or during this run. tombstoneLife is the shortest
+	// delete.retention.ms seen with it.
 	compacted     bool
 	tombstoneLife time.Duration
 
-	saved    location.Partition
-	secured  int64            // see location.Partition
-	compared source.Partition // the leader that was found to continue the chain
-	recopied bool             // its chain was discarded, and the new one has not caught up yet
+	saved         location.Partition
+	secured       int64            // see location.Partition
+	checkedLeader source.Partition // the leader whose log is known to continue the chain
+	recopied      bool             // its chain was discarded, and the new one has not caught up yet
 }
 
 func newDraft(img *metadata.Image, opts Options) *draft {
@@ -62,14 +65,15 @@ func (o Options) wants(name string) bool {
 	return !settings.IsInternalTopic(name) && !o.Exclude.Match(name)
 }
 
-// topics returns the topics to copy, sorted. An unfinished restore would hide the point that it comes from.
+// topics returns the topics to copy, sorted by name. It omits those that are being restored, because a partial copy in
+// the newest point would hide the complete one in an earlier point.
 func (o Options) topics(img *metadata.Image) []*metadata.Topic {
 	all := slices.SortedFunc(img.Topics(), func(a, b *metadata.Topic) int { return cmp.Compare(a.Name, b.Name) })
 	return slices.DeleteFunc(all, func(t *metadata.Topic) bool { return !o.wants(t.Name) || img.IsRestoring(t.ID) })
 }
 
-// follow gives the draft the cluster's topics, and returns their partitions. No worker may be running.
-func (d *draft) follow(state remote.State) (all []*partition, _ error) {
+// updateTopics makes the draft's topics match the cluster's, and returns their partitions. No worker may be running.
+func (d *draft) updateTopics(state remote.State) (all []*partition, _ error) {
 	if state.Image.ClusterID != d.cluster || state.Image.Founding != d.founding {
 		return nil, errors.New("another cluster now answers at this address; check --bootstrap")
 	}
@@ -95,7 +99,8 @@ func (d *draft) follow(state remote.State) (all []*partition, _ error) {
 			t.partitions[n].birth = each.Birth
 			t.partitions[n].noteSettings(&t.Topic)
 		}
-		d.topics, all = append(d.topics, t), append(all, t.partitions...)
+		d.topics = append(d.topics, t)
+		all = append(all, t.partitions...)
 	}
 	return all, nil
 }
@@ -115,13 +120,13 @@ func describe(state remote.State, t *metadata.Topic) location.Topic {
 	return out
 }
 
-// newPartition continues the chain of the earlier point, if it may.
+// newPartition returns the initial state of a partition. It continues the earlier point's chain where that is safe.
 func (d *draft) newPartition(t *location.Topic, id metadata.UUID, n int, restored bool) *partition {
 	p := &partition{key: source.Key{Topic: t.Name, Number: int32(n)}, id: id, tombstoneLife: math.MaxInt64}
 	p.saved.Folder = t.Folder(n)
 	earlier := cmp.Or(d.base, &location.Point{}).Topic(t.Name)
 	if earlier == nil || earlier.ID != t.ID || n >= len(earlier.Partitions) {
-		if d.base == nil || !d.base.Complete || restored { // its start is no sign of a loss
+		if d.base == nil || !d.base.Complete || restored { // do not report the offsets before its log start as a gap
 			p.secured = -1
 		}
 		return p
@@ -136,10 +141,16 @@ func (d *draft) newPartition(t *location.Topic, id metadata.UUID, n int, restore
 		}
 	}
 	p.saved.Open = nil
-	if h := p.saved.History; d.opts.Full || p.compacted && (time.Since(h.CaughtUp).Abs() >= p.tombstoneLife || time.Since(h.Begun) >= maxCompactedAge) {
+	if d.opts.Full || p.mayKeepDeletedKeys() {
 		p.saved = discarded(p.saved)
 	}
 	return p
+}
+
+// mayKeepDeletedKeys reports whether a compacted partition's chain may have missed a tombstone, or has reached maxCompactedAge.
+func (p *partition) mayKeepDeletedKeys() bool {
+	h := p.saved.History
+	return p.compacted && (time.Since(h.CaughtUp).Abs() >= p.tombstoneLife || time.Since(h.Begun) >= maxCompactedAge)
 }
 
 // discarded returns a partition whose next copy begins a new chain.
@@ -180,7 +191,7 @@ func (d *draft) warn(format string, args ...any) {
 	d.warnings = append(d.warnings, fmt.Sprintf(format, args...))
 }
 
-// point returns an incomplete point.
+// point returns the progress so far as an incomplete point.
 func (d *draft) point() *location.Point {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -191,7 +202,7 @@ func (d *draft) point() *location.Point {
 			saved := p.saved
 			saved.Secured = p.secured
 			t.Partitions = append(t.Partitions, saved)
-			// Streams deletes from its repartition topics as soon as it has processed them.
+			// Gaps in repartition topics are normal: Streams deletes their records as soon as it has processed them.
 			if p.secured >= 0 && saved.Start > p.secured && !strings.HasSuffix(t.Name, "-repartition") {
 				out.Gaps = append(out.Gaps, location.Gap{Topic: t.Name, Partition: p.key.Number, First: p.secured, Last: saved.Start - 1})
 			}
@@ -201,7 +212,7 @@ func (d *draft) point() *location.Point {
 	return out
 }
 
-// result says what the point lacks, once the workers have ended.
+// result lists the omitted topics, the warnings and the faults. No worker may be running.
 func (d *draft) result(img *metadata.Image) Result {
 	var excluded []string
 	for t := range img.Topics() {

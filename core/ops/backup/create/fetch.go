@@ -30,8 +30,9 @@ var (
 	errCompacted       = errors.New("its newest records were compacted before they were copied; raise its min.compaction.lag.ms, or leave it out with --exclude")
 )
 
-// fetch returns an answer that has batches. An empty one never counts as a gap: the broker may be downloading tiered records.
-func (c *copying) fetch(ctx context.Context, offset int64, maxBytes int32) (answer *source.Fetched, failed error) {
+// fetch reads batches from an offset. It retries after an empty answer, which does not prove a gap: the broker may be
+// downloading tiered records.
+func (c *partitionCopy) fetch(ctx context.Context, offset int64, maxBytes int32) (answer *source.Fetched, failed error) {
 	err := c.cluster.Retry(ctx, func(func()) error {
 		answer, failed = c.cluster.Reader().Read(ctx, source.Want{Partition: c.goal.from, Offset: offset, MaxBytes: maxBytes})
 		if failed == nil {
@@ -40,7 +41,7 @@ func (c *copying) fetch(ctx context.Context, offset int64, maxBytes int32) (answ
 		if errors.Is(failed, source.ErrThrottled) || failed == nil && len(answer.RecordBatches) == 0 {
 			return cmp.Or(failed, fmt.Errorf("broker %d sends nothing from offset %d of %v; see 'quorate cluster health'", c.goal.from.Leader, offset, c.key))
 		}
-		return nil // other errors call for a new goal
+		return nil // after any other error, the caller must get a new goal
 	})
 	switch {
 	case errors.Is(failed, kerr.OffsetOutOfRange):
@@ -53,14 +54,14 @@ func (c *copying) fetch(ctx context.Context, offset int64, maxBytes int32) (answ
 
 // fetcher reads the blocks of one chunk.
 type fetcher struct {
-	*copying
+	*partitionCopy
 	position int64
 	history  location.History
-	last     record.Batch // the last one with records
+	last     record.Batch // the last data batch that was kept
 
 	began        time.Time
 	size, blocks int
-	err          error // has ended the chunk early
+	err          error // why the chunk ended early
 }
 
 // next returns committed batches, or nothing at the chunk's end.
@@ -85,7 +86,7 @@ func (f *fetcher) isFull() bool {
 	return f.size >= chunkBytes || f.blocks >= chunkBlocks || f.size > 0 && time.Since(f.began) >= chunkTime
 }
 
-// maxBytes keeps a throttled copy from coming in bursts.
+// maxBytes returns the size of the next fetch. Before the cut, a throttled copy uses small fetches to avoid bursts.
 func (f *fetcher) maxBytes() int32 {
 	if rate := f.cluster.Meter.BytesPerSecond; rate > 0 && !f.afterCut {
 		return int32(min(max(rate/location.Workers, minFetchBytes), fetchBytes))
@@ -93,7 +94,7 @@ func (f *fetcher) maxBytes() int32 {
 	return fetchBytes
 }
 
-// take moves the batches to keep to the front of the answer, and returns them.
+// take advances the position over an answer, and returns its committed batches and markers. It reuses the answer's buffer.
 func (f *fetcher) take(answer *source.Fetched) []byte {
 	block := answer.RecordBatches[:0]
 	err := copier.EachBatch(answer, func(b record.Batch, kept bool) {
@@ -105,7 +106,7 @@ func (f *fetcher) take(answer *source.Fetched) []byte {
 				return
 			}
 		}
-		// The header says where a batch ends. Compaction may have removed its last records.
+		// Take the batch's end from its header, because compaction may have removed its last records.
 		if f.position = min(b.LastOffset()+1, f.goal.end); b.BaseOffset() >= f.goal.end {
 			return
 		}

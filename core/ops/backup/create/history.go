@@ -11,16 +11,16 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// align moves the chain's start up to the log's, but not past copied records that no complete point has yet. It begins a new
-// chain unless the log continues this one.
-func (c *copying) align(ctx context.Context) error {
+// align prepares the chain for copying. If the log does not continue the chain, it begins a new one. Otherwise it advances
+// the chain's start to the log start, but keeps the copied records that are in no complete point yet.
+func (c *partitionCopy) align(ctx context.Context) error {
 	next, start := c.saved, c.goal.start
 	if c.secured < 0 {
 		c.draft.setSecured(c.partition, start)
 	}
 	keepFrom := max(next.Start, min(start, c.secured))
 	isNew := start > next.End || keepFrom >= next.End
-	if !isNew && c.compared != c.goal.from {
+	if !isNew && c.checkedLeader != c.goal.from {
 		difference, err := c.compare(ctx)
 		if err != nil {
 			return err
@@ -30,7 +30,8 @@ func (c *copying) align(ctx context.Context) error {
 			c.draft.warn("%v is copied again, because its history has changed: %s; earlier points keep the former records", c.key, difference)
 		}
 	}
-	next.Start, c.compared = keepFrom, c.goal.from
+	next.Start = keepFrom
+	c.checkedLeader = c.goal.from
 	if isNew {
 		next = location.Partition{
 			Chain:   location.Chain{Folder: next.Folder, Start: start, End: start},
@@ -41,8 +42,9 @@ func (c *copying) align(ctx context.Context) error {
 	return nil
 }
 
-// compare says how the log differs from what was copied, as after an unclean election or an offline restore.
-func (c *copying) compare(ctx context.Context) (difference string, _ error) {
+// compare describes how the log differs from the copy, or returns "" if it continues the copy. An unclean election or an
+// offline restore can cause a difference.
+func (c *partitionCopy) compare(ctx context.Context) (difference string, _ error) {
 	reader, one, h := c.cluster.Reader(), []source.Partition{c.goal.from}, c.saved.History
 	if h.Birth != c.birth {
 		return "the partition was created again", nil
@@ -68,14 +70,15 @@ func (c *copying) compare(ctx context.Context) (difference string, _ error) {
 	return c.compareLastRecord(ctx)
 }
 
-// compareLastRecord finds what epochs cannot: a cluster that was put back, and has counted them up again.
-func (c *copying) compareLastRecord(ctx context.Context) (difference string, _ error) {
+// compareLastRecord fetches the last copied record again, and compares it. This detects a cluster that was restored to an
+// earlier state and has reached the same leader epoch again.
+func (c *partitionCopy) compareLastRecord(ctx context.Context) (difference string, _ error) {
 	h := c.saved.History
 	answer, err := c.fetch(ctx, h.Last, 1)
 	if err != nil {
 		return "", err
 	}
-	same := c.compacted // then it may be gone
+	same := c.compacted // compaction may have removed the record
 	err = copier.EachBatch(answer, func(b record.Batch, kept bool) {
 		if offset, digest := copier.LastRecord(b, h.Last); digest != "" && offset == h.Last {
 			same = kept && digest == h.Digest

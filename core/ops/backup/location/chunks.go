@@ -26,10 +26,11 @@ const (
 // chunkName captures the folder and the owner.
 var chunkName = regexp.MustCompile(`^(` + chunkFolder + `[0-9a-f]{32}/\d{1,10}/)\d{20}-([0-9a-f]{16})-[A-Z2-7]{26}\.chunk$`)
 
-// Blocks returns the next committed batches of a chunk, or none at its end, and the offset up to which the chunk is then complete.
+// Blocks supplies the content of a new chunk. Each call returns the next committed batches, or none when the chunk is
+// finished. end is the offset up to which the chunk is complete so far.
 type Blocks func() (batches []byte, end int64)
 
-// Extend stores a chunk that continues c, and returns the longer chain. The first call of next must get beyond c.End.
+// Extend stores a chunk that continues c, and returns the longer chain. The first call of next must return an end after c.End.
 func (l *Location) Extend(ctx context.Context, c Chain, next Blocks) (Chain, error) {
 	t := &tier.Trailer{Folder: c.Folder, Start: c.Start, Gaps: true}
 	t.Name, t.Base = fmt.Sprintf("%020d-%s-%.26s.chunk", c.End, l.owner, rand.Text()), c.End
@@ -40,7 +41,7 @@ func (l *Location) Extend(ctx context.Context, c Chain, next Blocks) (Chain, err
 		}
 		t.Continue(previous, pageChunks)
 	}
-	// Only the store's time is limited, because a throttle may stretch the upload.
+	// Detect a stalled store. The time spent in next does not count, because a throttle may make it long.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stalled := time.AfterFunc(tier.Patience(0), cancel)
@@ -113,10 +114,10 @@ func checkListed(stored map[string]bucket.Object, folder string, e tier.Entry) e
 	return nil
 }
 
-// A Visitor gets checked batches in order, and the buffer that they are in. It may change them.
+// A Visitor receives validated batches in order, and the buffer that holds them. It may change both.
 type Visitor func(batches []record.Batch, buffer []byte) error
 
-// Read visits the batches of a chunk that have offsets from from up to upTo.
+// Read visits the batches of a chunk that overlap the offsets [from, upTo).
 func (l *Location) Read(ctx context.Context, folder string, e tier.Entry, from, upTo int64, visit Visitor) error {
 	if e.End <= from || e.Base >= upTo {
 		return nil
@@ -154,7 +155,8 @@ func (l *Location) Read(ctx context.Context, folder string, e tier.Entry, from, 
 	return nil
 }
 
-// split checks batches as the broker will. The first may begin before from, as a log may start inside a batch.
+// split returns the batches in buffer, and validates them as a broker would. The first may begin before from, because a
+// log may start inside a batch.
 func split(buffer []byte, from, upTo int64) (all []record.Batch, _ error) {
 	for b, err := range record.Split(buffer) {
 		if err == nil {

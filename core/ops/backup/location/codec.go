@@ -23,7 +23,7 @@ const (
 	maxLineBytes  = 1 << 20
 	maxPartitions = 250_000
 	maxSettings   = 100
-	// These bound the placeholders of a restore, of which every 2^31 offsets take a segment.
+	// These limit the disk space for a restore's placeholders, which need one segment per 2^31 offsets.
 	maxOffset    = 1 << 44
 	maxOffsetSum = 1 << 47
 )
@@ -33,7 +33,8 @@ var (
 	errFormat = errors.New("use the version of quorate that wrote it")
 )
 
-// line is one line of a point, with one field set. A single document could not be checked until all of it was in memory.
+// line is one line of a point's file, with one field set. Unlike a single document, lines can be validated before the
+// whole file is in memory.
 type line struct {
 	Point     *Point     `json:"point,omitempty"`
 	Topic     *Topic     `json:"topic,omitempty"`
@@ -96,12 +97,12 @@ func decode(r io.Reader) (*Point, error) {
 
 type decoder struct {
 	point      *Point
-	topic      *Topic // the latest
+	topic      *Topic // the topic being read
 	partitions int
-	ends       int64 // their sum
+	ends       int64 // the sum of the partitions' end offsets
 }
 
-// add reports whether a line may follow the earlier ones.
+// add adds a line to the point, and reports whether the line is valid at this position.
 func (d *decoder) add(l line) bool {
 	switch p := d.point; {
 	case p == nil:

@@ -47,7 +47,7 @@ func (e Entry) Before(t time.Time) bool {
 	return made < t.UTC().Format(timeLayout)
 }
 
-// Entries lists the points, oldest first. It includes those that were lost.
+// Entries lists the points, oldest first. It includes lost points, of which only the receipt is left.
 func (l *Location) Entries(ctx context.Context) (all []Entry, _ error) {
 	receipts, err := l.list(ctx, receiptFolder, receiptName) // first, because they are written last
 	if err != nil {
@@ -131,7 +131,8 @@ func (l *Location) Save(ctx context.Context, lock *Lock, p *Point) error {
 	return err
 }
 
-// encodeReadable fails for a point that exceeds a reader's limits, which must not come to light only in a restore.
+// encodeReadable encodes a point and checks that it can be decoded. A point that exceeds the decoder's limits must fail
+// now, not during a restore.
 func (p *Point) encodeReadable(name string) ([]byte, error) {
 	var content bytes.Buffer
 	if err := p.encode(&content); err != nil {

@@ -1,7 +1,7 @@
 // Package location reads and writes the objects of a backup: points, the chunks that they name, and locks. It needs no
 // cluster. docs/formats/backup.md has the format.
 //
-// A location is input. Every name in it is matched against a pattern, and every size against a limit, before it is used.
+// A location is untrusted input. Every name in it is matched against a pattern, and every size against a limit, before use.
 package location
 
 import (
@@ -85,7 +85,7 @@ type Location struct {
 	ownerFault error  // why owner had to be taken from a point
 }
 
-// OwnerOf returns the tag by which objects name the founding of their cluster.
+// OwnerOf returns the tag that ties objects to a cluster. A cluster that is founded again with the same id gets another tag.
 func OwnerOf(cluster, founding string) string {
 	sum := sha256.Sum256([]byte(cluster + "\n" + founding))
 	return fmt.Sprintf("%x", sum[:8])
@@ -95,7 +95,7 @@ func ownerText(owner string) string {
 	return fmt.Sprintf("%s %08x\n", owner, crc32.ChecksumIEEE([]byte(owner)))
 }
 
-// Open finds out whose backup a store holds. It writes nothing.
+// Open opens the backup in a store, and reads which cluster owns it. It writes nothing.
 func Open(ctx context.Context, store bucket.Store) (*Location, error) {
 	if dir, ok := store.(bucket.Dir); ok {
 		if err := checkFileTypes(string(dir)); err != nil {
@@ -124,7 +124,8 @@ func checkFileTypes(dir string) error {
 	})
 }
 
-// readOwner falls back on the oldest readable point, so that the loss of one small object does not prevent a restore.
+// readOwner reads the owner's tag. If that object is missing or damaged, it uses the oldest readable point, so that a
+// restore still works.
 func (l *Location) readOwner(ctx context.Context) error {
 	text := make([]byte, len(ownerText(OwnerOf("", ""))))
 	err := faultOf(ownerName, l.readAt(ctx, ownerName, text, 0))
@@ -149,7 +150,8 @@ func (l *Location) readOwner(ctx context.Context) error {
 	return err
 }
 
-// Claim makes an empty location a cluster's, and refuses that of any other. The caller holds the lock.
+// Claim assigns an empty location to a cluster. It fails if the location has another cluster's backup, or has files but
+// no readable backup. The caller must hold the lock.
 func (l *Location) Claim(ctx context.Context, cluster, founding string) error {
 	if err := l.readOwner(ctx); err != nil { // it may have been claimed since Open
 		return err

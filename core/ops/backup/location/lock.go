@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/core/sleep"
 )
 
-// A holder stops well before its rivals take its lock for lapsed.
+// A holder that cannot renew its lock stops after lockHeld, well before other commands may break the lock at lockLapsed.
 const (
 	lockRenewal  = 5 * time.Second
 	lockHeld     = 40 * time.Second
@@ -40,8 +40,8 @@ type Lock struct {
 	renewed       atomic.Pointer[time.Time] // when the last successful write began
 }
 
-// Locked runs f with the lock, and cancels it if that lapses. It waits as long as a dead command's lock lasts, and meanwhile
-// calls waiting.
+// Locked runs f while holding the lock, and cancels f if the lock lapses. If another command has the lock, Locked calls
+// waiting and retries, for long enough that a dead command's lock would lapse.
 func (l *Location) Locked(ctx context.Context, waiting func(error), f func(context.Context, *Lock) error) (err error) {
 	lock := &Lock{at: l, machine: machineID()}
 	lock.name = fmt.Sprintf("%s%s-%d-%016x", lockFolder, lock.machine, os.Getpid(), rand.Uint64())
@@ -51,7 +51,7 @@ func (l *Location) Locked(ctx context.Context, waiting func(error), f func(conte
 	}
 	held, cancel := context.WithCancelCause(ctx)
 	var renewing sync.WaitGroup
-	renewing.Go(func() { cancel(lock.keep(held)) })
+	renewing.Go(func() { cancel(lock.keepRenewing(held)) })
 	if err = f(held, lock); err != nil {
 		err = cmp.Or(context.Cause(held), err)
 	}
@@ -75,7 +75,7 @@ func (k *Lock) acquire(ctx context.Context, waiting func(error)) error {
 			return cmp.Or(err, busy)
 		}
 		waiting(busy)
-		sleep.For(ctx, time.Second/4+rand.N(time.Second)) // two that wait must not keep meeting
+		sleep.For(ctx, time.Second/4+rand.N(time.Second)) // random, so that two waiters do not keep colliding
 	}
 }
 
@@ -83,7 +83,8 @@ func (k *Lock) write(ctx context.Context) error {
 	return k.at.put(ctx, k.name, []byte(time.Now().UTC().Format(time.RFC3339Nano)+"\n"))
 }
 
-// findRival deletes lapsed locks. It compares only times of the store's clock.
+// findRival returns the name of another command's valid lock, or "". It deletes the lapsed locks that it meets. All times
+// come from the store's clock.
 func (k *Lock) findRival(ctx context.Context) (string, error) {
 	all, err := k.at.list(ctx, lockFolder, lockName)
 	own, listed := all[k.name]
@@ -92,7 +93,7 @@ func (k *Lock) findRival(ctx context.Context) (string, error) {
 	}
 	delete(all, k.name)
 	for name, o := range all {
-		if own.Modified.Sub(o.Modified).Abs() < lockLapsed && !k.isOfDeadProcess(name) {
+		if own.Modified.Sub(o.Modified).Abs() < lockLapsed && !k.holderIsDead(name) {
 			return name, nil
 		}
 		if err := k.at.delete(ctx, name); err != nil {
@@ -102,8 +103,9 @@ func (k *Lock) findRival(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// isOfDeadProcess lets a killed command be repeated at once on the same machine.
-func (k *Lock) isOfDeadProcess(name string) bool {
+// holderIsDead reports whether a lock belongs to a process on this machine that has exited. A killed command can then
+// be repeated at once.
+func (k *Lock) holderIsDead(name string) bool {
 	parts := lockName.FindStringSubmatch(name)
 	if parts[1] != k.machine {
 		return false
@@ -112,7 +114,7 @@ func (k *Lock) isOfDeadProcess(name string) bool {
 	return err == nil && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 }
 
-// machineID is the same for processes that can see each other's ids. It is random where Linux does not tell.
+// machineID identifies the processes that share a pid namespace. It is random if /proc does not provide that information.
 func machineID() string {
 	boot, bootErr := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	namespace, err := os.Readlink("/proc/self/ns/pid")
@@ -123,8 +125,8 @@ func machineID() string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-// keep renews the lock until it lapses or ctx ends.
-func (k *Lock) keep(ctx context.Context) error {
+// keepRenewing renews the lock until it lapses or ctx ends.
+func (k *Lock) keepRenewing(ctx context.Context) error {
 	for sleep.For(ctx, lockRenewal) {
 		began := time.Now()
 		failed := k.write(ctx)
@@ -138,7 +140,8 @@ func (k *Lock) keep(ctx context.Context) error {
 	return nil
 }
 
-// Check returns ErrLockLapsed or nil. It also reads the wall clock, because the monotonic one stops in a suspended machine.
+// Check returns ErrLockLapsed if the last renewal is too old. It also reads the wall clock, because the monotonic clock
+// stops while a machine is suspended.
 func (k *Lock) Check() error {
 	renewed := *k.renewed.Load()
 	if max(time.Since(renewed), time.Since(renewed.Round(0))) > lockHeld {

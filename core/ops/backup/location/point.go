@@ -14,11 +14,11 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Point is a cluster at one moment. An incomplete point only says how far an interrupted run has come.
+// Point is a cluster's state at one moment. An incomplete point only records the progress of an unfinished run.
 type Point struct {
 	ID       string    `json:"id"`
 	Complete bool      `json:"complete"`
-	Time     time.Time `json:"time"` // it has all that was committed before
+	Time     time.Time `json:"time"` // the point has every record committed before this time
 	Cluster  string    `json:"cluster"`
 	Founding string    `json:"founding"`
 
@@ -33,7 +33,8 @@ type Topic struct {
 	Name     string `json:"name"`
 	ID       string `json:"id"` // hexadecimal
 	Replicas int16  `json:"replicas"`
-	// Settings are the topic's own. Inherited are the brokers' values for others that decide which records it takes and keeps.
+	// Settings are the topic's overrides. Inherited has the brokers' defaults for the remaining settings that decide which
+	// records the topic accepts and keeps.
 	Settings  map[string]string `json:"settings"`
 	Inherited map[string]string `json:"inherited"`
 
@@ -52,10 +53,10 @@ type Chain struct {
 type Partition struct {
 	Chain
 	Bytes int64 `json:"bytes"` // of the chunks
-	// Open has the first offsets of the transactions that were open, by producer id. The chunks have those that committed
-	// later, for the sake of later points.
+	// Open has the first offset of each transaction that was open at the point, by producer id. A restore omits these
+	// transactions. The chunks include those that committed afterwards, because later points need them.
 	Open map[int64]int64 `json:"open,omitempty"`
-	// Secured is where the last complete point ends, or -1 if there is none. It counts only in an incomplete point.
+	// Secured is the offset at which the last complete point ends, or -1 if there is none. It is read only from an incomplete point.
 	Secured int64   `json:"secured,omitempty"`
 	History History `json:"history"`
 }
@@ -69,7 +70,7 @@ type History struct {
 	// Digest identifies the last copied record, which has the offset Last.
 	Last   int64  `json:"last"`
 	Digest string `json:"digest,omitempty"`
-	// Begun is when the chain was begun. It lacks no tombstone that was written before CaughtUp.
+	// Begun is when the chain was started. The chain has every tombstone that was written before CaughtUp.
 	Begun    time.Time `json:"begun"`
 	CaughtUp time.Time `json:"caught_up"`
 }
@@ -84,7 +85,7 @@ type Offset struct {
 	Metadata  []byte `json:"metadata,omitempty"`
 }
 
-// Gap is a run of offsets that the cluster deleted before any point had them.
+// Gap is a range of offsets that the cluster deleted before any point had them.
 type Gap = storage.PartitionRange
 
 // Topic returns the topic with a name, or nil.

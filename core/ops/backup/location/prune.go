@@ -18,7 +18,7 @@ type Pruned struct {
 	Deleted []string `json:"deleted_points"`
 	Chunks  int64    `json:"deleted_chunks"`
 	Bytes   int64    `json:"deleted_bytes"`
-	// Topics are those that only the deleted points had.
+	// Topics names the topics that existed only in the deleted points.
 	Topics []string `json:"deleted_topics"`
 }
 
@@ -27,14 +27,16 @@ type pruning struct {
 	*survey
 	lock    *Lock
 	expired []Entry
-	lost    map[string]string // names of topics, by id
-	// inDoubt is set if a point that stays cannot be read, and so may need any chunk.
+	lost    map[string]string // the names of the topics that only expired points have, by id
+	// inDoubt prevents the deletion of chunks. It is set if a kept point cannot be read, because that point may need any of them.
 	inDoubt       bool
 	chunks, freed atomic.Int64
 }
 
-// Prune deletes the points that a later complete one had replaced before a time, and then the chunks that no point needs.
-// It deletes nothing unless all chunks of the newest complete point exist. Without a lock, it is a dry run.
+// Prune deletes expired points, and then the chunks that no point needs. A point expires if a later complete point is also
+// older than before, so the state at that time stays restorable. An incomplete point expires once a complete one follows it.
+//
+// Prune deletes nothing unless all chunks of the newest complete point exist. With a nil lock, it is a dry run.
 func (l *Location) Prune(ctx context.Context, lock *Lock, before time.Time) (Pruned, error) {
 	s, entries, err := l.newSurvey(ctx)
 	if err != nil {
@@ -64,7 +66,7 @@ func (l *Location) Prune(ctx context.Context, lock *Lock, before time.Time) (Pru
 	return out, err
 }
 
-// decide goes from the newest point to the oldest.
+// decide divides the points into expired and kept ones, going from the newest to the oldest. It deletes nothing.
 func (p *pruning) decide(ctx context.Context, entries []Entry, before time.Time) error {
 	newest, kept := newestComplete(entries), map[string]bool{}
 	if newest < 0 {
@@ -117,6 +119,7 @@ func (p *pruning) checkNewest(ctx context.Context, newest *Summary) error {
 	return fmt.Errorf("nothing was deleted, because the newest point is damaged; run 'quorate backup create --full' first:\n\t%s", strings.Join(p.Faults, "\n\t"))
 }
 
+// sweep deletes the chunks in a folder that no kept point needs.
 func (p *pruning) sweep(ctx context.Context, folder string) error {
 	unused, err := p.checkFolder(ctx, folder, nil)
 	for name, o := range unused {

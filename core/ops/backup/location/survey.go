@@ -79,10 +79,10 @@ type survey struct {
 
 	mu sync.Mutex // guards the rest while folders are checked
 	Report
-	newestWith map[string]string // by fault, the id of a point
+	newestWith map[string]string // for each fault, the id of the newest point that has it
 }
 
-// newSurvey names the foreign objects, and finds the folders of chunks.
+// newSurvey lists the points and the folders of chunks, and records foreign objects as faults.
 func (l *Location) newSurvey(ctx context.Context) (*survey, []Entry, error) {
 	s := &survey{at: l, newestWith: map[string]string{}, chains: map[string]map[Chain][]*Summary{}, Report: Report{Points: []*Summary{}, Faults: []string{}}}
 	entries, err := l.Entries(ctx)
@@ -110,7 +110,7 @@ func (l *Location) folderOf(name string) string {
 	return ""
 }
 
-// note records a fault of some points. It returns any other error.
+// note records err for the given points if it is a fault, and returns it otherwise.
 func (s *survey) note(err error, points ...*Summary) error {
 	if !IsFault(err) {
 		return err
@@ -144,7 +144,7 @@ func (s *survey) load(ctx context.Context, e Entry, topic string) (*Point, *Summ
 	return p, summary, s.note(err, summary)
 }
 
-// include makes checkFolder follow the chains of a point.
+// include adds a point's chains to those that checkFolder checks.
 func (s *survey) include(p *Point, summary *Summary) {
 	for _, t := range p.Topics {
 		for _, each := range t.Partitions {
@@ -158,8 +158,8 @@ func (s *survey) include(p *Point, summary *Summary) {
 
 func (s *survey) folders() []string { return slices.Sorted(maps.Keys(s.chains)) }
 
-// checkFolder checks that the chunks of the included points exist. If read is not nil, it calls that once for each. It
-// returns the chunks that no such point needs, or none if an unreadable catalog leaves that in doubt.
+// checkFolder checks that the chunks of the included points exist, and calls read, if it is not nil, once for each chunk.
+// It returns the chunks that none of these points needs. If a catalog is unreadable, it returns none, since any might be needed.
 func (s *survey) checkFolder(ctx context.Context, folder string, read func(tier.Entry) error) (unused map[string]bucket.Object, _ error) {
 	stored, err := s.at.list(ctx, folder, chunkName)
 	if err != nil {
@@ -167,7 +167,7 @@ func (s *survey) checkFolder(ctx context.Context, folder string, read func(tier.
 	}
 	unused = maps.Clone(stored)
 	maps.DeleteFunc(unused, func(name string, _ bucket.Object) bool { return s.at.folderOf(name) == "" })
-	checked, known := map[tier.Entry]error{}, links{}
+	checked, known := map[tier.Entry]error{}, catalogCache{}
 	for chain, points := range s.chains[folder] {
 		if read != nil { // a restore would rely on each chain's own catalog
 			clear(known)
@@ -194,15 +194,15 @@ func (s *survey) checkFolder(ctx context.Context, folder string, read func(tier.
 	return unused, nil
 }
 
-// links has the chunks of the catalogs that have been read, each with its predecessor. Most chains of a partition overlap, so
-// they need no request of their own.
-type links map[tier.Ref]struct {
+// catalogCache saves requests, because most chains of a partition overlap. It has each chunk of the catalogs read so far,
+// with its predecessor.
+type catalogCache map[tier.Ref]struct {
 	entry    tier.Entry
 	previous tier.Ref
 }
 
-// chunks is Location.Chunks, in any order.
-func (known links) chunks(ctx context.Context, at *Location, c Chain) (all []tier.Entry, err error) {
+// chunks is like Location.Chunks, but uses the cache, and returns the chunks in any order.
+func (known catalogCache) chunks(ctx context.Context, at *Location, c Chain) (all []tier.Entry, err error) {
 	end := c.End
 	for l := known[c.Head]; end > c.Start && l.entry.End == end; l = known[l.previous] {
 		all, end = append(all, l.entry), l.entry.Base
@@ -221,7 +221,7 @@ func (known links) chunks(ctx context.Context, at *Location, c Chain) (all []tie
 	return all, err
 }
 
-// finish drops the points that a prune or a create has deleted meanwhile, and the faults that only they have.
+// finish returns the report. It omits the points that a concurrent prune or create has deleted, and the faults that only they had.
 func (s *survey) finish(ctx context.Context) (Report, error) {
 	entries, err := s.at.Entries(ctx)
 	left := map[string]bool{}
@@ -236,7 +236,7 @@ func (s *survey) finish(ctx context.Context) (Report, error) {
 	return s.Report, err
 }
 
-// checkPresent is checkFolder for all folders, without reading.
+// checkPresent checks that all chunks of the included points exist. It does not read their records.
 func (s *survey) checkPresent(ctx context.Context) error {
 	return Each(ctx, s.folders(), func(ctx context.Context, folder string) error {
 		_, err := s.checkFolder(ctx, folder, nil)

@@ -1,4 +1,4 @@
-// Package remote is how a backup and a restore reach their cluster, wait for it, and show how far they are.
+// Package remote connects a backup or a restore to its cluster. It sends requests, retries them, and measures progress.
 package remote
 
 import (
@@ -29,10 +29,10 @@ type Cluster struct {
 	Meter                  *Meter
 }
 
-// ClientOptions returns what the client of NewConn needs.
+// ClientOptions returns the options for a client that is passed to NewConn.
 func ClientOptions() []kgo.Opt {
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9) // later ones do not name topics
+	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9) // later versions identify topics only by id
 	return []kgo.Opt{
 		kgo.MaxVersions(versions), kgo.BrokerMaxReadBytes(256 << 20), kgo.DisableClientMetrics(),
 		kgo.RequestTimeoutOverhead(backups.CallTimeout + 5*time.Second), kgo.RequestRetries(2),
@@ -67,13 +67,13 @@ func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response
 	return r.Conn.Request(ctx, r.broker, req)
 }
 
-// Broker returns one broker.
+// Broker returns a requestor that sends to one broker.
 func (c *Cluster) Broker(id int32) kmsg.Requestor { return requestor{c.Conn, id} }
 
-// Reader reads the cluster.
+// Reader returns a client that reads from the cluster.
 func (c *Cluster) Reader() *source.Client { return source.NewClient(c.Conn) }
 
-// ReaderOf reads what one broker knows.
+// ReaderOf returns a client that sends all its requests to one broker.
 func (c *Cluster) ReaderOf(broker int32) *source.Client {
 	return source.NewClient(pinned{c.Conn, broker})
 }
@@ -101,7 +101,7 @@ type State struct {
 	Image *metadata.Image
 }
 
-// State asks once for the current state.
+// State returns the cluster's current state. It does not retry.
 func (c *Cluster) State(ctx context.Context) (s State, err error) {
 	if s.Cluster, err = Ask(ctx, c, backups.Describe, struct{}{}); err != nil {
 		return s, err
@@ -129,7 +129,7 @@ func (c *Cluster) Locate(ctx context.Context, id metadata.UUID, key source.Key) 
 	return Find(layout, id, key)
 }
 
-// Find returns a partition of a layout, if it has a leader.
+// Find looks up a partition in a layout. It fails if the topic has another id, or the partition has no leader.
 func Find(layout source.Layout, id metadata.UUID, key source.Key) (source.Partition, error) {
 	t := layout.Topics[key.Topic]
 	switch {

@@ -14,30 +14,30 @@ type Meter struct {
 
 	mu       sync.Mutex
 	progress Progress
-	paid     time.Time // when the bytes so far are within the limit
+	paid     time.Time // when the throttle will have allowed all bytes counted so far
 }
 
-// Progress is how far a command is.
+// Progress is the work that a command has done so far.
 type Progress struct {
 	Bytes       int64
 	Done, Total int64 // offsets
-	Waiting     error // the latest obstacle since the last report, if any
+	Waiting     error // the latest reason for a delay since the last report, or nil
 }
 
-// Expect announces that so many offsets are left.
+// Expect sets the number of offsets that are left to copy.
 func (m *Meter) Expect(left int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.progress.Total = m.progress.Done + left
 }
 
-// Count notes work, and waits until the throttle allows it.
+// Count adds size bytes and done offsets to the progress, and waits as long as the throttle requires.
 func (m *Meter) Count(ctx context.Context, size int, done int64) {
 	sleep.For(ctx, m.charge(size, done))
 }
 
 func (m *Meter) charge(size int, done int64) (wait time.Duration) {
-	const burst = 100 * time.Millisecond // so that the time of a request counts towards its own bytes
+	const burst = 100 * time.Millisecond // credit for the time that the request itself took
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.progress.Bytes += int64(size)
@@ -49,14 +49,14 @@ func (m *Meter) charge(size int, done int64) (wait time.Duration) {
 	return wait
 }
 
-// Waiting notes an obstacle.
+// Waiting records why the command is delayed.
 func (m *Meter) Waiting(why error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.progress.Waiting = why
 }
 
-// Report returns the progress, and forgets the obstacle.
+// Report returns the progress, and clears the reason for a delay.
 func (m *Meter) Report() Progress {
 	m.mu.Lock()
 	defer m.mu.Unlock()

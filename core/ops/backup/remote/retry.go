@@ -29,7 +29,7 @@ func (e slowError) Unwrap() error  { return e.error }
 // Final marks an error that Retry returns at once.
 func Final(err error) error { return finalError{err} }
 
-// Slow marks an error for which Retry has Cluster.LongPatience.
+// Slow marks an error that Retry tolerates for Cluster.LongPatience.
 func Slow(err error) error { return slowError{err} }
 
 // IsFinal reports whether another attempt would fail in the same way.
@@ -42,7 +42,8 @@ func IsFinal(err error) bool {
 		errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, location.ErrLockLapsed)
 }
 
-// Retry repeats f until it succeeds, or has been failing for too long. f calls advanced when it has got further.
+// Retry repeats f until it succeeds, returns a final error, or has been failing for too long. f calls advanced when it
+// has made progress, which restarts the timeout.
 func (c *Cluster) Retry(ctx context.Context, f func(advanced func()) error) error {
 	const shortest, longest = 10 * time.Millisecond, time.Second
 	var since time.Time

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/view/backups"
 )
 
-// offsetsPerCall keeps a group's offsets within what a coordinator writes at once.
+// offsetsPerCall limits a backups.Group to as many offsets as a coordinator writes at once.
 const offsetsPerCall = 200
 
 // savedOffsets yields the offsets to restore, with their partitions. A topic under another name gets none.
@@ -31,7 +31,8 @@ func (r *run) savedOffsets(yield func(location.Offset, *partition) bool) {
 	}
 }
 
-// planGroups refuses running groups. They would not get their offsets, and might skip to the end of the restored topics.
+// planGroups lists the groups to restore. It fails if one has members, because that group would not get its offsets,
+// and might skip to the end of the restored topics.
 func (r *run) planGroups(ctx context.Context) error {
 	wanted := map[string]bool{}
 	for o := range r.savedOffsets {
@@ -55,8 +56,8 @@ func (r *run) planGroups(ctx context.Context) error {
 	return err
 }
 
-func (r *run) commitOffsets(ctx context.Context) error {
-	var groups []backups.Group
+// offsetsToCommit returns the saved offsets by group. A group with many offsets has several entries.
+func (r *run) offsetsToCommit() (groups []backups.Group) {
 	for o, p := range r.savedOffsets {
 		if n := len(groups); n == 0 || groups[n-1].Name != o.Group || len(groups[n-1].Offsets) == offsetsPerCall {
 			groups = append(groups, backups.Group{Name: o.Group, Share: o.Share})
@@ -65,8 +66,12 @@ func (r *run) commitOffsets(ctx context.Context) error {
 		g, offset := &groups[len(groups)-1], min(max(o.Offset, p.saved.Start), p.end)
 		g.Offsets = append(g.Offsets, backups.Position{Topic: p.topic.created.ID, Partition: p.number, Offset: offset, Metadata: o.Metadata})
 	}
+	return groups
+}
+
+func (r *run) commitOffsets(ctx context.Context) error {
 	var moved []string
-	for some := range slices.Chunk(groups, perCall) {
+	for some := range slices.Chunk(r.offsetsToCommit(), perCall) {
 		names, err := remote.Call(ctx, r.cluster, backups.Commit, some)
 		if err != nil {
 			return fmt.Errorf("restore the groups' offsets: %w", err)

@@ -19,9 +19,9 @@ type partition struct {
 	number int32
 	saved  location.Partition
 
-	end    int64 // before saved.End with Options.Until
+	end    int64 // saved.End, or an earlier offset with Options.Until
 	size   int64 // of the chunks before end
-	oldest int64 // the timestamp that retention reaches first, or math.MaxInt64
+	oldest int64 // the timestamp of the first record, which retention deletes first, or math.MaxInt64
 }
 
 func (p *partition) key() source.Key { return source.Key{Topic: p.topic.Name, Number: p.number} }
@@ -59,7 +59,7 @@ func (p *partition) firstSince(ctx context.Context, at *location.Location, chunk
 				continue
 			}
 			o, t, found, err := b.FirstSince(p.saved.Start, since, record.DefaultDecompressLimits())
-			if err != nil { // as in a log, the header stands in for records that their producer made unreadable
+			if err != nil { // the producer wrote unreadable records, so use the header, as a broker's log does
 				o, t, found = max(b.BaseOffset(), p.saved.Start), b.MaxTimestamp(), true
 			}
 			if found && o < p.end {
@@ -83,8 +83,8 @@ func (p *partition) firstSince(ctx context.Context, at *location.Location, chunk
 	return p.end, math.MaxInt64, nil
 }
 
-// wanted leaves out the open transactions, and the records from p.end on.
-func (p *partition) wanted(batches []record.Batch) ([]record.Batch, error) {
+// trim removes the batches of open transactions, and the records from p.end on.
+func (p *partition) trim(batches []record.Batch) ([]record.Batch, error) {
 	batches = slices.DeleteFunc(batches, p.saved.Omits)
 	last := len(batches) - 1
 	if last < 0 || batches[last].LastOffset() < p.end {

@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/location"
 )
 
-// origin identifies the records that a restore gives a topic. It is stored in the cluster, so it must not change.
+// origin identifies the records that a topic is restored from, so that a repeated restore recognizes its own topics.
+// The cluster stores it, so its format must not change.
 func (o Options) origin(point string, t *location.Topic) string {
 	until := "whole"
 	if !o.Until.IsZero() {
@@ -31,8 +32,9 @@ func flagsOf(origin string) string {
 	return "--point " + point
 }
 
-// interrupted returns the point from which an earlier run has begun all the wanted topics, or "". Newer points may have been added since.
-func (r *run) interrupted(ctx context.Context, entries []location.Entry) (id string, _ error) {
+// interruptedPoint returns the id of the point whose restore should be continued, even if newer points exist, or "".
+// An earlier run must have created all wanted topics from that point, and left at least one unfinished.
+func (r *run) interruptedPoint(ctx context.Context, entries []location.Entry) (id string, _ error) {
 	img, unfinished := r.state.Image, map[string]bool{}
 	for t := range img.MirrorTopics(metadata.RestoreSource) {
 		origin, _ := img.RestoreOrigin(t.ID)
@@ -48,8 +50,8 @@ func (r *run) interrupted(ctx context.Context, entries []location.Entry) (id str
 			return "", fmt.Errorf("%w; choose another with --point", err)
 		}
 		topics := r.opts.topicsOf(p)
-		begun := slices.ContainsFunc(topics, func(t *Topic) bool { return t.hasBegun(img) })
-		if begun && !slices.ContainsFunc(topics, func(t *Topic) bool { return !t.hasBegun(img) && !t.wasRestored(img) }) {
+		begun := slices.ContainsFunc(topics, func(t *Topic) bool { return t.isInProgress(img) })
+		if begun && !slices.ContainsFunc(topics, func(t *Topic) bool { return !t.isInProgress(img) && !t.wasRestored(img) }) {
 			r.warn("continuing the restore of point %s", e.ID)
 			return e.ID, nil
 		}
@@ -57,7 +59,8 @@ func (r *run) interrupted(ctx context.Context, entries []location.Entry) (id str
 	return "", nil
 }
 
-// choosePoint returns one point for all topics, so that they agree on transactions. It never passes over a damaged one.
+// choosePoint returns the point to restore. All topics come from one point, so that they agree on transactions. If that
+// point is damaged, choosePoint fails instead of choosing another.
 func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
 	entries, err := r.at.Entries(ctx)
 	entries = slices.DeleteFunc(entries, func(e location.Entry) bool { return !e.Complete })
@@ -66,7 +69,7 @@ func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
 	}
 	id := r.opts.Point
 	if id == "" {
-		if id, err = r.interrupted(ctx, entries); err != nil {
+		if id, err = r.interruptedPoint(ctx, entries); err != nil {
 			return nil, err
 		}
 	}
@@ -95,6 +98,7 @@ func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
 	return chosen, r.checkEarlierPoints(ctx, entries, chosen)
 }
 
+// firstFitting returns the first point that has all named topics and is not older than notBefore, or nil.
 func (r *run) firstFitting(ctx context.Context, entries iter.Seq2[int, location.Entry], notBefore time.Time) (*location.Point, error) {
 	for _, e := range entries {
 		p, err := r.at.Load(ctx, e)
@@ -111,8 +115,9 @@ func (r *run) firstFitting(ctx context.Context, entries iter.Seq2[int, location.
 	return nil, nil
 }
 
-// checkEarlierPoints looks for signs that the chosen point was made after the accident that the restore is to undo. Retention
-// also shrinks topics, so it refuses only if a named topic is empty, or if the loss has happened around Options.Until.
+// checkEarlierPoints warns if an earlier point has much more of a topic, because the chosen point may have been made after
+// the accident. Retention also shrinks topics, so it fails only if a named topic is empty, or if the loss happened around
+// Options.Until.
 func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, chosen *location.Point) error {
 	const lookBack = 1000
 	earlier := entries[:slices.IndexFunc(entries, func(e location.Entry) bool { return e.ID == chosen.ID })]
@@ -126,8 +131,8 @@ func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, 
 			return err
 		}
 		for _, t := range p.Topics {
-			what := surplus(t, chosen.Topic(t.Name))
-			precedes := e == earlier[len(earlier)-1] || !r.opts.all() && !seen[t.Name] // points without a named topic were passed over
+			what := describeLoss(t, chosen.Topic(t.Name))
+			precedes := e == earlier[len(earlier)-1] || !r.opts.all() && !seen[t.Name] // choosePoint skips points that lack a named topic
 			seen[t.Name] = true
 			if warned[t.Name] || what == "" || !r.opts.wants(t.Name) {
 				continue
@@ -143,7 +148,9 @@ func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, 
 	return nil
 }
 
-func surplus(earlier, chosen *location.Topic) string {
+// describeLoss describes what an earlier point has of a topic that the chosen point lacks. It returns "" if the difference
+// looks normal. chosen is nil if the chosen point lacks the topic.
+func describeLoss(earlier, chosen *location.Topic) string {
 	had, _ := earlier.Size()
 	if had == 0 || strings.HasSuffix(earlier.Name, "-repartition") {
 		return ""

@@ -27,12 +27,12 @@ type Options struct {
 	Point   string    // an id; empty for the newest that fits
 	Until   time.Time // zero for all records
 
-	Settings     map[string]string // replace those of the topics
+	Settings     map[string]string // override the topics' saved settings
 	SkipGroups   mirrors.Patterns
 	AcceptExpiry bool
 	DryRun       bool
 
-	// Planned, if set, sees the warnings before anything is changed, even if the restore is refused.
+	// Planned, if set, receives the plan and its warnings before anything is changed, even if the restore is refused.
 	Planned func(Result)
 }
 
@@ -56,7 +56,7 @@ type Result struct {
 	Warnings []string `json:"warnings"`
 }
 
-// perCall keeps the controller's rounds short.
+// perCall limits the rules, topics or groups in one call, to keep the controller's rounds short.
 const perCall = 100
 
 // run is one restore.
@@ -69,7 +69,8 @@ type run struct {
 	Result
 }
 
-// Run restores. It changes nothing until it has checked the names, the settings, the space, the groups and that all chunks exist.
+// Run restores topics from a backup. Before it changes anything, it checks the names, the settings, the disk space and the
+// groups, and that all chunks exist.
 func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, opts Options) (Result, error) {
 	r := &run{cluster: cluster, at: at, opts: opts, Result: Result{DryRun: opts.DryRun}}
 	rules, err := r.plan(ctx)
@@ -127,7 +128,7 @@ func (r *run) plan(ctx context.Context) (rules []rule, err error) {
 
 func (r *run) carryOut(ctx context.Context, rules []rule) error {
 	r.Added = nil
-	for some := range slices.Chunk(rules, perCall) { // first, so that no topic is without its denials
+	for some := range slices.Chunk(rules, perCall) { // before the topics, so that none exists without its deny ACLs
 		var change backups.Change
 		for _, each := range some {
 			encoded, err := metadata.EncodeRecords(each.records)
@@ -155,7 +156,7 @@ func (r *run) carryOut(ctx context.Context, rules []rule) error {
 	return nil
 }
 
-// begin fits the topics to the cluster, and creates or checks them.
+// begin fits the topics to the cluster, and creates them read-only. With dryRun, the controller only validates them.
 func (r *run) begin(ctx context.Context, dryRun bool) error {
 	var topics []backups.Topic
 	for _, t := range r.unfinished() {
@@ -170,7 +171,7 @@ func (r *run) begin(ctx context.Context, dryRun bool) error {
 	return nil
 }
 
-// createTopics takes several rounds for a topic with more partitions than one request may create.
+// createTopics creates the topics, and repeats that until all their partitions exist. One request creates only a limited number.
 func (r *run) createTopics(ctx context.Context) error {
 	return r.cluster.Retry(ctx, func(func()) error {
 		if err := r.begin(ctx, false); err != nil {
@@ -181,7 +182,7 @@ func (r *run) createTopics(ctx context.Context) error {
 		}
 		for _, t := range r.unfinished() {
 			t.created, _ = r.state.Image.Topic(t.Name)
-			if !t.hasBegun(r.state.Image) || len(t.created.Partitions) < len(t.parts) {
+			if !t.isInProgress(r.state.Image) || len(t.created.Partitions) < len(t.parts) {
 				return fmt.Errorf("topic %s does not have all its partitions yet", t.Name)
 			}
 		}
@@ -216,7 +217,8 @@ func (r *run) finish(ctx context.Context) error {
 	})
 }
 
-// checkEnds asks every leader in its current epoch, and returns the topics that are still read-only.
+// checkEnds checks that the current leader of each partition has all restored records. It returns the topics that are
+// still read-only.
 func (r *run) checkEnds(ctx context.Context) (complete []backups.Complete, _ error) {
 	if err := r.refresh(ctx); err != nil {
 		return nil, err

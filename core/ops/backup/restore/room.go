@@ -14,7 +14,7 @@ import (
 func (r *run) checkRoom(ctx context.Context) error {
 	var oneCopy, needed int64
 	for _, t := range r.unfinished() {
-		if !t.hasBegun(r.state.Image) && !r.state.Config(t.Name).With(t.Settings).Tiered() {
+		if !t.isInProgress(r.state.Image) && !r.state.Config(t.Name).With(t.Settings).Tiered() {
 			oneCopy, needed = oneCopy+t.Bytes, needed+t.Bytes*int64(t.Replicas)
 		}
 	}
@@ -22,7 +22,7 @@ func (r *run) checkRoom(ctx context.Context) error {
 	for b := range r.state.Image.Brokers() {
 		brokers = append(brokers, b.ID)
 	}
-	room := oneCopy * int64(len(brokers)) // a broker takes one copy at most, and is assumed to if it gives no report
+	room := oneCopy * int64(len(brokers)) // each broker holds at most one copy; without a report, assume that it fits
 	for _, report := range storage.Ask(ctx, brokers, func(id int) kmsg.Requestor { return r.cluster.Broker(int32(id)) }) {
 		if s := report.Space; s.Enforced {
 			room -= max(0, oneCopy-max(0, s.Free-s.Floor))

@@ -30,7 +30,7 @@ func (r *run) planRules() ([]rule, error) {
 		case name == "":
 		case r.state.Image.Defines(rec):
 			r.Kept = append(r.Kept, name)
-		case !r.fits(rec):
+		case !r.mayAdd(rec):
 		case isACL && binding.Binding.Permission == acl.Deny:
 			denials = append(denials, rule{name, []metadata.Record{rec}})
 		case last >= 0 && others[last].name == name && !isACL:
@@ -48,7 +48,7 @@ func (r *run) planRules() ([]rule, error) {
 	return all, nil
 }
 
-// warnOfDifferences names what the original cluster had, and this one will lack.
+// warnOfDifferences warns of the topics, ACL enforcement and mirrors that the original cluster had and this one will lack.
 func (r *run) warnOfDifferences(img *metadata.Image) {
 	var lacking []string
 	for t := range img.Topics() {
@@ -69,7 +69,8 @@ func (r *run) warnOfDifferences(img *metadata.Image) {
 
 var allBrokers = metadata.ConfigResource{Type: metadata.BrokerResource}
 
-// ruleName is empty for a record that belongs to the original cluster, or to a topic.
+// ruleName names the rule that a record belongs to. It returns "" for records that describe a topic or the original
+// cluster itself.
 func ruleName(rec metadata.Record) string {
 	switch rec := rec.(type) {
 	case metadata.ScramCredentialRecord:
@@ -91,8 +92,8 @@ func ruleName(rec metadata.Record) string {
 	return ""
 }
 
-// fits reports whether a record may be added, and warns if not.
-func (r *run) fits(rec metadata.Record) bool {
+// mayAdd reports whether a record may be added to the cluster, and warns if not.
+func (r *run) mayAdd(rec metadata.Record) bool {
 	c, _ := rec.(metadata.ConfigRecord)
 	if c.Resource != allBrokers {
 		return true
@@ -104,7 +105,8 @@ func (r *run) fits(rec metadata.Record) bool {
 	return err == nil
 }
 
-// checkDefault keeps a cluster-wide setting from changing a topic that is there already, whose records it could delete.
+// checkDefault fails if a cluster-wide setting would change an existing topic, which could delete its records. It also
+// fails if the setting names a backend that a broker cannot run.
 func (r *run) checkDefault(c metadata.ConfigRecord) error {
 	delta, after := metadata.NewDelta(r.state.Image), r.state
 	if err := delta.ReplayAll([]metadata.Record{c}); err != nil {

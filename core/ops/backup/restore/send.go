@@ -46,10 +46,10 @@ type sender struct {
 
 	leader   int32
 	position int64 // the end of the leader's log
-	counted  int64 // the offset that the progress has reached
+	counted  int64 // the offset up to which progress has been reported
 }
 
-// send continues at the end of the log.
+// send appends the batches that the leader's log still lacks.
 func (s *sender) send(ctx context.Context) error {
 	if s.end == 0 {
 		return nil
@@ -80,6 +80,7 @@ func (s *sender) send(ctx context.Context) error {
 	return s.append(ctx, nil, nil, s.end)
 }
 
+// settle makes the leader commit its log and delete the placeholders before the saved start. It sets position to the log's end.
 func (s *sender) settle(ctx context.Context) (err error) {
 	id := s.topic.created.ID
 	if s.leader == metadata.NoLeader {
@@ -95,7 +96,7 @@ func (s *sender) settle(ctx context.Context) (err error) {
 
 // append sends batches, and placeholders for the offsets between them and before upTo.
 func (s *sender) append(ctx context.Context, batches []record.Batch, buffer []byte, upTo int64) error {
-	batches, err := s.wanted(batches)
+	batches, err := s.trim(batches)
 	if err != nil {
 		return remote.Final(err)
 	}
@@ -130,7 +131,7 @@ func (s *sender) produce(ctx context.Context, data []byte) error {
 	switch code := kerr.ErrorForCode(answer.ErrorCode); {
 	case code == nil || answer.ErrorMessage == nil:
 		return code
-	case errors.Is(code, kerr.InvalidRecord): // an earlier attempt has arrived late, so the next one must read the end again
+	case errors.Is(code, kerr.InvalidRecord): // an earlier attempt arrived late; drop the code, so that a retry reads the end again
 		return errors.New(*answer.ErrorMessage)
 	default:
 		return &storage.Refusal{Code: code, Message: *answer.ErrorMessage}

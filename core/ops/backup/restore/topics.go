@@ -18,15 +18,15 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// Topic is a topic as it is restored.
+// Topic describes the restore of one topic.
 type Topic struct {
 	backups.Topic
 	From    string `json:"from"` // its name in the backup
 	Offsets int64  `json:"offsets"`
 	Bytes   int64  `json:"bytes"` // at most, for one replica
-	// Finished is set if an earlier run has completed it.
+	// Finished is set if an earlier run has restored the topic completely.
 	Finished bool `json:"already_restored"`
-	// Changes say how it differs from the original, to fit the cluster.
+	// Changes lists how the topic was changed from the original to fit the cluster.
 	Changes []string `json:"changes"`
 
 	saved   *location.Topic
@@ -34,7 +34,8 @@ type Topic struct {
 	created *metadata.Topic
 }
 
-func (t *Topic) hasBegun(img *metadata.Image) bool {
+// isInProgress reports whether this restore has created the topic, and has not finished it yet.
+func (t *Topic) isInProgress(img *metadata.Image) bool {
 	ours, exists := img.Topic(t.Name)
 	if !exists {
 		return false
@@ -43,12 +44,13 @@ func (t *Topic) hasBegun(img *metadata.Image) bool {
 	return origin == t.Origin
 }
 
+// wasRestored reports whether this restore has finished the topic.
 func (t *Topic) wasRestored(img *metadata.Image) bool {
 	ours, exists := img.Topic(t.Name)
 	return exists && img.HasMirrorMark(metadata.RestoredMark(ours.ID, t.Origin))
 }
 
-// topicsOf names the topics to restore from a point.
+// topicsOf returns the topics to restore from a point.
 func (o Options) topicsOf(p *location.Point) (all []*Topic) {
 	for _, saved := range p.Topics {
 		if o.wants(saved.Name) {
@@ -59,11 +61,12 @@ func (o Options) topicsOf(p *location.Point) (all []*Topic) {
 	return all
 }
 
+// planTopics lists the topics to restore, checks their names, and measures their partitions.
 func (r *run) planTopics(ctx context.Context) error {
 	var taken []error
 	var partitions []*partition
 	topics := r.opts.topicsOf(r.point)
-	continues := slices.ContainsFunc(topics, func(t *Topic) bool { return t.hasBegun(r.state.Image) })
+	resuming := slices.ContainsFunc(topics, func(t *Topic) bool { return t.isInProgress(r.state.Image) })
 	for _, t := range topics {
 		saved := t.saved
 		for n, p := range saved.Partitions {
@@ -72,7 +75,11 @@ func (r *run) planTopics(ctx context.Context) error {
 		if _, compacted := saved.TombstoneLife(); compacted && !r.opts.Until.IsZero() {
 			r.warn("topic %s is compacted, so a key that changed after --until may lack its earlier value; an earlier --point has no such holes", saved.Name)
 		}
-		r.Topics, partitions, taken = append(r.Topics, t), append(partitions, t.parts...), append(taken, r.checkName(ctx, t, continues))
+		if err := r.checkName(ctx, t, resuming); err != nil {
+			taken = append(taken, err)
+		}
+		r.Topics = append(r.Topics, t)
+		partitions = append(partitions, t.parts...)
 	}
 	if err := errors.Join(taken...); err != nil {
 		return err
@@ -87,11 +94,12 @@ func (r *run) planTopics(ctx context.Context) error {
 	return err
 }
 
-// checkName refuses a name that any topic has but this restore's own. continues reports that the restore was interrupted.
-func (r *run) checkName(ctx context.Context, t *Topic, continues bool) error {
+// checkName fails if the topic exists and this restore did not create it. If an earlier run has completed the topic,
+// checkName marks it as finished. resuming is set if an earlier run has left any of the topics unfinished.
+func (r *run) checkName(ctx context.Context, t *Topic, resuming bool) error {
 	img := r.state.Image
 	ours, exists := img.Topic(t.Name)
-	if !exists || t.hasBegun(img) {
+	if !exists || t.isInProgress(img) {
 		return nil
 	}
 	if origin, restoring := img.RestoreOrigin(ours.ID); restoring {
@@ -110,7 +118,7 @@ func (r *run) checkName(ctx context.Context, t *Topic, continues bool) error {
 			r.warn("topic %s is already restored, and keeps %s=%s", t.Name, name, has)
 		}
 	}
-	if continues || r.opts.AcceptExpiry { // its retention must not keep the others from being finished
+	if resuming || r.opts.AcceptExpiry { // records that have expired here must not block the other topics
 		return nil
 	}
 	return r.cluster.Retry(ctx, func(func()) error {
@@ -125,7 +133,7 @@ func (r *run) checkName(ctx context.Context, t *Topic, continues bool) error {
 	})
 }
 
-// fit chooses the replicas and the settings for a cluster. The given settings win.
+// fit chooses the topic's replication factor and settings for a cluster. The given settings override all others.
 func (t *Topic) fit(state remote.State, given map[string]string) {
 	t.Settings = map[string]string{}
 	if ours, exists := state.Image.Topic(t.Name); exists {
@@ -144,16 +152,17 @@ func (t *Topic) fit(state remote.State, given map[string]string) {
 	t.Changes = slices.Compact(slices.Sorted(slices.Values(t.Changes)))
 }
 
+// adapt changes a new topic's replication factor and settings where this cluster differs from the original one.
 func (t *Topic) adapt(state remote.State) {
 	t.Changes = nil
 	changed := func(format string, args ...any) { t.Changes = append(t.Changes, fmt.Sprintf(format, args...)) }
 	config := state.Config(t.Name).With(t.Settings)
-	for name, value := range t.saved.Inherited { // a default here could delete what the original kept
+	for name, value := range t.saved.Inherited { // this cluster's default could delete records that the original kept
 		if here, _, _ := config.Value(name); here != value {
 			t.Settings[name] = value
 		}
 	}
-	// These name the brokers of a reassignment.
+	// These settings name brokers of the original cluster, for a reassignment there.
 	delete(t.Settings, "leader.replication.throttled.replicas")
 	delete(t.Settings, "follower.replication.throttled.replicas")
 
@@ -182,7 +191,7 @@ func (t *Topic) adapt(state remote.State) {
 	}
 }
 
-// checkBackend fails if a broker is known not to carry topics on a backend.
+// checkBackend fails if a broker is known to be unable to replicate topics with a backend.
 func checkBackend(img *metadata.Image, backend string) error {
 	for b := range img.Brokers() {
 		if offer, offered := img.Offer(b.ID, backend); len(b.Offers) > 0 && (!offered || offer.Unable != "") {
