@@ -44,8 +44,8 @@ func ask[Response kmsg.Response](ctx context.Context, c *Client, broker int32, r
 	return typed, err
 }
 
-// lacks reports whether the source is known to be too old for a request.
-func (c *Client) lacks(ctx context.Context, key kmsg.Key) bool {
+// lacksAPI reports whether the source is known to be too old for a request.
+func (c *Client) lacksAPI(ctx context.Context, key kmsg.Key) bool {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "quorate-mirror", "1"
 	resp, err := ask[*kmsg.ApiVersionsResponse](ctx, c, AnyBroker, req)

@@ -26,7 +26,7 @@ const AnyBroker int32 = -1
 
 // Conn carries requests to a source's brokers, and chooses their versions. It is safe for concurrent use.
 type Conn interface {
-	// Request may return a part of the response with an error, if it had to ask several brokers.
+	// Request sends req to a broker. If the request is split among several, it may return a partial response with an error.
 	Request(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
 	Close()
 }
@@ -34,12 +34,12 @@ type Conn interface {
 // maxResponseBytes leaves room for the largest batch that a log takes.
 const maxResponseBytes = 128 << 20
 
-// Dial returns a Conn to the cluster that opts name, with their TLS and SASL.
+// Dial returns a Conn to a cluster. opts give its addresses, and the TLS and SASL settings.
 func Dial(opts ...kgo.Opt) (Conn, error) {
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9) // later ones do not name topics
+	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9) // later versions identify topics only by id
 	var oldest kversion.Versions
-	oldest.SetMaxKeyVersion(int16(kmsg.Metadata), 4) // earlier ones create the topics that they name
+	oldest.SetMaxKeyVersion(int16(kmsg.Metadata), 4) // earlier versions create the requested topics
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.ClientID("quorate-mirror"), kgo.MinVersions(&oldest), kgo.MaxVersions(versions), kgo.BrokerMaxReadBytes(maxResponseBytes),
 		kgo.DisableClientMetrics(), kgo.RequestRetries(3), kgo.RetryTimeout(5 * time.Second),

@@ -36,7 +36,7 @@ type Session struct {
 
 type sentWant struct {
 	Want
-	round uint64 // the last that wanted it
+	round uint64 // the last fetch that asked for the partition
 }
 
 // Session returns a new session with a broker.
@@ -61,14 +61,14 @@ func (c *Client) Read(ctx context.Context, w Want) (*Fetched, error) {
 	return all[w.Key], nil
 }
 
-// Reset makes the next fetch name, and the source answer, every partition.
+// Reset restarts the session, so that the next request and its response list every partition.
 func (s *Session) Reset() {
 	s.epoch = 0
 	clear(s.sent)
 	clear(s.names)
 }
 
-// Idle is a set of partitions that are still wanted as in an earlier fetch.
+// Idle is a set of partitions that stay in a session, unchanged since an earlier fetch.
 type Idle interface {
 	Len() int
 	Has(Key) bool
@@ -77,8 +77,8 @@ type Idle interface {
 // Len returns the number of partitions in the session.
 func (s *Session) Len() int { return len(s.sent) }
 
-// Fetch waits up to wait for records. The result may lack partitions that have none and whose offsets have not changed.
-// The idle ones stay in the session, unless it has to start over. idle is nil only for a first fetch.
+// Fetch waits up to wait for records. The result may omit partitions that have no new records and unchanged offsets.
+// Partitions in idle stay in the session, unless it is restarted. idle may be nil only for the first fetch.
 func (s *Session) Fetch(ctx context.Context, wants []Want, idle Idle, wait time.Duration, maxBytes int32) (map[Key]*Fetched, error) {
 	req := s.request(wants, idle)
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 1, maxBytes
@@ -125,7 +125,8 @@ type fetchByName struct{ *kmsg.FetchRequest }
 
 func (fetchByName) MaxVersion() int16 { return 12 }
 
-// versioned avoids topic ids if a topic has none. A broker with an old inter.broker.protocol.version offers them nevertheless.
+// versioned limits the request to a version with topic names if any topic lacks an id. A broker with an old
+// inter.broker.protocol.version has no topic ids, but still offers the versions that need them.
 func (s *Session) versioned(req *kmsg.FetchRequest) kmsg.Request {
 	if s.names[metadata.UUID{}] != "" {
 		return fetchByName{req}
@@ -138,7 +139,7 @@ func (s *Session) request(wants []Want, idle Idle) *kmsg.FetchRequest {
 	req.IsolationLevel, req.SessionID, req.SessionEpoch = readCommitted, s.id, s.epoch
 	s.round++
 	for i := range wants {
-		w := wants[(i+int(s.round%math.MaxInt32))%len(wants)] // the first partitions may fill the response
+		w := wants[(i+int(s.round%math.MaxInt32))%len(wants)] // rotate, because the first partitions may fill the response
 		if known := s.sent[w.Key]; known != nil && known.Want == w {
 			known.round = s.round
 			continue
@@ -157,7 +158,7 @@ func (s *Session) request(wants []Want, idle Idle) *kmsg.FetchRequest {
 	return req
 }
 
-// forget drops the partitions that this round does not want.
+// forget removes the partitions that are neither wanted nor idle from the session, and returns them.
 func (s *Session) forget(idle Idle) (topics []kmsg.FetchRequestForgottenTopic) {
 	var gone []Partition
 	for key, w := range s.sent {

@@ -33,8 +33,8 @@ type Commit struct {
 	Unstable bool // an open transaction may change it, so Offset is not set
 }
 
-// Groups returns the matching groups that the login can see, sorted by name. With an error, some may be missing.
-// If stable is set, offsets in open transactions are reported as such.
+// Groups returns the matching groups that the login can see, sorted by name. After an error, the list may be incomplete.
+// If stable is set, offsets that an open transaction may change are marked Unstable.
 func (c *Client) Groups(ctx context.Context, match func(string) bool, stable bool) ([]*Group, error) {
 	resp, err := ask[*kmsg.ListGroupsResponse](ctx, c, AnyBroker, kmsg.NewPtrListGroupsRequest())
 	if resp == nil {
@@ -49,10 +49,10 @@ func (c *Client) Groups(ctx context.Context, match func(string) bool, stable boo
 		}
 	}
 	slices.SortFunc(all, func(a, b *Group) int { return cmp.Compare(a.Name, b.Name) })
-	all = slices.CompactFunc(all, func(a, b *Group) bool { return a.Name == b.Name }) // its coordinator may be moving
+	all = slices.CompactFunc(all, func(a, b *Group) bool { return a.Name == b.Name }) // a group is listed twice while its coordinator moves
 	for _, g := range all {
 		if g.Share {
-			c.readStarts(ctx, g)
+			c.readShareOffsets(ctx, g)
 		} else {
 			consumers = append(consumers, g)
 		}
@@ -66,7 +66,8 @@ func (c *Client) Groups(ctx context.Context, match func(string) bool, stable boo
 
 func isActive(state string) bool { return state != "Empty" && state != "Dead" }
 
-// readStates is for Kafka before 2.6, which lists groups without their states. A group that it does not describe stays active.
+// readStates sets Active for the groups of Kafka before 2.6, which lists them without their states. A group that the
+// source does not describe counts as active.
 func (c *Client) readStates(ctx context.Context, groups []*Group) {
 	if len(groups) == 0 {
 		return
@@ -82,7 +83,7 @@ func (c *Client) readStates(ctx context.Context, groups []*Group) {
 	for _, g := range groups {
 		g.Active = isActive(states[g.Name])
 		if states[g.Name] == "" {
-			g.Err = explain(err, g)
+			g.Err = groupError(err, g)
 		}
 	}
 }
@@ -107,15 +108,15 @@ func (c *Client) readCommits(ctx context.Context, groups []*Group, stable bool) 
 		}
 	}
 	for _, g := range byName {
-		g.Err = explain(cmp.Or(err, errNoAnswer), g)
+		g.Err = groupError(cmp.Or(err, errNoAnswer), g)
 	}
 }
 
-func (c *Client) readStarts(ctx context.Context, g *Group) {
+func (c *Client) readShareOffsets(ctx context.Context, g *Group) {
 	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: g.Name}}}
 	resp, err := ask[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, AnyBroker, req)
 	if err != nil || len(resp.Groups) != 1 {
-		g.Err = explain(cmp.Or(err, errNoAnswer), g)
+		g.Err = groupError(cmp.Or(err, errNoAnswer), g)
 		return
 	}
 	g.fail(resp.Groups[0].ErrorCode)
@@ -140,8 +141,8 @@ func (g *Group) fail(code int16) {
 	}
 }
 
-// explain names the permission if the search for a group's coordinator was denied.
-func explain(err error, g *Group) error {
+// groupError returns err, or a *DeniedError if the lookup of the group's coordinator was denied.
+func groupError(err error, g *Group) error {
 	if errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return &DeniedError{"Describe on group " + g.Name}
 	}

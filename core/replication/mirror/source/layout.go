@@ -16,7 +16,7 @@ import (
 // Layout is one broker's view of the source's topics.
 type Layout struct {
 	ClusterID string
-	Broker    int32 // any that is alive
+	Broker    int32 // any live broker
 	Topics    map[string]Topic
 }
 
@@ -52,7 +52,7 @@ type Partition struct {
 	Leader, LeaderEpoch int32 // or -1
 }
 
-// Layout describes the named topics, or with nil all that the login may describe.
+// Layout describes the named topics. If names is nil, it describes all topics that the login may see.
 func (c *Client) Layout(ctx context.Context, names []string) (Layout, error) {
 	req := &kmsg.MetadataRequest{AllowAutoTopicCreation: false, IncludeTopicAuthorizedOperations: true}
 	for _, name := range names {
@@ -62,7 +62,7 @@ func (c *Client) Layout(ctx context.Context, names []string) (Layout, error) {
 	if err != nil {
 		return Layout{}, err
 	}
-	if len(resp.Brokers) == 0 { // with ZooKeeper, a broker knows no topics either until a controller contacts it
+	if len(resp.Brokers) == 0 { // a ZooKeeper-based broker lists no brokers and no topics until a controller contacts it
 		return Layout{}, errors.New("a broker of the source has no metadata yet")
 	}
 	if resp.ClusterID == nil {
@@ -90,13 +90,13 @@ func topicOf(in kmsg.MetadataResponseTopic) Topic {
 	for _, p := range in.Partitions {
 		if p.Partition >= 0 && int(p.Partition) < len(t.Partitions) {
 			t.Partitions[p.Partition].Leader, t.Partitions[p.Partition].LeaderEpoch = p.Leader, p.LeaderEpoch
-			t.Replicas = min(t.Replicas, int32(len(p.Replicas))) // the others may be moving
+			t.Replicas = min(t.Replicas, int32(len(p.Replicas))) // a reassignment adds replicas temporarily
 		}
 	}
 	return t
 }
 
-// ReplacedError says that the source no longer has the topic that was mirrored.
+// ReplacedError is returned when the source no longer has the topic that was mirrored.
 type ReplacedError struct{ Reason string }
 
 func (e *ReplacedError) Error() string { return e.Reason }
@@ -109,7 +109,7 @@ func (l Layout) CheckCluster(m metadata.Mirror) error {
 	return nil
 }
 
-// Original returns the topic of which ours is a copy. The error is a *ReplacedError if it is gone.
+// Original returns the source's topic that ours mirrors. It returns a *ReplacedError if that topic was deleted or replaced.
 func (l Layout) Original(m metadata.Mirror, ours *metadata.Topic, how metadata.MirrorTopic) (Topic, error) {
 	t, listed := l.Topics[ours.Name]
 	var err error

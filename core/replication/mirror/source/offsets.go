@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Bound is a notable offset of a partition.
+// Bound selects which offset of a partition Offsets returns.
 type Bound struct {
 	timestamp int64
 	isolation int8
@@ -82,7 +82,7 @@ func (c *Client) EpochEnds(ctx context.Context, partitions []Partition, epochs m
 	})
 }
 
-// Sizes returns, in place of an offset, the bytes that each partition takes on its leader's disks.
+// Sizes returns the size of each partition on its leader's disks. The field Offset holds the bytes.
 func (c *Client) Sizes(ctx context.Context, partitions []Partition) map[Key]Offset {
 	return askLeaders(partitions, func(leader int32, led []Partition, found map[Key]Offset) error {
 		req := kmsg.NewPtrDescribeLogDirsRequest()

@@ -42,7 +42,7 @@ var ErrQuotasHidden = errors.New("before version 2.6, Kafka does not reveal them
 // Quotas returns all of the source's client quotas.
 func (c *Client) Quotas(ctx context.Context) ([]kmsg.DescribeClientQuotasResponseEntry, error) {
 	resp, err := ask[*kmsg.DescribeClientQuotasResponse](ctx, c, AnyBroker, kmsg.NewPtrDescribeClientQuotasRequest())
-	if err != nil && c.lacks(ctx, kmsg.DescribeClientQuotas) {
+	if err != nil && c.lacksAPI(ctx, kmsg.DescribeClientQuotas) {
 		return nil, ErrQuotasHidden
 	}
 	if err != nil {
@@ -53,7 +53,7 @@ func (c *Client) Quotas(ctx context.Context) ([]kmsg.DescribeClientQuotasRespons
 
 // Users returns the names of the users that have a SCRAM password.
 func (c *Client) Users(ctx context.Context) (names []string, err error) {
-	// Null also means all users, but Kafka 4.4 does not answer that if it denies the request.
+	// An empty list asks for all users. So does null, but then Kafka 4.4 sends no response if it denies the request.
 	all := &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{}}
 	resp, err := ask[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, AnyBroker, all)
 	if err != nil {
@@ -68,7 +68,7 @@ func (c *Client) Users(ctx context.Context) (names []string, err error) {
 // AllowEveryone is the setting that opens the resources without an ACL to all users.
 const AllowEveryone = "allow.everyone.if.no.acl.found"
 
-// AllowsEveryone returns a broker's value of AllowEveryone. It is empty if the broker has one, but hides it, as Kafka does.
+// AllowsEveryone returns a broker's value of AllowEveryone. It returns "" if the value is set but hidden, as in Kafka.
 func (c *Client) AllowsEveryone(ctx context.Context, broker int32) (string, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(broker), ConfigNames: []string{AllowEveryone}}}

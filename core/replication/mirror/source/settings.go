@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TimestampDifference limits timestamps in both directions before Kafka 4.0, unless its two successors do (KIP-937). If it is
-// asked for, Settings derives theirs from it.
+// TimestampDifference is the setting that limits timestamps in both directions before Kafka 4.0. KIP-937 replaced it with
+// one setting per direction. If it is requested, Settings uses its value for each of the two that sets no limit.
 const TimestampDifference = "message.timestamp.difference.max.ms"
 
 const noLimit = "9223372036854775807"
@@ -16,7 +16,7 @@ const noLimit = "9223372036854775807"
 // Settings are the values in effect for a topic.
 type Settings struct {
 	Values     map[string]string
-	Overridden []string // those that are set for the topic itself
+	Overridden []string // the names that are set on the topic itself
 	Err        error
 }
 
