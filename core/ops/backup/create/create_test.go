@@ -31,6 +31,12 @@ func (c *fakeCluster) recreate(id metadata.UUID, birth int64) {
 	c.addTopic("orders", id, birth)
 }
 
+// lagUntilFetch keeps the last stable offset below the end of the copy, until the next fetch.
+func (c *fakeCluster) lagUntilFetch() {
+	c.openAt = 3
+	c.once("Fetch", func() { c.openAt = -1 })
+}
+
 func (c *fakeCluster) damage(folder string) {
 	must.NoError(c.t, c.store.Put(c.t.Context(), c.store.Objects(folder)[0].Name, strings.NewReader("damaged")))
 }
@@ -44,6 +50,7 @@ func TestSecondPoint(t *testing.T) {
 		{"new records", func(*fakeCluster) {}, "0-6 [abcd ef]", "", ""},
 		{"no new records", func(c *fakeCluster) { c.rewrite(4, "") }, "0-4 [abcd]", "", ""},
 		{"a full copy", func(c *fakeCluster) { c.opts.Full = true }, "0-6 [abcdef]", "", ""},
+		{"a lagging last stable offset", func(c *fakeCluster) { c.rewrite(4, ""); c.lagUntilFetch() }, "0-4 [abcd]", "", ""},
 		{"a new leader", func(c *fakeCluster) { c.epoch++; c.rewrite(4, "ef") }, "0-6 [abcd ef]", "", ""},
 
 		{"some copied records expire", func(c *fakeCluster) { c.start = 3 }, "3-6 [d ef]", "", ""},
@@ -202,7 +209,9 @@ func TestTopicsOfAPoint(t *testing.T) {
 	}{
 		{"all but the internal ones", func(*fakeCluster) {}, 1, "", ""},
 		{"an excluded topic", func(c *fakeCluster) { c.opts.Exclude = mirrors.Patterns{regexp.MustCompile("orders")} }, 0, "orders", ""},
-		{"an unfinished restore", func(c *fakeCluster) { c.apply(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: metadata.RestoreSource}}, restoring) }, 0, "", "its restore is not finished"},
+		{"an unfinished restore", func(c *fakeCluster) {
+			c.apply(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: metadata.RestoreSource}}, restoring)
+		}, 0, "", "its restore is not finished"},
 		{"deleted during the copy", func(c *fakeCluster) {
 			c.once("Fetch", func() { c.epoch++; c.apply(metadata.RemoveTopicRecord{ID: ordersID}) })
 		}, 0, "", ""},
@@ -215,6 +224,32 @@ func TestTopicsOfAPoint(t *testing.T) {
 			}
 			wantLine(t, result.Excluded, tt.excluded)
 			wantLine(t, result.Warnings, tt.warning)
+		})
+	}
+}
+
+func TestSlowBroker(t *testing.T) {
+	for name, tt := range map[string]struct {
+		failEvery  int // of the fetches, which take 12 s each
+		want, fail string
+	}{
+		"chunks end in time":            {failEvery: 100, want: "0-4 [a b c d]"},
+		"progress restarts the timeout": {failEvery: 2, want: "0-4 [a b c d]"},
+		"no progress":                   {failEvery: 1, fail: "no progress for 20s"},
+	} {
+		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+			fetches := 0
+			c.hooks["Fetch"] = func() int16 {
+				time.Sleep(12 * time.Second)
+				if fetches++; fetches%tt.failEvery == 0 && fetches < 10 {
+					return kerr.NotLeaderForPartition.Code
+				}
+				return 0
+			}
+			_, err := c.run()
+			if wantError(t, err, tt.fail); err == nil {
+				c.wantPoint(tt.want)
+			}
 		})
 	}
 }

@@ -170,7 +170,7 @@ func (c *fakeCluster) apply(records ...metadata.Record) {
 
 func (c *fakeCluster) Close() {}
 
-func (c *fakeCluster) Request(_ context.Context, _ int32, req kmsg.Request) (kmsg.Response, error) {
+func (c *fakeCluster) Request(_ context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch req := req.(type) {
@@ -195,6 +195,9 @@ func (c *fakeCluster) Request(_ context.Context, _ int32, req kmsg.Request) (kms
 		}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: req.Topics[0].Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: offset}}}}}, nil
 	case *kmsg.ProduceRequest:
+		if broker != 1 || len(req.Topics[0].Partitions[0].Records) == 0 {
+			return nil, kerr.InvalidRequest
+		}
 		answer := kmsg.ProduceResponseTopicPartition{ErrorCode: c.runHook("Produce"), ErrorMessage: new("the broker's reason")}
 		c.append(req.Topics[0].Partitions[0].Records) // even with an error, as if an earlier attempt had arrived
 		return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{answer}}}}, nil

@@ -67,6 +67,9 @@ func TestRefusalsAndFailures(t *testing.T) {
 		{"an excluded name", func(c *fakeCluster) { c.apply(taken...); c.opts = Options{Exclude: pattern("orders")} }, "", ""},
 		{"another name", func(c *fakeCluster) { c.apply(taken...); c.opts.As = "old" }, "old 0-4 abcd []", ""},
 		{"a missing chunk", func(c *fakeCluster) { c.store.Delete(c.t.Context(), c.store.Objects("chunks/")[0].Name) }, "", "is missing"},
+		{"the controller refuses", func(c *fakeCluster) {
+			c.hooks[string(backups.Apply)] = func() int16 { return kerr.InvalidConfig.Code }
+		}, "", "nothing was changed: INVALID_CONFIG"},
 		{"a full disk", func(c *fakeCluster) { c.space = storage.Space{Enforced: true} }, "", "make room"},
 		{"expired records", func(c *fakeCluster) { c.opts.Settings = settingsOf("retention.ms=99") }, "", "would delete restored records"},
 		{"a running group", func(c *fakeCluster) { c.activeGroup = "billing" }, "", "have members"},
@@ -76,6 +79,12 @@ func TestRefusalsAndFailures(t *testing.T) {
 		{"a group starts meanwhile", func(c *fakeCluster) { c.movedGroups = []string{"billing"} }, "orders 0-4 abcd [] read-only", "begun to consume"},
 		{"a batch arrives late", func(c *fakeCluster) { c.failProduce(kerr.InvalidRecord) }, whole, ""},
 		{"a refused batch", func(c *fakeCluster) { c.failProduce(kerr.PolicyViolation) }, "orders 0-2 ab [] read-only", "the broker's reason"},
+		{"the last step must be repeated", func(c *fakeCluster) {
+			c.hooks[commit] = func() int16 {
+				c.hooks[string(backups.Apply)] = func() int16 { return kerr.NotController.Code }
+				return 0
+			}
+		}, whole, ""},
 		{"the leader loses a record", func(c *fakeCluster) {
 			c.hooks[commit] = func() int16 { c.letters, c.end = "abc", 3; return 0 }
 		}, "orders 0-3 abc [1] read-only", "lost the restored records from offset 3"},
