@@ -93,6 +93,7 @@ func TestACLChanges(t *testing.T) {
 		added, removed, named       string
 	}{
 		"a live topic follows":      {states: "live", copied: "allow:pay deny:pay", theirs: "allow:group", added: "allow:group", removed: "allow:pay deny:pay"},
+		"a group's ACLs follow":     {states: "live", copied: "allow:group", theirs: "deny:group", added: "deny:group", removed: "allow:group"},
 		"no topic":                  {copied: "allow:*", removed: "allow:*"},
 		"a deleted topic":           {states: "deleted live", copied: "allow:pay deny:pay deny:p* deny:*", removed: "allow:pay"},
 		"a recreated topic":         {states: "recreated live", copied: "deny:pay", theirs: "allow:pay"},
@@ -231,5 +232,15 @@ func TestExclusions(t *testing.T) {
 		must.NoError(t, err)
 		wantText(t, fmt.Sprint(after.Topics, after.Exclude), tt.want)
 		wantText(t, strings.Join(endedExclusions(before, order), ""), tt.warning)
+	}
+}
+
+func TestOverlap(t *testing.T) {
+	for pair, want := range map[string]bool{
+		"allow:pay deny:*": true, "allow:p* deny:pay": true, "allow:pay deny:payroll": false, "allow:group deny:*": false,
+	} {
+		if b := bindings(pair); overlap(b[0].Pattern, b[1].Pattern) != want {
+			t.Errorf("%s: want %t", pair, want)
+		}
 	}
 }

@@ -68,6 +68,15 @@ func pair(offset int64) []byte {
 	return at(offset, 3, b.Bytes())
 }
 
+// single returns one record of a transaction.
+func single(offset int64) []byte {
+	b := record.NewBuilder()
+	b.SetProducer(7, 0, 0)
+	b.SetTransactional()
+	b.Add(100, []byte("a"), []byte("1"))
+	return at(offset, 3, b.Bytes())
+}
+
 func marker(offset int64, kind record.MarkerType) []byte {
 	return at(offset, 3, record.NewMarker(record.Marker{Type: kind}, 7, 0, 100))
 }
@@ -107,6 +116,12 @@ func TestTake(t *testing.T) {
 			anchored(p, f)
 			p.tombstoneLife = time.Hour
 		}},
+		"the first batch of an epoch": {answer: [][]byte{pair(10)}, want: "10-11:2", prepare: func(p *partition, _ *source.Fetched) { p.recorded.EpochStart = 10 }},
+		"a last record inside a batch": {answer: [][]byte{pair(9)}, want: "10-10:1", prepare: func(p *partition, _ *source.Fetched) {
+			p.anchor, p.position = lastUpTo(pair(9), 9), 9
+		}},
+		"a negative offset":       {answer: [][]byte{pair(0), pair(10), pair(-1)}, want: "10-11:2", fail: "out of range"},
+		"one aborted record":      {answer: [][]byte{single(10), marker(11, record.Abort)}, prepare: abortedAt10, want: "10-10:0 11-11:1"},
 		"a hole after a long lag": {answer: [][]byte{pair(10), pair(13)}, prepare: longBehind, want: "10-11:2", fail: "delete.retention.ms"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -142,6 +157,36 @@ func TestCheckEpoch(t *testing.T) {
 	wantError(t, p.checkEpoch(source.Offset{Epoch: -1, Offset: -1}, 10), "")
 	p.end = 5 // the epoch was recorded, and its first batch was lost here
 	wantError(t, p.checkEpoch(source.Offset{Epoch: 1, Offset: 50}, 0), "")
+}
+
+func TestFirstOffsetCanBeTheAnchor(t *testing.T) {
+	if a := lastUpTo(pair(0), 0); a == nil || a.offset != 0 {
+		t.Errorf("got %+v", a)
+	}
+}
+
+func TestLongestGap(t *testing.T) {
+	wantError(t, (&run{end: 10}).fillTo(10+maxGap), "")
+	wantError(t, (&run{end: 10}).fillTo(11+maxGap), "after the end of the copy")
+}
+
+func TestAwaited(t *testing.T) {
+	for name, tt := range map[string]struct {
+		committed int64 // the last two appends end at 8 and 10
+		wanted    *metadata.MirrorPosition
+		waits     bool
+	}{
+		"two uncommitted appends":  {7, nil, true},
+		"one uncommitted append":   {8, nil, false},
+		"one, before a new epoch":  {8, &metadata.MirrorPosition{}, true},
+		"none, before a new epoch": {10, &metadata.MirrorPosition{}, false},
+	} {
+		p, log := copyAt10()
+		p.appends, p.wanted, log.end = [2]replica.Appended{{End: 8}, {End: 10}}, tt.wanted, tt.committed
+		if _, waits := p.awaited(); waits != tt.waits {
+			t.Errorf("%s: waits is %t", name, waits)
+		}
+	}
 }
 
 func TestAcceptedLossContinuesAtTheStart(t *testing.T) {
