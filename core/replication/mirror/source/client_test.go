@@ -278,7 +278,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestGroups(t *testing.T) {
+func TestGroupsAndTheirCommits(t *testing.T) {
 	committed := func(offset int64, code int16) kmsg.Response {
 		topics := []kmsg.OffsetFetchResponseGroupTopic{{Topic: "orders", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: offset, ErrorCode: code}}}}
 		return &kmsg.OffsetFetchResponse{Groups: []kmsg.OffsetFetchResponseGroup{{Group: "unasked"}, {Group: "g", Topics: topics}}}
