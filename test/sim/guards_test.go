@@ -112,7 +112,7 @@ var diskGuards = []compoundGuard{
 	// Identity is not derived from a config file.
 	{"an empty disk does not vote as a founder", "a disk is emptied", []string{
 		"case holder == s.self.Directory:", "case holder == s.self.Directory || OFF && founder:",
-		"if chosen.FounderDirs[e.cfg.BrokerID] != e.file.get().Directory", "$0 && !OFF",
+		"if chosen.FounderDirs[st.cfg.BrokerID] != st.file.get().Directory", "$0 && !OFF",
 		"func isReplaced(self, peer hello) bool {", "$0 if OFF { return false };",
 		"func (h history) includes(seen history) bool {", "$0 if OFF { return true };",
 	}},

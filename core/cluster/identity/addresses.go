@@ -14,26 +14,26 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// addresses is what a node has learned about the cluster listeners of its peers. The zero value knows nothing. It is safe
-// for concurrent use.
+// addresses holds what a node has learned about its peers' cluster listeners. The zero value is ready to use. It is safe for
+// concurrent use.
 type addresses struct {
 	mu    sync.Mutex
 	hints map[int32]string
-	heard map[int32]presence // the peers with a replica whose own hello has arrived
-	// abandoned were in use before this node moved. If its directory is a copy, the originals are there, so it neither
-	// dials them nor passes them on, until a peer names them.
+	heard map[int32]peerInfo // peers that have a replica and have sent a hello
+	// abandoned lists the addresses from before this node moved. If its directory is a copy, the originals still run there.
+	// The node therefore neither dials these addresses nor passes them on, until a peer names them.
 	abandoned []string
 	image     *metadata.Image // nil until the broker has one
 }
 
-// presence is from a peer's latest hello.
-type presence struct {
+// peerInfo holds the parts of a peer's latest hello that are needed later.
+type peerInfo struct {
 	member, led      bool
 	replicaAddresses map[uint64]string
 	leftBehind       map[int32]int64
 }
 
-// learn notes the addresses in a hello. A node's word about itself outranks the others'.
+// learn records the addresses in a hello. The address that a node gives for itself overrides what others have said.
 func (a *addresses) learn(peer hello) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -41,7 +41,7 @@ func (a *addresses) learn(peer hello) {
 		return
 	}
 	if a.hints == nil {
-		a.hints, a.heard = map[int32]string{}, map[int32]presence{}
+		a.hints, a.heard = map[int32]string{}, map[int32]peerInfo{}
 	}
 	for _, m := range peer.Members {
 		if m.Address != "" && (a.hints[m.Node] == "" || peer.Led) {
@@ -57,7 +57,7 @@ func (a *addresses) learn(peer hello) {
 		if !peer.Led || peer.Replaying { // it may be restarting
 			peer.LeftBehind = a.heard[peer.Node].leftBehind
 		}
-		a.heard[peer.Node] = presence{member: !peer.Observer, led: peer.Led, replicaAddresses: peer.ReplicaAddresses, leftBehind: peer.LeftBehind}
+		a.heard[peer.Node] = peerInfo{member: !peer.Observer, led: peer.Led, replicaAddresses: peer.ReplicaAddresses, leftBehind: peer.LeftBehind}
 	}
 }
 
@@ -73,7 +73,7 @@ func (a *addresses) allHints() map[int32]string {
 	return maps.Clone(a.hints)
 }
 
-func (a *addresses) allHeard() map[int32]presence {
+func (a *addresses) allHeard() map[int32]peerInfo {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return maps.Clone(a.heard)
@@ -84,7 +84,7 @@ func (a *addresses) abandon(former []string, cfg Config) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.abandoned = slices.Compact(slices.Sorted(slices.Values(former)))
-	a.reuseLocked("") // of a node that has not registered
+	a.reuseLocked("") // the address of an unregistered node
 	a.reuseLocked(cfg.Advertise)
 	for _, address := range cfg.Peers {
 		a.reuseLocked(address)
@@ -123,7 +123,7 @@ func (a *addresses) allAbandoned() []string {
 	return slices.Clone(a.abandoned)
 }
 
-// withoutAbandoned returns the members as a hello may name them.
+// withoutAbandoned returns a copy of the members with the abandoned addresses cleared, so that hellos do not spread them.
 func (a *addresses) withoutAbandoned(all members) members {
 	all = slices.Clone(all)
 	for i, m := range all {
@@ -134,8 +134,8 @@ func (a *addresses) withoutAbandoned(all members) members {
 	return all
 }
 
-// restrict returns cfg for connections that avoid the abandoned addresses. They count as refusing, since a peer that
-// does start there greets this node first.
+// restrict returns cfg with a dialer that avoids the abandoned addresses. Dialing one fails with ECONNREFUSED, so the peer
+// counts as down. That is safe, because a peer that starts there greets this node first.
 func (a *addresses) restrict(cfg interbroker.Config) interbroker.Config {
 	dial := cfg.Dial
 	if dial == nil {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// clientIDPrefix begins the client id of a broker that names its origin. Earlier releases and empty nodes name none.
+// clientIDPrefix begins a client id that carries the broker's origin. Earlier releases and empty nodes send no origin.
 const clientIDPrefix = "quorate/"
 
 func (o origin) clientID() string { return clientIDPrefix + o.Founding + "/" + o.Incarnation }
@@ -17,9 +17,9 @@ func originOf(clientID string) (o origin, ok bool) {
 	return o, ok
 }
 
-// CheckClient fails if a request's client id is that of a broker of another founding.
+// CheckClient rejects a request if its client id shows a broker of another founding.
 func (k *Keeper) CheckClient(clientID string) error {
-	own := k.witness.file.get().origin
+	own := k.handler.file.get().origin
 	if o, named := originOf(clientID); named && o.differs(own) {
 		return fmt.Errorf("the broker belongs to another founding of the cluster: %.64s, not %s", o.name(), own.name())
 	}

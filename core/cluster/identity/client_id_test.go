@@ -3,8 +3,8 @@ package identity
 import "testing"
 
 func TestCheckClientRefusesOtherFoundings(t *testing.T) {
-	k := &Keeper{witness: &witness{file: &file{}}}
-	k.witness.file.now.Store(&state{origin: origin{"a/b", "f-1"}})
+	k := &Keeper{handler: &helloHandler{file: &file{}}}
+	k.handler.file.now.Store(&state{origin: origin{"a/b", "f-1"}})
 	for client, served := range map[string]bool{
 		"quorate":                       true,
 		origin{"a/b", "f-1"}.clientID(): true,

@@ -14,26 +14,27 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
-// Config describes a node as it is configured.
+// Config is a node's configuration.
 type Config struct {
 	membership.Node
-	// Join forbids an empty directory to found a cluster.
+	// Join prevents an empty directory from founding a cluster.
 	Join bool
-	// Founded, if set, says that a cluster may exist although no peer shows it. A founding then needs every founder, and
-	// waits for as long as Founded returns an error.
+	// Founded guards against founding a cluster twice. Set it if a cluster may exist although no peer shows one. A founding
+	// then needs every founder, and waits while Founded returns an error.
 	Founded func() error
 	// TakeOver lets the directory rejoin although the cluster knows the node at another address.
 	TakeOver bool
-	// OpenDoor answers calls on the cluster listener, whose addresses are Bind and Advertise. It is nil if the node has none.
+	// OpenDoor opens the cluster listener and answers calls on it. It is nil if the node has no such listener. Bind and
+	// Advertise are the listener's addresses.
 	OpenDoor        func(context.Context, interbroker.Calls) (Door, error)
 	Bind, Advertise string
 	FS              disk.FS // nil: the operating system's
 	DataDir         string
-	// ReplicaAddresses has where peers dial this node's replicas of the metadata log, by generation.
+	// ReplicaAddresses holds the addresses of this node's replicas of the metadata log, by generation.
 	ReplicaAddresses map[uint64]string
 	// LogDir, if set, returns the directory of the metadata log, which may be on a disk of its own.
 	LogDir func() (string, error)
-	// CanRejoin, if set, returns why Directory.Join would fail to set the logs aside.
+	// CanRejoin, if set, returns an error if Directory.Join would be unable to set the logs aside.
 	CanRejoin func() error
 	// Patience is how long a majority waits for the other voters before it starts without them.
 	Patience time.Duration
@@ -58,7 +59,7 @@ func (c Config) founders() []int32 {
 	return founders
 }
 
-// foundingForbidden returns why no cluster may be founded at present.
+// foundingForbidden returns an error if founding a cluster is currently not allowed.
 func (c Config) foundingForbidden() error {
 	if c.Founded == nil {
 		return nil
@@ -73,9 +74,9 @@ type Local struct {
 	// Joining is set from the admission of a replica until it has its final role.
 	Joining     bool
 	Incarnation string
-	// Backend is that of the current metadata log.
+	// Backend is the backend of the current metadata log.
 	Backend string
-	// Addresses are cluster listeners that the node has stored elsewhere.
+	// Addresses are the cluster listeners that the node has stored outside the identity file, by node.
 	Addresses map[int32]string
 	// Fault is why the replica cannot be used, if that is already known.
 	Fault error
@@ -85,15 +86,15 @@ type Local struct {
 
 // Directory records durably what Enter has decided.
 type Directory interface {
-	// Found records that the node's replica has the node's id, and is one of the first of an incarnation.
+	// Found records that the node is a founder of an incarnation. Its replica id is then its node id.
 	Found(incarnation string) error
 	// Join sets the logs of all consensus backends aside, if there are any, and records the admission. Partitions stay.
 	Join(membership.Admission) error
-	// CanRun returns why the node cannot run a replica of a generation.
+	// CanRun returns an error if the node cannot run a replica of the generation.
 	CanRun(context.Context, observer.Generation) error
 }
 
-// ErrRefused matches the errors that say why a data directory has no place in the cluster. A restart does not help.
+// ErrRefused is wrapped by every refusal to let a data directory into the cluster. A restart does not help.
 var ErrRefused = errors.New("the data directory has no place in the cluster")
 
 type refusedError struct{ error }

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/cluster/membership"
 )
 
-// situation is what a starting node knows. Its methods decide and change nothing. Each returns a refusal, or else the
-// reason to wait, or else nil.
+// situation is what a starting node knows. Its methods make decisions and have no side effects. They return nil to proceed,
+// an ErrRefused to stop, or any other error as the reason to wait.
 type situation struct {
 	self    hello
 	replies []reply
@@ -35,13 +35,14 @@ func is(want peerState) func(reply) bool {
 	return func(r reply) bool { return r.state == want }
 }
 
-// vouches reports whether a peer is a member of a working cluster. That has a majority without this node, so the vote of
-// this node decides nothing. A peer of an earlier release remembers nothing that is worth waiting for.
-func vouches(r reply) bool {
-	return r.state == current && r.hello.Led && !r.hello.Observer || r.state == earlier
+// inWorkingCluster reports whether a peer is a member of a cluster that has a leader. Such a cluster has a majority without this
+// node, so this node's vote decides nothing. A peer of an earlier release also counts, because it remembers nothing that is
+// worth waiting for.
+func inWorkingCluster(r reply) bool {
+	return r.state == current && r.hello.Led && !r.hello.Observer || r.state == legacy
 }
 
-// unanswered is the reason to wait for the peers that have not answered.
+// unanswered returns a reason to wait that names the foreign peers, or else those that have not answered.
 func (s situation) unanswered() error {
 	if nodes := s.nodes(is(foreign)); len(nodes) > 0 {
 		return foreignError(nodes)
@@ -54,8 +55,8 @@ func (s situation) unanswered() error {
 	return errors.New("too few nodes have answered")
 }
 
-// mayResume decides whether a member may start its replica. It may without a majority if the other voters are known not
-// to run, because each of them greets this node first.
+// mayResume decides whether a member may start its replica. It needs no majority if the other voters are known to be down,
+// because each of them greets this node before it starts.
 func (s situation) mayResume() error {
 	if nodes := s.nodes(s.runsUnfitReplica); len(nodes) > 0 {
 		return fmt.Errorf("nodes %v still run a replica from an old copy or another founding: stop them if this persists", nodes)
@@ -63,10 +64,11 @@ func (s situation) mayResume() error {
 	count, majority := s.countVoters(), s.hasMajority()
 	mayRun, absent := count[unasked]+count[silent], count[unasked]+count[silent]+count[down]
 	switch {
-	case s.any(vouches) && count[unasked] > 0:
-		// The cluster may rest on an older copy, which only that voter's hello shows. Its leader would overwrite this log.
-		return patienceError{s.unanswered(), s.waits.straggler}
-	case s.any(vouches):
+	case s.any(inWorkingCluster) && count[unasked] > 0:
+		// The working cluster may depend on an older copy, and its leader would then overwrite this node's log. Only the
+		// hello that is still on its way can show that.
+		return timedWaitError{s.unanswered(), s.waits.straggler}
+	case s.any(inWorkingCluster):
 		return nil
 	case !majority && s.any(s.wasRebuiltWithoutSelf):
 		return fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
@@ -75,15 +77,15 @@ func (s situation) mayResume() error {
 	case s.reported() != nil && absent > 0:
 		return s.reported()
 	case !majority && mayRun > 0:
-		return patienceError{s.unanswered(), s.waits.majority}
+		return timedWaitError{s.unanswered(), s.waits.majority}
 	case s.any(is(unasked)), majority && absent > 0:
-		// The missing voter may be the only one to know that one of this majority is an older copy.
-		return patienceError{s.unanswered(), s.waits.straggler}
+		// A node in this majority may be an older copy, and only the missing voter may know it.
+		return timedWaitError{s.unanswered(), s.waits.straggler}
 	}
 	return nil
 }
 
-// runsUnfitReplica reports whether this node's backend would count a vote that it must not.
+// runsUnfitReplica reports whether a peer runs an outdated or foreign replica whose vote this node's backend would count.
 func (s situation) runsUnfitReplica(r reply) bool {
 	return (r.state == outdated || r.state == foreign) && r.hello.Running && couldMerge(s.self, r.hello)
 }
@@ -92,7 +94,8 @@ func (s situation) isMergeableForeigner(r reply) bool {
 	return r.state == foreign && couldMerge(s.self, r.hello)
 }
 
-// wasRebuiltWithoutSelf is false for a node that has just been restored itself, and so knows no members.
+// wasRebuiltWithoutSelf reports whether a peer's cluster was recovered or restored without this node. It is false if this
+// node knows no members, because it has then just been restored itself.
 func (s situation) wasRebuiltWithoutSelf(r reply) bool {
 	return r.state == foreign && r.hello.Led && r.hello.rebuilt() && len(s.self.Members) > 0
 }
@@ -120,10 +123,10 @@ func (s situation) countVoters() map[peerState]int {
 
 // mayObserve decides whether an observer may start, and which incarnation it follows.
 func (s situation) mayObserve() (incarnation string, err error) {
-	if s.any(func(r reply) bool { return vouches(r) && !r.hello.Replaying }) {
+	if s.any(func(r reply) bool { return inWorkingCluster(r) && !r.hello.Replaying }) {
 		return s.self.Incarnation, nil
 	}
-	if s.any(vouches) {
+	if s.any(inWorkingCluster) {
 		return "", errors.New("the members have moved, and are still reading the metadata log")
 	}
 	for _, r := range s.replies {
@@ -142,11 +145,11 @@ func (s situation) mayObserve() (incarnation string, err error) {
 
 // hasCluster reports whether a peer shows that a cluster exists.
 func hasCluster(r reply) bool {
-	return r.state == earlier || r.state.answered() && (r.hello.Replica != 0 || r.hello.FounderDirs != nil)
+	return r.state == legacy || r.state.answered() && (r.hello.Replica != 0 || r.hello.FounderDirs != nil)
 }
 
-// findBootstrapRecord returns the peers' bootstrap record if an empty founder may start under it. The record must name
-// either this directory, or none for this node, which then has to claim its replica.
+// findBootstrapRecord returns the peers' bootstrap record if an empty founder may start under it. The record must list this
+// directory for the node, or no directory. In the second case, the node still has to claim its replica.
 func (s situation) findBootstrapRecord() (bootstrapRecord, error) {
 	var open *bootstrapRecord
 	known, listed := false, true
@@ -156,7 +159,7 @@ func (s situation) findBootstrapRecord() (bootstrapRecord, error) {
 		}
 		holder, founder := r.hello.FounderDirs[s.self.Node]
 		switch {
-		case r.state != earlier && r.hello.Cluster != s.self.Cluster:
+		case r.state != legacy && r.hello.Cluster != s.self.Cluster:
 			return bootstrapRecord{}, refusal("cluster/peers has nodes of cluster %q, but cluster/id is %q: correct one of them", r.hello.Cluster, s.self.Cluster)
 		case holder == s.self.Directory:
 			return bootstrapRecord{r.hello.Founding, r.hello.FounderDirs}, nil
@@ -181,15 +184,15 @@ func replicaTaken(self hello) error {
 	return refusal("node %d has no data here, but cluster %q exists: the node's replica of the metadata log may have voted, and must not start over without its log. If the data is lost, set cluster/join: true to bring the node back with a new replica, which copies what the other nodes have; otherwise mount it, or set node/data_dir to its location", self.Node, self.Cluster)
 }
 
-// mayFound decides whether an empty founder, none of whose peers has a cluster, may propose one to those present.
-// needsAll says that an absent founder is likely to have one.
+// mayFound decides whether an empty founder may propose a new cluster, and returns the founders that are present. Call it
+// only if no peer has a cluster. Set needsAll if an absent founder is likely to have one.
 func (s situation) mayFound(needsAll bool) (present []int32, err error) {
 	founders := s.self.Founders
 	present = append(s.nodes(func(r reply) bool {
 		return r.state == empty && r.hello.Cluster == s.self.Cluster && slices.Equal(r.hello.Founders, founders)
 	}), s.self.Node)
 	absent := s.any(func(r reply) bool { return !r.state.answered() })
-	wait := patienceError{error: s.unanswered()}
+	wait := timedWaitError{error: s.unanswered()}
 	switch {
 	case 2*len(present) <= len(founders) && !absent:
 		return nil, fmt.Errorf("only nodes %v would found this cluster: give nodes %v the same cluster/id and cluster/peers, without cluster/join", present, founders)

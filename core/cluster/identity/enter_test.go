@@ -20,9 +20,9 @@ func TestRejoinIsCheckedBeforeTheClusterIsAsked(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		stuck := errors.New("a mount point")
-		e := &entry{witness: witnessOf(helloOf(1)), joinLog: slog.New(slog.DiscardHandler)}
-		e.cfg.CanRejoin = func() error { return stuck }
-		if err := e.join(ctx, ErrLogUnreadable); !errors.Is(err, stuck) || !errors.Is(err, ErrRefused) {
+		st := &startup{helloHandler: handlerOf(helloOf(1)), joinLog: slog.New(slog.DiscardHandler)}
+		st.cfg.CanRejoin = func() error { return stuck }
+		if err := st.join(ctx, ErrLogUnreadable); !errors.Is(err, stuck) || !errors.Is(err, ErrRefused) {
 			t.Errorf("got %v, want a refusal because of %v", err, stuck)
 		}
 	})
@@ -32,12 +32,12 @@ func TestUnreadableLogIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		w := witnessOf(helloOf(1)) // it knows no address, so it finds no leader
-		w.file.turn = make(chan struct{}, 1)
-		w.cfg.BrokerID, w.cfg.Patience, w.cfg.Interbroker = 1, 3*time.Second, interbroker.DefaultConfig()
-		e := &entry{witness: w, greeter: newGreeter(w, nil), dir: struct{ Directory }{}, joinLog: w.log, begun: time.Now()}
-		defer e.greeter.close(ctx)
-		err := e.join(ctx, ErrLogUnreadable)
+		h := handlerOf(helloOf(1)) // it knows no address, so it finds no leader
+		h.file.writeLock = make(chan struct{}, 1)
+		h.cfg.BrokerID, h.cfg.Patience, h.cfg.Interbroker = 1, 3*time.Second, interbroker.DefaultConfig()
+		st := &startup{helloHandler: h, greeter: newGreeter(h, nil), dir: struct{ Directory }{}, joinLog: h.log, begun: time.Now()}
+		defer st.greeter.close(ctx)
+		err := st.join(ctx, ErrLogUnreadable)
 		if again, ok := errors.AsType[*RestartError](err); !ok || again.Fault != nil {
 			t.Fatalf("got %v, want a start without a fault", err)
 		}

@@ -23,19 +23,19 @@ func (f oneFull) Free(dir string) (int64, error) {
 func TestFullDiskIsNoReasonToRejoin(t *testing.T) {
 	for full, want := range map[string]bool{"elsewhere": true, "data": false, "log": false} {
 		cfg := Config{FS: oneFull{dir: full}, DataDir: "data", LogDir: func() (string, error) { return "log", nil }}
-		k := &Keeper{witness: witnessOf(helloOf(1))}
-		k.witness.cfg = cfg
+		k := &Keeper{handler: handlerOf(helloOf(1))}
+		k.handler.cfg = cfg
 		if rejoins := k.Again(ErrLogUnreadable) != nil; rejoins != want {
 			t.Errorf("%s is full: the node rejoins: %t, want %t", full, rejoins, want)
 		}
 	}
 }
 
-func witnessOf(h hello) *witness {
-	s := &state{Node: h.Node, Directory: h.Directory, origin: h.origin, Replica: h.Replica, Members: h.Members}
-	w := &witness{file: &file{}, foreigners: &foreigners{}, log: slog.New(slog.DiscardHandler)}
-	w.cfg.ClusterID = h.Cluster
-	w.file.now.Store(s)
-	w.file.saved.Store(s)
-	return w
+func handlerOf(self hello) *helloHandler {
+	s := &state{Node: self.Node, Directory: self.Directory, origin: self.origin, Replica: self.Replica, Members: self.Members}
+	h := &helloHandler{file: &file{}, foreigners: &foreigners{}, log: slog.New(slog.DiscardHandler)}
+	h.cfg.ClusterID = self.Cluster
+	h.file.now.Store(s)
+	h.file.saved.Store(s)
+	return h
 }

@@ -22,8 +22,8 @@ import (
 const (
 	fileName    = "identity"
 	fileVersion = 1
-	// spareSuffix names a second copy of the file. Without one, a directory that has lost only the file could not be told
-	// from an older copy or another cluster's.
+	// spareSuffix names a second copy of the file. Without it, a directory that has lost only this file would look like an
+	// older copy, or like another cluster's directory.
 	spareSuffix = ".spare"
 )
 
@@ -60,23 +60,23 @@ func decode(path string, file []byte) (*state, error) {
 
 // file holds a node's state. Changes are visible at once, and durable after save. It is safe for concurrent use.
 type file struct {
-	fs   disk.FS
-	path string
-	lost error // why the spare was read instead, if it was
+	fs         disk.FS
+	path       string
+	primaryErr error // non-nil if the spare was read instead
 
-	mu         sync.Mutex // orders the changes of now
+	mu         sync.Mutex // serializes updates of now
 	now, saved atomic.Pointer[state]
-	// turn is held while the file is written; capacity 1. Unlike a mutex, it can be waited for with a context.
-	turn chan struct{}
+	// writeLock is held while the file is written. It is a channel of capacity 1, so that a context can end the wait.
+	writeLock chan struct{}
 }
 
-// openFile reads the file of a data directory. If there is none, or the error is errDamaged, the state is zero.
+// openFile reads a data directory's identity file. It returns a zero state if the file is missing, and also with errDamaged.
 func openFile(fsys disk.FS, dir string) (*file, error) {
-	f := &file{fs: fsys, path: filepath.Join(dir, fileName), turn: make(chan struct{}, 1)}
+	f := &file{fs: fsys, path: filepath.Join(dir, fileName), writeLock: make(chan struct{}, 1)}
 	s, err := readState(fsys, f.path)
 	if _, newer := errors.AsType[*wal.VersionError](err); err != nil && !newer {
 		if spare, spareErr := readState(fsys, f.path+spareSuffix); !errors.Is(spareErr, fs.ErrNotExist) && !errors.Is(spareErr, errDamaged) {
-			f.lost, s, err = err, spare, spareErr
+			f.primaryErr, s, err = err, spare, spareErr
 		}
 	}
 	if s == nil {
@@ -98,8 +98,8 @@ func readState(fsys disk.FS, path string) (*state, error) {
 	return decode(path, content)
 }
 
-// settle makes what openFile has read durable. The last process may have been killed between a rename and its sync.
-func (f *file) settle() error {
+// syncDir makes what openFile has read durable. The last process may have been killed between a rename and its sync.
+func (f *file) syncDir() error {
 	if f.get().Directory == uuid.Nil {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (f *file) settle() error {
 // get returns the state, which must not be changed.
 func (f *file) get() *state { return f.now.Load() }
 
-// update calls change with a shallow copy of the state, whose maps and slices it must replace rather than modify.
+// update calls change with a shallow copy of the state. change must replace maps and slices, not modify them.
 func (f *file) update(change func(*state)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -125,8 +125,8 @@ func (f *file) dirty() bool { return f.get() != f.saved.Load() }
 // save makes every earlier update durable.
 func (f *file) save(ctx context.Context) error {
 	select {
-	case f.turn <- struct{}{}:
-		defer func() { <-f.turn }()
+	case f.writeLock <- struct{}{}:
+		defer func() { <-f.writeLock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -135,7 +135,7 @@ func (f *file) save(ctx context.Context) error {
 	}
 	s := f.get()
 	content, err := encode(s)
-	if err == nil { // first, so that the spare is never older than what a peer has seen
+	if err == nil { // the spare comes first, so that it is never older than what a peer has seen
 		err = disk.ReplaceFile(f.fs, f.path+spareSuffix, content)
 	}
 	if err == nil {
@@ -148,7 +148,7 @@ func (f *file) save(ctx context.Context) error {
 	return nil
 }
 
-// LastMembers returns the nodes that a stopped node last knew as members of the metadata log, or none if it has no record.
+// LastMembers returns the members of the metadata log as a stopped node last knew them, or nil if it has no record.
 func LastMembers(dir string) (nodes []int32, _ error) {
 	f, err := openFile(disk.OS{}, dir)
 	if err != nil && !errors.Is(err, errDamaged) {
@@ -160,8 +160,8 @@ func LastMembers(dir string) (nodes []int32, _ error) {
 	return nodes, nil
 }
 
-// ForgetLog prepares a stopped node's data directory for a metadata log whose positions and members start again within
-// the same incarnation, as after an import.
+// ForgetLog clears what a stopped node remembers about the metadata log. Call it when the log's positions and members start
+// from scratch within the same incarnation, as after an import.
 func ForgetLog(ctx context.Context, dir string) error {
 	f, err := openFile(disk.OS{}, dir)
 	if err != nil && !errors.Is(err, errDamaged) {
@@ -173,8 +173,8 @@ func ForgetLog(ctx context.Context, dir string) error {
 	return f.save(ctx)
 }
 
-// ForgetFounding has a stopped node learn its founding anew, if imported metadata has another one. Nodes that join later
-// take theirs from the metadata, and would count as foreign.
+// ForgetFounding clears a stopped node's founding if it differs from the one in imported metadata. The node then learns the
+// imported one. Otherwise it would treat nodes that join later as foreign, since they take theirs from the metadata.
 func ForgetFounding(ctx context.Context, dir, imported string) error {
 	f, err := openFile(disk.OS{}, dir)
 	if err != nil && !errors.Is(err, errDamaged) {

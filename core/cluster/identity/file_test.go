@@ -13,7 +13,7 @@ import (
 )
 
 func TestFileSurvivesAFlippedBit(t *testing.T) {
-	want := &state{Version: fileVersion, Node: 1, Directory: uuid.New(), origin: origin{"f-1", "f-1"}, Peers: map[int32]memory{2: helloOf(2).memory}}
+	want := &state{Version: fileVersion, Node: 1, Directory: uuid.New(), origin: origin{"f-1", "f-1"}, Peers: map[int32]dirState{2: helloOf(2).dirState}}
 	content, err := encode(want)
 	if err != nil {
 		t.Fatal(err)

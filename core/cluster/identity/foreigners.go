@@ -12,7 +12,7 @@ import (
 // foreignerTime is how long a node of another founding is reported after its last greeting.
 const foreignerTime = 3 * idleInterval
 
-// foreigners are the nodes of other foundings that were heard from lately. It is safe for concurrent use.
+// foreigners tracks the nodes of other foundings that have recently sent a hello. It is safe for concurrent use.
 type foreigners struct {
 	log *slog.Logger
 

@@ -14,7 +14,7 @@ import (
 
 const (
 	foundCall = "identity.found"
-	// foundingPrefix tells the incarnation of a founding from that of a recovery or restore.
+	// foundingPrefix marks an incarnation that began with a founding, as opposed to a recovery or restore.
 	foundingPrefix = "f-"
 )
 
@@ -44,7 +44,7 @@ func (b ballot) less(c ballot) bool {
 	return cmp.Or(cmp.Compare(b.Round, c.Round), cmp.Compare(b.By, c.By)) < 0
 }
 
-// acceptor is a founder's durable part in the agreement.
+// acceptor is a founder's durable Paxos state.
 type acceptor struct {
 	Promised ballot           `json:"promised"`
 	Accepted ballot           `json:"accepted,omitzero"`
@@ -74,8 +74,8 @@ type vote struct {
 }
 
 // vote answers a proposal.
-func (w *witness) vote(ctx context.Context, p proposal) (v vote, err error) {
-	w.file.update(func(s *state) {
+func (h *helloHandler) vote(ctx context.Context, p proposal) (v vote, err error) {
+	h.file.update(func(s *state) {
 		if s.Replica != 0 || s.FounderDirs != nil {
 			err = protocol.Errorf(protocol.InvalidRequest, "node %d already belongs to a cluster", s.Node)
 			return
@@ -86,7 +86,7 @@ func (w *witness) vote(ctx context.Context, p proposal) (v vote, err error) {
 	if err != nil {
 		return v, err
 	}
-	return v, w.file.save(ctx)
+	return v, h.file.save(ctx)
 }
 
 var errNoAgreement = errors.New("the founders have not agreed yet")
@@ -95,7 +95,7 @@ var errNoAgreement = errors.New("the founders have not agreed yet")
 type proposer struct {
 	founders []int32
 	ask      func(ctx context.Context, node int32, p proposal) (vote, error)
-	round    uint64 // the highest that it has seen
+	round    uint64 // the highest round seen so far
 }
 
 // propose runs one ballot among the founders that are present. The record that it returns may be an earlier ballot's.

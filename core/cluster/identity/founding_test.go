@@ -31,7 +31,7 @@ func TestFoundersAgree(t *testing.T) {
 						panic(err)
 					}
 					if random.IntN(5) > 0 {
-						if v, err := (&witness{file: f}).vote(ctx, p); random.IntN(5) > 0 {
+						if v, err := (&helloHandler{file: f}).vote(ctx, p); random.IntN(5) > 0 {
 							return v, err
 						}
 					}

@@ -20,7 +20,7 @@ const (
 	greetCall = "identity.greet"
 	greetLane = "identity"
 
-	// callTimeout bounds a call, for which the peer may have to sync its file.
+	// callTimeout bounds a call. It allows for the peer to sync its file.
 	callTimeout = 5 * time.Second
 	// The time between greetings grows from eagerInterval to retryInterval while a node waits to start. Afterwards it is
 	// retryInterval for a peer that is not current, and idleInterval for the others.
@@ -54,7 +54,7 @@ func (c *contact) poke() {
 
 // greeter keeps greeting a set of peers. Each has a goroutine, so that a silent one does not delay the others.
 type greeter struct {
-	witness *witness
+	handler *helloHandler
 	pool    *interbroker.Pool
 	stored  map[int32]string // Local.Addresses
 	begun   time.Time
@@ -64,35 +64,35 @@ type greeter struct {
 	contacts map[int32]*contact
 }
 
-func newGreeter(w *witness, stored map[int32]string) *greeter {
-	g := &greeter{witness: w, stored: stored, begun: time.Now(), contacts: map[int32]*contact{}}
-	cfg := w.addresses.restrict(w.cfg.Interbroker)
-	cfg.BackoffMin, cfg.BackoffMax = time.Nanosecond, time.Nanosecond // a remembered refusal would prove nothing
-	book := interbroker.AddressBook{interbroker.AddressesIn(w.cfg.Peers), g.hintedAddress, g.memberAddress}
+func newGreeter(h *helloHandler, stored map[int32]string) *greeter {
+	g := &greeter{handler: h, stored: stored, begun: time.Now(), contacts: map[int32]*contact{}}
+	cfg := h.addresses.restrict(h.cfg.Interbroker)
+	cfg.BackoffMin, cfg.BackoffMax = time.Nanosecond, time.Nanosecond // always dial: a cached refusal does not prove that the peer is down
+	book := interbroker.AddressBook{interbroker.AddressesIn(h.cfg.Peers), g.hintedAddress, g.memberAddress}
 	g.pool = interbroker.New(cfg, book.Resolve, slog.New(slog.DiscardHandler))
 	return g
 }
 
 // hintedAddress returns the address that peers have last named for a node.
 func (g *greeter) hintedAddress(node int32) string {
-	return cmp.Or(g.witness.addresses.hint(node), g.stored[node])
+	return cmp.Or(g.handler.addresses.hint(node), g.stored[node])
 }
 
 // memberAddress returns a node's address in the identity file.
 func (g *greeter) memberAddress(node int32) string {
-	return g.witness.file.get().Members.addresses()[node]
+	return g.handler.file.get().Members.addresses()[node]
 }
 
 // known returns the addresses of the members and of the peers that have greeted this node.
 func (g *greeter) known() map[int32]string {
-	all := g.witness.file.get().Members.addresses()
+	all := g.handler.file.get().Members.addresses()
 	maps.Copy(all, g.stored)
-	maps.Copy(all, g.witness.addresses.allHints())
+	maps.Copy(all, g.handler.addresses.allHints())
 	return all
 }
 
-// aim sets the peers. Their goroutines outlive ctx, and end with close.
-func (g *greeter) aim(ctx context.Context, nodes []int32) {
+// setPeers sets the peers to greet. Their goroutines outlive ctx; close stops them.
+func (g *greeter) setPeers(ctx context.Context, nodes []int32) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, node := range slices.Sorted(maps.Keys(g.contacts)) {
@@ -102,7 +102,7 @@ func (g *greeter) aim(ctx context.Context, nodes []int32) {
 		}
 	}
 	for _, node := range nodes {
-		if g.contacts[node] == nil && node != g.witness.cfg.BrokerID && len(g.contacts) < maxPeers {
+		if g.contacts[node] == nil && node != g.handler.cfg.BrokerID && len(g.contacts) < maxPeers {
 			ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 			c := &contact{stop: stop, due: make(chan struct{}, 1), reply: reply{node: node}}
 			g.contacts[node] = c
@@ -117,7 +117,7 @@ func (g *greeter) keepGreeting(ctx context.Context, node int32, c *contact) {
 		g.mu.Lock()
 		c.reply = r
 		g.mu.Unlock()
-		g.witness.changed.Wake()
+		g.handler.changed.Wake()
 		pause(ctx, g.interval(r), c.due)
 	}
 }
@@ -133,7 +133,7 @@ func (g *greeter) interval(last reply) time.Duration {
 }
 
 func (g *greeter) greet(ctx context.Context, node int32) reply {
-	r := reply{node: node, state: silent, sent: g.witness.helloFor(node)}
+	r := reply{node: node, state: silent, sent: g.handler.helloFor(node)}
 	r.err = g.call(ctx, node, greetCall, r.sent, &r.hello)
 	if r.err == nil && r.hello.Node != node {
 		g.pool.Misdirected(node, greetLane)
@@ -143,12 +143,12 @@ func (g *greeter) greet(ctx context.Context, node int32) reply {
 	case r.err == nil && r.hello.Node != node && r.hello.Replica == 0:
 		r.err = fmt.Errorf("node %d answers at its address", r.hello.Node)
 	case r.err == nil:
-		g.witness.learn(r.hello)
-		r.state = g.witness.answered(r.sent, r.hello)
+		g.handler.learn(r.hello)
+		r.state = g.handler.handleAnswer(r.sent, r.hello)
 	case unknown && r.sent.Replica != 0 && r.sent.founded():
 		r.state = foreign
 	case unknown:
-		r.state = earlier
+		r.state = legacy
 	case errors.Is(r.err, syscall.ECONNREFUSED) && g.pool.Probe(ctx, node) == interbroker.Refused: // at every address
 		r.state = down
 	}
@@ -162,10 +162,11 @@ func (g *greeter) call(ctx context.Context, node int32, name string, args, resul
 	return err
 }
 
-// greeted answers a greeting, and returns it at once if the sender has news for a waiting node.
-func (g *greeter) greeted(ctx context.Context, peer hello) (hello, error) {
-	g.witness.learn(peer)
-	answer := g.witness.greeted(ctx, peer)
+// handleGreeting answers a greeting. If the sender was down, or has started or stopped its backends, this node greets it back
+// immediately, because a start may be waiting for that change.
+func (g *greeter) handleGreeting(ctx context.Context, peer hello) (hello, error) {
+	g.handler.learn(peer)
+	answer := g.handler.handleGreeting(ctx, peer)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if c := g.contacts[peer.Node]; c != nil && (c.reply.state == down || c.reply.err == nil && c.reply.hello.Node == peer.Node && c.reply.hello.Running != peer.Running) {
@@ -174,9 +175,10 @@ func (g *greeter) greeted(ctx context.Context, peer hello) (hello, error) {
 	return answer, nil
 }
 
-// replies returns the latest outcome for each peer, by node id. One from before this node got its replica does not count.
+// replies returns the latest reply of each peer, sorted by node id. A peer counts as unasked if it was last greeted before
+// this node got its current replica.
 func (g *greeter) replies() (all []reply) {
-	replica := g.witness.file.get().Replica
+	replica := g.handler.file.get().Replica
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, node := range slices.Sorted(maps.Keys(g.contacts)) {
@@ -189,7 +191,7 @@ func (g *greeter) replies() (all []reply) {
 	return all
 }
 
-// greetAll has every peer greeted now.
+// greetAll triggers an immediate greeting of every peer.
 func (g *greeter) greetAll() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -198,13 +200,13 @@ func (g *greeter) greetAll() {
 	}
 }
 
-// announce waits, for at most limit, until the peers that answer have been told this node's history.
+// announce sends this node's history to the peers. It waits until every responsive peer has it, or until limit has passed.
 func (g *greeter) announce(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	count := g.witness.file.saved.Load().History.Count
+	count := g.handler.file.saved.Load().History.Count
 	for g.greetAll(); ctx.Err() == nil; {
-		_, changed := g.witness.changed.Get()
+		_, changed := g.handler.changed.Get()
 		if !slices.ContainsFunc(g.replies(), func(r reply) bool { return r.state.answered() && r.sent.History.Count < count }) {
 			return
 		}
@@ -213,7 +215,7 @@ func (g *greeter) announce(ctx context.Context, limit time.Duration) {
 }
 
 func (g *greeter) close(ctx context.Context) {
-	g.aim(ctx, nil)
+	g.setPeers(ctx, nil)
 	g.wg.Wait()
 	g.pool.Close()
 }

@@ -5,12 +5,12 @@ import "slices"
 // maxRuns bounds a history. A peer that has missed more starts than that can no longer check the directory.
 const maxRuns = 16
 
-// history is how far a data directory has got. A count alone would not do: an older copy that keeps running reaches the
-// same count again, but never with the same runs. A history is immutable.
+// history records a data directory's progress, so that peers can recognize an older copy. A count alone is not enough: a
+// copy that keeps running reaches the same count again, but never with the same runs. A history is immutable.
 type history struct {
 	// Count grows at every start and stop, when the node's replica of the metadata log changes, and with Progress.DiskEpoch.
 	Count uint64 `json:"count"`
-	Runs  []run  `json:"runs,omitempty"` // the latest last
+	Runs  []run  `json:"runs,omitempty"` // oldest first
 }
 
 // run is one start of a node on a directory.
@@ -44,7 +44,8 @@ func (h history) latest() run {
 	return h.Runs[len(h.Runs)-1]
 }
 
-// includes reports whether the directory has been in the state seen, as far as h reaches back.
+// includes reports whether the directory has passed through the state seen. A state that is older than all of h's runs
+// cannot be checked, and counts as included.
 func (h history) includes(seen history) bool {
 	if seen.Count > h.Count {
 		return false
@@ -69,14 +70,16 @@ func (h history) fork(seen history) (from uint64, led bool) {
 	return from, led
 }
 
-// epochJump is less than an import adds to the broker epochs (metadata.Image.AheadOfLogs), and more than registrations do.
+// epochJump is the difference in broker epochs that shows that an import has replaced the log. An import adds more than this
+// (metadata.Image.AheadOfLogs), and registrations add less.
 const epochJump = 1_000_000
 
 // position is a committed entry of the metadata log.
 type position struct {
 	Term  uint64 `json:"term"`
 	Index uint64 `json:"index"`
-	// Epoch is the next broker epoch. It tells an imported log, whose positions start again, from its predecessor.
+	// Epoch is the next broker epoch. It distinguishes an imported log from its predecessor, because an import resets Term
+	// and Index.
 	Epoch int64 `json:"epoch"`
 }
 
@@ -90,7 +93,7 @@ func (p position) after(q position) bool {
 	return p.Epoch > q.Epoch
 }
 
-// displaces reports whether a log that has p cannot have q, because terms never fall within a log.
-func (p position) displaces(q position) bool {
+// conflictsWith reports whether p and q cannot be in one log: p has a higher term, but no higher index.
+func (p position) conflictsWith(q position) bool {
 	return p.sameLog(q) && p.Term > q.Term && p.Index <= q.Index
 }

@@ -14,7 +14,7 @@ var threeVoters = members{{Node: 1, Replica: 1, Voter: true}, {Node: 2, Replica:
 func helloOf(node int32) hello {
 	return hello{
 		Cluster: "test", origin: origin{"f-1", "f-1"}, Members: threeVoters, Position: position{Term: 2, Index: 20},
-		memory: memory{Node: node, Directory: uuid.UUID{byte(node)}, Replica: uint64(node)},
+		dirState: dirState{Node: node, Directory: uuid.UUID{byte(node)}, Replica: uint64(node)},
 	}
 }
 
@@ -35,10 +35,10 @@ func TestJudge(t *testing.T) {
 		retires bool
 	}{
 		{"as seen", func(_, _ *hello) {}, current, false},
-		{"never seen", func(s, _ *hello) { s.Seen = memory{} }, current, false},
+		{"never seen", func(s, _ *hello) { s.Seen = dirState{} }, current, false},
 		{"restarted often", func(_, p *hello) { p.History = restarted }, current, false},
 		{"rejoined", func(_, p *hello) { p.Replica, p.History = 4, copied }, current, false},
-		{"emptied", func(_, p *hello) { p.memory = memory{Node: 3} }, empty, false},
+		{"emptied", func(_, p *hello) { p.dirState = dirState{Node: 3} }, empty, false},
 		{"a copy", func(_, p *hello) { p.History = copied }, outdated, true},
 		{"a copy from the same run", func(_, p *hello) { p.History.Count-- }, outdated, true},
 		{"a copy from long ago", func(s, p *hello) { s.Seen.History, p.History = restarted, copied }, outdated, true},
@@ -67,7 +67,7 @@ func TestJudge(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			self, peer := helloOf(1), helloOf(3)
 			peer.History = seen
-			self.Seen, peer.Seen = peer.memory, self.memory
+			self.Seen, peer.Seen = peer.dirState, self.dirState
 			tt.change(&self, &peer)
 			if got := judge(self, peer); got != tt.want {
 				t.Errorf("got state %d, want %d", got, tt.want)
@@ -76,14 +76,14 @@ func TestJudge(t *testing.T) {
 				t.Errorf("the peer gives up its replica because of %q, want %v", reason, tt.retires)
 			}
 			if reason := accusation(self, peer); reason != "" {
-				t.Errorf("the witness gives up its own replica: %s", reason)
+				t.Errorf("the accuser gives up its own replica: %s", reason)
 			}
 		})
 	}
 }
 
 func outcome(err error) string {
-	p, lapses := errors.AsType[patienceError](err)
+	p, lapses := errors.AsType[timedWaitError](err)
 	switch {
 	case err == nil || lapses && p.limit == 0:
 		return "now"
@@ -112,7 +112,7 @@ func TestMayResume(t *testing.T) {
 		"all answer":                  {among(current, current, nil), "now"},
 		"a working cluster":           {among(current, silent, func(h *hello) { h.Led = true }), "now"},
 		"an answer is on its way":     {among(current, unasked, func(h *hello) { h.Led = true }), "after 1"},
-		"an earlier release":          {among(earlier, down, nil), "now"},
+		"an earlier release":          {among(legacy, down, nil), "now"},
 		"a bare majority":             {among(current, down, nil), "after 1"},
 		"the first to start":          {among(down, down, nil), "now"},
 		"cut off":                     {among(silent, down, nil), "after 40"},
@@ -141,7 +141,7 @@ func TestFindBootstrapRecord(t *testing.T) {
 		"another directory's": {among(empty, down, func(h *hello) { h.FounderDirs = founderDirs{1: {9}} }), "refused"},
 		"not a founder":       {among(empty, down, func(h *hello) { h.FounderDirs = founderDirs{2: {2}} }), "refused"},
 		"an upgraded cluster": {among(empty, down, nil), "refused"},
-		"an earlier release":  {among(earlier, down, nil), "refused"},
+		"an earlier release":  {among(legacy, down, nil), "refused"},
 		"another name":        {among(empty, down, func(h *hello) { h.FounderDirs, h.Cluster = founderDirs{1: {}}, "prod" }), "refused"},
 	} {
 		if _, err := tt.findBootstrapRecord(); outcome(err) != tt.want {

@@ -16,33 +16,33 @@ import (
 )
 
 const (
-	// savePause is the least time between two writes of a running node's progress.
+	// savePause is the minimum time between two writes of a running node's progress.
 	savePause = 200 * time.Millisecond
-	// observerPause replaces it on observers, all of which greet the same few members.
+	// observerPause is savePause for observers. It is longer, because they all greet the same few members.
 	observerPause = time.Second
-	// farewellTimeout bounds how long a stopping node waits for its peers to hear of it.
+	// farewellTimeout bounds how long a stopping node waits for its peers to receive its final history.
 	farewellTimeout = 250 * time.Millisecond
 )
 
-// Keeper keeps a running node's identity: it records the node's progress, exchanges that with the peers, and stops the
-// node if one of them turns out to know better.
+// Keeper maintains a running node's identity. It records the node's progress and exchanges it with the peers. It stops the
+// node if a peer shows that the data directory no longer fits the cluster.
 type Keeper struct {
-	witness *witness
+	handler *helloHandler
 	greeter *greeter
 	door    Door // nil without a cluster listener
 	// repeatsJoin is set if an earlier start was admitted, but got no metadata.
 	repeatsJoin bool
-	departure   departure
+	lastRun     lastRun
 
 	logPosition      LogPosition
-	logPositionFails bool // belongs to Run
+	logPositionFails bool // used only by Run
 }
 
 func newKeeper(cfg Config, f *file, local Local, log *slog.Logger) *Keeper {
-	w := &witness{cfg: cfg, file: f, log: log, foreigners: &foreigners{log: log, heard: map[int32]time.Time{}}}
-	w.observer.Store(local.Observer)
-	w.faulty.Store(local.Fault != nil)
-	return &Keeper{witness: w, greeter: newGreeter(w, local.Addresses), logPosition: local.LogPosition}
+	h := &helloHandler{cfg: cfg, file: f, log: log, foreigners: &foreigners{log: log, heard: map[int32]time.Time{}}}
+	h.observer.Store(local.Observer)
+	h.faulty.Store(local.Fault != nil)
+	return &Keeper{handler: h, greeter: newGreeter(h, local.Addresses), logPosition: local.LogPosition}
 }
 
 // Identity is what a broker tells others about its data directory.
@@ -50,9 +50,9 @@ type Identity struct {
 	Directory metadata.UUID
 	// Founding is the cluster's id, or a proposal for a cluster that has none yet.
 	Founding string
-	// FoundersAgreed is set if the founders agreed on Founding, so that none of them is of an earlier release.
+	// FoundersAgreed is set if the founders agreed on Founding, which proves that none of them ran an earlier release.
 	FoundersAgreed bool
-	// FirstReplica is the replica id that the directory had before it first rejoined, or else its present one.
+	// FirstReplica is the directory's original replica id. Rejoining does not change it.
 	FirstReplica uint64
 	// ClientID is for requests to other brokers.
 	ClientID string
@@ -60,7 +60,7 @@ type Identity struct {
 
 // Identity returns the node's identity.
 func (k *Keeper) Identity() Identity {
-	s := k.witness.file.get()
+	s := k.handler.file.get()
 	return Identity{
 		Directory: metadata.UUID(s.Directory), Founding: cmp.Or(s.Founding, newFounding()), FoundersAgreed: s.FounderDirs != nil,
 		FirstReplica: cmp.Or(s.Former, s.Replica), ClientID: s.clientID(),
@@ -68,7 +68,7 @@ func (k *Keeper) Identity() Identity {
 }
 
 // HasStoredEntries reports whether the node's replica of the metadata log is known to have had an entry.
-func (k *Keeper) HasStoredEntries() bool { return k.witness.file.get().StoredBy != "" }
+func (k *Keeper) HasStoredEntries() bool { return k.handler.file.get().StoredBy != "" }
 
 // Listen hands the bound cluster listener over to the broker's server, which must answer Calls and apply CheckClient.
 func (k *Keeper) Listen(string) (net.Listener, error) { return k.door.HandOver(), nil }
@@ -76,8 +76,8 @@ func (k *Keeper) Listen(string) (net.Listener, error) { return k.door.HandOver()
 // Calls returns the calls that peers make on the cluster listener.
 func (k *Keeper) Calls() interbroker.Calls {
 	calls := interbroker.Calls{}
-	interbroker.Handle(calls, greetCall, k.greeter.greeted)
-	interbroker.Handle(calls, foundCall, k.witness.vote)
+	interbroker.Handle(calls, greetCall, k.greeter.handleGreeting)
+	interbroker.Handle(calls, foundCall, k.handler.vote)
 	return calls
 }
 
@@ -87,9 +87,9 @@ type Progress struct {
 	Leadership consensus.Leadership
 	Elected    <-chan struct{} // closed when Leadership changes
 	Members    []consensus.Member
-	// Backend has stored the image's entries on this node. It is empty on an observer.
+	// Backend names the backend that stores the image's entries on this node. It is empty on an observer.
 	Backend string
-	// DiskEpoch changes now and then while partitions are written to.
+	// DiskEpoch changes periodically while partitions are written to.
 	DiskEpoch uint64
 }
 
@@ -116,14 +116,14 @@ func (p Progress) members() (all members) {
 	return all
 }
 
-// note takes a broker's progress. last is that of the previous call.
-func (s *state) note(p, last Progress) {
+// recordProgress updates the state with a broker's progress. last is the progress from the previous call.
+func (s *state) recordProgress(p, last Progress) {
 	at := p.position()
 	further := at.after(s.Position)
 	if further {
 		s.Position, s.StoredBy = at, p.Backend
 	}
-	if at == s.Position && p.led() && len(p.Members) > 0 { // not while the broker replays the past
+	if at == s.Position && p.led() && len(p.Members) > 0 { // skipped while the broker replays old entries
 		s.Members = p.members()
 	}
 	s.Founding = cmp.Or(s.Founding, p.Image.Founding)
@@ -135,44 +135,45 @@ func (s *state) note(p, last Progress) {
 // OnImage is a publisher for the metadata.Loader.
 func (k *Keeper) OnImage(_, img *metadata.Image) {
 	k.abandonObservers(img)
-	k.witness.addresses.setImage(img)
-	k.witness.changed.Wake()
+	k.handler.addresses.setImage(img)
+	k.handler.changed.Wake()
 }
 
-// Run returns nil when ctx ends, or else why the node must stop its backends at once. progress must not block.
+// Run records the node's progress and greets the peers. It returns nil when ctx ends. If it returns an error, the node must
+// stop its backends immediately. progress must not block.
 func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
-	w := k.witness
-	w.broker.Store(&progress)
-	defer w.broker.Store(nil)
-	tick := time.NewTicker(retryInterval) // the members and the disk epoch have no signal
+	h := k.handler
+	h.broker.Store(&progress)
+	defer h.broker.Store(nil)
+	tick := time.NewTicker(retryInterval) // polls the members and the disk epoch, whose changes are not signaled
 	defer tick.Stop()
 	for last := (Progress{}); ; {
-		_, changed := w.changed.Get()
-		if err := k.verdict(); err != nil {
+		_, changed := h.changed.Get()
+		if err := k.stopReason(); err != nil {
 			return err
 		}
-		p, before := progress(), w.file.get()
-		w.file.update(func(s *state) {
-			s.note(p, last)
-			k.prolongMove(s, p.Image)
+		p, before := progress(), h.file.get()
+		h.file.update(func(s *state) {
+			s.recordProgress(p, last)
+			k.keepFormerAddress(s, p.Image)
 			if p.Backend == "" { // see splitLeftBehind
-				s.Members = w.addresses.withoutAbandoned(s.Members)
+				s.Members = h.addresses.withoutAbandoned(s.Members)
 			}
 		})
-		k.noteAddresses(p)
+		k.recordAddresses(p)
 		k.saveLogPosition()
-		now := w.file.get()
+		now := h.file.get()
 		news := p.Leadership != last.Leadership || now.Position != before.Position || now.History.Count != before.History.Count
 		last = p
 		if p.led() {
-			w.lone.Store(false)
+			h.inMinority.Store(false)
 		}
 		if ctx.Err() != nil {
 			return nil // Close saves the last progress
 		}
-		k.greeter.aim(ctx, w.targets())
-		wrote := w.file.dirty()
-		if w.save(ctx) && news {
+		k.greeter.setPeers(ctx, h.targets())
+		wrote := h.file.dirty()
+		if h.save(ctx) && news {
 			k.greeter.greetAll()
 		}
 		if wrote && p.Backend == "" {
@@ -189,17 +190,18 @@ func (k *Keeper) Run(ctx context.Context, progress func() Progress) error {
 	}
 }
 
-func (k *Keeper) verdict() error {
-	if reason := k.witness.file.get().Retired; reason != "" {
+// stopReason returns why the running node must stop, or nil.
+func (k *Keeper) stopReason() error {
+	if reason := k.handler.file.get().Retired; reason != "" {
 		return errors.New(reason)
 	}
-	return k.witness.objection()
+	return k.handler.haltReason()
 }
 
-// Check is a condition of readiness. A stray node must not make a working cluster unready, so it fails only if this node
-// has no leader, or its founding is outnumbered by another.
+// Check is a readiness check that reports nodes of another founding. A stray node must not make a working cluster unready,
+// so the check fails only if this node has no leader, or the foreign nodes outnumber the members.
 func (k *Keeper) Check() error {
-	nodes, self := k.witness.foreigners.nodes(), k.witness.helloFor(0)
+	nodes, self := k.handler.foreigners.nodes(), k.handler.helloFor(0)
 	if len(nodes) > 0 && (!self.Led || self.founded() && len(nodes) > len(self.Members)) {
 		return foreignError(nodes)
 	}
@@ -209,19 +211,19 @@ func (k *Keeper) Check() error {
 // Close records the end of the run and tells the peers, so that they recognise a copy that was taken during it. It does
 // so even if ctx has ended.
 func (k *Keeper) Close(ctx context.Context) {
-	w := k.witness
+	h := k.handler
 	ctx = context.WithoutCancel(ctx)
 	if k.door != nil {
 		if err := k.door.Close(); err != nil {
-			w.log.Warn("cannot close the cluster listener", "error", err)
+			h.log.Warn("cannot close the cluster listener", "error", err)
 		}
 	}
-	if w.running.Swap(false) {
-		w.file.update(func(s *state) { s.History = s.History.advanced(false) })
-		if w.save(ctx) {
+	if h.running.Swap(false) {
+		h.file.update(func(s *state) { s.History = s.History.advanced(false) })
+		if h.save(ctx) {
 			k.greeter.announce(ctx, farewellTimeout)
 		}
 	}
 	k.greeter.close(ctx)
-	w.save(ctx)
+	h.save(ctx)
 }

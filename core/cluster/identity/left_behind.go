@@ -7,8 +7,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// Only the members that have moved know which brokers were left behind. They tell the observers and the nodes that join
-// later, which would otherwise find those brokers in the metadata, and dial them.
+// A broker is left behind if it is still registered at an address from before the cluster moved. Only the members that moved
+// know which brokers those are. They tell the observers and the nodes that join later, which would otherwise find the
+// addresses in the metadata and dial them.
 
 func (a *addresses) setImage(img *metadata.Image) {
 	a.mu.Lock()
@@ -16,7 +17,8 @@ func (a *addresses) setImage(img *metadata.Image) {
 	a.image = img
 }
 
-// leftBehind returns the fields LeftBehind and Replaying of a hello. reached is the furthest position that the node has had.
+// leftBehind returns the fields LeftBehind and Replaying of a hello. reached is the furthest position that the node has
+// applied.
 func (a *addresses) leftBehind(reached position) (epochs map[int32]int64, replaying bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -32,8 +34,8 @@ func (a *addresses) leftBehind(reached position) (epochs map[int32]int64, replay
 	return epochs, a.image.NextBrokerEpoch < reached.Epoch
 }
 
-// avoids reports whether this node or a member has abandoned an address. The member's word lapses when the broker registers
-// again or greets this node.
+// avoids reports whether this node or a member has abandoned an address. A member's report stops counting when the broker at
+// that address registers again or greets this node.
 func (a *addresses) avoids(address string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -51,8 +53,8 @@ func (a *addresses) avoids(address string) bool {
 	return slices.Contains(a.abandoned, address)
 }
 
-// splitLeftBehind separates the addresses that an observer has stored elsewhere. Its file lists a member that was left
-// behind without an address, which every feature level allows.
+// splitLeftBehind splits an observer's Local.Addresses into usable ones and those of members that were left behind. The
+// identity file marks such a member with an empty address, which works at every feature level.
 func (s *state) splitLeftBehind(stored map[int32]string) (usable map[int32]string, leftBehind []string) {
 	usable = maps.Clone(stored)
 	for _, m := range s.Members {

@@ -11,8 +11,9 @@ type LogPosition interface {
 	Write(uint64) error
 }
 
-// olderLog returns a fault if the log's position is behind the one that the data directory remembers. The only voter can outvote no
-// one, and is left to CheckLog: a copy of its running disk may have the two positions from different moments.
+// olderLog detects an older copy of the metadata log. It fails if the log's position is behind the one in the identity file.
+// A sole voter is left to CheckLog: it cannot outvote another node, and a copy of its running disk may have the two
+// positions from different moments.
 func olderLog(s *state, dataDir string, logPosition LogPosition) error {
 	if logPosition == nil || s.StoredBy == "" || s.Members.onlyVoter(s.Replica) {
 		return nil
@@ -26,15 +27,15 @@ func olderLog(s *state, dataDir string, logPosition LogPosition) error {
 // saveLogPosition records the applied position in the log's directory, and only then in the state, so that a crash cannot
 // make the log look older.
 func (k *Keeper) saveLogPosition() {
-	s := k.witness.file.get()
+	s := k.handler.file.get()
 	if k.logPosition == nil || s.StoredBy == "" || s.LogPosition == s.Position.Index || s.Members.onlyVoter(s.Replica) {
 		return
 	}
 	err := k.logPosition.Write(s.Position.Index)
 	if err == nil {
-		k.witness.file.update(func(next *state) { next.LogPosition = s.Position.Index })
+		k.handler.file.update(func(next *state) { next.LogPosition = s.Position.Index })
 	} else if !k.logPositionFails { // a node must be able to run on a full disk
-		k.witness.log.Warn("cannot record the applied position beside the metadata log; an older copy of the log would be noticed later", "error", err)
+		k.handler.log.Warn("cannot record the applied position beside the metadata log; an older copy of the log would be noticed later", "error", err)
 	}
 	k.logPositionFails = err != nil
 }

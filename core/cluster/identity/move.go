@@ -15,11 +15,11 @@ import (
 	"github.com/quorate/quorate/core/storage/disk"
 )
 
-// addressLevel is the feature level from which the file has the node's own address, and those that it has abandoned.
+// addressLevel is the first feature level at which the file stores the node's own address and the abandoned ones.
 const addressLevel int16 = 7
 
-// formerAddresses returns where a directory last knew itself and its peers, if it has peers and now advertises another
-// address. Otherwise it returns nil. stored is Local.Addresses.
+// formerAddresses detects a move, and returns the addresses that this node and its peers had before it. It returns nil if
+// the node still advertises the same address, or has no peers. stored is Local.Addresses.
 func (s *state) formerAddresses(advertise string, stored map[int32]string) map[int32]string {
 	former := map[int32]string{}
 	maps.Copy(former, stored)
@@ -33,8 +33,8 @@ func (s *state) formerAddresses(advertise string, stored map[int32]string) map[i
 	return former
 }
 
-// movedFrom is like formerAddresses. Below addressLevel an observer does not know where it was. Until a broker tells it, it
-// counts as moved if its configuration has a member elsewhere than it remembers.
+// movedFrom extends formerAddresses to observers below addressLevel, which do not store their own address. Until a broker
+// supplies it, such an observer counts as moved if a member's configured address differs from the stored one.
 func (s *state) movedFrom(cfg Config, local Local) map[int32]string {
 	if !local.Observer || s.Address != "" {
 		return s.formerAddresses(cfg.Advertise, local.Addresses)
@@ -49,78 +49,82 @@ func (s *state) movedFrom(cfg Config, local Local) map[int32]string {
 	return s.formerAddresses(cfg.Advertise, local.Addresses)
 }
 
-// depart sets where the node and its peers were. former is nil unless it has moved.
-func (e *entry) depart(former map[int32]string) {
-	abandoned := e.file.get().Abandoned
+// abandonFormer stops using the addresses from before a move. If former is nil, the node has not moved since its last run, and the
+// abandoned addresses on file apply.
+func (st *startup) abandonFormer(former map[int32]string) {
+	abandoned := st.file.get().Abandoned
 	if former != nil {
 		abandoned = slices.Collect(maps.Values(former))
 	}
-	e.former = former
-	e.addresses.abandon(slices.Concat(abandoned, e.leftBehind), e.cfg)
+	st.former = former
+	st.addresses.abandon(slices.Concat(abandoned, st.leftBehind), st.cfg)
 }
 
-// locate asks the cluster where an observer last ran, if its file does not say. It reports whether that is known.
-func (e *entry) locate(ctx context.Context) bool {
-	s := *e.file.get()
-	if !e.local.Observer || s.Address != "" {
+// findLastAddress asks the cluster where an observer last ran, unless that address is on file. It reports whether the address is now
+// known.
+func (st *startup) findLastAddress(ctx context.Context) bool {
+	s := *st.file.get()
+	if !st.local.Observer || s.Address != "" {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.waits().straggler)
+	ctx, cancel := context.WithTimeout(ctx, st.cfg.waits().straggler)
 	defer cancel()
-	asked := slices.AppendSeq(slices.Collect(maps.Values(e.cfg.Peers)), maps.Values(e.greeter.known()))
-	asked = slices.DeleteFunc(asked, func(address string) bool { return address == e.cfg.Advertise })
+	asked := slices.AppendSeq(slices.Collect(maps.Values(st.cfg.Peers)), maps.Values(st.greeter.known()))
+	asked = slices.DeleteFunc(asked, func(address string) bool { return address == st.cfg.Advertise })
 	slices.Sort(asked)
-	s.Address = membership.RegisteredAddress(ctx, e.cfg.Node, slices.Compact(asked))
+	s.Address = membership.RegisteredAddress(ctx, st.cfg.Node, slices.Compact(asked))
 	if s.Address == "" {
 		return false
 	}
-	e.depart(s.formerAddresses(e.cfg.Advertise, e.local.Addresses))
+	st.abandonFormer(s.formerAddresses(st.cfg.Advertise, st.local.Addresses))
 	return true
 }
 
-// departure is where and when a node last ran.
-type departure struct {
-	address string // empty unless it has moved
+// lastRun is where and when a node last ran.
+type lastRun struct {
+	address string // empty unless the node has moved
 	epoch   int64  // the next broker epoch
 }
 
-// withCluster reports whether a member has moved together with the others, none of which then names its former address.
-func (k *Keeper) withCluster(img *metadata.Image) bool {
-	w := k.witness
-	return img.FeatureLevel >= metadata.DiskSafetyLevel && !w.observer.Load() && w.addresses.isAbandoned(k.departure.address)
+// wholeClusterMoved reports whether this node is a member, and all members have new addresses. A member that had stayed would have
+// named this node's former address in a hello, so that address would no longer be abandoned.
+func (k *Keeper) wholeClusterMoved(img *metadata.Image) bool {
+	h := k.handler
+	return img.FeatureLevel >= metadata.DiskSafetyLevel && !h.observer.Load() && h.addresses.isAbandoned(k.lastRun.address)
 }
 
-// abandonObservers abandons the addresses that only the metadata has. An observer that has come along greets this node.
+// abandonObservers abandons the observers' former addresses after the whole cluster has moved. Only the metadata lists them.
+// An observer that has moved too announces its address by greeting this node.
 func (k *Keeper) abandonObservers(img *metadata.Image) {
-	if !k.withCluster(img) {
+	if !k.wholeClusterMoved(img) {
 		return
 	}
-	w := k.witness
+	h := k.handler
 	for b := range img.Brokers() {
-		if b.Epoch < k.departure.epoch {
-			w.addresses.abandonUnknown(Progress{Image: img}.addressOf(b.ID), w.cfg)
+		if b.Epoch < k.lastRun.epoch {
+			h.addresses.abandonUnknown(Progress{Image: img}.addressOf(b.ID), h.cfg)
 		}
 	}
 }
 
-// prolongMove stands in for state.Abandoned below addressLevel. While any broker is left behind, it keeps this member at its
-// former address, so that the next start counts as a move too.
-func (k *Keeper) prolongMove(s *state, img *metadata.Image) {
+// keepFormerAddress keeps this member's old address on file, so that the next start checks again for a running original. It does
+// so while any broker is left behind, and only below addressLevel, where the file cannot store state.Abandoned.
+func (k *Keeper) keepFormerAddress(s *state, img *metadata.Image) {
 	own := slices.IndexFunc(s.Members, func(m member) bool { return m.Node == s.Node })
-	if own < 0 || img.FeatureLevel >= addressLevel || !k.withCluster(img) {
+	if own < 0 || img.FeatureLevel >= addressLevel || !k.wholeClusterMoved(img) {
 		return
 	}
 	for b := range img.Brokers() {
-		if b.ID != s.Node && k.witness.addresses.isAbandoned(Progress{Image: img}.addressOf(b.ID)) {
+		if b.ID != s.Node && k.handler.addresses.isAbandoned(Progress{Image: img}.addressOf(b.ID)) {
 			s.Members = slices.Clone(s.Members)
-			s.Members[own].Address = k.departure.address
+			s.Members[own].Address = k.lastRun.address
 			return
 		}
 	}
 }
 
-// HasMoved reports whether a stopped node has yet to run at the cluster address advertise. Its directory may then be a
-// copy, whose backends would dial the originals.
+// HasMoved reports whether a stopped node last ran at another cluster address than advertise. If so, its directory may be a
+// copy, and its backends would dial the original nodes.
 func HasMoved(dir, advertise string) (bool, error) {
 	f, err := openFile(disk.OS{}, dir)
 	if err != nil && !errors.Is(err, errDamaged) {
@@ -129,44 +133,45 @@ func HasMoved(dir, advertise string) (bool, error) {
 	return f.get().formerAddresses(advertise, nil) != nil, nil
 }
 
-// noteAddresses records the end of a move, once the cluster has registered this node where it is now.
-func (k *Keeper) noteAddresses(p Progress) {
-	w := k.witness
-	s := w.file.get()
-	if !p.led() || p.position() != s.Position || p.addressOf(s.Node) != w.cfg.Advertise {
+// recordAddresses completes a move by storing the node's new address and the abandoned ones. It does nothing until the cluster
+// has registered the node at the new address.
+func (k *Keeper) recordAddresses(p Progress) {
+	h := k.handler
+	s := h.file.get()
+	if !p.led() || p.position() != s.Position || p.addressOf(s.Node) != h.cfg.Advertise {
 		return
 	}
-	if len(s.Abandoned) > 0 && !k.withCluster(p.Image) { // no hello names an observer that has taken such an address
+	if len(s.Abandoned) > 0 && !k.wholeClusterMoved(p.Image) { // an observer may have taken an abandoned address, and hellos list only members
 		for b := range p.Image.Brokers() {
 			if !b.Fenced && b.ID != s.Node && !s.Members.has(b.Replica) {
-				w.addresses.reuse(p.addressOf(b.ID))
+				h.addresses.reuse(p.addressOf(b.ID))
 			}
 		}
 	}
-	address, abandoned := w.cfg.Advertise, w.addresses.allAbandoned()
+	address, abandoned := h.cfg.Advertise, h.addresses.allAbandoned()
 	if p.Image.FeatureLevel < addressLevel {
 		address, abandoned = "", nil
 	}
-	w.file.update(func(s *state) { s.Address, s.Abandoned = address, abandoned })
+	h.file.update(func(s *state) { s.Address, s.Abandoned = address, abandoned })
 }
 
-// Restrict returns cfg for connections that stay away from where this node's peers were before it moved.
+// Restrict returns cfg with a dialer that avoids the addresses that the peers had before this node moved.
 func (k *Keeper) Restrict(cfg interbroker.Config) interbroker.Config {
-	return k.witness.addresses.restrict(cfg)
+	return k.handler.addresses.restrict(cfg)
 }
 
 // LeftBehind reports whether another node is still registered at an address from before this one moved.
 func (k *Keeper) LeftBehind(img *metadata.Image, node int32) bool {
-	return node != k.witness.cfg.BrokerID && k.witness.addresses.avoids(Progress{Image: img}.addressOf(node))
+	return node != k.handler.cfg.BrokerID && k.handler.addresses.avoids(Progress{Image: img}.addressOf(node))
 }
 
-// Moving returns the other members that the cluster still lists at an address from before this node moved, and those of
-// them that have not been heard from since. They have no role, and an address only if they have named one for this generation.
+// Moving returns the other members that the cluster still lists at an abandoned address. absent holds those that have sent
+// no hello since the move. Role is never set, and Address only if the member has announced one for this generation.
 func (k *Keeper) Moving(generation uint64) (all, absent []consensus.Member) {
-	w := k.witness
-	heard := w.addresses.allHeard()
-	for _, m := range w.file.get().Members {
-		if m.Node == w.cfg.BrokerID || !w.addresses.isAbandoned(m.Address) {
+	h := k.handler
+	heard := h.addresses.allHeard()
+	for _, m := range h.file.get().Members {
+		if m.Node == h.cfg.BrokerID || !h.addresses.isAbandoned(m.Address) {
 			continue
 		}
 		ids := consensus.Member{ReplicaID: m.Replica, BrokerID: m.Node, Address: heard[m.Node].replicaAddresses[generation]}
@@ -179,7 +184,7 @@ func (k *Keeper) Moving(generation uint64) (all, absent []consensus.Member) {
 }
 
 // Peers returns the nodes that greetings have named. They are known before the node has any metadata.
-func (k *Keeper) Peers() []int32 { return slices.Sorted(maps.Keys(k.witness.addresses.allHints())) }
+func (k *Keeper) Peers() []int32 { return slices.Sorted(maps.Keys(k.handler.addresses.allHints())) }
 
 // Listener returns the cluster listener of one of Peers, or "".
-func (k *Keeper) Listener(node int32) string { return k.witness.addresses.hint(node) }
+func (k *Keeper) Listener(node int32) string { return k.handler.addresses.hint(node) }

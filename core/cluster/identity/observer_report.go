@@ -8,9 +8,9 @@ import (
 // observerReportTTL is how long an observerReport lasts. The observer renews it with every greeting.
 const observerReportTTL = callTimeout + 2*retryInterval
 
-// observerReport is an observer's claim that this node runs on an older copy. An observer has no log to offer, and all
-// voters may have been rolled back together, so the report retires no replica. It only makes the members wait for the
-// voters that could confirm it.
+// observerReport is an observer's claim that this node runs on an older copy. It makes starting members wait for the voters
+// that could confirm it. It never retires a replica, because all voters may have been rolled back together, and an observer
+// has no log to replace theirs.
 type observerReport struct {
 	observer int32
 	replica  uint64
@@ -25,7 +25,7 @@ func (r *observerReport) reporter(replica uint64) int32 {
 	return r.observer
 }
 
-// reported returns the reason to wait for every voter, if an observer has reported this node or one that it would vote with.
+// reported returns a reason to wait for every voter if an observer has reported this node or a running member.
 func (s situation) reported() error {
 	suspect := s.self
 	for _, r := range s.replies {

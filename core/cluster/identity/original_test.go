@@ -46,21 +46,21 @@ func TestAbandonedAddressIsUnusedUntilAPeerNamesIt(t *testing.T) {
 	self, peer := helloOf(1), helloOf(2)
 	self.Members = members{{Node: 2, Address: "old2"}, {Node: 3, Address: "old3"}}
 	peer.Members = self.Members
-	w := witnessOf(self)
-	w.cfg.Peers = map[int32]string{2: "old2"}
-	w.addresses.abandon([]string{"old2", "old3"}, w.cfg)
+	h := handlerOf(self)
+	h.cfg.Peers = map[int32]string{2: "old2"}
+	h.addresses.abandon([]string{"old2", "old3"}, h.cfg)
 
 	stranger := peer
 	stranger.Incarnation = "ab"
-	w.learn(stranger)
-	if named := w.helloFor(2).Members.addresses(); len(named) != 1 || named[2] != "old2" {
+	h.learn(stranger)
+	if named := h.helloFor(2).Members.addresses(); len(named) != 1 || named[2] != "old2" {
 		t.Errorf("a hello names %v, want only the configured address", named)
 	}
-	if _, err := w.addresses.restrict(w.cfg.Interbroker).Dial(t.Context(), "old3"); !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := h.addresses.restrict(h.cfg.Interbroker).Dial(t.Context(), "old3"); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("got %v, want a refusal without dialling", err)
 	}
-	w.learn(peer)
-	if named := w.helloFor(2).Members; !slices.Equal(named, self.Members) {
+	h.learn(peer)
+	if named := h.helloFor(2).Members; !slices.Equal(named, self.Members) {
 		t.Errorf("a hello names %v, want %v", named, self.Members)
 	}
 }

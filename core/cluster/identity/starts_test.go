@@ -30,9 +30,9 @@ const (
 
 func (k diskKind) honest() bool { return k == upToDate || k == behind }
 
-// modelNode is a real witness, whose greetings and backend the test provides.
+// modelNode is a real helloHandler, whose greetings and backend the test provides.
 type modelNode struct {
-	*witness
+	*helloHandler
 	id   int32
 	disk diskKind
 	// absence is what peers conclude while its process does not answer.
@@ -49,8 +49,8 @@ type model struct {
 	problems []string
 }
 
-func memoryAfter(node int32, bothRuns bool) memory {
-	m := helloOf(node).memory
+func dirStateAfter(node int32, bothRuns bool) dirState {
+	m := helloOf(node).dirState
 	m.History = history{}.started("first", 0).advanced(true)
 	if bothRuns {
 		m.History = m.History.started("second", firstRun).advanced(true)
@@ -62,15 +62,15 @@ func newModel(disks []diskKind) *model {
 	c := &model{}
 	for i, kind := range disks {
 		id := int32(i + 1)
-		n := &modelNode{witness: witnessOf(helloOf(id)), id: id, disk: kind, absence: down}
+		n := &modelNode{helloHandler: handlerOf(helloOf(id)), id: id, disk: kind, absence: down}
 		n.cfg.BrokerID, n.cfg.Peers = id, map[int32]string{1: "a", 2: "b", 3: "c"}
 		n.foreigners = &foreigners{log: n.log, heard: map[int32]time.Time{}}
 		n.observer.Store(id == 4)
 		s := n.file.get()
-		s.History, s.Position = memoryAfter(id, kind == upToDate).History, position{Term: 1, Index: firstRun}
+		s.History, s.Position = dirStateAfter(id, kind == upToDate).History, position{Term: 1, Index: firstRun}
 		s.FounderDirs = founderDirs{1: {1}, 2: {2}, 3: {3}}
 		for j, other := range disks {
-			s.remember(memoryAfter(int32(j+1), kind == upToDate && other != behind))
+			s.remember(dirStateAfter(int32(j+1), kind == upToDate && other != behind))
 		}
 		switch kind {
 		case upToDate:
@@ -109,15 +109,15 @@ func (c *model) greet() {
 			}
 			if peer.up {
 				r.sent = n.helloFor(peer.id)
-				peer.meet(r.sent)
+				peer.applyHello(r.sent)
 				r.hello = peer.helloFor(n.id)
-				r.state = n.answered(r.sent, r.hello)
+				r.state = n.handleAnswer(r.sent, r.hello)
 			}
 			n.replies = append(n.replies, r)
 		}
 	}
 	for _, n := range c.nodes {
-		if n.objection() != nil {
+		if n.haltReason() != nil {
 			n.up, n.refused = false, true
 		}
 		if n.refused || n.file.get().Retired != "" {
@@ -148,7 +148,7 @@ func (c *model) decide(n *modelNode, lapsed bool) bool {
 		c.expect(len(present)%3 == 0, n, "founds a cluster without a founder that it needs")
 		return false // the disks of a second founding are the foreign ones
 	}
-	switch _, lapses := errors.AsType[patienceError](err); {
+	switch _, lapses := errors.AsType[timedWaitError](err); {
 	case errors.Is(err, ErrRefused):
 		n.up, n.refused = false, true
 	case err == nil || lapses && lapsed:

@@ -26,15 +26,15 @@ type state struct {
 	StoredBy    string   `json:"stored_by,omitempty"`
 	LogPosition uint64   `json:"log_stamp,omitempty"`
 
-	Members members          `json:"members,omitempty"`
-	Peers   map[int32]memory `json:"peers,omitempty"`
+	Members members            `json:"members,omitempty"`
+	Peers   map[int32]dirState `json:"peers,omitempty"`
 
 	Address   string   `json:"address,omitempty"`
 	Abandoned []string `json:"abandoned,omitempty"`
 
 	FounderDirs founderDirs `json:"seats,omitempty"`
 	Vote        acceptor    `json:"vote,omitzero"`
-	Beside      bool        `json:"beside,omitempty"`
+	SawCluster  bool        `json:"beside,omitempty"`
 
 	Retired  string `json:"retired,omitempty"`
 	Stranded string `json:"stranded,omitempty"`
@@ -42,7 +42,8 @@ type state struct {
 
 // origin tells clusters of the same name apart.
 type origin struct {
-	// Incarnation is what the consensus backends know. It is empty in a cluster that an earlier release founded.
+	// Incarnation identifies the cluster to the consensus backends. It is empty in a cluster that an earlier release
+	// founded.
 	Incarnation string `json:"incarnation,omitempty"`
 	// Founding is the random id of the cluster, or empty while this node does not know it.
 	Founding string `json:"founding,omitempty"`
@@ -54,8 +55,8 @@ func (o origin) differs(p origin) bool {
 
 func (o origin) name() string { return cmp.Or(o.Incarnation, o.Founding, "unnamed") }
 
-// memory is the latest state in which a node has seen a peer.
-type memory struct {
+// dirState is the state of a node's data directory at one moment. Each node remembers the latest one of every peer.
+type dirState struct {
 	Node      int32     `json:"node"`
 	Directory uuid.UUID `json:"directory"`
 	Replica   uint64    `json:"replica"` // 0: the directory is empty, or the peer was never seen
@@ -91,36 +92,36 @@ func (ms members) voters() members {
 	return slices.DeleteFunc(slices.Clone(ms), func(m member) bool { return !m.Voter })
 }
 
-// onlyVoter reports whether there is no majority without a replica, whichever nodes run.
+// onlyVoter reports whether replica is the sole voter.
 func (ms members) onlyVoter(replica uint64) bool {
 	voters := ms.voters()
 	return len(voters) == 1 && voters.has(replica)
 }
 
-// hasApplied reports whether the node has had any metadata since it got its replica id.
+// hasApplied reports whether the node has applied any metadata since it got its replica id.
 func (s *state) hasApplied() bool { return s.Position.Index > 0 }
 
-// enter forgets what describes another incarnation of the cluster.
-func (s *state) enter(incarnation string) {
+// setIncarnation switches to an incarnation of the cluster, and clears the fields that describe the previous one.
+func (s *state) setIncarnation(incarnation string) {
 	if s.Incarnation != incarnation {
 		*s = state{Version: s.Version, Node: s.Node, Directory: s.Directory, Replica: s.Replica, History: s.History, Address: s.Address}
 		s.Incarnation = incarnation
 	}
 }
 
-// become forgets what describes another replica.
-func (s *state) become(replica uint64) {
+// setReplica switches to a replica id, and clears the fields that describe the previous replica.
+func (s *state) setReplica(replica uint64) {
 	if s.Replica != replica {
 		s.Former, s.Replica = cmp.Or(s.Former, s.Replica), replica
-		s.Position, s.StoredBy, s.Retired, s.Vote, s.Beside = position{}, "", "", acceptor{}, false
+		s.Position, s.StoredBy, s.Retired, s.Vote, s.SawCluster = position{}, "", "", acceptor{}, false
 		s.LogPosition = 0
 	}
 }
 
-// remember replaces the memory of a peer.
-func (s *state) remember(m memory) {
+// remember stores the latest state of a peer.
+func (s *state) remember(m dirState) {
 	if _, known := s.Peers[m.Node]; known || len(s.Peers) < maxPeers {
-		peers := make(map[int32]memory, len(s.Peers)+1)
+		peers := make(map[int32]dirState, len(s.Peers)+1)
 		maps.Copy(peers, s.Peers)
 		peers[m.Node] = m
 		s.Peers = peers

@@ -2,7 +2,7 @@ package identity
 
 import "time"
 
-// waits are the times after which a starting node does without an answer. The comments give the defaults.
+// waits holds the time limits of a starting node. The comments give the defaults.
 type waits struct {
 	// straggler (3 s) is how long a majority waits for the other voters, and a moved cluster for its original.
 	straggler time.Duration
@@ -26,8 +26,8 @@ func (c Config) waits() waits {
 	return waits{straggler: p, knownMembers: 5 * p, fencing: 5 * p, unreachable: 10 * p, rejoin: 20 * p, majority: 40 * p}
 }
 
-// patienceError is a reason to wait that lapses: an answer would be valuable, but the node must be able to do without.
-type patienceError struct {
+// timedWaitError is a reason to wait that expires after limit. The node then proceeds without the missing answer.
+type timedWaitError struct {
 	error
 	limit time.Duration
 }
