@@ -29,7 +29,7 @@ var tierGuards = []compoundGuard{
 	}},
 	{"a catalogued chunk is kept", "", []string{"case all.names[path.Base(c.object.Name)]", "$0 && !OFF"}},
 	{"a chunk that may yet be recorded is kept", "", []string{"case own && c.Version > t.pointer.Version", "$0 && !OFF"}},
-	{"a failed upload is swept", "with lost answers", []string{"{ s.seen = occasion{} }", "{ if !OFF $0 }"}},
+	{"a failed upload is swept", "with lost answers", []string{"{ s.seen = sweepTrigger{} }", "{ if !OFF $0 }"}},
 	// Both tiers read alike.
 	{"a chunk has only decided transactions", "with transactions", []string{
 		"limit := min(r.Log.LastStable(r.Committed), r.Settled)", "$0; if OFF { limit = r.Settled }",

@@ -13,13 +13,14 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// aborts ends the transactions that are open at the end of the chunks, when no log has what follows. Their coordinator
-// may never have heard of them, and the chunks count them as committed although some of their records may be lost.
+// aborts ends the transactions that are open at the end of the chunks, when no log has the later records. They must be
+// aborted here: their coordinator may not know them, and the chunks count them as committed although some of their records
+// may be lost.
 type aborts struct {
 	end     int64 // of the chunks, and the offset of the first marker
 	entries []producer.AbortedTransaction
 	markers []byte
-	// reversed has the transactions whose commit markers become abort markers, in the order of those.
+	// reversed lists the transactions whose commit markers become abort markers, sorted by the marker's offset.
 	reversed []producer.AbortedTransaction
 }
 
@@ -75,7 +76,7 @@ func (a *aborts) count() int64 {
 	return int64(len(a.entries))
 }
 
-// applyTo replaces the outcomes that a trailer has from the lost part of the log.
+// applyTo adds these aborts to a trailer, and removes those whose markers were in the lost part of the log.
 func (a *aborts) applyTo(t *tier.Trailer) {
 	t.Aborted = slices.DeleteFunc(slices.Clone(t.Aborted), func(x producer.AbortedTransaction) bool { return x.Last >= a.end })
 	t.Aborted = append(t.Aborted, a.in(t.Base, t.End)...)

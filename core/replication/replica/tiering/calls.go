@@ -18,7 +18,7 @@ const (
 	StartCall     = "tier.start"
 )
 
-// call makes a call that needs no store.
+// call sends a request to another broker. Its timeout is too short for requests that use the store.
 func (s *shared) call(ctx context.Context, broker int32, name string, args, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -59,7 +59,7 @@ func (s *Service) Suspect(_ context.Context, req SuspectRequest) (none struct{},
 	return none, nil
 }
 
-// UploadRequest asks a replica to upload the last of the offsets [From, Name.End) again.
+// UploadRequest asks a replica to upload the offsets [From, Name.End) again. It uploads only the last segment among them.
 type UploadRequest struct {
 	metadata.TierKey
 	From, Birth int64

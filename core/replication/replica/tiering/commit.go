@@ -28,7 +28,7 @@ func newCommitter(b Broker) *committer {
 	return &committer{broker: b.ID, cluster: b.Cluster, requests: make(chan request, maxMoves)}
 }
 
-// send returns once the image shows whether the move was accepted. After an error, it may still be.
+// send submits a move, and returns once the image shows whether it was accepted. It may still be accepted after an error.
 func (c *committer) send(ctx context.Context, move metadata.TierMove) error {
 	r := request{move, make(chan error, 1)}
 	select {

@@ -85,12 +85,12 @@ type Replica struct {
 type Owner interface {
 	// Replica returns false if the partition is not in use.
 	Replica() (Replica, bool)
-	// Trim deletes the local records that are before the log start, or before stored and beyond the local retention.
+	// Trim deletes the local records before the log start. It also applies the local retention to the records before stored.
 	Trim(ctx context.Context, stored int64)
 	// Prepend is log.Log.Prepend.
 	Prepend(context.Context, log.Prefix) error
-	// Restart empties the log and starts it at the pointer's end, unless the leader epoch is over or it has no need to.
-	// If keep is set, it sets all records aside first.
+	// Restart empties the log and starts it at the pointer's end. If keep is set, it sets all records aside first. It does
+	// nothing if the leader epoch has ended, or the log no longer needs a restart.
 	Restart(leaderEpoch int32, p *metadata.Tier, producers []byte, keep bool) error
 	// Release lets a withheld leader serve.
 	Release(leaderEpoch int32)

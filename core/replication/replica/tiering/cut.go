@@ -14,11 +14,12 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// A cut says which transactions the store has in full, by the time of their decision, which is the timestamp of all their
-// markers. Only the lost disks knew a transaction's partitions, so every partition must have been uploaded that far.
+// A cut tells a restore which transactions are complete in the store: those that were decided up to a certain time. All
+// markers of a transaction carry that time. Every partition must have been uploaded that far, because only the lost disks
+// knew which partitions a transaction wrote to.
 type cut struct {
 	until int64           // in milliseconds, inclusive
-	open  map[int64]int64 // likewise, for the producers in whose transaction a partition ends
+	open  map[int64]int64 // a further limit for each producer with an open transaction at the end of a partition
 }
 
 // includes reports whether the store has all of a marker's transaction.
@@ -36,7 +37,8 @@ func (c *cut) earliest() int64 {
 	return all
 }
 
-// extend notes a marker of one partition. The records of any transaction that was decided earlier precede it.
+// extend advances a partition's cut to one of its markers. Any transaction that was decided earlier has its records before
+// that marker.
 func (c *cut) extend(marker record.Batch) {
 	c.until = max(c.until, marker.FirstTimestamp())
 	if until, ok := c.open[marker.ProducerID()]; ok {
@@ -57,7 +59,7 @@ func (c *cut) intersect(other cut) {
 // era, so every broker finds the same one.
 type cutFinder struct {
 	*shared
-	busy chan struct{} // a semaphore of size 1, whose holder owns the rest
+	busy chan struct{} // a semaphore of size 1 that guards the fields below
 
 	era, birth int64
 	found      *cut
@@ -111,7 +113,7 @@ func (f *cutFinder) search(ctx context.Context) (*cut, error) {
 	return all, nil
 }
 
-// survey turns a cut at the horizon into that of one partition.
+// survey computes one partition's cut. c must start at the horizon.
 func (f *cutFinder) survey(ctx context.Context, p *partition, c *cut) error {
 	head, uploaded, err := f.newest(ctx, p)
 	if err != nil || head == nil {
@@ -152,7 +154,7 @@ func (f *cutFinder) newest(ctx context.Context, p *partition) (_ *tier.Trailer, 
 	chunks = slices.DeleteFunc(chunks, func(c listed) bool { return !f.isRestored(c.Era, f.era) })
 	slices.SortFunc(chunks, newerFirst)
 	for _, c := range chunks {
-		head, err := insist(func() (*tier.Trailer, error) { return tier.LoadListed(ctx, f.Store, c.object) })
+		head, err := retryDamaged(func() (*tier.Trailer, error) { return tier.LoadListed(ctx, f.Store, c.object) })
 		if !isLost(err) {
 			return head, c.object.Modified, err
 		}
@@ -164,7 +166,7 @@ func newerFirst(a, b listed) int {
 	return cmp.Or(cmp.Compare(b.LeaderEpoch, a.LeaderEpoch), cmp.Compare(b.Version, a.Version), cmp.Compare(b.End, a.End))
 }
 
-// extendCut reads a chunk from its end, so that it can skip most blocks.
+// extendCut advances a cut to the markers in a chunk. It reads backwards, so that it can skip most blocks.
 func (p *partition) extendCut(ctx context.Context, e tier.Entry, c *cut) error {
 	if e.MaxTime <= c.earliest() {
 		return nil

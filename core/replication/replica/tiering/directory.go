@@ -12,10 +12,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lockFile is created with a data directory, and never written. The directory itself may be an older mount point.
+// lockFile shows the age of a data directory, because it is created with it and never written. The directory itself may be
+// an older mount point.
 const lockFile = ".lock"
 
-// Directory is what a copy of a data directory cannot take along.
+// Directory distinguishes a data directory from its copies, by properties that copying does not preserve.
 type Directory struct {
 	// ID survives a rename. It differs in a copy of the files, and in an image of the disk on another machine or mount point.
 	ID uint64
@@ -43,7 +44,7 @@ func InspectDirectory(dir string) (Directory, error) {
 	return d, nil
 }
 
-// mountPointOf stands in for the device number, which may change with each boot.
+// mountPointOf returns the mount point of dir's file system. Unlike the device number, it is stable across reboots.
 func mountPointOf(dir string) (_ string, err error) {
 	if dir, err = filepath.Abs(dir); err == nil {
 		dir, err = filepath.EvalSymlinks(dir)

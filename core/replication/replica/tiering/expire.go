@@ -14,8 +14,8 @@ type expirer struct {
 	epoch  int32
 }
 
-// next returns the pointer without the expired records, or nil if it stays. tail is the log after the pointer's end, so
-// no byte counts twice.
+// next returns the pointer without the expired records, or nil if nothing changes. tail is the log after the pointer's end,
+// so that no byte counts twice.
 func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) {
 	p, local := t.pointer, sizeOf(tail)
 	if p.Start == p.End || t.expired(p.Newest, local) {
@@ -61,8 +61,8 @@ func (t *turn) expired(newest, rest int64) bool {
 	return p.RetentionMillis >= 0 && newest >= 0 && t.now.UnixMilli()-newest > p.RetentionMillis || p.RetentionBytes >= 0 && rest >= p.RetentionBytes
 }
 
-// expireTail returns a pointer without any chunk and without the expired segments after them, or nil if that changes
-// nothing. It does not need the store, so retention bounds the disks even while that fails.
+// expireTail returns a pointer that drops all chunks and the expired local segments after them, or nil if nothing changes.
+// It does not use the store, so retention limits disk use even while the store is down.
 func (t *turn) expireTail(tail []log.SegmentInfo) *metadata.Tier {
 	start, rest := t.pointer.End, sizeOf(tail)
 	for _, s := range tail {

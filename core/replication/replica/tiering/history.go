@@ -36,8 +36,9 @@ func (h *history) extend(ctx context.Context, v *inventory, known []line, next *
 	return nil
 }
 
-// set drops the leading offsets that the store lacks for a known reason: the restored retention does not keep them, or
-// they were both uploaded and deleted later, and the log lacks them. The objects of any others may yet come back.
+// set stores the lines, without the leading offsets that are missing from the store for a known reason. Either they have
+// expired under the restored retention, or they were uploaded and deleted after the backup and are not in the log. Other
+// missing offsets stay, because their objects may still be put back.
 func (h *history) set(lines []line, start int64) {
 	gone := h.deleted
 	if len(h.local) > 0 {
@@ -64,7 +65,7 @@ func (h *history) set(lines []line, start int64) {
 	h.lines, h.start = lines, start
 }
 
-// outlived reports whether the restored retention keeps nothing that precedes the later log start, as in an old backup.
+// outlived reports whether all records before h.deleted have expired under the restored retention, as in an old backup.
 func (h *history) outlived(lines []line) bool {
 	newest, rest := h.pointer.Newest, int64(0)
 	for _, s := range h.local {
@@ -94,8 +95,9 @@ func (h *history) usableEnd(ctx context.Context, head *tier.Trailer) (int64, err
 	return limit, err
 }
 
-// limit returns how far the pointer may move. Beyond the log's end it replaces the log, so the store must have all of
-// that. Nor may it pass offsets that were deleted later, at which readers would stop.
+// limit returns how far the pointer may move, given the lost chunks. A move beyond the log's end discards the log, so the
+// store must have all of the log's records. The pointer must also not pass offsets that were deleted after the backup,
+// because readers would stop there.
 func (h *history) limit() int64 {
 	start, end := h.replica.Log.Start(), h.replica.Log.End()
 	for _, l := range h.lines {

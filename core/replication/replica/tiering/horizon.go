@@ -18,8 +18,8 @@ const (
 	horizonDigits = 20
 )
 
-// longestLag bounds how far a horizon lies back, or one stalled partition would make a restore abort every later
-// transaction of the cluster. Each new leader starts the wait for a full segment again, so it allows for several.
+// longestLag is the maximum age of a horizon. Without a limit, one stalled partition would make a restore abort every later
+// transaction in the cluster. It covers several waits for a full segment, because each new leader restarts that wait.
 func (s *shared) longestLag() time.Duration {
 	const waits, most = 3, 365 * 24 * time.Hour
 	return waits * (min(s.cfg.UploadAge, most) + min(s.cfg.Interval, most))
@@ -29,7 +29,7 @@ func (s *shared) longestLag() time.Duration {
 type horizon struct {
 	tasks   func() []*Task
 	limit   time.Duration
-	samples map[*Task][]sample // the latest that is uploaded, and those after it
+	samples map[*Task][]sample // the latest uploaded sample, and all later ones
 }
 
 // A sample is the end of a log at some time.
@@ -38,7 +38,7 @@ type sample struct {
 	end int64
 }
 
-// maxSamples bounds those of one replica.
+// maxSamples is the maximum number of samples for one replica.
 const maxSamples = 32
 
 // advance takes a sample of each replica, and returns the horizon.
@@ -144,7 +144,7 @@ func (s *shared) readHorizon(ctx context.Context, object string) (int64, error) 
 	return horizon, nil
 }
 
-// isRestored reports whether era is that of a restored pointer.
+// isRestored reports whether era matches the era of a restored pointer. An unknown era matches all but the current one.
 func (s *shared) isRestored(era, ofPointer int64) bool {
 	return era == ofPointer || ofPointer == metadata.UnknownEra && era != s.Images.Current().TierEra()
 }

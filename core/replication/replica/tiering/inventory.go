@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/core/storage/tier"
 )
 
-// missingSuffix ends the name in a line of a catalog whose chunks are unknown. No object has such a name, so a read of
-// these offsets fails, even after only some of their chunks have come back.
+// missingSuffix marks a catalog entry for offsets whose chunks are unknown. No object has such a name, so reads of these
+// offsets fail, even if some of their chunks have been put back.
 const missingSuffix = ".missing"
 
 // A line is one chunk of a partition, or offsets that the store lacks.
@@ -32,7 +32,8 @@ func (l line) isUnknown() bool { return strings.HasSuffix(l.Name, missingSuffix)
 // mayRecordUnknown reports whether every broker can resolve a name with missingSuffix.
 func (t *turn) mayRecordUnknown() bool { return t.img.FeatureLevel >= metadata.TierOwnersLevel }
 
-// An inventory compares catalogs with what the store has. It finds the way around a lost trailer in the listing.
+// An inventory compares catalogs with the objects in the store. If a trailer is lost, it finds the earlier chunks in the
+// listing.
 type inventory struct {
 	*turn
 	chunks   []listed // by End
@@ -41,7 +42,7 @@ type inventory struct {
 	trailers map[string]*tier.Trailer
 	suspects []string // the chunks whose batches must be read too
 	from     int64    // earlier offsets do not matter
-	differs  bool     // the lines are not those of the catalog
+	differs  bool     // the lines differ from the recorded catalog
 }
 
 func (t *turn) takeInventory(ctx context.Context, suspects []string) (_ *inventory, err error) {
@@ -64,7 +65,7 @@ func (v *inventory) isContested(era int64) bool {
 	})
 }
 
-// linesOf returns lines that cover a pointer's offsets from one of them on.
+// linesOf returns lines that cover the offsets [from, p.End).
 func (v *inventory) linesOf(ctx context.Context, p *metadata.Tier, from int64) ([]line, error) {
 	if v.from = from; from >= p.End {
 		return nil, nil
@@ -121,7 +122,8 @@ func (v *inventory) catalogOf(ctx context.Context, t *tier.Trailer, span tier.En
 	return lines, nil
 }
 
-// chunk is expand for a single chunk, which it reads only if there is doubt.
+// chunk is like expand for a single chunk. It reads the chunk only if it is a suspect, or is not listed with the expected
+// size.
 func (v *inventory) chunk(ctx context.Context, e tier.Entry) ([]line, error) {
 	if v.hasSize(e.Ref) && !slices.Contains(v.suspects, e.Name) {
 		return []line{{Entry: e}}, nil
@@ -146,7 +148,7 @@ func (v *inventory) substitute(ctx context.Context, l line) ([]line, error) {
 		case err != nil:
 			return nil, err
 		case c.Era != eraOf(l.Name) && t.End < l.End && t.End+int64(len(producer.OpenIn(t.Producers))) >= l.End:
-			continue // the lost chunk may be the copy of it in which a restore has aborted those transactions
+			continue // the lost chunk may be a copy of this one, in which a restore aborted the open transactions
 		case c.Era != eraOf(l.Name) && v.divergesAtEnd(t): // a restore has left it unused
 			continue
 		case t.Base >= l.End, len(t.Blocks) == 0 && t.End >= l.End: // only a recorded gap lets readers skip
@@ -162,7 +164,7 @@ func (v *inventory) substitute(ctx context.Context, l line) ([]line, error) {
 	return []line{l}, nil
 }
 
-// divergesAtEnd reports whether a chunk's last record is from another leader than the pointer's at that offset.
+// divergesAtEnd reports whether a chunk and the pointer disagree on the leader epoch of the chunk's last record.
 func (v *inventory) divergesAtEnd(t *tier.Trailer) bool {
 	ours, theirs := EpochAt(&v.pointer, t.End-1), EpochAt(new(pointerTo(t, 0)), t.End-1)
 	return ours >= 0 && theirs >= 0 && ours != theirs
@@ -176,8 +178,8 @@ func eraOf(chunk string) int64 {
 // maxOverlapping is how many of the chunks that end after a lost one are examined.
 const maxOverlapping = 4
 
-// candidates returns the chunks that may have the same records as a lost one, the best first. Those of its era have,
-// and so have those that the era has inherited. The chunks of a copy or of a rehearsal have not.
+// candidates returns the chunks that may replace a lost one, best first. Chunks of the same era qualify, and so do those
+// that the era inherited. Chunks from a copy of the cluster or a rehearsed restore do not, because their records may differ.
 func (v *inventory) candidates(e tier.Entry) []listed {
 	lost, _ := tier.ParseName(strings.TrimSuffix(e.Name, missingSuffix))
 	after := func(offset int64) int {
@@ -211,7 +213,7 @@ func (v *inventory) intact(ctx context.Context, ref tier.Ref) (*tier.Trailer, er
 	return t, err
 }
 
-// trailer needs only the name of a chunk.
+// trailer loads and caches a chunk's trailer. Only ref.Name is required.
 func (v *inventory) trailer(ctx context.Context, ref tier.Ref) (t *tier.Trailer, err error) {
 	c, ok := v.byName[ref.Name]
 	switch t = v.trailers[ref.Name]; {
@@ -221,14 +223,14 @@ func (v *inventory) trailer(ctx context.Context, ref tier.Ref) (t *tier.Trailer,
 	case v.hasSize(ref):
 		t, err = v.loadTrailer(ctx, ref)
 	default:
-		t, err = insist(func() (*tier.Trailer, error) { return tier.LoadListed(ctx, v.Store, c.object) })
+		t, err = retryDamaged(func() (*tier.Trailer, error) { return tier.LoadListed(ctx, v.Store, c.object) })
 	}
 	v.trailers[ref.Name] = t
 	return t, err
 }
 
 func (v *inventory) notFound(chunk string) error {
-	if name, _ := tier.ParseName(chunk); name.Random == 0 { // it was made up
+	if name, _ := tier.ParseName(chunk); name.Random == 0 { // a placeholder, not a real chunk's name
 		chunk = "*.chunk"
 	}
 	return fmt.Errorf("read %s%s: %w", v.folder, chunk, bucket.ErrNotFound)

@@ -14,14 +14,14 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// endsAtBackup reports whether the log ends at a moment that the other partitions and the coordinators share. On an
-// empty disk, or after the loss of most nodes, there is no such moment, and the store has all that is left.
+// endsAtBackup reports whether the log comes from a backup, and so ends at the same moment as the other partitions and the
+// coordinators. It is false on an empty disk and after the loss of most nodes, when the store has all that is left.
 func (t *turn) endsAtBackup(head *tier.Trailer) bool {
 	return head.Birth >= t.birth && t.replica.Log.End() >= t.pointer.End && !t.isSurvivor()
 }
 
-// isSurvivor reports whether at least half of the brokers are missing after a recovery. After a restore, which unlike a
-// recovery forgets the brokers' directories, they are only starting.
+// isSurvivor reports whether at least half of the brokers are missing after a recovery. After a restore, fenced brokers are
+// only starting. A restore is recognized by having cleared the brokers' directory ids.
 func (t *turn) isSurvivor() bool {
 	fenced, all := 0, 0
 	for b := range t.img.Brokers() {
@@ -34,8 +34,8 @@ func (t *turn) isSurvivor() bool {
 	return 2*fenced >= all && before != nil && before.Directory != metadata.UUID{}
 }
 
-// transactionLimit returns how far the pointer may move without a transaction from after the backup. Its other
-// partitions may not have uploaded their part, and its consumer offsets are gone.
+// transactionLimit returns how far the pointer may move without including a transaction from after the backup. Such a
+// transaction is unsafe: its other partitions may not have uploaded their part, and its consumer offsets are gone.
 func (h *history) transactionLimit(ctx context.Context, head *tier.Trailer) (int64, error) {
 	const none = int64(math.MaxInt64)
 	if !h.endsAtBackup(head) {
@@ -62,7 +62,8 @@ func (h *history) transactionLimit(ctx context.Context, head *tier.Trailer) (int
 	return none, nil
 }
 
-// hasTransaction reads a chunk's batches from an offset on, unless its trailer knows no transactional producer.
+// hasTransaction reports whether a chunk has a transactional batch at or after from. It skips the download if the trailer
+// shows that no producer has used transactions.
 func (t *turn) hasTransaction(ctx context.Context, e tier.Entry, from int64) (bool, error) {
 	trailer, err := t.loadTrailer(ctx, e.Ref)
 	if err != nil {
@@ -93,7 +94,8 @@ func transactionalIn(t *tier.Trailer, now time.Time) ([]producer.Info, error) {
 	return slices.DeleteFunc(state.Describe(), func(p producer.Info) bool { return p.CurrentTxnFirst < 0 && p.CoordinatorEpoch < 0 }), nil
 }
 
-// beyondCut returns the committed transactions of which other partitions may lack a part, if no disk had this one.
+// beyondCut returns the committed transactions that must be aborted because they may be incomplete in other partitions. It
+// applies only if a restore has found this partition on no disk.
 func (h *history) beyondCut(ctx context.Context, head *tier.Trailer) ([]producer.AbortedTransaction, error) {
 	producers, err := transactionalIn(head, h.now)
 	if len(producers) == 0 || head.Birth >= h.birth || !h.restored() {

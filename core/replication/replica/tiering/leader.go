@@ -78,7 +78,7 @@ func (l *leader) decide(ctx context.Context, t *turn) (wait time.Duration, err e
 	return l.maintain(ctx, t)
 }
 
-// maintain does the everyday work. A failure of one part does not hold up the others.
+// maintain repairs, sweeps, expires and uploads. A failure of one of these does not block the others.
 func (l *leader) maintain(ctx context.Context, t *turn) (time.Duration, error) {
 	if t.replica.Withheld {
 		return never, nil

@@ -40,7 +40,7 @@ type detour struct {
 type loss struct {
 	from, end int64
 	cause     error
-	obstacle  error // why they may yet be found; nil if every replica lacks them too
+	obstacle  error // why a copy may still exist; nil if every replica lacks them too
 }
 
 // damagedChunk returns the name of the chunk that an error reports as damaged, or "".
@@ -51,14 +51,15 @@ func damagedChunk(err error) string {
 	return ""
 }
 
-// suspect asks for an inventory. A missing chunk needs no name.
+// suspect asks for an inventory. damaged is the name of a damaged chunk, or "" if a chunk is missing.
 func (l *losses) suspect(damaged string) {
 	if l.retry(damaged) {
 		l.wake()
 	}
 }
 
-// retry is like suspect, but leaves the next step to the leader's backoff. It reports whether the doubt is new.
+// retry is like suspect, but does not wake the leader, so its backoff applies. It returns false if an inventory was already
+// requested.
 func (l *losses) retry(damaged string) (news bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,14 +70,15 @@ func (l *losses) retry(damaged string) (news bool) {
 	return news
 }
 
-// pending returns what has been reported and ordered.
+// pending returns whether an inventory is requested, the chunks reported as damaged, and the range that an operator wants
+// skipped.
 func (l *losses) pending() (doubt bool, suspects []string, order *storage.PartitionRange) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.doubt, slices.Clone(l.suspects), l.order
 }
 
-// publish ends an inventory that has dealt with an order, which may be nil.
+// publish stores the result of an inventory. order is the skip request that it has handled, or nil.
 func (l *losses) publish(found []loss, order *storage.PartitionRange) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,7 +88,7 @@ func (l *losses) publish(found []loss, order *storage.PartitionRange) {
 	}
 }
 
-// forget is called while another broker leads.
+// forget clears the losses when another broker leads.
 func (l *losses) forget() {
 	_, _, order := l.pending()
 	l.publish(nil, order)
@@ -123,7 +125,7 @@ func (t *Task) damage(r Replica) (all []storage.Damage) {
 	return all
 }
 
-// Losses returns the offsets whose chunks are missing or damaged, of one topic or, for "", of all.
+// Losses returns a topic's offsets whose chunks are missing or damaged. An empty topic means all topics.
 func (s *Service) Losses(topic string) (all []storage.Damage) {
 	for _, t := range s.all() {
 		if r, ok := t.owner.Replica(); ok && r.Leads && (topic == "" || topic == r.Topic) {

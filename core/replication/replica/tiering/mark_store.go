@@ -17,27 +17,27 @@ const (
 	maxMarks    = 100_000
 )
 
-// A listedMark has the time of its last write, by the store's clock.
+// A listedMark is a mark that was found in the store. written is the time of its last write, by the store's clock.
 type listedMark struct {
-	mark
+	ownershipMark
 	object  string
 	written time.Time
 }
 
-func (m mark) name() string {
+func (m ownershipMark) name() string {
 	return fmt.Sprintf(markFormat, m.era, m.role, m.broker, m.epoch, m.process, m.place, m.period, m.cluster)
 }
 
-// objectIn returns the name under which a cluster stores the mark. Below metadata.TierOwnersLevel, it is one more of
-// the objects that identify the store, which every release with tiering reads, whatever their names.
-func (m mark) objectIn(img *metadata.Image) string {
+// objectIn returns the name of the mark's object. Below metadata.TierOwnersLevel, the mark is kept among the objects that
+// identify the store, because every release with tiering accepts any name there.
+func (m ownershipMark) objectIn(img *metadata.Image) string {
 	if img.FeatureLevel < metadata.TierOwnersLevel {
 		return bucket.ClaimPrefix + m.name()
 	}
 	return marksFolder + m.name()
 }
 
-func (o *ownership) putMark(ctx context.Context, img *metadata.Image, m mark) error {
+func (o *ownership) putMark(ctx context.Context, img *metadata.Image, m ownershipMark) error {
 	if img.FeatureLevel < metadata.TierOwnersLevel {
 		return bucket.Claim(ctx, o.Store, m.objectIn(img))
 	}
@@ -47,7 +47,7 @@ func (o *ownership) putMark(ctx context.Context, img *metadata.Image, m mark) er
 func (s *shared) listMarks(ctx context.Context) (all []listedMark, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, tier.Patience(0))
 	defer cancel()
-	for _, folder := range []string{bucket.MarkFolder, marksFolder} { // in the order in which a mark moves
+	for _, folder := range []string{bucket.MarkFolder, marksFolder} { // old folder first, so that a mark that is being moved is not missed
 		for o, err := range s.Store.List(ctx, folder) {
 			if err != nil {
 				return nil, err
@@ -63,7 +63,7 @@ func (s *shared) listMarks(ctx context.Context) (all []listedMark, _ error) {
 	return all, nil
 }
 
-func parseMark(object string) (m mark, ok bool) {
+func parseMark(object string) (m ownershipMark, ok bool) {
 	name := strings.TrimPrefix(strings.TrimPrefix(object, marksFolder), bucket.ClaimPrefix)
 	_, err := fmt.Sscanf(name, markFormat, &m.era, &m.role, &m.broker, &m.epoch, &m.process, &m.place, &m.period, &m.cluster)
 	return m, err == nil && m.name() == name

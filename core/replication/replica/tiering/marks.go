@@ -17,34 +17,35 @@ const (
 	owner          // it continues the cluster that wrote them
 	guest          // it may be part of a copy of that cluster
 	contested      // two clusters have acted as the owner, so neither is
-	origin         // no broker has it: see mark.origin
+	origin         // not a broker's role: see ownershipMark.origin
 )
 
-// A mark is an object whose name says that a broker's process uses an era.
-type mark struct {
+// An ownershipMark, or mark for short, records in the store that a broker's process uses an era. A cluster and its copies
+// detect each other by their marks, so that neither deletes chunks that the other needs. The fields form the object's name.
+type ownershipMark struct {
 	era     int64
 	role    role
 	broker  int32
 	epoch   int64 // of the process's first registration
 	process uint64
 	place   uint64        // a hash of its addresses and its data directory
-	period  time.Duration // of its checks, each of which writes the mark again
+	period  time.Duration // between its checks, each of which rewrites the mark
 	cluster uint64        // a hash of the cluster id, which copies and restores keep
 }
 
-// origin returns a mark that is written only once, so that its time says when m's cluster began to upload chunks of
-// its own. It may have inherited any earlier ones.
-func (m mark) origin() mark {
-	first := mark{era: m.era, role: origin, broker: -1, cluster: m.cluster}
+// origin returns the mark that records when m's cluster began to upload its own chunks. The cluster may have inherited any
+// older chunk. This mark is written only once, so that it keeps its time.
+func (m ownershipMark) origin() ownershipMark {
+	first := ownershipMark{era: m.era, role: origin, broker: -1, cluster: m.cluster}
 	if m.role != owner { // several copies may be guests of one era
 		first.place = m.place
 	}
 	return first
 }
 
-// roleOf judges a process by the marks of its broker. If there is none, continues decides: the process has seen the era
-// begin, or has the addresses of its predecessor.
-func roleOf(self mark, marks []listedMark, continues bool) role {
+// roleOf derives a process's role from the marks of its broker. Without such marks, the process is an owner if continues is
+// set, which means that it saw the era begin or has its predecessor's addresses.
+func roleOf(self ownershipMark, marks []listedMark, continues bool) role {
 	var here, elsewhere, overtaken bool
 	for _, m := range marks {
 		switch {
@@ -73,17 +74,18 @@ func roleOf(self mark, marks []listedMark, continues bool) role {
 
 // neighbours describes the other clusters that use the store.
 type neighbours struct {
-	others []int64 // the eras of those that have written a mark lately, in order
+	others []int64 // the eras of those that have recently written a mark, sorted
 	kin    bool    // one of those has this cluster's id, so it may be a copy, or the original
-	// sharedUntil is the latest origin of a cluster with this id, in nanoseconds by the store's clock, or 0. A stopped one
-	// counts too: it may be production, which has moved away from these nodes.
+	// sharedUntil is the time up to which another cluster with this id may have inherited chunks, or 0. It is the time of
+	// the latest origin mark, in nanoseconds by the store's clock. A stopped cluster counts too, because it may be
+	// production after a move away from these nodes.
 	sharedUntil int64
 }
 
-func neighboursOf(self mark, marks []listedMark, grace time.Duration) (n neighbours) {
+func neighboursOf(self ownershipMark, marks []listedMark, grace time.Duration) (n neighbours) {
 	var now time.Time
 	for _, m := range marks {
-		if m.role == origin && m.cluster == self.cluster && m.mark != self.origin() && !self.supersedes(m.mark) {
+		if m.role == origin && m.cluster == self.cluster && m.ownershipMark != self.origin() && !self.supersedes(m.ownershipMark) {
 			n.sharedUntil = max(n.sharedUntil, m.written.UnixNano())
 		}
 		if m.written.After(now) {
@@ -91,7 +93,7 @@ func neighboursOf(self mark, marks []listedMark, grace time.Duration) (n neighbo
 		}
 	}
 	for _, m := range marks {
-		if m.role == origin || now.Sub(m.written) >= 3*m.period+grace || m.era == self.era && m.role == owner || self.supersedes(m.mark) {
+		if m.role == origin || now.Sub(m.written) >= 3*m.period+grace || m.era == self.era && m.role == owner || self.supersedes(m.ownershipMark) {
 			continue
 		}
 		if m.era != self.era {

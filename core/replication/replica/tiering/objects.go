@@ -55,7 +55,7 @@ func (p *partition) list(ctx context.Context, upTo int64) (all []listed, err err
 	return all, err
 }
 
-// deleteAll deletes chunks oldest first, so that what an interruption leaves is still the end of a chain.
+// deleteAll deletes chunks oldest first, so that an interruption leaves no hole in a chain.
 func (s *shared) deleteAll(ctx context.Context, chunks []listed) error {
 	slices.SortFunc(chunks, byEnd)
 	for _, c := range chunks {
@@ -77,16 +77,16 @@ func (s *shared) abortUploads(ctx context.Context, folder string, before time.Ti
 	return s.Store.AbortUploads(ctx, folder, before)
 }
 
-// isLost reports whether the store has answered, but without the object's bytes.
+// isLost reports whether err means that an object is missing or damaged, as opposed to the store being unavailable.
 func isLost(err error) bool {
 	return errors.Is(err, bucket.ErrNotFound) || errors.Is(err, tier.ErrDamaged)
 }
 
-// damagedAfter is how often in a row bytes must be damaged before the object counts as damaged.
+// damagedAfter is the number of consecutive damaged downloads after which the object itself counts as damaged.
 const damagedAfter = 16
 
-// insist repeats a download whose result is damaged, because that may also happen on the way.
-func insist[T any](download func() (T, error)) (result T, err error) {
+// retryDamaged repeats a download whose result is damaged, because the damage may have happened in transit.
+func retryDamaged[T any](download func() (T, error)) (result T, err error) {
 	for range damagedAfter {
 		if result, err = download(); !errors.Is(err, tier.ErrDamaged) {
 			break
@@ -96,13 +96,13 @@ func insist[T any](download func() (T, error)) (result T, err error) {
 }
 
 func (p *partition) loadTrailer(ctx context.Context, ref tier.Ref) (*tier.Trailer, error) {
-	return insist(func() (*tier.Trailer, error) { return tier.Load(ctx, p.Store, p.folder, ref) })
+	return retryDamaged(func() (*tier.Trailer, error) { return tier.Load(ctx, p.Store, p.folder, ref) })
 }
 
 // batchesOf returns a chunk's batches before an offset.
 func (s *shared) batchesOf(ctx context.Context, t *tier.Trailer, end int64) tier.Source {
 	return func(from int64) ([]byte, error) {
-		return insist(func() ([]byte, error) {
+		return retryDamaged(func() ([]byte, error) {
 			batches, _, err := t.Download(ctx, s.Store, from, end, 0)
 			return batches, err
 		})
@@ -133,7 +133,7 @@ func (s *shared) batchesIn(ctx context.Context, t *tier.Trailer, from, end int64
 // verifyBatches reads a chunk's batches among the offsets [from, end).
 func (s *shared) verifyBatches(ctx context.Context, t *tier.Trailer, from, end int64) (err error) {
 	for from < end && err == nil {
-		from, err = insist(func() (int64, error) {
+		from, err = retryDamaged(func() (int64, error) {
 			_, next, err := t.Download(ctx, s.Store, from, end, bucket.PartBytes)
 			return next, err
 		})

@@ -20,9 +20,10 @@ const checkTimeout = 3 * time.Minute
 
 // A claim is the result of a check of the marks. It is immutable.
 type claim struct {
-	mark
-	object string // has the mark
-	// settled means that the mark's predecessor has had the time to contest it, if that is still running.
+	ownershipMark
+	object string // the name of the mark's object
+	// settled allows deletions. It is set once the broker's previous process, if it still runs, has had time to contest the
+	// mark.
 	settled bool
 	neighbours
 }
@@ -63,7 +64,7 @@ func (s *Service) OnImage(old, img *metadata.Image) {
 	}
 }
 
-// claimTo returns a zero claim until the era has been checked.
+// claimTo returns this broker's claim to an era, or a zero claim if the era has not been checked yet.
 func (o *ownership) claimTo(era int64) *claim {
 	if c := o.latest.Load(); c != nil && c.era == era {
 		return c
@@ -97,7 +98,7 @@ func (o *ownership) step(ctx context.Context) time.Duration {
 	}
 	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	self := mark{era: img.TierEra(), broker: o.ID, epoch: o.self.Epoch, process: hashOf([16]byte(b.Incarnation)), place: hashOf(addressesOf(b), o.Directory.ID), period: period}
+	self := ownershipMark{era: img.TierEra(), broker: o.ID, epoch: o.self.Epoch, process: hashOf([16]byte(b.Incarnation)), place: hashOf(addressesOf(b), o.Directory.ID), period: period}
 	self.cluster = hashOf(img.ClusterID)
 	if err := o.check(limited, img, self); err != nil {
 		o.failure.Store(&failure{fmt.Errorf("find out which cluster owns the objects: %w", err), time.Now()})
@@ -108,7 +109,7 @@ func (o *ownership) step(ctx context.Context) time.Duration {
 	return period
 }
 
-func (o *ownership) check(ctx context.Context, img *metadata.Image, self mark) error {
+func (o *ownership) check(ctx context.Context, img *metadata.Image, self ownershipMark) error {
 	began := time.Now()
 	marks, err := o.listMarks(ctx)
 	if err != nil {
@@ -126,12 +127,14 @@ func (o *ownership) check(ctx context.Context, img *metadata.Image, self mark) e
 	defer cancel()
 	object := self.objectIn(img)
 	if self.role != owner { // deletions stop even if the mark cannot be written
-		o.latest.Store(&claim{mark: self, object: object})
+		o.latest.Store(&claim{ownershipMark: self, object: object})
 	}
 	if err := o.write(ctx, img, self, marks); err != nil {
 		return err
 	}
-	superseded := slices.DeleteFunc(slices.Clone(marks), func(m listedMark) bool { return m.object == object || m.mark != self && !self.supersedes(m.mark) })
+	superseded := slices.DeleteFunc(slices.Clone(marks), func(m listedMark) bool {
+		return m.object == object || m.ownershipMark != self && !self.supersedes(m.ownershipMark)
+	})
 	if self.role == owner {
 		if last.role != owner {
 			o.settles = settleTime(superseded)
@@ -153,10 +156,11 @@ func (o *ownership) check(ctx context.Context, img *metadata.Image, self mark) e
 	return o.commits.change(ctx, metadata.TierChanges{ReplaceEra: &self.era})
 }
 
-// write stores a mark, after its origin if that is new. A guest's is new with each process, which may run on a fresh copy.
-func (o *ownership) write(ctx context.Context, img *metadata.Image, self mark, marks []listedMark) error {
-	has := func(want mark) bool {
-		return slices.ContainsFunc(marks, func(m listedMark) bool { return m.mark == want })
+// write stores a mark, preceded by its origin mark if that is missing. A guest rewrites the origin once in each process,
+// because each may run on a fresh copy.
+func (o *ownership) write(ctx context.Context, img *metadata.Image, self ownershipMark, marks []listedMark) error {
+	has := func(want ownershipMark) bool {
+		return slices.ContainsFunc(marks, func(m listedMark) bool { return m.ownershipMark == want })
 	}
 	if !has(self.origin()) || self.role != owner && !has(self) {
 		if err := o.putMark(ctx, img, self.origin()); err != nil {
@@ -169,8 +173,9 @@ func (o *ownership) write(ctx context.Context, img *metadata.Image, self mark, m
 // grace is how long a broker may take to restart.
 func (o *ownership) grace() time.Duration { return 20 * o.cfg.Interval }
 
-// judge is roleOf with all that this process knows.
-func (o *ownership) judge(ctx context.Context, self mark, marks []listedMark) (role, error) {
+// judge returns this process's role. If the marks leave it open, a broker at its previous addresses is an owner unless its
+// directory looks copied.
+func (o *ownership) judge(ctx context.Context, self ownershipMark, marks []listedMark) (role, error) {
 	r, before := roleOf(self, marks, o.claimTo(self.era).role == owner || o.begun.Load() == self.era), o.predecessor.Load()
 	if r != guest || before == nil || addressesOf(before) != addressesOf(o.self) || roleOf(self, marks, true) != owner {
 		return r, nil
@@ -181,11 +186,11 @@ func (o *ownership) judge(ctx context.Context, self mark, marks []listedMark) (r
 	return owner, nil
 }
 
-// searchTime is how long looksCopied continues with further folders.
+// searchTime is the time after which looksCopied lists no further folders.
 const searchTime = checkTimeout / 3
 
-// looksCopied reports whether the era has chunks that are older than the data directory, or that another cluster has
-// added. An earlier version leaves no other trace.
+// looksCopied detects a copy of a cluster whose earlier version wrote no marks. It reports whether the era has chunks that
+// are older than the data directory, or that another cluster has added.
 func (o *ownership) looksCopied(ctx context.Context) (copied bool, err error) {
 	img, began := o.Images.Current(), time.Now()
 	folders := map[string]metadata.TierKey{}
@@ -221,8 +226,9 @@ func tieredIn(img *metadata.Image) (keys []metadata.TierKey) {
 	return keys
 }
 
-// supersedes reports whether old is an earlier mark of the same broker. A copy leaves those of its original alone.
-func (m mark) supersedes(old mark) bool {
+// supersedes reports whether old is an earlier mark of the same broker, and may be deleted. A copy never supersedes its
+// original's marks.
+func (m ownershipMark) supersedes(old ownershipMark) bool {
 	if old.role == origin { // a guest that its peers have vouched for was no copy
 		return m.role == owner && old.era == m.era && old.place == m.place
 	}

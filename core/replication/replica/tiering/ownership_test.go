@@ -11,25 +11,25 @@ import (
 )
 
 func TestRoleOf(t *testing.T) {
-	self := mark{era: 1, broker: 1, epoch: 5, process: 5, place: 1}
+	self := ownershipMark{era: 1, broker: 1, epoch: 5, process: 5, place: 1}
 	for name, tt := range map[string]struct {
-		mark      mark
+		mark      ownershipMark
 		continues bool
 		want      role
 	}{
-		"a new era, or an upgrade":         {mark{era: 2, role: contested}, true, owner},
-		"a copy of an earlier version":     {mark{}, false, guest},
-		"the same copy after a restart":    {mark{1, guest, 1, 4, 4, 1, 0, 0}, true, guest},
-		"the upgrade of its original":      {mark{1, guest, 1, 9, 9, 2, 0, 0}, true, owner},
-		"a restart":                        {mark{1, owner, 1, 4, 4, 1, 0, 0}, false, owner},
-		"its own mark":                     {mark{1, owner, 1, 5, 5, 1, 0, 0}, false, owner},
-		"another address or directory":     {mark{1, owner, 1, 4, 4, 2, 0, 0}, true, guest},
-		"a new broker":                     {mark{1, owner, 2, 4, 4, 1, 0, 0}, false, guest},
-		"a clone that started too":         {mark{1, owner, 1, 5, 6, 1, 0, 0}, true, contested},
-		"a clone that started later":       {mark{1, owner, 1, 6, 6, 1, 0, 0}, true, contested},
-		"another broker has found a clone": {mark{1, contested, 2, 4, 4, 2, 0, 0}, true, contested},
+		"a new era, or an upgrade":         {ownershipMark{era: 2, role: contested}, true, owner},
+		"a copy of an earlier version":     {ownershipMark{}, false, guest},
+		"the same copy after a restart":    {ownershipMark{1, guest, 1, 4, 4, 1, 0, 0}, true, guest},
+		"the upgrade of its original":      {ownershipMark{1, guest, 1, 9, 9, 2, 0, 0}, true, owner},
+		"a restart":                        {ownershipMark{1, owner, 1, 4, 4, 1, 0, 0}, false, owner},
+		"its own mark":                     {ownershipMark{1, owner, 1, 5, 5, 1, 0, 0}, false, owner},
+		"another address or directory":     {ownershipMark{1, owner, 1, 4, 4, 2, 0, 0}, true, guest},
+		"a new broker":                     {ownershipMark{1, owner, 2, 4, 4, 1, 0, 0}, false, guest},
+		"a clone that started too":         {ownershipMark{1, owner, 1, 5, 6, 1, 0, 0}, true, contested},
+		"a clone that started later":       {ownershipMark{1, owner, 1, 6, 6, 1, 0, 0}, true, contested},
+		"another broker has found a clone": {ownershipMark{1, contested, 2, 4, 4, 2, 0, 0}, true, contested},
 	} {
-		if got := roleOf(self, []listedMark{{mark: tt.mark}}, tt.continues); got != tt.want {
+		if got := roleOf(self, []listedMark{{ownershipMark: tt.mark}}, tt.continues); got != tt.want {
 			t.Errorf("%s: got role %d, want %d", name, got, tt.want)
 		}
 	}
@@ -165,7 +165,7 @@ func TestVouchedBrokerIsNoCopy(t *testing.T) {
 			r.write("....")
 			r.sweep()
 			o := r.service.shared.ownership
-			before, waiting := len(r.store.Objects("")), o.claimTo(firstEra).mark
+			before, waiting := len(r.store.Objects("")), o.claimTo(firstEra).ownershipMark
 			waiting.role = guest
 			must.NoError(r.t, o.write(r.t.Context(), r.Current(), waiting, nil))
 			must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 4))
@@ -219,7 +219,7 @@ func (r *rig) loseMarks() {
 
 // Production has moved and uploads nothing, and its old nodes serve as staging.
 func TestOldNodesKeepWhatTheirSuccessorInherited(t *testing.T) {
-	for name, successor := range map[string]mark{"a new era": {era: 7, role: owner}, "a guest": {era: firstEra, role: guest, place: 1}} {
+	for name, successor := range map[string]ownershipMark{"a new era": {era: 7, role: owner}, "a guest": {era: firstEra, role: guest, place: 1}} {
 		for _, deletion := range []string{"records", "topic"} {
 			run(t, name+"/"+deletion, func(r *rig) {
 				ctx, o, p := r.t.Context(), r.service.shared.ownership, &purger{shared: r.service.shared}

@@ -11,8 +11,8 @@ import (
 // maxPurged bounds the memory for one listing of a topic.
 const maxPurged = 100_000
 
-// purger deletes the objects of deleted topics. It touches only the folders that the metadata names as deleted, never
-// one that is merely unknown. Every broker has one, and they step in one after the other, by id.
+// purger deletes the objects of deleted topics. It touches only the folders that the metadata lists as deleted, never one
+// that is merely unknown. Every broker has a purger; the higher its id, the longer it waits.
 type purger struct {
 	*shared
 	topics map[metadata.UUID]purge
@@ -20,7 +20,7 @@ type purger struct {
 
 type purge struct {
 	noticed time.Time
-	kept    uint64 // a hash of the rights under which only objects of other eras were left
+	kept    uint64 // a hash of the rights that allowed no more deletions; the purge resumes when they change
 }
 
 func (p *purger) step(ctx context.Context) {
@@ -55,7 +55,7 @@ func (p *purger) delay(img *metadata.Image) time.Duration {
 	return delay
 }
 
-// purge deletes what it may, and records that the topic is gone once a listing finds nothing.
+// purge deletes a topic's objects as far as the rights allow. Once a listing finds none, it records that the topic is gone.
 func (p *purger) purge(ctx context.Context, topic metadata.UUID, may rights) (onlyInherited bool, err error) {
 	folder, inUse := tier.TopicFolder(topic), false
 	var garbage, others []listed

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/storage/tier"
 )
 
-// stallTime is how long a store may take no bytes. It may be sending a buffered part meanwhile.
+// stallTime is how long an upload may make no progress. The store may be sending a buffered part meanwhile.
 const stallTime = 2 * time.Minute
 
 var errStalled = fmt.Errorf("the store has taken no bytes for %s", stallTime)
@@ -29,7 +29,7 @@ func (p *partition) newTrailer(name tier.Name, base, birth int64) *tier.Trailer 
 
 func noBatches(int64) ([]byte, error) { return nil, nil }
 
-// put is tier.Upload, with a limit on stalls. It discards what a failure may leave.
+// put is tier.Upload with a limit on stalls. After a failure it deletes the chunk, which may have been stored anyway.
 func (p *partition) put(ctx context.Context, trailer *tier.Trailer, source tier.Source) error {
 	moving, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -92,8 +92,8 @@ func (t *turn) repair(ctx context.Context, suspects []string, order *storage.Par
 	return a.found, err
 }
 
-// looksForeign reports whether the store has none of several chunks that only it should have. It is then more likely
-// to be the wrong store, which must get no uploads.
+// looksForeign guards against uploading repairs to the wrong store. It reports whether the partition's folder is empty,
+// although it should have several chunks and some of their records are no longer local.
 func (v *inventory) looksForeign() bool {
 	p := v.pointer
 	several := p.Bytes > p.Chunk.DataBytes || strings.HasSuffix(p.Chunk.Name, missingSuffix)
@@ -110,8 +110,8 @@ func (t *turn) lossOfAll(cause error) loss {
 type attempt struct {
 	*turn
 	order    *storage.PartitionRange
-	brokers  []int32 // those that may have earlier records
-	obstacle error   // why one of the others might have them too
+	brokers  []int32 // the replicas that may still have earlier records
+	obstacle error   // why a replica that might have them could not upload them
 
 	lines    []line
 	found    []loss
@@ -153,7 +153,8 @@ func (a *attempt) add(ctx context.Context, l line) error {
 	return nil
 }
 
-// isStuck reports whether the lines so far keep a catalog from being recorded.
+// isStuck reports whether no catalog can be recorded: the newest chunk is lost, or the feature level does not allow the
+// entries for unknown chunks.
 func (a *attempt) isStuck() bool {
 	return len(a.lines) > 0 && a.lines[0].isLost() || !a.mayRecordUnknown() && slices.ContainsFunc(a.lines, line.isUnknown)
 }

@@ -11,7 +11,7 @@ import (
 // rights says what a broker may delete.
 type rights struct {
 	era       int64 // of its own objects; 0 if it may delete nothing
-	inherited bool  // an operator has allowed it to delete those that other clusters may need, and none of them runs
+	inherited bool  // an operator allows deleting objects that copies of the cluster may need, and no copy is running
 	neighbours
 }
 
@@ -33,7 +33,8 @@ func permissionIn(img *metadata.Image) string {
 	return img.Config(metadata.ConfigResource{Type: metadata.BrokerResource})[settings.DeleteInherited]
 }
 
-// inUse reports whether a chunk is of another cluster that is running, which may read any inherited chunk beside it.
+// inUse reports whether a chunk belongs to another running cluster. That cluster may read any inherited chunk in the same
+// folder.
 func (r rights) inUse(c listed) bool { return slices.Contains(r.others, c.Era) }
 
 // isShared reports whether a copy may have inherited a chunk. After a move, that copy is production.
@@ -41,7 +42,8 @@ func (r rights) isShared(c listed) bool {
 	return !r.inherited && r.sharedUntil != 0 && c.object.Modified.UnixNano() <= r.sharedUntil
 }
 
-// warnOfShared advises nothing while the copy runs, because the permission would have no effect.
+// warnOfShared logs that objects are kept for a copy of the cluster. While the copy runs, it does not suggest
+// settings.DeleteInherited, which would have no effect.
 func (s *shared) warnOfShared(may rights, folder string) {
 	if !may.kin {
 		s.warnOfInherited(may, folder)
@@ -59,8 +61,8 @@ func (s *shared) warnOfInherited(may rights, folder string) {
 	}
 }
 
-// Withheld returns the value that settings.DeleteInherited needs, if this broker is keeping unused objects for other
-// copies of its cluster, or else "".
+// Withheld returns the value of settings.DeleteInherited that releases the unused objects which this broker keeps for copies
+// of its cluster. It returns "" if there are none.
 func (s *Service) Withheld() string {
 	img, needed := s.shared.Images.Current(), s.shared.lacks.Load()
 	if needed == nil || *needed != s.shared.rightsIn(img).permission() || *needed == permissionIn(img) {

@@ -62,7 +62,8 @@ func (t *turn) closeGap(ctx context.Context) error {
 	return err
 }
 
-// commitMissing extends the pointer up to the local log, with chunks of an era that the store lacks so far.
+// commitMissing extends the pointer up to the local log. It records the offsets as missing chunks of era, which may still be
+// put back.
 func (t *turn) commitMissing(ctx context.Context, era int64) error {
 	if !t.mayRecordUnknown() {
 		return fmt.Errorf("the object store lacks offsets %d to %d; put their objects back, or run quorate cluster upgrade to be able to skip them", t.pointer.End, t.replica.Log.Start()-1)
@@ -75,8 +76,8 @@ func (t *turn) commitMissing(ctx context.Context, era int64) error {
 	return t.commit(ctx, next)
 }
 
-// rollForward moves the pointer to the latest chunk in the store that fits the partition's history, and costs none of
-// its records. A restored pointer is recorded even if there is no such chunk.
+// rollForward moves the pointer to the latest chunk in the store that fits the partition's history, without losing any
+// records. A restored pointer is recorded even if there is no such chunk.
 func (t *turn) rollForward(ctx context.Context) (found bool, err error) {
 	_, suspects, _ := t.losses.pending()
 	v, err := t.takeInventory(ctx, suspects)
@@ -137,7 +138,8 @@ func (t *turn) rollForward(ctx context.Context) (found bool, err error) {
 	return true, h.adopt(ctx, next, v.trailers[next.Chunk.Name])
 }
 
-// mayLackChunks reports whether the store has nothing to show that the restored pointer's chunks were deleted.
+// mayLackChunks reports whether the chunks after a restored pointer may be missing rather than deleted. That is so if the
+// store has later chunks of the pointer's era, or none of its marks.
 func (v *inventory) mayLackChunks() bool {
 	era := v.pointer.Era
 	return era != metadata.UnknownEra && (slices.ContainsFunc(v.chunks, func(c listed) bool { return c.Era == era && c.End > v.pointer.End }) ||
@@ -145,7 +147,7 @@ func (v *inventory) mayLackChunks() bool {
 }
 
 func (v *inventory) latestFirst() []listed {
-	// A rehearsal of a restore has higher leader epochs than production will ever have.
+	// Prefer the pointer's own era: a rehearsed restore has higher leader epochs than production will ever have.
 	start := v.replica.Log.Start()
 	rank := func(c listed) int {
 		if c.End >= start && v.sameEra(c) {
@@ -163,7 +165,7 @@ func (v *inventory) sameEra(c listed) bool {
 	return v.restored() && (c.Era == v.pointer.Era || v.pointer.Era == metadata.UnknownEra) && !v.isContested(c.Era)
 }
 
-// mayAdopt judges a chunk by its name.
+// mayAdopt reports whether the pointer may move to a chunk, as far as the chunk's name shows.
 func (v *inventory) mayAdopt(c listed) bool {
 	p, r, l := v.pointer, v.replica, v.replica.Log
 	switch {

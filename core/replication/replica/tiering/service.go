@@ -42,8 +42,8 @@ type shared struct {
 	ownership *ownership
 	cuts      *cutFinder
 	// Each kind of warning has its own limit, so that none hides another.
-	uploads, reads, restarts, trims, leftovers complaints
-	lacks                                      atomic.Pointer[string] // the permission for the unused objects that it has found
+	uploads, reads, restarts, trims, leftovers warningLimiter
+	lacks                                      atomic.Pointer[string] // the value of settings.DeleteInherited that would release the kept objects
 }
 
 // Service runs a broker's tasks.
@@ -131,10 +131,10 @@ func (s *Service) all() []*Task {
 	return slices.Collect(maps.Values(s.tasks))
 }
 
-// complaints limits a warning to one in ten seconds, because a failing store fails for every partition.
-type complaints struct{ last atomic.Int64 }
+// warningLimiter limits a warning to one in ten seconds, because a failing store fails for every partition.
+type warningLimiter struct{ last atomic.Int64 }
 
-func (c *complaints) allow() bool {
+func (c *warningLimiter) allow() bool {
 	last, now := c.last.Load(), time.Now().Unix()
 	return (now >= last+10 || now < last) && c.last.CompareAndSwap(last, now)
 }

@@ -14,27 +14,29 @@ import (
 // maxDeletions bounds one step, so that a shortened retention does not hold up the uploads.
 const maxDeletions = 1000
 
-// sweeper deletes a partition's garbage. It notes the pointer when there may be some, and lists the folder DeleteDelay
-// later. What is garbage under one pointer is so under all later ones, so a leader may finish after it was deposed.
+// sweeper deletes a partition's unused chunks. After a change that may leave some, it saves the pointer, and lists the
+// folder DeleteDelay later. A chunk that is garbage stays garbage under all later pointers, so a deposed leader may finish
+// its sweep.
 type sweeper struct {
-	seen     occasion
-	mark     *metadata.Tier // nil unless a sweep is pending
-	markedAt time.Time
-	full     bool // the pending sweep looks beyond the log start
-	due      time.Time
-	listing  listing
-	failure  error       // of the last attempt
-	failed   []tier.Name // the latest uploads of this process that may not have been recorded
+	seen        sweepTrigger
+	pending     *metadata.Tier // the pointer when the next sweep was scheduled, or nil if none is
+	scheduledAt time.Time
+	full        bool // the pending sweep looks beyond the log start
+	due         time.Time
+	listing     listing
+	failure     error       // of the last attempt
+	failed      []tier.Name // the latest uploads of this process that may not have been recorded
 }
 
-// An occasion has everything whose change may leave garbage.
-type occasion struct {
-	upheaval
+// A sweepTrigger holds the values whose change may leave garbage, and therefore schedules a sweep.
+type sweepTrigger struct {
+	fullSweepTrigger
 	start int64
 }
 
-// An upheaval has what may leave garbage anywhere. A moving log start leaves it only at the front of the folder.
-type upheaval struct {
+// A fullSweepTrigger holds the values whose change may leave garbage anywhere in the folder. A new log start leaves it only
+// at the front.
+type fullSweepTrigger struct {
 	valid, off  bool
 	rights      uint64 // a hash
 	leaderEpoch int32
@@ -43,18 +45,18 @@ type upheaval struct {
 // maxFailed bounds the uploads that a sweeper remembers.
 const maxFailed = 64
 
-// noteFailed causes a sweep for a chunk to which no pointer may lead.
+// noteFailed schedules a sweep for a failed upload, which may have left an unused chunk.
 func (s *sweeper) noteFailed(name tier.Name) {
 	s.failed = append(s.failed[max(0, len(s.failed)+1-maxFailed):], name)
 	s.suspect()
 }
 
 // suspect causes another sweep.
-func (s *sweeper) suspect() { s.seen = occasion{} }
+func (s *sweeper) suspect() { s.seen = sweepTrigger{} }
 
 func (s *sweeper) step(ctx context.Context, t *turn) (wait time.Duration, err error) {
 	may := t.rightsIn(t.img)
-	if s.mark != nil && !t.now.Before(s.due) {
+	if s.pending != nil && !t.now.Before(s.due) {
 		if may.era == 0 {
 			return t.cfg.Interval, nil
 		}
@@ -63,22 +65,22 @@ func (s *sweeper) step(ctx context.Context, t *turn) (wait time.Duration, err er
 		case s.failure != nil:
 			s.due = time.Now().Add(t.cfg.Interval)
 		case done:
-			s.mark = nil
+			s.pending = nil
 		}
 	}
-	now := occasion{upheaval{true, t.pointer.Off, hashOf(t.img.TierEra(), permissionIn(t.img), may.neighbours), t.replica.LeaderEpoch}, t.pointer.Start}
-	if s.mark == nil && now != s.seen && t.pointer.Version > 0 {
-		s.full = now.upheaval != s.seen.upheaval
-		s.seen, s.mark, s.markedAt, s.due = now, new(t.pointer), t.now, t.now.Add(max(t.cfg.DeleteDelay, t.cfg.Interval))
+	now := sweepTrigger{fullSweepTrigger{true, t.pointer.Off, hashOf(t.img.TierEra(), permissionIn(t.img), may.neighbours), t.replica.LeaderEpoch}, t.pointer.Start}
+	if s.pending == nil && now != s.seen && t.pointer.Version > 0 {
+		s.full = now.fullSweepTrigger != s.seen.fullSweepTrigger
+		s.seen, s.pending, s.scheduledAt, s.due = now, new(t.pointer), t.now, t.now.Add(max(t.cfg.DeleteDelay, t.cfg.Interval))
 	}
-	if s.mark == nil {
+	if s.pending == nil {
 		return never, nil
 	}
 	return time.Until(s.due), s.failure
 }
 
 func (s *sweeper) sweep(ctx context.Context, t *turn, may rights) (done bool, err error) {
-	upTo, all := s.mark.Start, catalog{}
+	upTo, all := s.pending.Start, catalog{}
 	if s.full {
 		upTo = math.MaxInt64
 	}
@@ -112,12 +114,13 @@ func (s *sweeper) sweep(ctx context.Context, t *turn, may rights) (done bool, er
 	if err := t.deleteAll(ctx, garbage[:min(len(garbage), maxDeletions)]); err != nil || len(garbage) > maxDeletions {
 		return false, err
 	}
-	s.listing.swept(t, chunks, s.mark.Start, len(garbage))
+	s.listing.swept(t, chunks, s.pending.Start, len(garbage))
 	if !s.full || inUse {
 		return true, nil
 	}
-	// This leader uploads nothing meanwhile, and its successor's uploads are later than the mark.
-	return true, t.abortUploads(ctx, t.folder, s.markedAt.Add(t.now.Sub(s.markedAt)/2))
+	// No live upload is aborted: this leader uploads nothing meanwhile, and a successor's began after the sweep was
+	// scheduled.
+	return true, t.abortUploads(ctx, t.folder, s.scheduledAt.Add(t.now.Sub(s.scheduledAt)/2))
 }
 
 // catalog is the set of chunks that a pointer leads to.
@@ -127,7 +130,7 @@ type catalog struct {
 	complete     bool  // the store has them all
 }
 
-// catalog also reports the chunks that a listing lacks to the repairer.
+// catalog returns the chunks that the pointer leads to. It alerts the repairer if the listing lacks any of them.
 func (t *turn) catalog(chunks []listed) (catalog, error) {
 	all, sizes := catalog{map[string]bool{}, t.pointer.Version + 1, true}, map[string]int64{}
 	for _, c := range chunks {
@@ -171,14 +174,14 @@ func (s *sweeper) judge(t *turn, c listed, all catalog, may rights) verdict {
 		return inherited
 	case own && c.Version > t.pointer.Version && c.LeaderEpoch >= t.replica.LeaderEpoch:
 		return undecided
-	case c.End <= s.mark.Start:
+	case c.End <= s.pending.Start:
 		return released
 	case c.End <= t.pointer.Start: // the start has moved, which causes another sweep
 		return needed
 	case failed, !own, c.Version < all.firstVersion: // the last two are of an earlier chain
 		return released
 	}
-	// Another process may have failed to record it. But it may also have been replaced, and be
-	// in the catalog of a backup, so it stays until the log start passes it.
+	// The chunk may be another process's failed upload. But it may also be a replaced chunk that a backup's catalog still
+	// lists, so it stays until the log start passes it.
 	return needed
 }

@@ -20,7 +20,7 @@ func TestVerdicts(t *testing.T) {
 		return tier.Name{End: end, LeaderEpoch: epoch, Version: version, Era: era}
 	}
 	recorded, failed := chunk(30, 2, 5, 1), chunk(35, 3, 7, 1)
-	s := sweeper{mark: &metadata.Tier{Start: 10}, failed: []tier.Name{failed}}
+	s := sweeper{pending: &metadata.Tier{Start: 10}, failed: []tier.Name{failed}}
 	for name, tt := range map[string]struct {
 		chunk               tier.Name
 		allowed, incomplete bool

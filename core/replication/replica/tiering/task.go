@@ -29,7 +29,8 @@ func (p *partition) current() (Replica, bool) {
 	return r, ok && r.Pointer != nil && r.Pointer.Era == p.Images.Current().TierEra() && Continues(r.Log, r.Pointer)
 }
 
-// Task does the work for one replica. Its methods may be called from any goroutine, and those without a context under any lock.
+// Task does the work for one replica. It is safe for concurrent use. Methods that take no context may be called under any
+// lock.
 type Task struct {
 	partition
 	leader        leader // the steps of remote own it
@@ -119,8 +120,8 @@ func (s signal) Downloaded() {
 	}
 }
 
-// loader downloads trailers past the cache, so that consumers cannot delay uploads. It remembers the first one, which
-// is where every walk begins, and the latest.
+// loader returns a tier.Loader that bypasses the cache, so that consumers cannot delay uploads. It keeps the first trailer,
+// where every walk begins, and the latest one.
 func (p *partition) loader(ctx context.Context) tier.Loader {
 	var first, latest *tier.Trailer
 	return func(ref tier.Ref) (_ *tier.Trailer, err error) {

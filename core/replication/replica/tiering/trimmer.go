@@ -66,7 +66,7 @@ func (m *trimmer) failed(ctx context.Context, r Replica, err error) time.Duratio
 	return wait
 }
 
-// trim deletes the segments that are due, as far as this broker finds their records in its own store.
+// trim applies the local retention. It deletes a segment only after this broker has read its records back from the store.
 func (m *trimmer) trim(ctx context.Context, r Replica) (more bool, err error) {
 	start := r.Log.Start()
 	segments, err := r.Log.SegmentsFrom(start)
@@ -87,7 +87,7 @@ func (m *trimmer) trim(ctx context.Context, r Replica) (more bool, err error) {
 	return r.Log.Start() > start, err
 }
 
-// dueUpTo returns the end of the first segments below limit that the local retention does not keep, or 0.
+// dueUpTo returns the offset up to which the local retention would delete segments, or 0. The result is at most limit.
 func dueUpTo(segments []log.SegmentInfo, p Policy, limit int64, now time.Time) (end int64) {
 	total := sizeOf(segments)
 	rest := total
@@ -104,8 +104,8 @@ func dueUpTo(segments []log.SegmentInfo, p Policy, limit int64, now time.Time) (
 	return end
 }
 
-// storedUpTo returns how far the store has the offsets [from, end), even with an error. It reads the chunks' trailers,
-// and if thorough is set, their batches.
+// storedUpTo returns how far the store has the offsets [from, end). The result is valid even with an error. It reads the
+// chunks' trailers, and also their batches if thorough is set.
 func (p *partition) storedUpTo(ctx context.Context, pointer *metadata.Tier, from, end int64, thorough bool) (int64, error) {
 	if from = max(from, pointer.Start); from >= end {
 		return end, nil

@@ -16,8 +16,8 @@ import (
 // errOutdated means that the leadership or the pointer has changed since a turn began. That is no failure.
 var errOutdated = errors.New("the partition has changed meanwhile")
 
-// A turn is what a leader bases one decision on. Its image shows the leader's own epoch, so its pointer includes every
-// move by an earlier leader.
+// A turn is the snapshot on which a leader bases one decision. Its image shows the leader's own epoch, so its pointer
+// includes every move by an earlier leader.
 type turn struct {
 	*partition
 	replica Replica
@@ -47,7 +47,7 @@ func (t *turn) replicas() []int32 {
 	return append([]int32{t.ID}, others...)
 }
 
-// restored reports whether the pointer may have been turned back.
+// restored reports whether the pointer is from another era, as after a restore, and so may be behind the store.
 func (t *turn) restored() bool { return !t.pointer.Off && t.pointer.Era != t.img.TierEra() }
 
 // check returns errOutdated if a commit can no longer succeed.

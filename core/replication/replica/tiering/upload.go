@@ -27,7 +27,7 @@ const (
 type uploader struct {
 	waiting time.Time    // since when there have been records to upload
 	due     atomic.Int64 // since when an upload has been due, in milliseconds, or 0
-	// unrecorded leads to a chunk that is in the store, so that a failure after the upload does not repeat that.
+	// unrecorded points to a chunk that is uploaded but not yet committed. A retry reuses it instead of uploading again.
 	unrecorded      *metadata.Tier
 	unrecordedEpoch int32
 	offered         bool // the controller may have heard of it
@@ -38,7 +38,7 @@ func (u *uploader) rest() {
 	u.due.Store(0)
 }
 
-// plan returns where the next chunk ends, or else how long it takes until one may be due without any new records.
+// plan returns the end of the next chunk to upload. If none is due, it returns 0 and the time until the next check.
 func (u *uploader) plan(t *turn, tail []log.SegmentInfo) (end int64, wait time.Duration) {
 	r := &t.replica
 	if len(tail) == 0 || !r.Policy.Enabled || r.Policy.CopyDisabled {
@@ -158,7 +158,7 @@ func readBlock(l *log.Log, block []byte, from, end int64, maxBytes int) (_ []byt
 	return block, err
 }
 
-// abortedIn returns the aborted transactions that overlap the offsets from from on. It lowers end if there are too many.
+// abortedIn returns the aborted transactions that overlap the offsets [from, end). It lowers end if there are too many.
 func abortedIn(l *log.Log, from, end int64) (_ []log.AbortedTransaction, newEnd int64, err error) {
 	stride := max(maxAborted, (end-from)>>12) // an empty batch may span billions of offsets
 	for at, count := from, 0; at < end; at += stride {
