@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"reflect"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,5 +84,32 @@ func TestHistoryOfAKilledProcessIsDurableBeforePeersSeeIt(t *testing.T) {
 		if left := open().get().History; !reflect.DeepEqual(left, shown) {
 			t.Errorf("killed after %d steps: peers may have seen %+v, but the disk has %+v", steps, shown, left)
 		}
+	}
+}
+
+func TestWhichNodesAStartGreets(t *testing.T) {
+	for name, tt := range map[string]struct {
+		local  Local
+		waited time.Duration
+		want   []int32
+	}{
+		"a member":                    {Local{Replica: 1}, time.Minute, nil},
+		"an empty node":               {Local{}, 0, []int32{20}},
+		"an observer":                 {Local{Replica: 1, Observer: true}, 5 * time.Second, nil},
+		"an observer without answers": {Local{Replica: 1, Observer: true}, time.Minute, []int32{10}},
+	} {
+		withRig(t, name, func(r *rig) {
+			// Node 10 is configured, but no founder. Node 20 is a member without a leader that has sent a greeting.
+			for node := range int32(10) {
+				r.cfg.Peers[node+1] = "down:1"
+			}
+			h := handlerOf(helloOf(1))
+			h.cfg = r.cfg
+			h.learn(helloOf(20))
+			st := &startup{helloHandler: h, greeter: &greeter{handler: h}, local: tt.local, begun: time.Now().Add(-tt.waited)}
+			if got := slices.DeleteFunc(st.startupTargets(), func(node int32) bool { return node < 10 }); !slices.Equal(got, tt.want) {
+				r.t.Errorf("got %v, want %v", got, tt.want)
+			}
+		})
 	}
 }

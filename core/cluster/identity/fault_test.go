@@ -1,10 +1,18 @@
 package identity
 
 import (
+	"context"
+	"errors"
+	"io"
 	"log/slog"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/protocol"
 )
 
 // oneFull is a file system in which one directory is on a full disk.
@@ -29,6 +37,92 @@ func TestFullDiskIsNoReasonToRejoin(t *testing.T) {
 			t.Errorf("%s is full: the node rejoins: %t, want %t", full, rejoins, want)
 		}
 	}
+}
+
+func TestWhichErrorsCostTheReplica(t *testing.T) {
+	for name, tt := range map[string]struct {
+		err                    error
+		retired                string
+		applied                uint64
+		soleVoter, repeatsJoin bool
+		want                   string
+	}{
+		"a clean stop":                  {retired: "an old copy", want: "exits"},
+		"an unrelated error":            {err: io.EOF, want: "exits"},
+		"retired by a peer":             {err: io.EOF, retired: "an old copy", want: "rejoins"},
+		"a foreign replica":             {err: errForeignReplica, want: "restarts"},
+		"an older log":                  {err: consensus.ErrAheadOfLog, want: "rejoins"},
+		"the sole voter's older log":    {err: consensus.ErrAheadOfLog, soleVoter: true, want: "exits"},
+		"a rejected directory":          {err: protocol.Errorf(protocol.InvalidVoterKey, "taken"), want: "rejoins"},
+		"removed":                       {err: membership.ErrRemoved, want: "exits"},
+		"removed after a failed join":   {err: membership.ErrRemoved, repeatsJoin: true, want: "rejoins"},
+		"removed after a finished join": {err: membership.ErrRemoved, repeatsJoin: true, applied: 1, want: "exits"},
+	} {
+		k := &Keeper{handler: handlerOf(helloOf(1)), repeatsJoin: tt.repeatsJoin}
+		k.handler.file.update(func(s *state) {
+			s.Retired, s.Position.Index = tt.retired, tt.applied
+			if tt.soleVoter {
+				s.Members = threeVoters[:1]
+			}
+		})
+		got := "rejoins"
+		if again := k.Again(tt.err); again == nil {
+			got = "exits"
+		} else if again.Fault == nil {
+			got = "restarts"
+		}
+		if got != tt.want {
+			t.Errorf("%s: the node %s, want: %s", name, got, tt.want)
+		}
+	}
+}
+
+// stubLog is a metadata log that ends at last. It is not ready until some subscriptions have timed out.
+type stubLog struct {
+	consensus.Client
+	last     uint64
+	timeouts int
+}
+
+func (l *stubLog) Status(context.Context, consensus.GroupID) (consensus.Status, error) {
+	if l.timeouts > 0 {
+		return consensus.Status{}, errors.New("not ready")
+	}
+	return consensus.Status{LastIndex: l.last}, nil
+}
+
+func (l *stubLog) Subscribe(ctx context.Context, _ consensus.GroupID, from uint64, _ func(consensus.Batch) error) error {
+	if l.timeouts--; l.timeouts < 0 && from > l.last+1 {
+		return consensus.ErrAheadOfLog
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestCheckLogFindsMissingEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for name, tt := range map[string]struct {
+			log      stubLog
+			storedBy string
+			want     error
+		}{
+			"complete":                 {stubLog{last: 20}, "raft", nil},
+			"one entry short":          {stubLog{last: 19}, "raft", consensus.ErrAheadOfLog},
+			"short, and slow to start": {stubLog{last: 19, timeouts: 8}, "raft", consensus.ErrAheadOfLog},
+			"never ready":              {stubLog{last: 19, timeouts: 100}, "raft", nil},
+			"a new replica":            {stubLog{}, "", nil},
+		} {
+			k := &Keeper{handler: handlerOf(helloOf(1))}
+			k.handler.file.update(func(s *state) { s.StoredBy, s.Position.Index = tt.storedBy, 20 })
+			begun, ready := time.Now(), tt.log.timeouts == 0
+			if err := k.CheckLog(t.Context(), &tt.log); !errors.Is(err, tt.want) {
+				t.Errorf("%s: got %v, want %v", name, err, tt.want)
+			}
+			if ready && time.Since(begun) > 0 {
+				t.Errorf("%s: the check has waited for a log that was ready", name)
+			}
+		}
+	})
 }
 
 func handlerOf(self hello) *helloHandler {

@@ -170,3 +170,23 @@ func TestMayFound(t *testing.T) {
 		}
 	}
 }
+
+// Each node remembers the other with a different directory. Unless they count as foreign, both discard their replicas.
+func TestForeignNodesWithoutAnIncarnation(t *testing.T) {
+	for name, tt := range map[string]struct {
+		founding    string
+		seenReplica uint64 // of node 2
+		want        bool
+	}{
+		"no founding":              {"", 2, true},
+		"one of them has rejoined": {"", 4, true},
+		"the same founding":        {"f-1", 2, false},
+	} {
+		a, b := helloOf(1), helloOf(2)
+		a.origin, b.origin = origin{Founding: tt.founding}, origin{Founding: tt.founding}
+		a.Seen, b.Seen = dirState{Node: 2, Replica: tt.seenReplica}, dirState{Node: 1, Replica: 1}
+		if ab, ba := areForeign(a, b), areForeign(b, a); ab != tt.want || ba != tt.want {
+			t.Errorf("%s: got %t and %t, want %t", name, ab, ba, tt.want)
+		}
+	}
+}
