@@ -28,6 +28,13 @@ type countingStore struct {
 	bucket.Memory
 	writes, reads, lists, deletes atomic.Int64
 	hazard                        bucket.Hazard
+	abortedBefore                 time.Time // of the last call of AbortUploads
+	hangsOn                       string    // reads of this object get no answer
+}
+
+func (s *countingStore) AbortUploads(_ context.Context, _ string, before time.Time) error {
+	s.abortedBefore = before
+	return nil
 }
 
 func (s *countingStore) Hazard(context.Context) (bucket.Hazard, bool) { return s.hazard, true }
@@ -39,6 +46,9 @@ func (s *countingStore) Put(ctx context.Context, name string, body io.Reader) er
 
 func (s *countingStore) ReadAt(ctx context.Context, name string, p []byte, at int64) error {
 	s.reads.Add(1)
+	if name == s.hangsOn {
+		<-ctx.Done()
+	}
 	return s.Memory.ReadAt(ctx, name, p, at)
 }
 
@@ -74,6 +84,10 @@ type rig struct {
 	policy  Policy
 	waits   bool // it is withheld
 	aside   bool
+	follows bool
+	seeded  []byte // the producers of the last Restart
+	// answer, if set, stands in for the other brokers.
+	answer func(result any) ([]byte, error)
 }
 
 var testKey = metadata.TierKey{Topic: metadata.UUID{1}}
@@ -127,6 +141,9 @@ func (r *rig) ChangeTiers(_ context.Context, changes metadata.TierChanges) error
 	if era := r.Current().TierEra(); era == 0 || changes.ReplaceEra != nil {
 		r.commit(metadata.TierEraRecord{Era: metadata.NextTierEra(era)})
 	}
+	for _, topic := range changes.Purged {
+		r.commit(metadata.TierPurgeRecord{Topic: topic, Done: true})
+	}
 	for _, m := range changes.Moves {
 		m.To.Era = r.Current().TierEra()
 		r.commit(metadata.TierRecord{TierKey: m.TierKey, Tier: m.To})
@@ -134,7 +151,10 @@ func (r *rig) ChangeTiers(_ context.Context, changes metadata.TierChanges) error
 	return nil
 }
 
-func (r *rig) Call(context.Context, int32, string, string, any, any) ([]byte, error) {
+func (r *rig) Call(_ context.Context, _ int32, _, _ string, _, result any) ([]byte, error) {
+	if r.answer != nil {
+		return r.answer(result)
+	}
 	return nil, errors.New("no answer")
 }
 
@@ -147,7 +167,7 @@ func (r *rig) Replica() (Replica, bool) {
 	if part == nil {
 		return Replica{}, false
 	}
-	return Replica{Topic: "t", Log: r.log, Pointer: p, Policy: r.policy, Leader: 1, LeaderEpoch: part.LeaderEpoch, Leads: true, Withheld: r.waits, Committed: end, Settled: end}, true
+	return Replica{Topic: "t", Log: r.log, Pointer: p, Policy: r.policy, Leader: 1, LeaderEpoch: part.LeaderEpoch, Leads: !r.follows, Withheld: r.waits, Committed: end, Settled: end}, true
 }
 
 func (r *rig) Trim(ctx context.Context, stored int64) {
@@ -159,7 +179,7 @@ func (r *rig) Prepend(ctx context.Context, p log.Prefix) error { return r.log.Pr
 func (r *rig) Release(int32)                                   { r.waits = false }
 
 func (r *rig) Restart(_ int32, p *metadata.Tier, producers []byte, keep bool) error {
-	r.aside = keep
+	r.aside, r.seeded = keep, producers
 	return r.log.Seed(p.End, producers)
 }
 
@@ -286,4 +306,15 @@ func run(t *testing.T, name string, f func(*rig)) {
 
 func runAt(t *testing.T, level int16, name string, f func(*rig)) {
 	t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { f(newRig(t, level)) }) })
+}
+
+// upload writes batches, and waits until the store has them all.
+func (r *rig) upload(batches string) {
+	r.write(batches)
+	r.sweep()
+}
+
+// plant stores an object with a chunk's name, which no catalog lists.
+func (r *rig) plant(name tier.Name) {
+	must.NoError(r.t, r.store.Put(r.t.Context(), r.task.folder+name.String(), bytes.NewReader([]byte{0})))
 }

@@ -2,11 +2,15 @@ package tiering
 
 import (
 	"fmt"
+	"reflect"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/tier"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -99,10 +103,10 @@ func (r *rig) permit(value string) {
 
 // restartOn starts the broker again, on the directory with an id.
 func (r *rig) restartOn(directory uint64) {
-	b, _ := r.Current().Broker(1)
+	epoch := r.Current().NextBrokerEpoch
 	r.start()
 	r.service.shared.Directory.ID = directory
-	r.commit(metadata.RegisterBrokerRecord{ID: 1, Epoch: b.Epoch + 1, Incarnation: metadata.UUID{byte(b.Epoch + 1)}})
+	r.commit(metadata.RegisterBrokerRecord{ID: 1, Epoch: epoch, Incarnation: metadata.UUID{byte(epoch)}})
 	r.settle()
 }
 
@@ -258,4 +262,138 @@ func TestOldNodesKeepWhatTheirSuccessorInherited(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A mark counts for three of its periods and the time of a restart, which here is four minutes in all.
+func TestWhichNeighboursAreRunning(t *testing.T) {
+	self, now := ownershipMark{era: 1, role: owner, cluster: 1}, time.Now()
+	for name, tt := range map[string]struct {
+		mark ownershipMark
+		age  time.Duration
+		want neighbours
+	}{
+		"a broker of this cluster": {ownershipMark{era: 1, role: owner, cluster: 1}, 0, neighbours{}},
+		"a guest":                  {ownershipMark{era: 1, role: guest, cluster: 1}, 0, neighbours{kin: true}},
+		"another cluster":          {ownershipMark{era: 2, role: owner, cluster: 2}, 0, neighbours{others: []int64{2}}},
+		"a restarting copy":        {ownershipMark{era: 2, role: owner, cluster: 1}, 4*time.Minute - 1, neighbours{others: []int64{2}, kin: true}},
+		"a stopped copy":           {ownershipMark{era: 2, role: owner, cluster: 1}, 4 * time.Minute, neighbours{}},
+	} {
+		tt.mark.broker, tt.mark.period = 2, time.Minute
+		got := neighboursOf(self, []listedMark{{self, "", now}, {tt.mark, "", now.Add(-tt.age)}}, time.Minute)
+		if !reflect.DeepEqual(got, tt.want) {
+			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
+		}
+	}
+}
+
+// Some stores have timestamps in whole seconds, so a tie is likely.
+func TestChunkAsOldAsACopyIsShared(t *testing.T) {
+	may := rights{neighbours: neighbours{sharedUntil: 10}}
+	for written, want := range map[int64]bool{9: true, 10: true, 11: false} {
+		if got := may.isShared(listed{object: bucket.Object{Modified: time.Unix(0, written)}}); got != want {
+			t.Errorf("written at %d: got %t, want %t", written, got, want)
+		}
+	}
+}
+
+func TestWhichEarlierMarksAreDeleted(t *testing.T) {
+	for name, tt := range map[string]struct {
+		self, old role
+		oldPlace  uint64
+		want      bool
+	}{
+		"a guest's own":                 {guest, guest, 0, true},
+		"another copy's, by a guest":    {guest, guest, 1, false},
+		"the original's, by a guest":    {guest, owner, 1, false},
+		"the original's, by a clone":    {contested, owner, 0, false},
+		"an owner's from before a move": {owner, owner, 1, true},
+		"a copy's, by the owner":        {owner, guest, 1, false},
+	} {
+		self := ownershipMark{role: tt.self, epoch: 2}
+		if got := self.supersedes(ownershipMark{role: tt.old, epoch: 1, place: tt.oldPlace}); got != tt.want {
+			t.Errorf("%s: got %t, want %t", name, got, tt.want)
+		}
+	}
+}
+
+func TestNewDirectoryNeedsAPeerToDelete(t *testing.T) {
+	for name, tt := range map[string]struct {
+		answer         func(any) ([]byte, error)
+		fenced, newEra bool
+		left           int
+	}{
+		"the peer is an owner":         {answer: answerWith(true)},
+		"the peer is a starting owner": {answer: answerWith(true), fenced: true},
+		"the peer is a copy too":       {answer: answerWith(false), newEra: true, left: 2},
+		"the peer is silent":           {left: 2},
+		"the peer stays down":          {fenced: true, newEra: true, left: 2},
+	} {
+		run(t, name, func(r *rig) {
+			r.upload("....")
+			r.commit(metadata.RegisterBrokerRecord{ID: 2, Epoch: 2, Incarnation: metadata.UUID{9}, Fenced: tt.fenced})
+			r.restartOn(1)
+			if _, err := r.service.shared.ownership.uploadEra(r.Current()); !strings.Contains(fmt.Sprint(err), "ask broker 2") {
+				r.t.Errorf("got %v for an upload before the peer has answered", err)
+			}
+			r.answer = tt.answer
+			r.settle()
+			must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 4))
+			r.sweep()
+			if left, era := len(r.objects()), r.Current().TierEra(); left != tt.left || (era != firstEra) != tt.newEra {
+				r.t.Errorf("%d objects are left in era %x, want %d", left, era, tt.left)
+			}
+		})
+	}
+}
+
+func TestCopyBeforeTheFeatureLevel(t *testing.T) {
+	for name, remove := range map[string]func(*rig){
+		"deleted records": func(r *rig) { must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 2)) },
+		"a deleted topic": func(r *rig) { r.commit(metadata.RemoveTopicRecord{ID: testKey.Topic}) },
+	} {
+		runAt(t, metadata.TieringLevel, name, func(r *rig) {
+			r.upload("..")
+			r.restartOn(1)
+			r.upload("..")
+			if got := eraOf(r.pointer().Chunk.Name); got != metadata.GuestTierEra(firstEra) {
+				r.t.Errorf("the copy uploads in era %x, want a guest's", got)
+			}
+			before := r.service.Unowned()
+			remove(r)
+			after := r.service.Unowned()
+			r.commit(metadata.FeatureLevelRecord{Level: metadata.TierOwnersLevel})
+			if upgraded := r.service.Unowned(); before || !after || upgraded {
+				r.t.Errorf("Unowned is %t at first, %t after the deletion and %t after the upgrade", before, after, upgraded)
+			}
+		})
+	}
+}
+
+// The original keeps the chunks that are older than a copy's origin mark.
+func TestOnlyAGuestRenewsItsOrigin(t *testing.T) {
+	for name, tt := range map[string]struct {
+		role   role
+		writes int64
+	}{"an owner": {owner, 1}, "a guest": {guest, 2}} {
+		run(t, name, func(r *rig) {
+			self := ownershipMark{era: firstEra, role: tt.role}
+			must.NoError(r.t, r.service.shared.ownership.write(r.t.Context(), r.Current(), self, []listedMark{{ownershipMark: self.origin()}}))
+			if got := r.store.writes.Load(); got != tt.writes {
+				r.t.Errorf("a new process writes %d marks, want %d", got, tt.writes)
+			}
+		})
+	}
+}
+
+func TestEveryFolderIsSearchedForSignsOfACopy(t *testing.T) {
+	run(t, "two partitions without any", func(r *rig) {
+		r.upload("..")
+		r.commit(metadata.PartitionRecord{TopicID: testKey.Topic, Partition: 1, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1},
+			metadata.TierRecord{TierKey: metadata.TierKey{Topic: testKey.Topic, Partition: 1}, Tier: *r.pointer()})
+		must.NoError(r.t, r.store.Put(r.t.Context(), tier.Folder(testKey.Topic, 1)+r.pointer().Chunk.Name, strings.NewReader("x")))
+		r.store.lists.Store(0)
+		if copied, err := r.service.shared.ownership.looksCopied(r.t.Context()); copied || err != nil || r.store.lists.Load() != 2 {
+			r.t.Errorf("got %t, %v after %d listings", copied, err, r.store.lists.Load())
+		}
+	})
 }

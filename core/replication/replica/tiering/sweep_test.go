@@ -34,6 +34,9 @@ func TestVerdicts(t *testing.T) {
 		"the same, beside a lost chunk": {chunk: failed, incomplete: true, want: needed},
 		"unrecorded or replaced":        {chunk: chunk(40, 2, 6, 1), want: needed},
 		"of an earlier chain":           {chunk: chunk(40, 1, 4, 1), want: released},
+		"ends at the new start":         {chunk: chunk(20, 1, 3, 1), want: needed},
+		"of the pointer's version":      {chunk: chunk(50, 3, 8, 1), want: needed},
+		"as old as the chain":           {chunk: chunk(40, 2, 5, 1), want: needed},
 		"inherited":                     {chunk: chunk(10, 1, 2, 2), want: inherited},
 		"inherited, with permission":    {chunk: chunk(10, 1, 2, 2), allowed: true, want: released},
 		"of a later restore":            {chunk: chunk(10, 99, 2, 2), allowed: true, want: needed},
@@ -128,4 +131,78 @@ func (r *rig) trickle(hours int) {
 			r.task.trimmer.step(r.t.Context())
 		}
 	}
+}
+
+// The partition has three chunks, and one more from a failed upload.
+func TestSweepOfAFailedUpload(t *testing.T) {
+	for name, tt := range map[string]struct {
+		lost          []int
+		laterFailures int
+		deletes       int64
+	}{
+		"the catalog is complete":       {nil, 0, 1},
+		"it may replace a lost chunk":   {[]int{1}, 0, 0},
+		"the catalog is lost":           {[]int{2}, 0, 0},
+		"the oldest that is remembered": {nil, maxFailed - 1, 1},
+		"a forgotten one":               {nil, maxFailed, 0},
+	} {
+		run(t, name, func(r *rig) {
+			r.upload("......")
+			r.lose(0, tt.lost...)
+			ctx, s, failed := r.t.Context(), &r.task.leader.sweeper, tier.Name{End: 4, Version: 3, Era: firstEra, Random: 1}
+			r.plant(failed)
+			s.noteFailed(failed)
+			for range tt.laterFailures {
+				s.noteFailed(tier.Name{})
+			}
+			r.store.deletes.Store(0)
+			wait, err := s.step(ctx, r.task.begin(ctx))
+			if err != nil || wait != DefaultConfig().DeleteDelay {
+				r.t.Fatalf("got %v and a wait of %v, want the delay of deletions", err, wait)
+			}
+			time.Sleep(wait)
+			_, err = s.step(ctx, r.task.begin(ctx))
+			if got := r.store.deletes.Load(); err != nil || got != tt.deletes {
+				r.t.Errorf("got %v and %d deletions, want %d", err, got, tt.deletes)
+			}
+			if age := time.Since(r.store.abortedBefore); age != wait/2 {
+				r.t.Errorf("unfinished uploads are aborted at an age of %v, want %v", age, wait/2)
+			}
+		})
+	}
+}
+
+func TestSweepWithoutChunks(t *testing.T) {
+	for name, tt := range map[string]struct {
+		pointer *metadata.Tier
+		left    int
+	}{
+		"a partition that was never tiered": {nil, 1},
+		"a chunk of an earlier chain":       {&metadata.Tier{Version: 1, Era: firstEra}, 0},
+	} {
+		run(t, name, func(r *rig) {
+			if tt.pointer != nil {
+				r.commit(metadata.TierRecord{TierKey: testKey, Tier: *tt.pointer})
+			}
+			r.plant(tier.Name{End: 2, Version: 1, Era: firstEra, Random: 1})
+			r.sweep()
+			if left, swept := len(r.objects()), !r.store.abortedBefore.IsZero(); left != tt.left || swept != (tt.left == 0) {
+				r.t.Errorf("%d objects are left, want %d; swept: %t", left, tt.left, swept)
+			}
+		})
+	}
+}
+
+// A sorted listing ends early, but only after every chunk that was asked for.
+func TestListingEndsAfterTheOffset(t *testing.T) {
+	run(t, "two chunks for each offset", func(r *rig) {
+		for i := range int64(2 * sortedAfter) {
+			r.plant(tier.Name{End: i/2 + 1, Version: i + 1, Era: firstEra, Random: 1})
+		}
+		for upTo, want := range map[int64]int{1: sortedAfter, 70: 141} {
+			if got, err := r.task.list(r.t.Context(), upTo); err != nil || len(got) != want {
+				r.t.Errorf("up to %d: got %d chunks and %v, want %d", upTo, len(got), err, want)
+			}
+		}
+	})
 }
