@@ -85,3 +85,18 @@ func TestRaiseStartBeforeTheFirstUpload(t *testing.T) {
 		})
 	}
 }
+
+func TestRetentionBytesAppliesToAKnownOldestChunk(t *testing.T) {
+	run(t, "without the store until it expires", func(r *rig) {
+		r.policy.RetentionBytes = 500
+		r.upload("......")
+		r.store.reads.Store(0)
+		r.task.leader.step(r.t.Context())
+		idleReads := r.store.reads.Load()
+		r.write(".")
+		r.task.leader.step(r.t.Context())
+		if start := r.pointer().Start; idleReads != 0 || start != 2 {
+			r.t.Errorf("got %d idle reads and then start %d, want 0 and 2", idleReads, start)
+		}
+	})
+}

@@ -397,3 +397,49 @@ func TestEveryFolderIsSearchedForSignsOfACopy(t *testing.T) {
 		}
 	})
 }
+
+func TestWhichImagesCauseACheckOfTheMarks(t *testing.T) {
+	for name, tt := range map[string]struct {
+		level  int16
+		record metadata.Record
+		want   bool
+	}{
+		"a new era":           {metadata.TierOwnersLevel, metadata.TierEraRecord{Era: metadata.NextTierEra(firstEra)}, true},
+		"a new feature level": {metadata.TieringLevel, metadata.FeatureLevelRecord{Level: metadata.TierOwnersLevel}, true},
+		"a new topic":         {metadata.TierOwnersLevel, metadata.TopicRecord{Name: "other", ID: metadata.UUID{2}}, false},
+	} {
+		runAt(t, tt.level, name, func(r *rig) {
+			r.start()
+			r.commit(tt.record)
+			if got := r.service.shared.ownership.job.wanted; got != tt.want {
+				r.t.Errorf("got %t, want %t", got, tt.want)
+			}
+		})
+	}
+}
+
+// A running original must see a clone's mark well before the clone deletes anything.
+func TestMarksAreCheckedSeveralTimesBeforeADeletion(t *testing.T) {
+	run(t, "a short delay", func(r *rig) {
+		r.service.shared.cfg.DeleteDelay = 4 * time.Minute
+		if got := r.service.shared.ownership.step(r.t.Context()); got != time.Minute {
+			r.t.Errorf("the next check is in %v, want a minute", got)
+		}
+	})
+}
+
+func TestOneCheckDeletesAllSupersededMarks(t *testing.T) {
+	run(t, "two earlier processes", func(r *rig) {
+		r.settle()
+		o, want := r.service.shared.ownership, len(r.store.Objects(marksFolder))
+		for process := range uint64(2) {
+			earlier := o.claimTo(firstEra).ownershipMark
+			earlier.epoch, earlier.process = 0, process
+			must.NoError(r.t, o.putMark(r.t.Context(), r.Current(), earlier))
+		}
+		o.step(r.t.Context())
+		if got := r.store.Objects(marksFolder); len(got) != want {
+			r.t.Errorf("got %v, want %d marks", got, want)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package tiering
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -203,6 +204,35 @@ func TestListingEndsAfterTheOffset(t *testing.T) {
 			if got, err := r.task.list(r.t.Context(), upTo); err != nil || len(got) != want {
 				r.t.Errorf("up to %d: got %d chunks and %v, want %d", upTo, len(got), err, want)
 			}
+		}
+	})
+}
+
+func TestReadBackDiscardsOnlyADamagedChunk(t *testing.T) {
+	for name, tt := range map[string]struct {
+		store func(*rig)
+		left  int
+	}{
+		"a damaged trailer": {func(r *rig) { r.lose(-20, 0) }, 0},
+		"no answer":         {func(r *rig) { r.store.hangsOn = r.objects()[0].Name }, 1},
+	} {
+		run(t, name, func(r *rig) {
+			r.upload("..")
+			tt.store(r)
+			if err := r.task.readBack(r.t.Context(), r.pointer().Chunk); err == nil || len(r.objects()) != tt.left {
+				r.t.Errorf("got %v and %d objects, want an error and %d", err, len(r.objects()), tt.left)
+			}
+		})
+	}
+}
+
+func TestTurnEndsWhenThePointerMoves(t *testing.T) {
+	run(t, "an upload", func(r *rig) {
+		now := r.task.begin(r.t.Context())
+		must.NoError(r.t, now.check())
+		r.upload("..")
+		if err := now.check(); !errors.Is(err, errOutdated) {
+			r.t.Errorf("got %v, want %v", err, errOutdated)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -91,4 +92,31 @@ func answerWith[T any](value T) func(any) ([]byte, error) {
 		*p = value
 		return nil, nil
 	}
+}
+
+func TestTurningOffWithoutChunksAsksNoReplica(t *testing.T) {
+	run(t, "a silent follower", func(r *rig) {
+		r.upload("..")
+		must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 2))
+		r.commit(metadata.PartitionChangeRecord{TopicID: testKey.Topic, Replicas: []int32{1, 2}})
+		r.policy.Enabled, r.policy.DeleteOnDisable = false, true
+		r.settle()
+		if p := r.pointer(); !p.Off {
+			r.t.Errorf("got %+v, want tiering to be off", p)
+		}
+	})
+}
+
+func TestFollowerCopiesBackUpToTheFinalStart(t *testing.T) {
+	run(t, "one chunk", func(r *rig) {
+		r.upload("......")
+		must.NoError(r.t, r.log.SetStart(4))
+		r.follows, r.policy.Enabled, r.policy.DeleteOnDisable = true, false, true
+		go r.service.trims.run(r.t.Context())
+		_, err := r.service.LocalStart(r.t.Context(), StartRequest{testKey, new(int64(2))})
+		synctest.Wait()
+		if f := r.task.trimmer.failure.Load(); err != nil || f != nil || r.log.Start() != 2 {
+			r.t.Errorf("got %v, the failure %v and start %d, want start 2", err, f, r.log.Start())
+		}
+	})
 }
