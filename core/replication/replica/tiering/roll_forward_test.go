@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/tier"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -100,4 +101,99 @@ func (r *rig) restore(archive *metadata.Image) {
 	r.waits = true
 	r.start()
 	r.settle()
+}
+
+// The restored pointer has era 7 and version 5, and ends at offset 2. The log ends at 8, with a transaction open from 6 on.
+func TestWhichChunksARestoreMayAdopt(t *testing.T) {
+	for name, tt := range map[string]struct {
+		era, version, end, localStart int64
+		withheld, want                bool
+	}{
+		"at the pointer's end":          {7, 6, 2, 0, true, false},
+		"of the pointer's version":      {7, 5, 4, 0, true, false},
+		"up to the transaction":         {7, 6, 6, 0, false, true},
+		"inside the transaction":        {7, 6, 8, 0, true, false},
+		"beyond the log":                {7, 6, 9, 0, true, true},
+		"beyond a log in use":           {7, 6, 9, 0, false, false},
+		"another era, not needed":       {9, 6, 4, 2, true, false},
+		"another era, short of the log": {9, 6, 3, 4, true, false},
+		"another era, up to the log":    {9, 1, 4, 4, true, true},
+		"another era, up to its end":    {9, 6, 8, 4, false, true},
+		"another era, beyond the log":   {9, 6, 9, 4, true, false},
+	} {
+		run(t, name, func(r *rig) {
+			r.write("......aa")
+			must.NoError(r.t, r.log.SetStart(tt.localStart))
+			r.waits = tt.withheld
+			v := &inventory{turn: r.task.begin(r.t.Context())}
+			v.pointer = metadata.Tier{Era: 7, Version: 5, End: 2}
+			if got := v.mayAdopt(listed{Name: tier.Name{Era: tt.era, Version: tt.version, End: tt.end}}); got != tt.want {
+				r.t.Errorf("got %t, want %t", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestLaterChunksMustFitThePointer(t *testing.T) {
+	for name, tt := range map[string]struct {
+		pointer, later string
+		want           bool
+	}{
+		"the same history":  {"01", "0122", true},
+		"no history":        {"", "0122", true},
+		"a later leader":    {"00", "0111", false},
+		"an earlier leader": {"01", "0000", false},
+	} {
+		run(t, name, func(r *rig) {
+			now := &turn{pointer: *pointerOf(tt.pointer), replica: Replica{Log: r.log}}
+			if got := now.fits(pointerOf(tt.later)); got != tt.want {
+				r.t.Errorf("got %t, want %t", got, tt.want)
+			}
+		})
+	}
+}
+
+// The restored pointer has era 7, and ends at offset 2.
+func TestAbsentChunksMayBeMissingOrDeleted(t *testing.T) {
+	for name, tt := range map[string]struct {
+		chunk   tier.Name
+		markEra int64
+		missing bool
+	}{
+		"a later chunk":       {tier.Name{Era: 7, End: 3}, 7, true},
+		"no later chunk":      {tier.Name{Era: 7, End: 2}, 7, false},
+		"one of another era":  {tier.Name{Era: 9, End: 3}, 7, false},
+		"no trace of the era": {tier.Name{Era: 9, End: 3}, 9, true},
+	} {
+		v := &inventory{turn: &turn{pointer: metadata.Tier{Era: 7, End: 2}}, chunks: []listed{{Name: tt.chunk}}}
+		v.marks = []listedMark{{ownershipMark: ownershipMark{era: tt.markEra}}}
+		if got := v.mayLackChunks(); got != tt.missing {
+			t.Errorf("%s: got %t, want %t", name, got, tt.missing)
+		}
+	}
+}
+
+// The leader has lost the offsets 4 and 5 before it could upload them.
+func TestGapBeforeTheLogKeepsEarlierChunks(t *testing.T) {
+	for name, tt := range map[string]struct {
+		deleted, retentionBytes int64
+		want                    string
+	}{
+		"retained chunks": {0, -1, "....__.."},
+		"expired chunks":  {0, 200, "------.."},
+		"no chunks":       {4, -1, "------.."},
+	} {
+		run(t, name, func(r *rig) {
+			r.upload("....")
+			r.write("....")
+			must.NoError(r.t, r.task.RaiseStart(r.t.Context(), tt.deleted), r.log.SetStart(6))
+			r.policy.RetentionBytes = tt.retentionBytes
+			version := r.pointer().Version
+			r.task.leader.step(r.t.Context())
+			if p := r.pointer(); p.End != 6 || p.Version != version+1 {
+				r.t.Errorf("got %+v, want end 6 and version %d", p, version+1)
+			}
+			r.want(tt.want)
+		})
+	}
 }
