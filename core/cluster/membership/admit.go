@@ -15,14 +15,14 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// admitCall asks the leader to take in a node that has no usable replica.
+// admitCall asks the leader to admit a node that has no usable replica.
 const admitCall = "members.admit"
 
 type admitRequest struct {
 	Cluster string `json:"cluster"`
 	Broker  int32  `json:"broker"`
 	Role    Role   `json:"role"`
-	// Directory is the registered one if the node still has its partitions.
+	// Directory identifies the node's data directory. It matches the registration if the node still has its partitions.
 	Directory metadata.UUID `json:"directory,omitzero"`
 	// Address is where the node would run Backend. Both are empty for an observer.
 	Address string `json:"address,omitempty"`
@@ -42,17 +42,17 @@ type admitResponse struct {
 func (s *Steward) admit(ctx context.Context, req admitRequest) (resp admitResponse, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if err := s.mayAdmit(req); err != nil {
+	if err := s.checkAdmission(req); err != nil {
 		return resp, err
 	}
 	if resp.Replica, err = s.newReplicaID(ctx, req.Broker); err != nil {
 		return resp, err
 	}
-	if err := s.mayAdmit(req); err != nil { // a new leader's image may have been behind until that commit
+	if err := s.checkAdmission(req); err != nil { // a new leader's image may have been behind until that commit
 		return resp, err
 	}
-	err = s.inTurn(ctx, func(members consensus.Membership) error {
-		members, err := s.place(ctx, members, req, resp.Replica)
+	err = s.withLock(ctx, func(members consensus.Membership) error {
+		members, err := s.replaceReplicas(ctx, members, req, resp.Replica)
 		_, member := find(members.Members, resp.Replica)
 		resp.Members, resp.Observer = members.Members, !member
 		return err
@@ -63,13 +63,14 @@ func (s *Steward) admit(ctx context.Context, req admitRequest) (resp admitRespon
 	if err != nil {
 		return resp, protocol.Errorf(protocol.RequestTimedOut, "%v", err)
 	}
-	resp.Generation, _ = s.cfg.Generation() // only now: no switch ends without the new member
+	resp.Generation, _ = s.cfg.Generation() // read last: from here on, a switch must wait for the new member
 	s.log.Info("node admitted", "node", req.Broker, "replica", resp.Replica, "observer", resp.Observer)
 	return resp, nil
 }
 
-// mayAdmit makes every check that could refuse the node later, because the removal of its previous replica cannot be undone.
-func (s *Steward) mayAdmit(req admitRequest) error {
+// checkAdmission returns an error if the node cannot join. It makes every check up front, because admission removes the
+// node's previous replica, and that cannot be undone.
+func (s *Steward) checkAdmission(req admitRequest) error {
 	img := s.cfg.Images.Current()
 	generation, _ := s.cfg.Generation()
 	b, registered := img.Broker(req.Broker)
@@ -92,7 +93,7 @@ func (s *Steward) mayAdmit(req admitRequest) error {
 	return nil
 }
 
-// newReplicaID reserves an id that has never been used: the node's own, if possible.
+// newReplicaID reserves a replica id that has never been used. It prefers the node's broker id.
 func (s *Steward) newReplicaID(ctx context.Context, broker int32) (uint64, error) {
 	least := uint64(broker)
 	for _, m := range s.cfg.Members().Members {
@@ -106,13 +107,15 @@ func (s *Steward) newReplicaID(ctx context.Context, broker int32) (uint64, error
 	if !ok {
 		return 0, fmt.Errorf("unexpected response %T to a replica id request", answer)
 	}
-	return controller.NextReplica(&resp.UnknownTags), answerError(resp.ErrorCode, resp.ErrorMessage)
+	return controller.NextReplica(&resp.UnknownTags), responseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// place removes the node's previous replicas, whose logs are gone, and adds the new one if it is to
-// vote. A voter that has lost its disk becomes a voter again, because no observer can replace it meanwhile.
-// If the backend's members are fixed, it observes instead, and its lost replica stays until a switch.
-func (s *Steward) place(ctx context.Context, members consensus.Membership, req admitRequest, replica uint64) (_ consensus.Membership, err error) {
+// replaceReplicas removes the node's previous replicas, whose logs are gone. If the node is to vote, it then adds the new
+// replica as a learner. The caller holds the lock.
+//
+// A voter that has lost its disk becomes a voter again, because no observer can take the vacancy between the two steps.
+// If the backend's members are fixed, the node becomes an observer instead, and its lost replica stays until a switch.
+func (s *Steward) replaceReplicas(ctx context.Context, members consensus.Membership, req admitRequest, replica uint64) (_ consensus.Membership, err error) {
 	backend := s.cfg.Log.Describe()
 	for _, m := range slices.Clone(members.Members) {
 		if m.BrokerID != req.Broker {
@@ -129,7 +132,7 @@ func (s *Steward) place(ctx context.Context, members consensus.Membership, req a
 		}
 	}
 	switch {
-	case req.Role == Observer, req.Role != Voter && !s.vacancies.free(s.cfg.Images.Current(), backend):
+	case req.Role == Observer, req.Role != Voter && !s.vacancies.needsVoter(s.cfg.Images.Current(), backend):
 		return members, nil
 	case !hasLearners(backend):
 		return members, fmt.Errorf("%w: %s has fixed members: set consensus/role to auto to join as an observer, or first switch to a backend with learners, such as etcd-raft", consensus.ErrUnsupported, backend.Backend)

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// offerCall asks an observer whether it can run a replica. The leader adds it only if it can.
+// offerCall asks an observer whether it can run a replica, before the leader adds it as a learner.
 const offerCall = "members.offer"
 
 // startPause is the time between attempts to start a promoted observer's backend.
@@ -24,8 +24,8 @@ type purpose string
 
 const (
 	forVacancy purpose = "vacancy"
-	asVoter    purpose = "voter"   // by an operator
-	asLearner  purpose = "learner" // by an operator
+	asVoter    purpose = "voter"   // requested by an operator
+	asLearner  purpose = "learner" // requested by an operator
 )
 
 type offerRequest struct {
@@ -48,17 +48,17 @@ type CandidateConfig struct {
 	// Self is the replica that the observer would have.
 	Self consensus.Member
 	Role Role
-	// View is that of the observer.Client.
+	// View is observer.Client.View.
 	View func() (observer.View, <-chan struct{})
-	// Check returns why the node cannot run a replica of a generation.
+	// Check returns an error if the node cannot run a replica of the given generation.
 	Check func(context.Context, observer.Generation) error
 	// Start records durably that the node has a replica of a generation, and starts it. After an
 	// error the node is still an observer.
 	Start func(context.Context, observer.Generation) error
 }
 
-// Candidate is an observer's side of its promotion. It acts on the membership alone, so it carries
-// on after a crash of either side.
+// Candidate starts an observer's replica once the leader has added it to the metadata log. It depends only on the
+// member list, so the promotion continues after a crash of either node.
 type Candidate struct {
 	cfg     CandidateConfig
 	log     *slog.Logger
@@ -66,15 +66,15 @@ type Candidate struct {
 	learner atomic.Bool // the last offer was for a learner
 }
 
-// NewCandidate returns a candidate that answers its calls among calls.
+// NewCandidate returns a candidate, and registers its handler in calls.
 func NewCandidate(cfg CandidateConfig, calls interbroker.Calls, log *slog.Logger) *Candidate {
 	c := &Candidate{cfg: cfg, log: log.With("component", "observer")}
-	interbroker.Handle(calls, offerCall, c.offered)
+	interbroker.Handle(calls, offerCall, c.handleOffer)
 	return c
 }
 
-// DeclineOffers is for a node that had a replica when it started. It looks like an observer for a
-// moment after that replica is removed.
+// DeclineOffers registers a handler that refuses every offer of a replica. A node that started with a replica needs it,
+// because the node briefly looks like an observer after that replica is removed.
 func DeclineOffers(calls interbroker.Calls) {
 	interbroker.Handle(calls, offerCall, func(context.Context, offerRequest) (offerResponse, error) {
 		return offerResponse{}, errHadReplica
@@ -83,7 +83,7 @@ func DeclineOffers(calls interbroker.Calls) {
 
 var errHadReplica = protocol.Errorf(protocol.InvalidRequest, "its replica was removed, and ids are never reused")
 
-func (c *Candidate) offered(ctx context.Context, req offerRequest) (offerResponse, error) {
+func (c *Candidate) handleOffer(ctx context.Context, req offerRequest) (offerResponse, error) {
 	switch {
 	case c.started.Load():
 		return offerResponse{}, errHadReplica
@@ -99,8 +99,8 @@ func (c *Candidate) offered(ctx context.Context, req offerRequest) (offerRespons
 	return offerResponse{Address: c.cfg.Self.Address}, nil
 }
 
-// Await returns once this node is a member and its backend runs, or with ctx's error. Role is what
-// its Promotion must ask for.
+// Await waits until this node is a member, and starts its backend. It returns the role that the node's Promotion must
+// ask for. It fails with ErrStaleObserver or ctx's error.
 func (c *Candidate) Await(ctx context.Context) (role Role, err error) {
 	for {
 		view, changed := c.cfg.View()

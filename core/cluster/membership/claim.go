@@ -11,11 +11,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// ErrReplicaTaken is returned when a founder's replica was removed, or another data directory has had it.
+// ErrReplicaTaken is returned when a founder's replica was removed, or was already used by another data directory.
 var ErrReplicaTaken = fmt.Errorf("%w: the founder's replica can no longer be claimed", errRefused)
 
-// Claim records in the metadata log that n's data directory takes the replica that the founding left for the node. It
-// succeeds for one directory only, and changes no member. It retries until the cluster has a leader or ctx ends.
+// Claim lets a founder that starts late take the replica that was reserved for it. The metadata log records n's data
+// directory as the owner, so the claim succeeds for only one directory. The members do not change.
+// Claim retries until the cluster has a leader or ctx ends.
 func Claim(ctx context.Context, n Node, log *slog.Logger) error {
 	j := newJoiner(n, log)
 	defer j.pool.Close()
@@ -40,5 +41,5 @@ func (j *joiner) claim(ctx context.Context) error {
 	if protocol.ErrorCode(resp.ErrorCode) == protocol.InvalidVoterKey {
 		return ErrReplicaTaken
 	}
-	return answerError(resp.ErrorCode, nil)
+	return responseError(resp.ErrorCode, nil)
 }

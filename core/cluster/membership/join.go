@@ -36,7 +36,7 @@ const (
 	// registered, the cluster is at the first feature level and cannot have observers.
 	foundingWait = 30 * time.Second
 
-	// maxReasons bounds the nodes that are named when none knows of a leader.
+	// maxReasons is the maximum number of nodes that the error lists when no leader is found.
 	maxReasons = 5
 
 	// controllerEndpoints is DescribeCluster's endpoint type.
@@ -49,23 +49,23 @@ type Node struct {
 	ClusterID string
 	// Peers are the addresses of cluster listeners by node id. This node's own entry is ignored.
 	Peers map[int32]string
-	// Elsewhere, if set, returns more such addresses.
+	// Elsewhere, if set, returns further cluster listeners to try besides Peers.
 	Elsewhere func() map[int32]string
 	// Directory identifies the node's data directory.
 	Directory metadata.UUID
 	// ReplicaAddress is the host:port at which the other nodes dial its replica.
 	ReplicaAddress string
-	// AddressFor, if set, returns the address for a backend that has one of its own, or "".
+	// AddressFor, if set, overrides ReplicaAddress for a backend that has its own address. It returns "" for other backends.
 	AddressFor func(observer.Generation) string
 	// Role is what the node asks to be, from feature level 4.
 	Role Role
-	// Spare is set for one of the peers of a new cluster that is not among its Founders. It does not
-	// join below feature level 4, where there may be no room for it.
+	// Spare marks a node that is listed among the peers of a new cluster, but is not one of its Founders. It waits for
+	// feature level 4, where it can be an observer, because the backend may have no room for another member.
 	Spare bool
-	// Check, if set, returns why the node cannot run a replica of a generation.
+	// Check, if set, returns an error if the node cannot run a replica of the given generation.
 	Check func(context.Context, observer.Generation) error
-	// CheckAddress, if set, returns why the node must not replace the one that is registered under its id with this
-	// cluster listener.
+	// CheckAddress, if set, keeps this node from wrongly replacing a broker that is registered under the same id. It is
+	// given that broker's cluster listener, and an error ends the Join.
 	CheckAddress func(registered string) error
 	// Interbroker configures the connections to the peers.
 	Interbroker interbroker.Config
@@ -83,10 +83,10 @@ type Admission struct {
 	Generation observer.Generation
 }
 
-// errRefused marks an error that a retry would repeat.
+// errRefused marks a permanent error, which is not retried.
 var errRefused = errors.New("refused")
 
-// Join asks the cluster to take this node in, under a replica id that has never been
+// Join asks the cluster to admit this node, under a replica id that has never been
 // used. It looks for the leader among the peers and the brokers that they know, and retries
 // until it succeeds, is refused or ctx ends.
 func Join(ctx context.Context, n Node, log *slog.Logger) (Admission, error) {
@@ -102,20 +102,20 @@ func Join(ctx context.Context, n Node, log *slog.Logger) (Admission, error) {
 func (j *joiner) retry(ctx context.Context, attempt func(context.Context) error) error {
 	var lastLogged time.Time
 	loggedLoss := false
-	for free := time.Now(); ; {
+	for idLastFree := time.Now(); ; {
 		err := attempt(ctx)
 		if protocol.CodeOf(err) != protocol.DuplicateBrokerRegistration {
-			free = time.Now()
+			idLastFree = time.Now()
 		}
-		if err == nil || errors.Is(err, errRefused) || time.Since(free) > duplicateIDWait {
+		if err == nil || errors.Is(err, errRefused) || time.Since(idLastFree) > duplicateIDWait {
 			return err
 		}
 		if j.Waiting != nil {
 			j.Waiting(err)
 		}
-		loss := protocol.CodeOf(err) == protocol.IneligibleReplica // only an operator can end this wait
-		if time.Since(lastLogged) > joinLogInterval || loss && !loggedLoss {
-			lastLogged, loggedLoss = time.Now(), loss
+		diskLost := protocol.CodeOf(err) == protocol.IneligibleReplica // only an operator can end this wait
+		if time.Since(lastLogged) > joinLogInterval || diskLost && !loggedLoss {
+			lastLogged, loggedLoss = time.Now(), diskLost
 			j.log.Warn("waiting to join the cluster; retrying", "cluster", j.ClusterID, "reason", err)
 		}
 		timer := time.NewTimer(joinPause)
@@ -139,10 +139,10 @@ type joiner struct {
 	addresses map[int32]string
 	admission Admission
 
-	founding time.Time // when the cluster was first seen waiting for its founders
-	// checked is the generation that Check was last asked about, and unfit its answer.
-	checked observer.Generation
-	unfit   error
+	foundingSeen time.Time // when the cluster was first seen waiting for its founders
+	// These cache the last call of Check: its argument and its result.
+	checked  observer.Generation
+	checkErr error
 }
 
 // seed returns the pool's id for a configured peer. It is not a broker id, because another
@@ -172,32 +172,33 @@ func (j *joiner) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := j.mayReplace(cluster.Brokers); err != nil {
+	if err := j.checkReplacement(cluster.Brokers); err != nil {
 		return fmt.Errorf("%w: %w", errRefused, err)
 	}
 	formation := controller.FormationOf(&cluster.UnknownTags)
-	if formation.Founding && j.founding.IsZero() {
-		j.founding = time.Now()
+	if formation.Founding && j.foundingSeen.IsZero() {
+		j.foundingSeen = time.Now()
 	}
 	switch {
 	case formation.Level >= metadata.ObserversLevel:
-		return j.beAdmitted(ctx, leader)
-	case formation.Founding && (j.Spare || j.Role == Observer || time.Since(j.founding) < foundingWait):
+		return j.requestAdmission(ctx, leader)
+	case formation.Founding && (j.Spare || j.Role == Observer || time.Since(j.foundingSeen) < foundingWait):
 		return errors.New("the cluster is new, and not all of its founders have started")
 	case j.Spare || j.Role == Observer:
 		return fmt.Errorf("observers need feature level %d: upgrade every node, then run quorate cluster upgrade", metadata.ObserversLevel)
 	}
-	if err := j.beAdded(ctx, leader); err != nil {
+	if err := j.addAsLearner(ctx, leader); err != nil {
 		return err
 	}
-	// A new leader that was still replaying its log has named an old level, and so no generation.
+	// Check the level again: a new leader reports an old one while it replays its log, and addAsLearner has not told us
+	// the generation.
 	if formation, err = j.formation(ctx, leader); err == nil && formation.Level >= metadata.ObserversLevel {
-		return j.beAdmitted(ctx, leader)
+		return j.requestAdmission(ctx, leader)
 	}
 	return err
 }
 
-func (j *joiner) mayReplace(brokers []kmsg.DescribeClusterResponseBroker) error {
+func (j *joiner) checkReplacement(brokers []kmsg.DescribeClusterResponseBroker) error {
 	registered := listenerOf(brokers, j.BrokerID)
 	if registered == "" || j.CheckAddress == nil {
 		return nil
@@ -213,13 +214,13 @@ func (j *joiner) formation(ctx context.Context, leader int32) (controller.Format
 	return controller.FormationOf(&cluster.UnknownTags), nil
 }
 
-// beAdmitted lets the leader decide whether this node votes or observes.
-func (j *joiner) beAdmitted(ctx context.Context, leader int32) error {
-	req, err := j.application(ctx, leader)
+// requestAdmission joins from feature level 4. The leader decides whether this node votes or observes.
+func (j *joiner) requestAdmission(ctx context.Context, leader int32) error {
+	req, err := j.newAdmitRequest(ctx, leader)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout) // the leader gives up first, and says why
+	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout) // the leader times out first, and reports the reason
 	defer cancel()
 	var resp admitResponse
 	_, err = j.pool.Call(ctx, leader, interbroker.LaneControl, admitCall, req, &resp)
@@ -232,9 +233,9 @@ func (j *joiner) beAdmitted(ctx context.Context, leader int32) error {
 	return err
 }
 
-// application returns this node's request. A node that cannot run the cluster's backend can still
-// observe.
-func (j *joiner) application(ctx context.Context, leader int32) (admitRequest, error) {
+// newAdmitRequest builds this node's request. A node that cannot run the cluster's backend asks to be an observer,
+// unless its role is Voter.
+func (j *joiner) newAdmitRequest(ctx context.Context, leader int32) (admitRequest, error) {
 	req := admitRequest{Cluster: j.ClusterID, Broker: j.BrokerID, Directory: j.Directory, Role: Observer}
 	if j.Role == Observer {
 		return req, nil
@@ -244,19 +245,19 @@ func (j *joiner) application(ctx context.Context, leader int32) (admitRequest, e
 		return req, err
 	}
 	if j.Check != nil && j.checked != view.Generation {
-		j.checked, j.unfit = view.Generation, j.Check(ctx, view.Generation)
-		if j.unfit != nil && j.Role != Voter && ctx.Err() == nil {
-			j.log.Warn("this node cannot run the cluster's consensus backend, and joins as an observer", "backend", view.Generation.Backend, "reason", j.unfit)
+		j.checked, j.checkErr = view.Generation, j.Check(ctx, view.Generation)
+		if j.checkErr != nil && j.Role != Voter && ctx.Err() == nil {
+			j.log.Warn("this node cannot run the cluster's consensus backend, and joins as an observer", "backend", view.Generation.Backend, "reason", j.checkErr)
 		}
 	}
 	switch {
-	case j.unfit == nil:
+	case j.checkErr == nil:
 		req.Role, req.Address, req.Backend = j.Role, j.ReplicaAddress, view.Generation.Backend
 		if j.AddressFor != nil {
 			req.Address = cmp.Or(j.AddressFor(view.Generation), req.Address)
 		}
 	case j.Role == Voter:
-		return req, fmt.Errorf("%w: consensus/role is voter, but %w", errRefused, j.unfit)
+		return req, fmt.Errorf("%w: consensus/role is voter, but %w", errRefused, j.checkErr)
 	}
 	return req, nil
 }
@@ -267,12 +268,12 @@ func (j *joiner) view(ctx context.Context, leader int32) (observer.View, error) 
 	return observer.Ask(ctx, j.pool, leader, j.ClusterID)
 }
 
-// beAdded asks the leader to add the replica as a learner, unless it is a member already.
-func (j *joiner) beAdded(ctx context.Context, leader int32) error {
+// addAsLearner joins below feature level 4. It has the leader add the replica, unless it is a member already.
+func (j *joiner) addAsLearner(ctx context.Context, leader int32) error {
 	if added, err := j.fetchMembers(ctx, leader); added || err != nil {
 		return err
 	}
-	if err := j.ask(ctx, leader); err != nil {
+	if err := j.addReplica(ctx, leader); err != nil {
 		return err
 	}
 	added, err := j.fetchMembers(ctx, leader)
@@ -295,7 +296,7 @@ func (j *joiner) leader(ctx context.Context) (int32, error) {
 		return 0, errors.New("this node knows no other: list one in cluster/peers")
 	}
 	var errs []error
-	for _, id := range j.order() {
+	for _, id := range j.searchOrder() {
 		cluster, err := j.describe(ctx, id)
 		switch {
 		case err != nil:
@@ -320,9 +321,9 @@ func (j *joiner) leader(ctx context.Context) (int32, error) {
 	return 0, errors.Join(errs...)
 }
 
-// order returns the seeds and then the discovered brokers, the lowest ids first: those have founded
-// the cluster, while the highest may be joining too.
-func (j *joiner) order() []int32 {
+// searchOrder returns the nodes to ask for the leader: the seeds, then the discovered brokers. Low ids come first, because
+// they founded the cluster, while the highest may be joining too.
+func (j *joiner) searchOrder() []int32 {
 	ids := slices.Sorted(maps.Keys(j.addresses))
 	seeds, _ := slices.BinarySearch(ids, 0)
 	slices.Reverse(ids[:seeds])
@@ -337,7 +338,7 @@ func (j *joiner) describe(ctx context.Context, id int32) (*kmsg.DescribeClusterR
 	if err != nil {
 		return nil, err
 	}
-	return resp, answerError(resp.ErrorCode, resp.ErrorMessage)
+	return resp, responseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // members asks a node for the members of the metadata log.
@@ -367,8 +368,8 @@ func (j *joiner) fetchMembers(ctx context.Context, leader int32) (added bool, er
 	return added, nil
 }
 
-// ask asks the leader to add the replica.
-func (j *joiner) ask(ctx context.Context, leader int32) error {
+// addReplica asks the leader to add the replica. If its id has been used, it retries with the id that the leader suggests.
+func (j *joiner) addReplica(ctx context.Context, leader int32) error {
 	for {
 		req, err := addVoterRequest(j.ClusterID, consensus.Member{ReplicaID: j.admission.Replica, BrokerID: j.BrokerID, Address: j.ReplicaAddress})
 		if err != nil {
@@ -379,7 +380,7 @@ func (j *joiner) ask(ctx context.Context, leader int32) error {
 		if err != nil {
 			return err
 		}
-		err = answerError(resp.ErrorCode, resp.ErrorMessage)
+		err = responseError(resp.ErrorCode, resp.ErrorMessage)
 		switch protocol.CodeOf(err) {
 		case protocol.DuplicateVoter:
 			if next := controller.NextReplica(&resp.UnknownTags); next > j.admission.Replica {
@@ -393,7 +394,7 @@ func (j *joiner) ask(ctx context.Context, leader int32) error {
 	}
 }
 
-// joinRoundTrip bounds one request and checks the type of its response.
+// joinRoundTrip sends one request with a timeout, and checks the type of its response.
 func joinRoundTrip[Resp kmsg.Response](ctx context.Context, j *joiner, id int32, req kmsg.Request) (resp Resp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -16,12 +16,11 @@ type Lifecycle struct {
 	// Removal and Steward are nil on a node that cannot have peers.
 	Removal *RemovalWatch
 	Steward *Steward
-	// Promotion runs only if its Settled is set. A Candidate replaces its Role.
+	// Promotion runs only if Promotion.Settled is set. On an observer, the Candidate sets Promotion.Role.
 	Promotion Promotion
 }
 
-// Run keeps this node's place in the metadata log until ctx ends. On an observer, that begins with waiting to be given
-// a replica.
+// Run maintains this node's membership of the metadata log until ctx ends. An observer first waits to be given a replica.
 func (l *Lifecycle) Run(ctx context.Context) error {
 	if l.Candidate != nil {
 		var err error

@@ -11,7 +11,7 @@ type LocalLog struct {
 	Client      consensus.Client
 	Chain       *chain.Log       // nil if the backend cannot be switched
 	Observer    *observer.Client // nil unless the node started as an observer
-	Incarnation string           // as known at the start
+	Incarnation string           // the cluster's incarnation when the node started
 }
 
 // Generation returns the log that this broker's replica belongs to; ok is false on an observer.
@@ -59,7 +59,7 @@ func (l LocalLog) Generations() (all []observer.Generation) {
 	return all
 }
 
-// Leadership returns the leader that the replica itself knows, and a channel that is closed when that changes.
+// Leadership returns the leader according to the local replica, and a channel that is closed when it changes.
 func (l LocalLog) Leadership() (consensus.Leadership, <-chan struct{}) {
 	if l.Chain != nil { // a promoted observer's client still knows a leader while its replica waits for one
 		return l.Chain.LeaderFor(consensus.Metadata)

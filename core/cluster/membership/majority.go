@@ -11,10 +11,12 @@ import (
 	"github.com/quorate/quorate/core/sleep"
 )
 
-// answerTime is how long the replica of a fenced broker gets to show that it runs, as it does while the broker starts.
+// answerTime is how long the leader waits to hear from the replica of a fenced broker. Such a replica may be running,
+// for example while its broker starts.
 const answerTime = time.Second
 
-// checkMajority refuses changes after which the running voters would be no majority. Nothing could then undo them.
+// checkMajority keeps an operator from stopping the cluster. It fails if the changes would leave the running voters
+// without a majority, because no further change could then be committed to undo them.
 func (s *Steward) checkMajority(ctx context.Context, members []consensus.Member, changes []consensus.Change) error {
 	img, down := s.cfg.Images.Current(), map[uint64]bool{}
 	for _, m := range members {
@@ -38,6 +40,8 @@ func (s *Steward) checkMajority(ctx context.Context, members []consensus.Member,
 	return majorityAfter(members, changes, down)
 }
 
+// majorityAfter fails if at least half of the voters would be down after the changes. It allows changes that make nothing
+// worse: those that neither take the vote from a running replica nor give it to one that is down.
 func majorityAfter(members []consensus.Member, changes []consensus.Change, down map[uint64]bool) error {
 	voters, weakens := map[uint64]bool{}, false
 	for _, m := range members {

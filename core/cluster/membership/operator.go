@@ -18,7 +18,7 @@ import (
 // catchUpPoll is how often the progress of a promoted observer is checked.
 const catchUpPoll = 50 * time.Millisecond
 
-// Observer returns the observer whose disk has a replica id.
+// Observer returns the observer that is registered with the given replica id.
 func (s *Steward) Observer(members []consensus.Member, replica uint64) (*metadata.Broker, bool) {
 	observers := controller.ObserversOf(s.cfg.Images.Current(), members)
 	at := slices.IndexFunc(observers, func(b *metadata.Broker) bool { return b.Replica == replica })
@@ -29,7 +29,7 @@ func (s *Steward) Observer(members []consensus.Member, replica uint64) (*metadat
 }
 
 // ReserveReplica asks the controller to reserve the id of a replica that an operator adds, so
-// that it is never used twice. A running observer's id has been reserved for that purpose.
+// that it is never used twice. A running observer's id is already reserved.
 func (s *Steward) ReserveReplica(ctx context.Context, m consensus.Member) error {
 	if o, ok := s.Observer(s.cfg.Members().Members, m.ReplicaID); ok && !o.Fenced {
 		return nil
@@ -104,7 +104,7 @@ func (s *Steward) changeObserver(ctx context.Context, members consensus.Membersh
 	if c.Op == consensus.AddLearner {
 		m.Address = c.Member.Address
 	}
-	err = s.inTurn(ctx, func(consensus.Membership) (err error) {
+	err = s.withLock(ctx, func(consensus.Membership) (err error) {
 		members, err = s.change(ctx, members, consensus.AddLearner, m)
 		return err
 	})
@@ -114,8 +114,8 @@ func (s *Steward) changeObserver(ctx context.Context, members consensus.Membersh
 	return s.promote(ctx, m)
 }
 
-// promote makes a new learner a voter once it has what is committed now. The learner may get there
-// first by asking for itself.
+// promote waits until a new learner has reached the current commit index, and makes it a voter. The learner's own
+// Promotion may do so first.
 func (s *Steward) promote(ctx context.Context, m consensus.Member) (members consensus.Membership, err error) {
 	tick := time.NewTicker(catchUpPoll)
 	defer tick.Stop()
@@ -125,7 +125,7 @@ func (s *Steward) promote(ctx context.Context, m consensus.Member) (members cons
 			goal = status.CommitIndex
 		}
 		if slices.ContainsFunc(status.Peers, func(p consensus.PeerStatus) bool { return p.ReplicaID == m.ReplicaID && p.Match >= goal }) {
-			err = s.inTurn(ctx, func(now consensus.Membership) (err error) {
+			err = s.withLock(ctx, func(now consensus.Membership) (err error) {
 				members = now
 				if known, _ := find(now.Members, m.ReplicaID); known.Role != consensus.Voter {
 					members, err = s.change(ctx, now, consensus.Promote, m)
@@ -147,7 +147,7 @@ func (s *Steward) promote(ctx context.Context, m consensus.Member) (members cons
 	}
 }
 
-// OperatedLog returns the metadata log as an operator changes it.
+// OperatedLog returns the client for an operator's commands. Its membership changes go through [Steward.ChangeMembers].
 func (s *Steward) OperatedLog() consensus.Client { return operatedLog{s.cfg.Log, s} }
 
 type operatedLog struct {

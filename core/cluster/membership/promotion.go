@@ -17,7 +17,7 @@ const (
 	// maxVoters limits the voting replicas; further nodes are observers, or learners below feature
 	// level 4. Every voter takes part in every decision, and more than five gain nothing.
 	maxVoters = 5
-	// learnerPause is the time between two steps.
+	// learnerPause is the time between two steps of a Promotion.
 	learnerPause = 500 * time.Millisecond
 	// promotionWait bounds the wait at the leader for this replica to catch up.
 	promotionWait = 30 * time.Second
@@ -77,7 +77,7 @@ func (p *Promotion) step(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	self, voters, former := p.place(members)
+	self, voters, former := p.classify(members)
 	switch {
 	case self.Role == 0:
 		return false, errors.New("this node's replica is not a member of the metadata log")
@@ -92,9 +92,8 @@ func (p *Promotion) step(ctx context.Context) (done bool, err error) {
 	return true, nil
 }
 
-// place returns this replica, how many other brokers' replicas vote, and the
-// other replicas of this broker.
-func (p *Promotion) place(members []consensus.Member) (self consensus.Member, voters int, former []consensus.Member) {
+// classify splits the members into this replica, the number of voters on other brokers, and this broker's former replicas.
+func (p *Promotion) classify(members []consensus.Member) (self consensus.Member, voters int, former []consensus.Member) {
 	for _, m := range members {
 		switch {
 		case m.ReplicaID == p.Self.ReplicaID:
@@ -123,7 +122,7 @@ func (p *Promotion) promote(ctx context.Context, self consensus.Member) error {
 	if !ok {
 		return fmt.Errorf("unexpected response %T to AddRaftVoter", answer)
 	}
-	return answerError(resp.ErrorCode, resp.ErrorMessage)
+	return responseError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 func (p *Promotion) remove(ctx context.Context, m consensus.Member) error {
@@ -136,5 +135,5 @@ func (p *Promotion) remove(ctx context.Context, m consensus.Member) error {
 	if !ok {
 		return fmt.Errorf("unexpected response %T to RemoveRaftVoter", answer)
 	}
-	return answerError(resp.ErrorCode, resp.ErrorMessage)
+	return responseError(resp.ErrorCode, resp.ErrorMessage)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// RegisteredAddress returns the cluster listener with which a node is registered, according to the first of the brokers at
-// some addresses that knows it, or "". No release takes note of the question.
+// RegisteredAddress looks up the cluster listener under which n is registered. It asks the brokers at the given addresses
+// in parallel, and returns the first listener that one reports, or "". The request changes nothing on a broker of any version.
 func RegisteredAddress(ctx context.Context, n Node, asked []string) string {
 	var calls sync.WaitGroup
 	defer calls.Wait()

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// leaderless is how long a node waits without a leader before it asks its peers whether it is
+	// leaderlessWait is how long a node waits without a leader before it asks its peers whether it is
 	// still a member.
-	leaderless = 3 * time.Second
+	leaderlessWait = 3 * time.Second
 	// removalInterval is the time between two such checks.
 	removalInterval = 5 * time.Second
 )
@@ -34,8 +34,8 @@ func Excluded(err error) bool {
 		func(target error) bool { return errors.Is(err, target) })
 }
 
-// ErrRetired is returned when this node's log is older than a switch of backends that the node took
-// part in.
+// ErrRetired is returned when the data directory is an old copy, made before a switch of backends in which this node
+// took part.
 var ErrRetired = errors.New("this data directory is an old copy: start the node with its newer data directory, or again with this one, which then rejoins with the partitions that it has")
 
 // ErrMissedImport is returned when the other nodes have replaced the metadata log without this one.
@@ -59,7 +59,7 @@ type RemovalWatch struct {
 // Run returns ErrRemoved if the replica is no longer a member, ErrRetired or ErrMissedImport if its
 // log is no longer in use, and nil when ctx ends.
 func (w *RemovalWatch) Run(ctx context.Context) error {
-	pause, hadLeader := leaderless, false
+	pause, hadLeader := leaderlessWait, false
 	for {
 		lead, changed := w.Leadership()
 		hadLeader = hadLeader || lead.Leader != consensus.NoLeader
@@ -68,7 +68,7 @@ func (w *RemovalWatch) Run(ctx context.Context) error {
 		case <-timer.C:
 		case <-changed:
 			timer.Stop()
-			pause = leaderless
+			pause = leaderlessWait
 			continue
 		case <-ctx.Done():
 			timer.Stop()
@@ -77,7 +77,7 @@ func (w *RemovalWatch) Run(ctx context.Context) error {
 		if lead.Leader != consensus.NoLeader {
 			continue
 		}
-		// A replica that has had a leader is in the right log, whatever its node calls the backend.
+		// A replica that has had a leader cannot have missed an import: its node only has another name for the backend.
 		if err := w.check(ctx); err != nil && (!hadLeader || !errors.Is(err, ErrMissedImport)) {
 			return err
 		}
@@ -85,8 +85,8 @@ func (w *RemovalWatch) Run(ctx context.Context) error {
 	}
 }
 
-// check finds the leader through the peers, and returns why this replica will never hear from it.
-// It returns nil if it cannot tell.
+// check asks the leader, which it finds through the peers, whether this replica was removed or its log replaced.
+// It returns an error only if that is certain.
 func (w *RemovalWatch) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -107,7 +107,7 @@ func (w *RemovalWatch) check(ctx context.Context) error {
 			"leader", leader, "replica", w.Replica, "address", m.Address)
 	}
 	if formation, _ := j.formation(ctx, leader); formation.Level == 0 {
-		return nil // the leader is too old to name its generation
+		return nil // the leader's version does not report generations
 	}
 	own := w.Generations()
 	view, err := j.view(ctx, leader)
@@ -117,8 +117,8 @@ func (w *RemovalWatch) check(ctx context.Context) error {
 	return checkGeneration(view.Generation, append(own, w.Generations()...)) // a switch may have moved on meanwhile
 }
 
-// checkGeneration returns an error if the cluster's log is none of this node's. A switch ends only
-// after every member has recorded the new generation, so the node cannot catch up by itself.
+// checkGeneration fails if this node lacks the generation that the cluster runs. Waiting would not help, because a switch
+// ends only after every member has recorded the new generation.
 func checkGeneration(cluster observer.Generation, own []observer.Generation) error {
 	same := func(g observer.Generation) bool { return g.Number == cluster.Number && g.Backend == cluster.Backend }
 	switch {

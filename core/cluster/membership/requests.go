@@ -37,14 +37,14 @@ func askQuorum(ctx context.Context, request func(context.Context, kmsg.Request) 
 	if !ok {
 		return nil, fmt.Errorf("unexpected response %T to DescribeQuorum", answer)
 	}
-	if err := answerError(resp.ErrorCode, resp.ErrorMessage); err != nil {
+	if err := responseError(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return nil, fmt.Errorf("the DescribeQuorum response has %d topics", len(resp.Topics))
 	}
 	p := resp.Topics[0].Partitions[0]
-	if err := answerError(p.ErrorCode, p.ErrorMessage); err != nil {
+	if err := responseError(p.ErrorCode, p.ErrorMessage); err != nil {
 		return nil, err
 	}
 	var members []consensus.Member
@@ -106,8 +106,8 @@ func removeVoterRequest(cluster string, m consensus.Member) *kmsg.RemoveRaftVote
 	return req
 }
 
-// answerError converts a response's code and message to an error, or nil.
-func answerError(code int16, message *string) error {
+// responseError converts a response's code and message to an error, or nil.
+func responseError(code int16, message *string) error {
 	if code == 0 {
 		return nil
 	}

@@ -15,11 +15,12 @@ const (
 	Observer Role = "observer" // an observer that only an operator promotes
 )
 
-// maxFounders is the most nodes that all found a cluster. Every built-in backend supports as many.
+// maxFounders is the size of the largest new cluster in which every node is a founder. All built-in backends support that
+// many members.
 const maxFounders = 7
 
-// Founders returns the ids of the nodes that found a new cluster of peers, in order. If there are
-// too many for a backend, the five lowest do, and the others join them.
+// Founders returns the sorted ids of the peers that found a new cluster. With more than maxFounders peers, the five
+// lowest ids are the founders, and the others join them.
 func Founders(peers map[int32]string) []int32 {
 	ids := slices.Sorted(maps.Keys(peers))
 	if len(ids) > maxFounders {

@@ -25,12 +25,12 @@ type Roster struct {
 	log     *slog.Logger
 	brokers atomic.Pointer[map[uint64]int32]
 	members atomic.Pointer[consensus.Membership]
-	missing chan struct{} // signals Refresh
+	refresh chan struct{} // capacity 1; requests an early poll
 }
 
 // NewRoster returns a roster that is empty until it runs.
 func NewRoster(client consensus.Client, log *slog.Logger) *Roster {
-	r := &Roster{client: client, log: log.With("component", "members"), missing: make(chan struct{}, 1)}
+	r := &Roster{client: client, log: log.With("component", "members"), refresh: make(chan struct{}, 1)}
 	r.brokers.Store(&map[uint64]int32{})
 	r.members.Store(&consensus.Membership{})
 	return r
@@ -56,10 +56,10 @@ func (r *Roster) broker(replica uint64) (id int32, ok bool) {
 	return id, ok
 }
 
-// Refresh has the membership polled soon. It never blocks.
+// Refresh requests an early poll of the membership. It never blocks.
 func (r *Roster) Refresh() {
 	select {
-	case r.missing <- struct{}{}:
+	case r.refresh <- struct{}{}:
 	default: // a poll is already pending
 	}
 }
@@ -73,11 +73,11 @@ func (r *Roster) Run(ctx context.Context) error {
 			return ErrRemoved
 		}
 		pause := pollInterval
-		if err := r.ask(ctx); err != nil {
+		if err := r.poll(ctx); err != nil {
 			r.log.Debug("membership is not known", "error", err)
 			pause = pollRetry
 		}
-		r.rest(ctx, pause, changed)
+		r.awaitNextPoll(ctx, pause, changed)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (r *Roster) Run(ctx context.Context) error {
 // ErrRemoved is returned when this node's replica is no longer a member.
 var ErrRemoved = errors.New("this node's replica of the metadata log was removed from the cluster")
 
-func (r *Roster) ask(ctx context.Context) error {
+func (r *Roster) poll(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
 	now, err := r.client.Members(ctx, consensus.Metadata)
@@ -106,9 +106,8 @@ func (r *Roster) ask(ctx context.Context) error {
 	return nil
 }
 
-// rest waits for d or a change of leadership. Refresh shortens the wait to
-// pollRetry.
-func (r *Roster) rest(ctx context.Context, d time.Duration, changed <-chan struct{}) {
+// awaitNextPoll waits for d or a change of leadership. Refresh shortens the wait to pollRetry.
+func (r *Roster) awaitNextPoll(ctx context.Context, d time.Duration, changed <-chan struct{}) {
 	least, most := time.NewTimer(min(d, pollRetry)), time.NewTimer(d)
 	defer least.Stop()
 	defer most.Stop()
@@ -120,7 +119,7 @@ func (r *Roster) rest(ctx context.Context, d time.Duration, changed <-chan struc
 	case <-least.C:
 	}
 	select {
-	case <-r.missing:
+	case <-r.refresh:
 	case <-changed:
 	case <-most.C:
 	case <-ctx.Done():

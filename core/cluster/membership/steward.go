@@ -21,9 +21,9 @@ import (
 const (
 	// vacancyInterval is the time between checks for a missing voter.
 	vacancyInterval = time.Second
-	// offerTimeout bounds an observer's answer to an offer. It may start a plugin to check it.
+	// offerTimeout bounds the wait for an observer's answer to an offer. The observer may have to start a plugin to check it.
 	offerTimeout = 5 * time.Second
-	// declinedPause is how long an observer that declined to become a voter is not asked again.
+	// declinedPause is the wait before a vacancy is offered again to an observer that declined.
 	declinedPause = time.Minute
 	// offerLane keeps offers from delaying heartbeats and forwarded requests.
 	offerLane = "offer"
@@ -39,7 +39,7 @@ type StewardConfig struct {
 	Members func() consensus.Membership
 	// Generation returns the generation that this broker runs; ok is false on an observer.
 	Generation func() (g observer.Generation, ok bool)
-	// Decide has the controller decide a request.
+	// Decide submits a request to the controller, and returns its response.
 	Decide func(context.Context, kmsg.Request) (kmsg.Response, error)
 }
 
@@ -47,23 +47,23 @@ type StewardConfig struct {
 // its broker leads. It admits joining nodes as learners or observers (admit.go), replaces a missing
 // voter with an observer, and applies an operator's changes to observers (operator.go).
 //
-// It only adds a learner. That learner asks for its vote itself, so nothing is left half done when
-// the leader changes.
+// To fill a vacancy or admit a node, it only adds a learner. The learner requests its own promotion, so a change of
+// leader leaves nothing half done.
 type Steward struct {
 	cfg StewardConfig
 	log *slog.Logger
 
-	// turn is held while the voters are counted and the members changed; capacity 1. Unlike a
-	// mutex, it can be waited for with a context.
-	turn      chan struct{}
+	// lock makes counting the voters and changing the members one step. It is a channel of capacity 1, so that a context
+	// can end the wait for it.
+	lock      chan struct{}
 	vacancies vacancies
 
-	declined map[int64]time.Time // until when, by broker epoch; owned by Run
+	declined map[int64]time.Time // when each observer may be asked again, by broker epoch; owned by Run
 }
 
-// NewSteward returns a steward that answers its calls among calls.
+// NewSteward returns a steward, and registers its handler in calls.
 func NewSteward(cfg StewardConfig, calls interbroker.Calls, log *slog.Logger) *Steward {
-	s := &Steward{cfg: cfg, log: log.With("component", "members"), turn: make(chan struct{}, 1), declined: map[int64]time.Time{}}
+	s := &Steward{cfg: cfg, log: log.With("component", "members"), lock: make(chan struct{}, 1), declined: map[int64]time.Time{}}
 	interbroker.Handle(calls, admitCall, s.admit)
 	return s
 }
@@ -89,11 +89,11 @@ func (s *Steward) leads() bool {
 	return lead.Role == consensus.LeaderReady
 }
 
-// inTurn calls f with the present membership, while no other call of inTurn is running.
-func (s *Steward) inTurn(ctx context.Context, f func(consensus.Membership) error) error {
+// withLock takes the lock, and calls f with the current membership.
+func (s *Steward) withLock(ctx context.Context, f func(consensus.Membership) error) error {
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.lock <- struct{}{}:
+		defer func() { <-s.lock }()
 	case <-ctx.Done():
 		return fmt.Errorf("wait for other changes of the members: %w", ctx.Err())
 	}
@@ -101,30 +101,30 @@ func (s *Steward) inTurn(ctx context.Context, f func(consensus.Membership) error
 	if err != nil {
 		return err
 	}
-	s.vacancies.note(members, time.Now())
+	s.vacancies.update(members, time.Now())
 	return f(members)
 }
 
-// change makes one change in the caller's turn.
+// change makes one membership change. The caller holds the lock.
 func (s *Steward) change(ctx context.Context, members consensus.Membership, op consensus.ChangeOp, m consensus.Member) (consensus.Membership, error) {
 	now, err := s.cfg.Log.ChangeMembers(ctx, consensus.Metadata, members.ConfigIndex, []consensus.Change{{Op: op, Member: m}})
 	if err != nil {
 		return members, err
 	}
-	s.vacancies.note(now, time.Now())
+	s.vacancies.update(now, time.Now())
 	return now, nil
 }
 
-// seemsVacant looks for a vacancy without calling the plugin.
+// seemsVacant is a cheap first check for a vacancy, which does not call the plugin. It returns false if the lock is taken.
 func (s *Steward) seemsVacant(members consensus.Membership) bool {
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.lock <- struct{}{}:
+		defer func() { <-s.lock }()
 	default:
 		return false
 	}
 	if members.ConfigIndex >= s.vacancies.members.ConfigIndex {
-		s.vacancies.note(members, time.Now())
+		s.vacancies.update(members, time.Now())
 	}
 	return s.leads() && s.vacant()
 }
@@ -142,7 +142,7 @@ func (s *Steward) fill(ctx context.Context) error {
 	img, now := s.cfg.Images.Current(), time.Now()
 	maps.DeleteFunc(s.declined, func(_ int64, until time.Time) bool { return now.After(until) })
 	observers := controller.ObserversOf(img, members.Members)
-	byRack(observers, members.Members, img)
+	sortByRack(observers, members.Members, img)
 	for _, b := range observers {
 		if _, declined := s.declined[b.Epoch]; declined || b.Fenced || b.InControlledShutdown {
 			continue
@@ -167,7 +167,7 @@ func (s *Steward) fillWith(ctx context.Context, b *metadata.Broker) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return s.inTurn(ctx, func(members consensus.Membership) error {
+	return s.withLock(ctx, func(members consensus.Membership) error {
 		if _, member := find(members.Members, m.ReplicaID); member || !s.vacant() {
 			return nil
 		}

@@ -30,8 +30,8 @@ var (
 	generation = observer.Generation{Number: 3, Backend: "fake"}
 )
 
-// led is a cluster as its leader's Steward sees it.
-type led struct {
+// fakeCluster is a cluster as its leader's Steward sees it.
+type fakeCluster struct {
 	*consensustest.Fake
 	t         *testing.T
 	steward   *Steward
@@ -43,56 +43,56 @@ type led struct {
 	observers sync.Map // interbroker.Calls by broker id
 }
 
-func newLed(t *testing.T, voters int) *led {
-	l := &led{Fake: consensustest.NewFakeCluster(voters).Replica(1), t: t}
-	l.Elect(1)
-	l.image.Store(metadata.Empty())
-	l.lastID.Store(100)
-	l.record(metadata.FeatureLevelRecord{Level: metadata.ObserversLevel})
+func newFakeCluster(t *testing.T, voters int) *fakeCluster {
+	fc := &fakeCluster{Fake: consensustest.NewFakeCluster(voters).Replica(1), t: t}
+	fc.Elect(1)
+	fc.image.Store(metadata.Empty())
+	fc.lastID.Store(100)
+	fc.record(metadata.FeatureLevelRecord{Level: metadata.ObserversLevel})
 	for id := range int32(voters) {
-		l.register(id+1, "a")
+		fc.register(id+1, "a")
 	}
-	l.steward = NewSteward(StewardConfig{
-		ClusterID: "test", Log: l, Images: l, Peers: l, Members: l.members,
+	fc.steward = NewSteward(StewardConfig{
+		ClusterID: "test", Log: fc, Images: fc, Peers: fc, Members: fc.members,
 		Generation: func() (observer.Generation, bool) { return generation, true },
 		Decide: func(context.Context, kmsg.Request) (kmsg.Response, error) {
 			resp := kmsg.NewPtrAddRaftVoterResponse()
-			controller.SetNextReplica(&resp.UnknownTags, l.lastID.Add(1))
+			controller.SetNextReplica(&resp.UnknownTags, fc.lastID.Add(1))
 			return resp, nil
 		},
 	}, interbroker.Calls{}, discard)
-	go l.steward.Run(t.Context())
-	l.settle()
-	return l
+	go fc.steward.Run(t.Context())
+	fc.settle()
+	return fc
 }
 
-func (l *led) settle() { time.Sleep(3*vacancyInterval + time.Millisecond) }
+func (fc *fakeCluster) settle() { time.Sleep(3*vacancyInterval + time.Millisecond) }
 
-func (l *led) Current() *metadata.Image { return l.image.Load() }
+func (fc *fakeCluster) Current() *metadata.Image { return fc.image.Load() }
 
-func (l *led) Describe() consensus.Description {
-	d := l.Fake.Describe()
+func (fc *fakeCluster) Describe() consensus.Description {
+	d := fc.Fake.Describe()
 	d.Limits.MaxMembers = 7
-	if l.fixed.Load() {
+	if fc.fixed.Load() {
 		d.Capabilities = nil
 	}
 	return d
 }
 
-func (l *led) ChangeMembers(ctx context.Context, g consensus.GroupID, index uint64, changes []consensus.Change) (consensus.Membership, error) {
+func (fc *fakeCluster) ChangeMembers(ctx context.Context, g consensus.GroupID, index uint64, changes []consensus.Change) (consensus.Membership, error) {
 	time.Sleep(time.Millisecond) // so that changes overlap
-	if l.switching.Load() {
+	if fc.switching.Load() {
 		return consensus.Membership{}, consensus.ErrConfigPending
 	}
-	if l.fixed.Load() {
+	if fc.fixed.Load() {
 		return consensus.Membership{}, consensus.ErrUnsupported
 	}
-	return l.Fake.ChangeMembers(ctx, g, index, changes)
+	return fc.Fake.ChangeMembers(ctx, g, index, changes)
 }
 
-func (l *led) Call(ctx context.Context, broker int32, _, name string, args, result any) ([]byte, error) {
-	l.offers.Add(1)
-	calls, ok := l.observers.Load(broker)
+func (fc *fakeCluster) Call(ctx context.Context, broker int32, _, name string, args, result any) ([]byte, error) {
+	fc.offers.Add(1)
+	calls, ok := fc.observers.Load(broker)
 	req, err := interbroker.SealCall(name, args)
 	if !ok || err != nil {
 		return nil, interbroker.ErrUnreachable
@@ -100,61 +100,61 @@ func (l *led) Call(ctx context.Context, broker int32, _, name string, args, resu
 	return interbroker.OpenCall(calls.(interbroker.Calls).Answer(ctx, req), result)
 }
 
-func (l *led) record(rec metadata.Record) {
-	d := metadata.NewDelta(l.Current())
+func (fc *fakeCluster) record(rec metadata.Record) {
+	d := metadata.NewDelta(fc.Current())
 	if err := d.ReplayAll([]metadata.Record{rec}); err != nil {
-		l.t.Fatal(err)
+		fc.t.Fatal(err)
 	}
-	l.image.Store(d.Snapshot())
+	fc.image.Store(d.Snapshot())
 }
 
-func (l *led) register(id int32, rack string) {
-	l.record(metadata.RegisterBrokerRecord{ID: id, Epoch: l.Current().NextBrokerEpoch, Replica: uint64(id), Rack: rack})
+func (fc *fakeCluster) register(id int32, rack string) {
+	fc.record(metadata.RegisterBrokerRecord{ID: id, Epoch: fc.Current().NextBrokerEpoch, Replica: uint64(id), Rack: rack})
 }
 
-func (l *led) fence(id int32) {
-	b, _ := l.Current().Broker(id)
-	l.record(metadata.BrokerChangeRecord{ID: id, Epoch: b.Epoch, Fenced: new(true)})
+func (fc *fakeCluster) fence(id int32) {
+	b, _ := fc.Current().Broker(id)
+	fc.record(metadata.BrokerChangeRecord{ID: id, Epoch: b.Epoch, Fenced: new(true)})
 }
 
 // observe adds a running observer. unfit is why it cannot run the backend.
-func (l *led) observe(id int32, rack string, role Role, unfit error) {
+func (fc *fakeCluster) observe(id int32, rack string, role Role, unfit error) {
 	calls := interbroker.Calls{}
 	NewCandidate(CandidateConfig{
 		Self: consensus.Member{ReplicaID: uint64(id), BrokerID: id, Address: fmt.Sprint("node:", id)}, Role: role,
 		Check: func(context.Context, observer.Generation) error { return unfit },
 	}, calls, discard)
-	l.observers.Store(id, calls)
-	l.register(id, rack)
+	fc.observers.Store(id, calls)
+	fc.register(id, rack)
 }
 
-func (l *led) members() consensus.Membership {
-	members, _ := l.Members(l.t.Context(), consensus.Metadata)
+func (fc *fakeCluster) members() consensus.Membership {
+	members, _ := fc.Members(fc.t.Context(), consensus.Metadata)
 	return members
 }
 
-func (l *led) change(op consensus.ChangeOp, id int32) error {
+func (fc *fakeCluster) change(op consensus.ChangeOp, id int32) error {
 	m := consensus.Member{ReplicaID: uint64(id), BrokerID: id, Address: "given:1"}
-	if op == consensus.Remove && slices.ContainsFunc(l.members().Members, func(m consensus.Member) bool { return m.BrokerID == id }) {
-		l.fence(id) // it exits
+	if op == consensus.Remove && slices.ContainsFunc(fc.members().Members, func(m consensus.Member) bool { return m.BrokerID == id }) {
+		fc.fence(id) // it exits
 	}
-	_, err := l.steward.ChangeMembers(l.t.Context(), l.members().ConfigIndex, []consensus.Change{{Op: op, Member: m}})
+	_, err := fc.steward.ChangeMembers(fc.t.Context(), fc.members().ConfigIndex, []consensus.Change{{Op: op, Member: m}})
 	return err
 }
 
-func (l *led) must(err error) {
-	l.t.Helper()
+func (fc *fakeCluster) must(err error) {
+	fc.t.Helper()
 	if err != nil {
-		l.t.Fatal(err)
+		fc.t.Fatal(err)
 	}
 }
 
 // want checks the members' brokers. Learners are in parentheses.
-func (l *led) want(want string) {
-	l.t.Helper()
-	l.settle()
+func (fc *fakeCluster) want(want string) {
+	fc.t.Helper()
+	fc.settle()
 	var got []string
-	for _, m := range l.members().Members {
+	for _, m := range fc.members().Members {
 		format := "%d"
 		if m.Role != consensus.Voter {
 			format = "(%d)"
@@ -162,22 +162,22 @@ func (l *led) want(want string) {
 		got = append(got, fmt.Sprintf(format, m.BrokerID))
 	}
 	if strings.Join(got, " ") != want {
-		l.t.Errorf("got members %v, want %s", got, want)
+		fc.t.Errorf("got members %v, want %s", got, want)
 	}
 }
 
-func (l *led) admit(id int32, role Role) (admitResponse, error) {
-	return l.steward.admit(l.t.Context(), admitRequest{Cluster: "test", Broker: id, Role: role, Address: "node:1", Backend: generation.Backend})
+func (fc *fakeCluster) admit(id int32, role Role) (admitResponse, error) {
+	return fc.steward.admit(fc.t.Context(), admitRequest{Cluster: "test", Broker: id, Role: role, Address: "node:1", Backend: generation.Backend})
 }
 
 func TestNodesThatJoinTogetherOnlyFillTheVacancies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLed(t, 3)
+		fc := newFakeCluster(t, 3)
 		var learners atomic.Int32
 		var joins sync.WaitGroup
 		for id := range int32(40) {
 			joins.Go(func() {
-				resp, err := l.admit(10+id, Auto)
+				resp, err := fc.admit(10+id, Auto)
 				if err != nil || resp.Generation != generation {
 					t.Errorf("got %+v, %v", resp, err)
 				}
@@ -187,8 +187,8 @@ func TestNodesThatJoinTogetherOnlyFillTheVacancies(t *testing.T) {
 			})
 		}
 		joins.Wait()
-		if learners.Load() != 2 || len(l.members().Members) != 5 {
-			t.Errorf("%d nodes became learners, and the members are %v; want 2 more than 3", learners.Load(), l.members().Members)
+		if learners.Load() != 2 || len(fc.members().Members) != 5 {
+			t.Errorf("%d nodes became learners, and the members are %v; want 2 more than 3", learners.Load(), fc.members().Members)
 		}
 	})
 }
@@ -197,7 +197,7 @@ func TestAdmit(t *testing.T) {
 	tests := []struct {
 		name    string
 		voters  int
-		prepare func(*led)
+		prepare func(*fakeCluster)
 		node    int32
 		role    Role
 		code    protocol.ErrorCode
@@ -208,35 +208,35 @@ func TestAdmit(t *testing.T) {
 		{name: "wants to observe", voters: 3, node: 9, role: Observer, want: "1 2 3"},
 		{name: "wants to vote", voters: 5, node: 9, role: Voter, want: "1 2 3 4 5 (9)"},
 		{name: "beyond the backend's limit", voters: 7, node: 9, role: Voter, code: protocol.InvalidRequest, want: "1 2 3 4 5 6 7"},
-		{name: "old learners are no voters", voters: 5, node: 9, prepare: func(l *led) { l.must(l.change(consensus.Demote, 5)) }, want: "1 2 3 4 (5) (9)"},
-		{name: "a learner that was there before this leader", voters: 5, node: 9, want: "1 2 3 4 (5)", prepare: func(l *led) {
-			l.must(l.change(consensus.Demote, 5))
-			l.steward = NewSteward(l.steward.cfg, interbroker.Calls{}, discard)
+		{name: "old learners are no voters", voters: 5, node: 9, prepare: func(fc *fakeCluster) { fc.must(fc.change(consensus.Demote, 5)) }, want: "1 2 3 4 (5) (9)"},
+		{name: "a learner that was there before this leader", voters: 5, node: 9, want: "1 2 3 4 (5)", prepare: func(fc *fakeCluster) {
+			fc.must(fc.change(consensus.Demote, 5))
+			fc.steward = NewSteward(fc.steward.cfg, interbroker.Calls{}, discard)
 		}},
-		{name: "has lost a partition's only copy", voters: 3, node: 2, code: protocol.IneligibleReplica, want: "1 2 3", prepare: func(l *led) {
-			l.record(metadata.TopicRecord{Name: "orders", ID: metadata.UUID{1}})
-			l.record(metadata.PartitionRecord{TopicID: metadata.UUID{1}, Replicas: []int32{2}, ISR: []int32{2}, Leader: metadata.NoLeader})
-			l.fence(2)
+		{name: "has lost a partition's only copy", voters: 3, node: 2, code: protocol.IneligibleReplica, want: "1 2 3", prepare: func(fc *fakeCluster) {
+			fc.record(metadata.TopicRecord{Name: "orders", ID: metadata.UUID{1}})
+			fc.record(metadata.PartitionRecord{TopicID: metadata.UUID{1}, Replicas: []int32{2}, ISR: []int32{2}, Leader: metadata.NoLeader})
+			fc.fence(2)
 		}},
 		{name: "is running", voters: 3, node: 2, code: protocol.DuplicateBrokerRegistration, want: "1 2 3"},
-		{name: "a voter that lost its disk", voters: 5, node: 2, prepare: func(l *led) { l.observe(8, "b", Auto, nil); l.fence(2) }, want: "1 3 4 5 (2)"},
-		{name: "fixed members", voters: 3, node: 9, prepare: func(l *led) { l.fixed.Store(true) }, want: "1 2 3"},
-		{name: "wants to vote among fixed members", voters: 3, node: 9, role: Voter, prepare: func(l *led) { l.fixed.Store(true) }, code: protocol.InvalidRequest, want: "1 2 3"},
-		{name: "a fixed member that lost its disk", voters: 3, node: 2, role: Voter, prepare: func(l *led) { l.fixed.Store(true); l.fence(2) }, want: "1 2 3"},
-		{name: "a voter during a switch", voters: 3, node: 9, prepare: func(l *led) { l.switching.Store(true) }, code: protocol.RequestTimedOut, want: "1 2 3"},
-		{name: "an observer during a switch", voters: 5, node: 9, prepare: func(l *led) { l.switching.Store(true) }, want: "1 2 3 4 5"},
+		{name: "a voter that lost its disk", voters: 5, node: 2, prepare: func(fc *fakeCluster) { fc.observe(8, "b", Auto, nil); fc.fence(2) }, want: "1 3 4 5 (2)"},
+		{name: "fixed members", voters: 3, node: 9, prepare: func(fc *fakeCluster) { fc.fixed.Store(true) }, want: "1 2 3"},
+		{name: "wants to vote among fixed members", voters: 3, node: 9, role: Voter, prepare: func(fc *fakeCluster) { fc.fixed.Store(true) }, code: protocol.InvalidRequest, want: "1 2 3"},
+		{name: "a fixed member that lost its disk", voters: 3, node: 2, role: Voter, prepare: func(fc *fakeCluster) { fc.fixed.Store(true); fc.fence(2) }, want: "1 2 3"},
+		{name: "a voter during a switch", voters: 3, node: 9, prepare: func(fc *fakeCluster) { fc.switching.Store(true) }, code: protocol.RequestTimedOut, want: "1 2 3"},
+		{name: "an observer during a switch", voters: 5, node: 9, prepare: func(fc *fakeCluster) { fc.switching.Store(true) }, want: "1 2 3 4 5"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLed(t, tt.voters)
+				fc := newFakeCluster(t, tt.voters)
 				if tt.prepare != nil {
-					tt.prepare(l)
+					tt.prepare(fc)
 				}
-				if _, err := l.admit(tt.node, tt.role); protocol.CodeOf(err) != tt.code {
+				if _, err := fc.admit(tt.node, tt.role); protocol.CodeOf(err) != tt.code {
 					t.Errorf("got %v, want %s", err, tt.code)
 				}
-				l.want(tt.want)
+				fc.want(tt.want)
 			})
 		})
 	}
@@ -244,51 +244,51 @@ func TestAdmit(t *testing.T) {
 
 func TestVacancy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLed(t, 5)
-		l.observe(10, "a", Auto, nil)
-		l.observe(11, "b", Observer, nil)
-		l.observe(12, "b", Auto, errors.New("no such plugin"))
-		l.register(13, "b") // does not answer
-		l.observe(14, "b", Auto, nil)
-		l.fence(14)
-		l.observe(15, "b", Auto, nil)
-		l.observe(16, "b", Auto, nil)
-		l.want("1 2 3 4 5")
+		fc := newFakeCluster(t, 5)
+		fc.observe(10, "a", Auto, nil)
+		fc.observe(11, "b", Observer, nil)
+		fc.observe(12, "b", Auto, errors.New("no such plugin"))
+		fc.register(13, "b") // does not answer
+		fc.observe(14, "b", Auto, nil)
+		fc.fence(14)
+		fc.observe(15, "b", Auto, nil)
+		fc.observe(16, "b", Auto, nil)
+		fc.want("1 2 3 4 5")
 
-		l.must(l.change(consensus.Demote, 4))
-		l.want("1 2 3 (4) 5")
-		l.must(l.change(consensus.Promote, 4))
+		fc.must(fc.change(consensus.Demote, 4))
+		fc.want("1 2 3 (4) 5")
+		fc.must(fc.change(consensus.Promote, 4))
 
-		l.must(l.change(consensus.Remove, 5))
-		l.switching.Store(true)
-		l.want("1 2 3 4")
-		l.switching.Store(false)
-		l.want("1 2 3 4 (15)")
+		fc.must(fc.change(consensus.Remove, 5))
+		fc.switching.Store(true)
+		fc.want("1 2 3 4")
+		fc.switching.Store(false)
+		fc.want("1 2 3 4 (15)")
 	})
 }
 
 func TestVacancyBesideOldLearners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLed(t, 6)
-		l.must(l.change(consensus.Demote, 6))
-		l.observe(10, "a", Auto, nil)
-		l.observe(11, "a", Auto, nil)
-		l.want("1 2 3 4 5 (6)")
-		l.must(l.change(consensus.Remove, 5))
-		l.want("1 2 3 4 (6) (10)")
+		fc := newFakeCluster(t, 6)
+		fc.must(fc.change(consensus.Demote, 6))
+		fc.observe(10, "a", Auto, nil)
+		fc.observe(11, "a", Auto, nil)
+		fc.want("1 2 3 4 5 (6)")
+		fc.must(fc.change(consensus.Remove, 5))
+		fc.want("1 2 3 4 (6) (10)")
 	})
 }
 
 func TestObserversByChoiceAreRarelyAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLed(t, 3)
-		l.observe(10, "a", Observer, nil)
+		fc := newFakeCluster(t, 3)
+		fc.observe(10, "a", Observer, nil)
 		time.Sleep(declinedPause)
-		if n := l.offers.Load(); n != 1 {
+		if n := fc.offers.Load(); n != 1 {
 			t.Errorf("made %d offers, want 1", n)
 		}
-		l.observe(10, "a", Auto, nil) // restarted with another role
-		l.want("1 2 3 (10)")
+		fc.observe(10, "a", Auto, nil) // restarted with another role
+		fc.want("1 2 3 (10)")
 	})
 }
 
@@ -308,16 +308,16 @@ func TestOperatorChangesAnObserver(t *testing.T) {
 	}
 	for _, tt := range tests {
 		synctest.Test(t, func(t *testing.T) {
-			l := newLed(t, 3)
-			l.observe(10, "a", Observer, nil)
-			l.observe(11, "a", Observer, nil)
-			l.fence(11)
-			l.observe(12, "a", Observer, errors.New("no such plugin"))
-			err := l.change(tt.op, tt.node)
+			fc := newFakeCluster(t, 3)
+			fc.observe(10, "a", Observer, nil)
+			fc.observe(11, "a", Observer, nil)
+			fc.fence(11)
+			fc.observe(12, "a", Observer, errors.New("no such plugin"))
+			err := fc.change(tt.op, tt.node)
 			if (err == nil) != (tt.refusal == "") || err != nil && (!errors.Is(err, consensus.ErrInvalidArgument) || !strings.Contains(err.Error(), tt.refusal)) {
 				t.Errorf("change %d of node %d: got %v, want %q", tt.op, tt.node, err, tt.refusal)
 			}
-			l.want(cmp.Or(tt.want, "1 2 3"))
+			fc.want(cmp.Or(tt.want, "1 2 3"))
 		})
 	}
 }
@@ -358,7 +358,7 @@ func TestCandidate(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				if tt.offer != "" {
-					if _, err := c.offered(ctx, offerRequest{Replica: 9, Purpose: tt.offer}); err != nil {
+					if _, err := c.handleOffer(ctx, offerRequest{Replica: 9, Purpose: tt.offer}); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -366,7 +366,7 @@ func TestCandidate(t *testing.T) {
 				if role != tt.role || !errors.Is(err, tt.err) || starts != tt.starts {
 					t.Errorf("got %q, %v after %d starts, want %q, %v after %d", role, err, starts, tt.role, tt.err, tt.starts)
 				}
-				if _, again := c.offered(ctx, offerRequest{Replica: 9}); (again != nil) != (err == nil) {
+				if _, again := c.handleOffer(ctx, offerRequest{Replica: 9}); (again != nil) != (err == nil) {
 					t.Errorf("a later offer: got %v", again)
 				}
 			})

@@ -10,20 +10,20 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// joiningTime is how long a new learner is expected to become a voter. After that it is taken to
-// be a learner by choice, once its broker has registered.
+// joiningTime is how long a new learner counts as a future voter. After that it is assumed to stay a learner on purpose,
+// provided that its broker has registered.
 const joiningTime = time.Minute
 
 // vacancies tracks whether the metadata log needs another voter. Every member keeps track, so that a
 // new leader knows what its predecessor knew.
 type vacancies struct {
-	members consensus.Membership
-	joining map[uint64]time.Time // learners that have never voted, and when they appeared
-	lost    bool                 // a voter was removed, and there have been too few since
+	members   consensus.Membership
+	joining   map[uint64]time.Time // learners that have never voted, and when they appeared
+	lostVoter bool                 // a voter was removed, and there have been too few since
 }
 
-// note takes the present membership. A learner that is there at the first look may be joining too.
-func (v *vacancies) note(now consensus.Membership, at time.Time) {
+// update records the current membership. The first call counts every learner as joining, because their ages are unknown.
+func (v *vacancies) update(now consensus.Membership, at time.Time) {
 	joining := map[uint64]time.Time{}
 	for _, m := range now.Members {
 		since, known := v.joining[m.ReplicaID]
@@ -37,16 +37,16 @@ func (v *vacancies) note(now consensus.Membership, at time.Time) {
 	maps.DeleteFunc(joining, func(_ uint64, since time.Time) bool { return at.Sub(since) > joiningTime })
 	for _, m := range v.members.Members {
 		if _, stays := find(now.Members, m.ReplicaID); !stays && m.Role == consensus.Voter {
-			v.lost = true
+			v.lostVoter = true
 		}
 	}
 	v.members, v.joining = now, joining
-	v.lost = v.lost && countVoters(now.Members) < maxVoters
+	v.lostVoter = v.lostVoter && countVoters(now.Members) < maxVoters
 }
 
-// free reports whether a joining node should become a voter. Learners that are on their way count
-// as voters, so that nodes which join together do not overshoot.
-func (v *vacancies) free(img *metadata.Image, backend consensus.Description) bool {
+// needsVoter reports whether a joining node should become a voter. Learners that are still joining count as voters, so
+// that nodes which join together do not exceed maxVoters.
+func (v *vacancies) needsVoter(img *metadata.Image, backend consensus.Description) bool {
 	taken := 0
 	for _, m := range v.members.Members {
 		_, joining := v.joining[m.ReplicaID]
@@ -61,7 +61,7 @@ func (v *vacancies) free(img *metadata.Image, backend consensus.Description) boo
 // vacant reports whether an observer should be promoted. Demoting a voter leaves no vacancy,
 // because that voter is expected back.
 func (v *vacancies) vacant(img *metadata.Image, backend consensus.Description) bool {
-	return (len(v.members.Members) < maxVoters || v.lost) && v.free(img, backend)
+	return (len(v.members.Members) < maxVoters || v.lostVoter) && v.needsVoter(img, backend)
 }
 
 // hasRoom reports whether a backend with that many members can add a learner.
@@ -75,8 +75,8 @@ func hasLearners(backend consensus.Description) bool {
 	return slices.Contains(backend.Capabilities, consensus.CapLearners)
 }
 
-// byRack sorts observers so that those whose rack has the fewest voters come first.
-func byRack(observers []*metadata.Broker, members []consensus.Member, img *metadata.Image) {
+// sortByRack spreads the voters over the racks: it puts the observers first whose rack has the fewest voters.
+func sortByRack(observers []*metadata.Broker, members []consensus.Member, img *metadata.Image) {
 	voters := map[string]int{}
 	for _, m := range members {
 		if b, ok := img.Broker(m.BrokerID); ok && m.Role == consensus.Voter {
