@@ -11,12 +11,12 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// maxBacklogBytes bounds the entries that wait for the Loader, give or take one response.
+// maxBacklogBytes bounds the entries that wait for the Loader. The backlog can exceed it by one response.
 const maxBacklogBytes = 4 << 20
 
-// backlog is what was fetched and not yet applied by the Loader.
+// backlog holds the fetched snapshot and entries until the Loader has applied them.
 type backlog struct {
-	snapshot *encoded // comes before entries
+	snapshot *encodedSnapshot // comes before entries
 	entries  []consensus.Entry
 	bytes    int
 	end      uint64 // the last position fetched; it only grows
@@ -25,8 +25,8 @@ type backlog struct {
 func (b *backlog) full() bool  { return b.bytes >= maxBacklogBytes }
 func (b *backlog) empty() bool { return b.snapshot == nil && len(b.entries) == 0 }
 
-// enqueue adds a snapshot, which replaces the backlog, or entries.
-func (c *Client) enqueue(snapshot *encoded, entries []consensus.Entry) {
+// enqueue adds a snapshot or entries to the backlog. A snapshot replaces everything before it.
+func (c *Client) enqueue(snapshot *encodedSnapshot, entries []consensus.Entry) {
 	if snapshot == nil && len(entries) == 0 {
 		return
 	}
@@ -64,7 +64,7 @@ func (c *Client) Subscribe(ctx context.Context, g consensus.GroupID, from uint64
 		}
 		select {
 		case <-c.fetched:
-		case <-c.turned:
+		case <-c.turnedLocal:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// atOnce is less than any wait of an observer.
+// atOnce is shorter than any of an observer's waits.
 const atOnce = time.Millisecond
 
 func bubble(t *testing.T, test func(*testing.T, *cluster)) {

@@ -104,7 +104,7 @@ func (c *cluster) elect(replica uint64) {
 	c.log.Elect(replica, c.term)
 }
 
-// commit returns the position of the new entry, once everything that needs no time has happened.
+// commit commits an entry, waits until all goroutines are idle, and returns the entry's position.
 func (c *cluster) commit(records ...metadata.Record) uint64 {
 	c.t.Helper()
 	payload, err := metadata.EncodeRecords(records)

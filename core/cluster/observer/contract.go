@@ -14,7 +14,7 @@ var _ consensus.Client = (*Client)(nil)
 // HealthState is an observer's consensus.Health.State.
 const HealthState = "observer"
 
-// errObserver is the result of what only the leader can do.
+// errObserver is returned by the operations that only the leader can perform.
 var errObserver = fmt.Errorf("%w: this node is an observer", consensus.ErrNotLeader)
 
 // Describe implements consensus.Client. An observer knows only the name of the members' backend.
@@ -29,7 +29,7 @@ func (c *Client) Describe() consensus.Description {
 // LeaderFor implements consensus.Client. An observer has the role of a learner.
 func (c *Client) LeaderFor(g consensus.GroupID) (consensus.Leadership, <-chan struct{}) {
 	c.mu.Lock()
-	lead, changed := consensus.Leadership{Term: c.view.Term, Leader: c.view.Leader, Role: consensus.Learner}, c.elected
+	lead, changed := consensus.Leadership{Term: c.view.Term, Leader: c.view.Leader, Role: consensus.Learner}, c.leaderChanged
 	c.mu.Unlock()
 	if c.isLocal() {
 		return c.local.LeaderFor(g)
@@ -75,7 +75,7 @@ func (c *Client) SnapshotWanted(g consensus.GroupID) (minIndex uint64, changed <
 	if c.isLocal() {
 		return c.local.SnapshotWanted(g)
 	}
-	return 0, c.turned
+	return 0, c.turnedLocal
 }
 
 // Members implements consensus.Client.

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// stayPolls is the most idle polls that an observer spends with one source. Moving on evens out
-	// the members' load, and finds out that a source is out of date without knowing it. That must
-	// happen within a session, because such a source may name a leader that has been replaced.
+	// stayPolls is the maximum number of idle polls at one source. Changing sources spreads the load over the members, and
+	// gets the observer away from a member that is out of date without knowing it. That must happen within a session
+	// timeout, because such a member may report a leader that has been replaced.
 	stayPolls = 2
 	// maxGraceDoublings bounds how far the time allowed for a response grows on a slow network.
 	maxGraceDoublings = 4
-	// complainInterval is how often an observer logs that it cannot follow the log.
-	complainInterval = 30 * time.Second
+	// warnInterval is how often an observer logs that it cannot follow the log.
+	warnInterval = 30 * time.Second
 )
 
 // Reasons to leave a source.
@@ -41,25 +41,25 @@ type fetcher struct {
 	*Client
 	sources  *sources
 	download download
-	known    mark // the furthest place that an accepted source has reported
-	entered  bool // Config.Enter has been called
+	known    logPoint // the furthest point that an accepted source has reported
+	entered  bool     // Config.Enter has been called
 
-	failures   int       // consecutive requests that did not end at a good source
-	timeouts   int       // since the last prompt response
-	confirmed  time.Time // when a source last named the leader
-	followed   time.Time // when a source was last of use
-	complained time.Time // zero while all is well
+	failures     int       // consecutive requests that failed or reached an unusable source
+	timeouts     int       // requests that timed out since the last prompt response
+	leaderSeenAt time.Time // when a source last named the leader
+	fetchedAt    time.Time // when a fetch last succeeded
+	warnedAt     time.Time // when the last warning was logged; zero after a successful fetch
 }
 
 func (f *fetcher) run(ctx context.Context) error {
-	f.confirmed, f.followed = time.Now(), time.Now()
+	f.leaderSeenAt, f.fetchedAt = time.Now(), time.Now()
 	for ctx.Err() == nil {
 		begun := time.Now()
 		id, ok := f.sources.next(f.memberBrokers(), f.knownBrokers, begun)
 		if !ok {
 			return errors.New("this observer knows no other broker: list one in cluster/peers")
 		}
-		err := f.stay(ctx, id)
+		err := f.follow(ctx, id)
 		switch {
 		case errors.Is(err, ErrReplaced), errors.Is(err, ErrUnknownDisk), errors.Is(err, errCannotEnter):
 			return err
@@ -76,40 +76,40 @@ func (f *fetcher) run(ctx context.Context) error {
 	return nil
 }
 
-// shortWait is the wait at a source that has yet to prove itself.
+// shortWait replaces PollWait where a quick answer matters, such as in the first request to a source.
 func (f *fetcher) shortWait() time.Duration { return f.cfg.PollWait / 5 }
 
-// stay fetches from one source until it is the next one's turn, or returns why it is of no use.
-func (f *fetcher) stay(ctx context.Context, id int32) error {
+// follow fetches from one source until it is the next one's turn. It returns an error if the source is unusable.
+func (f *fetcher) follow(ctx context.Context, id int32) error {
 	until := time.Now().Add((stayPolls-1)*f.cfg.PollWait + rand.N(f.cfg.PollWait))
 	for wait := f.shortWait(); time.Now().Before(until) || f.download.resume() != nil; wait = f.cfg.PollWait {
 		if err := f.fetch(ctx, id, wait); err != nil {
 			return err
 		}
-		f.failures, f.followed = 0, time.Now()
-		if !f.complained.IsZero() {
-			f.complained = time.Time{}
+		f.failures, f.fetchedAt = 0, time.Now()
+		if !f.warnedAt.IsZero() {
+			f.warnedAt = time.Time{}
 			f.log.Info("following the metadata log again", "source", id)
 		}
 	}
 	return nil
 }
 
-// leave handles a source that was of no use. The leader is forgotten only when no member has named
-// it for a while, so that one member that is cut off does not disturb this broker.
+// leave logs why a source was unusable. It forgets the leader only when no member has reported one for a while, so that
+// a single member that is cut off does not disturb this broker.
 func (f *fetcher) leave(id int32, reason error) {
 	f.log.Debug("leaving a source of the metadata log", "source", id, "reason", reason)
 	patience := 3 * f.cfg.PollWait
-	if time.Since(f.confirmed) >= patience {
-		f.loseLeader()
+	if time.Since(f.leaderSeenAt) >= patience {
+		f.forgetLeader()
 	}
-	if time.Since(f.followed) >= patience && time.Since(f.complained) > complainInterval {
-		f.complained = time.Now()
+	if time.Since(f.fetchedAt) >= patience && time.Since(f.warnedAt) > warnInterval {
+		f.warnedAt = time.Now()
 		f.log.Warn("cannot follow the metadata log; retrying", "source", id, "reason", reason)
 	}
 }
 
-// fetch makes one request and takes what is valid of the response.
+// fetch makes one request, and applies the valid parts of the response.
 func (f *fetcher) fetch(ctx context.Context, id int32, wait time.Duration) error {
 	req := f.request(wait)
 	resp, bulk, err := f.call(ctx, id, req)
@@ -117,26 +117,26 @@ func (f *fetcher) fetch(ctx context.Context, id int32, wait time.Duration) error
 		return err
 	}
 	if err := f.checkLog(req, resp); err != nil {
-		f.addLeads(resp.Addresses)
+		f.addAddresses(resp.Addresses)
 		return err
 	}
 	if err := f.enter(resp.View); err != nil {
 		return err
 	}
 	if resp.Position > f.known.Position && (req.Position > 0 || resp.Piece != nil) {
-		f.known = resp.mark
+		f.known = resp.logPoint
 	}
-	led := f.adopt(resp.View)
-	if led {
-		f.confirmed = time.Now()
+	hasLeader := f.adopt(resp.View)
+	if hasLeader {
+		f.leaderSeenAt = time.Now()
 	}
-	if err := f.take(req.Position, resp.Piece, bulk); err != nil {
+	if err := f.deliver(req.Position, resp.Piece, bulk); err != nil {
 		return err
 	}
 	switch {
 	case resp.Position < req.Position || req.Position == 0 && resp.Piece == nil:
 		return errBehind
-	case !led && f.download.resume() == nil: // a snapshot is worth finishing: all of it is committed
+	case !hasLeader && f.download.resume() == nil: // a snapshot is worth finishing: all of it is committed
 		return errNoLeader
 	}
 	return nil
@@ -164,7 +164,7 @@ func (f *fetcher) call(ctx context.Context, id int32, req fetchRequest) (resp fe
 	begun := time.Now()
 	bulk, err = f.peers.Call(ctx, id, fetchLane, fetchCall, req, &resp)
 	if err == nil && resp.Observer {
-		f.addLeads(resp.Addresses)
+		f.addAddresses(resp.Addresses)
 		err = errNoReplica
 	}
 	if err != nil {
@@ -185,8 +185,8 @@ func (f *fetcher) call(ctx context.Context, id int32, req fetchRequest) (resp fe
 	return resp, bulk, nil
 }
 
-// checkLog refuses a source whose log is not the one that this node belongs to. The verdict is
-// final only if that log is certainly the cluster's: another member may be a leftover, or behind.
+// checkLog keeps the observer from reading the wrong log. It returns the fatal ErrReplaced or ErrUnknownDisk only if the
+// source certainly has the cluster's current log. Any other source may be a former member, or behind.
 func (f *fetcher) checkLog(req fetchRequest, resp fetchResponse) error {
 	switch {
 	case !resp.sameLog(f.known) && resp.Leader != consensus.NoLeader:
@@ -201,8 +201,8 @@ func (f *fetcher) checkLog(req fetchRequest, resp fetchResponse) error {
 	return errors.New("it does not know this node")
 }
 
-// enter reports the incarnation of the first source that has a leader. A source without one may be a
-// leftover of an earlier incarnation.
+// enter calls Config.Enter once, with the incarnation of the first source that has a leader. A source without a leader may
+// be left over from an earlier incarnation.
 func (f *fetcher) enter(view View) error {
 	if f.entered || f.cfg.Enter == nil || view.Leader == consensus.NoLeader {
 		return nil
@@ -214,8 +214,8 @@ func (f *fetcher) enter(view View) error {
 	return nil
 }
 
-// take passes a response's data on to the Loader.
-func (f *fetcher) take(position uint64, at *piece, bulk []byte) error {
+// deliver passes a response's entries or snapshot on to the Loader.
+func (f *fetcher) deliver(position uint64, at *piece, bulk []byte) error {
 	if at == nil {
 		entries, err := decodeEntries(position, bulk)
 		f.enqueue(nil, entries)

@@ -21,26 +21,26 @@ const (
 	maxSnapshotBytes = 1 << 30
 )
 
-// snapshots holds a source's encoded images, so that observers that start together share one.
-type snapshots struct {
+// snapshotCache holds a source's encoded images, so that observers that start together share one.
+type snapshotCache struct {
 	mu     sync.Mutex
 	cached []*snapshot // oldest first
 }
 
 type snapshot struct {
 	index  uint64
-	encode func() (encoded, error) // does the work once
+	encode func() (encodedSnapshot, error) // does the work once
 	expiry *time.Timer
 }
 
-type encoded struct {
+type encodedSnapshot struct {
 	id   snapshotID
 	data []byte
 }
 
-// read returns the piece at resume. If that snapshot is gone, it returns the first piece of one
-// that is ahead of position.
-func (s *snapshots) read(tail *metadata.Tail, position uint64, resume *piece) (*piece, []byte, error) {
+// read returns the piece of a snapshot that starts at resume. If resume is nil or its snapshot has expired, it returns the
+// first piece of a snapshot that is ahead of position.
+func (s *snapshotCache) read(tail *metadata.Tail, position uint64, resume *piece) (*piece, []byte, error) {
 	e, err := s.choose(tail, position, resume).encode()
 	if err != nil {
 		return nil, nil, fmt.Errorf("encode a metadata snapshot: %w", err)
@@ -52,7 +52,7 @@ func (s *snapshots) read(tail *metadata.Tail, position uint64, resume *piece) (*
 	return at, e.data[at.Offset:min(at.Offset+pieceBytes, len(e.data))], nil
 }
 
-func (s *snapshots) choose(tail *metadata.Tail, position uint64, resume *piece) *snapshot {
+func (s *snapshotCache) choose(tail *metadata.Tail, position uint64, resume *piece) *snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := slices.IndexFunc(s.cached, func(c *snapshot) bool { return resume != nil && c.index == resume.Index })
@@ -67,7 +67,7 @@ func (s *snapshots) choose(tail *metadata.Tail, position uint64, resume *piece) 
 		return s.cached[at]
 	}
 	img, _ := tail.Image()
-	fresh := &snapshot{index: img.Index, encode: sync.OnceValues(func() (encoded, error) { return encode(img) })}
+	fresh := &snapshot{index: img.Index, encode: sync.OnceValues(func() (encodedSnapshot, error) { return encode(img) })}
 	fresh.expiry = time.AfterFunc(snapshotLinger, func() { s.drop(fresh) })
 	if len(s.cached) == maxCachedSnapshots {
 		s.cached[0].expiry.Stop()
@@ -77,25 +77,25 @@ func (s *snapshots) choose(tail *metadata.Tail, position uint64, resume *piece) 
 	return fresh
 }
 
-func (s *snapshots) drop(old *snapshot) {
+func (s *snapshotCache) drop(old *snapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.cached = slices.DeleteFunc(s.cached, func(c *snapshot) bool { return c == old })
 }
 
-func encode(img *metadata.Image) (encoded, error) {
+func encode(img *metadata.Image) (encodedSnapshot, error) {
 	var out bytes.Buffer
 	if err := img.WriteSnapshot(&out); err != nil {
-		return encoded{}, err
+		return encodedSnapshot{}, err
 	}
 	id := snapshotID{Index: img.Index, Term: img.Term, Size: out.Len(), Checksum: crc32.ChecksumIEEE(out.Bytes())}
-	return encoded{id, out.Bytes()}, nil
+	return encodedSnapshot{id, out.Bytes()}, nil
 }
 
-// download is a snapshot that an observer is receiving. The zero value is none.
-type download encoded
+// download is a snapshot that an observer is receiving. The zero value means that none is in progress.
+type download encodedSnapshot
 
-// resume returns the place of the next piece, or nil.
+// resume returns where the next piece starts, or nil if no download is in progress.
 func (d *download) resume() *piece {
 	if len(d.data) == 0 {
 		return nil
@@ -104,7 +104,7 @@ func (d *download) resume() *piece {
 }
 
 // add appends a piece, and returns the snapshot once it is complete.
-func (d *download) add(at piece, data []byte) (*encoded, error) {
+func (d *download) add(at piece, data []byte) (*encodedSnapshot, error) {
 	if at.Offset == 0 {
 		*d = download{id: at.snapshotID}
 	}
@@ -117,7 +117,7 @@ func (d *download) add(at piece, data []byte) (*encoded, error) {
 	if d.data = append(d.data, data...); len(d.data) < d.id.Size {
 		return nil, nil
 	}
-	whole := encoded(*d)
+	whole := encodedSnapshot(*d)
 	*d = download{}
 	if crc32.ChecksumIEEE(whole.data) != whole.id.Checksum {
 		return nil, errors.New("its snapshot has the wrong checksum")

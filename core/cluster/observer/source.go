@@ -38,10 +38,10 @@ type SourceConfig struct {
 // reaches the plugin. It is safe for concurrent use.
 type Source struct {
 	cfg       SourceConfig
-	snapshots snapshots
+	snapshots snapshotCache
 }
 
-// NewSource returns a source that answers its calls among calls.
+// NewSource returns a source, and registers its handlers in calls.
 func NewSource(cfg SourceConfig, calls interbroker.Calls) *Source {
 	s := &Source{cfg: cfg}
 	interbroker.HandleBulk(calls, fetchCall, s.fetch)
@@ -53,8 +53,8 @@ func NewSource(cfg SourceConfig, calls interbroker.Calls) *Source {
 func (s *Source) View() (v View, ok bool) {
 	before, _ := s.cfg.Generation()
 	lead, _ := s.cfg.Replica.LeaderFor(consensus.Metadata)
-	// The members are read first. No switch ends without all of them, so a node that finds itself
-	// among them also finds the generation that it has to run.
+	// Read the members before the generation. A switch waits for every member, so a node that finds itself among them
+	// also gets the generation that it has to run.
 	members := s.cfg.Members()
 	v = View{Term: lead.Term, ConfigIndex: members.ConfigIndex, Members: members.Members, Addresses: map[int32]string{}}
 	v.Generation, ok = s.cfg.Generation()
@@ -83,7 +83,7 @@ func (s *Source) fetch(ctx context.Context, req fetchRequest) (resp fetchRespons
 		return fetchResponse{View: View{Addresses: view.Addresses}, Observer: true}, nil, nil
 	}
 	img, _ := s.cfg.Tail.Image()
-	resp = fetchResponse{View: view, mark: mark{Position: img.Index, Epoch: img.NextBrokerEpoch}}
+	resp = fetchResponse{View: view, logPoint: logPoint{Position: img.Index, Epoch: img.NextBrokerEpoch}}
 	resp.Leads = view.Leader == s.cfg.ReplicaID && img.Term == view.Term
 	if b, ok := img.Broker(req.Broker); ok {
 		resp.Registered = b.Replica
@@ -100,13 +100,13 @@ func (s *Source) fetch(ctx context.Context, req fetchRequest) (resp fetchRespons
 	return resp, bulk, err
 }
 
-// hasNews reports whether img is worth sending. An observer does not start from a member that is
-// still replaying earlier terms, because it could take the rest of an import for another log.
+// hasNews reports whether img has anything to send to the observer. A new observer gets nothing while this member is still
+// replaying earlier terms, because it could mistake the rest of an import for a replaced log.
 func hasNews(img *metadata.Image, term uint64, req fetchRequest) bool {
 	return img.Index > req.Position && (req.Position > 0 || img.Term >= term)
 }
 
-// await returns when there is something to tell the observer, or its wait is over.
+// await holds a fetch until there are new entries, the leadership changes or req.Wait has passed.
 func (s *Source) await(ctx context.Context, req fetchRequest) {
 	lead, changed := s.cfg.Replica.LeaderFor(consensus.Metadata)
 	if lead.Leader != consensus.NoLeader && (lead.Term != req.Term || lead.Leader != req.Leader) {

@@ -6,32 +6,32 @@ import (
 	"time"
 )
 
-// silentPause is how long a broker that did not answer in time is asked last.
+// silentPause is how long other brokers are preferred to one that timed out.
 const silentPause = 10 * time.Second
 
 // sources decides which broker an observer asks next.
 type sources struct {
-	self     int32
-	turn     int                 // counts the members asked; starts at random, which spreads the observers
-	stray    int                 // counts the other brokers asked
-	silent   map[int32]time.Time // until when
-	unheard  int                 // requests since a member last answered
-	wasStray bool
-	last     int32
+	self        int32
+	turn        int                 // counts the members asked; starts at random, which spreads the observers
+	otherTurn   int                 // counts the other brokers asked
+	silentUntil map[int32]time.Time // when each broker's silentPause ends
+	unanswered  int                 // requests since a member last answered
+	askedOther  bool                // the last turn was for a broker that is not a member
+	last        int32               // the broker that was asked last
 }
 
 func newSources(self int32) *sources {
-	return &sources{self: self, last: self, turn: rand.IntN(1 << 20), silent: map[int32]time.Time{}}
+	return &sources{self: self, last: self, turn: rand.IntN(1 << 20), silentUntil: map[int32]time.Time{}}
 }
 
-// next returns the next member in turn. If none of them answers, they may all have been replaced,
-// so every other request goes to another broker, which can name the present ones. known is called
-// only then.
+// next returns the broker to ask, normally the next member in turn. If no member answers, they may all have been
+// replaced. Every second request then goes to one of the other known brokers, which can report the current members.
+// known is called only for those requests.
 func (s *sources) next(members []int32, known func() []int32, now time.Time) (id int32, ok bool) {
-	s.wasStray = len(members) == 0 || s.unheard >= len(members) && !s.wasStray
-	if s.wasStray {
+	s.askedOther = len(members) == 0 || s.unanswered >= len(members) && !s.askedOther
+	if s.askedOther {
 		others := slices.DeleteFunc(known(), func(id int32) bool { return slices.Contains(members, id) })
-		if id, ok = s.pick(others, &s.stray, now); ok {
+		if id, ok = s.pick(others, &s.otherTurn, now); ok {
 			return id, true
 		}
 	}
@@ -46,12 +46,12 @@ func (s *sources) pick(ids []int32, turn *int, now time.Time) (id int32, ok bool
 	for range ids {
 		*turn++
 		id = ids[*turn%len(ids)]
-		// While nothing works, a broker that was silent is as good a bet as any.
-		if id != s.last && (!now.Before(s.silent[id]) || s.unheard >= len(ids)) {
+		// Skip the brokers that timed out, unless the others fail too.
+		if id != s.last && (!now.Before(s.silentUntil[id]) || s.unanswered >= len(ids)) {
 			break
 		}
 	}
-	if now.Before(s.silent[id]) && s.unheard == 0 && slices.Contains(ids, s.last) {
+	if now.Before(s.silentUntil[id]) && s.unanswered == 0 && slices.Contains(ids, s.last) {
 		id = s.last // the only one that works
 	}
 	s.last = id
@@ -60,14 +60,14 @@ func (s *sources) pick(ids []int32, turn *int, now time.Time) (id int32, ok bool
 
 // answered notes that a member has answered.
 func (s *sources) answered(id int32) {
-	s.unheard = 0
-	delete(s.silent, id)
+	s.unanswered = 0
+	delete(s.silentUntil, id)
 }
 
 // failed notes a request that no member answered.
 func (s *sources) failed(id int32, timedOut bool, now time.Time) {
-	s.unheard++
+	s.unanswered++
 	if timedOut {
-		s.silent[id] = now.Add(silentPause)
+		s.silentUntil[id] = now.Add(silentPause)
 	}
 }

@@ -23,7 +23,7 @@ const (
 // pieceBytes bounds the data of one response, except that an entry is never split.
 const pieceBytes = 256 << 10
 
-// Generation identifies the real log that the members run.
+// Generation identifies the backend's log that the members run. Each switch of backends starts a new one.
 type Generation struct {
 	Number  uint64 `json:"number"`
 	Backend string `json:"backend"`
@@ -41,8 +41,8 @@ type View struct {
 	Generation  Generation         `json:"generation"`
 }
 
-// fetchRequest asks for what follows Position. The source waits until there is something, its
-// leader is not the one named here, or Wait has passed.
+// fetchRequest asks for the entries after Position. The source responds when it has some, when its leader differs from
+// Term and Leader, or after Wait.
 type fetchRequest struct {
 	Cluster  string        `json:"cluster"`
 	Broker   int32         `json:"broker"`
@@ -63,7 +63,7 @@ type fetchResponse struct {
 	Observer bool `json:"observer,omitempty"`
 	// Leads is set by the leader, once it has applied the entries of earlier terms.
 	Leads bool `json:"leads,omitempty"`
-	mark
+	logPoint
 	// Registered is the replica id in the registration of the broker that asks, or 0.
 	Registered uint64 `json:"registered"`
 	Piece      *piece `json:"piece,omitempty"`
@@ -77,7 +77,7 @@ type snapshotID struct {
 	Checksum uint32 `json:"checksum"` // CRC-32 (IEEE)
 }
 
-// piece is a place in a snapshot.
+// piece identifies the part of a snapshot that starts at Offset.
 type piece struct {
 	snapshotID
 	Offset int `json:"offset"`

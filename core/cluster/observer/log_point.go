@@ -1,0 +1,31 @@
+package observer
+
+import "errors"
+
+// ErrReplaced is returned when the cluster has replaced the metadata log that this observer was following.
+var ErrReplaced = errors.New("the cluster's metadata log was replaced by an import, a restore or a recovery while this node was running: restart this node, so that it reads the new log")
+
+// epochJump is the rise of the broker epoch that shows that the log was replaced. A registration raises the epoch by only
+// one. Import, restore and recovery raise it to the clock's microseconds (metadata.Image.AheadOfLogs), which adds at
+// least epochJump if they are a second apart.
+const epochJump = 1_000_000
+
+// logPoint is a position in a metadata log, with the broker epoch there. The epoch tells a log from its replacement,
+// which uses the same positions again.
+type logPoint struct {
+	Position uint64 `json:"position"`
+	Epoch    int64  `json:"epoch"` // the next broker epoch at Position
+}
+
+// sameLog reports whether p and known can be in the same log. Within one log, the epoch never falls and never jumps.
+func (p logPoint) sameLog(known logPoint) bool {
+	switch {
+	case known.Position == 0:
+		return true
+	case p.Position <= known.Position && p.Epoch > known.Epoch:
+		return false
+	case p.Position >= known.Position && p.Epoch < known.Epoch:
+		return false
+	}
+	return p.Epoch-known.Epoch < epochJump
+}
