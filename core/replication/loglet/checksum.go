@@ -114,32 +114,32 @@ func (m *member) beginChecksums() {
 	}
 }
 
-// maxMarks is far more checkpoints than a member can be behind before its loglet ends.
-const maxMarks = 1024
+// maxCheckpointSums bounds a checkpointSums. A loglet ends long before a member is that many checkpoints behind.
+const maxCheckpointSums = 1024
 
-// A mark is a checkpoint's index, and the log's checksum there.
-type mark struct {
+// A checkpointSum is a checkpoint's index, and the log's checksum there.
+type checkpointSum struct {
 	index uint64
 	sum   checksum.Sum
 }
 
-// marks are a member's last checkpoints, oldest first.
-type marks []mark
+// checkpointSums are a member's last checkpoints, oldest first.
+type checkpointSums []checkpointSum
 
-func (ms *marks) add(m mark) {
-	if len(*ms) == maxMarks {
-		*ms = slices.Delete(*ms, 0, maxMarks/4)
+func (sums *checkpointSums) add(c checkpointSum) {
+	if len(*sums) == maxCheckpointSums {
+		*sums = slices.Delete(*sums, 0, maxCheckpointSums/4)
 	}
-	*ms = append(*ms, m)
+	*sums = append(*sums, c)
 }
 
 // confirm reports whether another member's checkpoint is one of these, or is from before the log had checksums.
-func (ms marks) confirm(other mark) bool {
-	n, found := slices.BinarySearchFunc(ms, other.index, func(m mark, index uint64) int { return cmp.Compare(m.index, index) })
+func (sums checkpointSums) confirm(other checkpointSum) bool {
+	n, found := slices.BinarySearchFunc(sums, other.index, func(c checkpointSum, index uint64) int { return cmp.Compare(c.index, index) })
 	if found {
-		return ms[n] == other
+		return sums[n] == other
 	}
-	return other.sum == 0 && (n == 0 || ms[n-1].sum == 0)
+	return other.sum == 0 && (n == 0 || sums[n-1].sum == 0)
 }
 
 // Trails returns the trails of this broker's members.

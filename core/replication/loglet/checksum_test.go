@@ -126,15 +126,15 @@ func TestSyncedNeedsTheLeadersChecksum(t *testing.T) {
 		got, _, _ := r.holders(1, 20, r.now)
 		equal(t, "stable index and holders", fmt.Sprint(r.outlook(r.now).Stable, got), fmt.Sprint(stable, holders))
 	}
-	r.mark(position{index: 10, sum: 1})
+	r.addCheckpoint(position{index: 10, sum: 1})
 	for id := range int32(3) {
 		report(id+1, 10, 1)
 	}
 	report(2, 20, 2) // ahead of the leader
 	want(10)
-	r.mark(position{index: 20, sum: 2})
+	r.addCheckpoint(position{index: 20, sum: 2})
 	report(1, 20, 2)
-	for _, wrong := range []mark{{20, 3}, {20, 0}, {15, 2}, {21, 2}, {21, 0}} {
+	for _, wrong := range []checkpointSum{{20, 3}, {20, 0}, {15, 2}, {21, 2}, {21, 0}} {
 		report(3, wrong.index, wrong.sum)
 		want(10, 1, 2)
 	}

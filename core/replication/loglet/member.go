@@ -210,7 +210,7 @@ func (m *member) applyPending() (closed bool) {
 	if snap := m.pending.snapshot; snap != nil {
 		if err = m.machine.restore(*snap); err == nil {
 			m.pending.snapshot = nil
-			m.roster.mark(snap.position)
+			m.roster.addCheckpoint(snap.position)
 			m.checkpoints.restored(snap.position)
 			m.view.Terms = -1 // seals may have been skipped, so follow shows every slot
 		}
@@ -232,7 +232,7 @@ func (m *member) applyPending() (closed bool) {
 		m.show(s)
 	}
 	for _, c := range got.checkpoints {
-		m.roster.mark(c.position)
+		m.roster.addCheckpoint(c.position)
 		m.checkpoints.add(c, time.Now())
 	}
 	m.roster.advance(m.machine.position)

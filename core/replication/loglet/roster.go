@@ -18,12 +18,12 @@ type roster struct {
 	mu      sync.Mutex
 	members []*peer // in the order of metadata.Loglet.Members
 	own     *peer
-	marks   marks
+	sums    checkpointSums
 }
 
 type peer struct {
-	Progress   // Synced is raised only once claim has been found among the marks
-	claim      mark
+	Progress   // Synced is raised only once claim has been found in roster.sums
+	claim      checkpointSum
 	gone       bool  // its disk has been replaced, or its broker unregistered
 	registered int64 // its broker's epoch in the image
 	reported   bool
@@ -31,10 +31,10 @@ type peer struct {
 	caughtUp   time.Time // when the leader had applied as much as the member has now
 	lagBytes   int64
 	inSync     bool
-	// The leader had applied mark at markedAt. Under load a member is never level with the leader, so it is
-	// measured against the recent past.
-	mark     uint64
-	markedAt time.Time
+	// target is the index that the member must reach to count as caught up: what the leader had applied at targetAt.
+	// Under load a member is never level with the leader, so it is measured against the recent past.
+	target   uint64
+	targetAt time.Time
 }
 
 func newRoster(cfg *Config, l *metadata.Loglet) *roster {
@@ -87,7 +87,7 @@ func (r *roster) begin(inSync []int32, applied uint64, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.members {
-		p.heard, p.caughtUp, p.mark, p.markedAt = now, now, applied, now
+		p.heard, p.caughtUp, p.target, p.targetAt = now, now, applied, now
 		p.reported, p.inSync, p.Fenced = false, slices.Contains(inSync, p.Broker), 0
 	}
 }
@@ -101,7 +101,7 @@ func (r *roster) hear(report Progress, now time.Time) bool {
 		return false
 	}
 	p := r.members[n]
-	p.claim, report.Synced = mark{report.Synced, report.Checksum}, 0
+	p.claim, report.Synced = checkpointSum{report.Synced, report.Checksum}, 0
 	if report.Epoch == p.Epoch { // after a restart, it has to show again what it holds
 		report.Synced = p.Synced
 	}
@@ -111,12 +111,12 @@ func (r *roster) hear(report Progress, now time.Time) bool {
 	switch {
 	case p.Applied >= r.own.Applied:
 		p.caughtUp = now
-	case p.Applied >= p.mark:
-		p.caughtUp = p.markedAt
+	case p.Applied >= p.target:
+		p.caughtUp = p.targetAt
 	default:
 		return true
 	}
-	p.mark, p.markedAt = r.own.Applied, now
+	p.target, p.targetAt = r.own.Applied, now
 	p.inSync = p.inSync || now.Sub(p.caughtUp) <= r.cfg.silentAfter()
 	return true
 }
@@ -124,16 +124,16 @@ func (r *roster) hear(report Progress, now time.Time) bool {
 // credit counts a member's last report, if the leader has had the same checkpoint. A member with other entries thus
 // neither lets the backend trim its log nor holds a seal. The caller holds mu.
 func (r *roster) credit(p *peer) {
-	if r.marks.confirm(p.claim) {
+	if r.sums.confirm(p.claim) {
 		p.Synced = max(p.Synced, p.claim.index)
 	}
 }
 
-// mark notes a checkpoint that this member has applied or restored.
-func (r *roster) mark(at position) {
+// addCheckpoint records a checkpoint that this member has applied or restored.
+func (r *roster) addCheckpoint(at position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.marks.add(mark{at.index, at.sum})
+	r.sums.add(checkpointSum{at.index, at.sum})
 	for _, p := range r.members {
 		r.credit(p)
 	}
