@@ -107,7 +107,7 @@ func (c *Committer) publish(r *round) {
 	c.wakeAll()
 	r.recycle()
 	c.mu.Unlock()
-	if c.ring.Wants() {
+	if c.ring.NeedsFile() {
 		kick(c.wantFiles)
 	}
 	if full, _ := c.ring.Full(); full != 0 {

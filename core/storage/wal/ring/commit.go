@@ -12,11 +12,11 @@ import (
 // Commit writes the parts as one round and makes them durable. An error is permanent. Calls must not
 // overlap.
 func (r *Ring) Commit(parts ...*Part) error {
-	var size, named int64
+	var size, referenced int64
 	for _, p := range parts {
 		p.filling.Wait()
 		size += p.size + int64(p.padding())
-		named += p.named
+		referenced += p.referenced
 	}
 	if size == 0 {
 		return nil
@@ -25,8 +25,9 @@ func (r *Ring) Commit(parts ...*Part) error {
 	if err != nil {
 		return err
 	}
-	// The version never falls within a run, or an earlier release would take the newer rounds for damage.
-	r.inPlace = r.inPlace || named > 0
+	// Once a run has used inPlaceVersion, it keeps it. If an older version followed, an earlier release would report the
+	// rounds that it cannot read as damage, instead of as a newer format.
+	r.inPlace = r.inPlace || referenced > 0
 	at := place{sequence: f.sequence, lsn: r.lsn, durable: r.lsn, inPlace: r.inPlace}
 	r.pieces = r.pieces[:0]
 	for _, p := range parts {
@@ -47,7 +48,7 @@ func (r *Ring) Commit(parts ...*Part) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.pos += size
-	f.covered += size + named
+	f.covered += size + referenced
 	r.lsn += uint64(size)
 	f.size = max(f.size, r.pos)
 	return nil
@@ -65,7 +66,7 @@ func fillPadding(b []byte, p place) {
 
 // fileFor returns a file with room for size bytes: the current file, or a file that no replay needs.
 func (r *Ring) fileFor(size int64) (*file, error) {
-	if r.current != nil && r.pos+size <= r.current.size && !r.namesEnough() {
+	if r.current != nil && r.pos+size <= r.current.size && !r.fullByReference() {
 		return r.current, nil
 	}
 	if r.current != nil && r.pos == 0 {
@@ -74,12 +75,12 @@ func (r *Ring) fileFor(size int64) (*file, error) {
 	r.fit()
 	limits, _ := r.Limits()
 	r.mu.Lock()
-	f := r.free()
+	f := r.largestFree()
 	r.choosing = true
 	r.mu.Unlock()
 	if f == nil {
 		var err error
-		if f, err = r.make(0); err != nil {
+		if f, err = r.createFile(0); err != nil {
 			return nil, err
 		}
 		r.log.Debug("commit log is growing without a preallocated file", "file", f.name)
@@ -87,22 +88,22 @@ func (r *Ring) fileFor(size int64) (*file, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f.sequence, f.start, f.covered = r.next, r.lsn, 0
-	f.size = max(f.size, min(limits.SegmentBytes, max(firstBytes, r.largest)))
+	f.size = max(f.size, min(limits.SegmentBytes, max(firstFileBytes, r.largest)))
 	r.largest = max(r.largest, f.size)
 	r.next++
 	r.current, r.pos, r.choosing = f, 0, false
 	return f, nil
 }
 
-// namesEnough reports whether InPlace frames have made the current file as costly to recover as a full one. It then
-// ends early, so that a checkpoint becomes due.
-func (r *Ring) namesEnough() bool {
+// fullByReference reports whether the current file should end early, so that a checkpoint becomes due and recovery stays
+// short. That is so once its rounds and the batches that its InPlace frames refer to add up to a full file.
+func (r *Ring) fullByReference() bool {
 	limits, _ := r.Limits()
 	return r.current.covered > r.pos && r.current.covered >= limits.SegmentBytes
 }
 
-// free returns the largest free file, or nil if there is none. The caller holds mu.
-func (r *Ring) free() (best *file) {
+// largestFree returns the largest free file, or nil if there is none. The caller holds mu.
+func (r *Ring) largestFree() (best *file) {
 	for _, f := range r.files {
 		if f.sequence == 0 && (best == nil || f.size > best.size) {
 			best = f
@@ -116,11 +117,11 @@ func (r *Ring) free() (best *file) {
 // but not with itself.
 func (r *Ring) Prepare() error {
 	r.fit()
-	size := r.wanted()
+	size := r.sizeToPrepare()
 	if size == 0 {
 		return nil
 	}
-	_, err := r.make(size)
+	_, err := r.createFile(size)
 	if err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -133,15 +134,15 @@ func (r *Ring) Prepare() error {
 // free bytes, which could make an append fail permanently.
 const prepareBackoff = time.Minute
 
-// wanted returns the size of the file to prepare, or 0.
-func (r *Ring) wanted() int64 {
+// sizeToPrepare returns the size of the file that Prepare should create, or 0 if it should create none.
+func (r *Ring) sizeToPrepare() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Now().Before(r.prepareAfter) {
 		return 0
 	}
 	limits, _ := r.Limits()
-	size := min(limits.SegmentBytes, max(firstBytes, 2*r.largest))
+	size := min(limits.SegmentBytes, max(firstFileBytes, 2*r.largest))
 	total := size
 	for _, f := range r.files {
 		if f.sequence == 0 {
@@ -150,18 +151,18 @@ func (r *Ring) wanted() int64 {
 		total += f.size
 	}
 	// Wait a little: a checkpoint may be about to free the previous file.
-	begun := r.current == nil || r.pos > r.current.size/8 || r.current.covered-r.pos > limits.SegmentBytes/2
-	if !begun || total > limits.SizeBytes {
+	due := r.current == nil || r.pos > r.current.size/8 || r.current.covered-r.pos > limits.SegmentBytes/2
+	if !due || total > limits.SizeBytes {
 		return 0
 	}
 	return size
 }
 
-// make durably creates a zero-filled file and adds it to the free files.
-func (r *Ring) make(size int64) (*file, error) {
+// createFile durably creates a zero-filled file and adds it to the free files.
+func (r *Ring) createFile(size int64) (*file, error) {
 	r.mu.Lock()
-	name := fileName(r.dir, r.numbers)
-	r.numbers++
+	name := fileName(r.dir, r.nextNumber)
+	r.nextNumber++
 	r.mu.Unlock()
 	opened, err := r.fsys.OpenFile(name, os.O_RDWR|os.O_CREATE|disk.Direct)
 	if err != nil {

@@ -14,9 +14,9 @@ type Config struct {
 	SizeBytes int64
 }
 
-// firstBytes is the size of the first file, which takes milliseconds to write and suffices for a quiet
+// firstFileBytes is the size of the first file, which takes milliseconds to write and suffices for a quiet
 // node.
-const firstBytes = 4 << 20
+const firstFileBytes = 4 << 20
 
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config { return Config{SegmentBytes: 256 << 20, SizeBytes: 1 << 30} }

@@ -5,6 +5,9 @@
 // fdatasync. A part starts at a multiple of 4096 bytes and is padded to the next multiple. Committed
 // bytes are therefore never written again, and a sector that a power cut tears contains none of them.
 //
+// A frame's LSN (log sequence number) is its byte position in the whole log. A run lasts from Begin until
+// the ring is closed or the process ends.
+//
 // The files are filled with zeros before they are used. An append then changes no file system metadata,
 // which halves the cost of a sync on ext4 (fallocate does not help there). Files are created on demand,
 // each twice as large as the last, up to Config.SegmentBytes each and Config.SizeBytes together.

@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// A ring takes at most a quarter of the space that it has or could get. It thus shrinks while partitions fill the disk,
-// and never takes the bytes that they need.
+// These limits leave room for the partitions on a small disk. The ring shrinks as they fill it.
 const (
+	// diskShare limits the ring to at most (its size + free space) / 4.
 	diskShare = 4
-	// fittedFiles is the number of files in a ring that the disk limits.
+	// fittedFiles is the number of files into which a ring is divided while that limit applies.
 	fittedFiles = 4
 )
 
-// Limits returns the sizes in force. fitted reports that they are below the configured ones.
+// Limits returns the current size limits. fitted reports whether a lack of disk space has lowered them.
 func (r *Ring) Limits() (limits Config, fitted bool) {
 	if fit := r.fitted.Load(); fit != nil {
 		return *fit, true
@@ -22,7 +22,7 @@ func (r *Ring) Limits() (limits Config, fitted bool) {
 	return r.cfg, false
 }
 
-// fit adapts the limits to the free space. They stay as they are if that cannot be measured.
+// fit adapts the limits to the free space. It leaves them unchanged if the free space cannot be measured.
 func (r *Ring) fit() {
 	free, err := r.fsys.Free(r.dir)
 	if err != nil {
@@ -30,7 +30,7 @@ func (r *Ring) fit() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	size := max(free/diskShare+r.total()/diskShare, firstBytes)
+	size := max(free/diskShare+r.total()/diskShare, firstFileBytes)
 	if size >= r.cfg.SizeBytes {
 		r.fitted.Store(nil)
 		return
@@ -57,12 +57,12 @@ func (r *Ring) shrink() error {
 	return nil
 }
 
-// takeSurplus takes a file out of a ring that is too large, or returns nil.
+// takeSurplus detaches a free file for the caller to delete. It returns nil if the ring fits, or no file can be spared.
 func (r *Ring) takeSurplus() *file {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	limits, fitted := r.Limits()
-	f := r.free()
+	f := r.largestFree()
 	if !fitted || f == nil || r.choosing || r.total() <= limits.SizeBytes {
 		return nil
 	}

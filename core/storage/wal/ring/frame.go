@@ -19,7 +19,8 @@ const (
 	Barrier Type = 2
 	// pad fills a round up to a multiple of blockSize.
 	pad Type = 3
-	// InPlace names batches that are durable in their own file. Its payload is a Range.
+	// InPlace refers to batches that are already durable in their own file, so that they are not written twice. Its
+	// payload is a Range.
 	InPlace Type = 4
 )
 
@@ -48,20 +49,38 @@ type Frame struct {
 	Payload  []byte
 }
 
-// Positions of the fields in a header; all numbers are big endian.
+// Positions of the fields in a frame's header. All numbers are big endian.
+//
+//	    0       2         3      4                8
+//	    +-------+---------+------+----------------+
+//	 0  | magic | version | type | payload length |
+//	    +-------+---------+------+----------------+
+//	 8  | file sequence number                    |
+//	    +-----------------------------------------+
+//	16  | LSN                                     |
+//	    +------------------------+----------------+
+//	24  | LSN - durable LSN      | Owner.Part     |
+//	    +------------------------+----------------+
+//	32  | Owner.ID (16 bytes)                     |
+//	    +-----------------------------------------+
+//	48  | Base                                    |
+//	    +------------------------+----------------+
+//	56  | Position               | CRC-32C        |
+//	    +------------------------+----------------+
+//	64  | payload ...
 const (
-	magicAt    = 0
-	versionAt  = 2
-	typeAt     = 3
-	lengthAt   = 4
-	sequenceAt = 8
-	lsnAt      = 16
-	behindAt   = 24
-	partAt     = 28
-	ownerAt    = 32
-	baseAt     = 48
-	positionAt = 56
-	crcAt      = 60
+	magicAt      = 0
+	versionAt    = 2
+	typeAt       = 3
+	lengthAt     = 4
+	sequenceAt   = 8
+	lsnAt        = 16
+	durableLagAt = 24
+	partAt       = 28
+	ownerAt      = 32
+	baseAt       = 48
+	positionAt   = 56
+	crcAt        = 60
 )
 
 const (
@@ -73,9 +92,9 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// foreign is the length of the batch prefix that its CRC does not cover: base offset, length,
-// leader epoch, magic and the CRC itself.
-const foreign = 21
+// batchPrefixSize is the number of bytes at the start of a batch that the batch's CRC does not cover: base offset,
+// length, leader epoch, magic and the CRC itself.
+const batchPrefixSize = 21
 
 // payloadCRC returns the CRC of the payload bytes that no batch CRC covers. ok is false if the payload
 // does not match its type.
@@ -88,7 +107,7 @@ func payloadCRC(t Type, payload []byte) (crc uint32, ok bool) {
 			if b, rest, err = record.Next(rest); err != nil {
 				return 0, false
 			}
-			crc = crc32.Update(crc, castagnoli, b[:foreign])
+			crc = crc32.Update(crc, castagnoli, b[:batchPrefixSize])
 		}
 		return crc, len(payload) > 0
 	case InPlace:
@@ -102,8 +121,8 @@ func payloadCRC(t Type, payload []byte) (crc uint32, ok bool) {
 	return 0, false
 }
 
-// whole reports whether all batches in a payload have valid CRCs.
-func whole(t Type, payload []byte) bool {
+// batchesIntact reports whether all batches in a payload have valid CRCs.
+func batchesIntact(t Type, payload []byte) bool {
 	if t != Batches {
 		return true
 	}
@@ -143,7 +162,7 @@ type place struct {
 	sequence uint64 // file sequence number: the run in the upper half, a count in the lower
 	lsn      uint64
 	durable  uint64 // everything before this LSN was durable when the frame was written
-	inPlace  bool   // its run has had an InPlace frame by the end of its round, so it has inPlaceVersion
+	inPlace  bool   // the frame gets inPlaceVersion, because this round or an earlier one of the run has an InPlace frame
 }
 
 // runOf returns the run in which the file with that number was written.
@@ -156,7 +175,7 @@ func seal(h []byte, p place) {
 	}
 	binary.BigEndian.PutUint64(h[sequenceAt:], p.sequence)
 	binary.BigEndian.PutUint64(h[lsnAt:], p.lsn)
-	binary.BigEndian.PutUint32(h[behindAt:], uint32(p.lsn-p.durable))
+	binary.BigEndian.PutUint32(h[durableLagAt:], uint32(p.lsn-p.durable))
 	crc := binary.BigEndian.Uint32(h[crcAt:])
 	binary.BigEndian.PutUint32(h[crcAt:], crc32.Update(crc, castagnoli, h[:crcAt]))
 }
@@ -181,15 +200,15 @@ func decodeHeader(h []byte) (d header, ok bool) {
 	d.length = int(length)
 	d.sequence = binary.BigEndian.Uint64(h[sequenceAt:])
 	d.lsn = binary.BigEndian.Uint64(h[lsnAt:])
-	d.durable = d.lsn - uint64(binary.BigEndian.Uint32(h[behindAt:]))
+	d.durable = d.lsn - uint64(binary.BigEndian.Uint32(h[durableLagAt:]))
 	d.frame = decodeFrame(h)
 	d.crc = binary.BigEndian.Uint32(h[crcAt:])
-	return d, d.durable <= d.lsn && possible(d.sequence, d.lsn)
+	return d, d.durable <= d.lsn && plausible(d.sequence, d.lsn)
 }
 
-// possible reports whether a file sequence and LSN are plausible. Both only grow, and a run may not
+// plausible reports whether a ring could have written this file sequence number and LSN. Both only grow, and a run may not
 // start beyond half of their range, so they never overflow.
-func possible(sequence, lsn uint64) bool {
+func plausible(sequence, lsn uint64) bool {
 	return runOf(sequence) < math.MaxUint32 && lsn <= math.MaxInt64
 }
 

@@ -57,7 +57,7 @@ func Inspect(fsys disk.FS, dir string, begin func(Inspection), visit func(Inspec
 		damage = r.Replay(false, func(Frame) error { return nil })
 	}
 	in.End = r.lsn
-	if err := asDamage(damage, &in); err != nil {
+	if err := recordDamage(damage, &in); err != nil {
 		return in, err
 	}
 	begin(in)
@@ -69,8 +69,8 @@ func Inspect(fsys disk.FS, dir string, begin func(Inspection), visit func(Inspec
 	return in, nil
 }
 
-// asDamage records err if it is damage, and returns it otherwise.
-func asDamage(err error, in *Inspection) error {
+// recordDamage stores err in the inspection if it is a *DamageError, and returns it otherwise.
+func recordDamage(err error, in *Inspection) error {
 	if _, ok := errors.AsType[*DamageError](err); ok {
 		in.Damage = err
 		return nil
@@ -115,7 +115,7 @@ func (r *Ring) inspect(f *file, in Inspection, visit func(Inspected) error) erro
 		}
 		if err := visit(Inspected{
 			Frame: fr, File: f.name, At: at, Sequence: d.sequence, LSN: lsn, Durable: hd.durable, Padding: fr.Type == pad,
-			Whole: whole(fr.Type, fr.Payload), Needed: in.Damage == nil && lsn >= in.Checkpoint.LSN && lsn < in.End && d.sequence >= in.Checkpoint.Sequence,
+			Whole: batchesIntact(fr.Type, fr.Payload), Needed: in.Damage == nil && lsn >= in.Checkpoint.LSN && lsn < in.End && d.sequence >= in.Checkpoint.Sequence,
 		}); err != nil {
 			return err
 		}

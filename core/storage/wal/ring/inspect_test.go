@@ -17,7 +17,7 @@ func TestInspectListsFramesInOrderAndMarksTheNeededOnes(t *testing.T) {
 			must.NoError(t, r.Checkpoint(r.Current()-1, nil))
 		}
 	}
-	flip(t, fsys, r.current.name, blockSize+HeaderSize+foreign, 0) // tears frame 7
+	flip(t, fsys, r.current.name, blockSize+HeaderSize+batchPrefixSize, 0) // tears frame 7
 
 	var all, needed, torn []int64
 	in, err := Inspect(fsys, testDir, func(Inspection) {}, func(f Inspected) error {

@@ -1,6 +1,6 @@
 package ring
 
-// IsOwn reports whether a ring gives one of its files this name.
+// IsOwn reports whether name is the name of a ring file or of the checkpoint.
 func IsOwn(name string) bool {
 	_, numbered := fileNumber(name)
 	return numbered || name == checkpointName

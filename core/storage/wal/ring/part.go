@@ -13,11 +13,11 @@ const chunkSize = hugepage.BufferSize
 
 // Part collects consecutive frames of a round. It owns copies of their payloads.
 type Part struct {
-	chunks  [][]byte // each sliced to its used length
-	headers [][]byte // frame headers; they point into chunks
-	size    int64    // bytes
-	named   int64    // bytes that its InPlace frames name
-	filling sync.WaitGroup
+	chunks     [][]byte // each sliced to its used length
+	headers    [][]byte // frame headers; they point into chunks
+	size       int64    // bytes
+	referenced int64    // size of the batches that its InPlace frames refer to
+	filling    sync.WaitGroup
 }
 
 // Slot is a frame's place in a part.
@@ -31,11 +31,11 @@ type Slot struct {
 // then call Fill, which needs no lock; Commit waits for it.
 func (p *Part) Reserve(f Frame) Slot {
 	n := HeaderSize + len(f.Payload)
-	b := p.room(n)
+	b := p.grow(n)
 	p.headers = append(p.headers, b[:HeaderSize])
 	p.size += int64(n)
 	if f.Type == InPlace {
-		p.named += f.RecordBytes()
+		p.referenced += f.RecordBytes()
 	}
 	p.filling.Add(1)
 	return Slot{p, b, f}
@@ -49,8 +49,8 @@ func (s Slot) Fill() {
 	s.part.filling.Done()
 }
 
-// room returns n bytes at the end.
-func (p *Part) room(n int) []byte {
+// grow extends the part's memory by n bytes, and returns them.
+func (p *Part) grow(n int) []byte {
 	if last := len(p.chunks) - 1; last >= 0 {
 		if c := p.chunks[last]; cap(c)-len(c) >= n {
 			p.chunks[last] = c[:len(c)+n]
@@ -72,7 +72,7 @@ func (p *Part) padding() int {
 	return n
 }
 
-// seal pads the part and binds its frames to their places, starting at first. It returns the next place.
+// seal pads the part, and writes each frame's place and CRC into its header, starting at first. It returns the next place.
 func (p *Part) seal(first place) (next place) {
 	next = first
 	for _, h := range p.headers {
@@ -80,7 +80,7 @@ func (p *Part) seal(first place) (next place) {
 		next.lsn += uint64(HeaderSize + lengthOf(h))
 	}
 	if n := p.padding(); n > 0 {
-		fillPadding(p.room(n), next)
+		fillPadding(p.grow(n), next)
 		next.lsn += uint64(n)
 	}
 	return next
@@ -108,7 +108,7 @@ func (p *Part) Release() {
 	if cap(p.headers) > maxKeptHeaders {
 		p.headers = nil
 	}
-	p.chunks, p.headers, p.size, p.named = p.chunks[:0], p.headers[:0], 0, 0
+	p.chunks, p.headers, p.size, p.referenced = p.chunks[:0], p.headers[:0], 0, 0
 }
 
 // maxKeptHeaders is the largest header capacity that a released part retains.

@@ -73,7 +73,7 @@ func TestVersionRisesWithTheFirstRange(t *testing.T) {
 	}
 }
 
-func TestNamedBytesFillAFile(t *testing.T) {
+func TestReferencedBytesFillAFile(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
 	frames := []Frame{inPlaceFrame(5 * blockSize), frameOf(1, 10)}

@@ -28,7 +28,7 @@ func (r *Ring) Replay(unsafe bool, visit func(Frame) error) error {
 	var last *reader
 	for f != nil && end < limit {
 		last = &reader{file: f, verify: !r.replayed, limit: limit, at: place{sequence: f.sequence, lsn: end}}
-		if err := last.all(visit); err != nil {
+		if err := last.visitAll(visit); err != nil {
 			return err
 		}
 		end = last.at.lsn
@@ -39,7 +39,7 @@ func (r *Ring) Replay(unsafe bool, visit func(Frame) error) error {
 	if r.replayed {
 		return nil
 	}
-	err = r.judge(end, last)
+	err = r.checkEnd(end, last)
 	damaged, ok := errors.AsType[*DamageError](err)
 	if ok && unsafe {
 		r.log.Error("truncating the damaged commit log as requested; acknowledged records may be lost", "error", damaged)
@@ -64,9 +64,9 @@ func (r *Ring) fileAt(sequence, lsn uint64) (*file, error) {
 	return nil, nil
 }
 
-// judge decides whether LSN end is the true end of the log or damage. last is the reader positioned
-// there, or nil if the first file is missing.
-func (r *Ring) judge(end uint64, last *reader) error {
+// checkEnd tells the true end of the log from damage: it fails if anything was committed beyond LSN end. last is the
+// reader that stopped there, or nil if the first file is missing.
+func (r *Ring) checkEnd(end uint64, last *reader) error {
 	if err := r.checkRuns(); err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (r *Ring) judge(end uint64, last *reader) error {
 		if last != nil && f == last.file {
 			from = last.pos + 1
 		}
-		at, lsn, found, err := f.proof(from, r.replay.sequence, uint64(len(r.files)), end)
+		at, lsn, found, err := f.findProof(from, r.replay.sequence, uint64(len(r.files)), end)
 		if err != nil {
 			return err
 		}
@@ -110,8 +110,8 @@ func (r *Ring) checkRuns() error {
 		if err != nil {
 			return err
 		}
-		if ok && runOf(d.sequence) > max(r.newest, runOf(r.replay.sequence)) {
-			r.newest, latest = runOf(d.sequence), f.name
+		if ok && runOf(d.sequence) > max(r.newestRun, runOf(r.replay.sequence)) {
+			r.newestRun, latest = runOf(d.sequence), f.name
 		}
 	}
 	if latest == "" {
@@ -119,17 +119,18 @@ func (r *Ring) checkRuns() error {
 	}
 	return &DamageError{
 		File:   filepath.Join(r.dir, checkpointName),
-		Reason: fmt.Sprintf("it is from run %d, but %s was written in run %d: it is stale or belongs to another node", runOf(r.replay.sequence), latest, r.newest),
+		Reason: fmt.Sprintf("it is from run %d, but %s was written in run %d: it is stale or belongs to another node", runOf(r.replay.sequence), latest, r.newestRun),
 	}
 }
 
-// proof searches after position from, in the first file and later ones, for a frame that was written
-// when data beyond end was durable, and returns its location.
+// findProof looks for evidence that the log was durable beyond LSN end: a frame with a higher durable LSN. It searches f
+// from position from, and returns the frame's location. first is the sequence number at which the replay began, and files
+// is the number of files in the ring.
 //
 // A file that starts with a valid old frame holds nothing new, because reuse overwrites the first
 // block first. Other files may hold old payloads with frames forged by a client, but a client cannot
 // guess the current file numbers.
-func (f *file) proof(from int64, first, files, end uint64) (at int64, lsn uint64, found bool, err error) {
+func (f *file) findProof(from int64, first, files, end uint64) (at int64, lsn uint64, found bool, err error) {
 	proves := func(d header) bool {
 		return d.sequence >= first && runOf(d.sequence) == runOf(first) && d.durable > end
 	}
@@ -199,8 +200,8 @@ type reader struct {
 	mem   []byte
 }
 
-// all visits the frames up to the first invalid frame.
-func (r *reader) all(visit func(Frame) error) error {
+// visitAll visits the frames up to the first invalid frame.
+func (r *reader) visitAll(visit func(Frame) error) error {
 	for {
 		f, ok, err := r.next()
 		if err != nil || !ok {
@@ -234,7 +235,7 @@ func (r *reader) next() (f Frame, ok bool, err error) {
 		return f, false, err
 	}
 	f, payload := d.frame, b[HeaderSize:]
-	if !d.valid(b[:HeaderSize], payload) || r.verify && !whole(f.Type, payload) {
+	if !d.valid(b[:HeaderSize], payload) || r.verify && !batchesIntact(f.Type, payload) {
 		return f, false, nil
 	}
 	f.Payload = payload

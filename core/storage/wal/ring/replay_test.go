@@ -113,7 +113,7 @@ func TestNewerRoundIsRefusedEvenIfTruncated(t *testing.T) {
 func TestNewerFileOfALaterRunIsRefused(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
-	r.next = firstAfter(runOf(r.next))
+	r.next = newRunSequence(runOf(r.next))
 	commitBlocks(t, r, 1)
 	setVersion(t, r.current, 0, inPlaceVersion+1)
 	wantVersionError(t, fsys, false)

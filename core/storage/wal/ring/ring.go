@@ -25,27 +25,27 @@ type Ring struct {
 	cfg  Config
 	log  *slog.Logger
 
-	fitted atomic.Pointer[Config] // replaces cfg while the disk has no room for that
+	fitted atomic.Pointer[Config] // overrides cfg while disk space is short
 
 	// Used by Open, Replay and Begin, before the first Commit.
-	replay   checkpoint
-	newest   uint64 // the latest run found in any file
-	replayed bool   // Replay has set lsn to the end of the log
-	began    bool
+	replay    checkpoint
+	newestRun uint64 // the latest run found in any file
+	replayed  bool   // Replay has set lsn to the end of the log
+	began     bool
 
 	// Owned by Commit.
 	pieces           [][]byte
 	writing, syncing time.Duration // of the last round
 	inPlace          bool          // see place.inPlace
 
-	mu      sync.Mutex
-	files   []*file
-	current *file // nil until the first Commit
-	pos     int64 // write position in current; only Commit changes it
-	next    uint64
-	lsn     uint64 // LSN of the next frame
-	numbers int    // the number in the next file's name
-	largest int64  // size of the largest file, in bytes
+	mu         sync.Mutex
+	files      []*file
+	current    *file  // nil until the first Commit
+	pos        int64  // write position in current; only Commit changes it
+	next       uint64 // sequence number of the next file
+	lsn        uint64 // LSN of the next frame
+	nextNumber int    // the number in the next file's name
+	largest    int64  // size of the largest file, in bytes
 
 	choosing     bool      // Commit is about to use a free file, so none may be removed
 	prepareAfter time.Time // Prepare pauses until then after a failure
@@ -58,7 +58,7 @@ type file struct {
 	size     int64  // bytes ever written
 	sequence uint64 // 0 if the file is free
 	start    uint64 // LSN of its first frame
-	covered  int64  // bytes of its rounds, and those that their InPlace frames name
+	covered  int64  // size of its rounds, plus the batches that their InPlace frames refer to
 }
 
 const fileSuffix = ".ring"
@@ -113,7 +113,7 @@ func (r *Ring) openFilesAs(flag int) error {
 		}
 		opened := &file{File: f, name: name}
 		r.files = append(r.files, opened)
-		r.numbers = max(r.numbers, number+1)
+		r.nextNumber = max(r.nextNumber, number+1)
 		if opened.size, err = f.Size(); err != nil {
 			return fmt.Errorf("open commit log: %w", err)
 		}
@@ -134,14 +134,14 @@ func (r *Ring) openCheckpoint(unsafe bool) error {
 			return err
 		}
 		r.log.Error("discarding the commit log as requested; acknowledged records may be lost", "error", err)
-		c, err = r.beyondAll()
+		c, err = r.checkpointPastAllFiles()
 	}
 	r.replay, r.lsn = c, c.lsn
 	return err
 }
 
-// beyondAll returns a checkpoint that is later than the first frame of every file.
-func (r *Ring) beyondAll() (c checkpoint, err error) {
+// checkpointPastAllFiles returns a checkpoint from which nothing is replayed: it is later than the first frame of every file.
+func (r *Ring) checkpointPastAllFiles() (c checkpoint, err error) {
 	for _, f := range r.files {
 		d, ok, err := f.headerAt(0)
 		if err != nil {
@@ -156,7 +156,7 @@ func (r *Ring) beyondAll() (c checkpoint, err error) {
 	return c, nil
 }
 
-// State returns the caller's state from the checkpoint that Open found, until Begin.
+// State returns the caller's state from the checkpoint that Open found. It returns nil after Begin.
 func (r *Ring) State() []byte { return r.replay.state }
 
 // Begin discards the replayed frames, stores state for the next Open, and readies the ring for Commit.
@@ -166,8 +166,8 @@ func (r *Ring) Begin(state []byte) error {
 		return errors.New("commit log has already begun")
 	}
 	// Start a new run, so that frames torn by a crash are never mistaken for new ones.
-	last := max(runOf(r.replay.sequence), r.newest)
-	r.next = firstAfter(last) // it wraps around if last is near the end of its range
+	last := max(runOf(r.replay.sequence), r.newestRun)
+	r.next = newRunSequence(last) // it wraps around if last is near the end of its range
 	if run := max(last, runOf(r.next)); run > math.MaxUint32/2 || r.lsn > math.MaxInt64/2 {
 		return &DamageError{
 			File:   filepath.Join(r.dir, checkpointName),
@@ -195,11 +195,11 @@ func (r *Ring) Begin(state []byte) error {
 	return r.Prepare()
 }
 
-// firstAfter returns the first file number of a run later than the given run. The number is
+// newRunSequence returns the first sequence number of a new run, later than the given one. The number is
 // unpredictable because reused files contain old payloads, in which a client may have forged frames.
 // The run advances only a little, to avoid overflow, and the count leaves room for all files that a
 // run can write.
-func firstAfter(run uint64) uint64 {
+func newRunSequence(run uint64) uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
 	jump, count := uint64(b[0]%64), binary.BigEndian.Uint32(b[4:])/2
@@ -217,7 +217,7 @@ func (r *Ring) save(sequence, lsn uint64, state []byte) error {
 	return nil
 }
 
-// Used returns the bytes that no checkpoint has freed yet, including those that InPlace frames name.
+// Used returns the bytes that no checkpoint has freed yet, including the batches that InPlace frames refer to.
 func (r *Ring) Used() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -233,11 +233,11 @@ func (r *Ring) Used() int64 {
 	return used
 }
 
-// Wants reports whether Prepare would make a file.
-func (r *Ring) Wants() bool { return r.wanted() > 0 }
+// NeedsFile reports whether Prepare would create a file.
+func (r *Ring) NeedsFile() bool { return r.sizeToPrepare() > 0 }
 
-// Full returns the number of the last completed file, or 0 if a checkpoint could free no file, and
-// the total size of the completed files, counted as in Used.
+// Full returns what a checkpoint could free: the sequence number of the last completed file, and the total size of the
+// completed files, counted as in Used. Both are 0 if there is none.
 func (r *Ring) Full() (sequence uint64, size int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -250,7 +250,7 @@ func (r *Ring) Full() (sequence uint64, size int64) {
 	return sequence, size
 }
 
-// Current returns the number of the file being written.
+// Current returns the sequence number of the file being written, or 0 if there is none.
 func (r *Ring) Current() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -272,7 +272,7 @@ func (r *Ring) LSN() uint64 {
 // concurrently with Commit unless it frees the current file, in which case the next Commit starts
 // another.
 func (r *Ring) Checkpoint(sequence uint64, state []byte) error {
-	from, lsn := r.after(sequence)
+	from, lsn := r.fileAfter(sequence)
 	if err := r.save(from, lsn, state); err != nil {
 		return err
 	}
@@ -294,8 +294,8 @@ func (r *Ring) release(sequence uint64) {
 	}
 }
 
-// after returns the first file after sequence and its starting LSN.
-func (r *Ring) after(sequence uint64) (from, lsn uint64) {
+// fileAfter returns the sequence number and starting LSN of the first file after sequence.
+func (r *Ring) fileAfter(sequence uint64) (from, lsn uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	from, lsn = r.next, r.lsn

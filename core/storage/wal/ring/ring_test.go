@@ -106,13 +106,13 @@ func TestFilesAreReused(t *testing.T) {
 //test:omit race:gate
 func TestGrowsByDoubling(t *testing.T) {
 	fsys := disktest.New()
-	cfg := Config{SegmentBytes: 4 * firstBytes, SizeBytes: 16 * firstBytes}
+	cfg := Config{SegmentBytes: 4 * firstFileBytes, SizeBytes: 16 * firstFileBytes}
 	r, _ := begin(t, fsys, cfg)
-	if got := r.files[0].size; got != firstBytes {
-		t.Errorf("the first file has %d bytes, want %d", got, firstBytes)
+	if got := r.files[0].size; got != firstFileBytes {
+		t.Errorf("the first file has %d bytes, want %d", got, firstFileBytes)
 	}
 	for range 4 {
-		for r.wanted() == 0 && len(r.files) < 4 {
+		for r.sizeToPrepare() == 0 && len(r.files) < 4 {
 			mustCommit(t, r, frameOf(1, 200<<10), frameOf(2, 1<<20))
 		}
 		if err := r.Prepare(); err != nil {
@@ -120,8 +120,8 @@ func TestGrowsByDoubling(t *testing.T) {
 		}
 	}
 	for i, want := range []int64{1, 2, 4, 4} {
-		if got := r.files[i].size; got != want*firstBytes {
-			t.Errorf("file %d has %d bytes, want %d", i, got, want*firstBytes)
+		if got := r.files[i].size; got != want*firstFileBytes {
+			t.Errorf("file %d has %d bytes, want %d", i, got, want*firstFileBytes)
 		}
 	}
 }
@@ -187,7 +187,7 @@ func TestFullDiskIsNotFilledAgain(t *testing.T) {
 		}
 		<-time.After(prepareBackoff - 1)
 		mustCommit(t, r, frameOf(2, 10))
-		if err := r.Prepare(); err != nil || r.Wants() {
+		if err := r.Prepare(); err != nil || r.NeedsFile() {
 			t.Errorf("the ring asked for a file during the backoff (error: %v)", err)
 		}
 		fsys.Fail = nil

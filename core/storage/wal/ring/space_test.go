@@ -64,10 +64,10 @@ func TestNextFileIsPreparedAfterAnEighthIfItFits(t *testing.T) {
 	r, _ := begin(t, disktest.New(), Config{blocks * blockSize, 3 * blocks * blockSize})
 	for n, fits := range []bool{true, true, false} {
 		commitBlocks(t, r, 1)
-		early := r.Wants()
+		early := r.NeedsFile()
 		commitBlocks(t, r, 1)
-		if early || r.Wants() != fits {
-			t.Errorf("file %d: Wants is %v after one block and %v after two", n, early, r.Wants())
+		if early || r.NeedsFile() != fits {
+			t.Errorf("file %d: NeedsFile is %v after one block and %v after two", n, early, r.NeedsFile())
 		}
 		commitBlocks(t, r, blocks-2)
 	}
@@ -82,19 +82,19 @@ func TestNewFileIsSyncedInStepsAndPreferredIfLarger(t *testing.T) {
 		}
 		return nil
 	}
-	f, err := r.make(fillStep + blockSize)
+	f, err := r.createFile(fillStep + blockSize)
 	must.NoError(t, err)
 	if f.size != fillStep+blockSize || syncs != 2 {
 		t.Errorf("%d bytes in %d syncs, want %d in 2", f.size, syncs, fillStep+blockSize)
 	}
-	if got := r.free(); got != f {
+	if got := r.largestFree(); got != f {
 		t.Errorf("the next file is %s, want %s", got.name, f.name)
 	}
 }
 
 func TestRunsLeaveRoomForLaterNumbers(t *testing.T) {
 	for range 100 {
-		if first := firstAfter(10); runOf(first) <= 10 || runOf(first) > 10+64 || uint32(first) > math.MaxInt32 {
+		if first := newRunSequence(10); runOf(first) <= 10 || runOf(first) > 10+64 || uint32(first) > math.MaxInt32 {
 			t.Fatalf("run 10 is followed by run %d, file %d", runOf(first), uint32(first))
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 func knownVersion(v byte) bool { return v == version || v == inPlaceVersion }
 
-// checkVersions returns a *disk.VersionError if rounds of another version continue the log at or after
-// LSN end. The log would otherwise appear to end there.
+// checkVersions keeps frames in a newer format from being mistaken for the end of the log. It returns a
+// *disk.VersionError if rounds of an unknown version continue the log at or after LSN end.
 func (r *Ring) checkVersions(end uint64) error {
 	for _, f := range r.files {
 		for at := int64(0); at+HeaderSize <= f.size; at += blockSize {
@@ -24,7 +24,7 @@ func (r *Ring) checkVersions(end uint64) error {
 			if at == 0 && binary.BigEndian.Uint64(h[sequenceAt:]) < r.replay.sequence {
 				break // not written since the checkpoint
 			}
-			if !r.continues(h[:], at, end) {
+			if !r.isNewerFrame(h[:], at, end) {
 				continue
 			}
 			damaged, err := f.validExceptVersion(h, at)
@@ -39,14 +39,14 @@ func (r *Ring) checkVersions(end uint64) error {
 	return nil
 }
 
-// continues reports whether h, at a position of a file, is the header of a frame of another
-// version that was committed at LSN end or later.
-func (r *Ring) continues(h []byte, at int64, end uint64) bool {
+// isNewerFrame reports whether the header h has an unknown version and was committed at LSN end or later. at is its
+// position in its file.
+func (r *Ring) isNewerFrame(h []byte, at int64, end uint64) bool {
 	sequence, lsn := binary.BigEndian.Uint64(h[sequenceAt:]), binary.BigEndian.Uint64(h[lsnAt:])
 	if binary.BigEndian.Uint16(h[magicAt:]) != magic || knownVersion(h[versionAt]) || sequence < r.replay.sequence || lsn < end {
 		return false
 	}
-	// Client records may hold frames of a later run, but cannot begin a file.
+	// Ignore frames that a client forged in its records: they cannot begin a file, or guess a current sequence number.
 	return at == 0 || sequence-r.replay.sequence <= uint64(len(r.files))
 }
 
