@@ -43,7 +43,7 @@ var codeRules = []codeRule{{
 	because: "use parse.Address",
 }, {
 	// The demo writes only to its scratch directory.
-	in:      paths{"cmd/quorate", "cmd/internal", "core/node/backup", "core/node/offline", "!cmd/quorate/demo"},
+	in:      paths{"cmd/quorate", "cmd/internal", "core/node/metafile", "core/node/offline", "!cmd/quorate/demo"},
 	code:    regexp.MustCompile(`^(os|root)\.(Create|CreateTemp|WriteFile|OpenFile)\(`),
 	because: "use package outfile, which handles pipes, links and owners",
 }}

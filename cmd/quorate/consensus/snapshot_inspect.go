@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/parse"
 )
 
@@ -28,7 +28,7 @@ func newSnapshotInspect() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		found, err := backup.Inspect(args[0], content)
+		found, err := metafile.Inspect(args[0], content)
 		if err != nil {
 			return err
 		}
@@ -37,7 +37,7 @@ func newSnapshotInspect() *cobra.Command {
 	return cmd
 }
 
-func summaryRows(i backup.Summary) [][]any {
+func summaryRows(i metafile.Summary) [][]any {
 	rows := [][]any{
 		{"cluster", i.Cluster},
 		{"written", fmt.Sprintf("%s by node %d, backend %s", i.Created.Format(time.RFC3339), i.Node, i.Backend)},

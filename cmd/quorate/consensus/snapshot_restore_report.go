@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/node/offline"
-	"github.com/quorate/quorate/core/node/restore"
+	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -85,7 +85,7 @@ func (r restoreText) printChanges(w io.Writer) error {
 	return output.Table(w, []string{"kind", "name", "change", "detail"}, rows)
 }
 
-func printDirectories(w io.Writer, title string, dirs []restore.Directory) error {
+func printDirectories(w io.Writer, title string, dirs []restoreplan.Directory) error {
 	if len(dirs) == 0 {
 		return nil
 	}
@@ -108,8 +108,8 @@ func (r restoreText) printNextSteps(w io.Writer) {
 	if r.FormerMetadata != "" {
 		fmt.Fprintf(w, "To undo this restore, restore %s.\n", r.FormerMetadata)
 	}
-	if voters := len(r.Nodes) - len(r.Observers); voters > restore.UsualVoters {
-		fmt.Fprintf(w, "%d nodes vote now; quorate consensus demote makes learners of those beyond %d.\n", voters, restore.UsualVoters)
+	if voters := len(r.Nodes) - len(r.Observers); voters > restoreplan.UsualVoters {
+		fmt.Fprintf(w, "%d nodes vote now; quorate consensus demote makes learners of those beyond %d.\n", voters, restoreplan.UsualVoters)
 	}
 	who := "Start the nodes once all have finished. Below feature level 4, nodes that join later need"
 	if r.Pinned {

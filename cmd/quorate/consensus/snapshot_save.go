@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/adminclient"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
-	"github.com/quorate/quorate/core/node/backup"
+	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/outfile"
 )
 
@@ -42,7 +42,7 @@ FILE may be a pipe, or - for standard output. Nothing is written unless the snap
 		if err != nil {
 			return err
 		}
-		found, err := backup.Inspect(args[0], content)
+		found, err := metafile.Inspect(args[0], content)
 		if err != nil {
 			return fmt.Errorf("the node's snapshot was not saved to %w; try again", err)
 		}

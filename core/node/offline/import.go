@@ -18,9 +18,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/view/phrase"
 )
@@ -47,7 +47,7 @@ type ImportReport struct {
 // gets no replica of the new log, it only checks that the export has the node's partitions.
 // It calls done as soon as this node has finished, and then lingers if it runs a backend.
 func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dryRun bool, done func(ImportReport)) error {
-	img, content, err := backup.ReadExport(file, cfg.Cluster.ID)
+	img, content, err := metafile.ReadExport(file, cfg.Cluster.ID)
 	if err := cmp.Or(err, datadir.CheckUser(cfg.Node.DataDir)); err != nil {
 		return refused(err)
 	}
@@ -64,7 +64,7 @@ func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dry
 			return err
 		}
 	}
-	report := ImportReport{Inventory: backup.Inventory(img), Voters: importingNodes(cfg, img)}
+	report := ImportReport{Inventory: metafile.Inventory(img), Voters: importingNodes(cfg, img)}
 	if had == cfg.Consensus.Backend {
 		report.Outcome = AlreadyImported
 	}
@@ -80,7 +80,7 @@ func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dry
 		}
 	case !dryRun:
 		return o.importInto(ctx, cfg, had, img, content, func(arrived *metadata.Image) {
-			report.Inventory = backup.Inventory(arrived)
+			report.Inventory = metafile.Inventory(arrived)
 			done(report)
 		})
 	}

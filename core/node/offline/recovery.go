@@ -14,10 +14,10 @@ import (
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/node/restore"
+	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/replication/logdir"
 )
 
@@ -120,17 +120,17 @@ func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]lo
 
 // recovered returns the image that the new log starts with.
 func recovered(img *metadata.Image, copies map[int32][]logdir.Copy, discarded []int32) (*metadata.Image, error) {
-	img, err := restore.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
+	img, err := restoreplan.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
 	if err != nil {
 		return nil, refused(err)
 	}
-	if img, err = restore.PreferComplete(img, copies); err != nil {
+	if img, err = restoreplan.PreferComplete(img, copies); err != nil {
 		return nil, err
 	}
-	if img, err = restore.WithoutDiscarded(img, discarded); err != nil {
+	if img, err = restoreplan.WithoutDiscarded(img, discarded); err != nil {
 		return nil, err
 	}
-	if img, err = restore.ChooseHistories(img, copies); err != nil {
+	if img, err = restoreplan.ChooseHistories(img, copies); err != nil {
 		return nil, err
 	}
 	return withBrokersFenced(img)
@@ -190,7 +190,7 @@ func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	if err != nil {
 		return nil, fmt.Errorf("move the new log into place: %w; run this again to finish", err)
 	}
-	return &Recovered{Incarnation: incarnation, Inventory: backup.Inventory(img), FormerLog: kept}, nil
+	return &Recovered{Incarnation: incarnation, Inventory: metafile.Inventory(img), FormerLog: kept}, nil
 }
 
 // keepUnknown makes sure that the partitions that img lacks are complete, and that no start removes them.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/replication/logdir"
 )
 
@@ -57,7 +57,7 @@ type SurvivorReport struct {
 
 func newRecoveryReport(cfg configs.Config, found, observers []survivor, best survivor) RecoveryReport {
 	r := RecoveryReport{
-		Cluster: cfg.Cluster.ID, Node: cfg.Node.ID, Backend: cfg.Consensus.Backend, From: best.node, Has: backup.Inventory(best.image),
+		Cluster: cfg.Cluster.ID, Node: cfg.Node.ID, Backend: cfg.Consensus.Backend, From: best.node, Has: metafile.Inventory(best.image),
 		Lost: []int32{}, Absent: []string{}, OutOfSync: []string{}, OnBackend: []string{}, UnknownOnObservers: []string{},
 	}
 	r.MayHaveObservers = best.image.FeatureLevel >= metadata.ObserversLevel

@@ -19,11 +19,11 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/outfile"
-	"github.com/quorate/quorate/core/node/restore"
+	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/view/phrase"
@@ -55,7 +55,7 @@ func (f *Restore) Run(ctx context.Context, cfg configs.Config) (*RestoreReport, 
 
 // open reads the file and locks the data directory.
 func (f *Restore) open(ctx context.Context, cfg configs.Config) (*restoration, error) {
-	saved, content, err := backup.ReadExport(f.File, cfg.Cluster.ID)
+	saved, content, err := metafile.ReadExport(f.File, cfg.Cluster.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -79,11 +79,11 @@ func (r *restoration) explain(err error) error {
 	if pending, markerErr := r.dir.Pending(); !r.DryRun && (pending != nil || markerErr != nil) {
 		return fmt.Errorf("%w; the restore is not finished, and this node does not start until it is: run this again on every node", err)
 	}
-	if absent, ok := errors.AsType[*restore.AbsentError](err); ok {
+	if absent, ok := errors.AsType[*restoreplan.AbsentError](err); ok {
 		return fmt.Errorf("%w; nothing was changed: stop every node and run this on all of them at the same time, or, for nodes that are permanently lost, pass --without %s",
 			err, phrase.IDs(slices.Concat(r.Without, absent.Nodes)))
 	}
-	if errors.Is(err, restore.ErrDisagree) {
+	if errors.Is(err, restoreplan.ErrDisagree) {
 		return refused(fmt.Errorf("%w; nothing was changed", err))
 	}
 	return fmt.Errorf("%w; the metadata was not changed", err)
@@ -105,7 +105,7 @@ type restoration struct {
 	incarnation string
 	backend     string          // of the log that was read, which during a switch may not be the recorded one
 	present     *metadata.Image // nil if the log cannot be read
-	position    *restore.Position
+	position    *restoreplan.Position
 	unreadable  error
 
 	unreadTopics []string // see node.TopicLogs.Unread
@@ -127,10 +127,10 @@ func (r *restoration) run(ctx context.Context) (*RestoreReport, error) {
 	if err == nil {
 		return report, nil
 	}
-	if absent, ok := errors.AsType[*restore.AbsentError](err); ok && r.DryRun && r.hasPeers() {
+	if absent, ok := errors.AsType[*restoreplan.AbsentError](err); ok && r.DryRun && r.hasPeers() {
 		return r.alone(absent)
 	}
-	if !errors.Is(err, restore.ErrDisagree) { // every node finds that out by itself
+	if !errors.Is(err, restoreplan.ErrDisagree) { // every node finds that out by itself
 		meeting.Fail(ctx, err)
 	}
 	return nil, err
@@ -148,7 +148,7 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 		r.backend, r.present, r.position, r.unreadable = r.file.Consensus.Backend, nil, nil, nil
 		return nil
 	}
-	r.grown = r.cfg.Joinable() && len(restore.NodesOf(r.saved, nil)) > 1
+	r.grown = r.cfg.Joinable() && len(restoreplan.NodesOf(r.saved, nil)) > 1
 	own, err := r.readOwnLog(ctx, r.stopped, r.backendLog())
 	if probablyIntact(err) {
 		return err // the log must not be treated as lost
@@ -156,7 +156,7 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 	r.backend, r.present, r.position, r.unreadable = r.cfg.Consensus.Backend, nil, nil, err
 	if err == nil {
 		r.backend, r.present = cmp.Or(own.backend, r.backend), own.image
-		r.position = &restore.Position{
+		r.position = &restoreplan.Position{
 			Incarnation: r.incarnation, Generation: own.image.Switch.Generation, Term: own.extent.LastTerm, Index: own.extent.LastIndex,
 			BrokerEpoch: own.image.NextBrokerEpoch,
 		}
@@ -175,7 +175,7 @@ func (r *restoration) backendLog() *slog.Logger {
 
 // hasPeers reports whether other nodes may take part. Others may have joined a node whose file lists only itself.
 func (r *restoration) hasPeers() bool {
-	return !r.cfg.Single() || r.cfg.Joinable() && (r.present == nil || len(restore.NodesOf(r.saved, r.present)) > 1)
+	return !r.cfg.Single() || r.cfg.Joinable() && (r.present == nil || len(restoreplan.NodesOf(r.saved, r.present)) > 1)
 }
 
 // address returns that of the cluster listener, which a single node does not have.
@@ -186,13 +186,13 @@ func (r *restoration) address() string {
 	return r.cfg.Cluster.Advertise
 }
 
-func (r *restoration) meet() (*restore.Meeting, error) {
-	c := restore.MeetingConfig{
-		Self: restore.Hello{
+func (r *restoration) meet() (*restoreplan.Meeting, error) {
+	c := restoreplan.MeetingConfig{
+		Self: restoreplan.Hello{
 			Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, Address: r.address(), DryRun: r.DryRun,
 			Options:     fmt.Sprintf("%x %q %v", r.sum, r.Keep, r.Without),
 			Request:     fmt.Sprintf("%x %s %q %v", r.sum, r.cfg.Consensus.Backend, r.Keep, r.Without),
-			Incarnation: r.incarnation, Log: r.position, Nodes: restore.NodesOf(r.saved, r.present),
+			Incarnation: r.incarnation, Log: r.position, Nodes: restoreplan.NodesOf(r.saved, r.present),
 		},
 		Without: r.Without, Timeout: r.Timeout, Linger: r.Linger, Grace: unknownNodesWait,
 	}
@@ -203,11 +203,11 @@ func (r *restoration) meet() (*restore.Meeting, error) {
 		}
 		c.Bind, c.Peers = r.cfg.Cluster.Bind, r.cfg.Cluster.Peers
 	}
-	return restore.NewMeeting(c)
+	return restoreplan.NewMeeting(c)
 }
 
 // together restores, or makes a dry run, with the other nodes.
-func (r *restoration) together(ctx context.Context, meeting *restore.Meeting) (*RestoreReport, error) {
+func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting) (*RestoreReport, error) {
 	nodes, err := meeting.Gather(ctx)
 	if err != nil {
 		return nil, err
@@ -219,7 +219,7 @@ func (r *restoration) together(ctx context.Context, meeting *restore.Meeting) (*
 	if err != nil {
 		return nil, err
 	}
-	plan, err := restore.NewPlan(restore.Input{File: r.saved, Surveys: surveys, Keep: r.Keep})
+	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: surveys, Keep: r.Keep})
 	if err != nil {
 		return nil, err
 	}
@@ -231,12 +231,12 @@ func (r *restoration) together(ctx context.Context, meeting *restore.Meeting) (*
 }
 
 // alone makes a dry run with what this node knows.
-func (r *restoration) alone(absent *restore.AbsentError) (*RestoreReport, error) {
+func (r *restoration) alone(absent *restoreplan.AbsentError) (*RestoreReport, error) {
 	own, err := r.survey()
 	if err != nil {
 		return nil, err
 	}
-	plan, err := restore.NewPlan(restore.Input{File: r.saved, Surveys: []restore.Survey{own}, Keep: r.Keep, Partial: true})
+	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: []restoreplan.Survey{own}, Keep: r.Keep, Partial: true})
 	if err != nil {
 		return nil, err
 	}
@@ -246,7 +246,7 @@ func (r *restoration) alone(absent *restore.AbsentError) (*RestoreReport, error)
 }
 
 // resume settles an interrupted restore, now that the state of every node is known.
-func (r *restoration) resume(ctx context.Context, nodes []restore.Hello) error {
+func (r *restoration) resume(ctx context.Context, nodes []restoreplan.Hello) error {
 	if err := r.resolvePending(nodes); err != nil {
 		return err
 	}
@@ -258,12 +258,12 @@ func (r *restoration) resume(ctx context.Context, nodes []restore.Hello) error {
 
 // resolvePending finishes an interrupted restore if any node has committed it. If nodes is not nil, it
 // holds every node, and a restore that none has committed is abandoned.
-func (r *restoration) resolvePending(nodes []restore.Hello) error {
+func (r *restoration) resolvePending(nodes []restoreplan.Hello) error {
 	s, err := r.dir.Pending()
 	switch {
 	case err != nil || s == nil || r.DryRun:
 		return err
-	case s.Committed || slices.ContainsFunc(nodes, func(h restore.Hello) bool { return h.Incarnation == s.Incarnation }):
+	case s.Committed || slices.ContainsFunc(nodes, func(h restoreplan.Hello) bool { return h.Incarnation == s.Incarnation }):
 		r.Log.Warn("finishing an interrupted restore first", "incarnation", s.Incarnation, "former_log", s.Kept)
 		return r.dir.Commit(*s)
 	case nodes != nil:
@@ -274,7 +274,7 @@ func (r *restoration) resolvePending(nodes []restore.Hello) error {
 
 // surveyAll returns the surveys of all nodes. A real run first completes the partitions from the commit log and from
 // the backends' logs for topics.
-func (r *restoration) surveyAll(ctx context.Context, meeting *restore.Meeting) ([]restore.Survey, error) {
+func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meeting) ([]restoreplan.Survey, error) {
 	if !r.DryRun {
 		logs := r.topicLogs(r.dir.Path, r.images()...)
 		moved, err := identity.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
@@ -296,7 +296,7 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *restore.Meeting) (
 	if err != nil {
 		return nil, err
 	}
-	return restore.Exchange(ctx, meeting, restore.Surveyed, own)
+	return restoreplan.Exchange(ctx, meeting, restoreplan.Surveyed, own)
 }
 
 // images returns the metadata that this node knows, the most recent last.
@@ -308,8 +308,8 @@ func (r *restoration) images() []*metadata.Image {
 }
 
 // survey describes this node's disk.
-func (r *restoration) survey() (restore.Survey, error) {
-	s := restore.Survey{
+func (r *restoration) survey() (restoreplan.Survey, error) {
+	s := restoreplan.Survey{
 		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise,
 		Clock: time.Now(), Log: r.position,
 		Backend: r.backend, Generation: r.logs.Current.Number, Observer: r.replica.Observes(), Role: r.cfg.Consensus.Role,
@@ -327,7 +327,7 @@ func (r *restoration) survey() (restore.Survey, error) {
 }
 
 // apply builds the new log and switches to it. It completes the report.
-func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan *restore.Plan, report *RestoreReport) error {
+func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, plan *restoreplan.Plan, report *RestoreReport) error {
 	// Nodes with different plans get different incarnations, and so never form a cluster.
 	sum := sha256.Sum256(append([]byte(meeting.ID()), plan.Snapshot...))
 	s := datadir.Switch{Incarnation: hex.EncodeToString(sum[:6]), Replica: r.replicaIn(plan), Kept: r.dir.KeptName(), Moves: r.moves(&report.Report)}
@@ -345,7 +345,7 @@ func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan 
 		report.FormerMetadata = kept + ".export"
 		file, err := outfile.Prepare(report.FormerMetadata, outfile.Secret, nil)
 		if err == nil {
-			err = backup.WriteExport(ctx, file, plan.Present)
+			err = metafile.WriteExport(ctx, file, plan.Present)
 		}
 		if err != nil {
 			return fmt.Errorf("save the present metadata: %w", err)
@@ -357,7 +357,7 @@ func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan 
 	if err := r.dir.Prepare(s); err != nil {
 		return err
 	}
-	if _, err := restore.Exchange(ctx, meeting, restore.Prepared, struct{}{}); err != nil {
+	if _, err := restoreplan.Exchange(ctx, meeting, restoreplan.Prepared, struct{}{}); err != nil {
 		return err
 	}
 	report.Incarnation = s.Incarnation
@@ -365,7 +365,7 @@ func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan 
 }
 
 // replicaIn returns this node's replica of the new log, or its identity as an observer.
-func (r *restoration) replicaIn(plan *restore.Plan) datadir.Replica {
+func (r *restoration) replicaIn(plan *restoreplan.Plan) datadir.Replica {
 	own := r.replica
 	if own.ID == 0 {
 		own.Origin = datadir.Bootstrapped
@@ -381,7 +381,7 @@ func (r *restoration) replicaIn(plan *restore.Plan) datadir.Replica {
 }
 
 // moves returns the renames that the report calls for, and enters the new names in it.
-func (r *restoration) moves(report *restore.Report) (moves []datadir.Move) {
+func (r *restoration) moves(report *restoreplan.Report) (moves []datadir.Move) {
 	vacated := map[string]bool{}
 	for i := range report.SetAside {
 		d := &report.SetAside[i]
@@ -398,12 +398,12 @@ func (r *restoration) moves(report *restore.Report) (moves []datadir.Move) {
 }
 
 // build creates the new log. The backend runs until every node has all of it.
-func (r *restoration) build(ctx context.Context, meeting *restore.Meeting, plan *restore.Plan, s datadir.Switch) error {
+func (r *restoration) build(ctx context.Context, meeting *restoreplan.Meeting, plan *restoreplan.Plan, s datadir.Switch) error {
 	if s.Replica.Observes() {
 		if err := r.dir.MakeLogsDir(); err != nil {
 			return err
 		}
-		_, err := restore.Exchange(ctx, meeting, restore.Built, struct{}{})
+		_, err := restoreplan.Exchange(ctx, meeting, restoreplan.Built, struct{}{})
 		return err
 	}
 	spec, err := node.HostSpec(r.configFor(cmp.Or(s.To, r.cfg.Consensus.Backend)))
@@ -423,7 +423,7 @@ func (r *restoration) build(ctx context.Context, meeting *restore.Meeting, plan 
 		if _, err := metadata.Import(ctx, client, consensus.Metadata, plan.Image, r.Log); err != nil {
 			return fmt.Errorf("%w (--set log/level=debug shows the backend's log)", err)
 		}
-		_, err := restore.Exchange(ctx, meeting, restore.Built, struct{}{})
+		_, err := restoreplan.Exchange(ctx, meeting, restoreplan.Built, struct{}{})
 		return err
 	})
 }

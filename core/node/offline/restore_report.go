@@ -1,8 +1,8 @@
 package offline
 
 import (
-	"github.com/quorate/quorate/core/node/backup"
-	"github.com/quorate/quorate/core/node/restore"
+	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/node/restoreplan"
 )
 
 // RestoreReport is what `consensus snapshot restore` shows, before or after the restore.
@@ -18,7 +18,7 @@ type RestoreReport struct {
 	Unreadable string `json:"unreadable_log,omitempty"`
 	// UnreadTopics says which of this node's backend logs for topics could not be replayed, and why.
 	UnreadTopics []string `json:"unread_topic_logs,omitempty"`
-	restore.Report
+	restoreplan.Report
 
 	Incarnation    string `json:"incarnation,omitempty"`
 	FormerLog      string `json:"former_log,omitempty"`
@@ -28,9 +28,9 @@ type RestoreReport struct {
 	Pinned bool `json:"-"`
 }
 
-func (r *restoration) newReport(plan *restore.Plan) *RestoreReport {
+func (r *restoration) newReport(plan *restoreplan.Plan) *RestoreReport {
 	report := &RestoreReport{
-		Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, File: r.File, DryRun: r.DryRun, Has: backup.Inventory(plan.Image),
+		Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, File: r.File, DryRun: r.DryRun, Has: metafile.Inventory(plan.Image),
 		Report: plan.Report(r.cfg.Node.ID), UnreadTopics: r.unreadTopics, Pinned: r.cfg.Consensus.Incarnation != "",
 	}
 	if r.unreadable != nil {

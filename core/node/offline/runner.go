@@ -4,7 +4,7 @@
 // The backend and the generation of a node's log come from its data directory, and only an import takes its target
 // from the config file. A new log is always generation 0.
 //
-// No operation deletes the former log. Package restore decides what a restore changes, and core/node/datadir switches
+// No operation deletes the former log. Package restoreplan decides what a restore changes, and core/node/datadir switches
 // between logs safely. The package prints nothing: it returns reports and errors.
 package offline
 
@@ -20,9 +20,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
-	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/outfile"
 )
 
@@ -79,12 +79,12 @@ func (o Runner) Export(ctx context.Context, cfg configs.Config, file *outfile.Fi
 			return refused(switchError(cfg.Node.ID, img.Switch.From, img.Switch.To))
 		}
 		if err == nil {
-			err = backup.WriteExport(ctx, file, img)
+			err = metafile.WriteExport(ctx, file, img)
 		}
 		if err != nil {
 			return fmt.Errorf("export: %w", err)
 		}
-		done(backup.Inventory(img))
+		done(metafile.Inventory(img))
 		return nil
 	})
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/backup"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/metafile"
 )
 
 // survivor is what is left of the metadata log on one node's disk.
@@ -43,7 +43,7 @@ func (n stopped) salvagerOf(backend string) (consensus.Salvager, error) {
 
 // salvageArchive takes the metadata from an archive.
 func salvageArchive(cfg configs.Config, file string) (survivor, error) {
-	r, img, err := backup.ReadArchive(file)
+	r, img, err := metafile.ReadArchive(file)
 	if err != nil {
 		return survivor{}, err
 	}

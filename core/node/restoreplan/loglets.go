@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"maps"
@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/core/replication/logdir"
 )
 
-// LeaveLoglets returns the image for a recovery, with every partition on in-sync replicas. copies are those of the
-// nodes that keep their data. The members of a loglet apply its entries at their own pace, so only the furthest of
-// them are in sync afterwards. If none of these nodes kept up, the partition waits for a member that did.
+// LeaveLoglets moves every partition from its loglet to in-sync replicas, for a recovery. copies lists the partitions of
+// each node that keeps its data. The members of a loglet apply its entries at their own pace, so only the furthest
+// copies form the new ISR. If all of these nodes may be behind, the partition waits for a member that was in sync.
 func LeaveLoglets(img *metadata.Image, copies map[int32][]logdir.Copy) *metadata.Image {
 	own := replicasIn(img, copies)
 	return img.WithoutLoglets(func(topic metadata.UUID, n int32, p *metadata.Partition) []int32 {
@@ -22,13 +22,13 @@ func LeaveLoglets(img *metadata.Image, copies map[int32][]logdir.Copy) *metadata
 	})
 }
 
-// ChooseHistories returns an image without loglets in which each partition of a stopped loglet has had an unclean
-// election. Its copies may differ at the same offsets and epochs, so only one of them is in sync, and the others set their
-// suspect records aside. img must be ahead of the logs.
+// ChooseHistories picks one copy of each partition whose loglet had stopped, because those copies may differ at the same
+// offsets and epochs. It records an unclean election, so the other replicas set their suspect records aside.
+// img must have no loglets, and must be ahead of the logs (metadata.Image.AheadOfLogs).
 func ChooseHistories(img *metadata.Image, copies map[int32][]logdir.Copy) (*metadata.Image, error) {
 	d := metadata.NewDelta(img)
 	for id, own := range replicasIn(img, copies) {
-		if !slices.ContainsFunc(own, func(c held) bool { return c.Suspect }) {
+		if !slices.ContainsFunc(own, func(c nodeCopy) bool { return c.Suspect }) {
 			continue
 		}
 		p := img.Partition(id.topic, id.partition)
@@ -36,7 +36,7 @@ func ChooseHistories(img *metadata.Image, copies map[int32][]logdir.Copy) (*meta
 			TopicID: id.topic, Partition: id.partition, Leader: new(metadata.NoLeader), ELR: &metadata.Eligible{},
 			MinLeaderEpoch: p.LeaderEpoch + 1, Unclean: true, // followers need an unused epoch before it
 		}
-		if at := slices.IndexFunc(own, func(c held) bool { return slices.Contains(p.ISR, c.node) }); at >= 0 {
+		if at := slices.IndexFunc(own, func(c nodeCopy) bool { return slices.Contains(p.ISR, c.node) }); at >= 0 {
 			rec.ISR = []int32{own[at].node}
 		}
 		if err := d.Replay(rec); err != nil {
@@ -46,8 +46,8 @@ func ChooseHistories(img *metadata.Image, copies map[int32][]logdir.Copy) (*meta
 	return d.Snapshot(), nil
 }
 
-// PreferComplete returns an image without loglets in which only the most complete of the copies may lead. The image may
-// be older than they are. A partition without a candidate among them waits for one, or for an unclean election.
+// PreferComplete lets only the most complete copies of each partition lead, because img may be older than they are. If no
+// copy is on a leader candidate, the partition waits for one, or for an unclean election. img must have no loglets.
 func PreferComplete(img *metadata.Image, copies map[int32][]logdir.Copy) (*metadata.Image, error) {
 	unseen := func(id int32) bool {
 		_, seen := copies[id]
@@ -73,8 +73,9 @@ func PreferComplete(img *metadata.Image, copies map[int32][]logdir.Copy) (*metad
 	return d.Snapshot(), nil
 }
 
-// WithoutDiscarded returns an image without loglets in which no election waits for nodes whose disks a recovery
-// discards. A partition that has no other candidate keeps them, so that only an unclean election gives it a leader.
+// WithoutDiscarded removes the nodes whose disks a recovery discards from every ISR and ELR, so that no election waits for
+// them. A partition that has no other candidate keeps them, so that only an unclean election gives it a leader.
+// img must have no loglets.
 func WithoutDiscarded(img *metadata.Image, discarded []int32) (*metadata.Image, error) {
 	remaining := func(ids []int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(discarded, id) })
@@ -102,13 +103,13 @@ func WithoutDiscarded(img *metadata.Image, discarded []int32) (*metadata.Image, 
 }
 
 // replicasIn returns the copies that img assigns to their nodes.
-func replicasIn(img *metadata.Image, copies map[int32][]logdir.Copy) map[partitionID][]held {
-	own := map[partitionID][]held{}
+func replicasIn(img *metadata.Image, copies map[int32][]logdir.Copy) map[partitionID][]nodeCopy {
+	own := map[partitionID][]nodeCopy{}
 	for _, node := range slices.Sorted(maps.Keys(copies)) {
 		for _, c := range copies[node] {
 			if p := img.Partition(c.TopicID, c.Partition); p != nil && !c.Aside && slices.Contains(p.Replicas, node) {
 				id := partitionID{c.TopicID, c.Partition}
-				own[id] = append(own[id], held{node, c})
+				own[id] = append(own[id], nodeCopy{node, c})
 			}
 		}
 	}

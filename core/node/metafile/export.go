@@ -1,6 +1,6 @@
-// Package backup reads and writes the files that hold a cluster's metadata. An export is a bare snapshot, written by
+// Package metafile reads and writes the files that hold a cluster's metadata. An export is a bare snapshot, written by
 // a stopped node. An archive comes from a running node, and adds a header and a checksum.
-package backup
+package metafile
 
 import (
 	"bytes"
@@ -25,8 +25,8 @@ func WriteExport(ctx context.Context, file *outfile.File, img *metadata.Image) e
 	return file.Write(ctx, content.Bytes())
 }
 
-// ReadExport reads an export or archive of this cluster, and returns it with its snapshot's bytes. It checks that
-// nothing would be lost: encoding the image again must reproduce them.
+// ReadExport reads an export or archive of the given cluster, and returns the image and its encoding. It fails if this
+// version would lose part of the metadata, which it detects by encoding the image again and comparing the bytes.
 func ReadExport(file, cluster string) (*metadata.Image, []byte, error) {
 	content, err := parse.ReadFile(file)
 	if err != nil {

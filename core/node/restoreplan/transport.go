@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"bytes"
@@ -59,7 +59,7 @@ func newTransport(cfg MeetingConfig, m *Meeting) (*transport, error) {
 	}
 	mux := http.NewServeMux()
 	mux.Handle("POST "+helloPath, handle(maxHelloBytes, func(h Hello) (any, error) {
-		_ = m.hear(h) // the sender finds the same problem in the response
+		_ = m.recordHello(h) // the sender finds the same problem in the response
 		return m.self(), nil
 	}))
 	mux.Handle("POST "+messagePath, handle(maxMessageBytes, func(msg message) (any, error) { return struct{}{}, m.receive(msg) }))

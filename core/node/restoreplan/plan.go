@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"bytes"
@@ -22,7 +22,7 @@ import (
 type Input struct {
 	File    *metadata.Image
 	Surveys []Survey // sorted by node
-	// Keep names topics, or their ids, that stay as they are instead of as the file has them.
+	// Keep lists the names or ids of topics that keep their present state, whatever the file says.
 	Keep []string
 	// Partial is set for a dry run that lacks the surveys of some nodes.
 	Partial bool
@@ -41,13 +41,13 @@ type Plan struct {
 
 	in      Input
 	brokers map[int32]metadata.Broker
-	copies  map[partitionID][]held
+	copies  map[partitionID][]nodeCopy
 	used    map[location]bool // the copies that become replicas
 	notes   notes
 
 	ownPartitions map[metadata.UUID]int // by topic: one more than the highest partition that a node had in use
 
-	birth int64 // of the partitions that come back empty
+	birth int64 // the Birth of the partitions that are restored empty
 
 	substitutes int // rotates the brokers that replace those that no longer exist
 }
@@ -61,13 +61,13 @@ func NewPlan(in Input) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Present: present, in: in, brokers: brokersOf(in.File, present), copies: map[partitionID][]held{}, used: map[location]bool{}}
+	p := &Plan{Present: present, in: in, brokers: brokersOf(in.File, present), copies: map[partitionID][]nodeCopy{}, used: map[location]bool{}}
 	p.ownPartitions = map[metadata.UUID]int{}
 	for _, s := range in.Surveys {
 		p.admit(s)
 		for _, c := range s.Copies {
 			id := partitionID{c.TopicID, c.Partition}
-			p.copies[id] = append(p.copies[id], held{s.Node, c})
+			p.copies[id] = append(p.copies[id], nodeCopy{s.Node, c})
 			if c.Own {
 				p.ownPartitions[c.TopicID] = max(p.ownPartitions[c.TopicID], int(c.Partition)+1)
 			}
@@ -100,7 +100,7 @@ func (p *Plan) takesPart(node int32) bool {
 	return slices.ContainsFunc(p.in.Surveys, func(s Survey) bool { return s.Node == node })
 }
 
-// admit makes a node a broker, with the disk and the address that it has now.
+// admit registers a node as a broker, with its current disk and address.
 func (p *Plan) admit(s Survey) {
 	b := p.brokers[s.Node]
 	b.ID, b.Replica = s.Node, cmp.Or(s.Replica, b.Replica, p.unusedReplica(s.Node))
@@ -128,7 +128,7 @@ func (p *Plan) unusedReplica(node int32) uint64 {
 	return id
 }
 
-// clusterRecords returns the brokers, all fenced, and the counters, none of which goes back.
+// clusterRecords returns the records of the brokers, which are all fenced, and of the counters, which never decrease.
 func (p *Plan) clusterRecords() []metadata.Record {
 	file, present := p.in.File, p.present()
 	records := []metadata.Record{metadata.ClusterRecord{ID: file.ClusterID}}
@@ -169,13 +169,14 @@ func otherRecords(file *metadata.Image) []metadata.Record {
 	})
 }
 
-// settingRecords returns the settings of all but topics. Like the brokers and the assignments, the cordons and the throttle are
-// not rolled back. Nor are the defaults that tiered topics inherit, because the file's could delete their history.
+// settingRecords returns all settings except those of topics. They come from the file, with two exceptions that keep their
+// present values. Cordons and the reassignment throttle belong to the brokers and assignments, which are not rolled back.
+// The defaults that tiered topics inherit stay because the file's values could delete their history.
 func (p *Plan) settingRecords() []metadata.Record {
 	tiered := hasTieredTopic(p.present())
 	stays := func(name string) bool {
 		inherited, isDefault := strings.CutPrefix(name, "log.")
-		return name == settings.Cordon || name == settings.ReassignmentRate || tiered && isDefault && decidesHistory(inherited)
+		return name == settings.Cordon || name == settings.ReassignmentRate || tiered && isDefault && affectsRetention(inherited)
 	}
 	from := func(img *metadata.Image, staying bool) []metadata.Record {
 		return slices.DeleteFunc(img.Records(), func(rec metadata.Record) bool {
@@ -195,7 +196,7 @@ func (p *Plan) featureLevel() int16 {
 	return level
 }
 
-// build sets Image. It goes through the encoding, so that the image equals what the new log yields.
+// build sets Image and Snapshot. It decodes Image from Snapshot, so that it equals what the new log will yield.
 func (p *Plan) build(records []metadata.Record) error {
 	d := metadata.NewDelta(metadata.Empty())
 	if err := d.ReplayAll(records); err != nil {
@@ -221,8 +222,8 @@ func (p *Plan) build(records []metadata.Record) error {
 	return err
 }
 
-// now returns the time from which new epochs and producer ids are derived. An earlier restore derived
-// both from its clock, so a time after every leader epoch in sight is safe even if the clocks are behind.
+// now returns the time from which new epochs and producer ids are derived. They must exceed those of any earlier restore,
+// even if the clocks are behind, so the time is also later than that of every known leader epoch.
 func (p *Plan) now() time.Time {
 	var epoch int32
 	for _, img := range []*metadata.Image{p.in.File, p.present()} {

@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"bytes"
@@ -47,12 +47,12 @@ func orders(epoch int32, replicas []int32, isr ...int32) []metadata.Record {
 }
 
 // own returns a node's replica of orders-0.
-func own(node, epoch int32, end int64, changes ...func(*logdir.Copy)) held {
+func own(node, epoch int32, end int64, changes ...func(*logdir.Copy)) nodeCopy {
 	c := logdir.Copy{Dir: "orders-0", Topic: "orders", TopicID: ordersID, Own: true, Extent: log.Extent{End: end, LastEpoch: epoch, MaxEpoch: epoch}}
 	for _, change := range changes {
 		change(&c)
 	}
-	return held{node, c}
+	return nodeCopy{node, c}
 }
 
 func aside(c *logdir.Copy)     { c.Dir, c.Aside, c.Own = c.Name()+".x-stray", true, false }
@@ -60,7 +60,7 @@ func byHand(c *logdir.Copy)    { c.Own = false }
 func recreated(c *logdir.Copy) { c.TopicID = otherID }
 
 // surveysOf gives the first node the present metadata, if there is any.
-func surveysOf(t *testing.T, nodes []int32, present *metadata.Image, copies ...held) (surveys []Survey) {
+func surveysOf(t *testing.T, nodes []int32, present *metadata.Image, copies ...nodeCopy) (surveys []Survey) {
 	t.Helper()
 	for _, node := range nodes {
 		s := Survey{Node: node, Replica: uint64(node), Clock: clock}
@@ -85,31 +85,31 @@ func TestPlacement(t *testing.T) {
 		name          string
 		file, present []metadata.Record // present is nil if every log is lost
 		nodes         []int32
-		copies        []held
+		copies        []nodeCopy
 		want          string
 	}{
-		{"the file's leader is behind", orders(0, all, 1), nil, all, []held{own(1, 0, 5), own(2, 1, 9), own(3, 1, 9)}, "[1 2 3] [2 3]"},
-		{"a longer log of an earlier epoch", orders(0, all, 1), nil, all, []held{own(1, 0, 20), own(2, 1, 9), own(3, 1, 8)}, "[1 2 3] [2]"},
-		{"a deposed leader of a later epoch", orders(0, all, 1), orders(3, all, 1), all, []held{own(1, 1, 9), own(2, 2, 9), own(3, 1, 8)}, "[1 2 3] [1]"},
-		{"the present metadata is stale", orders(0, all, 1), orders(1, all, 1), all, []held{own(1, 1, 9), own(2, 2, 12), own(3, 1, 9)}, "[1 2 3] [2]"},
-		{"retention emptied the best replica", orders(0, all, 1), nil, all, []held{own(1, 0, 5), own(2, -1, 9, func(c *logdir.Copy) { c.Start = 9 })}, "[1 2 3] [2]"},
-		{"an offloaded replica of a later epoch", orders(0, all, 1), nil, all, []held{own(1, 0, 15), own(2, -1, 12, func(c *logdir.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [2]"},
-		{"an offloaded replica that is behind", orders(0, all, 1), nil, all, []held{own(1, 1, 15), own(2, -1, 12, func(c *logdir.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [1]"},
-		{"the disk of the ISR is lost", orders(0, all, 1), orders(0, all, 1), all, []held{own(2, 0, 5), own(3, 0, 4)}, "[1 2 3] [2] behind"},
-		{"a replica is lost, and another was in sync", orders(0, all, 1), orders(0, all, 1, 2), all, []held{own(2, 0, 5), own(3, 0, 4)}, "[1 2 3] [2]"},
-		{"the ISR was a lost disk and a lost node", orders(0, all, 1), orders(0, all, 1, 3), []int32{1, 2}, []held{own(2, 0, 5)}, "[1 2 3] [2] behind"},
-		{"moved", orders(0, one, 1), orders(1, []int32{3}, 3), all, []held{own(3, 1, 9)}, "[3] [3] moved"},
-		{"moved, without the present metadata", orders(0, []int32{1, 2}, 1), nil, all, []held{own(2, 1, 9), own(3, 1, 9)}, "[3 2] [2 3] moved"},
-		{"moved while the old replica was down", orders(0, one, 1), orders(1, []int32{3}, 3), all, []held{own(1, 0, 9), own(3, 0, 9)}, "[3] [3] moved, aside on 1"},
-		{"moved to a new node", orders(0, one, 1), nil, []int32{1, 2, 3, 4}, []held{own(4, 1, 9)}, "[4] [4] moved"},
-		{"an operator's copy on another node", orders(0, one, 1), nil, all, []held{own(1, 0, 5), own(2, 7, 9, byHand)}, "[1] [1], aside on 2"},
+		{"the file's leader is behind", orders(0, all, 1), nil, all, []nodeCopy{own(1, 0, 5), own(2, 1, 9), own(3, 1, 9)}, "[1 2 3] [2 3]"},
+		{"a longer log of an earlier epoch", orders(0, all, 1), nil, all, []nodeCopy{own(1, 0, 20), own(2, 1, 9), own(3, 1, 8)}, "[1 2 3] [2]"},
+		{"a deposed leader of a later epoch", orders(0, all, 1), orders(3, all, 1), all, []nodeCopy{own(1, 1, 9), own(2, 2, 9), own(3, 1, 8)}, "[1 2 3] [1]"},
+		{"the present metadata is stale", orders(0, all, 1), orders(1, all, 1), all, []nodeCopy{own(1, 1, 9), own(2, 2, 12), own(3, 1, 9)}, "[1 2 3] [2]"},
+		{"retention emptied the best replica", orders(0, all, 1), nil, all, []nodeCopy{own(1, 0, 5), own(2, -1, 9, func(c *logdir.Copy) { c.Start = 9 })}, "[1 2 3] [2]"},
+		{"an offloaded replica of a later epoch", orders(0, all, 1), nil, all, []nodeCopy{own(1, 0, 15), own(2, -1, 12, func(c *logdir.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [2]"},
+		{"an offloaded replica that is behind", orders(0, all, 1), nil, all, []nodeCopy{own(1, 1, 15), own(2, -1, 12, func(c *logdir.Copy) { c.Start, c.MaxEpoch = 12, 1 })}, "[1 2 3] [1]"},
+		{"the disk of the ISR is lost", orders(0, all, 1), orders(0, all, 1), all, []nodeCopy{own(2, 0, 5), own(3, 0, 4)}, "[1 2 3] [2] behind"},
+		{"a replica is lost, and another was in sync", orders(0, all, 1), orders(0, all, 1, 2), all, []nodeCopy{own(2, 0, 5), own(3, 0, 4)}, "[1 2 3] [2]"},
+		{"the ISR was a lost disk and a lost node", orders(0, all, 1), orders(0, all, 1, 3), []int32{1, 2}, []nodeCopy{own(2, 0, 5)}, "[1 2 3] [2] behind"},
+		{"moved", orders(0, one, 1), orders(1, []int32{3}, 3), all, []nodeCopy{own(3, 1, 9)}, "[3] [3] moved"},
+		{"moved, without the present metadata", orders(0, []int32{1, 2}, 1), nil, all, []nodeCopy{own(2, 1, 9), own(3, 1, 9)}, "[3 2] [2 3] moved"},
+		{"moved while the old replica was down", orders(0, one, 1), orders(1, []int32{3}, 3), all, []nodeCopy{own(1, 0, 9), own(3, 0, 9)}, "[3] [3] moved, aside on 1"},
+		{"moved to a new node", orders(0, one, 1), nil, []int32{1, 2, 3, 4}, []nodeCopy{own(4, 1, 9)}, "[4] [4] moved"},
+		{"an operator's copy on another node", orders(0, one, 1), nil, all, []nodeCopy{own(1, 0, 5), own(2, 7, 9, byHand)}, "[1] [1], aside on 2"},
 		{"deleted", orders(0, all, 1), []metadata.Record{}, all, nil, "[1 2 3] [1 2 3] empty"},
 		{"deleted, and its broker removed", orders(0, []int32{3}, 3), []metadata.Record{metadata.UnregisterBrokerRecord{ID: 3, Epoch: 3}}, []int32{1, 2}, nil, "[1] [1] moved empty"},
-		{"deleted, and unpacked from a backup", orders(0, one, 1), []metadata.Record{}, all, []held{own(2, 0, 5, byHand)}, "[2] [2] moved"},
-		{"recreated", orders(0, one, 1), oneTopic("orders", otherID, 0, one, one), all, []held{own(1, 0, 5, recreated)}, "[1] [1] empty, aside on 1"},
-		{"set aside earlier", orders(0, all, 1), []metadata.Record{}, all, []held{own(1, 0, 4, aside), own(2, 0, 5, aside)}, "[1 2 3] [2], back on 1, back on 2"},
+		{"deleted, and unpacked from a backup", orders(0, one, 1), []metadata.Record{}, all, []nodeCopy{own(2, 0, 5, byHand)}, "[2] [2] moved"},
+		{"recreated", orders(0, one, 1), oneTopic("orders", otherID, 0, one, one), all, []nodeCopy{own(1, 0, 5, recreated)}, "[1] [1] empty, aside on 1"},
+		{"set aside earlier", orders(0, all, 1), []metadata.Record{}, all, []nodeCopy{own(1, 0, 4, aside), own(2, 0, 5, aside)}, "[1 2 3] [2], back on 1, back on 2"},
 		{"only a lost node had it", orders(0, []int32{3}, 3), nil, []int32{1, 2}, nil, "[3] [3] offline"},
-		{"a lost node was the ISR", orders(0, all, 1), orders(1, all, 3), []int32{1, 2}, []held{own(1, 0, 5), own(2, 0, 4)}, "[1 2 3] [1] behind"},
+		{"a lost node was the ISR", orders(0, all, 1), orders(1, all, 3), []int32{1, 2}, []nodeCopy{own(1, 0, 5), own(2, 0, 4)}, "[1 2 3] [1] behind"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -175,18 +175,18 @@ func TestKeep(t *testing.T) {
 	}
 	tests := []struct {
 		name, keep string
-		copies     []held
+		copies     []nodeCopy
 		topic      string
 		want       string
 	}{
-		{"added partitions go", "", []held{own(1, 0, 1), own(2, 0, 1, partition(1))}, "orders", "01 1 map[]"},
-		{"added partitions", "orders", []held{own(1, 0, 1), own(2, 0, 1, partition(1)), own(2, 0, 1, partition(20261228), byHand)}, "orders", "01 2 map[]"},
-		{"a topic that was set aside", "late", []held{own(1, 0, 1, named("late"), aside)}, "late", "02 1 map[cleanup.policy:delete retention.bytes:-1 retention.ms:-1]"},
-		{"a partition in between is lost", "late", []held{own(1, 0, 1, named("late")), own(3, 0, 1, named("late"), partition(2))}, "late", "02 3 "},
-		{"a partition of the offsets is lost", "", []held{own(2, 0, 1, named("__consumer_offsets"), partition(1))}, "__consumer_offsets", "02 2 "},
-		{"an ambiguous name", "orders", []held{own(1, 0, 1), own(1, 0, 1, recreated, aside)}, "orders", "give one of their ids"},
-		{"by id", otherID.String(), []held{own(1, 0, 1), own(1, 0, 1, recreated, aside)}, "orders", "02 1 "},
-		{"committed offsets always stay", "", []held{own(1, 0, 1, named("__consumer_offsets"))}, "__consumer_offsets", "02 1 map[cleanup.policy:compact]"},
+		{"added partitions go", "", []nodeCopy{own(1, 0, 1), own(2, 0, 1, partition(1))}, "orders", "01 1 map[]"},
+		{"added partitions", "orders", []nodeCopy{own(1, 0, 1), own(2, 0, 1, partition(1)), own(2, 0, 1, partition(20261228), byHand)}, "orders", "01 2 map[]"},
+		{"a topic that was set aside", "late", []nodeCopy{own(1, 0, 1, named("late"), aside)}, "late", "02 1 map[cleanup.policy:delete retention.bytes:-1 retention.ms:-1]"},
+		{"a partition in between is lost", "late", []nodeCopy{own(1, 0, 1, named("late")), own(3, 0, 1, named("late"), partition(2))}, "late", "02 3 "},
+		{"a partition of the offsets is lost", "", []nodeCopy{own(2, 0, 1, named("__consumer_offsets"), partition(1))}, "__consumer_offsets", "02 2 "},
+		{"an ambiguous name", "orders", []nodeCopy{own(1, 0, 1), own(1, 0, 1, recreated, aside)}, "orders", "give one of their ids"},
+		{"by id", otherID.String(), []nodeCopy{own(1, 0, 1), own(1, 0, 1, recreated, aside)}, "orders", "02 1 "},
+		{"committed offsets always stay", "", []nodeCopy{own(1, 0, 1, named("__consumer_offsets"))}, "__consumer_offsets", "02 1 map[cleanup.policy:compact]"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -237,7 +237,7 @@ func TestNewest(t *testing.T) {
 func TestOnlyAnEmptiedPartitionGetsANewBirth(t *testing.T) {
 	for _, level := range []int16{metadata.DiskSafetyLevel - 1, metadata.DiskSafetyLevel} {
 		file := imageOf(t, append(orders(0, []int32{1}, 1), metadata.FeatureLevelRecord{Level: level})...)
-		for _, copies := range [][]held{nil, {own(1, 0, 1)}} {
+		for _, copies := range [][]nodeCopy{nil, {own(1, 0, 1)}} {
 			plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, file, copies...)})
 			must.NoError(t, err)
 			birth := plan.Image.Partition(ordersID, 0).Birth

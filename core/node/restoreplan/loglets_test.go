@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"fmt"
@@ -68,13 +68,13 @@ func TestRestoreChoosesOneHistoryOfAStoppedLoglet(t *testing.T) {
 func TestLeaveLoglets(t *testing.T) {
 	for _, tt := range []struct {
 		inSync []int32
-		copies []held
+		copies []nodeCopy
 		want   []int32
 	}{
-		{[]int32{1, 2, 3}, []held{own(2, 7, 9)}, []int32{2}},
-		{[]int32{1, 2, 3}, []held{own(2, 7, 9), own(3, 7, 10)}, []int32{3}},
-		{[]int32{1, 2, 3}, []held{own(2, 7, 9), own(3, 6, 20), own(4, 7, 30)}, []int32{2}},
-		{[]int32{1, 3}, []held{own(2, 7, 9)}, []int32{1, 3}},
+		{[]int32{1, 2, 3}, []nodeCopy{own(2, 7, 9)}, []int32{2}},
+		{[]int32{1, 2, 3}, []nodeCopy{own(2, 7, 9), own(3, 7, 10)}, []int32{3}},
+		{[]int32{1, 2, 3}, []nodeCopy{own(2, 7, 9), own(3, 6, 20), own(4, 7, 30)}, []int32{2}},
+		{[]int32{1, 3}, []nodeCopy{own(2, 7, 9)}, []int32{1, 3}},
 		{[]int32{1, 2, 3}, nil, []int32{1, 2, 3}},
 	} {
 		t.Run(fmt.Sprint(tt.inSync, len(tt.copies)), func(t *testing.T) {
@@ -90,14 +90,14 @@ func TestLeaveLoglets(t *testing.T) {
 func TestPreferComplete(t *testing.T) {
 	for name, tt := range map[string]struct {
 		isr, elr []int32
-		copies   []held
+		copies   []nodeCopy
 		want     string
 	}{
-		"the metadata is outdated":        {[]int32{1, 2, 3}, nil, []held{own(1, 7, 9), own(2, 8, 20), own(3, 8, 20)}, "[2 3] []"},
-		"the copies confirm it":           {[]int32{1, 2, 3}, nil, []held{own(1, 7, 9), own(2, 7, 9)}, "[1 2 3] []"},
-		"no candidate survives":           {[]int32{1, 2}, nil, []held{own(3, 7, 9)}, "[1 2] []"},
-		"an eligible replica stays so":    {[]int32{1}, []int32{2}, []held{own(2, 7, 9), own(3, 7, 5)}, "[1] [2]"},
-		"unless another has overtaken it": {[]int32{1}, []int32{2}, []held{own(2, 7, 9), own(3, 7, 12)}, "[3] []"},
+		"the metadata is outdated":        {[]int32{1, 2, 3}, nil, []nodeCopy{own(1, 7, 9), own(2, 8, 20), own(3, 8, 20)}, "[2 3] []"},
+		"the copies confirm it":           {[]int32{1, 2, 3}, nil, []nodeCopy{own(1, 7, 9), own(2, 7, 9)}, "[1 2 3] []"},
+		"no candidate survives":           {[]int32{1, 2}, nil, []nodeCopy{own(3, 7, 9)}, "[1 2] []"},
+		"an eligible replica stays so":    {[]int32{1}, []int32{2}, []nodeCopy{own(2, 7, 9), own(3, 7, 5)}, "[1] [2]"},
+		"unless another has overtaken it": {[]int32{1}, []int32{2}, []nodeCopy{own(2, 7, 9), own(3, 7, 12)}, "[3] []"},
 	} {
 		copies := map[int32][]logdir.Copy{}
 		for _, c := range tt.copies {

@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"cmp"
@@ -38,9 +38,9 @@ func (p *Plan) tierRecords(topics []topic) (records []metadata.Record) {
 	return records
 }
 
-// stillTiered gives a tiered topic its present retention and tiering. The file's settings may keep less, and would
-// delete the history.
-func (p *Plan) stillTiered(t topic) topic {
+// keepTiering protects the history of a topic that is tiered now. It keeps the present retention and tiering settings,
+// because those in the file may retain less.
+func (p *Plan) keepTiering(t topic) topic {
 	now, ok := p.present().TopicByID(t.id)
 	if !ok {
 		return t
@@ -50,9 +50,9 @@ func (p *Plan) stillTiered(t topic) topic {
 		return t
 	}
 	merged := maps.Clone(present)
-	maps.DeleteFunc(merged, func(name, _ string) bool { return !decidesHistory(name) })
+	maps.DeleteFunc(merged, func(name, _ string) bool { return !affectsRetention(name) })
 	for name, value := range t.config {
-		if !decidesHistory(name) {
+		if !affectsRetention(name) {
 			merged[name] = value
 		}
 	}
@@ -60,7 +60,7 @@ func (p *Plan) stillTiered(t topic) topic {
 	return t
 }
 
-func decidesHistory(name string) bool {
+func affectsRetention(name string) bool {
 	return name == "cleanup.policy" || strings.HasPrefix(name, "remote.") || strings.HasPrefix(strings.TrimPrefix(name, "local."), "retention.")
 }
 

@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"cmp"
@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 )
 
-// UsualVoters is how many replicas vote in a cluster that has grown by itself.
+// UsualVoters is the number of voters that a growing cluster reaches unless an operator adds more.
 const UsualVoters = 5
 
 func (s Survey) wasMember() bool { return s.Replica != 0 && !s.Observer }
 
-// chooseMembers sets Backend and Members. Every former member votes. A node with an empty disk becomes what it would
-// become by joining, and observers stay observers unless no other node is left.
+// chooseMembers sets Backend and Members. Every former member votes. A node with an empty disk gets the role that it would
+// get by joining. Observers stay observers, unless no other node is left.
 func (p *Plan) chooseMembers() (err error) {
 	if p.Backend, err = backendOf(p.in.Surveys); err != nil {
 		return err

@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"fmt"
@@ -26,7 +26,7 @@ func topicOf(img *metadata.Image, t *metadata.Topic) topic {
 func (p *Plan) topics() ([]topic, error) {
 	byName := map[string]topic{}
 	for t := range p.in.File.Topics() {
-		byName[t.Name] = p.stillTiered(topicOf(p.in.File, t))
+		byName[t.Name] = p.keepTiering(topicOf(p.in.File, t))
 	}
 	// Internal topics are created on first use, so a file may lack them, or have ones that were deleted since. They are
 	// always kept: without them the restored topics would lose their committed offsets and open transactions would never end.
@@ -57,8 +57,7 @@ func (p *Plan) topics() ([]topic, error) {
 	return slices.SortedFunc(maps.Values(byName), func(a, b topic) int { return strings.Compare(a.name, b.name) }), nil
 }
 
-// matching returns the names, by id, of the topics in the present metadata or on the disks that have
-// arg as their name or id.
+// matching finds the topics whose name or id is arg, in the present metadata and on the disks. It returns their names by id.
 func (p *Plan) matching(arg string, ownOnly bool) map[metadata.UUID]string {
 	found := map[metadata.UUID]string{}
 	add := func(id metadata.UUID, name string) {
@@ -79,7 +78,7 @@ func (p *Plan) matching(arg string, ownOnly bool) map[metadata.UUID]string {
 	return found
 }
 
-// kept returns a topic as the cluster has it. If its settings are lost, it gets some that delete no records.
+// kept returns a topic in its present state. If its settings are lost, it gets defaults under which no record expires.
 func (p *Plan) kept(name string, id metadata.UUID) topic {
 	t := topic{name: name, id: id, config: map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}}
 	if settings.IsInternalTopic(name) {

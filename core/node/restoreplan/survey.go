@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"bytes"
@@ -73,7 +73,7 @@ func presentOf(surveys []Survey) (*metadata.Image, error) {
 	return img, nil
 }
 
-// brokersOf returns the cluster's brokers. Membership is not rolled back, so the file counts only if it
+// brokersOf returns the cluster's brokers. Membership is not rolled back, so a registration in the file counts only if it
 // is newer than present, or present is nil.
 func brokersOf(file, present *metadata.Image) map[int32]metadata.Broker {
 	brokers := map[int32]metadata.Broker{}

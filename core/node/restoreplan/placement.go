@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ type partitionID struct {
 	partition int32
 }
 
-// held is a copy of a partition on a node.
-type held struct {
+// nodeCopy is a copy of a partition on a node.
+type nodeCopy struct {
 	node int32
 	logdir.Copy
 }
@@ -26,13 +26,13 @@ type location struct {
 	dir  string
 }
 
-// further orders copies as an election orders logs: by the last record's epoch, then by length.
-func further(a, b held) int {
+// compareLogs orders copies as an election orders logs: by the last record's epoch, then by length.
+func compareLogs(a, b nodeCopy) int {
 	return cmp.Or(cmp.Compare(a.LastEpoch, b.LastEpoch), cmp.Compare(a.End, b.End))
 }
 
-// place returns a partition whose replicas are where its records are, and whose ISR has all of them. It
-// has no leader until one of those replicas has started, and is on no loglet.
+// place assigns a partition to the nodes that have its records, and puts the complete copies into its ISR. The partition
+// is on no loglet, and has no leader until one of those replicas has started.
 func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
 	saved, present := p.in.File.Partition(t.id, n), p.present().Partition(t.id, n)
 	base := cmp.Or(present, saved, &metadata.Partition{})
@@ -58,7 +58,7 @@ func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
 	default:
 		isr = slices.DeleteFunc(slices.Clone(replicas), func(id int32) bool { return !p.takesPart(id) })
 		p.notes.empty = append(p.notes.empty, name)
-		birth = p.birth // its offsets will name other records
+		birth = p.birth // its offsets will be reused for other records
 	}
 	if saved != nil && !slices.Equal(slices.Sorted(slices.Values(saved.Replicas)), slices.Sorted(slices.Values(replicas))) {
 		p.notes.moved = append(p.notes.moved, name)
@@ -76,28 +76,28 @@ func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
 	return rec
 }
 
-// mayBeBehind reports whether acknowledged records may be in none of the copies. A node that takes part
-// with an empty disk is as lost as an absent one.
-func mayBeBehind(copies []held, present *metadata.Partition, absent []int32) bool {
+// mayBeBehind reports whether all copies may lack some acknowledged records. A node with an empty disk counts as lost,
+// even if it takes part.
+func mayBeBehind(copies []nodeCopy, present *metadata.Partition, absent []int32) bool {
 	if present == nil {
 		return len(absent) > 0
 	}
 	if present.OnLoglet() && len(copies) >= metadata.Majority(len(present.Replicas)) {
 		return false
 	}
-	return !slices.ContainsFunc(copies, func(c held) bool { return slices.Contains(present.Candidates(), c.node) })
+	return !slices.ContainsFunc(copies, func(c nodeCopy) bool { return slices.Contains(present.Candidates(), c.node) })
 }
 
 // candidates returns at most one copy per node, the furthest first. Copies that were set aside or put
 // there by hand count only if no replica has one in use.
-func candidates(all []held, replicas []int32) []held {
-	copies := slices.DeleteFunc(slices.Clone(all), func(c held) bool { return c.Aside || !c.Own && !slices.Contains(replicas, c.node) })
+func candidates(all []nodeCopy, replicas []int32) []nodeCopy {
+	copies := slices.DeleteFunc(slices.Clone(all), func(c nodeCopy) bool { return c.Aside || !c.Own && !slices.Contains(replicas, c.node) })
 	if len(copies) == 0 {
 		copies = slices.Clone(all)
 	}
-	slices.SortStableFunc(copies, func(a, b held) int { return further(b, a) })
+	slices.SortStableFunc(copies, func(a, b nodeCopy) int { return compareLogs(b, a) })
 	seen := map[int32]bool{}
-	return slices.DeleteFunc(copies, func(c held) bool {
+	return slices.DeleteFunc(copies, func(c nodeCopy) bool {
 		again := seen[c.node]
 		seen[c.node] = true
 		return again
@@ -105,33 +105,33 @@ func candidates(all []held, replicas []int32) []held {
 }
 
 // complete returns the nodes whose copies have every acknowledged record. present may be nil or stale.
-func complete(copies []held, present *metadata.Partition) []int32 {
+func complete(copies []nodeCopy, present *metadata.Partition) []int32 {
 	var start, committed int64
 	for _, c := range copies {
 		start, committed = max(start, min(c.Start, c.End)), max(committed, min(c.Committed, c.End))
 	}
 	// Retention may have left the best copy without records, and so without an epoch.
-	copies = slices.DeleteFunc(slices.Clone(copies), func(c held) bool { return c.End < start })
+	copies = slices.DeleteFunc(slices.Clone(copies), func(c nodeCopy) bool { return c.End < start })
 	if len(copies) == 0 {
 		return nil
 	}
 	best := copies[0]
-	// If an emptied copy has seen the latest epoch, what the others have beyond it is a deposed leader's.
-	if latest := slices.MaxFunc(copies, func(a, b held) int { return cmp.Compare(a.MaxEpoch, b.MaxEpoch) }); latest.LastEpoch < 0 && latest.End > 0 && latest.End >= committed && latest.End < best.End {
+	// Prefer an emptied copy that has seen the latest epoch: the records beyond its end come from a deposed leader.
+	if latest := slices.MaxFunc(copies, func(a, b nodeCopy) int { return cmp.Compare(a.MaxEpoch, b.MaxEpoch) }); latest.LastEpoch < 0 && latest.End > 0 && latest.End >= committed && latest.End < best.End {
 		best = latest
 	}
 	// A deposed leader's unacknowledged records may have a later epoch than the records that its successor
 	// acknowledged at the same offsets. Only the ISR and the ELR tell those apart. A loglet's leader has every
 	// committed record before it appends, whereas a member in sync may have yet to apply them.
 	if present != nil && !present.OnLoglet() && best.LastEpoch < present.LeaderEpoch {
-		at := slices.IndexFunc(copies, func(c held) bool { return slices.Contains(present.Candidates(), c.node) })
+		at := slices.IndexFunc(copies, func(c nodeCopy) bool { return slices.Contains(present.Candidates(), c.node) })
 		if at >= 0 && copies[at].LastEpoch < best.LastEpoch && copies[at].End >= committed && copies[at].Own {
 			best = copies[at]
 		}
 	}
 	var isr []int32
 	for _, c := range copies {
-		if further(c, best) == 0 {
+		if compareLogs(c, best) == 0 {
 			isr = append(isr, c.node)
 		}
 	}
@@ -140,11 +140,11 @@ func complete(copies []held, present *metadata.Partition) []int32 {
 
 // replicas adjusts an assignment to the copies and to the brokers that exist. If current is set, the
 // assignment comes from the present metadata, and other copies are needed only if they are ahead of it.
-func (p *Plan) replicas(base []int32, copies []held, isr []int32, current bool) []int32 {
+func (p *Plan) replicas(base []int32, copies []nodeCopy, isr []int32, current bool) []int32 {
 	replicas := slices.Clone(base)
 	vacant := func(id int32) bool {
 		_, exists := p.brokers[id]
-		return !exists || p.takesPart(id) && !slices.ContainsFunc(copies, func(c held) bool { return c.node == id })
+		return !exists || p.takesPart(id) && !slices.ContainsFunc(copies, func(c nodeCopy) bool { return c.node == id })
 	}
 	enough := current && slices.ContainsFunc(isr, func(id int32) bool { return slices.Contains(base, id) })
 	for _, c := range copies {

@@ -1,6 +1,7 @@
-// Package restore decides what a stopped cluster's metadata becomes when a backup is put back.
+// Package restoreplan decides what a stopped cluster's metadata becomes when it is restored from a file (see package
+// metafile). The metadata that the restore replaces is called the present metadata.
 //
-// A backup says which topics, settings, users, ACLs and quotas exist. It does not say where the records
+// The file says which topics, settings, users, ACLs and quotas exist. It does not say where the records
 // are: leaders have changed and replicas have moved since it was saved. No single node knows that either
 // if the metadata log is lost, so the nodes decide together:
 //
@@ -10,4 +11,4 @@
 //
 // Package offline then builds the new metadata log and switches to it; see datadir.Restore. This package
 // writes no file.
-package restore
+package restoreplan

@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"cmp"
@@ -94,7 +94,8 @@ func (p *Plan) Report(node int32) Report {
 // list never returns nil, so that JSON has an empty list instead of null.
 func list[T any](items []T) []T { return append([]T{}, items...) }
 
-// changes lists what the file decides. Brokers, partitions and counters follow the disks instead.
+// changes lists the differences in topics, settings, users, ACLs and quotas. It omits brokers, partitions and counters,
+// which follow the disks and not the file.
 func changes(present, restored *metadata.Image) []Change {
 	out := []Change{}
 	for _, d := range metadata.Diff(present, restored) {

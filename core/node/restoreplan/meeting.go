@@ -1,4 +1,4 @@
-package restore
+package restoreplan
 
 import (
 	"cmp"
@@ -29,9 +29,9 @@ type Hello struct {
 	DryRun  bool
 	// Options identifies the file and the flags, which must be the same everywhere.
 	Options string
-	// Request is like Options, but includes the backend. It is compared instead with a version that has no Options.
+	// Request replaces Options when the other node runs an older version that sends none. It also covers the backend.
 	Request string
-	// Incarnation is that of the data directory. It shows whether an interrupted restore was committed.
+	// Incarnation is the data directory's incarnation. It shows whether an interrupted restore was committed.
 	Incarnation string
 	Log         *Position        // nil if the metadata log cannot be read
 	Nodes       map[int32]string // the cluster according to that log, or else to the file; see NodesOf
@@ -54,7 +54,7 @@ type MeetingConfig struct {
 	Timeout time.Duration
 	// Linger is how long a node that has found a disagreement waits for the others to find it too.
 	Linger time.Duration
-	// Grace is how long to wait for unknown nodes if no metadata log says who they are.
+	// Grace gives unknown nodes time to introduce themselves. It applies if no node can read the members from its log.
 	Grace time.Duration
 }
 
@@ -81,7 +81,7 @@ const (
 	Surveyed Stage = iota
 	Built
 	Prepared
-	failed // not a stage: the sender has given up
+	failed // not a stage: the sender has aborted
 )
 
 type slot struct {
@@ -97,7 +97,7 @@ type message struct {
 	Body    json.RawMessage
 }
 
-// ErrDisagree is wrapped by the error for nodes that were not asked to do the same.
+// ErrDisagree is wrapped by the error that is returned when the nodes' files, flags, ids or backends conflict.
 var ErrDisagree = errors.New("the nodes disagree")
 
 // AbsentError is returned when nodes do not answer in time.
@@ -108,7 +108,7 @@ type AbsentError struct {
 
 func (e *AbsentError) Error() string { return "no answer from " + strings.Join(e.reasons, ", ") }
 
-// NewMeeting begins to answer other nodes.
+// NewMeeting returns a meeting that already listens for the other nodes.
 func NewMeeting(cfg MeetingConfig) (*Meeting, error) {
 	cfg.Self.Run = rand.Text()
 	m := &Meeting{
@@ -167,7 +167,7 @@ func (m *Meeting) Gather(ctx context.Context) ([]Hello, error) {
 	}
 }
 
-// tryGather closes the meeting to other nodes and returns its members, if none is missing.
+// tryGather returns the meeting's members if all have arrived, and then admits no more. Otherwise it returns the missing nodes.
 func (m *Meeting) tryGather(graceOver bool) (all []Hello, missing map[int32]string, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -207,7 +207,7 @@ func (m *Meeting) greet(ctx context.Context, node int32, address string) {
 		var theirs Hello
 		err := m.transport.post(ctx, address, helloPath, m.self(), &theirs)
 		if err == nil {
-			err = m.hear(theirs)
+			err = m.recordHello(theirs)
 		}
 		if !m.pause(ctx, node, err) {
 			return
@@ -215,7 +215,7 @@ func (m *Meeting) greet(ctx context.Context, node int32, address string) {
 	}
 }
 
-// pause notes the outcome of an attempt to reach a node, and reports whether another may follow.
+// pause records the outcome of an attempt to reach a node, and waits before the next. It returns false if ctx ends.
 func (m *Meeting) pause(ctx context.Context, node int32, problem error) bool {
 	if ctx.Err() != nil {
 		return false
@@ -245,8 +245,8 @@ func (m *Meeting) self() Hello {
 // maxNodes limits how many nodes a meeting remembers.
 const maxNodes = 1000
 
-// hear records an introduction. The error says why it was ignored.
-func (m *Meeting) hear(h Hello) error {
+// recordHello records another node's introduction. It returns an error if it ignores the introduction.
+func (m *Meeting) recordHello(h Hello) error {
 	self := m.cfg.Self
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -304,7 +304,7 @@ func (m *Meeting) absent(nodes map[int32]string) error {
 	return e
 }
 
-// receive stores a message from a node that has been met.
+// receive stores a message. The sender must have introduced itself.
 func (m *Meeting) receive(msg message) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -346,7 +346,7 @@ func Exchange[T any](ctx context.Context, m *Meeting, stage Stage, value T) ([]T
 	return values, nil
 }
 
-// exchange also waits until its own message has been delivered, because the caller may exit afterwards.
+// exchange implements Exchange. It also waits until its own message is delivered, because the caller may exit afterwards.
 func (m *Meeting) exchange(ctx context.Context, stage Stage, body []byte) (map[int32][]byte, error) {
 	others, own := m.others(stage, body)
 	waiting, cancel := context.WithTimeout(ctx, m.cfg.Timeout)
@@ -368,10 +368,10 @@ func (m *Meeting) exchange(ctx context.Context, stage Stage, body []byte) (map[i
 			}
 		})
 	}
-	untold := maps.Clone(others)
+	undelivered := maps.Clone(others)
 	for {
 		bodies, pending, err := m.received(own, others)
-		maps.Copy(pending, untold)
+		maps.Copy(pending, undelivered)
 		if len(pending) == 0 {
 			return bodies, nil
 		}
@@ -380,7 +380,7 @@ func (m *Meeting) exchange(ctx context.Context, stage Stage, body []byte) (map[i
 		}
 		select {
 		case id := <-delivered:
-			delete(untold, id)
+			delete(undelivered, id)
 		case <-m.changed:
 		case <-waiting.Done():
 			return nil, cmp.Or(ctx.Err(), m.absent(pending))
@@ -410,7 +410,7 @@ func (m *Meeting) received(own message, others map[int32]string) (bodies map[int
 // farewellTimeout bounds Fail.
 const farewellTimeout = 10 * time.Second
 
-// Fail tells the other nodes why this one gives up, so that they do not wait for it.
+// Fail tells the other nodes why this one aborts, so that they do not wait for it.
 func (m *Meeting) Fail(ctx context.Context, cause error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), farewellTimeout)
 	defer cancel()

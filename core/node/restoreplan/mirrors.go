@@ -1,9 +1,9 @@
-package restore
+package restoreplan
 
 import "github.com/quorate/quorate/core/cluster/metadata"
 
-// mirrorRecords returns the mirrors, for the topics and partitions in restored. Where the present metadata knows a mirror or a
-// topic, it outranks the file, so that a restore does not undo a promotion.
+// mirrorRecords returns the mirror state for the topics and partitions in restored. A restore must not undo a promotion,
+// so the present metadata overrides the file for every mirror and topic that it has.
 func (p *Plan) mirrorRecords(restored []metadata.Record) (records []metadata.Record) {
 	file, present := p.in.File, p.present()
 	for _, img := range []*metadata.Image{file, present} {
@@ -44,7 +44,7 @@ func (p *Plan) mirrorRecords(restored []metadata.Record) (records []metadata.Rec
 	return records
 }
 
-// mirrorOf returns how a topic is mirrored, and the image that says so, or nil.
+// mirrorOf returns a topic's mirror state, and the image that it comes from. from is nil if the topic is not mirrored.
 func (p *Plan) mirrorOf(t metadata.TopicRecord) (how metadata.MirrorTopic, from *metadata.Image) {
 	from = p.in.File
 	if _, exists := p.present().TopicByID(t.ID); exists {
