@@ -61,18 +61,16 @@ func (s sample) identities(t *testing.T) (all []string) {
 	return all
 }
 
-// checkTieredAndMirrored reads the three topics, and adds the next value to the promoted one.
-func (s sample) checkTieredAndMirrored(ctx context.Context, t *testing.T, lastPromoted int) {
+// series describes a topic of one partition that holds the values first to last, starting at an offset.
+type series struct {
+	topic, format       string
+	offset, first, last int
+}
+
+func wantSeries(ctx context.Context, t *testing.T, c *lab.Cluster, all ...series) {
 	t.Helper()
-	for _, want := range []struct {
-		topic, format       string
-		offset, first, last int
-	}{
-		{"history", "%01000d", 0, 1, 4000},
-		{"copied", "%d", 30, 30, 99},
-		{"promoted", "%d", 30, 30, lastPromoted},
-	} {
-		records, err := lab.ReadPartition(ctx, s.Bootstrap(), want.topic, 0)
+	for _, want := range all {
+		records, err := lab.ReadPartition(ctx, c.Bootstrap(), want.topic, 0)
 		must.NoError(t, err)
 		if len(records) != want.last-want.first+1 {
 			t.Fatalf("%s has %d records, want the values %d to %d", want.topic, len(records), want.first, want.last)
@@ -83,6 +81,20 @@ func (s sample) checkTieredAndMirrored(ctx context.Context, t *testing.T, lastPr
 			}
 		}
 	}
+}
+
+func tieredAndMirrored(lastPromoted int) []series {
+	return []series{
+		{topic: "history", format: "%01000d", first: 1, last: 4000},
+		{topic: "copied", format: "%d", offset: 30, first: 30, last: 99},
+		{topic: "promoted", format: "%d", offset: 30, first: 30, last: lastPromoted},
+	}
+}
+
+// checkTieredAndMirrored reads the three topics, and adds the next value to the promoted one.
+func (s sample) checkTieredAndMirrored(ctx context.Context, t *testing.T, lastPromoted int) {
+	t.Helper()
+	wantSeries(ctx, t, s.Cluster, tieredAndMirrored(lastPromoted)...)
 	client, err := lab.Client(s.Bootstrap()...)
 	must.NoError(t, err)
 	defer client.Close()
@@ -96,15 +108,16 @@ func (s sample) checkTieredAndMirrored(ctx context.Context, t *testing.T, lastPr
 // A cluster of the fourth release is upgraded like one of the third, but with TLS, and with frequent snapshots that the
 // other version must read.
 //
-//test:gate /etcd-raft
-//test:long /hashicorp-raft
-func TestRollingUpgradeFromFourthRelease(t *testing.T) {
+//test:long
+func TestRollingUpgradeFromFourthRelease(t *testing.T) { upgradeWithTLS(t, fourthRelease, 6) }
+
+func upgradeWithTLS(t *testing.T, release string, level int16) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {
 			t.Parallel()
 			opts := lab.Options{Backend: backend, ClusterTLS: true, SnapshotEntries: 200, RetainEntries: 50}
-			upgradeWithConsensusTopic(t, opts, released(t, fourthRelease), 6)
+			upgradeWithConsensusTopic(t, opts, released(t, release), level)
 		})
 	}
 }

@@ -14,12 +14,13 @@ import (
 	"github.com/quorate/quorate/test/releases"
 )
 
-// The released commits. The gate builds only the latest: a test that runs an older one belongs in the long tier.
+// The released commits. The gate builds none of them: a test that runs one belongs in the long tier.
 const (
 	firstRelease  = "c58f4ae"  // feature level 1
 	secondRelease = "277b7e80" // feature level 3
 	thirdRelease  = "1f3c9c68" // feature level 5
 	fourthRelease = "f82efde0" // feature level 6
+	fifthRelease  = "98cc8575" // feature level 7
 )
 
 // current is the binary of this version.

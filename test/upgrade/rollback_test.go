@@ -28,6 +28,9 @@ func TestThirdReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, th
 //test:long
 func TestFourthReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, fourthRelease, 6) }
 
+//test:long
+func TestFifthReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, fifthRelease, 7) }
+
 func rollBackTo(t *testing.T, release string, level int16) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {

@@ -83,7 +83,7 @@ type sample struct {
 	login  string // node 1's listener with SCRAM
 	admin  *kadm.Client
 
-	otherTopics []string // besides those of the second release
+	otherTopics, otherACLs []string // besides those of the second release
 }
 
 func startSample(t *testing.T, binary, archive string) sample {
@@ -93,7 +93,7 @@ func startSample(t *testing.T, binary, archive string) sample {
 	return s
 }
 
-// goneSource is the address of the mirror source in the samples of the fourth release. Nothing may listen there.
+// goneSource is the address of the mirror source in the samples since the fourth release. Nothing may listen there.
 const goneSource = "127.0.0.1:25109"
 
 func unpackSample(t *testing.T, binary, archive string) sample {
@@ -127,7 +127,7 @@ func unpackSample(t *testing.T, binary, archive string) sample {
 		}
 	}
 	extract(t, archive, s.Node(1))
-	if strings.Contains(archive, fourthRelease) {
+	if strings.Contains(archive, fourthRelease) || strings.Contains(archive, fifthRelease) {
 		s.Env = append(s.Env, "QUORATE_TIERING__URL=file://"+filepath.Join(s.Node(1).Dir, "objects"))
 	}
 	for _, n := range s.Nodes() {
@@ -235,11 +235,11 @@ func (s sample) checkUsers(ctx context.Context, t *testing.T) {
 			acls = append(acls, fmt.Sprintf("%s %s from %s: %s %s %s %s", a.Permission, a.Principal, a.Host, a.Operation, a.Pattern, a.Type, a.Name))
 		}
 	}
-	wantLines(t, "ACLs", acls,
+	wantLines(t, "ACLs", acls, append(s.otherACLs,
 		"ALLOW User:alice from *: READ LITERAL TOPIC orders",
 		"ALLOW User:alice from *: READ PREFIXED GROUP app-",
 		"ALLOW User:bob from *: ALL LITERAL TOPIC *",
-		"DENY User:bob from 127.0.0.1: ALL LITERAL TOPIC ledger")
+		"DENY User:bob from 127.0.0.1: ALL LITERAL TOPIC ledger")...)
 
 	entities, err := s.admin.DescribeClientQuotas(ctx, false, nil)
 	must.NoError(t, err)

@@ -1,0 +1,76 @@
+//go:build integration
+
+package upgrade
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/must"
+)
+
+// The samples of the fifth release hold all that those of the fourth do, a topic of large batches, and an ACL for a subnet.
+func TestFifthReleaseSamples(t *testing.T) {
+	bulk := series{topic: "bulk", format: "%01000d", first: 1, last: 3000}
+	eachSample(t, fifthRelease, 5, func(t *testing.T, binary, name, archive string) {
+		s := unpackSample(t, binary, archive)
+		identities := s.identities(t)
+		s.start(t)
+		s.otherTopics = []string{"jobs", "history", "copied", "promoted", "bulk"}
+		s.otherACLs = []string{"ALLOW User:carol from 192.0.2.0/24: READ LITERAL TOPIC jobs"}
+		ctx := within(t, 2*time.Minute)
+		s.checkBackends(ctx, t, name)
+		if *record {
+			recordContents(t, s.Cluster, archive)
+			return
+		}
+		must.NoError(t, s.AwaitReplication(ctx, "isr", bulk.topic))
+		wantSeries(ctx, t, s.Cluster, bulk)
+		s.checkTieredAndMirrored(ctx, t, 101)
+		s.checkAll(ctx, t, archive, 7)
+		raiseLevel(ctx, t, s.Cluster)
+		s.checkJobs(ctx, t)
+		wantSeries(ctx, t, s.Cluster, bulk)
+		s.checkTieredAndMirrored(ctx, t, 102)
+		wantLines(t, "identities", s.identities(t), identities...)
+		wantNothingAside(ctx, t, s.Cluster)
+	})
+}
+
+// Both points of each sample's backup restore into a new cluster, which has neither the sample's data nor its object store.
+func TestFifthReleaseBackups(t *testing.T) {
+	t.Parallel()
+	for name, archive := range samplesOf(t, fifthRelease, 5) {
+		for point, lastPromoted := range []int{100, 101} {
+			t.Run(fmt.Sprintf("%s/point-%d", name, point+1), func(t *testing.T) {
+				c, ctx := cluster(t, lab.Options{Binary: current, Backend: "solo", Nodes: 1}), within(t, time.Minute)
+				extract(t, archive, c.Node(1), "./backup")
+				backup := filepath.Join(c.Node(1).Dir, "backup")
+				must.NoError(t, c.Start(ctx))
+
+				var verified struct{ Points []struct{ ID string } }
+				must.NoError(t, json.Unmarshal([]byte(quorate(ctx, t, c, "backup", "verify", backup, "-o", "json")), &verified))
+				if len(verified.Points) != 2 {
+					t.Fatalf("the backup has the points %v, want two", verified.Points)
+				}
+				quorate(ctx, t, c, "backup", "restore", backup, "--all", "--point", verified.Points[point].ID)
+
+				topics, err := topicsOn(ctx, c.Node(1))
+				must.NoError(t, err)
+				wantLines(t, "restored topics", topics.Names(), "jobs", "history", "copied", "promoted")
+				wantSeries(ctx, t, c, series{topic: "jobs", format: "%d", first: 1, last: 100})
+				wantSeries(ctx, t, c, tieredAndMirrored(lastPromoted)...)
+			})
+		}
+	}
+}
+
+// A cluster of the fifth release is upgraded like one of the fourth. While 7 is the latest feature level, no level keeps the
+// two versions apart, so each must read everything that the other writes.
+//
+//test:long
+func TestRollingUpgradeFromFifthRelease(t *testing.T) { upgradeWithTLS(t, fifthRelease, 7) }
