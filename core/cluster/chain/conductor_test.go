@@ -96,6 +96,31 @@ func TestSwitchEndsOnlyWithItsRecord(t *testing.T) {
 	})
 }
 
+func TestLateResponseShowsNoStepOfAnEndedAttempt(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		n := c.node(1)
+		late := func(step string) Status {
+			n.Told(n.encode(Status{Wishes: map[int32]string{2: "new"}, From: "old", To: "new", Step: step, WaitingFor: []int32{3}}))
+			return n.Switch()
+		}
+		c.switchUntil(StepFreeze)
+		equal(c, "a step of an earlier attempt", late(StepCopy).Step, StepPrepare)
+		c.node(3).wished.Set("old")
+		pass(3 * heartbeat)
+		c.resume(StepFreeze)
+		pass(3 * heartbeat)
+		for _, step := range allSteps {
+			s := late(step)
+			equal(c, "given up, and told "+step, []any{s.Step, s.WaitingFor, s.GivenUp}, "[ [] node 3 is no longer configured for new]")
+		}
+		c.node(3).wished.Set("new")
+		pass(time.Minute)
+		for _, step := range allSteps {
+			equal(c, "completed, and told "+step, late(step), Status{})
+		}
+	})
+}
+
 func TestSwitchWaitsForAnEarlierChangeOfMembers(t *testing.T) {
 	inCluster(t, 3, func(c *cluster) {
 		c.fail("change", consensus.ErrTimeout)

@@ -108,11 +108,26 @@ func (s Status) reconciled(recorded metadata.Switch) Status {
 		return Status{Wishes: s.Wishes, From: recorded.From, To: recorded.To, Step: StepBegin}
 	case recorded.Step == metadata.Begun && s.Step != StepRetire: // the new controller has not reported yet
 		return Status{Wishes: s.Wishes, From: recorded.From, To: recorded.To, Step: StepRetire}
-	case recorded.Step == metadata.NoSwitch && s.Step == StepRetire && s.To == recorded.To:
-		return Status{Wishes: s.Wishes}
+	case recorded.Step == metadata.NoSwitch && s.Step != "" && s.To == recorded.To:
+		return s.ended(recorded)
+	case recorded.Step == metadata.Prepared && s.Step != "" && (s.To != recorded.To || s.Step != StepPrepare && s.Step != StepFreeze):
+		// The step may belong to the attempt before this one.
+		return Status{Wishes: s.Wishes, From: recorded.From, To: recorded.To, Step: StepPrepare, GivenUp: recorded.GivenUp}
 	default:
 		return s
 	}
+}
+
+// ended returns what remains of s once its attempt has been completed or given up. Another attempt at the same backend
+// shows from its first record.
+func (s Status) ended(recorded metadata.Switch) Status {
+	wishes := maps.Clone(s.Wishes)
+	if stepThatRecords(recorded) == StepRetire {
+		maps.DeleteFunc(wishes, func(_ int32, backend string) bool { return backend == recorded.To })
+	} else if len(wishes) > 0 {
+		return Status{Wishes: wishes, From: recorded.From, To: recorded.To, GivenUp: recorded.GivenUp}
+	}
+	return Status{Wishes: wishes}
 }
 
 // wish returns this node's wish, or zero if that is the backend of k.
