@@ -1,4 +1,4 @@
-// Package parse reads what people type: times, durations, sizes, addresses, paths and YAML files. Flags, the
+// Package parse reads what people type: times, durations, sizes, addresses, paths, and text and YAML files. Flags, the
 // environment, profiles, the config file and the console all use it, so a value means the same everywhere. test/arch
 // forbids other parsers.
 //

@@ -24,6 +24,10 @@ type Problem struct {
 
 // YAML returns the root of a file's only document, or nil if it is empty or unreadable.
 func YAML(content []byte) (root *yaml.Node, problem *Problem) {
+	content, err := Text(content)
+	if err != nil {
+		return nil, &Problem{Message: "is not UTF-8 text: " + err.Error()}
+	}
 	if problem := encoding(content); problem != nil {
 		return nil, problem
 	}
@@ -43,15 +47,8 @@ func YAML(content []byte) (root *yaml.Node, problem *Problem) {
 	}
 }
 
-// encoding checks the encoding of a file. One with a byte order mark is left to the YAML parser, which uses it to detect
-// UTF-16.
+// encoding finds the first byte that is not UTF-8.
 func encoding(content []byte) *Problem {
-	if bytes.HasPrefix(content, []byte{0xFF, 0xFE}) || bytes.HasPrefix(content, []byte{0xFE, 0xFF}) {
-		return nil
-	}
-	if bytes.IndexByte(content, 0) >= 0 {
-		return &Problem{Message: "is not UTF-8 text: it may be UTF-16 without a byte order mark; save it as UTF-8"}
-	}
 	line := 0
 	for text := range bytes.Lines(content) {
 		line++
@@ -95,8 +92,11 @@ func lineOf(digits, text string) int {
 // Stray finds characters left by editors, web pages and chats, which the parser's messages do not name. Values may
 // contain them, so call it only for a file that is wrong.
 func Stray(content []byte) *Problem {
+	if text, err := Text(content); err == nil { // YAML reports the error
+		content = text
+	}
 	line := 0
-	for text := range strings.Lines(strings.TrimPrefix(string(content), "\ufeff")) {
+	for text := range strings.Lines(string(content)) {
 		line++
 		text, _, _ = strings.Cut(text, "#")
 		rest := strings.TrimLeft(text, " \t")

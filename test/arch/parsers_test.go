@@ -37,6 +37,9 @@ var codeRules = []codeRule{{
 	in: product, code: regexp.MustCompile(`^os\.(UserHomeDir|ExpandEnv)\(|^"~/"$`),
 	because: "use parse.Path",
 }, {
+	in: product, code: regexp.MustCompile(`^unicode\.(BOMOverride|UTF16)\(`),
+	because: "use parse.Text",
+}, {
 	// Other code takes apart addresses that have been checked, or that a socket reports.
 	in:      paths{"cmd/quorate", "cmd/internal", "core/view", "core/node/configs/values.go", "core/node/configs/kafkaenv", "!cmd/internal/adminclient/find.go"},
 	code:    regexp.MustCompile(`^(net\.SplitHostPort|netip\.ParseAddrPort|url\.Parse)\(|^strings\.\w+\(.*://"\)$`),

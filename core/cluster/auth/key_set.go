@@ -49,8 +49,6 @@ func parseKeySet(content []byte) (publishedKeys, error) {
 		err = errors.New("it is empty")
 	case bytes.Contains(content, []byte("-----BEGIN ")) && err != nil:
 		err = errors.New("it is in PEM; use the identity provider's jwks_uri")
-	case bytes.IndexByte(content, 0) >= 0:
-		err = errors.New("it is binary, or in UTF-16 without a byte order mark; save it as UTF-8")
 	case err != nil, set.Keys != nil:
 	case set.JWKSURI != "":
 		err = fmt.Errorf("it is the provider's discovery document; use its jwks_uri, %.255q", set.JWKSURI)

@@ -90,7 +90,7 @@ func TestKeysInLooseForms(t *testing.T) {
 func TestFilesThatAreNoKeySets(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
-		"\n": "is empty", "-----BEGIN PUBLIC KEY-----": "in PEM", "{\x00}\x00": "UTF-16", `{"kty": "RSA"}`: "single key",
+		"\n": "is empty", "-----BEGIN PUBLIC KEY-----": "in PEM", `{"kty": "RSA"}`: "single key",
 		`{"jwks_uri": "https://idp.example/keys"}`: "https://idp.example/keys", `{"keys": [],}`: "invalid character", "{}": "no keys member",
 	} {
 		if _, err := parseKeySet([]byte(content)); !strings.Contains(fmt.Sprint(err), want) {

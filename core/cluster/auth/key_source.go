@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+
+	"github.com/quorate/quorate/core/parse"
 )
 
 const (
@@ -64,7 +66,7 @@ func (s keySource) load(ctx context.Context) (publishedKeys, error) {
 		return publishedKeys{}, err
 	}
 	defer body.Close()
-	content, err := readText(body, maxKeySetBytes)
+	content, err := parse.ReadText(body, maxKeySetBytes)
 	if err != nil {
 		return publishedKeys{}, fmt.Errorf("read %s: %w", cmp.Or(s.file, s.url), err)
 	}

@@ -13,8 +13,7 @@ import (
 	"os"
 	"regexp"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/quorate/quorate/core/parse"
 )
 
 // maxBytes limits the size of a file; a CA bundle is a few hundred kilobytes.
@@ -49,7 +48,7 @@ var indentation = regexp.MustCompile(`(?m)^[ \t\x{feff}]+`)
 
 // normalize undoes what editors and cat do to PEM files. It leaves other files unchanged.
 func normalize(content []byte) []byte {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
+	text, err := parse.Text(content)
 	if err != nil || !bytes.Contains(text, []byte(begin)) {
 		return content
 	}

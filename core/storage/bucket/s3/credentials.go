@@ -5,13 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
 	"regexp"
 	"strings"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/quorate/quorate/core/parse"
 )
+
+// maxCredentialsBytes bounds a file with keys or a token.
+const maxCredentialsBytes = 4 << 20
 
 // chooseCredentials returns the first source that is configured, and its name. There is no chain: a source that fails
 // is an error, and never leads to another identity or to the metadata service.
@@ -29,7 +33,7 @@ func chooseCredentials(endpoint *url.URL, cfg Config) (*credentials.Credentials,
 	case tokenFile != "":
 		identity := &credentials.STSWebIdentity{STSEndpoint: tokenService(endpoint, cfg), RoleARN: cfg.Getenv("AWS_ROLE_ARN")}
 		identity.GetWebIDTokenExpiry = func() (*credentials.WebIdentityToken, error) {
-			token, err := os.ReadFile(tokenFile)
+			token, err := parse.ReadTextFile(tokenFile, maxCredentialsBytes)
 			return &credentials.WebIdentityToken{Token: strings.TrimSpace(string(token))}, err
 		}
 		return credentials.New(&renewed{source: identity, service: "the token service (STS) at " + identity.STSEndpoint}), "the web identity", nil
@@ -69,12 +73,12 @@ func (f keyFile) RetrieveWithCredContext(*credentials.CredContext) (credentials.
 }
 
 func (f keyFile) Retrieve() (credentials.Value, error) {
-	content, err := os.ReadFile(string(f))
+	content, err := parse.ReadTextFile(string(f), maxCredentialsBytes)
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("read credentials: %w", err)
 	}
 	values, inDefault := map[string]string{}, true
-	for line := range strings.Lines(strings.TrimPrefix(string(content), "\ufeff")) {
+	for line := range strings.Lines(string(content)) {
 		if line = strings.TrimSpace(trailingComment.ReplaceAllString(line, "$1")); strings.HasPrefix(line, "[") {
 			inDefault = line == "[default]"
 		} else if key, value, ok := strings.Cut(line, "="); ok && inDefault {

@@ -74,6 +74,8 @@ func TestCredentials(t *testing.T) {
 	wantError(t, s.Delete(ctx, "a"), "Credential=first/")
 	write("AWS_ACCESS_KEY_ID=rotated\nAWS_SECRET_ACCESS_KEY=s")
 	wantError(t, s.Delete(ctx, "a"), "Credential=rotated/")
+	write(inUTF16("[default]\r\naws_access_key_id=wide\r\naws_secret_access_key=s\r\n"))
+	wantError(t, s.Delete(ctx, "a"), "Credential=wide/")
 	write("")
 	wantError(t, s.Delete(ctx, "a"), "needs the lines")
 
@@ -82,6 +84,13 @@ func TestCredentials(t *testing.T) {
 		write(token + "\n")
 		wantError(t, s.Delete(ctx, "a"), "Credential=role-"+token+"/")
 	}
+	write(inUTF16("wide\r\n"))
+	wantError(t, s.Delete(ctx, "a"), "Credential=role-wide/")
+}
+
+// inUTF16 encodes ASCII as PowerShell does.
+func inUTF16(text string) string {
+	return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
 }
 
 // Without a store, nothing can go looking for credentials.
