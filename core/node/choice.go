@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 // choice holds the part of the configuration that SIGHUP changes, and the wish that follows from it.
@@ -20,6 +21,8 @@ type choice struct {
 	recheck chan struct{}
 	// resurvey asks for a check of the offers for topics; capacity 1.
 	resurvey chan struct{}
+	// readings belongs to the goroutine that reloads.
+	readings *configs.Readings
 
 	mu      sync.Mutex
 	chosen  chosen
@@ -40,7 +43,7 @@ type chosen struct {
 func newChoice(cfg configs.Config) *choice {
 	serial := uint64(time.Now().UnixNano())
 	return &choice{
-		recheck: make(chan struct{}, 1), resurvey: make(chan struct{}, 1), changed: make(chan struct{}),
+		recheck: make(chan struct{}, 1), resurvey: make(chan struct{}, 1), changed: make(chan struct{}), readings: configs.NewReadings(cfg),
 		chosen: chosen{cfg: cfg, serial: serial},
 		wish:   chain.Wish{Backend: cfg.Consensus.Backend, Problem: chain.NotChecked, Serial: serial},
 	}
@@ -67,6 +70,7 @@ func (c *choice) take(fresh configs.Config) (needRestart []string) {
 	defer c.mu.Unlock()
 	to, from := &c.chosen.cfg.Consensus, fresh.Consensus
 	to.Backend, to.External, to.Backends, to.Options = from.Backend, from.External, from.Backends, from.Options
+	c.chosen.cfg.TakeBackendOrigin(fresh)
 	c.chosen.moved = to.Peer.Listen != from.Peer.Listen || to.Peer.Advertise != from.Peer.Advertise
 	c.chosen.serial++
 	if configs.SectionOf(c.wish.Backend) != from.Backend { // withdraw the old wish without waiting for the check
@@ -112,7 +116,7 @@ func (n *Node) reload() {
 	}
 	fresh, err := n.opts.Reload()
 	if err == nil {
-		err = sameNode(n.cfg, fresh)
+		err = n.checkReading(fresh)
 	}
 	if err != nil {
 		n.log.Error("the configuration cannot be reloaded: the old one stays in effect", "error", err)
@@ -126,6 +130,18 @@ func (n *Node) reload() {
 	if len(keys) > 0 {
 		n.log.Warn("changed settings need a restart", "keys", strings.Join(keys, " "))
 	}
+}
+
+// checkReading returns why a new version of the config file must not take effect, or nil.
+func (n *Node) checkReading(fresh configs.Config) error {
+	if err := sameNode(n.cfg, fresh); err != nil {
+		return err
+	}
+	logs, err := datadir.GenerationsOf(n.cfg.Node.DataDir)
+	if err != nil {
+		return err
+	}
+	return n.choice.readings.Admit(fresh, logs.Current.Backend)
 }
 
 // sameNode refuses a file that is not meant for this node, such as another node's or one that a failed

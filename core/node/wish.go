@@ -40,7 +40,9 @@ func (b *backends) checkWishes(ctx context.Context) error {
 }
 
 func (b *backends) logWish(w chain.Wish, current string) {
-	switch {
+	switch cfg := b.get().cfg; {
+	case w.Problem == "" && !cfg.NamesBackend() && current != cfg.Consensus.Backend:
+		b.log.Warn("consensus/backend is not set, so the node keeps the backend of its data: set it to switch", "running", current)
 	case w.Problem != "":
 		b.log.Error("the configured consensus backend cannot run on this node", "running", current, "configured", w.Backend, "problem", w.Problem)
 	case w.Backend != current:
@@ -76,6 +78,9 @@ func (b *backends) checkWish(ctx context.Context, c chosen) (w chain.Wish, curre
 // holds another, that one gets a name of its own. A new build of the same plugin is no switch.
 func (r resolver) wished(ctx context.Context) (string, error) {
 	section, current := r.cfg.Consensus.Backend, r.logs.Current
+	if !r.cfg.NamesBackend() { // the file may be half written, so the default starts no switch
+		return current.Backend, nil
+	}
 	if configs.SectionOf(current.Backend) != section {
 		return section, nil
 	}

@@ -53,7 +53,9 @@ func (l *loader) parseFile() *yaml.Node {
 		l.add("", Origin{}, fmt.Sprintf("is larger than %d bytes, and cannot be a config file", maxFileBytes))
 		return nil
 	}
-	l.blank, l.stray = len(bytes.TrimSpace(content)) == 0, parse.Stray(content)
+	if text, err := parse.Text(content); err == nil { // parse.YAML reports the error
+		l.blank, l.stray, l.lineBreaks = len(bytes.TrimSpace(text)) == 0, parse.Stray(text), bytes.Count(text, []byte("\n"))
+	}
 	root, problem := parse.YAML(content)
 	if problem != nil {
 		l.addProblem(problem)
@@ -90,7 +92,7 @@ type walker struct {
 }
 
 func (w *walker) origin(n *yaml.Node) Origin {
-	return Origin{File: w.src.Path, Line: n.Line, Column: n.Column}
+	return Origin{File: w.src.Path, Line: n.Line, Column: n.Column, Unterminated: n.Line > w.lineBreaks}
 }
 
 func (w *walker) walk(s *node, key string, n *yaml.Node) {

@@ -13,6 +13,7 @@ type Origin struct {
 	Line, Column int
 	Name         string // such as "environment variable X" or "flag --x"
 	Translated   bool   // from a variable of the apache/kafka image
+	Unterminated bool   // on the last line of the file, which has no line break
 }
 
 // String returns "file:line", the variable or flag, or "default".
@@ -39,6 +40,7 @@ type loader struct {
 	blank    bool              // the file is empty, without even a comment
 	stray    *parse.Problem    // the first stray character in the file
 
+	lineBreaks    int // in the file
 	valueWarnings []string
 
 	// advertised holds the keys of advertised addresses that were set explicitly, before defaults are
