@@ -5,8 +5,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/options"
 )
 
-// Config describes a backend. M is the algorithm's message, which travels as JSON: only its exported fields are sent,
-// and a release may add fields.
+// Config describes a backend. M is the algorithm's message, which travels as JSON, so a release may add fields.
+// The backend refuses to start if a field would be lost, such as an unexported one, unless it has the tag `json:"-"`.
 type Config[M any] struct {
 	// Name is stamped into the data directory. Replicas with different names refuse each other.
 	Name    string

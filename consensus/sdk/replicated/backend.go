@@ -89,6 +89,9 @@ func (b *backend[M]) Start(_ context.Context, start consensus.StartConfig) (err 
 }
 
 func (b *backend[M]) check(start consensus.StartConfig) error {
+	if err := b.CheckMessage(); err != nil {
+		return err
+	}
 	for _, c := range b.cfg.Capabilities {
 		if !slices.Contains(optional, c) {
 			return fmt.Errorf("%w: replicated.Config claims the capability %s; it can claim %v", consensus.ErrInvalidArgument, c, optional)

@@ -68,6 +68,9 @@ func newSubject(cfg Config) (*subject, error) {
 	if !ok {
 		return nil, errors.New("simulation.Config.New must return the result of replicated.New; test other backends with package consensustest")
 	}
+	if err := backend.CheckMessage(); err != nil {
+		return nil, err
+	}
 	if err := options.Error(backend.Validate(cfg.Options)); err != nil {
 		return nil, fmt.Errorf("simulation.Config.Options: %w", err)
 	}

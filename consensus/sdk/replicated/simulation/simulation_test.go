@@ -206,3 +206,11 @@ func TestOrderOfSnapshotsChoosesNoActor(t *testing.T) {
 		}
 	}
 }
+
+func TestUnexportedFieldIsNamed(t *testing.T) {
+	type vote struct{ logTerm uint64 } //nolint:unused // it is the mistake
+	_, err := newSubject(Config{New: func() consensus.Backend { return replicated.New(replicated.Config[vote]{}) }})
+	if err == nil || !strings.Contains(err.Error(), "vote.logTerm is not exported") {
+		t.Errorf("got %v, want the field's name", err)
+	}
+}

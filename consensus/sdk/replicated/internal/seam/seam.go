@@ -55,6 +55,8 @@ type Machine struct {
 // Backend is implemented by the result of replicated.New.
 type Backend interface {
 	consensus.Backend
+	// CheckMessage returns an error if fields of the algorithm's message would not reach a peer.
+	CheckMessage() error
 	// FirstWrite returns what a replica stores when it creates a group.
 	FirstWrite(self uint64, spec consensus.GroupSpec) (seglog.Write, error)
 	// StartStepped recovers a replica and starts its algorithm, without a goroutine.
