@@ -79,6 +79,7 @@ func TestAFailureExplainsItself(t *testing.T) {
 			`\n +D3: replica \d delivered an entry of term \d+ at index \d+, .*\n +index( +\d+){7}\n +replica \d, start \d+( +[\d-]+){7}\n`,
 			`\n +\d+\.\d+s  all traffic of replica \d is held back\n`,
 			`\n +\d+\.\d+s  D3 is broken\n`,
+			`\n  - rule D3: An index holds the same term and data on every replica, permanently\.\n`,
 			`\nFAILED level 2 \(quick\): (D2 )?D3( [LP]\d)* broken in 1 case\n$`,
 		} {
 			if !regexp.MustCompile(want).Match(out) {

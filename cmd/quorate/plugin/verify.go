@@ -239,6 +239,9 @@ func (v *verification) conclude(cmd *cobra.Command, progress io.Writer, report *
 		return errors.New("no case was run: see the reasons above")
 	}
 	if !report.Passed() {
+		if !slices.ContainsFunc(slices.Concat(report.Rules(), report.TopicRules()), func(r kit.RuleResult) bool { return r.Statement != "" }) {
+			return fmt.Errorf("level %d could not be checked: see the failed cases above", report.Level)
+		}
 		return fmt.Errorf("%w, and fails level %d", errNotConformant, report.Level)
 	}
 	if topics := report.CarriesTopics(); v.options.Topics == kit.TopicsRequired && !topics.Earned() {

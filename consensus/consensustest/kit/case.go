@@ -107,7 +107,7 @@ func (c Case) String() string { return fmt.Sprintf("%02d %s", c.Number, c.Name) 
 
 // charge files a topic case's finding under one of its own rules, so that it cannot count against a level.
 func (c Case) charge(f Finding) Finding {
-	if !c.Topics || f.Rule == machineRule || slices.Contains(c.Rules, f.Rule) {
+	if !c.Topics || f.Rule == machineRule || f.Rule == startRule || slices.Contains(c.Rules, f.Rule) {
 		return f
 	}
 	return Finding{Rule: c.Rules[0], What: fmt.Sprintf("%s (%s)", f.What, f.Rule)}
@@ -209,9 +209,14 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 	events := newTimeline(o.Log.With("case", c.String()))
 	report := func(f Finding) {
 		f = c.charge(f)
-		events.note("%s is broken", f.Rule)
+		if f.Rule == startRule || f.Rule == machineRule {
+			events.note("the case fails")
+			o.Log.Error("a case cannot continue", "case", c.String(), "what", f.What)
+		} else {
+			events.note("%s is broken", f.Rule)
+			o.Log.Error("a rule is broken", "case", c.String(), "rule", f.Rule, "what", f.What)
+		}
 		events.end()
-		o.Log.Error("a rule is broken", "case", c.String(), "rule", f.Rule, "what", f.What)
 		mu.Lock()
 		defer mu.Unlock()
 		result.Findings = append(result.Findings, f)
@@ -273,13 +278,13 @@ func startOrder(cases []Case, parallel int) []int {
 }
 
 // Run runs every case of the level selected by o and calls done for each, one at a time. It skips the remaining cases
-// once a replica has crashed, or if the first few elect no leader.
+// once a replica has crashed, if the plugin does not start at all, or if the first few elect no leader.
 // It returns an error only if the backend cannot even describe itself.
 func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Report, error) {
 	o = o.complete()
 	d, err := front.Describe(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("describe the backend: %w%s", err, panicSuffix(err))
+		return nil, fmt.Errorf("%s: %w%s", notStarted, err, panicSuffix(err))
 	}
 	report := NewReport(front, o, d)
 	cases := Selected(o)

@@ -26,6 +26,8 @@ func unknownFieldsIgnored(l *lab) {
 	n := l.cluster.nodes[0]
 	for _, mode := range []consensus.OpenMode{consensus.OpenBootstrap, consensus.OpenRecover} {
 		if err := n.tryStart(mode); err != nil {
+			l.cluster.strange = false
+			n.start(mode) // ends the case unless the unknown fields were the cause
 			l.giveUp("V2", "it does not start: %v", err)
 		}
 		l.cluster.eventually("V2", "a leader that is ready", func() bool { leader, _ := l.cluster.ready(); return leader != nil })
@@ -227,7 +229,7 @@ func bothLead(l *lab) {
 	l.load.advance(20)
 	front := leader.front
 	if err := leader.tryStart(consensus.OpenRecover); err != nil {
-		rule := "L2"
+		rule := startRule
 		if front == nil {
 			rule = "V5"
 		}

@@ -6,6 +6,7 @@ import "sync"
 const (
 	noLeader   = "no leader became ready in the cases before"
 	afterCrash = "the plugin crashed in an earlier case"
+	noStart    = notStarted + " in an earlier case"
 )
 
 // maxLeaderlessCases is the number of leaderless cases after which a run ends, since nothing else could pass.
@@ -17,6 +18,7 @@ type earlyEnd struct {
 	leaderless int
 	committed  bool
 	crashed    bool
+	unstarted  bool
 }
 
 func (e *earlyEnd) add(r Result) {
@@ -26,6 +28,7 @@ func (e *earlyEnd) add(r Result) {
 		e.leaderless++
 	}
 	e.committed, e.crashed = e.committed || r.committed, e.crashed || r.crashed
+	e.unstarted = e.unstarted || r.didNotStart()
 }
 
 // reason returns why no more cases should start, or "".
@@ -33,6 +36,8 @@ func (e *earlyEnd) reason() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
+	case e.unstarted && !e.committed:
+		return noStart
 	case e.crashed:
 		return afterCrash
 	case e.leaderless >= maxLeaderlessCases && !e.committed:

@@ -30,10 +30,10 @@ func (e *exits) note(replica uint64, p Process) time.Duration {
 	if r, ok := p.(StderrReporter); ok {
 		words = r.LastWords()
 	}
-	return e.add(replica, p.PID(), p.ExitCode(), words)
+	return e.add("L8", replica, p.PID(), p.ExitCode(), words)
 }
 
-func (e *exits) add(replica uint64, pid, code int, words []string) time.Duration {
+func (e *exits) add(rule string, replica uint64, pid, code int, words []string) time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if since, ok := e.seen[pid]; ok {
@@ -44,7 +44,7 @@ func (e *exits) add(replica uint64, pid, code int, words []string) time.Duration
 	}
 	e.seen[pid], e.crashed = time.Now(), e.crashed || isCrash(code)
 	if len(e.findings) < maxFindings {
-		e.findings = append(e.findings, Finding{Rule: "L8", What: fmt.Sprintf("replica %d %s: %s", replica, howItEnded(code), whyItEnded(words))})
+		e.findings = append(e.findings, Finding{Rule: rule, What: fmt.Sprintf("replica %d %s: %s", replica, howItEnded(code), whyItEnded(words))})
 	}
 	return 0
 }
@@ -133,7 +133,7 @@ func (n *node) noteLaunch(err error) {
 	}
 	n.said(exit.LastWords)
 	if exit.Exited != nil && isCrash(exit.Exited.ExitCode()) {
-		n.cluster.exits.add(n.id, exit.Exited.Pid(), exit.Exited.ExitCode(), exit.LastWords)
+		n.cluster.exits.add(startRule, n.id, exit.Exited.Pid(), exit.Exited.ExitCode(), exit.LastWords)
 	}
 }
 

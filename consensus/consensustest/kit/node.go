@@ -89,7 +89,11 @@ func (n *node) mustHaveStarted(err error) {
 		n.t.abandon() // the crash is the finding
 	}
 	n.t.leaderless = true
-	n.t.giveUp("L2", "replica %d does not start: %v", n.id, err)
+	rule := startRule
+	if n.lives > 0 && (errors.Is(err, consensus.ErrDataDirLocked) || exitCodeOf(err) == consensus.ExitLocked) {
+		rule = "L2" // the lock has outlived its process
+	}
+	n.t.giveUp(rule, "replica %d does not start: %v", n.id, err)
 }
 
 // startReplica starts the replica without a host.

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
@@ -200,6 +201,7 @@ func (r Result) junit(backend string) junitCase {
 		for _, f := range r.Findings {
 			lines = append(lines, f.Rule+": "+f.What)
 		}
+		lines = append(lines, stateRules(r.BrokenRules())...)
 		for _, words := range r.LastWords {
 			lines = append(lines, "stderr of "+words)
 		}
@@ -209,7 +211,7 @@ func (r Result) junit(backend string) junitCase {
 		if r.Repeat != "" {
 			lines = append(lines, "repeat it: "+r.Repeat)
 		}
-		c.Failure = &junitNote{Message: lines[0], Type: strings.Join(r.BrokenRules(), " "), Text: strings.Join(lines, "\n")}
+		c.Failure = &junitNote{Message: lines[0], Type: cmp.Or(strings.Join(r.BrokenRules(), " "), startRule), Text: strings.Join(lines, "\n")}
 	}
 	if r.Skipped != "" {
 		c.Skipped = &junitNote{Message: r.Skipped}
@@ -270,12 +272,12 @@ SHA-256 <code>{{.SHA256}}</code></p>
 </html>
 {{define "rules"}}<table>
 <tr><th>Rule</th><th>Result</th></tr>
-{{range .}}<tr{{if .Broken}} class="bad"{{else if not .Judged}} class="idle"{{end}}><td>{{.Rule}}</td><td>{{.Verdict}}</td></tr>
+{{range .}}<tr{{if .Broken}} class="bad"{{else if not .Judged}} class="idle"{{end}}><td>{{.Rule}}</td><td>{{.Verdict}}{{with .Statement}}<br>{{.}}{{end}}</td></tr>
 {{end}}</table>{{end}}
 {{- define "cases"}}<table>
 <tr><th>Case</th><th>Rules</th><th>Time</th><th>Result</th></tr>
 {{range .}}<tr{{if .Failed}} class="bad"{{else if .Skipped}} class="idle"{{end}}><td>{{.Case}}</td><td>{{range .Case.Rules}}{{.}} {{end}}</td><td>{{round .Duration}}</td><td>
-{{- if .Failed}}{{range .Findings}}<p class="lines"><b>{{.Rule}}</b> {{.What}}</p>{{end}}{{range .LastWords}}<p>stderr of {{.}}</p>{{end}}
+{{- if .Failed}}{{range .Findings}}<p class="lines"><b>{{.Rule}}</b> {{.What}}</p>{{end}}{{range .LastWords}}<p class="lines">stderr of {{.}}</p>{{end}}
 {{- with .Timeline}}<p class="lines">{{range .}}{{.}}
 {{end}}</p>{{end}}{{with .Repeat}}<p>Repeat it: <code>{{.}}</code></p>{{end}}{{else if .Skipped}}not run: {{.Skipped}}{{else}}ok{{end}}
 {{- $f := .Figures}}{{range names $f}}<br>{{.}} {{index $f . | printf "%.2f"}}{{end}}</td></tr>

@@ -94,6 +94,8 @@ type RuleResult struct {
 	Rule   string   `json:"rule"`
 	Judged int      `json:"judged"` // number of cases that checked it
 	Broken []string `json:"broken_in,omitempty"`
+	// Statement states a broken rule in one sentence.
+	Statement string `json:"statement,omitempty"`
 	// NotJudged explains why the rule is unconfirmed although its cases found nothing: none of them could observe
 	// whether data was on disk, or the injected faults missed a part of the plugin.
 	NotJudged string `json:"not_judged,omitempty"`
@@ -107,6 +109,8 @@ type RuleResult struct {
 // Verdict summarizes the result in a few words.
 func (r RuleResult) Verdict() string {
 	switch {
+	case len(r.Broken) > 0 && r.Rule == machineRule:
+		return "could not continue in " + strings.Join(r.Broken, "; ")
 	case len(r.Broken) > 0:
 		return "BROKEN in " + strings.Join(r.Broken, "; ")
 	case r.NotOffered:
@@ -150,6 +154,7 @@ func (r *Report) rulesOf(results []Result) []RuleResult {
 			}
 		}
 		for _, rule := range one.BrokenRules() {
+			get(rule).Statement = statements[rule]
 			get(rule).Broken = append(get(rule).Broken, one.Case.String())
 		}
 	}
@@ -200,11 +205,13 @@ func (r *Report) diskNotSeen(rule string) (why string) {
 	return why
 }
 
-// BrokenRules returns the distinct rules that the case found violated.
+// BrokenRules returns the distinct rules that the case found violated. A case whose plugin did not start fails
+// without one.
 func (r Result) BrokenRules() []string {
 	broken := map[string]bool{}
 	for _, f := range r.Findings {
 		broken[f.Rule] = true
 	}
+	delete(broken, startRule)
 	return slices.Sorted(maps.Keys(broken))
 }

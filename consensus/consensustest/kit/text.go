@@ -40,6 +40,9 @@ func (r *Report) body() string {
 		b.WriteString("\nNo leader ever became ready, so the run ended early. Begin with --only 4 -v.\n")
 	}
 	all := slices.Concat(r.Results, r.TopicResults)
+	if slices.ContainsFunc(all, func(one Result) bool { return one.Skipped == noStart }) {
+		b.WriteString("\nThe plugin did not start, so the run ended early. The failed case shows why.\n")
+	}
 	cutShort := slices.ContainsFunc(all, func(one Result) bool { return one.Skipped == afterCrash })
 	for _, one := range all {
 		if one.crashed && cutShort {
@@ -55,6 +58,9 @@ func (r *Report) body() string {
 			}
 			b.WriteByte('\n')
 		}
+	}
+	if stated := stateRules(brokenRules(all)); len(stated) > 0 {
+		fmt.Fprintf(&b, "\nThe backend breaks\n  - %s\n", strings.Join(stated, "\n  - "))
 	}
 	if r.Passed() && !r.Partial {
 		fmt.Fprintf(&b, "\nThis run does not show\n  - %s\n", strings.Join(r.NotShown(), "\n  - "))
@@ -73,12 +79,15 @@ func (r *Report) Summary() string {
 	return short.body()
 }
 
-// Details returns the text that follows a case's Line: its findings, the plugins' last errors, the timeline, and the
-// command that repeats it.
+// Details returns the text that follows a case's Line: its findings, the rules that they break, the plugins' last
+// errors, the timeline, and the command that repeats it.
 func (r Result) Details() string {
 	var b strings.Builder
 	for _, f := range r.Findings {
 		fmt.Fprintf(&b, "    %s: %s\n", f.Rule, strings.ReplaceAll(f.What, "\n", "\n      "))
+	}
+	for _, line := range stateRules(r.BrokenRules()) {
+		fmt.Fprintf(&b, "    %s\n", line)
 	}
 	for _, line := range r.LastWords {
 		fmt.Fprintf(&b, "    stderr of %s\n", strings.ReplaceAll(line, "\n", "\n      "))
@@ -102,9 +111,9 @@ func (r Result) Line() string {
 	case r.Skipped != "":
 		verdict = "not run: " + r.Skipped
 	case r.Failed() && r.Case.Topics:
-		verdict = "cannot carry topics: " + strings.Join(r.BrokenRules(), " ")
+		verdict = "cannot carry topics: " + r.failure()
 	case r.Failed():
-		verdict = "FAILED: " + strings.Join(r.BrokenRules(), " ")
+		verdict = "FAILED: " + r.failure()
 	}
 	return fmt.Sprintf("%-46s %7s  %s", r.Case, r.Duration.Round(10*time.Millisecond), verdict)
 }

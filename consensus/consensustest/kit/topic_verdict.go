@@ -45,6 +45,9 @@ func (r *Report) CarriesTopics() TopicsVerdict {
 	if broken := brokenRules(all); len(broken) > 0 {
 		return TopicsVerdict{TopicsNo, "it breaks " + strings.Join(broken, ", ")}
 	}
+	if slices.ContainsFunc(all, Result.didNotStart) {
+		return TopicsVerdict{TopicsNo, notStarted}
+	}
 	if slices.ContainsFunc(all, Result.Failed) {
 		return TopicsVerdict{TopicsNotJudged, "a case failed because of this machine"}
 	}

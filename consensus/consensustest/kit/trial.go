@@ -31,6 +31,9 @@ type trial struct {
 // machineRule is the pseudo-rule of findings for which the machine, not the backend, is at fault.
 const machineRule = "kit"
 
+// startRule is the pseudo-rule of findings that a plugin crashed or failed while it started. No rule was put to the test.
+const startRule = "start"
+
 // abandoned is the panic that ends a case early.
 type abandoned struct{}
 

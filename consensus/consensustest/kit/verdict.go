@@ -17,20 +17,16 @@ func (r *Report) Verdict() string {
 	if r.Quick {
 		quick = " (quick)"
 	}
-	var broken []string
-	failed, unset := 0, 0
+	unset := 0
 	for _, one := range r.decisive() {
-		if one.Failed() {
-			failed, broken = failed+1, append(broken, one.BrokenRules()...)
-		} else if one.wasNotSetUp() {
+		if one.wasNotSetUp() {
 			unset++
 		}
 	}
-	slices.Sort(broken)
 	var verdict string
-	switch {
-	case failed > 0:
-		return fmt.Sprintf("FAILED %s%s: %s broken in %s", level, quick, strings.Join(slices.Compact(broken), " "), countCases(failed))
+	switch failed := failures(r.decisive()); {
+	case failed != "":
+		return fmt.Sprintf("FAILED %s%s: %s", level, quick, failed)
 	case r.Idle():
 		return fmt.Sprintf("NOT JUDGED at %s%s: no case was run", level, quick)
 	case r.topicsRequired && !r.CarriesTopics().Earned():

@@ -17,7 +17,11 @@ func TestVerdict(t *testing.T) {
 		{"PASSED level 3 (quick); 2 cases could not be set up", func(r *Report) { r.Add(Result{Skipped: faultMissed}); r.Add(Result{Skipped: logKept}) }},
 		{"PASSED the selected cases of level 3 (quick)", func(r *Report) { r.Partial = true }},
 		{"PASSED level 1 (quick); level 3 needs three replicas", func(r *Report) { r.Members, r.Results[2].Skipped = 1, "it needs 3 replicas" }},
-		{"FAILED level 3 (quick): T2 kit broken in 1 case", func(r *Report) { *r = *failedReport() }},
+		{"FAILED level 3 (quick): T2 broken in 1 case", func(r *Report) { *r = *failedReport() }},
+		{"FAILED level 3 (quick): the plugin did not start in 1 case; the kit could not continue in 1 case", func(r *Report) {
+			r.Add(Result{Findings: []Finding{{Rule: startRule}}})
+			r.Add(Result{Findings: []Finding{{Rule: machineRule}}})
+		}},
 		{"FAILED level 3 (quick) with --topics require: not every topic case was selected", func(r *Report) { r.topicsRequired = true }},
 		{"NOT JUDGED at level 3 (quick): no case was run", func(r *Report) { r.Results = []Result{unset} }},
 	} {

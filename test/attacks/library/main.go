@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk"
 	"github.com/quorate/quorate/consensus/sdk/faults"
+	"github.com/quorate/quorate/consensus/sdk/replicated"
 	"github.com/quorate/quorate/plugins/etcdraft"
 )
 
@@ -29,6 +30,10 @@ func (h habit) panicIn(place string) {
 func main() {
 	h := habit(os.Args[1])
 	h.panicIn("main")
+	if h == "hides-a-field" {
+		type vote struct{ logTerm uint64 } //nolint:unused // it is the mistake
+		sdk.Serve(replicated.New(replicated.Config[vote]{Name: "hidden"}))
+	}
 	if dir := os.Getenv(faults.DirKey); h == "checks-no-faults" && dir != "" {
 		exitOn(errors.Join(os.WriteFile(filepath.Join(dir, faults.Armed), nil, 0o600), os.Unsetenv(faults.DirKey)))
 	}
@@ -50,6 +55,7 @@ type backend struct {
 }
 
 func (b *backend) Describe() consensus.Description {
+	b.habit.panicIn("describe")
 	d := b.Backend.Describe()
 	d.Capabilities = nil
 	if b.habit == "has-a-small-window" {
@@ -64,6 +70,7 @@ func (b *backend) Validate(options json.RawMessage) []consensus.Diagnostic {
 }
 
 func (b *backend) Start(ctx context.Context, cfg consensus.StartConfig) error {
+	b.habit.panicIn("start")
 	b.dir, cfg.DataDir = cfg.DataDir, filepath.Join(cfg.DataDir, "raft")
 	if b.manifestIsDamaged() {
 		b.habit.panicIn("recovery")
