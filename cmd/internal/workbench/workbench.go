@@ -138,6 +138,9 @@ func (b *bench) rebuild(ctx context.Context) error {
 		return nil
 	}
 	d, err := b.cfg.Describe(ctx, built.path)
+	if err == nil {
+		err = b.checkSize(d)
+	}
 	if err != nil {
 		return errors.Join(err, b.forget(built))
 	}
@@ -162,6 +165,14 @@ func (b *bench) forget(e executable) error {
 		return nil
 	}
 	return os.Remove(e.path)
+}
+
+// checkSize refuses a build that cannot have as many members as there are nodes.
+func (b *bench) checkSize(d Described) error {
+	if nodes := max(len(b.nodes), b.cfg.Nodes); d.MaxMembers != 0 && int(d.MaxMembers) < nodes {
+		return fmt.Errorf("%d nodes need as many members, but %s supports only %d (max_members): run again with --nodes %[3]d", nodes, d.Name, d.MaxMembers)
+	}
+	return nil
 }
 
 func (b *bench) count(d Described) int {

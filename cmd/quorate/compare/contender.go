@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
@@ -66,6 +67,9 @@ func (s Source) contenders(ctx context.Context, arguments []string) ([]Contender
 		plugin, err := catalog.Describe(ctx, cmp.Or(c.Path, name), host.Spec{})
 		if err != nil {
 			return nil, fmt.Errorf("%s is neither a built-in backend nor a plugin: %w", name, err)
+		}
+		if n := plugin.Limits.Members; n != 0 && n < replicas {
+			return nil, cli.Usagef("compare needs %d members, but %s supports only %d (max_members): choose a backend that replicates, such as etcd-raft", replicas, name, n)
 		}
 		c.Backend, c.Version, c.SHA256, c.Abilities = plugin.Name, plugin.Version, plugin.SHA256, abilitiesOf(plugin, within)
 		for n := 2; taken(out, c.Label); n++ {
