@@ -6,6 +6,7 @@ docs/plugins. These files contain everything that consensus/sdk provides in Go:
     handshake.py   cookie, protocol version, AutoMTLS, the handshake line on stdout
     tls_front.py   a TLS proxy in front of gRPC that supports P-521
     logs.py        JSON logging to stderr that a dead broker cannot block
+    bugs.py        the traceback and exit code of an unexpected exception
     lifeline.py    detection of a dead broker (pipe, parent, lease); exit codes
     data_dir.py    LOCK and META.json
     journal.py     the log file: durability, torn tails and corruption

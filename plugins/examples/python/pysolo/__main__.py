@@ -11,8 +11,8 @@ from grpc_health.v1 import health, health_pb2, health_pb2_grpc
 
 import consensus_pb2_grpc
 
-from . import handshake, lifeline, logs, tls_front
-from .errors import EXIT_BUG, EXIT_CONFIG, EXIT_OK
+from . import bugs, handshake, lifeline, logs, tls_front
+from .errors import EXIT_CONFIG, EXIT_OK
 from .service import MAX_GROUPS, NAME, Service
 
 _MAX_MESSAGE = 16 << 20
@@ -32,6 +32,7 @@ def main():
         return EXIT_CONFIG
     lifeline.ignore_signals()
     logs.start()
+    bugs.watch_threads()
     ends = queue.SimpleQueue()
     service = Service(ends.put)
     service.lifeline = lifeline.Lifeline(lambda why: _host_gone(service, ends, why))
@@ -88,7 +89,6 @@ if __name__ == "__main__":
     try:
         exit_code = main()
     except Exception as e:  # the last line of defence: bugs have a dedicated exit code
-        logs.log("error", "the plugin has a bug", error=repr(e))
-        exit_code = EXIT_BUG
+        bugs.crash(e)
     logs.flush(0.1)
     os._exit(exit_code)  # threads blocked on streams must not delay the exit

@@ -131,6 +131,8 @@ class Group:
                 # still succeed, so never write or respond again.
                 self._sync_since = 0.0
                 return self._fail(EXIT_STORAGE, storage_failed("write the log of group %d" % self.id, e))
+            except Failure as e:  # compaction has read a damaged entry
+                return self._fail(EXIT_STORAGE, e)
             if closed and not batch:
                 return
 

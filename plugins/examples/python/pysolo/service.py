@@ -1,13 +1,18 @@
 """The RPCs of consensus.proto. gRPC answers any others with UNIMPLEMENTED, which the broker treats
 as a missing capability."""
 
+import contextlib
 import functools
 import json
 import queue
 import threading
+from collections.abc import Iterator
+
+import grpc
 
 import consensus_pb2_grpc
 
+from . import bugs
 from .data_dir import DataDir
 from .errors import EXIT_OK, FATAL, Failure, pb
 from .group import MAX_INFLIGHT, MAX_INFLIGHT_BYTES, MAX_PROPOSAL, Group
@@ -23,17 +28,28 @@ _CAPABILITIES = (
     pb.CAPABILITY_MULTI_GROUP, pb.CAPABILITY_PRE_VOTE, pb.CAPABILITY_CHECK_QUORUM)
 
 
+@contextlib.contextmanager
+def _answering(service: "Service", context: grpc.ServicerContext) -> Iterator[None]:
+    """Converts a Failure to its wire form. Any other exception is a bug, so raise a Failure to abort a call."""
+    try:
+        yield
+    except Failure as e:
+        service.failed(e)
+        e.abort(context)
+    except Exception as e:
+        if type(e) is grpc.RpcError:  # the broker has cancelled the call; a failed call to a peer raises a subclass
+            raise
+        bugs.crash(e)
+
+
 def unary(handle):
-    """Records that the broker is alive, and converts failures to their wire form."""
+    """Records that the broker is alive, and handles exceptions."""
 
     @functools.wraps(handle)
     def call(self, request, context):
-        self.called()
-        try:
+        with _answering(self, context):
+            self.called()
             return handle(self, request, context)
-        except Failure as e:
-            self.failed(e)
-            e.abort(context)
 
     return call
 
@@ -43,11 +59,8 @@ def stream(handle):
 
     @functools.wraps(handle)
     def call(self, request, context):
-        try:
+        with _answering(self, context):
             yield from handle(self, request, context)
-        except Failure as e:
-            self.failed(e)
-            e.abort(context)
 
     return call
 
@@ -238,10 +251,11 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
 
     # The log.
 
+    @stream
     def Propose(self, requests, context):
         """Sends responses. A separate thread receives requests, so neither blocks the other."""
         if self._state != pb.HealthResponse.STATE_RUNNING:
-            Failure(pb.ERROR_CODE_UNAVAILABLE, "the backend is not running").abort(context)
+            raise Failure(pb.ERROR_CODE_UNAVAILABLE, "the backend is not running")
         # The previous stream's proposals are handled first, because the positions
         # below must be final (P5).
         while not self._proposing.acquire(timeout=_PROGRESS):
@@ -267,8 +281,10 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
                     context.cancel()
                     break
                 self._propose(r, answers)
-        except Exception as e:  # gRPC raises the same exception type regardless of how a stream ends
+        except grpc.RpcError as e:  # gRPC raises the same exception type regardless of how a stream ends
             log("debug", "the stream of proposals ended", error=e)
+        except Exception as e:  # exit before the stream ends, which would look like another mistake
+            bugs.crash(e)
         finally:
             self._proposing.release()
             answers.put(None)
@@ -327,7 +343,10 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
         snapshot = g.snapshot
         if snapshot is None or snapshot.index < request.min_index:
             raise Failure(pb.ERROR_CODE_NO_SNAPSHOT, "there is no snapshot that reaches %d" % request.min_index, g.id)
-        yield from snapshot.parts(g.id)
+        try:
+            yield from snapshot.parts(g.id)
+        except FileNotFoundError as e:
+            raise Failure(pb.ERROR_CODE_UNAVAILABLE, "the snapshot has just been replaced", g.id) from e
 
     # Status queries.
 
