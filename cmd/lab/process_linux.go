@@ -9,17 +9,22 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/host"
 )
 
 func dieWithParent() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
 
-// PluginPIDs returns the process ids of the node's consensus plugins, which are its only children.
+// PluginPIDs returns the process ids of the node's consensus plugins.
 func (n *Node) PluginPIDs() ([]int, error) {
-	return slices.DeleteFunc(links.Children(n.PID()), func(pid int) bool {
+	return slices.DeleteFunc(n.belowKeepers(), func(pid int) bool {
 		cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		return err != nil || !n.cluster.isPlugin(cmdline)
 	}), nil
+}
+
+func isKeeper(pid int) bool {
+	cmdline, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return err == nil && string(cmdline) == host.KeeperName+"\x00"
 }
 
 // openFiles returns the names of the files and sockets that a process holds, or none if it has ended.

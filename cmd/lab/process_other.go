@@ -9,19 +9,24 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorate/quorate/consensus/consensustest/links"
+	"github.com/quorate/quorate/consensus/host"
 )
 
 // dieWithParent has no effect. Commands rely on package scratch to end their nodes.
 func dieWithParent() *syscall.SysProcAttr { return nil }
 
-// PluginPIDs returns the process ids of the node's consensus plugins, which are its only children.
+// PluginPIDs returns the process ids of the node's consensus plugins.
 func (n *Node) PluginPIDs() ([]int, error) {
-	pids := links.Children(n.PID())
+	pids := n.belowKeepers()
 	if len(pids) == 0 {
 		return nil, fmt.Errorf("pgrep finds no plugin process of node %d", n.ID)
 	}
 	return pids, nil
+}
+
+func isKeeper(pid int) bool {
+	out, err := exec.Command("ps", "-o", "args=", "-p", strconv.Itoa(pid)).Output()
+	return err == nil && strings.TrimSpace(string(out)) == host.KeeperName
 }
 
 // openFiles returns the names of the files and sockets that a process holds, or none if it has ended.

@@ -29,7 +29,9 @@ func (b *backoff) lived(d time.Duration) {
 func (b *backoff) note(end *attemptError) *attemptError {
 	now := time.Now()
 	b.crashes = slices.DeleteFunc(b.crashes, func(t time.Time) bool { return now.Sub(t) > time.Minute })
-	b.crashes = append(b.crashes, now)
+	if !end.notRun {
+		b.crashes = append(b.crashes, now)
+	}
 	if len(b.crashes) > b.limits.CrashLimit {
 		b.crashes = b.crashes[1:]
 		b.wait, b.loop = b.limits.BackoffMax, true

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-plugin"
@@ -46,8 +47,8 @@ func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.D
 	b := &Bare{client: newClient(spec.Groups, catalog(spec.GroupsDir), log.With("component", "consensus")), proc: proc, started: time.Now()}
 	s, err := b.bringUp(ctx, proc.conn, spec.Start, spec.Groups)
 	if err != nil {
-		byItself := proc.hasExited(exitWait)
-		proc.kill()
+		byItself := proc.HasExited(exitWait)
+		proc.Kill()
 		proc.reap()
 		return nil, proc.failure(err, byItself).withLastWords()
 	}
@@ -56,19 +57,25 @@ func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.D
 }
 
 // PID returns the process id.
-func (b *Bare) PID() int { return b.proc.pid() }
+func (b *Bare) PID() int { return b.proc.PID() }
 
 // Signal sends a signal to the process.
-func (b *Bare) Signal(sig os.Signal) error { return b.proc.cmd.Process.Signal(sig) }
+func (b *Bare) Signal(sig os.Signal) error {
+	number, ok := sig.(syscall.Signal)
+	if !ok {
+		return fmt.Errorf("%v is not a signal of this system", sig)
+	}
+	return b.proc.Signal(number)
+}
 
 // Exited is closed once the process has exited and been reaped.
-func (b *Bare) Exited() <-chan struct{} { return b.proc.exited }
+func (b *Bare) Exited() <-chan struct{} { return b.proc.Exited() }
 
 // ExitCode returns the exit code once Exited is closed, or -1 if a signal killed the process.
 func (b *Bare) ExitCode() int { return b.proc.exitCode() }
 
 // LastWords returns the plugin's last warnings and errors, oldest first, or its last
-// stderr line if there were none. The first lines of a panic precede them, as one item.
+// stderr line if there were none. The traceback of a crash precedes them, as one item.
 func (b *Bare) LastWords() []string { return b.proc.stderr.lastWords() }
 
 // HangUp closes the pipe that tells the plugin its host is alive, as the kernel does when the host dies.
@@ -77,7 +84,7 @@ func (b *Bare) HangUp() { _ = b.proc.death.Close() }
 // Kill sends SIGKILL and frees the process's resources. It may be called repeatedly.
 // Either Kill or Stop must be called eventually.
 func (b *Bare) Kill() {
-	b.proc.kill()
+	b.proc.Kill()
 	b.release()
 }
 
@@ -91,7 +98,7 @@ func (b *Bare) Stop(grace time.Duration) error {
 		b.Kill()
 		return callError(ctx, "stop the plugin", err)
 	}
-	if !b.proc.hasExited(grace) {
+	if !b.proc.HasExited(grace) {
 		b.Kill()
 		return fmt.Errorf("the plugin answered Stop, but did not exit within %s", grace)
 	}
@@ -165,8 +172,8 @@ func (b *Bare) Ask(ctx context.Context) (loop, sync time.Duration, err error) {
 func (b *Bare) Health() consensus.Health {
 	h := consensus.Health{State: StateRunning, PID: b.PID(), Since: b.started}
 	select {
-	case <-b.proc.exited:
-		h.State, h.LastExit = StateStopped, b.proc.cmd.ProcessState.String()
+	case <-b.proc.Exited():
+		h.State, h.LastExit = StateStopped, b.proc.Ending()
 	default:
 	}
 	return h

@@ -17,9 +17,9 @@ func TestLastWordsBeginWithThePanic(t *testing.T) {
 	} {
 		s := &stderrLog{log: slog.New(slog.DiscardHandler)}
 		fmt.Fprintln(s, "noise\nException in thread that was harmless\n"+`{"@message": "still here"}`)
-		fmt.Fprintf(s, "%s\n\ninner\n%sthe end\n", tt.first, strings.Repeat("outer\n", 100))
+		fmt.Fprintf(s, "%s\n\ninner\n%sthe end\n", tt.first, strings.Repeat("outer\n", 2*dumpLines))
 		words := s.lastWords()
-		if words[0] != tt.first+"\ninner"+strings.Repeat("\nouter", dumpLines-2) || words[len(words)-1] != tt.last {
+		if words[0] != tt.first+"\ninner"+strings.Repeat("\nouter", dumpLines-2)+"\n[3 lines omitted]"+strings.Repeat("\nouter", dumpLines-1)+"\nthe end" || words[len(words)-1] != tt.last {
 			t.Errorf("got %q, want the lines from %q first, and %q last", words, tt.first, tt.last)
 		}
 	}

@@ -16,19 +16,23 @@ func Describe(ctx context.Context, spec Spec, log *slog.Logger) (consensus.Descr
 	if err != nil {
 		return consensus.Description{}, nil, specError(err)
 	}
-	p, err := startProcess(ctx, spec, log)
+	p, err := startProcess(ctx, spec, log, limitCalls(spec.Supervision))
 	if err != nil {
 		return consensus.Description{}, nil, judge(err, -1).withLastWords()
 	}
 	defer p.reap()
-	defer p.kill()
+	defer p.Kill()
 	d, ds, err := describe(ctx, p.conn, spec.Start.Options)
-	if err != nil {
-		err = fmt.Errorf("query the consensus plugin %s: %w", spec.Label, err)
-		if ctx.Err() == nil && p.hasExited(exitWait) {
-			return d, nil, p.failure(p.unanswered(err), true).withLastWords()
-		}
+	if err == nil {
+		return d, ds, nil
+	}
+	err = fmt.Errorf("query the consensus plugin %s: %w", spec.plugin(), err)
+	if ctx.Err() != nil {
 		return d, nil, err
 	}
-	return d, ds, nil
+	exited := p.HasExited(exitWait)
+	if exited {
+		err = p.unanswered(err)
+	}
+	return d, nil, p.failure(err, exited).withLastWords()
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -25,10 +26,21 @@ type ExitError struct {
 type Stderr struct {
 	// LastWords holds the plugin's last warnings and errors. Only LaunchBare and Describe collect them.
 	LastWords []string
+	// Traceback is what the plugin printed about its crash, or else its last lines if it exited by itself. Reason leaves
+	// it out, so that it fits into one line of a log or a status.
+	Traceback string
 }
 
 func (e *ExitError) Error() string { return e.Reason }
 func (e *ExitError) Unwrap() error { return e.Err }
+
+// WithTraceback appends to err the traceback that an [ExitError] in it has, for showing it to a person.
+func WithTraceback(err error) error {
+	if e, ok := errors.AsType[*ExitError](err); ok && e.Stderr != nil && e.Traceback != "" && !strings.Contains(err.Error(), e.Traceback) {
+		return fmt.Errorf("%w\n%s", err, e.Traceback)
+	}
+	return err
+}
 
 // FailedError explains why Run gave up on a backend that had been running.
 type FailedError struct {
@@ -48,8 +60,12 @@ type attemptError struct {
 	err   error
 	code  int  // exit code for the broker
 	final bool // another attempt would not help
+	// notRun reports that the attempt failed before the plugin could crash.
+	notRun bool
 
 	lastWords []string
+	lastLines []string
+	traceback string
 	exited    *os.ProcessState // nil unless the process ended by itself
 }
 
@@ -58,7 +74,7 @@ func (e *attemptError) Unwrap() error { return e.err }
 
 // exitError returns the error that callers see when this attempt is the last.
 func (e *attemptError) exitError() *ExitError {
-	return &ExitError{Code: e.code, Reason: e.Error(), Err: e.err, Stderr: &Stderr{}}
+	return &ExitError{Code: e.code, Reason: e.Error(), Err: e.err, Stderr: &Stderr{Traceback: e.traceback}}
 }
 
 // specError returns the error that callers see for an invalid Spec.
@@ -69,6 +85,13 @@ func specError(err error) *ExitError {
 // finalError returns a start error that requires operator action.
 func finalError(code int, format string, args ...any) *attemptError {
 	return &attemptError{err: fmt.Errorf(format, args...), code: code, final: true}
+}
+
+// notRun judges an error that has kept the plugin's file from running.
+func notRun(err error) *attemptError {
+	end := judge(err, -1)
+	end.notRun = true
+	return end
 }
 
 // judge decides whether to retry, given err and the process's exit code (-1 = none). The

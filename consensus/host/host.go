@@ -25,6 +25,7 @@ type Host struct {
 	latest atomic.Pointer[instance] // the one that started last
 
 	first *instance // passed from Launch to Run
+	tried attempt   // likewise
 }
 
 // Launch starts the backend and returns once its groups are open. It retries transient
@@ -38,6 +39,7 @@ func Launch(ctx context.Context, spec Spec, log *slog.Logger) (*Host, error) {
 	pluginLog := log.With("plugin", spec.Label)
 	log = pluginLog.With("component", "consensus")
 	h := &Host{client: newClient(spec.Groups, catalog(spec.GroupsDir), log), spec: spec, log: log, pluginLog: pluginLog, hops: newLatency()}
+	h.tried.spec = spec
 	go func() { h.state.setSHA256(spec.Checksum()) }() // it can take longer than the rest of a start
 	if spec.Name == External && spec.SHA256 == "" {
 		log.Warn("the external consensus plugin is run without a checksum", "path", spec.Path)
@@ -71,7 +73,7 @@ func (h *Host) Restart(why error) {
 	if i.stopping.Load() || !i.killed.CompareAndSwap(nil, new("it was killed: "+why.Error())) {
 		return
 	}
-	_ = i.proc.cmd.Process.Kill() // fails only if it is gone
+	go i.proc.Kill()
 }
 
 // fixedGroups returns the groups of the spec. After the first launch, their data must exist.
@@ -151,7 +153,7 @@ func (h *Host) stopped() {
 func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attemptError) (*instance, *attemptError) {
 	for n := 0; ; n++ {
 		if end != nil {
-			if end = b.note(end); end.final {
+			if end = b.note(end); h.givesUp(end) {
 				return nil, end
 			}
 			if b.looping() {
@@ -165,32 +167,22 @@ func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attempt
 				return nil, &attemptError{err: ctx.Err(), code: exitFailure}
 			}
 		}
-		i, err := h.startInstance(ctx)
+		i, err := h.try(ctx, b)
 		if err == nil {
 			return i, nil
 		}
 		if ctx.Err() != nil {
 			return nil, err
 		}
-		if !err.final { // the caller reports the final failure
+		if h.opened.Load() {
+			h.state.notRestarted("the restart failed: "+err.Error(), err.lastLines)
+		}
+		if !h.givesUp(err) { // the caller reports the final failure
 			h.log.Warn("consensus plugin could not be started", "error", err)
 			if h.spec.Retrying != nil {
 				h.spec.Retrying(err)
 			}
 		}
 		end = err
-	}
-}
-
-// pause waits out the back-off; false means that ctx ended.
-func (h *Host) pause(ctx context.Context, b *backoff) bool {
-	h.state.set(StateBackoff, 0)
-	wait := b.next()
-	h.log.Info("restarting the consensus plugin after a delay", "wait", wait)
-	select {
-	case <-time.After(wait):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

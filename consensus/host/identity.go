@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// Identity is a host's key and certificate, generated the same way as go-plugin's. It is for tools that talk to a
-// plugin without go-plugin.
+// Identity is a host's key and certificate, generated the same way as go-plugin's.
 type Identity struct {
 	PEM  []byte // the certificate, in the format of PLUGIN_CLIENT_CERT
 	Pair tls.Certificate
@@ -33,7 +32,7 @@ func NewIdentity(curve elliptic.Curve) (Identity, error) {
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
 		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment | x509.KeyUsageKeyAgreement | x509.KeyUsageCertSign,
 		NotBefore:             time.Now().Add(-30 * time.Second),
-		NotAfter:              time.Now().Add(24 * time.Hour),
+		NotAfter:              time.Now().AddDate(30, 0, 0), // a host may reconnect at any time
 		BasicConstraintsValid: true,
 		IsCA:                  true,
 	}

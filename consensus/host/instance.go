@@ -24,6 +24,7 @@ const (
 // instance is a started backend in its process, with a monitor and a session.
 type instance struct {
 	host     *Host
+	spec     Spec // the host's, with the build that runs
 	proc     *process
 	log      *slog.Logger
 	started  time.Time
@@ -38,22 +39,22 @@ type instance struct {
 }
 
 // startInstance brings a backend up: process, start, groups, session. On error it releases everything.
-func (h *Host) startInstance(ctx context.Context) (*instance, *attemptError) {
+func (h *Host) startInstance(ctx context.Context, spec Spec) (*instance, *attemptError) {
 	h.state.set(StateStarting, 0)
-	proc, err := startProcess(ctx, h.spec, h.pluginLog)
+	proc, err := startProcess(ctx, spec, h.pluginLog, limitCalls(spec.Supervision))
 	if err != nil {
 		return nil, judge(err, -1)
 	}
-	h.state.set(StateStarting, proc.pid())
-	i := &instance{host: h, proc: proc, log: h.log.With("pid", proc.pid()), started: time.Now(), done: make(chan struct{})}
+	h.state.set(StateStarting, proc.PID())
+	i := &instance{host: h, spec: spec, proc: proc, log: h.log.With("pid", proc.PID()), started: time.Now(), done: make(chan struct{})}
 	i.startMonitor()
 	h.failures.take() // they belonged to the previous process
-	s, err := h.bringUp(ctx, proc.conn, h.spec.Start, h.fixedGroups())
+	s, err := h.bringUp(ctx, proc.conn, spec.Start, h.fixedGroups())
 	if err != nil {
 		return nil, i.abort(ctx, err)
 	}
 	h.opened.Store(true)
-	h.state.set(StateRunning, proc.pid())
+	h.state.set(StateRunning, proc.PID())
 	i.log.Info("consensus plugin started")
 	i.startRepair()
 	h.latest.Store(i)
@@ -69,9 +70,9 @@ func (i *instance) startMonitor() {
 		if why == "" {
 			return
 		}
-		i.host.state.set(StateHung, i.proc.pid())
+		i.host.state.set(StateHung, i.proc.PID())
 		if !i.killed.CompareAndSwap(nil, new("it hung and was killed: "+why)) {
-			i.proc.kill() // the first reason stands
+			i.proc.Kill() // the first reason stands
 			return
 		}
 		i.log.Error("consensus plugin is hung: killing it", "reason", why)
@@ -95,7 +96,7 @@ func (i *instance) killUnusable(why string) {
 	if i.killed.CompareAndSwap(nil, new("it was killed: "+why)) {
 		i.log.Error("consensus plugin is unusable: killing it", "reason", why)
 	}
-	i.proc.kill()
+	i.proc.Kill()
 }
 
 func (i *instance) answered(took, loop, sync time.Duration) {
@@ -106,9 +107,9 @@ func (i *instance) answered(took, loop, sync time.Duration) {
 func (i *instance) setSlow(slow bool) {
 	switch state := i.host.state.get().State; {
 	case slow && state == StateRunning:
-		i.host.state.set(StateSlow, i.proc.pid())
+		i.host.state.set(StateSlow, i.proc.PID())
 	case !slow && state == StateSlow:
-		i.host.state.set(StateRunning, i.proc.pid())
+		i.host.state.set(StateRunning, i.proc.PID())
 	}
 }
 
@@ -116,21 +117,27 @@ func (i *instance) setSlow(slow bool) {
 // abort waits for its exit code.
 func (i *instance) abort(ctx context.Context, err error) *attemptError {
 	_, ours := errors.AsType[*attemptError](err)
-	if !ours && (codeOf(err) != exitFailure || errors.Is(err, consensus.ErrUnavailable)) {
-		i.proc.hasExited(exitWait)
-	}
 	i.cancelMonitor()
-	i.proc.kill()
+	hung := i.killed.Load()
+	if !ours && (codeOf(err) != exitFailure || errors.Is(err, consensus.ErrUnavailable)) {
+		i.proc.HasExited(exitWait)
+	}
+	byItself := hung == nil && i.proc.HasExited(0)
+	i.proc.Kill()
 	i.background.Wait()
-	exit := i.proc.exitCode()
 	i.proc.reap()
 	if ctx.Err() != nil {
 		return &attemptError{err: ctx.Err(), code: exitFailure}
 	}
-	if errors.Is(err, consensus.ErrUnavailable) {
+	if hung != nil {
+		err = fmt.Errorf("%w: %s", err, *hung)
+	} else if byItself && errors.Is(err, consensus.ErrUnavailable) {
 		err = i.proc.unanswered(err)
 	}
-	return judge(err, exit)
+	if i.spec.Name == External {
+		err = fmt.Errorf("the consensus plugin %s: %w", i.spec.Path, err)
+	}
+	return i.proc.failure(err, byItself)
 }
 
 // run keeps a session open until the process ends, and reaps it.
@@ -138,11 +145,11 @@ func (i *instance) run(s *session) {
 	for attempt := 0; s != nil; {
 		opened := time.Now()
 		select {
-		case <-i.proc.exited:
+		case <-i.proc.Exited():
 			s.end()
 		case <-s.done:
 		}
-		if i.proc.hasExited(exitWait/10) || i.stopping.Load() {
+		if i.proc.HasExited(exitWait/10) || i.stopping.Load() {
 			break
 		}
 		attempt++
@@ -152,7 +159,7 @@ func (i *instance) run(s *session) {
 		i.log.Warn("a stream to the consensus plugin broke", "error", s.err, "attempt", attempt)
 		s = i.reopen(attempt)
 	}
-	<-i.proc.exited
+	<-i.proc.Exited()
 	i.cancelMonitor()
 	i.background.Wait()
 	exit := i.proc.exitCode()
@@ -170,7 +177,7 @@ func (i *instance) reopen(attempt int) *session {
 		}
 		i.log.Warn("the streams to the consensus plugin could not be opened again", "error", err)
 	}
-	if !i.proc.hasExited(exitWait) && !i.stopping.Load() {
+	if !i.proc.HasExited(exitWait) && !i.stopping.Load() {
 		i.killUnusable("its streams keep breaking")
 	}
 	return nil
@@ -181,9 +188,9 @@ func (i *instance) whyEnded() error {
 		return errors.New(*why)
 	}
 	if crash := i.proc.stderr.crashed(); crash != "" {
-		return fmt.Errorf("the consensus plugin %s has a bug and crashed: %s (%s)", i.host.spec.Label, crash, i.proc.cmd.ProcessState)
+		return fmt.Errorf("the consensus plugin %s has a bug and crashed: %s (%s)", i.host.spec.Label, crash, i.proc.Ending())
 	}
-	return fmt.Errorf("the consensus plugin %s ended: %s", i.host.spec.Label, i.proc.cmd.ProcessState)
+	return fmt.Errorf("the consensus plugin %s ended: %s", i.host.spec.Label, i.proc.Ending())
 }
 
 // stop asks the process to stop, then closes its pipe, then kills it.
@@ -198,9 +205,9 @@ func (i *instance) stop() {
 		i.log.Warn("the consensus plugin did not stop when asked", "error", wire.FromStatus(err))
 	}
 	_ = i.proc.death.Close()
-	if !i.proc.hasExited(grace) {
+	if !i.proc.HasExited(grace) {
 		i.log.Error("consensus plugin did not exit: killing it")
-		i.proc.kill()
+		i.proc.Kill()
 	}
 	<-i.done
 }

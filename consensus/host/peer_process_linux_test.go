@@ -2,6 +2,7 @@ package host
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -36,7 +37,7 @@ func TestAuthenticationByPID(t *testing.T) {
 	spec.AuthenticateByPID = true
 	h := launch(t, spec)
 	sockets, term := h.first.proc.sockets, leader(t, h, 0).Term
-	if err := describeAt(t, sockets, wire.PeerProcess{PID: h.first.proc.pid}.DialOptions()...); err != nil {
+	if err := describeAt(t, sockets, wire.PeerProcess{PID: h.first.proc.PID}.DialOptions()...); err != nil {
 		t.Errorf("the host's own process: %v", err)
 	}
 	wrong := wire.PeerProcess{PID: os.Getpid, Refused: func() { h.spec.pidRefused.Store(true) }}
@@ -63,10 +64,11 @@ func TestPluginRefusesAnotherProcessThanItsHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer removeSockets(dir)
-	cmd, err := spec.command(t.Context(), dir, discard())
+	program, err := spec.program(dir, discard())
 	if err != nil {
 		t.Fatal(err)
 	}
+	cmd := exec.CommandContext(t.Context(), program.Path, program.Args[1:]...)
 	cmd.Env = append(Greeting(dir), wire.HostPIDKey+"="+strconv.Itoa(os.Getppid()), "QUORATE_PLUGIN_HOST_FD=")
 	handshake, err := cmd.StdoutPipe()
 	if err == nil {

@@ -51,6 +51,9 @@ type Spec struct {
 	// Retrying, if it is set, is called with the reason whenever the backend could not be
 	// started and another attempt follows.
 	Retrying func(reason error)
+	// Reload, if it is set, lets restarts follow a changing configuration. Run then retries after every failure but
+	// that of the disk.
+	Reload *Reload
 
 	pidRefused *atomic.Bool // some sandboxes report wrong process ids, so later starts use TLS
 }
@@ -66,7 +69,7 @@ const DefaultHostLease = 10 * time.Second
 
 // Supervision controls how a plugin's process is monitored and restarted.
 type Supervision struct {
-	StartTimeout   time.Duration // for the handshake; default 10 s
+	StartTimeout   time.Duration // for the handshake and for Describe; other calls get 12 times as long; default 10 s
 	HealthInterval time.Duration // between health checks; default 500 ms
 	HealthTimeout  time.Duration // for one answer; default 1 s
 	HealthMisses   int           // consecutive misses that count as a hang; default 3

@@ -44,6 +44,16 @@ func (s *state) ended(why string, lines []string) {
 	s.health.Restarts++
 }
 
+// notRestarted records why a restart failed. Without output of its own, that of the last process stays.
+func (s *state) notRestarted(why string, lines []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.health.LastExit = why
+	if len(lines) > 0 {
+		s.health.LastLines = lines
+	}
+}
+
 // answered records the result of a health check.
 func (s *state) answered(loop, sync time.Duration) {
 	s.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 const (
@@ -28,6 +29,8 @@ type stderrLog struct {
 	line     []byte
 	panicked bool
 	dump     crashDump
+	budget   logBudget
+	stack    string   // the last error that was logged with several lines
 	crash    string   // the first line of a panic
 	failure  string   // the last line of level error, in human-readable form
 	tail     []string // at most tailLines, oldest first
@@ -49,6 +52,42 @@ func (s *stderrLog) Write(p []byte) (int, error) {
 		p = rest
 	}
 	return n, nil
+}
+
+// Close takes a last line that lacks its newline.
+func (s *stderrLog) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.take(s.line)
+	s.reportDropped()
+	return nil
+}
+
+// forward logs a line of size bytes, unless it is part of a flood. The level debug asks for everything.
+func (s *stderrLog) forward(size int, level slog.Level, message string, attrs ...slog.Attr) {
+	ctx := context.Background()
+	if s.log.Enabled(ctx, level) && (s.log.Enabled(ctx, slog.LevelDebug) || s.budget.admit(time.Now(), size)) {
+		s.reportDropped()
+		s.log.LogAttrs(ctx, level, message, attrs...) //nolint:sloglint // the plugin's message, passed on
+	}
+}
+
+func (s *stderrLog) reportDropped() {
+	if s.budget.dropped > 0 {
+		s.log.Warn("the plugin writes too much to stderr: lines were dropped", "lines", s.budget.dropped)
+		s.budget.dropped = 0
+	}
+}
+
+// cause returns the line that most likely says why the plugin has ended; empty if it wrote nothing.
+func (s *stderrLog) cause() string {
+	if said := s.lastError(); said != "" {
+		return said
+	}
+	if tail := s.last(); len(tail) > 0 {
+		return tail[len(tail)-1]
+	}
+	return ""
 }
 
 // last returns the last lines, oldest first.
@@ -77,7 +116,7 @@ func (s *stderrLog) complain(line string) {
 	if len(s.worst) == worstLines {
 		s.worst = s.worst[1:]
 	}
-	s.worst = append(s.worst, line[:min(len(line), maxTailBytes)])
+	s.worst = append(s.worst, line)
 }
 
 // readable formats a log line for display.
@@ -114,13 +153,20 @@ func (s *stderrLog) take(line []byte) {
 	if level, message, attrs, ok := parseHclog(line); ok {
 		s.dump.survived = true
 		if level > slog.LevelInfo {
-			s.complain(readable(level, message, attrs))
+			text := readable(level, message, attrs)
+			if !strings.Contains(text, "\n") { // a stack stays whole
+				text = text[:min(len(text), maxTailBytes)]
+			}
+			s.complain(text)
 		}
 		if level == slog.LevelError {
 			text := strings.TrimPrefix(readable(level, message, attrs), level.String()+" ")
-			s.failure = text[:min(len(text), maxTailBytes)]
+			first, _, several := strings.Cut(text, "\n")
+			if s.failure = first[:min(len(first), maxTailBytes)]; several {
+				s.stack = text
+			}
 		}
-		s.log.LogAttrs(context.Background(), level, message, attrs...) //nolint:sloglint // the plugin's message, passed on
+		s.forward(len(line), level, message, attrs...)
 		return
 	}
 	text := string(line)
@@ -132,13 +178,13 @@ func (s *stderrLog) take(line []byte) {
 	}
 	inDump := s.dump.take(text)
 	if !inDump && s.crash == "" { // the rest of Go's stacks would only push out the errors before the panic
-		s.complain(text)
+		s.complain(text[:min(len(text), maxTailBytes)])
 	}
 	level := slog.LevelInfo
 	if s.panicked {
 		level = slog.LevelError
 	}
-	s.log.Log(context.Background(), level, "plugin wrote to stderr", "line", text)
+	s.forward(len(line), level, "plugin wrote to stderr", slog.String("line", text))
 }
 
 // parseHclog parses one line of hclog's JSON. Attributes are sorted by name. The timestamp is dropped, since slog sets

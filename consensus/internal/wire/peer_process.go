@@ -29,7 +29,7 @@ func (peerProcessInfo) AuthType() string { return "peer-process" }
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (p PeerProcess) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	pid, err := peerPID(conn)
+	pid, err := PeerPID(conn)
 	if err == nil && (pid <= 0 || pid != p.PID()) {
 		err = fmt.Errorf("it is process %d, not %d", pid, p.PID())
 	}

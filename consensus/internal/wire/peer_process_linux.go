@@ -10,7 +10,8 @@ import (
 // HasPeerProcess reports whether PeerProcess works on this operating system.
 const HasPeerProcess = true
 
-func peerPID(conn net.Conn) (int, error) {
+// PeerPID returns the id of the process at the other end of a Unix socket.
+func PeerPID(conn net.Conn) (int, error) {
 	unix, ok := conn.(*net.UnixConn)
 	if !ok {
 		return 0, fmt.Errorf("a %T is not a Unix socket", conn)

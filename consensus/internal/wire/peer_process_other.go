@@ -10,4 +10,5 @@ import (
 // HasPeerProcess reports whether PeerProcess works on this operating system.
 const HasPeerProcess = false
 
-func peerPID(net.Conn) (int, error) { return 0, errors.ErrUnsupported }
+// PeerPID returns the id of the process at the other end of a Unix socket.
+func PeerPID(net.Conn) (int, error) { return 0, errors.ErrUnsupported }
