@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
 )
 
 // Options controls how strict the kit is, and how the backend is configured.
@@ -284,7 +285,7 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 	o = o.complete()
 	d, err := front.Describe(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w%s", notStarted, err, panicSuffix(err))
+		return nil, fmt.Errorf("%s: %w", notStarted, host.WithTraceback(err))
 	}
 	report := NewReport(front, o, d)
 	cases := Selected(o)

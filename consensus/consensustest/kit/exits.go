@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -30,10 +31,10 @@ func (e *exits) note(replica uint64, p Process) time.Duration {
 	if r, ok := p.(StderrReporter); ok {
 		words = r.LastWords()
 	}
-	return e.add("L8", replica, p.PID(), p.ExitCode(), words)
+	return e.add("L8", replica, p.PID(), p.ExitCode(), whyItEnded(words))
 }
 
-func (e *exits) add(rule string, replica uint64, pid, code int, words []string) time.Duration {
+func (e *exits) add(rule string, replica uint64, pid, code int, why string) time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if since, ok := e.seen[pid]; ok {
@@ -44,7 +45,7 @@ func (e *exits) add(rule string, replica uint64, pid, code int, words []string) 
 	}
 	e.seen[pid], e.crashed = time.Now(), e.crashed || isCrash(code)
 	if len(e.findings) < maxFindings {
-		e.findings = append(e.findings, Finding{Rule: rule, What: fmt.Sprintf("replica %d %s: %s", replica, howItEnded(code), whyItEnded(words))})
+		e.findings = append(e.findings, Finding{Rule: rule, What: fmt.Sprintf("replica %d %s: %s", replica, howItEnded(code), why)})
 	}
 	return 0
 }
@@ -117,14 +118,6 @@ func whyItEnded(words []string) string {
 	return why
 }
 
-// panicSuffix returns the panic that a failed launch carries, for appending to its error.
-func panicSuffix(err error) string {
-	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Stderr != nil && len(exit.LastWords) > 0 && strings.Contains(exit.LastWords[0], "\n") {
-		return "\n" + exit.LastWords[0]
-	}
-	return ""
-}
-
 // noteLaunch keeps the last words of a process whose launch has returned err, and records its crash.
 func (n *node) noteLaunch(err error) {
 	exit, ok := errors.AsType[*host.ExitError](err)
@@ -133,7 +126,7 @@ func (n *node) noteLaunch(err error) {
 	}
 	n.said(exit.LastWords)
 	if exit.Exited != nil && isCrash(exit.Exited.ExitCode()) {
-		n.cluster.exits.add(startRule, n.id, exit.Exited.Pid(), exit.Exited.ExitCode(), exit.LastWords)
+		n.cluster.exits.add(startRule, n.id, exit.Exited.Pid(), exit.Exited.ExitCode(), cmp.Or(exit.Traceback, whyItEnded(exit.LastWords)))
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/slow"
 )
 
 // versions returns a function that writes and loads a version of one file.
@@ -24,6 +26,7 @@ func shellSection(name string) string {
 }
 
 func TestFileCutAtAnyByteChangesNoBackend(t *testing.T) {
+	slow.Test(t)
 	const head, tail = "node:\n  id: 1\nconsensus:\n", "admin:\n  bind: 127.0.0.1:9645\n"
 	plugins := "  backends:\n" + shellSection("raft") + shellSection("raft-2")
 	for _, tt := range []struct{ name, file, from, to string }{
