@@ -43,7 +43,7 @@ func TestTextEncodings(t *testing.T) {
 			if e == unmarked {
 				want = "save it as UTF-8"
 			}
-			if out, err := exec.CommandContext(t.Context(), binary, append(strings.Fields(tt.command), file)...).CombinedOutput(); !strings.Contains(string(out), want) {
+			if out, err := exec.CommandContext(t.Context(), filepath.Join(bin, "quorate"), append(strings.Fields(tt.command), file)...).CombinedOutput(); !strings.Contains(string(out), want) {
 				t.Errorf("%s, in %s: got %v, want %q:\n%s", tt.command, e, err, want, out)
 			}
 		}

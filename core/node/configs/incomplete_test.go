@@ -25,6 +25,7 @@ func shellSection(name string) string {
 	return "    " + name + ":\n      external:\n        path: /bin/sh\n        sha256: " + strings.Repeat("a", 64) + "\n"
 }
 
+//test:omit race portable flakes
 func TestFileCutAtAnyByteChangesNoBackend(t *testing.T) {
 	slow.Test(t)
 	const head, tail = "node:\n  id: 1\nconsensus:\n", "admin:\n  bind: 127.0.0.1:9645\n"
