@@ -6,6 +6,8 @@
 //		s := &options.Set{}
 //		s.Int(&o.SegmentBytes, "log_segment_bytes", 64<<20, 1<<20, 1<<30, "size of a log segment")
 //		s.Choice(&o.Profile, "profile", "lan", []string{"lan", "small", "wan"}, "tuning profile")
+//		s.Duration(&o.Timeout, "timeout", 5*time.Second, time.Millisecond, time.Minute, "limit of one query")
+//		s.Secret(&o.Password, "password", "the store's password")
 //		return s
 //	}
 //
@@ -52,7 +54,11 @@ type property struct {
 	Enum        []string `json:"enum,omitempty"`
 	Minimum     *int64   `json:"minimum,omitempty"`
 	Maximum     *int64   `json:"maximum,omitempty"`
-	Default     any      `json:"default"`
+	Format      string   `json:"format,omitempty"`
+	Shortest    string   `json:"formatMinimum,omitempty"`
+	Longest     string   `json:"formatMaximum,omitempty"`
+	WriteOnly   bool     `json:"writeOnly,omitempty"`
+	Default     any      `json:"default,omitempty"`
 	Description string   `json:"description"`
 }
 
