@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -25,7 +26,8 @@ func (s Spec) openBuild() (*build, error) {
 		return &build{}, nil
 	}
 	info, err := os.Stat(s.Path)
-	correct := ", or correct " + s.Key + "/path"
+	key := cmp.Or(s.PathKey, s.Key+"/path")
+	correct := ", or correct " + key
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		if target, err := os.Readlink(s.Path); err == nil {
@@ -35,7 +37,7 @@ func (s Spec) openBuild() (*build, error) {
 	case err != nil:
 		return nil, s.incurable("let this user reach it"+correct, "cannot be used (%v)", err)
 	case !info.Mode().IsRegular():
-		return nil, s.incurable("name the executable itself in "+s.Key+"/path", "is not a file")
+		return nil, s.incurable("name the executable itself in "+key, "is not a file")
 	case info.Mode().Perm()&0o111 == 0:
 		return nil, s.incurable("run chmod +x on it"+correct, "is not an executable file")
 	case s.SHA256 == "":

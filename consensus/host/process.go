@@ -46,7 +46,7 @@ func startProcess(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc
 		return nil, notRun(spec.notStarted(err))
 	}
 	defer context.AfterFunc(ctx, p.Kill)()
-	failed := p.greet(spec, dial)
+	failed := p.greet(spec, append(p.stderr.secrets.DialOptions(), dial...))
 	changed := b.unchanged(spec) // an interpreter opens its script after the start
 	if failed == nil && changed == nil {
 		return p, nil

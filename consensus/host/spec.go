@@ -29,6 +29,8 @@ type Spec struct {
 	Label string
 	// Key is the setting that holds Path and SHA256, for error messages. Empty means consensus/external.
 	Key string
+	// PathKey is the setting that holds Path, if that is not below Key.
+	PathKey string
 	// Env is added to the plugin's otherwise minimal environment.
 	Env map[string]string
 	// RunDir holds the socket and must not be shared. It is created with mode 0700 if

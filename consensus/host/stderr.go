@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/consensus/internal/secret"
 )
 
 const (
@@ -24,6 +26,8 @@ const (
 // JSON keep their level and attributes; other lines, such as a panic dump, pass through unchanged.
 type stderrLog struct {
 	log *slog.Logger
+	// secrets learns on the connection what no line may show.
+	secrets secret.Guard
 
 	mu       sync.Mutex
 	line     []byte
@@ -146,6 +150,7 @@ func (s *stderrLog) take(line []byte) {
 	if len(bytes.TrimSpace(line)) == 0 {
 		return
 	}
+	line = []byte(s.secrets.Redact(string(line)))
 	if len(s.tail) == tailLines {
 		s.tail = s.tail[1:]
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/consensus/internal/secret"
 )
 
 var lifecycleCases = []Case{
@@ -78,6 +79,7 @@ func validate(l *lab, options string) ([]consensus.Diagnostic, error) {
 func validates(l *lab, options ...string) {
 	for _, o := range options {
 		problems, err := validate(l, o)
+		o = secret.Parse(l.described.ConfigSchema).MaskJSON(o)
 		if err != nil {
 			l.checks.breaks("L1", "validate options %q: %v", o, err)
 		}

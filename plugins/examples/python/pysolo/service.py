@@ -20,6 +20,7 @@ from .logs import log
 
 NAME, VERSION = "python-solo", "1"
 MAX_GROUPS = 8  # each group's subscription occupies a server thread
+# A secret option is {"type": "string", "writeOnly": True}; Quorate then never shows it.
 _SCHEMA = {"type": "object", "properties": {}, "additionalProperties": False}
 _MAX_UNREAD = 4 * MAX_INFLIGHT  # unread responses; never reached if the broker respects the window
 _PROGRESS = 0.5  # seconds between checks that a stream still has a reader
