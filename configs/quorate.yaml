@@ -38,13 +38,13 @@ cluster:
 
 # The backend that keeps the metadata log.
 consensus:
-  backend: etcd-raft # solo (one node, not replicated), etcd-raft, hashicorp-raft, external, or a name in backends. To switch a running cluster, change it on every node and send SIGHUP.
+  backend: etcd-raft # solo (one node, not replicated), etcd-raft, hashicorp-raft, the path of a plugin, external, or a name in backends. To switch a running cluster, change it on every node and send SIGHUP.
   role: auto # What a joining node becomes: voter, observer (it runs no backend), or auto (a voter while there are fewer than five).
   # A backend that is not built in. "quorate plugin info PATH" prints this section.
   external:
-    path: "" # The executable.
+    path: "" # The executable, unless consensus/backend is its path.
     sha256: "" # Its checksum. An executable with a different one is not started.
-    args: [] # Its arguments.
+    args: [] # Its arguments, as a list.
     env: {} # Additional environment variables.
   backends: {} # Backends by name, each with its own external, options, peer and topics. A built-in backend needs no entry.
   # Connections between the backends of the nodes.

@@ -37,7 +37,7 @@ func HostSpec(cfg configs.Config) (host.Spec, error) {
 func processSpec(cfg configs.Config, d definition) (host.Spec, error) {
 	spec := host.Spec{Name: d.Backend, Label: d.Backend, Supervision: supervision(cfg.Consensus.Supervision)}
 	if !configs.IsBuiltIn(d.Backend) {
-		spec.Name, spec.Key = host.External, configs.ExternalKey(d.Backend)
+		spec.Name, spec.Key, spec.PathKey = host.External, configs.ExternalKey(d.Backend), cfg.PathKey(d.Backend)
 		spec.Path, spec.SHA256, spec.Args, spec.Env = d.External.Path, d.External.SHA256, d.External.Args, d.External.Env
 	}
 	if len(d.Options) == 0 {

@@ -80,10 +80,7 @@ func (d definition) completed(known definition, cfg configs.Config) definition {
 		return d
 	}
 	// The file is about another backend now, so what it omits of this one has not been reset.
-	options := map[string]any{}
-	maps.Copy(options, known.Options)
-	maps.Copy(options, d.Options)
-	d.Options = options
+	d.Options = OverrideOptions(known.Options, d.Options)
 	if d.TLS.Cert == "" {
 		d.TLS = known.TLS
 	}

@@ -138,7 +138,7 @@ func (s survey) examine(ctx context.Context, c *candidate, known definition) err
 	if c.answer, err = s.ask(ctx, c.definition, s.earlier[c.offer.Backend].answer); err == nil {
 		err = c.answer.check(s.cfg, known.Plugin)
 	}
-	c.mayHeal = c.answer == nil
+	c.mayHeal = c.answer == nil || c.answer.blamesFile()
 	if err != nil {
 		if known.Backend != "" { // the topics need it to return to in-sync replicas
 			c.External, c.Options, c.Plugin = known.External, known.Options, known.Plugin
@@ -154,7 +154,7 @@ func (s survey) examine(ctx context.Context, c *candidate, known definition) err
 // ask queries a built-in backend in this process if it can, and any other in a temporary one. It returns earlier, which
 // may be nil, if that answers the same question.
 func (s survey) ask(ctx context.Context, d definition, earlier *answer) (_ *answer, err error) {
-	if earlier != nil && earlier.asked.External.equal(d.External) && reflect.DeepEqual(earlier.asked.Options, d.Options) {
+	if earlier != nil && !earlier.blamesFile() && earlier.asked.External.equal(d.External) && reflect.DeepEqual(earlier.asked.Options, d.Options) {
 		return earlier, nil
 	}
 	a := &answer{asked: d}

@@ -132,9 +132,12 @@ func (c *Config) sharesOption(name, option string) bool {
 	case slices.Contains(b.options, option):
 		return chosen != ExternalBackend
 	default:
-		return name == chosen && !IsBuiltInOption(option) && c.Consensus.External.Path == ""
+		return name == chosen && !IsBuiltInOption(option) && !c.Consensus.External.present()
 	}
 }
+
+// present reports whether a section describes a plugin, whose path may have been in consensus/backend until a switch.
+func (x External) present() bool { return x.Path != "" || x.SHA256 != "" }
 
 // OptionKey returns the key that sets an option of a backend. path is relative to its options.
 func (c *Config) OptionKey(name, path string) string {

@@ -11,11 +11,11 @@ import (
 func (l *loader) checkChoice(c *Config) {
 	x := c.Consensus
 	if err := (value{of: c.backendNames()}).choice(x.Backend); err != nil {
-		l.wrong("consensus/backend", "%v", err)
+		l.wrong("consensus/backend", "%v%s", err, l.pathHint(x.Backend))
 		return
 	}
 	if x.Backend == ExternalBackend || x.External.Path != "" {
-		l.checkExternal(ExternalBackend, x.External)
+		l.checkExternal(c, ExternalBackend, x.External)
 	}
 	if x.Backend == ExternalBackend {
 		return
@@ -26,7 +26,7 @@ func (l *loader) checkChoice(c *Config) {
 	for _, option := range slices.Sorted(maps.Keys(x.Options)) {
 		switch key := "consensus/options/" + option; {
 		case IsBuiltInOption(option):
-		case x.External.Path != "":
+		case x.External.present():
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s is taken for an option of consensus/external, and has no effect on %s", key, x.Backend))
 		case !IsBuiltIn(x.Backend): // a built-in backend refuses it itself, with a suggestion
 			l.wrong(key, "is not an option of a built-in backend; the options of %s belong in %s/options", x.Backend, SectionKey(x.Backend))
@@ -57,7 +57,7 @@ func (l *loader) checkBackends(c *Config) {
 			l.wrong(key, "%q is not a name: use up to %d letters, digits, hyphens and underscores", name, maxNameLength)
 			continue
 		case !IsBuiltIn(name) && name != ExternalBackend:
-			l.checkExternal(name, b.External)
+			l.checkExternal(c, name, b.External)
 		case b.External.Path != "":
 			l.wrong(key+"/external", "the name %s is taken: give the plugin's section another name", name)
 		}
@@ -65,12 +65,12 @@ func (l *loader) checkBackends(c *Config) {
 	}
 }
 
-func (l *loader) checkExternal(name string, x External) {
+func (l *loader) checkExternal(c *Config, name string, x External) {
 	switch key := ExternalKey(name); {
 	case x.Path == "":
 		l.wrong(key+"/path", "is required for an external backend")
 	case x.SHA256 == "":
-		l.wrong(key+"/sha256", "is required for an external backend; \"quorate plugin info %s\" prints it", x.Path)
+		l.demandChecksum(c, name, x.Path)
 	}
 }
 

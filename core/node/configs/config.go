@@ -80,7 +80,7 @@ type Cluster struct {
 
 // Consensus is the backend and its process.
 type Consensus struct {
-	Backend     string             `koanf:"backend"     kind:"name" doc:"solo (one node, not replicated), etcd-raft, hashicorp-raft, external, or a name in backends. To switch a running cluster, change it on every node and send SIGHUP."`
+	Backend     string             `koanf:"backend"     kind:"name" doc:"solo (one node, not replicated), etcd-raft, hashicorp-raft, the path of a plugin, external, or a name in backends. To switch a running cluster, change it on every node and send SIGHUP."`
 	Role        string             `koanf:"role"        kind:"choice" of:"auto voter observer" doc:"What a joining node becomes: voter, observer (it runs no backend), or auto (a voter while there are fewer than five)."`
 	External    External           `koanf:"external"    doc:"A backend that is not built in. \"quorate plugin info PATH\" prints this section."`
 	Backends    map[string]Backend `koanf:"backends" doc:"Backends by name, each with its own external, options, peer and topics. A built-in backend needs no entry."`
@@ -92,6 +92,9 @@ type Consensus struct {
 	Topics      Topics             `koanf:"topics"      doc:"How much a backend keeps in its log for the topics that it replicates."`
 	Options     map[string]any     `koanf:"options"     doc:"The backend's own settings, checked by the backend. Those of another built-in backend are ignored."`
 	Supervision Supervision        `koanf:"supervision" doc:"How the backend's process is supervised."`
+
+	// TypedPath is the path that consensus/backend had, if Load has moved it to External.
+	TypedPath string `koanf:"-"`
 }
 
 // Backend is the section of one backend.
@@ -117,9 +120,9 @@ type TopicsPeer struct {
 
 // External is a backend that is not part of this binary.
 type External struct {
-	Path   string            `koanf:"path"   kind:"path" doc:"The executable."`
+	Path   string            `koanf:"path"   kind:"path" doc:"The executable, unless consensus/backend is its path."`
 	SHA256 string            `koanf:"sha256" kind:"sha256" doc:"Its checksum. An executable with a different one is not started."`
-	Args   []string          `koanf:"args"   kind:"list" doc:"Its arguments."`
+	Args   []string          `koanf:"args"   kind:"list" doc:"Its arguments, as a list."`
 	Env    map[string]string `koanf:"env"    kind:"text" doc:"Additional environment variables."`
 }
 

@@ -91,8 +91,8 @@ func (l *loader) assign(into layer, key, text string, at Origin, show func(strin
 		l.unknown(key, at, show)
 	case n.kind == free:
 		v, err := parseTree(text)
-		if err != nil {
-			l.complain(key, at, err.Error())
+		if err != nil { // its text may quote a secret
+			l.complain(key, at, "is not a YAML value that a backend can take: put a string in quotes")
 			return
 		}
 		into[key], l.origins[key] = v, at

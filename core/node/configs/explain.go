@@ -15,12 +15,17 @@ type Entry struct {
 
 // Explain returns every key with its value, origin and meaning, in file order.
 // Values that were left empty and are derived from other keys are shown as they will
-// be used. Errors are the same as for Load.
+// be used. Errors are the same as for Load. Secret options are not masked.
 func Explain(src Source) ([]Entry, error) {
 	cfg, err := Load(src)
 	if err != nil {
 		return nil, err
 	}
+	return Entries(src, cfg), nil
+}
+
+// Entries is like Explain, for a configuration that has been loaded from src.
+func Entries(src Source, cfg Config) []Entry {
 	defaults := flatten(src.defaults()).layer()
 	var entries []Entry
 	for _, s := range flatten(cfg) {
@@ -32,7 +37,7 @@ func Explain(src Source) ([]Entry, error) {
 		}
 		entries = append(entries, e)
 	}
-	return entries, nil
+	return entries
 }
 
 // File returns quorate.yaml: every key with its default and what it means.

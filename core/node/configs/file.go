@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -58,9 +59,25 @@ func (l *loader) parseFile() *yaml.Node {
 	}
 	root, problem := parse.YAML(content)
 	if problem != nil {
-		l.addProblem(problem)
+		l.addProblem(withoutSecret(problem, content))
 	}
 	return root
+}
+
+var unknownAnchor = regexp.MustCompile(`unknown anchor '(.*)'`)
+
+// withoutSecret gives the line of an unknown alias instead of its name, if it may be a secret option that begins with *.
+func withoutSecret(p *parse.Problem, content []byte) *parse.Problem {
+	name := unknownAnchor.FindStringSubmatch(p.Message)
+	text, err := parse.Text(content)
+	if name == nil || err != nil {
+		return p
+	}
+	before, _, _ := strings.Cut(string(text), "*"+name[1])
+	if !strings.Contains(before, "options") {
+		return p
+	}
+	return &parse.Problem{Line: 1 + strings.Count(before, "\n"), Column: 1, Message: "is not YAML: unknown anchor; put a value that begins with * in quotes"}
 }
 
 func (l *loader) addProblem(p *parse.Problem) {

@@ -18,6 +18,7 @@ func (c *Config) NamesBackend() bool {
 
 // TakeBackendOrigin records that the choice of backend now comes from fresh. Copies of c are not affected.
 func (c *Config) TakeBackendOrigin(fresh Config) {
+	c.Consensus.TypedPath = fresh.Consensus.TypedPath
 	c.Origins = maps.Collect(maps.All(c.Origins))
 	delete(c.Origins, choiceKey)
 	if origin, set := fresh.Origins[choiceKey]; set {

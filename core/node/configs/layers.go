@@ -75,6 +75,10 @@ func (l *loader) unknown(key string, at Origin, show func(key string) string) {
 
 // set checks a value that came as text, and puts it into the layer.
 func (l *loader) set(into layer, n *node, key, text string, at Origin) {
+	if strings.HasSuffix(key, "/external/args") {
+		l.setArguments(into, key, text, at)
+		return
+	}
 	if n.value.isPath() {
 		text = l.readPath(key, text)
 	}

@@ -82,6 +82,7 @@ func (l *loader) load() Config {
 
 	cfg := l.unmarshal(k)
 	l.usePort(&cfg)
+	l.resolvePluginPath(&cfg)
 	cfg.Origins = l.origins
 	if l.src.Path != "" && fromFile == 0 {
 		cfg.Warnings = append(cfg.Warnings, l.nothingSet())

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/node/configs"
+)
+
+// OptionsOf returns the options that a new node would give a backend of cfg. It may start a plugin to query it.
+func OptionsOf(ctx context.Context, cfg configs.Config, backend string) (map[string]any, error) {
+	d, err := resolver{cfg: cfg}.define(ctx, chain.Generation{Backend: backend})
+	return d.Options, err
+}
+
+// OverrideOptions returns base with the options of over. A secret and its file are one setting, so an option that is new
+// in over replaces its other form.
+func OverrideOptions(base, over map[string]any) map[string]any {
+	options := map[string]any{}
+	maps.Copy(options, base)
+	for name := range over {
+		if _, had := base[name]; !had {
+			delete(options, name+host.SecretFileSuffix)
+			delete(options, strings.TrimSuffix(name, host.SecretFileSuffix))
+		}
+	}
+	maps.Copy(options, over)
+	return options
+}
+
+// blamesFile reports whether a backend has refused a file that an option names. That can heal without a change of the options.
+func (a *answer) blamesFile() bool {
+	return slices.ContainsFunc(a.diagnostics, func(d consensus.Diagnostic) bool {
+		_, fromFile := a.asked.Options[d.Path+host.SecretFileSuffix]
+		return !d.Warning && (fromFile || strings.HasSuffix(d.Path, host.SecretFileSuffix))
+	})
+}
