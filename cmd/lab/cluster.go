@@ -24,6 +24,9 @@ type Options struct {
 	Backend string // etcd-raft, hashicorp-raft, solo, external, or a name in Sections
 	// External is the executable of the external backend.
 	External string
+	// ExternalArgs and ExternalEnv are its arguments and variables.
+	ExternalArgs []string
+	ExternalEnv  map[string]string
 	// BackendOptions are the backend's own settings.
 	BackendOptions map[string]any
 	// Sections are the named backends in every node's file.

@@ -87,7 +87,7 @@ func TestFlagsAsTyped(t *testing.T) {
 		{"log dump -o Json", "output", "json"},
 		{"plugin run --log-level DEBUG", "log-level", "debug"},
 		{"init --backend ETCD-RAFT", "backend", "etcd-raft"},
-		{"demo --backend Hashicorp-Raft", "backend", "hashicorp-raft"},
+		{"demo --backend ./My-Raft", "backend", "./My-Raft"},
 		{"serve --backend My-Raft", "backend", "My-Raft"},
 		// Wrappers and service files override these.
 		{"topic list -o json -o yaml", "output", "yaml"},

@@ -1,4 +1,5 @@
-// Package catalog finds a consensus plugin by name or path, and asks it what it is and which settings it has.
+// Package catalog finds a consensus plugin by name, by path or in a config file, and asks it what it is and which settings
+// it has. Every command that starts a plugin takes it through Flags.
 package catalog
 
 import (
@@ -42,6 +43,10 @@ type Plugin struct {
 	UnfitForTopics string `json:"-"`
 	// Executable is the file that SHA256 belongs to.
 	Executable string `json:"-"`
+	// Secrets tells which of its options must not be shown.
+	Secrets host.Secrets `json:"-"`
+	// Refusal is why it would not start with the options that it was described with, or nil.
+	Refusal error `json:"-"`
 }
 
 // Limits are a backend's bounds; zero means that it leaves them to the SDK.
@@ -55,27 +60,48 @@ type Limits struct {
 
 // Describe returns a plugin's description. A built-in plugin is found by name and queried in process. An external
 // one is started from its path, with args and env as under a broker, and its checksum is verified if configured.
-func Describe(ctx context.Context, nameOrPath string, external host.Spec) (Plugin, error) {
-	if newBackend, ok := server.Backends[nameOrPath]; ok {
-		return describeBuiltIn(newBackend())
-	}
-	path, err := Path(nameOrPath)
+func Describe(ctx context.Context, l Launch) (Plugin, error) {
+	spec, err := l.Spec()
 	if err != nil {
 		return Plugin{}, err
 	}
-	dir, err := node.SocketDir("quorate-plugin-")
-	if err != nil {
+	if l.IsBuiltIn() {
+		return describeBuiltIn(server.Backends[l.Backend](), spec.Start.Options)
+	}
+	if spec.RunDir, err = node.SocketDir("quorate-plugin-"); err != nil {
 		return Plugin{}, err
 	}
-	defer os.RemoveAll(dir)
-	external.Name, external.Path, external.RunDir = host.External, path, dir
+	defer os.RemoveAll(spec.RunDir)
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
-	d, _, err := host.Describe(ctx, external, slog.New(slog.DiscardHandler))
+	d, diagnostics, err := host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
 	if err != nil {
-		return Plugin{}, cli.Exit(describeExitCode(err), fmt.Errorf("%w; \"quorate plugin doctor %s\" finds out why", err, nameOrPath))
+		return Plugin{}, cli.Exit(describeExitCode(err), fmt.Errorf("%w; %s", err, l.doctorAdvice()))
 	}
-	return newDescribedPlugin(d, path, path)
+	return newDescribedPlugin(d, diagnostics, spec.Path, spec.Path)
+}
+
+// doctorAdvice names the command that examines the same launch.
+func (l Launch) doctorAdvice() string {
+	advice := `"quorate plugin doctor ` + cli.ShellWord(l.Backend) + `"`
+	if len(l.Args)+len(l.Env) > 0 {
+		advice += " with the same --config, --args and --env"
+	}
+	return advice + " finds out why"
+}
+
+// refusal returns the errors among a backend's diagnostics, or nil.
+func refusal(backend string, diagnostics []consensus.Diagnostic) error {
+	var problems []string
+	for _, d := range diagnostics {
+		if !d.Warning {
+			problems = append(problems, strings.TrimPrefix(d.Path+": "+d.Message, ": "))
+		}
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s refuses its options (see --options and --config): %s", backend, strings.Join(problems, "; "))
 }
 
 func describeExitCode(err error) int {
@@ -85,12 +111,12 @@ func describeExitCode(err error) int {
 	return cli.ExitFailure
 }
 
-func describeBuiltIn(b consensus.Backend) (Plugin, error) {
+func describeBuiltIn(b consensus.Backend, options []byte) (Plugin, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return Plugin{}, err
 	}
-	return newDescribedPlugin(b.Describe(), BuiltIn, self)
+	return newDescribedPlugin(b.Describe(), b.Validate(options), BuiltIn, self)
 }
 
 // Path returns the absolute path of an executable. A misspelt built-in name also looks like a path.
@@ -109,7 +135,7 @@ func Path(nameOrPath string) (string, error) {
 	return path, nil
 }
 
-func newDescribedPlugin(d consensus.Description, source, file string) (Plugin, error) {
+func newDescribedPlugin(d consensus.Description, diagnostics []consensus.Diagnostic, source, file string) (Plugin, error) {
 	sum, err := checksum.File(file)
 	if err != nil {
 		return Plugin{}, err
@@ -126,6 +152,8 @@ func newDescribedPlugin(d consensus.Description, source, file string) (Plugin, e
 		Source:     source,
 		Settings:   settings,
 		Executable: file,
+		Secrets:    host.SecretsOf(d.ConfigSchema),
+		Refusal:    refusal(d.Backend, diagnostics),
 		Limits: Limits{
 			Groups:            d.Limits.MaxGroups,
 			Members:           d.Limits.MaxMembers,

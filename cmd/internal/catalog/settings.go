@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/consensus/host"
 )
 
 // Setting is one of a backend's own settings, as its JSON Schema describes it.
@@ -15,6 +17,7 @@ type Setting struct {
 	Default any    `json:"default,omitempty"`
 	Range   string `json:"range,omitempty"`
 	Meaning string `json:"meaning,omitempty"`
+	Secret  bool   `json:"secret,omitempty"`
 }
 
 // schemaProperty is the part of JSON Schema that a table has room for.
@@ -25,6 +28,9 @@ type schemaProperty struct {
 	Enum        []any       `json:"enum"`
 	Minimum     json.Number `json:"minimum"`
 	Maximum     json.Number `json:"maximum"`
+	Format      any         `json:"format"`
+	Shortest    any         `json:"formatMinimum"`
+	Longest     any         `json:"formatMaximum"`
 }
 
 // SettingsOf returns the settings in a schema, sorted by name. Without a schema the list is empty.
@@ -41,16 +47,23 @@ func SettingsOf(schema json.RawMessage) ([]Setting, error) {
 	if err := decoder.Decode(&object); err != nil {
 		return nil, err
 	}
+	secrets := host.SecretsOf(schema)
 	for _, name := range slices.Sorted(maps.Keys(object.Properties)) {
 		p := object.Properties[name]
+		if p.Default != nil {
+			p.Default = secrets.Mask(map[string]any{name: p.Default})[name]
+		}
 		settings = append(settings, Setting{
-			Name: name, Type: p.typeName(), Default: p.Default, Range: p.allowed(), Meaning: p.Description,
+			Name: name, Type: p.typeName(), Default: p.Default, Range: p.allowed(), Meaning: p.Description, Secret: secrets.Has(name),
 		})
 	}
 	return settings, nil
 }
 
 func (p schemaProperty) typeName() string {
+	if p.Format == "go-duration" {
+		return "duration"
+	}
 	switch t := p.Type.(type) {
 	case string:
 		return t
@@ -74,6 +87,8 @@ func (p schemaProperty) allowed() string {
 			values = append(values, fmt.Sprint(v))
 		}
 		return strings.Join(values, ", ")
+	case p.Shortest != nil && p.Longest != nil:
+		return fmt.Sprintf("%v to %v", p.Shortest, p.Longest)
 	case p.Minimum != "" && p.Maximum != "":
 		return fmt.Sprintf("%s to %s", p.Minimum, p.Maximum)
 	case p.Minimum != "":

@@ -2,13 +2,9 @@ package workbench
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"os"
 	"slices"
 	"time"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/node/configs"
@@ -31,18 +27,9 @@ func (b *bench) newCluster(nodes int) (*lab.Cluster, error) {
 }
 
 // configure changes a node's config file to run a plugin.
-func configure(n *lab.Node, plugin executable, options json.RawMessage, level string) error {
-	var document yaml.Node // JSON is valid YAML, and a node keeps its numbers as they were written
-	if len(options) > 0 {
-		compact, err := json.Marshal(options)
-		if err == nil {
-			err = yaml.Unmarshal(compact, &document)
-		}
-		if err != nil {
-			return fmt.Errorf("read the plugin's options: %w", err)
-		}
-	}
-	if err := n.SetExternal(lab.Section{Path: plugin.path, SHA256: plugin.sha256}); err != nil {
+func configure(n *lab.Node, plugin executable, section lab.Section, level string) error {
+	section.Path, section.SHA256 = plugin.path, plugin.sha256
+	if err := n.SetExternal(section); err != nil {
 		return err
 	}
 	return n.Edit(func(file map[string]any) {
@@ -50,8 +37,8 @@ func configure(n *lab.Node, plugin executable, options json.RawMessage, level st
 		if cluster, ok := file["cluster"].(map[string]any); ok {
 			cluster["id"] = "workbench"
 		}
-		if consensus, ok := file["consensus"].(map[string]any); ok && len(options) > 0 {
-			consensus["options"] = document.Content[0]
+		if consensus, ok := file["consensus"].(map[string]any); ok && len(section.Options) > 0 {
+			consensus["options"] = section.Options
 		}
 	})
 }

@@ -3,7 +3,6 @@ package workbench
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,13 +26,13 @@ type Described struct {
 
 // Config says what to run.
 type Config struct {
-	Dir      string          // directory of the plugin's main package
-	Quorate  string          // the executable of the broker
-	Command  string          // the name by which the user runs it
-	Nodes    int             // 0: three, or as many as the plugin supports if that is fewer
-	Options  json.RawMessage // backend-specific settings: a JSON object, or empty
-	LogLevel string          // for nodes and plugins
-	Fresh    bool            // a new build begins without data
+	Dir      string      // directory of the plugin's main package
+	Quorate  string      // the executable of the broker
+	Command  string      // the name by which the user runs it
+	Nodes    int         // 0: three, or as many as the plugin supports if that is fewer
+	Plugin   lab.Section // the arguments, variables and options of every build
+	LogLevel string      // for nodes and plugins
+	Fresh    bool        // a new build begins without data
 	// Describe starts an executable as a broker does and returns its description.
 	Describe func(ctx context.Context, path string) (Described, error)
 	Out      io.Writer // receives messages and the nodes' logs
@@ -211,7 +210,7 @@ func (b *bench) start(ctx context.Context, plugin executable, d Described) error
 				return err
 			}
 		}
-		if err := configure(n, plugin, b.cfg.Options, b.cfg.LogLevel); err != nil {
+		if err := configure(n, plugin, b.cfg.Plugin, b.cfg.LogLevel); err != nil {
 			return err
 		}
 		n.Output = b.out.prefixed(fmt.Sprintf("node %d | ", n.ID))

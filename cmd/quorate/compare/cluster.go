@@ -27,12 +27,14 @@ const (
 func (r *run) clusterOptions(v visit, name string) lab.Options {
 	contender := r.result.Contenders[v.contender]
 	options := lab.Options{
-		Binary: r.cfg.Quorate, Dir: v.dir(name), Backend: contender.Backend, BackendOptions: contender.Options, Nodes: replicas,
+		Binary: r.cfg.Quorate, Dir: v.dir(name), Backend: contender.Backend, BackendOptions: contender.launch.Options, Nodes: replicas,
 		Env: []string{r.folder.Env()}, Distance: r.cfg.Distance,
 		Kafka: map[string]any{"default.replication.factor": replicas, "min.insync.replicas": 2, "auto.leader.rebalance.enable": false},
 	}
 	if contender.Path != "" {
 		options.Backend, options.External = "external", contender.Path
+		options.ExternalArgs, options.ExternalEnv = contender.launch.Args, contender.launch.Env
+		options.WorkDir = "." // arguments and options may hold relative paths
 	}
 	if contender.InProcess {
 		options.Flags = []string{"--backend-in-process"}

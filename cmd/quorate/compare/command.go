@@ -25,7 +25,7 @@ import (
 
 // NewCommand returns `quorate compare`.
 func NewCommand() *cobra.Command {
-	cfg := Config{}
+	cfg := Config{Source: Source{BuiltIn: server.Backends}}
 	var form, page string
 	cmd := &cobra.Command{
 		Use:   "compare BACKEND BACKEND [BACKEND...]",
@@ -41,7 +41,8 @@ half-broken nodes, cost and bytes. --rtt and --far put a distance between the no
 
 A backend is a built-in name, the path of a plugin, or a built-in name with :inprocess,
 which shows the cost of the process boundary. Append ?option=value for the backend's own
-settings.
+settings. --args, --env and --options apply to every plugin, but not to the built-in
+backends. With --config, a backend may also be the name of a section in that file.
 
 Ctrl-C keeps the finished rounds.`,
 		Example: `  quorate compare etcd-raft hashicorp-raft --html report.html
@@ -62,6 +63,7 @@ Ctrl-C keeps the finished rounds.`,
 	f.Uint64Var(&cfg.Seed, "seed", 0, "seed of an earlier run, to repeat its order; 0: random")
 	f.StringVar(&page, "html", "", "write a report to this `file` that opens in any browser, offline")
 	f.StringVarP(&form, "output", "o", "table", "table, json, markdown or bench (for benchstat)")
+	cfg.Source.Flags.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cli.OneOf("output", form, "table", "json", "markdown", "bench"); err != nil {
 			return err
@@ -81,6 +83,9 @@ Ctrl-C keeps the finished rounds.`,
 		if cfg.All && len(cfg.Only) > 0 {
 			return cli.Usagef("--all and --only contradict each other; use one of them")
 		}
+		if err := cfg.Source.Flags.Read(cmd); err != nil {
+			return err
+		}
 		cfg.Focused = cfg.canFocus()
 		report, out, err := reportFile(cmd, page) // fail now rather than after minutes of measuring
 		if err != nil {
@@ -94,7 +99,6 @@ Ctrl-C keeps the finished rounds.`,
 			cfg.Seed = uint64(rand.Uint32())
 		}
 		cfg.Arguments, cfg.Quorate, cfg.Version = args, self, cli.Version()
-		cfg.Source = Source{BuiltIn: server.Backends}
 		cfg.Progress, cfg.Terminal = cmd.ErrOrStderr(), term.IsTerminal(os.Stderr.Fd())
 		slog.SetDefault(slog.New(slog.DiscardHandler)) // backends in this process would log into the progress bar
 		if err := server.RelaxTimers(); err != nil {   // this process stands in for brokers

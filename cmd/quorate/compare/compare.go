@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/lab/distance"
 )
@@ -152,13 +153,17 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	if err != nil {
 		return nil, err
 	}
+	shown, err := cfg.Source.shownArguments(contenders)
+	if err != nil {
+		return nil, err
+	}
 	folder, err := scratch.Enter("quorate-compare-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, folder.Remove()) }()
 	r := &run{cfg: cfg, source: cfg.Source, folder: folder, failed: map[int]int{}, result: &Result{
-		Format: format, Command: command(cfg), Quorate: cfg.Version, Full: cfg.Full, Seed: cfg.Seed, Began: time.Now(),
+		Format: format, Command: command(cfg, shown...), Quorate: cfg.Version, Full: cfg.Full, Seed: cfg.Seed, Began: time.Now(),
 		Machine: describeMachine(folder.Dir), Contenders: contenders, Focused: cfg.Focused, Distance: cfg.Distance,
 	}}
 	r.progress = newProgress(cfg, r.result.Began, roundsNeeded(cfg, contenders))
@@ -176,14 +181,11 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	return r.result, err
 }
 
-// command returns the command line that repeats the run.
-func command(cfg Config) string {
+// command returns the command line that repeats the run. arguments come from shownArguments.
+func command(cfg Config, arguments ...string) string {
 	words := []string{"quorate compare"}
-	for _, a := range cfg.Arguments {
-		if strings.ContainsAny(a, "?& ") {
-			a = "'" + a + "'"
-		}
-		words = append(words, a)
+	for _, a := range arguments {
+		words = append(words, cli.ShellWord(a))
 	}
 	words = append(words, fmt.Sprint("--seed ", cfg.Seed))
 	if cfg.Full {

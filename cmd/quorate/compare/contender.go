@@ -1,11 +1,12 @@
 package compare
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/node"
 )
 
 // Contender is a backend being compared.
@@ -26,10 +28,14 @@ type Contender struct {
 	InProcess bool   `json:"in_process,omitempty"`
 	// Path is the executable of a plugin that is not built in.
 	Path string `json:"path,omitempty"`
-	// Options are the backend's own settings; omitted ones have their defaults.
+	// Options are the backend's own settings; omitted ones have their defaults. Secrets are masked, here and in the labels.
 	Options map[string]any `json:"options,omitempty"`
 	// Abilities is nil in results of earlier versions.
 	Abilities *Abilities `json:"abilities,omitempty"`
+
+	// launch has the real arguments, variables and options, which no report may show.
+	launch  catalog.Launch
+	secrets host.Secrets
 }
 
 // maxContenders is the number of backends that a report has colours for.
@@ -38,9 +44,10 @@ const maxContenders = 5
 // inProcess is the argument suffix that runs a backend inside the broker's process.
 const inProcess = ":inprocess"
 
-// Source provides the built-in backends.
+// Source provides the built-in backends, and says how plugins are started.
 type Source struct {
 	BuiltIn map[string]func() consensus.Backend
+	Flags   catalog.Flags
 }
 
 // contenders parses command line arguments: built-in names and plugin paths, optionally followed by
@@ -48,36 +55,81 @@ type Source struct {
 func (s Source) contenders(ctx context.Context, arguments []string) ([]Contender, error) {
 	var out []Contender
 	for _, argument := range arguments {
-		spec, settings, _ := strings.Cut(argument, "?")
-		name, within := strings.CutSuffix(spec, inProcess)
-		options, err := parseOptions(settings)
+		c, err := s.contender(ctx, argument)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", argument, err)
+			return nil, err
 		}
-		c := Contender{Label: argument, Argument: argument, InProcess: within, Options: options}
-		if s.BuiltIn[name] == nil {
-			if within {
-				return nil, fmt.Errorf("%s: only built-in backends run in process", argument)
-			}
-			if c.Path, err = filepath.Abs(name); err != nil {
-				return nil, err
-			}
-			c.Label = filepath.Base(name) + strings.TrimPrefix(argument, name)
-		}
-		plugin, err := catalog.Describe(ctx, cmp.Or(c.Path, name), host.Spec{})
-		if err != nil {
-			return nil, fmt.Errorf("%s is neither a built-in backend nor a plugin: %w", name, err)
-		}
-		if n := plugin.Limits.Members; n != 0 && n < replicas {
-			return nil, cli.Usagef("compare needs %d members, but %s supports only %d (max_members): choose a backend that replicates, such as etcd-raft", replicas, name, n)
-		}
-		c.Backend, c.Version, c.SHA256, c.Abilities = plugin.Name, plugin.Version, plugin.SHA256, abilitiesOf(plugin, within)
 		for n := 2; taken(out, c.Label); n++ {
 			c.Label = fmt.Sprintf("%s (%d)", strings.TrimSuffix(c.Label, fmt.Sprintf(" (%d)", n-1)), n)
 		}
 		out = append(out, c)
 	}
+	if s.Flags.ForPlugins() && !slices.ContainsFunc(out, func(c Contender) bool { return c.Path != "" }) {
+		return nil, cli.Usagef("--args, --env and --options are for plugins; append ?option=value to a built-in backend")
+	}
 	return out, nil
+}
+
+// contender describes the backend of one argument.
+func (s Source) contender(ctx context.Context, argument string) (Contender, error) {
+	spec, settings, _ := strings.Cut(argument, "?")
+	name, within := strings.CutSuffix(spec, inProcess)
+	options, err := parseOptions(settings)
+	if err != nil {
+		return Contender{}, fmt.Errorf("%s: %w", spec, err)
+	}
+	launch, err := s.Flags.OneOfSeveral(ctx, name)
+	if err != nil {
+		return Contender{}, err
+	}
+	if within && !launch.IsBuiltIn() {
+		return Contender{}, fmt.Errorf("%s: only built-in backends run in process", spec)
+	}
+	launch.Options = node.OverrideOptions(launch.Options, options)
+	plugin, err := catalog.Describe(ctx, launch)
+	if err != nil {
+		return Contender{}, fmt.Errorf("%s is neither a built-in backend nor a plugin: %w", name, err)
+	}
+	if n := plugin.Limits.Members; n != 0 && n < replicas {
+		return Contender{}, cli.Usagef("compare needs %d members, but %s supports only %d (max_members): choose a backend that replicates, such as etcd-raft", replicas, name, n)
+	}
+	shown := shownSettings(settings, options, plugin.Secrets)
+	c := Contender{
+		Label: filepath.Base(spec) + shown, Argument: spec + shown, InProcess: within, Options: plugin.Secrets.Mask(launch.Options),
+		launch: launch, secrets: plugin.Secrets,
+		Backend: plugin.Name, Version: plugin.Version, SHA256: plugin.SHA256, Abilities: abilitiesOf(plugin, within),
+	}
+	if !launch.IsBuiltIn() {
+		c.Path = plugin.Executable
+	}
+	return c, plugin.Refusal
+}
+
+// shownArguments returns the words of the command line that name and configure the contenders, without secrets.
+func (s Source) shownArguments(contenders []Contender) (words []string, _ error) {
+	var secrets []host.Secrets
+	for _, c := range contenders {
+		words = append(words, c.Argument)
+		if c.Path != "" {
+			secrets = append(secrets, c.secrets)
+		}
+	}
+	flags, err := s.Flags.Words(secrets...)
+	return append(words, flags...), err
+}
+
+// shownSettings returns an argument from its question mark on, without secrets. options are the parsed settings.
+func shownSettings(settings string, options map[string]any, secrets host.Secrets) string {
+	if settings == "" {
+		return ""
+	}
+	pairs, shown := strings.Split(settings, "&"), secrets.Mask(options)
+	for i, pair := range pairs {
+		if name, _, _ := strings.Cut(pair, "="); !reflect.DeepEqual(shown[name], options[name]) {
+			pairs[i] = name + "=" + host.Hidden
+		}
+	}
+	return "?" + strings.Join(pairs, "&")
 }
 
 // parseOptions reads option=value pairs. A value is a number or a boolean if it looks like one.
@@ -89,7 +141,7 @@ func parseOptions(text string) (map[string]any, error) {
 	for pair := range strings.SplitSeq(text, "&") {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok || name == "" {
-			return nil, fmt.Errorf("%q is not option=value", pair)
+			return nil, errors.New("each setting after the ? must be option=value; use --options for a value with &")
 		}
 		var parsed any
 		if err := json.Unmarshal([]byte(value), &parsed); err != nil {

@@ -74,8 +74,8 @@ func (s Source) startGroup(ctx context.Context, c Contender, l layout, seed uint
 		}
 	}
 	var options []byte
-	if len(c.Options) > 0 {
-		if options, err = json.Marshal(c.Options); err != nil {
+	if len(c.launch.Options) > 0 {
+		if options, err = json.Marshal(c.launch.Options); err != nil {
 			return g, err
 		}
 	}
@@ -117,7 +117,7 @@ func (g *group) add(ctx context.Context, s Source, c Contender, start consensus.
 	}
 	spec := host.Spec{Name: c.Backend, RunDir: filepath.Dir(start.DataDir), Start: start, Groups: groups}
 	if c.Path != "" {
-		spec.Name, spec.Path = host.External, c.Path
+		spec.Name, spec.Path, spec.Args, spec.Env = host.External, c.Path, c.launch.Args, c.launch.Env
 	}
 	h, err := host.Launch(ctx, spec, slog.New(slog.DiscardHandler))
 	if err != nil {

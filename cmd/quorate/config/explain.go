@@ -11,24 +11,24 @@ import (
 
 func newExplain() *cobra.Command {
 	var out output.Flag
-	var path string
 	cmd := &cobra.Command{
-		Use:   "explain",
+		Use:   "explain [FILE]",
 		Short: "Show every setting with its value, origin and meaning",
-		Args:  cli.Arguments(0, 0),
+		Long: `Show every setting with its value, origin and meaning. Without a file, it shows the defaults.
+
+A plugin that has options is started briefly, to ask which of them are secret. Those are hidden.`,
 	}
 	out.Register(cmd)
-	cmd.Flags().StringVarP(&path, "config", "c", "", "the config `file` (default: none, built-in values only)")
+	path := takeFile(cmd, false)
 	configs.AddFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		src := configs.Source{Path: path, Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}
-		if _, err := server.LoadConfig(src, cmd.ErrOrStderr()); err != nil {
-			return err
-		}
-		entries, err := configs.Explain(src)
+		src := configs.Source{Path: *path, Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}
+		cfg, err := server.LoadConfig(src, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
+		hideSecrets(cmd, cfg)
+		entries := configs.Entries(src, cfg)
 		var rows [][]any
 		for _, e := range entries {
 			rows = append(rows, []any{e.Key, e.Value, e.Origin, e.Meaning})

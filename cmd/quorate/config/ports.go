@@ -14,9 +14,8 @@ import (
 
 func newPorts() *cobra.Command {
 	var out output.Flag
-	var path string
 	cmd := &cobra.Command{
-		Use:   "ports",
+		Use:   "ports [FILE]",
 		Short: "List the ports that a node needs open",
 		Long: `List the TCP ports that a node needs open: what each is for, who connects to it, and when.
 
@@ -24,13 +23,12 @@ A backend keeps the port that it got in a switch, and the data directory records
 command on the node to see which ports are in use now; elsewhere it describes a new node.
 Nothing is started, and the node may be running.`,
 		Example: "  quorate config ports --config configs/examples/cluster/1.yaml",
-		Args:    cli.Arguments(0, 0),
 	}
 	out.Register(cmd)
-	cmd.Flags().StringVarP(&path, "config", "c", "", "the config `file` (default: none, built-in values only)")
+	path := takeFile(cmd, false)
 	configs.AddFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := server.LoadConfig(configs.Source{Path: path, Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
+		cfg, err := server.LoadConfig(configs.Source{Path: *path, Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}

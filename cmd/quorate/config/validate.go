@@ -20,21 +20,15 @@ func newValidate() *cobra.Command {
 
 The environment and flags override the file, as they do for a node. If the environment has
 a node's settings, FILE can be left out.`,
-		Args: cli.Arguments(1, 1),
 	}
-	if configs.DescribesNode(cli.SettingsEnvironment()) {
-		cmd.Args = cli.Arguments(0, 1)
-	}
+	path := takeFile(cmd, !configs.DescribesNode(cli.SettingsEnvironment()))
 	configs.AddFlags(cmd.Flags())
 	cmd.Flags().Bool(checkStoreFlag, false, "also write, read, list and delete a small object in the object store")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 {
-			return validate(cmd, "")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if running := os.Getenv(runningVariable); running != "" && *path != "" {
+			return validateRollout(cmd, *path, running)
 		}
-		if running := os.Getenv(runningVariable); running != "" {
-			return validateRollout(cmd, args[0], running)
-		}
-		return validate(cmd, args[0])
+		return validate(cmd, *path)
 	}
 	return cmd
 }
@@ -49,7 +43,7 @@ func validate(cmd *cobra.Command, file string) error {
 		return err
 	}
 	warnOfFullDisk(cmd, cfg)
-	fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %d of cluster %s, backend %s\n", cmp.Or(file, "the configuration"), cfg.Node.ID, cfg.Cluster.ID, cfg.Consensus.Backend)
+	fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %d of cluster %s, backend %s\n", cmp.Or(file, "the configuration"), cfg.Node.ID, cfg.Cluster.ID, cmp.Or(cfg.Consensus.TypedPath, cfg.Consensus.Backend))
 	return checkStore(cmd, cfg.Tiering)
 }
 

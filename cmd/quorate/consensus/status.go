@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/adminclient"
+	"github.com/quorate/quorate/cmd/internal/checksum"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/node/configs"
@@ -35,11 +36,15 @@ as the leader sees it: in sync, catching up, no answer, silent, or never heard f
 		Args: cli.Arguments(0, 0),
 	}
 	out.Register(cmd)
-	backend := cmd.Flags().String("wait-for", "", "wait until the cluster has switched to this `backend`, and fail after --timeout")
+	backend := cmd.Flags().String("wait-for", "", "wait until the cluster has switched to this `backend`, a name or the path of a plugin, and fail after --timeout")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		switched := *backend == ""
 		if !switched {
-			if switched, err = nodes.AwaitStatuses(cmd, func(all []admin.ConsensusStatus) bool { return hasSwitched(all, *backend) }); err != nil {
+			wanted, err := identify(*backend)
+			if err != nil {
+				return err
+			}
+			if switched, err = nodes.AwaitStatuses(cmd, func(all []admin.ConsensusStatus) bool { return hasSwitched(all, wanted) }); err != nil {
 				return err
 			}
 		}
@@ -55,11 +60,23 @@ as the leader sees it: in sync, catching up, no answer, silent, or never heard f
 	return cmd
 }
 
-// hasSwitched reports whether a backend keeps the metadata log, by its own name or that in the config file, and no
-// switch is open.
+// identify returns a backend's name, or the checksum of the plugin at a path. Nodes do not report their paths.
+func identify(backend string) (string, error) {
+	if !configs.IsPluginPath(backend) {
+		return backend, nil
+	}
+	sum, err := checksum.File(backend)
+	if err != nil {
+		return "", cli.Usagef("--wait-for: %w; give a copy of the plugin on this machine, or its name", err)
+	}
+	return sum, nil
+}
+
+// hasSwitched reports whether a backend keeps the metadata log, by its own name, that in the config file or its checksum,
+// and no switch is open.
 func hasSwitched(statuses []admin.ConsensusStatus, backend string) bool {
 	s := bestInformed(statuses)
-	return slices.Contains([]string{s.Backend, s.Name, configs.SectionOf(s.Name)}, backend) && !s.Switch.Open() && s.Replica.Leader != 0
+	return slices.Contains([]string{s.Backend, s.Name, configs.SectionOf(s.Name), s.Plugin.SHA256}, backend) && !s.Switch.Open() && s.Replica.Leader != 0
 }
 
 var statusHeader = []string{

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/parse"
@@ -26,12 +28,32 @@ type Plugin struct {
 
 // backend is a consensus backend that the demo's nodes can run.
 type backend struct {
-	name   string // in the config files
-	plugin Plugin // as the user named it; zero for a built-in backend
-	path   string // what the nodes start: a copy of the plugin, if possible; empty for a built-in backend
+	name   string         // in the config files
+	plugin Plugin         // as the user named it; zero for a built-in backend
+	path   string         // what the nodes start: a copy of the plugin, if possible; empty for a built-in backend
+	launch catalog.Launch // zero for a built-in backend
 }
 
-func (b backend) section() lab.Section { return lab.Section{Path: b.path, OwnTopicsPort: true} }
+func (b backend) section() lab.Section {
+	return lab.Section{Path: b.path, Args: b.launch.Args, Env: b.launch.Env, Options: b.launch.Options, OwnTopicsPort: true}
+}
+
+// builtInOptions returns what --config sets for the built-in backends. They share one section, in which first wins.
+func builtInOptions(ctx context.Context, cfg Config, first backend) (map[string]any, error) {
+	options := map[string]any{}
+	for _, name := range Backends {
+		launch, err := cfg.Flags.OneOfSeveral(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		for option, value := range launch.Options {
+			if options[option] == nil || name == first.name {
+				options[option] = value
+			}
+		}
+	}
+	return options, nil
+}
 
 // notInNames matches what the name of a section must not contain.
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
@@ -46,9 +68,10 @@ func pluginBackend(p Plugin) backend {
 	return backend{name: strings.TrimSuffix(name, "-"), plugin: p, path: p.Path}
 }
 
-// sameAs reports whether both are the same built-in backend, or the same build of a plugin.
+// sameAs reports whether both are the same built-in backend, or the same build of a plugin with the same settings.
 func (b backend) sameAs(other backend) bool {
-	return b.plugin == other.plugin && (b.path != "" || b.name == other.name)
+	b.launch.Backend, other.launch.Backend = "", "" // one file has many paths
+	return b.plugin == other.plugin && reflect.DeepEqual(b.launch, other.launch) && (b.path != "" || b.name == other.name)
 }
 
 // namedUnlike renames b if the current backend has its name, as another build of the same plugin does.
@@ -83,14 +106,20 @@ func findBackend(ctx context.Context, cfg Config, typed string) (backend, error)
 	if err != nil {
 		return backend{}, err
 	}
-	p, err := cfg.Describe(ctx, path)
+	launch, err := cfg.Flags.OneOfSeveral(ctx, path)
+	if err != nil {
+		return backend{}, err
+	}
+	p, err := cfg.Describe(ctx, launch)
 	if err != nil {
 		return backend{}, err
 	}
 	if p.MaxMembers != 0 && p.MaxMembers < nodes {
 		return backend{}, fmt.Errorf("the demo needs a backend for %d nodes, but %s supports only %d", nodes, p.Name, p.MaxMembers)
 	}
-	return pluginBackend(p), nil
+	b := pluginBackend(p)
+	b.launch = launch
+	return b, nil
 }
 
 // copiedTo returns b with a copy of its plugin below dir, so that its author can rebuild the original while the nodes
@@ -105,7 +134,9 @@ func (b backend) copiedTo(ctx context.Context, cfg Config, dir string) (backend,
 			return backend{}, fmt.Errorf("copy the plugin for the nodes: %w", err)
 		}
 	}
-	if _, err := cfg.Describe(ctx, copied); err == nil {
+	launch := b.launch
+	launch.Backend = copied
+	if _, err := cfg.Describe(ctx, launch); err == nil {
 		b.path = copied
 	}
 	return b, nil

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/signal"
@@ -14,7 +15,6 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/distance"
-	"github.com/quorate/quorate/consensus/host"
 )
 
 // NewCommand returns `quorate demo`.
@@ -26,7 +26,8 @@ func NewCommand() *cobra.Command {
 		Long: `Start three nodes on this machine with a steady load, and show throughput, latency,
 leaders and replicas while you kill, pause and cut off nodes, break their links and
 disks, or switch the consensus backend. After each command one sentence says what happened.
---rtt and --far put a distance between the nodes.
+--rtt and --far put a distance between the nodes. --args, --env and --options apply to every
+plugin, but not to the built-in backends.
 
 ` + Manual + `
 
@@ -45,9 +46,16 @@ line.`,
 	cmd.Flags().StringVar(&cfg.Replication, "replication", lab.ISR, "what replicates the topic at the start: isr (in-sync replicas), or a backend as in --backend")
 	cli.DurationVar(cmd.Flags(), &cfg.Distance.RTT, "rtt", 0, distance.RTTUsage)
 	cli.DurationVar(cmd.Flags(), &cfg.Distance.Far, "far", 0, distance.FarUsage)
+	cfg.Flags.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cfg.Distance.CheckFlags(); err != nil {
 			return cli.Usagef("%w", err)
+		}
+		if err := cfg.Flags.Read(cmd); err != nil {
+			return err
+		}
+		if !cmd.Flags().Changed("backend") {
+			cfg.Backend = cmp.Or(cfg.Flags.Chosen(), cfg.Backend)
 		}
 		self, err := os.Executable()
 		if err != nil {
@@ -59,13 +67,13 @@ line.`,
 		defer stop()
 		return Run(ctx, cfg)
 	}
-	return cli.Keywords(cmd, "backend")
+	return cmd
 }
 
-func describePlugin(ctx context.Context, path string) (Plugin, error) {
-	d, err := catalog.Describe(ctx, path, host.Spec{})
+func describePlugin(ctx context.Context, launch catalog.Launch) (Plugin, error) {
+	d, err := catalog.Describe(ctx, launch)
 	if err == nil && d.Source == catalog.BuiltIn {
 		err = cli.Usagef("%s does not replicate; the demo runs on %s, or on a plugin", d.Name, strings.Join(Backends, " or "))
 	}
-	return Plugin{Name: d.Name, Path: d.Source, SHA256: d.SHA256, MaxMembers: d.Limits.Members, UnfitForTopics: d.UnfitForTopics}, err
+	return Plugin{Name: d.Name, Path: d.Source, SHA256: d.SHA256, MaxMembers: d.Limits.Members, UnfitForTopics: d.UnfitForTopics}, cmp.Or(err, d.Refusal)
 }

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/distance"
@@ -28,8 +29,10 @@ type Config struct {
 	// Replication is what replicates the topic: like Backend, or lab.ISR. Empty means lab.ISR.
 	Replication string
 	Distance    distance.Layout
-	// Describe starts the plugin at a path to ask for its description.
-	Describe func(ctx context.Context, path string) (Plugin, error)
+	// Flags say how plugins are started.
+	Flags catalog.Flags
+	// Describe starts a plugin to ask for its description.
+	Describe func(ctx context.Context, launch catalog.Launch) (Plugin, error)
 	In       io.Reader
 	Out      io.Writer
 	Terminal bool // In and Out are a terminal: the view is redrawn in place
@@ -114,8 +117,13 @@ func startCluster(ctx context.Context, cfg Config, first, carrier backend, folde
 			sections[b.name] = b.section()
 		}
 	}
+	options, err := builtInOptions(ctx, cfg, first)
+	if err != nil {
+		return nil, err
+	}
 	l, err := lab.New(lab.Options{
 		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.name, Sections: sections,
+		BackendOptions: options, WorkDir: ".", // a plugin's arguments and options may hold relative paths
 		Nodes: nodes, Proxies: true, Gated: true, Distance: cfg.Distance, Env: []string{folder.Env()},
 		Kafka: map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2},
 	})

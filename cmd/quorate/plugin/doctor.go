@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -16,30 +17,40 @@ import (
 
 func newDoctor() *cobra.Command {
 	var out output.Flag
+	var flags catalog.Flags
 	var p doctor.Plugin
 	cmd := &cobra.Command{
 		Use:   "doctor PATH",
 		Short: "Find out step by step why a plugin does not start; exit code 1 if anything is wrong",
 		Example: `  quorate plugin doctor ./my-raft
   quorate plugin doctor ./my-raft --sha256 "$(cat my-raft.sha256)" --args --verbose`,
-		Args: cli.Arguments(1, 1),
+		Args: flags.Arguments(1),
 	}
 	out.Register(cmd)
-	cmd.Flags().StringVar(&p.SHA256, "sha256", "", "the `checksum` that the plugin must have")
-	cmd.Flags().StringSliceVar(&p.Args, "args", nil, "`arguments` that the plugin is started with")
-	cmd.Flags().StringToStringVar(&p.Env, "env", nil, "`name=value` for the plugin's environment")
+	flags.Register(cmd)
+	flags.RegisterChecksum(cmd)
 	cli.DurationVar(cmd.Flags(), &p.Timeout, "timeout", host.DefaultSupervision().StartTimeout, "how long it may take to print its handshake `line`")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		p.Path = args[0]
-		if path, err := catalog.Path(args[0]); err == nil {
-			p.Path = path
+		launch, err := flags.Single(cmd, args)
+		if err == nil {
+			launch, err = asExecutable(launch, flags.File != "")
 		}
+		if err != nil {
+			return err
+		}
+		p.Path, p.SHA256, p.Args, p.Env = launch.Backend, launch.SHA256, launch.Args, launch.Env
+		launch.SHA256 = "" // a wrong one is a finding of its own
+		var refusal error
 		findings, err := doctor.Examine(cmd.Context(), p, func(ctx context.Context) (string, error) {
-			d, err := catalog.Describe(ctx, p.Path, host.Spec{Args: p.Args, Env: p.Env})
+			d, err := catalog.Describe(ctx, launch)
+			refusal = d.Refusal
 			return fmt.Sprintf("%s %s, contract %s", d.Name, d.Version, d.Contract), err
 		})
 		if err != nil {
 			return err
+		}
+		if refusal != nil && (flags.File != "" || len(launch.Options) > 0) {
+			findings = append(findings, doctor.Finding{Check: "options", Says: refusal.Error(), Fix: `correct them; "quorate plugin info" lists the settings`})
 		}
 		err = out.Show(cmd.OutOrStdout(), findings, func(w io.Writer) error {
 			printFindings(w, findings)
@@ -51,6 +62,18 @@ func newDoctor() *cobra.Command {
 		return err
 	}
 	return cmd
+}
+
+// asExecutable returns a launch with the full path of its file. A built-in backend runs from this binary, as under a node.
+// A file of that name takes precedence, unless a config file is given.
+func asExecutable(l catalog.Launch, configured bool) (_ catalog.Launch, err error) {
+	if path, missing := catalog.Path(l.Backend); missing == nil && (!configured || !l.IsBuiltIn()) {
+		l.Backend = path
+	} else if l.IsBuiltIn() {
+		l.Args = []string{"plugin", "serve", l.Backend}
+		l.Backend, err = os.Executable()
+	}
+	return l, err
 }
 
 // printFindings prints the findings, with the remedy below each failure.

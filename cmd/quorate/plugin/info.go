@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"regexp"
@@ -21,23 +22,31 @@ import (
 
 func newInfo() *cobra.Command {
 	var out output.Flag
-	var pluginArgs []string
+	var flags catalog.Flags
 	cmd := &cobra.Command{
 		Use:   "info PATH|NAME",
 		Short: "Describe a plugin, and print the section for the config file",
 		Example: `  quorate plugin info etcd-raft
   quorate plugin info /opt/backend/bin/my-raft`,
-		Args: cli.Arguments(1, 1),
+		Args: flags.Arguments(1),
 	}
 	out.Register(cmd)
-	cmd.Flags().StringSliceVar(&pluginArgs, "args", nil, "`arguments` that the plugin is started with")
+	flags.Register(cmd)
+	flags.RegisterChecksum(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		p, err := catalog.Describe(cmd.Context(), args[0], host.Spec{Args: pluginArgs})
+		launch, err := flags.Single(cmd, args)
 		if err != nil {
 			return err
 		}
+		p, err := catalog.Describe(cmd.Context(), launch)
+		if err != nil {
+			return err
+		}
+		if p.Refusal != nil { // the table of settings helps to correct them
+			cli.Warnf(cmd, "%v", p.Refusal)
+		}
 		described := describedPlugin{p, p.Conformance().Topics}
-		return out.Show(cmd.OutOrStdout(), described, func(w io.Writer) error { return printPlugin(w, described, pluginArgs) })
+		return out.Show(cmd.OutOrStdout(), described, func(w io.Writer) error { return printPlugin(w, described, launch) })
 	}
 	return cmd
 }
@@ -57,7 +66,7 @@ func (p describedPlugin) topics() string {
 }
 
 // printPlugin describes the plugin in readable form.
-func printPlugin(w io.Writer, p describedPlugin, args []string) error {
+func printPlugin(w io.Writer, p describedPlugin, launch catalog.Launch) error {
 	rows := [][]any{
 		{"name", p.Name},
 		{"version", p.Version},
@@ -83,7 +92,11 @@ func printPlugin(w io.Writer, p describedPlugin, args []string) error {
 	if err := printSettings(w, p.Plugin); err != nil {
 		return err
 	}
-	fmt.Fprint(w, "\nFor the config file:\n\n", configSection(p.Plugin, args))
+	section, err := configSection(p.Plugin, launch)
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(w, "\nFor the config file:\n\n", section)
 	return nil
 }
 
@@ -103,23 +116,35 @@ func printSettings(w io.Writer, p catalog.Plugin) error {
 		if s.Default != nil {
 			value = fmt.Sprint(s.Default)
 		}
+		if s.Secret {
+			s.Type, s.Range = "secret", "or "+s.Name+host.SecretFileSuffix
+		}
 		rows = append(rows, []any{s.Name, s.Type, value, orDash(s.Range), s.Meaning})
 	}
 	fmt.Fprintln(w)
 	return output.Table(w, []string{"setting", "type", "default", "allowed", "meaning"}, rows)
 }
 
-// configSection returns a section to paste into a config file.
-func configSection(p catalog.Plugin, args []string) string {
-	if p.Source == catalog.BuiltIn {
-		return fmt.Sprintf("consensus:\n  backend: %s\n", p.Name)
+// configSection returns a section to paste into a config file. Secrets are masked in it.
+func configSection(p catalog.Plugin, l catalog.Launch) (string, error) {
+	section, indent := fmt.Sprintf("consensus:\n  backend: %s\n", p.Name), "  "
+	env, envErr := json.Marshal(l.Env) // JSON is valid YAML
+	options, err := json.Marshal(p.Secrets.Mask(l.Options))
+	if p.Source != catalog.BuiltIn {
+		indent = "      "
+		section = fmt.Sprintf("consensus:\n  backend: %[1]s # for the metadata; topics choose it with quorate.replication=%[1]s\n"+
+			"  backends:\n    %[1]s:\n      external:\n        path: %[2]q\n        sha256: %[3]s\n", sectionName(p.Name), p.Source, p.SHA256)
+		if len(l.Args) > 0 {
+			section += fmt.Sprintf("        args: %s\n", configs.QuotedList(l.Args))
+		}
+		if len(l.Env) > 0 {
+			section += fmt.Sprintf("        env: %s\n", env)
+		}
 	}
-	section := fmt.Sprintf("consensus:\n  backend: %[1]s # for the metadata; topics choose it with quorate.replication=%[1]s\n"+
-		"  backends:\n    %[1]s:\n      external:\n        path: %[2]q\n        sha256: %[3]s\n", sectionName(p.Name), p.Source, p.SHA256)
-	if len(args) > 0 {
-		section += fmt.Sprintf("        args: [%s]\n", quoted(args))
+	if len(l.Options) > 0 {
+		section += fmt.Sprintf("%soptions: %s\n", indent, options)
 	}
-	return section
+	return section, cmp.Or(envErr, err)
 }
 
 // validSection matches names that the config file takes for a section.
@@ -133,14 +158,6 @@ func sectionName(plugin string) string {
 		return "my-backend"
 	}
 	return plugin
-}
-
-func quoted(list []string) string {
-	var out []string
-	for _, s := range list {
-		out = append(out, fmt.Sprintf("%q", s))
-	}
-	return strings.Join(out, ", ")
 }
 
 // atMost formats a limit, or returns a dash if the backend leaves it to the SDK.

@@ -27,7 +27,7 @@ func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {
 	} {
 		p := catalog.Plugin{Name: "mine", Capabilities: tt.capabilities, Limits: catalog.Limits{Members: tt.members}}
 		var info strings.Builder
-		must.NoError(t, printPlugin(&info, describedPlugin{Plugin: p}, nil))
+		must.NoError(t, printPlugin(&info, describedPlugin{Plugin: p}, catalog.Launch{}))
 		if strings.Contains(info.String(), "fixed;") != tt.fixed || strings.Contains(info.String(), "cannot be transferred") != tt.keepsLeader {
 			t.Errorf("%+v: plugin info says:\n%s", tt, &info)
 		}
@@ -40,7 +40,8 @@ func TestInfoAndListSayWhatABackendCannotDo(t *testing.T) {
 func TestInfoPrintsANamedSectionThatLoads(t *testing.T) {
 	for plugin, want := range map[string]string{"My-Raft": "my-raft", "etcd-raft": "my-backend", "raft: 2": "my-backend"} {
 		path := filepath.Join(t.TempDir(), "node.yaml")
-		section := configSection(catalog.Plugin{Name: plugin, Source: "/opt/my raft", SHA256: strings.Repeat("ab", 32)}, []string{"-x"})
+		section, err := configSection(catalog.Plugin{Name: plugin, Source: "/opt/my raft", SHA256: strings.Repeat("ab", 32)}, catalog.Launch{Args: []string{"-x"}})
+		must.NoError(t, err)
 		must.NoError(t, os.WriteFile(path, []byte("node: {id: 1, data_dir: data}\n"+section), 0o600))
 		cfg, err := server.LoadConfig(configs.Source{Path: path}, io.Discard)
 		must.NoError(t, err)

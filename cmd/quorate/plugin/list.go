@@ -52,7 +52,7 @@ func newList() *cobra.Command {
 				return err
 			}
 		}
-		list, err := listPlugins(cmd, cfg.Consensus)
+		list, err := listPlugins(cmd, cfg)
 		if err != nil {
 			return err
 		}
@@ -66,30 +66,32 @@ func newList() *cobra.Command {
 }
 
 // listPlugins returns the built-in plugins by name, then the external ones.
-func listPlugins(cmd *cobra.Command, cfg configs.Consensus) ([]listedPlugin, error) {
+func listPlugins(cmd *cobra.Command, cfg configs.Config) ([]listedPlugin, error) {
 	var list []listedPlugin
 	for _, name := range server.BackendNames() {
-		p, err := catalog.Describe(cmd.Context(), name, host.Spec{})
+		p, err := catalog.Describe(cmd.Context(), catalog.Launch{Backend: name})
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, listed(p, name == cfg.Backend))
+		list = append(list, listed(p, name == cfg.Consensus.Backend))
 	}
-	if cfg.External.Path != "" {
-		list = append(list, listExternal(cmd, host.External, cfg.External, cfg.Backend == host.External))
+	if cfg.Consensus.External.Path != "" {
+		list = append(list, listExternal(cmd, cfg, host.External))
 	}
-	for _, name := range slices.Sorted(maps.Keys(cfg.Backends)) {
-		if e := cfg.Backends[name].External; e.Path != "" {
-			list = append(list, listExternal(cmd, name, e, cfg.Backend == name))
+	for _, name := range slices.Sorted(maps.Keys(cfg.Consensus.Backends)) {
+		if cfg.Consensus.Backends[name].External.Path != "" {
+			list = append(list, listExternal(cmd, cfg, name))
 		}
 	}
 	return list, nil
 }
 
-func listExternal(cmd *cobra.Command, section string, e configs.External, inUse bool) listedPlugin {
-	p, err := catalog.Describe(cmd.Context(), e.Path, host.Spec{SHA256: e.SHA256, Args: e.Args, Env: e.Env, Key: configs.ExternalKey(section)})
+func listExternal(cmd *cobra.Command, cfg configs.Config, section string) listedPlugin {
+	b, _ := cfg.Definition(section)
+	inUse := cfg.Consensus.Backend == section
+	p, err := catalog.Describe(cmd.Context(), catalog.Configured(cfg, section))
 	if err != nil { // list it anyway, because users look here for the problem
-		p.Name, p.Source, p.SHA256 = section, e.Path, e.SHA256
+		p.Name, p.Source, p.SHA256 = section, b.External.Path, b.External.SHA256
 		return listedPlugin{Plugin: p, Level: "-", InUse: inUse, Error: err.Error()}
 	}
 	return listed(p, inUse)

@@ -101,20 +101,10 @@ any machine. "quorate plugin update-sdk" refreshes that copy.`,
 	return cmd
 }
 
-var plainWord = regexp.MustCompile(`^[\w./+@:,-]+$`)
-
-// shellWord quotes s for a shell, unless it is plain.
-func shellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
 // nextSteps formats commands that are to be pasted into a shell and run in dir.
 func nextSteps(dir string, commands []string) string {
 	if dir != "." {
-		commands = append([]string{"cd " + shellWord(dir)}, commands...)
+		commands = append([]string{"cd " + cli.ShellWord(dir)}, commands...)
 	}
 	return "Next:\n\n  " + strings.Join(commands, "\n  ") + "\n"
 }

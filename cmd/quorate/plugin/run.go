@@ -1,10 +1,11 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -12,12 +13,12 @@ import (
 	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/workbench"
-	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/cmd/lab"
 )
 
 func newRun() *cobra.Command {
-	cfg := workbench.Config{Describe: describeBuilt, Command: os.Args[0]}
-	var settings string
+	cfg := workbench.Config{Command: os.Args[0]}
+	var flags catalog.Flags
 	cmd := &cobra.Command{
 		Use:   "run DIR",
 		Short: "Run a cluster on a plugin under development, and rebuild it when you save",
@@ -33,7 +34,7 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 	}
 	f := cmd.Flags()
 	f.IntVar(&cfg.Nodes, "nodes", 0, "number of nodes; 0: three, or one for a backend with a single replica")
-	f.StringVar(&settings, "options", "", "the backend's own settings, as `JSON`")
+	flags.Register(cmd)
 	f.StringVar(&cfg.LogLevel, "log-level", "info", "log level of nodes and plugins: debug, info, warn, error")
 	f.BoolVar(&cfg.Fresh, "fresh", false, "start every build without data")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -43,12 +44,17 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 		if cfg.Nodes < 0 || cfg.Nodes > 9 {
 			return cli.Usagef("--nodes is %d, but must be 0 to 9", cfg.Nodes)
 		}
-		var object map[string]any
-		if settings != "" {
-			if err := json.Unmarshal([]byte(settings), &object); err != nil {
-				return cli.Usagef("--options is not a JSON object: %w", err)
-			}
-			cfg.Options = json.RawMessage(settings)
+		dir, err := filepath.Abs(args[0]) // so that it is not taken for a name
+		if err != nil {
+			return err
+		}
+		launch, err := flags.Single(cmd, []string{dir})
+		if err != nil {
+			return err
+		}
+		cfg.Plugin = lab.Section{Args: launch.Args, Env: launch.Env, Options: launch.Options}
+		cfg.Describe = func(ctx context.Context, path string) (workbench.Described, error) {
+			return describeBuilt(ctx, launch, path)
 		}
 		self, err := os.Executable()
 		if err != nil {
@@ -62,7 +68,8 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 	return cmd
 }
 
-func describeBuilt(ctx context.Context, path string) (workbench.Described, error) {
-	d, err := catalog.Describe(ctx, path, host.Spec{})
-	return workbench.Described{Name: d.Name, Version: d.Version, MaxMembers: d.Limits.Members, Topics: d.UnfitForTopics == ""}, err
+func describeBuilt(ctx context.Context, launch catalog.Launch, path string) (workbench.Described, error) {
+	launch.Backend = path
+	d, err := catalog.Describe(ctx, launch)
+	return workbench.Described{Name: d.Name, Version: d.Version, MaxMembers: d.Limits.Members, Topics: d.UnfitForTopics == ""}, cmp.Or(err, d.Refusal)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/checksum"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/scratch"
@@ -27,8 +28,7 @@ import (
 // verification holds the options of `plugin verify`.
 type verification struct {
 	options     kit.Options
-	sha256      string
-	settings    string
+	flags       catalog.Flags
 	output      string
 	certificate string
 	previous    string
@@ -61,7 +61,7 @@ topics. That verdict affects the exit code only with --topics require, or if no 
 case is selected.`,
 		Example: "  quorate plugin verify etcd-raft --level 3 --quick\n" +
 			`  quorate plugin verify ./my-raft --level 2 --sha256 "$(cat my-raft.sha256)" --certificate .`,
-		Args: cli.Arguments(1, -1),
+		Args: v.flags.Arguments(-1),
 		RunE: v.run,
 	}
 	f := cmd.Flags()
@@ -74,8 +74,8 @@ case is selected.`,
 	cli.DurationVar(f, &v.options.Soak, "soak", 30*time.Minute, "how long level 4 mixes all faults")
 	f.StringVar(&v.topics, "topics", "check", "`mode` for the verdict \"can carry topics\": check, require or skip")
 	f.StringVar(&v.previous, "previous", "", "`path` of an earlier version of the plugin: also check upgrades from it")
-	f.StringVar(&v.settings, "options", "", "the backend's own settings, as `JSON`")
-	f.StringVar(&v.sha256, "sha256", "", "the SHA-256 `checksum` that the executable must have")
+	v.flags.Register(cmd)
+	v.flags.RegisterChecksum(cmd)
 	f.StringVar(&v.certificate, "certificate", "", "write a certificate to this `file` if every case passed; in a directory, it gets the name that brokers look for")
 	f.StringVarP(&v.output, "output", "o", "table", "`format`: table, json, junit or html")
 	f.BoolVarP(&v.verbose, "verbose", "v", false, "show the kit's faults and what the plugins log")
@@ -109,21 +109,23 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	for v.options.Seed == 0 {
 		v.options.Seed = uint64(rand.Uint32())
 	}
-	if v.settings != "" {
-		v.options.Backend = []byte(v.settings)
+	launch, err := v.flags.Single(cmd, args)
+	if err != nil {
+		return err
 	}
 	folder, err := scratch.Enter("quorate-verify-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, folder.Remove()) }()
-	front, path, err := v.front(args, folder)
+	front, path, err := v.front(launch, folder)
 	if err != nil {
 		return err
 	}
+	v.options.Backend, front.Plugin.Start.Options = front.Plugin.Start.Options, nil // each case passes its own
 	sum, err := checksum.File(path)
-	if err == nil && v.sha256 != "" && !strings.EqualFold(sum, v.sha256) {
-		err = fmt.Errorf("the SHA-256 of %s is %s, not %s", path, sum, v.sha256)
+	if err == nil && launch.SHA256 != "" && !strings.EqualFold(sum, launch.SHA256) {
+		err = fmt.Errorf("the SHA-256 of %s is %s, not %s", path, sum, launch.SHA256)
 	}
 	if err != nil {
 		return err
@@ -134,7 +136,11 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 		}
 	}
 	v.options.Dir, v.options.Log = folder.Dir, front.Log
-	v.options.Repeat = func(c kit.Case) string { return v.repeat(args, c) }
+	flags, err := v.shownFlags(cmd.Context(), launch)
+	if err != nil {
+		return err
+	}
+	v.options.Repeat = func(c kit.Case) string { return v.repeat(flags, c) }
 	out := cmd.OutOrStdout()
 	if v.certificate != "" { // fail now rather than after the cases; only they reveal the backend's own name
 		if _, out, err = cli.OutputFile(cmd, certificateIn(v.certificate, path, front.Plugin.Name), outfile.Public); err != nil {
@@ -182,7 +188,7 @@ func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
 }
 
 // front returns the backend's launcher and the path of its executable.
-func (v *verification) front(args []string, folder *scratch.Folder) (kit.Binary, string, error) {
+func (v *verification) front(launch catalog.Launch, folder *scratch.Folder) (kit.Binary, string, error) {
 	log := slog.New(slog.DiscardHandler)
 	if v.trace {
 		log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -190,28 +196,18 @@ func (v *verification) front(args []string, folder *scratch.Folder) (kit.Binary,
 		log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
 	mark, value := folder.Mark()
-	ours := map[string]string{mark: value}
+	launch.Env[mark] = value
 	self, err := os.Executable()
 	if err != nil {
 		return kit.Binary{}, "", err
 	}
 	front := kit.Binary{ScratchDir: filepath.Join(folder.Dir, "run"), Log: log, Gatekeeper: self}
-	path := args[0]
-	if _, builtIn := server.Backends[path]; builtIn {
-		front.Plugin, path = host.Spec{Name: path, Env: ours}, self
-	} else {
-		if !strings.ContainsRune(path, filepath.Separator) {
-			return front, "", cli.Usagef("there is no built-in backend %q; choose from %s, or give the path of an executable, such as ./%s",
-				path, strings.Join(server.BackendNames(), ", "), path)
-		}
-		abs, err := filepath.Abs(path)
-		if err != nil {
-			return front, "", err
-		}
-		path = abs
-		front.Plugin = host.Spec{Name: host.External, Path: path, SHA256: v.sha256, Args: args[1:], Env: ours}
+	if !launch.IsBuiltIn() && !strings.ContainsRune(launch.Backend, filepath.Separator) {
+		return front, "", cli.Usagef("there is no built-in backend %q; choose from %s, or give the path of an executable, such as ./%s",
+			launch.Backend, strings.Join(server.BackendNames(), ", "), launch.Backend)
 	}
-	return front, path, nil
+	front.Plugin, err = launch.Spec()
+	return front, cmp.Or(front.Plugin.Path, self), err
 }
 
 // judge runs the kit, prints the report and issues the certificate.

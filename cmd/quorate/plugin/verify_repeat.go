@@ -1,15 +1,31 @@
 package plugin
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/cmd/internal/catalog"
+	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 )
 
-// repeat returns the shell command that runs only c, with the same settings. args are the command's own arguments.
-func (v *verification) repeat(args []string, c kit.Case) string {
-	words := []string{"quorate", "plugin", "verify", args[0], "--level", fmt.Sprint(v.options.Level)}
+// shownFlags returns the flags that start the plugin, without its secrets.
+func (v *verification) shownFlags(ctx context.Context, launch catalog.Launch) (_ []string, err error) {
+	var plugin catalog.Plugin
+	if len(v.flags.Given.Options) > 0 {
+		launch.Options = nil // how the plugin takes them is for the kit to judge
+		if plugin, err = catalog.Describe(ctx, launch); err != nil {
+			return nil, err
+		}
+	}
+	return v.flags.Words(plugin.Secrets)
+}
+
+// repeat returns the shell command that runs only c, with the same settings. flags come from shownFlags.
+func (v *verification) repeat(flags []string, c kit.Case) string {
+	words := []string{"quorate", "plugin", "verify", v.flags.Given.Backend, "--level", fmt.Sprint(v.options.Level)}
 	if v.options.Quick {
 		words = append(words, "--quick")
 	}
@@ -17,17 +33,15 @@ func (v *verification) repeat(args []string, c kit.Case) string {
 	if v.options.Level == 4 {
 		words = append(words, "--soak", v.options.Soak.String())
 	}
-	if v.settings != "" {
-		words = append(words, "--options", v.settings)
-	}
+	words = append(words, flags...)
 	if v.previous != "" {
 		words = append(words, "--previous", v.previous)
 	}
-	if len(args) > 1 {
-		words = append(append(words, "--"), args[1:]...)
+	if args := v.flags.Given.Args; len(args) > 0 && !slices.Contains(flags, "--args") {
+		words = append(append(words, "--"), args...)
 	}
 	for i, word := range words {
-		words[i] = shellWord(word)
+		words[i] = cli.ShellWord(word)
 	}
 	return strings.Join(words, " ")
 }

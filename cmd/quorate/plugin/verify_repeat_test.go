@@ -10,8 +10,9 @@ import (
 )
 
 func TestAShellReadsTheCommandThatRepeatsACase(t *testing.T) {
-	v := verification{options: kit.Options{Level: 3, Quick: true, Seed: 7}, settings: `{"a": "$HOME"}`}
-	command := v.repeat([]string{"./Ann's raft", "", "*"}, kit.Case{Number: 9, Name: "elections"})
+	v := verification{options: kit.Options{Level: 3, Quick: true, Seed: 7}}
+	v.flags.Given.Backend, v.flags.Given.Args = "./Ann's raft", []string{"", "*"}
+	command := v.repeat([]string{"--options", `{"a": "$HOME"}`}, kit.Case{Number: 9, Name: "elections"})
 	out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf '%s|' "+command).Output()
 	must.NoError(t, err)
 	want := []string{

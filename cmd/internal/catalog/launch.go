@@ -1,0 +1,53 @@
+package catalog
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/quorate/quorate/cmd/internal/server"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/node/configs"
+)
+
+// Launch is how a command starts a backend: all that the backend's section in a config file can say about that.
+type Launch struct {
+	Backend string // a built-in name, or the path of an executable
+	SHA256  string // empty: not checked
+	Args    []string
+	Env     map[string]string
+	// Options may hold secrets. Plugin.Secrets masks them.
+	Options map[string]any
+
+	key, pathKey string // of the section that it comes from, if any
+}
+
+// Configured returns the launch of a backend that a configuration defines, without its options.
+func Configured(cfg configs.Config, name string) Launch {
+	if configs.IsBuiltIn(name) {
+		return Launch{Backend: name}
+	}
+	b, _ := cfg.Definition(name)
+	x := b.External
+	if !configs.IsPluginPath(x.Path) { // the file may be named like a built-in backend
+		x.Path = "./" + x.Path
+	}
+	return Launch{Backend: x.Path, SHA256: x.SHA256, Args: x.Args, Env: x.Env, key: configs.ExternalKey(name), pathKey: cfg.PathKey(name)}
+}
+
+// IsBuiltIn reports whether the backend is part of this binary.
+func (l Launch) IsBuiltIn() bool { return server.Backends[l.Backend] != nil }
+
+// Spec returns the launch for package host. The caller adds the directories.
+func (l Launch) Spec() (spec host.Spec, err error) {
+	spec = host.Spec{Name: l.Backend, Env: l.Env}
+	if len(l.Options) > 0 {
+		if spec.Start.Options, err = json.Marshal(l.Options); err != nil {
+			return spec, fmt.Errorf("the options of %s: %w", l.Backend, err)
+		}
+	}
+	if !l.IsBuiltIn() {
+		spec.Name, spec.SHA256, spec.Args, spec.Key, spec.PathKey = host.External, l.SHA256, l.Args, l.key, l.pathKey
+		spec.Path, err = Path(l.Backend)
+	}
+	return spec, err
+}
