@@ -4,6 +4,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,9 +25,10 @@ var backends = []string{"etcd-raft", "hashicorp-raft"}
 var bin string
 
 func TestMain(m *testing.M) {
+	serveIfStorePlugin()
 	var binary string
 	executable.MainWithDir(&binary, &bin, func() int {
-		if err := os.Symlink(binary, filepath.Join(bin, "quorate")); err != nil {
+		if err := errors.Join(os.Symlink(binary, filepath.Join(bin, "quorate")), linkStorePlugin()); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
