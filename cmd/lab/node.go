@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
+	"github.com/quorate/quorate/consensus/host"
 )
 
 // outputWait is how long a plugin that outlives its broker may keep writing to Node.Output.
@@ -167,11 +168,11 @@ func (n *Node) Pause() error {
 // Resume lets a paused broker continue.
 func (n *Node) Resume() error { return n.cmd.Process.Signal(syscall.SIGCONT) }
 
-// isPlugin distinguishes a plugin's command line from a broker's. An external plugin may have any command
-// line.
+// isPlugin distinguishes a plugin's command line from a broker's or a keeper's. An external plugin may have any
+// command line.
 func (c *Cluster) isPlugin(commandLine []byte) bool {
 	if c.External != "" || len(c.Sections) > 0 {
-		return !bytes.Contains(commandLine, []byte("serve\x00--config"))
+		return !bytes.Contains(commandLine, []byte("serve\x00--config")) && string(commandLine) != host.KeeperName+"\x00"
 	}
 	return bytes.Contains(commandLine, []byte("plugin\x00serve"))
 }

@@ -64,6 +64,9 @@ func (b *fileBackend) Describe() consensus.Description {
 }
 
 func (b *fileBackend) Validate(options json.RawMessage) []consensus.Diagnostic {
+	if bytes.Contains(options, []byte(`"mute"`)) {
+		select {}
+	}
 	if bytes.Contains(options, []byte(`"nonsense"`)) {
 		return []consensus.Diagnostic{{Path: "nonsense", Message: "is not an option"}, {Path: "other", Message: "is bad too"}}
 	}
@@ -84,16 +87,30 @@ func (b *fileBackend) Start(_ context.Context, cfg consensus.StartConfig) error 
 		_, _ = hostStderr.WriteString(`{"@level":"error","@message":"giving up","error":"the data is foreign"}` + "\n" +
 			`{"@level":"warn","@message":"a peer has left"}` + "\n")
 		os.Exit(consensus.ExitConfig)
+	case "hang":
+		select {}
+	case "panic":
+		panicBelow(20)
 	case "port":
 		return errors.New("listen on 127.0.0.1:9193: address already in use")
 	}
 	return nil
 }
 
+func panicBelow(frames int) {
+	if frames == 0 {
+		panic("as ordered")
+	}
+	panicBelow(frames - 1)
+}
+
 func (b *fileBackend) BoundPeerAddress() string   { return "127.0.0.1:1" }
 func (b *fileBackend) Stop(context.Context) error { return nil }
 
 func (b *fileBackend) OpenGroup(_ context.Context, spec consensus.GroupSpec) (consensus.Group, error) {
+	if spec.Name == orderHold {
+		select {}
+	}
 	if spec.Name == orderStorage {
 		return nil, fmt.Errorf("%w: no space left", consensus.ErrStorageFailed)
 	}

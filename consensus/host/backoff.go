@@ -29,7 +29,7 @@ func (b *backoff) lived(d time.Duration) {
 func (b *backoff) note(end *attemptError) *attemptError {
 	now := time.Now()
 	b.crashes = slices.DeleteFunc(b.crashes, func(t time.Time) bool { return now.Sub(t) > time.Minute })
-	if !end.notRun {
+	if !end.notRun && end.code != consensus.ExitLocked { // neither is a crash
 		b.crashes = append(b.crashes, now)
 	}
 	if len(b.crashes) > b.limits.CrashLimit {

@@ -22,14 +22,18 @@ func TestMain(m *testing.M) {
 		sdk.Serve(&fileBackend{}, sdk.WithLockWait(50*time.Millisecond))
 	}
 	if len(os.Args) > 2 && os.Args[1] == "host" {
-		runHost(os.Args[2])
+		runHost(os.Args[2], os.Args[3:])
 	}
 	goleak.VerifyTestMain(m)
 }
 
 // runHost runs a host on dir until it is killed, and prints the plugin's pid.
-func runHost(dir string) {
-	h, err := Launch(context.Background(), specIn(dir), discard())
+func runHost(dir string, launcher []string) {
+	spec := specIn(dir)
+	if len(launcher) > 0 {
+		spec = externalIn(dir, launcher[0])
+	}
+	h, err := Launch(context.Background(), spec, discard())
 	if err != nil {
 		fmt.Fprintln(os.Stdout, err)
 		os.Exit(1)
@@ -71,6 +75,18 @@ func specIn(dir string) Spec {
 	}
 }
 
+// externalIn is like specIn for a launcher, which finds the plugin's executable in $PLUGIN and dir in $DIR.
+func externalIn(dir, launcher string) Spec {
+	self, err := os.Executable()
+	if err != nil {
+		panic(err)
+	}
+	s := specIn(dir)
+	s.Name, s.Path, s.Env = External, launcher, map[string]string{"PLUGIN": self, "DIR": dir, "GORACE": "atexit_sleep_ms=0"}
+	s.Supervision.StartTimeout, s.Supervision.HealthTimeout = 2*time.Minute, time.Minute
+	return s
+}
+
 // launched is a host under test and the result of its Run.
 type launched struct {
 	*Host
@@ -80,7 +96,12 @@ type launched struct {
 
 func launch(t *testing.T, spec Spec) *launched {
 	t.Helper()
-	h, err := Launch(t.Context(), spec, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})))
+	return launchLogging(t, spec, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})))
+}
+
+func launchLogging(t *testing.T, spec Spec, log *slog.Logger) *launched {
+	t.Helper()
+	h, err := Launch(t.Context(), spec, log)
 	if err != nil {
 		t.Fatalf("launch: %v", err)
 	}

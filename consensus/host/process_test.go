@@ -226,6 +226,8 @@ func TestLaunchErrors(t *testing.T) {
 
 func writeFile(t *testing.T, path, content string, mode os.FileMode) {
 	t.Helper()
+	syscall.ForkLock.RLock() // a child that inherited the open file would make it busy
+	defer syscall.ForkLock.RUnlock()
 	if err := os.WriteFile(path, []byte(content), mode); err != nil {
 		t.Fatal(err)
 	}

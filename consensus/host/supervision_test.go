@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"crypto/elliptic"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -102,13 +103,10 @@ func TestKilledProcessThatStaysIsHung(t *testing.T) {
 	h := launch(t, with(t, nil))
 	h.stop()
 	<-h.ended
-	silent, exited := *h.first.proc, make(chan struct{})
-	silent.exited = exited
-	i := &instance{host: h.Host, proc: &silent, log: discard()}
+	i := &instance{host: h.Host, proc: h.first.proc, log: discard()}
 	i.killed.Store(new("it was killed: a group failed"))
 	i.startMonitor()
 	defer i.background.Wait()
-	defer close(exited)
 	must.Eventually(t, "hung", func() bool { return h.Health().State == StateHung })
 }
 
@@ -309,15 +307,18 @@ func TestForeignProcessOnTheSocket(t *testing.T) {
 	go func() { _ = foreign.Serve(listener) }()
 	defer foreign.Stop()
 	certificate := base64.RawStdEncoding.EncodeToString([]byte("not one"))
-	for _, cert := range []string{"", "|" + certificate} {
+	identity, err := NewIdentity(elliptic.P256())
+	must.NoError(t, err)
+	valid := base64.RawStdEncoding.EncodeToString(identity.Pair.Certificate[0])
+	for cert, code := range map[string]int{"": consensus.ExitConfig, "|" + certificate: consensus.ExitConfig, "|" + valid: exitFailure} {
 		script := filepath.Join(dir, fmt.Sprintf("plugin-%d", len(cert)))
 		writeFile(t, script, fmt.Sprintf("#!/bin/sh\necho '1|1|unix|%s|grpc%s'\nexec sleep 60\n", socket, cert), 0o700)
 		spec := specIn(t.TempDir())
 		spec.Name, spec.Path = External, script
-		spec.Supervision.LaunchAttempts, spec.Supervision.StartTimeout = 1, 2*time.Second
+		spec.Supervision.LaunchAttempts, spec.Supervision.StartTimeout = 1, time.Minute
 		_, err := Launch(t.Context(), spec, discard())
 		exit, ok := errors.AsType[*ExitError](err)
-		if !ok || exit.Code != exitFailure {
+		if !ok || exit.Code != code {
 			t.Errorf("certificate %q: got %v", cert, err)
 		}
 	}

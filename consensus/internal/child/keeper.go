@@ -99,13 +99,18 @@ func (k *keeper) serve(orders <-chan order, replies *gob.Encoder) {
 		case <-lingered:
 			return
 		}
-		if left := k.reap(); !left && k.reaped && k.adopts {
+		if left := k.reap(); !left && k.reaped && (k.adopts || k.aloneInGroup()) {
 			return
 		}
 		if k.over && lingered == nil {
 			lingered = time.After(helperGrace)
 		}
 	}
+}
+
+// aloneInGroup reports whether the program's process group has no other member. An empty group cannot be joined again.
+func (k *keeper) aloneInGroup() bool {
+	return syscall.Getpgrp() != k.group || syscall.Setpgid(0, 0) == nil && syscall.Setpgid(0, k.group) != nil
 }
 
 func (k *keeper) obey(o order) error {
