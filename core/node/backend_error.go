@@ -21,7 +21,7 @@ func (e *BackendError) Error() string { return e.Reason }
 func ExplainBackend(err error) error {
 	advice := replaceAdvice(err)
 	if e, ok := errors.AsType[*host.ExitError](err); ok {
-		return &BackendError{Code: e.Code, Reason: e.Reason + advice}
+		return &BackendError{Code: e.Code, Reason: host.WithTraceback(fmt.Errorf("%w%s", e, advice)).Error()}
 	}
 	if e, ok := errors.AsType[*host.FailedError](err); ok {
 		return &BackendError{Code: e.ExitCode, Reason: e.Reason + advice}

@@ -50,7 +50,8 @@ func (b *backends) Launch(ctx context.Context, g chain.Generation, mode consensu
 func (b *backends) launch(ctx context.Context, g chain.Generation, mode consensus.OpenMode, start starter) (_ chain.Backend, err error) {
 	cfg := b.get().cfg
 	p := &process{Generation: g}
-	p.configured, _ = cfg.Definition(g.Backend)
+	configured, _ := cfg.Definition(g.Backend)
+	p.configured.Store(&configured)
 	d, spec, err := b.prepare(ctx, cfg, g, mode)
 	if err != nil {
 		return nil, err
@@ -74,6 +75,7 @@ func (b *backends) launch(ctx context.Context, g chain.Generation, mode consensu
 	}
 	moved := b.relocationOf(g, mode, p.advertise)
 	spec.Groups[0].Members = moved.atOpen(spec.Groups[0].Members)
+	spec.Reload = b.reloadOf(p, d, spec.RunDir)
 	backend, err := start(ctx, spec)
 	if err != nil {
 		return nil, err
@@ -184,7 +186,7 @@ func (b *backends) outdated(name string) bool {
 	cfg := b.get().cfg
 	now, _ := cfg.Definition(name)
 	p, ok := b.processes.find(func(p *process) bool { return p.Backend == name })
-	return ok && !reflect.DeepEqual(p.configured, now)
+	return ok && !reflect.DeepEqual(*p.configured.Load(), now)
 }
 
 // Save implements chain.Node.

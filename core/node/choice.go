@@ -28,6 +28,8 @@ type choice struct {
 	chosen  chosen
 	wish    chain.Wish
 	changed chan struct{}
+	// reloaded is closed and replaced at each reading of the config file.
+	reloaded chan struct{}
 }
 
 // chosen is one reading of the config file.
@@ -44,8 +46,8 @@ func newChoice(cfg configs.Config) *choice {
 	serial := uint64(time.Now().UnixNano())
 	return &choice{
 		recheck: make(chan struct{}, 1), resurvey: make(chan struct{}, 1), changed: make(chan struct{}), readings: configs.NewReadings(cfg),
-		chosen: chosen{cfg: cfg, serial: serial},
-		wish:   chain.Wish{Backend: cfg.Consensus.Backend, Problem: chain.NotChecked, Serial: serial},
+		chosen: chosen{cfg: cfg, serial: serial}, reloaded: make(chan struct{}),
+		wish: chain.Wish{Backend: cfg.Consensus.Backend, Problem: chain.NotChecked, Serial: serial},
 	}
 }
 
@@ -54,6 +56,12 @@ func (c *choice) Wish() (chain.Wish, <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.wish, c.changed
+}
+
+func (c *choice) nextReload() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.reloaded
 }
 
 func (c *choice) get() chosen {
@@ -73,6 +81,8 @@ func (c *choice) take(fresh configs.Config) (needRestart []string) {
 	c.chosen.cfg.TakeBackendOrigin(fresh)
 	c.chosen.moved = to.Peer.Listen != from.Peer.Listen || to.Peer.Advertise != from.Peer.Advertise
 	c.chosen.serial++
+	close(c.reloaded)
+	c.reloaded = make(chan struct{})
 	if configs.SectionOf(c.wish.Backend) != from.Backend { // withdraw the old wish without waiting for the check
 		c.set(chain.Wish{Backend: from.Backend, Problem: chain.NotChecked, Serial: c.chosen.serial})
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/configs"
@@ -14,8 +15,8 @@ import (
 type process struct {
 	chain.Generation
 	listen, advertise string // empty: it has no peers
-	// configured is the backend's section at the launch.
-	configured configs.Backend
+	// configured is the backend's section that the process was started with.
+	configured atomic.Pointer[configs.Backend]
 }
 
 // processes are the backends that a node runs. The methods may be called concurrently.

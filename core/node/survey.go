@@ -46,6 +46,8 @@ type survey struct {
 	builtIn map[string]func() consensus.Backend
 	// earlier is the result of the previous survey, whose ports and answers are kept.
 	earlier map[string]candidate
+	// sockets names the folder of run/ for the plugins that are queried. Empty means "survey".
+	sockets string
 }
 
 // run returns the candidates by their names in quorate.replication. It briefly starts each plugin that is new or has
@@ -140,7 +142,9 @@ func (s survey) examine(ctx context.Context, c *candidate, known definition) err
 	}
 	c.mayHeal = c.answer == nil || c.answer.blamesFile()
 	if err != nil {
-		if known.Backend != "" { // the topics need it to return to in-sync replicas
+		if overwritten(known, c.definition) { // the configuration no longer admits the known build
+			c.unlaunchable = err
+		} else if known.Backend != "" { // the topics need it to return to in-sync replicas
 			c.External, c.Options, c.Plugin = known.External, known.Options, known.Plugin
 		}
 		return err
@@ -164,7 +168,7 @@ func (s survey) ask(ctx context.Context, d definition, earlier *answer) (_ *answ
 		backend := newBackend()
 		a.plugin, a.diagnostics = backend.Describe(), backend.Validate(spec.Start.Options)
 	} else {
-		r := resolver{cfg: s.cfg, runDir: filepath.Join(s.cfg.Node.DataDir, "run", "survey")}
+		r := resolver{cfg: s.cfg, runDir: filepath.Join(s.cfg.Node.DataDir, "run", cmp.Or(s.sockets, "survey"))}
 		a.plugin, a.diagnostics, err = r.describe(ctx, &d)
 	}
 	if err != nil {

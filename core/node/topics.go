@@ -84,6 +84,9 @@ func (t *topics) logOffer(c, before candidate) {
 func (t *topics) Launch(ctx context.Context, name string) (loglet.Backend, error) {
 	c, err := t.claim(ctx, name)
 	if err != nil {
+		if c.mayHeal {
+			t.choice.askForSurvey() // topics are waiting for it
+		}
 		return nil, err
 	}
 	launched, unwatch, err := t.launch(ctx, name, c.definition)
@@ -125,6 +128,7 @@ func (t *topics) launch(ctx context.Context, name string, d definition) (_ *carr
 	if err := t.prepare(dir, d); err != nil {
 		return nil, nil, err
 	}
+	spec.Reload = t.reloadOf(name, d, dir, spec.RunDir)
 	h, err := t.embed.launch(ctx, spec, t.log)
 	if err != nil {
 		return nil, nil, err

@@ -238,14 +238,27 @@ func (m *member) try(ctx context.Context, next Generation, pause time.Duration, 
 		if unsaved != nil {
 			return nil, unsaved
 		}
-		if pause > 0 && !sleep.For(ctx, pause) {
-			return nil, ctx.Err()
+		if pause > 0 {
+			return m.relaunch(ctx, next, mode, pause)
 		}
 		return m.l.cfg.Node.Launch(ctx, next, mode)
 	})
 	m.other.Store(p)
 	m.trial.Store(startTrial(ctx, m.l, p))
 	m.l.reported.Wake() // the trial may have made progress before Report could find it
+}
+
+// relaunch starts a backend that has run before. The log may have been handed over to it, and a failure would then stop
+// the node, so only a failed disk or the end of the switch ends the attempts.
+func (m *member) relaunch(ctx context.Context, g Generation, mode consensus.OpenMode, pause time.Duration) (Backend, error) {
+	for sleep.For(ctx, pause) {
+		backend, err := m.l.cfg.Node.Launch(ctx, g, mode)
+		if err == nil || ctx.Err() != nil || errors.Is(err, consensus.ErrStorageFailed) {
+			return backend, err
+		}
+		m.l.log.Warn("the next consensus backend does not restart; retrying", "backend", g.Backend, "error", err)
+	}
+	return nil, ctx.Err()
 }
 
 // promote makes the next generation the current one. That is saved first, because the report of it allows the

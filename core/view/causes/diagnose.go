@@ -140,7 +140,8 @@ func longest(stalls []Stall) Stall {
 func (d *diagnosis) findPlugins() {
 	for _, v := range d.sorted() {
 		for _, b := range v.Backends {
-			if slices.Contains([]string{"hung", "backoff", "failed"}, b.State) && !d.blames(v.Broker, Disk) {
+			restarting := b.State == "starting" && b.LastExit != ""
+			if (restarting || slices.Contains([]string{"hung", "backoff", "failed"}, b.State)) && !d.blames(v.Broker, Disk) {
 				d.add(pluginCause(v.Broker, b))
 			}
 		}
