@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/quorate/quorate/consensus/host"
 )
 
 // Exit codes in addition to those of consensus: 1 for a failure, 2 for a usage error or a bad config file, 130
@@ -53,6 +55,6 @@ func ExitCode(err error, stderr io.Writer) int {
 		}
 		code = e.code
 	}
-	fmt.Fprintf(stderr, "quorate: %s\n", escape(err.Error(), "\n\t")) // some errors have several lines
+	fmt.Fprintf(stderr, "quorate: %s\n", escape(host.WithTraceback(err).Error(), "\n\t")) // some errors have several lines
 	return code
 }

@@ -8,10 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 )
 
@@ -57,18 +59,19 @@ func Examine(ctx context.Context, p Plugin, ask func(context.Context) (string, e
 	if p.Timeout == 0 {
 		p.Timeout = 10 * time.Second
 	}
-	dir, err := os.MkdirTemp("", "quorate-doctor-") // mode 0700, and short enough for a socket
+	dir, err := host.SocketDir("quorate-doctor-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
 	e := &examination{plugin: p, dir: dir, describe: ask}
+	defer e.end()
 	for _, check := range []func(context.Context) (Finding, error){
 		e.executable, e.checksum, e.cookie, e.handshake, e.tls, e.stdout, e.describes, e.signals, e.hostDeath,
 	} {
 		f, err := check(ctx)
 		if err != nil {
-			return e.findings, errors.Join(err, e.end())
+			return e.findings, err
 		}
 		if f.Check != "" {
 			e.findings = append(e.findings, f)
@@ -77,7 +80,7 @@ func Examine(ctx context.Context, p Plugin, ask func(context.Context) (string, e
 			break
 		}
 	}
-	return e.findings, e.end()
+	return e.findings, nil
 }
 
 // canContinue reports whether the checks after a failure are still meaningful.
@@ -106,33 +109,55 @@ type examination struct {
 	findings []Finding
 
 	identity host.Identity // the host's P-521 identity
-	running  *process      // set by the handshake check
+	running  *process      // the process that was started last
 	line     line          // the plugin's handshake line
 	refused  string        // how the plugin exited without the cookie
 }
 
-func (e *examination) end() error {
-	if e.running == nil {
-		return nil
+func (e *examination) end() {
+	if e.running != nil {
+		e.running.kill()
 	}
-	return e.running.kill()
 }
 
-func (e *examination) executable(context.Context) (Finding, error) {
+// executable also starts the file once, because only the system knows whether it can run.
+func (e *examination) executable(ctx context.Context) (Finding, error) {
 	info, err := os.Stat(e.plugin.Path)
-	switch {
-	case errors.Is(err, os.ErrNotExist):
-		return bad(checkExecutable, "install it there, or correct consensus/external/path", "%s does not exist", e.plugin.Path), nil
-	case err != nil:
-		return bad(checkExecutable, "make it readable by this user", "%s cannot be read: %v", e.plugin.Path, err), nil
-	case !info.Mode().IsRegular():
-		return bad(checkExecutable, "name the executable itself", "%s is not a file", e.plugin.Path), nil
-	case info.Mode().Perm()&0o111 == 0:
+	if err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o111 == 0 {
 		return bad(checkExecutable, "chmod +x "+e.plugin.Path, "%s is not executable (mode %v)", e.plugin.Path, info.Mode().Perm()), nil
-	case info.Mode().Perm()&0o022 != 0:
+	}
+	var p *process
+	if err == nil {
+		p, err = startProcess(e.plugin, e.dir, nil)
+	}
+	if err != nil {
+		return e.asBroker(ctx, notStarted(checkExecutable, err)), nil
+	}
+	e.running = p
+	if info.Mode().Perm()&0o022 != 0 {
 		return bad(checkExecutable, "chmod go-w "+e.plugin.Path, "%s can be changed by other users (mode %v), which defeats the checksum", e.plugin.Path, info.Mode().Perm()), nil
 	}
 	return good(checkExecutable, "%s, %d bytes", e.plugin.Path, info.Size()), nil
+}
+
+func notStarted(check string, err error) Finding {
+	return bad(check, "try again once nothing changes the file", "it cannot be started: %v", err)
+}
+
+// asBroker repeats a failed start with a broker's own code, so that both give the same cause and remedy. It returns
+// seen if the broker has no explanation.
+func (e *examination) asBroker(ctx context.Context, seen Finding) Finding {
+	e.end()
+	p := e.plugin
+	spec := host.Spec{Name: host.External, Path: p.Path, Args: p.Args, Env: p.Env, RunDir: e.dir, Supervision: host.DefaultSupervision()}
+	spec.Supervision.StartTimeout = p.Timeout
+	_, _, err := host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
+	why, ok := errors.AsType[*host.StartError](err)
+	if !ok {
+		return seen
+	}
+	traceback := strings.TrimPrefix(host.WithTraceback(err).Error(), err.Error())
+	return bad(seen.Check, why.Remedy, "%s %s%s", p.Path, why.Problem, traceback)
 }
 
 func (e *examination) checksum(context.Context) (Finding, error) {
@@ -152,18 +177,13 @@ func (e *examination) checksum(context.Context) (Finding, error) {
 	return good(checkChecksum, "%s", sum), nil
 }
 
-// cookie starts the plugin as a user would by hand. The plugin must refuse to run.
+// cookie examines the plugin that executable has started as a user would by hand. It must refuse to run.
 func (e *examination) cookie(context.Context) (Finding, error) {
-	p, err := startProcess(e.plugin, e.dir, nil)
-	if err != nil {
-		return bad(checkCookie, "run it by hand to see the system's error", "it cannot be started: %v", err), nil
-	}
+	p := e.running
 	const fix = "without " + cookieKey + " in the environment, say on stderr that a broker starts it, and exit with 78"
 	text, inTime := p.firstLine(e.plugin.Timeout)
 	ended := p.hasEnded(time.Second)
-	if err := p.kill(); err != nil {
-		return Finding{}, err
-	}
+	p.kill()
 	switch {
 	case text != "":
 		return bad(checkCookie, fix, "when started by hand, it prints %q instead of refusing to run", shorten(text)), nil
@@ -175,18 +195,19 @@ func (e *examination) cookie(context.Context) (Finding, error) {
 }
 
 // handshake starts the plugin as a broker does, and reads its line.
-func (e *examination) handshake(context.Context) (Finding, error) {
+func (e *examination) handshake(ctx context.Context) (Finding, error) {
 	var err error
 	if e.identity, err = host.NewIdentity(elliptic.P521()); err != nil {
 		return Finding{}, err
 	}
 	if e.running, err = startProcess(e.plugin, e.dir, &e.identity); err != nil {
-		return bad(checkHandshake, "run it by hand to see the system's error", "it cannot be started: %v", err), nil
+		return notStarted(checkHandshake, err), nil
 	}
 	text, inTime := e.running.firstLine(e.plugin.Timeout)
 	if text == "" {
-		return e.noLine(inTime), nil
+		return e.noLine(ctx, inTime), nil
 	}
+	e.running.raw.Greeted()
 	var f Finding
 	e.line, f = parseLine(text)
 	if f.OK && len(e.line.address) > maxSocketPath {
@@ -196,20 +217,18 @@ func (e *examination) handshake(context.Context) (Finding, error) {
 }
 
 // noLine explains why there is no handshake line.
-func (e *examination) noLine(inTime bool) Finding {
+func (e *examination) noLine(ctx context.Context, inTime bool) Finding {
 	if !inTime {
-		return bad(checkHandshake, "print the line as soon as the socket listens; slow work, such as recovery, belongs in Start",
+		return bad(checkHandshake, "print the line with a newline, and flush it, as soon as the socket listens; slow work, such as recovery, belongs in Start",
 			"it prints nothing on stdout within %v; the broker gives up after consensus/supervision/start_timeout", e.plugin.Timeout)
 	}
 	e.running.hasEnded(time.Second)
-	switch state := e.running.state(); {
-	case e.running.ending() == e.refused:
-		return bad(checkHandshake, "compare "+cookieKey+" with "+cookieValue+", exactly",
-			"it exits as if it were started by hand (%s): it does not recognize the cookie", state)
-	default:
-		return bad(checkHandshake, "read its output; run \"quorate plugin doctor\" with the --args that it needs",
-			"it exits immediately with %s%s", state, e.running.lastStderrLine())
+	if e.running.ending() == e.refused && e.running.raw.Wait(0).ExitCode() == consensus.ExitConfig {
+		return bad(checkHandshake, "correct what it reports, or compare "+cookieKey+" with "+cookieValue+", exactly",
+			"it exits as if it were started by hand (%s), so perhaps it does not recognize the cookie%s", e.running.state(), e.running.lastStderrLine())
 	}
+	return e.asBroker(ctx, bad(checkHandshake, "read its output; run \"quorate plugin doctor\" with the --args that it needs",
+		"it exits immediately with %s%s", e.running.state(), e.running.lastStderrLine()))
 }
 
 // stdout requires silence after the line (rule L7): a broker would misread or drop anything that
@@ -228,7 +247,7 @@ func (e *examination) describes(ctx context.Context) (Finding, error) {
 	}
 	output, err := e.describe(ctx)
 	if err != nil {
-		return bad(checkDescribe, "serve the services consensus.v1.Consensus and grpc.health.v1.Health (\"plugin\") on the socket", "%v", err), nil
+		return bad(checkDescribe, "serve the services consensus.v1.Consensus and grpc.health.v1.Health (\"plugin\") on the socket", "%v", host.WithTraceback(err)), nil
 	}
 	return good(checkDescribe, "%s", output), nil
 }

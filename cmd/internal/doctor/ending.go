@@ -18,7 +18,7 @@ func (e *examination) signals(context.Context) (Finding, error) {
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		e.running.signal(s)
 		if e.running.hasEnded(signalWait) {
-			return bad(checkSignals, "ignore SIGTERM and SIGINT: the broker calls Stop", "it exits on %v (%s), before the broker can hand over", s, e.running.state()), nil
+			return bad(checkSignals, "ignore SIGTERM and SIGINT: the broker calls Stop; end a launcher script with exec", "it exits on %v (%s), before the broker can hand over", s, e.running.state()), nil
 		}
 	}
 	return good(checkSignals, "it survives SIGTERM and SIGINT, which are meant for the broker"), nil
@@ -34,7 +34,7 @@ func (e *examination) hostDeath(context.Context) (Finding, error) {
 		return bad(checkHostDeath, "read the descriptor in QUORATE_PLUGIN_HOST_FD until EOF; then stop leading and exit with 0 within a second",
 			"it keeps running without its broker"), nil
 	}
-	if code := e.running.cmd.ProcessState.ExitCode(); code != 0 {
+	if code := e.running.raw.Wait(0).ExitCode(); code != 0 {
 		return bad(checkHostDeath, "exit with 0: nothing went wrong", "it exits with %s when its broker is gone", e.running.state()), nil
 	}
 	return good(checkHostDeath, "it exits with 0 when its broker is gone"), nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"syscall"
@@ -18,10 +17,9 @@ import (
 
 // process is a plugin that the doctor has started.
 type process struct {
-	cmd    *exec.Cmd
+	raw    host.Raw
 	pipe   *os.File    // closing this write end signals the host's death
 	lines  chan string // the first line on stdout; closed when there is none
-	ended  chan struct{}
 	stderr tail
 
 	chatter tail // on stdout, after the first line
@@ -35,27 +33,20 @@ func startProcess(p Plugin, dir string, id *host.Identity) (*process, error) {
 		return nil, err
 	}
 	defer read.Close()
-	cmd := exec.Command(p.Path, p.Args...)
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir, "PLUGIN_UNIX_SOCKET_DIR=" + dir, sdk.HostFDKey + "=3"}
+	var env []string
 	for k, v := range p.Env {
-		cmd.Env = append(cmd.Env, k+"="+v)
+		env = append(env, k+"="+v)
 	}
+	env = append(env, "PLUGIN_UNIX_SOCKET_DIR="+dir, sdk.HostFDKey+"=3")
 	if id != nil {
-		cmd.Env = append(cmd.Env, cookieKey+"="+cookieValue, fmt.Sprintf("PLUGIN_PROTOCOL_VERSIONS=%d", sdk.ProtocolVersion),
-			"PLUGIN_CLIENT_CERT="+string(id.PEM))
+		env = append(append(env, host.Greeting(dir)...), "PLUGIN_CLIENT_CERT="+string(id.PEM))
 	}
-	cmd.ExtraFiles = []*os.File{read}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	out := &process{cmd: cmd, pipe: write, lines: make(chan string, 1), ended: make(chan struct{})}
-	cmd.Stderr = &out.stderr
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, errors.Join(err, write.Close())
-	}
-	if err := cmd.Start(); err != nil {
-		return nil, errors.Join(err, write.Close())
-	}
+	out := &process{pipe: write, lines: make(chan string, 1)}
+	stdout, written := io.Pipe()
 	go out.read(stdout)
+	if out.raw, err = host.StartRaw(append([]string{p.Path}, p.Args...), env, read, written, &out.stderr); err != nil {
+		return nil, errors.Join(err, write.Close(), written.Close())
+	}
 	return out, nil
 }
 
@@ -71,8 +62,6 @@ func (p *process) read(stdout io.Reader) {
 	}
 	close(p.lines)
 	_, _ = io.Copy(&p.chatter, r)
-	_ = p.cmd.Wait() // the exit status is in ProcessState
-	close(p.ended)
 }
 
 // firstLine returns the first line on stdout, if any; inTime is false if nothing
@@ -86,32 +75,16 @@ func (p *process) firstLine(wait time.Duration) (text string, inTime bool) {
 	}
 }
 
-func (p *process) hasEnded(wait time.Duration) bool {
-	select {
-	case <-p.ended:
-		return true
-	default:
-	}
-	select {
-	case <-p.ended:
-		return true
-	case <-time.After(wait):
-		return false
-	}
-}
+func (p *process) hasEnded(wait time.Duration) bool { return p.raw.Wait(wait) != nil }
 
-func (p *process) signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) } // it may have exited already
+func (p *process) signal(s syscall.Signal) { _ = p.raw.Signal(s) } // it may have exited already
 
 func (p *process) closePipe() { _ = p.pipe.Close() }
 
 // kill kills the process and its children, and waits for it.
-func (p *process) kill() error {
+func (p *process) kill() {
 	p.closePipe()
-	if err := syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
-		return fmt.Errorf("kill the plugin: %w", err)
-	}
-	<-p.ended
-	return nil
+	p.raw.Kill()
 }
 
 // state describes how the process exited.
@@ -119,7 +92,7 @@ func (p *process) state() string {
 	if !p.hasEnded(0) {
 		return "no status yet (still running)"
 	}
-	return p.cmd.ProcessState.String()
+	return p.raw.Wait(0).String()
 }
 
 // ending summarises how the process ended, for comparison.
@@ -153,6 +126,9 @@ func (t *tail) Write(b []byte) (int, error) {
 	}
 	return len(b), nil
 }
+
+// Close implements io.Closer.
+func (t *tail) Close() error { return nil }
 
 // String returns the retained output.
 func (t *tail) String() string {

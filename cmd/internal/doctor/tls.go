@@ -62,7 +62,8 @@ func (e *examination) worksWithP256(ctx context.Context) (bool, error) {
 	text, _ := p.firstLine(e.plugin.Timeout)
 	l, f := parseLine(text)
 	works := f.OK && connect(ctx, l, id) == nil
-	return works, p.kill()
+	p.kill()
+	return works, nil
 }
 
 var (

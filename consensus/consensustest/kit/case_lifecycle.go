@@ -1,15 +1,10 @@
 package kit
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"crypto/elliptic"
 	"encoding/json"
-	"errors"
-	"io"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"syscall"
@@ -117,75 +112,50 @@ func handshake(l *lab) {
 	}
 }
 
-// byHand returns the plugin's command, for cases that need a process.
-func byHand(ctx context.Context, l *lab, env ...string) (*exec.Cmd, error) {
-	c, ok := l.cluster.front.(commander)
-	if !ok {
-		return nil, errors.New("the front has no command")
-	}
-	return c.command(ctx, env...)
-}
-
 // refusedByHand starts the plugin without the cookie. It must identify itself and exit.
 func refusedByHand(l *lab) {
-	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
-	defer cancel()
-	cmd, err := byHand(ctx, l)
-	l.must(err)
-	stdout, err := cmd.Output()
-	if ctx.Err() != nil {
+	run := byHand(l, false)
+	if run.state == nil {
 		l.checks.breaks("L7", "started by hand, without the cookie, it does not exit")
-	} else if err == nil {
+	} else if run.state.Success() {
 		l.checks.breaks("L8", "started by hand, without the cookie, it exits with 0")
 	}
-	if len(stdout) > 0 {
-		l.checks.breaks("L7", "started by hand it prints %.100q on stdout", stdout)
+	if run.stdout != "" {
+		l.checks.breaks("L7", "started by hand it prints %.100q on stdout", run.stdout)
 	}
 }
 
 // checkHandshake starts the plugin as a host does, reads its stdout, and then simulates the host's death.
 func checkHandshake(l *lab) {
-	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
-	defer cancel()
-	sockets, err := os.MkdirTemp("", "q") // the cluster's directory may be too deep for a socket
+	sockets, err := host.SocketDir("q") // the cluster's directory may be too deep for a socket
 	l.must(err)
 	defer os.RemoveAll(sockets)
 	id, err := host.NewIdentity(elliptic.P521())
 	l.must(err)
-	cmd, err := byHand(ctx, l, append(host.Greeting(sockets), "PLUGIN_CLIENT_CERT="+string(id.PEM))...)
-	l.must(err)
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr // read once the plugin has ended
-	read, write, err := os.Pipe()
-	l.must(err)
-	cmd.ExtraFiles = []*os.File{read}
-	stdout, err := cmd.StdoutPipe()
-	l.must(err)
-	l.must(cmd.Start())
-	_ = read.Close() // the child has its own copy
-	lines := bufio.NewReader(stdout)
-	line, readErr := lines.ReadString('\n')
-	_ = write.Close() // the host is dead
-	rest, _ := io.ReadAll(lines)
-	err = cmd.Wait()
-	switch {
-	case readErr != nil:
-		l.checks.breaks("L7", "it ended without a line on stdout (%s)%s", cmd.ProcessState, stderrSuffix(&stderr))
-		return
-	case !handshakeLine.MatchString(strings.TrimSuffix(line, "\n")):
-		l.checks.breaks("L7", "the first line on stdout is %q, want 1|1|unix|SOCKET|grpc|CERTIFICATE%s", line, stderrSuffix(&stderr))
+	run := byHand(l, true, append(host.Greeting(sockets), "PLUGIN_CLIENT_CERT="+string(id.PEM))...)
+	ending := "signal: killed"
+	if run.state != nil {
+		ending = run.state.String()
 	}
-	if len(rest) > 0 {
+	line, rest, complete := strings.Cut(run.stdout, "\n")
+	switch {
+	case !complete:
+		l.checks.breaks("L7", "it ended without a line on stdout (%s)%s", ending, stderrSuffix(run.stderr))
+		return
+	case !handshakeLine.MatchString(line):
+		l.checks.breaks("L7", "the first line on stdout is %q, want 1|1|unix|SOCKET|grpc|CERTIFICATE%s", line+"\n", stderrSuffix(run.stderr))
+	}
+	if rest != "" {
 		l.checks.breaks("L7", "after the handshake there is %.100q on stdout", rest)
 	}
-	if err != nil {
-		l.checks.breaks("L4", "without a host the plugin ends with %v, want exit code 0%s", err, stderrSuffix(&stderr))
+	if run.state.ExitCode() != consensus.ExitOK {
+		l.checks.breaks("L4", "without a host the plugin ends with %s, want exit code 0%s", ending, stderrSuffix(run.stderr))
 	}
 }
 
 // stderrSuffix returns the last line of a plugin's stderr, for appending to a message.
-func stderrSuffix(stderr *bytes.Buffer) string {
-	text := strings.TrimSpace(stderr.String())
+func stderrSuffix(stderr string) string {
+	text := strings.TrimSpace(stderr)
 	if text == "" {
 		return "; it wrote nothing to stderr"
 	}
