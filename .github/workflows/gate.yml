@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the upgrade tests build released commits
+          fetch-depth: 0 # the gate skips the linters whose inputs are those of the last release
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:

@@ -32,14 +32,14 @@ func goForArm64(t *testing.T, command string, args ...string) {
 	must.NoError(t, err)
 }
 
-//test:long
+//test:dist
 func TestArm64Formats(t *testing.T) {
 	goForArm64(t, "test", "-exec", emulator, "-vet=off", "-short", "-timeout=30m", "./protocol/...", "./core/storage/...")
 }
 
 // The samples were written on amd64.
 //
-//test:long
+//test:dist
 func TestArm64ServesSamples(t *testing.T) {
 	wrapper := filepath.Join(t.TempDir(), "quorate")
 	goForArm64(t, "build", "-o", wrapper+".arm64", "./cmd/quorate")

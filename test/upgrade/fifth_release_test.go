@@ -72,5 +72,5 @@ func TestFifthReleaseBackups(t *testing.T) {
 // A cluster of the fifth release is upgraded like one of the fourth. While 7 is the latest feature level, no level keeps the
 // two versions apart, so each must read everything that the other writes.
 //
-//test:long
+//test:dist
 func TestRollingUpgradeFromFifthRelease(t *testing.T) { upgradeWithTLS(t, fifthRelease, 7) }

@@ -108,7 +108,7 @@ func (s sample) checkTieredAndMirrored(ctx context.Context, t *testing.T, lastPr
 // A cluster of the fourth release is upgraded like one of the third, but with TLS, and with frequent snapshots that the
 // other version must read.
 //
-//test:long
+//test:dist
 func TestRollingUpgradeFromFourthRelease(t *testing.T) { upgradeWithTLS(t, fourthRelease, 6) }
 
 func upgradeWithTLS(t *testing.T, release string, level int16) {

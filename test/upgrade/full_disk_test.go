@@ -18,7 +18,7 @@ import (
 
 // Nodes below the floor take records until the feature level is raised, and the operator is warned before that.
 //
-//test:long
+//test:dist
 func TestUpgradeBelowTheDiskFloor(t *testing.T) {
 	old := released(t, fourthRelease)
 	ctx := within(t, 3*time.Minute)

@@ -17,7 +17,7 @@ import (
 
 // The backends of two released clusters with the same name would accept each other, and still do after an upgrade.
 //
-//test:long
+//test:dist
 func TestUpgradedClustersHaveIdentities(t *testing.T) {
 	t.Parallel()
 	old := released(t, thirdRelease)

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/test/releases"
 )
 
-// The released commits. The gate builds none of them: a test that runs one belongs in the long tier.
+// The released commits. The gate builds none of them: a test that runs one belongs in the tier dist.
 const (
 	firstRelease  = "c58f4ae"  // feature level 1
 	secondRelease = "277b7e80" // feature level 3

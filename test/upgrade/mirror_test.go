@@ -16,7 +16,7 @@ import (
 
 // A mirror keeps copying across an upgrade and a rollback, and a takeover under either version holds.
 //
-//test:long
+//test:dist
 func TestMirrorOfTheFourthRelease(t *testing.T) {
 	t.Parallel()
 	old := released(t, fourthRelease)
@@ -59,7 +59,7 @@ func TestMirrorOfTheFourthRelease(t *testing.T) {
 
 // The released version carries the commands out, so they must pass the checks of an upgraded broker first.
 //
-//test:long
+//test:dist
 func TestMirrorUnderAnOlderController(t *testing.T) {
 	t.Parallel()
 	old, ctx := released(t, fourthRelease), within(t, 2*time.Minute)

@@ -19,7 +19,7 @@ import (
 // The fourth release runs raft-wal's own root package, and this version a replacement. Each continues the logs that the
 // other leaves after a crash. There is one node, so that no peer can make up for a lost entry.
 //
-//test:long
+//test:dist
 func TestVersionsTakeTurnsOnRaftWAL(t *testing.T) {
 	t.Parallel()
 	const backend, segmentBytes = "hashicorp-raft", 1 << 20

@@ -22,13 +22,13 @@ import (
 // Below feature level 6 this version already writes files that the third release does not know. That release must open
 // a directory with all of them after a crash, and this version must open it again afterwards.
 //
-//test:long
+//test:dist
 func TestThirdReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, thirdRelease, 5) }
 
-//test:long
+//test:dist
 func TestFourthReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, fourthRelease, 6) }
 
-//test:long
+//test:dist
 func TestFifthReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, fifthRelease, 7) }
 
 func rollBackTo(t *testing.T, release string, level int16) {

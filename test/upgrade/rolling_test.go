@@ -20,7 +20,7 @@ import (
 // rolled back midway, as a cautious operator might. In every mix, each version takes a turn as controller. Finally the
 // feature level is raised, which locks out the released version, and the cluster switches to the other backend.
 //
-//test:long
+//test:dist
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
@@ -79,7 +79,7 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 // A wish for another backend leaves no trace on disk until the feature level is raised, and until then no topic
 // can choose a backend.
 //
-//test:long
+//test:dist
 func TestRollingUpgradeFromSecondRelease(t *testing.T) {
 	t.Parallel()
 	old := released(t, secondRelease)

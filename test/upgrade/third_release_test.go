@@ -79,7 +79,7 @@ func wantNothingAside(ctx context.Context, t *testing.T, c *lab.Cluster) {
 // A cluster of the third release, with a consensus topic and a group on in-sync replicas, is upgraded under load, and one
 // node is rolled back on the way. At the new level it refuses an emptied disk, even if that node starts first.
 //
-//test:long
+//test:dist
 func TestRollingUpgradeFromThirdRelease(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {

@@ -33,7 +33,7 @@ func tieredNode(ctx context.Context, t *testing.T) (_ rollback, await func(patte
 
 // Each version frees the other's objects, and this one adds no folder to the store before the feature level is raised.
 //
-//test:long
+//test:dist
 func TestObjectsAcrossARollback(t *testing.T) {
 	t.Parallel()
 	old, ctx := released(t, fourthRelease), within(t, 2*time.Minute)
@@ -60,7 +60,7 @@ func TestObjectsAcrossARollback(t *testing.T) {
 
 // The copy has the addresses and the path of its original, which is stopped and has left no marks.
 //
-//test:long
+//test:dist
 func TestCopyOfTheFourthReleaseDeletesNothing(t *testing.T) {
 	t.Parallel()
 	old, ctx := released(t, fourthRelease), within(t, 2*time.Minute)
