@@ -3,7 +3,6 @@ package workbench
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
+	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -160,7 +160,7 @@ func TestConfigure(t *testing.T) {
 		defer c.Close()
 		n := c.Node(1)
 		plugin := executable{path: "/opt/plugin", sha256: strings.Repeat("ab", 32)}
-		err = configure(n, plugin, json.RawMessage(`{"profile": "small"}`), "debug")
+		err = configure(n, plugin, lab.Section{Options: map[string]any{"profile": "small"}}, "debug")
 		if err != nil {
 			t.Fatal(err)
 		}
