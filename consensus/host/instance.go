@@ -41,7 +41,7 @@ type instance struct {
 // startInstance brings a backend up: process, start, groups, session. On error it releases everything.
 func (h *Host) startInstance(ctx context.Context, spec Spec) (*instance, *attemptError) {
 	h.state.set(StateStarting, 0)
-	proc, err := startProcess(ctx, spec, h.pluginLog, limitCalls(spec.Supervision))
+	proc, err := startProcess(ctx, spec, h.pluginLog, limitCalls(spec.Supervision), limitSnapshots(spec.Supervision.slowCallLimit()))
 	if err != nil {
 		return nil, judge(err, -1)
 	}
@@ -142,6 +142,7 @@ func (i *instance) abort(ctx context.Context, err error) *attemptError {
 
 // run keeps a session open until the process ends, and reaps it.
 func (i *instance) run(s *session) {
+	badDisk := false
 	for attempt := 0; s != nil; {
 		opened := time.Now()
 		select {
@@ -149,6 +150,7 @@ func (i *instance) run(s *session) {
 			s.end()
 		case <-s.done:
 		}
+		badDisk = badDisk || s.proposer.badDisk.Load()
 		if i.proc.HasExited(exitWait/10) || i.stopping.Load() {
 			break
 		}
@@ -162,9 +164,13 @@ func (i *instance) run(s *session) {
 	<-i.proc.Exited()
 	i.cancelMonitor()
 	i.background.Wait()
-	exit := i.proc.exitCode()
+	exit, why := i.proc.exitCode(), i.whyEnded()
+	// A launcher may hide the exit code. A restart on a failed disk could then trust data that was never written.
+	if exit != consensus.ExitStorage && (badDisk || i.proc.stderr.reportedBadDisk()) {
+		exit, why = consensus.ExitStorage, fmt.Errorf("%w, after it had reported a failed disk", why)
+	}
 	i.proc.reap()
-	i.end = judge(i.whyEnded(), exit)
+	i.end = judge(why, exit)
 	close(i.done)
 }
 

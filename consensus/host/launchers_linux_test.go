@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensuspb"
+	"github.com/quorate/quorate/consensus/internal/wire"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
 )
@@ -152,6 +154,7 @@ func TestLaunchers(t *testing.T) {
 	for _, l := range launchers {
 		for name, test := range map[string]func(*testing.T){
 			"failed start": l.failedStart, "hung start": l.hungStart, "crash and stop": l.crashAndStop, "killed host": l.killedHost,
+			"failed disk": l.failedDisk,
 		} {
 			t.Run(l.name+"/"+name, func(t *testing.T) {
 				t.Parallel()
@@ -213,6 +216,23 @@ func (l launcher) crashAndStop(t *testing.T) {
 	wantNoneIn(t, dir)
 }
 
+// The disk fails outside a proposal, as on a follower, so only the exit code and the log tell of it.
+func (l launcher) failedDisk(t *testing.T) {
+	_, spec := l.install(t, servePlugin)
+	h := launchLogging(t, spec, discard())
+	rpc := consensuspb.NewConsensusClient(h.first.proc.conn)
+	rpc.OpenGroup(t.Context(), wire.GroupSpecToProto(consensus.GroupSpec{ID: 5, Name: orderStorage, Mode: consensus.OpenBootstrap}))
+	wantStorageExit(t, h)
+}
+
+func wantStorageExit(t *testing.T, h *launched) {
+	t.Helper()
+	must.Eventually(t, "the host's failure", func() bool { return h.Health().State == StateFailed })
+	if failed, ok := errors.AsType[*FailedError](<-h.ended); !ok || failed.ExitCode != consensus.ExitStorage {
+		t.Errorf("got %v, want the exit code of a failed disk", failed)
+	}
+}
+
 func (l launcher) killedHost(t *testing.T) {
 	dir, spec := l.install(t, servePlugin)
 	cmd := exec.CommandContext(t.Context(), "/proc/self/exe", "host", dir, spec.Path)
@@ -246,6 +266,17 @@ func TestKilledKeeperLeavesNothing(t *testing.T) {
 	h.stop()
 	must.NoError(t, <-h.ended)
 	wantNoneIn(t, dir)
+}
+
+func TestFailedDiskIsKnownFromAProposalAlone(t *testing.T) {
+	t.Parallel()
+	_, spec := launcher{shell: "./plugin 2>/dev/null\nexit 0"}.install(t, servePlugin)
+	h, term := launch(t, spec), uint64(0)
+	must.Eventually(t, "the answer", func() bool { // on a busy machine the exit can overtake it
+		term = leader(t, h, term).Term
+		return errors.Is(propose(t, h, term, 1, orderStorage).Err, consensus.ErrStorageFailed)
+	})
+	wantStorageExit(t, h)
 }
 
 func TestBuiltInPluginHasNoKeeper(t *testing.T) {

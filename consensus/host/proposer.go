@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -16,6 +17,8 @@ import (
 // proposer sends one session's proposals over its stream and matches the responses. Its memory is bounded by the
 // plugin's window.
 type proposer struct {
+	badDisk atomic.Bool // a proposal was answered with STORAGE_FAILED
+
 	maxProposalBytes uint64
 	maxProposals     int
 	maxBytes         uint64
@@ -175,6 +178,9 @@ func (p *proposer) receive(stream consensuspb.Consensus_ProposeClient) error {
 		r := wire.ResultFromProto(outcome)
 		if r.Outcome != consensus.Committed && r.Err == nil {
 			r.Err = errors.New("the backend gave no reason")
+		}
+		if errors.Is(r.Err, consensus.ErrStorageFailed) {
+			p.badDisk.Store(true)
 		}
 		p.decide(proposalKey{consensus.GroupID(resp.GetGroupId()), resp.GetTerm(), resp.GetSequence()}, r)
 	}

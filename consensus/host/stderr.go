@@ -8,10 +8,12 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/internal/secret"
 )
 
@@ -32,6 +34,7 @@ type stderrLog struct {
 	mu       sync.Mutex
 	line     []byte
 	panicked bool
+	badDisk  bool // an error has announced the exit code of a failed disk
 	dump     crashDump
 	budget   logBudget
 	stack    string   // the last error that was logged with several lines
@@ -146,6 +149,17 @@ func (s *stderrLog) lastError() string {
 	return cmp.Or(s.crash, s.failure)
 }
 
+// reportedBadDisk reports whether the plugin has logged that it exits because its disk failed.
+func (s *stderrLog) reportedBadDisk() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.badDisk
+}
+
+func announcesStorageExit(a slog.Attr) bool {
+	return a.Key == "exit_code" && a.Value.String() == strconv.Itoa(consensus.ExitStorage)
+}
+
 func (s *stderrLog) take(line []byte) {
 	if len(bytes.TrimSpace(line)) == 0 {
 		return
@@ -165,6 +179,7 @@ func (s *stderrLog) take(line []byte) {
 			s.complain(text)
 		}
 		if level == slog.LevelError {
+			s.badDisk = s.badDisk || slices.ContainsFunc(attrs, announcesStorageExit)
 			text := strings.TrimPrefix(readable(level, message, attrs), level.String()+" ")
 			first, _, several := strings.Cut(text, "\n")
 			if s.failure = first[:min(len(first), maxTailBytes)]; several {

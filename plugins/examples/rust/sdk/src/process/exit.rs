@@ -36,13 +36,13 @@ pub fn if_fatal(error: &Error) {
 
 /// Logs `error` and exits with its code after the current call has been answered.
 pub fn after_error(error: &Error) {
-    log::error!(error:%; "plugin cannot continue");
+    log::error!(error:%, exit_code = code_for(error); "plugin cannot continue");
     after_answer(code_for(error));
 }
 
 /// Logs `error` and exits with its code at once. It is meant for callbacks that cannot return an error.
 pub fn abort(error: &Error) -> ! {
-    log::error!(error:%; "plugin cannot continue");
+    log::error!(error:%, exit_code = code_for(error); "plugin cannot continue");
     now(code_for(error))
 }
 
