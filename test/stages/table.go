@@ -92,7 +92,7 @@ var stages = []stage{
 	{
 		name: "lint", tier: gate, part: "clients", load: background, needs: []string{"java", "python"},
 		command: "test/compat/lint.sh && test/container/testcontainers.sh lint",
-		inputs:  []string{"test/*.py", "test/*.java", "test/*/pom.xml", "test/*/requirements.txt", "test/compat/lint.sh", "test/container/testcontainers.sh"},
+		inputs:  []string{"*.py", "test/*.java", "test/*/pom.xml", "test/*/requirements.txt", "test/compat/lint.sh", "test/container/testcontainers.sh"},
 	},
 	{name: "api", tier: gate, load: background, command: "make api-check"},
 	{name: "tools", tier: gate, command: "go -C tools test -vet=off ./apicheck"},

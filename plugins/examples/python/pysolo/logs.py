@@ -38,7 +38,7 @@ def _write():
             _lines.task_done()
 
 
-def flush(seconds):
+def flush(seconds: float) -> None:
     """Waits briefly for queued lines to be written."""
     waiter = threading.Thread(target=_lines.join, daemon=True)
     waiter.start()
