@@ -32,6 +32,7 @@ var commands = map[string]func(ts *testscript.TestScript, neg bool, args []strin
 	"waitfor":      waitFor,
 	"metrics":      metrics,
 	"page":         page,
+	"crawl":        crawl,
 	"exits":        exits,
 	"sentence":     sentence,
 	"eventually":   eventually,
