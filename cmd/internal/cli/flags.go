@@ -124,9 +124,11 @@ func (v *typedValue) noteSetting(text string) error {
 	return nil
 }
 
+var errRepeated = errors.New("is given more than once, but takes one value")
+
 func (v *typedValue) repeated(what string) error {
 	if !v.overridable {
-		return fmt.Errorf("%s is given more than once, but takes one value", what)
+		return fmt.Errorf("%s %w", what, errRepeated)
 	}
 	Warnf(v.cmd, "%s is given more than once; the last value applies", what)
 	return nil

@@ -74,6 +74,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok && strings.HasPrefix(e.Unwrap().Error(), `"`) {
 		err = fmt.Errorf("--%s %w", e.GetFlag().Name, e.Unwrap()) // it quotes the value itself
+	} else if ok && errors.Is(e, errRepeated) {
+		err = e.Unwrap() // without the value, which may hold a secret
 	}
 	return Usagef("%w; see %s --help", err, cmd.CommandPath())
 }
