@@ -3,6 +3,7 @@ package configs
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -82,6 +83,20 @@ func (l *loader) notAKey(name string, at Origin) {
 	}
 }
 
+// droppedByYAML matches an unquoted text of which YAML takes a part for a tag, an anchor or a comment, or whose lines it
+// joins. Generated passwords and keys often look like that.
+var droppedByYAML = regexp.MustCompile(`^[!&#]|^[^"'|>].*(\s#|\n)`)
+
+// warnOfDroppedText warns if a single value is not the text that it was read from. It quotes neither.
+func (l *loader) warnOfDroppedText(key, text string, read any) {
+	switch read.(type) {
+	case string, nil:
+		if droppedByYAML.MatchString(strings.TrimSpace(text)) {
+			l.valueWarnings = append(l.valueWarnings, key+": is read as YAML, which drops a part of it: put it in quotes, or a secret in a file")
+		}
+	}
+}
+
 // assign sets a key from a text-only source.
 func (l *loader) assign(into layer, key, text string, at Origin, show func(string) string) {
 	text = strings.TrimSuffix(text, "\r") // docker --env-file with a Windows file
@@ -95,6 +110,7 @@ func (l *loader) assign(into layer, key, text string, at Origin, show func(strin
 			l.complain(key, at, "is not a YAML value that a backend can take: put a string in quotes")
 			return
 		}
+		l.warnOfDroppedText(key, text, v)
 		into[key], l.origins[key] = v, at
 	case n.kind != leaf:
 		l.complain(key, at, "is a section; set the keys in it")
