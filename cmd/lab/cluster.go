@@ -29,6 +29,8 @@ type Options struct {
 	ExternalEnv  map[string]string
 	// BackendOptions are the backend's own settings.
 	BackendOptions map[string]any
+	// StartTimeout is how long a plugin may take to start; 0: the default.
+	StartTimeout time.Duration
 	// Sections are the named backends in every node's file.
 	Sections map[string]Section
 	Nodes    int

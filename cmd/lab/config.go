@@ -32,6 +32,9 @@ func (n *Node) writeConfig() error {
 	if len(n.cluster.BackendOptions) > 0 {
 		consensus["options"] = n.cluster.BackendOptions
 	}
+	if limit := n.cluster.StartTimeout; limit > 0 {
+		consensus["supervision"] = map[string]any{"start_timeout": limit.String()}
+	}
 	if entries := n.cluster.SnapshotEntries; entries > 0 {
 		consensus["log"] = map[string]any{"snapshot_entries": entries, "retain_entries": n.cluster.RetainEntries}
 	}

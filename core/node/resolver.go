@@ -18,8 +18,10 @@ import (
 	"github.com/quorate/quorate/core/node/datadir"
 )
 
-// describeTimeout bounds one query of a plugin.
-const describeTimeout = 30 * time.Second
+// DescribeTimeout bounds one query of a plugin: its handshake, its description and the check of its options.
+func DescribeTimeout(spec host.Spec) time.Duration {
+	return max(30*time.Second, 3*spec.Supervision.StartTimeout)
+}
 
 // resolver combines a configuration with what its data directory remembers, to tell how a backend is run.
 type resolver struct {
@@ -172,7 +174,7 @@ func (r resolver) query(ctx context.Context, d definition) (consensus.Descriptio
 		}
 		defer os.RemoveAll(spec.RunDir)
 	}
-	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, DescribeTimeout(spec))
 	defer cancel()
 	return host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
 }

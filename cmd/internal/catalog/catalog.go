@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/cmd/internal/checksum"
 	"github.com/quorate/quorate/cmd/internal/cli"
@@ -22,9 +21,6 @@ import (
 	"github.com/quorate/quorate/consensus/sdk"
 	"github.com/quorate/quorate/core/node"
 )
-
-// describeTimeout bounds the start of a plugin that is only asked for its description.
-const describeTimeout = 30 * time.Second
 
 // BuiltIn is the source of plugins that are in this binary.
 const BuiltIn = "built in"
@@ -72,7 +68,7 @@ func Describe(ctx context.Context, l Launch) (Plugin, error) {
 		return Plugin{}, err
 	}
 	defer os.RemoveAll(spec.RunDir)
-	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, node.DescribeTimeout(spec))
 	defer cancel()
 	d, diagnostics, err := host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -70,6 +71,9 @@ func (f *Flags) Read(cmd *cobra.Command) (err error) {
 // Chosen returns the backend that the config file chooses, or "" without a file.
 func (f *Flags) Chosen() string { return f.cfg.Consensus.Backend }
 
+// StartTimeout returns how long the config file lets a plugin take to start, or 0 without a file.
+func (f *Flags) StartTimeout() time.Duration { return f.cfg.Consensus.Supervision.StartTimeout }
+
 // ForPlugins reports whether --args, --env or --options is given.
 func (f *Flags) ForPlugins() bool { return len(f.args)+len(f.env)+len(f.options) > 0 }
 
@@ -112,7 +116,7 @@ func (f *Flags) fromFile(ctx context.Context, backend string) (l Launch, err err
 		section, known = f.cfg.SectionWith(backend)
 	}
 	if f.File == "" || !known && configs.IsBuiltIn(f.Chosen()) {
-		return Launch{Backend: backend}, nil
+		return Launch{Backend: backend, StartTimeout: f.StartTimeout()}, nil
 	}
 	section = cmp.Or(section, f.Chosen())
 	if l = Configured(f.cfg, section); !known {

@@ -1,8 +1,10 @@
 package catalog
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/consensus/host"
@@ -17,6 +19,8 @@ type Launch struct {
 	Env     map[string]string
 	// Options may hold secrets. Plugin.Secrets masks them.
 	Options map[string]any
+	// StartTimeout is consensus/supervision/start_timeout; 0: the default.
+	StartTimeout time.Duration
 
 	key, pathKey string // of the section that it comes from, if any
 }
@@ -31,15 +35,25 @@ func Configured(cfg configs.Config, name string) Launch {
 	if !configs.IsPluginPath(x.Path) { // the file may be named like a built-in backend
 		x.Path = "./" + x.Path
 	}
-	return Launch{Backend: x.Path, SHA256: x.SHA256, Args: x.Args, Env: x.Env, key: configs.ExternalKey(name), pathKey: cfg.PathKey(name)}
+	return Launch{
+		Backend: x.Path, SHA256: x.SHA256, Args: x.Args, Env: x.Env, StartTimeout: cfg.Consensus.Supervision.StartTimeout,
+		key: configs.ExternalKey(name), pathKey: cfg.PathKey(name),
+	}
 }
 
 // IsBuiltIn reports whether the backend is part of this binary.
 func (l Launch) IsBuiltIn() bool { return server.Backends[l.Backend] != nil }
 
+// Supervision returns how the backend's process is supervised.
+func (l Launch) Supervision() host.Supervision {
+	s := host.DefaultSupervision()
+	s.StartTimeout = cmp.Or(l.StartTimeout, s.StartTimeout)
+	return s
+}
+
 // Spec returns the launch for package host. The caller adds the directories.
 func (l Launch) Spec() (spec host.Spec, err error) {
-	spec = host.Spec{Name: l.Backend, Env: l.Env}
+	spec = host.Spec{Name: l.Backend, Env: l.Env, Supervision: l.Supervision()}
 	if len(l.Options) > 0 {
 		if spec.Start.Options, err = json.Marshal(l.Options); err != nil {
 			return spec, fmt.Errorf("the options of %s: %w", l.Backend, err)

@@ -20,7 +20,7 @@ const backendName = "external"
 // terminal signals reach them too.
 func (b *bench) newCluster(nodes int) (*lab.Cluster, error) {
 	return lab.New(lab.Options{
-		Binary: b.cfg.Quorate, Dir: b.dir, Backend: backendName, Nodes: nodes,
+		Binary: b.cfg.Quorate, Dir: b.dir, Backend: backendName, Nodes: nodes, StartTimeout: b.cfg.StartTimeout,
 		Env:     append(inherited(os.Environ()), b.mark),
 		WorkDir: ".", // the plugin's options may hold relative paths
 	})

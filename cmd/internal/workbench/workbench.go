@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -33,6 +34,8 @@ type Config struct {
 	Plugin   lab.Section // the arguments, variables and options of every build
 	LogLevel string      // for nodes and plugins
 	Fresh    bool        // a new build begins without data
+	// StartTimeout is how long a build may take to start; 0: the default.
+	StartTimeout time.Duration
 	// Describe starts an executable as a broker does and returns its description.
 	Describe func(ctx context.Context, path string) (Described, error)
 	Out      io.Writer // receives messages and the nodes' logs

@@ -28,7 +28,7 @@ func (r *run) clusterOptions(v visit, name string) lab.Options {
 	contender := r.result.Contenders[v.contender]
 	options := lab.Options{
 		Binary: r.cfg.Quorate, Dir: v.dir(name), Backend: contender.Backend, BackendOptions: contender.launch.Options, Nodes: replicas,
-		Env: []string{r.folder.Env()}, Distance: r.cfg.Distance,
+		Env: []string{r.folder.Env()}, Distance: r.cfg.Distance, StartTimeout: contender.launch.StartTimeout,
 		Kafka: map[string]any{"default.replication.factor": replicas, "min.insync.replicas": 2, "auto.leader.rebalance.enable": false},
 	}
 	if contender.Path != "" {

@@ -115,7 +115,7 @@ func (g *group) add(ctx context.Context, s Source, c Contender, start consensus.
 		g.stops = append(g.stops, func() error { stop(); return nil })
 		return nil
 	}
-	spec := host.Spec{Name: c.Backend, RunDir: filepath.Dir(start.DataDir), Start: start, Groups: groups}
+	spec := host.Spec{Name: c.Backend, RunDir: filepath.Dir(start.DataDir), Start: start, Groups: groups, Supervision: c.launch.Supervision()}
 	if c.Path != "" {
 		spec.Name, spec.Path, spec.Args, spec.Env = host.External, c.Path, c.launch.Args, c.launch.Env
 	}

@@ -122,7 +122,7 @@ func startCluster(ctx context.Context, cfg Config, first, carrier backend, folde
 		return nil, err
 	}
 	l, err := lab.New(lab.Options{
-		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.name, Sections: sections,
+		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.name, Sections: sections, StartTimeout: cfg.Flags.StartTimeout(),
 		BackendOptions: options, WorkDir: ".", // a plugin's arguments and options may hold relative paths
 		Nodes: nodes, Proxies: true, Gated: true, Distance: cfg.Distance, Env: []string{folder.Env()},
 		Kafka: map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2},

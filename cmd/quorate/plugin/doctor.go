@@ -40,6 +40,10 @@ func newDoctor() *cobra.Command {
 		}
 		p.Path, p.SHA256, p.Args, p.Env = launch.Backend, launch.SHA256, launch.Args, launch.Env
 		launch.SHA256 = "" // a wrong one is a finding of its own
+		if !cmd.Flags().Changed("timeout") {
+			p.Timeout = launch.Supervision().StartTimeout
+		}
+		launch.StartTimeout = max(launch.Supervision().StartTimeout, p.Timeout)
 		var refusal error
 		findings, err := doctor.Examine(cmd.Context(), p, func(ctx context.Context) (string, error) {
 			d, err := catalog.Describe(ctx, launch)

@@ -53,6 +53,7 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 			return err
 		}
 		cfg.Plugin = lab.Section{Args: launch.Args, Env: launch.Env, Options: launch.Options}
+		cfg.StartTimeout = launch.StartTimeout
 		cfg.Describe = func(ctx context.Context, path string) (workbench.Described, error) {
 			return describeBuilt(ctx, launch, path)
 		}

@@ -22,7 +22,7 @@ const stopGrace = 10 * time.Second
 // Binary is the front for real plugins: every replica is a process behind the
 // real handshake, in any language.
 type Binary struct {
-	// Plugin specifies what to run. Only Name, Path, SHA256, Args and Env are used.
+	// Plugin specifies what to run. Only Name, Path, SHA256, Args, Env and Supervision are used.
 	Plugin host.Spec
 	// Executable is run with "plugin serve NAME" for a built-in backend. It defaults to the current program.
 	Executable string
