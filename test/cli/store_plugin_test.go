@@ -88,6 +88,9 @@ func (o *storeOptions) set() *options.Set {
 func (s *store) Describe() consensus.Description {
 	d := s.Backend.Describe()
 	d.Backend, d.ConfigSchema = s.name, new(storeOptions).set().Schema()
+	if s.name == "schemaless" {
+		d.ConfigSchema = nil
+	}
 	return d
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -119,10 +120,11 @@ func (f *Flags) fromFile(ctx context.Context, backend string) (l Launch, err err
 		return Launch{Backend: backend, StartTimeout: f.StartTimeout()}, nil
 	}
 	section = cmp.Or(section, f.Chosen())
-	if l = Configured(f.cfg, section); !known {
-		l.Backend, l.SHA256 = backend, ""
-	}
+	l = Configured(f.cfg, section)
 	l.Options, err = node.OptionsOf(ctx, f.cfg, section)
+	if !known {
+		l.Backend, l.SHA256, l.lent = backend, "", slices.Sorted(maps.Keys(l.Options))
+	}
 	return l, err
 }
 

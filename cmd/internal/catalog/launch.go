@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/cmd/internal/server"
@@ -17,12 +19,13 @@ type Launch struct {
 	SHA256  string // empty: not checked
 	Args    []string
 	Env     map[string]string
-	// Options may hold secrets. Plugin.Secrets masks them.
+	// Options may hold secrets. ShownOptions masks them.
 	Options map[string]any
 	// StartTimeout is consensus/supervision/start_timeout; 0: the default.
 	StartTimeout time.Duration
 
-	key, pathKey string // of the section that it comes from, if any
+	key, pathKey string   // of the section that it comes from, if any
+	lent         []string // the options that come from the section of another executable
 }
 
 // Configured returns the launch of a backend that a configuration defines, without its options.
@@ -43,6 +46,21 @@ func Configured(cfg configs.Config, name string) Launch {
 
 // IsBuiltIn reports whether the backend is part of this binary.
 func (l Launch) IsBuiltIn() bool { return server.Backends[l.Backend] != nil }
+
+// ShownOptions returns the options without the secrets of p. It also hides those of another executable that p does not
+// declare, because they may be that one's secrets.
+func (l Launch) ShownOptions(p Plugin) map[string]any {
+	shown := p.Secrets.Mask(l.Options)
+	for name := range shown {
+		declares := func(s Setting) bool {
+			return s.Name == name || s.Name == strings.TrimSuffix(name, host.SecretFileSuffix)
+		}
+		if slices.Contains(l.lent, name) && !slices.ContainsFunc(p.Settings, declares) {
+			shown[name] = host.Hidden
+		}
+	}
+	return shown
+}
 
 // Supervision returns how the backend's process is supervised.
 func (l Launch) Supervision() host.Supervision {

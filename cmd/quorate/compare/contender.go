@@ -95,7 +95,7 @@ func (s Source) contender(ctx context.Context, argument string) (Contender, erro
 	}
 	shown := shownSettings(settings, options, plugin.Secrets)
 	c := Contender{
-		Label: filepath.Base(spec) + shown, Argument: spec + shown, InProcess: within, Options: plugin.Secrets.Mask(launch.Options),
+		Label: filepath.Base(spec) + shown, Argument: spec + shown, InProcess: within, Options: launch.ShownOptions(plugin),
 		launch: launch, secrets: plugin.Secrets,
 		Backend: plugin.Name, Version: plugin.Version, SHA256: plugin.SHA256, Abilities: abilitiesOf(plugin, within),
 	}

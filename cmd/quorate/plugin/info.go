@@ -129,7 +129,7 @@ func printSettings(w io.Writer, p catalog.Plugin) error {
 func configSection(p catalog.Plugin, l catalog.Launch) (string, error) {
 	section, indent := fmt.Sprintf("consensus:\n  backend: %s\n", p.Name), "  "
 	env, envErr := json.Marshal(l.Env) // JSON is valid YAML
-	options, err := json.Marshal(p.Secrets.Mask(l.Options))
+	options, err := json.Marshal(l.ShownOptions(p))
 	if p.Source != catalog.BuiltIn {
 		indent = "      "
 		section = fmt.Sprintf("consensus:\n  backend: %[1]s # for the metadata; topics choose it with quorate.replication=%[1]s\n"+
