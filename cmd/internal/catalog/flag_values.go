@@ -35,7 +35,7 @@ func parseArguments(cmd *cobra.Command, values []string) (all []string, _ error)
 	return all, nil
 }
 
-var assignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)
+var assignment = regexp.MustCompile(`^[A-Za-z_][\w.-]*=`)
 
 // parseEnvironment reads the values of --env. Commas separate variables only if each is followed by another NAME=.
 func parseEnvironment(values []string) (map[string]string, error) {
