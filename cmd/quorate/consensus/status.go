@@ -76,7 +76,11 @@ func identify(backend string) (string, error) {
 // and no switch is open.
 func hasSwitched(statuses []admin.ConsensusStatus, backend string) bool {
 	s := bestInformed(statuses)
-	return slices.Contains([]string{s.Backend, s.Name, configs.SectionOf(s.Name), s.Plugin.SHA256}, backend) && !s.Switch.Open() && s.Replica.Leader != 0
+	names := []string{s.Backend, s.Name, configs.SectionOf(s.Name)}
+	if !configs.IsBuiltIn(s.Name) { // a copy of quorate can be a plugin too
+		names = append(names, s.Plugin.SHA256)
+	}
+	return slices.Contains(names, backend) && !s.Switch.Open() && s.Replica.Leader != 0
 }
 
 var statusHeader = []string{
