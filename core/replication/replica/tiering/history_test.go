@@ -72,3 +72,49 @@ func TestLostChunksLimitARestore(t *testing.T) {
 		})
 	}
 }
+
+// Replicas compare that epoch with their logs, to find out whether they have diverged.
+func TestEmptyHistoryKeepsTheLastEpoch(t *testing.T) {
+	for name, tt := range map[string]struct {
+		epochs string
+		want   int32
+	}{
+		"one leader":              {"0000", 0},
+		"a new leader at the end": {"0112", 2},
+	} {
+		run(t, name, func(r *rig) {
+			next := *pointerOf(tt.epochs)
+			next.Version = 1
+			must.NoError(r.t, r.historyOf("", 0, 0, 4).adopt(r.t.Context(), next, nil))
+			if p := r.pointer(); p.Start != 4 || p.End != 4 || EpochAt(p, 3) != tt.want {
+				r.t.Errorf("got %+v, want an empty pointer at offset 4, after epoch %d", p, tt.want)
+			}
+		})
+	}
+}
+
+// The head's catalog starts too late, so the head must be copied with a longer one.
+func TestHistoryIsAdoptedOnlyWithAWholeCatalog(t *testing.T) {
+	for name, tt := range map[string]struct {
+		lost    []int
+		adopted bool
+	}{
+		"the head is copied":    {nil, true},
+		"the head has vanished": {[]int{2}, false},
+	} {
+		run(t, name, func(r *rig) {
+			r.upload(".....")
+			ctx, before := r.t.Context(), r.pointer()
+			h := history{turn: r.task.begin(ctx)}
+			head, err := h.loadTrailer(ctx, tier.Ref(before.Chunk))
+			must.NoError(r.t, err)
+			h.lines = []line{{Entry: head.Chunks[0]}, {Entry: head.Chunks[1]}, {Entry: head.Entry}}
+			head.Start, head.Chunks = head.Base, nil
+			r.lose(0, tt.lost...)
+			err = h.adopt(ctx, pointerTo(head, before.Version+1), head)
+			if p := r.pointer(); (err == nil) != tt.adopted || (p.Version > before.Version) != tt.adopted || p.Start != 0 {
+				r.t.Errorf("got %v and %+v; want it adopted: %t", err, p, tt.adopted)
+			}
+		})
+	}
+}

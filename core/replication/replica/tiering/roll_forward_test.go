@@ -2,6 +2,7 @@ package tiering
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -196,4 +197,87 @@ func TestGapBeforeTheLogKeepsEarlierChunks(t *testing.T) {
 			r.want(tt.want)
 		})
 	}
+}
+
+// A restore has removed the pointer, and the store has the offsets 0 to 4.
+func TestActivationAdoptsOnlyThePartitionsOwnChunks(t *testing.T) {
+	for name, tt := range map[string]struct {
+		localStart, bornLaterBy int64
+		start, end              int64
+		lists                   bool
+	}{
+		"the same birth":             {4, 0, 0, 5, true},
+		"chunks of a later birth":    {4, -1, 0, 5, true},
+		"chunks of an earlier birth": {4, 1, 4, 4, true},
+		"a whole log needs no store": {0, 0, 0, 0, false},
+	} {
+		run(t, name, func(r *rig) {
+			r.upload(".....")
+			must.NoError(r.t, r.log.SetStart(tt.localStart))
+			now := r.task.begin(r.t.Context())
+			now.pointer, now.birth = metadata.Tier{Off: true}, now.birth+tt.bornLaterBy
+			r.store.lists.Store(0)
+			must.NoError(r.t, now.activate(r.t.Context()))
+			if p, lists := r.pointer(), r.store.lists.Load(); p.Start != tt.start || p.End != tt.end || (lists > 0) != tt.lists {
+				r.t.Errorf("got the offsets [%d, %d) after %d listings, want %+v", p.Start, p.End, lists, tt)
+			}
+		})
+	}
+}
+
+// The restored pointer has era 7, and the log starts at offset 4. A rehearsal has era 9 and a higher leader epoch.
+func TestWhichChunkARestoreTriesFirst(t *testing.T) {
+	rehearsed := tier.Name{Era: 9, LeaderEpoch: 3, End: 6}
+	for name, tt := range map[string]struct{ first, second tier.Name }{
+		"its own era, inside the log":   {tier.Name{Era: 7, End: 5}, rehearsed},
+		"its own era, up to the log":    {tier.Name{Era: 7, End: 4}, rehearsed},
+		"its own era, short of the log": {rehearsed, tier.Name{Era: 7, End: 3}},
+		"a later leader":                {tier.Name{Era: 7, LeaderEpoch: 1, End: 5}, tier.Name{Era: 7, End: 6}},
+	} {
+		run(t, name, func(r *rig) {
+			r.write("......")
+			must.NoError(r.t, r.log.SetStart(4))
+			v := &inventory{turn: r.task.begin(r.t.Context())}
+			v.pointer = metadata.Tier{Era: 7}
+			a, b := listed{Name: tt.first}, listed{Name: tt.second}
+			for _, v.chunks = range [][]listed{{a, b}, {b, a}} {
+				if got := v.latestFirst()[0].Name; got != tt.first {
+					r.t.Errorf("got %v, want %v", got, tt.first)
+				}
+			}
+		})
+	}
+}
+
+// The restored pointer is empty at offset 2, and the store has no trace of its era.
+func TestOnlyOffsetsBeforeTheLogAreRecordedAsMissing(t *testing.T) {
+	for name, tt := range map[string]struct {
+		localStart int64
+		missing    bool
+	}{
+		"the log starts at the pointer": {2, false},
+		"the log starts after it":       {3, true},
+	} {
+		run(t, name, func(r *rig) {
+			r.write("....")
+			must.NoError(r.t, r.log.SetStart(tt.localStart))
+			now := r.task.begin(r.t.Context())
+			now.pointer = metadata.Tier{Era: 7, Version: 5, Start: 2, End: 2}
+			must.NoError(r.t, now.verify(r.t.Context()))
+			if p := r.pointer(); p.Start != 2 || p.End != tt.localStart || p.Version != 6 || strings.HasSuffix(p.Chunk.Name, missingSuffix) != tt.missing {
+				r.t.Errorf("got %+v, want start 2, version 6 and %+v", p, tt)
+			}
+		})
+	}
+}
+
+func TestMissingOffsetsNeedTheFeatureLevel(t *testing.T) {
+	runAt(t, metadata.TierOwnersLevel-1, "an earlier level", func(r *rig) {
+		r.write("....")
+		must.NoError(r.t, r.log.SetStart(3))
+		err := r.task.begin(r.t.Context()).commitMissing(r.t.Context(), firstEra)
+		if err == nil || !strings.Contains(err.Error(), "lacks offsets 0 to 2;") || r.pointer() != nil {
+			r.t.Errorf("got %v and the pointer %+v, want a refusal that names the offsets", err, r.pointer())
+		}
+	})
 }
