@@ -16,8 +16,8 @@ import (
 
 const maxCrawled = 500
 
-// localLink matches a link to a page of the same node, without its query.
-var localLink = regexp.MustCompile(`<a [^>]*href="(/\w[^"?#]*)`)
+// localLink matches a link to a page of the same node, without its query. The console's links are relative to its root.
+var localLink = regexp.MustCompile(`<a [^>]*href="/?(\w[^"?#:]*)["?#]`)
 
 // crawl ADDRESS FILE PATH... saves pages of a node's admin listener, and all that they lead to, as a browser and as a
 // program gets them. Each begins with a line of its path and status.
@@ -32,8 +32,8 @@ func crawl(ts *testscript.TestScript, _ bool, args []string) {
 			status, content := fetchAs(ts, "http://"+args[0]+paths[i], kind)
 			all = fmt.Appendf(all, "%s %d\n%s\n", paths[i], status, content)
 			for _, link := range localLink.FindAllStringSubmatch(content, -1) {
-				if !slices.Contains(paths, link[1]) {
-					paths = append(paths, link[1])
+				if path := "/" + link[1]; !slices.Contains(paths, path) {
+					paths = append(paths, path)
 				}
 			}
 		}
