@@ -45,12 +45,14 @@ var launchers = []launcher{
 	{name: "leaves at once", shell: "(while kill -0 $$ 2>/dev/null; do sleep 0.01; done; exec ./plugin) &"},
 	{name: "kills its group", shell: "trap 'kill -9 0' EXIT\nsetsid sleep 1000 &\n./plugin", hidesExit: true},
 	{name: "reads stdin", shell: "cat\nexec ./plugin"},
+	{name: "reuses the descriptor", shell: "exec 3>&2\nexec ./plugin"},
 	{name: "floods", writes: true, shell: `yes "a line of noise before the handshake" | head -n 20000 >&2
 (until [ -e go ]; do sleep 0.05; done; head -c 3000000 /dev/zero; head -c 3000000 /dev/zero >&2; : >written; exec yes) &
 exec ./plugin`},
 	{name: "subprocess", python: `
 subprocess.Popen(["sleep", "1000"], start_new_session=True)
 sys.exit(subprocess.call(["./plugin"], pass_fds=[3]))`},
+	{name: "closes the descriptor", python: `sys.exit(subprocess.call(["./plugin"]))`},
 	{name: "daemon", python: `
 if os.fork() == 0:
     os.setsid()

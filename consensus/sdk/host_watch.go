@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // hostPoll is the polling interval for the parent process and the lease. These checks
@@ -22,7 +24,7 @@ const silentShare = 6
 // fd, a change of parent process, or an expired lease.
 func watchHost(s *Server, fd string) <-chan string {
 	gone := make(chan string, 2)
-	if n, err := strconv.Atoi(fd); err == nil && n > 2 {
+	if n, err := strconv.Atoi(fd); err == nil && n > 2 && isReadEnd(n) {
 		syscall.CloseOnExec(n)
 		go func() {
 			f := os.NewFile(uintptr(n), "host")
@@ -32,6 +34,17 @@ func watchHost(s *Server, fd string) <-chan string {
 	}
 	go func() { gone <- s.pollHost(os.Getppid()) }()
 	return gone
+}
+
+// isReadEnd reports whether a descriptor can be the host's pipe. A launcher may have closed it, as Python's subprocess
+// does by default, and its number then belongs to another file.
+func isReadEnd(fd int) bool {
+	var info unix.Stat_t
+	flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFL, 0)
+	if err != nil || flags&unix.O_ACCMODE == unix.O_WRONLY || unix.Fstat(fd, &info) != nil {
+		return false
+	}
+	return info.Mode&unix.S_IFMT == unix.S_IFIFO
 }
 
 func (s *Server) pollHost(parent int) string {

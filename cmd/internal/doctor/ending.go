@@ -31,7 +31,7 @@ func (e *examination) hostDeath(context.Context) (Finding, error) {
 	}
 	e.running.closePipe()
 	if !e.running.hasEnded(deathWait) {
-		return bad(checkHostDeath, "read the descriptor in QUORATE_PLUGIN_HOST_FD until EOF; then stop leading and exit with 0 within a second",
+		return bad(checkHostDeath, "read the descriptor in QUORATE_PLUGIN_HOST_FD until EOF; then stop leading and exit with 0 within a second; a launcher must pass that descriptor on",
 			"it keeps running without its broker"), nil
 	}
 	if code := e.running.raw.Wait(0).ExitCode(); code != 0 {

@@ -1,7 +1,9 @@
 """The plugin exits with its broker (rule L4) and ignores signals (L5)."""
 
+import fcntl
 import os
 import signal
+import stat
 import threading
 import time
 
@@ -14,6 +16,15 @@ def ignore_signals():
         signal.signal(s, lambda *_: None)
 
 
+def _is_read_end(fd: int) -> bool:
+    """A launcher may have closed the broker's pipe, and its number then belongs to another file."""
+    try:
+        access = fcntl.fcntl(fd, fcntl.F_GETFL) & os.O_ACCMODE
+        return stat.S_ISFIFO(os.fstat(fd).st_mode) and access != os.O_WRONLY
+    except OSError:
+        return False
+
+
 class Lifeline:
     """Calls gone(why) once the broker is considered dead.
 
@@ -24,7 +35,7 @@ class Lifeline:
         self._gone, self._once = gone, threading.Lock()
         self._lease, self._last_call = 0.0, time.monotonic()
         fd = os.environ.get("QUORATE_PLUGIN_HOST_FD", "")
-        if fd.isdigit() and int(fd) > 2:
+        if fd.isdigit() and int(fd) > 2 and _is_read_end(int(fd)):
             os.set_inheritable(int(fd), False)
             self._start(self._watch_pipe, int(fd))
         self._start(self._watch_parent, os.getppid())
