@@ -16,8 +16,9 @@ const filePoll = 500 * time.Millisecond
 
 // Reload connects a [Host] to a configuration that can change while it runs. All fields are required.
 type Reload struct {
-	// Spec is called before each restart. Of its result, the host takes Path, SHA256, Args and Env, and with a change
-	// of those also Start.Options. An error counts as a failed start, but a *FailedError ends Run.
+	// Spec is called before each restart. Of its result, the host takes Path, SHA256, Args and Env. It takes Start.Options
+	// with a change of those, or once the plugin has failed to start or is in a crash loop. An error counts as a failed
+	// start, but a *FailedError ends Run.
 	Spec func(context.Context) (Spec, error)
 	// Restarted is called once the last result of Spec runs.
 	Restarted func(Spec, consensus.Description)
@@ -30,6 +31,8 @@ type attempt struct {
 	spec    Spec
 	file    os.FileInfo
 	changed <-chan struct{}
+	// refused reports that the plugin has failed a start since it last ran, so its options may be out of date.
+	refused bool
 }
 
 // reloads reports whether the next start is a restart that follows Spec.Reload.
@@ -59,7 +62,7 @@ func (h *Host) try(ctx context.Context, b *backoff) (*instance, *attemptError) {
 		return nil, &attemptError{err: err, code: exitFailure, notRun: true}
 	}
 	spec := h.latest.Load().spec
-	if !spec.sameProgram(fresh) {
+	if !spec.sameProgram(fresh) || h.tried.refused || b.looping() {
 		spec.Path, spec.SHA256, spec.Args, spec.Env = fresh.Path, fresh.SHA256, fresh.Args, fresh.Env
 		spec.Start.Options = fresh.Start.Options
 	}
@@ -69,6 +72,7 @@ func (h *Host) try(ctx context.Context, b *backoff) (*instance, *attemptError) {
 	}
 	h.tried.spec = spec
 	i, end := h.startInstance(ctx, spec)
+	h.tried.refused = end != nil && (h.tried.refused || !end.notRun)
 	if end == nil {
 		h.state.setSHA256(spec.Checksum())
 		h.spec.Reload.Restarted(spec, h.Describe())

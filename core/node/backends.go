@@ -75,7 +75,7 @@ func (b *backends) launch(ctx context.Context, g chain.Generation, mode consensu
 	}
 	moved := b.relocationOf(g, mode, p.advertise)
 	spec.Groups[0].Members = moved.atOpen(spec.Groups[0].Members)
-	spec.Reload = b.reloadOf(p, d, spec.RunDir)
+	spec.Reload = b.reloadOf(p, d, spec)
 	backend, err := start(ctx, spec)
 	if err != nil {
 		return nil, err

@@ -1,12 +1,14 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
@@ -19,10 +21,11 @@ type restarts struct {
 	choice *choice
 	// define returns how to run an external plugin under a configuration.
 	define func(context.Context, configs.Config) (definition, error)
-	// upgraded is called once another build runs.
+	// upgraded is called once another build runs, or the same one with other options.
 	upgraded func(definition, host.Spec, consensus.Description)
 
 	running, next definition
+	options       []byte // as the running process got them
 }
 
 func (r *restarts) reload() *host.Reload {
@@ -42,21 +45,21 @@ func (r *restarts) spec(ctx context.Context) (host.Spec, error) {
 }
 
 func (r *restarts) restarted(spec host.Spec, plugin consensus.Description) {
-	if !r.next.External.equal(r.running.External) {
-		r.running = r.next
+	if !r.next.External.equal(r.running.External) || !bytes.Equal(spec.Start.Options, r.options) {
+		r.running, r.options = r.next, spec.Start.Options
 		r.upgraded(r.running, spec, plugin)
 	}
 }
 
-// reloadOf returns how to restart the metadata log's process p, which starts as d with its socket in runDir.
-func (b *backends) reloadOf(p *process, d definition, runDir string) *host.Reload {
-	r := &restarts{choice: b.choice, running: d}
+// reloadOf returns how to restart the metadata log's process p, which starts as d with the spec first.
+func (b *backends) reloadOf(p *process, d definition, first host.Spec) *host.Reload {
+	r := &restarts{choice: b.choice, running: d, options: first.Start.Options}
 	r.define = func(ctx context.Context, cfg configs.Config) (definition, error) {
 		resolver, err := b.resolver(cfg)
 		if err != nil {
 			return definition{}, err
 		}
-		resolver.runDir = runDir // free while the plugin is down
+		resolver.runDir = first.RunDir // free while the plugin is down
 		return resolver.define(ctx, p.Generation)
 	}
 	r.upgraded = func(d definition, spec host.Spec, plugin consensus.Description) {
@@ -75,14 +78,14 @@ func (b *backends) reloadOf(p *process, d definition, runDir string) *host.Reloa
 	return r.reload()
 }
 
-// reloadOf returns how to restart the process for the topics on a backend, which starts as d with its socket in runDir.
-func (t *topics) reloadOf(name string, d definition, dir datadir.TopicsDir, runDir string) *host.Reload {
-	r := &restarts{choice: t.choice, running: d}
+// reloadOf returns how to restart the process for the topics on a backend, which starts as d with the spec first.
+func (t *topics) reloadOf(name string, d definition, dir datadir.TopicsDir, first host.Spec) *host.Reload {
+	r := &restarts{choice: t.choice, running: d, options: first.Start.Options}
 	r.define = func(ctx context.Context, cfg configs.Config) (definition, error) {
-		s := survey{cfg: cfg, sockets: filepath.Base(runDir)} // the last survey may predate the file or the reload
+		s := survey{cfg: cfg, sockets: filepath.Base(first.RunDir)} // the last survey may predate the file or the reload
 		all, _, err := s.candidates()
 		c, ok := all[name]
-		if err != nil || !ok || c.removed || c.External.equal(r.running.External) {
+		if err != nil || !ok || c.removed || c.External.equal(r.running.External) && reflect.DeepEqual(c.Options, r.running.Options) {
 			return r.running, err
 		}
 		_ = s.examine(ctx, &c, r.running) // a plugin that is not offered still runs for its topics

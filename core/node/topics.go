@@ -128,7 +128,7 @@ func (t *topics) launch(ctx context.Context, name string, d definition) (_ *carr
 	if err := t.prepare(dir, d); err != nil {
 		return nil, nil, err
 	}
-	spec.Reload = t.reloadOf(name, d, dir, spec.RunDir)
+	spec.Reload = t.reloadOf(name, d, dir, spec)
 	h, err := t.embed.launch(ctx, spec, t.log)
 	if err != nil {
 		return nil, nil, err
