@@ -88,6 +88,8 @@ func (p *process) endedEarly(s Spec) *attemptError {
 		return slices.ContainsFunc(p.stderr.last(), regexp.MustCompile(pattern).MatchString)
 	}
 	switch code := p.exitCode(); {
+	case code == consensus.ExitConfig && said("cannot be run by hand"):
+		return s.incurable("make its launcher pass its environment on", "%s", problem)
 	case code == consensus.ExitStorage, code == consensus.ExitLocked, code == consensus.ExitConfig:
 		return judge(s.curable("correct what it reports", "%s", problem).err, code)
 	case code == exitCannotRun, code == exitNotFound, said(missingPart):

@@ -79,6 +79,17 @@ func linkedProgram(t *testing.T, machine elf.Machine, loader string) string {
 	return file.String() + loader + "\x00"
 }
 
+// sharedLibrary returns the headers of a library, which has neither a loader nor an entry point.
+func sharedLibrary(t *testing.T, machine elf.Machine) string {
+	const header, segment = 64, 56
+	h := elf.Header64{Type: uint16(elf.ET_DYN), Machine: uint16(machine), Version: 1, Phoff: header, Ehsize: header, Phentsize: segment, Phnum: 1}
+	copy(h.Ident[:], elf.ELFMAG+"\x02\x01\x01")
+	var file bytes.Buffer
+	must.NoError(t, binary.Write(&file, binary.LittleEndian, h),
+		binary.Write(&file, binary.LittleEndian, elf.Prog64{Type: uint32(elf.PT_LOAD), Flags: uint32(elf.PF_R), Filesz: header, Memsz: header}))
+	return file.String()
+}
+
 // The three commands name the same cause, and accept the plugin once it has been replaced.
 func TestUnstartablePlugins(t *testing.T) {
 	t.Parallel()
@@ -95,6 +106,7 @@ func TestUnstartablePlugins(t *testing.T) {
 		{"another C library", linkedProgram(t, native.Machine, "/lib/ld-other.so.1"), "", 78, "needs the loader /lib/ld-other.so.1", "static build"},
 		{"another processor", linkedProgram(t, elf.EM_IA_64, "/lib/ld.so"), "", 78, "linux/ia_64, but this machine is linux/" + runtime.GOARCH, "install a build"},
 		{"another system", "\xcf\xfa\xed\xfe\x0c\x00\x00\x01", "", 78, "built for macOS", "install a build"},
+		{"shared library", sharedLibrary(t, native.Machine), "", 78, "is a shared library", "build an executable"},
 		{"half written", string(shell[:len(shell)/2]), "", 78, "is truncated", "whole file"},
 		{"empty", "", "", 78, "is empty", "whole file"},
 		{"CRLF", strings.ReplaceAll(soloLauncher, "\n", "\r\n"), "", 78, "CRLF", "to LF"},
@@ -104,6 +116,7 @@ func TestUnstartablePlugins(t *testing.T) {
 		{"no interpreter", "#!/opt/venv/bin/pithon\n", "", 78, "interpreter /opt/venv/bin/pithon", "correct the script's"},
 		{"no command", "#!/bin/sh\nexec no-engine\n", "", 78, "no-engine", "PATH"},
 		{"noexec", soloLauncher, `mount --bind my-raft my-raft; mount -o remount,bind,noexec my-raft`, 78, "mounted with noexec", "another file system"},
+		{"no environment", "#!/bin/sh\nexec env -i " + bin + "/quorate plugin serve solo\n", "", 78, "by hand", "pass its environment on"},
 		{"banner", "#!/bin/sh\necho cache size set to 64 MB >&2\necho engine 3.1\n" + soloLauncher, "", 78, `"engine 3.1"`, "to stderr"},
 		{"no module", python + "import no_raft\n", "", 78, "No module named 'no_raft'", "PYTHONPATH"},
 		{"syntax error", python + "def (\n", "", 78, "my-raft\", line 2\n", "correct the script"},

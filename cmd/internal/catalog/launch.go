@@ -44,6 +44,9 @@ func Configured(cfg configs.Config, name string) Launch {
 	}
 }
 
+// Keys returns the settings that hold the launch and its path. They are empty unless it comes from a config file.
+func (l Launch) Keys() (section, path string) { return l.key, l.pathKey }
+
 // IsBuiltIn reports whether the backend is part of this binary.
 func (l Launch) IsBuiltIn() bool { return server.Backends[l.Backend] != nil }
 

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/elliptic"
 	"crypto/sha256"
@@ -24,6 +25,8 @@ type Plugin struct {
 	Args    []string
 	Env     map[string]string
 	Timeout time.Duration // for the handshake line; 10 s if zero
+	// Key and PathKey name the plugin's settings in remedies, as in host.Spec.
+	Key, PathKey string
 }
 
 // Finding is the result of one check.
@@ -150,7 +153,7 @@ func (e *examination) asBroker(ctx context.Context, seen Finding) Finding {
 	e.end()
 	p := e.plugin
 	spec := host.Spec{Name: host.External, Path: p.Path, Args: p.Args, Env: p.Env, RunDir: e.dir, Supervision: host.DefaultSupervision()}
-	spec.Supervision.StartTimeout = p.Timeout
+	spec.Key, spec.PathKey, spec.Supervision.StartTimeout = p.Key, p.PathKey, p.Timeout
 	_, _, err := host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
 	why, ok := errors.AsType[*host.StartError](err)
 	if !ok {
@@ -172,7 +175,8 @@ func (e *examination) checksum(context.Context) (Finding, error) {
 	}
 	sum := hex.EncodeToString(h.Sum(nil))
 	if want := e.plugin.SHA256; want != "" && !strings.EqualFold(want, sum) {
-		return bad(checkChecksum, "install the right file, or set consensus/external/sha256 to "+sum, "the SHA-256 is %s, but should be %s", sum, want), nil
+		key := cmp.Or(e.plugin.Key, "consensus/external")
+		return bad(checkChecksum, "install the right file, or set "+key+"/sha256 to "+sum, "the SHA-256 is %s, but should be %s", sum, want), nil
 	}
 	return good(checkChecksum, "%s", sum), nil
 }
@@ -224,7 +228,7 @@ func (e *examination) noLine(ctx context.Context, inTime bool) Finding {
 	}
 	e.running.hasEnded(time.Second)
 	if e.running.ending() == e.refused && e.running.raw.Wait(0).ExitCode() == consensus.ExitConfig {
-		return bad(checkHandshake, "correct what it reports, or compare "+cookieKey+" with "+cookieValue+", exactly",
+		return bad(checkHandshake, "correct what it reports, or compare "+cookieKey+" with "+cookieValue+", exactly; a launcher must pass its environment on",
 			"it exits as if it were started by hand (%s), so perhaps it does not recognize the cookie%s", e.running.state(), e.running.lastStderrLine())
 	}
 	return e.asBroker(ctx, bad(checkHandshake, "read its output; run \"quorate plugin doctor\" with the --args that it needs",

@@ -39,6 +39,7 @@ func newDoctor() *cobra.Command {
 			return err
 		}
 		p.Path, p.SHA256, p.Args, p.Env = launch.Backend, launch.SHA256, launch.Args, launch.Env
+		p.Key, p.PathKey = launch.Keys()
 		launch.SHA256 = "" // a wrong one is a finding of its own
 		if !cmd.Flags().Changed("timeout") {
 			p.Timeout = launch.Supervision().StartTimeout

@@ -25,6 +25,20 @@ func isTruncated(path string) bool {
 	return err == nil && slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Filesz > 0 && p.Off+p.Filesz > uint64(info.Size()) })
 }
 
+// isLibrary reports whether a file cannot run because it has no loader, although it needs one or has no entry point.
+func isLibrary(path string) bool {
+	f, err := elf.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // read-only
+	if f.Type != elf.ET_DYN || slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
+		return false
+	}
+	needed, err := f.ImportedLibraries()
+	return f.Entry == 0 || err == nil && len(needed) > 0
+}
+
 func refusedELF(path string) *Fault {
 	f, err := elf.Open(path)
 	if err != nil {

@@ -89,6 +89,8 @@ func Damaged(path string) *Fault {
 		return fault("convert them to LF, for example with dos2unix", "is a script with Windows line ends (CRLF)")
 	case strings.HasPrefix(head, elfMagic) && isTruncated(path):
 		return fault(installAgain, "is truncated")
+	case strings.HasPrefix(head, elfMagic) && isLibrary(path):
+		return fault("build an executable (in Go, without -buildmode)", "is a shared library, but a plugin is a program")
 	}
 	return nil
 }
