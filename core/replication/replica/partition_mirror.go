@@ -35,6 +35,14 @@ func (p *Partition) FollowStart(ctx context.Context, epoch int32, offset int64) 
 	return p.raiseStart(ctx, l, min(offset, p.highWatermark.Load()))
 }
 
+// Compacted tells a backup how far compaction has changed the log of the leader in epoch.
+func (p *Partition) Compacted(epoch int32) (log.Compacted, error) {
+	if _, err := p.leading(epoch); err != nil {
+		return log.Compacted{}, err
+	}
+	return p.log.Compacted()
+}
+
 // copying returns the leadership if a mirror may write in epoch.
 func (p *Partition) copying(epoch int32) (*leadership, error) {
 	l, err := p.leading(epoch)

@@ -13,6 +13,7 @@ import (
 // nothing to do.
 func (p *pruner) beginCleaning(r *reader, policy CleanPolicy) (*cleaning, error) {
 	c := &cleaning{dir: p.dir, reader: r, epochs: &p.pub.epochs, policy: policy, clean: p.syncer.checkpoint.Clean, truncations: p.truncations}
+	c.erased = &p.pub.erased
 	c.noMarkers = p.markers != nil && p.markers.Kept == 0
 	c.policy.UpTo = p.writer.producers.LastStable(policy.UpTo)
 	c.cfg, c.producers = p.writer.compactionInput(policy.UpTo)

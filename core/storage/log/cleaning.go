@@ -27,6 +27,7 @@ type cleaning struct {
 	producers   map[int64]int64 // see producer.State.LastOffsets
 	noMarkers   bool            // the clean part is known to have no transaction markers
 
+	erased    *erasures
 	pass      *compaction.Pass
 	lastDirty map[int64]int64                // last offsets in the dirty part, for producers with UnknownOffset
 	aborted   map[int64][]AbortedTransaction // in the dirty part, by producer
@@ -44,6 +45,7 @@ func (c *cleaning) collect(ctx context.Context) error {
 		ProducerExpiry:    c.cfg.ProducerExpiry,
 		KeepMarkersBefore: c.policy.KeepMarkersBefore,
 		Aborted:           c.isAborted,
+		Erased:            c.erased.note,
 		Limits:            record.DefaultDecompressLimits(),
 	})
 	if err := c.noteAborted(); err != nil {

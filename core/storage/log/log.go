@@ -51,6 +51,8 @@ type published struct {
 
 	replay atomic.Pointer[pendingReplay] // usually nil; written under writer.mu
 
+	erased erasures // written by the compaction
+
 	pages pagecache.Tracker // the writer and the readers report to it
 }
 

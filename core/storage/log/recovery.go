@@ -69,6 +69,7 @@ func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery
 	w.configure(cfg)
 	p.syncer = syncer{dir: dir, health: h, pub: pub}
 	p.pruner = pruner{dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y, generation: o.now().UnixNano()}
+	pub.erased.since = p.pruner.generation
 	return &recovery{
 		logParts: p, salvage: o.salvage, keepStart: o.keepStart, maxEpoch: o.maxEpoch, beforeCut: o.beforeCut, tolerance: o.tolerance,
 		point: wal.NoPoint, txns: txnRebuild{from: none, marker: none},

@@ -29,6 +29,8 @@ type Config struct {
 	// Aborted reports whether b belongs to an aborted transaction, whose records are removed. It may
 	// be nil.
 	Aborted func(b record.Batch) bool
+	// Erased is called with the offset of each expired tombstone that Filter removes. It may be nil.
+	Erased func(offset int64)
 	// Limits bounds decompression.
 	Limits record.DecompressLimits
 }
@@ -147,7 +149,11 @@ func (p *Pass) stays(b record.Batch, r record.Record) bool {
 		return false
 	}
 	horizon, set := b.DeleteHorizon()
-	return r.Value != nil || !set || p.now < horizon
+	expired := r.Value == nil && set && p.now >= horizon
+	if expired && p.cfg.Erased != nil {
+		p.cfg.Erased(r.Offset)
+	}
+	return !expired
 }
 
 func (p *Pass) aborted(b record.Batch) bool {
