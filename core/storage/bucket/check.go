@@ -77,6 +77,16 @@ func HazardOf(ctx context.Context, s Store) (_ Hazard, known bool) {
 	return Hazard{}, true
 }
 
+// HazardIn is like HazardOf, for the objects in some folders instead of the chunks of tiered topics.
+func HazardIn(ctx context.Context, s Store, folders ...string) (_ Hazard, known bool) {
+	if i, ok := s.(interface {
+		HazardIn(context.Context, []string) (Hazard, bool)
+	}); ok {
+		return i.HazardIn(ctx, folders)
+	}
+	return Hazard{}, true
+}
+
 func checkObject(ctx context.Context, s Store, folder, name, content string) error {
 	got := make([]byte, len(content)-2)
 	if err := s.ReadAt(ctx, name, got, 1); err != nil {

@@ -162,7 +162,7 @@ func (d Dir) walk(ctx context.Context, folder string, visit func(Object) error) 
 		case err != nil || !info.Mode().IsRegular() || !strings.HasPrefix(name, folder):
 			return err
 		}
-		return visit(Object{name, info.Size(), info.ModTime()})
+		return visit(Object{Name: name, Size: info.Size(), Modified: info.ModTime()})
 	})
 }
 

@@ -78,7 +78,7 @@ func (m *Memory) Objects(folder string) (list []Object) {
 	defer m.mu.Unlock()
 	for name, o := range m.objects {
 		if strings.HasPrefix(name, folder) {
-			list = append(list, Object{name, int64(len(o.data)), o.modified})
+			list = append(list, Object{Name: name, Size: int64(len(o.data)), Modified: o.modified})
 		}
 	}
 	slices.SortFunc(list, func(a, b Object) int { return cmp.Compare(a.Name, b.Name) })

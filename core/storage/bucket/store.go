@@ -18,6 +18,9 @@ import (
 // different error.
 var ErrNotFound = errors.New("no such object")
 
+// ErrArchived is wrapped in the error for an object that the service has moved to a storage class that cannot be read.
+var ErrArchived = errors.New("the object is archived; have the service restore it")
+
 // Store holds objects. Their names are relative paths, such as "a/b/c", and no object's name is a folder of another.
 // All methods may run concurrently. The caller sets deadlines and repeats failed calls.
 type Store interface {
@@ -43,6 +46,8 @@ type Object struct {
 	Name     string // including the folder
 	Size     int64
 	Modified time.Time // by the store's clock
+	// Archived is set for a storage class that cannot be read, even while the service keeps a readable copy.
+	Archived bool
 }
 
 // CheckName returns an error unless name is a relative path that stays inside the store.

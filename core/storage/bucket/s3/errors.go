@@ -59,6 +59,8 @@ func (s *Store) refusal(a action, r minio.ErrorResponse) error {
 		return bucket.ErrNotFound
 	case "InvalidRange":
 		return io.ErrUnexpectedEOF
+	case "InvalidObjectState":
+		return fmt.Errorf("%s: %w", r.Code, bucket.ErrArchived)
 	case "NoSuchBucket":
 		return fmt.Errorf("%s has no bucket %s; create it, or correct tiering/url", s.client.EndpointURL().Host, s.bucket)
 	case "InvalidAccessKeyId":

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,7 +15,19 @@ import (
 )
 
 // Hazard implements bucket.Inspector. Many services and keys do not allow reading the rules, so a refusal is no hazard.
-func (s *Store) Hazard(ctx context.Context) (first bucket.Hazard, known bool) {
+func (s *Store) Hazard(ctx context.Context) (_ bucket.Hazard, known bool) {
+	return s.firstHazard(ctx, topicPrefix.MatchString)
+}
+
+// HazardIn serves bucket.HazardIn.
+func (s *Store) HazardIn(ctx context.Context, folders []string) (_ bucket.Hazard, known bool) {
+	return s.firstHazard(ctx, func(prefix string) bool {
+		return slices.ContainsFunc(folders, func(f string) bool { return strings.HasPrefix(f, prefix) || strings.HasPrefix(prefix, f) })
+	})
+}
+
+// firstHazard returns the rule that applies first. mayBegin reports whether the name of an object may have a prefix.
+func (s *Store) firstHazard(ctx context.Context, mayBegin func(prefix string) bool) (first bucket.Hazard, known bool) {
 	config, err := s.client.GetBucketLifecycle(ctx, s.bucket)
 	if err != nil {
 		return first, codeOf(err) == "NoSuchLifecycleConfiguration" || codeOf(err) == "AccessDenied"
@@ -22,7 +35,7 @@ func (s *Store) Hazard(ctx context.Context) (first bucket.Hazard, known bool) {
 	for _, r := range config.Rules {
 		days, takes := takesAfter(r)
 		after := time.Duration(min(days, 100*365)) * 24 * time.Hour
-		if takes && r.Status == "Enabled" && s.selectedBy(r) && (first == bucket.Hazard{} || after < first.After) {
+		if takes && r.Status == "Enabled" && s.selectedBy(r, mayBegin) && (first == bucket.Hazard{} || after < first.After) {
 			first = bucket.Hazard{After: after, Description: fmt.Sprintf(
 				"the lifecycle rule %q of bucket %s expires or archives objects after %d days; exclude the prefix of tiering/url from it", r.ID, s.bucket, days)}
 		}
@@ -30,9 +43,12 @@ func (s *Store) Hazard(ctx context.Context) (first bucket.Hazard, known bool) {
 	return first, true
 }
 
+// isArchive reports whether the objects of a storage class must be restored before they can be read.
+func isArchive(class string) bool { return class == "GLACIER" || class == "DEEP_ARCHIVE" }
+
 // takesAfter returns the age at which a rule makes objects unreadable. It is 0 for a rule with a date.
 func takesAfter(r lifecycle.Rule) (days int64, takes bool) {
-	if class := r.Transition.StorageClass; class == "GLACIER" || class == "DEEP_ARCHIVE" {
+	if isArchive(r.Transition.StorageClass) {
 		return int64(r.Transition.Days), true
 	}
 	return int64(r.Expiration.Days), !r.Expiration.IsDaysNull() || !r.Expiration.IsDateNull()
@@ -42,9 +58,9 @@ func takesAfter(r lifecycle.Rule) (days int64, takes bool) {
 var topicPrefix = regexp.MustCompile(`^([0-9a-f]{0,32}$|[0-9a-f]{32}/)`)
 
 // selectedBy reports whether a rule can apply to chunks, which have no tags.
-func (s *Store) selectedBy(r lifecycle.Rule) bool {
+func (s *Store) selectedBy(r lifecycle.Rule, mayBegin func(prefix string) bool) bool {
 	f := r.RuleFilter
 	prefix := cmp.Or(r.Prefix, f.Prefix, f.And.Prefix)
 	rest, inside := strings.CutPrefix(prefix, s.prefix)
-	return f.Tag.IsEmpty() && len(f.And.Tags) == 0 && (strings.HasPrefix(s.prefix, prefix) || inside && topicPrefix.MatchString(rest))
+	return f.Tag.IsEmpty() && len(f.And.Tags) == 0 && (strings.HasPrefix(s.prefix, prefix) || inside && mayBegin(rest))
 }

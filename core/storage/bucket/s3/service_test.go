@@ -122,3 +122,31 @@ func TestKeysOutlastTheirService(t *testing.T) {
 		wantError(t, err, "token service (STS)")
 	})
 }
+
+func TestRulesForOtherFolders(t *testing.T) {
+	for prefix, want := range map[string]bool{"": true, "chu": true, "chunks/0a": true, "locks/": false, "0a": false} {
+		s := answering(t, http.StatusOK, "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>"+prefix+"</Prefix></Filter>"+
+			"<Transition><Days>30</Days><StorageClass>DEEP_ARCHIVE</StorageClass></Transition></Rule></LifecycleConfiguration>")
+		if h, _ := bucket.HazardIn(t.Context(), s, "chunks/", "points/"); h.Threatens(-1) != want {
+			t.Errorf("%q: got %+v", prefix, h)
+		}
+	}
+}
+
+func TestArchivedObjects(t *testing.T) {
+	for class, want := range map[string]bool{"GLACIER": true, "DEEP_ARCHIVE": true, "GLACIER_IR": false, "STANDARD": false} {
+		s, listed := answering(t, http.StatusOK, "<ListBucketResult><Contents><Key>a</Key><StorageClass>"+class+"</StorageClass></Contents></ListBucketResult>"), 0
+		for o, err := range s.List(t.Context(), "") {
+			if listed++; err != nil || o.Archived != want {
+				t.Errorf("%s: got %+v, %v", class, o, err)
+			}
+		}
+		if listed != 1 {
+			t.Errorf("%s: listed %d objects", class, listed)
+		}
+	}
+	s := answering(t, http.StatusForbidden, "<Error><Code>InvalidObjectState</Code></Error>")
+	if err := s.ReadAt(t.Context(), "a", make([]byte, 1), 0); !errors.Is(err, bucket.ErrArchived) {
+		t.Errorf("got %v", err)
+	}
+}

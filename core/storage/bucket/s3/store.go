@@ -144,7 +144,7 @@ func (s *Store) list(ctx context.Context, folder string, yield func(bucket.Objec
 		if !strings.HasPrefix(o.Key, s.prefix+folder) || strings.HasSuffix(o.Key, "/") { // some services list folders
 			continue
 		}
-		if !yield(bucket.Object{Name: o.Key[len(s.prefix):], Size: o.Size, Modified: o.LastModified}, nil) {
+		if !yield(bucket.Object{Name: o.Key[len(s.prefix):], Size: o.Size, Modified: o.LastModified, Archived: isArchive(o.StorageClass)}, nil) {
 			return nil
 		}
 	}
