@@ -54,7 +54,7 @@ seaweedfs() {
 
 for need; do
   case $need in
-  kcat:* | chromium:* | npm:*) program "${need%:*}" ;;
+  kcat:* | chromium:* | npm:* | rsync:*) program "${need%:*}" ;;
   pgrep:*) program pgrep procps ;;
   firewall:*) program ip iproute2 && program nft nftables ;;
   java:*) java_client ;;

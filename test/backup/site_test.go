@@ -154,6 +154,13 @@ func (s *site) backUp(patterns ...string) string {
 	return regexp.MustCompile(`created point (\S+)`).FindStringSubmatch(s.run("backup create SAFE", patterns...))[1]
 }
 
+// backUpMoved follows the advice for a cluster that looks like a copy.
+func (s *site) backUpMoved(patterns ...string) {
+	s.t.Helper()
+	flag := regexp.MustCompile(`--moved-after \S+`).FindString(s.exits(1, "backup create SAFE", "a location has only one writer"))
+	s.run("backup create SAFE "+flag, patterns...)
+}
+
 // produce writes KEY=VALUE records to partition 0, each in its own batch. A bare key is a tombstone.
 func (s *site) produce(topic string, pairs ...string) {
 	s.t.Helper()

@@ -76,6 +76,17 @@ func TestTraps(t *testing.T) {
 		"repeated after expiry":        repeatedAfterExpiry,
 		"until before a deletion":      untilBeforeADeletion,
 		"until":                        untilATime,
+		"until with a job":             untilWithAJob,
+		"until after a compaction":     untilAfterACompaction,
+		"staging copy":                 stagingCopy,
+		"brief delete retention":       briefDeleteRetention,
+		"rewritten keys":               rewrittenKeys,
+		"limits of the original":       limitsOfTheOriginal,
+		"restored before":              restoredBefore,
+		"archiving bucket":             archivingBucket,
+		"bucket without deletions":     bucketWithoutDeletions,
+		"full location":                fullLocation,
+		"copy with rsync":              copyWithRsync,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -173,6 +184,7 @@ func retentionOvertakes(s *site) {
 	s.run("topic trim a --partition 0 --before-offset 3") // inside the batch
 	s.backUp("gap in a-0: offsets 1 to 2")
 	s.run("backup list SAFE -o json", `"last_offset": 2`)
+	s.exits(1, "backup list SAFE --max-age 1h", "has gaps", "offsets 1 to 2")
 	s.run("backup verify SAFE")
 	s.wantCopy("--point "+first, "0:k=0")
 	s.run("topic delete a")
@@ -253,10 +265,10 @@ func historyGoesBack(s *site) {
 	first := s.backUp()
 	restart(old, n.DataDir())
 	s.produce("a", "k=second", "k=more")
-	s.backUp("history has changed")
+	s.backUpMoved("history has changed")
 	s.wantCopy("", "0:k=0 1:k=second 2:k=more")
 	restart(old, n.DataDir())
-	s.backUp("history has changed: it ends at offset 1")
+	s.backUpMoved("history has changed: it ends at offset 1")
 	s.wantCopy("", "0:k=0")
 
 	s.run("topic delete a")
@@ -353,10 +365,10 @@ func untilATime(s *site) {
 	s.backUp()
 	s.wantCopy("--until -2h", "")
 	s.run("topic delete a")
-	s.run("backup restore SAFE a --until "+then.UTC().Format(time.RFC3339), "from point "+first)
+	s.run("backup restore SAFE a --until "+then.UTC().Format(time.RFC3339), "from point "+first, "the groups start at the beginning")
 	s.produce("a", "next=1")
 	s.wantPairs("a", "0:before= 1:at= 2:next=1")
-	s.wantCommitted("g", "a", 2)
+	must.NoError(s.t, unless(s.committed("g")["a"][0].At == 0, s.committed("g")))
 }
 
 func untilBeforeADeletion(s *site) {

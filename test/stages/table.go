@@ -47,7 +47,7 @@ const (
 
 var stages = []stage{
 	{name: "attacks", together: everyday, lock: "plugins"},
-	{name: "backup", needs: []string{"seaweedfs", "java"}},
+	{name: "backup", needs: []string{"seaweedfs", "java", "rsync"}},
 	{name: "cli", together: everyday, needs: []string{"python"}, lock: "examples"},
 	{name: "cluster", needs: []string{"firewall"}},
 	{name: "compare", needs: []string{"chromium"}},

@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,6 +70,41 @@ func TestFifthReleaseBackups(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The sample's files are a copy of those that wrote its backup, so they take the location over, and continue its chains.
+func TestFifthReleaseBackupIsContinued(t *testing.T) {
+	s := unpackSample(t, current, samplesOf(t, fifthRelease, 5)["solo-killed"])
+	s.start(t)
+	ctx, backup := within(t, time.Minute), filepath.Join(s.Node(1).Dir, "backup")
+	saved := []string{"jobs", "history", "copied", "promoted"}
+	topics, err := topicsOn(ctx, s.Node(1))
+	must.NoError(t, err)
+	create := []string{"backup", "create", backup}
+	for _, topic := range topics.Names() {
+		if !slices.Contains(saved, topic) {
+			create = append(create, "--exclude", topic)
+		}
+	}
+	_, refusal, err := s.Run(ctx, append(create, "--bootstrap", s.Node(1).Client)...)
+	moved := regexp.MustCompile(`--moved-after 00000002-\w+`).FindString(refusal)
+	if err == nil || moved == "" {
+		t.Fatalf("got %v: %s", err, refusal)
+	}
+	chunks := filepath.Join(backup, "chunks/*/*/00000000000000000000-*")
+	before, _ := filepath.Glob(chunks)
+	quorate(ctx, t, s.Cluster, append(create, strings.Fields(moved)...)...)
+	if after, _ := filepath.Glob(chunks); len(before) == 0 || !slices.Equal(after, before) {
+		t.Errorf("the chains began with %v, and now with %v", before, after)
+	}
+	quorate(ctx, t, s.Cluster, "backup", "prune", backup, "--keep", "0s")
+	quorate(ctx, t, s.Cluster, "backup", "verify", backup)
+
+	c := cluster(t, lab.Options{Binary: current, Backend: "solo", Nodes: 1})
+	must.NoError(t, c.Start(ctx))
+	quorate(ctx, t, c, "backup", "restore", backup, "--all", "--accept-expiry")
+	wantSeries(ctx, t, c, series{topic: "jobs", format: "%d", first: 1, last: 100})
+	wantSeries(ctx, t, c, tieredAndMirrored(101)...)
 }
 
 // A cluster of the fifth release is upgraded like one of the fourth. While 7 is the latest feature level, no level keeps the

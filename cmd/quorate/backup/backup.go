@@ -35,9 +35,9 @@ func NewCommand() *cobra.Command {
 LOCATION is a directory or s3://BUCKET/PREFIX. Only this command reaches it; the brokers need no
 credentials for it. It holds the records and the users' keys unencrypted, so keep it secret.
 
-create and restore need an administrator's login. list, verify and prune need no cluster.
+create and restore need an administrator's login. The other commands need no cluster.
 Every command can be interrupted and repeated.`,
-	}, newCreate(f), newList(f), newVerify(f), newPrune(f), newRestore(f))
+	}, newCreate(f), newList(f), newVerify(f), newPrune(f), newDrop(f), newRestore(f))
 	f.conn.Register(cmd)
 	set := cmd.PersistentFlags()
 	set.StringVar(&f.store.Endpoint, "s3-endpoint", "", "`URL` of an S3-compatible service (default: AWS_ENDPOINT_URL, or else Amazon S3)")

@@ -33,6 +33,9 @@ A point has the committed records with their offsets, groups' offsets, settings,
 quotas. Each transaction is wholly in it or absent. For that, commits wait for a moment, and never
 for more than two seconds. The command then waits for the open transactions to end.
 
+A location has one writer, so a copy of the cluster is refused. So is a cluster whose nodes all have
+new addresses or disks, until you pass --moved-after.
+
 Exit codes: 0 done; 1 failed, or earlier points are damaged; 2 wrong usage.`,
 		Example: `  quorate backup create /mnt/safe/prod
   quorate backup create /mnt/safe/prod --exclude 'tmp-*' --throttle 50MB`,
@@ -42,6 +45,7 @@ Exit codes: 0 done; 1 failed, or earlier points are damaged; 2 wrong usage.`,
 	cmd.Flags().StringArrayVar(&exclude, "exclude", nil, "`pattern` of topics to leave out: a name, a wildcard or a regular expression")
 	cmd.Flags().Var(&throttle, "throttle", "`bytes` per second to copy, such as 50MB; 0: no limit")
 	cmd.Flags().BoolVar(&opts.Full, "full", false, "copy everything again, so that the point needs no earlier object; a run without it continues an interrupted one")
+	cmd.Flags().StringVar(&opts.MovedAfter, "moved-after", "", "take the location over from the cluster that wrote its newest point, which must have this `id`")
 	cmd.RunE = explained(func(cmd *cobra.Command, args []string) (err error) {
 		if opts.Exclude, err = patterns("exclude", exclude); err != nil {
 			return err
@@ -76,7 +80,7 @@ func patterns(name string, values []string) (mirrors.Patterns, error) {
 
 func showCreated(cmd *cobra.Command, out output.Flag, r create.Result) error {
 	for _, warning := range r.Warnings {
-		cli.Warnf(cmd, "%s", warning)
+		cli.Warnf(cmd, "%s", wording.Replace(warning))
 	}
 	for _, gap := range r.Gaps {
 		cli.Warnf(cmd, "gap in %v were deleted before they were backed up; back up more often, or raise the retention", gap)

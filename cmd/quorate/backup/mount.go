@@ -5,17 +5,24 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
 // checkMounted refuses a directory whose disk is missing. A backup would otherwise begin on the disk below, report
 // success, and vanish with the next mount. dir is absolute and has no symbolic links.
 func checkMounted(root fs.FS, dir string) error {
-	mounted := mountPointOf(root, "proc/self/mounts", dir)
+	mounts, fstab := mountPoints(root, "proc/self/mounts"), mountPoints(root, "etc/fstab")
+	mounted := innermost(mounts, dir)
 	if mounted == "" { // only Linux has the table
 		return nil
 	}
-	if declared := mountPointOf(root, "etc/fstab", dir); len(declared) > len(mounted) {
+	for i, at := range fstab {
+		if !slices.Contains(mounts, at) { // mount follows links; looking at a mounted share could hang
+			fstab[i] = resolved(at)
+		}
+	}
+	if declared := innermost(fstab, dir); len(declared) > len(mounted) {
 		return fmt.Errorf("%s is in /etc/fstab, but is not mounted; mount it, or remove that line if it is out of date", declared)
 	}
 	// Disks that are mounted by hand are in no table.
@@ -26,19 +33,25 @@ func checkMounted(root fs.FS, dir string) error {
 	return nil
 }
 
-// mountPointOf returns the innermost mount point around dir in a table of fstab's format, or "".
-func mountPointOf(root fs.FS, table, dir string) (innermost string) {
+// mountPoints returns the directories in a table of fstab's format.
+func mountPoints(root fs.FS, table string) (all []string) {
 	text, _ := fs.ReadFile(root, table) // containers often have no fstab
 	for line := range strings.Lines(string(text)) {
-		fields := strings.Fields(line)
-		if len(fields) < 2 || strings.HasPrefix(fields[0], "#") {
-			continue
-		}
-		if at := filepath.Clean(strings.ReplaceAll(fields[1], `\040`, " ")); contains(at, dir) && len(at) > len(innermost) {
-			innermost = at
+		if fields := strings.Fields(line); len(fields) >= 2 && !strings.HasPrefix(fields[0], "#") && filepath.IsAbs(fields[1]) {
+			all = append(all, filepath.Clean(strings.ReplaceAll(fields[1], `\040`, " ")))
 		}
 	}
-	return innermost
+	return all
+}
+
+// innermost returns the innermost of the mount points around dir, or "".
+func innermost(mountPoints []string, dir string) (found string) {
+	for _, at := range mountPoints {
+		if contains(at, dir) && len(at) > len(found) {
+			found = at
+		}
+	}
+	return found
 }
 
 func contains(outer, dir string) bool {

@@ -44,3 +44,14 @@ func TestALinkDoesNotHideTheMountPoint(t *testing.T) {
 		t.Errorf("got %s, want a path in %s", got, disk)
 	}
 }
+
+func TestALinkInFstabDoesNotHideTheDisk(t *testing.T) {
+	disk, link := resolved(t.TempDir()), filepath.Join(t.TempDir(), "safe")
+	must.NoError(t, os.Symlink(disk, link))
+	for mounts, want := range map[string]string{"": disk + " is in /etc/fstab", "/dev/b " + disk + " ext4 rw": "<nil>"} {
+		root := fstest.MapFS{"proc/self/mounts": {Data: []byte("/dev/a / ext4 rw\n" + mounts)}, "etc/fstab": {Data: []byte("/dev/b " + link + " ext4\n")}}
+		if got := fmt.Sprint(checkMounted(root, resolved(link+"/prod"))); !strings.Contains(got, want) {
+			t.Errorf("with %q mounted: got %s, want %s", mounts, got, want)
+		}
+	}
+}

@@ -19,7 +19,7 @@ import (
 func newPrune(f *flags) *cobra.Command {
 	var (
 		out    output.Flag
-		keep   time.Duration
+		keep   keepFlag
 		dryRun bool
 	)
 	cmd := &cobra.Command{
@@ -29,26 +29,38 @@ func newPrune(f *flags) *cobra.Command {
 beginning of that time. Then delete the chunks that no point needs. Records that the cluster
 deleted before the oldest remaining point are then permanently gone.
 
-Nothing is deleted if a chunk of the newest complete point is missing. Foreign objects stay.
+Nothing is deleted if a chunk of the newest complete point is missing. Foreign objects stay, and so do
+the chunks that an unreadable point may need, until you drop it. The command works on a full disk.
 
-Exit codes: 0 done; 1 failed, or an object is damaged, missing or foreign; 2 wrong usage.`,
+Exit codes: 0 done; 1 failed, or an object is damaged, missing or archived; 2 wrong usage.`,
 		Example: "  quorate backup prune /mnt/safe/prod --keep 30d",
 		Args:    cli.Arguments(1, 1),
 	}
 	out.Register(cmd)
-	cli.DurationVar(cmd.Flags(), &keep, "keep", 0, "how far back a restore must be able to go, such as 30d (required)")
+	cmd.Flags().Var(&keep, "keep", "how far back a restore must be able to go, such as 30d (required)")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be deleted")
 	cmd.RunE = explained(func(cmd *cobra.Command, args []string) error {
-		if !cmd.Flags().Changed("keep") || keep < 0 {
+		if !cmd.Flags().Changed("keep") || keep.Duration < 0 {
 			return cli.Usagef("say how long points stay, such as with --keep 30d")
 		}
 		at, err := f.open(cmd, args[0], false)
 		if err != nil {
 			return err
 		}
-		result, err := prune(cmd, at, time.Now().Add(-keep), dryRun)
+		if err := keep.confirm(cmd, dryRun); err != nil {
+			return err
+		}
+		var result location.Pruned
+		err = deleting(cmd, at, dryRun, func(ctx context.Context, lock *location.Lock) (err error) {
+			result, err = at.Prune(ctx, lock, time.Now().Add(-time.Duration(keep.Duration)))
+			return err
+		})
 		if err != nil {
 			return err
+		}
+		warnOfStrays(cmd, result.Report)
+		if result.Spared > 0 {
+			cli.Warnf(cmd, "%s stay because an unreadable point may need them; 'quorate backup drop' deletes such a point", phrase.Bytes(result.Spared))
 		}
 		return errors.Join(verdict(result.Report), out.Show(cmd.OutOrStdout(), result, func(w io.Writer) error {
 			verb := "deleted"
@@ -65,15 +77,12 @@ Exit codes: 0 done; 1 failed, or an object is damaged, missing or foreign; 2 wro
 	return cmd
 }
 
-func prune(cmd *cobra.Command, at *location.Location, before time.Time, dryRun bool) (result location.Pruned, err error) {
+// deleting runs f with the location's lock, or with none for a dry run.
+func deleting(cmd *cobra.Command, at *location.Location, dryRun bool, f func(context.Context, *location.Lock) error) error {
 	if dryRun {
-		return at.Prune(cmd.Context(), nil, before)
+		return f(cmd.Context(), nil)
 	}
 	var once sync.Once
 	waiting := func(why error) { once.Do(func() { fmt.Fprintln(cmd.ErrOrStderr(), "waiting:", why) }) }
-	err = at.Locked(cmd.Context(), waiting, func(ctx context.Context, lock *location.Lock) error {
-		result, err = at.Prune(ctx, lock, before)
-		return err
-	})
-	return result, err
+	return at.LockedToDelete(cmd.Context(), waiting, f)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -78,9 +79,12 @@ func printPoints(w io.Writer, points []*location.Summary) error {
 	var rows [][]any
 	for _, p := range points {
 		state := "complete"
-		if p.Damaged {
+		switch {
+		case p.Archived:
+			state = "archived"
+		case p.Damaged:
 			state = "damaged"
-		} else if !p.Complete {
+		case !p.Complete:
 			state = "incomplete"
 		}
 		rows = append(rows, []any{p.ID, output.If(!p.Time.IsZero(), p.Time.Format(time.RFC3339)), state, p.Topics, p.Groups, p.Offsets, phrase.Bytes(p.Bytes), len(p.Gaps)})
@@ -102,9 +106,24 @@ func listed(heading string, items []string) error {
 
 // verdict returns an error unless the location has a complete point and no fault.
 func verdict(r location.Report) error {
-	err := listed("the backup has faults; 'quorate backup create --full' makes a point that needs none of these objects", r.Faults)
-	if r.Newest() == nil {
-		return errors.Join(location.ErrNoPoint, err)
+	newest, remedy := r.Newest(), "'quorate backup create --full' makes a point that needs none of these objects, and 'quorate backup drop' deletes damaged points"
+	switch {
+	case newest == nil:
+		return errors.Join(location.ErrNoPoint, listed("the backup has faults", r.Faults))
+	case !slices.ContainsFunc(r.Points, func(p *location.Summary) bool { return p.Damaged }):
+		remedy = "the next 'quorate backup create' repairs them"
+	case !newest.Damaged:
+		remedy = "the newest point needs none of these objects, and 'quorate backup drop' deletes the damaged points"
 	}
-	return err
+	return listed("the backup has faults; "+remedy, r.Faults)
+}
+
+func warnOfStrays(cmd *cobra.Command, r location.Report) {
+	const limit = 10
+	for _, name := range r.Strays[:min(len(r.Strays), limit)] {
+		cli.Warnf(cmd, "%s does not belong to this backup, and is ignored", name)
+	}
+	if more := len(r.Strays) - limit; more > 0 {
+		cli.Warnf(cmd, "so are %d more objects; '-o json' lists them", more)
+	}
 }

@@ -38,6 +38,9 @@ Nothing is overwritten: a name that is taken is refused, and existing users, ACL
 settings stay. The topics are read-only until they are complete. Stop their clients first, and
 start them afterwards. To continue an interrupted restore, repeat the command.
 
+A topic keeps its denials under any name. The command names every user who gains access regardless,
+and every setting that differs from the original's. --dry-run prints the same.
+
 Exit codes: 0 done; 1 failed, or something could not be restored; 2 wrong usage.`,
 		Example: `  quorate backup restore /mnt/safe/prod --all --dry-run
   quorate backup restore /mnt/safe/prod orders
@@ -65,7 +68,7 @@ Exit codes: 0 done; 1 failed, or something could not be restored; 2 wrong usage.
 		if err == nil {
 			err = r.out.Show(cmd.OutOrStdout(), result, func(w io.Writer) error { return printRestored(w, result) })
 		}
-		return errors.Join(err, listed("the cluster has refused these; set them by hand", result.Refused))
+		return errors.Join(err, listed("the cluster refuses these; set them by hand", result.Refused))
 	})
 	return cmd
 }
@@ -77,7 +80,7 @@ func (r *restoreFlags) register(cmd *cobra.Command) {
 	set.StringArrayVar(&r.exclude, "exclude", nil, "`pattern` of topics that --all leaves out")
 	set.StringVar(&r.As, "as", "", "another `name` for the topic, which then gets no groups' offsets")
 	set.StringVar(&r.Point, "point", "", "`id` of the point (default: the newest with the topics, or the first after --until)")
-	set.StringVar(&r.until, "until", "", "end each partition before its first record after this `time`; may divide transactions")
+	set.StringVar(&r.until, "until", "", "end each partition before its first record after this `time`, and take groups back to the last point before it; may divide transactions")
 	set.StringArrayVarP(&r.config, "config", "c", nil, "a setting for the restored topics, `key=value`; may be repeated")
 	set.StringArrayVar(&r.skipGroups, "skip-groups", nil, "`pattern` of groups whose offsets are not restored, so that they may skip records")
 	set.BoolVar(&r.AcceptExpiry, "accept-expiry", false, "restore even records that retention then deletes")
@@ -148,6 +151,11 @@ func printRestored(w io.Writer, r restore.Result) (err error) {
 	}
 	if len(rows) > 0 {
 		err = cmp.Or(err, output.Table(w, []string{"topic", "partitions", "replicas", "offsets", "size"}, rows))
+	}
+	for _, t := range r.Topics {
+		if t.Undo != "" {
+			line("for the original's settings, run later: %s", t.Undo)
+		}
 	}
 	line("%s %s and the offsets of %s from point %s", restored, phrase.Plural(len(rows), "topic"), phrase.Plural(len(r.Groups), "group"), r.Point)
 	return err

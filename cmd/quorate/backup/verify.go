@@ -20,7 +20,7 @@ func newVerify(f *flags) *cobra.Command {
 		Short: "Read every point and chunk as a restore would",
 		Long: `Read every point and chunk as a restore would, and show which points can be restored.
 
-Exit codes: 0 intact; 1 an object is damaged, missing or foreign; 2 wrong usage.`,
+Exit codes: 0 intact; 1 an object is damaged, missing or archived; 2 wrong usage.`,
 		Example: "  quorate backup verify /mnt/safe/prod",
 		Args:    cli.Arguments(1, 1),
 	}
@@ -37,6 +37,7 @@ Exit codes: 0 intact; 1 an object is damaged, missing or foreign; 2 wrong usage.
 		if err != nil {
 			return err
 		}
+		warnOfStrays(cmd, report)
 		return errors.Join(verdict(report), out.Show(cmd.OutOrStdout(), report, func(w io.Writer) error {
 			return cmp.Or(printPoints(w, report.Points), output.Line(w, "read %s, and found %s", phrase.Bytes(meter.Report().Bytes), phrase.Plural(len(report.Faults), "fault")))
 		}))

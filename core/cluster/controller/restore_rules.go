@@ -14,7 +14,7 @@ import (
 
 // addAll adds the users, ACLs, quotas and settings that do not exist, and returns why it could not for some. A refused ACL is an
 // error, because the grants after a denial would allow too much without it.
-func (d restoreDecider) addAll(groups [][]byte) (refused []string, _ error) {
+func (d restoreDecider) addAll(groups [][]byte, dryRun bool) (refused []string, _ error) {
 	for _, encoded := range groups {
 		records, err := metadata.DecodeRecords(encoded)
 		if err != nil {
@@ -26,13 +26,13 @@ func (d restoreDecider) addAll(groups [][]byte) (refused []string, _ error) {
 		var what string
 		switch first := records[0].(type) {
 		case metadata.ScramCredentialRecord:
-			what, err = "user "+first.User, d.addUser(first.User, records)
+			what, err = "user "+first.User, d.addUser(first.User, records, dryRun)
 		case metadata.ClientQuotaRecord:
-			what, err = "quota of "+first.Entity.String(), d.addQuota(first)
+			what, err = "quota of "+first.Entity.String(), d.addQuota(first, dryRun)
 		case metadata.ConfigRecord:
-			what, err = "settings of "+cmp.Or(first.Resource.Name, "all brokers"), d.addSettings(first.Resource, records)
+			what, err = "settings of "+cmp.Or(first.Resource.Name, "all brokers"), d.addSettings(first.Resource, records, dryRun)
 		case metadata.ACLRecord:
-			if err := d.addACL(first.Binding); err != nil {
+			if err := d.addACL(first.Binding, dryRun); err != nil {
 				return nil, protocol.Errorf(protocol.InvalidRequest, "ACL %v: %s", first.Binding, refusalText(err))
 			}
 		default:
@@ -47,7 +47,7 @@ func (d restoreDecider) addAll(groups [][]byte) (refused []string, _ error) {
 
 var errNotRestorable = errors.New("a restore cannot add such a record")
 
-func (d restoreDecider) addUser(user string, records []metadata.Record) error {
+func (d restoreDecider) addUser(user string, records []metadata.Record, dryRun bool) error {
 	var all userChange
 	for _, each := range records {
 		rec, _ := each.(metadata.ScramCredentialRecord)
@@ -61,21 +61,27 @@ func (d restoreDecider) addUser(user string, records []metadata.Record) error {
 		})
 		all.add(rec, err)
 	}
+	if dryRun {
+		return all.err
+	}
 	return d.security.changeUser(user, &all)
 }
 
 // addACL also takes a denial that looks mistyped here. It was in force where the backup was made.
-func (d restoreDecider) addACL(b acl.Binding) error {
+func (d restoreDecider) addACL(b acl.Binding, dryRun bool) error {
 	if err := b.Check(); err != nil {
 		return err
 	}
 	if d.draft.delta.ACLs().Len() >= maxSecurityEntries {
 		return errTooMany("ACLs")
 	}
+	if dryRun {
+		return nil
+	}
 	return d.draft.stage(metadata.ACLRecord{Binding: b})
 }
 
-func (d restoreDecider) addQuota(rec metadata.ClientQuotaRecord) error {
+func (d restoreDecider) addQuota(rec metadata.ClientQuotaRecord, dryRun bool) error {
 	// A record that the draft cannot replay would break the whole round.
 	if err := cmp.Or(rec.Kind.Check(rec.Rate), metadata.NewDelta(metadata.Empty()).ReplayAll([]metadata.Record{rec})); err != nil {
 		return err
@@ -83,10 +89,13 @@ func (d restoreDecider) addQuota(rec metadata.ClientQuotaRecord) error {
 	if len(d.draft.delta.Quotas()) >= maxSecurityEntries {
 		return errTooMany("quota entities")
 	}
+	if dryRun {
+		return nil
+	}
 	return d.draft.stage(rec)
 }
 
-func (d restoreDecider) addSettings(resource metadata.ConfigResource, records []metadata.Record) error {
+func (d restoreDecider) addSettings(resource metadata.ConfigResource, records []metadata.Record, dryRun bool) error {
 	var changes []change
 	for _, each := range records {
 		rec, _ := each.(metadata.ConfigRecord)
@@ -95,5 +104,5 @@ func (d restoreDecider) addSettings(resource metadata.ConfigResource, records []
 		}
 		changes = append(changes, change{name: rec.Name, value: rec.Value})
 	}
-	return d.settings.alterConfig(resource, changes, map[metadata.ConfigResource]bool{}, false)
+	return d.settings.alterConfig(resource, changes, map[metadata.ConfigResource]bool{}, dryRun)
 }

@@ -52,11 +52,23 @@ func TestRestoreTouchesOnlyItsOwnTopics(t *testing.T) {
 		"a deletion":        adding(metadata.RemoveTopicRecord{ID: orders}),
 		"a topic's setting": adding(metadata.ConfigRecord{Resource: metadata.ResourceOf(metadata.TopicResource, "orders"), Name: "retention.ms", Value: new("1")}),
 		"an empty quota":    adding(metadata.ClientQuotaRecord{Rate: 1}),
+		"a dry run":         {Add: adding(metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}).Add, DryRun: true},
+		"too few assigned":  {Begin: []backups.Topic{{Name: "other", Origin: "point", Partitions: 2, Replicas: 1, Assignment: [][]int32{{1}}}}},
+		"an unknown broker": {Begin: []backups.Topic{{Name: "other", Origin: "point", Partitions: 1, Replicas: 1, Assignment: [][]int32{{9}}}}},
 		"an invalid key":    adding(metadata.ScramCredentialRecord{User: "a", Mechanism: metadata.ScramSHA256, Credential: &metadata.ScramCredential{Iterations: 1 << 30}}),
 	} {
 		if err := restoreStep(r, c); !r.delta.Snapshot().SameRecords(before) || r.broken != nil {
 			t.Fatalf("%s has changed the metadata: %v, %v", name, err, r.broken)
 		}
+	}
+}
+
+func TestDryRunOfARestoreNamesRefusedRules(t *testing.T) {
+	r, err := restoringRound(t, metadata.BackupLevel)
+	encoded, failed := metadata.EncodeRecords([]metadata.Record{metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("long")}})
+	ask := &mirrorAsk{change: MirrorChange{Source: metadata.RestoreSource, Restore: &backups.Change{Add: [][]byte{encoded}, DryRun: true}}}
+	if must.NoError(t, err, failed, r.changeMirror(ask)); len(ask.refused) != 1 {
+		t.Errorf("got %q", ask.refused)
 	}
 }
 

@@ -26,9 +26,9 @@ func (d restoreDecider) decide(a *mirrorAsk) (err error) {
 		return protocol.Errorf(protocol.PolicyViolation, "the topic is being restored; repeat 'quorate backup restore' to finish it")
 	}
 	if c.DryRun {
-		c = &backups.Change{Begin: c.Begin, DryRun: true}
+		c = &backups.Change{Add: c.Add, Begin: c.Begin, DryRun: true}
 	}
-	if a.refused, err = d.addAll(c.Add); err != nil {
+	if a.refused, err = d.addAll(c.Add, c.DryRun); err != nil {
 		return err
 	}
 	if len(c.Begin) > 0 && !c.DryRun {
@@ -64,6 +64,15 @@ func (d restoreDecider) begin(t backups.Topic, dryRun bool) (err error) {
 		return protocol.Errorf(protocol.InvalidTopicException, "an internal topic cannot be restored")
 	}
 	topic := kmsg.CreateTopicsRequestTopic{Topic: t.Name, NumPartitions: min(t.Partitions, int32(d.topics.maxPartitions)), ReplicationFactor: t.Replicas}
+	if len(t.Assignment) > 0 {
+		if len(t.Assignment) != int(t.Partitions) {
+			return protocol.Errorf(protocol.InvalidReplicaAssignment, "the assignment has %d partitions instead of %d", len(t.Assignment), t.Partitions)
+		}
+		for n, replicas := range t.Assignment[:topic.NumPartitions] {
+			topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(n), Replicas: replicas})
+		}
+		topic.NumPartitions, topic.ReplicationFactor = -1, -1
+	}
 	var changes []change
 	for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(t.Settings[name])})
@@ -96,7 +105,13 @@ func (d restoreDecider) grow(t backups.Topic) error {
 	if !existed || len(ours.Partitions) >= int(t.Partitions) {
 		return nil
 	}
-	added, err := d.topics.addedPartitions(ours, kmsg.CreatePartitionsRequestTopic{Count: min(t.Partitions, int32(len(ours.Partitions)+d.topics.maxPartitions))})
+	more := kmsg.CreatePartitionsRequestTopic{Count: min(t.Partitions, int32(len(ours.Partitions)+d.topics.maxPartitions))}
+	if len(t.Assignment) > 0 {
+		for _, replicas := range t.Assignment[len(ours.Partitions):more.Count] {
+			more.Assignment = append(more.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: replicas})
+		}
+	}
+	added, err := d.topics.addedPartitions(ours, more)
 	if err != nil {
 		return err
 	}

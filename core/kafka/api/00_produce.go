@@ -84,7 +84,7 @@ func (a *produceAPI) beginProduce(ctx context.Context, s *Session, r *Request) A
 	r.Malformed = pr.malformed || pr.results.missing > maxMissing
 
 	// Muting cannot wait for the response: more requests would be appended in the meantime.
-	if pause := max(a.quotas.meter(s, quota.Produce).chargeProduced(r.Size), requestTime.chargeTime(pr.work+waitingCost)); pause > 0 {
+	if pause := pr.charge(a.quotas.meter(s, quota.Produce), requestTime, r.Size); pause > 0 {
 		pr.pausedUntil, pr.lifted = time.Now().Add(pause), a.quotas.quotasChanged(s, img)
 		r.UnmuteWhen(pr.lifted)
 		r.Mute(pause)
@@ -93,6 +93,15 @@ func (a *produceAPI) beginProduce(ctx context.Context, s *Session, r *Request) A
 		r.Readiness = pr
 	}
 	return pr.answer
+}
+
+// charge returns the pause that the client's quotas impose. They do not slow a restore, which has a throttle of its own,
+// and whose administrator could lift them.
+func (pr *production) charge(bytes, requestTime meter, size int) time.Duration {
+	if pr.restores() && pr.refused == nil {
+		return 0
+	}
+	return max(bytes.chargeProduced(size), requestTime.chargeTime(pr.work+waitingCost))
 }
 
 // checkRequest returns why no partition of the request may be appended to.

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/view/backups"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
@@ -17,6 +18,8 @@ import (
 func (a *storageAPI) backupCalls() []storageCall {
 	return []storageCall{
 		backupCall(backups.Describe, a.describeForBackup),
+		backupCall(backups.Inspect, a.inspectForBackup),
+		backupCall(backups.DescribeCompaction, a.describeCompaction),
 		backupCall(backups.Apply, a.applyRestore),
 		backupCall(backups.Settle, a.settleRestored),
 		backupCall(backups.Hold, func(ctx context.Context, _ access, h backups.Held) (struct{}, error) {
@@ -62,7 +65,25 @@ func (a *storageAPI) describeForBackup(ctx context.Context, c access, _ struct{}
 	a.log.Info("sending the metadata to a backup command", "principal", c.client.Principal)
 	var snapshot bytes.Buffer
 	err := a.images.Current().WriteSnapshot(&snapshot)
-	return backups.Cluster{Broker: a.self.id, Snapshot: snapshot.Bytes(), Static: static, EnforcesACLs: c.policy.Enabled}, err
+	rules := &backups.Access{SuperUsers: c.policy.SuperUsers, AllowIfNoACL: c.policy.AllowIfNoACL, Principal: c.client.Principal, Host: c.client.Host}
+	return backups.Cluster{Broker: a.self.id, Snapshot: snapshot.Bytes(), Static: static, EnforcesACLs: c.policy.Enabled, Access: rules}, err
+}
+
+func (a *storageAPI) inspectForBackup(context.Context, access, struct{}) (backups.Directory, error) {
+	dir, err := tiering.InspectDirectory(a.replicas.LogDirPath())
+	if err != nil {
+		a.log.Warn("only its addresses will tell this node from a copy", "error", err)
+	}
+	return backups.Directory(dir), nil
+}
+
+func (a *storageAPI) describeCompaction(_ context.Context, _ access, led backups.Led) (backups.Compaction, error) {
+	p, err := a.replicas.Partition(led.Topic, led.Partition)
+	if err != nil {
+		return backups.Compaction{}, err
+	}
+	compacted, err := p.Compacted(led.LeaderEpoch)
+	return backups.Compaction(compacted), err
 }
 
 func (a *storageAPI) applyRestore(ctx context.Context, c access, change backups.Change) ([]string, error) {

@@ -12,6 +12,10 @@ import (
 const (
 	// Describe returns metadata that is as new as the controller's.
 	Describe storage.Call[struct{}, Cluster] = "backup.describe"
+	// Inspect describes the data directory of the broker that is asked. The first version with backups lacks it.
+	Inspect storage.Call[struct{}, Directory] = "backup.inspect"
+	// DescribeCompaction asks the leader of a partition what compaction has removed. The first version with backups lacks it.
+	DescribeCompaction storage.Call[Led, Compaction] = "backup.compaction"
 	// Hold makes a transaction coordinator delay commits, and returns once earlier commits have all their markers.
 	Hold storage.Call[Held, struct{}] = "backup.hold"
 	// Release ends a Hold. It fails if a commit may have been decided meanwhile.
@@ -40,6 +44,40 @@ type Cluster struct {
 	// Static has the settings in the broker's config file that affect topics.
 	Static       map[string]string `json:"static"`
 	EnforcesACLs bool              `json:"enforces_acls"`
+	// Access is nil from the first version with backups.
+	Access *Access `json:"access,omitempty"`
+}
+
+// Access has what decides on a request apart from the ACLs.
+type Access struct {
+	SuperUsers   []string `json:"super_users"`
+	AllowIfNoACL bool     `json:"allow_if_no_acl"`
+	// Principal and Host are those of the caller.
+	Principal string `json:"principal"`
+	Host      string `json:"host"`
+}
+
+// Directory tells a data directory from its copies. It is zero if the broker cannot inspect it.
+type Directory struct {
+	ID      uint64    `json:"id"`
+	Created time.Time `json:"created"` // the latest time at which the files may have been copied there
+}
+
+// Led is a partition in one leader epoch.
+type Led struct {
+	Topic       [16]byte `json:"topic"`
+	Partition   int32    `json:"partition"`
+	LeaderEpoch int32    `json:"leader_epoch"`
+}
+
+// Compaction says how far compaction has changed a log.
+type Compaction struct {
+	// Opened identifies the time during which the log has been open.
+	Opened int64 `json:"opened"`
+	// Clean is the offset before which no key occurs twice.
+	Clean int64 `json:"clean"`
+	// Erased is the offset after the last expired tombstone that was removed since Opened, or 0.
+	Erased int64 `json:"erased"`
 }
 
 // Held names a hold, and the partitions of __transaction_state that the broker should lead.
@@ -52,9 +90,10 @@ type Held struct {
 type Change struct {
 	// Add has the encoded metadata records of users, ACLs, quotas and settings, in groups that apply together.
 	Add [][]byte `json:"add,omitempty"`
-	// Begin creates read-only topics. With DryRun, they are only checked.
-	Begin  []Topic `json:"begin,omitempty"`
-	DryRun bool    `json:"dry_run,omitempty"`
+	// Begin creates read-only topics.
+	Begin []Topic `json:"begin,omitempty"`
+	// DryRun only checks Add and Begin.
+	DryRun bool `json:"dry_run,omitempty"`
 	// Finish makes topics writable.
 	Finish []Complete `json:"finish,omitempty"`
 }
@@ -67,6 +106,8 @@ type Topic struct {
 	Partitions int32             `json:"partitions"`
 	Replicas   int16             `json:"replicas"`
 	Settings   map[string]string `json:"settings"`
+	// Assignment has the brokers of each partition. Without it, the controller places them.
+	Assignment [][]int32 `json:"assignment,omitempty"`
 }
 
 // Complete names a topic, and the leader epochs in which its partitions had all records.

@@ -42,6 +42,9 @@ type fakeCluster struct {
 	start, end int64
 	epoch      int32
 	openAt     int64 // the first offset of the producer's open transaction, or -1
+	directory  backups.Directory
+	compaction backups.Compaction
+	old        bool // the broker is of the first version with backups
 	// hooks run before the request or call with their name. A result other than 0 is the error code of a call or a fetch.
 	hooks map[string]func() int16
 }
@@ -193,6 +196,16 @@ func (c *fakeCluster) Request(_ context.Context, broker int32, req kmsg.Request)
 	}
 	switch req := req.(type) {
 	case *kmsg.DescribeLogDirsRequest: // holds and releases ignore the result
+		if name == "" {
+			return c.sizes(), nil
+		}
+		if result, is := map[string]any{string(backups.Inspect): c.directory, string(backups.DescribeCompaction): c.compaction}[name]; is {
+			body, err := json.Marshal(result)
+			if c.old {
+				body = nil
+			}
+			return storage.Response(code, body), err
+		}
 		var snapshot bytes.Buffer
 		if err := c.img.WriteSnapshot(&snapshot); err != nil || code != 0 {
 			return storage.Response(code, nil), err
@@ -228,6 +241,11 @@ func (c *fakeCluster) metadata() kmsg.Response {
 		resp.Topics = append(resp.Topics, kmsg.MetadataResponseTopic{Topic: &t.Name, TopicID: t.ID, Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 1, LeaderEpoch: c.epoch}}})
 	}
 	return resp
+}
+
+func (c *fakeCluster) sizes() kmsg.Response {
+	orders := kmsg.DescribeLogDirsResponseDirTopic{Topic: "orders", Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Size: int64(len(slices.Concat(c.log...)))}}}
+	return &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{{Topics: []kmsg.DescribeLogDirsResponseDirTopic{orders}}}}
 }
 
 func (c *fakeCluster) stable() int64 {

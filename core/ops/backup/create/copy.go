@@ -97,8 +97,9 @@ func (c *partitionCopy) copy(ctx context.Context, advanced func()) error {
 		}
 	}
 	next := c.saved
-	next.History.CaughtUp = c.goal.asked
-	c.recopied = false
+	next.History.CaughtUp, next.History.Witness = c.goal.asked, c.leaderLog.witness
+	next.History.Clean = 0 // it was the word of the witness at the chain's beginning
+	c.recopied, c.current = false, true
 	c.draft.set(c.partition, next)
 	return nil
 }

@@ -32,6 +32,9 @@ type Options struct {
 	Exclude mirrors.Patterns
 	// Full copies everything again, instead of continuing the newest point.
 	Full bool
+	// MovedAfter lets a cluster that looks like a copy take the location over, if it is the id of the newest point. Unlike
+	// a switch, it has no effect once it is forgotten in a schedule.
+	MovedAfter string
 }
 
 // Result describes a new point.
@@ -52,6 +55,7 @@ type run struct {
 	lock         *location.Lock
 	opts         Options
 	draft        *draft
+	began        time.Time
 	holdTimeouts int // how often a hold on commits has timed out
 }
 
@@ -65,7 +69,7 @@ func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, op
 		if err := at.Claim(ctx, state.Image.ClusterID, state.Image.Founding); err != nil {
 			return err
 		}
-		r := &run{cluster: cluster, at: at, lock: lock, opts: opts, draft: newDraft(state.Image, opts)}
+		r := &run{cluster: cluster, at: at, lock: lock, opts: opts, draft: newDraft(state.Image, opts), began: time.Now()}
 		result, err = r.makePoint(ctx, state)
 		return err
 	})
@@ -75,6 +79,12 @@ func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, op
 func (r *run) makePoint(ctx context.Context, state remote.State) (Result, error) {
 	if err := r.loadNewest(ctx); err != nil {
 		return Result{}, err
+	}
+	if err := r.checkWriter(ctx, state.Image); err != nil {
+		return Result{}, err
+	}
+	if hazard := r.at.Hazard(ctx); hazard != "" {
+		r.draft.warn("%s, because even new points need old objects", hazard)
 	}
 	stop := r.keepSaving(ctx)
 	c, err := r.copyAll(ctx, state)
@@ -141,6 +151,13 @@ func (r *run) copyAll(ctx context.Context, state remote.State) (*cut, error) {
 	}
 	for attempt := 1; ; attempt++ {
 		if err := r.copyBulk(ctx, partitions); err != nil {
+			return nil, err
+		}
+		bloated, err := r.discardBloated(ctx, partitions)
+		if bloated { // the others catch up too, to leave little for after the cut
+			err = r.copyBulk(ctx, partitions)
+		}
+		if err != nil {
 			return nil, err
 		}
 		c, err := remote.Get(ctx, r.cluster, r.makeCut)

@@ -66,6 +66,7 @@ type cut struct {
 	cluster *remote.Cluster
 	state   remote.State
 	began   time.Time
+	ended   time.Time // after the groups' offsets were read
 
 	partitions []source.Partition            // the partitions to copy
 	internal   map[string][]source.Partition // the coordinators' partitions, by topic
@@ -97,6 +98,7 @@ func (r *run) makeCut(ctx context.Context) (_ *cut, err error) {
 	if err := c.withCommitsHeld(ctx, func() error { return c.read(ctx, starts) }); err != nil {
 		return nil, r.countHoldTimeout(err)
 	}
+	c.ended = time.Now()
 	// Check that the coordinators still lead. One that has stepped down omits its groups without an error.
 	stillLed := c.cluster.Reader().Offsets(ctx, c.internal[settings.OffsetsTopic], source.Start)
 	if err := source.AnyError(stillLed); err != nil {
@@ -289,6 +291,10 @@ func mayLead(broker int32, img *metadata.Image) bool {
 // partitions must end at the cut.
 func (c *cut) complete(point *location.Point) {
 	point.Complete, point.Time, point.Metadata = true, c.began.UTC(), c.state.Snapshot
+	point.Ended, point.Static = c.ended.UTC(), c.state.Static
+	if a := c.state.Access; a != nil {
+		point.Policy = &location.Policy{Enabled: c.state.EnforcesACLs, SuperUsers: a.SuperUsers, AllowIfNoACL: a.AllowIfNoACL}
+	}
 	for _, t := range point.Topics {
 		for n := range t.Partitions {
 			t.Partitions[n].Open = c.goals[source.Key{Topic: t.Name, Number: int32(n)}].open

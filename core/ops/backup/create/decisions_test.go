@@ -32,7 +32,7 @@ func TestTake(t *testing.T) {
 		"a removed record":            {[]record.Batch{record.NewPlaceholder(10, 0, 0), batchOf(11, "a")}, true, "", 10, errCompacted},
 	} {
 		f := &fetcher{position: 10, partitionCopy: &partitionCopy{partition: &partition{compacted: tt.strict}, afterCut: tt.strict, goal: goal{end: 14}}}
-		got := lettersOf(t, f.take(&source.Fetched{RecordBatches: slices.Concat(tt.answer...), LastStableOffset: 100}))
+		got := lettersOf(t, f.take(&source.Fetched{RecordBatches: slices.Concat(tt.answer...), LastStableOffset: 100}, func() (compaction, error) { return compaction{}, nil }))
 		if got != tt.want || f.position != tt.position || !errors.Is(f.err, tt.err) {
 			t.Errorf("%s: took %q up to offset %d, with the error %v", name, got, f.position, f.err)
 		}
@@ -50,9 +50,9 @@ func TestHoleMayHideATombstone(t *testing.T) {
 			"tombstones may have expired": {1, time.Hour + 1, errMissedTombstone},
 			"no key has been copied":      {0, time.Hour + 1, nil},
 		} {
-			f := &fetcher{position: tt.position, partitionCopy: &partitionCopy{partition: &partition{compacted: true, tombstoneLife: time.Hour}}}
+			f := &fetcher{position: tt.position, partitionCopy: &partitionCopy{partition: &partition{compacted: true, tombstoneLife: time.Hour, current: true}}}
 			f.history.CaughtUp = time.Now().Add(-tt.behind)
-			if got := f.checkHole(); !errors.Is(got, tt.want) {
+			if got := f.checkHole(compaction{}); !errors.Is(got, tt.want) {
 				t.Errorf("%s: got %v, want %v", name, got, tt.want)
 			}
 		}

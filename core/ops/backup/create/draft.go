@@ -28,6 +28,8 @@ type draft struct {
 	cluster, founding string
 	opts              Options
 	base              *location.Point // the newest earlier point, or nil
+	writers           []location.Writer
+	moved             bool // another cluster has written base
 	unsaved           atomic.Bool
 
 	mu               sync.Mutex
@@ -50,10 +52,13 @@ type partition struct {
 	// delete.retention.ms seen with it.
 	compacted     bool
 	tombstoneLife time.Duration
+	tiered        bool
 
 	saved         location.Partition
 	secured       int64            // see location.Partition
 	checkedLeader source.Partition // the leader whose log is known to continue the chain
+	leaderLog     compaction       // what that leader has said before the copy, if the topic is compacted
+	current       bool             // its chain has begun or caught up during this run
 	recopied      bool             // its chain was discarded, and the new one has not caught up yet
 }
 
@@ -96,7 +101,7 @@ func (d *draft) updateTopics(state remote.State) (all []*partition, _ error) {
 			if n == len(t.partitions) {
 				t.partitions = append(t.partitions, d.newPartition(&t.Topic, theirs.ID, n, restored[t.ID]))
 			}
-			t.partitions[n].birth = each.Birth
+			t.partitions[n].birth, t.partitions[n].tiered = each.Birth, state.Image.Tier(theirs.ID, int32(n)) != nil
 			t.partitions[n].noteSettings(&t.Topic)
 		}
 		d.topics = append(d.topics, t)
@@ -141,7 +146,7 @@ func (d *draft) newPartition(t *location.Topic, id metadata.UUID, n int, restore
 		}
 	}
 	p.saved.Open = nil
-	if d.opts.Full || p.mayKeepDeletedKeys() {
+	if d.opts.Full || p.mayKeepDeletedKeys() || d.moved && p.compacted { // compare cannot tell a compacted record from another one
 		p.saved = discarded(p.saved)
 	}
 	return p
@@ -150,7 +155,7 @@ func (d *draft) newPartition(t *location.Topic, id metadata.UUID, n int, restore
 // mayKeepDeletedKeys reports whether a compacted partition's chain may have missed a tombstone, or has reached maxCompactedAge.
 func (p *partition) mayKeepDeletedKeys() bool {
 	h := p.saved.History
-	return p.compacted && (time.Since(h.CaughtUp).Abs() >= p.tombstoneLife || time.Since(h.Begun) >= maxCompactedAge)
+	return p.compacted && (!h.Tracked || time.Since(h.CaughtUp).Abs() >= p.tombstoneLife || time.Since(h.Begun) >= maxCompactedAge)
 }
 
 // discarded returns a partition whose next copy begins a new chain.
@@ -195,7 +200,7 @@ func (d *draft) warn(format string, args ...any) {
 func (d *draft) point() *location.Point {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	out := &location.Point{Time: time.Now().UTC(), Cluster: d.cluster, Founding: d.founding}
+	out := &location.Point{Time: time.Now().UTC(), Cluster: d.cluster, Founding: d.founding, Writers: d.writers}
 	for _, each := range d.topics {
 		t := each.Topic
 		for _, p := range each.partitions {

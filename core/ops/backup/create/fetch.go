@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,11 +24,6 @@ const (
 	chunkBytes  = 64 << 20
 	chunkBlocks = 4096
 	chunkTime   = 10 * time.Second
-)
-
-var (
-	errMissedTombstone = errors.New("the copy takes longer than delete.retention.ms, and could keep deleted keys; raise that setting, or --throttle")
-	errCompacted       = errors.New("its newest records were compacted before they were copied; raise its min.compaction.lag.ms, or leave it out with --exclude")
 )
 
 // fetch reads batches from an offset. It retries after an empty answer, which does not prove a gap: the broker may be
@@ -72,7 +68,7 @@ func (f *fetcher) next(ctx context.Context) (block []byte) {
 			return nil
 		}
 		before := f.position
-		block = f.take(answer)
+		block = f.take(answer, sync.OnceValues(func() (compaction, error) { return f.describeCompaction(ctx) }))
 		if f.position == before && f.err == nil {
 			f.err = fmt.Errorf("broker %d sends no batch that continues at offset %d", f.goal.from.Leader, before)
 		}
@@ -95,14 +91,15 @@ func (f *fetcher) maxBytes() int32 {
 }
 
 // take advances the position over an answer, and returns its committed batches and markers. It reuses the answer's buffer.
-func (f *fetcher) take(answer *source.Fetched) []byte {
+// It calls describe only if the answer has a hole.
+func (f *fetcher) take(answer *source.Fetched, describe func() (compaction, error)) []byte {
 	block := answer.RecordBatches[:0]
 	err := copier.EachBatch(answer, func(b record.Batch, kept bool) {
 		if f.err != nil || f.position >= f.goal.end || b.LastOffset() < f.position {
 			return
 		}
 		if b.BaseOffset() > f.position || b.Count() <= b.LastOffsetDelta() {
-			if f.err = f.checkHole(); f.err != nil {
+			if f.err = f.passHole(describe, answer.LastStableOffset); f.err != nil {
 				return
 			}
 		}
@@ -122,15 +119,15 @@ func (f *fetcher) take(answer *source.Fetched) []byte {
 	return block
 }
 
-// checkHole fails if the point may need a record that compaction has removed.
-func (f *fetcher) checkHole() error {
-	switch {
-	case !f.compacted:
-		return nil
-	case f.afterCut: // the key's newer value may lie beyond the cut
-		return errCompacted
-	case f.position > f.saved.Start && time.Since(f.history.CaughtUp) > max(f.tombstoneLife, copier.MinTombstoneLife):
-		return errMissedTombstone
+// passHole checks and records a hole at the position, which records before stable may have caused.
+func (f *fetcher) passHole(describe func() (compaction, error), stable int64) error {
+	log, err := describe()
+	if err != nil || !f.compacted && log.reach() <= f.position { // such as an aborted transaction at a mirror's source
+		return err
 	}
+	if err := f.checkHole(log); err != nil {
+		return err
+	}
+	f.history.AddHole(location.Hole{First: f.position, End: stable})
 	return nil
 }

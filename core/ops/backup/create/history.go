@@ -30,13 +30,21 @@ func (c *partitionCopy) align(ctx context.Context) error {
 			c.draft.warn("%v is copied again, because its history has changed: %s; earlier points keep the former records", c.key, difference)
 		}
 	}
+	if c.compacted && (c.checkedLeader != c.goal.from || isNew && next.History.Begun.IsZero()) {
+		log, err := c.describeCompaction(ctx)
+		if err != nil {
+			return err
+		}
+		c.leaderLog = log
+	}
 	next.Start = keepFrom
 	c.checkedLeader = c.goal.from
 	if isNew {
 		next = location.Partition{
 			Chain:   location.Chain{Folder: next.Folder, Start: start, End: start},
-			History: location.History{Birth: c.birth, Begun: time.Now(), CaughtUp: time.Now()},
+			History: location.History{Birth: c.birth, Begun: time.Now(), CaughtUp: time.Now(), Witness: c.leaderLog.witness, Clean: c.leaderLog.reach(), Tracked: true},
 		}
+		c.current = true
 	}
 	c.draft.set(c.partition, next)
 	return nil

@@ -1,9 +1,9 @@
 package location
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -91,15 +91,26 @@ func (l *Location) Chunks(ctx context.Context, c Chain) (all []tier.Entry, _ err
 	return all, nil
 }
 
-// Present is like Chunks, but also checks that each chunk exists and has its size.
+// Present is like Chunks, but also checks that each chunk exists, has its size, and is not archived.
 func (l *Location) Present(ctx context.Context, c Chain) ([]tier.Entry, error) {
+	return l.present(ctx, c, archived)
+}
+
+// Readable is like Present, but accepts the archived chunks that the service has restored for a time.
+func (l *Location) Readable(ctx context.Context, c Chain) ([]tier.Entry, error) {
+	return l.present(ctx, c, func(name string) error { return faultOf(name, l.readAt(ctx, name, make([]byte, 1), 0)) })
+}
+
+func (l *Location) present(ctx context.Context, c Chain, checkArchived func(name string) error) ([]tier.Entry, error) {
 	all, err := l.Chunks(ctx, c)
 	if len(all) == 0 {
 		return nil, err
 	}
 	stored, err := l.list(ctx, c.Folder, chunkName)
-	for _, e := range all {
-		err = cmp.Or(err, checkListed(stored, c.Folder, e))
+	for i := 0; i < len(all) && err == nil; i++ {
+		if err = checkListed(stored, c.Folder, all[i]); errors.Is(err, ErrArchived) {
+			err = checkArchived(c.Folder + all[i].Name)
+		}
 	}
 	return all, err
 }
@@ -110,6 +121,8 @@ func checkListed(stored map[string]bucket.Object, folder string, e tier.Entry) e
 		return &Fault{folder + e.Name, ErrMissing, ""}
 	case o.Size != e.DataBytes+e.TrailerBytes:
 		return &Fault{o.Name, ErrDamaged, fmt.Sprintf("it has %d bytes instead of %d", o.Size, e.DataBytes+e.TrailerBytes)}
+	case o.Archived:
+		return archived(o.Name)
 	}
 	return nil
 }

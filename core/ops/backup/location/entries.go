@@ -31,6 +31,8 @@ type Entry struct {
 	ID       string
 	Complete bool
 	size     int64
+	modified time.Time
+	archived bool
 	missing  bool // only its receipt is left
 }
 
@@ -59,7 +61,7 @@ func (l *Location) Entries(ctx context.Context) (all []Entry, _ error) {
 	}
 	for name, o := range points {
 		parts := pointName.FindStringSubmatch(name)
-		all = append(all, Entry{ID: parts[1], Complete: parts[2] == "point", size: o.Size})
+		all = append(all, Entry{ID: parts[1], Complete: parts[2] == "point", size: o.Size, modified: o.Modified, archived: o.Archived})
 	}
 	for name := range receipts {
 		if e := (Entry{ID: path.Base(name), Complete: true, missing: true}); points[e.name()].Name == "" {
@@ -85,7 +87,7 @@ func (l *Location) Load(ctx context.Context, e Entry) (*Point, error) {
 	p, err := decode(bytes.NewReader(content))
 	switch {
 	case errors.Is(err, errFormat):
-		return nil, &Fault{e.name(), ErrForeign, err.Error()}
+		return nil, &Fault{e.name(), errOtherFormat, err.Error()}
 	case err != nil:
 		return nil, &Fault{e.name(), ErrDamaged, strings.TrimPrefix(err.Error(), archive.ErrDamaged.Error()+": ")}
 	case l.owner != "" && OwnerOf(p.Cluster, p.Founding) != l.owner:
@@ -96,7 +98,8 @@ func (l *Location) Load(ctx context.Context, e Entry) (*Point, error) {
 	return p, nil
 }
 
-// Save gives a point its id and stores it. It then deletes the incomplete points, which p continues.
+// Save gives a point its id and stores it. It then deletes the incomplete points, which p continues. Where it may not,
+// they stay until a prune.
 func (l *Location) Save(ctx context.Context, lock *Lock, p *Point) error {
 	earlier, err := l.Entries(ctx)
 	if err != nil {
@@ -121,14 +124,24 @@ func (l *Location) Save(ctx context.Context, lock *Lock, p *Point) error {
 		return err
 	}
 	if p.Complete {
-		err = l.put(ctx, receiptFolder+p.ID, []byte(p.ID+"\n"))
-	}
-	for _, e := range earlier {
-		if !e.Complete && err == nil {
-			err = l.delete(ctx, e.name())
+		if err := l.put(ctx, receiptFolder+p.ID, []byte(p.ID+"\n")); err != nil {
+			return err
 		}
 	}
-	return err
+	var replaced []string
+	for _, e := range earlier {
+		if !e.Complete {
+			replaced = append(replaced, e.name())
+		}
+	}
+	l.tidy(ctx, replaced)
+	return nil
+}
+
+// tidy deletes objects that do no harm if they stay, and reports whether all are gone. It stops at the first failure,
+// because the key or the bucket may forbid deletions, and each service words that differently.
+func (l *Location) tidy(ctx context.Context, names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return l.delete(ctx, name) != nil })
 }
 
 // encodeReadable encodes a point and checks that it can be decoded. A point that exceeds the decoder's limits must fail

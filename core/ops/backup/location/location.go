@@ -16,6 +16,7 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
@@ -38,9 +39,12 @@ const (
 
 // The kinds of Fault.
 var (
-	ErrMissing = errors.New("is missing")
-	ErrDamaged = errors.New("is damaged")
-	ErrForeign = errors.New("does not belong to this backup")
+	ErrMissing  = errors.New("is missing")
+	ErrDamaged  = errors.New("is damaged")
+	ErrArchived = errors.New("is archived")
+	ErrForeign  = errors.New("does not belong to this backup")
+
+	errOtherFormat = fmt.Errorf("%w", ErrForeign)
 )
 
 // Fault is an error in an object, as opposed to a failure to reach it.
@@ -70,10 +74,16 @@ func faultOf(object string, err error) error {
 	switch {
 	case errors.Is(err, bucket.ErrNotFound):
 		return &Fault{object, ErrMissing, ""}
+	case errors.Is(err, bucket.ErrArchived):
+		return archived(object)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return &Fault{object, ErrDamaged, "it is truncated"}
 	}
 	return err
+}
+
+func archived(object string) error {
+	return &Fault{object, ErrArchived, "it can be read only after the service has restored it"}
 }
 
 // Location is the place of one cluster's backup. After Open and Claim, it is safe for concurrent use.
@@ -106,21 +116,27 @@ func Open(ctx context.Context, store bucket.Store) (*Location, error) {
 	return l, l.readOwner(ctx)
 }
 
-// checkFileTypes refuses links, which lead out of the directory, and pipes and devices, which block their reader.
+// ownPath matches the names that a command may open, and their folders.
+var ownPath = regexp.MustCompile(`^(\.|owner|(points|receipts)(/` + idPattern + `(\.point|\.partial)?)?|locks|chunks(/[0-9a-f]{32}(/\d+(/.*\.chunk)?)?)?)$`)
+
+// checkFileTypes refuses links, which lead out of the directory, and pipes and devices, which block their reader. They do
+// no harm under names that no command opens.
 func checkFileTypes(dir string) error {
 	if _, err := os.Stat(dir + "/"); err != nil {
 		return fmt.Errorf("%w; check the path and the mount", err)
 	}
 	return fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
-		case name == "lost+found" && entry.IsDir():
-			return fs.SkipDir
 		case errors.Is(err, fs.ErrNotExist): // deleted meanwhile
 			return nil
-		case err == nil && !entry.IsDir() && !entry.Type().IsRegular():
+		case err != nil || entry.Type().IsRegular():
+			return err
+		case entry.IsDir() && !ownPath.MatchString(name):
+			return fs.SkipDir
+		case !entry.IsDir() && ownPath.MatchString(name):
 			return &Fault{name, ErrForeign, "it is a link or a special file; remove it"}
 		}
-		return err
+		return nil
 	})
 }
 
@@ -150,6 +166,9 @@ func (l *Location) readOwner(ctx context.Context) error {
 	return err
 }
 
+// browserFiles appear in a directory that someone has only looked at.
+var browserFiles = []string{".DS_Store", "Thumbs.db", "desktop.ini"}
+
 // Claim assigns an empty location to a cluster. It fails if the location has another cluster's backup, or has files but
 // no readable backup. The caller must hold the lock.
 func (l *Location) Claim(ctx context.Context, cluster, founding string) error {
@@ -162,7 +181,7 @@ func (l *Location) Claim(ctx context.Context, cluster, founding string) error {
 			if err != nil {
 				return err
 			}
-			if !lockName.MatchString(o.Name) {
+			if !lockName.MatchString(o.Name) && !slices.Contains(browserFiles, o.Name) {
 				return fmt.Errorf("the location is not empty, and has no readable backup: it holds %s; choose a new directory or prefix", o.Name)
 			}
 		}
@@ -174,6 +193,14 @@ func (l *Location) Claim(ctx context.Context, cluster, founding string) error {
 	}
 	l.owner, l.ownerFault = owner, nil
 	return l.put(ctx, ownerName, []byte(ownerText(owner)))
+}
+
+// Hazard describes a rule by which the service will expire or archive objects of the backup, or returns "".
+func (l *Location) Hazard(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, tier.Patience(0))
+	defer cancel()
+	h, _ := bucket.HazardIn(ctx, l.store, chunkFolder, pointFolder) // many keys may not read the rules
+	return h.Description
 }
 
 func (l *Location) readAt(ctx context.Context, name string, p []byte, offset int64) error {

@@ -136,7 +136,7 @@ func TestForeignObjectsAreNamedAndKept(t *testing.T) {
 	} {
 		must.NoError(t, s.put(t.Context(), name, content))
 		out, err := s.prune(time.Now().Add(time.Hour))
-		if err != nil || len(out.Faults) != 1 || !strings.Contains(s.faults(), name+" does not belong") {
+		if named := slices.Concat(out.Faults, out.Strays); err != nil || len(named) != 1 || !strings.HasPrefix(named[0], name) || (s.faults() != "") != pointName.MatchString(name) {
 			t.Errorf("%s: got %+v, %v", name, out, err)
 		}
 		must.NoError(t, s.delete(t.Context(), name))
@@ -217,6 +217,13 @@ func TestLinksAndPipesAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
+}
+
+func TestStrayLinksAreIgnored(t *testing.T) {
+	dir := t.TempDir()
+	must.NoError(t, os.Symlink("points", filepath.Join(dir, "latest")), os.WriteFile(filepath.Join(dir, ".DS_Store"), nil, 0o600))
+	at, err := Open(t.Context(), bucket.Dir(dir))
+	must.NoError(t, err, at.Claim(t.Context(), "cluster", "one"))
 }
 
 func FuzzPointLines(f *testing.F) {

@@ -22,10 +22,32 @@ type Point struct {
 	Cluster  string    `json:"cluster"`
 	Founding string    `json:"founding"`
 
+	// The first version with backups wrote none of these four.
+	Ended   time.Time         `json:"ended,omitzero"` // the groups' offsets were read before this time
+	Writers []Writer          `json:"writers,omitempty"`
+	Static  map[string]string `json:"static,omitempty"` // the settings in a broker's config file that affect topics
+	Policy  *Policy           `json:"policy,omitempty"`
+
 	Topics   []*Topic `json:"-"` // sorted by name
 	Offsets  []Offset `json:"-"`
 	Gaps     []Gap    `json:"-"`
 	Metadata []byte   `json:"-"` // a snapshot
+}
+
+// Writer is the place of a broker of the cluster that made a point. A copy of that cluster has other places.
+type Writer struct {
+	Broker    int32  `json:"broker"`
+	Addresses uint64 `json:"addresses"`
+	Directory uint64 `json:"directory"`
+	Epoch     int64  `json:"epoch"`
+	Process   uint64 `json:"process"`
+}
+
+// Policy is how the cluster applied its ACLs.
+type Policy struct {
+	Enabled      bool     `json:"enabled"`
+	SuperUsers   []string `json:"super_users"`
+	AllowIfNoACL bool     `json:"allow_if_no_acl"`
 }
 
 // Topic is a topic in a point.
@@ -73,6 +95,43 @@ type History struct {
 	// Begun is when the chain was started. The chain has every tombstone that was written before CaughtUp.
 	Begun    time.Time `json:"begun"`
 	CaughtUp time.Time `json:"caught_up"`
+
+	// Witness identifies the open log that the chain has caught up with, which knows the tombstones that it has removed since.
+	// Those before Clean do not matter, because their keys had no other record when the chain began.
+	Witness string `json:"witness,omitempty"`
+	Clean   int64  `json:"clean,omitempty"`
+	// Holes lists where compaction was ahead of the copy, in order. Only if Tracked is set, it has all such places.
+	Holes   []Hole `json:"holes,omitempty"`
+	Tracked bool   `json:"tracked,omitempty"`
+}
+
+// Hole says that records from First on were removed in favor of later ones before End. A log that ends in between would
+// have keys in states that they never had together.
+type Hole struct {
+	First int64 `json:"first"`
+	End   int64 `json:"end"`
+}
+
+// AddHole records a hole that begins after all known ones. It merges the oldest ones, to keep points small.
+func (h *History) AddHole(next Hole) {
+	const limit = 4
+	n := len(h.Holes)
+	if n > 0 && next.End <= h.Holes[n-1].End {
+		return
+	}
+	all := slices.Clone(h.Holes) // earlier copies of the history share them
+	if n > 0 && next.First < all[n-1].End {
+		all[n-1].End = next.End
+	} else if all = append(all, next); n == limit {
+		all[1].First = all[0].First
+		all = all[1:]
+	}
+	h.Holes = all
+}
+
+// Blurs reports whether a log that ends at an offset lacks records that only later ones have replaced.
+func (h *History) Blurs(end int64) bool {
+	return slices.ContainsFunc(h.Holes, func(hole Hole) bool { return hole.First < end && end < hole.End })
 }
 
 // Offset is a group's committed offset, or a share group's start offset.

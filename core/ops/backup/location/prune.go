@@ -20,6 +20,8 @@ type Pruned struct {
 	Bytes   int64    `json:"deleted_bytes"`
 	// Topics names the topics that existed only in the deleted points.
 	Topics []string `json:"deleted_topics"`
+	// Spared is the size of the chunks that stay only because an unreadable point may need them.
+	Spared int64 `json:"spared_bytes"`
 }
 
 // pruning is one run of Prune.
@@ -28,10 +30,16 @@ type pruning struct {
 	lock    *Lock
 	expired []Entry
 	lost    map[string]string // the names of the topics that only expired points have, by id
-	// inDoubt prevents the deletion of chunks. It is set if a kept point cannot be read, because that point may need any of them.
-	inDoubt       bool
-	chunks, freed atomic.Int64
+	// doubts has the periods in which the chunks of unreadable points were written. Those stay, because such a point may yet
+	// be repaired from a copy. It needs no older chunk that its predecessor does not need too.
+	doubts                []period
+	chunks, freed, spared atomic.Int64
 }
+
+// period includes both its ends, which are by the store's clock. A zero end is open.
+type period struct{ from, to time.Time }
+
+func (d period) has(t time.Time) bool { return !t.Before(d.from) && (d.to.IsZero() || !t.After(d.to)) }
 
 // Prune deletes expired points, and then the chunks that no point needs. A point expires if a later complete point is also
 // older than before, so the state at that time stays restorable. An incomplete point expires once a complete one follows it.
@@ -53,17 +61,23 @@ func (l *Location) Prune(ctx context.Context, lock *Lock, before time.Time) (Pru
 		}
 		out.Deleted = append(out.Deleted, e.ID)
 	}
-	if !p.inDoubt {
-		err = Each(ctx, s.folders(), p.sweep)
-	}
-	for _, folder := range []string{chunkFolder, pointFolder, receiptFolder} {
-		if err == nil && lock != nil && lock.Check() == nil {
-			err = l.store.AbortUploads(ctx, folder, time.Now())
-		}
+	if err = Each(ctx, s.folders(), p.sweep); err == nil && lock != nil {
+		err = p.abortUploads(ctx)
 	}
 	slices.Reverse(s.Points)
-	out.Report, out.Chunks, out.Bytes = s.Report, p.chunks.Load(), p.freed.Load()
+	out.Report, out.Chunks, out.Bytes, out.Spared = s.Report, p.chunks.Load(), p.freed.Load(), p.spared.Load()
 	return out, err
+}
+
+func (p *pruning) abortUploads(ctx context.Context) error {
+	now := time.Now()
+	err := p.lock.confirm(ctx)
+	for _, folder := range []string{chunkFolder, pointFolder, receiptFolder} {
+		if err == nil && p.lock.Check() == nil {
+			err = p.at.store.AbortUploads(ctx, folder, now)
+		}
+	}
+	return err
 }
 
 // decide divides the points into expired and kept ones, going from the newest to the oldest. It deletes nothing.
@@ -73,6 +87,8 @@ func (p *pruning) decide(ctx context.Context, entries []Entry, before time.Time)
 		return ErrNoPoint
 	}
 	replaced := false
+	var later time.Time // when the last readable point was written
+	unbounded := 0      // the doubts from this index on have no beginning yet
 	for i, e := range slices.Backward(entries) {
 		point, err := p.at.Load(ctx, e)
 		if err != nil && !IsFault(err) {
@@ -88,11 +104,21 @@ func (p *pruning) decide(ctx context.Context, entries []Entry, before time.Time)
 			continue
 		}
 		summary := p.keep(e, point, err)
+		if err != nil {
+			p.doubts = append(p.doubts, period{to: later})
+		} else {
+			for later = e.modified; unbounded < len(p.doubts); unbounded++ {
+				p.doubts[unbounded].from = e.modified
+			}
+		}
 		if i == newest {
 			if err := p.checkNewest(ctx, summary); err != nil {
 				return err
 			}
 		}
+	}
+	if slices.ContainsFunc(p.Points, func(s *Summary) bool { return s.otherFormat }) { // it may need any chunk
+		p.doubts = []period{{}}
 	}
 	maps.DeleteFunc(p.lost, func(id, _ string) bool { return kept[id] })
 	slices.Reverse(p.expired)
@@ -102,7 +128,6 @@ func (p *pruning) decide(ctx context.Context, entries []Entry, before time.Time)
 func (p *pruning) keep(e Entry, point *Point, fault error) *Summary {
 	summary := &Summary{ID: e.ID, Complete: e.Complete}
 	if fault != nil {
-		p.inDoubt = true
 		p.addFault(fault, summary)
 	} else {
 		*summary = point.Summary("")
@@ -116,33 +141,36 @@ func (p *pruning) checkNewest(ctx context.Context, newest *Summary) error {
 	if err := p.checkPresent(ctx); err != nil || !newest.Damaged {
 		return err
 	}
-	return fmt.Errorf("nothing was deleted, because the newest point is damaged; run 'quorate backup create --full' first:\n\t%s", strings.Join(p.Faults, "\n\t"))
+	return fmt.Errorf("nothing was deleted, because the newest point is damaged; run 'quorate backup create --full' first, or 'quorate backup drop LOCATION %s':\n\t%s",
+		newest.ID, strings.Join(p.Faults, "\n\t"))
 }
 
 // sweep deletes the chunks in a folder that no kept point needs.
 func (p *pruning) sweep(ctx context.Context, folder string) error {
 	unused, err := p.checkFolder(ctx, folder, nil)
-	for name, o := range unused {
-		if err := p.delete(ctx, name); err != nil {
-			return err
-		}
-		p.chunks.Add(1)
-		p.freed.Add(o.Size)
+	if err != nil {
+		return err
 	}
-	return err
+	var names []string
+	var size int64
+	for name, o := range unused {
+		if slices.ContainsFunc(p.doubts, func(d period) bool { return d.has(o.Modified) }) {
+			p.spared.Add(o.Size)
+		} else {
+			names, size = append(names, name), size+o.Size
+		}
+	}
+	if err := p.delete(ctx, names...); err != nil {
+		return err
+	}
+	p.chunks.Add(int64(len(names)))
+	p.freed.Add(size)
+	return nil
 }
 
 func (p *pruning) delete(ctx context.Context, names ...string) error {
 	if p.lock == nil {
 		return nil
 	}
-	for _, name := range names {
-		if err := p.lock.Check(); err != nil {
-			return err
-		}
-		if err := p.at.delete(ctx, name); err != nil {
-			return err
-		}
-	}
-	return nil
+	return p.at.deleteLocked(ctx, p.lock, names)
 }

@@ -197,25 +197,6 @@ func TestMachineIDIsStable(t *testing.T) {
 	}
 }
 
-// Prune deletes every chunk that the cache fails to return.
-func TestCatalogCache(t *testing.T) {
-	s, cache := newSample(t, "one"), catalogCache{}
-	shorter := *s.chain()
-	s.extend(batchAt(2))
-	later := *s.chain()
-	later.Start = 2
-	_, err := cache.chunks(t.Context(), s.Location, *s.chain())
-	must.NoError(t, err)
-	for name, chain := range map[string]Chain{"the same chain": *s.chain(), "an earlier end": shorter, "a later start": later} {
-		want, err := s.Chunks(t.Context(), chain)
-		must.NoError(t, err)
-		got, err := cache.chunks(t.Context(), &Location{store: &bucket.Memory{}}, chain)
-		if slices.Reverse(got); err != nil || !slices.Equal(got, want) {
-			t.Errorf("%s: got %v and the error %v, want %v", name, got, err, want)
-		}
-	}
-}
-
 func TestSummary(t *testing.T) {
 	partitions := []Partition{{Chain: Chain{Start: 2, End: 5}, Bytes: 10}}
 	p := &Point{

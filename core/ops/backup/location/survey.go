@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
 	"slices"
 	"sync"
@@ -24,12 +25,15 @@ type Summary struct {
 	ID       string    `json:"id"`
 	Time     time.Time `json:"time,omitzero"`
 	Complete bool      `json:"complete"`
-	Damaged  bool      `json:"damaged"`
+	Damaged  bool      `json:"damaged"`  // it cannot be restored
+	Archived bool      `json:"archived"` // because of an archived object
 	Topics   int       `json:"topics"`
 	Groups   int       `json:"groups"`
 	Offsets  int64     `json:"offsets"` // at least as many as there are records
 	Bytes    int64     `json:"bytes"`
 	Gaps     []Gap     `json:"gaps,omitempty"`
+
+	foreign, otherFormat bool
 }
 
 // Summary describes the point. If topic is not empty, it counts only that one.
@@ -60,6 +64,8 @@ func (p *Point) Summary(topic string) Summary {
 type Report struct {
 	Points []*Summary `json:"points"`
 	Faults []string   `json:"faults"`
+	// Strays are objects that no command has written. They do no harm.
+	Strays []string `json:"strays"`
 }
 
 // Newest returns the newest complete point, or nil.
@@ -72,34 +78,48 @@ func (r Report) Newest() *Summary {
 	return nil
 }
 
-// survey checks points and their chunks. It takes one folder at a time, so that its memory does not grow with the records.
+// survey checks points and their chunks. It keeps one use for each partition of each point, and the chunks of only one folder
+// for each worker.
 type survey struct {
-	at     *Location
-	chains map[string]map[Chain][]*Summary // by folder, with the points that have each
+	at   *Location
+	uses map[string][]use // by folder
 
 	mu sync.Mutex // guards the rest while folders are checked
 	Report
 	newestWith map[string]string // for each fault, the id of the newest point that has it
 }
 
-// newSurvey lists the points and the folders of chunks, and records foreign objects as faults.
+// newSurvey lists the points and the folders of chunks, and the strays.
 func (l *Location) newSurvey(ctx context.Context) (*survey, []Entry, error) {
-	s := &survey{at: l, newestWith: map[string]string{}, chains: map[string]map[Chain][]*Summary{}, Report: Report{Points: []*Summary{}, Faults: []string{}}}
+	s := &survey{at: l, newestWith: map[string]string{}, uses: map[string][]use{}, Report: Report{Points: []*Summary{}, Faults: []string{}, Strays: []string{}}}
 	entries, err := l.Entries(ctx)
 	if err != nil || len(entries) == 0 {
 		return nil, nil, cmp.Or(err, ErrNoPoint)
 	}
-	for o, err := range l.store.List(ctx, "") {
+	err = s.listAll(ctx, "")
+	if denied, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrPermission) { // such as another user's trash
+		s.Strays = append(s.Strays, denied.Path)
+		err = s.listAll(ctx, chunkFolder)
+	}
+	slices.Sort(s.Strays)
+	s.Strays = slices.Compact(s.Strays)
+	return s, entries, cmp.Or(err, s.note(l.ownerFault))
+}
+
+func (s *survey) listAll(ctx context.Context, folder string) error {
+	for o, err := range s.at.store.List(ctx, folder) {
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
-		if folder := l.folderOf(o.Name); folder != "" {
-			s.chains[folder] = nil
-		} else if o.Name != ownerName && !pointName.MatchString(o.Name) && !receiptName.MatchString(o.Name) && !lockName.MatchString(o.Name) {
-			s.addFault(&Fault{o.Name, ErrForeign, ""})
+		switch folder := s.at.folderOf(o.Name); {
+		case folder != "":
+			s.uses[folder] = nil
+		case o.Name == ownerName || pointName.MatchString(o.Name) || receiptName.MatchString(o.Name) || lockName.MatchString(o.Name):
+		case len(s.Strays) < maxFaults:
+			s.Strays = append(s.Strays, o.Name)
 		}
 	}
-	return s, entries, s.note(l.ownerFault)
+	return nil
 }
 
 // folderOf returns the folder of a chunk of this backup, and "" for any other object.
@@ -120,16 +140,18 @@ func (s *survey) note(err error, points ...*Summary) error {
 }
 
 func (s *survey) addFault(fault error, points ...*Summary) {
+	text := fault.Error()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range points {
-		p.Damaged = true
+		p.Damaged, p.Archived = true, p.Archived || errors.Is(fault, ErrArchived)
+		p.foreign, p.otherFormat = p.foreign || errors.Is(fault, ErrForeign), p.otherFormat || errors.Is(fault, errOtherFormat)
 		if len(s.Faults) < maxFaults {
-			s.newestWith[fault.Error()] = max(s.newestWith[fault.Error()], p.ID)
+			s.newestWith[text] = max(s.newestWith[text], p.ID)
 		}
 	}
-	if i, known := slices.BinarySearch(s.Faults, fault.Error()); !known && len(s.Faults) < maxFaults {
-		s.Faults = slices.Insert(s.Faults, i, fault.Error())
+	if i, known := slices.BinarySearch(s.Faults, text); !known && len(s.Faults) < maxFaults {
+		s.Faults = slices.Insert(s.Faults, i, text)
 	}
 }
 
@@ -148,15 +170,23 @@ func (s *survey) load(ctx context.Context, e Entry, topic string) (*Point, *Summ
 func (s *survey) include(p *Point, summary *Summary) {
 	for _, t := range p.Topics {
 		for _, each := range t.Partitions {
-			if s.chains[each.Folder] == nil {
-				s.chains[each.Folder] = map[Chain][]*Summary{}
+			if each.Start == each.End {
+				continue
 			}
-			s.chains[each.Folder][each.Chain] = append(s.chains[each.Folder][each.Chain], summary)
+			all, next := s.uses[each.Folder], use{each.Start, each.End, each.Head, summary}
+			if n := len(all); n > 0 && all[n-1].head == next.head {
+				next.head = all[n-1].head // shares the name's memory
+			}
+			s.uses[each.Folder] = append(all, next)
 		}
 	}
 }
 
-func (s *survey) folders() []string { return slices.Sorted(maps.Keys(s.chains)) }
+func (s *survey) folders() []string { return slices.Sorted(maps.Keys(s.uses)) }
+
+func (s *survey) usedFolders() []string {
+	return slices.DeleteFunc(s.folders(), func(folder string) bool { return len(s.uses[folder]) == 0 })
+}
 
 // checkFolder checks that the chunks of the included points exist, and calls read, if it is not nil, once for each chunk.
 // It returns the chunks that none of these points needs. If a catalog is unreadable, it returns none, since any might be needed.
@@ -167,58 +197,34 @@ func (s *survey) checkFolder(ctx context.Context, folder string, read func(tier.
 	}
 	unused = maps.Clone(stored)
 	maps.DeleteFunc(unused, func(name string, _ bucket.Object) bool { return s.at.folderOf(name) == "" })
-	checked, known := map[tier.Entry]error{}, catalogCache{}
-	for chain, points := range s.chains[folder] {
-		if read != nil { // a restore would rely on each chain's own catalog
-			clear(known)
-		}
-		chunks, err := known.chunks(ctx, s.at, chain)
-		if err != nil {
-			clear(unused)
-		}
-		failed := s.note(err, points...)
-		for _, e := range chunks {
+	strands, err := s.at.strandsOf(ctx, folder, s.uses[folder], func(u use, fault error) {
+		clear(unused)
+		s.addFault(fault, u.point)
+	})
+	if err != nil {
+		return nil, err
+	}
+	checked := map[tier.Entry]error{}
+	for _, each := range strands {
+		var faulty []tier.Entry
+		for _, e := range each.chunks {
 			delete(unused, folder+e.Name)
-			if _, done := checked[e]; !done && failed == nil {
-				checked[e] = checkListed(stored, folder, e)
-				if checked[e] == nil && read != nil {
-					checked[e] = read(e)
+			err, done := checked[e]
+			if !done {
+				if err = checkListed(stored, folder, e); read != nil && (err == nil || errors.Is(err, ErrArchived)) {
+					err = read(e)
 				}
+				checked[e] = err
 			}
-			failed = cmp.Or(failed, s.note(checked[e], points...))
+			if IsFault(err) {
+				faulty = append(faulty, e)
+			} else if err != nil {
+				return nil, err
+			}
 		}
-		if failed != nil {
-			return nil, failed
-		}
+		each.blame(faulty, func(e tier.Entry, point *Summary) { s.addFault(checked[e], point) })
 	}
 	return unused, nil
-}
-
-// catalogCache saves requests, because most chains of a partition overlap. It has each chunk of the catalogs read so far,
-// with its predecessor.
-type catalogCache map[tier.Ref]struct {
-	entry    tier.Entry
-	previous tier.Ref
-}
-
-// chunks is like Location.Chunks, but uses the cache, and returns the chunks in any order.
-func (known catalogCache) chunks(ctx context.Context, at *Location, c Chain) (all []tier.Entry, err error) {
-	end := c.End
-	for l := known[c.Head]; end > c.Start && l.entry.End == end; l = known[l.previous] {
-		all, end = append(all, l.entry), l.entry.Base
-	}
-	if end <= c.Start {
-		return all, nil
-	}
-	all, err = at.Chunks(ctx, c)
-	for i, e := range all {
-		l := known[e.Ref]
-		if l.entry = e; i > 0 {
-			l.previous = all[i-1].Ref
-		}
-		known[e.Ref] = l
-	}
-	return all, err
 }
 
 // finish returns the report. It omits the points that a concurrent prune or create has deleted, and the faults that only they had.
@@ -238,7 +244,7 @@ func (s *survey) finish(ctx context.Context) (Report, error) {
 
 // checkPresent checks that all chunks of the included points exist. It does not read their records.
 func (s *survey) checkPresent(ctx context.Context) error {
-	return Each(ctx, s.folders(), func(ctx context.Context, folder string) error {
+	return Each(ctx, s.usedFolders(), func(ctx context.Context, folder string) error {
 		_, err := s.checkFolder(ctx, folder, nil)
 		return err
 	})

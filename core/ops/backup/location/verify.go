@@ -7,19 +7,22 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// List reads all points, and checks that the chunks of the newest complete one exist. topic is as for Point.Summary.
+// List reads all points, and checks that their chunks exist. topic is as for Point.Summary.
 func (l *Location) List(ctx context.Context, topic string) (Report, error) {
 	s, entries, err := l.newSurvey(ctx)
 	if err != nil {
 		return Report{}, err
 	}
-	for i, e := range entries {
+	for _, e := range entries {
 		p, summary, err := s.load(ctx, e, topic)
 		if err != nil {
 			return Report{}, err
 		}
-		if p != nil && i == newestComplete(entries) {
+		if p != nil {
 			s.include(p, summary)
+		}
+		if e.archived {
+			s.addFault(archived(e.name()), summary)
 		}
 	}
 	if err := s.checkPresent(ctx); err != nil {
@@ -34,6 +37,10 @@ func (l *Location) Verify(ctx context.Context, count func(int)) (Report, error) 
 	if err != nil {
 		return Report{}, err
 	}
+	return s.verify(ctx, entries, count)
+}
+
+func (s *survey) verify(ctx context.Context, entries []Entry, count func(int)) (Report, error) {
 	for _, e := range entries {
 		p, summary, err := s.load(ctx, e, "")
 		if p != nil {
@@ -46,9 +53,9 @@ func (l *Location) Verify(ctx context.Context, count func(int)) (Report, error) 
 			return Report{}, err
 		}
 	}
-	err = Each(ctx, s.folders(), func(ctx context.Context, folder string) error {
+	err := Each(ctx, s.usedFolders(), func(ctx context.Context, folder string) error {
 		_, err := s.checkFolder(ctx, folder, func(e tier.Entry) error {
-			return l.Read(ctx, folder, e, e.Base, e.End, func(_ []record.Batch, buffer []byte) error {
+			return s.at.Read(ctx, folder, e, e.Base, e.End, func(_ []record.Batch, buffer []byte) error {
 				count(len(buffer))
 				return nil
 			})

@@ -41,10 +41,14 @@ type fakeCluster struct {
 	img         *metadata.Image
 	letters     string // the values of the records
 	start, end  int64
+	held        int64 // bytes
 	commits     []int64
 	activeGroup string
 	movedGroups []string
 	space       storage.Space
+	spaces      map[int32]storage.Space // of the brokers that differ
+	access      *backups.Access         // if it enforces ACLs
+	changes     []backups.Change
 	// hooks run once, before the request or call with their name. A result other than 0 is the error code of a call or a produce.
 	hooks map[string]func() int16
 }
@@ -176,10 +180,14 @@ func (c *fakeCluster) Request(_ context.Context, broker int32, req kmsg.Request)
 	switch req := req.(type) {
 	case *kmsg.DescribeLogDirsRequest:
 		name, args := storage.Requested(req)
+		if name == "" {
+			held := kmsg.DescribeLogDirsResponseDirTopic{Topic: req.Topics[0].Topic, Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Size: c.held}}}
+			return &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{{Topics: []kmsg.DescribeLogDirsResponseDirTopic{held}}}}, nil
+		}
 		if code := c.runHook(name); code != 0 {
 			return storage.Response(code, nil), nil
 		}
-		result, failed := c.call(name, args)
+		result, failed := c.call(broker, name, args)
 		body, err := json.Marshal(result)
 		return storage.Response(0, body), cmp.Or(failed, err)
 	case *kmsg.MetadataRequest:
@@ -230,12 +238,15 @@ func (c *fakeCluster) append(batches []byte) {
 	c.letters = string(letters)
 }
 
-func (c *fakeCluster) call(name string, args []byte) (any, error) {
+func (c *fakeCluster) call(broker int32, name string, args []byte) (any, error) {
 	switch name {
 	case string(backups.Describe):
-		return backups.Cluster{Broker: 1, Snapshot: snapshotOf(c.t, c.img)}, nil
+		return backups.Cluster{Broker: 1, Snapshot: snapshotOf(c.t, c.img), EnforcesACLs: c.access != nil, Access: c.access}, nil
 	case string(storage.Describe):
-		return storage.Report{Space: c.space}, nil
+		if space, differs := c.spaces[broker]; differs {
+			return storage.Report{Broker: broker, Space: space}, nil
+		}
+		return storage.Report{Broker: broker, Space: c.space}, nil
 	case string(backups.Settle):
 		var start backups.Position
 		err := json.Unmarshal(args, &start)
@@ -261,6 +272,9 @@ func (c *fakeCluster) call(name string, args []byte) (any, error) {
 }
 
 func (c *fakeCluster) change(change backups.Change) error {
+	if c.changes = append(c.changes, change); change.DryRun {
+		return nil
+	}
 	for _, encoded := range change.Add {
 		records, err := metadata.DecodeRecords(encoded)
 		if err != nil {
@@ -270,7 +284,7 @@ func (c *fakeCluster) change(change backups.Change) error {
 	}
 	how := metadata.MirrorTopic{TopicID: ordersID, Source: metadata.RestoreSource}
 	origin, restoring := c.img.RestoreOrigin(ordersID)
-	if len(change.Begin) > 0 && !change.DryRun && !restoring {
+	if len(change.Begin) > 0 && !restoring {
 		t := change.Begin[0]
 		how.Settings = []string{t.Origin}
 		c.apply(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: metadata.RestoreSource}})

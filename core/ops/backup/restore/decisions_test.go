@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -106,10 +105,10 @@ func TestFit(t *testing.T) {
 		want                          string
 		changes                       []string
 	}{
-		"only defaults that differ": {inherited: "retention.ms=-1 retention.bytes=-1", want: "retention.ms=-1"},
+		"only defaults that differ": {inherited: "retention.ms=-1 retention.bytes=-1", want: "retention.ms=-1", changes: []string{"retention.ms=-1 becomes its own setting"}},
 		"a given setting":           {own: "retention.ms=5", given: "retention.ms=-1", want: "retention.ms=-1", changes: []string{"-1 instead of 5"}},
 		"the same setting":          {own: "retention.ms=5", given: "retention.ms=5", want: "retention.ms=5"},
-		"reassignment throttles":    {own: "leader.replication.throttled.replicas=0:1 follower.replication.throttled.replicas=0:2"},
+		"reassignment throttles":    {own: "leader.replication.throttled.replicas=0:1 follower.replication.throttled.replicas=0:2", changes: []string{"is empty instead of 0:2", "is empty instead of 0:1"}},
 		"enough brokers":            {cluster: []metadata.Record{second}, followers: 1, wantFollowers: 1},
 		"a cordoned broker":         {cluster: []metadata.Record{second, cordon}, followers: 1, own: "min.insync.replicas=1", want: "min.insync.replicas=1", changes: []string{"1 replica instead of 2"}},
 		"too few for the ISR":       {followers: 2, own: "min.insync.replicas=2", want: "min.insync.replicas=1", changes: []string{"1 replica instead of 3", "is 1 instead of 2"}},
@@ -149,25 +148,6 @@ func TestCheckExpiry(t *testing.T) {
 			parts := []*partition{{size: 50, oldest: writtenAt(9).UnixMilli()}, {size: 9, oldest: writtenAt(0).UnixMilli()}, {oldest: math.MaxInt64}}
 			r.Topics = []*Topic{{Topic: backups.Topic{Name: "orders", Settings: settingsOf(tt.settings)}, parts: parts}}
 			wantError(t, r.checkExpiry(), tt.fail)
-		})
-	}
-}
-
-func TestCheckRoom(t *testing.T) {
-	for name, tt := range map[string]struct {
-		space          storage.Space // of two brokers, each of which gets 100 bytes
-		settings, fail string
-	}{
-		"just enough":    {space: storage.Space{Enforced: true, Free: 110, Floor: 10}},
-		"a byte too few": {space: storage.Space{Enforced: true, Free: 109, Floor: 10}, fail: "make room"},
-		"no report":      {},
-		"a tiered topic": {space: storage.Space{Enforced: true, Free: 50}, settings: "remote.storage.enable=true"},
-	} {
-		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
-			c.space = tt.space
-			r := &run{cluster: c.remote(), state: remote.State{Image: imageOf(t, metadata.RegisterBrokerRecord{ID: 2, Epoch: 2})}}
-			r.Topics = []*Topic{{Topic: backups.Topic{Name: "orders", Replicas: 2, Settings: settingsOf(tt.settings)}, Bytes: 100, parts: []*partition{{size: 100}}}}
-			wantError(t, r.checkRoom(t.Context()), tt.fail)
 		})
 	}
 }

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -16,17 +17,26 @@ import (
 // offsetsPerCall limits a backups.Group to as many offsets as a coordinator writes at once.
 const offsetsPerCall = 200
 
-// savedOffsets yields the offsets to restore, with their partitions. A topic under another name gets none.
+// savedOffsets yields the offsets to restore, with their partitions.
 func (r *run) savedOffsets(yield func(location.Offset, *partition) bool) {
-	topics := map[string]*Topic{}
+	r.offsetsIn(r.point)(yield)
+}
+
+// offsetsIn yields a point's offsets in the partitions to restore. A topic under another name gets none.
+func (r *run) offsetsIn(point *location.Point) iter.Seq2[location.Offset, *partition] {
+	partitions := map[string][]*partition{}
 	for _, t := range r.unfinished() {
-		if t.Name == t.From {
-			topics[t.Name] = t
+		if t.Name == t.From && point == r.point {
+			partitions[t.Name] = t.parts
+		} else if t.Name == t.From {
+			partitions[t.Name] = t.parts[:len(t.in(point))]
 		}
 	}
-	for _, o := range r.point.Offsets {
-		if t := topics[o.Topic]; t != nil && !r.opts.SkipGroups.Match(o.Group) && !yield(o, t.parts[o.Partition]) {
-			return
+	return func(yield func(location.Offset, *partition) bool) {
+		for _, o := range point.Offsets {
+			if parts := partitions[o.Topic]; int(o.Partition) < len(parts) && !r.opts.SkipGroups.Match(o.Group) && !yield(o, parts[o.Partition]) {
+				return
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/storage/tier"
@@ -21,14 +22,15 @@ type partition struct {
 
 	end    int64 // saved.End, or an earlier offset with Options.Until
 	size   int64 // of the chunks before end
+	local  int64 // how much of that a broker's disk must hold
 	oldest int64 // the timestamp of the first record, which retention deletes first, or math.MaxInt64
 }
 
 func (p *partition) key() source.Key { return source.Key{Topic: p.topic.Name, Number: p.number} }
 
-// measure checks that the chunks exist, and sets end, size and oldest.
-func (p *partition) measure(ctx context.Context, at *location.Location, until time.Time) error {
-	chunks, err := at.Present(ctx, p.saved.Chain)
+// measure checks that the chunks exist, and sets end, size, local and oldest.
+func (p *partition) measure(ctx context.Context, at *location.Location, until time.Time, config metadata.TopicConfig) error {
+	chunks, err := at.Readable(ctx, p.saved.Chain)
 	if err != nil {
 		return err
 	}
@@ -41,12 +43,32 @@ func (p *partition) measure(ctx context.Context, at *location.Location, until ti
 	if _, p.oldest, err = p.firstSince(ctx, at, chunks, 0); err != nil {
 		return err
 	}
+	chunks = slices.DeleteFunc(chunks, func(e tier.Entry) bool { return e.Base >= p.end })
 	for _, e := range chunks {
-		if e.Base < p.end {
-			p.size += e.Bytes
+		p.size += e.Bytes
+	}
+	p.local = localBytes(chunks, config)
+	return nil
+}
+
+// localBytes returns how much of the chunks stays on a disk. Of a tiered topic, that is what local retention keeps, and the
+// active segment.
+func localBytes(chunks []tier.Entry, config metadata.TopicConfig) int64 {
+	limits := config.Tiering()
+	var all, recent int64
+	for _, e := range chunks {
+		all += e.Bytes
+		if limits.LocalRetentionMillis < 0 || e.MaxTime < 0 || time.Now().UnixMilli()-e.MaxTime <= limits.LocalRetentionMillis {
+			recent += e.Bytes
 		}
 	}
-	return nil
+	if !limits.Enabled || limits.CopyDisabled {
+		return all
+	}
+	if limits.LocalRetentionBytes >= 0 {
+		recent = min(recent, limits.LocalRetentionBytes)
+	}
+	return min(all, recent+config.SegmentBytes())
 }
 
 var errFound = errors.New("found")

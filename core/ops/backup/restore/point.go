@@ -3,15 +3,20 @@ package restore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/backup/location"
 )
+
+// lookBack limits how many earlier points a restore reads.
+const lookBack = 1000
 
 // origin identifies the records that a topic is restored from, so that a repeated restore recognizes its own topics.
 // The cluster stores it, so its format must not change.
@@ -119,9 +124,9 @@ func (r *run) firstFitting(ctx context.Context, entries iter.Seq2[int, location.
 // the accident. Retention also shrinks topics, so it fails only if a named topic is empty, or if the loss happened around
 // Options.Until.
 func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, chosen *location.Point) error {
-	const lookBack = 1000
 	earlier := entries[:slices.IndexFunc(entries, func(e location.Entry) bool { return e.ID == chosen.ID })]
-	warned, seen := map[string]bool{}, map[string]bool{}
+	warned, seen, sources := map[string]bool{}, map[string]bool{}, ancestry{}
+	sources.note(chosen)
 	for _, e := range slices.Backward(earlier[max(0, len(earlier)-lookBack):]) {
 		p, err := r.at.Load(ctx, e)
 		if location.IsFault(err) { // this restore does not need it
@@ -131,7 +136,7 @@ func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, 
 			return err
 		}
 		for _, t := range p.Topics {
-			what := describeLoss(t, chosen.Topic(t.Name))
+			what := describeLoss(t, chosen.Topic(t.Name), sources.continues(t))
 			precedes := e == earlier[len(earlier)-1] || !r.opts.all() && !seen[t.Name] // choosePoint skips points that lack a named topic
 			seen[t.Name] = true
 			if warned[t.Name] || what == "" || !r.opts.wants(t.Name) {
@@ -141,16 +146,19 @@ func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, 
 			if !r.opts.all() && chosen.Summary(t.Name).Offsets == 0 || !r.opts.Until.IsZero() && precedes {
 				return fmt.Errorf("%s, and otherwise --point %s", advice, chosen.ID)
 			}
-			warned[t.Name] = true
+			if warned[t.Name] = true; r.opts.all() { // that flag would take every topic back
+				advice = fmt.Sprintf("topic %s: an earlier point has %s; to get that, restore the topic separately, with --point %s", t.Name, what, p.ID)
+			}
 			r.warn("%s", advice)
 		}
+		sources.note(p)
 	}
 	return nil
 }
 
 // describeLoss describes what an earlier point has of a topic that the chosen point lacks. It returns "" if the difference
-// looks normal. chosen is nil if the chosen point lacks the topic.
-func describeLoss(earlier, chosen *location.Topic) string {
+// looks normal. chosen is nil if the chosen point lacks the topic. continued is set if it has that topic, or a restore of it.
+func describeLoss(earlier, chosen *location.Topic, continued bool) string {
 	had, _ := earlier.Size()
 	if had == 0 || strings.HasSuffix(earlier.Name, "-repartition") {
 		return ""
@@ -159,10 +167,77 @@ func describeLoss(earlier, chosen *location.Topic) string {
 		return "it, but this one does not"
 	}
 	switch has, _ := chosen.Size(); {
-	case earlier.ID != chosen.ID:
+	case !continued:
 		return "a deleted topic of that name"
 	case had > 2*has:
 		return fmt.Sprintf("%d offsets instead of %d", had, has)
 	}
 	return ""
+}
+
+// ancestry follows topics back through the points, and through the restores that have given them new ids. It has, by name, the
+// oldest id so far, and the id of the topic from which that one was restored.
+type ancestry map[string]struct{ id, source string }
+
+func (a ancestry) continues(t *location.Topic) bool {
+	return a[t.Name].id == t.ID || a[t.Name].source == t.ID
+}
+
+// note takes the points from the newest to the oldest.
+func (a ancestry) note(p *location.Point) {
+	sources := sync.OnceValue(func() map[string]string { return restoredFrom(p) })
+	first := len(a) == 0
+	for _, t := range p.Topics {
+		if line := a[t.Name]; first || line.source == t.ID {
+			line.id, line.source = t.ID, sources()[t.ID]
+			a[t.Name] = line
+		}
+	}
+}
+
+// restoredFrom returns the ids of the originals of a point's restored topics, by their own ids.
+func restoredFrom(p *location.Point) map[string]string {
+	sources := map[string]string{}
+	if img, err := p.Image(); err == nil { // without it, there is one more warning
+		for _, mark := range img.MirrorMarks(metadata.RestoreSource, metadata.PromotedMark) {
+			if words := strings.Fields(mark); len(words) == 4 { // the id and the origin
+				sources[words[0]] = words[2]
+			}
+		}
+	}
+	return sources
+}
+
+// adviseIntactPoint names a recent point that has all chunks of the wanted topics, after the chosen one has shown a fault.
+func (r *run) adviseIntactPoint(ctx context.Context) error {
+	const limit = 10
+	entries, err := r.at.Entries(ctx)
+	entries = slices.DeleteFunc(entries, func(e location.Entry) bool { return !e.Complete || r.Point != "" && e.ID >= r.Point })
+	for _, e := range slices.Backward(entries[max(0, len(entries)-limit):]) {
+		p, err := r.at.Load(ctx, e)
+		if err == nil && slices.ContainsFunc(r.opts.Topics, func(name string) bool { return p.Topic(name) == nil }) {
+			continue
+		}
+		if err == nil {
+			err = r.checkChunks(ctx, p)
+		}
+		if err == nil {
+			return fmt.Errorf("the earlier point %s has all its chunks; to restore that, pass --point %[1]s", e.ID)
+		}
+		if !location.IsFault(err) {
+			return err
+		}
+	}
+	return cmp.Or(err, errors.New("'quorate backup list' shows which points have all their chunks"))
+}
+
+func (r *run) checkChunks(ctx context.Context, p *location.Point) error {
+	var partitions []location.Partition
+	for _, t := range r.opts.topicsOf(p) {
+		partitions = append(partitions, t.saved.Partitions...)
+	}
+	return location.Each(ctx, partitions, func(ctx context.Context, each location.Partition) error {
+		_, err := r.at.Readable(ctx, each.Chain)
+		return err
+	})
 }

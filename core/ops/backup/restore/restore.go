@@ -49,6 +49,8 @@ type Result struct {
 	DryRun bool      `json:"dry_run"`
 	Topics []*Topic  `json:"topics"`
 	Groups []string  `json:"groups"`
+	// OffsetsFrom is the point that the groups' offsets come from. It is empty if the groups start at the beginning.
+	OffsetsFrom string `json:"offsets_from"`
 	// Added, Kept and Refused list users, ACLs, quotas and settings. Kept ones exist in the cluster, and stay as they are.
 	Added    []string `json:"added"`
 	Kept     []string `json:"kept"`
@@ -64,18 +66,24 @@ type run struct {
 	cluster *remote.Cluster
 	at      *location.Location
 	opts    Options
-	state   remote.State
-	point   *location.Point
+	// state is the cluster's. While planning, it includes the rules that precede the topics, and present does not.
+	state, present remote.State
+	point          *location.Point
+	original       *metadata.Image // the point's
+	floor          int64           // the disk.min.free.bytes that the restore sets, or 0
 	Result
 }
 
-// Run restores topics from a backup. Before it changes anything, it checks the names, the settings, the disk space and the
-// groups, and that all chunks exist.
+// Run restores topics from a backup. Before it changes anything, it checks the names, the settings, the permissions, the disk
+// space and the groups against the cluster as it will be, and that all chunks exist.
 func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, opts Options) (Result, error) {
 	r := &run{cluster: cluster, at: at, opts: opts, Result: Result{DryRun: opts.DryRun}}
 	rules, err := r.plan(ctx)
 	if opts.Planned != nil {
 		opts.Planned(r.Result)
+	}
+	if location.IsFault(err) {
+		err = errors.Join(err, r.adviseIntactPoint(ctx))
 	}
 	if err != nil {
 		return r.Result, fmt.Errorf("nothing was changed: %w", err)
@@ -114,22 +122,79 @@ func (r *run) plan(ctx context.Context) (rules []rule, err error) {
 	if r.point, err = r.choosePoint(ctx); err != nil {
 		return nil, err
 	}
-	r.Point, r.Time = r.point.ID, r.point.Time
+	r.Point, r.Time, r.present = r.point.ID, r.point.Time, r.state
+	if r.original, err = r.point.Image(); err != nil {
+		return nil, err
+	}
 	if err := r.planTopics(ctx); err != nil {
 		return nil, err
 	}
 	if r.opts.all() {
-		if rules, err = r.planRules(); err != nil {
-			return nil, err
-		}
+		rules = r.planRules()
 	}
-	return rules, errors.Join(r.begin(ctx, true), r.checkExpiry(), r.checkRoom(ctx), r.planGroups(ctx))
+	rules = slices.Concat(r.planAccess(rules), rules)
+	if err := r.anticipate(rules); err != nil {
+		return nil, err
+	}
+	for _, t := range r.Topics {
+		t.fit(r.state, r.opts.Settings)
+	}
+	if err := r.measure(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.planUntil(ctx); err != nil {
+		return nil, err
+	}
+	return rules, errors.Join(r.checkRoom(ctx), r.tryOut(ctx, rules), r.checkLogin(), r.checkBrokers(), r.checkExpiry(), r.planGroups(ctx))
+}
+
+// tryOut has the controller validate the rules and the topics.
+func (r *run) tryOut(ctx context.Context, rules []rule) error {
+	if err := r.add(ctx, rules, true); err != nil {
+		return err
+	}
+	var topics []backups.Topic
+	for _, t := range r.unfinished() {
+		topics = append(topics, t.withDefaults(r.present, r.state))
+	}
+	return r.begin(ctx, topics, true)
 }
 
 func (r *run) carryOut(ctx context.Context, rules []rule) error {
-	r.Added = nil
-	for some := range slices.Chunk(rules, perCall) { // before the topics, so that none exists without its deny ACLs
-		var change backups.Change
+	r.Added, r.Refused = nil, nil
+	add := func(limits bool) func(context.Context) error {
+		some := slices.DeleteFunc(slices.Clone(rules), func(each rule) bool { return each.isLimit() != limits })
+		return func(ctx context.Context) error { return r.add(ctx, some, false) }
+	}
+	// No topic exists without its ACLs, and none is writable without the limits.
+	for _, step := range []func(context.Context) error{add(false), r.refit, r.createTopics, r.recheckRoom, r.sendAll, r.commitOffsets, add(true), r.finish} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	for _, each := range rules {
+		if r.state.Image.Defines(each.records[0]) {
+			r.Added = append(r.Added, each.name)
+		}
+	}
+	return nil
+}
+
+// refit fits the topics to the cluster as it is. That differs from the plan only if a default was refused, or has just changed.
+func (r *run) refit(ctx context.Context) error {
+	if err := r.refresh(ctx); err != nil {
+		return err
+	}
+	for _, t := range r.unfinished() {
+		t.fit(r.state, r.opts.Settings)
+	}
+	return nil
+}
+
+// add adds rules to the cluster, and notes those that it refuses. With dryRun, the controller only validates them.
+func (r *run) add(ctx context.Context, rules []rule, dryRun bool) error {
+	for some := range slices.Chunk(rules, perCall) {
+		change := backups.Change{DryRun: dryRun}
 		for _, each := range some {
 			encoded, err := metadata.EncodeRecords(each.records)
 			if err != nil {
@@ -143,26 +208,11 @@ func (r *run) carryOut(ctx context.Context, rules []rule) error {
 		}
 		r.Refused = append(r.Refused, refused...)
 	}
-	for _, step := range []func(context.Context) error{r.refresh, r.createTopics, r.sendAll, r.commitOffsets, r.finish} {
-		if err := step(ctx); err != nil {
-			return err
-		}
-	}
-	for _, each := range rules {
-		if r.state.Image.Defines(each.records[0]) {
-			r.Added = append(r.Added, each.name)
-		}
-	}
 	return nil
 }
 
-// begin fits the topics to the cluster, and creates them read-only. With dryRun, the controller only validates them.
-func (r *run) begin(ctx context.Context, dryRun bool) error {
-	var topics []backups.Topic
-	for _, t := range r.unfinished() {
-		t.fit(r.state, r.opts.Settings)
-		topics = append(topics, t.Topic)
-	}
+// begin creates read-only topics. With dryRun, the controller only validates them.
+func (r *run) begin(ctx context.Context, topics []backups.Topic, dryRun bool) error {
 	for some := range slices.Chunk(topics, perCall) {
 		if _, err := remote.Call(ctx, r.cluster, backups.Apply, backups.Change{Begin: some, DryRun: dryRun}); err != nil {
 			return err
@@ -174,7 +224,11 @@ func (r *run) begin(ctx context.Context, dryRun bool) error {
 // createTopics creates the topics, and repeats that until all their partitions exist. One request creates only a limited number.
 func (r *run) createTopics(ctx context.Context) error {
 	return r.cluster.Retry(ctx, func(func()) error {
-		if err := r.begin(ctx, false); err != nil {
+		var topics []backups.Topic
+		for _, t := range r.unfinished() {
+			topics = append(topics, t.Topic)
+		}
+		if err := r.begin(ctx, topics, false); err != nil {
 			return err
 		}
 		if err := r.refresh(ctx); err != nil {

@@ -16,14 +16,43 @@ type rule struct {
 	records []metadata.Record
 }
 
-// planRules returns the rules that the cluster lacks, with all denials before the first user or grant.
-func (r *run) planRules() ([]rule, error) {
-	img, err := r.point.Image()
-	if err != nil {
-		return nil, err
+// isLimit reports whether the rule is a quota, or a setting of all brokers that topics do not inherit. Those could slow the
+// restore or shut it out, so they come after the records.
+func (each rule) isLimit() bool {
+	switch rec := each.records[0].(type) {
+	case metadata.ClientQuotaRecord:
+		return true
+	case metadata.ConfigRecord:
+		return rec.Resource == allBrokers && !slices.ContainsFunc(settings.Topics, func(def settings.Setting) bool {
+			return slices.ContainsFunc(def.Inherits, func(from settings.Synonym) bool { return from.Name == rec.Name })
+		})
 	}
+	return false
+}
+
+// anticipate lists the rules in the result, and lets the rest of the plan see the cluster as it will be when the topics are created.
+func (r *run) anticipate(rules []rule) error {
+	delta := metadata.NewDelta(r.state.Image)
+	for _, each := range rules {
+		r.Added = append(r.Added, each.name)
+		if c, _ := each.records[0].(metadata.ConfigRecord); c.Resource == allBrokers && c.Name == settings.DiskFloor {
+			r.floor = r.original.BrokerConfig(metadata.NoLeader, nil).Int64(settings.DiskFloor)
+		}
+		if each.isLimit() {
+			continue
+		}
+		if err := delta.ReplayAll(each.records); err != nil {
+			return fmt.Errorf("%s: %w", each.name, err)
+		}
+	}
+	r.state.Image = delta.Snapshot()
+	return nil
+}
+
+// planRules returns the rules that the cluster lacks, with all denials before the first user or grant.
+func (r *run) planRules() []rule {
 	var denials, others []rule
-	for _, rec := range img.Records() {
+	for _, rec := range r.original.Records() {
 		name := ruleName(rec)
 		binding, isACL := rec.(metadata.ACLRecord)
 		switch last := len(others) - 1; {
@@ -39,16 +68,12 @@ func (r *run) planRules() ([]rule, error) {
 			others = append(others, rule{name, []metadata.Record{rec}})
 		}
 	}
-	all := slices.Concat(denials, others)
-	for _, each := range all {
-		r.Added = append(r.Added, each.name)
-	}
 	r.Kept = slices.Compact(r.Kept)
-	r.warnOfDifferences(img)
-	return all, nil
+	r.warnOfDifferences(r.original)
+	return slices.Concat(denials, others)
 }
 
-// warnOfDifferences warns of the topics, ACL enforcement and mirrors that the original cluster had and this one will lack.
+// warnOfDifferences warns of the topics and mirrors that the original cluster had and this one will lack.
 func (r *run) warnOfDifferences(img *metadata.Image) {
 	var lacking []string
 	for t := range img.Topics() {
@@ -58,9 +83,6 @@ func (r *run) warnOfDifferences(img *metadata.Image) {
 	}
 	if len(lacking) > 0 {
 		r.warn("these topics were left out of the point, and are not restored: %s", strings.Join(slices.Sorted(slices.Values(lacking)), ", "))
-	}
-	if img.ACLs().Len() > 0 && !r.state.EnforcesACLs {
-		r.warn("this cluster does not enforce ACLs, so every client can read the restored records; set authorizer.enable")
 	}
 	for _, m := range img.Mirrors() {
 		r.warn("mirror %s is not restored; its topics become ordinary ones", m.Source)

@@ -24,8 +24,9 @@ func (r *run) sendAll(ctx context.Context) error {
 		partitions, left = append(partitions, t.parts...), left+t.Offsets
 	}
 	r.cluster.Meter.Expect(left)
+	disks := &brake{cluster: r.cluster, allowed: map[int32]int64{}}
 	return location.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
-		s := &sender{cluster: r.cluster, at: r.at, partition: p, leader: p.topic.created.Partitions[p.number].Leader, counted: p.saved.Start}
+		s := &sender{cluster: r.cluster, at: r.at, disks: disks, partition: p, leader: p.topic.created.Partitions[p.number].Leader, counted: p.saved.Start}
 		return r.cluster.Retry(ctx, func(advanced func()) error {
 			s.advanced = advanced
 			if err := s.send(ctx); err != nil {
@@ -42,6 +43,7 @@ type sender struct {
 	*partition
 	cluster  *remote.Cluster
 	at       *location.Location
+	disks    *brake
 	advanced func()
 
 	leader   int32
@@ -105,6 +107,9 @@ func (s *sender) append(ctx context.Context, batches []record.Batch, buffer []by
 		return remote.Final(err)
 	}
 	if len(data) > 0 {
+		if err := s.disks.admit(ctx, s.topic.created.Partitions[s.number].Replicas, int64(len(data))); err != nil {
+			return err
+		}
 		if err := s.produce(ctx, data); err != nil {
 			return err
 		}

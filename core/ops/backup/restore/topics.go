@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
@@ -26,12 +25,15 @@ type Topic struct {
 	Bytes   int64  `json:"bytes"` // at most, for one replica
 	// Finished is set if an earlier run has restored the topic completely.
 	Finished bool `json:"already_restored"`
-	// Changes lists how the topic was changed from the original to fit the cluster.
+	// Changes lists how the topic differs from the original.
 	Changes []string `json:"changes"`
+	// Undo is the command that gives the topic the original's values again, where its own settings differ.
+	Undo string `json:"undo,omitempty"`
 
-	saved   *location.Topic
-	parts   []*partition
-	created *metadata.Topic
+	saved    *location.Topic
+	defaults map[string]string // the original cluster's
+	parts    []*partition
+	created  *metadata.Topic
 }
 
 // isInProgress reports whether this restore has created the topic, and has not finished it yet.
@@ -61,31 +63,33 @@ func (o Options) topicsOf(p *location.Point) (all []*Topic) {
 	return all
 }
 
-// planTopics lists the topics to restore, checks their names, and measures their partitions.
+// planTopics lists the topics to restore, and checks their names.
 func (r *run) planTopics(ctx context.Context) error {
 	var taken []error
-	var partitions []*partition
-	topics := r.opts.topicsOf(r.point)
+	topics, defaults := r.opts.topicsOf(r.point), r.originalDefaults()
 	resuming := slices.ContainsFunc(topics, func(t *Topic) bool { return t.isInProgress(r.state.Image) })
 	for _, t := range topics {
-		saved := t.saved
-		for n, p := range saved.Partitions {
+		t.defaults = defaults
+		for n, p := range t.saved.Partitions {
 			t.parts = append(t.parts, &partition{topic: t, number: int32(n), saved: p, end: p.End})
-		}
-		if _, compacted := saved.TombstoneLife(); compacted && !r.opts.Until.IsZero() {
-			r.warn("topic %s is compacted, so a key that changed after --until may lack its earlier value; an earlier --point has no such holes", saved.Name)
 		}
 		if err := r.checkName(ctx, t, resuming); err != nil {
 			taken = append(taken, err)
 		}
 		r.Topics = append(r.Topics, t)
+	}
+	return errors.Join(taken...)
+}
+
+// measure checks that all chunks exist, and finds the ends and sizes of the partitions.
+func (r *run) measure(ctx context.Context) error {
+	var partitions []*partition
+	for _, t := range r.Topics {
 		partitions = append(partitions, t.parts...)
 	}
-	if err := errors.Join(taken...); err != nil {
-		return err
-	}
 	err := location.Each(ctx, partitions, func(ctx context.Context, p *partition) error {
-		return r.cluster.Retry(ctx, func(func()) error { return p.measure(ctx, r.at, r.opts.Until) })
+		config := r.state.Config(p.topic.Name).With(p.topic.Settings)
+		return r.cluster.Retry(ctx, func(func()) error { return p.measure(ctx, r.at, r.opts.Until, config) })
 	})
 	for _, p := range partitions {
 		p.topic.Offsets += p.end - p.saved.Start
@@ -133,69 +137,14 @@ func (r *run) checkName(ctx context.Context, t *Topic, resuming bool) error {
 	})
 }
 
-// fit chooses the topic's replication factor and settings for a cluster. The given settings override all others.
-func (t *Topic) fit(state remote.State, given map[string]string) {
-	t.Settings = map[string]string{}
-	if ours, exists := state.Image.Topic(t.Name); exists {
-		t.Replicas = int16(len(ours.Partitions[0].Replicas))
-		maps.Copy(t.Settings, state.Image.Config(metadata.ResourceOf(metadata.TopicResource, t.Name)))
-	} else {
-		maps.Copy(t.Settings, t.saved.Settings)
-		t.adapt(state)
-	}
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if was, _, known := state.Config(t.Name).With(t.Settings).Value(name); known && was != given[name] {
-			t.Changes = append(t.Changes, fmt.Sprintf("%s is %s instead of %s", name, given[name], was))
-		}
-		t.Settings[name] = given[name]
-	}
-	t.Changes = slices.Compact(slices.Sorted(slices.Values(t.Changes)))
-}
-
-// adapt changes a new topic's replication factor and settings where this cluster differs from the original one.
-func (t *Topic) adapt(state remote.State) {
-	t.Changes = nil
-	changed := func(format string, args ...any) { t.Changes = append(t.Changes, fmt.Sprintf(format, args...)) }
-	config := state.Config(t.Name).With(t.Settings)
-	for name, value := range t.saved.Inherited { // this cluster's default could delete records that the original kept
-		if here, _, _ := config.Value(name); here != value {
-			t.Settings[name] = value
-		}
-	}
-	// These settings name brokers of the original cluster, for a reassignment there.
-	delete(t.Settings, "leader.replication.throttled.replicas")
-	delete(t.Settings, "follower.replication.throttled.replicas")
-
-	brokers := 0
-	for b := range state.Image.Brokers() {
-		if !state.Image.BrokerConfig(b.ID, nil).Cordoned() {
-			brokers++
-		}
-	}
-	if t.Replicas = int16(min(int(t.saved.Replicas), max(brokers, 1))); t.Replicas < t.saved.Replicas {
-		changed("%s instead of %d, for lack of brokers", phrase.Plural(t.Replicas, "replica"), t.saved.Replicas)
-		if config.MinISR() > int(t.Replicas) {
-			changed("min.insync.replicas is %d instead of %d", t.Replicas, config.MinISR())
-			t.Settings["min.insync.replicas"] = fmt.Sprint(t.Replicas)
-		}
-	}
-	if backend := config.Replication(); t.Settings[settings.Replication] != "" && backend != metadata.InSyncReplicas {
-		if err := cmp.Or(checkBackend(state.Image, backend), metadata.CheckReplicas(int(t.Replicas), config.MinISR())); err != nil {
-			changed("%s=%s is dropped: %v", settings.Replication, backend, err)
-			delete(t.Settings, settings.Replication)
-		}
-	}
-	if config.Tiered() && state.Static[settings.RemoteStorageSystem] != "true" {
-		changed("it is not tiered, because the cluster has no object store, so all of it is on the brokers' disks")
-		delete(t.Settings, settings.RemoteStorage)
-	}
-}
-
-// checkBackend fails if a broker is known to be unable to replicate topics with a backend.
-func checkBackend(img *metadata.Image, backend string) error {
-	for b := range img.Brokers() {
-		if offer, offered := img.Offer(b.ID, backend); len(b.Offers) > 0 && (!offered || offer.Unable != "") {
-			return fmt.Errorf("broker %d cannot run that backend for topics", b.ID)
+// checkBrokers fails if too few brokers are alive to acknowledge the records of a new topic.
+func (r *run) checkBrokers() error {
+	live, _ := takingReplicas(r.state.Image)
+	for _, t := range r.unfinished() {
+		needed := min(int(t.Replicas), r.state.Config(t.Name).With(t.Settings).MinISR())
+		if len(live) < needed && !t.isInProgress(r.state.Image) {
+			return fmt.Errorf("topic %s needs %d in-sync replicas, but only %s alive; start the others, or pass -c %s=%d",
+				t.Name, needed, phrase.Plural(len(live), "broker")+" "+phrase.IsOrAre(len(live)), minISRSetting, max(1, len(live)))
 		}
 	}
 	return nil

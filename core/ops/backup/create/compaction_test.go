@@ -1,0 +1,101 @@
+package create
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
+)
+
+func (c *fakeCluster) damageLast(folder string) {
+	all := c.store.Objects(folder)
+	must.NoError(c.t, c.store.Put(c.t.Context(), all[len(all)-1].Name, strings.NewReader("damaged")))
+}
+
+// Offset 4 is gone before the second point. If it was the tombstone of "a", that record must not come back.
+func TestHoleBetweenTwoPoints(t *testing.T) {
+	const continued, renewed = "0-6 [abcd f]", "0-6 [bcdf]"
+	for name, tt := range map[string]struct {
+		policy      string
+		change      func(*fakeCluster)
+		want, holes string
+	}{
+		"no tombstone was removed":      {"compact", func(c *fakeCluster) { c.compaction.Clean = 6 }, continued, "[{4 6}]"},
+		"only one that was copied":      {"compact", func(c *fakeCluster) { c.compaction.Erased = 4 }, continued, "[{4 6}]"},
+		"a tombstone was removed":       {"compact", func(c *fakeCluster) { c.compaction.Erased = 5 }, renewed, "[{0 6}]"},
+		"the broker has restarted":      {"compact", func(c *fakeCluster) { c.compaction.Opened++ }, renewed, "[{0 6}]"},
+		"another leader":                {"compact", func(c *fakeCluster) { c.epoch++ }, renewed, "[{0 6}]"},
+		"the broker is too old to say":  {"compact", func(c *fakeCluster) { c.old = true }, renewed, "[{0 6}]"},
+		"the point is too old to say":   {"compact", func(c *fakeCluster) { c.amend(asFirstVersion) }, renewed, "[{0 6}]"},
+		"compacted only in between":     {"delete", func(c *fakeCluster) { c.compaction.Clean = 6 }, renewed, "[{0 6}]"},
+		"never compacted":               {"delete", func(*fakeCluster) {}, continued, "[]"},
+		"compacted before the last one": {"delete", func(c *fakeCluster) { c.compaction.Clean = 4 }, continued, "[]"},
+	} {
+		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+			c.set("cleanup.policy", tt.policy)
+			c.backUp()
+			c.rewrite(0, "_bcd_f")
+			tt.change(c)
+			c.backUp()
+			c.wantPoint(tt.want)
+			if got := c.newestPoint().Topics[0].Partitions[0].History; fmt.Sprint(got.Holes) != tt.holes || !got.Tracked {
+				t.Errorf("got %+v, want the holes %s", got, tt.holes)
+			}
+		})
+	}
+}
+
+func TestTombstoneIsRemovedDuringTheFirstCopy(t *testing.T) {
+	for name, tt := range map[string]struct {
+		clean int64 // when the copy begins
+		want  string
+	}{
+		"its key had a value":         {0, "0-4 [bd]"},
+		"its key had no other record": {3, "0-4 [abd]"},
+	} {
+		withCluster(t, name, func(_ *testing.T, c *fakeCluster) {
+			c.set("cleanup.policy", "compact")
+			c.compaction.Clean = tt.clean
+			c.once("Fetch", func() {
+				c.once("Fetch", func() { c.compaction.Erased = 3; c.rewrite(0, "_b_d") })
+			})
+			c.backUp()
+			c.wantPoint(tt.want)
+		})
+	}
+}
+
+func TestChainStaysNearTheLiveSize(t *testing.T) {
+	withCluster(t, "30 rewrites of all keys", func(t *testing.T, c *fakeCluster) {
+		c.set("cleanup.policy", "compact")
+		var copied, live int64
+		for range 30 {
+			time.Sleep(time.Hour)
+			b := batchOf(c.end, strings.Repeat("v", 20_000))
+			c.log, c.end, live = []record.Batch{b}, b.LastOffset()+1, int64(len(b))
+			result := c.backUp()
+			if copied += result.Copied; result.Bytes > 2*live+bloatSlack {
+				t.Fatalf("the point has %d bytes, and the log %d", result.Bytes, live)
+			}
+		}
+		if copied > 2*30*live {
+			t.Errorf("copied %d bytes, of which %d were new", copied, 30*live)
+		}
+	})
+}
+
+func TestHolesStayFew(t *testing.T) {
+	var h location.History
+	for _, hole := range [][2]int64{{1, 5}, {2, 5}, {4, 6}, {10, 12}, {20, 22}, {30, 32}} {
+		h.AddHole(location.Hole{First: hole[0], End: hole[1]})
+	}
+	before := h
+	h.AddHole(location.Hole{First: 40, End: 42})
+	if got := fmt.Sprint(before.Holes, h.Holes); got != "[{1 6} {10 12} {20 22} {30 32}] [{1 12} {20 22} {30 32} {40 42}]" {
+		t.Errorf("got %s", got)
+	}
+}

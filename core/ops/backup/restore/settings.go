@@ -1,0 +1,148 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/ops/backup/remote"
+	"github.com/quorate/quorate/core/view/backups"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+const minISRSetting = "min.insync.replicas"
+
+// originalDefaults returns the settings of a topic without overrides in the original cluster. If the point lacks that
+// cluster's config file, this one's stands in.
+func (r *run) originalDefaults() map[string]string {
+	static := r.point.Static
+	if static == nil {
+		static = r.state.Static
+	}
+	config, all := r.original.TopicConfig("", r.original.BrokerConfig(metadata.NoLeader, static)), map[string]string{}
+	for _, def := range settings.Topics {
+		all[def.Name], _, _ = config.Value(def.Name)
+	}
+	return all
+}
+
+// fit chooses the topic's replication factor and settings for a cluster, and describes how they differ from the original's.
+// The given settings override all others, unless the topic is finished.
+func (t *Topic) fit(state remote.State, given map[string]string) {
+	reasons := t.adapt(state)
+	if ours, exists := state.Image.Topic(t.Name); exists {
+		t.Replicas = int16(len(ours.Partitions[0].Replicas))
+		t.Settings = map[string]string{}
+		maps.Copy(t.Settings, state.Image.Config(metadata.ResourceOf(metadata.TopicResource, t.Name)))
+	}
+	if t.Finished { // any other difference may be the work of its users
+		t.describe(state, reasons, func(name string) bool { _, is := given[name]; return is })
+		return
+	}
+	for name, value := range given {
+		t.Settings[name], reasons[name] = value, ""
+	}
+	t.describe(state, reasons, func(string) bool { return true })
+}
+
+// adapt chooses a new topic's replication factor and settings. It returns why settings differ from the original's.
+func (t *Topic) adapt(state remote.State) (reasons map[string]string) {
+	t.Settings, reasons = map[string]string{}, map[string]string{}
+	maps.Copy(t.Settings, t.saved.Settings)
+	drop := func(name, reason string) {
+		delete(t.Settings, name)
+		reasons[name] = reason
+	}
+	config := state.Config(t.Name).With(t.Settings)
+	for name, value := range t.saved.Inherited { // this cluster's default could delete records that the original kept
+		if here, _, _ := config.Value(name); here != value {
+			t.Settings[name] = value
+		}
+	}
+	drop("leader.replication.throttled.replicas", "it names brokers of the original cluster")
+	drop("follower.replication.throttled.replicas", "it names brokers of the original cluster")
+
+	live, down := takingReplicas(state.Image)
+	t.Replicas = int16(min(int(t.saved.Replicas), max(len(live)+len(down), 1)))
+	if t.Replicas < t.saved.Replicas && config.MinISR() > int(t.Replicas) {
+		t.Settings[minISRSetting], reasons[minISRSetting] = fmt.Sprint(t.Replicas), "the topic has no more replicas, and keeps this value when it gets more"
+	}
+	if backend := config.Replication(); t.Settings[settings.Replication] != "" && backend != metadata.InSyncReplicas {
+		if err := cmp.Or(checkBackend(state.Image, backend), metadata.CheckReplicas(int(t.Replicas), config.MinISR())); err != nil {
+			drop(settings.Replication, err.Error())
+		}
+	}
+	if config.Tiered() && state.Static[settings.RemoteStorageSystem] != "true" {
+		drop(settings.RemoteStorage, "it is not tiered, because the cluster has no object store, so all of it is on the brokers' disks")
+	}
+	return reasons
+}
+
+// describe sets Changes and Undo, for the settings that matter.
+func (t *Topic) describe(state remote.State, reasons map[string]string, matters func(name string) bool) {
+	t.Changes, t.Undo = nil, ""
+	if t.Replicas < t.saved.Replicas && !t.Finished {
+		t.Changes = append(t.Changes, fmt.Sprintf("%s instead of %d, for lack of brokers", phrase.Plural(t.Replicas, "replica"), t.saved.Replicas))
+	}
+	original := map[string]string{}
+	for _, layer := range []map[string]string{t.defaults, t.saved.Inherited, t.saved.Settings} {
+		maps.Copy(original, layer)
+	}
+	here := state.Config(t.Name).With(nil)
+	for _, def := range settings.Topics {
+		name := def.Name
+		was, _, _ := here.With(original).Value(name)
+		is, _, _ := here.With(t.Settings).Value(name)
+		byDefault, _, _ := here.Value(name)
+		_, hadOwn := t.saved.Settings[name]
+		_, hasOwn := t.Settings[name]
+		switch reason := reasons[name]; {
+		case !matters(name):
+		case is != was:
+			if !hadOwn && !hasOwn {
+				reason = "that is this cluster's default"
+			}
+			t.Changes = append(t.Changes, strings.TrimSuffix(fmt.Sprintf("%s is %s instead of %s: %s", name, cmp.Or(is, "empty"), cmp.Or(was, "empty"), reason), ": "))
+			if hasOwn && !hadOwn && was == byDefault {
+				t.Undo += " --unset " + name
+			} else if hasOwn {
+				t.Undo += fmt.Sprintf(" -c %s=%s", name, was)
+			}
+		case hasOwn && !hadOwn && is != byDefault:
+			t.Changes = append(t.Changes, fmt.Sprintf("%s=%s becomes its own setting, because this cluster's default is %s", name, is, byDefault))
+		case hadOwn && !hasOwn && reason != "":
+			t.Changes = append(t.Changes, fmt.Sprintf("%s=%s is no longer its own setting: %s", name, was, reason))
+		}
+	}
+	if t.Undo != "" {
+		t.Undo = "quorate topic alter " + t.Name + t.Undo
+	}
+}
+
+// withDefaults returns the topic for a dry run, in which the controller lacks the defaults that the restore will add.
+func (t *Topic) withDefaults(present, planned remote.State) backups.Topic {
+	out := t.Topic
+	out.Settings = maps.Clone(t.Settings)
+	now, then := present.Config(t.Name).With(t.Settings), planned.Config(t.Name).With(t.Settings)
+	for _, def := range settings.Topics {
+		was, _, _ := now.Value(def.Name)
+		// A backend is refused only if the topic itself names it.
+		if value, _, _ := then.Value(def.Name); value != was && def.Name != settings.Replication {
+			out.Settings[def.Name] = value
+		}
+	}
+	return out
+}
+
+// checkBackend fails if a broker is known to be unable to replicate topics with a backend.
+func checkBackend(img *metadata.Image, backend string) error {
+	for b := range img.Brokers() {
+		if offer, offered := img.Offer(b.ID, backend); len(b.Offers) > 0 && (!offered || offer.Unable != "") {
+			return fmt.Errorf("broker %d cannot run that backend for topics", b.ID)
+		}
+	}
+	return nil
+}
