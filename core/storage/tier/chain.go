@@ -88,7 +88,13 @@ func (c Chain) straddling(load Loader, whole func(Entry)) iter.Seq2[Entry, error
 
 // Load downloads and checks a trailer.
 func Load(ctx context.Context, store bucket.Store, folder string, ref Ref) (*Trailer, error) {
-	t, err := readTrailer(object(ctx, store, folder+ref.Name), ref.DataBytes, ref.TrailerBytes)
+	t, err := readTrailer(object(ctx, store, folder+ref.Name), ref.DataBytes, ref.TrailerBytes, decodeTrailer)
+	return named(folder+ref.Name, t, err)
+}
+
+// LoadBlocks is like Load, but decodes only what Download needs. Its cost does not grow with the catalog.
+func LoadBlocks(ctx context.Context, store bucket.Store, folder string, ref Ref) (*Trailer, error) {
+	t, err := readTrailer(object(ctx, store, folder+ref.Name), ref.DataBytes, ref.TrailerBytes, decodeBlocks)
 	return named(folder+ref.Name, t, err)
 }
 

@@ -28,7 +28,7 @@ func Inspect(chunk io.ReaderAt, size int64) (*Trailer, error) {
 		return nil, err
 	}
 	length := int64(binary.BigEndian.Uint32(footer)) + footerBytes
-	return readTrailer(chunk, size-length, length)
+	return readTrailer(chunk, size-length, length, decodeTrailer)
 }
 
 func checkMagic(b []byte) error {
@@ -41,7 +41,7 @@ func checkMagic(b []byte) error {
 	return nil
 }
 
-func readTrailer(chunk io.ReaderAt, at, size int64) (*Trailer, error) {
+func readTrailer(chunk io.ReaderAt, at, size int64, decode func([]byte) (*Trailer, bool)) (*Trailer, error) {
 	b, err := readRange(chunk, at, size)
 	if err == nil {
 		err = checkMagic(b)
@@ -53,7 +53,7 @@ func readTrailer(chunk io.ReaderAt, at, size int64) (*Trailer, error) {
 	if crc32.Checksum(b[:body+4], castagnoli) != binary.BigEndian.Uint32(b[body+4:]) {
 		return nil, fmt.Errorf("%w: the CRC of its trailer does not match", ErrDamaged)
 	}
-	t, ok := decodeTrailer(b[:body])
+	t, ok := decode(b[:body])
 	if !ok || t.DataBytes != at {
 		return nil, fmt.Errorf("%w: its trailer is inconsistent", ErrDamaged)
 	}
@@ -79,23 +79,32 @@ func (t *Trailer) encode() []byte {
 }
 
 func decodeTrailer(body []byte) (_ *Trailer, ok bool) {
-	d, at := &decoder{rest: body}, int64(0)
-	t := &Trailer{Folder: d.text(), Entry: d.entry(), Birth: d.number(), Start: d.number(), Gaps: d.number() != 0}
-	t.Blocks = decodeList(d, func() Block {
-		b := Block{End: d.number(), At: at, Size: d.number(), MaxTime: d.number(), Records: d.number() != 0, CRC: uint32(d.number())}
-		at += b.Size
-		return b
-	})
+	d := &decoder{rest: body}
+	t, ok := d.blocks()
 	t.Aborted = decodeList(d, func() producer.AbortedTransaction {
 		return producer.AbortedTransaction{ProducerID: d.number(), First: d.number(), Last: d.number(), LastStable: d.number()}
 	})
 	t.Producers = []byte(d.text())
 	t.Epochs = decodeList(d, func() Epoch { return Epoch{int32(d.number()), d.number()} })
 	t.Pages, t.Chunks = decodeList(d, d.entry), decodeList(d, d.entry)
-	return t, !d.failed && len(d.rest) == 0 && at == t.DataBytes && t.ordered()
+	return t, ok && !d.failed && len(d.rest) == 0 && t.covered()
 }
 
-// ordered reports whether the blocks ascend, and the catalog covers Start to End without a gap or an overlap.
+// decodeBlocks decodes a trailer up to its blocks.
+func decodeBlocks(body []byte) (_ *Trailer, ok bool) { return (&decoder{rest: body}).blocks() }
+
+func (d *decoder) blocks() (_ *Trailer, ok bool) {
+	at := int64(0)
+	t := &Trailer{Folder: d.text(), Entry: d.entry(), Birth: d.number(), Start: d.number(), Gaps: d.number() != 0}
+	t.Blocks = decodeList(d, func() Block {
+		b := Block{End: d.number(), At: at, Size: d.number(), MaxTime: d.number(), Records: d.number() != 0, CRC: uint32(d.number())}
+		at += b.Size
+		return b
+	})
+	return t, !d.failed && at == t.DataBytes && t.ordered()
+}
+
+// ordered reports whether the blocks ascend.
 func (t *Trailer) ordered() bool {
 	end := t.Base
 	for _, b := range t.Blocks {
@@ -104,8 +113,13 @@ func (t *Trailer) ordered() bool {
 		}
 		end = b.End
 	}
+	return true
+}
+
+// covered reports whether the catalog covers Start to End without a gap or an overlap.
+func (t *Trailer) covered() bool {
 	lines := slices.Concat(t.Pages, t.page())
-	end = min(lines[0].Base, t.Start)
+	end := min(lines[0].Base, t.Start)
 	for _, e := range lines {
 		if e.Base != end || e.End <= e.Base {
 			return false
