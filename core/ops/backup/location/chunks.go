@@ -35,7 +35,7 @@ func (l *Location) Extend(ctx context.Context, c Chain, next Blocks) (Chain, err
 	t := &tier.Trailer{Folder: c.Folder, Start: c.Start, Gaps: true}
 	t.Name, t.Base = fmt.Sprintf("%020d-%s-%.26s.chunk", c.End, l.owner, rand.Text()), c.End
 	if c.Start < c.End {
-		previous, err := l.trailer(ctx, c.Folder, c.Head)
+		previous, err := l.trailer(ctx, c.Folder, c.Head, tier.Load)
 		if err != nil {
 			return c, err
 		}
@@ -59,12 +59,15 @@ func (l *Location) Extend(ctx context.Context, c Chain, next Blocks) (Chain, err
 	return c, nil
 }
 
-func (l *Location) trailer(ctx context.Context, folder string, ref tier.Ref) (*tier.Trailer, error) {
+// A loader is tier.Load or tier.LoadBlocks.
+type loader func(context.Context, bucket.Store, string, tier.Ref) (*tier.Trailer, error)
+
+func (l *Location) trailer(ctx context.Context, folder string, ref tier.Ref, load loader) (*tier.Trailer, error) {
 	name := folder + ref.Name
 	if !chunkName.MatchString(name) || ref.TrailerBytes > maxTrailerBytes {
 		return nil, &Fault{fmt.Sprintf("%.200s", name), ErrDamaged, "it is listed with an invalid name or size"}
 	}
-	t, err := tier.Load(ctx, l.store, folder, ref)
+	t, err := load(ctx, l.store, folder, ref)
 	return t, faultOf(name, err)
 }
 
@@ -74,7 +77,7 @@ func (l *Location) Chunks(ctx context.Context, c Chain) (all []tier.Entry, _ err
 	if c.Start == c.End {
 		return nil, nil
 	}
-	load := func(ref tier.Ref) (*tier.Trailer, error) { return l.trailer(ctx, c.Folder, ref) }
+	load := func(ref tier.Ref) (*tier.Trailer, error) { return l.trailer(ctx, c.Folder, ref, tier.Load) }
 	broken, end := &Fault{c.Folder + c.Head.Name, ErrDamaged, "its catalog does not match the point"}, c.Start
 	for e, err := range (tier.Chain{Folder: c.Folder, Start: c.Start, Head: c.Head}).Walk(load, func(tier.Entry) bool { return true }) {
 		if err != nil {
@@ -135,7 +138,7 @@ func (l *Location) Read(ctx context.Context, folder string, e tier.Entry, from, 
 	if e.End <= from || e.Base >= upTo {
 		return nil
 	}
-	t, err := l.trailer(ctx, folder, e.Ref)
+	t, err := l.trailer(ctx, folder, e.Ref, tier.LoadBlocks)
 	if err != nil {
 		return err
 	}

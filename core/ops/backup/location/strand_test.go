@@ -89,7 +89,7 @@ func TestReadsGrowWithThePoints(t *testing.T) {
 	}
 }
 
-// At 1000 partitions and 720 points, and with the collector's headroom, this keeps prune under 300 MB.
+// At 1000 partitions and 720 points, and with the collector's headroom, this keeps prune under 512 MB.
 func TestSurveyKeepsLittleForEachChain(t *testing.T) {
 	const partitions, points, limit = 100, 720, 200
 	heap := func() int64 {
