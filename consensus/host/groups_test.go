@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -184,16 +183,13 @@ func TestGroupsInProcess(t *testing.T) {
 	}
 }
 
-func TestOpenedGroupsAreHandedOverOnlyAtAStop(t *testing.T) {
+func TestOpenedGroupsAreHandedOverAtAStop(t *testing.T) {
 	spec := specWithoutGroups(t.TempDir())
 	spec.Start.Options = options(t, map[string]string{"transfer": "works"})
 	h := launch(t, spec)
 	open(t, h.client, 2, 3)
 	leads(t, h.client, 2, 0)
 	leads(t, h.client, 3, 0)
-	if h.handOver(t.Context(), time.Second) {
-		t.Error("slow commits moved a group that carries records")
-	}
 	h.stop()
 	<-h.ended
 	for _, id := range []consensus.GroupID{2, 3} {

@@ -91,10 +91,10 @@ func (h *Host) fixedGroups() []consensus.GroupSpec {
 // returns a *FailedError if the backend fails permanently. It may be called only once.
 func (h *Host) Run(ctx context.Context) error {
 	b := &backoff{limits: h.spec.Supervision}
-	commits, stop := context.WithCancel(ctx)
-	var watching sync.WaitGroup
-	watching.Go(func() { h.watchCommits(commits) })
-	defer watching.Wait()
+	running, stop := context.WithCancel(ctx)
+	var rotating sync.WaitGroup
+	rotating.Go(func() { h.rotateLatencies(running) })
+	defer rotating.Wait()
 	defer stop()
 	for i := h.first; ; {
 		if !h.watch(ctx, i, b) {

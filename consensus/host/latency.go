@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -25,12 +26,11 @@ func (l *latency) record(d time.Duration) {
 	l.sum += d
 }
 
-// rotate starts a new window and returns the completed one.
-func (l *latency) rotate() metrics.Histogram {
+// rotate starts a new window.
+func (l *latency) rotate() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.previous, l.current = l.current, metrics.Histogram{}
-	return l.previous
 }
 
 // totals returns how many durations were ever recorded, and their sum.
@@ -47,4 +47,17 @@ func (l *latency) quantiles() (p50, p99 time.Duration) {
 	both := l.current
 	both.Merge(&l.previous)
 	return both.Percentile(50), both.Percentile(99)
+}
+
+// rotateLatencies starts new windows for the quantiles in Health, until ctx ends.
+func (h *Host) rotateLatencies(ctx context.Context) {
+	for window := time.Tick(h.spec.Supervision.SlowCommitFor); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-window:
+			h.hops.rotate()
+			h.commits.rotate()
+		}
+	}
 }

@@ -85,9 +85,9 @@ type Supervision struct {
 	BackoffReset   time.Duration // uptime that resets the backoff; default 60 s
 	LockWait       time.Duration // how long to wait for a locked data directory; default 30 s
 	CrashLimit     int           // crashes per minute above which the back-off stays at its maximum; default 5
-	SlowCommit     time.Duration // p99 commit latency above which a leader hands over; default 100 ms, at least the election timeout
-	SlowCommitFor  time.Duration // the window for SlowCommit; default 30 s
-	HandOverRest   time.Duration // between two such hand-overs; default 10 min
+	SlowCommit     time.Duration // has no effect: a host cannot tell whether a successor could win, so it never hands over
+	SlowCommitFor  time.Duration // the window for the latency quantiles in Health; default 30 s
+	HandOverRest   time.Duration // has no effect, like SlowCommit
 	LaunchAttempts int           // attempts by Launch on transient failures; default 3
 }
 
@@ -108,9 +108,7 @@ func DefaultSupervision() Supervision {
 		BackoffReset:   time.Minute,
 		LockWait:       30 * time.Second,
 		CrashLimit:     5,
-		SlowCommit:     100 * time.Millisecond,
 		SlowCommitFor:  30 * time.Second,
-		HandOverRest:   10 * time.Minute,
 		LaunchAttempts: 3,
 	}
 }
@@ -131,7 +129,6 @@ func (s Supervision) Validate() error {
 		{"stop grace", s.StopGrace},
 		{"minimum back-off", s.BackoffMin},
 		{"lock wait", s.LockWait},
-		{"slow commit", s.SlowCommit},
 		{"slow commit window", s.SlowCommitFor},
 	} {
 		if d.value <= 0 {
@@ -159,8 +156,6 @@ func (s Spec) complete() (Spec, error) {
 	}
 	// Allow a few election timeouts before treating a loop as hung.
 	s.Supervision.HangAfter = max(s.Supervision.HangAfter, 3*s.Start.Timing.ElectionTimeout)
-	// An election is not worthwhile for a delay shorter than the election itself.
-	s.Supervision.SlowCommit = max(s.Supervision.SlowCommit, s.Start.Timing.ElectionTimeout)
 	if err := s.Supervision.Validate(); err != nil {
 		return s, fmt.Errorf("supervision: %w", err)
 	}

@@ -155,22 +155,27 @@ func TestSlowPluginIsOverloaded(t *testing.T) {
 	}
 }
 
-// A leader that is slow to commit hands over.
-func TestSlowCommitsHandOver(t *testing.T) {
+// A leader that is slow to commit stays, because a successor might need its vote. The quantiles show the slowness while it lasts.
+func TestSlowCommitsKeepTheLeader(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	h := launch(t, with(t, map[string]any{"transfer": "works", "slow_ms": 30}, func(s *Spec) {
 		s.Start.Timing.ElectionTimeout = 20 * time.Millisecond
 		s.Supervision.SlowCommit, s.Supervision.SlowCommitFor = time.Millisecond, 600*time.Millisecond
 	}))
-	term := leader(t, h, 0).Term
-	for n := uint64(1); n < 400; n++ { // about 12 s
-		if r := propose(t, h, term, n, "x"); r.Outcome != consensus.Committed {
-			break
+	before, highest := leader(t, h, 0), time.Duration(0)
+	for n := range uint64(50) { // over two windows
+		if r := propose(t, h, before.Term, n+1, "x"); r.Outcome != consensus.Committed {
+			t.Fatalf("proposal %d: got %+v", n+1, r)
 		}
+		highest = max(highest, h.Health().CommitP99)
 	}
-	must.Eventually(t, "another leader", func() bool { l, _ := h.LeaderFor(consensus.Metadata); return l.Leader == 8 })
-	if p99 := h.Health().CommitP99; p99 < 30*time.Millisecond {
-		t.Errorf("CommitP99 = %s, want at least 30ms", p99)
+	if highest < 30*time.Millisecond {
+		t.Errorf("CommitP99 = %s, want at least 30ms", highest)
+	}
+	must.Eventually(t, "windows without a commit", func() bool { return h.Health().CommitP99 == 0 })
+	if now, _ := h.LeaderFor(consensus.Metadata); now.Leader != before.Leader || now.Term != before.Term {
+		t.Errorf("the leadership changed from %+v to %+v", before, now)
 	}
 }
 

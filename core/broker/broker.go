@@ -268,7 +268,7 @@ func (b *Broker) Listen() error {
 	if b.cfg.Admin != nil {
 		b.cfg.Admin.SetNamedMetrics(b.namedMetrics(), b.kafkaListeners())
 		b.cfg.Admin.Attach(b.checks(),
-			admin.WithConsensus(b.cfg.BrokerID, b.steward.OperatedLog(), func() uint64 { return b.images.Current().Index }, b.steward.ReserveReplica, b.logView()),
+			admin.WithConsensus(b.cfg.BrokerID, b.controller.GuardTransfers(b.steward.OperatedLog()), func() uint64 { return b.images.Current().Index }, b.steward.ReserveReplica, b.logView()),
 			admin.WithSnapshots(b.cfg.BrokerID, b.consensus.Client, b.images),
 			admin.WithReplication(b.topicsView()))
 		b.attachConsole()

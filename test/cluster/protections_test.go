@@ -197,6 +197,40 @@ func TestSlowControllerStaysWithoutASuccessor(t *testing.T) {
 	}
 }
 
+// The metadata keeps changing for longer than any timer that watches commits. An operator cannot end the term either.
+//
+//test:long
+func TestSlowControllerKeepsServing(t *testing.T) {
+	t.Parallel()
+	withTally(t, lab.Options{Nodes: 3, Gated: true}, func(ctx context.Context, t *testing.T, c tally) {
+		slow, err := c.AwaitController(ctx)
+		must.NoError(t, err)
+		follower, stopped := slow.Others()[0], slow.Others()[1]
+		c.create(ctx, "plain", lab.ISR, slow, follower)
+		c.stopEach(ctx, stopped)
+		before, err := slow.Consensus(ctx)
+		must.NoError(t, err)
+		c.keepSyncing(ctx, slow)
+		c.slowDisk(slow, 1500*time.Millisecond)
+		for n := range 24 { // each takes a sync
+			c.configure(ctx, "plain", "retention.bytes", fmt.Sprint(1<<30+n))
+		}
+		says(ctx, t, c.Cluster, false, "start the voters that are down", "consensus", "transfer-leader")
+		if after, err := slow.Consensus(ctx); err != nil || after.Replica.Term != before.Replica.Term {
+			t.Fatalf("the term went from %d to %d: %v", before.Replica.Term, after.Replica.Term, err)
+		}
+		must.NoError(t, follower.AwaitReady(ctx))
+
+		must.NoError(t, stopped.Start())
+		must.NoError(t, lab.Await(ctx, "a successor", func(ctx context.Context) (bool, string) {
+			id, err := c.Controller(ctx, follower)
+			return err == nil && id != slow.ID, fmt.Sprint(id, err)
+		}))
+		c.slowDisk(slow, 0)
+		c.wantUsable(ctx)
+	})
+}
+
 // Three stalls make the probation outlast the rest of the test.
 func TestProbationCostsNoCopy(t *testing.T) {
 	ctx, c, leader, follower, controller := startTrio(t, lab.Options{Gated: true, Kafka: map[string]any{"min.insync.replicas": 1, "broker.stall.timeout.ms": 2000}})

@@ -25,6 +25,8 @@ const (
 type stepDownInput struct {
 	// ill is the cause, if witnesses show that this broker is at fault.
 	ill string
+	// slow reports that this broker is stalled.
+	slow bool
 	// suspicious allows stepping down without witnesses. If every broker is cut off, one of them must stay in the end.
 	suspicious bool
 	others     []voter
@@ -36,6 +38,7 @@ type voter struct {
 	well   bool // it is shown to work, and is not sidelined
 	up     bool // it is not fenced, gone or stalled, and so can vote in time
 	silent bool // it sends no heartbeats or its link is down, although its process is not known to be gone
+	slow   bool // it is stalled
 }
 
 // A stepDown is a decision to hand over the leadership of the metadata log.
@@ -110,11 +113,11 @@ func (c *Controller) stepDownInput(rested bool, patience time.Duration, now time
 	img, verdict, t := c.images.Current(), c.cfg.Oversight.Verdict(), c.active.Load()
 	s := stepDownInput{suspicious: rested || t != nil && t.beganOut && !c.failedIn(t.number)}
 	if f, ill := verdict.Ill(c.cfg.BrokerID); ill {
-		s.ill = f.Cause
+		s.ill, s.slow = f.Cause, f.Kind == vitals.KindStalled
 	} else if self, ok := img.Broker(c.cfg.BrokerID); ok && !verdict.Well[self.ID] {
 		s.ill = self.Sidelined
 	}
-	s.ill = cmp.Or(s.ill, verdict.Stall)
+	s.ill, s.slow = cmp.Or(s.ill, verdict.Stall), s.slow || verdict.Stall != ""
 	for _, m := range c.cfg.Oversight.Voters() {
 		id := m.BrokerID
 		if id == c.cfg.BrokerID {
@@ -127,7 +130,8 @@ func (c *Controller) stepDownInput(rested bool, patience time.Duration, now time
 			v.up, v.well = true, true
 		}
 		f, _ := verdict.Ill(id)
-		v.up = v.up && !verdict.Gone[id] && f.Kind != vitals.KindStalled
+		v.slow = f.Kind == vitals.KindStalled
+		v.up = v.up && !verdict.Gone[id] && !v.slow
 		s.others = append(s.others, v)
 	}
 	return s

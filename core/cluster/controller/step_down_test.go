@@ -149,6 +149,28 @@ func TestOneControllerStaysIfNoneIsReachable(t *testing.T) {
 	})
 }
 
+func TestTransferNeedsAPromptMajority(t *testing.T) {
+	well, slow, dead := voter{well: true, up: true}, voter{slow: true}, voter{}
+	for name, tt := range map[string]struct {
+		input   stepDownInput
+		refused bool
+	}{
+		"no fault":                       {stepDownInput{others: []voter{well, well}}, false},
+		"one is dead":                    {stepDownInput{others: []voter{well, dead}}, false},
+		"the brokers have yet to return": {stepDownInput{others: []voter{dead, dead}}, false},
+		"a slow leader":                  {stepDownInput{slow: true, others: []voter{well, well}}, false},
+		"a slow leader, and one is dead": {stepDownInput{slow: true, others: []voter{well, dead}}, true},
+		"a slow leader of two":           {stepDownInput{slow: true, others: []voter{well}}, true},
+		"a slow follower":                {stepDownInput{others: []voter{slow, well}}, false},
+		"one is slow, and one is dead":   {stepDownInput{others: []voter{slow, dead}}, true},
+		"the same among five":            {stepDownInput{others: []voter{slow, dead, well, well}}, false},
+	} {
+		if got := tt.input.needsSlowVote(); got != tt.refused {
+			t.Errorf("%s: refused = %t", name, got)
+		}
+	}
+}
+
 func TestStepDownDecision(t *testing.T) {
 	well, unproven, silent, dead := voter{well: true, up: true}, voter{up: true}, voter{up: true, silent: true}, voter{}
 	for _, c := range []struct {

@@ -202,8 +202,7 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 	preferred := m.loglet.Members[0]
 	others := slices.DeleteFunc(slices.Clone(inSync), func(id int32) bool { return id == m.cfg.BrokerID })
 	fit := slices.DeleteFunc(slices.Clone(others), func(id int32) bool { return !well(m.img, id) })
-	// No successor could win if it needs this member's vote, and that takes longer to sync than an election lasts.
-	needed := len(others) < metadata.Majority(len(m.loglet.Members)) && m.feed.process.syncs.slowest() > m.cfg.ReportInterval
+	needed := m.needsSlowVote(others)
 	if len(fit) > 0 { // a sidelined member is better only than one that cannot serve at all
 		others = fit
 	}
@@ -247,6 +246,16 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 			m.log.Debug("cannot hand over a loglet", "replica", to, "reason", why, "error", err)
 		}
 	})
+}
+
+// needsSlowVote reports whether an election among this member and the others needs a vote that takes longer to sync than
+// an election lasts. No successor could win then.
+func (m *member) needsSlowVote(others []int32) bool {
+	prompt := m.roster.syncsWithin(m.cfg.ReportInterval, others)
+	if m.feed.process.syncs.slowest() <= m.cfg.ReportInterval {
+		prompt++
+	}
+	return prompt <= len(others) && prompt < metadata.Majority(len(m.loglet.Members))
 }
 
 // up reports whether clients are told of a broker.

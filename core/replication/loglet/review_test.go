@@ -74,12 +74,22 @@ func TestLeaderHandsOver(t *testing.T) {
 		p.Fenced = index
 		is(b, b.hear(p), nil)
 	}
+	slowDisks := func(b *broker, ids ...int32) {
+		for _, id := range ids {
+			p := b.level(id)
+			p.SlowSync = 3 * interval
+			is(b, b.hear(p), nil)
+		}
+	}
 	for name, tt := range map[string]struct {
 		cause func(*broker)
 		want  []string // replica 0 is any
 	}{
 		"to the preferred leader":      {returning, []string{"transfer 2"}},
 		"not if that is fenced":        {func(b *broker) { b.fence(2); returning(b) }, nil},
+		"despite one slow disk":        {func(b *broker) { slowDisks(b, 3); returning(b) }, []string{"transfer 2"}},
+		"not if most are slow":         {func(b *broker) { slowDisks(b, 2, 3); returning(b) }, nil},
+		"not if a slow one must vote":  {func(b *broker) { b.fence(3); slowDisks(b, 2); returning(b) }, nil},
 		"if it is fenced":              {func(b *broker) { b.fence(2, 1) }, []string{"transfer 3"}},
 		"not if all are":               {func(b *broker) { b.fence(2, 3, 1) }, nil},
 		"if a follower sees it fenced": {func(b *broker) { seenFenced(b, b.img.Index+1) }, []string{"transfer 2"}},

@@ -232,6 +232,18 @@ func (r *roster) slowSync(own time.Duration) time.Duration {
 	return max(own, syncs[metadata.Majority(len(syncs))-1])
 }
 
+// syncsWithin counts those of the brokers whose recent syncs have all taken at most limit.
+func (r *roster) syncsWithin(limit time.Duration, brokers []int32) (count int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.members {
+		if p.SlowSync <= limit && slices.Contains(brokers, p.Broker) {
+			count++
+		}
+	}
+	return count
+}
+
 // successor returns the replica of the other member that is well and has applied most, or consensus.NoLeader. It need not
 // be in sync, which no member is while reports are blocked.
 func (r *roster) successor(well func(broker int32) bool) uint64 {
