@@ -26,7 +26,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false # its cache is renewed only when go.sum changes
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/.cache/go-build
@@ -39,7 +39,7 @@ jobs:
         run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run
       - name: Return the caches to their owner
         run: sudo chown -R "$USER" ~/.cache ~/go
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           name: test-logs

@@ -24,7 +24,7 @@ jobs:
           cache: false
       - name: Search as root, for network namespaces and mounts
         run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" make stress TIME=2h
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           name: finds
