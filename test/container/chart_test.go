@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -30,7 +31,7 @@ storage: {size: 1Ti, class: fast}
 zones: {enabled: true}
 tls: {secret: tls}
 auth: {secret: user, user: "007"}
-external: {enabled: true, domain: kafka.example, tlsSecret: public, annotations: {example/hostname: "{host}"}}
+external: {enabled: true, domain: kafka.example, tlsSecret: public, sourceRanges: [192.0.2.0/24], annotations: {example/hostname: "{host}"}}
 serviceMonitor: {enabled: true, secret: scraper, labels: {release: prometheus}}
 alerts: {enabled: true, labels: {release: prometheus}}
 podLabels: {team: shop}
@@ -91,6 +92,32 @@ func TestChartAlerts(t *testing.T) {
 }
 
 //test:dist
+func TestChartKeepsClientAddresses(t *testing.T) {
+	need(t, "the chart's services", "helm")
+	t.Parallel()
+	for values, want := range map[string]string{
+		`type: LoadBalancer`:                            "Local []",
+		`trafficPolicy: null, sourceRanges: null`:       "Local []", // as with --reuse-values
+		`sourceRanges: [192.0.2.0/24, "2001:db8::/32"]`: "Local [192.0.2.0/24 2001:db8::/32]",
+		`trafficPolicy: Cluster`:                        "Cluster []",
+		`type: NodePort`:                                "Cluster []",
+		`type: NodePort, trafficPolicy: Local`:          "Local []",
+	} {
+		manifest, err := template("external: {enabled: true, allowUnauthenticated: true, domain: kafka.example, " + values + "}")
+		must.NoError(t, err)
+		var got []string
+		for _, s := range ofKind(objectsIn(t, manifest), "Service") {
+			if strings.HasSuffix(s.Metadata.Name, "-external") {
+				got = append(got, fmt.Sprint(s.Spec.ExternalTrafficPolicy, " ", s.Spec.LoadBalancerSourceRanges))
+			}
+		}
+		if !slices.Equal(got, []string{want, want, want}) {
+			t.Errorf("%s: got %q, want three times %q", values, got, want)
+		}
+	}
+}
+
+//test:dist
 func TestChartRefusals(t *testing.T) {
 	need(t, "the chart's checks", "helm")
 	t.Parallel()
@@ -102,14 +129,16 @@ func TestChartRefusals(t *testing.T) {
 		`external: {enabled: true, domain: a}`: "any client outside",
 		`external: {enabled: true, allowUnauthenticated: true, addresses: [a, b]}`: "no host for node 3",
 		`{tls: {secret: a}, auth: {secret: b}, serviceMonitor: {enabled: true}}`:   "set serviceMonitor.secret",
-		`backend: hashicorp`:                        "not one of etcd-raft",
-		`fullnameOverride: 1st`:                     "cannot be the name of a service",
-		`external: {addresses: ["a:1"]}`:            "has a port",
-		`config: {admin: {bind: ":1"}}`:             "must not set admin/bind",
-		`zones: {enabled: true, racks: [a, b]}`:     "a zone for each node",
-		`config: {listeners: []}`:                   "must not set listeners",
-		`config: {consensus: {backend: etcd-raft}}`: "must not set consensus/backend",
-		`{replicas: 2, founders: 3}`:                "founders",
+		`backend: hashicorp`:                                       "not one of etcd-raft",
+		`fullnameOverride: 1st`:                                    "cannot be the name of a service",
+		`external: {addresses: ["a:1"]}`:                           "has a port",
+		`config: {admin: {bind: ":1"}}`:                            "must not set admin/bind",
+		`zones: {enabled: true, racks: [a, b]}`:                    "a zone for each node",
+		`config: {listeners: []}`:                                  "must not set listeners",
+		`config: {consensus: {backend: etcd-raft}}`:                "must not set consensus/backend",
+		`external: {type: NodePort, sourceRanges: [192.0.2.0/24]}`: "no effect on a NodePort",
+		`external: {sourceRanges: [192.0.2.7]}`:                    "sourceRanges",
+		`{replicas: 2, founders: 3}`:                               "founders",
 	} {
 		if _, err := template(values); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", values, err, want)

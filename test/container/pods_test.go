@@ -38,9 +38,10 @@ type object struct {
 	Data map[string]string
 	Spec struct {
 		// A service.
-		ClusterIP string
-		Selector  map[string]any
-		Ports     []struct {
+		ClusterIP, ExternalTrafficPolicy string
+		LoadBalancerSourceRanges         []string
+		Selector                         map[string]any
+		Ports                            []struct {
 			NodePort   int
 			TargetPort string
 		}

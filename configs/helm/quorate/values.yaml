@@ -64,6 +64,10 @@ external:
   domain: "" # instead of addresses: node 1 is at POD-0.DOMAIN, and so on
   port: 9094 # of the load balancers
   firstNodePort: 31092 # of node 1, with NodePort; the others follow
+  # Local keeps clients' addresses, which ACLs for hosts need; with NodePort, each node's host must then be its pod's machine.
+  # Cluster replaces them with a machine's. Empty: Local for LoadBalancer, and Cluster for NodePort.
+  trafficPolicy: ""
+  sourceRanges: [] # the subnets that the load balancers admit; empty: all
   tlsSecret: "" # a certificate for these hosts; empty: that of tls.secret
   allowUnauthenticated: false # allows this listener without auth.secret
   annotations: {} # of the services; {host} stands for the node's host

@@ -23,6 +23,9 @@
 {{- if not (regexMatch "^[a-z][-a-z0-9]*$" (include "quorate.name" .)) -}}
 {{- fail (printf "%s cannot be the name of a service: set fullnameOverride to lower-case letters, digits and hyphens, beginning with a letter" (include "quorate.name" .)) -}}
 {{- end -}}
+{{- if and $v.external.sourceRanges (eq $v.external.type "NodePort") -}}
+{{- fail "external.sourceRanges has no effect on a NodePort: use a LoadBalancer, or a firewall" -}}
+{{- end -}}
 {{- range $v.external.addresses -}}
 {{- if regexMatch "^([^:]*|\\[.*\\]):[0-9]*$" . -}}
 {{- fail (printf "external.addresses takes hosts, but %s has a port: set external.port or external.firstNodePort" .) -}}

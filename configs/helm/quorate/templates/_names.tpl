@@ -45,3 +45,8 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{/* Local keeps clients' addresses. A node port then answers only on its pod's machine, so there it has to be asked for. */}}
+{{- define "quorate.trafficPolicy" -}}
+{{ .Values.external.trafficPolicy | default (ternary "Cluster" "Local" (eq .Values.external.type "NodePort")) }}
+{{- end -}}

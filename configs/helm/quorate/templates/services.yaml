@@ -48,6 +48,10 @@ metadata:
   {{- end }}
 spec:
   type: {{ $external.type }}
+  externalTrafficPolicy: {{ include "quorate.trafficPolicy" $ }}
+  {{- with $external.sourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   publishNotReadyAddresses: true # a node that is not ready tells clients where to go
   selector:
     {{- include "quorate.selector" $ | nindent 4 }}
