@@ -47,6 +47,7 @@ func TestMirrorSources(t *testing.T) {
 			m := &sourceMove{move: move{t: t, fail: fail, old: &secureKafka{t: t, dir: t.TempDir()}}, kafkaRelease: release}
 			m.startKafka(ctx)
 			m.startQuorate(ctx)
+			m.copyOnlyRulesThatApply(ctx)
 			m.moveApplication(ctx)
 			if m.zooKeeper {
 				m.passOldRecords(ctx)
@@ -202,6 +203,24 @@ func (m *sourceMove) moveApplication(ctx context.Context) {
 		m.t.Errorf("a record from the future got %v at the source, and %v here", there, here)
 	}
 	m.want(ctx, "quorate mirror delete old")
+}
+
+// copyOnlyRulesThatApply denies a topic to a subnet. Kafka stores the rule in every release, and applies it from 4.4 on.
+func (m *sourceMove) copyOnlyRulesThatApply(ctx context.Context) {
+	m.fill(ctx, "guarded", nil)
+	rules := kadm.NewACLs().Topics("guarded").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpAll).
+		Allow("User:*").AllowHosts("*").Deny("User:alice").DenyHosts("127.0.0.0/8")
+	created, err := m.old.admin.CreateACLs(ctx, rules)
+	must.NoError(m.t, errors.Join(err, created[0].Err, created[1].Err))
+	const preview = "create old --topics guarded --acls --dry-run"
+	if m.name == "4.4" {
+		m.until(ctx, preview, "2 ACLs")
+	} else {
+		m.until(ctx, preview, "match no client at the source")
+		m.until(ctx, preview, "1 ACL")
+	}
+	_, err = m.old.admin.DeleteACLs(ctx, rules)
+	must.NoError(m.t, err)
 }
 
 func (m *sourceMove) passOldRecords(ctx context.Context) {

@@ -198,11 +198,12 @@ func (p *planner) addUsers(ctx context.Context) {
 
 // addRules fails if the ACLs cannot be copied for another reason than a permission, because no topic would be created then.
 func (p *planner) addRules(ctx context.Context) error {
-	all, err := p.client.ACLs(ctx)
+	all, inert, err := p.client.ACLs(ctx)
 	if _, denied := errors.AsType[*source.DeniedError](err); p.fail(err) && !denied {
 		return err
 	}
 	scope := p.aclScope(p.cfg.Images.Current(), p.layout)
+	all = append(all, p.leaveOut(scope, inert)...)
 	bindings := p.acls(scope, all)
 	if err == nil {
 		p.notes = append(p.notes, scope.differences(all, bindings, scope.changes(bindings))...)

@@ -50,6 +50,34 @@ func (v *visit) acls(scope aclScope, all []acl.Binding) (copied []acl.Binding) {
 	return copied
 }
 
+// noHost is an address that no client has.
+const noHost = "0.0.0.0"
+
+// leaveOut names the ACLs that match no client at the source, and returns what takes their place. If a resource without
+// ACLs is open to all here, each needs a stand-in that matches no client either, because it keeps the others out.
+func (v *visit) leaveOut(scope aclScope, inert []acl.Binding) (standIns []acl.Binding) {
+	var names []string
+	for _, b := range inert {
+		if namesOneTopic(b) && !v.owns(scope.img, b.Pattern.Name) && !scope.allowIfNoACL {
+			continue
+		}
+		here := b
+		if here.Host = acl.CanonicalHost(b.Host); scope.has(here) && !scope.isCopied(here) { // an operator has added it
+			standIns = append(standIns, here)
+			continue
+		}
+		names = append(names, b.String())
+		if here.Host = noHost; scope.allowIfNoACL {
+			standIns = append(standIns, here)
+		}
+	}
+	if len(names) > 0 {
+		v.notes = append(v.notes, "these ACLs are not copied, because their hosts match no client at the source (a subnet needs Kafka 4.4, and an address Java's spelling): "+
+			listed(names)+"; remove them there, or add those that should apply here")
+	}
+	return standIns
+}
+
 func namesOneTopic(b acl.Binding) bool {
 	return b.Pattern.Type == acl.Topic && b.Pattern.Kind == acl.Literal && b.Pattern.Name != acl.Wildcard
 }
@@ -98,7 +126,7 @@ func (v *visit) quotas(ctx context.Context) (copied []metadata.ClientQuotaRecord
 func (v *visit) copyRules(ctx context.Context) bool {
 	quotas, quotasErr := v.quotas(ctx)
 	v.fail(quotasErr)
-	all, err := v.client.ACLs(ctx)
+	all, inert, err := v.client.ACLs(ctx)
 	if v.fail(err) {
 		return false
 	}
@@ -112,6 +140,7 @@ func (v *visit) copyRules(ctx context.Context) bool {
 		v.waiting[id.Topic] = v.waiting[id.Topic] || r.Agreed == nil
 	}
 	scope := v.aclScope(v.cfg.Images.Current(), layout)
+	all = append(all, v.leaveOut(scope, inert)...)
 	wanted := v.acls(scope, all)
 	changes := scope.changes(wanted)
 	v.notes = append(v.notes, scope.differences(all, wanted, changes)...)

@@ -65,6 +65,52 @@ func TestWhenCopiedRulesAreRemoved(t *testing.T) {
 	}
 }
 
+// The source is Kafka 3.9, and has one rule on "pay" for a subnet.
+func TestInertRulesStayInert(t *testing.T) {
+	for name, tt := range map[string]struct {
+		rule, state       string
+		copied, own, open bool
+		want              string
+		named             bool
+	}{
+		"a grant":                  {rule: "allow:pay", state: "live", named: true},
+		"a denial":                 {rule: "deny:pay", state: "live", named: true},
+		"a topic yet to be copied": {rule: "deny:pay", state: "new", named: true},
+		"another topic":            {rule: "deny:pay", state: "own"},
+		"copied by a release":      {rule: "allow:pay", state: "live", copied: true, want: "-10.0.0.0/8", named: true},
+		"added by an operator":     {rule: "allow:pay", state: "live", own: true},
+		"it keeps the others out":  {rule: "allow:pay", state: "live", open: true, want: "+0.0.0.0", named: true},
+		"and did so before":        {rule: "deny:pay", state: "live", open: true, copied: true, want: "+0.0.0.0 -10.0.0.0/8", named: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := bindings(tt.rule)[0]
+			b.Host = "10.0.0.0/8"
+			var records []metadata.Record
+			if tt.copied || tt.own {
+				records = append(records, metadata.ACLRecord{Binding: b})
+			}
+			if tt.copied {
+				records = append(records, metadata.MirrorMarkRecord{MirrorMark: metadata.MarkOfACL("old", b)})
+			}
+			v, img := scene(t, tt.state, records...)
+			v.cfg.Authorization.AllowIfNoACL = tt.open
+			s := surround(t, v, img, &kmsg.DescribeClientQuotasResponse{}, &kmsg.ApiVersionsResponse{}, &kmsg.DescribeACLsResponse{Resources: []kmsg.DescribeACLsResponseResource{{
+				ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "pay", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+				ACLs: []kmsg.DescribeACLsResponseResourceACL{{Principal: b.Principal, Host: b.Host, Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionType(b.Permission)}},
+			}}})
+			inPlace := v.copyRules(t.Context())
+			var changes []string
+			for _, rule := range s.rules {
+				changes = append(changes, map[bool]string{false: "+", true: "-"}[rule.ACL.Remove]+rule.ACL.Binding.Host)
+			}
+			notes := strings.Join(v.notes, "\n")
+			if got := strings.Join(changes, " "); !inPlace || got != tt.want || (notes != "") != tt.named || tt.named && !strings.Contains(notes, b.String()) {
+				t.Errorf("got the changes %q and the notes %q, want %q; failures: %v", got, notes, tt.want, v.failures)
+			}
+		})
+	}
+}
+
 // A copied ACL that no longer belongs here is removed, even if the source still has it.
 func TestWhichCopiedGrantsStay(t *testing.T) {
 	onCluster := func(op acl.Operation) func(*acl.Binding) {

@@ -46,10 +46,18 @@ func ask[Response kmsg.Response](ctx context.Context, c *Client, broker int32, r
 
 // lacksAPI reports whether the source is known to be too old for a request.
 func (c *Client) lacksAPI(ctx context.Context, key kmsg.Key) bool {
+	resp, err := c.versions(ctx)
+	return err == nil && !slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() })
+}
+
+func (c *Client) versions(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "quorate-mirror", "1"
 	resp, err := ask[*kmsg.ApiVersionsResponse](ctx, c, AnyBroker, req)
-	return err == nil && resp.ErrorCode == 0 && !slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() })
+	if err != nil {
+		return nil, err
+	}
+	return resp, ErrorFor(resp.ErrorCode, "Describe", "the list of versions")
 }
 
 // DeniedError names a permission that the login lacks at the source.

@@ -200,7 +200,7 @@ func TestReadsReportFailures(t *testing.T) {
 		"ACLs": {func(code int16) kmsg.Response {
 			return &kmsg.DescribeACLsResponse{ErrorCode: code, Resources: []kmsg.DescribeACLsResponseResource{{ACLs: make([]kmsg.DescribeACLsResponseResourceACL, 2)}}}
 		}, func(c *Client) (any, error) {
-			all, err := c.ACLs(ctx)
+			all, _, err := c.ACLs(ctx)
 			return len(all), err
 		}, "2"},
 		"users": {func(code int16) kmsg.Response {

@@ -12,28 +12,33 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// ACLs returns all of the source's ACLs, whether or not they are valid here.
-func (c *Client) ACLs(ctx context.Context) (all []acl.Binding, err error) {
+// ACLs returns all of the source's ACLs, whether or not they are valid here. Those in inert match no client there, because of
+// their hosts, but would here. They keep their hosts as the source spells them.
+func (c *Client) ACLs(ctx context.Context) (active, inert []acl.Binding, err error) {
 	resp, err := ask[*kmsg.DescribeACLsResponse](ctx, c, AnyBroker, &kmsg.DescribeACLsRequest{
 		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if protocol.ErrorCode(resp.ErrorCode) == protocol.SecurityDisabled {
-		return nil, errors.New("the source has no authorizer, so it has no ACLs to copy; use --acls=false")
+		return nil, nil, errors.New("the source has no authorizer, so it has no ACLs to copy; use --acls=false")
 	}
+	var all []acl.Binding
 	for _, r := range resp.Resources {
 		pattern := acl.Pattern{Type: acl.ResourceType(r.ResourceType), Kind: acl.PatternType(r.ResourcePatternType), Name: r.ResourceName}
 		for _, a := range r.ACLs {
 			all = append(all, acl.Binding{
-				Pattern: pattern, Principal: a.Principal, Host: acl.CanonicalHost(a.Host),
+				Pattern: pattern, Principal: a.Principal, Host: a.Host,
 				Operation: acl.Operation(a.Operation), Permission: acl.Permission(a.PermissionType),
 			})
 		}
 	}
-	return all, ErrorFor(resp.ErrorCode, "Describe", "the cluster")
+	if err := ErrorFor(resp.ErrorCode, "Describe", "the cluster"); err != nil {
+		return nil, nil, err
+	}
+	return c.divideByHost(ctx, all)
 }
 
 // ErrQuotasHidden is returned by Quotas for a source that has no request to describe them.
