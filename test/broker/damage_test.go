@@ -29,6 +29,9 @@ func TestScrubAndSkipFollowACLs(t *testing.T) {
 		b.setACLs(t, tt.rules...)
 		_, list := storage.ListDamage.Do(b.ctx, alice, "orders")
 		_, scrub := storage.StartScrub.Do(b.ctx, alice, storage.ScrubOrder{Topic: "orders"})
+		if _, some := storage.StartScrub.Do(b.ctx, alice, storage.ScrubOrder{Partitions: map[string][]int32{"orders": {0}}}); !errors.Is(some, tt.scrub) {
+			t.Errorf("with %v: scrub of a partition: %v", tt.rules, some)
+		}
 		_, skip := storage.SkipDamage.Do(b.ctx, alice, storage.PartitionRange{Topic: "orders"})
 		if !errors.Is(list, tt.list) || !errors.Is(scrub, tt.scrub) || !errors.Is(skip, tt.skip) {
 			t.Errorf("with %v: list: %v; scrub: %v; skip: %v", tt.rules, list, scrub, skip)

@@ -143,7 +143,7 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 			must.NoError(t, lab.Await(ctx, "three moves", func(context.Context) (bool, string) { return moving() >= 3, "fewer" }))
 			must.NoError(t, load.AwaitProgress(ctx, 100))
 			must.NoError(t, slow.Process.Signal(os.Interrupt))
-			if err := slow.Wait(); slow.ProcessState.ExitCode() != 130 || !strings.Contains(stderr.String(), "3 partitions are still moving, throttled to 1000 B/s") {
+			if err := slow.Wait(); slow.ProcessState.ExitCode() != 130 || !strings.Contains(stderr.String(), "3 partitions are still moving, throttled to 1000 B/s; run the command again to finish\n") {
 				t.Fatalf("%s: %v\n%s", line, err, stderr)
 			}
 		}

@@ -105,10 +105,11 @@ func TestSlipErasesAnEmptiedBroker(t *testing.T) {
 		r.flip(ctx, n, "isr", rotValue(30))
 	}
 	r.command(ctx, true, "moved to broker 1", "topic reassign isr --from 2 --to 1 --wait --timeout 4m")
-	r.command(ctx, false, "the checks of 1 partition keep failing", "broker drain 2 --timeout 10s")
+	const noneIntact = "isr-0: broker 1: its replica is damaged\nstart broker 2"
 	r.disturbTheChecks(ctx, r.c.Node(2), func(drain *os.Process) error { return drain.Signal(os.Interrupt) })
-	r.disturbTheChecks(ctx, r.c.Node(2), func(*os.Process) error { return r.c.Node(2).Stop(ctx) })
-	r.command(ctx, true, "run quorate cluster scrub before you erase", "broker drain 2")
+	r.command(ctx, false, noneIntact, "broker drain 2 --timeout 10s")
+	must.NoError(t, r.c.Node(2).Stop(ctx))
+	r.command(ctx, false, noneIntact, "broker drain 2")
 	r.command(ctx, false, "could not be repaired", "cluster scrub")
 	must.NoError(t, lab.StartNodes(ctx, r.c.Node(2)))
 	r.awaitCommand(ctx, true, "skipped", "cluster skip-damage isr --partition 0 --offsets 30-30")
@@ -117,7 +118,8 @@ func TestSlipErasesAnEmptiedBroker(t *testing.T) {
 	r.awaitCommand(ctx, true, "", "cluster scrub")
 }
 
-// disturbTheChecks requires that a drain which is disturbed while it waits fails, and warns of erasing the broker.
+// disturbTheChecks requires that a drain which is disturbed while it waits fails, warns of erasing the broker, and ends with
+// the next step.
 func (r *rotting) disturbTheChecks(ctx context.Context, n *lab.Node, disturb func(drain *os.Process) error) {
 	drain := exec.CommandContext(ctx, r.c.Binary, "broker", "drain", fmt.Sprint(n.ID), "--timeout", "10s", "-b", r.c.Node(1).Client)
 	stderr, err := drain.StderrPipe()
@@ -130,7 +132,7 @@ func (r *rotting) disturbTheChecks(ctx context.Context, n *lab.Node, disturb fun
 		}
 		said += lines.Text()
 	}
-	if err := drain.Wait(); err == nil || !strings.Contains(said, "do not erase") {
+	if err := drain.Wait(); err == nil || !strings.Contains(said, "do not erase") || !strings.HasSuffix(said, "run the command again to finish") {
 		r.Fatalf("got %v: %s", err, said)
 	}
 }

@@ -62,13 +62,16 @@ func (c *cluster) ask(ctx context.Context, what string, f func(ctx context.Conte
 			return nil
 		}
 		c.controller = -1
-		if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable || errors.Is(err, replication.ErrHiddenTopics) {
-			return failure.Of(what, err)
-		}
-		if !sleep.For(ctx, retryPause) {
+		if isRefusal(err) || !sleep.For(ctx, retryPause) {
 			return failure.Of(what, err)
 		}
 	}
+}
+
+// isRefusal reports whether repeating the request would not help.
+func isRefusal(err error) bool {
+	code, ok := errors.AsType[*kerr.Error](err)
+	return ok && !code.Retriable || errors.Is(err, replication.ErrHiddenTopics)
 }
 
 // status reads the brokers, the throttle and the reassignments.

@@ -68,12 +68,9 @@ func (d drain) plan(s *snapshot) ([]balance.Move, error) {
 	return moves, nil
 }
 
-// begin cordons the brokers, and warns of what the drain costs.
+// begin warns of what the drain costs, and cordons the brokers.
 func (d drain) begin(ctx context.Context, r *run, s *snapshot, moves []balance.Move) error {
 	if err := r.cluster.ask(ctx, "drain "+d.String(), replication.CheckAllVisible); err != nil {
-		return err
-	}
-	if err := r.cluster.configure(ctx, "cordon "+d.String(), settings.Cordon, new("*"), r.dryRun, d.names()...); err != nil {
 		return err
 	}
 	narrowed := 0
@@ -88,7 +85,10 @@ func (d drain) begin(ctx context.Context, r *run, s *snapshot, moves []balance.M
 	if err := d.checkLeaders(s); r.dryRun && err != nil {
 		r.warnf("%v", err)
 	}
-	return d.warnOfNewTopics(ctx, r, s)
+	if err := d.warnOfNewTopics(ctx, r, s); err != nil {
+		return err
+	}
+	return r.cluster.configure(ctx, "cordon "+d.String(), settings.Cordon, new("*"), r.dryRun, d.names()...)
 }
 
 func (d drain) names() (names []string) {
@@ -121,15 +121,20 @@ func (d drain) warnOfNewTopics(ctx context.Context, r *run, s *snapshot) error {
 		if err != nil {
 			return err
 		}
+		warned := false
 		warn := func(topic, setting string) {
 			factor, err := strconv.Atoi(*cmp.Or(described[setting].Value, new("")))
 			if _, exists := s.partitions[key{topic: topic}]; err == nil && !exists && factor > remaining {
 				r.warnf("%s cannot be created on the %s left, because %s is %d", topic, phrase.Plural(remaining, "broker"), setting, factor)
+				warned = true
 			}
 		}
 		warn("a topic with the default settings", "default.replication.factor")
 		for _, t := range settings.InternalTopics {
 			warn(t.Name, t.FactorSetting)
+		}
+		if warned {
+			r.warnf("quorate cluster health will fail until you add a broker, lower those settings, or run quorate broker drain %s --undo", phrase.IDs(d))
 		}
 		return nil
 	})
@@ -146,7 +151,7 @@ func (d drain) check(s *status) error {
 	return nil
 }
 
-func (d drain) emptied() []int32 { return d }
+func (d drain) emptied() drain { return d }
 
 func (d drain) verdict(s *snapshot) (string, error) {
 	if err := d.checkLeaders(s); err != nil {

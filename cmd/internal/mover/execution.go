@@ -81,6 +81,7 @@ type execution struct {
 	queue      []move
 	active     map[key]move
 	stuckSince time.Time // since when no active move can advance; zero if one can
+	pace       pace      // of the active moves
 }
 
 func newExecution(r *run, moves []move) *execution {
@@ -113,7 +114,7 @@ func (e *execution) execute(ctx context.Context) error {
 			return err
 		}
 		if batch := e.nextBatch(s); len(batch) > 0 {
-			e.stuckSince = time.Time{}
+			e.stuckSince, e.pace = time.Time{}, pace{}
 			err = e.start(ctx, s, batch)
 		} else {
 			err = e.wait(ctx, s)
@@ -136,7 +137,7 @@ func (e *execution) collect(s *status) {
 		}
 	}
 	if len(ended) > 0 {
-		e.recent = topicsOf(ended)
+		e.recent, e.pace = topicsOf(ended), pace{}
 	}
 }
 
@@ -224,7 +225,8 @@ func (c *cluster) reassign(ctx context.Context, moves []move) (refused map[key]e
 	})
 }
 
-// wait pauses for the active moves. It fails once none of them has been able to advance for the length of --timeout.
+// wait pauses for the active moves. It fails once none of them has been able to advance for the length of --timeout, or
+// their pace shows that they will not end.
 func (e *execution) wait(ctx context.Context, s *status) error {
 	obstacles, err := e.obstacles(ctx, s)
 	switch {
@@ -236,6 +238,9 @@ func (e *execution) wait(ctx context.Context, s *status) error {
 		e.stuckSince = time.Now()
 	case time.Since(e.stuckSince) > e.cluster.timeout:
 		return fmt.Errorf("%s\nstart the brokers that are down, drain them, or cancel these moves with quorate topic reassign --cancel", some(obstacles, "\n"))
+	}
+	if err := e.checkPace(ctx, s); err != nil {
+		return err
 	}
 	return sleep.OrError(ctx, pollPause)
 }

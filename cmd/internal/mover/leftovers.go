@@ -7,119 +7,121 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
-// stallGrace is longer than a step of a check, and than the time after which a broker calls a check failing.
-const stallGrace = time.Minute
+const (
+	// brokerPatience is the longest wait for a broker that the command can do without.
+	brokerPatience = 10 * time.Second
+	// maxAside bounds the set-aside entries in a report.
+	maxAside = 10_000
+)
 
-// AwaitChecks waits until a broker has deleted the replicas that were moved away. Until then it may have the only intact
-// copies, and operators erase a broker once a command calls it empty. timeout applies only to a broker that does not
-// answer, and to checks that fail or stall.
-func AwaitChecks(cmd *cobra.Command, client *kgo.Client, timeout time.Duration, broker int32) error {
-	w := checkWatch{cluster: &cluster{client: client, timeout: timeout, controller: -1}, broker: broker}
-	progress := newProgress(cmd.ErrOrStderr())
-	progress.next = time.Now().Add(pipeInterval) // small replicas need no mention
-	err := w.await(cmd.Context(), progress)
-	progress.clear()
-	switch {
-	case err != nil && cmd.Context().Err() != nil: // an interrupted command prints no error
-		cli.Warnf(cmd, "do not erase broker %d, which may have the only intact copies of its replicas", broker)
-		return cmd.Context().Err()
-	case err != nil:
-		return fmt.Errorf("the replicas have moved, but do not erase broker %d, which may have their only intact copies: %w", broker, err)
-	case !w.answered:
-		cli.Warnf(cmd, "broker %d is down or cannot report its checks for damage; run quorate cluster scrub before you erase its disk", broker)
-	case w.left.Aside > 0:
-		cli.Warnf(cmd, "broker %d has set-aside data, which does not move; see quorate aside list before you erase its disk", broker)
+var errDown = errors.New("it is down")
+
+func (c *cluster) patience() time.Duration { return min(c.timeout, brokerPatience) }
+
+// call asks one broker, once.
+func call[Req, Resp any](ctx context.Context, c *cluster, broker int32, what storage.Call[Req, Resp], req Req) (Resp, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.patience())
+	defer cancel()
+	resp, err := what.Do(ctx, c.client.Broker(int(broker)), req)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = failure.New("it does not answer", err)
 	}
-	return nil
+	return resp, err
 }
 
-// A checkWatch follows the leftovers of one broker.
-type checkWatch struct {
-	cluster  *cluster
-	broker   int32
-	answered bool
-	left     storage.Leftovers // the last answer
-}
-
-func (w *checkWatch) await(ctx context.Context, progress *progress) error {
-	patience := checkPatience{timeout: w.cluster.timeout}
+// awaitOwnChecks waits until a broker has had the replicas that it has lost checked, and has deleted its copies. It
+// returns why that broker cannot be waited for.
+func (c *cluster) awaitOwnChecks(ctx context.Context, broker int32, progress *progress) error {
+	index, err := c.indexFor(ctx, broker)
+	if err != nil {
+		return err
+	}
+	watch := checkWatch{patience: c.patience(), index: index, movedAt: time.Now()}
 	for {
-		if err := w.cluster.ask(ctx, "ask the broker", w.poll); err != nil {
-			return errors.New(err.Error() + "; if it is broken, stop it") // a wrapped timeout would be reported as the cluster's
-		}
-		if w.left.Unchecked == 0 {
-			return nil
-		}
-		if err := patience.observe(time.Now(), w.left); err != nil {
+		left, err := call(ctx, c, broker, storage.CountLeftovers, struct{}{})
+		if err != nil {
 			return err
 		}
-		progress.show(time.Now(), func() string { return phrase.Plural(w.left.Unchecked, "partition") + " still to check for damage" })
+		if done, err := watch.observe(time.Now(), left); done || err != nil {
+			return err
+		}
+		progress.show(time.Now(), func() string {
+			return phrase.Plural(max(1, left.Open+left.Unchecked), "partition") + " still to check for damage"
+		})
 		if err := sleep.OrError(ctx, retryPause); err != nil {
 			return err
 		}
 	}
 }
 
-// poll succeeds without an answer if the broker has been down from the start, or cannot tell this client.
-func (w *checkWatch) poll(ctx context.Context, controller kmsg.Requestor) error {
-	brokers, _, err := view.RegisteredBrokers(ctx, controller)
-	if err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(brokers, func(b view.Broker) bool { return b.ID == w.broker && !b.Fenced }) {
-		if w.answered {
-			return errors.New("it has gone down")
+// indexFor returns an index of the metadata that includes the moves, or an error if the broker is known not to work.
+func (c *cluster) indexFor(ctx context.Context, broker int32) (index uint64, unfit error) {
+	err := c.ask(ctx, "read the cluster", func(ctx context.Context, controller kmsg.Requestor) error {
+		brokers, _, err := view.RegisteredBrokers(ctx, controller)
+		if err != nil {
+			return err
+		}
+		v, err := causes.Describe.Do(ctx, controller, struct{}{})
+		switch index = v.Index; {
+		case !slices.ContainsFunc(brokers, func(b view.Broker) bool { return b.ID == broker && !b.Fenced }):
+			unfit = errDown
+		case errors.Is(err, storage.ErrUnsupported):
+			unfit = err
+		case v.Sidelined[broker] != "":
+			unfit = errors.New(v.Sidelined[broker])
+		default:
+			return err
 		}
 		return nil
-	}
-	var left storage.Leftovers
-	latest, err := storage.CountLeftovers.Do(ctx, controller, struct{}{}) // for the index that includes the moves
-	if err == nil {
-		left, err = storage.CountLeftovers.Do(ctx, w.cluster.client.Broker(int(w.broker)), struct{}{})
-	}
-	if !w.answered && (errors.Is(err, storage.ErrUnsupported) || errors.Is(err, kerr.ClusterAuthorizationFailed)) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if w.left, w.answered = left, true; left.Index < latest.Index || left.Open > 0 {
-		return errors.New("it has not applied the moves yet")
-	}
-	return nil
+	})
+	return index, errors.Join(err, unfit)
 }
 
-// checkPatience decides when to stop waiting for checks.
-type checkPatience struct {
-	timeout         time.Duration
-	last            storage.Leftovers
-	wellAt, movedAt time.Time
+// A checkWatch decides how long a broker's own checks are worth waiting for.
+type checkWatch struct {
+	patience time.Duration
+	index    uint64 // of the metadata that has the moves
+	last     storage.Leftovers
+	movedAt  time.Time
 }
 
-func (p *checkPatience) observe(now time.Time, left storage.Leftovers) error {
-	if left.Failing == 0 || p.wellAt.IsZero() {
-		p.wellAt = now
-	}
-	if left.Unchecked != p.last.Unchecked || left.Steps != p.last.Steps {
-		p.last, p.movedAt = left, now
+func (w *checkWatch) observe(now time.Time, left storage.Leftovers) (done bool, _ error) {
+	applied := left.Index >= w.index && left.Open == 0
+	if applied && (left.Unchecked != w.last.Unchecked || left.Steps != w.last.Steps) {
+		w.last, w.movedAt = left, now
 	}
 	switch {
-	case left.Failing > 0 && now.Sub(p.wellAt) >= p.timeout:
-		return fmt.Errorf("the checks of %s keep failing; see quorate cluster health", phrase.Plural(left.Failing, "partition"))
-	case now.Sub(p.movedAt)-stallGrace >= p.timeout:
-		return fmt.Errorf("the checks of %s make no progress; see quorate cluster health", phrase.Plural(left.Unchecked, "partition"))
+	case applied && left.Unchecked == 0:
+		return true, nil
+	case left.Failing > 0:
+		return false, fmt.Errorf("its checks of %s keep failing", phrase.Plural(left.Failing, "partition"))
+	case now.Sub(w.movedAt) < w.patience:
+		return false, nil
+	case applied:
+		return false, errors.New("its checks make no progress")
 	}
-	return nil
+	return false, errors.New("it is slow to apply the moves")
+}
+
+// listAside returns as much of a broker's set-aside data as it can learn.
+func (c *cluster) listAside(ctx context.Context, broker int32) (entries []storage.Aside, complete bool) {
+	entries = []storage.Aside{}
+	for after := ""; len(entries) < maxAside; after = entries[len(entries)-1].Name {
+		page, err := call(ctx, c, broker, storage.ListAside, after)
+		if err != nil || len(page) == 0 {
+			return entries, err == nil
+		}
+		entries = append(entries, page...)
+	}
+	return entries, false
 }

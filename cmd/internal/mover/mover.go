@@ -30,7 +30,8 @@ const (
 // Help ends the help of both commands.
 const Help = `Clients keep writing and reading. The command shows its progress, elects the preferred leaders,
 and returns when all is done; --timeout limits only the wait for a cluster or a broker that is
-down. If you interrupt it, the moves under way continue. Run it again to finish.`
+down, and for moves that make no progress. If you interrupt it, the moves under way continue.
+Run it again to finish.`
 
 // Flags holds the flags of both commands.
 type Flags struct {
@@ -59,8 +60,8 @@ type goal interface {
 	// check returns an error if the goal no longer applies.
 	check(s *status) error
 	// emptied lists the brokers that are to keep no replica.
-	emptied() []int32
-	// verdict returns the last line of the report, or an error if the goal is out of reach.
+	emptied() drain
+	// verdict sums up the report, or an error if the goal is out of reach.
 	verdict(s *snapshot) (string, error)
 }
 
@@ -85,8 +86,11 @@ func (f *Flags) connect(cmd *cobra.Command, conn *kafka.Connection, do func(ctx 
 		return cli.Usagef("--parallel is %d; it must be at least 1", f.parallel)
 	}
 	c, err := dial(cmd.Context(), conn)
+	if err != nil && cmd.Context().Err() != nil {
+		return notBegun(cmd.Context(), err)
+	}
 	if err != nil {
-		return cli.Quietly(cmd.Context(), err)
+		return err
 	}
 	defer c.client.Close()
 	r := &run{Flags: f, cmd: cmd, cluster: c, progress: newProgress(cmd.ErrOrStderr()), report: report{DryRun: f.dryRun, Moves: []move{}}}
@@ -99,14 +103,14 @@ func (r *run) pursue(ctx context.Context, g goal) error {
 	r.goal = g
 	before, err := r.cluster.snapshot(ctx)
 	if err != nil {
-		return cli.Quietly(ctx, err)
+		return notBegun(ctx, err)
 	}
 	moves, err := g.plan(before)
 	if err != nil {
 		return err
 	}
 	if err := g.begin(ctx, r, before, moves); err != nil {
-		return cli.Quietly(ctx, err)
+		return notBegun(ctx, err)
 	}
 	if r.dryRun {
 		r.report.add(r.sized(ctx, before, moves)...)
@@ -114,7 +118,7 @@ func (r *run) pursue(ctx context.Context, g goal) error {
 		return r.out.Show(r.cmd.OutOrStdout(), r.report, r.report.printPlan)
 	}
 	if err := r.applyThrottle(ctx, before); err != nil {
-		return cli.Quietly(ctx, err)
+		return notBegun(ctx, err)
 	}
 	after, err := r.converge(ctx, before, moves)
 	r.progress.clear()
@@ -122,14 +126,31 @@ func (r *run) pursue(ctx context.Context, g goal) error {
 		return r.stopped(ctx, err)
 	}
 	r.report.compare(before, after)
-	if r.report.verdict, err = g.verdict(after); err == nil {
-		for _, id := range g.emptied() {
-			if err := AwaitChecks(r.cmd, r.cluster.client, r.cluster.timeout, id); err != nil {
-				return r.stopped(ctx, err)
-			}
-		}
+	if r.report.verdict, err = g.verdict(after); err == nil && len(g.emptied()) > 0 {
+		err = r.clear(ctx, g.emptied())
 	}
-	return errors.Join(err, r.out.Show(r.cmd.OutOrStdout(), r.report, r.report.printResult))
+	return errors.Join(r.out.Show(r.cmd.OutOrStdout(), r.report, r.report.printResult), err)
+}
+
+// clear finds out whether the disks of brokers without replicas may be erased, and adds that to the report.
+func (r *run) clear(ctx context.Context, emptied drain) (err error) {
+	if r.report.Drained, err = r.cluster.clear(ctx, r.cmd, emptied); err != nil {
+		r.report.verdict = ""
+		return r.stopped(ctx, err)
+	}
+	r.report.Next = r.report.Drained.nextStep()
+	return nil
+}
+
+// notBegun adds the next step to an error that has come before the first move. A refusal names its own.
+func notBegun(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return cli.Exit(cli.ExitInterrupted, errors.New("interrupted before it began a move; run the command again"))
+	case isRefusal(err):
+		return err
+	}
+	return fmt.Errorf("%w; see quorate cluster health, and run the command again", err)
 }
 
 // converge carries out plans until one is empty, and returns the cluster as it then is.
@@ -187,6 +208,9 @@ func (r *run) stopped(ctx context.Context, err error) error {
 	code := cli.ExitFailure
 	if ctx.Err() != nil {
 		code, err = cli.ExitInterrupted, errors.New("interrupted")
+	}
+	if emptied := r.goal.emptied(); len(emptied) > 0 {
+		r.warnf(doNotErase, emptied)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidyLimit)
 	defer cancel()

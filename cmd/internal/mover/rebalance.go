@@ -40,6 +40,6 @@ func (rebalance) awaits(reassignment) bool { return true }
 
 func (rebalance) check(*status) error { return nil }
 
-func (rebalance) emptied() []int32 { return nil }
+func (rebalance) emptied() drain { return nil }
 
 func (rebalance) verdict(*snapshot) (string, error) { return "", nil }

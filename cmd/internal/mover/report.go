@@ -16,6 +16,9 @@ type report struct {
 	Bytes   int64        `json:"bytes"`
 	Elected int          `json:"elected"` // partitions that were handed to their preferred leader at the end
 	Brokers []brokerLoad `json:"brokers"`
+	// Drained and Next are for a drain. It has a next step only if it has succeeded; otherwise its error ends with one.
+	Drained clearances `json:"drained,omitempty"`
+	Next    string     `json:"next,omitempty"`
 
 	verdict string
 }
@@ -100,6 +103,9 @@ func (r *report) printResult(w io.Writer) error {
 	}
 	if r.verdict != "" {
 		lines = append(lines, r.verdict)
+	}
+	if r.Next != "" {
+		lines = append(lines, "next: "+r.Next)
 	}
 	return r.printBrokers(w, strings.Join(lines, "\n"))
 }

@@ -16,7 +16,9 @@ func newDrain(conn *kafka.Connection) *cobra.Command {
 		Use:   "drain BROKER...",
 		Short: "Move all replicas off a broker, and keep new partitions off it",
 		Long: `Move all replicas off a broker, and keep new partitions off it until the drain is undone or the
-broker is unregistered. The broker may be down. Nothing changes if too few brokers would remain.
+broker is unregistered. The broker may be slow, hang or be down. Nothing changes if too few brokers
+would remain. The command succeeds once the remaining replicas are found intact, and its last line
+is the next step.
 
 ` + mover.Help,
 		Example: `  quorate broker drain 4 --dry-run

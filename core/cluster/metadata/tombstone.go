@@ -69,6 +69,18 @@ func (i *Image) Tombstones() iter.Seq[TombstoneRecord] {
 	}
 }
 
+// MovedOff returns the existing partitions that moves have taken from a broker, by topic. A partition may be repeated.
+// complete is false if some tombstones may have been dropped, or never kept.
+func (i *Image) MovedOff(broker int32) (partitions map[string][]int32, complete bool) {
+	partitions = map[string][]int32{}
+	for t := range i.Tombstones() {
+		if topic, exists := i.TopicByID(t.TopicID); exists && t.Partition != WholeTopic && t.Broker == broker {
+			partitions[topic.Name] = append(partitions[topic.Name], t.Partition)
+		}
+	}
+	return partitions, i.FeatureLevel >= DiskSafetyLevel && (i.tombstones == nil || i.tombstones.length < keptTombstones)
+}
+
 // TopicDeleted reports whether a topic is known to have been deleted. It searches the tombstones, newest first.
 func (i *Image) TopicDeleted(id UUID) bool {
 	if _, exists := i.TopicByID(id); exists {

@@ -44,6 +44,26 @@ func TestTombstonesEnterSnapshotsAtTheirLevel(t *testing.T) {
 	}
 }
 
+func TestMovedOff(t *testing.T) {
+	for level, want := range map[int16]bool{DiskSafetyLevel - 1: false, DiskSafetyLevel: true} {
+		records := []Record{FeatureLevelRecord{Level: level}}
+		for i, name := range []string{"kept", "deleted"} {
+			id := UUID{byte(i + 1)}
+			records = append(records, TopicRecord{Name: name, ID: id},
+				PartitionRecord{TopicID: id, Replicas: []int32{1, 2}, ISR: []int32{1}, Leader: 1},
+				PartitionRecord{TopicID: id, Partition: 1, Replicas: []int32{1, 3}, ISR: []int32{1}, Leader: 1},
+				PartitionChangeRecord{TopicID: id, Replicas: []int32{1}}, PartitionChangeRecord{TopicID: id, Partition: 1, Replicas: []int32{1}})
+		}
+		d := NewDelta(Empty())
+		if err := d.ReplayAll(append(records, RemoveTopicRecord{ID: UUID{2}})); err != nil {
+			t.Fatal(err)
+		}
+		if got, complete := d.Snapshot().MovedOff(3); len(got) != 1 || !slices.Equal(got["kept"], []int32{1}) || complete != want {
+			t.Errorf("level %d: got %v, %t", level, got, complete)
+		}
+	}
+}
+
 func TestTombstonesAreBoundedAlikeOnEveryNode(t *testing.T) {
 	id := func(n int) (id UUID) {
 		binary.BigEndian.PutUint64(id[:], uint64(n))
@@ -65,5 +85,8 @@ func TestTombstonesAreBoundedAlikeOnEveryNode(t *testing.T) {
 	}
 	if img.TopicDeleted(id(0)) || !img.TopicDeleted(id(total-keptTombstones)) || !base.TopicDeleted(id(0)) {
 		t.Error("want only the oldest tombstones dropped, and only from the later image")
+	}
+	if _, complete := img.MovedOff(1); complete {
+		t.Error("the moves are called complete, although tombstones were dropped")
 	}
 }

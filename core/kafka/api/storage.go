@@ -28,6 +28,7 @@ func (a *storageAPI) calls() []storageCall {
 		onStorage(storage.ReadAside, a.readAside),
 		onStorage(storage.RemoveAside, a.removeAside),
 		onStorage(storage.CountLeftovers, a.countLeftovers),
+		onStorage(storage.ListMovedOff, a.listMovedOff),
 		onStorage(storage.StartScrub, a.startScrub),
 		onStorage(storage.DescribeScrub, a.describeScrub),
 		onStorage(storage.ListDamage, a.listDamage),

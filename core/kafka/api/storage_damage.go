@@ -17,6 +17,11 @@ func (a *storageAPI) startScrub(_ context.Context, c access, order storage.Scrub
 			return storage.Scrub{}, err
 		}
 	}
+	for topic := range order.Partitions {
+		if err := c.require(acl.Describe, topicNamed(topic)); err != nil {
+			return storage.Scrub{}, err
+		}
+	}
 	return a.replicas.Repairs().Orders.Start(order)
 }
 

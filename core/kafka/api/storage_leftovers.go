@@ -20,3 +20,13 @@ func (a *storageAPI) countLeftovers(_ context.Context, c access, _ struct{}) (st
 	left.Aside = len(entries)
 	return left, err
 }
+
+func (a *storageAPI) listMovedOff(_ context.Context, c access, broker int32) (moved storage.MovedOff, _ error) {
+	moved.Partitions, moved.Complete = c.img.MovedOff(broker)
+	for topic := range moved.Partitions {
+		if c.hides(topic) {
+			delete(moved.Partitions, topic)
+		}
+	}
+	return moved, nil
+}

@@ -16,7 +16,15 @@ const (
 	RemoveAside Call[string, struct{}] = "aside.remove"
 	// CountLeftovers returns what would be lost with a drained broker's disk.
 	CountLeftovers Call[struct{}, Leftovers] = "aside.leftovers"
+	// ListMovedOff returns the partitions that moves have taken from a broker. Any broker can answer for it.
+	ListMovedOff Call[int32, MovedOff] = "aside.moved"
 )
+
+// MovedOff lists the partitions of which a broker may still have a copy, although it is no longer a replica.
+type MovedOff struct {
+	Partitions map[string][]int32 `json:"partitions"` // by topic
+	Complete   bool               `json:"complete"`   // otherwise there may be others
+}
 
 // Leftovers counts what a broker has besides the replicas that are assigned to it.
 type Leftovers struct {

@@ -1,6 +1,9 @@
 package storage
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // The calls that deal with damage. StartScrub needs the permission to alter the cluster, and SkipDamage also the one to
 // delete from the topic.
@@ -68,6 +71,13 @@ type DamageSummary struct {
 type ScrubOrder struct {
 	Topic          string `json:"topic,omitempty"`            // empty for all
 	BytesPerSecond int64  `json:"bytes_per_second,omitempty"` // 0 for no limit
+	// Partitions narrows the order, unless it is empty. Earlier releases ignore it.
+	Partitions map[string][]int32 `json:"partitions,omitempty"`
+}
+
+// Covers reports whether the order asks for a partition.
+func (o ScrubOrder) Covers(topic string, partition int32) bool {
+	return (o.Topic == "" || o.Topic == topic) && (len(o.Partitions) == 0 || slices.Contains(o.Partitions[topic], partition))
 }
 
 // Scrub is the progress of a ScrubOrder.

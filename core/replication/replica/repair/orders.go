@@ -46,7 +46,7 @@ type order struct {
 // Start begins a scrub. The error is a *protocol.Error.
 func (q *Orders) Start(what storage.ScrubOrder) (storage.Scrub, error) {
 	o := &order{ScrubOrder: what, asked: time.Now()}
-	for _, own := range q.replicasOf(what.Topic) {
+	for _, own := range q.replicasOf(what) {
 		o.Replicas++
 		o.Bytes += own.Log.Size()
 	}
@@ -65,9 +65,9 @@ func (q *Orders) Start(what storage.ScrubOrder) (storage.Scrub, error) {
 	return o.Scrub, nil
 }
 
-func (q *Orders) replicasOf(topic string) (replicas []Replica) {
+func (q *Orders) replicasOf(what storage.ScrubOrder) (replicas []Replica) {
 	for _, id := range slices.SortedFunc(q.broker.IDs(), ID.compare) {
-		if own, ok := q.broker.Replica(id); ok && (topic == "" || topic == own.Topic) {
+		if own, ok := q.broker.Replica(id); ok && what.Covers(own.Topic, id.Partition) {
 			replicas = append(replicas, own)
 		}
 	}
@@ -121,7 +121,7 @@ func (q *Orders) run(ctx context.Context) {
 
 func (q *Orders) carryOut(ctx context.Context, o *order) {
 	var failed error
-	for _, own := range q.replicasOf(o.Topic) {
+	for _, own := range q.replicasOf(o.ScrubOrder) {
 		q.repairer.retry(own.ID)
 		err := q.scrub(own, 0, own.Log.End(), func(step log.Scrubbed) error {
 			err := q.note(o, own, step)

@@ -250,6 +250,18 @@ func TestScrubberKeepsItsPaceAndPlaceAcrossRestarts(t *testing.T) {
 	})
 }
 
+func TestOrderForSomePartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		orders := newNodes(t, Pace{})[0].Orders
+		own := orders.replicasOf(storage.ScrubOrder{})[0]
+		for partition, want := range map[int32]int{own.ID.Partition: 1, own.ID.Partition + 1: 0} {
+			if s, err := orders.Start(storage.ScrubOrder{Partitions: map[string][]int32{own.Topic: {partition}}}); err != nil || s.Replicas != want {
+				t.Errorf("partition %d: got %+v, %v, want %d replicas", partition, s, err, want)
+			}
+		}
+	})
+}
+
 func TestUnattendedOrdersEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		orders := newNodes(t, Pace{})[0].Orders
