@@ -53,6 +53,10 @@ with what to do about it. The rules below it show the effects, and what could no
   no-damage              no replica has damaged records; otherwise their offsets, and what to do
   disk-space             no disk is full; otherwise its largest topics, and how much to free;
                          warning: a disk is low on space
+  topics-creatable       enough brokers take replicas for new topics with the default settings, and for the
+                         internal topics; warning: only some brokers' settings ask for too many
+  rack-loss              warning: with several racks, the metadata log and every replicated partition
+                         would continue without any one of them
   same-authorization     warning: all brokers enforce logins, ACLs and delete.topic.enable alike,
                          and no listener bypasses the logins of another
   same-retention         warning: all brokers have the same default retention and cleanup policy,

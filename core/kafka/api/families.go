@@ -82,7 +82,7 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 		&securityAPI{images: c.Images, forwarder: forward, policy: &cfg.Authorization, log: log},
 		&storageAPI{
 			self: self, images: c.Images, replicas: c.Replicas, txns: c.Transactions, mirrors: c.Mirrors, vitals: c.Vitals,
-			tiers: c.Tiers, stopped: c.Stopped, auth: auth, authorization: authorizationOf(cfg), log: log,
+			tiers: c.Tiers, stopped: c.Stopped, auth: auth, creator: creator, authorization: authorizationOf(cfg), log: log,
 		},
 		&quorumAPI{
 			self: self, images: c.Images, controller: c.Controller,

@@ -23,6 +23,7 @@ type storageAPI struct {
 	tiers    Tiers  // may be nil
 	stopped  func() []storage.StoppedLog
 	auth     *authorizer
+	creator  *topicCreator
 	log      *slog.Logger
 
 	authorization *causes.Authorization

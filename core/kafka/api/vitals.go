@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/view/causes"
 )
@@ -23,7 +24,7 @@ func (a *storageAPI) describeVitals(ctx context.Context, _ access, _ struct{}) (
 	if a.vitals != nil {
 		view = a.vitals.View(ctx)
 	}
-	view.Authorization, view.Retention = a.authorization, a.retention()
+	view.Authorization, view.Retention, view.Placement = a.authorization, a.retention(), a.placement()
 	return view, nil
 }
 
@@ -31,6 +32,23 @@ func (a *storageAPI) retention() *causes.Retention {
 	img := a.images.Current()
 	t := img.TopicConfig("", img.BrokerConfig(a.self.id, a.self.static))
 	return &causes.Retention{Millis: t.RetentionMillis(), Bytes: t.RetentionBytes(), Deletes: t.Deletes(), Compacts: t.Compacts(), Clock: time.Now()}
+}
+
+func (a *storageAPI) placement() *causes.Placement {
+	img := a.images.Current()
+	p := &causes.Placement{Default: int(a.self.config(img).Int64("default.replication.factor"))}
+	for _, t := range settings.InternalTopics {
+		if _, exists := img.Topic(t.Name); !exists {
+			p.Internal = append(p.Internal, causes.Factor{Topic: t.Name, Setting: t.FactorSetting, Replicas: int(a.creator.newTopic(t.Name).ReplicationFactor)})
+		}
+	}
+	for b := range img.Brokers() {
+		if img.BrokerConfig(b.ID, nil).Cordoned() {
+			p.Cordoned = append(p.Cordoned, b.ID)
+		}
+	}
+	slices.Sort(p.Cordoned)
+	return p
 }
 
 func authorizationOf(cfg Config) *causes.Authorization {

@@ -33,6 +33,25 @@ type View struct {
 	Authorization *Authorization `json:"authorization,omitempty"`
 	// Retention is nil if the broker is too old to report it.
 	Retention *Retention `json:"retention,omitempty"`
+	// Placement is nil if the broker is too old to report it.
+	Placement *Placement `json:"placement,omitempty"`
+}
+
+// Placement is what a broker goes by when a topic is created.
+type Placement struct {
+	// Default is default.replication.factor, which counts only on the controller.
+	Default int `json:"default"`
+	// Internal lists the internal topics that do not exist yet. The broker that is asked for one creates it.
+	Internal []Factor `json:"internal,omitempty"`
+	// Cordoned lists the brokers that get no new replicas.
+	Cordoned []int32 `json:"cordoned,omitempty"`
+}
+
+// Factor is the number of replicas that a setting gives to a topic.
+type Factor struct {
+	Topic    string `json:"topic"`
+	Setting  string `json:"setting"`
+	Replicas int    `json:"replicas"`
 }
 
 // Retention is what a broker goes by when it deletes from a topic that has no settings of its own.

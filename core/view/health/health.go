@@ -123,6 +123,8 @@ var rules = []struct {
 	{NodesRule, Warning, nodesWorking},
 	{"no-damage", Failed, noDamage},
 	{SpaceRule, Warning, diskSpace},
+	{PlacementRule, Warning, topicsCreatable},
+	{rackRule, Warning, rackLoss},
 	{authorizationRule, Warning, sameAuthorization},
 	{retentionRule, Warning, sameRetention},
 	{"metadata-learners", Warning, metadataLearners},
@@ -163,6 +165,10 @@ func Judge(f Facts) Report {
 			found = withMargin(found, f)
 		case NodesRule:
 			found = withHarm(found, report.Causes, f.Evidence)
+		case PlacementRule:
+			if slices.ContainsFunc(shortfalls(f), func(s shortfall) bool { return s.decides }) {
+				found.State = Failed
+			}
 		case SpaceRule:
 			if slices.ContainsFunc(f.Storage, func(r storage.Report) bool { return r.Space.Full }) {
 				found.State = Failed
@@ -311,9 +317,7 @@ func brokersUnfenced(f Facts) (problems []string) {
 // partitions builds a rule that checks each partition.
 func partitions(check func(Facts, kadm.PartitionDetail) string) func(Facts) []string {
 	return func(f Facts) (problems []string) {
-		topics := f.Topics.Sorted()
-		slices.SortStableFunc(topics, func(a, b kadm.TopicDetail) int { return cmp.Compare(rank(a), rank(b)) })
-		for _, topic := range topics {
+		for _, topic := range usersFirst(f.Topics) {
 			for _, p := range topic.Partitions.Sorted() {
 				if problem := check(f, p); problem != "" {
 					problems = append(problems, fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, problem))
@@ -322,6 +326,12 @@ func partitions(check func(Facts, kadm.PartitionDetail) string) func(Facts) []st
 		}
 		return problems
 	}
+}
+
+func usersFirst(all kadm.TopicDetails) []kadm.TopicDetail {
+	topics := all.Sorted()
+	slices.SortStableFunc(topics, func(a, b kadm.TopicDetail) int { return cmp.Compare(rank(a), rank(b)) })
+	return topics
 }
 
 // rank puts the user's topics before the internal ones, whose many partitions would hide them.

@@ -34,6 +34,8 @@ type Unseen struct {
 	Space []int32
 	// Authorization lists the brokers that are not fenced, and did not say how they authorize.
 	Authorization []int32
+	// Placement lists the brokers that are not fenced, and did not say how they create topics.
+	Placement []int32
 	// Fenced brokers are not asked for their versions and storage reports.
 	Fenced []int32
 }
@@ -56,6 +58,9 @@ func (u *Unseen) addBrokers(f Facts) {
 		}
 		if f.Evidence.Views[id].Authorization == nil {
 			u.Authorization = append(u.Authorization, id)
+		}
+		if f.Evidence.Views[id].Placement == nil {
+			u.Placement = append(u.Placement, id)
 		}
 		if f.Versions[id] == nil {
 			u.Silent = append(u.Silent, id)
@@ -133,7 +138,7 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 	case "no-offline-partitions", "full-isr", "preferred-leaders":
 		return cmp.Or(stale, topics), false
 	case "min-isr": // it holds wherever all replicas are in sync
-		return cmp.Or(stale, unknownMinISR(f), topics, when(f.hidden().OutOfSync > 0, hiddenTopics)), false
+		return cmp.Or(stale, unknownMinISR(f, isOutOfSync), topics, when(f.hidden().OutOfSync > 0, hiddenTopics)), false
 	case "loglet-leaders", "loglet-members", "topic-replication":
 		return cmp.Or(when(len(f.Replication.Loglets) > 0, silent), topics, when(f.hidden().Consensus > 0, hiddenTopics)), false
 	case "mirrors-following":
@@ -144,6 +149,10 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), false
 	case authorizationRule, retentionRule: // a broker reports both or neither
 		return cmp.Or(denied, ofBrokers(f.Unseen.Authorization, noReport)), true
+	case PlacementRule:
+		return cmp.Or(denied, ofBrokers(f.Unseen.Placement, noReport)), false
+	case rackRule:
+		return when(severalRacks(f), cmp.Or(topics, leaderless, when(f.hidden().Partitions > 0, hiddenTopics), unknownMinISR(f, isReplicated))), false
 	case SpaceRule:
 		return cmp.Or(denied, silent, ofBrokers(slices.Concat(f.Unseen.Storage, f.Unseen.Space), noReport)), true
 	default: // the other rules read the storage reports
@@ -171,10 +180,15 @@ func ofBrokers(brokers []int32, sentence string) string {
 	return when(len(brokers) > 0, fmt.Sprintf(sentence, "broker"+when(len(brokers) > 1, "s")+" "+phrase.IDs(brokers)))
 }
 
-func unknownMinISR(f Facts) string {
+func isOutOfSync(p kadm.PartitionDetail) bool { return len(p.ISR) < len(p.Replicas) }
+
+func isReplicated(p kadm.PartitionDetail) bool { return len(p.Replicas) > 1 }
+
+// unknownMinISR returns a reason if the setting is missing for a partition for which it matters.
+func unknownMinISR(f Facts, matters func(kadm.PartitionDetail) bool) string {
 	unknown := false
 	f.Topics.EachPartition(func(p kadm.PartitionDetail) {
-		unknown = unknown || len(p.ISR) < len(p.Replicas) && f.MinISR[p.Topic] == 0
+		unknown = unknown || matters(p) && f.MinISR[p.Topic] == 0
 	})
 	return when(unknown, "reading min.insync.replicas needs the permission describe-configs on each topic")
 }

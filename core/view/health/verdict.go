@@ -67,6 +67,7 @@ func gravest(failed []string) string {
 		{SpaceRule, "a disk is full"},
 		{"min-isr", "some partitions refuse acks=all"},
 		{"no-damage", "some records are damaged"},
+		{PlacementRule, "too few brokers take new topics"},
 		{NodesRule, "a node is half broken"},
 		{"brokers-unfenced", "not every broker is serving"},
 		{"full-isr", "some replicas are out of sync"},

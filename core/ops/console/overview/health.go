@@ -106,6 +106,8 @@ func titles() map[string]string {
 		"topic-backends":        "Backends for topics fail",
 		"topic-replication":     "Topics are changing their replication",
 		health.SpaceRule:        "Disk space is running out",
+		health.PlacementRule:    "Topics cannot be created",
+		"rack-loss":             "The loss of a rack would stop writes",
 		"no-damage":             "Records are damaged",
 		"mirrors-following":     "Mirrors do not follow their source",
 		"nothing-aside":         "Records were set aside",
@@ -180,7 +182,7 @@ func inWords(report health.Report, whole bool) verdict {
 		v.Tone, v.Title, v.Text = "bad", "A disk is full", "Partitions that depend on it refuse records until space is freed. Consumers continue."
 	case failed["no-offline-partitions"] || failed["min-isr"] || failed["loglet-leaders"]:
 		v.Tone, v.Title, v.Text = "bad", "Some partitions are unavailable", "Their producers or consumers get errors."
-	case failed["logs-agree"] || failed["no-damage"] || halfBroken || len(failed) > 0 && unsure:
+	case failed["logs-agree"] || failed["no-damage"] || failed[health.PlacementRule] || halfBroken || len(failed) > 0 && unsure:
 		v.Tone, v.Title, v.Text = "warn", "The cluster is degraded", "Some producers or consumers may be affected."
 	case len(failed) > 0:
 		v.Tone, v.Title, v.Text = "warn", "The cluster is degraded", every+" has a leader, but a further failure could change that."
