@@ -27,6 +27,7 @@ var followedPages = map[string]string{
 	"docs/operations/offline-restore.md": "test/cli/backup_test.go",
 	"docs/operations/containers.md":      "test/container/manual_test.go",
 	"docs/operations/stopped-log.md":     "test/cluster/stopped_log_test.go",
+	"docs/operations/two-sites.md":       "test/cluster/two_sites_test.go",
 	"docs/security.md":                   "test/security/manual_test.go",
 }
 
