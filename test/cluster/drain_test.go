@@ -20,7 +20,7 @@ func lastLine(text string) string {
 	return text[strings.LastIndex(text, "\n")+1:]
 }
 
-// The sick node is the controller, and leads every topic. The operator does what the last line says.
+// The sick node is the controller, leads every topic, and is the first to be asked. The operator does what the last line says.
 //
 //test:long
 func TestDrainOfASickNode(t *testing.T) {
@@ -45,7 +45,7 @@ func TestDrainOfASickNode(t *testing.T) {
 				sicken(c, sick)
 
 				id := fmt.Sprint(sick.ID)
-				out, errs, err := c.Run(ctx, "broker", "drain", id, "-b", strings.Join(c.Bootstrap(), ","))
+				out, errs, err := c.Run(ctx, "broker", "drain", id, "-b", sick.Client+","+others[0].Client)
 				t.Log(errs, out)
 				if next := lastLine(out); err != nil || !strings.HasPrefix(next, "next: before you erase broker "+id+", stop it and look for set-aside data") {
 					t.Fatalf("the drain ends with %q: %v", next, err)

@@ -50,10 +50,10 @@ func dial(ctx context.Context, conn *kafka.Connection) (*cluster, error) {
 func (c *cluster) ask(ctx context.Context, what string, f func(ctx context.Context, controller kmsg.Requestor) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	for {
+	for lookup := firstLookup; ; lookup += retryPause {
 		var err error
 		if c.controller < 0 {
-			c.controller, err = kafka.Controller(ctx, c.client)
+			c.controller, err = c.findController(ctx, lookup)
 		}
 		if err == nil {
 			err = f(ctx, c.client.Broker(int(c.controller)))
