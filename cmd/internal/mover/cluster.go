@@ -125,6 +125,20 @@ func (c *cluster) snapshot(ctx context.Context) (*snapshot, error) {
 	return &snapshot{*s, partitions}, err
 }
 
+// afterElections is like snapshot, but first gives the partitions of these brokers a moment to elect a leader. A backend
+// may elect one after the broker is fenced, and a plan leaves out partitions that have none.
+func (c *cluster) afterElections(ctx context.Context, brokers []int32) (*snapshot, error) {
+	for deadline := time.Now().Add(c.patience()); ; {
+		s, err := c.snapshot(ctx)
+		if err != nil || !s.mayElect(brokers) || time.Now().After(deadline) {
+			return s, err
+		}
+		if err := sleep.OrError(ctx, retryPause); err != nil {
+			return nil, err
+		}
+	}
+}
+
 // partitions reads the partitions of those of the topics that exist, or of all topics for nil.
 func (c *cluster) partitions(ctx context.Context, topics []string) (partitions map[key]partition, err error) {
 	err = c.ask(ctx, "read the topics", func(ctx context.Context, controller kmsg.Requestor) error {

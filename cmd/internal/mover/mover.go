@@ -101,7 +101,7 @@ func (f *Flags) connect(cmd *cobra.Command, conn *kafka.Connection, do func(ctx 
 // pursue shows the plan for a goal, or reaches it.
 func (r *run) pursue(ctx context.Context, g goal) error {
 	r.goal = g
-	before, err := r.cluster.snapshot(ctx)
+	before, err := r.cluster.afterElections(ctx, g.emptied())
 	if err != nil {
 		return notBegun(ctx, err)
 	}
@@ -167,7 +167,7 @@ func (r *run) converge(ctx context.Context, s *snapshot, planned []balance.Move)
 		if err != nil {
 			return nil, err
 		}
-		if s, err = r.cluster.snapshot(ctx); err != nil {
+		if s, err = r.cluster.afterElections(ctx, r.goal.emptied()); err != nil {
 			return nil, err
 		}
 		if planned, err = r.goal.plan(s); err != nil {

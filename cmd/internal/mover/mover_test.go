@@ -82,3 +82,21 @@ func TestReassignmentsUnderWay(t *testing.T) {
 		t.Errorf("got %+v, %v; want a drain to redirect only the two moves to its broker", moves, err)
 	}
 }
+
+// Broker 1 is being drained, and is down.
+func TestOnlyPossibleElectionsAreAwaited(t *testing.T) {
+	for name, tt := range map[string]struct {
+		partition
+		want bool
+	}{
+		"another replica is up": {partition{leader: -1, replicas: []int32{1, 2}}, true},
+		"it leads":              {partition{leader: 2, replicas: []int32{1, 2}}, false},
+		"there is no other":     {partition{leader: -1, replicas: []int32{1}}, false},
+		"on another broker":     {partition{leader: -1, replicas: []int32{2}}, false},
+	} {
+		s := &snapshot{status{brokers: []view.Broker{{ID: 1, Fenced: true}, {ID: 2}}}, map[key]partition{{"t", 0}: tt.partition}}
+		if got := s.mayElect(drain{1}); got != tt.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

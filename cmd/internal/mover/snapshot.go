@@ -93,6 +93,16 @@ type snapshot struct {
 	partitions map[key]partition
 }
 
+// mayElect reports whether a partition of these brokers has no leader, but a replica that is up.
+func (s *snapshot) mayElect(brokers []int32) bool {
+	for _, p := range s.partitions {
+		if p.leader < 0 && overlap(p.replicas, brokers) && slices.ContainsFunc(p.replicas, s.isUp) {
+			return true
+		}
+	}
+	return false
+}
+
 // forPlanner returns the cluster as it will be once the reassignments under way have finished. Their partitions are
 // pinned unless mayRedirect allows a change, and so are those without a leader to copy from.
 func (s *snapshot) forPlanner(mayRedirect func(reassignment) bool) (brokers []balance.Broker, partitions []balance.Partition) {
