@@ -90,4 +90,6 @@ type Health struct {
 	// SHA256 is the hexadecimal checksum of the plugin's executable. It is empty until known, and for in-process
 	// backends.
 	SHA256 string
+	// StoreProblem is the plugin's reason why it cannot use its external store. It is empty while the store works.
+	StoreProblem string
 }

@@ -196,11 +196,12 @@ const (
 	CapTLSReload
 	CapWitness
 	CapGroupQuiesce
+	CapExternalStore
 )
 
 var capabilityNames = [...]string{
 	"none", "multi-group", "learners", "joint-consensus", "leader-transfer", "follower-read-index", "pre-vote",
-	"check-quorum", "append-notify", "tls-reload", "witness", "group-quiesce",
+	"check-quorum", "append-notify", "tls-reload", "witness", "group-quiesce", "external-store",
 }
 
 // String returns the capability's name in lower case.
@@ -243,7 +244,7 @@ type Diagnostic struct {
 
 // StartConfig starts a backend, once per process.
 type StartConfig struct {
-	ClusterID string
+	ClusterID string // with a GroupID, it names one log permanently (rule E2)
 	ReplicaID uint64 // non-zero
 	BrokerID  int32
 	DataDir   string // exists with mode 0700, for the backend's use only; locked by the SDK

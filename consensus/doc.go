@@ -77,6 +77,13 @@
 //	G5  a member that was away catches up from the log, and memory stays bounded
 //	G6  a busy group neither deposes nor starves a quiet one
 //
+// A backend may keep its logs in an external store, such as a database. It claims [CapExternalStore], and obeys these:
+//
+//	E1  the store takes the place of the quorum, the disk and the peers
+//	E2  a cluster id and a group id name one log permanently
+//	E3  an unreachable store is an outage: the process waits, and says why
+//	E4  a log leaves the store when it has ended, or with its last member
+//
 // Rules that come with a capability or a setting are named after it: LEARNERS,
 // JOINT_CONSENSUS, PEER_TLS and TLS_RELOAD. A backend without LEARNERS has fixed members.
 //

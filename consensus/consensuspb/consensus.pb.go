@@ -92,6 +92,8 @@ const (
 	ErrorCode_ERROR_CODE_NO_SNAPSHOT ErrorCode = 27
 	// The backend's process is not running or not reachable.
 	ErrorCode_ERROR_CODE_UNAVAILABLE ErrorCode = 28
+	// The external store cannot be used now. The process keeps running, and the host repeats the call.
+	ErrorCode_ERROR_CODE_STORE_UNREACHABLE ErrorCode = 29
 )
 
 // Enum value maps for ErrorCode.
@@ -126,6 +128,7 @@ var (
 		26: "ERROR_CODE_COMPACTED",
 		27: "ERROR_CODE_NO_SNAPSHOT",
 		28: "ERROR_CODE_UNAVAILABLE",
+		29: "ERROR_CODE_STORE_UNREACHABLE",
 	}
 	ErrorCode_value = map[string]int32{
 		"ERROR_CODE_UNSPECIFIED":           0,
@@ -157,6 +160,7 @@ var (
 		"ERROR_CODE_COMPACTED":             26,
 		"ERROR_CODE_NO_SNAPSHOT":           27,
 		"ERROR_CODE_UNAVAILABLE":           28,
+		"ERROR_CODE_STORE_UNREACHABLE":     29,
 	}
 )
 
@@ -216,6 +220,9 @@ const (
 	Capability_CAPABILITY_WITNESS Capability = 10
 	// Idle groups generate no traffic.
 	Capability_CAPABILITY_GROUP_QUIESCE Capability = 11
+	// An external store, such as a database, keeps the logs. The replicas are its clients, and the
+	// rules E1 to E4 apply.
+	Capability_CAPABILITY_EXTERNAL_STORE Capability = 12
 )
 
 // Enum value maps for Capability.
@@ -233,6 +240,7 @@ var (
 		9:  "CAPABILITY_TLS_RELOAD",
 		10: "CAPABILITY_WITNESS",
 		11: "CAPABILITY_GROUP_QUIESCE",
+		12: "CAPABILITY_EXTERNAL_STORE",
 	}
 	Capability_value = map[string]int32{
 		"CAPABILITY_UNSPECIFIED":         0,
@@ -247,6 +255,7 @@ var (
 		"CAPABILITY_TLS_RELOAD":          9,
 		"CAPABILITY_WITNESS":             10,
 		"CAPABILITY_GROUP_QUIESCE":       11,
+		"CAPABILITY_EXTERNAL_STORE":      12,
 	}
 )
 
@@ -1184,7 +1193,7 @@ func (x *Diagnostic) GetMessage() string {
 // StartRequest starts the backend.
 type StartRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The cluster that the data belongs to.
+	// The cluster that the data belongs to. Together with a group's id, it names one log permanently.
 	ClusterId string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// Non-zero and never reused, even after the loss of a disk.
 	ReplicaId uint64 `protobuf:"varint,2,opt,name=replica_id,json=replicaId,proto3" json:"replica_id,omitempty"`
@@ -1712,7 +1721,9 @@ type HealthResponse struct {
 	// The age of the oldest fsync in progress; 0 = none.
 	CurrentSyncMs uint64 `protobuf:"varint,3,opt,name=current_sync_ms,json=currentSyncMs,proto3" json:"current_sync_ms,omitempty"`
 	// Free text for the log.
-	Detail        string `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
+	Detail string `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
+	// With EXTERNAL_STORE: why the store cannot be used now, for operators; empty = it works.
+	StoreProblem  string `protobuf:"bytes,5,opt,name=store_problem,json=storeProblem,proto3" json:"store_problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1771,6 +1782,13 @@ func (x *HealthResponse) GetCurrentSyncMs() uint64 {
 func (x *HealthResponse) GetDetail() string {
 	if x != nil {
 		return x.Detail
+	}
+	return ""
+}
+
+func (x *HealthResponse) GetStoreProblem() string {
+	if x != nil {
+		return x.StoreProblem
 	}
 	return ""
 }
@@ -2394,7 +2412,9 @@ func (*CloseGroupResponse) Descriptor() ([]byte, []int) {
 type DestroyGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
-	GroupId       uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
+	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
+	// With EXTERNAL_STORE: the log has ended for all members, so it is removed from the store now.
+	Ended         bool `protobuf:"varint,2,opt,name=ended,proto3" json:"ended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2434,6 +2454,13 @@ func (x *DestroyGroupRequest) GetGroupId() uint64 {
 		return x.GroupId
 	}
 	return 0
+}
+
+func (x *DestroyGroupRequest) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
 }
 
 // DestroyGroupResponse means that the group's data is gone.
@@ -5170,12 +5197,13 @@ const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12%\n" +
 	"\x0esnapshot_index\x18\x04 \x01(\x04R\rsnapshotIndex\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\"\x0f\n" +
-	"\rHealthRequest\"\x9e\x02\n" +
+	"\rHealthRequest\"\xc3\x02\n" +
 	"\x0eHealthResponse\x128\n" +
 	"\x05state\x18\x01 \x01(\x0e2\".consensus.v1.HealthResponse.StateR\x05state\x12%\n" +
 	"\x0fmax_loop_age_ms\x18\x02 \x01(\x04R\fmaxLoopAgeMs\x12&\n" +
 	"\x0fcurrent_sync_ms\x18\x03 \x01(\x04R\rcurrentSyncMs\x12\x16\n" +
-	"\x06detail\x18\x04 \x01(\tR\x06detail\"k\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail\x12#\n" +
+	"\rstore_problem\x18\x05 \x01(\tR\fstoreProblem\"k\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eSTATE_STARTING\x10\x01\x12\x11\n" +
@@ -5219,9 +5247,10 @@ const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"membership\".\n" +
 	"\x11CloseGroupRequest\x12\x19\n" +
 	"\bgroup_id\x18\x01 \x01(\x04R\agroupId\"\x14\n" +
-	"\x12CloseGroupResponse\"0\n" +
+	"\x12CloseGroupResponse\"F\n" +
 	"\x13DestroyGroupRequest\x12\x19\n" +
-	"\bgroup_id\x18\x01 \x01(\x04R\agroupId\"\x16\n" +
+	"\bgroup_id\x18\x01 \x01(\x04R\agroupId\x12\x14\n" +
+	"\x05ended\x18\x02 \x01(\bR\x05ended\"\x16\n" +
 	"\x14DestroyGroupResponse\"\x13\n" +
 	"\x11ListGroupsRequest\"I\n" +
 	"\x12ListGroupsResponse\x123\n" +
@@ -5419,7 +5448,7 @@ const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"\x06labels\x18\x04 \x03(\v2 .consensus.v1.Metric.LabelsEntryR\x06labels\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\xe9\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\x8b\a\n" +
 	"\tErrorCode\x12\x1a\n" +
 	"\x16ERROR_CODE_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15ERROR_CODE_NOT_LEADER\x10\x01\x12\x1c\n" +
@@ -5450,7 +5479,8 @@ const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"\x13ERROR_CODE_INTERNAL\x10\x19\x12\x18\n" +
 	"\x14ERROR_CODE_COMPACTED\x10\x1a\x12\x1a\n" +
 	"\x16ERROR_CODE_NO_SNAPSHOT\x10\x1b\x12\x1a\n" +
-	"\x16ERROR_CODE_UNAVAILABLE\x10\x1c*\xe6\x02\n" +
+	"\x16ERROR_CODE_UNAVAILABLE\x10\x1c\x12 \n" +
+	"\x1cERROR_CODE_STORE_UNREACHABLE\x10\x1d*\x85\x03\n" +
 	"\n" +
 	"Capability\x12\x1a\n" +
 	"\x16CAPABILITY_UNSPECIFIED\x10\x00\x12\x1a\n" +
@@ -5465,7 +5495,8 @@ const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"\x15CAPABILITY_TLS_RELOAD\x10\t\x12\x16\n" +
 	"\x12CAPABILITY_WITNESS\x10\n" +
 	"\x12\x1c\n" +
-	"\x18CAPABILITY_GROUP_QUIESCE\x10\v*r\n" +
+	"\x18CAPABILITY_GROUP_QUIESCE\x10\v\x12\x1d\n" +
+	"\x19CAPABILITY_EXTERNAL_STORE\x10\f*r\n" +
 	"\n" +
 	"MemberRole\x12\x1b\n" +
 	"\x17MEMBER_ROLE_UNSPECIFIED\x10\x00\x12\x15\n" +

@@ -82,8 +82,8 @@ type ConsensusClient interface {
 	// Start is called once per process: it locks the data directory, binds the peer address and
 	// recovers the stored state.
 	//
-	// Rules: L2 L4 L7 L8 T1 T3 S3 M1 V5 PEER_TLS
-	// Errors: INVALID_ARGUMENT UNSUPPORTED DATA_DIR_LOCKED DATA_INCOMPATIBLE STORAGE_FAILED
+	// Rules: L2 L4 L7 L8 T1 T3 S3 M1 V5 PEER_TLS E2 E3
+	// Errors: INVALID_ARGUMENT UNSUPPORTED DATA_DIR_LOCKED DATA_INCOMPATIBLE STORAGE_FAILED STORE_UNREACHABLE
 	// Example: a directory with data, and a system-assigned port
 	//
 	//	> {"cluster_id": "vPeOCWypqUOSepEvx0cbog", "replica_id": "3", "broker_id": 2, "data_dir": "/var/lib/quorate/consensus", "peer": {"listen_address": "0.0.0.0:0", "advertise_address": ""}, "timing": {"heartbeat_ms": 50, "election_timeout_ms": 500}, "host_session_id": "4f1c", "host_lease_ms": 5000, "required": ["CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"]}
@@ -91,7 +91,7 @@ type ConsensusClient interface {
 	Start(ctx context.Context, in *StartRequest, opts ...grpc.CallOption) (*StartResponse, error)
 	// Health reports the state of the backend's loops, not of the gRPC server, within 100 ms.
 	//
-	// Rules: L3 L4
+	// Rules: L3 L4 E3
 	// Errors: none
 	// Example: a disk that has not responded for two seconds
 	//
@@ -118,8 +118,8 @@ type ConsensusClient interface {
 	Stop(ctx context.Context, in *StopRequest, opts ...grpc.CallOption) (*StopResponse, error)
 	// OpenGroup starts or recovers one group.
 	//
-	// Rules: T1 T3 S3 M1 M4 V5 G1 G2
-	// Errors: INVALID_ARGUMENT GROUP_EXISTS GROUP_LIMIT GROUP_NOT_FOUND DATA_INCOMPATIBLE UNSUPPORTED STORAGE_FAILED SHUTTING_DOWN
+	// Rules: T1 T3 S3 M1 M4 V5 G1 G2 E2 E3
+	// Errors: INVALID_ARGUMENT GROUP_EXISTS GROUP_LIMIT GROUP_NOT_FOUND DATA_INCOMPATIBLE UNSUPPORTED STORAGE_FAILED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: a group with existing data, which includes the membership
 	//
 	//	> {"group_id": "1", "name": "metadata", "mode": "OPEN_MODE_RECOVER"}
@@ -136,8 +136,8 @@ type ConsensusClient interface {
 	CloseGroup(ctx context.Context, in *CloseGroupRequest, opts ...grpc.CallOption) (*CloseGroupResponse, error)
 	// DestroyGroup stops one group and deletes its data.
 	//
-	// Rules: M1 L9 G2
-	// Errors: GROUP_NOT_FOUND STORAGE_FAILED
+	// Rules: M1 L9 G2 E4
+	// Errors: GROUP_NOT_FOUND STORAGE_FAILED STORE_UNREACHABLE
 	// Example: a group that is not open
 	//
 	//	> {"group_id": "7"}
@@ -185,7 +185,7 @@ type ConsensusClient interface {
 	// Propose carries the proposals of all groups; results are returned in-band. The first
 	// message from the plugin is a Window.
 	//
-	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7 G3 G6
+	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7 G3 G6 E1
 	// Errors: NOT_LEADER TERM_MISMATCH LEADER_NOT_READY OUT_OF_SEQUENCE OVERLOADED TOO_LARGE TRANSFER_PENDING LEADERSHIP_LOST TIMEOUT GROUP_NOT_FOUND STORAGE_FAILED SHUTTING_DOWN UNAVAILABLE
 	// Example: the second proposal is sent twice; the duplicate is not appended to any log
 	//
@@ -200,7 +200,7 @@ type ConsensusClient interface {
 	// Subscribe delivers one group's committed entries; flow control provides the back-pressure.
 	//
 	// Rules: D1 D2 D3 D4 D5 D6
-	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT AHEAD_OF_LOG STORAGE_FAILED SHUTTING_DOWN
+	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT AHEAD_OF_LOG STORAGE_FAILED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: two entries, then a batch that only advances the commit index
 	//
 	//	> {"group_id": "1", "from_index": "12045"}
@@ -216,7 +216,7 @@ type ConsensusClient interface {
 	// it sees every write that completed before the call.
 	//
 	// Rules: R1 T5
-	// Errors: GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY NO_QUORUM TIMEOUT OVERLOADED SHUTTING_DOWN
+	// Errors: GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY NO_QUORUM TIMEOUT OVERLOADED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: an isolated leader fails instead of returning a stale index
 	//
 	//	> {"group_id": "1", "timeout_ms": 1000}
@@ -226,7 +226,7 @@ type ConsensusClient interface {
 	// 1 MiB, and a trailer with the size and checksum.
 	//
 	// Rules: S2 S4 S5 S6 G4 G5
-	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT SNAPSHOT_INVALID SNAPSHOT_STALE STORAGE_FAILED SHUTTING_DOWN
+	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT SNAPSHOT_INVALID SNAPSHOT_STALE STORAGE_FAILED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: five bytes; the log is kept from 9001 on for slow followers
 	//
 	//	> {"header": {"group_id": "1", "index": "10000", "term": "7", "format": "quorate.metadata.v1"}}
@@ -237,7 +237,7 @@ type ConsensusClient interface {
 	// FetchSnapshot returns the newest snapshot in the form that SaveSnapshot accepts.
 	//
 	// Rules: S4 D5
-	// Errors: GROUP_NOT_FOUND NO_SNAPSHOT SNAPSHOT_INVALID STORAGE_FAILED SHUTTING_DOWN
+	// Errors: GROUP_NOT_FOUND NO_SNAPSHOT SNAPSHOT_INVALID STORAGE_FAILED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: a snapshot that covers at least index 10000
 	//
 	//	> {"group_id": "1", "min_index": "10000"}
@@ -575,8 +575,8 @@ type ConsensusServer interface {
 	// Start is called once per process: it locks the data directory, binds the peer address and
 	// recovers the stored state.
 	//
-	// Rules: L2 L4 L7 L8 T1 T3 S3 M1 V5 PEER_TLS
-	// Errors: INVALID_ARGUMENT UNSUPPORTED DATA_DIR_LOCKED DATA_INCOMPATIBLE STORAGE_FAILED
+	// Rules: L2 L4 L7 L8 T1 T3 S3 M1 V5 PEER_TLS E2 E3
+	// Errors: INVALID_ARGUMENT UNSUPPORTED DATA_DIR_LOCKED DATA_INCOMPATIBLE STORAGE_FAILED STORE_UNREACHABLE
 	// Example: a directory with data, and a system-assigned port
 	//
 	//	> {"cluster_id": "vPeOCWypqUOSepEvx0cbog", "replica_id": "3", "broker_id": 2, "data_dir": "/var/lib/quorate/consensus", "peer": {"listen_address": "0.0.0.0:0", "advertise_address": ""}, "timing": {"heartbeat_ms": 50, "election_timeout_ms": 500}, "host_session_id": "4f1c", "host_lease_ms": 5000, "required": ["CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"]}
@@ -584,7 +584,7 @@ type ConsensusServer interface {
 	Start(context.Context, *StartRequest) (*StartResponse, error)
 	// Health reports the state of the backend's loops, not of the gRPC server, within 100 ms.
 	//
-	// Rules: L3 L4
+	// Rules: L3 L4 E3
 	// Errors: none
 	// Example: a disk that has not responded for two seconds
 	//
@@ -611,8 +611,8 @@ type ConsensusServer interface {
 	Stop(context.Context, *StopRequest) (*StopResponse, error)
 	// OpenGroup starts or recovers one group.
 	//
-	// Rules: T1 T3 S3 M1 M4 V5 G1 G2
-	// Errors: INVALID_ARGUMENT GROUP_EXISTS GROUP_LIMIT GROUP_NOT_FOUND DATA_INCOMPATIBLE UNSUPPORTED STORAGE_FAILED SHUTTING_DOWN
+	// Rules: T1 T3 S3 M1 M4 V5 G1 G2 E2 E3
+	// Errors: INVALID_ARGUMENT GROUP_EXISTS GROUP_LIMIT GROUP_NOT_FOUND DATA_INCOMPATIBLE UNSUPPORTED STORAGE_FAILED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: a group with existing data, which includes the membership
 	//
 	//	> {"group_id": "1", "name": "metadata", "mode": "OPEN_MODE_RECOVER"}
@@ -629,8 +629,8 @@ type ConsensusServer interface {
 	CloseGroup(context.Context, *CloseGroupRequest) (*CloseGroupResponse, error)
 	// DestroyGroup stops one group and deletes its data.
 	//
-	// Rules: M1 L9 G2
-	// Errors: GROUP_NOT_FOUND STORAGE_FAILED
+	// Rules: M1 L9 G2 E4
+	// Errors: GROUP_NOT_FOUND STORAGE_FAILED STORE_UNREACHABLE
 	// Example: a group that is not open
 	//
 	//	> {"group_id": "7"}
@@ -678,7 +678,7 @@ type ConsensusServer interface {
 	// Propose carries the proposals of all groups; results are returned in-band. The first
 	// message from the plugin is a Window.
 	//
-	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7 G3 G6
+	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7 G3 G6 E1
 	// Errors: NOT_LEADER TERM_MISMATCH LEADER_NOT_READY OUT_OF_SEQUENCE OVERLOADED TOO_LARGE TRANSFER_PENDING LEADERSHIP_LOST TIMEOUT GROUP_NOT_FOUND STORAGE_FAILED SHUTTING_DOWN UNAVAILABLE
 	// Example: the second proposal is sent twice; the duplicate is not appended to any log
 	//
@@ -693,7 +693,7 @@ type ConsensusServer interface {
 	// Subscribe delivers one group's committed entries; flow control provides the back-pressure.
 	//
 	// Rules: D1 D2 D3 D4 D5 D6
-	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT AHEAD_OF_LOG STORAGE_FAILED SHUTTING_DOWN
+	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT AHEAD_OF_LOG STORAGE_FAILED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: two entries, then a batch that only advances the commit index
 	//
 	//	> {"group_id": "1", "from_index": "12045"}
@@ -709,7 +709,7 @@ type ConsensusServer interface {
 	// it sees every write that completed before the call.
 	//
 	// Rules: R1 T5
-	// Errors: GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY NO_QUORUM TIMEOUT OVERLOADED SHUTTING_DOWN
+	// Errors: GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY NO_QUORUM TIMEOUT OVERLOADED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: an isolated leader fails instead of returning a stale index
 	//
 	//	> {"group_id": "1", "timeout_ms": 1000}
@@ -719,7 +719,7 @@ type ConsensusServer interface {
 	// 1 MiB, and a trailer with the size and checksum.
 	//
 	// Rules: S2 S4 S5 S6 G4 G5
-	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT SNAPSHOT_INVALID SNAPSHOT_STALE STORAGE_FAILED SHUTTING_DOWN
+	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT SNAPSHOT_INVALID SNAPSHOT_STALE STORAGE_FAILED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: five bytes; the log is kept from 9001 on for slow followers
 	//
 	//	> {"header": {"group_id": "1", "index": "10000", "term": "7", "format": "quorate.metadata.v1"}}
@@ -730,7 +730,7 @@ type ConsensusServer interface {
 	// FetchSnapshot returns the newest snapshot in the form that SaveSnapshot accepts.
 	//
 	// Rules: S4 D5
-	// Errors: GROUP_NOT_FOUND NO_SNAPSHOT SNAPSHOT_INVALID STORAGE_FAILED SHUTTING_DOWN
+	// Errors: GROUP_NOT_FOUND NO_SNAPSHOT SNAPSHOT_INVALID STORAGE_FAILED STORE_UNREACHABLE SHUTTING_DOWN
 	// Example: a snapshot that covers at least index 10000
 	//
 	//	> {"group_id": "1", "min_index": "10000"}

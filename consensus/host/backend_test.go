@@ -55,7 +55,7 @@ func (b *fileBackend) Describe() consensus.Description {
 		window = 8
 	}
 	return consensus.Description{
-		Backend: "file", Version: "1", Capabilities: []consensus.Capability{consensus.CapPreVote, consensus.CapLeaderTransfer},
+		Backend: "file", Version: "1", Capabilities: withStore(consensus.CapPreVote, consensus.CapLeaderTransfer),
 		Limits: consensus.Limits{
 			MaxGroups: 4, MaxMembers: 1, MaxProposalBytes: 1 << 20, MaxInflightProposals: uint32(window), MaxInflightBytes: 4 << 20,
 		},
@@ -79,6 +79,9 @@ func (b *fileBackend) Start(_ context.Context, cfg consensus.StartConfig) error 
 		if err := json.Unmarshal(cfg.Options, &b.options); err != nil {
 			return fmt.Errorf("%w: %w", consensus.ErrInvalidArgument, err)
 		}
+	}
+	if err := outageOf("start"); err != nil {
+		return err
 	}
 	switch b.options.StartError {
 	case "storage":
@@ -108,6 +111,9 @@ func (b *fileBackend) BoundPeerAddress() string   { return "127.0.0.1:1" }
 func (b *fileBackend) Stop(context.Context) error { return nil }
 
 func (b *fileBackend) OpenGroup(_ context.Context, spec consensus.GroupSpec) (consensus.Group, error) {
+	if err := outageOf("open"); err != nil {
+		return nil, err
+	}
 	if spec.Name == orderHold {
 		select {}
 	}

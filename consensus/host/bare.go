@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -45,9 +46,9 @@ func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.D
 		return nil, judge(err, -1).withLastWords()
 	}
 	b := &Bare{client: newClient(spec.Groups, catalog(spec.GroupsDir), log.With("component", "consensus")), proc: proc, started: time.Now()}
-	s, err := b.bringUp(ctx, proc.conn, spec.Start, spec.Groups)
+	s, err := b.bringUp(ctx, proc.conn, spec.Start, spec.Groups, storePolicy{})
 	if err != nil {
-		byItself := proc.HasExited(exitWait)
+		byItself := !errors.Is(err, consensus.ErrStoreUnreachable) && proc.HasExited(exitWait)
 		proc.Kill()
 		proc.reap()
 		return nil, proc.failure(err, byItself).withLastWords()

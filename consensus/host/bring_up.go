@@ -15,23 +15,31 @@ import (
 
 // bringUp starts a fresh backend behind conn: describe, start, open the groups,
 // open the session.
-func (c *client) bringUp(ctx context.Context, conn grpc.ClientConnInterface, start consensus.StartConfig, groups []consensus.GroupSpec) (*session, error) {
+func (c *client) bringUp(ctx context.Context, conn grpc.ClientConnInterface, start consensus.StartConfig, groups []consensus.GroupSpec, store storePolicy) (*session, error) {
 	description, diagnostics, err := describe(ctx, conn, start.Options)
 	if err != nil {
 		return nil, err
 	}
 	c.description.Store(&description)
+	if store.refuse && description.OnStore() {
+		return nil, finalError(consensus.ExitConfig, "%w", ErrLiveStore)
+	}
 	if err := c.checkOptions(diagnostics); err != nil {
 		return nil, err
 	}
 	rpc := consensuspb.NewConsensusClient(conn)
-	if _, err := rpc.Start(ctx, wire.StartToProto(c.withPeerTLS(start))); err != nil {
-		return nil, callError(ctx, "start the backend", err)
+	err = store.call(ctx, func() error {
+		_, err := rpc.Start(ctx, wire.StartToProto(c.withPeerTLS(start)))
+		return wire.FromStatus(err)
+	})
+	for i := 0; err == nil && i < len(groups); i++ {
+		err = store.call(ctx, func() error {
+			_, err := rpc.OpenGroup(ctx, wire.GroupSpecToProto(groups[i]))
+			return wire.FromStatus(err)
+		})
 	}
-	for _, g := range groups {
-		if _, err := rpc.OpenGroup(ctx, wire.GroupSpecToProto(g)); err != nil {
-			return nil, callError(ctx, "start the backend", err)
-		}
+	if err != nil {
+		return nil, callError(ctx, "start the backend", err)
 	}
 	return openSession(ctx, conn, c)
 }

@@ -53,19 +53,29 @@ func (g *groupState) open(ctx context.Context, rpc consensuspb.ConsensusClient) 
 // ErrGroupNotFound. It returns nil if there is no such group. After an error the host no longer reopens the group;
 // repeat the call. Groups of the Spec cannot be destroyed.
 func (c *client) DestroyGroup(ctx context.Context, id consensus.GroupID) error {
+	return c.endGroup(ctx, id, false)
+}
+
+// RetireGroup is like DestroyGroup, for a log that has ended for all members. A backend on an external store removes it
+// from there (rule E4). The group may be one of the Spec, after which the backend is only good for being stopped.
+func (c *client) RetireGroup(ctx context.Context, id consensus.GroupID) error {
+	return c.endGroup(ctx, id, true)
+}
+
+func (c *client) endGroup(ctx context.Context, id consensus.GroupID, ended bool) error {
 	g, added, err := c.groups.take(ctx, id)
 	if err != nil {
 		return fmt.Errorf("destroy group %d: %w", id, err)
 	}
 	defer g.release()
-	if g.fixed {
+	if g.fixed && !ended {
 		return fmt.Errorf("destroy group %d: %w: the backend was launched with it", id, consensus.ErrInvalidArgument)
 	}
 	g.kept.Store(false)
 	g.opened.wake()
 	listed, err := c.catalog.list()
-	if err == nil && (!added || slices.Contains(listed, id)) {
-		err = c.destroy(ctx, id)
+	if err == nil && (ended || !added || slices.Contains(listed, id)) {
+		err = c.destroy(ctx, id, ended)
 	}
 	if err == nil || added {
 		c.groups.remove(g)
@@ -73,12 +83,12 @@ func (c *client) DestroyGroup(ctx context.Context, id consensus.GroupID) error {
 	return err
 }
 
-func (c *client) destroy(ctx context.Context, id consensus.GroupID) error {
+func (c *client) destroy(ctx context.Context, id consensus.GroupID, ended bool) error {
 	s, err := c.current()
 	if err != nil {
 		return fmt.Errorf("destroy group %d: %w", id, err)
 	}
-	req := &consensuspb.DestroyGroupRequest{GroupId: uint64(id)}
+	req := &consensuspb.DestroyGroupRequest{GroupId: uint64(id), Ended: ended}
 	_, err = s.rpc.DestroyGroup(ctx, req)
 	if errors.Is(wire.FromStatus(err), consensus.ErrGroupNotFound) {
 		// The contract destroys only open groups. OpenJoin works with and without data.

@@ -79,7 +79,7 @@ func startEmbedded(ctx context.Context, b consensus.Backend, spec Spec, log *slo
 		return nil, fmt.Errorf("connect to the backend: %w", err)
 	}
 	c := newClient(spec.Groups, catalog(spec.GroupsDir), log.With("component", "consensus"))
-	session, err := c.bringUp(ctx, conn, spec.Start, spec.Groups)
+	session, err := c.bringUp(ctx, conn, spec.Start, spec.Groups, storePolicy{})
 	if err != nil {
 		shutErr := s.Shutdown(context.WithoutCancel(ctx), false)
 		connErr := conn.Close()

@@ -49,10 +49,11 @@ func (h *Host) startInstance(ctx context.Context, spec Spec) (*instance, *attemp
 	i := &instance{host: h, spec: spec, proc: proc, log: h.log.With("pid", proc.PID()), started: time.Now(), done: make(chan struct{})}
 	i.startMonitor()
 	h.failures.take() // they belonged to the previous process
-	s, err := h.bringUp(ctx, proc.conn, spec.Start, h.fixedGroups())
+	s, err := h.bringUp(ctx, proc.conn, spec.Start, h.fixedGroups(), i.storePolicy())
 	if err != nil {
 		return nil, i.abort(ctx, err)
 	}
+	i.noteStore("")
 	h.opened.Store(true)
 	h.state.set(StateRunning, proc.PID())
 	i.log.Info("consensus plugin started")
@@ -99,9 +100,12 @@ func (i *instance) killUnusable(why string) {
 	i.proc.Kill()
 }
 
-func (i *instance) answered(took, loop, sync time.Duration) {
-	i.host.hops.record(took)
-	i.host.state.answered(loop, sync)
+func (i *instance) answered(a answer) {
+	i.host.hops.record(a.took)
+	i.host.state.answered(a.loop, a.sync)
+	if i.host.state.get().State != StateStarting { // until then, the calls of the start give the reason
+		i.noteStore(a.storeProblem)
+	}
 }
 
 func (i *instance) setSlow(slow bool) {
@@ -119,7 +123,8 @@ func (i *instance) abort(ctx context.Context, err error) *attemptError {
 	_, ours := errors.AsType[*attemptError](err)
 	i.cancelMonitor()
 	hung := i.killed.Load()
-	if !ours && (codeOf(err) != exitFailure || errors.Is(err, consensus.ErrUnavailable)) {
+	gone := errors.Is(err, consensus.ErrUnavailable) && !errors.Is(err, consensus.ErrStoreUnreachable)
+	if !ours && (codeOf(err) != exitFailure || gone) {
 		i.proc.HasExited(exitWait)
 	}
 	byItself := hung == nil && i.proc.HasExited(0)
@@ -131,7 +136,7 @@ func (i *instance) abort(ctx context.Context, err error) *attemptError {
 	}
 	if hung != nil {
 		err = fmt.Errorf("%w: %s", err, *hung)
-	} else if byItself && errors.Is(err, consensus.ErrUnavailable) {
+	} else if byItself && gone {
 		err = i.proc.unanswered(err)
 	}
 	if i.spec.Name == External {

@@ -17,14 +17,20 @@ type monitor struct {
 	limits Supervision
 	log    *slog.Logger
 	slow   func(bool) // called when a slow sync starts and ends
-	// answered receives each response's latency and the ages it reports.
-	answered func(took, loop, sync time.Duration)
+	// answered receives each response.
+	answered func(answer)
 
 	misses int
 	isSlow bool
 }
 
-func newMonitor(conn grpc.ClientConnInterface, limits Supervision, log *slog.Logger, slow func(bool), answered func(took, loop, sync time.Duration)) *monitor {
+// answer is the latency of a health check, and what the plugin reported.
+type answer struct {
+	took, loop, sync time.Duration
+	storeProblem     string
+}
+
+func newMonitor(conn grpc.ClientConnInterface, limits Supervision, log *slog.Logger, slow func(bool), answered func(answer)) *monitor {
 	return &monitor{rpc: consensuspb.NewConsensusClient(conn), limits: limits, log: log, slow: slow, answered: answered}
 }
 
@@ -60,7 +66,7 @@ func (m *monitor) ask(ctx context.Context) string {
 	m.misses = 0
 	loop := time.Duration(h.GetMaxLoopAgeMs()) * time.Millisecond
 	sync := time.Duration(h.GetCurrentSyncMs()) * time.Millisecond
-	m.answered(time.Since(asked), loop, sync)
+	m.answered(answer{time.Since(asked), loop, sync, h.GetStoreProblem()})
 	m.setSlow(sync > m.limits.SlowSync, sync)
 	switch {
 	case sync > m.limits.StuckSync:

@@ -56,6 +56,12 @@ type Spec struct {
 	// Reload, if it is set, lets restarts follow a changing configuration. Run then retries after every failure but
 	// that of the disk.
 	Reload *Reload
+	// AwaitStore makes Launch wait while the backend's external store is unreachable, instead of failing. Restarts
+	// always wait.
+	AwaitStore bool
+	// StandIn marks a process that runs on a copy of a replica's data, or in another replica's name. A backend on an
+	// external store would act on the real log, so Launch fails with ErrLiveStore before it starts one.
+	StandIn bool
 
 	pidRefused *atomic.Bool // some sandboxes report wrong process ids, so later starts use TLS
 }

@@ -28,7 +28,7 @@ func (s *state) set(name string, pid int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.health.PID != pid {
-		s.health.LoopAge, s.health.SyncAge = 0, 0 // they belonged to the previous process
+		s.health.LoopAge, s.health.SyncAge, s.health.StoreProblem = 0, 0, "" // they belonged to the previous process
 	}
 	if s.health.State != name || s.health.PID != pid {
 		s.health.State, s.health.PID, s.health.Since = name, pid, time.Now()
@@ -59,6 +59,14 @@ func (s *state) answered(loop, sync time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.health.LoopAge, s.health.SyncAge = loop, sync
+}
+
+// swapStoreProblem records a problem, and returns the previous one.
+func (s *state) swapStoreProblem(problem string) (before string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before, s.health.StoreProblem = s.health.StoreProblem, problem
+	return before
 }
 
 func (s *state) setSHA256(sum string) {

@@ -84,7 +84,13 @@ func (s *Server) CloseGroup(_ context.Context, req *consensuspb.CloseGroupReques
 
 // DestroyGroup implements the service.
 func (s *Server) DestroyGroup(_ context.Context, req *consensuspb.DestroyGroupRequest) (*consensuspb.DestroyGroupResponse, error) {
-	if err := s.endGroup(req.GetGroupId(), consensus.Group.Destroy); err != nil {
+	destroy := func(g consensus.Group) error {
+		if r, ok := g.(consensus.Retirer); ok && req.GetEnded() {
+			return r.Retire()
+		}
+		return g.Destroy()
+	}
+	if err := s.endGroup(req.GetGroupId(), destroy); err != nil {
 		return nil, err
 	}
 	return &consensuspb.DestroyGroupResponse{}, nil

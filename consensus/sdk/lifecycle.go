@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -111,6 +112,11 @@ func (s *Server) Health(context.Context, *consensuspb.HealthRequest) (*consensus
 	}
 	if failure != nil {
 		resp.Detail = failure.Error()
+	}
+	if r, ok := s.backend.(consensus.StoreReporter); ok && resp.GetState() == consensuspb.HealthResponse_STATE_RUNNING {
+		if problem := r.StoreProblem(); problem != nil {
+			resp.StoreProblem = strings.ToValidUTF8(problem.Error(), "?")
+		}
 	}
 	return resp, nil
 }

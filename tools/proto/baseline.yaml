@@ -331,6 +331,11 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_STRING
             jsonName: detail
+          - name: store_problem
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: storeProblem
         enumType:
           - name: State
             value:
@@ -494,6 +499,11 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_UINT64
             jsonName: groupId
+          - name: ended
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: ended
       - name: DestroyGroupResponse
       - name: ListGroupsRequest
       - name: ListGroupsResponse
@@ -1290,6 +1300,8 @@ file:
             number: 27
           - name: ERROR_CODE_UNAVAILABLE
             number: 28
+          - name: ERROR_CODE_STORE_UNREACHABLE
+            number: 29
       - name: Capability
         value:
           - name: CAPABILITY_UNSPECIFIED
@@ -1316,6 +1328,8 @@ file:
             number: 10
           - name: CAPABILITY_GROUP_QUIESCE
             number: 11
+          - name: CAPABILITY_EXTERNAL_STORE
+            number: 12
       - name: MemberRole
         value:
           - name: MEMBER_ROLE_UNSPECIFIED

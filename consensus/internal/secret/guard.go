@@ -132,7 +132,7 @@ func (g *Guard) redactMessage(message any) {
 			d.Message = g.Redact(d.GetMessage())
 		}
 	case *consensuspb.HealthResponse:
-		m.Detail = g.Redact(m.GetDetail())
+		m.Detail, m.StoreProblem = g.Redact(m.GetDetail()), g.Redact(m.GetStoreProblem())
 	case *consensuspb.Event:
 		g.redactMessage(m.GetGroupFailed())
 		if r := m.GetSnapshotRequested(); r != nil {

@@ -45,6 +45,7 @@ var sentinels = []struct {
 	{consensus.ErrDataIncompatible, consensuspb.ErrorCode_ERROR_CODE_DATA_INCOMPATIBLE, codes.FailedPrecondition},
 	{consensus.ErrInvalidArgument, consensuspb.ErrorCode_ERROR_CODE_INVALID_ARGUMENT, codes.InvalidArgument},
 	{consensus.ErrShuttingDown, consensuspb.ErrorCode_ERROR_CODE_SHUTTING_DOWN, codes.Unavailable},
+	{consensus.ErrStoreUnreachable, consensuspb.ErrorCode_ERROR_CODE_STORE_UNREACHABLE, codes.Unavailable},
 	{consensus.ErrUnavailable, consensuspb.ErrorCode_ERROR_CODE_UNAVAILABLE, codes.Unavailable},
 	{context.DeadlineExceeded, consensuspb.ErrorCode_ERROR_CODE_TIMEOUT, codes.DeadlineExceeded},
 }

@@ -116,6 +116,7 @@ impl Lifecycle {
             max_loop_age_ms: groups.iter().map(|group| group.loop_age().as_millis() as u64).max().unwrap_or(0),
             current_sync_ms: oldest_sync.map_or(0, |since| since.elapsed().as_millis() as u64),
             detail: failure.unwrap_or_default().message,
+            store_problem: String::new(),
         }
     }
 

@@ -1,0 +1,77 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+)
+
+// ErrLiveStore is returned by Launch for a Spec.StandIn of a backend on an external store.
+var ErrLiveStore = errors.New("its log is in an external store, which a copy of the replica must not reach")
+
+const (
+	// storePause is the time between two attempts to start a backend whose store is unreachable.
+	storePause = 500 * time.Millisecond
+	// maxProblemBytes bounds a plugin's reason, which health reports repeat for every node.
+	maxProblemBytes = 500
+)
+
+// storePolicy says how the start of a backend treats an external store. The zero value fails at the first outage.
+type storePolicy struct {
+	refuse bool // see Spec.StandIn
+	// waiting, if it is set, makes the start wait for the store. It is called with the reason before each pause.
+	waiting func(reason error)
+}
+
+// call runs one step of a start. The process survives an outage of its store (rule E3), so only the call is repeated.
+func (p storePolicy) call(ctx context.Context, step func() error) error {
+	for {
+		err := step()
+		if p.waiting == nil || !errors.Is(err, consensus.ErrStoreUnreachable) {
+			return err
+		}
+		p.waiting(err)
+		select {
+		case <-time.After(storePause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// storePolicy returns the policy for the start of i.
+func (i *instance) storePolicy() storePolicy {
+	p := storePolicy{refuse: i.spec.StandIn}
+	if i.spec.AwaitStore || i.host.opened.Load() {
+		p.waiting = func(reason error) {
+			i.noteStore(reason.Error())
+			if i.spec.Retrying != nil && !i.host.opened.Load() {
+				i.spec.Retrying(errors.New(oneLine(reason.Error())))
+			}
+		}
+	}
+	return p
+}
+
+// noteStore records why the plugin cannot use its store, or "" if it can. It logs the start and the end of an outage.
+func (i *instance) noteStore(problem string) {
+	problem = oneLine(problem)
+	switch before := i.host.state.swapStoreProblem(problem); {
+	case before == "" && problem != "":
+		i.log.Warn("the consensus plugin cannot use its store; waiting", "reason", problem)
+	case before != "" && problem == "":
+		i.log.Info("the consensus plugin can use its store again")
+	}
+}
+
+// oneLine fits a database client's error, which may have many lines, into a table or a log line.
+func oneLine(text string) string {
+	text = strings.Join(strings.Fields(text), " ")
+	if len(text) > maxProblemBytes {
+		return strings.ToValidUTF8(text[:maxProblemBytes], "") + "…"
+	}
+	return text
+}
