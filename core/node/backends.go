@@ -243,6 +243,14 @@ func (r running) Restart(why error) {
 	}
 }
 
+// RetireGroup implements chain.Retirer.
+func (r running) RetireGroup(ctx context.Context, g consensus.GroupID) error {
+	if b, ok := r.Backend.(chain.Retirer); ok {
+		return b.RetireGroup(ctx, g)
+	}
+	return consensus.ErrUnsupported
+}
+
 func (r running) Run(ctx context.Context) error {
 	defer r.stopped()
 	return r.Backend.Run(ctx)

@@ -88,10 +88,20 @@ func (c *carrier) Label(g consensus.GroupID, labels []loglet.Label) error {
 	return sdkdir.WriteFile(c.dir.Labels(g), loglet.EncodeLabels(labels))
 }
 
-// DestroyGroup implements loglet.Backend. The labels go first, because nothing would find them afterwards.
+// DestroyGroup implements loglet.Backend.
 func (c *carrier) DestroyGroup(ctx context.Context, g consensus.GroupID) error {
+	return c.endGroup(ctx, g, c.plugin.DestroyGroup)
+}
+
+// RetireGroup is like DestroyGroup, and also removes the log from the backend's external store.
+func (c *carrier) RetireGroup(ctx context.Context, g consensus.GroupID) error {
+	return c.endGroup(ctx, g, c.plugin.RetireGroup)
+}
+
+// endGroup removes the labels first, because nothing would find them afterwards.
+func (c *carrier) endGroup(ctx context.Context, g consensus.GroupID, end func(context.Context, consensus.GroupID) error) error {
 	if err := os.Remove(c.dir.Labels(g)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return c.plugin.DestroyGroup(ctx, g)
+	return end(ctx, g)
 }

@@ -33,6 +33,17 @@ func DiagnoseOptions(ctx context.Context, cfg configs.Config) ([]consensus.Diagn
 	return diagnostics, err
 }
 
+// ChoosesStore reports whether cfg chooses a plugin that keeps its log in an external store. A plugin that cannot be asked
+// counts as none, and its launch says why.
+func ChoosesStore(ctx context.Context, cfg configs.Config) bool {
+	d, err := fromFile(cfg, chain.Generation{Backend: cfg.Consensus.Backend})
+	if err != nil || configs.IsBuiltIn(d.Backend) {
+		return false
+	}
+	plugin, _, err := resolver{cfg: cfg}.describe(ctx, &d)
+	return err == nil && plugin.OnStore()
+}
+
 // diagnoseCommitLog reports a wal.dir that cannot be created because a file is in the way.
 func diagnoseCommitLog(cfg configs.Config) []consensus.Diagnostic {
 	dir, _ := cfg.Kafka.Values().Value("wal.dir")

@@ -23,6 +23,7 @@ func (n *Node) startFirst(ctx context.Context, spec host.Spec) (chain.Backend, e
 	if n.opts.InProcess != nil && n.opts.InProcess.Describe().Backend == spec.Name {
 		return host.Embed(ctx, n.opts.InProcess, spec, n.log)
 	}
+	spec.AwaitStore = true
 	spec.Retrying = func(reason error) { progress(fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)) }
 	return embedder(n.opts.Embed).launch(ctx, spec, n.log)
 }

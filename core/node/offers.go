@@ -80,14 +80,30 @@ func (o *offers) publish(list []metadata.Offer) {
 	}
 }
 
-// claim waits for the first survey, and marks a backend as running until release is called.
-func (o *offers) claim(ctx context.Context, name string) (candidate, error) {
+func (o *offers) awaitSurvey(ctx context.Context) error {
 	if list, known := o.Offers(); list == nil {
 		select {
 		case <-known:
 		case <-ctx.Done():
-			return candidate{}, ctx.Err()
+			return ctx.Err()
 		}
+	}
+	return nil
+}
+
+// candidate waits for the first survey, and returns what the last one found out about a backend.
+func (o *offers) candidate(ctx context.Context, name string) (c candidate, defined bool, _ error) {
+	err := o.awaitSurvey(ctx)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	c, defined = o.candidates[name]
+	return c, defined, err
+}
+
+// claim waits for the first survey, and marks a backend as running until release is called.
+func (o *offers) claim(ctx context.Context, name string) (candidate, error) {
+	if err := o.awaitSurvey(ctx); err != nil {
+		return candidate{}, err
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -42,6 +42,19 @@ func storedGroups(dir datadir.TopicsDir, log *slog.Logger) (groups []loglet.Stor
 	return groups, err
 }
 
+// OnStore reports whether a backend keeps its logs in an external store. It asks the plugin unless the survey has, which
+// it does not for a backend that the config file no longer defines.
+func (t *topics) OnStore(ctx context.Context, name string) bool {
+	if t.builtIn[name] != nil {
+		return false
+	}
+	c, defined, err := t.candidate(ctx, name)
+	if err == nil && defined && c.answer == nil {
+		c.answer, err = survey{cfg: t.choice.get().cfg, sockets: "store"}.ask(ctx, c.definition, nil)
+	}
+	return err == nil && defined && c.answer.plugin.OnStore()
+}
+
 // SetAside implements loglet.Node.
 func (t *topics) SetAside(name string) error {
 	dir, err := datadir.TopicsDirOf(t.dir.Path, name)

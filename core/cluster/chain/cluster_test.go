@@ -427,6 +427,9 @@ func (b *fakeBackend) Describe() consensus.Description {
 	if errors.Is(b.n.c.fault("change"), consensus.ErrUnsupported) {
 		d.Capabilities = nil
 	}
+	if b.generation > 0 && b.n.c.fault("store") != nil {
+		d.Capabilities = []consensus.Capability{consensus.CapExternalStore}
+	}
 	return d
 }
 

@@ -133,7 +133,7 @@ func (m *member) resume(ctx context.Context) {
 	m.current = start(ctx, m.state.Current, func(context.Context) (Backend, error) { return m.l.cfg.Current, nil })
 	switch {
 	case m.state.Next != nil:
-		m.try(ctx, *m.state.Next, 0, nil)
+		m.try(ctx, *m.state.Next, launching{})
 	case m.state.Previous != nil:
 		previous := *m.state.Previous
 		m.other.Store(start(ctx, previous, func(running context.Context) (Backend, error) {
@@ -183,17 +183,17 @@ func (m *member) follow(ctx context.Context, s metadata.Switch) error {
 				return err
 			}
 		case givenUp(s, t.next.Number):
-			m.discard(s)
+			m.discard(ctx, s)
 		case errors.Is(t.failure(), errResigned):
 			m.l.log.Warn("restarting the next consensus backend, so that another node leads it", "backend", t.next.Backend, "pause", m.l.cfg.RetryPause)
 			t.next.stop()
-			m.try(ctx, t.next.Generation, m.l.cfg.RetryPause, nil)
+			m.try(ctx, t.next.Generation, launching{pause: m.l.cfg.RetryPause})
 		case t.failure() != nil && s.Step == metadata.HandedOver && s.Highest == t.next.Number:
 			return fmt.Errorf("the metadata log has been handed over to %s, which failed on this node: %w", t.next.Backend, t.failure())
 		}
 	}
 	if m.state.Previous != nil && retired(s, m.state.Current.Number) {
-		m.retire()
+		m.retire(ctx)
 	}
 	underWay := s.Step == metadata.Prepared || s.Frozen()
 	if underWay && s.Highest > max(m.state.Highest, m.state.Current.Number) && m.state.Next == nil && m.state.Previous == nil && includes(s.Members, m.l.cfg.ReplicaID) {
@@ -225,26 +225,37 @@ func (m *member) prepare(ctx context.Context, s metadata.Switch) {
 		}
 	}
 	m.l.log.Info("starting the next consensus backend", "backend", next.Backend, "generation", next.Number)
-	m.try(ctx, next, 0, m.save(State{Current: m.state.Current, Next: &next, Highest: next.Number}))
+	m.try(ctx, next, launching{first: true, unsaved: m.save(State{Current: m.state.Current, Next: &next, Highest: next.Number})})
 }
 
-// try launches the next generation after a pause, unless it could not be recorded, and starts its trial.
-func (m *member) try(ctx context.Context, next Generation, pause time.Duration, unsaved error) {
+// launching says how the next generation is launched.
+type launching struct {
+	first   bool          // it has never run on this node, so the log cannot have been handed over to it
+	pause   time.Duration // before the launch
+	unsaved error         // why it could not be recorded; it is then not launched
+}
+
+// try launches the next generation, and starts its trial.
+func (m *member) try(ctx context.Context, next Generation, how launching) {
 	mode := consensus.OpenJoin // the contract lets only voters bootstrap
 	if includes(next.Members, m.l.cfg.ReplicaID) {
 		mode = consensus.OpenBootstrap
 	}
 	p := start(ctx, next, func(ctx context.Context) (Backend, error) {
-		if unsaved != nil {
-			return nil, unsaved
+		if how.unsaved != nil {
+			return nil, how.unsaved
 		}
-		if pause > 0 {
-			return m.relaunch(ctx, next, mode, pause)
+		if how.pause > 0 {
+			return m.relaunch(ctx, next, mode, how.pause)
 		}
-		return m.l.cfg.Node.Launch(ctx, next, mode)
+		backend, err := m.l.cfg.Node.Launch(ctx, next, mode)
+		if !how.first && errors.Is(err, consensus.ErrStoreUnreachable) {
+			return m.relaunch(ctx, next, mode, m.l.cfg.RetryPause)
+		}
+		return backend, err
 	})
 	m.other.Store(p)
-	m.trial.Store(startTrial(ctx, m.l, p))
+	m.trial.Store(startTrial(ctx, m.l, p, how.first))
 	m.l.reported.Wake() // the trial may have made progress before Report could find it
 }
 
@@ -277,20 +288,21 @@ func (m *member) promote() error {
 	return nil
 }
 
-func (m *member) discard(s metadata.Switch) {
+func (m *member) discard(ctx context.Context, s metadata.Switch) {
 	m.trial.Swap(nil).stop()
 	m.l.log.Warn("discarding the next consensus backend", "backend", m.state.Next.Backend, "generation", m.state.Next.Number, "reason", s.GivenUp)
-	m.dropOther()
+	m.dropOther(ctx)
 }
 
-func (m *member) retire() {
+func (m *member) retire(ctx context.Context) {
 	previous := m.state.Previous
-	m.dropOther()
+	m.dropOther(ctx)
 	m.l.log.Info("previous consensus backend stopped", "backend", previous.Backend, "generation", previous.Number)
 }
 
 // dropOther leaves only the current generation. If that cannot be saved, the next start repeats it.
-func (m *member) dropOther() {
+func (m *member) dropOther(ctx context.Context) {
+	m.removeFromStore(ctx, m.other.Load())
 	m.other.Load().stop()
 	m.other.Store(nil)
 	if err := m.save(State{Current: m.state.Current, Highest: m.state.Highest}); err != nil {

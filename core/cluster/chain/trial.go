@@ -47,15 +47,17 @@ type trial struct {
 	err    error // valid after over; nil if the log has begun
 	// noticed is set once the member has seen over closed, so that it does not wait for it again.
 	noticed bool
+	// mayBegin is set once this node may have reported the copy, without which there is no hand-over. watch owns it.
+	mayBegin bool
 
 	seen     watched.Value[*preamble]
 	progress watched.Value[progress]
 	image    []byte // the frozen image, once there is one; owned by watch
 }
 
-func startTrial(ctx context.Context, l *Log, p *process) *trial {
+func startTrial(ctx context.Context, l *Log, p *process, first bool) *trial {
 	ctx, cancel := context.WithCancel(ctx)
-	t := &trial{next: p, l: l, cancel: cancel, over: make(chan struct{})}
+	t := &trial{next: p, l: l, cancel: cancel, over: make(chan struct{}), mayBegin: !first}
 	t.seen.Set(&preamble{})
 	t.progress.Set(progress{Attempt: p.Number})
 	go func() {
@@ -122,6 +124,9 @@ func (t *trial) run(ctx context.Context) error {
 	}
 	if err != nil && resigned {
 		return errResigned
+	}
+	if err == nil && !t.mayBegin && k.Describe().OnStore() {
+		return errLeftOver
 	}
 	return err
 }
@@ -198,6 +203,8 @@ func (t *trial) report(health consensus.Health, lead consensus.Leadership, seen 
 	switch {
 	case health.LastExit != "":
 		t.complain("its process exited: " + health.LastExit)
+	case health.StoreProblem != "":
+		t.complain("it cannot use its store: " + health.StoreProblem)
 	case !up:
 		t.complain("its process is in the state " + health.State)
 	}
@@ -206,6 +213,7 @@ func (t *trial) report(health consensus.Health, lead consensus.Leadership, seen 
 		t.complain("the copy in its log differs from this node's metadata")
 	}
 	working := up && lead.Leader != consensus.NoLeader
+	t.mayBegin = t.mayBegin || working && equal
 	t.update(func(p *progress) { p.Probed, p.Copied = working && seen.probed, working && equal })
 }
 

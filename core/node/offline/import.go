@@ -55,6 +55,9 @@ func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dry
 	if err != nil {
 		return refused(err)
 	}
+	if node.ChoosesStore(ctx, cfg) { // an import keeps the cluster's id, under which the store may have a log already
+		return refused(fmt.Errorf("the backend %s keeps its log in an external store, which an import cannot fill: start the cluster on its present backend, and switch while it runs", cfg.Consensus.Backend))
+	}
 	had, err := o.checkImport(ctx, cfg, own, file, img)
 	if err != nil {
 		return refused(err)

@@ -92,6 +92,9 @@ func (o Runner) Export(ctx context.Context, cfg configs.Config, file *outfile.Fi
 // launch starts a backend, calls f with it, and lingers if f succeeds.
 func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f func(context.Context, consensus.Client) error) error {
 	backend, err := host.Launch(ctx, spec, log)
+	if errors.Is(err, host.ErrLiveStore) {
+		return errNeedsPeers
+	}
 	if err != nil {
 		return node.ExplainBackend(err)
 	}

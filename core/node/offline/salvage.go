@@ -144,7 +144,8 @@ func latest(logs datadir.Generations, log *slog.Logger, read func(chain.Generati
 	return s, err
 }
 
-// errNeedsPeers is returned by readOwnLog for a replicated backend that is not a consensus.Salvager.
+// errNeedsPeers is returned by readOwnLog for a replicated backend that is not a consensus.Salvager, and for one on
+// an external store.
 var errNeedsPeers = errors.New("this backend's log cannot be read without its peers")
 
 // readOwnLog returns the metadata in a stopped node's log, whose files it leaves untouched.
@@ -178,7 +179,7 @@ func (o Runner) readByRunning(ctx context.Context, n stopped, own survivor, log 
 		return own, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
-	spec.Start.DataDir, spec.Groups[0].Mode = tmp, consensus.OpenRecover
+	spec.Start.DataDir, spec.Groups[0].Mode, spec.StandIn = tmp, consensus.OpenRecover, true
 	if own.written, err = datadir.CopyTree(dir, tmp); err != nil {
 		return own, err
 	}

@@ -6,7 +6,8 @@
 // may have been committed.
 //
 // The processes trust only a certificate authority that is made for them, so the real members never hear their votes.
-// The original directory is only read.
+// The original directory is only read. No certificate would keep them from an external store, so such a backend is
+// not started, and Read fails with host.ErrLiveStore.
 package standin
 
 import (
@@ -118,6 +119,7 @@ func (c *cast) startMajority(ctx context.Context, group consensus.GroupSpec) (_ 
 // start runs a process as m until stop is called. It logs nothing, because backends complain about the absent members.
 func (c *cast) start(ctx context.Context, m consensus.Member, group consensus.GroupSpec) (*host.Host, error) {
 	spec := c.spec
+	spec.StandIn = true
 	spec.RunDir, spec.GroupsDir, spec.Groups = c.dir(m, "run"), c.dir(m, "groups"), nil
 	spec.Start.ReplicaID, spec.Start.BrokerID, spec.Start.DataDir = m.ReplicaID, m.BrokerID, c.dir(m, "data")
 	spec.Start.Peer = consensus.PeerEndpoint{Listen: m.Address, Advertise: m.Address, TLS: c.tls}

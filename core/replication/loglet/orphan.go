@@ -76,6 +76,7 @@ func (m *member) rescue(now time.Time) {
 			switch {
 			case spell.searched.Load():
 				return
+			case len(slots) > 0 && onStore(backend): // this node has no log to read, and may not have seen the end of the store's
 			case len(slots) == 0 || !broken && m.endsAt(ctx, backend, applied):
 				spell.complete.Store(syncAll(ctx, slots) == nil && !broken && !lacking) // a partition reports its own failure
 			case !mayStop || !m.search(ctx, spell, slots):

@@ -37,6 +37,10 @@ type process struct {
 	trouble func(err error) // reports a failure, or nil after a launch
 	// spent reports whether a group may be destroyed.
 	spent func(StoredGroup) bool
+	// ended holds the ids of the groups that no member needs any more, until they have left the backend's store.
+	ended sync.Map
+	// tidied is called after groups have been destroyed.
+	tidied func()
 	// uncopied is set while the backend's logs hold records that running it would destroy. See copyAside.
 	uncopied atomic.Bool
 
@@ -197,7 +201,7 @@ func (p *process) tidy(ctx context.Context, backend Backend) error {
 	groups, err := p.node.Groups(p.name)
 	for _, g := range groups {
 		if p.spent(g) {
-			err = errors.Join(err, backend.DestroyGroup(ctx, g.ID))
+			err = errors.Join(err, p.destroy(ctx, backend, g.ID))
 		}
 	}
 	return err

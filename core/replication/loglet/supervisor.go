@@ -61,6 +61,7 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 			if spell := last.members[id].spell; spell != nil && spell.complete.Load() {
 				s.drained.Store(id, true)
 			}
+			s.noteEnd(last.members[id], state.img)
 		}
 	}
 	s.matched.Store(state)
@@ -73,14 +74,16 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 			}
 			continue
 		}
-		p := m.feed.process
-		if needed[p.name] = true; s.processes[p.name] == nil {
-			p.spent = s.spent
-			s.processes[p.name] = start(ctx, p.run)
-		}
-		wake(p.removed)
+		needed[m.feed.process.name] = true
+		s.keepRunning(ctx, m.feed.process)
 		if s.members[id] == nil {
 			s.members[id] = start(ctx, m.run)
+		}
+	}
+	for _, name := range s.stored() {
+		if !needed[name] && s.owesStore(ctx, name) {
+			needed[name] = true
+			s.keepRunning(ctx, s.set.process(name))
 		}
 	}
 	for name, t := range s.processes {
@@ -101,6 +104,15 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 		s.drained.Clear()
 	}
 	return nil
+}
+
+// keepRunning starts a backend unless it runs, and has it look for spent groups.
+func (s *supervisor) keepRunning(ctx context.Context, p *process) {
+	if s.processes[p.name] == nil {
+		p.spent, p.tidied = s.spent, func() { wake(s.set.kick) }
+		s.processes[p.name] = start(ctx, p.run)
+	}
+	wake(p.removed)
 }
 
 func (s *supervisor) stored() []string {

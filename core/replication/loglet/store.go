@@ -1,0 +1,70 @@
+package loglet
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// A backend on an external store has one log for all members of a loglet, and deleting the backend's directory does not
+// remove it. This file decides when that log goes (rule E4 of the contract).
+
+// A retirer is a Backend that can remove a group's log from its store, although other members still have the group.
+type retirer interface {
+	RetireGroup(ctx context.Context, g consensus.GroupID) error
+}
+
+// A storeFinder is a Node that knows which of its stopped backends keep their logs in a store.
+type storeFinder interface {
+	OnStore(ctx context.Context, backend string) bool
+}
+
+func onStore(backend Backend) bool { return backend != nil && backend.Describe().OnStore() }
+
+// noteEnd marks the log of a stopped member as ended, if the member can tell that the log holds the last copy of no
+// record. That takes labels for all of the loglet's partitions, so a member that was down at the removal cannot tell. The
+// log then stays until every member has destroyed its group.
+func (s *supervisor) noteEnd(m *member, img *metadata.Image) {
+	if _, last := m.inbox.newest(); !onStore(m.backend) || m.labeled != last.Slots {
+		return
+	}
+	p := m.feed.process
+	groups, err := s.set.node.Groups(p.name)
+	if err != nil {
+		m.log.Warn("cannot read a loglet's labels; its log stays in the store until every member has released it", "error", err)
+		return
+	}
+	if slices.ContainsFunc(groups, func(g StoredGroup) bool {
+		return g.ID == m.id && (len(g.Labels) > 0 || m.labeled == 0) && g.removed(img) && g.released(img)
+	}) {
+		p.ended.Store(m.id, true)
+	}
+}
+
+// owesStore reports whether a backend without members has to run, because only it can release its groups in the store.
+func (s *supervisor) owesStore(ctx context.Context, name string) bool {
+	node, ok := s.set.node.(storeFinder)
+	if !ok {
+		return false
+	}
+	groups, err := s.set.node.Groups(name) // clearAway reports an error
+	return err == nil && slices.ContainsFunc(groups, s.spent) && node.OnStore(ctx, name)
+}
+
+// destroy destroys a spent group on this node, and in the store if its log has ended.
+func (p *process) destroy(ctx context.Context, backend Backend, id consensus.GroupID) error {
+	end := backend.DestroyGroup
+	if _, ended := p.ended.Load(id); ended {
+		if r, ok := backend.(retirer); ok {
+			end = r.RetireGroup
+		}
+	}
+	err := end(ctx, id)
+	if err == nil && onStore(backend) {
+		p.ended.Delete(id)
+		p.tidied()
+	}
+	return err
+}
