@@ -383,10 +383,13 @@ func (b *Broker) led(context.Context) error {
 	return nil
 }
 
-// stable fails while the consensus plugin is in a crash loop.
+// stable fails while the consensus plugin is in a crash loop, or waits for its store.
 func (b *Broker) stable(context.Context) error {
-	if h := b.consensus.Health(); h.CrashLoop {
+	switch h := b.consensus.Health(); {
+	case h.CrashLoop:
 		return fmt.Errorf("the consensus plugin is in a crash loop; last crash: %s", h.LastExit)
+	case h.StoreProblem != "":
+		return fmt.Errorf("the consensus plugin cannot use its store: %s", h.StoreProblem)
 	}
 	return nil
 }

@@ -135,6 +135,9 @@ func pluginState(p admin.PluginStatus) string {
 	if p.CrashLoop {
 		return p.State + " (crash loop)"
 	}
+	if p.StoreProblem != "" {
+		return p.State + " (store unreachable)"
+	}
 	return p.State
 }
 

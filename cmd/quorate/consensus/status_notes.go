@@ -55,8 +55,13 @@ func bestInformed(statuses []admin.ConsensusStatus) admin.ConsensusStatus {
 	})
 }
 
-// notes describes the cluster as the best informed node sees it.
+// notes gives the plugins' reasons for an outage of their store, and describes the cluster as the best informed node sees it.
 func notes(statuses []admin.ConsensusStatus) (lines []string) {
+	for _, s := range statuses {
+		if s.Plugin.StoreProblem != "" {
+			lines = append(lines, fmt.Sprintf("node %d cannot use its store: %s", s.Node, s.Plugin.StoreProblem))
+		}
+	}
 	best := bestInformed(statuses)
 	if best.IsObserver() && len(best.Config.Members) > 0 {
 		lines = append(lines, describeMembers(best))

@@ -50,6 +50,8 @@ type PluginStatus struct {
 	SyncAge       float64   `json:"sync_age_ms"` // age of the sync in progress; 0 if there is none
 	SHA256        string    `json:"sha256,omitempty"`
 	ContractMinor uint32    `json:"contract_minor"`
+	// StoreProblem is the plugin's reason why it cannot use its external store.
+	StoreProblem string `json:"store_problem,omitempty"`
 }
 
 // ReplicaStatus is a replica of the metadata log.
@@ -153,7 +155,7 @@ func pluginStatus(d consensus.Description, h consensus.Health) PluginStatus {
 		State: h.State, CrashLoop: h.CrashLoop, PID: h.PID, Since: h.Since, Restarts: h.Restarts, LastExit: h.LastExit,
 		LastLines: h.LastLines, CommitP50: millis(h.CommitP50), CommitP99: millis(h.CommitP99),
 		HopP50: millis(h.HopP50), HopP99: millis(h.HopP99), LoopAge: millis(h.LoopAge), SyncAge: millis(h.SyncAge), SHA256: h.SHA256,
-		Capabilities: []string{}, ContractMinor: d.ContractMinor,
+		Capabilities: []string{}, ContractMinor: d.ContractMinor, StoreProblem: h.StoreProblem,
 	}
 	for _, capability := range d.Capabilities {
 		p.Capabilities = append(p.Capabilities, capability.String())

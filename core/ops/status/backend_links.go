@@ -112,7 +112,8 @@ func leads(l consensus.Leadership) bool {
 func (b *Backends) examine(ctx context.Context, p process) causes.Backend {
 	health := p.client.Health()
 	out := causes.Backend{Port: p.port, Name: p.name, State: health.State, LastExit: health.LastExit, Syncing: health.SyncAge >= slowSync}
-	if !out.Runs() {
+	out.StoreProblem = health.StoreProblem
+	if !out.Runs() || p.client.Describe().OnStore() { // the clients of a store have no peer port
 		return out
 	}
 	var suspects []causes.Link

@@ -62,6 +62,7 @@ func TestLinksOfABackend(t *testing.T) {
 		{"a port that was never open", linkedPlugin{leader: 1, contacts: [2]time.Duration{0, never}}, context.DeadlineExceeded, "[n3 silent]", "[n3]"},
 		{"an election", linkedPlugin{}, nil, "[]", "[n2 n3]"},
 		{"no leader, and a closed port", linkedPlugin{}, syscall.ECONNREFUSED, "[n3 refused]", "[n2 n3]"},
+		{"no leader on a store", linkedPlugin{capabilities: []consensus.Capability{consensus.CapExternalStore}}, syscall.ECONNREFUSED, "[]", "[]"},
 		{
 			"an idle group that may be silent",
 			linkedPlugin{leader: 1, contacts: [2]time.Duration{time.Hour, time.Hour}, capabilities: []consensus.Capability{consensus.CapGroupQuiesce}},
@@ -86,7 +87,7 @@ func TestLinksOfABackend(t *testing.T) {
 				got = append(got, l.Address, string(l.State))
 			}
 			slices.Sort(probed)
-			if fmt.Sprint(got) != tt.want || fmt.Sprint(probed) != tt.probed || found.Leaderless != (tt.plugin.leader == 0) {
+			if fmt.Sprint(got) != tt.want || fmt.Sprint(probed) != tt.probed || found.Leaderless != (tt.plugin.leader == 0 && !tt.plugin.Describe().OnStore()) {
 				t.Errorf("%s: got %+v after probing %v, want %s after probing %s", tt.name, found, probed, tt.want, tt.probed)
 			}
 		})

@@ -18,6 +18,7 @@ const (
 	Blocked   Kind = "port"      // the node runs, but one of its ports does not answer
 	Down      Kind = "down"      // nothing is heard of the node
 	Plugin    Kind = "plugin"    // one of its plugins does not run
+	Store     Kind = "store"     // its plugins cannot use their external store
 	Cut       Kind = "link"      // two nodes cannot reach each other
 	Stuck     Kind = "stuck"     // a job makes no progress, for none of the reasons above
 	Sidelined Kind = "sidelined" // no fault is seen now, but the controller does not trust the node yet
@@ -98,6 +99,7 @@ func (e Evidence) sorted() (views []View) {
 func Diagnose(e Evidence) []Cause {
 	d := diagnosis{Evidence: e}
 	d.findDisks()
+	d.findStores()
 	d.findClusterLinks()
 	d.findPlugins()
 	d.findBackendLinks()
@@ -133,6 +135,15 @@ func (d *diagnosis) findDisks() {
 	}
 }
 
+// findStores reports each node once, although its plugins for metadata and topics usually share a store.
+func (d *diagnosis) findStores() {
+	for _, v := range d.sorted() {
+		if at := slices.IndexFunc(v.Backends, func(b Backend) bool { return b.StoreProblem != "" }); at >= 0 {
+			d.add(storeCause(v.Broker, v.Backends[at]))
+		}
+	}
+}
+
 func longest(stalls []Stall) Stall {
 	return slices.MaxFunc(stalls, func(a, b Stall) int { return cmp.Compare(a.Millis, b.Millis) })
 }
@@ -140,7 +151,7 @@ func longest(stalls []Stall) Stall {
 func (d *diagnosis) findPlugins() {
 	for _, v := range d.sorted() {
 		for _, b := range v.Backends {
-			restarting := b.State == "starting" && b.LastExit != ""
+			restarting := b.State == "starting" && b.LastExit != "" && b.StoreProblem == ""
 			if (restarting || slices.Contains([]string{"hung", "backoff", "failed"}, b.State)) && !d.blames(v.Broker, Disk) {
 				d.add(pluginCause(v.Broker, b))
 			}

@@ -161,3 +161,16 @@ func TestDiagnose(t *testing.T) {
 		})
 	}
 }
+
+func TestAnUnreachableStoreIsOneCauseForEachNode(t *testing.T) {
+	c := newCluster(3)
+	for n := range c.Views[2].Backends {
+		c.Views[2].Backends[n].StoreProblem = "connection refused"
+	}
+	restarting := &c.Views[2].Backends[1]
+	restarting.State, restarting.LastExit = "starting", "it was killed"
+	const want = "the plugin for metadata on raft cannot use its store on node 2: connection refused"
+	if got := Diagnose(c.Evidence); len(got) != 1 || got[0].Kind != Store || got[0].Text != want {
+		t.Errorf("got %+v, want only %q", got, want)
+	}
+}

@@ -127,6 +127,8 @@ type Backend struct {
 	LastExit string `json:"last_exit,omitempty"`
 	// Syncing reports that it has been waiting for its disk for a while, which explains silence.
 	Syncing bool `json:"syncing,omitempty"`
+	// StoreProblem is its reason why it cannot use its external store.
+	StoreProblem string `json:"store_problem,omitempty"`
 	// Leaderless reports that it knows no leader for one of its groups.
 	Leaderless bool `json:"leaderless,omitempty"`
 	// Links holds only those that do not work.

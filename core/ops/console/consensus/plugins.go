@@ -47,6 +47,8 @@ func pluginBadge(p admin.PluginStatus) badge {
 	switch {
 	case p.CrashLoop:
 		return badge{"crash loop", "bad"}
+	case p.StoreProblem != "":
+		return badge{"store unreachable", "bad"}
 	case p.State == "running":
 		return badge{p.State, "ok"}
 	case p.State == "starting" || p.State == "slow":

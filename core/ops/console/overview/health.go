@@ -203,7 +203,7 @@ func isCutOff(report health.Report) bool {
 func (v verdict) stateOf(b view.Broker) (tone, text string) {
 	words := map[causes.Kind]string{
 		causes.Disk: "disk hangs", causes.Isolated: "cut off", causes.Blocked: "port blocked", causes.Down: "down",
-		causes.Stuck: "stuck", causes.Sidelined: "sidelined", causes.Full: "disk full",
+		causes.Stuck: "stuck", causes.Sidelined: "sidelined", causes.Full: "disk full", causes.Store: "store unreachable",
 	}
 	for _, c := range v.report.Causes {
 		if c.Node == b.ID && words[c.Kind] != "" {
