@@ -63,7 +63,7 @@ func Run(t *testing.T, cfg Config) {
 	if cfg.Name != "" {
 		report.Backend = cfg.Name
 	}
-	for _, c := range kit.Selected(o) {
+	for _, c := range kit.SelectedFor(o, d) {
 		t.Run(c.String(), func(t *testing.T) {
 			r := kit.RunCase(t.Context(), front, o, c, d)
 			report.Add(r)

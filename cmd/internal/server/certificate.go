@@ -43,6 +43,8 @@ func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
 		log.Warn("the consensus plugin is not certified", "plugin", backend, "certificate", path, "reason", err.Error(), "advice", advice)
 	case c.Level < certifiedLevel:
 		log.Warn("the consensus plugin is certified only to a low level", "plugin", backend, "certificate", path, "level", c.Level, "wanted", certifiedLevel, "advice", advice)
+	case c.Durability == certificate.DurabilityOfStore:
+		log.Info("the consensus plugin is certified; durability is its store's", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date, "kit_version", c.KitVersion)
 	case c.Durability != certificate.DurabilityJudged:
 		log.Warn("the consensus plugin's certificate does not cover durability", "plugin", backend, "certificate", path, "reason", cmp.Or(c.Durability, "it predates the durability checks"), "advice", advice)
 	case c.KitVersion < attackingKit:

@@ -14,6 +14,9 @@ import (
 // DurabilityJudged is the durability field of a certificate that covers durability.
 const DurabilityJudged = "judged"
 
+// DurabilityOfStore is the durability field of a certificate for a backend on an external store.
+const DurabilityOfStore = "not judged: durability is the store's, and was not tested"
+
 // ErrMissing is returned when the certificate file does not exist.
 var ErrMissing = errors.New("there is no certificate")
 

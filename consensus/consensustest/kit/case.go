@@ -96,11 +96,13 @@ type Case struct {
 	Gate    bool // blocks the replicas' syncs; see gate
 	Alone   bool // measures performance, so it must run alone
 	Topics  bool // counts towards the verdict "can carry topics", and towards no level
+	Store   bool // is only for backends on an external store
 	Members int  // peak number of members, if greater than Nodes
 	Needs   consensus.Capability
 	run     func(*lab)
 
-	formerly string // its Name in an earlier release, which scripts may still select it by
+	formerly   string // its Name in an earlier release, which scripts may still select it by
+	notOnStore string // why it does not apply to a backend on an external store, if so
 }
 
 // String returns the case's number and name, which Options.Only is matched against.
@@ -117,7 +119,7 @@ func (c Case) charge(f Finding) Finding {
 // Cases returns every case of the levels, in the order of a report. [Selected] adds the topic cases.
 func Cases() []Case {
 	all := slices.Concat(lifecycleCases, proposalCases, deliveryCases, durabilityCases, snapshotCases, clusterCases, partitionCases, membershipCases,
-		storageCases, diskCases, peerCases, versionCases, longCases, attackCases)
+		storageCases, diskCases, peerCases, versionCases, longCases, attackCases, storeCases)
 	slices.SortStableFunc(all, func(a, b Case) int { return cmp.Or(cmp.Compare(a.Level, b.Level), cmp.Compare(a.Number, b.Number)) })
 	return all
 }
@@ -154,6 +156,8 @@ func skip(front Front, o Options, c Case, d consensus.Description) string {
 	injector, ok := front.(faultInjector)
 	injectable := ok && injector.passesEnvironment()
 	switch {
+	case c.inapplicable(d) != "":
+		return c.inapplicable(d)
 	case c.Topics && d.CheckTopics() != nil:
 		return "the backend's description rules topics out"
 	case c.Process && !processes:
@@ -288,7 +292,7 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 		return nil, fmt.Errorf("%s: %w", notStarted, host.WithTraceback(err))
 	}
 	report := NewReport(front, o, d)
-	cases := Selected(o)
+	cases := SelectedFor(o, d)
 	results := make([]Result, len(cases))
 	var reporting, running sync.WaitGroup
 	finished := make(chan Result, len(cases))

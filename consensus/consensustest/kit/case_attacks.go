@@ -16,7 +16,7 @@ import (
 // particular leader: they set up a situation, and leave the verdict to the invariants.
 const attackNumber = 36
 
-var attackCases = []Case{
+var attackCases = notOnStore(noVotes, []Case{
 	attackCase("a long stale tail", 2, attack(1, staleTail), "D3", "P3"),
 	attackCase("a candidate lacks one entry", 2, attack(1, lacksOneEntry), "D3", "P3"),
 	attackCase("two candidates share a voter", 2, attack(2, func(s *scene) { shareVoter(s, false) }), "T2", "D3"),
@@ -27,7 +27,7 @@ var attackCases = []Case{
 		Number: attackNumber, Name: "overlapping membership changes", Level: 3, Nodes: 3, Members: 4, Rules: []string{"M1", "D3"},
 		Process: true, Links: true, Needs: consensus.CapLearners, run: fourVoters(attack(2, overlappingChanges)),
 	},
-}
+}...)
 
 func attackCase(name string, level int, run func(*lab), rules ...string) Case {
 	return Case{Number: attackNumber, Name: name, Level: level, Nodes: 3, Rules: rules, Process: true, Links: true, run: run}

@@ -13,7 +13,7 @@ var clusterCases = []Case{
 	{Number: 9, Name: "elections", Level: 2, Nodes: 3, Rules: []string{"T1", "T2", "T3", "T4", "T6", "R1", "M4"}, run: elections},
 	{Number: 10, Name: "leaders die under load", Level: 2, Nodes: 3, Rules: []string{"D3", "P3", "T2", "T3", "S1"}, run: leadersDie},
 	{Number: 11, Name: "all die at once", Level: 2, Nodes: 3, Rules: []string{"S1", "T1", "T3", "D3"}, run: allDie},
-	{Number: 13, Name: "a leader without followers steps down", Level: 2, Nodes: 3, Rules: []string{"T5", "P3", "R1"}, run: withoutFollowers},
+	{Number: 13, Name: "a leader without followers steps down", Level: 2, Nodes: 3, Rules: []string{"T5", "P3", "R1"}, run: withoutFollowers, notOnStore: noPeers},
 	{Number: 15, Name: "a leader is frozen", Level: 3, Nodes: 3, Rules: []string{"R1", "P1", "P3", "T2", "D3"}, Process: true, run: frozenLeader},
 	{Number: 21, Name: "transfer of leadership", Level: 3, Nodes: 3, Rules: []string{"P2", "P3", "T2", "D3"}, Needs: consensus.CapLeaderTransfer, run: transfer},
 }
@@ -149,7 +149,7 @@ func wantReadsToEnd(l *lab, n *node) {
 const staleReads = 8
 
 // frozenLeader suspends the leader's process, lets the other replicas continue, and resumes it. The leader must notice
-// that it has been deposed before it acts.
+// that it has been deposed before it acts. If it has a link to a store, that stays silent until it has been asked to read.
 func frozenLeader(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	for range l.scale(3, 8, 30) {
@@ -163,6 +163,9 @@ func frozenLeader(l *lab) {
 				_ = p.Signal(syscall.SIGCONT)
 			}
 		}()
+		if l.cluster.links != nil {
+			l.cluster.links.isolate(leader, traffic{frozen: true})
+		}
 		stale := l.load.propose(leader, at.Term, l.load.command()) // the request waits in the socket
 		var next *node
 		var term consensus.Leadership
@@ -190,6 +193,9 @@ func frozenLeader(l *lab) {
 			if index := <-indexes; index < highest {
 				l.checks.breaks("R1", "a leader that was frozen returned read index %d, but index %d was committed in the meantime", index, highest)
 			}
+		}
+		if l.cluster.links != nil {
+			l.cluster.links.heal()
 		}
 		// Entries sent before the process froze may have been committed before the next term.
 		if r := l.load.await(stale); r.Outcome == consensus.Committed && r.Index >= term.ReadyIndex {

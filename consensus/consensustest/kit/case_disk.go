@@ -11,11 +11,11 @@ import (
 
 // diskCases block the replicas' syncs, so anything a replica reports in the meantime is not yet on disk. kill -9 cannot
 // show this, since the page cache survives it.
-var diskCases = []Case{
+var diskCases = notOnStore(storesDisks, []Case{
 	{Number: 29, Name: "answers wait for the disk", Level: 1, Nodes: 1, Rules: []string{"S1", "D1"}, Gate: true, run: answersWait},
 	{Number: 29, Name: "replicas wait for their own disks", Level: 2, Nodes: 3, Rules: []string{"S1", "D1"}, Gate: true, run: replicasWait},
 	{Number: 29, Name: "votes wait for the disk", Level: 2, Nodes: 3, Rules: []string{"S1"}, Gate: true, run: votesWait},
-}
+}...)
 
 // How long the kit watches a replica whose syncs are blocked, after the replica starts a sync and in total. A correct
 // replica starts its sync immediately.

@@ -11,12 +11,12 @@ import (
 var partitionCases = []Case{
 	{Number: 13, Name: "a leader is cut off", Level: 3, Nodes: 3, Rules: []string{"T5", "T2", "P3", "R1", "D3"}, Links: true, run: cutOff},
 	{Number: 13, Name: "a follower is cut off", Level: 3, Nodes: 3, Rules: []string{"PRE_VOTE", "D3"}, Links: true, run: followerCutOff},
-	{Number: 13, Name: "one-way links and bridges", Level: 3, Nodes: 3, Rules: []string{"T2", "P3", "D3"}, Links: true, run: oddPartitions},
+	{Number: 13, Name: "one-way links and bridges", Level: 3, Nodes: 3, Rules: []string{"T2", "P3", "D3"}, Links: true, run: oddPartitions, notOnStore: noPeers},
 	{Number: 13, Name: "a flapping network", Level: 3, Nodes: 3, Rules: []string{"T2", "P3", "D3", "T5"}, Links: true, run: flapping},
 	{Number: 14, Name: "slow links that break", Level: 3, Nodes: 3, Rules: []string{"S5", "S6", "D3", "P3"}, Links: true, run: slowLinks},
 	{Number: 19, Name: "linearizability under crashes", Level: 3, Nodes: 3, Rules: []string{"R1", "P3", "D3"}, run: func(l *lab) { linearizable(l, crashes) }},
 	{Number: 19, Name: "linearizability under partitions", Level: 3, Nodes: 3, Rules: []string{"R1", "P3", "D3"}, Links: true, run: func(l *lab) { linearizable(l, partitions) }},
-	{Number: 21, Name: "a leader is replaced unawares", Level: 3, Nodes: 3, Rules: []string{"R1"}, Process: true, Links: true, Needs: consensus.CapLeaderTransfer, run: replacedUnawares},
+	{Number: 21, Name: "a leader is replaced unawares", Level: 3, Nodes: 3, Rules: []string{"R1"}, Process: true, Links: true, Needs: consensus.CapLeaderTransfer, run: replacedUnawares, notOnStore: noPeers},
 }
 
 // The kinds of network failure. Frozen bytes arrive late over old connections, after new connections are up.
@@ -170,10 +170,7 @@ func slowLinks(l *lab) {
 }
 
 func returnOverSlowLinks(l *lab, down *node) {
-	for _, n := range l.cluster.others(down) {
-		l.cluster.links.set(n, down, traffic{delay: 10 * time.Millisecond})
-		l.cluster.links.set(down, n, traffic{delay: 10 * time.Millisecond})
-	}
+	l.cluster.links.isolate(down, traffic{delay: 10 * time.Millisecond})
 	down.start(consensus.OpenRecover)
 	stop := l.load.start(4)
 	for range l.scale(5, 20, 100) {

@@ -14,10 +14,10 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest/testcert"
 )
 
-var peerCases = []Case{
+var peerCases = notOnStore(noPeers, []Case{
 	{Number: 25, Name: "peers prove who they are", Level: 2, Nodes: 3, Rules: []string{"PEER_TLS", "D3"}, run: impostors},
 	{Number: 25, Name: "certificates are changed under load", Level: 3, Nodes: 3, Rules: []string{"TLS_RELOAD", "PEER_TLS", "P3", "D3"}, Links: true, Needs: consensus.CapTLSReload, run: rotation},
-}
+}...)
 
 // withTLS gives every replica a certificate issued by a.
 func withTLS(l *lab, a *testcert.Authority, trusted ...*testcert.Authority) {

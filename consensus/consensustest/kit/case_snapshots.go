@@ -2,6 +2,7 @@ package kit
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"slices"
@@ -197,10 +198,12 @@ func sendSnapshot(l *lab, size int, restart func(*node)) *node {
 		had := down.applied()
 		restart(down)
 		l.load.converge()
-		meta, r, err := down.client().Snapshot(l.ctx, consensus.Metadata)
+		ctx, cancel := context.WithTimeout(l.ctx, 2*l.opts.Patience)
+		meta, r, err := openSnapshot(ctx, down.client())
 		if err == nil {
 			_, err = readMachine(meta, r)
 		}
+		cancel()
 		if err != nil && !errors.Is(err, consensus.ErrNoSnapshot) {
 			l.giveUp("D5", "replica %d has caught up, but its snapshot cannot be read: %v", down.id, err)
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
-var storageCases = []Case{
+var storageCases = notOnStore(storesDisks, []Case{
 	{Number: 6, Name: "more proposals than the window takes", Level: 1, Nodes: 1, Rules: []string{"P2", "P6", "P3"}, Faults: true, run: overrun},
 	{Number: 16, Name: "writes and syncs fail", Level: 1, Nodes: 1, Rules: []string{"S1", "S2", "L8"}, Faults: true, run: failingStorage},
 	{Number: 16, Name: "each log's real sync fails", Level: 1, Nodes: 1, Rules: []string{"S2", "L8"}, Process: true, Gate: true, run: failingSyncs},
@@ -22,7 +22,7 @@ var storageCases = []Case{
 	{Number: 16, Name: "a leader's disk fails under load", Level: 3, Nodes: 3, Rules: []string{"S1", "S2", "P3", "D3"}, Process: true, Faults: true, run: leadersDiskFails},
 	{Number: 17, Name: "syncs are seen while they last", Level: 1, Nodes: 1, Rules: []string{"L3"}, Process: true, Faults: true, run: slowSyncsAreSeen},
 	{Number: 17, Name: "slow disks elect nobody", Level: 3, Nodes: 3, Rules: []string{"T7", "P3"}, Faults: true, Alone: true, run: slowDisks},
-}
+}...)
 
 // The most proposals that overrun keeps in flight, and a bound for the size of each.
 const (
@@ -38,9 +38,7 @@ func overrun(l *lab) {
 	l.load.commit(20, 4)
 	requireArmed(l, n)
 	limit := int(l.described.Limits.MaxInflightProposals)
-	if window := l.described.Limits.MaxInflightBytes; limit > maxFlood || window > 0 && window < uint64(limit)*floodBytes {
-		l.notRun("the kit cannot fill a window of %d proposals and %d bytes", limit, window)
-	}
+	requireFloodable(l, limit)
 	overrun, slow := 0, 2*time.Second
 	for round := 0; overrun < l.scale(1, 3, 10) && round < 3+l.scale(1, 3, 10); round++ {
 		_, at := l.cluster.leader()
@@ -70,6 +68,12 @@ func overrun(l *lab) {
 		l.checks.breaks("P6", "proposals beyond the window of %d are refused only once earlier ones are decided", limit)
 	}
 	l.load.converge()
+}
+
+func requireFloodable(l *lab, limit int) {
+	if window := l.described.Limits.MaxInflightBytes; limit > maxFlood || window > 0 && window < uint64(limit)*floodBytes {
+		l.notRun("the kit cannot fill a window of %d proposals and %d bytes", limit, window)
+	}
 }
 
 func answered(r consensus.Result) <-chan consensus.Result {

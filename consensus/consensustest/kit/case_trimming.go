@@ -42,13 +42,17 @@ func trimming(l *lab) {
 		stable := busy.stable()
 		busy.commit(above)
 		busy.check(busy.save(stable), "save a snapshot")
+		if l.described.OnStore() {
+			awaitTrimmed(l, busy)
+			break
+		}
 		written := int(busy.writer.committed.Load()) * largeEntry
 		used := awaitFreed(l, trickle, above*largeEntry, fmt.Sprintf("%s were written and all but %d entries are behind a snapshot", size(written), above))
 		if l.short() && used <= written-checkpointEntries*largeEntry/2 {
 			break // the short form stops at the first proof that space is freed
 		}
 	}
-	if count := l.scale(0, 320, 1024); count > 0 {
+	if count := l.scale(0, 320, 1024); count > 0 && !l.described.OnStore() {
 		g := group(7, largeEntry)
 		g.commit(count)
 		g.destroy(n)

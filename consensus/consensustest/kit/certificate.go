@@ -32,6 +32,8 @@ type Certificate struct {
 	Carried Carried `json:"carried,omitzero"`
 	// NotRun lists the cases of the level that could not be run, with the reason.
 	NotRun []string `json:"not_run,omitempty"`
+	// NotApplicable lists the cases of the level that have no meaning for a backend on an external store, with the reason.
+	NotApplicable []string `json:"not_applicable,omitempty"`
 	// NotOffered names the optional capabilities whose cases were not run because the backend does not claim them.
 	NotOffered []string `json:"not_offered,omitempty"`
 	// NotShown lists what the certificate does not show; see Report.NotShown.
@@ -50,23 +52,27 @@ func (r *Report) Certificate() (Certificate, error) {
 	case !r.Passed():
 		return Certificate{}, errors.New("not every case passed")
 	}
-	var notRun []string
+	var notRun, inapplicable []string
 	for _, one := range r.Results {
 		if strings.HasPrefix(one.Skipped, notSetUp) {
 			return Certificate{}, fmt.Errorf("the attack %q was not run: %s", one.Case, one.Skipped)
 		}
-		if one.Skipped != "" && one.Case.Nodes <= r.Members { // the others lower the level
+		if one.NotApplicable() {
+			inapplicable = append(inapplicable, one.Case.String()+": "+strings.TrimPrefix(one.Skipped, notApplicable))
+		} else if one.Skipped != "" && one.Case.Nodes <= r.Members { // the others lower the level
 			notRun = append(notRun, one.Case.String()+": "+one.Skipped)
 		}
 	}
 	durability := certificate.DurabilityJudged
-	if why := r.diskNotSeen("S1"); why != "" {
+	if r.onStore() {
+		durability = certificate.DurabilityOfStore
+	} else if why := r.diskNotSeen("S1"); why != "" {
 		durability = "not judged: " + why
 	}
 	return Certificate{
 		Durability: durability, Carried: r.Carried(), Topics: r.CarriesTopics(), NotOffered: r.notOffered(),
 		Backend: r.Backend, Version: r.Version, SHA256: r.SHA256, Contract: r.Contract,
-		KitVersion: Version, NotShown: r.NotShown(),
+		KitVersion: Version, NotShown: r.NotShown(), NotApplicable: inapplicable,
 		Level: r.levelReached(), Quick: r.Quick, Seed: r.Seed, Date: r.Finished.UTC().Format(time.RFC3339), NotRun: notRun,
 	}, nil
 }

@@ -22,6 +22,9 @@ type cluster struct {
 	id    string
 	dir   string
 
+	described consensus.Description
+	topics    []consensus.GroupID // the groups that were opened at run time
+
 	// A case may change these. They apply to replicas that start afterwards.
 	tuning  consensus.GroupTuning
 	timing  consensus.Timing
@@ -52,7 +55,10 @@ func newCluster(t *trial, front Front, dir string) *cluster {
 func (cl *cluster) form(c Case) {
 	if c.Links {
 		_, processes := cl.front.(commander)
-		cl.links = newNetwork(processes && runtime.GOOS == "linux", cl.pids, cl.t.timeline)
+		cl.links = newNetwork(processes && runtime.GOOS == "linux" && !cl.described.OnStore(), cl.pids, cl.t.timeline)
+	}
+	if cl.described.OnStore() {
+		cl.formOnStore(c)
 	}
 	cl.groupless = c.Topics
 	cl.addNodes(c.Nodes)
@@ -76,12 +82,16 @@ func (cl *cluster) addNodes(count int) {
 	for range count {
 		id := uint64(len(cl.nodes) + 1)
 		n := &node{t: cl.t, cluster: cl, id: id, dir: filepath.Join(cl.dir, fmt.Sprintf("replica-%d", id)), listen: cl.freePort(), state: newMachine(), moved: make(chan struct{})}
+		n.options = cl.t.opts.Backend
 		cl.t.must(os.MkdirAll(n.dir, 0o700))
 		cl.mu.Lock()
 		cl.nodes = append(cl.nodes, n)
 		cl.mu.Unlock()
+		if cl.links != nil && cl.described.OnStore() {
+			cl.linkToStore(n)
+		}
 	}
-	if cl.links != nil {
+	if cl.links != nil && !cl.described.OnStore() {
 		cl.t.must(cl.links.connect(cl.nodes))
 	}
 }

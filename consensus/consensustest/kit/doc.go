@@ -13,6 +13,9 @@
 // check what the replicas report meanwhile. If no such case could run, S1 and D1 are not judged, whatever
 // else passed.
 //
+// A backend on an external store has neither peers nor a disk of its own. The kit impairs each replica's link to the
+// store instead, and reports the cases on peers, votes and disks as not applicable.
+//
 // A [Case] names the rules that it checks. A [Report] has a result for each rule; if all passed, it can
 // become a [Certificate]. Random choices follow from the seed, as far as processes and networks allow.
 //

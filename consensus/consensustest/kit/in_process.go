@@ -43,6 +43,7 @@ func (f InProcess) Validate(_ context.Context, options json.RawMessage) ([]conse
 type enqueuer interface {
 	consensus.Client
 	groupKeeper
+	groupRetirer
 	Enqueue(p consensus.Proposal) <-chan consensus.Result
 	RPC() (consensuspb.ConsensusClient, error)
 }

@@ -17,6 +17,7 @@ type lab struct {
 }
 
 func newLab(t *trial, cl *cluster, c Case, d consensus.Description) *lab {
+	cl.described = d
 	return &lab{
 		trial:     t,
 		cluster:   cl,
@@ -41,6 +42,7 @@ func (l *lab) runCase(c Case, cancel func()) {
 		l.cluster.links.heal()
 	}
 	l.cluster.stopAll()
+	l.cluster.clearStore()
 	cancel()
 	l.load.background.Wait()
 	l.cluster.release()

@@ -37,7 +37,7 @@ func judge(t *testing.T, width int, seed uint64, patience time.Duration, wrong m
 	var mu sync.Mutex
 	var running sync.WaitGroup
 	slots := make(chan struct{}, width)
-	for _, c := range kit.Selected(o) {
+	for _, c := range kit.SelectedFor(o, consensus.Description{}) {
 		if len(only) > 0 && !slices.ContainsFunc(only, func(part string) bool { return strings.Contains(c.String(), part) }) {
 			continue
 		}
@@ -123,7 +123,7 @@ func TestRunInParallel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := kit.Selected(o)
+	want := kit.SelectedFor(o, r.New().Describe())
 	if len(report.Results) != len(want) || len(told) != len(want) || !report.Passed() {
 		t.Fatalf("got %d results and %d callbacks, want %d:\n%s", len(report.Results), len(told), len(want), report.Text())
 	}
@@ -147,7 +147,7 @@ func TestRunWithoutLeaders(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if failed > 3 || !report.Hopeless || report.Passed() || len(report.Results) != len(kit.Selected(o)) {
+	if failed > 3 || !report.Hopeless || report.Passed() || len(report.Results) != len(kit.SelectedFor(o, r.New().Describe())) {
 		t.Errorf("%d cases failed before the run ended, want 3 at most:\n%s", failed, report.Text())
 	}
 }

@@ -26,7 +26,11 @@ func (t traffic) String() string {
 	}
 }
 
-// network is the set of proxies between a case's nodes.
+func (t traffic) link() links.Traffic {
+	return links.Traffic{Cut: t.cut, Frozen: t.frozen, Held: t.held, Delay: t.delay}
+}
+
+// network is the set of proxies between a case's nodes, or between them and their store.
 type network struct {
 	proxies  *links.Network
 	timeline *timeline
@@ -61,7 +65,7 @@ func (w *network) set(from, to *node, t traffic) {
 }
 
 func (w *network) apply(from, to *node, t traffic) {
-	w.proxies.Set(from.id, to.id, links.Traffic{Cut: t.cut, Frozen: t.frozen, Held: t.held, Delay: t.delay})
+	w.proxies.Set(from.id, to.id, t.link())
 }
 
 // split sets both ways between two nodes.
@@ -71,8 +75,12 @@ func (w *network) split(a, b *node, t traffic) {
 	w.apply(b, a, t)
 }
 
-// isolate sets both ways between n and all others.
+// isolate sets both ways between n and all others, or its store.
 func (w *network) isolate(n *node, t traffic) {
+	if n.cluster.described.OnStore() {
+		w.setStore(n, t, t)
+		return
+	}
 	w.timeline.note("all traffic of replica %d %s", n.id, t)
 	for _, other := range n.cluster.others(n) {
 		w.apply(n, other, t)

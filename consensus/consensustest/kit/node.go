@@ -3,6 +3,7 @@ package kit
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -32,6 +33,7 @@ type node struct {
 	dir     string
 	listen  string // its real peer address
 	lives   int
+	options json.RawMessage // the backend's; on a store, they may name this replica's proxies
 
 	front     Front              // set if it runs a different version from the others
 	tls       *consensus.PeerTLS // overrides Options.PeerTLS
@@ -57,7 +59,7 @@ type node struct {
 // launch returns the node's launch parameters.
 func (n *node) launch(mode consensus.OpenMode) Launch {
 	start := consensus.StartConfig{
-		ClusterID: n.cluster.id, ReplicaID: n.id, BrokerID: int32(n.id), DataDir: n.dir, Options: n.t.opts.Backend,
+		ClusterID: n.cluster.id, ReplicaID: n.id, BrokerID: int32(n.id), DataDir: n.dir, Options: n.options,
 		Timing: n.cluster.timing, SessionID: fmt.Sprintf("life-%d", n.lives), HostLease: time.Hour,
 		Peer: consensus.PeerEndpoint{Listen: n.listen, Advertise: n.cluster.advertised(n), TLS: n.t.opts.PeerTLS},
 	}
@@ -309,7 +311,7 @@ func (n *node) take(who life, b consensus.Batch) error {
 
 // install replaces the state with the newest snapshot.
 func (n *node) install(ctx context.Context, c consensus.Client) error {
-	meta, r, err := c.Snapshot(ctx, consensus.Metadata)
+	meta, r, err := openSnapshot(ctx, c)
 	if err != nil {
 		return fmt.Errorf("open the snapshot: %w", err)
 	}

@@ -19,7 +19,7 @@ type resultJSON struct {
 	Name     string             `json:"name"`
 	Level    int                `json:"level"`
 	Rules    []string           `json:"rules"`
-	Status   string             `json:"status"`            // "passed", "failed" or "not_run"
+	Status   string             `json:"status"`            // "passed", "failed", "not_run" or "not_applicable"
 	NotRun   string             `json:"not_run,omitempty"` // why
 	Seconds  float64            `json:"seconds"`
 	Findings []Finding          `json:"findings,omitempty"`
@@ -37,6 +37,8 @@ func (r Result) json() resultJSON {
 		Timeline: r.Timeline, Repeat: r.Repeat,
 	}
 	switch {
+	case r.NotApplicable():
+		out.Status = "not_applicable"
 	case r.Skipped != "":
 		out.Status = "not_run"
 	case r.Failed():
@@ -279,7 +281,7 @@ SHA-256 <code>{{.SHA256}}</code></p>
 {{range .}}<tr{{if .Failed}} class="bad"{{else if .Skipped}} class="idle"{{end}}><td>{{.Case}}</td><td>{{range .Case.Rules}}{{.}} {{end}}</td><td>{{round .Duration}}</td><td>
 {{- if .Failed}}{{range .Findings}}<p class="lines"><b>{{.Rule}}</b> {{.What}}</p>{{end}}{{range .LastWords}}<p class="lines">stderr of {{.}}</p>{{end}}
 {{- with .Timeline}}<p class="lines">{{range .}}{{.}}
-{{end}}</p>{{end}}{{with .Repeat}}<p>Repeat it: <code>{{.}}</code></p>{{end}}{{else if .Skipped}}not run: {{.Skipped}}{{else}}ok{{end}}
+{{end}}</p>{{end}}{{with .Repeat}}<p>Repeat it: <code>{{.}}</code></p>{{end}}{{else if .NotApplicable}}{{.Skipped}}{{else if .Skipped}}not run: {{.Skipped}}{{else}}ok{{end}}
 {{- $f := .Figures}}{{range names $f}}<br>{{.}} {{index $f . | printf "%.2f"}}{{end}}</td></tr>
 {{end}}</table>{{end}}`))
 }

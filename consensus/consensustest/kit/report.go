@@ -117,6 +117,8 @@ func (r RuleResult) Verdict() string {
 		return "not offered"
 	case r.NotJudged != "":
 		return "not judged: " + r.NotJudged
+	case r.Judged == 0 && len(r.NotRun) == 1 && strings.HasPrefix(r.NotRun[0], notApplicable):
+		return r.NotRun[0]
 	case r.Judged == 0:
 		return "not run: " + strings.Join(r.NotRun, "; ")
 	case r.Judged == 1:
@@ -186,6 +188,9 @@ func (r *Report) diskNotSeen(rule string) (why string) {
 	for _, c := range diskCases {
 		if !slices.Contains(c.Rules, rule) {
 			continue
+		}
+		if r.onStore() {
+			return storesDisks
 		}
 		if why == "" {
 			why = fmt.Sprintf("only the cases numbered %d check whether data is on disk, and none of them was selected", c.Number)

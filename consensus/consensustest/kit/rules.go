@@ -65,6 +65,11 @@ var statements = map[string]string{
 	"G5": "A member that was away catches up from the log, and memory stays bounded.",
 	"G6": "A busy group neither deposes nor starves a quiet one.",
 
+	"E1": "An entry counts as committed only once the store has committed it.",
+	"E2": "A cluster id and a group id name one log in the store, and no other.",
+	"E3": "While the store is unreachable, the process keeps running, says why, and continues afterwards.",
+	"E4": "A log that has ended is removed from the store.",
+
 	"JOINT_CONSENSUS": "Several changes in one call take effect together or not at all; a backend without the capability refuses them.",
 	"LEARNERS":        "A learner receives the log, reports its role, and counts towards no quorum.",
 	"MULTI_GROUP":     "One process runs several groups, each with its own log, leader and terms.",

@@ -108,6 +108,8 @@ func (r Result) Details() string {
 func (r Result) Line() string {
 	verdict := "ok"
 	switch {
+	case r.NotApplicable():
+		verdict = r.Skipped
 	case r.Skipped != "":
 		verdict = "not run: " + r.Skipped
 	case r.Failed() && r.Case.Topics:

@@ -46,6 +46,7 @@ func newTopicGroup(l *lab, rule string, id consensus.GroupID, voters []*node, si
 		content: topicContent{group: id, sizes: sizes}, members: map[*node]*topicMember{},
 	}
 	g.writer.group = g
+	l.cluster.topics = append(l.cluster.topics, id)
 	return g
 }
 

@@ -77,6 +77,9 @@ func (r *Report) NotShown() []string {
 		"that the algorithm is safe: the kit sets up a few known situations with three or four voters, and does not search the orders of messages",
 		"that reads are safe when clocks run at different speeds",
 	}
+	if r.onStore() {
+		list[0] = "that the store keeps what it has committed through crashes, power cuts and failovers, or frees its disk space: " + storesDisks
+	}
 	if level < 3 {
 		list = append(list, "that commits, reads and membership changes are safe under partitions and frozen processes: that takes level 3")
 	}
@@ -84,7 +87,7 @@ func (r *Report) NotShown() []string {
 		list = append(list, "what only the full form finds: --quick repeats each fault a few times at most")
 	}
 	for _, one := range r.Results {
-		if one.Case.Number == attackNumber && one.Skipped != "" || one.wasNotSetUp() {
+		if one.Case.Number == attackNumber && one.Skipped != "" && !one.NotApplicable() || one.wasNotSetUp() {
 			list = append(list, fmt.Sprintf("that the backend passes %q: %s", one.Case, one.Skipped))
 		}
 	}
