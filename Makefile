@@ -38,7 +38,7 @@ export GOFLAGS := $(strip $(BUILD_FLAGS) $(subst $(BUILD_FLAGS),,$(shell $(GO) e
 # cgo prevents raising the timer slack, which costs CPU (docs/adr/0014-late-timers.md).
 export CGO_ENABLED ?= 0
 
-.PHONY: run help env build server test test-long test-dist test-tools test-all test-status stress cross omnipaxos verify-omnipaxos unit race integration compat year switch crash verify verify-builtin verify-example verify-full lint lint-tool lint-package lint-web lint-rust lint-workflows vulncheck console-pictures api-check breaking generate generate-proto generate-check fuzz mutate flakes bench bench-go pack package image image-root release clean
+.PHONY: run help env build server test test-long test-dist test-tools test-all test-status stress cross omnipaxos verify-omnipaxos unit race integration compat year switch crash verify verify-builtin verify-example verify-full lint lint-tool lint-package lint-store lint-web lint-rust lint-workflows vulncheck console-pictures api-check breaking generate generate-proto generate-check fuzz mutate flakes bench bench-go pack package image image-root release clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
@@ -178,6 +178,11 @@ lint: lint-tool lint-package
 ## lint-package: run golangci-lint only on tools/package
 lint-package: lint-tool
 	cd tools/package && $(GOLANGCI) run ./...
+
+## lint-store: compile and lint the project that `quorate plugin new --store` writes
+lint-store: lint-tool build
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && bin/quorate plugin new pglog --store --dir "$$dir/pglog" >/dev/null && cd "$$dir/pglog" && \
+		$(GO) build -o /dev/null . && $(GOLANGCI) run --allow-parallel-runners --config "$(CURDIR)/.golangci.yml" .
 
 ## lint-tool: build bin/tools/golangci-lint
 lint-tool:

@@ -3,8 +3,8 @@ package examples
 
 import "embed"
 
-// Source contains the library, python, replicated and rust directories, without consensus.proto. The files are
-// listed explicitly so that build output is never embedded.
+// Source contains the library, python, replicated, rust and store directories, without consensus.proto. The files
+// are listed explicitly so that build output is never embedded.
 //
 //go:embed library/*.go library/library.mod library/library.sum library/internal/glue/*.go
 //go:embed python/.gitignore python/requirements.txt python/run.sh python/pysolo/*.py
@@ -12,4 +12,5 @@ import "embed"
 //go:embed rust/.gitignore rust/*.toml rust/Cargo.lock rust/DESIGN.md rust/src
 //go:embed rust/sdk/Cargo.toml rust/sdk/build.rs rust/sdk/src
 //go:embed rust/sdk/proto/controller.proto rust/sdk/proto/health.proto
+//go:embed store/*.go store/schema.sql store/store.mod store/store.sum
 var Source embed.FS

@@ -60,7 +60,7 @@ var stages = []stage{
 	{name: "security", together: everyday, needs: clients, lock: "clients"},
 	{name: "service", together: checks, needs: []string{"service"}, lock: "packages"},
 	{name: "sim", together: everyday, load: background},
-	{name: "thirdparty", together: everyday, needs: []string{"python"}, lock: "plugins"},
+	{name: "thirdparty", together: everyday, needs: []string{"python", "postgresql"}, lock: "plugins"},
 	{name: "tiering", needs: []string{"seaweedfs", "kcat", "java"}},
 	{name: "upgrade", together: everyday, needs: []string{"qemu"}},
 
@@ -77,6 +77,7 @@ var stages = []stage{
 		name: "lint", tier: gate, part: "package", load: background, command: "make lint-package",
 		inputs: []string{"tools/package", "tools/go.mod", ".golangci.yml"},
 	},
+	{name: "lint", tier: gate, part: "store", load: background, command: "make -o build lint-store"},
 	{
 		name: "lint", tier: gate, part: "web", load: background, needs: []string{"npm"}, command: "make lint-web",
 		inputs: []string{"core/ops/console/*/static/*", "tools/web"},

@@ -27,6 +27,7 @@ type project struct {
 	language   string
 	replicated bool
 	library    bool
+	store      bool
 
 	// Go only.
 	Package    string // myraft; empty for a replicated backend, which is one main package
@@ -61,6 +62,7 @@ func newScaffold() *cobra.Command {
   go               a single node with a log on one disk, and a test that runs the conformance kit
   go --replicated  a replicated backend whose algorithm is one file, and the same test
   go --library     a replicated backend on the library Dragonboat, and glue that fits other libraries
+  go --store       a backend that keeps its logs in PostgreSQL, and needs no consensus algorithm
   rust             a replicated backend on tikv's raft-rs, and a crate with everything but the algorithm
   python           a single node with a log on one disk
 
@@ -68,6 +70,7 @@ The project carries a copy of what it needs from Quorate, so it builds in any di
 any machine. "quorate plugin update-sdk" refreshes that copy.`,
 		Example: `  quorate plugin new my-raft --replicated
   quorate plugin new my-raft --library
+  quorate plugin new my-store --store
   quorate plugin new my-raft
   quorate plugin new my-raft --language rust
   quorate plugin new my-raft --module example.com/team/my-raft --dir ~/src/my-raft`,
@@ -77,6 +80,7 @@ any machine. "quorate plugin update-sdk" refreshes that copy.`,
 	f.StringVar(&p.language, "language", "go", "go, rust or python")
 	f.BoolVar(&p.replicated, "replicated", false, "start from a backend for several nodes; in Rust that is always so, and Python has none")
 	f.BoolVar(&p.library, "library", false, "Go only: start from a backend that wraps a consensus library, Dragonboat")
+	f.BoolVar(&p.store, "store", false, "Go only: start from a backend on an external store, PostgreSQL")
 	f.StringVar(&p.dir, "dir", "", "the `directory` to create (default ./NAME)")
 	f.StringVar(&p.Module, "module", "", "Go only: the module's `path` (default example.org/NAME)")
 	f.StringVar(&p.Source, "source", "", "Go only: build against the checkout of Quorate in this `directory`, instead of a copy of the SDK")
@@ -124,6 +128,12 @@ func (p *project) validate() error {
 	}
 	if p.library && p.replicated {
 		return cli.Usagef("--library and --replicated are different projects: use --library to wrap a library, or --replicated to write an algorithm")
+	}
+	if p.store && p.language != "go" {
+		return cli.Usagef("--store applies only to Go, not to %s", p.language)
+	}
+	if p.store && (p.library || p.replicated) {
+		return cli.Usagef("--store is a project of its own, in which the database replicates: leave out --library and --replicated")
 	}
 	if p.replicated && p.language == "python" {
 		return cli.Usagef("Python has no SDK with a peer transport, so its project is a single node; for a replicated one, use --language go or rust")

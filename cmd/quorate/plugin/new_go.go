@@ -39,10 +39,13 @@ func (p *project) planGo() error {
 		p.next = []string{"go mod tidy"} // the checkout may have other dependencies than this binary
 	}
 	copyExample := p.copySolo
-	if p.replicated {
+	switch {
+	case p.replicated:
 		copyExample = p.copyReplicated
-	} else if p.library {
+	case p.library:
 		copyExample = p.copyLibrary
+	case p.store:
+		copyExample = p.copyStore
 	}
 	if err := copyExample(); err != nil {
 		return err

@@ -39,6 +39,10 @@ func TestPluginNewWritesProjects(t *testing.T) {
 			"main.go": `const name = "boat"`, "library.go": `"example.com/a/b/internal/glue"`, "internal/glue/library.go": "type Library interface",
 			"go.mod": "github.com/lni/dragonboat/v4 v4", "go.sum": "github.com/lni/dragonboat/v4 v4", "README.md": "switch ./boat",
 		},
+		"books --store": {
+			"main.go": `const name = "books"`, "schema.sql": "CREATE TABLE quorate_logs", "go.mod": "github.com/jackc/pgx/v5 v5",
+			"go.sum": "github.com/jackc/pgx/v5 v5", "README.md": "switch ./books",
+		},
 		"mine --language rust --replicated": {"Cargo.toml": `name = "mine"`},
 		"paxos":                             {"paxos/backend.go": "package paxos", "README.md": "go build -o quorate-paxos ."},
 	} {
@@ -67,6 +71,8 @@ func TestPluginNewRefusesWhatWouldNotBuild(t *testing.T) {
 		"mine --source .":                     "is not the directory of Quorate's repository",
 		"mine --library --language rust":      "only to Go",
 		"mine --library --replicated":         "different projects",
+		"mine --store --language python":      "only to Go",
+		"mine --store --replicated":           "a project of its own",
 		"internal --library":                  "try my-internal",
 		"go-to":                               "is taken",
 	} {
