@@ -30,7 +30,7 @@ func (f Finding) lead(r *Result) (lead, bool) {
 	for c, e := range f.Estimates {
 		// As in its summary, a focused run does not name a column that is merely open.
 		proven := !r.Focused || slices.ContainsFunc(won, func(p Pair) bool { return p.Winner == c })
-		if e.Count > 0 && !beaten(c) && proven {
+		if e.Count > 0 && !beaten(c) && proven && !r.omitsStore(f.Key, c) {
 			choices = append(choices, r.label(c))
 		}
 	}

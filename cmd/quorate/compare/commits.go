@@ -61,7 +61,11 @@ func (r *run) measureCommits(ctx context.Context, v visit, g *group) error {
 	if err != nil {
 		return err
 	}
-	if after, ok := g.syncs(ctx); ok && counts && g.term == term {
+	if r.result.Contenders[v.contender].onStore() {
+		if r.cfg.asks(cost) {
+			r.omissions = append(r.omissions, v.remark("syncs", storeSyncs))
+		}
+	} else if after, ok := g.syncs(ctx); ok && counts && g.term == term {
 		r.note(v, "syncs", 100*(after-before)/float64(len(single.times)))
 	}
 	r.note(v, "commit_p50", middle(single.times))

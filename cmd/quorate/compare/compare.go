@@ -153,6 +153,9 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkDistance(cfg, contenders); err != nil {
+		return nil, err
+	}
 	shown, err := cfg.Source.shownArguments(contenders)
 	if err != nil {
 		return nil, err
@@ -418,6 +421,9 @@ func warnings(r *Result) (out []string) {
 	const minSyncs = 50 // minimum syncs per 100 sequential commits for a durable backend
 	var syncing, lax []string
 	for c, contender := range r.Contenders {
+		if contender.onStore() {
+			continue // see storeNotes
+		}
 		if syncs := r.values("syncs", c, both); len(syncs) > 0 {
 			if median(syncs) < minSyncs {
 				lax = append(lax, contender.Label)

@@ -79,9 +79,10 @@ func (s Source) startGroup(ctx context.Context, c Contender, l layout, seed uint
 			return g, err
 		}
 	}
+	cluster := "compare-" + uuid.NewString() // a store would find an earlier round's log under a fixed id (rule E2)
 	for _, m := range members {
 		start := consensus.StartConfig{
-			ClusterID: "compare", ReplicaID: m.ReplicaID, BrokerID: m.BrokerID, SessionID: uuid.NewString(),
+			ClusterID: cluster, ReplicaID: m.ReplicaID, BrokerID: m.BrokerID, SessionID: uuid.NewString(),
 			DataDir: filepath.Join(l.dir, fmt.Sprint(m.ReplicaID), "data"),
 			Peer:    consensus.PeerEndpoint{Listen: listening[m.ReplicaID], Advertise: m.Address},
 			Timing:  consensus.DefaultTiming(),
@@ -94,6 +95,9 @@ func (s Source) startGroup(ctx context.Context, c Contender, l layout, seed uint
 		if err := g.add(ctx, s, c, start, groups); err != nil {
 			return g, fmt.Errorf("start replica %d: %w", m.ReplicaID, err)
 		}
+	}
+	if c.onStore() {
+		g.stops = append(g.stops, func() error { return g.leaveStore(ctx) })
 	}
 	watching, stop := context.WithCancel(ctx)
 	var watches errgroup.Group

@@ -30,6 +30,7 @@ const (
 type impairment struct {
 	key, name    string
 	onController bool // the leader is also the controller
+	isolates     bool // it stands for the loss of the node's network, which would take a store away too
 	// cannot returns why this system cannot cause it. It may be nil.
 	cannot func(leader *lab.Node) error
 	cause  func(c *lab.Cluster, leader, controller *lab.Node) error
@@ -39,7 +40,7 @@ type impairment struct {
 const impairmentPrefix = "half_"
 
 var impairments = []impairment{
-	{key: "half_cut", name: "the leader is cut off from the other nodes", cause: func(c *lab.Cluster, leader, _ *lab.Node) error {
+	{key: "half_cut", name: "the leader is cut off from the other nodes", isolates: true, cause: func(c *lab.Cluster, leader, _ *lab.Node) error {
 		return c.Isolate(leader.ID, lab.Frozen)
 	}},
 	{key: "half_oneway", name: "what the leader sends to one follower is lost", cause: func(c *lab.Cluster, leader, controller *lab.Node) error {
@@ -130,6 +131,10 @@ func (r *run) impairCluster(ctx context.Context, v visit, list []impairment) (do
 
 // impair notes what a producer sees while an impairment lasts, and then ends it.
 func (b *testbed) impair(ctx context.Context, i impairment) error {
+	if i.isolates && b.run.result.Contenders[b.visit.contender].onStore() {
+		b.run.omissions = append(b.run.omissions, b.visit.remark(i.key, keepsStore))
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
 	leader, err := b.placeLeader(ctx, i)

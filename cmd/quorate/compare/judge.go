@@ -55,6 +55,7 @@ func judge(r *Result) []Finding {
 		}
 		if known {
 			f.pair()
+			f.Pairs = slices.DeleteFunc(f.Pairs, func(p Pair) bool { return r.omitsStore(m.Key, p.A) || r.omitsStore(m.Key, p.B) })
 			out = append(out, f)
 		}
 	}

@@ -31,6 +31,10 @@ var cut = outage{measure: "outage_cut", failure: lab.Isolated}
 // measureCut uses a cluster of its own, because it needs proxies between the nodes. They would distort
 // the other measures: a proxy costs CPU, and accepts connections for a dead node.
 func (r *run) measureCut(ctx context.Context, v visit) error {
+	if r.result.Contenders[v.contender].onStore() {
+		r.omissions = append(r.omissions, v.remark(cut.measure, keepsStore))
+		return nil
+	}
 	c, err := r.startCluster(ctx, v, "cut", true)
 	if err != nil {
 		return err

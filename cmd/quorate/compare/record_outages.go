@@ -88,6 +88,9 @@ func (b *testbed) slowFollower(ctx context.Context) error {
 
 // cannotSlow returns why the gate would not give a topic a slow follower, or "".
 func (b *testbed) cannotSlow(leader *lab.Node) string {
+	if !b.visit.again && b.run.result.Contenders[b.visit.contender].onStore() {
+		return storeSyncs
+	}
 	if b.ungated != nil {
 		return "this system does not allow delaying syncs: " + b.ungated.Error()
 	}

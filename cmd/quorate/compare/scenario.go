@@ -31,6 +31,8 @@ func (s scenario) skips(c Contender) string {
 	switch {
 	case runtime.GOOS != "linux":
 		return "the proxies can tell which replica dialled only on Linux"
+	case c.onStore():
+		return noPeerLinks
 	case c.InProcess:
 		return "the proxies cannot tell apart replicas in one process"
 	case c.Abilities != nil && c.Abilities.Limits.Members != 0 && int(c.Abilities.Limits.Members) < s.members:

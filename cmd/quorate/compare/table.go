@@ -131,6 +131,9 @@ func (f Finding) caveats(r *Result) (out []string) {
 		if remarks := r.about(r.Omissions, f.Key, c); e.Count == 0 && len(remarks) > 0 {
 			omitted.add(remarks[0].Why, r.label(c))
 		}
+		if e.Count > 0 && r.omitsStore(f.Key, c) {
+			out = append(out, r.label(c)+": without its store")
+		}
 		if n := r.nevers(f.Key, c); n > 0 && n < e.Count {
 			out = append(out, fmt.Sprintf("%s: never in %d of %d trials", r.label(c), n, e.Count))
 		}
@@ -167,5 +170,5 @@ func (r *Result) remarks() []string {
 	if note := r.partialNote(); note != "" {
 		out = append(out, note)
 	}
-	return slices.Concat(out, r.certificateNotes(), r.Warnings)
+	return slices.Concat(out, r.storeNotes(), r.certificateNotes(), r.Warnings)
 }

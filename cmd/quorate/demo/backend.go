@@ -24,6 +24,8 @@ type Plugin struct {
 	MaxMembers uint32 // 0: no limit
 	// UnfitForTopics says what it lacks for carrying topics. It is empty if it lacks nothing.
 	UnfitForTopics string
+	// OnStore reports that an external store keeps its logs. The demo's faults do not reach that store.
+	OnStore bool
 }
 
 // backend is a consensus backend that the demo's nodes can run.

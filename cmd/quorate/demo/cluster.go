@@ -157,7 +157,11 @@ func (c *cluster) partition(ctx context.Context, node int) (string, error) {
 	if now := c.condition(node); now != up {
 		return "", fmt.Errorf("node %d is %s", node, now)
 	}
-	return c.lose(ctx, node, cutOff, "is cut off from the others", func() error { return c.lab.Isolate(node, lab.Frozen) })
+	what := "is cut off from the others"
+	if c.backend.plugin.OnStore || c.carrier.plugin.OnStore {
+		what += "; it still reaches the store"
+	}
+	return c.lose(ctx, node, cutOff, what, func() error { return c.lab.Isolate(node, lab.Frozen) })
 }
 
 // lose takes a node down and reports how the others cope.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/cmd/lab/distance"
+	"github.com/quorate/quorate/consensus"
 )
 
 // NewCommand returns `quorate demo`.
@@ -75,5 +77,8 @@ func describePlugin(ctx context.Context, launch catalog.Launch) (Plugin, error) 
 	if err == nil && d.Source == catalog.BuiltIn {
 		err = cli.Usagef("%s does not replicate; the demo runs on %s, or on a plugin", d.Name, strings.Join(Backends, " or "))
 	}
-	return Plugin{Name: d.Name, Path: d.Source, SHA256: d.SHA256, MaxMembers: d.Limits.Members, UnfitForTopics: d.UnfitForTopics}, cmp.Or(err, d.Refusal)
+	return Plugin{
+		Name: d.Name, Path: d.Source, SHA256: d.SHA256, MaxMembers: d.Limits.Members, UnfitForTopics: d.UnfitForTopics,
+		OnStore: slices.Contains(d.Capabilities, consensus.CapExternalStore.String()),
+	}, cmp.Or(err, d.Refusal)
 }

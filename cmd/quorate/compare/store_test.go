@@ -1,0 +1,32 @@
+package compare
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/cmd/lab/distance"
+)
+
+func TestAStoreWinsNothingByItsUnmeasuredCost(t *testing.T) {
+	r := simulated(1, 20, func(string) float64 { return 0.1 })
+	r.Contenders[0].Abilities, r.Contenders[1].Abilities = &Abilities{}, &Abilities{Capabilities: []string{"external-store"}}
+	won := map[string]bool{}
+	for _, f := range judge(r) {
+		for _, p := range f.Pairs {
+			won[f.Key] = won[f.Key] || p.Winner == 1
+		}
+		if cell := f.difference(r); usageKey.MatchString(f.Key) != strings.Contains(cell, "two: without its store") {
+			t.Errorf("%s: the difference is %q", f.Key, cell)
+		}
+	}
+	if !won["commit_p50"] || won["cpu_record"] || won["cpu_backend"] || won["written"] || won["memory_node"] {
+		t.Errorf("it has won %v, want the latency and none of the costs", won)
+	}
+	if remarks := strings.Join(r.remarks(), "\n"); !strings.Contains(remarks, "leave out the store's own") {
+		t.Errorf("the remarks are:\n%s", remarks)
+	}
+	if checkDistance(Config{Distance: distance.Layout{RTT: time.Millisecond}}, r.Contenders) == nil {
+		t.Error("a distance is accepted, although it spares the store")
+	}
+}
