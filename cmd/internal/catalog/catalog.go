@@ -167,24 +167,9 @@ func newDescribedPlugin(d consensus.Description, diagnostics []consensus.Diagnos
 	return p, nil
 }
 
-// capabilityNames holds readable names for the capabilities in consensus.proto.
-var capabilityNames = map[consensus.Capability]string{
-	consensus.CapMultiGroup:        "multi-group",
-	consensus.CapLearners:          "learners",
-	consensus.CapJointConsensus:    "joint-consensus",
-	consensus.CapLeaderTransfer:    "leader-transfer",
-	consensus.CapFollowerReadIndex: "follower-read-index",
-	consensus.CapPreVote:           "pre-vote",
-	consensus.CapCheckQuorum:       "check-quorum",
-	consensus.CapAppendNotify:      "append-notify",
-	consensus.CapTLSReload:         "tls-reload",
-	consensus.CapWitness:           "witness",
-	consensus.CapGroupQuiesce:      "group-quiesce",
-}
-
 // capabilityName falls back to the number for a capability that this broker does not know.
 func capabilityName(c consensus.Capability) string {
-	if name, ok := capabilityNames[c]; ok {
+	if name := c.String(); c > 0 && name != "unknown" {
 		return name
 	}
 	return fmt.Sprintf("capability-%d", c)
