@@ -68,7 +68,8 @@ func (e *RejectedError) add(index int32, code protocol.ErrorCode, format string,
 // not grow with the batch, except for raw snappy, which is one block.
 //
 // It requires as many records as the header counts, each of its declared length, with offset deltas
-// that count up from zero, and no trailing bytes.
+// that count up from zero, and no trailing bytes. It also refuses encodings that Batch.Records reads, but librdkafka or the Java
+// client does not.
 //
 // Errors are *protocol.Error: INVALID_RECORD for a batch that consumers could not read, MESSAGE_TOO_LARGE for a batch
 // that decompresses to more than the limits allow (Java's producer then splits it); or a *RejectedError for a rule
@@ -77,7 +78,7 @@ func (b Batch) CheckRecords(rules Rules) (maxTimestamp int64, err error) {
 	if b.IsLogAppendTime() {
 		return NoTimestamp, protocol.Errorf(protocol.InvalidTimestamp, "producers may not set the timestamp type LogAppendTime")
 	}
-	err = b.read(rules.Limits, func(w *window) error {
+	err = b.read(decoderLimits{DecompressLimits: rules.Limits, portable: true}, func(w *window) error {
 		maxTimestamp, err = b.check(w, rules)
 		return err
 	})
@@ -157,11 +158,11 @@ func (c *checker) records() error {
 // record reads the record at an index field by field, and decides about it.
 func (c *checker) record(index int32) error {
 	w := c.window
-	length := w.varint()
+	length := w.varint32()
 	end := w.position() + length
 	w.skip(1) // attributes: none defined
 	timestamp := c.batch.FirstTimestamp() + w.varint()
-	delta := w.varint()
+	delta := w.varint32()
 	key := w.skipNullable()
 	w.skipNullable() // value
 	w.skipHeaders()

@@ -23,13 +23,13 @@ type decoder interface {
 func openDecoder(codec Codec, src []byte, limits decoderLimits) (decoder, error) {
 	switch codec {
 	case Gzip:
-		return openGzip(src)
+		return openGzip(src, limits.portable)
 	case Snappy:
-		return openSnappy(src, limits.MaxBytes)
+		return openSnappy(src, limits)
 	case LZ4:
-		return openLZ4(src)
+		return openLZ4(src, limits.portable)
 	case Zstd:
-		return openZstd(src, limits.wide)
+		return openZstd(src, limits.wide, limits.portable)
 	case None:
 	}
 	return nil, errors.New("no such codec")
@@ -50,14 +50,24 @@ type gzipDecoder struct {
 
 var gzipDecoders = sync.Pool{New: func() any { return new(gzipDecoder) }}
 
-func openGzip(src []byte) (decoder, error) {
+func openGzip(src []byte, portable bool) (decoder, error) {
 	d := gzipDecoders.Get().(*gzipDecoder) //nolint:errcheck // the pool holds nothing else
 	d.src = *bytes.NewBuffer(src)
 	if err := d.Reset(&d.src); err != nil {
 		d.close()
 		return nil, err
 	}
+	d.Multistream(!portable) // librdkafka stops after the first member
 	return d, nil
+}
+
+// Read implements io.Reader.
+func (d *gzipDecoder) Read(p []byte) (int, error) {
+	n, err := d.Reader.Read(p)
+	if errors.Is(err, io.EOF) && d.src.Len() > 0 {
+		err = notPortable("bytes follow the first member")
+	}
+	return n, err
 }
 
 func (d *gzipDecoder) close() {
@@ -73,8 +83,8 @@ type lz4Decoder struct {
 
 var lz4Decoders = sync.Pool{New: func() any { return &lz4Decoder{Reader: lz4.NewReader(nil)} }}
 
-func openLZ4(src []byte) (decoder, error) {
-	if err := checkLZ4(src); err != nil {
+func openLZ4(src []byte, portable bool) (decoder, error) {
+	if err := checkLZ4(src, portable); err != nil {
 		return nil, err
 	}
 	d := lz4Decoders.Get().(*lz4Decoder) //nolint:errcheck // the pool holds nothing else
@@ -118,8 +128,8 @@ func lz4BlockSize(frame []byte) int { return 1 << (8 + 2*(frame[5]>>4&7)) }
 var errLZ4Frame = errors.New("not a single LZ4 frame of independent blocks, which the Java consumer requires")
 
 // checkLZ4 checks that src is exactly one frame, of the kind that every client reads. It checks
-// the sizes of the blocks but not their contents.
-func checkLZ4(src []byte) error {
+// the sizes of the blocks and, if portable is set, how they end.
+func checkLZ4(src []byte, portable bool) error {
 	if len(src) < 7 || binary.LittleEndian.Uint32(src) != lz4Magic {
 		return errLZ4Frame
 	}
@@ -132,13 +142,19 @@ func checkLZ4(src []byte) error {
 		at += 8
 	}
 	for at+4 <= len(src) {
-		size := int(binary.LittleEndian.Uint32(src[at:]) &^ lz4Uncompressed)
+		head := binary.LittleEndian.Uint32(src[at:])
+		size := int(head &^ lz4Uncompressed)
 		at += 4
 		if size == 0 {
 			if flags&lz4ContentSum != 0 {
 				at += 4
 			}
 			break
+		}
+		if portable && head&lz4Uncompressed == 0 && size <= len(src)-at {
+			if err := checkLZ4Block(src[at:at+size], lz4BlockSize(src)); err != nil {
+				return err
+			}
 		}
 		if flags&lz4BlockSum != 0 {
 			size += 4

@@ -17,7 +17,8 @@ type DecompressLimits struct {
 // decoderLimits bounds one pass over a batch.
 type decoderLimits struct {
 	DecompressLimits
-	wide bool // gives zstd the window that it asks for: see wideLane
+	wide     bool // gives zstd the window that it asks for: see wideLane
+	portable bool // refuses what another client's decoder refuses: see errNotPortable
 }
 
 // ErrTooLarge is returned when a batch would decompress to more than the limits allow. It wraps
@@ -33,10 +34,10 @@ func Decompress(codec Codec, src []byte, limits DecompressLimits) ([]byte, error
 	if codec == None {
 		return src, nil
 	}
-	dst, err := decompress(codec, src, decoderLimits{limits, false})
+	dst, err := decompress(codec, src, decoderLimits{DecompressLimits: limits})
 	if errors.Is(err, errFarMatch) {
 		defer enterWideLane()()
-		return decompress(codec, src, decoderLimits{limits, true})
+		return decompress(codec, src, decoderLimits{DecompressLimits: limits, wide: true})
 	}
 	return dst, err
 }

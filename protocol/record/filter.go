@@ -17,6 +17,8 @@ type Filter struct {
 	// KeepEmpty keeps the header of a batch with no remaining records. It is meant for a producer's
 	// last batch, whose sequence number would otherwise be lost.
 	KeepEmpty bool
+	// NoHorizon leaves a batch without a horizon, because older values of its deleted keys may still be in the log.
+	NoHorizon bool
 }
 
 // DeleteHorizon is when the batch's tombstones may be removed, in milliseconds since 1970, if a
@@ -42,7 +44,7 @@ func (b Batch) Filter(dst []byte, f Filter, limits DecompressLimits) (out []byte
 		}
 	}
 	_, horizon := b.DeleteHorizon()
-	mark := tombstones && !horizon
+	mark := tombstones && !horizon && !f.NoHorizon
 	switch {
 	case len(r.kept) == 0 && f.KeepEmpty:
 		r.attributes &^= codecMask | deleteHorizonBit

@@ -28,20 +28,21 @@ const (
 // read calls f with a window onto the records of b, once they may be decompressed. It may call f
 // again from the beginning if the records turn out to be unusually large or need a larger window.
 // The error comes from f, or wraps ErrMalformed.
-func (b Batch) read(limits DecompressLimits, f func(*window) error) error {
+func (b Batch) read(limits decoderLimits, f func(*window) error) error {
 	if b.Codec() == None {
-		_, err := b.readWith(decoderLimits{limits, false}, turn{}, f)
+		_, err := b.readWith(limits, turn{}, f)
 		return err
 	}
 	quick := limits
 	quick.MaxBytes = min(limits.MaxBytes, max(quickBytes, quickRatio*len(b.Payload())))
-	hadReserve, err := b.readWith(decoderLimits{quick, false}, quickTurn(limits.MaxBytes-quick.MaxBytes), f)
+	hadReserve, err := b.readWith(quick, quickTurn(limits.MaxBytes-quick.MaxBytes), f)
 	if errors.Is(err, ErrTooLarge) && hadReserve {
-		err = b.readSlowly(decoderLimits{limits, false}, f)
+		err = b.readSlowly(limits, f)
 	}
 	if errors.Is(err, errFarMatch) {
 		defer enterWideLane()()
-		err = b.readSlowly(decoderLimits{limits, true}, f)
+		limits.wide = true
+		err = b.readSlowly(limits, f)
 	}
 	return err
 }

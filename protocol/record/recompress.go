@@ -43,10 +43,11 @@ func (b Batch) Recompress(r Recompression) (out Batch, release func(), err error
 		release = give
 		return nil
 	}
+	limits := decoderLimits{DecompressLimits: r.Limits}
 	if b.Codec() == None { // an encoder uses enough memory to need a lane slot too
-		_, err = b.readWith(decoderLimits{r.Limits, false}, quickTurn(0), write)
+		_, err = b.readWith(limits, quickTurn(0), write)
 	} else {
-		err = b.read(r.Limits, write)
+		err = b.read(limits, write)
 	}
 	if err != nil {
 		return nil, release, unreadable(err)

@@ -31,7 +31,9 @@ func (c *checker) scan(index, count int32) int32 {
 		}
 		offset, at := head.short(next)
 		if offset >= shortLimit {
-			offset, at = head.long(next)
+			if offset, at = head.long(next); at-next > maxVarint32 {
+				break
+			}
 		}
 		timestamp := first + (int64(delta>>1) ^ -int64(delta&1))
 		if offset != uint64(index)<<1 || !c.rules.allowTime(timestamp) {

@@ -8,7 +8,7 @@ import "fmt"
 //
 // The error wraps ErrMalformed. Records after the match are not examined.
 func (b Batch) FirstSince(offset, timestamp int64, limits DecompressLimits) (foundOffset, foundTimestamp int64, ok bool, err error) {
-	err = b.read(limits, func(w *window) error {
+	err = b.read(decoderLimits{DecompressLimits: limits}, func(w *window) error {
 		for i := range b.Count() {
 			o, t := b.nextPlace(w)
 			if w.err != nil {

@@ -21,18 +21,19 @@ const keepSnappy = 1 << 20
 // snappyDecoder reads a raw snappy block, as librdkafka and Go write, or xerial framing, as Java
 // does. A block is decoded as a whole, as the format requires.
 type snappyDecoder struct {
-	src    []byte
-	framed bool
-	limit  int // bytes that the remaining blocks may decode to
-	block  []byte
-	mem    []byte
+	src      []byte
+	framed   bool
+	portable bool
+	limit    int // bytes that the remaining blocks may decode to
+	block    []byte
+	mem      []byte
 }
 
 var snappyDecoders = sync.Pool{New: func() any { return new(snappyDecoder) }}
 
-func openSnappy(src []byte, limit int) (decoder, error) {
+func openSnappy(src []byte, limits decoderLimits) (decoder, error) {
 	d := snappyDecoders.Get().(*snappyDecoder) //nolint:errcheck // the pool holds nothing else
-	*d = snappyDecoder{src: src, limit: limit, mem: d.mem}
+	*d = snappyDecoder{src: src, limit: limits.MaxBytes, portable: limits.portable, mem: d.mem}
 	if err := d.begin(); err != nil {
 		d.close()
 		return nil, err
@@ -46,6 +47,9 @@ func (d *snappyDecoder) begin() error {
 	}
 	if len(d.src) < xerialHeaderSize {
 		return io.ErrUnexpectedEOF
+	}
+	if d.portable && int32(binary.BigEndian.Uint32(d.src[len(xerialMagic):])) < 1 {
+		return notPortable("the framing's version is below 1")
 	}
 	d.framed, d.src = true, d.src[xerialHeaderSize:]
 	return nil
@@ -78,7 +82,10 @@ func (d *snappyDecoder) Read(p []byte) (int, error) {
 // next decodes the next block of a frame.
 func (d *snappyDecoder) next() error {
 	for bytes.HasPrefix(d.src, xerialMagic) && len(d.src) >= xerialHeaderSize {
-		d.src = d.src[xerialHeaderSize:] // frames may follow each other
+		if d.portable {
+			return notPortable("a second frame follows the first")
+		}
+		d.src = d.src[xerialHeaderSize:]
 	}
 	if len(d.src) < 4 {
 		return io.ErrUnexpectedEOF
@@ -106,6 +113,10 @@ func (d *snappyDecoder) decode(block []byte) error {
 	if cap(d.mem) < n {
 		d.mem = make([]byte, n)
 	}
-	d.block, err = snappy.Decode(d.mem[:n], block)
+	if d.portable { // Decode also reads the repeated offsets of S2
+		d.block, err = snappy.DecodeStrict(d.mem[:n], block)
+	} else {
+		d.block, err = snappy.Decode(d.mem[:n], block)
+	}
 	return err
 }

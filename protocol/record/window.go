@@ -128,6 +128,16 @@ func (w *window) varint() int64 {
 	return v
 }
 
+// varint32 is varint for a producer's field of 32 bits.
+func (w *window) varint32() int64 {
+	at := w.before
+	v := w.varint()
+	if w.before-at > maxVarint32 && v == int64(int32(v)) { // the caller refuses a larger value
+		w.fail(notPortable("a varint is padded to more than five bytes"))
+	}
+	return v
+}
+
 var errEndsEarly = fmt.Errorf("%w: the batch ends in the middle of the record", ErrMalformed)
 
 // skip discards n bytes.
@@ -152,7 +162,7 @@ func (w *window) skip(n int64) {
 
 // skipNullable skips length-prefixed bytes and returns the length, -1 for null.
 func (w *window) skipNullable() int64 {
-	n := w.varint()
+	n := w.varint32()
 	switch {
 	case n < -1:
 		w.fail(fmt.Errorf("%w: invalid length %d", ErrMalformed, n))
@@ -165,7 +175,7 @@ func (w *window) skipNullable() int64 {
 // skipHeaders passes over a record's headers. Each takes two bytes, so a false count ends with the
 // batch.
 func (w *window) skipHeaders() {
-	n := w.varint()
+	n := w.varint32()
 	if n < 0 {
 		w.fail(fmt.Errorf("%w: %d headers", ErrMalformed, n))
 	}

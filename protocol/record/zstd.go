@@ -37,12 +37,12 @@ type zstdDecoder struct {
 var zstdDecoders sync.Pool
 
 // openZstd returns a decoder for src. With wide it allocates the declared window, and the caller must be in wideLane.
-func openZstd(src []byte, wide bool) (decoder, error) {
+func openZstd(src []byte, wide, portable bool) (decoder, error) {
 	window := uint64(zstdWindow)
 	if wide {
 		window = zstdMaxWindow
 	}
-	source, narrowed, err := narrow(src, window)
+	source, narrowed, err := narrow(src, window, portable)
 	if err != nil {
 		return nil, err
 	}
@@ -106,8 +106,8 @@ func (f *frames) Read(p []byte) (n int, err error) {
 }
 
 // narrow returns src with each declared window limited to most, a power of two in bytes; narrowed reports whether any
-// was larger. Unparsable input is left for the decoder to reject.
-func narrow(src []byte, most uint64) (f frames, narrowed bool, err error) {
+// was larger. Unparsable input is left for the decoder to reject. With portable, every block must fit into its window.
+func narrow(src []byte, most uint64, portable bool) (f frames, narrowed bool, err error) {
 	var h zstd.Header
 	begin := 0
 	for at := 0; at >= 0 && at < len(src) && h.Decode(src[at:]) == nil; {
@@ -126,7 +126,11 @@ func narrow(src []byte, most uint64) (f frames, narrowed bool, err error) {
 			f = append(f, src[begin:at], narrowHeader(src[at:at+h.HeaderSize], most))
 			begin, narrowed = at+h.HeaderSize, true
 		}
-		at = frameEnd(src, at+h.HeaderSize, h.HasCheckSum)
+		var largest int
+		// The decoder raises a window to 1 KiB, and libzstd does not.
+		if at, largest = frameEnd(src, at+h.HeaderSize, h.HasCheckSum); portable && uint64(largest) > window {
+			return nil, false, notPortable("a block is larger than the content of its frame")
+		}
 	}
 	return append(f, src[min(begin, len(src)):]), narrowed, nil
 }
@@ -146,13 +150,13 @@ func narrowHeader(header []byte, window uint64) []byte {
 }
 
 // frameEnd returns the end of the frame whose first block is at the given position, or -1 if src is
-// truncated.
-func frameEnd(src []byte, at int, checksum bool) int {
+// truncated, and the size of its largest block.
+func frameEnd(src []byte, at int, checksum bool) (end, largest int) {
 	const last, rle = 1, 1
 	for at+3 <= len(src) {
 		head := binary.LittleEndian.Uint32([]byte{src[at], src[at+1], src[at+2], 0})
 		size := int(head >> 3)
-		if head>>1&3 == rle {
+		if largest = max(largest, size); head>>1&3 == rle {
 			size = 1
 		}
 		at += 3 + size
@@ -160,8 +164,8 @@ func frameEnd(src []byte, at int, checksum bool) int {
 			if checksum {
 				at += 4
 			}
-			return at
+			return at, largest
 		}
 	}
-	return -1
+	return -1, largest
 }

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-venv=bin/python-lint script="test/compat/testdata/clients/shares.py test/compat/testdata/clients/flood.py test/console/testdata/serialize.py test/network/testdata/traffic.py test/compat/testdata/fixtures"
+venv=bin/python-lint script="test/compat/testdata/clients/shares.py test/compat/testdata/clients/flood.py test/compat/testdata/clients/decode.py test/console/testdata/serialize.py test/network/testdata/traffic.py test/compat/testdata/fixtures"
 [ -x $venv/bin/python ] || python3 -m venv $venv
 $venv/bin/python -m pip install -q --disable-pip-version-check --no-compile 'confluent-kafka[avro,json,protobuf]==2.16.1' types-protobuf==7.37.0.20261227 pytest==9.2.0 ruff==0.17.8 mypy==2.5.0
 $venv/bin/python -m ruff check --no-cache --line-length 120 --select E,F,I,B,UP,ANN $script
@@ -17,7 +17,7 @@ $venv/bin/python -m ruff check --no-cache --line-length 120 --select E,F,I,B,UP,
 $venv/bin/python -m mypy --strict --follow-imports=silent --cache-dir $venv/cache $scaffold/bugs.py
 
 javac -Xlint:all,-path,-try -proc:none -Werror -cp "$QUORATE_JAVA_CLIENT/*" -d bin/java-lint test/compat/java/Shares.java test/network/testdata/Traffic.java test/bench/testdata/FullSpeed.java \
-	test/backup/testdata/Balances.java test/compat/java/Flood.java
+	test/backup/testdata/Balances.java test/compat/java/Flood.java test/compat/java/Decode.java
 
 junit=test/compat/java/junit
 [ -d $junit/target/dependency ] || mvn -q -B -f $junit dependency:copy-dependencies
