@@ -213,6 +213,7 @@ kafka:
   wal.segment.bytes: 268435456 # Size of the commit log's largest files.
   wal.size.bytes: 1073741824 # Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.
   disk.min.free.bytes: -1 # Free disk space below which the node refuses records; -1: a tenth of the space that its partitions have or could get, from 64 MiB to 2 GiB; 0: none, and a full disk stops the node.
+  disk.max.bytes: 0 # Size that the data directory must stay within, for a volume whose file system does not show its limit; the node treats it like the size of its disk. 0: none.
   log.page.cache.management.enable: true # Whether partitions are written back in small steps, and evicted from the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.
   log.scrub.interval.ms: 86400000 # Time from the start of one pass of the scrubber, which reads all records from the disk, to the next; 0: no scrubber.
   log.scrub.bytes.per.second: 8388608 # Maximum number of bytes that the scrubber reads per second; 0: no limit.

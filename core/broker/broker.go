@@ -192,7 +192,8 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.images.OnImage("group", b.groups.OnImage)
 	b.images.OnImage("server", b.configure)
 	b.buildStatus()
-	b.registry.MustRegister(exporter.Disks{"data": cfg.DataDir, "wal": cfg.Replica.CommitDir()}, exporter.Tiering(b.tiersView().Summary))
+	disks := exporter.Disks{Dirs: map[string]string{"data": cfg.DataDir, "wal": cfg.Replica.CommitDir()}, Space: b.replicas.DiskSpace}
+	b.registry.MustRegister(disks, exporter.Tiering(b.tiersView().Summary))
 	b.watchJobs()
 	if err := b.buildServers(); err != nil {
 		return nil, err

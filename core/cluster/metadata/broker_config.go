@@ -62,8 +62,11 @@ func (i *Image) BrokerConfig(id int32, static Static) BrokerConfig {
 // known reports whether every broker has a setting. Tools write back what they were shown, and a controller of an older
 // version would refuse the whole request.
 func (c BrokerConfig) known(def settings.Setting) bool {
-	if def.Name == settings.DiskFloor {
+	switch def.Name {
+	case settings.DiskFloor:
 		return c.level >= DiskFloorLevel
+	case settings.DiskLimit:
+		return c.level > DiskFloorLevel
 	}
 	return def.Name != settings.Replication || c.level >= LogletsLevel
 }

@@ -23,6 +23,9 @@ const DeleteInherited = "remote.log.delete.inherited"
 // DiskFloor names the free space below which a broker refuses records.
 const DiskFloor = "disk.min.free.bytes"
 
+// DiskLimit names the most that a broker's data directory may hold.
+const DiskLimit = "disk.max.bytes"
+
 // Brokers lists all broker settings, in the order of the config file.
 var Brokers = slices.Concat([]Setting{
 	{
@@ -269,6 +272,10 @@ var Brokers = slices.Concat([]Setting{
 	{
 		Name: DiskFloor, Type: Long, Default: "-1", valid: atLeast(-1), Dynamic: true,
 		Doc: "Free disk space below which the node refuses records; -1: a tenth of the space that its partitions have or could get, from 64 MiB to 2 GiB; 0: none, and a full disk stops the node.",
+	},
+	{
+		Name: DiskLimit, Type: Long, Default: "0", valid: atLeast(0), Dynamic: true,
+		Doc: "Size that the data directory must stay within, for a volume whose file system does not show its limit; the node treats it like the size of its disk. 0: none.",
 	},
 	{
 		Name: "log.page.cache.management.enable", Type: Boolean, Default: "true",

@@ -14,6 +14,10 @@ const namedTopics = 3
 func (a *storageAPI) spaceOf(c access) storage.Space {
 	r := a.replicas.Space()
 	s := storage.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Enforced: r.Policy.Enforced, Full: r.Level >= space.Full, Resume: r.Resume}
+	if r.Limited {
+		s.Limit = r.Policy.Limit
+	}
+	s.CommitLog = r.CommitLog
 	sizes := a.replicas.Sizes()
 	for _, bytes := range sizes {
 		s.Records += bytes
@@ -30,5 +34,8 @@ func (a *storageAPI) spaceOf(c access) storage.Space {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Topic, b.Topic))
 	})
 	s.Largest = s.Largest[:min(len(s.Largest), namedTopics)]
+	for i, t := range s.Largest {
+		s.Largest[i].Cleanup = a.replicas.Cleanup(c.img, t.Topic)
+	}
 	return s
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/core/storage/disk"
 )
 
 // Replicas is the part of replica.Manager that Topics reads.
@@ -66,8 +65,11 @@ func (t Topics) Collect(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(omitted, prometheus.GaugeValue, float64(hidden), "hidden")
 }
 
-// Disks collects the space of the file systems that hold some directories, given by their value of the label dir.
-type Disks map[string]string
+// Disks collects the space of the file systems that hold some directories.
+type Disks struct {
+	Dirs  map[string]string // by their value of the label dir
+	Space func(path string) (total, available uint64, err error)
+}
 
 // Describe implements prometheus.Collector.
 func (Disks) Describe(chan<- *prometheus.Desc) {}
@@ -76,8 +78,8 @@ func (Disks) Describe(chan<- *prometheus.Desc) {}
 func (d Disks) Collect(out chan<- prometheus.Metric) {
 	size := prometheus.NewDesc("quorate_disk_size_bytes", "Size of the file system that holds a directory.", []string{"dir"}, nil)
 	free := prometheus.NewDesc("quorate_disk_free_bytes", "Space that the node can still use on that file system.", []string{"dir"}, nil)
-	for dir, path := range d {
-		total, usable, err := disk.Space(path)
+	for dir, path := range d.Dirs {
+		total, usable, err := d.Space(path)
 		if err != nil {
 			continue // the node has not created it yet, or stops because of the same error
 		}

@@ -37,13 +37,3 @@ func (m *Manager) RemoveAside(name string) error {
 func (r *localReplica) origin() aside.Origin {
 	return aside.Origin{Topic: r.topic, TopicID: r.key.topic, Partition: r.key.partition}
 }
-
-// setAside durably copies the records from offset from up to end. After an error, which is no disk failure, they must
-// stay in the log. It may take long, so the caller should not hold mu.
-func (r *localReplica) setAside(from, end int64, reason string) error {
-	if err := r.host.files.Flush(); err != nil { // a damaged range is copied from the files
-		return err
-	}
-	_, err := r.host.aside.SaveRange(r.origin(), r.log, from, end, reason)
-	return err
-}

@@ -112,11 +112,15 @@ type withoutRoom struct{ disk.FS }
 
 func (withoutRoom) Free(string) (int64, error) { return 0, nil }
 
+type withoutLinks struct{ withoutRoom }
+
+func (withoutLinks) Link(string, string) error { return errors.ErrUnsupported }
+
 func TestFollowerKeepsWhatItCannotSetAside(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
 		p.must(p.receive(p.response(3, 3)))
 		roomy := p.m.aside
-		p.m.aside = aside.New(withoutRoom{p.m.cfg.fs()}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
+		p.m.aside = aside.New(withoutLinks{withoutRoom{p.m.cfg.fs()}}, p.m.cfg.DataDir, slog.New(slog.DiscardHandler))
 		if err := p.receive(p.divergence(1)); !errors.Is(err, errNotAside) || p.failure.Load() != nil {
 			t.Errorf("got %v, want %v and no disk failure", err, errNotAside)
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/replication/replica/housekeeping"
 	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/core/storage/space"
 )
 
 // logOwner makes a Partition the housekeeping.Owner of its log. Every replica has its own chores, whether
@@ -49,9 +50,14 @@ func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
 		return log.CleanPolicy{}, false
 	}
 	s, mark := l.settings, o.highWatermark.Load()
+	level, ratio := o.host.space.own.Level(), s.minDirtyRatio
+	if level >= space.Low { // refused producers could never reach the ratio
+		ratio = 0
+	}
 	return log.CleanPolicy{
 		UpTo:              l.via.Compactable(),
-		MinDirtyRatio:     s.minDirtyRatio,
+		MinDirtyRatio:     ratio,
+		Urgent:            level >= space.Full && level < space.Exhausted, // a roll that finds no space stops the node
 		MinLag:            s.minCompactionLag,
 		MaxLag:            s.maxCompactionLag,
 		DeleteRetention:   s.deleteRetention,

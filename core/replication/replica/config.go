@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -95,6 +96,8 @@ type Config struct {
 	// MaxOpenFiles is the maximum number of open partition files. The default, 0, means half of
 	// the process's descriptor limit (RLIMIT_NOFILE).
 	MaxOpenFiles int
+
+	limitedFS disk.FS // FS within disk.max.bytes; set by NewManager
 }
 
 // DefaultConfig returns the defaults. BrokerID and DataDir have none.
@@ -126,10 +129,7 @@ func DefaultConfig() Config {
 func (c Config) silentAfter() time.Duration { return min(c.ReplicaLagTimeMax, 2*c.FetchMaxWait) }
 
 func (c Config) fs() disk.FS {
-	if c.FS == nil {
-		return disk.OS{}
-	}
-	return c.FS
+	return cmp.Or[disk.FS](c.limitedFS, c.FS, disk.OS{})
 }
 
 // commit returns the commit log's config with its directories filled in.

@@ -3,7 +3,11 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/log"
 )
 
 // errNotAside is returned when a follower keeps records because it could not set them aside.
@@ -20,10 +24,11 @@ type suffix struct {
 
 // rescue is what a follower knows about records that its leader lacks. localReplica.mu guards it.
 type rescue struct {
-	disputed  bool   // a leader may lack its acknowledged records, and it has not matched a leader since
-	inherited int64  // the end of the records that it had before this leader epoch
-	saved     suffix // already set aside
-	failure   error  // of the last attempt
+	disputed  bool                // a leader may lack its acknowledged records, and it has not matched a leader since
+	inherited int64               // the end of the records that it had before this leader epoch
+	saved     suffix              // already set aside
+	linked    []log.FrozenSegment // segments whose files also belong to set-aside entries
+	failure   error               // of the last attempt
 	failedAt  time.Time
 }
 
@@ -31,6 +36,7 @@ type rescue struct {
 // without the mutex.
 type unsavedError struct {
 	suffix
+	cut    int64 // where the log is about to be truncated, or noCut
 	reason string
 }
 
@@ -56,9 +62,12 @@ func (r *followerRole) leaderLacks() string {
 	return fmt.Sprintf("the leader, broker %d, lacked acknowledged records", r.current().leader)
 }
 
+// noCut stands for a removal of whole segments.
+const noCut = -1
+
 // requireAside returns nil if the records from an offset on have been set aside, or if there is no reason to keep them. The caller
 // holds mu.
-func (r *followerRole) requireAside(from int64, reason string) error {
+func (r *followerRole) requireAside(from, cut int64, reason string) error {
 	s, saved := suffix{max(from, r.log.Start()), r.log.End(), r.lastEpoch()}, r.rescue.saved
 	switch {
 	case reason == "" || s.from >= s.end:
@@ -68,7 +77,7 @@ func (r *followerRole) requireAside(from int64, reason string) error {
 	case r.rescue.failure != nil && time.Since(r.rescue.failedAt) < asideRetry:
 		return r.rescue.failure
 	}
-	return &unsavedError{s, reason}
+	return &unsavedError{s, cut, reason}
 }
 
 // requireAllAside is requireAside for a log that ends before the leader's starts, and so cannot be compared with it. The
@@ -78,7 +87,7 @@ func (r *followerRole) requireAllAside() error {
 	if reason == "" || r.pastRetention() {
 		return nil
 	}
-	return r.requireAside(r.log.Start(), reason)
+	return r.requireAside(r.log.Start(), noCut, reason)
 }
 
 // pastRetention reports whether retention.ms deletes every record of the log, whichever replica leads. In doubt it reports
@@ -129,13 +138,43 @@ func (r *followerRole) endDispute() {
 
 func (r *followerRole) save(u *unsavedError) error {
 	r.reportMeanwhile()
-	err := r.setAside(u.from, u.end, u.reason)
+	linked, err := r.setAside(u)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
 		r.rescue.failure, r.rescue.failedAt = fmt.Errorf("%w: %w", errNotAside, err), time.Now()
 	} else {
 		r.rescue.failure, r.rescue.saved = nil, u.suffix
+		r.rescue.linked = append(r.rescue.linked, linked...)
 	}
 	return r.rescue.failure
+}
+
+// setAside durably copies the records or, if the disk lacks the room, links their segments. After an error, which is no disk
+// failure, they must stay in the log. It may take long, so the caller does not hold mu.
+func (r *followerRole) setAside(u *unsavedError) (linked []log.FrozenSegment, err error) {
+	if err := r.host.files.Flush(); err != nil { // a damaged range is copied from the files
+		return nil, err
+	}
+	if _, err = r.host.aside.SaveRange(r.origin(), r.log, u.from, u.end, u.reason); !disk.IsFull(err) {
+		return nil, err
+	}
+	// A restart forgets which segments are linked. The dispute then keeps their records from being cut off unsaved.
+	r.mu.Lock()
+	err = r.dispute()
+	r.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	return r.host.aside.LinkRange(r.origin(), r.log, u.from, u.end, u.cut, u.reason)
+}
+
+// spareLinked returns where to truncate instead of offset to, so that no set-aside file changes. The caller holds mu.
+func (r *followerRole) spareLinked(to int64) int64 {
+	for _, s := range slices.Backward(r.rescue.linked) {
+		if s.Splits(to) {
+			to = s.Base
+		}
+	}
+	return to
 }

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/election"
+	"github.com/quorate/quorate/core/storage/log"
 )
 
 // errDiverged marks a disagreement with the leader that truncation must not resolve.
@@ -27,8 +29,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 		to = min(to, suspects)
 	}
 	mark, reason := r.highWatermark.Load(), r.suspicion()
-	// Compaction may have removed earlier records in favor of the committed ones being truncated.
-	all := to < mark && (to < r.log.Start() || r.log.Gaps())
+	all := to < mark && r.cannotEndAt(to)
 	if to < mark {
 		if err := r.checkDiscard(to, all); err != nil {
 			return err
@@ -42,10 +43,20 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 			reason = ""
 		}
 	}
-	if err := r.requireAside(from, reason); err != nil {
+	cut := to
+	if all {
+		cut = noCut
+	}
+	if err := r.requireAside(from, cut, reason); err != nil {
 		return err
 	}
-	if to < mark {
+	if base := r.spareLinked(to); base < to && !all {
+		if err := r.prepareToRefetch(base, to); err != nil {
+			return err
+		}
+		to, all = base, r.cannotEndAt(base)
+	}
+	if to < mark || all {
 		r.logger.Warn("discarding committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
 		if all {
 			r.suspectsCut = r.current().uncleanEpoch
@@ -65,7 +76,22 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	}
 	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // End < to after a cut inside a batch
 	r.rescue.saved.end, r.rescue.saved.lastEpoch = min(r.rescue.saved.end, r.log.End()), r.lastEpoch()
+	r.rescue.linked = slices.DeleteFunc(r.rescue.linked, func(s log.FrozenSegment) bool { return s.Base >= r.log.End() })
 	return nil
+}
+
+// cannotEndAt reports whether a truncation of committed records at offset has to discard the whole log. Compaction may have
+// removed earlier records in favor of those being truncated.
+func (r *followerRole) cannotEndAt(offset int64) bool { return offset < r.log.Start() || r.log.Gaps() }
+
+// prepareToRefetch allows the log to lose the offsets from from up to end, which the leader has too. They may be committed, so
+// the replica must be out of the ISR, and must not be elected as if it had them.
+func (r *followerRole) prepareToRefetch(from, end int64) error {
+	if r.current().inISR(r.host.cfg.BrokerID) {
+		return fmt.Errorf("%w: %s will be copied again from offset %d once this broker has left its ISR", errDiverged, r, from)
+	}
+	r.logger.Warn("no room to split a segment that is set aside; its earlier records will be copied again", "from", from, "end", end)
+	return r.host.risks.Raise(r.key.dirID(), election.Truncated)
 }
 
 // discardAll empties the log, so that it is copied from scratch. The replica may still be eligible to lead, so it

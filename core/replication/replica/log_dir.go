@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
-	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -29,7 +28,7 @@ type LogSize struct {
 // partition. The error is KAFKA_STORAGE_ERROR if the disk has failed.
 func (m *Manager) LogDir() (LogDir, error) {
 	dir := LogDir{Path: m.LogDirPath()}
-	total, usable, err := disk.Space(dir.Path)
+	total, usable, err := m.DiskSpace(dir.Path)
 	if err != nil {
 		return dir, protocol.Errorf(protocol.KafkaStorageError, "size of the file system of %s: %v", dir.Path, err)
 	}

@@ -33,6 +33,7 @@ func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger,
 	}
 	partitions := newPartitionTable(images, b.disk)
 	b.space = newDiskSpace(b, partitions, reg)
+	b.cfg.limitedFS = b.space.own.FS()
 	logs := newPartitionLogs(b, partitions, reg)
 	h := &host{
 		localBroker: b,

@@ -75,7 +75,7 @@ func (c *Config) settingsOf(img *metadata.Image, topic string) *settings {
 	s.log.ProducerExpiry = c.producerExpiry(broker)
 	s.log.IndexIntervalBytes = t.IndexIntervalBytes()
 	s.log.LogAppendTime = t.LogAppendTime()
-	s.log.Sync = syncModeOf(t)
+	s.log.Sync, s.log.Compacted = syncModeOf(t), s.compacts
 	s.minDirtyRatio = t.MinCleanableDirtyRatio()
 	s.minCompactionLag, s.maxCompactionLag = millis(t.MinCompactionLagMillis()), millis(t.MaxCompactionLagMillis())
 	s.deleteRetention = millis(t.DeleteRetentionMillis())

@@ -8,8 +8,10 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 	"github.com/quorate/quorate/core/cluster/quiet"
 	table "github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/space"
+	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -24,12 +26,16 @@ type diskSpace struct {
 }
 
 func newDiskSpace(b *localBroker, partitions *partitionTable, reg prometheus.Registerer) *diskSpace {
-	own := space.New(space.Config{FS: b.cfg.fs(), DataDir: b.cfg.DataDir, CommitDir: b.cfg.CommitDir(), Records: func() (bytes int64) {
-		for p := range trie.Values(partitions.current()) {
-			bytes += p.log.Size()
-		}
-		return bytes
-	}}, b.log)
+	own := space.New(space.Config{
+		FS: b.cfg.fs(), DataDir: b.cfg.DataDir, CommitDir: b.cfg.CommitDir(),
+		Used: func() int64 { return disk.Usage(b.cfg.DataDir) },
+		Records: func() (bytes int64) {
+			for p := range trie.Values(partitions.current()) {
+				bytes += p.log.Size()
+			}
+			return bytes
+		},
+	}, b.log)
 	factory := promauto.With(reg)
 	factory.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "quorate_disk_min_free_bytes", Help: "Free space below which the node refuses records.",
@@ -51,12 +57,42 @@ func newDiskSpace(b *localBroker, partitions *partitionTable, reg prometheus.Reg
 func (s *diskSpace) pressing() bool { return s.own.Level() >= space.Low || s.peers.AnyFull() }
 
 func (c *Config) spacePolicy(img *metadata.Image) space.Policy {
-	floor := c.brokerConfig(img).Int64(table.DiskFloor)
-	return space.Policy{Floor: floor, Enforced: floor != space.Automatic || img.FeatureLevel >= metadata.DiskFloorLevel}
+	broker := c.brokerConfig(img)
+	floor, limit := broker.Int64(table.DiskFloor), broker.Int64(table.DiskLimit)
+	return space.Policy{Floor: floor, Limit: limit, Enforced: floor != space.Automatic || limit > 0 || img.FeatureLevel >= metadata.DiskFloorLevel}
 }
 
 // Space returns the last measurement of this broker's free space.
 func (m *Manager) Space() space.Reading { return m.space.own.Reading() }
+
+// DiskSpace is disk.Space, within disk.max.bytes for the data directory and what is in it.
+func (m *Manager) DiskSpace(dir string) (total, available uint64, err error) {
+	total, available, err = disk.Space(dir)
+	if limit, left, ok := m.space.own.Limit(); ok && disk.Within(m.cfg.DataDir, dir) {
+		total, available = min(total, uint64(limit)), min(available, uint64(left))
+	}
+	return total, available, err
+}
+
+// Cleanup returns what removes a topic's records from this broker's disk.
+func (m *Manager) Cleanup(img *metadata.Image, topic string) storage.Cleanup {
+	t, _ := img.Topic(topic)
+	switch c := img.TopicConfig(topic, m.cfg.brokerConfig(img)); {
+	case table.IsInternalTopic(topic):
+		return storage.Internal
+	case c.Tiered():
+		return storage.Tiered
+	case t != nil && img.IsMirrored(t.ID) && (c.Deletes() || !c.Compacts()): // its source can be trimmed
+		return storage.Mirrored
+	case c.Deletes():
+		return ""
+	case !c.Compacts():
+		return storage.TrimsOnly
+	case c.MinCompactionLagMillis() > 0:
+		return storage.CompactedLate
+	}
+	return storage.Compacted
+}
 
 // HearSpace notes the level that a follower has sent with a fetch.
 func (m *Manager) HearSpace(follower int32, level space.Level) {

@@ -220,7 +220,7 @@ func (r *followerRole) restartAt(epoch int32, p *metadata.Tier, producers []byte
 	if keep {
 		from, reason = r.log.Start(), cmp.Or(r.suspicion(), "this broker did not find these records in its object store")
 	}
-	if err := r.requireAside(from, reason); err != nil {
+	if err := r.requireAside(from, noCut, reason); err != nil {
 		return err
 	}
 	if p.End < r.highWatermark.Load() {

@@ -36,11 +36,7 @@ type Log interface {
 func (s *Store) SaveRange(o Origin, l Log, from, end int64, reason string) (name string, err error) {
 	start := l.Start()
 	from = max(from, start)
-	first, size := from, int64(0)
-	err = eachChunk(l, from, end, func(batches []byte) error {
-		first, size = min(first, record.Batch(batches).BaseOffset()), size+int64(len(batches))
-		return s.checkRoom(size)
-	})
+	first, size, err := s.measure(l, from, end)
 	if errors.Is(err, disk.ErrDamaged) || disk.IsUnreadable(err) {
 		return s.SaveSegments(o, from, reason)
 	}
@@ -52,12 +48,25 @@ func (s *Store) SaveRange(o Origin, l Log, from, end int64, reason string) (name
 	}
 	n := newNote(o, storage.Records, reason)
 	n.Offsets = &storage.Range{Start: max(first, start), End: end}
-	return s.create(o, n, func(dir string) error {
-		return s.write(logfile.Name(dir, first, logfile.LogSuffix), func(w io.Writer) error {
-			return eachChunk(l, from, end, func(batches []byte) error {
-				_, err := w.Write(batches)
-				return err
-			})
+	return s.create(o, n, func(dir string) error { return s.copyRange(dir, l, first, from, end) })
+}
+
+// measure returns the first offset and the size of a range's batches, or an error once they no longer fit on the disk.
+func (s *Store) measure(l Log, from, end int64) (first, size int64, err error) {
+	first = from
+	err = eachChunk(l, from, end, func(batches []byte) error {
+		first, size = min(first, record.Batch(batches).BaseOffset()), size+int64(len(batches))
+		return s.checkRoom(size)
+	})
+	return first, size, err
+}
+
+// copyRange writes a range's batches to a segment with the base offset first.
+func (s *Store) copyRange(dir string, l Log, first, from, end int64) error {
+	return s.write(logfile.Name(dir, first, logfile.LogSuffix), func(w io.Writer) error {
+		return eachChunk(l, from, end, func(batches []byte) error {
+			_, err := w.Write(batches)
+			return err
 		})
 	})
 }

@@ -74,7 +74,7 @@ func (OS) SyncDir(dir string) error { return datadir.Sync(dir) }
 // Separate reports whether two directories are known to be on different file systems.
 func Separate(fsys FS, a, b string) bool {
 	var first, second unix.Stat_t
-	return fsys == OS{} && unix.Stat(a, &first) == nil && unix.Stat(b, &second) == nil && first.Dev != second.Dev
+	return isOS(fsys) && unix.Stat(a, &first) == nil && unix.Stat(b, &second) == nil && first.Dev != second.Dev
 }
 
 // lockFile is the file in a locked directory that carries the lock.

@@ -17,6 +17,28 @@ func (f osFile) StartWrite(off, n int64) error {
 	return f.syncRange(off, n, unix.SYNC_FILE_RANGE_WRITE)
 }
 
+// excessUnit is a multiple of every block size. Less excess than this is not worth a call.
+const excessUnit = 64 << 10
+
+// releaseExcess punches a hole beyond the end. Truncating the file to its own size would wait for its dirty pages.
+func (f osFile) releaseExcess() error {
+	err := f.control("fallocate", func(fd int) error {
+		var info unix.Stat_t
+		if err := unix.Fstat(fd, &info); err != nil {
+			return err
+		}
+		end, allocated := (info.Size+excessUnit-1)&^(excessUnit-1), info.Blocks*512
+		if allocated <= end {
+			return nil
+		}
+		return unix.Fallocate(fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, end, allocated)
+	})
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
+}
+
 var errOverlay = fmt.Errorf("%w on overlayfs; put the data directory on a volume", errors.ErrUnsupported)
 
 // syncRange calls sync_file_range. On overlayfs that call would succeed without effect, because it acts on

@@ -30,7 +30,7 @@ func (OS) Free(dir string) (int64, error) {
 
 // Size returns the size of the file system that holds dir, or the largest number if that is not known.
 func Size(fsys FS, dir string) int64 {
-	if fsys != (OS{}) {
+	if !isOS(fsys) {
 		return math.MaxInt64
 	}
 	total, _, err := Space(dir)
@@ -38,6 +38,15 @@ func Size(fsys FS, dir string) int64 {
 		return math.MaxInt64
 	}
 	return int64(min(total, math.MaxInt64))
+}
+
+// ReleaseExcess frees the blocks that the file system has allocated beyond the end of a file. XFS allocates up to a growing
+// file's size ahead, counts that as used, and keeps it for minutes. Nothing may write to the file meanwhile.
+func ReleaseExcess(f File) error {
+	if own, ok := f.(interface{ releaseExcess() error }); ok {
+		return own.releaseExcess()
+	}
+	return nil
 }
 
 // IsFull reports whether err means that the file system or a disk quota has no space left.

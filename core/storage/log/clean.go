@@ -3,9 +3,11 @@ package log
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log/compaction"
 )
 
@@ -13,6 +15,7 @@ import (
 type CleanStats struct {
 	compaction.Stats
 	Segments int           // number of segments replaced
+	Written  int64         // their replacements' size in bytes
 	Took     time.Duration // includes the time spent in Throttle
 	Clean    int64         // offset before which everything is compacted now
 }
@@ -23,6 +26,9 @@ var errAbandoned = errors.New("the log changed during compaction")
 // Clean compacts the sealed segments that p allows. It keeps the newest record of each key, and
 // tombstones and transaction markers for a limited time. Offsets and order do not change, and reads and
 // appends continue. Each new segment replaces its sources atomically and durably.
+//
+// A segment whose replacement does not fit on the disk is skipped. Clean then compacts the others as far as that is safe, and
+// returns an error for which disk.IsFull holds.
 //
 // One Clean runs at a time. Close, Delete and ctx interrupt it, leaving the log partly compacted. If
 // its segments are deleted or truncated meanwhile, it stops without an error. ErrFailed is permanent;
@@ -57,26 +63,46 @@ func (l *Log) compact(ctx context.Context, c *cleaning, stats *CleanStats) error
 		return err
 	}
 	for _, g := range c.groups() {
-		r, err := c.replacementFor(ctx, g)
-		if err != nil {
+		if err := l.compactGroup(ctx, c, g, stats); err != nil {
 			return err
 		}
-		if r == nil {
-			continue
-		}
-		err = l.maintain(func(m maintainer) error { return m.pruner.install(c, r) })
-		if err = errors.Join(err, r.close()); err != nil {
-			return err
-		}
-		stats.Segments += len(r.old)
 	}
 	return l.maintain(func(m maintainer) error {
 		if err := m.pruner.finishCleaning(c); err != nil {
 			return err
 		}
 		stats.Clean = m.syncer.checkpoint.Clean
-		return nil
+		return c.skipped
 	})
+}
+
+// compactGroup replaces a group. If the disk lacks the room, it tries each segment by itself, and skips those that do not fit.
+func (l *Log) compactGroup(ctx context.Context, c *cleaning, g segmentGroup, stats *CleanStats) error {
+	before := c.pass.Fork()
+	r, size, err := c.replacementFor(ctx, g)
+	switch {
+	case disk.IsFull(err) && len(g.segments) == 1:
+		c.pass = before
+		c.skip(size, err)
+		return nil
+	case disk.IsFull(err):
+		c.pass = before
+		for i := range g.segments {
+			single := segmentGroup{slices.Clip(g.segments[i : i+1]), segmentEnd(g.segments, i, g.end)}
+			if err := l.compactGroup(ctx, c, single, stats); err != nil {
+				return err
+			}
+		}
+		return nil
+	case err != nil || r == nil:
+		return err
+	}
+	err = l.maintain(func(m maintainer) error { return m.pruner.install(c, r) })
+	if err = errors.Join(err, r.close()); err != nil {
+		return err
+	}
+	stats.Segments, stats.Written = stats.Segments+len(r.old), stats.Written+r.cleaned.size.Load()
+	return nil
 }
 
 // compactionSlot admits one compaction at a time and lets Close and Discard interrupt it.

@@ -26,6 +26,8 @@ type CleanPolicy struct {
 	DeleteRetention time.Duration
 	// KeepMarkersBefore is the offset before which markers stay longer, for readers that must not miss one.
 	KeepMarkersBefore int64
+	// Urgent makes a compaction seal and include the active segment, because no append will end it on a full disk.
+	Urgent bool
 	// MapBytes bounds the memory for keys. Keys that do not fit are left for the next compaction.
 	// Kafka: log.cleaner.dedupe.buffer.size.
 	MapBytes int
@@ -47,13 +49,15 @@ func (d Dirt) Ratio() float64 {
 	return float64(d.DirtyBytes) / float64(d.CleanBytes+d.DirtyBytes)
 }
 
-// Dirt reports whether a compaction is due. It reads at most one batch header.
+// Dirt reports whether a compaction is due. It reads at most one batch header. After one that lacked room, the next is due
+// only once there is more room, or more to compact.
 func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 	m := <-l.maintainer
 	segments := l.pub.view.Load().segments
 	p.UpTo = l.writer.producers.LastStable(p.UpTo)
 	n := p.compactable(segments, l.dir.now())
 	clean, expired := m.syncer.checkpoint.Clean, m.pruner.expiredBytes(p, segments[n].base)
+	blocked := m.pruner.blocked()
 	l.giveBack(m)
 	if err := l.health.err(); err != nil {
 		return Dirt{}, err
@@ -72,6 +76,13 @@ func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 	}
 	expired = min(expired, d.CleanBytes) // retention may have deleted some
 	d.CleanBytes, d.DirtyBytes = d.CleanBytes-expired, d.DirtyBytes+expired
+	if p.seals(segments, l.End(), l.dir.now()) {
+		d.DirtyBytes, d.Due = d.DirtyBytes+segments[n].size.Load(), true
+		return d, nil
+	}
+	if blocked != nil && segments[n].base <= blocked.end {
+		return d, nil
+	}
 	d.Due = d.DirtyBytes > 0 && d.Ratio() > p.MinDirtyRatio
 	if d.Due || first == nil || p.MaxLag <= 0 {
 		return d, nil
@@ -83,14 +94,25 @@ func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 
 // compactable returns the number of leading segments that may be compacted under p.
 func (p CleanPolicy) compactable(segments []*segment, now time.Time) (n int) {
-	for n < len(segments)-1 && segments[n+1].base <= p.UpTo {
-		newest := segments[n].newest()
-		if p.MinLag > 0 && newest >= 0 && now.Sub(time.UnixMilli(newest)) < p.MinLag {
-			break
-		}
+	for n < len(segments)-1 && segments[n+1].base <= p.UpTo && !p.tooYoung(segments[n], now) {
 		n++
 	}
 	return n
+}
+
+func (p CleanPolicy) tooYoung(s *segment, now time.Time) bool {
+	newest := s.newest()
+	return p.MinLag > 0 && newest >= 0 && now.Sub(time.UnixMilli(newest)) < p.MinLag
+}
+
+// minUrgentSegment is the size below which an active segment frees less than its successor's files take.
+const minUrgentSegment = 64 << 10
+
+// seals reports whether the active segment, which ends at offset end, is to be sealed and compacted.
+func (p CleanPolicy) seals(segments []*segment, end int64, now time.Time) bool {
+	last := len(segments) - 1
+	return p.Urgent && end <= p.UpTo && segments[last].size.Load() >= minUrgentSegment &&
+		!p.tooYoung(segments[last], now) && p.compactable(segments, now) == last
 }
 
 // overdue reports whether the first batch of s is older than lag.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/wal"
@@ -291,8 +292,15 @@ func (m *cleanModel) sync() error {
 	return nil
 }
 
-// clean compacts the durable records, with room for only a few keys.
-func (m *cleanModel) clean(l *Log) error { return m.cleanWith(l, (2+m.pick.IntN(9))*24) }
+// clean compacts the durable records, with room for only a few keys, and sometimes not for every segment.
+func (m *cleanModel) clean(l *Log) error {
+	defer m.runOutOfRoom()()
+	err := m.cleanWith(l, (2+m.pick.IntN(9))*24)
+	if disk.IsFull(err) && !endsProcess(err) {
+		return nil
+	}
+	return err
+}
 
 func (m *cleanModel) cleanWith(l *Log, mapBytes int) error {
 	m.committed = max(m.committed, m.acked)

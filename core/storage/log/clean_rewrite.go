@@ -24,7 +24,7 @@ const maxGroup = 256
 // the last collected key are left alone.
 func (c *cleaning) groups() (groups []segmentGroup) {
 	var size int64
-	limit := c.cfg.SegmentBytes
+	limit := c.dir.segmentLimit(c.cfg)
 	if c.dir.scarce() {
 		limit = min(limit, maxShortGroup)
 	}
@@ -45,64 +45,106 @@ func (c *cleaning) groups() (groups []segmentGroup) {
 	return groups
 }
 
-// replacementFor compacts a group. It returns nil if compaction would not change the group.
-func (c *cleaning) replacementFor(ctx context.Context, g segmentGroup) (*replacement, error) {
+// replacementFor compacts a group. It returns nil if compaction would not change the group. size is an upper estimate of the
+// replacement's bytes.
+func (c *cleaning) replacementFor(ctx context.Context, g segmentGroup) (_ *replacement, size int64, err error) {
 	if err := c.pinOpenAt(g.segments[0].base); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	s, changed, err := c.rewrite(ctx, g.segments, g.end)
-	if err == nil && changed {
-		return &replacement{old: g.segments, cleaned: s, end: g.end}, nil
+	size, changed, err := c.measure(ctx, g)
+	if err != nil || !changed {
+		return nil, size, err
+	}
+	if size >= cleanChunk {
+		if err := g.segments[0].checkRoom(withIndexes(size)); err != nil {
+			return nil, size, err
+		}
+	}
+	s, err := c.rewrite(ctx, g)
+	if err == nil {
+		return &replacement{old: g.segments, cleaned: s, end: g.end}, size, nil
 	}
 	if s != nil {
 		err = errors.Join(err, s.close(), c.dir.removeCleaned(s.base))
 	}
-	return nil, err
+	return nil, size, err
 }
 
-// rewrite writes the surviving records of a group to a new segment and syncs it. changed is false if
-// the result equals the input.
-func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s *segment, changed bool, err error) {
-	if err := c.dir.removeCleaned(group[0].base); err != nil {
-		return nil, false, err
+// measure filters a group without writing anything. If the group is unchanged, it leaves the pass at the group's end. It stops
+// at the first change if even a full copy fits on the disk, and then returns that size.
+func (c *cleaning) measure(ctx context.Context, g segmentGroup) (size int64, changed bool, err error) {
+	var whole int64
+	for _, s := range g.segments {
+		whole += s.size.Load()
 	}
-	s = segmentAt(location{dir: c.dir, base: group[0].base, cleaned: true})
+	fits, changed := c.dir.hasRoomFor(whole), len(g.segments) > 1
+	trial := c.pass.Fork()
+	var out []byte
+	for _, old := range g.segments {
+		if changed && fits {
+			break
+		}
+		err = c.batches(ctx, old, func(b record.Batch) (bool, error) {
+			out, err = trial.Filter(out[:0], b, c.keepsHeader(g, b))
+			size, changed = size+int64(len(out)), changed || !bytes.Equal(out, b)
+			return !changed || !fits, err
+		})
+		if err != nil {
+			return 0, false, err
+		}
+	}
+	if !changed {
+		c.pass = trial
+	} else if fits {
+		size = whole
+	}
+	return size, changed, nil
+}
+
+// keepsHeader reports whether b must leave at least a placeholder in the replacement of g.
+func (c *cleaning) keepsHeader(g segmentGroup, b record.Batch) bool {
+	return b.LastOffset()+1 == g.end || c.epochs.beginsWith(b)
+}
+
+// rewrite writes the surviving records of a group to a new segment and syncs it.
+func (c *cleaning) rewrite(ctx context.Context, g segmentGroup) (s *segment, err error) {
+	first := g.segments[0]
+	if err := c.dir.removeCleaned(first.base); err != nil {
+		return nil, err
+	}
+	s = segmentAt(location{dir: c.dir, base: first.base, cleaned: true})
 	if err := s.file.Create(); err != nil {
-		return s, false, err
+		return s, err
 	}
 	w := cleanWriter{c: c, s: s}
-	changed = len(group) > 1
 	var out []byte
-	for _, old := range group {
+	for _, old := range g.segments {
 		var removed []int64 // offsets of abort markers
 		err = c.batches(ctx, old, func(b record.Batch) (bool, error) {
-			out, err = c.pass.Filter(out[:0], b, b.LastOffset()+1 == end || c.epochs.beginsWith(b))
+			out, err = c.pass.Filter(out[:0], b, c.keepsHeader(g, b))
 			if err != nil {
 				return false, err
 			}
 			if len(out) == 0 && isAbort(b) {
 				removed = append(removed, b.LastOffset())
 			}
-			changed = changed || !bytes.Equal(out, b)
 			return true, w.write(ctx, out)
 		})
 		if err == nil {
 			err = c.copyAborted(old, s, removed)
 		}
 		if err != nil {
-			return s, false, err
+			return s, err
 		}
 	}
-	if !changed {
-		return s, false, nil
+	if err := errors.Join(w.flush(), s.flushIndexes(), c.supersedeAborted(first, s)); err != nil {
+		return s, err
 	}
-	if err := errors.Join(w.flush(), s.flushIndexes(), c.supersedeAborted(group[0], s)); err != nil {
-		return s, false, err
-	}
-	s.sealedSynced, s.snapshotSynced = true, group[0].snapshotSynced
-	s.firstSeen, s.firstTime = group[0].firstSeen, group[0].firstTime
-	s.noteArrival(group[len(group)-1].arrival.Load())
-	return s, true, s.sync()
+	s.releaseExcess()
+	s.sealedSynced, s.snapshotSynced = true, first.snapshotSynced
+	s.firstSeen, s.firstTime = first.firstSeen, first.firstTime
+	s.noteArrival(g.segments[len(g.segments)-1].arrival.Load())
+	return s, s.sync()
 }
 
 // cleanChunk is how much of a new segment is written at once, in bytes.
@@ -132,6 +174,9 @@ func (w *cleanWriter) write(ctx context.Context, b record.Batch) error {
 	}
 	if err := w.c.spend(ctx, len(w.buf)); err != nil {
 		return err
+	}
+	if w.c.dir.scarce() {
+		w.s.releaseExcess()
 	}
 	// A result of less than one chunk is always written: it frees space, as the internal topics must on a full disk.
 	if err := w.s.checkRoom(int64(len(w.buf))); err != nil {

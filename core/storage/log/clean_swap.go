@@ -17,6 +17,9 @@ func (p *pruner) beginCleaning(r *reader, policy CleanPolicy) (*cleaning, error)
 	c.noMarkers = p.markers != nil && p.markers.Kept == 0
 	c.policy.UpTo = p.writer.producers.LastStable(policy.UpTo)
 	c.cfg, c.producers = p.writer.compactionInput(policy.UpTo)
+	if err := p.writer.sealFor(c.policy); err != nil {
+		return nil, err
+	}
 	segments := p.pub.view.Load().segments
 	if n := c.policy.compactable(segments, p.dir.now()); n == 0 || segments[n].base <= c.clean && p.expiredBytes(policy, segments[n].base) == 0 {
 		return nil, nil
@@ -27,7 +30,21 @@ func (p *pruner) beginCleaning(r *reader, policy CleanPolicy) (*cleaning, error)
 	}
 	n := c.policy.compactable(v.segments, p.dir.now())
 	c.segments, c.limit = slices.Clone(v.segments[:n]), v.segments[n].base
+	c.resume(p.blocked())
 	return c, nil
+}
+
+// sealFor rolls the active segment if p wants it compacted.
+func (w *writer) sealFor(p CleanPolicy) error {
+	if !p.Urgent {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.health.err(); err != nil || !p.seals(w.pub.view.Load().segments, w.pub.end.Load(), w.dir.now()) {
+		return err
+	}
+	return w.rollToDelete()
 }
 
 // expiredBytes returns the size of the markers that the last compaction had to leave and that one up to
@@ -47,10 +64,15 @@ func (w *writer) compactionInput(highWatermark int64) (Config, map[int64]int64) 
 	return w.cfg, w.producers.LastOffsets(highWatermark)
 }
 
-// finishCleaning records how far the log is compacted, unless it was truncated meanwhile.
+// finishCleaning records how far the log is compacted, unless it was truncated meanwhile. After a skipped segment, that
+// is no further than before.
 func (p *pruner) finishCleaning(c *cleaning) error {
 	if p.truncations != c.truncations {
 		return errAbandoned
+	}
+	if p.impasse = nil; c.pass.Partial() {
+		p.impasse = c.impasse(p.pub.start.Load())
+		return nil
 	}
 	cp := p.syncer.checkpoint
 	cp.Clean = max(cp.Clean, c.pass.End())

@@ -352,7 +352,7 @@ func TestDeletedWhileCompacted(t *testing.T) {
 	}
 }
 
-// If the disk has no space for the new segment, the log remains unchanged and usable.
+// If the disk has no space for a new segment, the old one stays, and the log remains usable.
 func TestCleanWithoutSpace(t *testing.T) {
 	fsys := disktest.New()
 	l, err := Open("/t", smallConfig(), slog.New(slog.DiscardHandler), WithFS(fsys))
@@ -377,8 +377,11 @@ func TestCleanWithoutSpace(t *testing.T) {
 		if _, err := l.Clean(t.Context(), everything(l)); !errors.Is(err, syscall.ENOSPC) || l.Err() != nil {
 			t.Fatalf("%s: got %v, log %v", suffix, err, l.Err())
 		}
-		if got := contents(t, l); len(got) != len(want) {
-			t.Errorf("%s: %d records, want %d", suffix, len(got), len(want))
+		got := contents(t, l)
+		for offset, r := range want {
+			if got[offset] != r && (r != "a=v" || l.pub.view.Load().covering(offset) == 0) {
+				t.Errorf("%s: %s at offset %d is gone", suffix, r, offset)
+			}
 		}
 	}
 	names, _ := fsys.ReadDir("/t")

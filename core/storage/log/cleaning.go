@@ -23,6 +23,7 @@ type cleaning struct {
 	segments    []*segment      // the segments eligible for compaction
 	limit       int64           // the offset at which they end
 	clean       int64           // the offset at which the dirty part starts
+	from        int64           // the offset from which keys are collected; see impasse
 	truncations int             // see pruner.truncations
 	producers   map[int64]int64 // see producer.State.LastOffsets
 	noMarkers   bool            // the clean part is known to have no transaction markers
@@ -34,6 +35,9 @@ type cleaning struct {
 	garbage   []int64                        // for each segment, the bytes of markers and placeholders that are expected to go
 	floored   bool                           // the commit log no longer replays frames below limit
 	spent     int                            // bytes not yet reported to Throttle
+
+	skipped error // why the first segment was skipped, or nil
+	needs   int64 // the size of the smallest replacement that did not fit
 }
 
 // collect surveys the markers and records as many keys of the dirty part as fit in memory.
@@ -48,6 +52,9 @@ func (c *cleaning) collect(ctx context.Context) error {
 		Erased:            c.erased.note,
 		Limits:            record.DefaultDecompressLimits(),
 	})
+	if c.from > c.clean {
+		c.pass.Skip()
+	}
 	if err := c.noteAborted(); err != nil {
 		return err
 	}
@@ -58,13 +65,13 @@ func (c *cleaning) collect(ctx context.Context) error {
 			continue
 		}
 		err := c.batches(ctx, s, func(b record.Batch) (more bool, err error) {
-			if b.LastOffset() >= c.clean {
+			if b.LastOffset() >= max(c.clean, c.from) {
 				if room, err = c.pass.Collect(b); !room {
 					return false, err
 				}
-				if !b.IsControl() && c.producers[b.ProducerID()] == producer.UnknownOffset {
-					c.lastDirty[b.ProducerID()] = b.LastOffset()
-				}
+			}
+			if b.LastOffset() >= c.clean && !b.IsControl() && c.producers[b.ProducerID()] == producer.UnknownOffset {
+				c.lastDirty[b.ProducerID()] = b.LastOffset()
 			}
 			if g := c.pass.Survey(b, c.epochs.beginsWith(b)); g.Bytes > 0 {
 				c.garbage[(&view{c.segments}).covering(g.Offset)] += int64(g.Bytes)

@@ -62,6 +62,8 @@ type Config struct {
 	// LogAppendTime makes the leader stamp every batch with the broker's time. Default false. Kafka:
 	// message.timestamp.type.
 	LogAppendTime bool
+	// Compacted keeps the segments small enough for Clean to rewrite one on a full disk. Default false. Kafka: cleanup.policy.
+	Compacted bool
 }
 
 // DefaultConfig returns Kafka's defaults.

@@ -21,6 +21,7 @@ type pruner struct {
 	truncations int                 // lets a compaction detect that its input is stale
 	generation  int64               // see Piece.Generation; it starts at the time of Open, so that none repeats
 	markers     *compaction.Markers // left by the last compaction; nil if there was none since Open
+	impasse     *impasse            // nil unless the last compaction skipped a segment
 }
 
 // uncommit syncs the files and commits a barrier, so that recovery never replays old frames over what

@@ -146,7 +146,7 @@ func (p *pruner) commitRecopy(all []*mended) error {
 // forgetCleaning makes the next compaction start from scratch, because superseded records are about to return.
 func (p *pruner) forgetCleaning() error {
 	c := p.syncer.checkpoint
-	c.Clean, p.markers = 0, nil
+	c.Clean, p.markers, p.impasse = 0, nil, nil
 	return p.syncer.saveCheckpoint(c)
 }
 

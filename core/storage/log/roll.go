@@ -16,6 +16,7 @@ func (w *writer) roll() error {
 	if err := errors.Join(old.active().file.Flush(), old.active().flushIndexes()); err != nil {
 		return err
 	}
+	old.active().releaseExcess()
 	if err := w.snapshots.take(w.producers, base, false); err != nil {
 		return err
 	}
@@ -36,7 +37,7 @@ func (w *writer) full(s *segment, pending int, batches []byte) bool {
 		return false
 	}
 	b := record.Batch(batches)
-	return size+int64(b.Size()) > w.cfg.SegmentBytes || w.endsEarly(size) ||
+	return size+int64(b.Size()) > w.dir.segmentLimit(w.cfg) || w.endsEarly(size) ||
 		b.LastOffset()-s.base > math.MaxInt32 ||
 		s.offsets.count() >= max(1, w.cfg.SegmentIndexBytes/logfile.OffsetEntrySize) ||
 		w.cfg.SegmentAge > 0 && exceeds(w.ageAt(s, b), w.ageLimit(s))

@@ -1,21 +1,22 @@
 package log
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
 
-type scarceSpace struct{ reserved int64 }
+type scarceSpace struct{}
 
 func (scarceSpace) Scarce() bool           { return true }
 func (scarceSpace) ShortestSegment() int64 { return smallSegment }
-func (s scarceSpace) Reserved() int64      { return s.reserved }
+func (scarceSpace) Reserved() int64        { return 0 }
+func (scarceSpace) Borrowable() int64      { return 1000 }
 
 func TestRefusedBatchIsNotOvertaken(t *testing.T) {
 	l := open(t, "/log", DefaultConfig(), WithFS(disktest.New()))
@@ -46,8 +47,8 @@ func TestRefusedBatchIsNotOvertaken(t *testing.T) {
 }
 
 // scarceLog has eight records of half a mebibyte.
-func scarceLog(t *testing.T, s scarceSpace) *Log {
-	l := open(t, t.TempDir(), DefaultConfig(), WithSpace(s))
+func scarceLog(t *testing.T) *Log {
+	l := open(t, t.TempDir(), DefaultConfig(), WithSpace(scarceSpace{}))
 	for key := range byte(8) {
 		b := record.NewBuilder()
 		b.Add(1, []byte{key}, []byte(strings.Repeat("v", smallSegment/2)))
@@ -57,7 +58,7 @@ func scarceLog(t *testing.T, s scarceSpace) *Log {
 }
 
 func TestTrimFreesBytesWhileSpaceIsScarce(t *testing.T) {
-	l := scarceLog(t, scarceSpace{})
+	l := scarceLog(t)
 	each := l.Size() / l.End()
 	for _, start := range []int64{4, 8} {
 		must.NoError(t, l.MoveStart(start), l.RemoveBelowStart(t.Context()))
@@ -67,9 +68,17 @@ func TestTrimFreesBytesWhileSpaceIsScarce(t *testing.T) {
 	}
 }
 
-func TestCompactionLeavesTheReservedSpace(t *testing.T) {
-	l := scarceLog(t, scarceSpace{reserved: 1 << 60})
-	if _, err := l.Clean(t.Context(), everything(l)); !disk.IsFull(err) || l.Err() != nil {
-		t.Errorf("got %v, and the log has %v", err, l.Err())
+func TestCompactedSegmentsStayBorrowable(t *testing.T) {
+	for _, compacted := range []bool{false, true} {
+		cfg := DefaultConfig()
+		cfg.Compacted = compacted
+		l := open(t, "/log", cfg, WithFS(disktest.New()), WithSpace(scarceSpace{}))
+		for key := range 50 {
+			mustAppend(t, l, 0, keyed("value", fmt.Sprint(key)))
+		}
+		mustClean(t, l, everything(l)) // which must not merge them either
+		if first := l.pub.view.Load().segments[0].size.Load(); (first <= scarceSpace{}.Borrowable()) != compacted {
+			t.Errorf("compacted %t: the first segment has %d bytes", compacted, first)
+		}
 	}
 }

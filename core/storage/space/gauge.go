@@ -1,8 +1,10 @@
 package space
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +26,8 @@ type Config struct {
 	DataDir, CommitDir string
 	// Records returns the bytes in the broker's partitions.
 	Records func() int64
+	// Used returns the bytes in DataDir. It is called only under a limit, and may be slow.
+	Used func() int64
 }
 
 // A Policy is the part of a Gauge's configuration that changes at run time. The zero value refuses nothing.
@@ -31,6 +35,8 @@ type Policy struct {
 	Floor int64 // in bytes, or Automatic
 	// Enforced is false if the floor is only reported.
 	Enforced bool
+	// Limit is the most that the data directory may hold, in bytes; 0 means no limit.
+	Limit int64
 }
 
 // A Reading is one measurement.
@@ -43,9 +49,14 @@ type Reading struct {
 	Free, Floor int64
 	// Resume is the free space from which a full broker takes records again.
 	Resume int64
+	// Limited reports that Free is what Policy.Limit leaves, because the disk has more.
+	Limited bool
+	// CommitLog reports that Dir is the commit log's.
+	CommitLog bool
 
 	thresholds thresholds // zero unless the policy is enforced
 	written    int64      // Gauge.written before the measurement
+	borrowable int64      // zero unless the policy is enforced
 }
 
 // survey holds what changes too slowly to be measured with each Reading.
@@ -60,6 +71,7 @@ type Gauge struct {
 	cfg     Config
 	log     *slog.Logger
 	written atomic.Int64
+	limiter limiter
 	policy  atomic.Pointer[Policy]
 	survey  atomic.Pointer[survey]
 	reading atomic.Pointer[Reading]
@@ -68,10 +80,22 @@ type Gauge struct {
 // New returns a gauge with the zero Policy. It touches no file.
 func New(cfg Config, log *slog.Logger) *Gauge {
 	g := &Gauge{cfg: cfg, log: log}
+	g.limiter.used, g.limiter.written = cfg.Used, &g.written
 	g.policy.Store(&Policy{})
 	g.survey.Store(&survey{})
 	g.reading.Store(&Reading{Dir: cfg.DataDir, Free: limitless})
 	return g
+}
+
+// FS returns Config.FS, except that its free space respects the limit.
+func (g *Gauge) FS() disk.FS {
+	return disk.Limited{FS: g.cfg.FS, Dir: g.cfg.DataDir, Left: g.limiter.left}
+}
+
+// Limit returns the policy's limit and the bytes that it leaves, or false if there is none.
+func (g *Gauge) Limit() (limit, left int64, ok bool) {
+	limit = g.limiter.limit.Load()
+	return limit, g.limiter.left(), limit > 0
 }
 
 // Configure returns once a policy is in force.
@@ -79,6 +103,7 @@ func (g *Gauge) Configure(p Policy) {
 	if *g.policy.Load() == p {
 		return
 	}
+	g.limiter.set(p.Limit)
 	g.takeSurvey()
 	g.policy.Store(&p)
 	for g.measure().Policy != p {
@@ -88,6 +113,9 @@ func (g *Gauge) Configure(p Policy) {
 
 // Run takes samples until ctx ends, and then returns nil.
 func (g *Gauge) Run(ctx context.Context) error {
+	var counting sync.WaitGroup
+	defer counting.Wait()
+	counting.Go(func() { g.limiter.run(ctx, g.Reading) })
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
 	for n := 1; ; n++ {
@@ -149,6 +177,10 @@ func (g *Gauge) Scarce() bool {
 // Reserved returns the bytes that copies of stored records must leave free.
 func (g *Gauge) Reserved() int64 { return g.reading.Load().thresholds[Critical] }
 
+// Borrowable returns the size of a copy that fits above the reserved bytes once the broker is full. It follows the default
+// floor, because a tiny one must not make segments tiny.
+func (g *Gauge) Borrowable() int64 { return cmp.Or(g.reading.Load().borrowable, limitless) }
+
 // free treats a disk that cannot be measured as empty. If it is broken, the next write reports that.
 func (g *Gauge) free(dir string) int64 {
 	free, err := g.cfg.FS.Free(dir)
@@ -159,8 +191,9 @@ func (g *Gauge) free(dir string) int64 {
 }
 
 func (g *Gauge) takeSurvey() {
+	size := min(disk.Size(g.cfg.FS, g.cfg.DataDir), cmp.Or(g.limiter.limit.Load(), limitless))
 	g.survey.Store(&survey{
-		defaultFloor: DefaultFloor(disk.Size(g.cfg.FS, g.cfg.DataDir), g.free(g.cfg.DataDir), g.cfg.Records),
+		defaultFloor: DefaultFloor(size, min(g.free(g.cfg.DataDir), g.limiter.left()), g.cfg.Records),
 		separate:     disk.Separate(g.cfg.FS, g.cfg.DataDir, g.cfg.CommitDir),
 	})
 }
@@ -179,25 +212,33 @@ func (g *Gauge) measure() *Reading {
 func (g *Gauge) read(last *Reading) *Reading {
 	p, s := *g.policy.Load(), g.survey.Load()
 	floor, previous, written := min(p.Floor, limitless), last.Level, g.written.Load()
-	if floor == Automatic {
+	switch {
+	case floor == Automatic:
 		floor = s.defaultFloor
+	case floor == 0 && p.Limit > 0: // a limit takes effect only through a floor
+		floor = min(s.defaultFloor, lastBytes)
 	}
 	if p != last.Policy {
 		previous = Ample
 	}
-	readDir := func(dir string, t thresholds) *Reading {
-		r := &Reading{Policy: p, Dir: dir, Free: g.free(dir), Floor: t[Full], Resume: t.end(Full), written: written}
+	readDir := func(dir string, left int64, t thresholds) *Reading {
+		free := g.free(dir)
+		r := &Reading{Policy: p, Dir: dir, Free: min(free, left), Limited: left < free, Floor: t[Full], Resume: t.end(Full), written: written}
 		if p.Enforced {
 			r.thresholds, r.Level = t, t.level(r.Free, previous)
 		}
+		if r.thresholds[Full] > 0 {
+			r.borrowable = max(s.defaultFloor/4, minBorrowable)
+		}
 		return r
 	}
-	data := readDir(g.cfg.DataDir, thresholdsOf(floor, s.defaultFloor))
+	data := readDir(g.cfg.DataDir, g.limiter.left(), thresholdsOf(floor, s.defaultFloor))
 	if !s.separate || data.Level >= Full {
 		return data
 	}
 	// The commit log reuses its files and shrinks to fit, so it needs only a small floor.
-	if commit := readDir(g.cfg.CommitDir, thresholdsOf(min(floor, lastBytes), lastBytes)); commit.Level >= Full {
+	if commit := readDir(g.cfg.CommitDir, limitless, thresholdsOf(min(floor, lastBytes), lastBytes)); commit.Level >= Full {
+		commit.CommitLog = true
 		return commit
 	}
 	return data

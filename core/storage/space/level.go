@@ -27,6 +27,8 @@ const (
 	maxFloor = 2 << 30
 	// lastBytes is the most that is kept from coordinators, and the floor of a commit log's own disk.
 	lastBytes = 8 << 20
+	// minBorrowable keeps segments worth their files on a tiny disk.
+	minBorrowable = 1 << 20
 	// limitless exceeds every disk, and leaves room for arithmetic.
 	limitless = 1 << 60
 )

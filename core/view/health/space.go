@@ -3,8 +3,10 @@ package health
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
@@ -29,9 +31,51 @@ func withFullDisks(all []causes.Cause, reports []storage.Report) []causes.Cause 
 		}
 		full = append(full, causes.Cause{
 			Kind: causes.Full, Node: r.Broker, Dir: r.Space.Dir, Text: fmt.Sprintf("the disk of node %d is full", r.Broker),
-			Advice: "trim or delete a topic, shorten its retention, or grow the volume; writes then resume without a restart",
+			Advice: strings.Join(remedies(r), "; or ") + "; writes then resume without a restart",
 		})
 		all = slices.DeleteFunc(all, func(c causes.Cause) bool { return c.Kind == causes.Sidelined && c.Node == r.Broker })
 	}
 	return append(full, all...)
+}
+
+// topicRemedies holds the advice for each kind of topic, in the order in which it is given. Internal topics have none.
+var topicRemedies = []struct {
+	cleanup storage.Cleanup
+	format  string
+}{
+	{"", "trim, delete or shorten the retention of %s"},
+	{storage.Tiered, "lower local.retention.ms or local.retention.bytes of %s"},
+	{storage.TrimsOnly, "trim or delete %s"},
+	{storage.Mirrored, "delete records of %s at the mirror's source"},
+	{storage.CompactedLate, "lower min.compaction.lag.ms of %s"},
+	{storage.Compacted, "delete %s, where compaction already removes what it can"},
+}
+
+// remedies lists what would free space on a full broker.
+func remedies(r storage.Report) (steps []string) {
+	s := r.Space
+	if s.CommitLog {
+		return []string{"remove other programs' files from the disk of " + s.Dir, "grow that volume"}
+	}
+	if r.Aside.Bytes > (s.Resume-s.Free)/10 { // less would not help
+		steps = append(steps, fmt.Sprintf("check and remove the %s that it has set aside (quorate aside list)", phrase.Bytes(r.Aside.Bytes)))
+	}
+	if len(s.Largest) == 0 && s.Records > 0 { // the client may not see them
+		steps = append(steps, "delete a topic")
+	}
+	for _, remedy := range topicRemedies {
+		var topics []string
+		for _, t := range s.Largest {
+			if t.Cleanup == remedy.cleanup {
+				topics = append(topics, t.Topic)
+			}
+		}
+		if len(topics) > 0 {
+			steps = append(steps, fmt.Sprintf(remedy.format, strings.Join(topics, ", ")))
+		}
+	}
+	if s.Limit > 0 {
+		return append(steps, "raise disk.max.bytes if the volume has room (quorate broker config set)")
+	}
+	return append(steps, "grow the volume")
 }

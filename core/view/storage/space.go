@@ -17,6 +17,10 @@ type Space struct {
 	// Full reports that the broker refuses records, until Resume bytes are free.
 	Full   bool  `json:"full"`
 	Resume int64 `json:"resume_bytes"`
+	// Limit is disk.max.bytes if Free is what that leaves, and otherwise 0.
+	Limit int64 `json:"max_bytes,omitempty"`
+	// CommitLog reports that Dir is the commit log's own disk, on which no topic frees anything.
+	CommitLog bool `json:"commit_log,omitempty"`
 	// Records is the size of all its partitions.
 	Records int64 `json:"record_bytes"`
 	// Largest lists its largest topics that the client may describe, if the space is Low.
@@ -27,7 +31,22 @@ type Space struct {
 type TopicSize struct {
 	Topic string `json:"topic"`
 	Bytes int64  `json:"bytes"`
+	// Cleanup is empty for a topic with trims and retention, and from a release that does not say.
+	Cleanup Cleanup `json:"cleanup,omitempty"`
 }
+
+// Cleanup says what removes a topic's records from a disk.
+type Cleanup string
+
+// The kinds of cleanup other than trims and retention.
+const (
+	Compacted     Cleanup = "compacted"
+	CompactedLate Cleanup = "compacted-late" // with min.compaction.lag.ms
+	Internal      Cleanup = "internal"       // compacted, and needed by the cluster
+	Mirrored      Cleanup = "mirrored"       // it deletes what its source deletes
+	Tiered        Cleanup = "tiered"
+	TrimsOnly     Cleanup = "trims-only" // cleanup.policy is empty
+)
 
 // lowPercent is the share of the partitions' space that should stay free. On a large disk, two floors last only seconds.
 const lowPercent = 15
@@ -39,7 +58,10 @@ func (s Space) Low() bool {
 
 // Describe words a Low space.
 func (s Space) Describe(broker int32) string {
-	text := fmt.Sprintf("broker %d has %s free in %s", broker, phrase.Bytes(s.Free), s.Dir)
+	if s.Limit > 0 {
+		s.Dir += ", which disk.max.bytes limits to " + phrase.Bytes(s.Limit) + ","
+	}
+	text := fmt.Sprintf("broker %d has %s free in %s", broker, phrase.Bytes(s.Free), strings.TrimSuffix(s.Dir, ","))
 	switch floor := phrase.Bytes(s.Floor) + " (disk.min.free.bytes)"; {
 	case s.Full:
 		text = fmt.Sprintf("the disk of broker %d is full: %s has %s free, and the floor is %s; it refuses records until %s more are free",

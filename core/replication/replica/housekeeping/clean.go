@@ -33,14 +33,15 @@ func (c *Chores) Clean(ctx context.Context) (progress bool) {
 	stats, err := c.log.Clean(ctx, policy)
 	ms := &c.keeper.cleaner.metrics
 	ms.read.Add(float64(stats.BytesRead))
-	ms.written.Add(float64(stats.BytesKept))
+	ms.written.Add(float64(stats.Written))
 	ms.removed.Add(float64(stats.RecordsRead - stats.RecordsKept))
 	if err != nil {
 		if ctx.Err() == nil {
 			c.cleanFailed(err)
 		}
-		return false
+		return disk.IsFull(err) && stats.Segments > 0 // the space that they have freed may be enough for the rest
 	}
+	c.cramped.Store(false)
 	ms.runs.Inc()
 	if stats.Segments > 0 {
 		c.logger.Debug("compacted log", "clean_offset", stats.Clean, "segments", stats.Segments, "keys", stats.Keys,
@@ -66,7 +67,9 @@ func (c *Chores) cleanFailed(err error) {
 		return
 	}
 	if disk.IsFull(err) {
-		c.logger.Error("not enough space to compact the log; will retry", "error", err)
+		if !c.cramped.Swap(true) {
+			c.logger.Error("not enough space to compact the log; will retry", "error", err)
+		}
 		return
 	}
 	if !c.uncleanable.Swap(true) {

@@ -15,6 +15,7 @@ import (
 // cleaner compacts the logs that have a clean policy, the dirtiest first.
 type cleaner struct {
 	logs     iter.Seq[*Chores]
+	pressing func() bool
 	metrics  cleanerMetrics
 	throttle throttle
 	settings atomic.Pointer[CleanerSettings]
@@ -29,8 +30,8 @@ type CleanerSettings struct {
 	Backoff        time.Duration // how often each thread looks for work
 }
 
-func newCleaner(s CleanerSettings, logs iter.Seq[*Chores], reg prometheus.Registerer) *cleaner {
-	c := &cleaner{logs: logs, metrics: newCleanerMetrics(logs, reg), throttle: throttle{perSecond: s.BytesPerSecond}, changed: make(chan struct{}, 1)}
+func newCleaner(s CleanerSettings, logs iter.Seq[*Chores], pressing func() bool, reg prometheus.Registerer) *cleaner {
+	c := &cleaner{logs: logs, pressing: pressing, metrics: newCleanerMetrics(logs, reg), throttle: throttle{perSecond: s.BytesPerSecond}, changed: make(chan struct{}, 1)}
 	c.settings.Store(&s)
 	return c
 }
@@ -62,8 +63,15 @@ func (c *cleaner) run(ctx context.Context) error {
 	return nil
 }
 
+// runThread looks for work after each backoff, and every second while space is short.
 func (c *cleaner) runThread(ctx context.Context, backoff time.Duration) {
-	every(ctx, backoff, func() {
+	checks := int64((backoff-1)/pressingInterval) + 1 // in one backoff
+	left := checks
+	every(ctx, backoff/time.Duration(checks), func() {
+		if left--; left > 0 && !c.pressing() {
+			return
+		}
+		left = checks
 		for c.round(ctx) && ctx.Err() == nil {
 			continue // a log may not have had room for all its keys, and others may be due by now
 		}

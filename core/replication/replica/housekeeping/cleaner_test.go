@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -90,4 +91,25 @@ func TestRateOfZeroIsUnlimited(t *testing.T) {
 	if err := l.wait(t.Context(), 1<<30); err != nil || !l.next.IsZero() {
 		t.Errorf("got %v and a debt until %v, want neither", err, l.next)
 	}
+}
+
+func TestCleanerDoesNotWaitWhileSpaceIsShort(t *testing.T) {
+	withLog(t, func(t *testing.T, f *fixture) {
+		var short atomic.Bool
+		c := f.keeper.cleaner
+		c.pressing = short.Load
+		defer f.background(c.run)()
+		for i, step := range []struct {
+			short bool
+			wait  time.Duration
+			runs  float64
+		}{{false, time.Hour - time.Second, 0}, {false, time.Second, 1}, {false, time.Minute, 1}, {true, time.Second, 2}} {
+			f.write("1", "2")
+			short.Store(step.short)
+			pass(step.wait)
+			if got := testutil.ToFloat64(c.metrics.runs); got != step.runs {
+				t.Errorf("step %d: %v compactions, want %v", i, got, step.runs)
+			}
+		}
+	})
 }

@@ -28,7 +28,7 @@ type Config struct {
 	DataDir  string            // holds the logs' directories
 	Files    *filecache.Cache  // holds the logs' tail buffers
 	Logs     iter.Seq[*Chores] // yields the logs that are open; the Keeper has no list of its own
-	Pressing func() bool       // reports whether space is so short that retention cannot wait for its interval
+	Pressing func() bool       // reports whether space is so short that retention and compaction cannot wait for their intervals
 
 	SyncParallel      int           // how many logs are synced at a time
 	RetentionInterval time.Duration // how often retention is checked
@@ -50,7 +50,7 @@ type Keeper struct {
 // New returns a Keeper that has not started. The metrics are registered with reg unless it is nil.
 func New(cfg Config, reg prometheus.Registerer) *Keeper {
 	return &Keeper{
-		cfg: cfg, cleaner: newCleaner(cfg.Cleaner, cfg.Logs, reg),
+		cfg: cfg, cleaner: newCleaner(cfg.Cleaner, cfg.Logs, cfg.Pressing, reg),
 		syncs: newQueue[*Chores](), unflushed: newQueue[*Chores](), trims: newQueue[*Chores](), removals: newQueue[string](),
 	}
 }
@@ -97,6 +97,8 @@ type Chores struct {
 	trimming       atomic.Bool  // it is in Keeper.trims
 	cleaning       atomic.Bool  // a cleaner thread has claimed it
 	uncleanable    atomic.Bool  // a compaction failed; stays set until the broker restarts
+	cramped        atomic.Bool  // the last compaction lacked space, and that has been logged
+	released       int64        // its end when its excess space was last freed; owned by runPressingRetention
 	flushed        atomic.Int64 // its end when FlushPolicy.Messages last triggered a sync
 	unflushed      unflushed    // owned by runFlush
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// pressingInterval is how often retention is checked while space is short.
+// pressingInterval is how often retention and compaction are checked while space is short.
 const pressingInterval = time.Second
 
 // runRetention periodically deletes old segments, and expires the producers of all logs.
@@ -31,6 +31,10 @@ func (k *Keeper) runPressingRetention(ctx context.Context) error {
 		for c := range k.cfg.Logs {
 			if ctx.Err() != nil || c.log.Size() == 0 {
 				continue
+			}
+			if end := c.log.End(); end != c.released {
+				c.log.ReleaseExcess()
+				c.released = end
 			}
 			c.Retain(ctx)
 			if c.log.Start() == c.log.End() {

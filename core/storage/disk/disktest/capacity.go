@@ -21,9 +21,12 @@ func (m *FS) free() int64 {
 	if m.capacity == 0 {
 		return unlimited
 	}
+	m.tally++
 	free := m.capacity
 	for _, node := range m.names {
-		free -= int64(len(node.data))
+		if node.tally != m.tally {
+			free, node.tally = free-int64(len(node.data)), m.tally
+		}
 	}
 	return max(free, 0)
 }

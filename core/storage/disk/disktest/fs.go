@@ -39,6 +39,7 @@ type FS struct {
 	dirs    map[string]bool
 
 	capacity int64 // see Resize
+	tally    int   // counts the calls of free
 
 	// Apart, if set, is a directory on a separate disk: syncing a directory on one disk does not affect
 	// the other. Set it before the first use.
@@ -73,6 +74,7 @@ type inode struct {
 	dirty         map[int64]bool // sectors that the next Sync writes
 	shortest      int            // smallest size of data since the last Sync
 	stale         map[int64]bool // sectors that no Sync writes until they are forgotten
+	tally         int            // the last FS.tally that has counted it, under any of its names
 }
 
 // sector is the disk's atomic write size, in bytes. Real disks use 512 or 4096; a smaller size

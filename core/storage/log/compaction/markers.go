@@ -93,10 +93,12 @@ func (p *Pass) filterMarker(dst []byte, b record.Batch, header bool) (out []byte
 	seen := p.traces[id]
 	delete(p.traces, id)
 	last := p.live(id) && p.lastMarkers[id].Offset <= b.BaseOffset()
-	needed := header || last || seen&(batchKept|pinned) != 0
+	needed := header || last || seen&(batchKept|pinned) != 0 || p.partial
 	_, hasHorizon := b.DeleteHorizon()
 	out = dst
 	switch {
+	case p.partial && !hasHorizon:
+		out = append(out, b...)
 	case seen&batchKept == 0 && (!hasHorizon || seen&batchRead != 0):
 		// The horizon counts from when this log loses the transaction's last batch. A horizon that
 		// came from the leader's log may be earlier.

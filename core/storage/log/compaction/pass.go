@@ -2,6 +2,7 @@ package compaction
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/quorate/quorate/protocol/record"
@@ -42,6 +43,8 @@ type Pass struct {
 	latest *Offsets
 	end    int64
 	stats  Stats
+
+	partial bool // see Skip
 
 	lastMarkers map[int64]Garbage // of live producers; Bytes is 0 unless a later marker would make it garbage
 	traces      map[int64]trace   // by producer
@@ -86,6 +89,21 @@ func (p *Pass) Collect(b record.Batch) (room bool, err error) {
 // End returns the offset after the last batch whose keys were all collected.
 func (p *Pass) End() int64 { return p.end }
 
+// Skip tells the pass that earlier batches stay as they are. They may hold older values of deleted keys, and open
+// transactions. From here on, Filter therefore removes only superseded and aborted records: no tombstone or marker expires,
+// and none starts to.
+func (p *Pass) Skip() { p.partial = true }
+
+// Partial reports whether Skip has been called.
+func (p *Pass) Partial() bool { return p.partial }
+
+// Fork returns a copy of a pass that has collected its keys. Filtering with one does not affect the other.
+func (p *Pass) Fork() *Pass {
+	fork := *p
+	fork.traces = maps.Clone(p.traces)
+	return &fork
+}
+
 // Filter appends the surviving part of b, if any, to dst. If header is set, a batch with the offsets of b
 // survives, if only as a placeholder. On error dst is unchanged. Batches must arrive in offset order,
 // from the start of the log, and what is left of them must replace them in that order too.
@@ -120,6 +138,7 @@ func (p *Pass) filter(dst []byte, b record.Batch, header bool) (out []byte, kept
 		Keep:          func(r record.Record) bool { return !aborted && p.stays(b, r) },
 		DeleteHorizon: p.horizon(),
 		KeepEmpty:     p.lastOfProducer(b),
+		NoHorizon:     p.partial,
 	}, p.cfg.Limits)
 	if err != nil {
 		return dst, 0, err
@@ -149,7 +168,7 @@ func (p *Pass) stays(b record.Batch, r record.Record) bool {
 		return false
 	}
 	horizon, set := b.DeleteHorizon()
-	expired := r.Value == nil && set && p.now >= horizon
+	expired := r.Value == nil && set && p.now >= horizon && !p.partial
 	if expired && p.cfg.Erased != nil {
 		p.cfg.Erased(r.Offset)
 	}

@@ -2,6 +2,8 @@ package filecache
 
 import (
 	"errors"
+
+	"github.com/quorate/quorate/core/storage/disk"
 )
 
 // ReadAt implements [disk.File]. It never creates the file.
@@ -96,6 +98,19 @@ func (f *File) Truncate(size int64) error {
 		return err
 	}
 	return f.changed(h, h.file.Truncate(size))
+}
+
+// ReleaseExcess is [disk.ReleaseExcess]. The caller keeps the file from being changed meanwhile, except by the flushing of
+// earlier appends.
+func (f *File) ReleaseExcess() error {
+	h, err := f.Hold()
+	if err != nil {
+		return err
+	}
+	h.tail.writing.Lock()
+	err = disk.ReleaseExcess(h.file)
+	h.tail.writing.Unlock()
+	return errors.Join(err, h.Release())
 }
 
 // Sync implements [disk.File]. It also covers writes by other processes. A failure is permanent.

@@ -1,0 +1,32 @@
+package health
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+func TestAdviceFitsWhatFillsTheDisk(t *testing.T) {
+	of := func(kinds ...storage.Cleanup) (r storage.Report) {
+		for i, kind := range kinds {
+			r.Space.Largest = append(r.Space.Largest, storage.TopicSize{Topic: string(rune('a' + i)), Cleanup: kind})
+		}
+		return r
+	}
+	const grow = " | grow the volume"
+	for want, r := range map[string]storage.Report{
+		"trim, delete or shorten the retention of a, c | delete b, where compaction already removes what it can" + grow: of("", storage.Compacted, ""),
+		"lower min.compaction.lag.ms of b" + grow:                                    of(storage.Internal, storage.CompactedLate),
+		"lower local.retention.ms or local.retention.bytes of a" + grow:              of(storage.Tiered),
+		"trim or delete b | delete records of a at the mirror's source" + grow:       of(storage.Mirrored, storage.TrimsOnly),
+		"delete a topic" + grow:                                                      {Space: storage.Space{Records: 1, Resume: 20}, Aside: storage.AsideSummary{Bytes: 2}},
+		"check and remove the 3 B that it has set aside (quorate aside list)" + grow: {Space: storage.Space{Resume: 20}, Aside: storage.AsideSummary{Bytes: 3}},
+		"raise disk.max.bytes if the volume has room (quorate broker config set)":    {Space: storage.Space{Limit: 1}},
+		"remove other programs' files from the disk of /wal | grow that volume":      {Space: storage.Space{Dir: "/wal", CommitLog: true, Records: 1}},
+	} {
+		if got := strings.Join(remedies(r), " | "); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
