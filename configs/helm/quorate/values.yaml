@@ -23,6 +23,9 @@ config: {}
 storage:
   size: 20Gi # of new volumes; Kubernetes does not let this value change
   class: "" # empty: the default class
+  # true: disk.max.bytes keeps each node within size, even if the volume does not enforce it. null: true for a cluster that
+  # helm install begins, and false for older ones and where the chart is only rendered, as by Argo CD.
+  limit: null
 
 # The object store for topics with remote.storage.enable=true; see docs/operations/tiered-storage.md.
 tiering:

@@ -74,12 +74,18 @@ tiering:
   {{- end }}
 {{- end }}
 {{- end }}
+{{- $limit := include "quorate.diskLimit" . }}
 {{- if .Values.auth.secret }}
 first_user:
   name: {{ .Values.auth.user | quote }}
   password_file: /etc/quorate/user/password
 kafka:
   authorizer.enable: true
+{{- else if $limit }}
+kafka:
+{{- end }}
+{{- with $limit }}
+  disk.max.bytes: {{ quote . }}
 {{- end }}
 {{- end -}}
 

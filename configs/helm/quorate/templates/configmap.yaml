@@ -12,3 +12,7 @@ data:
   # Nodes with empty volumes do not begin a new cluster, unless this is a time that has yet to come.
   founded: {{ quote . }}
   {{- end }}
+  {{- with include "quorate.diskLimit" . }}
+  # Upgrades keep disk.max.bytes while this is here.
+  disk-limit: {{ quote . }}
+  {{- end }}
