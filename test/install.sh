@@ -55,6 +55,8 @@ seaweedfs() {
 for need; do
   case $need in
   kcat:* | chromium:* | npm:* | rsync:*) program "${need%:*}" ;;
+  mkfs:long) program mkfs.ext4 e2fsprogs && program mkfs.xfs xfsprogs ;;
+  mkfs:*) ;; # the other tiers fill file systems in memory
   pgrep:*) program pgrep procps ;;
   firewall:*) program ip iproute2 && program nft nftables ;;
   java:*) java_client ;;

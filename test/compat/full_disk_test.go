@@ -33,10 +33,19 @@ const refusedAsFull = `the disk of broker \d is full.*NOT_ENOUGH_REPLICAS`
 // smallCluster has a small file system under each node. No node may exit.
 type smallCluster struct {
 	*lab.Cluster
-	t *testing.T
+	t      *testing.T
+	images []*volume.Image // nil if the file systems are in memory
 }
 
 func newSmallCluster(t *testing.T, backend string, settings map[string]any, mebibytes ...int) smallCluster {
+	t.Helper()
+	return newClusterOn(t, inMemory, backend, settings, mebibytes...)
+}
+
+const inMemory = "tmpfs"
+
+// newClusterOn takes inMemory or one of volume.Kinds.
+func newClusterOn(t *testing.T, kind, backend string, settings map[string]any, mebibytes ...int) smallCluster {
 	t.Helper()
 	kafka := map[string]any{"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2, "default.replication.factor": len(mebibytes)}
 	maps.Copy(kafka, settings)
@@ -53,10 +62,15 @@ func newSmallCluster(t *testing.T, backend string, settings map[string]any, mebi
 		}
 		must.NoError(t, c.Close())
 	})
+	var images []*volume.Image
 	for i, n := range c.Nodes() {
-		volume.Mount(t, n.DataDir(), mebibytes[i])
+		if kind == inMemory {
+			volume.Mount(t, n.DataDir(), mebibytes[i])
+		} else {
+			images = append(images, volume.MountImage(t, n.DataDir(), kind, mebibytes[i]))
+		}
 	}
-	return smallCluster{c, t}
+	return smallCluster{c, t, images}
 }
 
 // startSmallCluster also creates the topic probe.
@@ -122,8 +136,12 @@ func (c smallCluster) write(ctx context.Context, client *kgo.Client, topic strin
 }
 
 func (c smallCluster) resize(mebibytes int) {
-	for _, n := range c.Nodes() {
-		volume.Resize(c.t, n.DataDir(), mebibytes)
+	for i, n := range c.Nodes() {
+		if c.images == nil {
+			volume.Resize(c.t, n.DataDir(), mebibytes)
+		} else {
+			c.images[i].Grow()
+		}
 	}
 }
 
@@ -184,29 +202,32 @@ const fullDiskPatience = 4 * time.Minute
 //test:long /hashicorp-raft
 func TestFullDisks(t *testing.T) {
 	onEachBackend(t, func(ctx context.Context, t *testing.T, backend string) {
-		c := startSmallCluster(ctx, t, backend, 200, 200, 100)
-		c.create(ctx, "isr", "plain", "open", "junk")
-		c.create(ctx, backend, "agreed")
-		open := c.client(kgo.TransactionalID("open"))
-		must.NoError(t, open.BeginTransaction())
-		c.write(ctx, open, "open", floodPartitions)
-		agreed := startFlood(ctx, franzFlood, c.Cluster, "agreed", false)
-		plain := startFlood(ctx, franzFlood, c.Cluster, "plain", false)
-
-		c.await(ctx, "cluster health", `the disk of broker [12] is full.*largest topics: (plain|agreed)`)
-		c.awaitRefusal(ctx)
-		must.NoError(t, open.EndTransaction(ctx, kgo.TryCommit))
-		wantNumbered(ctx, t, c.Cluster, "open", floodPartitions)
-		c.commit(ctx) // the first, which creates __consumer_offsets
-		c.await(ctx, "topic trim probe --before-offset end", "")
-		c.await(ctx, "topic delete junk", "")
-
-		plain.stop()
-		agreed.stop()
-		c.resize(1000)
-		plain.verify(ctx, t, c.Cluster)
-		agreed.verify(ctx, t, c.Cluster)
+		fillAndGrow(ctx, t, startSmallCluster(ctx, t, backend, 200, 200, 100))
 	})
+}
+
+func fillAndGrow(ctx context.Context, t *testing.T, c smallCluster) {
+	c.create(ctx, "isr", "plain", "open", "junk")
+	c.create(ctx, c.Backend, "agreed")
+	open := c.client(kgo.TransactionalID("open"))
+	must.NoError(t, open.BeginTransaction())
+	c.write(ctx, open, "open", floodPartitions)
+	agreed := startFlood(ctx, franzFlood, c.Cluster, "agreed", false)
+	plain := startFlood(ctx, franzFlood, c.Cluster, "plain", false)
+
+	c.await(ctx, "cluster health", `the disk of broker [12] is full.*largest topics: (plain|agreed)`)
+	c.awaitRefusal(ctx)
+	must.NoError(t, open.EndTransaction(ctx, kgo.TryCommit))
+	wantNumbered(ctx, t, c.Cluster, "open", floodPartitions)
+	c.commit(ctx) // the first, which creates __consumer_offsets
+	c.await(ctx, "topic trim probe --before-offset end", "")
+	c.await(ctx, "topic delete junk", "")
+
+	plain.stop()
+	agreed.stop()
+	c.resize(1000)
+	plain.verify(ctx, t, c.Cluster)
+	agreed.verify(ctx, t, c.Cluster)
 }
 
 // Each remedy that health names lets a single node take records again.

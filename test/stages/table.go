@@ -51,7 +51,7 @@ var stages = []stage{
 	{name: "cli", together: everyday, needs: []string{"python"}, lock: "examples"},
 	{name: "cluster", needs: []string{"firewall"}},
 	{name: "compare", needs: []string{"chromium"}},
-	{name: "compat", together: everyday, needs: clients, lock: "clients"},
+	{name: "compat", together: everyday, needs: append([]string{"mkfs"}, clients...), lock: "clients"},
 	{name: "console", together: checks, needs: []string{"chromium", "npm", "python"}, lock: "browser"},
 	{name: "container", together: checks, needs: []string{"containers"}, lock: "packages"},
 	{name: "crash", mounts: true},

@@ -1,4 +1,4 @@
-// Package volume gives tests small file systems, which are in memory and need root.
+// Package volume gives tests small file systems, in memory or in an image file. They need root.
 package volume
 
 import (
