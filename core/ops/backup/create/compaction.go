@@ -18,10 +18,13 @@ const (
 	// copy then costs less than what has been copied since the last one.
 	maxBloat   = 2
 	bloatSlack = 16 << 10
+	// maxNewWitnesses is how often one run begins a chain again for errNewWitness. A rolling restart needs two.
+	maxNewWitnesses = 8
 )
 
 var (
 	errMissedTombstone = errors.New("the copy takes longer than delete.retention.ms, and could keep deleted keys; raise that setting, or --throttle")
+	errNewWitness      = errors.New("its leader changed during the copy, which could keep deleted keys; run the command again once 'quorate cluster health' passes")
 	errCompacted       = errors.New("its newest records were compacted before they were copied; raise its min.compaction.lag.ms, or leave it out with --exclude")
 )
 
@@ -59,6 +62,8 @@ func (f *fetcher) checkHole(log compaction) error {
 		}
 	case !f.current: // between two runs, the settings may have been anything
 		return errMissedTombstone
+	case log.witness != "": // it cannot say which tombstones were removed before it led
+		return errNewWitness
 	}
 	return nil
 }

@@ -69,6 +69,38 @@ func TestTombstoneIsRemovedDuringTheFirstCopy(t *testing.T) {
 	}
 }
 
+// Between two fetches, the tombstone of "a" is removed, and no leader that was asked before can say so.
+func TestHoleUnderANewWitness(t *testing.T) {
+	for name, tt := range map[string]struct {
+		policy string
+		change func(*fakeCluster)
+		want   string
+	}{
+		"another leader":               {"compact", func(c *fakeCluster) { c.epoch++ }, "0-4 [bd]"},
+		"the broker has restarted":     {"compact", func(c *fakeCluster) { c.compaction.Opened++ }, "0-4 [bd]"},
+		"compacted only since the run": {"delete", func(c *fakeCluster) { c.compaction.Erased = 3 }, "0-4 [bd]"},
+	} {
+		withCluster(t, name, func(_ *testing.T, c *fakeCluster) {
+			c.set("cleanup.policy", tt.policy)
+			c.once("Fetch", func() {
+				c.once("Fetch", func() { c.rewrite(0, "_b_d"); tt.change(c) })
+			})
+			c.backUp()
+			c.wantPoint(tt.want)
+		})
+	}
+	withCluster(t, "without end", func(t *testing.T, c *fakeCluster) {
+		c.set("cleanup.policy", "compact")
+		c.rewrite(0, "ab_d")
+		c.hooks["Fetch"] = func() int16 { c.compaction.Opened++; return 0 }
+		_, err := c.run()
+		wantError(t, err, errNewWitness.Error())
+		delete(c.hooks, "Fetch")
+		c.backUp()
+		c.wantPoint("0-4 [abd]")
+	})
+}
+
 func TestChainStaysNearTheLiveSize(t *testing.T) {
 	withCluster(t, "30 rewrites of all keys", func(t *testing.T, c *fakeCluster) {
 		c.set("cleanup.policy", "compact")

@@ -145,17 +145,23 @@ func (c *partitionCopy) checkChunks(ctx context.Context) error {
 }
 
 // discardIfUnusable discards the chain if err shows that it is damaged or may lack a tombstone, so that the next attempt
-// copies from scratch. If the new chain also fails before it has caught up, the error is final.
+// copies from scratch. If the new chain also fails before it has caught up, the error is final; only leaders may change more often.
 func (c *partitionCopy) discardIfUnusable(err error) error {
 	switch missed := errors.Is(err, errMissedTombstone); {
+	case errors.Is(err, errNewWitness):
+		if c.newWitnesses++; c.newWitnesses > maxNewWitnesses {
+			return remote.Final(err)
+		}
 	case !missed && !location.IsFault(err):
 		return err
 	case c.recopied:
 		return remote.Final(err)
 	case !missed:
 		c.draft.addFault(err)
+		fallthrough
+	default:
+		c.recopied = true
 	}
-	c.recopied = true
 	c.draft.set(c.partition, discarded(c.saved))
 	return errors.New("copying it again: " + err.Error()) // not wrapped, because a fault would be final
 }

@@ -60,6 +60,7 @@ type partition struct {
 	leaderLog     compaction       // what that leader has said before the copy, if the topic is compacted
 	current       bool             // its chain has begun or caught up during this run
 	recopied      bool             // its chain was discarded, and the new one has not caught up yet
+	newWitnesses  int              // how often its chain was discarded for errNewWitness
 }
 
 func newDraft(img *metadata.Image, opts Options) *draft {

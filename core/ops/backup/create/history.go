@@ -30,7 +30,7 @@ func (c *partitionCopy) align(ctx context.Context) error {
 			c.draft.warn("%v is copied again, because its history has changed: %s; earlier points keep the former records", c.key, difference)
 		}
 	}
-	if c.compacted && (c.checkedLeader != c.goal.from || isNew && next.History.Begun.IsZero()) {
+	if (c.compacted || c.newWitnesses > 0) && (c.checkedLeader != c.goal.from || isNew && next.History.Begun.IsZero()) {
 		log, err := c.describeCompaction(ctx)
 		if err != nil {
 			return err
