@@ -22,7 +22,9 @@ func nodesWorking(f Facts) (problems []string) {
 // moment after a restart, or on a starved machine; the rules on its effects fail if it has any.
 func withHarm(found Finding, all []causes.Cause, e causes.Evidence) Finding {
 	freshest, _ := e.Freshest()
-	stalled := slices.ContainsFunc(all, func(c causes.Cause) bool { return c.Kind == causes.Disk || c.Kind == causes.Stuck || c.Kind == causes.Store })
+	stalled := slices.ContainsFunc(all, func(c causes.Cause) bool {
+		return c.Kind == causes.Disk || c.Kind == causes.Stuck || c.Kind == causes.Store
+	})
 	if found.State != OK && (stalled || len(freshest.Sidelined) > 0) {
 		found.State = Failed
 	}
