@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/watched"
 )

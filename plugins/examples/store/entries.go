@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/jackc/pgx/v5"
+
 	"github.com/quorate/quorate/consensus"
 )
 

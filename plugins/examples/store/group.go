@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/queue"
 	"github.com/quorate/quorate/consensus/sdk/snapshot"

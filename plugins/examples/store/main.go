@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk"
 	"github.com/quorate/quorate/consensus/sdk/options"
