@@ -60,6 +60,9 @@ func addParts(req *kmsg.FetchRequest, parts []*followerRole, positions map[*foll
 			part.PartitionMaxBytes = min(maxBytes, declinedFetchBytes)
 		}
 		part.UnknownTags.Set(protocol.FollowerTag, pos.tag())
+		if pos.unsettled { // during a long poll, the replica could join the ISR and be moved away with its dispute
+			req.MaxWaitMillis = 0
+		}
 		req.Topics[last].Partitions = append(req.Topics[last].Partitions, part)
 	}
 }

@@ -49,6 +49,8 @@ type position struct {
 	partitionEpoch int32
 	// declining means that the disk has no room for records.
 	declining bool
+	// unsettled means that a dispute waits for the leader's first acceptance of a fetch in this epoch.
+	unsettled bool
 }
 
 // position returns where to fetch from and notes it as reported. ok is false unless the partition
@@ -77,6 +79,7 @@ func (r *followerRole) positionLocked(leader int32) (pos position, ok bool) {
 	pos = position{
 		leader: leader, epoch: l.epoch, partitionEpoch: l.partitionEpoch, declining: r.declining(l),
 		offset: r.log.End(), lastEpoch: r.lastEpoch(), start: r.log.Start(), known: r.leaderHighWatermark,
+		unsettled: r.rescue.disputed && r.leaderHighWatermark < 0,
 	}
 	if _, ok := r.suspectsFrom(); ok {
 		pos.lastEpoch = l.uncleanEpoch - 1 // no log has this epoch, so the leader answers that they diverge

@@ -99,6 +99,7 @@ func (s *leaderSession) update(req *kmsg.FetchRequest) (named []*sessionPart) {
 				s.parts[key].watched = s.list.Add(s.parts[key])
 			}
 			s.parts[key].FetchPart = partOf(req, t.TopicID, &part)
+			s.parts[key].told[0] = min(s.parts[key].told[0], s.parts[key].KnownMark)
 			s.parts[key].watched.Touch()
 			s.named(key)
 			named = append(named, s.parts[key])

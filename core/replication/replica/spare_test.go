@@ -197,6 +197,25 @@ func TestADisputeLastsUntilAFollowerHasTheRecords(t *testing.T) {
 	})
 }
 
+// The partition is idle, so the leader admits its former leader to the ISR long before a fetch times out.
+func TestADisputeEndsWithoutALongPoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 1, func(cfg *Config) { cfg.FetchMaxWait, cfg.ReplicaLagTimeMax = time.Minute, time.Hour })
+		topic := c.twoReplicas()
+		c.nodes[2].halt()
+		c.elect(topic, 1)
+		c.mustProduce(c.on(1, topic), AcksLeader, "unreplicated")
+		c.elect(topic, metadata.NoLeader)
+		c.start(2)
+		c.commit(metadata.PartitionChangeRecord{TopicID: topic, Leader: new(int32(2)), ISR: []int32{2}})
+		c.awaitISR(topic, 1, 2)
+		synctest.Wait()
+		c.commit(movedTo(topic, 2))
+		pass(5 * time.Second)
+		wantAside(t, c.nodes[1].m, "t[1]")
+	})
+}
+
 func TestADisputeSurvivesARestart(t *testing.T) {
 	for name, end := range map[string]func(*cluster, metadata.UUID){
 		"moved away": func(c *cluster, topic metadata.UUID) { c.commit(movedTo(topic, 2)) },
