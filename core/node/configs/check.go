@@ -173,7 +173,7 @@ func (l *loader) checkListener(key string, x Listener) {
 	}
 	l.checkListenerTLS(key+"/tls", x.TLS)
 	switch {
-	case loopback(x.Bind) || x.AllowPlaintext:
+	case loopback(x.Bind) || x.AllowPlaintext || l.tainted(key+"/tls"):
 	case len(x.SASL) > 0 && !x.TLS.Enabled():
 		l.wrong(key+"/bind", "%s is beyond loopback, and sasl does not encrypt; set tls, or bind 127.0.0.1, or allow it with %s/allow_plaintext: true", x.Bind, key)
 	case len(x.SASL) == 0 && !x.TLS.requiresCertificate():
@@ -183,6 +183,7 @@ func (l *loader) checkListener(key string, x Listener) {
 
 func (l *loader) checkListenerTLS(key string, t ListenerTLS) {
 	switch {
+	case l.tainted(key):
 	case t.Enabled():
 		if t.ClientAuth != "none" && t.CA == "" {
 			l.wrong(key+"/ca", "is needed to verify the certificates of clients")
@@ -238,7 +239,7 @@ func (l *loader) checkOwnPorts(c *Config) {
 const plaintextPeers = "%s is beyond loopback, and traffic between nodes would not be encrypted; set %s, or allow it with cluster/insecure_peers: true"
 
 func (l *loader) checkPeerTLS(key string, t PeerTLS) {
-	if !t.Enabled() && (t.CA != "" || t.Cert != "" || t.Key != "") {
+	if !t.Enabled() && (t.CA != "" || t.Cert != "" || t.Key != "") && !l.tainted(key) {
 		l.wrong(key, "needs all of ca, cert and key")
 	}
 }
@@ -246,6 +247,9 @@ func (l *loader) checkPeerTLS(key string, t PeerTLS) {
 // checkPlaintextPeers refuses plaintext between machines unless it is explicitly allowed.
 func (l *loader) checkPlaintextPeers(c *Config) {
 	l.checkPeerTLS("cluster/tls", c.Cluster.TLS)
+	if l.tainted("cluster/tls") { // consensus/peer/tls may have inherited the invalid value
+		return
+	}
 	l.checkPeerTLS("consensus/peer/tls", c.Consensus.Peer.TLS)
 	if c.Cluster.InsecurePeers {
 		return
@@ -253,7 +257,7 @@ func (l *loader) checkPlaintextPeers(c *Config) {
 	if !c.Cluster.TLS.Enabled() && !loopback(c.Cluster.Bind) {
 		l.wrong("cluster/bind", plaintextPeers, c.Cluster.Bind, "cluster/tls")
 	}
-	if !c.Consensus.Peer.TLS.Enabled() && !loopback(c.Consensus.Peer.Listen) && c.Consensus.Backend != Solo {
+	if !c.Consensus.Peer.TLS.Enabled() && !loopback(c.Consensus.Peer.Listen) && c.Consensus.Backend != Solo && !l.tainted("consensus/peer/tls") {
 		l.wrong("consensus/peer/listen", plaintextPeers, c.Consensus.Peer.Listen, "consensus/peer/tls")
 	}
 }
@@ -339,6 +343,7 @@ func (l *loader) checkAdmin(c *Config) {
 	switch {
 	case c.Admin.Bind == "":
 		l.wrong("admin/bind", "is empty")
+	case l.tainted("admin/tls"):
 	case c.AdminNeedsUser() && !c.Admin.TLS.Enabled() && !loopback(c.Admin.Bind):
 		l.wrong("admin/bind", "%s is beyond loopback, and users' passwords would not be encrypted; set admin/tls, or bind 127.0.0.1", c.Admin.Bind)
 	case !authenticated && !loopback(c.Admin.Bind) && !c.Admin.AllowPlaintext:

@@ -80,9 +80,14 @@ func (l *loader) checkBackendPeer(c *Config, name string, own BackendPeer) {
 	l.checkListen(c, name, key, own)
 }
 
+// peerTLSTainted reports whether a TLS setting that a backend may use is invalid, which makes TLS appear to be off.
+func (l *loader) peerTLSTainted(name string) bool {
+	return l.tainted("cluster/tls") || l.tainted("consensus/peer/tls") || l.tainted(SectionKey(name)+"/peer/tls")
+}
+
 // checkListen checks the address that a backend's section key sets.
 func (l *loader) checkListen(c *Config, name, key string, own BackendPeer) {
-	if own.Listen == "" || l.tainted(key) {
+	if own.Listen == "" || l.tainted(key) || l.peerTLSTainted(name) {
 		return
 	}
 	if anyPortOf(own.Listen) && c.Joinable() {

@@ -1,6 +1,8 @@
 package configs
 
 import (
+	"errors"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -33,6 +35,44 @@ kafka:
 		if !strings.Contains(strings.Join(cfg.Warnings, "\n"), want) {
 			t.Errorf("got warnings %q, want %q", cfg.Warnings, want)
 		}
+	}
+}
+
+func TestMissingCertificateIsTheOnlyProblem(t *testing.T) {
+	const config = `
+-- quorate.yaml --
+listeners:
+  - { name: a, bind: 10.0.0.1:9092, sasl: PLAIN, tls: { cert: node.pem, key: node.key } }
+  - { name: b, bind: 10.0.0.1:9093, tls: { ca: ca.pem, cert: node.pem, key: node.key, client_auth: require } }
+admin: { bind: 10.0.0.1:9644, tls: { cert: node.pem, key: node.key } }
+cluster: { bind: 10.0.0.1:7001, tls: { ca: ca.pem, cert: node.pem, key: node.key } }
+consensus:
+  backends:
+    hashicorp-raft: { peer: { listen: 10.0.0.1:7400 }, topics: { listen: 10.0.0.1:7500 } }
+`
+	for name, present := range map[string][]string{
+		"all":       nil,
+		"key":       {"ca.pem", "node.pem"},
+		"authority": {"node.pem", "node.key"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			src := source(t, txtar.Parse([]byte(config)))
+			for _, file := range present {
+				if err := os.WriteFile(file, nil, 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			_, err := Load(src)
+			problems, ok := errors.AsType[*Problems](err)
+			if !ok {
+				t.Fatalf("got %v, want *Problems", err)
+			}
+			for _, p := range problems.List {
+				if !strings.Contains(p.Key, "/tls/") {
+					t.Errorf("got %+v, want only the missing files", p)
+				}
+			}
+		})
 	}
 }
 

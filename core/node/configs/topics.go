@@ -107,7 +107,7 @@ func (l *loader) checkDefaultReplication(c *Config) {
 	choices := value{of: append([]string{metadata.InSyncReplicas}, slices.Sorted(maps.Keys(backends))...)}
 	if err := choices.choice(name); err != nil {
 		l.wrong(key, "%v", err)
-	} else if b := c.Consensus.Backends[name]; IsBuiltIn(name) && b.Topics == (TopicsPeer{}) {
+	} else if b := c.Consensus.Backends[name]; IsBuiltIn(name) && b.Topics == (TopicsPeer{}) && !l.peerTLSTainted(name) {
 		if _, err := c.TopicsPeerOf(name, BackendPeer{TLS: b.Peer.TLS}, TopicsPortOffset(name, nil)); err != nil {
 			l.wrong(key, "%s has no port for topics: %v", name, err)
 		}
