@@ -23,3 +23,18 @@ func TestAShellReadsTheCommandThatRepeatsACase(t *testing.T) {
 		t.Errorf("a shell reads %s as %s", command, out)
 	}
 }
+
+func TestRepeatTakesSecretOptionsFromTheShell(t *testing.T) {
+	var v verification
+	command := v.repeat([]string{"--options", `{"url":"(hidden)"}`}, kit.Case{Number: 9, Name: "elections"})
+	for options, want := range map[string]string{
+		`{"url": "a b"}`: `|--options|{"url": "a b"}|`,
+		"":               "OPTIONS: set it to the --options",
+	} {
+		t.Setenv("OPTIONS", options)
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf '%s|' "+command).CombinedOutput()
+		if !strings.Contains(string(out), want) || (err != nil) != (options == "") {
+			t.Errorf("with OPTIONS=%s, a shell reads %s as %s (%v), want %s", options, command, out, err, want)
+		}
+	}
+}
