@@ -188,7 +188,9 @@ func (s *Store) create(o Origin, n note, fill func(dir string) error) (name stri
 }
 
 func (s *Store) build(o Origin, n note, fill func(dir string) error) (name string, err error) {
-	n.Name = copyName(o)
+	if n.Name == "" {
+		n.Name = copyName(o)
+	}
 	dir := s.path(n.Name + unfinishedSuffix)
 	for _, step := range []func() error{
 		func() error { return s.fs.MkdirAll(dir) },

@@ -93,6 +93,65 @@ func (s *Store) KeepFiles(o Origin, reason string, staying, leaving []string) (n
 	return name, nil
 }
 
+// LinkWithin is KeepFiles for files that are all leaving the directory home, which is on another disk. Their links stay below
+// home, and the entry only refers to them.
+func (s *Store) LinkWithin(home, reason string, paths []string) (err error) {
+	n := newNote(Origin{}, storage.Files, reason)
+	n.Name = copyName(Origin{})
+	if n.FilesIn, err = filepath.Abs(home); err != nil {
+		return err
+	}
+	dir := filepath.Join(n.FilesIn, n.Name)
+	n.Reason += ", which is in " + dir
+	if rel, err := filepath.Rel(s.dir, home); err == nil && filepath.IsLocal(rel) { // a mount point moves with the data directory
+		n.FilesIn = rel
+	}
+	// The entry comes first, so that a crash leaves no links that are not listed.
+	if _, err := s.build(Origin{}, n, func(string) error { return nil }); err != nil {
+		return err
+	}
+	err = s.fs.MkdirAll(dir)
+	for _, path := range paths {
+		if err == nil {
+			err = s.link(dir, path)
+		}
+	}
+	if err == nil {
+		err = errors.Join(s.fs.SyncDir(dir), s.fs.SyncDir(home))
+	}
+	if err != nil {
+		return fmt.Errorf("link files in %s: %w", dir, errors.Join(err, s.removeElsewhere(n.Name), s.fs.RemoveAll(s.path(n.Name))))
+	}
+	s.announce(n.Name, n.Reason)
+	return nil
+}
+
+// elsewhere returns the directory that LinkWithin has made for an entry.
+func (s *Store) elsewhere(name string) (dir string, ok bool) {
+	if !isCopyOf(Origin{}, name) {
+		return "", false
+	}
+	n, _ := s.readNote(name)
+	if dir = filepath.Join(n.FilesIn, name); !filepath.IsAbs(dir) {
+		dir = s.path(dir)
+	}
+	return dir, n.FilesIn != ""
+}
+
+func (s *Store) removeElsewhere(name string) error {
+	dir, ok := s.elsewhere(name)
+	if !ok {
+		return nil
+	}
+	if err := s.fs.RemoveAll(dir); err != nil {
+		return err
+	}
+	if err := s.fs.SyncDir(filepath.Dir(dir)); !errors.Is(err, fs.ErrNotExist) { // that disk may have been replaced
+		return err
+	}
+	return nil
+}
+
 // LinkFile is like SaveFiles, but makes a hard link. That needs no space, and also keeps the sectors that the disk cannot
 // read at present. The file must not change afterwards.
 func (s *Store) LinkFile(o Origin, reason, path string) (name string, err error) {

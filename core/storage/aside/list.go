@@ -60,6 +60,9 @@ func (s *Store) List() ([]storage.Aside, error) {
 			}
 			e = s.describe(name)
 			e.Bytes = s.treeSize(s.path(name))
+			if dir, ok := s.elsewhere(name); ok {
+				e.Bytes += s.treeSize(dir)
+			}
 		}
 		entries, described[name] = append(entries, e), e
 	}
@@ -167,6 +170,9 @@ func (s *Store) Detach(name string) (erase func() error, err error) {
 		s.forgetSpare(name)
 	}
 	return func() error {
+		if err := s.removeElsewhere(name); err != nil {
+			return fmt.Errorf("remove %s: %w", name, err)
+		}
 		if err := errors.Join(s.fs.RemoveAll(s.path(gone)), s.fs.SyncDir(filepath.Dir(s.path(gone)))); err != nil {
 			return fmt.Errorf("remove %s: %w", name, err)
 		}

@@ -69,6 +69,9 @@ type note struct {
 	SpareUpTo *int64 `json:"spare_up_to,omitempty"`
 	// SpareEpoch is Spare.LeaderEpoch.
 	SpareEpoch int32 `json:"spare_epoch,omitempty"`
+	// FilesIn is set if the entry's files are on another disk: in this directory, below the entry's name. A relative
+	// path starts at the data directory.
+	FilesIn string `json:"files_in,omitempty"`
 }
 
 func newNote(o Origin, kind storage.Kind, reason string) note {

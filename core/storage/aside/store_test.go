@@ -58,13 +58,25 @@ func readAll(t *testing.T, s *Store, name string) (all []byte, skipped int64) {
 
 func TestPowerCutLeavesAWholeEntryOrNone(t *testing.T) {
 	l := logOf(10)
+	cutPowerDuring(t, l[2:], func(s *Store) error {
+		_, err := s.SaveRange(orders, l, 2, 10, "why")
+		return err
+	})
+	cutPowerDuring(t, l[2:], func(s *Store) error {
+		return s.SaveStream("why", func(add func(Origin, []byte) error) error {
+			return errors.Join(add(orders, l[2]), add(orders, slices.Concat(l[3:]...)))
+		})
+	})
+}
+
+func cutPowerDuring(t *testing.T, want batches, save func(*Store) error) {
+	t.Helper()
 	for budget, saved := 0, false; !saved; budget++ {
 		for seed := range uint64(20) {
 			fsys := disktest.New()
 			fsys.Budget = budget
 			s := New(fsys, "/data", quiet)
-			_, err := s.SaveRange(orders, l, 2, 10, "why")
-			saved = err == nil
+			saved = save(s) == nil
 			fsys.Crash(rand.New(rand.NewPCG(seed, 0)))
 			must.NoError(t, s.Sweep())
 			entries, err := s.List()
@@ -73,11 +85,31 @@ func TestPowerCutLeavesAWholeEntryOrNone(t *testing.T) {
 				t.Fatalf("after %d steps, saved = %v: the directory has %v", budget, saved, names)
 			}
 			for _, e := range entries {
-				if got, _ := readAll(t, s, e.Name); !bytes.Equal(got, slices.Concat(l[2:]...)) || e.Reason != "why" || e.Bytes < int64(len(got)) {
+				if got, _ := readAll(t, s, e.Name); !bytes.Equal(got, slices.Concat(want...)) || e.Reason != "why" || e.Bytes < int64(len(got)) {
 					t.Fatalf("after %d steps: %+v has %d bytes of records", budget, e, len(got))
 				}
 			}
 		}
+	}
+}
+
+func TestLinksOnAnotherDiskGoWithTheirEntry(t *testing.T) {
+	s, home := New(disk.OS{}, t.TempDir(), quiet), t.TempDir()
+	file := filepath.Join(home, "0000.ring")
+	must.NoError(t, os.WriteFile(file, make([]byte, 5000), 0o600))
+	if s.LinkWithin(home, "why", []string{file, file + ".missing"}) == nil {
+		t.Fatal("a missing file was linked")
+	}
+	must.NoError(t, s.LinkWithin(home, "why", []string{file}), os.Remove(file))
+	entries, err := s.List()
+	if err != nil || len(entries) != 1 || entries[0].Bytes < 5000 {
+		t.Fatalf("got %+v, %v; want one entry with the file", entries, err)
+	}
+	erase, err := s.Detach(entries[0].Name)
+	must.NoError(t, err)
+	must.NoError(t, erase())
+	if left, err := os.ReadDir(home); err != nil || len(left) > 0 {
+		t.Errorf("left: %v, %v", left, err)
 	}
 }
 
