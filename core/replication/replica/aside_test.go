@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 
@@ -302,11 +303,24 @@ func (f crampedFS) Free(dir string) (int64, error) {
 	return f.free, nil
 }
 
+// twoDisksFS is a crampedFS whose commit log is on another disk.
+type twoDisksFS struct{ crampedFS }
+
+func (f twoDisksFS) Link(from, to string) error {
+	if dir := filepath.Dir(from); filepath.Base(dir) == "wal" && filepath.Dir(filepath.Dir(to)) != dir {
+		return &os.LinkError{Op: "link", Old: from, New: to, Err: syscall.EXDEV}
+	}
+	return f.OS.Link(from, to)
+}
+
 func TestUnsafeTruncateKeepsTheCommitLog(t *testing.T) {
-	for name, fsys := range map[string]disk.FS{"copied": disk.OS{}, "linked": crampedFS{}} {
+	for name, tt := range map[string]struct {
+		fsys disk.FS
+		home string
+	}{"copied": {disk.OS{}, ""}, "linked": {crampedFS{}, ""}, "on another disk": {twoDisksFS{}, "wal"}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := testCluster(t, 1, func(cfg *Config) { cfg.Commit.UnsafeTruncate, cfg.FS = true, fsys })
+				c := testCluster(t, 1, func(cfg *Config) { cfg.Commit.UnsafeTruncate, cfg.FS = true, tt.fsys })
 				topic := c.topic("t", 1, []int32{1})
 				c.mustProduce(c.on(1, topic), AcksAll, "precious")
 				wantAside(t, c.nodes[1].m)
@@ -314,16 +328,30 @@ func TestUnsafeTruncateKeepsTheCommitLog(t *testing.T) {
 				if err := os.Remove(filepath.Join(c.nodes[1].dir, "wal", "checkpoint")); err != nil {
 					t.Fatal(err)
 				}
+				if tt.home != "" {
+					c.commit(metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})
+					c.start(1)
+					c.kill(1)
+					c.config = nil // at this level, a full disk refuses records
+				}
 				c.start(1)
 				c.mustProduce(c.on(1, topic), AcksAll, "later")
-				copies, _ := filepath.Glob(filepath.Join(c.nodes[1].dir, "files.*-aside", "*.ring"))
+				copies, _ := filepath.Glob(filepath.Join(c.nodes[1].dir, tt.home, "files.*-aside", "*.ring"))
 				var content []byte
 				for _, path := range copies {
 					own, _ := os.ReadFile(path)
 					content = append(content, own...)
 				}
 				if !bytes.Contains(content, []byte("precious")) || bytes.Contains(content, []byte("later")) {
-					t.Errorf("%v do not have just the old record", copies)
+					t.Fatalf("%v do not have just the old record", copies)
+				}
+				entries, err := c.nodes[1].m.aside.List()
+				if err != nil || len(entries) != 1 || entries[0].Bytes < int64(len(content)) {
+					t.Fatalf("got %+v, %v; want one entry of %d bytes", entries, err, len(content))
+				}
+				err = c.nodes[1].m.RemoveAside(entries[0].Name)
+				if _, left := os.Stat(filepath.Dir(copies[0])); err != nil || left == nil {
+					t.Errorf("the files outlive their entry: %v", err)
 				}
 			})
 		})
