@@ -102,13 +102,15 @@ func (g StoredGroup) removed(img *metadata.Image) bool {
 // released reports whether img shows that each of the group's partitions was deleted, or has left with a seal.
 // Otherwise the group may hold the last copy of a record.
 func (g StoredGroup) released(img *metadata.Image) bool {
-	for _, l := range g.Labels {
-		p := img.Partition(l.Topic, l.Partition)
-		if p == nil && !img.TopicDeleted(l.Topic) || p != nil && (p.LeaderEpoch <= l.Epoch || p.UncleanEpoch > l.Epoch) {
-			return false
-		}
+	return !slices.ContainsFunc(g.Labels, func(l Label) bool { return !l.released(img) })
+}
+
+func (l Label) released(img *metadata.Image) bool {
+	p := img.Partition(l.Topic, l.Partition)
+	if p == nil {
+		return img.TopicDeleted(l.Topic)
 	}
-	return true
+	return p.LeaderEpoch > l.Epoch && p.UncleanEpoch <= l.Epoch
 }
 
 // forsaken reports whether a partition has left the group by an unclean election, while the loglet goes on.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/watched"
+	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // SyncJob follows a backend's name in the name of the job that stalls with its disk.
@@ -37,6 +38,9 @@ type process struct {
 	trouble func(err error) // reports a failure, or nil after a launch
 	// spent reports whether a group may be destroyed.
 	spent func(StoredGroup) bool
+	// matched returns the newest image whose departed members have all stopped.
+	matched   func() *metadata.Image
+	evacuator *evacuator
 	// ended holds the ids of the groups that no member needs any more, until they have left the backend's store.
 	ended sync.Map
 	// tidied is called after groups have been destroyed.
@@ -200,7 +204,9 @@ func (p *process) keepTidy(ctx context.Context, backend Backend) {
 func (p *process) tidy(ctx context.Context, backend Backend) error {
 	groups, err := p.node.Groups(p.name)
 	for _, g := range groups {
-		if p.spent(g) {
+		if onStore(backend) && p.evacuator.wants(g, p.matched()) {
+			err = errors.Join(err, p.evacuator.evacuate(ctx, p, backend, g, p.matched()))
+		} else if p.spent(g) {
 			err = errors.Join(err, p.destroy(ctx, backend, g.ID))
 		}
 	}

@@ -71,8 +71,11 @@ func (r *batchReader) follow(ctx context.Context, backend Backend, g consensus.G
 	defer cancel()
 	drained := errors.New("drained")
 	err := backend.Subscribe(ctx, g, r.index+1, func(b consensus.Batch) error {
-		if err := r.read(b.Entries); err != nil || !done() {
-			return err
+		if err := r.read(b.Entries); err != nil {
+			return damaged{err}
+		}
+		if !done() {
+			return nil
 		}
 		return drained
 	})

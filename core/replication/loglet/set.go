@@ -38,9 +38,10 @@ func (s *shared) report(ctx context.Context, r logletstate.Report) error {
 // A Set is this broker's members of loglets, and the backends that they need.
 type Set struct {
 	shared
-	stopping vitals.Step // the supervisor's wait for a member whose loglet is gone
-	offers   offers
-	kick     chan struct{} // members has changed
+	evacuator evacuator
+	stopping  vitals.Step // the supervisor's wait for a member whose loglet is gone
+	offers    offers
+	kick      chan struct{} // members has changed
 
 	// Update replaces these, one call at a time.
 	state atomic.Pointer[setState]
@@ -111,7 +112,7 @@ func (s *Set) process(backend string) *process {
 	if s.processes[backend] == nil {
 		s.processes[backend] = &process{
 			name: backend, cfg: &s.cfg, vitals: s.vitals, node: s.node, log: s.log.With("backend", backend), removed: make(chan struct{}, 1), errands: make(chan func()),
-			trouble: func(err error) { s.offers.note(backend, err) },
+			trouble: func(err error) { s.offers.note(backend, err) }, evacuator: &s.evacuator,
 		}
 	}
 	return s.processes[backend]

@@ -50,7 +50,8 @@ func (s *supervisor) owesStore(ctx context.Context, name string) bool {
 		return false
 	}
 	groups, err := s.set.node.Groups(name) // clearAway reports an error
-	return err == nil && slices.ContainsFunc(groups, s.spent) && node.OnStore(ctx, name)
+	due := func(g StoredGroup) bool { return s.spent(g) || s.set.evacuator.wants(g, s.matched.Load().img) }
+	return err == nil && slices.ContainsFunc(groups, due) && node.OnStore(ctx, name)
 }
 
 // destroy destroys a spent group on this node, and in the store if its log has ended.

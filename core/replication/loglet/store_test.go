@@ -77,7 +77,7 @@ func TestWhenALogLeavesItsStore(t *testing.T) {
 			s.drained.Store(consensus.GroupID(2), true)
 		}
 		runs := s.owesStore(t.Context(), "raft")
-		p.spent, p.tidied = s.spent, func() {}
+		s.adopt(p)
 		must.NoError(t, p.tidy(t.Context(), backend))
 		if backend.end != tt.want || runs != (tt.want != "") {
 			t.Errorf("%s: the log is %q, want %q; the backend runs for it: %t", name, backend.end, tt.want, runs)

@@ -109,10 +109,16 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 // keepRunning starts a backend unless it runs, and has it look for spent groups.
 func (s *supervisor) keepRunning(ctx context.Context, p *process) {
 	if s.processes[p.name] == nil {
-		p.spent, p.tidied = s.spent, func() { wake(s.set.kick) }
+		s.adopt(p)
 		s.processes[p.name] = start(ctx, p.run)
 	}
 	wake(p.removed)
+}
+
+// adopt gives a process what it needs to destroy groups.
+func (s *supervisor) adopt(p *process) {
+	p.spent, p.tidied = s.spent, func() { wake(s.set.kick) }
+	p.matched = func() *metadata.Image { return s.matched.Load().img }
 }
 
 func (s *supervisor) stored() []string {

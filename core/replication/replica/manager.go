@@ -71,6 +71,7 @@ func (m *Manager) OnLeadership(topicName string, f func(partition int32, leader 
 func (m *Manager) UseLoglets(set *loglet.Set) {
 	m.loglets = set
 	set.UseSpace(loglet.Space{Gauge: m.space.own, Peers: &m.space.peers})
+	set.UseAside(m.aside)
 }
 
 // Partition returns this broker's replica. The error is UNKNOWN_TOPIC_ID,
