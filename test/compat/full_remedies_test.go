@@ -181,6 +181,12 @@ func TestFullLeaderSetsItsRecordsAside(t *testing.T) {
 	must.NoError(t, c.CreateTopicOn(ctx, "hasty", floodPartitions, leader, follower))
 	c.await(ctx, "topic alter hasty --config min.insync.replicas=2", "")
 	c.write(ctx, c.client(), "hasty", 30)
+	// Alone in the ISR, the follower will not raise its high watermarks, so it must know them before it stops.
+	must.NoError(t, lab.Await(ctx, "the follower's high watermarks", func(context.Context) (bool, string) {
+		marks, _ := os.ReadFile(filepath.Join(follower.DataDir(), "replication-offset-checkpoint"))
+		known := regexp.MustCompile(fmt.Sprintf(`hasty \d+ %d `, 30/floodPartitions)).FindAll(marks, -1)
+		return len(known) == floodPartitions, string(marks)
+	}))
 	must.NoError(t, follower.Stop(ctx))
 	client := c.client(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.RecordRetries(1))
 	acknowledged := 0
