@@ -34,6 +34,7 @@ var followedPages = map[string]string{
 
 // comparedPages lists the pages whose output is compared by their test in followedPages, or by the one in the comment.
 var comparedPages = []string{
+	"docs/operations/clients.md", // test/compat/telemetry_test.go
 	"docs/operations/offline-restore.md",
 	"docs/operations/stopped-log.md",
 	"docs/operations/two-sites.md",

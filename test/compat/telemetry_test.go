@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/test/examples"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -57,6 +59,39 @@ func TestClientMetrics(t *testing.T) {
 		}
 		k.run("ClientMetricsCommand", "--delete", "--name", "producers")
 	})
+}
+
+// The manual's subscription gives the output that the page shows. Only its interval is shortened.
+//
+//test:long
+func TestClientsPage(t *testing.T) {
+	const path = "docs/operations/clients.md"
+	need(t, "java", "install it with: apt-get install default-jre-headless")
+	jars := javaClient(t)
+	page, err := os.ReadFile("../../" + path)
+	must.NoError(t, err)
+	lines := examples.InPage(path, string(page))
+	if len(lines) != 3 { // test/cli runs the first
+		t.Fatalf("%s has %d commands, want 3", path, len(lines))
+	}
+	subscribe, scrape := lines[1], lines[2]
+
+	ctx, c := within(t, time.Minute), shared(t, "etcd-raft")
+	k := startTools(t, jars, strings.Join(c.Bootstrap(), ","))
+	args := strings.TrimPrefix(subscribe.Text, "kafka-client-metrics.sh --bootstrap-server localhost:9092")
+	out := k.run("ClientMetricsCommand", strings.Fields(strings.NewReplacer("'", "", "30000", "500").Replace(args))...)
+	defer k.run("ClientMetricsCommand", "--delete", "--name", "producers")
+	out, _, _ = strings.Cut(out, "\nnull\nTools$Exited") // the tool prints the exception that replaces its exit
+	if problem := examples.Mismatch(subscribe.Output, out); problem != "" {
+		t.Errorf("%s: %s", subscribe.Place(), problem)
+	}
+	must.NoError(t, c.CreateTopic(ctx, c.Node(1), "clients-page", 1, 3, nil))
+	must.NoError(t, lab.Await(ctx, "the output in "+scrape.Place(), func(ctx context.Context) (bool, string) {
+		k.run("ProducerPerformance", "--topic", "clients-page", "--num-records", "30", "--record-size", "10", "--throughput", "10",
+			"--command-property", "client.id=shop")
+		problem := examples.Mismatch(scrape.Output, string(metricsOf(ctx, t, c)))
+		return problem == "", problem
+	}))
 }
 
 // metricsOf returns the metrics pages of all nodes.
