@@ -32,10 +32,7 @@ func (b *burst) sent(entries []consensus.Entry) {
 	if b.bytes < burstBytes && time.Since(b.last) >= burstOver {
 		b.bytes = 0
 	}
-	size := 0
-	for _, e := range entries {
-		size += len(e.Data)
-	}
+	size := dataBytes(entries)
 	b.bytes, b.last = b.bytes+size, time.Now()
 	b.headroom.sent(size, b.last)
 }

@@ -45,7 +45,8 @@ func (s *Server) deliver(g *group, req *consensuspb.SubscribeRequest, stream con
 		case err != nil:
 			return s.ending(g, err)
 		case len(entries) > 0 || progress.due(commit):
-			batch := wire.BatchToProto(consensus.Batch{Entries: entries, Commit: commit})
+			read := consensus.Batch{Entries: entries, Commit: commit}
+			batch := wire.BatchToProto(read)
 			g.abridge(batch, int(req.GetAbridgeFromBytes()))
 			if err := wire.SendBatch(stream, batch); err != nil {
 				return err
@@ -55,6 +56,9 @@ func (s *Server) deliver(g *group, req *consensuspb.SubscribeRequest, stream con
 				from = entries[n-1].Index + 1
 				g.delivered.Store(from - 1)
 				s.burst.sent(entries)
+				if err := s.gather(g, stream, read); err != nil {
+					return err
+				}
 				continue
 			}
 		}
@@ -68,6 +72,15 @@ func (s *Server) deliver(g *group, req *consensuspb.SubscribeRequest, stream con
 			return err
 		}
 	}
+}
+
+// gather lets a follower's next entries accumulate. A change of the leadership ends the pause, so it delays no failover.
+func (s *Server) gather(g *group, stream consensuspb.Consensus_SubscribeServer, sent consensus.Batch) error {
+	lead, changed := g.log.Leadership()
+	if !gathers(g.id, lead.Role, sent) {
+		return nil
+	}
+	return s.await(g, stream, changed, gatherTime)
 }
 
 func batchBytes(asked uint32) int {
