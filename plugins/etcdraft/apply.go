@@ -11,6 +11,9 @@ import (
 func (l *loop) apply(entries []*raftpb.Entry) {
 	status := l.node.BasicStatus()
 	for _, e := range entries {
+		if e.GetType() != raftpb.EntryNormal {
+			l.notices.flush() // a removed member's sender is about to stop
+		}
 		switch e.GetType() {
 		case raftpb.EntryConfChange:
 			cc := new(raftpb.ConfChange)

@@ -29,6 +29,7 @@ type loop struct {
 	removal   removal
 	candidacy candidacy
 	filter    filter
+	notices   commitNotices
 
 	submitted   seglog.State      // hard state last passed to the writer
 	arriving    *receivedSnapshot // stepped, but not yet claimed by raft
@@ -50,6 +51,7 @@ func newLoop(g *group) (*loop, error) {
 		proposals: proposals{waiting: make(map[uint64]proposal)},
 		reads:     newReads(),
 		filter:    filter{lastIndex: info.Last},
+		notices:   commitNotices{send: g.link.send, holds: g.id != uint64(consensus.Metadata)},
 		submitted: seglog.State{Term: status.GetTerm(), Vote: status.GetVote()},
 	}
 	l.deliver(status.Applied)
@@ -69,7 +71,7 @@ func (l *loop) run(ctx context.Context) {
 		now := time.Now()
 		l.turn(now)
 		l.rest = l.restUntil(now)
-		timer.Reset(max(time.Until(l.rest), time.Until(l.nextTick)))
+		timer.Reset(l.notices.sendDue(max(time.Until(l.rest), time.Until(l.nextTick))))
 		select {
 		case <-l.inbox.wake:
 		case <-timer.C:
@@ -157,12 +159,13 @@ func (l *loop) dispatch(m *raftpb.Message) {
 		return
 	}
 	l.filter.trackSent(m)
-	l.node.link.send(m)
+	l.notices.dispatch(m)
 }
 
 // shutDown fails pending requests, wakes all waiters and waits for queued writes and snapshot transfers. The
 // group's context must have ended.
 func (l *loop) shutDown() {
+	l.notices.flush()
 	l.proposals.abandon(consensus.ErrShuttingDown)
 	l.reads.abandon(consensus.ErrShuttingDown)
 	l.members.abandon(consensus.ErrShuttingDown)

@@ -28,6 +28,8 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 const (
 	// announceDelay is how long a new commit index waits for entries to travel with.
 	announceDelay = time.Millisecond
+	// topicAnnounceDelay replaces it in groups for topics, where no producer waits for a follower to apply an entry.
+	topicAnnounceDelay = 10 * time.Millisecond
 	// repeatInterval is the minimum time between requests with no news. They reveal that the peer has
 	// restarted, and so needs the commit index again.
 	repeatInterval = 250 * time.Millisecond
@@ -138,11 +140,15 @@ func (p *pipeline) sendLocked(message raft.AppendEntriesRequest, last uint64) ([
 // announceCommits sends the commit index when no entries carry it. The library would do so only after
 // its CommitTimeout, and making that short would keep every idle group busy.
 func (p *pipeline) announceCommits() {
-	delay := time.NewTimer(announceDelay)
+	wait := announceDelay
+	if p.replica.forTopics() {
+		wait = topicAnnounceDelay
+	}
+	delay := time.NewTimer(wait)
 	defer delay.Stop()
 	for {
 		commit, changed := p.replica.committed()
-		delay.Reset(announceDelay)
+		delay.Reset(wait)
 		select {
 		case <-delay.C:
 		case <-p.closed:

@@ -113,6 +113,7 @@ func (e *endlessLog) committed() (uint64, <-chan struct{})                     {
 func (e *endlessLog) lastIndex() uint64                                        { return e.last }
 func (*endlessLog) awaitDurable(*raft.AppendEntriesRequest) error              { return nil }
 func (*endlessLog) snapshotIndex() uint64                                      { return 0 }
+func (*endlessLog) forTopics() bool                                            { return false }
 
 func (e *endlessLog) fill(req *raft.AppendEntriesRequest, last uint64) error {
 	req.Entries = nil

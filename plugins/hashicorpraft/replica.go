@@ -27,6 +27,7 @@ type replica interface {
 	// lastIndex returns the end of a leader's log.
 	lastIndex() uint64
 	snapshotIndex() uint64
+	forTopics() bool
 }
 
 var _ replica = (*group)(nil)
