@@ -118,7 +118,8 @@ func consensusLoads(ctx context.Context, r *runner) ([]row, error) {
 	full.noisy, full.figures = false, slices.Clone(full.figures) // six turns of three mechanisms would add minutes
 	full.figures[0].target, full.figures[1].target = target{atLeast: 0.85}, target{atMost: 1.6}
 	// Full speed comes first, because the topics of the other loads stay, and their idle plugins would count as its CPU.
-	return r.onMechanisms(ctx, builds.servers[0], []scenario{full, besideBulk, medianAt(200), medianAt(5000)}, builds.servers[1:]...)
+	loads := []scenario{full, besideBulk, medianAt(200), medianAt(1000), medianAt(5000)}
+	return r.onMechanisms(ctx, builds.servers[0], loads, builds.servers[1:]...)
 }
 
 func medianAt(rate int) scenario {
@@ -127,6 +128,10 @@ func medianAt(rate int) scenario {
 		run: connected(func(ctx context.Context, a *application) (outcome, error) {
 			return a.paced(ctx, rate, rate*int(shortTurn/time.Second))
 		}),
-		figures: []figure{{"p50 latency", "%.1f ms", outcome.p50, target{atMost: 1.3}}, {"p99 latency", "%.1f ms", outcome.p99, target{}}},
+		figures: []figure{
+			{"p50 latency", "%.2f ms", outcome.p50, target{atMost: 1.3}},
+			{"p99 latency", "%.1f ms", outcome.p99, target{}},
+			{"CPU", "%.0f %% of a core", outcome.cpuPercent, target{}},
+		},
 	}
 }

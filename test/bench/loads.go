@@ -107,7 +107,7 @@ func backlog(megabytes int, t target) scenario {
 		run: func(ctx context.Context, t topic) (outcome, error) {
 			return readBacklog(ctx, t, megabytes*1e6/recordBytes)
 		},
-		figures: []figure{{"throughput", "%.0f MB/s", outcome.MegabytesPerSecond, t}},
+		figures: []figure{throughput(t), {name: "CPU per GB", format: "%.2f s", of: outcome.cpuPerGigabyte}},
 	}
 }
 
@@ -129,6 +129,6 @@ func readBacklog(ctx context.Context, t topic, records int) (outcome, error) {
 		return outcome{}, err
 	}
 	defer consumer.Close()
-	err = workload.Drain(ctx, consumer, records, func(*kgo.Record) {})
-	return outcome{Outcome: workload.Outcome{Records: records, Took: time.Since(began)}}, err
+	cpu, err := t.cpuOf(func() error { return workload.Drain(ctx, consumer, records, func(*kgo.Record) {}) })
+	return outcome{Outcome: workload.Outcome{Records: records, Took: time.Since(began)}, cpu: cpu}, err
 }
