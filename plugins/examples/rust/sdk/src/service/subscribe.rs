@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::stream::Sink;
 use crate::group::Group;
@@ -18,6 +18,11 @@ const MAX_BATCH_BYTES: u64 = 4 << 20;
 const HEAD_BYTES: usize = 64;
 /// The minimum delay before sending a batch that carries only a commit index (D6).
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+/// How long a follower's small entries gather before they are delivered together.
+const GATHER_TIME: Duration = Duration::from_millis(10);
+/// The size from which a batch is worth its own delivery.
+const GATHER_BYTES: usize = 128 << 10;
+const METADATA_GROUP: u64 = 1;
 
 pub async fn deliver(
     group: Arc<Group>,
@@ -50,15 +55,26 @@ pub async fn deliver(
         next += entries.len() as u64;
         let mut entries: Vec<_> = entries.into_iter().map(for_broker).collect();
         abridge(&mut entries, &group.view().leadership, request.abridge_from_bytes as usize);
+        let pause = next > deliverable && gathers(group.id, group.view().leadership.role, &entries);
         let batch = pb::EntryBatch { entries, commit_index: committed };
         sink.send(pb::SubscribeResponse { item: Some(Item::Batch(batch)) }).await;
         group.delivered.fetch_max(deliverable.min(next - 1), Relaxed);
         (reported, report_at) = (committed, Instant::now() + PROGRESS_INTERVAL);
+        if pause {
+            sleep(GATHER_TIME).await;
+        }
     }
     // The broker fetches the snapshot and subscribes again (D5).
     let snapshot = group.storage.snapshot().expect("a snapshot covers every compacted entry");
     sink.send(pb::SubscribeResponse { item: Some(Item::Snapshot(super::snapshots::header_of(&snapshot))) }).await;
     Ok(())
+}
+
+/// Reports whether a subscription that has caught up pauses after these entries. No producer waits for a follower's
+/// deliveries, and one for each entry would take the cores from the groups that this node leads.
+fn gathers(group_id: u64, role: pb::Role, sent: &[pb::Entry]) -> bool {
+    let bytes: usize = sent.iter().map(|entry| entry.data.len()).sum();
+    group_id != METADATA_GROUP && role == pb::Role::Follower && (1..GATHER_BYTES).contains(&bytes)
 }
 
 fn for_broker(Entry { index, term, kind, data }: Entry) -> pb::Entry {
@@ -81,6 +97,20 @@ fn abridge(entries: &mut [pb::Entry], leadership: &Leadership, from: usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_followers_of_topics_gather_entries() {
+        for (group_id, role, bytes, want) in [
+            (2, pb::Role::Follower, 1, true),
+            (2, pb::Role::Follower, 0, false),
+            (2, pb::Role::Follower, GATHER_BYTES, false),
+            (2, pb::Role::LeaderReady, 1, false),
+            (METADATA_GROUP, pb::Role::Follower, 1, false),
+        ] {
+            let sent = [pb::Entry { data: vec![0; bytes].into(), ..Default::default() }];
+            assert_eq!(gathers(group_id, role, &sent), want, "group {group_id}, {role:?}, {bytes} bytes");
+        }
+    }
 
     #[test]
     fn abridges_only_what_its_broker_has() {
