@@ -14,12 +14,13 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-// goList runs go list without a network, and returns the distinct lines that it prints.
+// goList returns the distinct lines that go list prints. It may download the modules that go.sum names, because building
+// this package does not fetch all of them.
 func goList(t *testing.T, dir string, args ...string) []string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-mod=readonly"}, args...)...)
 	var stderr strings.Builder
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOPROXY=off", "GOWORK=off"), &stderr
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "GOWORK=off"), &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list in %s: %v; if a module is missing, add it to transitive:\n%s", dir, err, &stderr)
