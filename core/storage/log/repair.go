@@ -74,6 +74,9 @@ func (l *Log) Repair(ctx context.Context, policy RepairPolicy) error {
 	if policy.Compacted {
 		r.others = r.mixer.piece
 	}
+	if l.Gaps() { // also if the topic is no longer compacted
+		r.others = r.notingRevivals(r.others)
+	}
 	errs := []error{l.RemoveBelowStart(ctx)}
 	for from := int64(0); ctx.Err() == nil && l.Err() == nil; {
 		segments := l.pub.view.Load().segments
@@ -108,8 +111,21 @@ type repair struct {
 	log     *Log
 	policy  RepairPolicy
 	others  Source
-	mixer   mixer // used only if the log is compacted
+	mixer   mixer // chooses the pieces if the log is compacted
 	changed bool  // a segment has been replaced
+	revived bool  // see notingRevivals
+}
+
+// notingRevivals returns others, and notes if a piece may bring back a transaction that this log had compacted away. A
+// transaction index that was rebuilt since then lacks its abort, so consumers would take it for committed.
+func (r *repair) notingRevivals(others Source) Source {
+	return func(ctx context.Context, from, to int64) (Piece, error) {
+		p, err := others(ctx, from, to)
+		if err == nil && shapeOf(from, p).plain != none && !r.mixer.sameSize(from, p) {
+			r.revived = true
+		}
+		return p, err
+	}
 }
 
 // change runs f while appends wait. Its error fails the log.
@@ -144,6 +160,9 @@ func (r *repair) segment(ctx context.Context, s *segment) error {
 	}
 	if err == nil {
 		err = r.beforeZeroing(m)
+	}
+	if err == nil && r.revived {
+		err = r.change("prepare to index transactions again", func(maintainer) error { return r.log.writer.requireReplay(s.base, s.base) })
 	}
 	if err != nil {
 		return errors.Join(err, m.discard())

@@ -3,11 +3,13 @@ package log
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/core/storage/disk/disktest"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/protocol/record"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -43,4 +45,28 @@ func TestAPartialSkipKeepsWhatAnotherReplicaHas(t *testing.T) {
 		must.NoError(t, err)
 	}
 	wantSame(t, "the skipped offset", contents(t, own)[1], "a=value")
+}
+
+// A follower has copied an abort marker without its records, so its index lacks the transaction. Damage then hides the gap.
+func TestARepairKeepsRevivedRecordsAborted(t *testing.T) {
+	for _, stillCompacted := range []bool{true, false} {
+		fsys, name := disktest.New(), logfile.Name("/t", 0, logfile.LogSuffix)
+		own, whole := open(t, "/t", DefaultConfig(), WithFS(fsys)), open(t, "/t", DefaultConfig(), WithFS(disktest.New()))
+		for offset, b := range []record.Batch{batchOf(1, "a", 1), txnKeyed(7, 0, 0, "aborted"), abortOf(7, 0, 0), batchOf(1, "b", 1)} {
+			b = placed(int64(offset), 0, b)
+			must.NoError(t, errorOf(whole.AppendAsFollower(b, new(wal.Reservation))))
+			if offset != 1 {
+				must.NoError(t, errorOf(own.AppendAsFollower(b, new(wal.Reservation))))
+			}
+		}
+		mustSync(t, own)
+		fsys.Rot(name, len(batchOf(1, "a", 1))+30, 1)
+		scrubbed(t, own)
+		policy := copyingFrom(own, whole)
+		policy.Compacted = stillCompacted
+		must.NoError(t, own.Repair(t.Context(), policy))
+		if got := readCommitted(t.Fatalf, own, 0, own.End()); !slices.Equal(got, []int64{0, 3}) || own.NeedsRepair() {
+			t.Errorf("still compacted: %t: a read_committed consumer gets %v, want [0 3]; needs repair: %t", stillCompacted, got, own.NeedsRepair())
+		}
+	}
 }
