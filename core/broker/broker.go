@@ -343,7 +343,7 @@ func (b *Broker) checks() []admin.Check {
 	}
 }
 
-// registered fails unless the controller has unfenced this broker.
+// registered fails unless the controller has unfenced this broker, and it has begun to serve clients.
 func (b *Broker) registered(context.Context) error {
 	r := b.registration.Load()
 	if r != nil && r.Leaving() {
@@ -351,6 +351,9 @@ func (b *Broker) registered(context.Context) error {
 	}
 	if r == nil || r.Fenced() {
 		return fmt.Errorf("the controller has not admitted this broker (consensus backend: %s)", b.consensus.Health().State)
+	}
+	if !b.clients.Serving() {
+		return errors.New("this broker is not accepting clients")
 	}
 	return nil
 }

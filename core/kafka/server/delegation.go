@@ -54,6 +54,9 @@ type adoption struct {
 
 var errNotServing = errors.New("it is starting or stopping, and serves no clients")
 
+// Serving reports whether Run is accepting connections.
+func (s *Server) Serving() bool { return s.adopting.Load() }
+
 // Adopt serves socket as the connection of a client that has logged in as p. The server owns the
 // socket unless Adopt fails, which it does if the server is not running, a connection limit is reached,
 // or this broker knows another password for the user.
@@ -61,7 +64,7 @@ func (s *Server) Adopt(ctx context.Context, socket net.Conn, p Person) error {
 	if p.Principal == "" || !p.Host.IsValid() {
 		return errors.New("a delegated connection needs a principal and an IP address")
 	}
-	if !s.adopting.Load() {
+	if !s.Serving() {
 		return errNotServing
 	}
 	if users := s.cfg.Authentication.Authenticator; p.Fingerprint != (auth.Fingerprint{}) && (users == nil || !users.IsCurrent(p.Fingerprint)) {
