@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -107,8 +106,32 @@ func (l *changelog) update(ctx context.Context, keys []int) error {
 	return first.Err()
 }
 
-// verify reads the topic, whose last record must not be a tombstone.
+// verify compares the topic with what was written.
+//
+// Tombstones expire at once, so compaction may remove a value that the reader has passed, and then its tombstone ahead of
+// the reader. That value is gone by the next read, unlike one that has come back.
 func (l *changelog) verify(ctx context.Context) {
+	l.t.Helper()
+	got := l.read(ctx)
+	for key, want := range l.versions {
+		if got[key] != want {
+			l.t.Fatalf("key %s has version %d, want %d", key, got[key], want)
+		}
+		delete(got, key)
+	}
+	if len(got) == 0 {
+		return
+	}
+	l.t.Logf("read no tombstones for %v; reading again", got)
+	for key := range l.read(ctx) {
+		if version, back := got[key]; back {
+			l.t.Fatalf("the deleted key %s is back, with version %d", key, version)
+		}
+	}
+}
+
+// read returns the version of each key in the topic, whose last record must not be a tombstone.
+func (l *changelog) read(ctx context.Context) map[string]int {
 	l.t.Helper()
 	reader, got := l.smallCluster.client(kgo.ConsumeTopics("table")), map[string]int{}
 	defer reader.Close()
@@ -123,9 +146,7 @@ func (l *changelog) verify(ctx context.Context) {
 			}
 		}
 	}
-	if !maps.Equal(got, l.versions) {
-		l.t.Fatalf("the topic has %d keys, want %d:\ngot  %v\nwant %v", len(got), len(l.versions), got, l.versions)
-	}
+	return got
 }
 
 func keysUpTo(n int) (keys []int) {
