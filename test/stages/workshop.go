@@ -57,6 +57,9 @@ func prepare(ctx context.Context, jobs []job, out io.Writer) (*workshop, error) 
 		return nil, err
 	}
 	dir, err := os.MkdirTemp("", "q") // short, because the paths of sockets are limited
+	if err == nil {
+		err = os.Chmod(dir, 0o711) // a search keeps its temporary files here, and runs PostgreSQL as another user
+	}
 	return &workshop{dir: dir, tools: tools}, err
 }
 
