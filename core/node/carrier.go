@@ -88,20 +88,26 @@ func (c *carrier) Label(g consensus.GroupID, labels []loglet.Label) error {
 	return sdkdir.WriteFile(c.dir.Labels(g), loglet.EncodeLabels(labels))
 }
 
-// DestroyGroup implements loglet.Backend.
+// DestroyGroup implements loglet.Backend. It removes the labels first, because nothing would find them afterwards.
 func (c *carrier) DestroyGroup(ctx context.Context, g consensus.GroupID) error {
-	return c.endGroup(ctx, g, c.plugin.DestroyGroup)
-}
-
-// RetireGroup is like DestroyGroup, and also removes the log from the backend's external store.
-func (c *carrier) RetireGroup(ctx context.Context, g consensus.GroupID) error {
-	return c.endGroup(ctx, g, c.plugin.RetireGroup)
-}
-
-// endGroup removes the labels first, because nothing would find them afterwards.
-func (c *carrier) endGroup(ctx context.Context, g consensus.GroupID, end func(context.Context, consensus.GroupID) error) error {
-	if err := os.Remove(c.dir.Labels(g)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := c.removeLabels(g); err != nil {
 		return err
 	}
-	return end(ctx, g)
+	return c.plugin.DestroyGroup(ctx, g)
+}
+
+// RetireGroup is like DestroyGroup, and also removes the log from the backend's external store. The labels go last: if
+// the store is down until the node restarts, they tell that no record has to be set aside.
+func (c *carrier) RetireGroup(ctx context.Context, g consensus.GroupID) error {
+	if err := c.plugin.RetireGroup(ctx, g); err != nil {
+		return err
+	}
+	return c.removeLabels(g)
+}
+
+func (c *carrier) removeLabels(g consensus.GroupID) error {
+	if err := os.Remove(c.dir.Labels(g)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }

@@ -77,6 +77,7 @@ func (b *broker) startUnder(leader int32) {
 func (b *broker) start() {
 	set := NewSet(b.cfg, b.world, b.world, b.world, func() int64 { return 1 }, slog.New(slog.NewTextHandler(b.world, nil)))
 	set.UseVitals(b.world)
+	set.UseAside(b.aside)
 	b.set = set
 	set.Update(b.img, b.changesSince(metadata.Empty()))
 	b.running = start(b.Context(), func(ctx context.Context) {

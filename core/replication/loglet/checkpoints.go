@@ -56,6 +56,7 @@ type checkpoints struct {
 	log      *slog.Logger
 	kick     chan struct{}
 	progress func() // called after a sync or a save
+	strays   strays
 
 	mu      sync.Mutex
 	backend Backend      // nil while there is none
@@ -190,6 +191,9 @@ func (c *checkpoints) save(ctx context.Context) error {
 	c.mu.Unlock()
 	if !ok || backend == nil || next.partial {
 		return nil
+	}
+	if err := c.strays.setAside(ctx, backend, c.group); err != nil {
+		return err
 	}
 	meta := consensus.SnapshotMeta{Index: next.index, Term: next.gate.Term, Format: next.format()}
 	if err := backend.SaveSnapshot(ctx, c.group, meta, bytes.NewReader(next.snapshot)); err != nil && !errors.Is(err, consensus.ErrSnapshotStale) {

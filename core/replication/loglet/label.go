@@ -68,6 +68,9 @@ func (m *member) label() {
 	for _, s := range byNumber(m.machine.slots) {
 		labels = append(labels, Label{s.Slot.Number, s.Topic, s.Index, m.img.Partition(s.Topic, s.Index).LeaderEpoch})
 	}
+	if onStore(m.backend) {
+		labels = m.withFormerLabels(labels)
+	}
 	if err := store.Label(m.id, labels); err != nil { // a full disk must not keep the partitions from leaving
 		m.log.Warn("cannot record a loglet's partitions; a restore will need the metadata to read its log", "error", err)
 		return

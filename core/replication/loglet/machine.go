@@ -58,6 +58,7 @@ type machine struct {
 type effects struct {
 	closed      []*slot // sealed or lacking
 	checkpoints []checkpoint
+	strays      []uint32 // slots that have left, with records in the log that no checkpoint will sync
 }
 
 func newMachine() *machine {
@@ -68,6 +69,9 @@ func newMachine() *machine {
 func (m *machine) change(c Change) (added *slot, err error) {
 	number := c.Slot.Number
 	if c.Partition == nil {
+		if m.dirty[number] != nil {
+			m.effects.strays = append(m.effects.strays, number)
+		}
 		delete(m.slots, number)
 		delete(m.dirty, number)
 		delete(m.leaving, number)
@@ -180,6 +184,8 @@ func (m *machine) applyOp(o op) (err error) {
 	}
 	s := m.slots[o.slot]
 	switch {
+	case s == nil && o.kind == opAppend:
+		m.effects.strays = append(m.effects.strays, o.slot)
 	case s == nil || s.sealed != 0:
 	case s.lacking && o.kind != opSeal:
 	case o.kind == opAppend:

@@ -50,6 +50,8 @@ type member struct {
 	outbox  outbox
 	spell   *spell // nil while there is a leader
 	labeled uint32 // machine.known when the labels were stored
+	// labels is nil unless the log is in a store. It includes the partitions that have left.
+	labels map[uint32]Label
 }
 
 // inbox holds the images that a member has yet to see, merged.
@@ -99,6 +101,7 @@ func newMember(s *shared, l *metadata.Loglet, p *process) *member {
 	m.inbox.kick = make(chan struct{}, 1)
 	m.feed = feed{process: p, loglet: m.inbox.newest, leftBehind: m.cfg.LeftBehind, log: m.log, out: make(chan delivery)}
 	m.checkpoints = checkpoints{group: l.ID, log: m.log, kick: make(chan struct{}, 1), progress: func() { wake(m.poke) }}
+	m.checkpoints.strays.evacuator = p.evacuator
 	return m
 }
 
@@ -231,6 +234,7 @@ func (m *member) applyPending() (closed bool) {
 	for _, s := range got.closed {
 		m.show(s)
 	}
+	m.noteStrays(got.strays) // before a checkpoint can trim them
 	for _, c := range got.checkpoints {
 		m.roster.addCheckpoint(c.position)
 		m.checkpoints.add(c, time.Now())

@@ -25,19 +25,20 @@ func onStore(backend Backend) bool { return backend != nil && backend.Describe()
 
 // noteEnd marks the log of a stopped member as ended, if the member can tell that the log holds the last copy of no
 // record. That takes labels for all of the loglet's partitions, so a member that was down at the removal cannot tell. The
-// log then stays until every member has destroyed its group.
+// evacuator then reads the log to find out.
 func (s *supervisor) noteEnd(m *member, img *metadata.Image) {
-	if _, last := m.inbox.newest(); !onStore(m.backend) || m.labeled != last.Slots {
+	if !onStore(m.backend) {
 		return
 	}
+	_, last := m.inbox.newest()
 	p := m.feed.process
 	groups, err := s.set.node.Groups(p.name)
 	if err != nil {
-		m.log.Warn("cannot read a loglet's labels; its log stays in the store until every member has released it", "error", err)
+		m.log.Warn("cannot read a loglet's labels; its log stays in the store for now", "error", err)
 		return
 	}
 	if slices.ContainsFunc(groups, func(g StoredGroup) bool {
-		return g.ID == m.id && (len(g.Labels) > 0 || m.labeled == 0) && g.removed(img) && g.released(img)
+		return g.ID == m.id && len(g.Labels) == int(last.Slots) && g.removed(img) && g.released(img)
 	}) {
 		p.ended.Store(m.id, true)
 	}
@@ -45,13 +46,15 @@ func (s *supervisor) noteEnd(m *member, img *metadata.Image) {
 
 // owesStore reports whether a backend without members has to run, because only it can release its groups in the store.
 func (s *supervisor) owesStore(ctx context.Context, name string) bool {
-	node, ok := s.set.node.(storeFinder)
-	if !ok {
-		return false
-	}
 	groups, err := s.set.node.Groups(name) // clearAway reports an error
 	due := func(g StoredGroup) bool { return s.spent(g) || s.set.evacuator.wants(g, s.matched.Load().img) }
-	return err == nil && slices.ContainsFunc(groups, due) && node.OnStore(ctx, name)
+	return err == nil && slices.ContainsFunc(groups, due) && s.usesStore(ctx, name)
+}
+
+// usesStore is like onStore, for a backend that need not be running.
+func (s *supervisor) usesStore(ctx context.Context, name string) bool {
+	node, ok := s.set.node.(storeFinder)
+	return ok && node.OnStore(ctx, name)
 }
 
 // destroy destroys a spent group on this node, and in the store if its log has ended.

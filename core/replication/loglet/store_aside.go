@@ -28,7 +28,8 @@ var errNotYet = fmt.Errorf("%w: the log is not set aside yet", consensus.ErrUnav
 // first image.
 func (s *Set) UseAside(store *aside.Store) { s.evacuator.aside = store }
 
-// An evacuator sets aside the log of a loglet that partitions have left uncleanly, so that the log can leave its store.
+// An evacuator takes the log of a removed loglet out of its store. It first sets aside the records of every partition
+// that is not known to have left cleanly.
 //
 // Only the group's leader does so. One copy is enough, and a member that has not heard of the removal cannot append
 // while another leads. The leader then retires the log, because the members that were lost will never release it.
@@ -41,7 +42,7 @@ type evacuator struct {
 // wants reports whether a group has to be evacuated, if it is on a store.
 func (e *evacuator) wants(g StoredGroup, img *metadata.Image) bool {
 	_, unreadable := e.unreadable.Load(g.ID)
-	return e.aside != nil && !unreadable && g.removed(img) && !g.released(img)
+	return e.aside != nil && !unreadable && g.removed(img)
 }
 
 // evacuate destroys a group once its records are set aside, here or by another member. Repeat it after an error.
@@ -74,7 +75,8 @@ func (e *evacuator) evacuate(ctx context.Context, p *process, backend Backend, g
 	if err != nil {
 		return err
 	}
-	err = e.save(ctx, backend, g, img, last)
+	labels := g.Slots()
+	err = e.save(ctx, backend, g.ID, last, func(slot uint32) (aside.Origin, bool) { return inDoubt(slot, labels, img) })
 	if _, final := errors.AsType[damaged](err); final || errors.Is(err, disk.ErrDamaged) {
 		p.log.Warn("cannot read the log of a removed loglet; it stays in the store", "loglet", g.ID, "error", err)
 		e.unreadable.Store(g.ID, true)
@@ -104,22 +106,22 @@ func endAsLeader(ctx context.Context, backend Backend, g consensus.GroupID) (uin
 	return index, err
 }
 
-// save sets aside the batches from the group's snapshot up to index last. Every member's partitions have the earlier ones.
-func (e *evacuator) save(ctx context.Context, backend Backend, g StoredGroup, img *metadata.Image, last uint64) error {
-	labels := g.Slots()
-	reason := fmt.Sprintf("the store's log of loglet %d ended uncleanly; the topic may lack the last of these records", g.ID)
+// save sets aside the batches of the chosen slots, from the group's snapshot up to index last. The earlier ones are on the
+// members' disks.
+func (e *evacuator) save(ctx context.Context, backend Backend, g consensus.GroupID, last uint64, choose func(slot uint32) (aside.Origin, bool)) error {
+	reason := fmt.Sprintf("the partition left the store's log of loglet %d uncleanly; the topic may lack the last of these records", g)
 	return e.aside.SaveStream(reason, func(add func(aside.Origin, []byte) error) error {
 		var failed error
 		r := batchReader{sink: func(slot uint32, batches []byte) error {
-			if label, labeled := labels[slot]; !labeled || !label.released(img) {
-				failed = add(originOf(slot, label, img), batches)
+			if origin, ok := choose(slot); ok {
+				failed = add(origin, batches)
 			}
 			return failed
 		}}
-		if err := r.skipTo(readSnapshot(backend.Snapshot(ctx, g.ID))); err != nil || r.index >= last {
+		if err := r.skipTo(readSnapshot(backend.Snapshot(ctx, g))); err != nil || r.index >= last {
 			return err
 		}
-		err := r.follow(ctx, backend, g.ID, func() bool { return r.index >= last })
+		err := r.follow(ctx, backend, g, func() bool { return r.index >= last })
 		if failed != nil {
 			return failed // not damage of the log
 		}
@@ -128,6 +130,12 @@ func (e *evacuator) save(ctx context.Context, backend Backend, g StoredGroup, im
 		}
 		return err
 	})
+}
+
+// inDoubt reports whether the log may hold the last copy of a record of a slot that has left, and names its partition.
+func inDoubt(slot uint32, labels map[uint32]Label, img *metadata.Image) (aside.Origin, bool) {
+	label, labeled := labels[slot]
+	return originOf(slot, label, img), !labeled || !label.released(img)
 }
 
 // originOf names the partition of a slot. The label is zero if the partition joined while this member was down.

@@ -97,17 +97,19 @@ func TestALogIsSetAsideBeforeItLeavesItsStore(t *testing.T) {
 	for name, tt := range map[string]struct {
 		log                       storedLog
 		exists, damaged, restarts bool
+		sealed                    bool // slot 1 too
 		end, aside                string
 	}{
-		"by its leader":          {end: "retired", aside: saved},
-		"not before its removal": {exists: true},
-		"another member leads":   {log: storedLog{follows: true}},
-		"and has retired it":     {log: storedLog{openErr: consensus.ErrGroupNotFound}, end: "released"},
-		"perhaps":                {log: storedLog{indexErr: consensus.ErrGroupNotFound}, restarts: true},
-		"the log has grown":      {log: storedLog{grows: true}, aside: saved},
-		"the store fails":        {log: storedLog{readErr: consensus.ErrStoreUnreachable}},
-		"the disk is full":       {log: storedLog{full: true}},
-		"an entry is damaged":    {damaged: true},
+		"by its leader":            {end: "retired", aside: saved},
+		"which missed a clean end": {sealed: true, end: "retired", aside: "[9]"},
+		"not before its removal":   {exists: true},
+		"another member leads":     {log: storedLog{follows: true}},
+		"and has retired it":       {log: storedLog{openErr: consensus.ErrGroupNotFound}, end: "released"},
+		"perhaps":                  {log: storedLog{indexErr: consensus.ErrGroupNotFound}, restarts: true},
+		"the log has grown":        {log: storedLog{grows: true}, aside: saved},
+		"the store fails":          {log: storedLog{readErr: consensus.ErrStoreUnreachable}},
+		"the disk is full":         {log: storedLog{full: true}},
+		"an entry is damaged":      {damaged: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -130,6 +132,9 @@ func TestALogIsSetAsideBeforeItLeavesItsStore(t *testing.T) {
 				}
 				dir, quiet := t.TempDir(), slog.New(slog.DiscardHandler)
 				group := StoredGroup{ID: 2, Labels: []Label{{1, id, 0, 7}, {2, id, 1, 7}}}
+				if tt.sealed {
+					group.Labels[0].Partition = 1
+				}
 				set, store := NewSet(DefaultConfig(), storeShelf{&shelf{group: group}}, nil, nil, nil, quiet), aside.New(l, dir, quiet)
 				set.UseAside(store)
 				s, p := newSupervisor(set), set.process("raft")

@@ -34,7 +34,8 @@ type storeShelf struct{ *shelf }
 
 func (storeShelf) OnStore(context.Context, string) bool { return true }
 
-// One member deletes the log of all only if it knows that the log holds the last copy of no record.
+// One member deletes the log of all only if it knows that the log holds the last copy of no record. The set has
+// nowhere to set records aside, so the member does not read the log.
 func TestWhenALogLeavesItsStore(t *testing.T) {
 	id := metadata.UUID{1}
 	removed, topic := metadata.LogletIDRecord{Next: 3}, metadata.TopicRecord{Name: "orders", ID: id}
@@ -44,20 +45,21 @@ func TestWhenALogLeavesItsStore(t *testing.T) {
 	sealed, unclean := []metadata.Record{removed, topic, at(8, 0)}, []metadata.Record{removed, topic, at(1008, 1008)}
 	labels := []Label{{Slot: 1, Topic: id, Epoch: 7}}
 	for name, tt := range map[string]struct {
-		records        []metadata.Record
-		labels         []Label
-		labeled, slots uint32
-		down, drained  bool
-		want           string
+		records       []metadata.Record
+		labels        []Label
+		slots         uint32
+		down, drained bool
+		want          string
 	}{
-		"sealed":                            {records: sealed, labels: labels, labeled: 1, slots: 1, want: "retired"},
+		"sealed":                            {records: sealed, labels: labels, slots: 1, want: "retired"},
 		"never used":                        {records: sealed, want: "retired"},
 		"sealed while this member was down": {records: sealed, labels: labels, down: true, want: "released"},
-		"a later partition has no label":    {records: sealed, labels: labels, labeled: 1, slots: 2, want: "released"},
-		"the labels are unreadable":         {records: unclean, labeled: 1, slots: 1, want: "released"},
-		"after an unclean election":         {records: unclean, labels: labels, labeled: 1, slots: 1},
-		"which this member alone drained":   {records: unclean, labels: labels, labeled: 1, slots: 1, drained: true, want: "released"},
-		"not removed":                       {records: sealed[1:], labels: labels, labeled: 1, slots: 1},
+		"a later partition has no label":    {records: sealed, labels: labels, slots: 2, want: "released"},
+		"an earlier one has none":           {records: sealed, labels: []Label{{Slot: 2, Topic: id, Epoch: 7}}, slots: 2, want: "released"},
+		"the labels are unreadable":         {records: unclean, slots: 1, want: "released"},
+		"after an unclean election":         {records: unclean, labels: labels, slots: 1},
+		"which this member alone drained":   {records: unclean, labels: labels, slots: 1, drained: true, want: "released"},
+		"not removed":                       {records: sealed[1:], labels: labels, slots: 1},
 	} {
 		d := metadata.NewDelta(metadata.Empty())
 		must.NoError(t, d.ReplayAll(tt.records))
@@ -70,7 +72,7 @@ func TestWhenALogLeavesItsStore(t *testing.T) {
 			l := &metadata.Loglet{ID: 2, Backend: "raft", Slots: tt.slots}
 			m := newMember(&set.shared, l, p)
 			m.inbox.post(img, l, nil)
-			m.backend, m.labeled = backend, tt.labeled
+			m.backend = backend
 			s.noteEnd(m, img)
 		}
 		if tt.drained {

@@ -48,7 +48,7 @@ func newSupervisor(set *Set) *supervisor {
 func (s *supervisor) match(ctx context.Context, state *setState) error {
 	last := s.matched.Load()
 	if last == nil {
-		if err := s.preserve(state); err != nil {
+		if err := s.preserve(ctx, state); err != nil {
 			return err
 		}
 	}
@@ -131,8 +131,8 @@ func (s *supervisor) stored() []string {
 
 // preserve saves, before any backend starts, the records that running it would destroy. If the metadata has gone back,
 // it will give a stored group's id to another loglet. If a partition has left a loglet uncleanly, the next checkpoint
-// trims records that a crash may have taken from that partition's own log.
-func (s *supervisor) preserve(state *setState) error {
+// trims records that a crash may have taken from that partition's own log. For a log in a store, see strays.
+func (s *supervisor) preserve(ctx context.Context, state *setState) error {
 	for _, name := range s.stored() {
 		groups, err := s.set.node.Groups(name)
 		if err != nil {
@@ -143,7 +143,7 @@ func (s *supervisor) preserve(state *setState) error {
 			if err := s.set.node.SetAside(name); err != nil {
 				return fmt.Errorf("set aside the loglets of %s: %w", name, err)
 			}
-		} else if slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.forsaken(state.img) }) {
+		} else if slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.forsaken(state.img) }) && !s.usesStore(ctx, name) {
 			s.set.log.Warn("setting aside a copy of a backend's logs for topics, because partitions have left them uncleanly", "backend", name)
 			p := s.set.process(name)
 			p.uncopied.Store(true)

@@ -17,11 +17,13 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/aside"
 )
 
 // world is the Node, the Peers, the Controller and the Vitals of a Set. It notes what the Set does as events of several kinds.
 type world struct {
 	cluster *consensustest.FakeCluster
+	aside   *aside.Store // nil unless the backend is on a store
 
 	mu       sync.Mutex
 	faults   map[string]error
@@ -120,6 +122,8 @@ func (w *world) Groups(string) (groups []StoredGroup, _ error) {
 func (w *world) Discard(string) error  { return w.removeAll("discard") }
 func (w *world) SetAside(string) error { return w.removeAll("set aside") }
 
+func (w *world) OnStore(context.Context, string) bool { return w.aside != nil }
+
 func (w *world) CopyAside(string) error { return w.try("disk", "copy aside") }
 
 func (w *world) removeAll(operation string) error {
@@ -147,6 +151,14 @@ type fakeBackend struct {
 	consensus.Client
 	*world
 	stopped chan struct{}
+}
+
+func (f *fakeBackend) Describe() consensus.Description {
+	d := f.Client.Describe()
+	if f.aside != nil {
+		d.Capabilities = append(slices.Clone(d.Capabilities), consensus.CapExternalStore)
+	}
+	return d
 }
 
 func (f *fakeBackend) Run(ctx context.Context) error {
