@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
@@ -76,6 +77,46 @@ func (m *member) label() {
 		return
 	}
 	m.labeled = m.machine.known
+}
+
+// missedElections returns the partitions that have had an unclean election since the member's last image, and that
+// it has not labeled. They may have joined meanwhile, so the log may hold the last copy of their records. Those whose
+// slots are unknown get slot 0.
+func (m *member) missedElections(img *metadata.Image) (missed []Label) {
+	last, _ := m.inbox.newest()
+	for t := range last.Topics() {
+		for n, p := range t.Partitions {
+			if p.Slot == nil || p.Slot.Loglet != m.id || p.OnLoglet() && p.Slot.Number <= m.labeled {
+				continue
+			}
+			if now := img.Partition(t.ID, int32(n)); now != nil && now.UncleanEpoch > p.LeaderEpoch {
+				missed = append(missed, Label{p.Slot.Number, t.ID, int32(n), p.LeaderEpoch})
+			}
+		}
+	}
+	return missed
+}
+
+// addLabels stores more labels with a stopped member's group, so that they still protect it after a restart.
+func (m *member) addLabels(more []Label) {
+	store, ok := m.backend.(labeler)
+	if !ok {
+		return
+	}
+	if err := store.Label(m.id, slices.AppendSeq(more, maps.Values(m.storedLabels()))); err != nil {
+		m.log.Warn("cannot record the partitions that have left a loglet uncleanly", "error", err)
+	}
+}
+
+func (m *member) storedLabels() map[uint32]Label {
+	groups, err := m.node.Groups(m.feed.process.name)
+	if err != nil {
+		m.log.Warn("cannot read a loglet's labels; the records of partitions that have left will be set aside without a name", "error", err)
+	}
+	if n := slices.IndexFunc(groups, func(g StoredGroup) bool { return g.ID == m.id }); n >= 0 {
+		return groups[n].Slots()
+	}
+	return map[uint32]Label{}
 }
 
 // Slots returns the group's labels by slot. The images stand in for labels that were never stored.

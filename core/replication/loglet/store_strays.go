@@ -89,14 +89,3 @@ func (m *member) withFormerLabels(present []Label) (all []Label) {
 	}
 	return all
 }
-
-func (m *member) storedLabels() map[uint32]Label {
-	groups, err := m.node.Groups(m.feed.process.name)
-	if err != nil {
-		m.log.Warn("cannot read a loglet's labels; the records of partitions that have left will be set aside without a name", "error", err)
-	}
-	if n := slices.IndexFunc(groups, func(g StoredGroup) bool { return g.ID == m.id }); n >= 0 {
-		return groups[n].Slots()
-	}
-	return map[uint32]Label{}
-}

@@ -58,10 +58,7 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 			t.stop()
 			s.set.stopping.End()
 			delete(s.members, id)
-			if spell := last.members[id].spell; spell != nil && spell.complete.Load() {
-				s.drained.Store(id, true)
-			}
-			s.noteEnd(last.members[id], state.img)
+			s.noteDeparture(last.members[id], state.img)
 		}
 	}
 	s.matched.Store(state)
@@ -104,6 +101,18 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 		s.drained.Clear()
 	}
 	return nil
+}
+
+// noteDeparture keeps what a stopped member knows of its log. img is the first image without its loglet.
+func (s *supervisor) noteDeparture(m *member, img *metadata.Image) {
+	if missed := m.missedElections(img); len(missed) > 0 {
+		m.addLabels(missed)
+		return
+	}
+	if m.spell != nil && m.spell.complete.Load() {
+		s.drained.Store(m.id, true)
+	}
+	s.noteEnd(m, img)
 }
 
 // keepRunning starts a backend unless it runs, and has it look for spent groups.
