@@ -1,6 +1,7 @@
 package loglet
 
 import (
+	"errors"
 	"log/slog"
 	"testing"
 
@@ -16,7 +17,7 @@ type fillable struct {
 }
 
 func (d fillable) Free(string) (int64, error) {
-	if d.world.fault("room") != nil {
+	if errors.Is(d.world.fault("room"), errBroken) {
 		return 0, nil
 	}
 	return 1 << 30, nil
