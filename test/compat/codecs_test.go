@@ -210,7 +210,10 @@ func TestLibrdkafkaReadsLargeZstdBatches(t *testing.T) {
 // produceSpecimens returns those that the node has stored, by offset.
 func produceSpecimens(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, all []specimen) (stored []specimen) {
 	leader, err := c.Leader(ctx, c.Node(1), topic, 0)
-	must.NoError(t, err, leader.AwaitTopic(ctx, topic, 1))
+	must.NoError(t, err)
+	// A leader shows a new topic in its metadata before it has opened the log, and these requests are not retried.
+	_, err = lab.ReadPartition(ctx, []string{leader.Client}, topic, 0)
+	must.NoError(t, err)
 	connect := func() *kgo.Client {
 		client, err := kgo.NewClient(kgo.SeedBrokers(leader.Client), kgo.MaxVersions(kversion.V2_4_0())) // later versions produce by topic id
 		must.NoError(t, err)

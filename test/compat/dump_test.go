@@ -43,6 +43,7 @@ func TestDumpLogSegments(t *testing.T) {
 			} {
 				written += producePages(ctx, t, c, topic, codec)
 			}
+			must.NoError(t, c.AwaitSameLogs(ctx, topic)) // a backend acknowledges before its followers append
 			leader, err := c.Leader(ctx, n, topic, 0)
 			must.NoError(t, err)
 			must.NoError(t, n.Stop(ctx)) // a clean stop flushes in-memory state to the files
