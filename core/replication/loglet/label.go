@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
-	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
@@ -62,7 +61,7 @@ type labeler interface {
 // label stores the labels if partitions have joined. It runs before their first records are applied.
 func (m *member) label() {
 	store, ok := m.backend.(labeler)
-	if !ok || m.labeled == m.machine.known {
+	if !ok || m.labeled.Load() == m.machine.known {
 		return
 	}
 	var labels []Label
@@ -76,36 +75,7 @@ func (m *member) label() {
 		m.log.Warn("cannot record a loglet's partitions; a restore will need the metadata to read its log", "error", err)
 		return
 	}
-	m.labeled = m.machine.known
-}
-
-// missedElections returns the partitions that have had an unclean election since the member's last image, and that
-// it has not labeled. They may have joined meanwhile, so the log may hold the last copy of their records. Those whose
-// slots are unknown get slot 0.
-func (m *member) missedElections(img *metadata.Image) (missed []Label) {
-	last, _ := m.inbox.newest()
-	for t := range last.Topics() {
-		for n, p := range t.Partitions {
-			if p.Slot == nil || p.Slot.Loglet != m.id || p.OnLoglet() && p.Slot.Number <= m.labeled {
-				continue
-			}
-			if now := img.Partition(t.ID, int32(n)); now != nil && now.UncleanEpoch > p.LeaderEpoch {
-				missed = append(missed, Label{p.Slot.Number, t.ID, int32(n), p.LeaderEpoch})
-			}
-		}
-	}
-	return missed
-}
-
-// addLabels stores more labels with a stopped member's group, so that they still protect it after a restart.
-func (m *member) addLabels(more []Label) {
-	store, ok := m.backend.(labeler)
-	if !ok {
-		return
-	}
-	if err := store.Label(m.id, slices.AppendSeq(more, maps.Values(m.storedLabels()))); err != nil {
-		m.log.Warn("cannot record the partitions that have left a loglet uncleanly", "error", err)
-	}
+	m.labeled.Store(m.machine.known)
 }
 
 func (m *member) storedLabels() map[uint32]Label {

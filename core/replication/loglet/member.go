@@ -35,7 +35,9 @@ type member struct {
 	outlook     atomic.Pointer[Outlook]  // the last from a leader
 	resignation atomic.Pointer[resignation]
 	status      atomic.Pointer[Status]
-	step        vitals.Step // one turn of run
+	step        vitals.Step   // one turn of run
+	labeled     atomic.Uint32 // machine.known when the labels were stored
+	unlabeled   atomic.Bool   // see markUnlabeled
 
 	// The rest belongs to run.
 	img     *metadata.Image
@@ -49,7 +51,6 @@ type member struct {
 	term    *term // nil unless this broker has begun to lead the backend's current term
 	outbox  outbox
 	spell   *spell // nil while there is a leader
-	labeled uint32 // machine.known when the labels were stored
 	// labels is nil unless the log is in a store. It includes the partitions that have left.
 	labels map[uint32]Label
 }

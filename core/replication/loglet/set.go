@@ -80,6 +80,7 @@ func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpo
 // this process's registration on, one call at a time. It does not block.
 func (s *Set) Update(img *metadata.Image, changes []Change) {
 	old := s.state.Load()
+	old.markUnlabeled(img)
 	byLoglet := map[consensus.GroupID][]Change{}
 	for _, c := range changes {
 		byLoglet[c.Slot.Loglet] = append(byLoglet[c.Slot.Loglet], c)

@@ -21,6 +21,8 @@ type supervisor struct {
 	matched atomic.Pointer[setState]
 	// drained holds the groups whose members, when they stopped, had left no record in the backend's log alone.
 	drained sync.Map
+	// unlabeled holds the groups whose members, when they stopped, were marked by markUnlabeled.
+	unlabeled sync.Map
 }
 
 // A task is a goroutine that can be stopped.
@@ -105,8 +107,8 @@ func (s *supervisor) match(ctx context.Context, state *setState) error {
 
 // noteDeparture keeps what a stopped member knows of its log. img is the first image without its loglet.
 func (s *supervisor) noteDeparture(m *member, img *metadata.Image) {
-	if missed := m.missedElections(img); len(missed) > 0 {
-		m.addLabels(missed)
+	if m.unlabeled.Load() {
+		s.unlabeled.Store(m.id, true)
 		return
 	}
 	if m.spell != nil && m.spell.complete.Load() {
@@ -152,7 +154,7 @@ func (s *supervisor) preserve(ctx context.Context, state *setState) error {
 			if err := s.set.node.SetAside(name); err != nil {
 				return fmt.Errorf("set aside the loglets of %s: %w", name, err)
 			}
-		} else if slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.forsaken(state.img) }) && !s.usesStore(ctx, name) {
+		} else if s.needsCopy(ctx, name, groups, state.img) {
 			s.set.log.Warn("setting aside a copy of a backend's logs for topics, because partitions have left them uncleanly", "backend", name)
 			p := s.set.process(name)
 			p.uncopied.Store(true)
@@ -164,11 +166,25 @@ func (s *supervisor) preserve(ctx context.Context, state *setState) error {
 	return nil
 }
 
+// needsCopy reports whether a stopped backend would trim or destroy records of partitions that have left uncleanly.
+func (s *supervisor) needsCopy(ctx context.Context, name string, groups []StoredGroup, img *metadata.Image) bool {
+	if !hasUncleanPartition(img) {
+		return false
+	}
+	forsaken := slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.forsaken(img) })
+	doubtful := slices.DeleteFunc(slices.Clone(groups), func(g StoredGroup) bool { return !g.mayHoldUnlabeled(img) })
+	if !forsaken && len(doubtful) == 0 || s.usesStore(ctx, name) {
+		return false
+	}
+	return forsaken || slices.ContainsFunc(doubtful, func(g StoredGroup) bool { return g.holdsUnlabeled(s.set.node.Salvager(name), img) })
+}
+
 // spent reports whether a group's member has stopped, and its log is known to be of no further use.
 func (s *supervisor) spent(g StoredGroup) bool {
 	img := s.matched.Load().img
 	_, drained := s.drained.Load(g.ID)
-	return g.removed(img) && (drained || g.released(img))
+	_, unlabeled := s.unlabeled.Load(g.ID)
+	return g.removed(img) && !unlabeled && (drained || g.released(img))
 }
 
 // clearAway takes the directory of a stopped backend out of use, once all its loglets have been removed.

@@ -23,9 +23,13 @@ func (s *shelf) Stored() ([]string, error) {
 }
 
 func (s *shelf) Groups(string) ([]StoredGroup, error) { return []StoredGroup{s.group}, nil }
-func (s *shelf) Discard(string) error                 { s.disposition = "discarded"; return nil }
-func (s *shelf) CopyAside(string) error               { s.disposition = "copied"; return nil }
-func (s *shelf) SetAside(string) error                { s.disposition = "set aside"; return nil }
+func (s *shelf) Salvager(string) Salvager {
+	return func(consensus.GroupID, Sink) error { return nil }
+}
+
+func (s *shelf) Discard(string) error   { s.disposition = "discarded"; return nil }
+func (s *shelf) CopyAside(string) error { s.disposition = "copied"; return nil }
+func (s *shelf) SetAside(string) error  { s.disposition = "set aside"; return nil }
 
 func TestGroupIsDestroyedOnlyOnARecordedDecision(t *testing.T) {
 	id := metadata.UUID{1}

@@ -225,6 +225,10 @@ func (f *fakeBackend) Status(ctx context.Context, _ consensus.GroupID) (consensu
 	return f.Client.Status(ctx, consensus.Metadata)
 }
 
+func (f *fakeBackend) ReadIndex(ctx context.Context, _ consensus.GroupID) (index, term uint64, _ error) {
+	return f.Client.ReadIndex(ctx, consensus.Metadata)
+}
+
 func (f *fakeBackend) Snapshot(ctx context.Context, _ consensus.GroupID) (consensus.SnapshotMeta, io.ReadCloser, error) {
 	return f.Client.Snapshot(ctx, consensus.Metadata)
 }
