@@ -40,6 +40,9 @@ type probations struct {
 	verdict   *vitals.Verdict // the last one reviewed; nil without Oversight
 	wellSince map[int32]time.Time
 	ill       map[int32]illness // according to verdict; replaced, never changed
+
+	excused      int32 // see excuse
+	excusedUntil time.Time
 }
 
 // illness is how badly a broker works at present. The zero value is no illness.
@@ -80,7 +83,22 @@ func (p *probations) review(o *Oversight, img *metadata.Image, now time.Time) []
 		}
 	}
 	p.wellSince = since
-	return rule(brokers, p.verdict, wellFor, o.Probation)
+	return rule(brokers, p.withoutExcused(*p.verdict, now), wellFor, o.Probation)
+}
+
+// excuse keeps a controller that has just come out of a stall from sidelining its own broker for it, until the verdicts have
+// caught up. After a long stall the broker no longer holds acks=1, so a change of leader would cut records.
+func (p *probations) excuse(cfg Config, now time.Time) {
+	if cfg.Oversight != nil {
+		p.excused, p.excusedUntil = cfg.BrokerID, now.Add(cfg.Oversight.Probation+cfg.SessionTimeout)
+	}
+}
+
+func (p *probations) withoutExcused(v vitals.Verdict, now time.Time) *vitals.Verdict {
+	v.Findings = slices.DeleteFunc(slices.Clone(v.Findings), func(f vitals.Finding) bool {
+		return f.Broker == p.excused && f.Job == vitals.JobController && now.Before(p.excusedUntil)
+	})
+	return &v
 }
 
 // trusts reports whether leadership may return to a broker.
