@@ -18,7 +18,8 @@ type Tolerance struct {
 	// Alone says that there is no other replica. Otherwise Open refuses a log that may be an older copy, whose leader
 	// epochs would misdescribe the records that it lacks.
 	Alone bool
-	// MaxEpoch is the highest leader epoch that the partition can have had.
+	// MaxEpoch is the highest leader epoch that the partition can have had. An unsynced batch with a higher one ends the
+	// log, and WithBeforeCut hears of it.
 	MaxEpoch int32
 	// Committed is the offset before which records were acknowledged although they may not have been synced. Damage there
 	// cannot be told from a torn write, so the log is cut, but WithBeforeCut hears of it if intact batches follow.

@@ -26,22 +26,41 @@ func WithBeforeCut(f func(files []string) error) Option {
 
 // announceCut calls beforeCut for a cut of the first of segments, unless it only removes a torn write.
 func (r *recovery) announceCut(segments []*segment, position, end int64) error {
-	if r.beforeCut == nil || r.tolerance != nil && end >= r.tolerance.Committed {
+	if r.beforeCut == nil {
 		return nil
 	}
-	if r.tolerance != nil && len(segments) == 1 {
-		w := r.pub.walk(segments[0], none)
-		defer w.release()
-		w.offset, w.newEpochs = end, 0
-		if _, next, err := w.intactAfter(position); err != nil || next == none {
-			return err
-		}
+	if torn, err := r.onlyTorn(segments, position, end); err != nil || torn {
+		return err
 	}
 	var files []string
 	for _, s := range segments {
 		files = append(files, s.name())
 	}
 	return r.beforeCut(files)
+}
+
+func (r *recovery) onlyTorn(segments []*segment, position, end int64) (bool, error) {
+	switch {
+	case r.tolerance == nil, r.aheadOfMetadata(segments[0], position):
+		return false, nil
+	case end >= r.tolerance.Committed:
+		return true, nil
+	case len(segments) > 1:
+		return false, nil
+	}
+	w := r.pub.walk(segments[0], none)
+	defer w.release()
+	w.offset, w.newEpochs = end, 0
+	_, next, err := w.intactAfter(position)
+	return next == none, err
+}
+
+// aheadOfMetadata reports whether the batch at position is intact, but has an epoch above Tolerance.MaxEpoch. Either the epoch
+// is damaged, or the metadata has gone back and the batch was acknowledged.
+func (r *recovery) aheadOfMetadata(s *segment, position int64) bool {
+	sc := &logfile.Scanner{File: s.file, Pos: position, Limit: s.size.Load(), MaxBatch: r.dir.maxBatch, Verify: true}
+	b, _, err := sc.Next()
+	return err == nil && b != nil && b.LeaderEpoch() > r.tolerance.MaxEpoch
 }
 
 // tolerates reports whether err is damage that salvaging skips, and logs it if so.

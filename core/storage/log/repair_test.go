@@ -363,6 +363,27 @@ func TestACutOfCommittedRecordsIsAnnounced(t *testing.T) {
 	}
 }
 
+// The metadata may have gone back, so a batch from a later epoch is more than a torn write.
+func TestACutOfALaterEpochIsAnnounced(t *testing.T) {
+	for name, tt := range map[string]struct {
+		maxEpoch  int32
+		missing   int // bytes of the last batch
+		end       int64
+		announced bool
+	}{
+		"known epoch":    {maxEpoch: 6, end: 2},
+		"later epoch":    {maxEpoch: 5, end: 1, announced: true},
+		"later and torn": {maxEpoch: 5, missing: 1, end: 1},
+	} {
+		fsys, announced := disktest.New(), false
+		content := slices.Concat(placed(0, 5, batchOf(1, "r", 1)), placed(1, 6, batchOf(1, "r", 1)))
+		putFile(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix), content[:len(content)-tt.missing])
+		l := open(t, "/t", smallConfig(), WithFS(fsys), WithTolerance(Tolerance{MaxEpoch: tt.maxEpoch}),
+			WithBeforeCut(func([]string) error { announced = true; return nil }))
+		wantSame(t, name, fmt.Sprint(l.End(), announced), fmt.Sprint(tt.end, tt.announced))
+	}
+}
+
 func TestDamageBeforeAnExplicitSyncIsNoTornWrite(t *testing.T) {
 	fsys, cfg := disktest.New(), smallConfig()
 	cfg.Sync = SyncElsewhere
