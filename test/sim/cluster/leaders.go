@@ -31,8 +31,11 @@ func (p *patient) checkLeaders(from uint64) {
 		most *= 2
 	}
 	var terms []uint64
-	for _, img := range images {
-		terms = append(terms, img.Term)
+	for n, img := range images {
+		// While a second node restarts, no majority works. The backend may then elect leaders that commit only their first entry.
+		if !p.beside.restarts || n == 0 || img.Term == images[n-1].Term {
+			terms = append(terms, img.Term)
+		}
 	}
 	relaunched := p.text == allStall.text && p.lasts == longOrdeal // a plugin whose sync hangs for that long is killed
 	if terms = slices.Compact(terms); len(terms)-1 > most && p.text != noController.text && !relaunched {
