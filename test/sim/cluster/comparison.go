@@ -152,9 +152,8 @@ func (c *comparison) mayCut(writer string) bool {
 // mayEnd reports whether the protections may cost a client its service.
 func (c *comparison) mayEnd(client string) bool {
 	sole, ofNetwork := strings.HasSuffix(client, soleTopic), c.illness.outage == networkOutage
-	thirdIsDown := c.complication == thirdIsStopped || c.complication == thirdLosesPower
 	switch {
-	case ofNetwork && (sole || thirdIsDown && !strings.HasPrefix(client, "editor")):
+	case ofNetwork && (sole || c.thirdIsDown() && !strings.HasPrefix(client, "editor")):
 		return true // X takes silence for a cluster that carries on
 	case c.illness.is(snags) && !c.illness.is(ofFollowers) && c.writesNeedX(client):
 		return true // X hangs, and writes need it
@@ -164,11 +163,15 @@ func (c *comparison) mayEnd(client string) bool {
 	return c.complication == partnerStops && !sole && needsX
 }
 
-// writesNeedX reports whether a client's topic has too few replicas to commit without X.
+func (c *comparison) thirdIsDown() bool {
+	return c.complication == thirdIsStopped || c.complication == thirdLosesPower
+}
+
+// writesNeedX reports whether a client's topic has too few live replicas to commit without X.
 func (c *comparison) writesNeedX(client string) bool {
 	for _, l := range layouts {
 		if strings.HasSuffix(client, " "+l.topic) {
-			return l.minISR == "2" && min(len(l.replicas), c.shape.voters) == 2
+			return l.minISR == "2" && (min(len(l.replicas), c.shape.voters) == 2 || c.thirdIsDown())
 		}
 	}
 	return false
