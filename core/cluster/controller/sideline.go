@@ -86,17 +86,18 @@ func (p *probations) review(o *Oversight, img *metadata.Image, now time.Time) []
 	return rule(brokers, p.withoutExcused(*p.verdict, now), wellFor, o.Probation)
 }
 
-// excuse keeps a controller that has just come out of a stall from sidelining its own broker for it, until the verdicts have
-// caught up. After a long stall the broker no longer holds acks=1, so a change of leader would cut records.
-func (p *probations) excuse(cfg Config, now time.Time) {
-	if cfg.Oversight != nil {
+// excuse keeps a controller that has just come out of a long stall from sidelining its own broker for it, until the verdicts
+// have caught up. They may name another job, which held up the controller. The broker no longer holds acks=1 by then, so a
+// change of leader would cut records.
+func (p *probations) excuse(cfg Config, stall time.Duration, now time.Time) {
+	if cfg.Oversight != nil && stall > cfg.Oversight.Probation {
 		p.excused, p.excusedUntil = cfg.BrokerID, now.Add(cfg.Oversight.Probation+cfg.SessionTimeout)
 	}
 }
 
 func (p *probations) withoutExcused(v vitals.Verdict, now time.Time) *vitals.Verdict {
 	v.Findings = slices.DeleteFunc(slices.Clone(v.Findings), func(f vitals.Finding) bool {
-		return f.Broker == p.excused && f.Job == vitals.JobController && now.Before(p.excusedUntil)
+		return f.Broker == p.excused && f.Kind == vitals.KindStalled && now.Before(p.excusedUntil)
 	})
 	return &v
 }

@@ -94,20 +94,21 @@ func TestControllerDoesNotSidelineItselfForAStallThatIsOver(t *testing.T) {
 		metadata.BrokerChangeRecord{ID: 1, Epoch: 1, Fenced: new(false)}, metadata.BrokerChangeRecord{ID: 2, Epoch: 2, Fenced: new(false)})...)
 	img.FeatureLevel = metadata.SidelineLevel
 	for name, tt := range map[string]struct {
-		broker    int32
-		job       string
-		after     time.Duration
-		sidelined bool
+		broker       int32
+		kind         vitals.Kind
+		stall, after time.Duration
+		sidelined    bool
 	}{
-		"at once":           {1, vitals.JobController, 0, false},
-		"a verdict later":   {1, vitals.JobController, testProbation, false},
-		"stalled again":     {1, vitals.JobController, time.Minute, true},
-		"another job":       {1, vitals.JobCommitLog, 0, true},
-		"another's stalled": {2, vitals.JobController, 0, true},
+		"at once":         {1, vitals.KindStalled, time.Minute, 0, false},
+		"a verdict later": {1, vitals.KindStalled, time.Minute, testProbation, false},
+		"still stalled":   {1, vitals.KindStalled, time.Minute, time.Minute, true},
+		"a short stall":   {1, vitals.KindStalled, testProbation, 0, true},
+		"another illness": {1, vitals.KindFull, time.Minute, 0, true},
+		"another broker":  {2, vitals.KindStalled, time.Minute, 0, true},
 	} {
-		verdict := &vitals.Verdict{Findings: []vitals.Finding{{Broker: tt.broker, Kind: vitals.KindStalled, Job: tt.job, Cause: "it hangs"}}}
+		verdict := &vitals.Verdict{Findings: []vitals.Finding{{Broker: tt.broker, Kind: tt.kind, Cause: "it is ill"}}}
 		o := &Oversight{Verdict: func() *vitals.Verdict { return verdict }, Probation: testProbation}
-		r, resumed := testRound(img, func(c *Config) { c.Oversight = o }), epoch0.Add(time.Minute)
+		r, resumed := testRound(img, func(c *Config) { c.Oversight = o }), epoch0.Add(tt.stall)
 		r.t.detectStall(epoch0)
 		r.t.detectStall(resumed)
 		if changes := r.t.probations.review(o, img, resumed.Add(tt.after)); len(changes) > 0 != tt.sidelined {
