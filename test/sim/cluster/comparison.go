@@ -143,6 +143,8 @@ func (c *comparison) mayCut(writer string) bool {
 		return true // a link of the leader is down, or loses packets
 	case c.complication == partnerStops && c.illness.is(slowsDown) && strings.HasSuffix(writer, " two-followed"):
 		return true // the leader is stopped before X, its only follower, has them
+	case c.shape.controller && (c.shape.voters == 2 || c.thirdIsDown()) && !c.illness.is(slowsDown|onController|ofFollowers|ofLoglets|onCoordinator):
+		return true // X hangs, and with it the only possible controller, which acts too late
 	case c.complication == restarts:
 		return backlog // X is stopped before its followers have it
 	}
