@@ -69,6 +69,9 @@ func (s *sweeper) step(ctx context.Context, t *turn) (wait time.Duration, err er
 		}
 	}
 	now := sweepTrigger{fullSweepTrigger{true, t.pointer.Off, hashOf(t.img.TierEra(), permissionIn(t.img), may.neighbours), t.replica.LeaderEpoch}, t.pointer.Start}
+	if s.pending != nil && now.fullSweepTrigger != s.seen.fullSweepTrigger { // it may change back before that sweep is over
+		s.suspect()
+	}
 	if s.pending == nil && now != s.seen && t.pointer.Version > 0 {
 		s.full = now.fullSweepTrigger != s.seen.fullSweepTrigger
 		s.seen, s.pending, s.scheduledAt, s.due = now, new(t.pointer), t.now, t.now.Add(max(t.cfg.DeleteDelay, t.cfg.Interval))

@@ -84,6 +84,25 @@ func TestRetentionAndTurningOff(t *testing.T) {
 	}
 }
 
+// The pending sweep looks only up to the log start, but the chunks of the first chain lie beyond it.
+func TestTurningOffAndOnBeforeAPendingSweep(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.write("........")
+		r.sweep()
+		r.policy.RetentionBytes = 600
+		r.settle()
+		r.policy.Enabled, r.policy.DeleteOnDisable = false, true
+		r.settle()
+		r.policy.Enabled = true
+		r.sweep()
+		r.sweep()
+		r.want("--......")
+		if objects := r.objects(); len(objects) != 3 {
+			r.t.Errorf("the store has %v, want three chunks", objects)
+		}
+	})
+}
+
 // docs/operations/tiered-storage.md has these numbers. The monitor adds a read to each write.
 func TestRequestsOfAQuietPartition(t *testing.T) {
 	for _, hours := range []int{4, 80} {
