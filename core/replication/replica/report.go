@@ -182,14 +182,15 @@ func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.Fe
 }
 
 // learnHighWatermark applies the high watermark from a report's response. It stays valid throughout the leader
-// epoch, even if the position has advanced.
+// epoch, even if the position has advanced. During a dispute it is ignored, so that the leader sends it with a fetch's response,
+// which can end the dispute.
 func (r *followerRole) learnHighWatermark(pos position, part *kmsg.FetchResponseTopicPartition) {
 	if part.ErrorCode != int16(protocol.None) || part.DivergingEpoch.EndOffset >= 0 {
 		return
 	}
 	r.mu.Lock()
 	mark := int64(-1)
-	if l := r.current(); l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch {
+	if l := r.current(); l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch && !r.rescue.disputed {
 		mark = r.followHighWatermark(part.HighWatermark)
 	}
 	r.mu.Unlock()

@@ -44,6 +44,19 @@ func TestReportCommitsNothingOnALogThatMayHaveDiverged(t *testing.T) {
 	})
 }
 
+// A leader does not repeat a high watermark that the follower says it knows.
+func TestReportLeavesADisputeToTheFetch(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		p.must(p.receive(p.response(1, 0)))
+		p.m.risks.NoteDispute(p.key.dirID(), true)
+		p.elect(metadata.NoLeader, 2)
+		p.inSync.follower.learnHighWatermark(p.position(), p.response(0, 1))
+		if pos := p.position(); !pos.unsettled || pos.known != -1 {
+			t.Errorf("the next fetch is from %+v, want it to ask for the high watermark immediately", pos)
+		}
+	})
+}
+
 func TestReportCommitsRecordsButReturnsNone(t *testing.T) {
 	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
 		p.write(batchOf("a"), batchOf("b"))
