@@ -98,6 +98,7 @@ func newTieredCluster(t *testing.T, brokers int32, changes ...func(*Config)) *ti
 	c.listen = func(m *Manager) {
 		c.must(os.MkdirAll(m.cfg.DataDir, 0o700))
 		m.UseTiering(&c.store, c)
+		m.Tiering().OnImage(c.image.Load(), c.image.Load())
 	}
 	for id := int32(1); id <= brokers; id++ {
 		c.nodes[id] = &node{c: c.cluster, id: id, dir: fmt.Sprintf("%s/%d", root, id)}

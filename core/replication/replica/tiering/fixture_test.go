@@ -118,6 +118,7 @@ func (r *rig) start() {
 	cfg, logger := DefaultConfig(), slog.New(slog.DiscardHandler)
 	cfg.MergeBytes, cfg.PageChunks = 0, 3
 	r.service = New(cfg, Broker{ID: 1, Images: r, Cluster: r, Store: r.store, RetentionInterval: time.Minute, Log: logger})
+	r.service.OnImage(r.Current(), r.Current())
 	r.task = r.service.Add(testKey, r, logger)
 	go r.service.shared.commits.run(r.t.Context())
 	go r.service.shared.reader.Run(r.t.Context())
@@ -128,13 +129,19 @@ func (r *rig) pointer() *metadata.Tier  { return r.Current().Tier(testKey.Topic,
 func (r *rig) objects() []bucket.Object { return r.store.Objects(r.task.folder) }
 
 func (r *rig) commit(records ...metadata.Record) {
-	old := r.Current()
+	old := r.apply(records...)
+	r.service.OnImage(old, r.Current())
+}
+
+// apply changes the current image without telling the service.
+func (r *rig) apply(records ...metadata.Record) (old *metadata.Image) {
+	old = r.Current()
 	d := metadata.NewDelta(old)
 	if err := d.ReplayAll(records); err != nil {
 		r.t.Error(err)
 	}
 	r.image.Store(d.Snapshot())
-	r.service.OnImage(old, r.Current())
+	return old
 }
 
 func (r *rig) ChangeTiers(_ context.Context, changes metadata.TierChanges) error {

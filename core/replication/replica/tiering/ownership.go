@@ -36,6 +36,7 @@ type ownership struct {
 	// OnImage writes these.
 	predecessor atomic.Pointer[metadata.Broker] // the registration before the latest
 	begun       atomic.Int64                    // an era that began after the latest registration
+	noted       atomic.Int64                    // the latest era that begun accounts for
 
 	// The job's steps write these.
 	latest   atomic.Pointer[claim]
@@ -59,6 +60,7 @@ func (s *Service) OnImage(old, img *metadata.Image) {
 	case old.TierEra() != img.TierEra():
 		o.begun.Store(img.TierEra())
 	}
+	o.noted.Store(img.TierEra())
 	if old.TierEra() != img.TierEra() || old.FeatureLevel != img.FeatureLevel {
 		o.job.within(0)
 	}
@@ -91,7 +93,7 @@ func (o *ownership) step(ctx context.Context) time.Duration {
 	b, registered := img.Broker(o.ID)
 	o.self, o.started = cmp.Or(o.self, b), cmp.Or(o.started, time.Now())
 	switch {
-	case img.TierEra() == 0:
+	case img.TierEra() == 0, img.TierEra() != o.noted.Load(): // OnImage causes the next step
 		return never
 	case !registered || b.Incarnation != o.self.Incarnation: // another process has taken its place
 		return period

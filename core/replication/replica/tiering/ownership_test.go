@@ -39,6 +39,20 @@ func TestRoleOf(t *testing.T) {
 	}
 }
 
+// An image is current before OnImage has noted that its era began here.
+func TestANewEraIsNotTakenForACopy(t *testing.T) {
+	run(t, "", func(r *rig) {
+		const era = firstEra + 1
+		o, old := r.service.shared.ownership, r.apply(metadata.TierEraRecord{Era: era})
+		o.step(r.t.Context())
+		r.service.OnImage(old, r.Current())
+		o.step(r.t.Context())
+		if got, role := r.Current().TierEra(), o.claimTo(era).role; got != era || role != owner {
+			r.t.Errorf("got era %x and role %d, want the owner of %x", got, role, era)
+		}
+	})
+}
+
 func TestSuccessorDeletes(t *testing.T) {
 	for name, tt := range map[string]struct {
 		host                  string
