@@ -31,31 +31,42 @@ type leadership struct {
 	slot  *metadata.Slot // nil unless the partition is on a loglet or joining one
 	terms int32          // the loglet's Terms in the same image
 	held  bool           // writes wait for a change of replication
-	// sameSince counts the epochs before this one that only a change of replication has ended.
-	sameSince int32
+	// moves are the latest epochs that a change of replication has begun, as far as this process has seen them.
+	moves []int32
 }
 
-// continuing returns sameSince for the leadership that follows prev, which may be nil.
-func (l *leadership) continuing(prev *leadership) int32 {
+// maxMoves bounds leadership.moves.
+const maxMoves = 16
+
+// movesAfter returns moves for the leadership that follows prev, which may be nil.
+func (l *leadership) movesAfter(prev *leadership) []int32 {
 	switch {
-	case prev == nil:
-		return 0
-	case l.epoch == prev.epoch:
-		return prev.sameSince
-	case l.epoch == prev.epoch+1 && l.onLoglet() != prev.onLoglet() && l.leader == prev.leader && l.leader != metadata.NoLeader && l.uncleanEpoch == prev.uncleanEpoch:
-		return prev.sameSince + 1
+	case prev == nil || l.uncleanEpoch != prev.uncleanEpoch:
+		return nil
+	case l.epoch == prev.epoch+1 && l.onLoglet() != prev.onLoglet():
+		kept := prev.moves[max(0, len(prev.moves)-maxMoves+1):]
+		return append(slices.Clone(kept), l.epoch)
 	}
-	return 0
+	return prev.moves
 }
 
-// forConsumer returns the epoch to check in place of the one that a consumer names. A change of replication begins an epoch
-// although the leader and its records stay. Fencing would protect nothing then, and would stall clients that limit how often
-// they ask for metadata: franz-go for five seconds. l may be nil.
-func (l *leadership) forConsumer(named int32) int32 {
-	if l != nil && named >= l.epoch-l.sameSince && named < l.epoch {
-		return l.epoch
+// continuedUntil returns the last epoch that counts as the same one for consumers. A change of replication begins an
+// epoch, but keeps every record.
+func (l *leadership) continuedUntil(epoch int32) int32 {
+	for epoch >= 0 && slices.Contains(l.moves, epoch+1) {
+		epoch++
 	}
-	return named
+	return epoch
+}
+
+// forConsumer returns the epoch to check in place of the one that a consumer names. Fencing would protect nothing after a
+// change of replication, and would stall clients that limit how often they ask for metadata: franz-go for five seconds.
+// l may be nil.
+func (l *leadership) forConsumer(named int32) int32 {
+	if l == nil {
+		return named
+	}
+	return l.continuedUntil(named)
 }
 
 // leadershipOf returns what an image says about a partition. epochStart is left out.

@@ -115,7 +115,7 @@ func (r *localReplica) moveStart(offset int64) error {
 // caller holds mu, which keeps a partition's events in order.
 func (r *localReplica) setLeadership(next *leadership) {
 	prev := r.leadership.Load()
-	next.sameSince = next.continuing(prev)
+	next.moves = next.movesAfter(prev)
 	r.leadership.Store(next)
 	r.tier.changed()
 	if led := prev != nil && prev.mine; led != next.mine || led && prev.epoch != next.epoch {

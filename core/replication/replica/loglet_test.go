@@ -184,23 +184,75 @@ func TestOnlyAnElectionFencesConsumers(t *testing.T) {
 	})
 }
 
+func TestAMoveIsNoTruncationForConsumers(t *testing.T) {
+	asCarried(t, func(t *testing.T, p fixture, c carried) {
+		// want checks both ways in which a consumer validates a position in epoch 0.
+		want := func(when string, end int64) {
+			t.Helper()
+			if epoch, got, err := p.EpochEnd(-1, 0); epoch != 0 || got != end || err != nil {
+				t.Errorf("%s: epoch %d ends at %d, error %v; want epoch 0 to end at %d", when, epoch, got, err, end)
+			}
+			at, err := p.Read(ReadRequest{Offset: end, CurrentLeaderEpoch: -1, LastFetchedEpoch: 0})
+			if at.Diverging != nil || err != nil {
+				t.Errorf("%s: a fetch at the end diverges at %+v, error %v", when, at.Diverging, err)
+			}
+			beyond, err := p.Read(ReadRequest{Offset: end + 1, CurrentLeaderEpoch: -1, LastFetchedEpoch: 0})
+			if d := beyond.Diverging; d == nil || *d != (EpochEnd{0, end}) {
+				t.Errorf("%s: a fetch beyond the end diverges at %+v, error %v", when, d, err)
+			}
+		}
+		leaving := p.slotChange(metadata.Leaving)
+		c.Show(loglet.View{Terms: 1, Leader: 1})
+		want("after the join", 2)
+		p.must(commit(c, leaderBatch(2, 1, "c")))
+		want("on the backend", 3)
+		p.publish(leaving)
+		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Slot: &metadata.Slot{}, MinLeaderEpoch: 2})
+		p.write(batchOf("d"))
+		want("after the return", 4)
+		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, MinLeaderEpoch: 3})
+		p.write(batchOf("e"))
+		want("after an election", 4)
+
+		follower := fetchOf(2, 2, 3, 3)
+		follower.CurrentLeaderEpoch, follower.LastFetchedEpoch = 3, 0
+		if got, err := p.Read(follower); got.Diverging == nil || *got.Diverging != (EpochEnd{0, 2}) {
+			t.Errorf("a follower diverges at %+v, error %v; want the true end of epoch 0", got.Diverging, err)
+		}
+	})
+}
+
 func TestEpochsThatContinue(t *testing.T) {
 	carried := &metadata.Slot{Stage: metadata.Carried}
-	prev := &leadership{leader: 1, epoch: 5, slot: carried, sameSince: 1}
+	prev := &leadership{leader: 1, epoch: 5, slot: carried, moves: []int32{5}}
 	for name, tt := range map[string]struct {
 		next leadership
-		want int32
+		want int32 // the last epoch that counts as 4
 	}{
-		"the same epoch":             {leadership{leader: 1, epoch: 5, slot: carried}, 1},
-		"a return":                   {leadership{leader: 1, epoch: 6}, 2},
-		"a return to another":        {leadership{leader: 2, epoch: 6}, 0},
-		"a return after other terms": {leadership{leader: 1, epoch: 7}, 0},
-		"an unclean return":          {leadership{leader: 1, epoch: 6, uncleanEpoch: 6}, 0},
-		"the loglet's next term":     {leadership{leader: 1, epoch: 6, slot: carried}, 0},
+		"the same epoch":             {leadership{leader: 1, epoch: 5, slot: carried}, 5},
+		"a return":                   {leadership{leader: 1, epoch: 6}, 6},
+		"a return to another":        {leadership{leader: 2, epoch: 6}, 6},
+		"a return after other terms": {leadership{leader: 1, epoch: 7}, 5},
+		"an unclean return":          {leadership{leader: 1, epoch: 6, uncleanEpoch: 6}, 4},
+		"the loglet's next term":     {leadership{leader: 1, epoch: 6, slot: carried}, 5},
 	} {
-		if got := tt.next.continuing(prev); got != tt.want {
+		tt.next.moves = tt.next.movesAfter(prev)
+		if got := tt.next.continuedUntil(4); got != tt.want {
 			t.Errorf("%s: got %d, want %d", name, got, tt.want)
 		}
+	}
+
+	last := &leadership{}
+	for epoch := int32(1); epoch <= 2*maxMoves; epoch++ {
+		next := &leadership{epoch: epoch}
+		if !last.onLoglet() {
+			next.slot = carried
+		}
+		next.moves = next.movesAfter(last)
+		last = next
+	}
+	if len(last.moves) != maxMoves || last.continuedUntil(maxMoves) != last.epoch {
+		t.Errorf("after %d moves it remembers %v", last.epoch, last.moves)
 	}
 }
 

@@ -67,7 +67,7 @@ func (p *Partition) atTimestamp(timestamp int64) (offset, foundTimestamp int64, 
 
 // EpochEnd answers OffsetForLeaderEpoch. It returns the largest epoch that does
 // not exceed the requested epoch and the offset after its last record, or -1 for
-// both if there is none. The errors are those of Read.
+// both if there is none. A change of replication does not end an epoch here. The errors are those of Read.
 func (p *Partition) EpochEnd(currentEpoch, epoch int32) (largest int32, end int64, err error) {
 	l, err := p.leadingForConsumer(currentEpoch)
 	if err != nil {
@@ -76,9 +76,25 @@ func (p *Partition) EpochEnd(currentEpoch, epoch int32) (largest int32, end int6
 	if epoch == l.epoch {
 		return epoch, p.log.End(), nil // even if it has no records yet
 	}
-	largest, end, ok := p.endOfEpoch(epoch)
+	largest, end, ok := p.endOfConsumersEpoch(l, epoch)
 	if !ok || epoch > l.epoch {
 		return -1, -1, nil
 	}
 	return largest, end, nil
+}
+
+// endOfConsumersEpoch is endOfEpoch for a consumer that validates its position. It includes the epochs that changes of
+// replication have begun. A consumer is served those under its old epoch, and franz-go 1.22.2 keeps that epoch while it
+// skips aborted records. It would take the true end for a truncation.
+func (r *localReplica) endOfConsumersEpoch(l *leadership, epoch int32) (largest int32, end int64, ok bool) {
+	last := l.continuedUntil(epoch)
+	if last > epoch && last == l.epoch {
+		return epoch, r.log.End(), true // even if it has no records yet
+	}
+	largest, end, ok = r.endOfEpoch(last)
+	if !ok {
+		return r.endOfEpoch(epoch)
+	}
+	// Mirrors and backups take any other epoch than theirs for a truncation.
+	return min(largest, epoch), end, true
 }

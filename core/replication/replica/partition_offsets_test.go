@@ -35,7 +35,7 @@ func TestDivergenceAtTheLogStart(t *testing.T) {
 		for epoch, want := range map[int32]bool{0: false, 3: true, 9: false} {
 			r := readAt(1)
 			r.LastFetchedEpoch = epoch
-			if got := p.diverging(r); (got != nil) != want {
+			if got := p.diverging(p.leadership.Load(), r); (got != nil) != want {
 				t.Errorf("last fetched epoch %d: diverging is %v", epoch, got)
 			}
 		}

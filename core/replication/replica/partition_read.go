@@ -37,7 +37,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		return res, nil
 	}
 	// Check divergence first: a reader beyond the end has records to truncate.
-	diverging := p.diverging(r)
+	diverging := p.diverging(l, r)
 	switch {
 	case diverging != nil:
 	case r.Replica != nil && p.followers().lacksAll(r):
@@ -135,12 +135,15 @@ func (p *Partition) checkRange(offset int64) error {
 // diverging returns where the reader's log diverges from this one, or nil. The reader's last epoch
 // must exist here and extend at least as far (KIP-320, KIP-595). Offsets before the log start cannot
 // be compared.
-func (p *Partition) diverging(r ReadRequest) *EpochEnd {
+func (p *Partition) diverging(l *leadership, r ReadRequest) *EpochEnd {
 	start := p.start()
 	if r.LastFetchedEpoch < 0 || r.Offset < start {
 		return nil
 	}
 	epoch, end, ok := p.endOfEpoch(r.LastFetchedEpoch)
+	if r.Replica == nil {
+		epoch, end, ok = p.endOfConsumersEpoch(l, r.LastFetchedEpoch)
+	}
 	switch {
 	case !ok && r.Offset > start:
 		// The logs share nothing after the start.
