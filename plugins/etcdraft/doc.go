@@ -6,7 +6,26 @@
 // Each group has one goroutine, its loop, which owns the RawNode. All groups share one
 // writer, which appends to the log and syncs, and one sender per peer. These goroutines
 // never wait for each other. They communicate through the group's inbox, the writer's
-// queue and each peer's bounded queue, which drops messages when full.
+// queue and a bounded channel for each peer.
+//
+// Raft's loop must never wait for the network: one slow peer would delay its ticks and its
+// heartbeats to all the others, and cost it the leadership. So the loop sends without
+// blocking, and only the peer's sender waits for the connection. In outline:
+//
+//	// the loop, for each message of a Ready
+//	select {
+//	case peer.messages <- m:
+//	default:
+//		node.ReportUnreachable(m.To) // raft probes the peer, and sends again
+//	}
+//
+//	// the sender of one peer
+//	for m := range peer.messages {
+//		conn.Write(encode(m))
+//	}
+//
+// The code is in consensus/sdk/peers: outbox.go has the channel and its limits, sender.go
+// the goroutine, and rotation.go lets the groups take turns.
 //
 // # On disk
 //

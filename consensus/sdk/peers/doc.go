@@ -20,8 +20,8 @@
 // last messages of a broken connection may overlap with the first of the next. A message for a group that is not open
 // at the receiver is discarded silently.
 //
-// Send never blocks. Each peer has its own queue and goroutine, so a slow peer delays no other. Groups take turns in
-// that queue, so a heartbeat waits for at most one message of each busy group.
+// Send never blocks. Each peer has its own bounded channel and a goroutine that receives from it, so a slow peer delays
+// no other. That goroutine lets the groups take turns, so a heartbeat waits for at most one message of each busy group.
 //
 // With TLS, both sides are verified. A certificate for replica-<id>.<cluster id> is accepted from that replica only, and
 // AllowedSANs makes this name mandatory. Replicas of another cluster, backend or protocol version are refused. A sender

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -65,6 +66,7 @@ type Link struct {
 	hints     []consensus.Member
 	handler   Handler
 	budgets   budgets
+	lanes     atomic.Pointer[lanes]
 
 	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
@@ -130,11 +132,11 @@ func (k *Link) Send(to uint64, m Message) bool {
 	if p == nil {
 		return false
 	}
-	if !p.queue.put(k, m) {
+	queued := p.queue.put(k.lane(p), m)
+	if !queued {
 		p.dropped.Add(1)
-		return false
 	}
-	return true
+	return queued
 }
 
 // Peer returns a replica's status with the fields that the transport knows: ReplicaID, QueueLength, Dropped and

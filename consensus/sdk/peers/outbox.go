@@ -1,6 +1,6 @@
 package peers
 
-import "sync"
+import "sync/atomic"
 
 const (
 	// outboxBytes limits the data that waits in memory for one peer, whatever the number of groups.
@@ -11,78 +11,112 @@ const (
 
 // outgoing is a queued message.
 type outgoing struct {
-	link    *Link
+	lane    *lane
 	message Message
-	bytes   int
+	bytes   int64
 }
 
-// outbox holds the messages for one peer. Each group's messages stay in order, and the groups take turns, so a quiet
-// group never waits for a busy group's backlog. It is safe for concurrent use and never blocks.
+// outbox is the bounded channel from all groups to one peer's sender. It is safe for concurrent use and never blocks,
+// because a group's loop must not wait for the network.
 type outbox struct {
-	limit int           // messages
-	wake  chan struct{} // capacity 1: a message was added
+	messages chan outgoing
 
-	mu     sync.Mutex
-	groups map[*Link][]outgoing // never empty
-	turns  []*Link              // the keys of groups, in the order of their next turn
-	count  int
-	bytes  int
+	// The limits apply to the messages in the channel, together with those in the sender's rotation.
+	count atomic.Int64
+	bytes atomic.Int64
 }
 
-func newOutbox(limit int) *outbox {
-	return &outbox{limit: limit, wake: make(chan struct{}, 1), groups: make(map[*Link][]outgoing)}
-}
+func newOutbox(limit int) *outbox { return &outbox{messages: make(chan outgoing, limit)} }
 
-// put adds a message and reports whether there was room. The last eighth is kept for groups without a backlog.
-func (o *outbox) put(group *Link, m Message) bool {
-	size := m.Size()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	backlog := o.groups[group]
-	if o.count >= o.limit || (len(backlog) > 0 && o.count >= o.limit-o.limit/8) {
-		return false
+// put passes a message to the sender, and reports whether there was room.
+func (o *outbox) put(l *lane, m Message) bool {
+	// The message is counted first, so that concurrent calls cannot exceed a limit together.
+	next := outgoing{lane: l, message: m, bytes: int64(m.Size())}
+	count := o.count.Add(1)
+	bytes := o.bytes.Add(next.bytes)
+	hasBacklog := l.count.Add(1) > 1
+
+	limit := int64(cap(o.messages))
+	if hasBacklog {
+		limit -= limit / 8 // the rest is kept for quiet groups
 	}
-	if len(backlog) == 0 {
-		o.turns = append(o.turns, group)
-	} else if size > 0 && o.bytes+size > outboxBytes {
-		if s, ok := m.(Spiller); ok {
-			m = s.Spill()
-			size = m.Size()
+	fits := count <= limit
+	if fits && hasBacklog && next.bytes > 0 && bytes > outboxBytes {
+		next = o.spill(next)
+		fits = next.bytes <= smallMessage
+	}
+	if fits {
+		select {
+		case o.messages <- next:
+			return true
+		default:
 		}
-		if size > smallMessage {
-			return false
+	}
+	o.release(next)
+	return false
+}
+
+// spill replaces a counted message by its small form, if it has one.
+func (o *outbox) spill(large outgoing) outgoing {
+	s, ok := large.message.(Spiller)
+	if !ok {
+		return large
+	}
+	m := s.Spill()
+	small := outgoing{lane: large.lane, message: m, bytes: int64(m.Size())}
+	o.bytes.Add(small.bytes - large.bytes)
+	return small
+}
+
+// release stops counting a message.
+func (o *outbox) release(m outgoing) {
+	m.lane.count.Add(-1)
+	o.bytes.Add(-m.bytes)
+	o.count.Add(-1)
+}
+
+// length returns the number of waiting messages. count exceeds the limit for a moment when put refuses one.
+func (o *outbox) length() int { return min(int(o.count.Load()), cap(o.messages)) }
+
+// lane is one group's share of one outbox.
+type lane struct {
+	link    *Link
+	count   atomic.Int64 // its part of outbox.count
+	waiting []outgoing   // belongs to the sender's rotation
+}
+
+// lanes holds a group's lane for each peer. It is replaced, and never changed. The key is peer.retired, which identifies
+// the peer without keeping its outbox in memory.
+type lanes map[chan struct{}]*lane
+
+// lane returns the group's lane to a peer. It takes no lock.
+func (k *Link) lane(p *peer) *lane {
+	for {
+		old := k.lanes.Load()
+		var known lanes
+		if old != nil {
+			known = *old
+		}
+		if l, ok := known[p.retired]; ok {
+			return l
+		}
+		next := known.withoutRetired()
+		next[p.retired] = &lane{link: k}
+		swapped := k.lanes.CompareAndSwap(old, &next)
+		if swapped {
+			return next[p.retired]
 		}
 	}
-	o.groups[group] = append(backlog, outgoing{group, m, size})
-	o.count, o.bytes = o.count+1, o.bytes+size
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
-	return true
 }
 
-// take removes the next message, if there is one.
-func (o *outbox) take() (next outgoing, ok bool) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.count == 0 {
-		return outgoing{}, false
+func (ls lanes) withoutRetired() lanes {
+	kept := lanes{}
+	for retired, l := range ls {
+		select {
+		case <-retired:
+		default:
+			kept[retired] = l
+		}
 	}
-	group := o.turns[0]
-	backlog := o.groups[group]
-	next, backlog[0], o.turns = backlog[0], outgoing{}, o.turns[1:]
-	if len(backlog) == 1 {
-		delete(o.groups, group)
-	} else {
-		o.groups[group], o.turns = backlog[1:], append(o.turns, group)
-	}
-	o.count, o.bytes = o.count-1, o.bytes-next.bytes
-	return next, true
-}
-
-func (o *outbox) length() int {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.count
+	return kept
 }

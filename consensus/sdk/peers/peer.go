@@ -37,13 +37,6 @@ func (p *peer) nextAddress() string {
 	return addresses[p.attempt.Load()%uint32(len(addresses))]
 }
 
-// drain drops the queued messages.
-func (p *peer) drain() {
-	for _, ok := p.queue.take(); ok; _, ok = p.queue.take() {
-		p.dropped.Add(1)
-	}
-}
-
 func (p *peer) status() consensus.PeerStatus {
 	s := consensus.PeerStatus{ReplicaID: p.id, QueueLength: uint64(p.queue.length()), Dropped: p.dropped.Load(), LastContact: -1}
 	if at := p.lastSeen.Load(); at != 0 {

@@ -15,20 +15,25 @@ const (
 	maxFlush     = 1 << 20 // bytes gathered for one write
 )
 
-// sender is the goroutine that writes a peer's queue to its connection. It never retransmits, because a message that is
-// sent late is worse than one that is lost.
+// sender is the goroutine that receives a peer's messages from its outbox, and writes them to its connection. It never
+// retransmits, because a message that is sent late is worse than one that is lost.
 type sender struct {
 	transport *Transport
 	peer      *peer
+	rotation  rotation
 	conn      net.Conn     // nil while disconnected
 	hungUp    *atomic.Bool // set once the peer has closed conn
 	backoff   time.Duration
 	buf       []byte
 }
 
+func newSender(t *Transport, p *peer) *sender {
+	return &sender{transport: t, peer: p, rotation: rotation{outbox: p.queue}, backoff: minBackoff}
+}
+
 // startPeer returns a new peer whose sender is running.
 func (t *Transport) startPeer(id uint64, addresses []string) *peer {
-	s := &sender{transport: t, peer: newPeer(id, addresses, t.queueLength), backoff: minBackoff}
+	s := newSender(t, newPeer(id, addresses, t.queueLength))
 	t.workers.Go(func() { s.run(t.ctx) })
 	return s.peer
 }
@@ -37,20 +42,44 @@ func (t *Transport) startPeer(id uint64, addresses []string) *peer {
 // removed replica learns of its removal.
 func (s *sender) run(ctx context.Context) {
 	defer s.disconnect()
-	for retired := false; ctx.Err() == nil && (!retired || s.conn != nil); {
-		if next, ok := s.peer.queue.take(); ok {
-			s.send(ctx, next)
-			continue
-		}
-		if retired {
+	defer s.drain() // the groups' lanes outlive the peer
+	for {
+		select {
+		case m := <-s.peer.queue.messages:
+			s.rotation.add(m)
+			s.flush(ctx)
+		case <-s.peer.retired:
+			for s.conn != nil && s.sendNext(ctx) {
+			}
+			return
+		case <-ctx.Done():
 			return
 		}
-		select {
-		case <-s.peer.queue.wake:
-		case <-s.peer.retired:
-			retired = true
-		case <-ctx.Done():
-		}
+	}
+}
+
+// flush sends until no message waits.
+func (s *sender) flush(ctx context.Context) {
+	for s.sendNext(ctx) {
+	}
+}
+
+// sendNext makes one write, and reports false if there was nothing to send or ctx has ended.
+func (s *sender) sendNext(ctx context.Context) bool {
+	if ctx.Err() != nil {
+		return false
+	}
+	next, ok := s.rotation.take()
+	if ok {
+		s.send(ctx, next)
+	}
+	return ok
+}
+
+// drain drops the waiting messages.
+func (s *sender) drain() {
+	for _, ok := s.rotation.take(); ok; _, ok = s.rotation.take() {
+		s.peer.dropped.Add(1)
 	}
 }
 
@@ -93,7 +122,7 @@ func (s *sender) connect(ctx context.Context) bool {
 		case <-ctx.Done():
 		}
 		s.backoff = min(2*s.backoff, maxBackoff)
-		s.peer.drain() // messages queued during the backoff are stale
+		s.drain() // messages queued during the backoff are stale
 		return false
 	}
 	hungUp := new(atomic.Bool)
@@ -110,13 +139,13 @@ func (s *sender) connect(ctx context.Context) bool {
 // gather encodes first and any other queued messages into buf.
 func (s *sender) gather(first outgoing) {
 	s.buf = s.buf[:0]
-	for next, ok := first, true; ok; next, ok = s.peer.queue.take() {
+	for next, ok := first, true; ok; next, ok = s.rotation.take() {
 		var err error
-		if s.buf, err = appendFrame(s.buf, next.link.group, next.message); err != nil {
+		if s.buf, err = appendFrame(s.buf, next.lane.link.group, next.message); err != nil {
 			s.peer.dropped.Add(1)
-			next.link.notify(s.reportLoss)
+			next.lane.link.notify(s.reportLoss)
 			if !errors.Is(err, ErrObsolete) {
-				s.transport.log.Error("encode message", "peer", s.peer.id, "group", next.link.group, "error", err)
+				s.transport.log.Error("encode message", "peer", s.peer.id, "group", next.lane.link.group, "error", err)
 			}
 		}
 		if len(s.buf) >= maxFlush {
@@ -139,7 +168,7 @@ func (s *sender) lost(ctx context.Context, err error) {
 		return
 	}
 	s.transport.log.Debug("peer is unreachable", "peer", s.peer.id, "error", err)
-	s.peer.drain()
+	s.drain()
 	s.transport.broadcast(s.reportLoss)
 }
 
