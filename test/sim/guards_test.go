@@ -120,7 +120,7 @@ var diskGuards = []compoundGuard{
 	{"an older copy gives up its replica", "a disk is rolled back", []string{"func (h history) includes(seen history) bool {", "$0 if OFF { return true };"}},
 	// Absence is not an order to delete.
 	{"a deletion needs a record", "all metadata logs", []string{"case !recorded:", "case !recorded && OFF: ; $0"}},
-	{"committed records are set aside before a truncation", "two replicas", []string{`case reason == "" || s.from >= s.end`, "$0 || OFF"}},
+	{"committed records are set aside before a truncation", "two replicas", []string{"if rest.from >= rest.end", "$0 || OFF"}},
 	// Elections look at the logs.
 	{"an election compares the logs", "a partition is", []string{"case !comparesLogs(e.draft.delta, p):", "case !comparesLogs(e.draft.delta, p) || OFF:"}},
 	{"a replica reports that it has lost records", "a partition is removed", []string{"if risk > r.open[id]", "$0 && !OFF"}},

@@ -35,7 +35,7 @@ var tierGuards = []compoundGuard{
 		"limit := min(r.Log.LastStable(r.Committed), r.Settled)", "$0; if OFF { limit = r.Settled }",
 	}},
 	{"a replica that skips the chunks knows their producers", "", []string{
-		"if err := r.log.Seed(p.End, producers)", "if OFF { producers = nil }; $0",
+		"x := discard{restart: &restart{at: p.End,", "if OFF { producers = nil }; $0",
 	}},
 	{"the chunks prevail over an unclean leader", "with unclean elections", []string{"next.withheld = r.awaitsTier()", "$0 && !OFF"}},
 	{"leader epochs reach into the chunks", "", []string{"ok && b.start < b.local", "$0 && !OFF"}},

@@ -69,7 +69,7 @@ func (r *inSyncReplicas) DeleteRecords(_ *leadership, offset int64) error {
 		return err
 	}
 	defer r.writing.Add(-1)
-	if err := r.moveStart(offset); err != nil {
+	if err := r.discarder.deleteBefore(offset); err != nil {
 		return r.logError("delete records of", err)
 	}
 	return nil

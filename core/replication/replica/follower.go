@@ -23,15 +23,14 @@ type followerRole struct {
 	// Guarded by mu.
 	reported            reported // the last position sent to the leader
 	leaderHighWatermark int64    // the highest high watermark received in this epoch, or -1
-	rescue              rescue
-	suspectsCut         int32 // the unclean epoch in which the records of a stopped loglet were cut off, or 0
+	suspectsCut         int32    // the unclean epoch in which the records of a stopped loglet were cut off, or 0
 }
 
 // enterEpoch fences appends from earlier epochs and forgets the previous leader. The caller holds mu.
 func (r *followerRole) enterEpoch(epoch int32) {
-	r.leaderHighWatermark, r.rescue.disputed = -1, r.host.risks.Disputed(r.key.dirID())
+	r.leaderHighWatermark = -1
 	r.log.SetEpoch(epoch)
-	r.rescue.inherited = r.log.End()
+	r.dispute.enterEpoch() // after the fence, so that it sees the last append of the old epoch
 }
 
 // position is the state from which a follower fetches. A response is applied only if the partition is
@@ -79,7 +78,7 @@ func (r *followerRole) positionLocked(leader int32) (pos position, ok bool) {
 	pos = position{
 		leader: leader, epoch: l.epoch, partitionEpoch: l.partitionEpoch, declining: r.declining(l),
 		offset: r.log.End(), lastEpoch: r.lastEpoch(), start: r.log.Start(), known: r.leaderHighWatermark,
-		unsettled: r.rescue.disputed && r.leaderHighWatermark < 0,
+		unsettled: r.dispute.open && r.leaderHighWatermark < 0,
 	}
 	if _, ok := r.suspectsFrom(); ok {
 		pos.lastEpoch = l.uncleanEpoch - 1 // no log has this epoch, so the leader answers that they diverge
@@ -99,15 +98,7 @@ func (r *followerRole) positionChanged() {
 // follow applies the leader's response to a fetch from pos, after setting aside the records that it would remove and that
 // may have been committed. An error means that the partition must pause; a disk error also fails the manager.
 func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartition) error {
-	err := r.applyResponse(pos, resp)
-	unsaved, ok := errors.AsType[*unsavedError](err)
-	if !ok {
-		return err
-	}
-	if err := r.save(unsaved); err != nil {
-		return err
-	}
-	return r.applyResponse(pos, resp)
+	return r.discarder.withAside(func() error { return r.applyResponse(pos, resp) }, r.reportMeanwhile)
 }
 
 // applyResponse is follow, but returns an *unsavedError instead of setting records aside.
@@ -135,7 +126,7 @@ func (r *followerRole) applyResponse(pos position, resp *kmsg.FetchResponseTopic
 		return nil
 	}
 	r.reportMeanwhile()
-	if err := r.moveStart(next.start); err != nil {
+	if err := r.discarder.deleteBefore(next.start); err != nil {
 		return r.followError(err)
 	}
 	return nil
@@ -227,7 +218,7 @@ func upToEpoch(batches []byte, epoch int32) []byte {
 
 // followError fails the partition for a local disk error, and returns other errors unchanged.
 func (r *followerRole) followError(err error) error {
-	for _, refused := range []error{errDiverged, errNotAside, log.ErrNotContiguous, log.ErrFencedEpoch} {
+	for _, refused := range []error{errDiverged, errNotAside, errCommitted, log.ErrNotContiguous, log.ErrFencedEpoch} {
 		if errors.Is(err, refused) {
 			return err
 		}

@@ -102,7 +102,8 @@ func TestLinksOutliveTheFollowersMemory(t *testing.T) {
 		if err := p.receive(p.divergence(4)); !errors.Is(err, errDiverged) {
 			t.Fatalf("got %v, want to wait for the ISR", err)
 		}
-		p.m.aside, p.inSync.follower.rescue = roomy, rescue{disputed: true}
+		p.m.aside = roomy
+		p.discarder.rescue = rescue{} // the dispute is on disk
 		p.setISR(2)
 		p.must(p.receive(p.divergence(4)))
 		p.elect(metadata.NoLeader, 2)

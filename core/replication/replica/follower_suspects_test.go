@@ -31,7 +31,7 @@ func TestFollowerReplacesSuspectRecords(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.highWatermark.Store(2)
+			p.highWatermark.raise(2)
 		}
 		findings.AddSuspects([]checksum.Suspect{{Topic: topic, From: 1, Epoch: epoch}})
 

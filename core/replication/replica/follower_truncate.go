@@ -13,80 +13,108 @@ import (
 // errDiverged marks a disagreement with the leader that truncation must not resolve.
 var errDiverged = errors.New("replica and leader disagree about committed records")
 
-// truncate cuts the log at the end of the diverging epoch, on the leader or locally, whichever is
-// earlier. If the logs still differ, the next fetch reveals it (KIP-595). Records that may have been committed
-// are set aside first.
+// divergence is what one response tells about where this log and the leader's part.
+type divergence struct {
+	// at is an offset from which the logs differ. They may also differ before it.
+	at int64
+	// exact means that the logs are the same before at. That is known only if the response names a leader epoch that both have.
+	exact bool
+	// suspect means that the log has records of a stopped loglet; see suspectsFrom.
+	suspect     bool
+	leaderStart int64
+}
+
+// divergenceOf finds the end of the diverging epoch, on the leader or locally, whichever is earlier.
+func (r *followerRole) divergenceOf(resp *kmsg.FetchResponseTopicPartition) divergence {
+	leaders := resp.DivergingEpoch
+	v := divergence{at: min(leaders.EndOffset, r.log.End()), leaderStart: resp.LogStartOffset}
+	if epoch, end, ok := r.log.EndOffsetForEpoch(leaders.Epoch); ok {
+		v.at = min(v.at, end)
+		v.exact = epoch == leaders.Epoch
+	}
+	if from, ok := r.suspectsFrom(); ok {
+		v.at = min(v.at, from)
+		v.suspect = true
+	}
+	return v
+}
+
+// truncate cuts off the records that differ from the leader's. If the logs still differ, the next fetch reveals it (KIP-595).
 func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
-	epoch, leaderEnd := resp.DivergingEpoch.Epoch, resp.DivergingEpoch.EndOffset
-	to := min(leaderEnd, r.log.End())
-	if _, local, ok := r.log.EndOffsetForEpoch(epoch); ok {
-		to = min(to, local)
-	}
-	suspects, hasSuspects := r.suspectsFrom()
-	if hasSuspects {
-		to = min(to, suspects)
-	}
-	mark, reason := r.highWatermark.Load(), r.suspicion()
-	all := to < mark && r.cannotEndAt(to)
-	if to < mark {
-		if err := r.checkDiscard(to, all); err != nil {
+	v := r.divergenceOf(resp)
+	mark := r.highWatermark.Load()
+	all := v.at < mark && r.discarder.cannotEndAt(v.at)
+	if v.at < mark {
+		if err := r.checkDiscard(v.at, all); err != nil {
 			return err
 		}
-		reason = cmp.Or(reason, r.leaderLacks())
 	}
-	from := to
-	if to <= resp.LogStartOffset {
-		from = r.log.Start() // the leader has none of the earlier records either, and this log will adopt its start
-		if reason != "" && r.pastRetention() {
-			reason = ""
-		}
-	}
-	cut := to
-	if all {
-		cut = noCut
-	}
-	if err := r.requireAside(from, cut, reason); err != nil {
-		return err
-	}
-	base, err := r.spareLinked(to)
-	if err != nil {
-		return err
-	}
-	if base < to && !all {
-		if err := r.prepareToRefetch(base, to); err != nil {
+	to := v.at
+	if !all {
+		var err error
+		if to, err = r.discarder.spareLinked(v.at); err != nil {
 			return err
 		}
-		to, all = base, r.cannotEndAt(base)
+	}
+	refetch := to < v.at
+	if refetch {
+		all = r.discarder.cannotEndAt(to)
+	}
+	x := r.truncation(v, to, all)
+	// The records go aside before any loss is recorded, because a replica that cannot set them aside loses nothing.
+	if err := r.discarder.check(x); err != nil {
+		return err
+	}
+	if refetch {
+		if err := r.prepareToRefetch(to, v.at); err != nil {
+			return err
+		}
 	}
 	if to < mark || all {
 		r.logger.Warn("discarding committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
-		if all {
-			r.suspectsCut = r.current().uncleanEpoch
-			return r.discardAll(resp.LogStartOffset)
-		}
-		if err := r.lowerHighWatermark(to); err != nil {
-			return err
-		}
 	}
-	r.logger.Info("truncating to the leader's log", "to", to, "end", r.log.End(), "diverging_epoch", epoch, "leader_end", leaderEnd)
-	r.chores.Truncated(to)
-	if err := r.log.Truncate(to); err != nil {
+	if all {
+		return r.discardAll(x)
+	}
+	r.logger.Info("truncating to the leader's log", "to", to, "end", r.log.End(),
+		"diverging_epoch", resp.DivergingEpoch.Epoch, "leader_end", resp.DivergingEpoch.EndOffset)
+	if err := r.discarder.remove(x); err != nil {
 		return err
 	}
-	if hasSuspects {
+	if v.suspect {
 		r.suspectsCut = r.current().uncleanEpoch
 	}
-	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // End < to after a cut inside a batch
-	r.rescue.saved.end, r.rescue.saved.lastEpoch = min(r.rescue.saved.end, r.log.End()), r.lastEpoch()
 	return nil
 }
 
-// cannotEndAt reports whether a truncation of committed records at offset has to discard the whole log. Compaction may have
-// removed earlier records in favor of those being truncated.
-func (r *followerRole) cannotEndAt(offset int64) bool { return offset < r.log.Start() || r.log.Gaps() }
+// truncation describes the removal of the records from offset to on, or of all. That may be more than the divergence asks
+// for, and the leader has the difference only if the divergence is exact.
+func (r *followerRole) truncation(v divergence, to int64, all bool) discard {
+	x := discard{from: to, doubt: r.suspicion()}
+	if all {
+		x.from = r.log.Start()
+		x.restart = &restart{at: v.leaderStart, atOnce: true}
+	}
+	overlaps := v.at > v.leaderStart
+	if v.exact && overlaps {
+		x.copiedBefore = v.at
+	}
+	mark := r.highWatermark.Load()
+	if v.at < mark || max(x.from, x.copiedBefore) < mark {
+		x.doubt = cmp.Or(x.doubt, r.leaderLacks())
+	}
+	if !overlaps && x.doubt != "" {
+		// The leader has none of the earlier records either, and this log will adopt its start.
+		x.keepEarlier = true
+		if r.pastRetention() {
+			x.deletedBefore = r.log.End()
+		}
+	}
+	return x
+}
 
-// prepareToRefetch allows the log to lose the offsets from from up to end, which the leader has too. They may be committed, so
-// the replica must be out of the ISR, and must not be elected as if it had them.
+// prepareToRefetch allows the log to lose the offsets from from up to end, which the leader may have too. They may be
+// committed, so the replica must be out of the ISR, and must not be elected as if it had them.
 func (r *followerRole) prepareToRefetch(from, end int64) error {
 	if r.current().inISR(r.host.cfg.BrokerID) {
 		return fmt.Errorf("%w: %s will be copied again from offset %d once this broker has left its ISR", errDiverged, r, from)
@@ -97,15 +125,12 @@ func (r *followerRole) prepareToRefetch(from, end int64) error {
 
 // discardAll empties the log, so that it is copied from scratch. The replica may still be eligible to lead, so it
 // first records the loss.
-func (r *followerRole) discardAll(leaderStart int64) error {
+func (r *followerRole) discardAll(x discard) error {
 	if err := r.host.risks.Raise(r.key.dirID(), election.Truncated); err != nil {
 		return err
 	}
-	// A crash between these steps leaves an empty log; see lacksAll.
-	if err := r.log.SetStart(r.log.End()); err != nil {
-		return err
-	}
-	return r.resetTo(leaderStart)
+	r.suspectsCut = r.current().uncleanEpoch
+	return r.startOver(x)
 }
 
 // resetTo restarts the log at the leader's start, because this follower fell behind the leader's
@@ -115,22 +140,15 @@ func (r *followerRole) resetTo(leaderStart int64) error {
 	if leaderStart <= end && r.log.Start() < end {
 		return fmt.Errorf("%w: the leader refuses offset %d of %s although its log starts at %d", errDiverged, end, r, leaderStart)
 	}
-	if err := r.requireAllAside(); err != nil {
+	return r.startOver(r.overtaken(leaderStart))
+}
+
+func (r *followerRole) startOver(x discard) error {
+	end := r.log.End()
+	if err := r.discarder.remove(x); err != nil {
 		return err
 	}
-	if leaderStart < r.highWatermark.Load() {
-		if err := r.lowerHighWatermark(leaderStart); err != nil {
-			return err
-		}
-	}
-	r.logger.Info("starting over at the leader's log start", "start", leaderStart, "end", end)
-	if err := r.log.Reset(leaderStart); err != nil {
-		return err
-	}
-	r.endDispute()
-	r.rescue = rescue{}
-	r.chores.Emptied(leaderStart)
-	r.highWatermark.Store(leaderStart)
+	r.logger.Info("starting over at the leader's log start", "start", x.restart.at, "end", end)
 	return nil
 }
 
@@ -141,7 +159,7 @@ func (r *followerRole) checkDiscard(to int64, all bool) error {
 	mark, l := r.highWatermark.Load(), r.current()
 	switch {
 	case !l.mayLose() && r.lastEpoch() >= l.uncleanEpoch:
-		if err := r.dispute(); err != nil {
+		if err := r.dispute.begin(); err != nil {
 			return err
 		}
 		return fmt.Errorf("%w: %s: the leader is missing committed records from offset %d up to %d, and this broker may hold the only copy, in %s; "+
@@ -153,20 +171,13 @@ func (r *followerRole) checkDiscard(to int64, all bool) error {
 	return nil
 }
 
-// lowerHighWatermark durably lowers the high watermark before a truncation. Otherwise a restart would treat new
-// records at the same offsets as committed.
-func (r *followerRole) lowerHighWatermark(to int64) error {
-	r.highWatermark.Store(to)
-	return r.host.checkpoints.write()
-}
-
 // forgetEmptyEpoch drops an epoch in which this broker led but wrote nothing. The next leader may have
 // records of an earlier epoch at those offsets, which the log would refuse.
 func (r *followerRole) forgetEmptyEpoch() error {
 	if r.log.LatestEpoch() <= r.lastEpoch() {
 		return nil
 	}
-	if err := r.log.Truncate(r.log.End()); err != nil {
+	if err := r.discarder.remove(discard{from: r.log.End()}); err != nil {
 		return fmt.Errorf("forget the empty leader epoch %d of %s: %w", r.log.LatestEpoch(), r, err)
 	}
 	return nil

@@ -107,12 +107,12 @@ func (r *inSyncReplicas) acknowledge(a Appended) error {
 	return nil
 }
 
-// keepAcknowledged begins a dispute if the next leader may lack acknowledged records, and reports whether it has. Call it
-// after the leadership has ended.
-func (r *inSyncReplicas) keepAcknowledged() bool {
-	unreplicated := r.acknowledged.Swap(0) > r.highWatermark.Load()
+// keepAcknowledged begins a dispute if the next leader may lack acknowledged records. Call it after the leadership has
+// ended, with mu held.
+func (r *inSyncReplicas) keepAcknowledged() {
+	acknowledged := r.acknowledged.Swap(0)
+	unreplicated := acknowledged > r.highWatermark.Load()
 	if unreplicated {
-		r.host.risks.NoteDispute(r.key.dirID(), true)
+		r.dispute.note()
 	}
-	return unreplicated
 }

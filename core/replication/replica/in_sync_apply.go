@@ -23,7 +23,7 @@ func (r *inSyncReplicas) Apply(next *leadership, now time.Time) {
 	r.leader.track(r.current(), next, now)
 	r.setLeadership(next)
 	if newEpoch && !next.mine { // only now, so that a leader never answers from a truncated log
-		r.follower.rescue.disputed = r.keepAcknowledged() || r.follower.rescue.disputed
+		r.keepAcknowledged()
 		err = r.follower.forgetEmptyEpoch()
 	}
 	r.mu.Unlock()

@@ -18,7 +18,7 @@ type leaderRole struct {
 	*isrState
 
 	followers isr.Tracker // guarded by mu; empty unless this broker leads
-	disputed  bool        // guarded by mu; it began to lead with a dispute; see rescue.disputed
+	disputed  bool        // guarded by mu; it began to lead with a dispute; see dispute
 	// admitsUntil is when acks=1 stops waiting for a pending expansion of the ISR, in Unix nanoseconds; 0 without one.
 	admitsUntil atomic.Int64
 }

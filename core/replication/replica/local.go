@@ -28,10 +28,12 @@ type localReplica struct {
 	tier   tierState
 
 	// mu guards both kinds of replication, so that a change of leadership cannot interleave with their work. It is
-	// taken before the log's locks. The next two fields are written under it and read without it.
+	// taken before the log's locks. The leadership and the high watermark are written under it and read without it.
 	mu            sync.Mutex
 	leadership    atomic.Pointer[leadership] // nil before the first image, and after the partition is retired
-	highWatermark atomic.Int64               // only a follower's truncation lowers it
+	highWatermark watermark
+	discarder     discarder
+	dispute       dispute
 
 	failure atomic.Pointer[error] // the first disk error; permanent
 
@@ -97,20 +99,6 @@ func (r *localReplica) lastEpoch() int32 {
 	return r.log.EpochAt(end - 1)
 }
 
-// moveStart durably advances the log start and schedules the removal of earlier segments.
-func (r *localReplica) moveStart(offset int64) error {
-	if offset <= r.log.Start() {
-		return nil
-	}
-	if err := r.log.MoveStart(offset); err != nil {
-		return err
-	}
-	r.chores.RequestTrim()
-	r.waiters.start.reached(offset)
-	r.subscribers.notifyAll()
-	return nil
-}
-
 // setLeadership publishes next, and tells the listeners if this broker starts a leader epoch or stops leading. The
 // caller holds mu, which keeps a partition's events in order.
 func (r *localReplica) setLeadership(next *leadership) {
@@ -141,16 +129,16 @@ func (r *localReplica) reconfigure(prev, next *leadership) error {
 
 // restore clamps the high watermark of the last run to the durable part of the log.
 func (r *localReplica) restore(checkpointed int64) {
-	r.highWatermark.Store(max(r.log.Start(), min(checkpointed, r.log.Durable())))
+	r.highWatermark.raise(max(r.log.Start(), min(checkpointed, r.log.Durable())))
 }
 
 // raiseHighWatermark reports whether it moved the high watermark. The caller holds mu, and wakes the
 // waiters after releasing it.
 func (r *localReplica) raiseHighWatermark(to int64) bool {
-	if to <= r.highWatermark.Load() {
+	moved := r.highWatermark.raise(to)
+	if !moved {
 		return false
 	}
-	r.highWatermark.Store(to)
 	r.log.DecideTransactions(to)
 	r.noteCommit(to)
 	if t := r.tier.task.Load(); t != nil {

@@ -125,12 +125,15 @@ func (c carried) Cut(end int64, terms int32) error {
 		if end < r.log.Start() || end >= r.log.End() || r.log.EpochAt(end) >= epoch {
 			return nil
 		}
-		if mark := r.highWatermark.Load(); end < mark {
-			return fmt.Errorf("the backend's log ends at offset %d, but the records up to %d are committed", end, mark)
+		oldEnd := r.log.End()
+		err := r.discarder.remove(discard{from: end})
+		if errors.Is(err, errCommitted) {
+			return fmt.Errorf("the backend's log ends at offset %d, but the records up to %d are committed", end, r.highWatermark.Load())
 		}
-		r.logger.Info("removing records that the last leader did not commit", "from", end, "end", r.log.End())
-		r.chores.Truncated(end)
-		return r.log.Truncate(end)
+		if err == nil {
+			r.logger.Info("removing records that the last leader did not commit", "from", end, "end", oldEnd)
+		}
+		return err
 	})
 }
 
@@ -164,7 +167,7 @@ func (c carried) Sync(ctx context.Context, end int64) error {
 	c.r.mu.Unlock()
 	err := c.r.log.Sync(ctx, end)
 	if err == nil {
-		err = c.r.moveStart(start)
+		err = c.r.discarder.deleteBefore(start)
 	}
 	return c.attached(func(*onLoglet) error { return err })
 }

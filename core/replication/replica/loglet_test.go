@@ -329,7 +329,7 @@ func TestNewTermCutsOnlyTheUncommittedTail(t *testing.T) {
 		p.must(c.Cut(2, 1))
 		replay() // as after a restart
 		p.wantValues("abcde")
-		p.must(p.moveStart(5))
+		p.must(p.discarder.deleteBefore(5))
 		replay()
 		p.wantOffsets(5, 5, 5)
 

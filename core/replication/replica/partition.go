@@ -29,6 +29,8 @@ func newPartition(h *host, key partitionKey, a assignment) *Partition {
 	p := &Partition{localReplica: localReplica{key: key, topic: a.topic.Name, host: h, dir: dir}}
 	r := &p.localReplica
 	r.logger = slog.New((*partitionHandler)(r))
+	r.discarder.replica = r
+	r.dispute.replica = r
 	p.inSync = newInSyncReplicas(r)
 	return p
 }

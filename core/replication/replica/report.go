@@ -190,7 +190,7 @@ func (r *followerRole) learnHighWatermark(pos position, part *kmsg.FetchResponse
 	}
 	r.mu.Lock()
 	mark := int64(-1)
-	if l := r.current(); l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch && !r.rescue.disputed {
+	if l := r.current(); l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch && !r.dispute.open {
 		mark = r.followHighWatermark(part.HighWatermark)
 	}
 	r.mu.Unlock()

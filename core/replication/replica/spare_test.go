@@ -221,7 +221,7 @@ func TestADisputeSurvivesARestart(t *testing.T) {
 		"moved away": func(c *cluster, topic metadata.UUID) { c.commit(movedTo(topic, 2)) },
 		"overtaken": func(c *cluster, topic metadata.UUID) {
 			c.mustProduce(c.on(2, topic), AcksAll, "other")
-			if err := c.on(2, topic).moveStart(c.mustProduce(c.on(2, topic), AcksAll, "records").End); err != nil {
+			if err := c.on(2, topic).discarder.deleteBefore(c.mustProduce(c.on(2, topic), AcksAll, "records").End); err != nil {
 				c.t.Fatalf("delete records: %v", err)
 			}
 		},

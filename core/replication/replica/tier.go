@@ -184,19 +184,14 @@ func (p *Partition) hideDeleted() error {
 		return nil
 	}
 	defer p.via().Expired()
-	return p.moveStart(min(t.Start, p.highWatermark.Load()))
+	return p.discarder.deleteBefore(min(t.Start, p.highWatermark.Load()))
 }
 
 func (o tierOwner) Restart(epoch int32, p *metadata.Tier, producers []byte, keep bool) error {
 	r := &o.inSync.follower
 	defer r.positionChanged()
 	defer r.wakeAll()
-	err := r.restartAt(epoch, p, producers, keep)
-	if unsaved, ok := errors.AsType[*unsavedError](err); ok {
-		if err = r.save(unsaved); err == nil {
-			err = r.restartAt(epoch, p, producers, keep)
-		}
-	}
+	err := r.discarder.withAside(func() error { return r.restartAt(epoch, p, producers, keep) }, r.reportMeanwhile)
 	if errors.Is(err, log.ErrFailed) {
 		r.fail(fmt.Errorf("start %s at the end of its tiered records: %w", r, err))
 	}
@@ -209,33 +204,28 @@ func (r *followerRole) restartAt(epoch int32, p *metadata.Tier, producers []byte
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l := r.current()
-	if l == nil || l.epoch != epoch || !l.withheld && (l.mine || r.log.End() >= p.End) {
+	if l == nil || l.epoch != epoch {
 		return nil
 	}
-	reason := r.suspicion()
-	if l.mine {
-		reason = cmp.Or(reason, "the object store has other records at these offsets")
+	behind := !l.mine && r.log.End() < p.End
+	if !l.withheld && !behind {
+		return nil
 	}
-	from := tiering.Confirmed(r.log, p)
-	if keep {
-		from, reason = r.log.Start(), cmp.Or(r.suspicion(), "this broker did not find these records in its object store")
+	x := discard{restart: &restart{at: p.End, producers: producers}, doubt: r.suspicion()}
+	switch {
+	case keep:
+		x.doubt = cmp.Or(x.doubt, "this broker did not find these records in its object store")
+	case l.mine || x.doubt != "":
+		x.doubt = cmp.Or(x.doubt, "the object store has other records at these offsets")
+		x.copiedBefore = tiering.Confirmed(r.log, p)
+	default:
+		x.copiedBefore = p.End // a follower without a suspicion has no committed record that its leader lacked
 	}
-	if err := r.requireAside(from, noCut, reason); err != nil {
+	end := r.log.End()
+	if err := r.discarder.remove(x); err != nil {
 		return err
 	}
-	if p.End < r.highWatermark.Load() {
-		if err := r.lowerHighWatermark(p.End); err != nil {
-			return err
-		}
-	}
-	r.logger.Info("starting over at the end of the tiered records", "start", p.End, "end", r.log.End())
-	if err := r.log.Seed(p.End, producers); err != nil {
-		return err
-	}
-	r.endDispute()
-	r.rescue = rescue{}
-	r.chores.Emptied(p.End)
-	r.highWatermark.Store(p.End)
+	r.logger.Info("starting over at the end of the tiered records", "start", p.End, "end", end)
 	return nil
 }
 
