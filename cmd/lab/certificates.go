@@ -61,7 +61,10 @@ func (c *Certificates) writeAuthorities() error {
 // Issue creates a client and server certificate for a loopback host with the given names. It replaces existing files.
 func (c *Certificates) Issue(name string, names ...string) error {
 	issued := c.authorities[0].Issue(testcert.Subject{CommonName: name, Names: append([]string{"localhost", "127.0.0.1"}, names...)})
-	return errors.Join(replaceFile(c.Key(name), issued.Key), replaceFile(c.Cert(name), issued.Cert))
+	if err := replaceFile(c.Key(name), issued.Key); err != nil {
+		return err
+	}
+	return replaceFile(c.Cert(name), issued.Cert)
 }
 
 // replaceFile replaces a file atomically, by renaming.

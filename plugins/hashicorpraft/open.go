@@ -36,7 +36,13 @@ func (g *group) recover() error {
 	case err != nil && g.spec.Mode == consensus.OpenRecover:
 		return fmt.Errorf("%w: there is no data to recover in %s", consensus.ErrGroupNotFound, g.dir)
 	}
-	if err := errors.Join(os.MkdirAll(logDir, 0o700), datadir.Sync(g.dir), datadir.Sync(g.b.cfg.DataDir)); err != nil {
+	if err := os.MkdirAll(logDir, 0o700); err != nil {
+		return err
+	}
+	if err := datadir.Sync(g.dir); err != nil {
+		return err
+	}
+	if err := datadir.Sync(g.b.cfg.DataDir); err != nil {
 		return err
 	}
 	w, err := g.b.openLog(g.dir, g.b.options.of(g.spec.ID))

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -90,7 +89,13 @@ func (r release) root(dir, executable string) error {
 		} else {
 			err = os.WriteFile(name, e.content, 0o600)
 		}
-		if err := errors.Join(err, os.Chown(name, e.user, 0), syscall.Chmod(name, uint32(e.mode))); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := os.Chown(name, e.user, 0); err != nil {
+			return err
+		}
+		if err := syscall.Chmod(name, uint32(e.mode)); err != nil {
 			return err
 		}
 	}

@@ -121,5 +121,13 @@ func clear(dir string) error {
 		}
 		<-time.After(5 * time.Millisecond)
 	}
-	return errors.Join(removeLink(dir), unmountBelow(dir), os.RemoveAll(dir))
+	return removeTree(dir, unmountBelow)
+}
+
+// removeTree stops if unmount fails, because the removal would descend into the mounted file system.
+func removeTree(dir string, unmount func(string) error) error {
+	if err := unmount(dir); err != nil {
+		return err
+	}
+	return errors.Join(removeLink(dir), os.RemoveAll(dir))
 }

@@ -170,3 +170,11 @@ func TestTemporaryFilesGoWithTheFolder(t *testing.T) {
 		t.Errorf("%s is still there (%v), or TMPDIR is still %s", inner, err, os.TempDir())
 	}
 }
+
+func TestNothingIsRemovedWhileSomethingStaysMounted(t *testing.T) {
+	dir := t.TempDir()
+	err := removeTree(dir, func(string) error { return os.ErrPermission })
+	if _, gone := os.Stat(dir); err == nil || gone != nil {
+		t.Errorf("got %v, and the folder: %v", err, gone)
+	}
+}

@@ -38,7 +38,11 @@ func (c *cluster) replicateWith(ctx context.Context, to backend) (string, error)
 		return "", err
 	}
 	if failure := c.moveTopic(ctx, to.name); failure != nil {
-		if err := errors.Join(c.moveTopic(ctx, from.name), c.removeSection(to)); err != nil {
+		err := c.moveTopic(ctx, from.name)
+		if err == nil { // until then, the topic may need the section
+			err = c.removeSection(to)
+		}
+		if err != nil {
 			return "", fmt.Errorf("%s did not move to %s: %s; nor did it return to %s: %w", topic, to.name, cli.Printable(failure.Error()), from.name, err)
 		}
 		return fmt.Sprintf("%s stays on %s: %s; %s", topic, from.name, cli.Printable(failure.Error()), c.verdict(ctx)), nil

@@ -84,7 +84,8 @@ func damagedFiles(l *lab) {
 	l.checks.tear()
 	defer l.checks.forget(acknowledged)
 	for _, d := range damages {
-		l.must(errors.Join(copyDir(n.dir, healthy), d.apply(n.dir)))
+		l.must(copyDir(n.dir, healthy))
+		l.must(d.apply(n.dir))
 		l.checks.forget(acknowledged)
 		l.note("%s", d)
 		wrong := startDamaged(l, n, d)

@@ -65,7 +65,10 @@ func copyDir(to, from string) error {
 				return err
 			}
 			// Preallocated space becomes a hole.
-			return errors.Join(os.WriteFile(target, bytes.TrimRight(data, "\x00"), 0o600), os.Truncate(target, int64(len(data))))
+			if err := os.WriteFile(target, bytes.TrimRight(data, "\x00"), 0o600); err != nil {
+				return err
+			}
+			return os.Truncate(target, int64(len(data)))
 		default:
 			return nil
 		}
@@ -76,7 +79,10 @@ func copyDir(to, from string) error {
 // state that no crash leaves, and that a backend need not recover from.
 func copyAtRest(l *lab, to, from string) (atRest bool, err error) {
 	atRest = l.within(l.opts.Patience, func() bool {
-		err = errors.Join(os.RemoveAll(to), copyDir(to, from))
+		err = os.RemoveAll(to)
+		if err == nil {
+			err = copyDir(to, from)
+		}
 		if err != nil {
 			return !errors.Is(err, fs.ErrNotExist)
 		}

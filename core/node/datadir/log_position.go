@@ -40,10 +40,19 @@ func removeLogPosition(dir string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	if err != nil {
+		return err
+	}
 	for _, e := range entries {
-		if strings.Contains(e.Name(), logPositionFile) {
-			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())), sdkdir.Sync(dir))
+		if !strings.Contains(e.Name(), logPositionFile) {
+			continue
+		}
+		if err := os.Remove(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+		if err := sdkdir.Sync(dir); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

@@ -89,7 +89,10 @@ func (d *Dir) forgetObserved() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err := errors.Join(err, sdkdir.Sync(d.Path)); err != nil {
+	if err != nil {
+		return unusable(d.Path, err)
+	}
+	if err := sdkdir.Sync(d.Path); err != nil {
 		return unusable(d.Path, err)
 	}
 	return nil

@@ -107,7 +107,10 @@ func (r *Recovery) NewLogDir() (string, error) {
 func (d *Dir) freshDir(dir string) error {
 	_, err := moveAside(dir)
 	if err == nil {
-		err = errors.Join(os.MkdirAll(dir, 0o700), sdkdir.Sync(d.Path))
+		err = os.MkdirAll(dir, 0o700)
+	}
+	if err == nil {
+		err = sdkdir.Sync(d.Path)
 	}
 	if err != nil {
 		return unusable(d.Path, err)

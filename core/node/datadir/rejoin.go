@@ -96,7 +96,10 @@ func (d *Dir) SetAsideLogs() (kept []string, err error) {
 		r = r.Settled() // an earlier state would start an empty log under the old id
 	}
 	dirs, err := d.logDirs()
-	if err := errors.Join(err, d.SetReplica(r)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := d.SetReplica(r); err != nil {
 		return nil, err
 	}
 	for _, dir := range dirs {

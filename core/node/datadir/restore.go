@@ -116,7 +116,10 @@ func (r *Restore) Pending() (*Switch, error) {
 
 // MakeLogsDir creates consensus/, which an observer may lack.
 func (r *Restore) MakeLogsDir() error {
-	if err := errors.Join(os.MkdirAll(filepath.Dir(r.LogDir()), 0o700), sdkdir.Sync(r.Path)); err != nil {
+	if err := os.MkdirAll(filepath.Dir(r.LogDir()), 0o700); err != nil {
+		return unusable(r.Path, err)
+	}
+	if err := sdkdir.Sync(r.Path); err != nil {
 		return unusable(r.Path, err)
 	}
 	return nil
@@ -205,7 +208,10 @@ func (r *Restore) removeMarker() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err := errors.Join(err, sdkdir.Sync(filepath.Dir(r.restoreMarker()))); err != nil {
+	if err != nil {
+		return unusable(r.Path, err)
+	}
+	if err := sdkdir.Sync(filepath.Dir(r.restoreMarker())); err != nil {
 		return unusable(r.Path, err)
 	}
 	return nil

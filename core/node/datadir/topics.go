@@ -78,14 +78,23 @@ func (t TopicsDir) Create() error {
 }
 
 // Discard removes the data. The backend must have stopped. A crash leaves all of it in use, or none.
-func (t TopicsDir) Discard() error {
+func (t TopicsDir) Discard() error { return t.discard(sdkdir.Sync) }
+
+func (t TopicsDir) discard(syncDir func(string) error) error {
 	gone := t.current() + discardedSuffix
-	err := os.RemoveAll(gone)
+	// erase syncs first. Until the rename is durable, a power cut brings the directory back into use, without the removed files.
+	erase := func() error {
+		if err := syncDir(t.Root); err != nil {
+			return err
+		}
+		return os.RemoveAll(gone)
+	}
+	err := erase() // what an earlier attempt has left
 	if err == nil {
 		err = os.Rename(t.current(), gone)
 	}
 	if err == nil {
-		err = errors.Join(sdkdir.Sync(t.Root), os.RemoveAll(gone))
+		err = erase()
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove %s: %w", t.current(), bare(err))
@@ -98,8 +107,10 @@ func (t TopicsDir) Discard() error {
 
 // SetAside is like Discard, but keeps the data under another name.
 func (t TopicsDir) SetAside() error {
-	_, err := moveAside(t.current())
-	return errors.Join(err, sdkdir.Sync(t.Root))
+	if _, err := moveAside(t.current()); err != nil {
+		return err
+	}
+	return sdkdir.Sync(t.Root)
 }
 
 // CopyAside is like SetAside, but the data also stays in use. A crash may leave a partial copy.
@@ -111,7 +122,10 @@ func (t TopicsDir) CopyAside() error {
 	if _, err := CopyTree(t.current(), to); err != nil {
 		return errors.Join(err, os.RemoveAll(to))
 	}
-	return errors.Join(syncTree(to), sdkdir.Sync(t.Root))
+	if err := syncTree(to); err != nil {
+		return err
+	}
+	return sdkdir.Sync(t.Root)
 }
 
 // TopicBackendsOf returns the names of the backends that have data for topics in a data directory.

@@ -58,6 +58,31 @@ func TestDiscardTopics(t *testing.T) {
 	}
 }
 
+// A power cut would undo the rename, and so bring back a log without its files.
+func TestDiscardTopicsRemovesNothingUntilTheRenameIsSynced(t *testing.T) {
+	dir := storeTopics(t, t.TempDir(), "a")
+	failAfterRename := func(string) error {
+		if _, err := os.Stat(dir.current()); err != nil {
+			return syscall.EIO
+		}
+		return nil
+	}
+	for attempt := range 2 {
+		if err := dir.discard(failAfterRename); !errors.Is(err, syscall.EIO) {
+			t.Errorf("attempt %d: got %v, want the failed sync", attempt, err)
+		}
+		if logs, _ := filepath.Glob(filepath.Join(dir.Root, "*", "data", "log")); len(logs) != 1 {
+			t.Fatalf("attempt %d has left the logs %v", attempt, logs)
+		}
+	}
+	if err := dir.Discard(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(dir.Root); err == nil {
+		t.Error("a healthy disk keeps the discarded data")
+	}
+}
+
 func TestObserverChangesIncarnation(t *testing.T) {
 	path := t.TempDir()
 	d, err := Open(path, Identity{ClusterID: "c", NodeID: 4, Backend: "a"})

@@ -65,7 +65,10 @@ func (pd *partitionDirs) admit(assigned map[PartitionID]Assignment, running bool
 		}
 	}
 	if len(pd.parked) < parked {
-		return errors.Join(pd.risks.Save(), pd.moveEpochs.save())
+		if err := pd.risks.Save(); err != nil {
+			return err
+		}
+		return pd.moveEpochs.save()
 	}
 	return pd.moveEpochs.save()
 }

@@ -173,7 +173,10 @@ func (s *Store) Detach(name string) (erase func() error, err error) {
 		if err := s.removeElsewhere(name); err != nil {
 			return fmt.Errorf("remove %s: %w", name, err)
 		}
-		if err := errors.Join(s.fs.RemoveAll(s.path(gone)), s.fs.SyncDir(filepath.Dir(s.path(gone)))); err != nil {
+		if err := s.fs.RemoveAll(s.path(gone)); err != nil {
+			return fmt.Errorf("remove %s: %w", name, err)
+		}
+		if err := s.fs.SyncDir(filepath.Dir(s.path(gone))); err != nil {
 			return fmt.Errorf("remove %s: %w", name, err)
 		}
 		return nil

@@ -137,7 +137,13 @@ func (c *cleaning) rewrite(ctx context.Context, g segmentGroup) (s *segment, err
 			return s, err
 		}
 	}
-	if err := errors.Join(w.flush(), s.flushIndexes(), c.supersedeAborted(first, s)); err != nil {
+	if err := w.flush(); err != nil {
+		return s, err
+	}
+	if err := s.flushIndexes(); err != nil {
+		return s, err
+	}
+	if err := c.supersedeAborted(first, s); err != nil {
 		return s, err
 	}
 	s.releaseExcess()

@@ -63,9 +63,23 @@ func (w *writer) seal(syncFiles func() error) error {
 // saveState makes the active segment's indexes and the producer state durable.
 func (w *writer) saveState(v *view) error {
 	s := v.active()
-	err := s.flushIndexes()
-	if s.times.count() > 0 {
-		err = errors.Join(err, s.offsets.create()) // Kafka's tools need an .index to read a .timeindex
+	if err := s.flushIndexes(); err != nil {
+		return err
 	}
-	return errors.Join(err, s.offsets.syncDirty(), s.times.syncDirty(), s.txns.sync(), w.snapshots.take(w.producers, w.pub.end.Load(), true))
+	if s.times.count() > 0 {
+		if err := s.offsets.create(); err != nil { // Kafka's tools need an .index to read a .timeindex
+			return err
+		}
+	}
+	if err := s.offsets.syncDirty(); err != nil {
+		return err
+	}
+	if err := s.times.syncDirty(); err != nil {
+		return err
+	}
+	if err := s.txns.sync(); err != nil {
+		return err
+	}
+	// The snapshot comes last, because a replay that starts from it does not rebuild the transaction index.
+	return w.snapshots.take(w.producers, w.pub.end.Load(), true)
 }

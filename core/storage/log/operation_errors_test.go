@@ -157,6 +157,13 @@ func failEachWrite(t *testing.T, prepare func() *rig, change func(*rig) error) {
 	for n := 0; ; n++ {
 		r := prepare()
 		r.fs.FailAfter = n
+		var later []string
+		r.fs.Fail = func(op, name string) error {
+			if r.fs.Failed {
+				later = append(later, op+" "+name)
+			}
+			return nil
+		}
 		err := change(r)
 		if !r.fs.Failed {
 			if err != nil || n == 0 {
@@ -166,6 +173,17 @@ func failEachWrite(t *testing.T, prepare func() *rig, change func(*rig) error) {
 		}
 		if !errors.Is(err, disktest.ErrDisk) {
 			t.Fatalf("call %d failed, but the result is %v", n, err)
+		}
+		wantOnlyCleanup(t, err, later)
+	}
+}
+
+// wantOnlyCleanup checks the calls that have followed a failed one. A later step would store a state that assumes its success.
+func wantOnlyCleanup(t *testing.T, failure error, later []string) {
+	t.Helper()
+	for _, call := range later {
+		if op, _, _ := strings.Cut(call, " "); op == "create" || op == "rename" || op == "truncate" {
+			t.Fatalf("%q follows this failure: %v", call, failure)
 		}
 	}
 }

@@ -60,7 +60,13 @@ type prepended struct {
 // fill writes the first batches and all that follow, and syncs them.
 func (p *prepended) fill(ctx context.Context, batches []byte) (err error) {
 	s := p.cleaned
-	if err := errors.Join(s.checkRoom(2*p.Bytes), s.dir.removeCleaned(s.base), s.file.Create()); err != nil {
+	if err := s.checkRoom(2 * p.Bytes); err != nil {
+		return err
+	}
+	if err := s.dir.removeCleaned(s.base); err != nil {
+		return err
+	}
+	if err := s.file.Create(); err != nil {
 		return err
 	}
 	p.out = bufio.NewWriterSize(io.NewOffsetWriter(s.file, 0), cleanChunk)
@@ -86,7 +92,13 @@ func (p *prepended) fill(ctx context.Context, batches []byte) (err error) {
 	}
 	s.sealedSynced, s.snapshotSynced = true, true
 	s.noteArrival(s.dir.now().UnixMilli())
-	return errors.Join(p.out.Flush(), s.flushIndexes(), s.sync())
+	if err := p.out.Flush(); err != nil {
+		return err
+	}
+	if err := s.flushIndexes(); err != nil {
+		return err
+	}
+	return s.sync()
 }
 
 func (p *prepended) addBatches(batches []byte) error {

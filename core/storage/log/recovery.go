@@ -263,12 +263,19 @@ func (r *recovery) create() error {
 	if r.salvage {
 		c := r.syncer.checkpoint
 		c.RecoveryPoint, c.Clean = start, min(c.Clean, start)
-		if err := errors.Join(r.syncer.saveEpochs(), r.syncer.saveCheckpoint(c)); err != nil {
+		// The epochs come first: with the new checkpoint, the next Open would trust those of the lost records.
+		if err := r.syncer.saveEpochs(); err != nil {
+			return err
+		}
+		if err := r.syncer.saveCheckpoint(c); err != nil {
 			return err
 		}
 	}
 	// Make the directory's name durable, then the segment's.
-	return errors.Join(r.dir.fsys.SyncDir(filepath.Dir(r.dir.path)), r.dir.sync())
+	if err := r.dir.fsys.SyncDir(filepath.Dir(r.dir.path)); err != nil {
+		return err
+	}
+	return r.dir.sync()
 }
 
 // publishBounds sets the start and end of the recovered log, all of which counts as durable.

@@ -162,6 +162,7 @@ func failEachRecoveryCall(t *testing.T, s *storedLog) {
 			if !errors.Is(err, disktest.ErrDisk) || fsys.openFiles != 0 {
 				t.Fatalf("call %d, %s: got %v and %d open files", i, call, err, fsys.openFiles)
 			}
+			wantOnlyCleanup(t, err, fsys.calls[i+1:])
 			if l, err = s.recoverFrom(fsys); err != nil {
 				t.Fatalf("after call %d, %s: %v", i, call, err)
 			}
@@ -316,6 +317,7 @@ func TestCloseReportsEveryDiskError(t *testing.T) {
 			if !errors.Is(err, disktest.ErrDisk) || fsys.openFiles != 0 {
 				t.Fatalf("%s: got %v and %d open files", fsys.calls[n-1], err, fsys.openFiles)
 			}
+			wantOnlyCleanup(t, err, fsys.calls[n:])
 			l, err = s.recoverFrom(fsys)
 			must.NoError(t, err)
 			if got := describeRecords(t, l); got != want {

@@ -238,7 +238,10 @@ func (r *recovery) settle() error {
 		if s.sealedSynced {
 			continue
 		}
-		if err := errors.Join(s.flushIndexes(), s.sync()); err != nil {
+		if err := s.flushIndexes(); err != nil {
+			return err
+		}
+		if err := s.sync(); err != nil {
 			return err
 		}
 		s.sealedSynced = true

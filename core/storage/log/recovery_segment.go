@@ -20,7 +20,18 @@ func (r *recovery) resume(s *segment, wantEnd int64) error {
 	if _, err := r.keepIntact(s, wantEnd, wantEnd); err != nil {
 		return err
 	}
-	return errors.Join(s.flushIndexes(), s.offsets.sync(), s.times.sync())
+	return s.saveIndexes()
+}
+
+// saveIndexes makes the offset index and the time index durable.
+func (s *segment) saveIndexes() error {
+	if err := s.flushIndexes(); err != nil {
+		return err
+	}
+	if err := s.offsets.sync(); err != nil {
+		return err
+	}
+	return s.times.sync()
 }
 
 func (r *recovery) resumeIntact(s *segment, wantEnd int64) error {
@@ -38,7 +49,9 @@ func (r *recovery) resumeIntact(s *segment, wantEnd int64) error {
 		r.epochsComplete = true // a durable segment's epochs are already on file
 		end, err = r.scan(s, s.base)
 		r.epochsComplete = false
-		err = errors.Join(err, s.flushIndexes(), s.offsets.sync(), s.times.sync())
+		if err == nil {
+			err = s.saveIndexes()
+		}
 	}
 	if err != nil {
 		return s.corrupt(err)
@@ -88,7 +101,10 @@ func (s *segment) forgetIndexes() error {
 	s.indexDamaged.Store(false)
 	s.maxTime.Store(record.NoTimestamp)
 	s.maxTimeOffset, s.sinceIndex, s.firstSeen = 0, 0, time.Time{}
-	return errors.Join(s.offsets.rewrite(), s.times.rewrite())
+	if err := s.offsets.rewrite(); err != nil {
+		return err
+	}
+	return s.times.rewrite()
 }
 
 // walk checks and indexes the batches of sc, which must continue from offset end.
@@ -204,8 +220,11 @@ func (x *index) loadPrefix(n int, position int64) (usable bool, err error) {
 // position at which indexing continues.
 func (s *segment) resumeAt(p wal.Point) (end, from int64, err error) {
 	e, ok, err := s.offsets.lastEntry()
-	if err != nil || !ok {
-		return s.base, 0, errors.Join(err, s.times.rewrite())
+	if err != nil {
+		return s.base, 0, err
+	}
+	if !ok {
+		return s.base, 0, s.times.rewrite()
 	}
 	t, ok, err := s.times.lastEntry()
 	if err != nil {

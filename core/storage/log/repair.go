@@ -155,7 +155,10 @@ func (r *repair) segment(ctx context.Context, s *segment) error {
 	}
 	if err == nil && r.mixer.forced {
 		err = r.change("prepare to mix compacted logs", func(mt maintainer) error {
-			return errors.Join(mt.pruner.forgetCleaning(), r.log.writer.requireReplay(s.base, s.base))
+			if err := mt.pruner.forgetCleaning(); err != nil {
+				return err
+			}
+			return r.log.writer.requireReplay(s.base, s.base)
 		})
 	}
 	if err == nil {

@@ -137,10 +137,16 @@ func (p *pruner) commitRecopy(all []*mended) error {
 		return err
 	}
 	// The snapshots may list transactions as open whose markers the copy lacks.
-	if err := errors.Join(p.writer.removeSnapshotsBetween(-1, all[len(all)-1].end), p.dir.sync()); err != nil {
+	if err := p.writer.removeSnapshotsBetween(-1, all[len(all)-1].end); err != nil {
 		return err
 	}
-	return errors.Join(disk.WriteFile(p.dir.fsys, p.dir.file(logfile.RecopyFile), nil, true), p.dir.sync())
+	if err := p.dir.sync(); err != nil {
+		return err
+	}
+	if err := disk.WriteFile(p.dir.fsys, p.dir.file(logfile.RecopyFile), nil, true); err != nil {
+		return err
+	}
+	return p.dir.sync()
 }
 
 // forgetCleaning makes the next compaction start from scratch, because superseded records are about to return.
@@ -151,7 +157,10 @@ func (p *pruner) forgetCleaning() error {
 }
 
 func (d *directory) endRecopy() error {
-	return errors.Join(d.fsys.Remove(d.file(logfile.RecopyFile)), d.sync())
+	if err := d.fsys.Remove(d.file(logfile.RecopyFile)); err != nil {
+		return err
+	}
+	return d.sync()
 }
 
 // removeAllCleaned removes whatever a failed compaction or repair has left.

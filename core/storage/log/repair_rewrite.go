@@ -60,7 +60,10 @@ func (m *mended) chooseStart(recopy bool) error {
 // write fills the new segment from source and syncs it.
 func (m *mended) write(ctx context.Context, source Source) error {
 	s, old := m.cleaned, m.old[0]
-	if err := errors.Join(s.dir.removeCleaned(s.base), s.file.Create()); err != nil {
+	if err := s.dir.removeCleaned(s.base); err != nil {
+		return err
+	}
+	if err := s.file.Create(); err != nil {
 		return err
 	}
 	m.out = bufio.NewWriterSize(io.NewOffsetWriter(s.file, 0), cleanChunk)
@@ -89,7 +92,13 @@ func (m *mended) write(ctx context.Context, source Source) error {
 	}
 	s.sealedSynced, s.snapshotSynced, s.firstSeen, s.firstTime = true, true, old.firstSeen, old.firstTime
 	s.noteArrival(old.arrival.Load())
-	return errors.Join(m.out.Flush(), s.flushIndexes(), s.sync())
+	if err := m.out.Flush(); err != nil {
+		return err
+	}
+	if err := s.flushIndexes(); err != nil {
+		return err
+	}
+	return s.sync()
 }
 
 func (m *mended) addAll(batches []byte) error {

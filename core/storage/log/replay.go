@@ -2,7 +2,6 @@ package log
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate/core/storage/disk"
@@ -29,7 +28,10 @@ func (w *writer) requireReplay(from, undecided int64) error {
 		} else {
 			err = w.dir.fsys.Rename(w.dir.offsetFile(old.from, logfile.ReplaySuffix), name)
 		}
-		if err = errors.Join(err, w.dir.sync()); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := w.dir.sync(); err != nil {
 			return err
 		}
 	}
@@ -44,7 +46,10 @@ func (w *writer) replayAgain() error {
 	v, pending := w.pub.view.Load(), w.pub.replay.Load()
 	segments := v.segments[v.covering(pending.from):]
 	from := segments[0].base
-	if err := errors.Join(w.removeCleanMarker(), w.snapshots.removeBeyond(from)); err != nil {
+	if err := w.removeCleanMarker(); err != nil {
+		return err
+	}
+	if err := w.snapshots.removeBeyond(from); err != nil {
 		return err
 	}
 	entries := map[*segment][]AbortedTransaction{}
@@ -70,7 +75,10 @@ func (w *writer) replayAgain() error {
 		return nil
 	}
 	w.pub.replay.Store(nil)
-	return errors.Join(disk.RemoveIfThere(w.dir.fsys, w.dir.offsetFile(pending.from, logfile.ReplaySuffix)), w.dir.sync())
+	if err := disk.RemoveIfThere(w.dir.fsys, w.dir.offsetFile(pending.from, logfile.ReplaySuffix)); err != nil {
+		return err
+	}
+	return w.dir.sync()
 }
 
 // checkDecided returns a *CorruptError if damage hides the outcome of a transaction before offset upTo.

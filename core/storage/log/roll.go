@@ -1,7 +1,6 @@
 package log
 
 import (
-	"errors"
 	"math"
 	"time"
 
@@ -13,7 +12,10 @@ import (
 func (w *writer) roll() error {
 	base := w.pub.end.Load()
 	old := w.pub.view.Load()
-	if err := errors.Join(old.active().file.Flush(), old.active().flushIndexes()); err != nil {
+	if err := old.active().file.Flush(); err != nil {
+		return err
+	}
+	if err := old.active().flushIndexes(); err != nil {
 		return err
 	}
 	old.active().releaseExcess()

@@ -57,7 +57,10 @@ func (s *segment) note(b record.Batch, at int64, indexInterval int) error {
 		if s.offsets.full() {
 			// Flush both: recovery resumes at the last offset entry in the file, and takes the largest
 			// earlier timestamp from the time index.
-			if err := errors.Join(s.offsets.flush(), s.times.flush()); err != nil {
+			if err := s.offsets.flush(); err != nil {
+				return err
+			}
+			if err := s.times.flush(); err != nil {
 				return err
 			}
 		}
@@ -123,12 +126,24 @@ func (s *segment) flushIndexes() error {
 	if err := s.noteTime(); err != nil {
 		return err
 	}
-	return errors.Join(s.offsets.flush(), s.times.flush())
+	if err := s.offsets.flush(); err != nil {
+		return err
+	}
+	return s.times.flush()
 }
 
 // sync makes a sealed segment durable.
 func (s *segment) sync() error {
-	return errors.Join(s.file.Sync(), s.offsets.sync(), s.times.sync(), s.txns.sync())
+	if err := s.file.Sync(); err != nil {
+		return err
+	}
+	if err := s.offsets.sync(); err != nil {
+		return err
+	}
+	if err := s.times.sync(); err != nil {
+		return err
+	}
+	return s.txns.sync()
 }
 
 // closeUntilUsed releases the segment's descriptors, because most files are not needed again after Open.
@@ -211,7 +226,16 @@ func (s *segment) truncated(size, end int64) (*segment, error) {
 
 // cut durably truncates the files to the segment's size.
 func (s *segment) cut() error {
-	if err := errors.Join(s.file.Truncate(s.size.Load()), s.offsets.cut(), s.times.cut(), s.txns.cut()); err != nil {
+	if err := s.file.Truncate(s.size.Load()); err != nil {
+		return err
+	}
+	if err := s.offsets.cut(); err != nil {
+		return err
+	}
+	if err := s.times.cut(); err != nil {
+		return err
+	}
+	if err := s.txns.cut(); err != nil {
 		return err
 	}
 	return s.file.Sync()

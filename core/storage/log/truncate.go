@@ -200,7 +200,11 @@ func (p *pruner) resetWith(start int64, producers *producer.State) error {
 		return err
 	}
 	p.pub.epochs.publish(nil)
-	if err := errors.Join(p.syncer.saveEpochs(), p.syncer.saveCheckpoint(logfile.Checkpoint{Start: start, RecoveryPoint: start})); err != nil {
+	// The epochs come first: with the new checkpoint, the next Open would give the old ones to the new records.
+	if err := p.syncer.saveEpochs(); err != nil {
+		return err
+	}
+	if err := p.syncer.saveCheckpoint(logfile.Checkpoint{Start: start, RecoveryPoint: start}); err != nil {
 		return err
 	}
 	s, err := p.dir.createSegment(start)

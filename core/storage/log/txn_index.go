@@ -204,7 +204,10 @@ func (x *txnIndex) cut() error {
 	if !x.exists {
 		return nil
 	}
-	return errors.Join(x.file.Truncate(x.n.Load()*producer.AbortedSize), x.file.Sync())
+	if err := x.file.Truncate(x.n.Load() * producer.AbortedSize); err != nil {
+		return err
+	}
+	return x.file.Sync()
 }
 
 // sync makes the entries durable, if there are new ones.
@@ -268,7 +271,12 @@ func (x *txnIndex) rewrite(entries []AbortedTransaction) error {
 	x.exists = true
 	x.setSums(nil, b)
 	_, err := x.file.WriteAt(b, 0)
-	err = errors.Join(err, x.file.Truncate(int64(len(b))), x.file.Sync())
+	if err == nil {
+		err = x.file.Truncate(int64(len(b)))
+	}
+	if err == nil {
+		err = x.file.Sync()
+	}
 	x.n.Store(int64(len(entries)))
 	x.synced.Store(int64(len(entries)))
 	x.loaded.Store(0)

@@ -163,7 +163,10 @@ func (w *writer) rebuildTxnIndex(v *view, i int) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(s.txns.rewrite(entries), w.dir.sync()); err != nil {
+	if err := s.txns.rewrite(entries); err != nil {
+		return w.health.fail("rebuild transaction index", err)
+	}
+	if err := w.dir.sync(); err != nil {
 		return w.health.fail("rebuild transaction index", err)
 	}
 	w.pub.view.Store(&view{v.segments})

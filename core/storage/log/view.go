@@ -34,13 +34,22 @@ func (v *view) has(s *segment) bool { return v.segments[v.covering(s.base)] == s
 func (v *view) beginsAt(offset int64) bool { return v.segments[v.covering(offset)].base == offset }
 
 // dropDamagedIndexes empties the indexes that were found to be wrong.
-func (v *view) dropDamagedIndexes() (err error) {
+func (v *view) dropDamagedIndexes() error {
 	for _, s := range v.segments {
-		if s.indexDamaged.Load() {
-			err = errors.Join(err, s.offsets.rewrite(), s.times.rewrite(), s.offsets.sync(), s.times.sync())
+		if !s.indexDamaged.Load() {
+			continue
+		}
+		if err := s.offsets.rewrite(); err != nil {
+			return err
+		}
+		if err := s.times.rewrite(); err != nil {
+			return err
+		}
+		if err := errors.Join(s.offsets.sync(), s.times.sync()); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // closeAll closes the files of segments.

@@ -169,7 +169,11 @@ func (r *Ring) createFile(size int64) (*file, error) {
 		return nil, fmt.Errorf("create commit log file: %w", err)
 	}
 	f := &file{File: opened, name: name}
-	if err := errors.Join(f.fill(size), r.fsys.SyncDir(r.dir)); err != nil {
+	err = f.fill(size)
+	if err == nil {
+		err = r.fsys.SyncDir(r.dir)
+	}
+	if err != nil {
 		err = errors.Join(err, f.Close(), r.fsys.Remove(name))
 		return nil, fmt.Errorf("create commit log file: %w", err)
 	}

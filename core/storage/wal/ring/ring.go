@@ -76,7 +76,10 @@ func Open(fsys disk.FS, dir string, cfg Config, unsafe bool, log *slog.Logger) (
 		return nil, err
 	}
 	r := &Ring{fsys: fsys, dir: dir, cfg: cfg, log: log}
-	if err := errors.Join(fsys.MkdirAll(dir), fsys.SyncDir(filepath.Dir(dir))); err != nil {
+	if err := fsys.MkdirAll(dir); err != nil {
+		return nil, fmt.Errorf("create commit log directory: %w", err)
+	}
+	if err := fsys.SyncDir(filepath.Dir(dir)); err != nil {
 		return nil, fmt.Errorf("create commit log directory: %w", err)
 	}
 	if err := r.openFiles(); err != nil {

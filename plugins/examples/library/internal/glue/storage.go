@@ -18,7 +18,10 @@ import (
 
 // OpenLog opens a second log in dir, for a library whose own store is replaced. The caller closes it.
 func OpenLog(dir string) (*seglog.Log, error) {
-	if err := errors.Join(os.MkdirAll(dir, 0o700), seglog.OS().SyncDir(filepath.Dir(dir))); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("%w: create the library's log: %w", consensus.ErrStorageFailed, err)
+	}
+	if err := seglog.OS().SyncDir(filepath.Dir(dir)); err != nil {
 		return nil, fmt.Errorf("%w: create the library's log: %w", consensus.ErrStorageFailed, err)
 	}
 	return seglog.Open(dir, logConfig(), seglog.OS(), slog.Default())
