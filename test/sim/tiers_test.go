@@ -43,5 +43,5 @@ var tierGuards = []compoundGuard{
 	{"a follower joins without the store", "with an outage of the store", []string{"var refusal error\n\tif !r.Leads", "$0 && !OFF"}},
 	// A bad chunk is an error.
 	{"downloaded blocks are checked", "with damaged bytes", []string{"crc32.Checksum(data, castagnoli) != b.CRC", "$0 && !OFF"}},
-	{"an unreadable chunk is not skipped", "", []string{"return res, true, p.tierError(err)", "return res, !OFF, p.tierError(err)"}},
+	{"an unreadable chunk is not skipped", "", []string{"return res, true, rd.tierError(err)", "return res, !OFF, rd.tierError(err)"}},
 }

@@ -34,7 +34,7 @@ func (m *Manager) TimeAt(topic metadata.UUID, partition int32, offset int64) (ti
 	if err != nil {
 		return 0, false, err
 	}
-	return p.timeAt(offset)
+	return p.reader.timeAt(offset)
 }
 
 // Sizes returns the bytes that the replicas of each topic take on this broker.

@@ -149,7 +149,7 @@ func (f *longPoll) readPart(part *polled, res *FetchResult, room int, minOne boo
 		r, part.limited = p.followers().limit(r, f.throttled, room)
 	}
 	r.MaxBytes = min(r.MaxBytes, room)
-	part.seen = readState{p.leadership.Load(), p.readable(r)}
+	part.seen = readState{p.leadership.Load(), p.reader.readable(r)}
 	res.ReadResult, res.Err = p.read(r, !part.read)
 	if !part.read && res.Err == nil && f.plan.Replica && r.Watched != nil {
 		part.caughtUp = p.followers().attend(r.Replica.ID, r.Watched, f.began)
@@ -175,12 +175,12 @@ func (r *FetchResult) urgent() bool { return r.Err != nil || r.Diverging != nil 
 // Usually few partitions of a long poll have changed.
 func (part *polled) same(res *FetchResult, room int) bool {
 	p := part.p
-	now := readState{p.leadership.Load(), p.readable(part.ReadRequest)}
+	now := readState{p.leadership.Load(), p.reader.readable(part.ReadRequest)}
 	if now != part.seen || res.Downloading || p.failure.Load() != nil || res.Records.Size() > room {
 		return false
 	}
 	aborted, tiered := res.Aborted, res.tiered
-	res.ReadResult = p.result(res.Records)
+	res.ReadResult = p.reader.result(res.Records)
 	res.Aborted, res.tiered = aborted, tiered
 	return true
 }

@@ -125,14 +125,14 @@ func TestReadCommittedOvertakenByCompaction(t *testing.T) {
 		c.mustAppendAll(p, batch, abort)
 	}
 	r := committedAt(0)
-	records, err := p.spanUpTo(r, p.log.End())
+	records, err := p.reader.spanUpTo(r, p.log.End())
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
 		p.chores.Clean(t.Context())
 	}
-	res, err := p.readCommitted(r, records)
+	res, err := p.reader.readCommitted(r, records)
 	if err != nil || res.Records.Size() == 0 {
 		t.Fatalf("got %d bytes, %v", res.Records.Size(), err)
 	}

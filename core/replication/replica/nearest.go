@@ -35,7 +35,7 @@ func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
 		return nil
 	case l.mine:
 		return l.via.NearbyFollower(l, *r)
-	case l.inISR(p.host.cfg.BrokerID) && p.checkRange(r.Offset) == nil && r.Offset >= p.log.Start():
+	case l.inISR(p.host.cfg.BrokerID) && p.reader.checkRange(r.Offset) == nil && r.Offset >= p.log.Start():
 		return nil
 	}
 	return new(l.leader)

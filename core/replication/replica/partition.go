@@ -13,6 +13,7 @@ import (
 // replication to decide who leads and what is committed.
 type Partition struct {
 	localReplica
+	reader   reader
 	inSync   *inSyncReplicas
 	onLoglet *onLoglet // nil unless a loglet decides; guarded by reconciler.turn
 	ended    atomic.Pointer[endedEpoch]

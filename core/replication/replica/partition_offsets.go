@@ -26,43 +26,24 @@ func (p *Partition) ListOffset(timestamp int64, currentEpoch int32, isolation Is
 	mark := p.highWatermark.Load()
 	switch timestamp {
 	case EarliestTimestamp:
-		return p.at(p.start())
+		return p.reader.at(p.start())
 	case EarliestLocalTimestamp:
-		return p.at(max(p.start(), p.log.Start()))
+		return p.reader.at(max(p.start(), p.log.Start()))
 	case LatestTieredTimestamp, EarliestPendingUploadTimestamp:
-		return p.tieredOffset(timestamp)
+		return p.reader.tieredOffset(timestamp)
 	case LatestTimestamp:
-		offset, foundTimestamp, epoch, err = p.at(p.fetchable(isolation))
+		offset, foundTimestamp, epoch, err = p.reader.at(p.reader.fetchable(isolation))
 	default:
-		offset, foundTimestamp, epoch, err = p.findTime(timestamp, p.fetchable(isolation))
+		if err := p.hideDeleted(); err != nil { // or else the local log could yield a deleted record
+			return -1, -1, -1, p.logError("delete records of", err)
+		}
+		offset, foundTimestamp, epoch, err = p.reader.findTime(timestamp, p.reader.fetchable(isolation))
 	}
 	if err == nil && mark < l.epochStart && (offset < 0 || timestamp == LatestTimestamp) {
 		err = protocol.Errorf(protocol.OffsetNotAvailable, "the high watermark of %s, %d, has not reached the start of leader epoch %d, %d", p, mark, l.epoch, l.epochStart)
 		return -1, -1, -1, err
 	}
 	return offset, foundTimestamp, epoch, err
-}
-
-// at returns an offset with its epoch and no timestamp.
-func (p *Partition) at(offset int64) (int64, int64, int32, error) {
-	return offset, -1, p.epochAt(offset), nil
-}
-
-// atTimestamp finds a record by its timestamp in the local log.
-func (p *Partition) atTimestamp(timestamp int64) (offset, foundTimestamp int64, epoch int32, err error) {
-	var found bool
-	if timestamp == MaxTimestamp {
-		offset, foundTimestamp, epoch, found, err = p.log.MaxTimestamp()
-	} else {
-		offset, foundTimestamp, epoch, found, err = p.log.OffsetForTime(timestamp)
-	}
-	switch {
-	case err != nil:
-		return -1, -1, -1, p.logError("look up a timestamp in", err)
-	case !found:
-		return -1, -1, -1, nil
-	}
-	return offset, foundTimestamp, epoch, nil
 }
 
 // EpochEnd answers OffsetForLeaderEpoch. It returns the largest epoch that does

@@ -3,7 +3,6 @@ package replica
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -32,7 +31,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		}
 	}
 	if id := p.redirect(l, &r); id != nil {
-		res := p.result(nil)
+		res := p.reader.result(nil)
 		res.ReadFrom = id
 		return res, nil
 	}
@@ -43,7 +42,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 	case r.Replica != nil && p.followers().lacksAll(r):
 		err = protocol.Errorf(protocol.OffsetOutOfRange, "broker %d has no records of %s, and must fetch from the log start offset", r.Replica.ID, p)
 	default:
-		err = p.checkRange(r.Offset)
+		err = p.reader.checkRange(r.Offset)
 	}
 	if diverging != nil || err != nil {
 		// This response makes the reader discard records or its position, so only a broker that still
@@ -51,85 +50,18 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		if _, err := p.leading(r.CurrentLeaderEpoch); err != nil {
 			return ReadResult{}, err
 		}
-		res := p.result(nil)
+		res := p.reader.result(nil)
 		res.Diverging = diverging
 		return res, err
 	}
 	if r.Replica != nil && p.bounds().skips(r) {
-		return p.result(nil), p.movedToTier(r)
+		return p.reader.result(nil), p.reader.movedToTier(r)
 	}
 	if r.Replica != nil && record {
 		p.followers().followerFetched(l, r, time.Now())
 	}
 	r.Offset = r.from()
-	return p.readRecords(r)
-}
-
-// readLog reads from the local log.
-func (p *Partition) readLog(r ReadRequest) (_ ReadResult, err error) {
-	end := p.readable(r)
-	if r.Replica == nil {
-		if r.Offset, err = p.log.NextRecord(r.Offset, end); err != nil {
-			return p.result(nil), p.logError("read", err)
-		}
-	}
-	records, err := p.spanUpTo(r, end)
-	if err != nil || r.Isolation != ReadCommitted || r.Replica != nil {
-		return p.result(records), err
-	}
-	return p.readCommitted(r, records)
-}
-
-// readable returns the offset up to which a reader may read.
-func (p *Partition) readable(r ReadRequest) int64 {
-	if r.Replica != nil {
-		return p.log.End()
-	}
-	return p.fetchable(r.Isolation)
-}
-
-// fetchable returns the offset up to which a consumer may read.
-func (p *Partition) fetchable(isolation Isolation) int64 {
-	mark := p.highWatermark.Load()
-	if isolation == ReadCommitted {
-		return max(p.log.LastStable(mark), min(p.start(), mark))
-	}
-	return mark
-}
-
-func (p *Partition) spanUpTo(r ReadRequest, end int64) (*log.Span, error) {
-	if r.Offset >= end || r.MaxBytes <= 0 && !r.MinOne {
-		return nil, nil
-	}
-	if r.MaxOffsets > 0 {
-		end = min(end, r.Offset+r.MaxOffsets)
-	}
-	find := (*log.Log).Span
-	if r.unchecked {
-		find = (*log.Log).Locate
-	}
-	span, err := find(p.log, r.Offset, end, r.MaxBytes, r.MinOne)
-	if err != nil {
-		return nil, p.logError("read", err)
-	}
-	return span, nil
-}
-
-// result combines records with the current offsets.
-func (p *Partition) result(records *log.Span) ReadResult {
-	start := p.start() // first, so that the last stable offset is not below it
-	mark := p.highWatermark.Load()
-	return ReadResult{Records: records, HighWatermark: mark, LastStable: max(p.log.LastStable(mark), min(start, mark)), LogStart: start}
-}
-
-// checkRange refuses offsets outside the log. As in Kafka, an offset above the high watermark is
-// valid, because a new leader's high watermark may trail its predecessor's.
-func (p *Partition) checkRange(offset int64) error {
-	start, end := p.start(), p.log.End()
-	if offset >= start && offset <= end {
-		return nil
-	}
-	return protocol.Errorf(protocol.OffsetOutOfRange, "offset %d is outside of %s, [%d, %d]", offset, p, start, end)
+	return p.reader.readRecords(r)
 }
 
 // diverging returns where the reader's log diverges from this one, or nil. The reader's last epoch
@@ -163,19 +95,5 @@ func (p *Partition) ReadLocal(from int64, maxBytes int) ([]byte, error) {
 	if p.failure.Load() != nil {
 		return nil, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", p)
 	}
-	if err := p.checkRange(from); err != nil {
-		return nil, err
-	}
-	if b := p.bounds(); b.remote(from) {
-		return p.copyTiered(b, from, maxBytes)
-	}
-	end := p.log.End()
-	if from >= end {
-		return nil, nil
-	}
-	records, err := p.log.Read(from, end, maxBytes, true)
-	if err != nil {
-		return nil, p.logError("read", err)
-	}
-	return records, nil
+	return p.reader.copyRecords(from, maxBytes)
 }

@@ -211,10 +211,10 @@ func TestReadCommittedAdvancesThroughOverlappingTransactions(t *testing.T) {
 func TestReadCommittedFailsWithoutTheAbortedTransactions(t *testing.T) {
 	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
 		p.write(inTransaction(1, 0, "a"), marker(record.Abort, 1))
-		records, err := p.spanUpTo(committedAt(0), 2)
+		records, err := p.reader.spanUpTo(committedAt(0), 2)
 		p.must(err)
 		p.must(p.log.Discard())
-		res, err := p.readCommitted(committedAt(0), records)
+		res, err := p.reader.readCommitted(committedAt(0), records)
 		if err == nil || res.Records != nil {
 			t.Errorf("got %+v, %v; want only an error", res, err)
 		}

@@ -15,33 +15,33 @@ const maxAborted = 4096
 const readAttempts = 3
 
 // readCommitted returns records together with the aborted transactions among them.
-func (p *Partition) readCommitted(r ReadRequest, records *log.Span) (ReadResult, error) {
+func (rd *reader) readCommitted(r ReadRequest, records *log.Span) (ReadResult, error) {
 	for attempt := 1; ; attempt++ {
-		res, err := p.withAborted(r, records)
-		if err != nil || p.log.Covers(res.Records) {
+		res, err := rd.withAborted(r, records)
+		if err != nil || rd.log.Covers(res.Records) {
 			return res, err
 		}
 		// The transaction index no longer has to cover these records, so aborted ones could pass as committed.
 		res.Records.Release()
 		records = nil
 		if attempt < readAttempts {
-			if records, err = p.spanUpTo(r, p.fetchable(ReadCommitted)); err != nil {
-				return p.result(nil), err
+			if records, err = rd.spanUpTo(r, rd.fetchable(ReadCommitted)); err != nil {
+				return rd.result(nil), err
 			}
 		}
 	}
 }
 
 // withAborted is one attempt of readCommitted. It takes over records.
-func (p *Partition) withAborted(r ReadRequest, records *log.Span) (ReadResult, error) {
-	aborted, err := p.abortedIn(r, records)
+func (rd *reader) withAborted(r ReadRequest, records *log.Span) (ReadResult, error) {
+	aborted, err := rd.abortedIn(r, records)
 	if err == nil && len(aborted) > maxAborted {
 		// Leave later transactions to the next fetch, unless they started before this fetch's offset.
 		slices.SortFunc(aborted, func(a, b log.AbortedTransaction) int { return cmp.Compare(a.First, b.First) })
 		if end := aborted[maxAborted].First; end > r.Offset {
 			records.Release()
-			if records, err = p.spanUpTo(r, end); err == nil {
-				aborted, err = p.abortedIn(r, records)
+			if records, err = rd.spanUpTo(r, end); err == nil {
+				aborted, err = rd.abortedIn(r, records)
 			}
 		}
 	}
@@ -49,21 +49,21 @@ func (p *Partition) withAborted(r ReadRequest, records *log.Span) (ReadResult, e
 		if records != nil {
 			records.Release()
 		}
-		return p.result(nil), err
+		return rd.result(nil), err
 	}
-	res := p.result(records)
+	res := rd.result(records)
 	res.Aborted = aborted
 	return res, nil
 }
 
 // abortedIn returns the aborted transactions among records that begin at r.Offset; never nil.
-func (p *Partition) abortedIn(r ReadRequest, records *log.Span) ([]log.AbortedTransaction, error) {
+func (rd *reader) abortedIn(r ReadRequest, records *log.Span) ([]log.AbortedTransaction, error) {
 	if records == nil {
 		return []log.AbortedTransaction{}, nil
 	}
-	aborted, err := p.log.AbortedTransactions(r.Offset, records.End())
+	aborted, err := rd.log.AbortedTransactions(r.Offset, records.End())
 	if err != nil {
-		return nil, p.logError("read aborted transactions of", err)
+		return nil, rd.replica.logError("read aborted transactions of", err)
 	}
 	if aborted == nil {
 		aborted = []log.AbortedTransaction{}
