@@ -10,10 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/replication/loglet"
 )
 
 // dirEpochInterval is the least time between two directory epochs. A copy that is younger at a crash passes for the original.
@@ -81,11 +79,6 @@ func (c *carrier) SubscribeSharing(ctx context.Context, g consensus.GroupID, fro
 		}
 		return handle(b)
 	})
-}
-
-// Label stores a group's labels durably.
-func (c *carrier) Label(g consensus.GroupID, labels []loglet.Label) error {
-	return sdkdir.WriteFile(c.dir.Labels(g), loglet.EncodeLabels(labels))
 }
 
 // DestroyGroup implements loglet.Backend. It removes the labels first, because nothing would find them afterwards.

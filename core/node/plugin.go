@@ -12,7 +12,6 @@ import (
 // plugin is a launched backend: a *host.Host or a *host.Embedded.
 type plugin interface {
 	loglet.Backend
-	RetireGroup(ctx context.Context, g consensus.GroupID) error
 	SubscribeSharing(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error
 }
 

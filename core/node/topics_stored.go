@@ -42,8 +42,17 @@ func storedGroups(dir datadir.TopicsDir, log *slog.Logger) (groups []loglet.Stor
 	return groups, err
 }
 
-// OnStore reports whether a backend keeps its logs in an external store. It asks the plugin unless the survey has, which
-// it does not for a backend that the config file no longer defines.
+// Label implements loglet.Node.
+func (t *topics) Label(name string, g consensus.GroupID, labels []loglet.Label) error {
+	dir, err := datadir.TopicsDirOf(t.dir.Path, name)
+	if err != nil {
+		return err
+	}
+	return sdkdir.WriteFile(dir.Labels(g), loglet.EncodeLabels(labels))
+}
+
+// OnStore implements loglet.Node. It asks the plugin unless the survey has, which it does not for a backend that the
+// config file no longer defines.
 func (t *topics) OnStore(ctx context.Context, name string) bool {
 	if t.builtIn[name] != nil {
 		return false

@@ -53,15 +53,9 @@ type StoredGroup struct {
 	Labels []Label // none if an earlier version ran it last
 }
 
-// A labeler is a Backend that can store a group's labels durably.
-type labeler interface {
-	Label(g consensus.GroupID, labels []Label) error
-}
-
 // label stores the labels if partitions have joined. It runs before their first records are applied.
 func (m *member) label() {
-	store, ok := m.backend.(labeler)
-	if !ok || m.labeled.Load() == m.machine.known {
+	if m.backend == nil || m.labeled.Load() == m.machine.known {
 		return
 	}
 	var labels []Label
@@ -71,7 +65,7 @@ func (m *member) label() {
 	if onStore(m.backend) {
 		labels = m.withFormerLabels(labels)
 	}
-	if err := store.Label(m.id, labels); err != nil { // a full disk must not keep the partitions from leaving
+	if err := m.node.Label(m.feed.process.name, m.id, labels); err != nil { // a full disk must not keep the partitions from leaving
 		m.log.Warn("cannot record a loglet's partitions; a restore will need the metadata to read its log", "error", err)
 		return
 	}

@@ -24,6 +24,11 @@ type Node interface {
 	CopyAside(backend string) error
 	// Groups returns the groups in that directory, by id.
 	Groups(backend string) ([]StoredGroup, error)
+	// Label replaces a group's labels durably. The backend has opened the group.
+	Label(backend string, g consensus.GroupID, labels []Label) error
+	// OnStore reports whether a backend, which need not be running, keeps its logs in an external store. It may have
+	// to start the plugin to find out.
+	OnStore(ctx context.Context, backend string) bool
 	// Salvager returns nil if a backend's logs cannot be read without its peers.
 	Salvager(backend string) Salvager
 }
@@ -41,6 +46,9 @@ type Backend interface {
 	OpenGroup(ctx context.Context, spec consensus.GroupSpec) error
 	// DestroyGroup removes a group and its data, if there is any.
 	DestroyGroup(ctx context.Context, g consensus.GroupID) error
+	// RetireGroup is like DestroyGroup, and also removes the log from the backend's external store, although other
+	// members still have the group.
+	RetireGroup(ctx context.Context, g consensus.GroupID) error
 	// Run supervises the backend until ctx ends or it fails permanently, and stops it.
 	Run(ctx context.Context) error
 }

@@ -11,16 +11,6 @@ import (
 // A backend on an external store has one log for all members of a loglet, and deleting the backend's directory does not
 // remove it. This file decides when that log goes (rule E4 of the contract).
 
-// A retirer is a Backend that can remove a group's log from its store, although other members still have the group.
-type retirer interface {
-	RetireGroup(ctx context.Context, g consensus.GroupID) error
-}
-
-// A storeFinder is a Node that knows which of its stopped backends keep their logs in a store.
-type storeFinder interface {
-	OnStore(ctx context.Context, backend string) bool
-}
-
 func onStore(backend Backend) bool { return backend != nil && backend.Describe().OnStore() }
 
 // noteEnd marks the log of a stopped member as ended, if the member can tell that the log holds the last copy of no
@@ -48,22 +38,14 @@ func (s *supervisor) noteEnd(m *member, img *metadata.Image) {
 func (s *supervisor) owesStore(ctx context.Context, name string) bool {
 	groups, err := s.set.node.Groups(name) // clearAway reports an error
 	due := func(g StoredGroup) bool { return s.spent(g) || s.set.evacuator.wants(g, s.matched.Load().img) }
-	return err == nil && slices.ContainsFunc(groups, due) && s.usesStore(ctx, name)
-}
-
-// usesStore is like onStore, for a backend that need not be running.
-func (s *supervisor) usesStore(ctx context.Context, name string) bool {
-	node, ok := s.set.node.(storeFinder)
-	return ok && node.OnStore(ctx, name)
+	return err == nil && slices.ContainsFunc(groups, due) && s.set.node.OnStore(ctx, name)
 }
 
 // destroy destroys a spent group on this node, and in the store if its log has ended.
 func (p *process) destroy(ctx context.Context, backend Backend, id consensus.GroupID) error {
 	end := backend.DestroyGroup
 	if _, ended := p.ended.Load(id); ended {
-		if r, ok := backend.(retirer); ok {
-			end = r.RetireGroup
-		}
+		end = backend.RetireGroup
 	}
 	err := end(ctx, id)
 	if err == nil && onStore(backend) {

@@ -173,7 +173,7 @@ func (s *supervisor) needsCopy(ctx context.Context, name string, groups []Stored
 	}
 	forsaken := slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.forsaken(img) })
 	doubtful := slices.DeleteFunc(slices.Clone(groups), func(g StoredGroup) bool { return !g.mayHoldUnlabeled(img) })
-	if !forsaken && len(doubtful) == 0 || s.usesStore(ctx, name) {
+	if !forsaken && len(doubtful) == 0 || s.set.node.OnStore(ctx, name) {
 		return false
 	}
 	return forsaken || slices.ContainsFunc(doubtful, func(g StoredGroup) bool { return g.holdsUnlabeled(s.set.node.Salvager(name), img) })

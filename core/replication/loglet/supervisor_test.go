@@ -1,6 +1,7 @@
 package loglet
 
 import (
+	"context"
 	"log/slog"
 	"testing"
 
@@ -23,6 +24,7 @@ func (s *shelf) Stored() ([]string, error) {
 }
 
 func (s *shelf) Groups(string) ([]StoredGroup, error) { return []StoredGroup{s.group}, nil }
+func (s *shelf) OnStore(context.Context, string) bool { return false }
 func (s *shelf) Salvager(string) Salvager {
 	return func(consensus.GroupID, Sink) error { return nil }
 }

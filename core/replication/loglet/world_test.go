@@ -119,6 +119,14 @@ func (w *world) Groups(string) (groups []StoredGroup, _ error) {
 	return groups, w.fault("list")
 }
 
+func (w *world) Label(_ string, g consensus.GroupID, labels []Label) error {
+	err := w.try("labels", "label", len(labels))
+	if err == nil {
+		w.locked(func() { w.groups = []StoredGroup{{g, labels}} })
+	}
+	return err
+}
+
 func (w *world) Discard(string) error  { return w.removeAll("discard") }
 func (w *world) SetAside(string) error { return w.removeAll("set aside") }
 
@@ -181,12 +189,8 @@ func (f *fakeBackend) DestroyGroup(_ context.Context, g consensus.GroupID) error
 	return err
 }
 
-func (f *fakeBackend) Label(g consensus.GroupID, labels []Label) error {
-	err := f.try("labels", "label", len(labels))
-	if err == nil {
-		f.locked(func() { f.groups = []StoredGroup{{g, labels}} })
-	}
-	return err
+func (f *fakeBackend) RetireGroup(ctx context.Context, g consensus.GroupID) error {
+	return f.DestroyGroup(ctx, g)
 }
 
 func (f *fakeBackend) Enqueue(p consensus.Proposal) <-chan consensus.Result {

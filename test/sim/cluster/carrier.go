@@ -122,16 +122,32 @@ func (c *carrier) OpenGroup(ctx context.Context, spec consensus.GroupSpec) error
 	})
 }
 
+// DestroyGroup removes the labels first, as a real node does.
 func (c *carrier) DestroyGroup(ctx context.Context, g consensus.GroupID) error {
-	return c.call(ctx, func() error {
+	if err := c.owner.alive.Err(); err != nil {
+		return err
+	}
+	m := c.owner.m
+	m.groups.label(c.backend.name, g, nil)
+	var destroyed *directory
+	err := c.call(ctx, func() error {
 		if p := c.open[g]; p != nil {
 			p.locked(func() { p.exit(consensus.ErrGroupNotFound) })
 			delete(c.open, g)
 		}
-		c.owner.m.c.trace.add(c.owner.m.String(), anyPartition, "destroys loglet %d on %s", g, c.backend.name)
-		c.owner.m.groups.destroy(c.backend, g)
+		m.c.trace.add(m.String(), anyPartition, "destroys loglet %d on %s", g, c.backend.name)
+		destroyed = m.groups.destroy(c.backend, g)
 		return nil
 	})
+	if destroyed != nil {
+		m.auditDestroyed(g, destroyed)
+	}
+	return err
+}
+
+// RetireGroup fails, because no simulated backend has an external store.
+func (c *carrier) RetireGroup(context.Context, consensus.GroupID) error {
+	return consensus.ErrUnsupported
 }
 
 func (c *carrier) Groups(ctx context.Context) (groups []consensus.GroupID, err error) {

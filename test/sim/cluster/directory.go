@@ -17,6 +17,7 @@ type directory struct {
 	commit      uint64 // read at a restart only by a backend that remembers it
 	retain      uint64 // entries before the snapshot, if the group was opened with a limit
 	logPosition uint64 // the broker's
+	labels      []byte // the broker's, for a loglet
 }
 
 // stored is an entry, with the membership that holds from it on.

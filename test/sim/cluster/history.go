@@ -40,6 +40,7 @@ const (
 	noSnapshotIsSent    invariant = "loglets send no snapshot"
 	logletsAreTrimmed   invariant = "loglets are trimmed"
 	logletsAreRemoved   invariant = "unused loglets are removed"
+	lastCopiesAreKept   invariant = "no last copy is destroyed"
 	deletedStaysGone    invariant = "deleted records stay deleted"
 	transactionsHold    invariant = "transactions are atomic"
 
@@ -116,6 +117,7 @@ type tenure struct {
 // partitionHistory is what clients have observed of one partition.
 type partitionHistory struct {
 	promises  map[int64]promise // by offset
+	everMade  map[entry]bool    // those promises and the ones that a loss has replaced, without epochs
 	leaders   map[int32]int32   // by epoch
 	writers   map[string]int32  // the broker that appended a value, if known
 	tenures   []tenure
@@ -140,7 +142,9 @@ func newHistory(abort func(error)) *history {
 
 func (h *history) forget() {
 	for p := range h.partitions {
-		h.partitions[p] = partitionHistory{promises: map[int64]promise{}, leaders: map[int32]int32{}, writers: map[string]int32{}, committed: -1}
+		h.partitions[p] = partitionHistory{
+			promises: map[int64]promise{}, everMade: map[entry]bool{}, leaders: map[int32]int32{}, writers: map[string]int32{}, committed: -1,
+		}
 	}
 }
 
@@ -153,13 +157,14 @@ func (h *history) violate(i invariant, partition int32, format string, args ...a
 func (h *history) hasPromised(p int32, e entry) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.partitions[p].promises[e.offset].value == e.value
+	return h.partitions[p].everMade[entry{offset: e.offset, value: e.value}]
 }
 
 // promised records that a value was acknowledged or consumed at an offset.
 func (h *history) promised(i invariant, p int32, offset int64, value string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.partitions[p].everMade[entry{offset: offset, value: value}] = true
 	earlier, ok := h.partitions[p].promises[offset]
 	if ok && earlier.value != value {
 		h.violate(earlier.invariant, p, "offset %d of partition %d held %q, and now holds %q", offset, p, earlier.value, value)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -73,7 +72,12 @@ type survivor struct {
 	record.Batch
 }
 
-func (in *inspector) survivors() (left []survivor) {
+func (s survivor) String() string {
+	return fmt.Sprintf("offset %d of %v in epoch %d", s.BaseOffset(), s.target, s.LeaderEpoch())
+}
+
+func (in *inspector) survivors() []survivor {
+	left := in.survivorsInLoglets()
 	for _, m := range in.machines {
 		for _, t := range []target{{topic, 0}, {topic, 1}, {laterTopic, 0}} {
 			batches, _ := m.drive.batches(filepath.Join(dataDir, t.String())) // what cannot be read has not survived
@@ -91,21 +95,10 @@ func (in *inspector) survivors() (left []survivor) {
 	return left
 }
 
-// checkKept verifies that each batch is still in some partition or the store, or is set aside. The commit log counts only on a
-// machine whose broker has not replayed it.
+// checkKept verifies that each batch is still in some partition, a backend's log or the store, or is set aside.
 func (in *inspector) checkKept(left []survivor) {
-	all := in.tiers.contents()
-	for _, m := range in.machines {
-		for name, content := range m.drive.Files() {
-			if strings.HasSuffix(name, ".log") || strings.Contains(name, "aside") || !m.recovered.Load() {
-				all = append(all, content...)
-			}
-		}
-	}
-	for _, s := range left {
-		if !bytes.Contains(all, s.Batch) && !s.retriedIn(all) {
-			in.history.abort(&violation{survivorsAreKept, s.traced(), fmt.Sprintf("no disk has offset %d of %v in epoch %d any more", s.BaseOffset(), s.target, s.LeaderEpoch())})
-		}
+	if s, ok := in.firstLost(left); ok {
+		in.history.abort(&violation{survivorsAreKept, s.traced(), fmt.Sprintf("no disk has %v any more", s)})
 	}
 }
 

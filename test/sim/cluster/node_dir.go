@@ -78,7 +78,7 @@ func (n nodeDir) take(next place) error {
 	defer n.reload() // the first backend's port is now taken
 	return n.record(func() {
 		n.m.stored.place = next
-		n.m.groups.erase()
+		n.m.groups.setAllAside()
 	})
 }
 

@@ -45,21 +45,14 @@ func (n topicNode) Launch(ctx context.Context, name string) (loglet.Backend, err
 	return c, nil
 }
 
-func (n topicNode) Stored() ([]string, error) { return n.m.groups.backends(), n.alive.Err() }
-
-func (n topicNode) Discard(name string) error {
-	if err := n.alive.Err(); err != nil {
-		return err
-	}
-	if !n.m.groups.discard(name) {
-		n.m.c.history.violate(logsStayDiscarded, anyPartition, "%v discards the topics' directory of %s, which still runs", n.m, name)
-	}
-	return nil
-}
-
 // groupStore is a machine's directories for topics. Like a directory, it is durable at once.
 type groupStore struct {
+	// full is a time during which these directories, as if on a disk of their own, take neither labels nor a copy. The
+	// logs still grow, into files that exist already.
+	full period
+
 	mu       sync.Mutex
+	aside    []*directory                                // the groups that have been set aside, or copies of them
 	groups   map[string]map[consensus.GroupID]*directory // by backend
 	carriers map[string]*carrier                         // by backend; those of a dead broker do not count
 	created  map[consensus.GroupID]bool
@@ -74,6 +67,41 @@ func (s *groupStore) erase() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.groups)
+	s.aside = nil
+}
+
+// setAllAside takes the groups out of use, as a node does that gives up its replica.
+func (s *groupStore) setAllAside() {
+	for _, backend := range s.backends() {
+		s.copyAside(backend)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.groups)
+}
+
+func (s *groupStore) copyAside(backend string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.aside = append(s.aside, inOrder(cloneDirectories(s.groups[backend]))...)
+}
+
+// logs returns all groups, including those that are set aside.
+func (s *groupStore) logs() []*directory {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := slices.Clone(s.aside)
+	for _, backend := range slices.Sorted(maps.Keys(s.groups)) {
+		all = append(all, inOrder(s.groups[backend])...)
+	}
+	return all
+}
+
+func inOrder(groups map[consensus.GroupID]*directory) (dirs []*directory) {
+	for _, id := range slices.Sorted(maps.Keys(groups)) {
+		dirs = append(dirs, groups[id])
+	}
+	return dirs
 }
 
 func (s *groupStore) inUse(backend string) bool {
@@ -113,15 +141,25 @@ func (s *groupStore) release(c *carrier) {
 	}
 }
 
-// discard removes a backend's directory, unless its carrier runs.
-func (s *groupStore) discard(backend string) bool {
+// discard removes a backend's directory and returns its groups, unless its carrier runs.
+func (s *groupStore) discard(backend string) (removed map[consensus.GroupID]*directory, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.inUse(backend) {
-		return false
+		return nil, false
 	}
+	removed = s.groups[backend]
 	delete(s.groups, backend)
-	return true
+	return removed, true
+}
+
+// label replaces a group's labels, if the group exists.
+func (s *groupStore) label(backend string, g consensus.GroupID, labels []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if dir := s.groups[backend][g]; dir != nil {
+		dir.labels = labels
+	}
 }
 
 // open returns a group's directory. Only a bootstrap creates it.
@@ -136,10 +174,13 @@ func (s *groupStore) open(b *backend, spec consensus.GroupSpec) (dir *directory,
 	return dir, revived
 }
 
-func (s *groupStore) destroy(b *backend, g consensus.GroupID) {
+// destroy removes a group. It returns nil if there is none.
+func (s *groupStore) destroy(b *backend, g consensus.GroupID) (removed *directory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	removed = s.groups[b.name][g]
 	delete(s.groups[b.name], g)
+	return removed
 }
 
 func (s *groupStore) list(b *backend) []consensus.GroupID {

@@ -2,29 +2,94 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"io"
+	"maps"
 	"slices"
+	"syscall"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/replication/loglet"
 )
 
-func (n topicNode) Groups(name string) (groups []loglet.StoredGroup, _ error) {
-	for _, id := range n.m.groups.list(n.m.c.plan.backend(name)) {
-		groups = append(groups, loglet.StoredGroup{ID: id})
+func (n topicNode) Stored() ([]string, error) { return n.m.groups.backends(), n.alive.Err() }
+
+func (topicNode) OnStore(context.Context, string) bool { return false }
+
+func (n topicNode) Groups(name string) (groups []loglet.StoredGroup, err error) {
+	b := n.m.c.plan.backend(name)
+	for _, id := range n.m.groups.list(b) {
+		g := loglet.StoredGroup{ID: id}
+		if dir, _ := n.m.groups.open(b, loglet.GroupSpec(id)); dir.labels != nil {
+			g.Labels, err = loglet.DecodeLabels(dir.labels)
+			if err != nil {
+				return nil, err
+			}
+		}
+		groups = append(groups, g)
 	}
 	return groups, nil
 }
 
-// SetAside differs from Discard only in the trace, because no simulated operator reads a backend's log.
+func (n topicNode) Label(name string, g consensus.GroupID, labels []loglet.Label) error {
+	if err := n.checkRoom(); err != nil {
+		return err
+	}
+	n.m.groups.label(name, g, loglet.EncodeLabels(labels))
+	return nil
+}
+
+// checkRoom fails if the process cannot write a new file beside the backends' logs.
+func (n topicNode) checkRoom() error {
+	free, err := n.m.drive.Free(dataDir)
+	if err != nil {
+		return err
+	}
+	if free == 0 || n.m.groups.full.left() > 0 {
+		return syscall.ENOSPC
+	}
+	return n.alive.Err()
+}
+
+func (n topicNode) Discard(name string) error {
+	if err := n.alive.Err(); err != nil {
+		return err
+	}
+	n.m.c.trace.add(n.m.String(), anyPartition, "discards its loglets on %s", name)
+	removed := n.remove(name)
+	for _, g := range slices.Sorted(maps.Keys(removed)) {
+		n.m.auditDestroyed(g, removed[g])
+	}
+	return nil
+}
+
+// SetAside needs no room, because a real node renames the directory.
 func (n topicNode) SetAside(name string) error {
+	if err := n.alive.Err(); err != nil {
+		return err
+	}
 	n.m.c.trace.add(n.m.String(), anyPartition, "sets aside its loglets on %s", name)
-	return n.Discard(name)
+	n.m.groups.copyAside(name)
+	n.remove(name)
+	return nil
 }
 
 func (n topicNode) CopyAside(name string) error {
+	if err := n.checkRoom(); err != nil {
+		return err
+	}
 	n.m.c.trace.add(n.m.String(), anyPartition, "copies aside its loglets on %s", name)
+	n.m.groups.copyAside(name)
 	return nil
+}
+
+// remove takes a backend's directory out of use, and returns its groups.
+func (n topicNode) remove(name string) map[consensus.GroupID]*directory {
+	removed, ok := n.m.groups.discard(name)
+	if !ok {
+		n.m.c.history.violate(logsStayDiscarded, anyPartition, "%v discards the topics' directory of %s, which still runs", n.m, name)
+	}
+	return removed
 }
 
 func (n topicNode) Salvager(name string) loglet.Salvager {

@@ -12,13 +12,14 @@ type volume struct {
 	files  map[string][]byte
 	place  place
 	groups map[string]map[consensus.GroupID]*directory
+	aside  []*directory // they never change
 }
 
 // copyVolume is like a snapshot of a virtual machine: it is consistent, even if the broker runs.
 func (m *machine) copyVolume() volume {
 	m.c.quorum.mu.Lock()
 	defer m.c.quorum.mu.Unlock()
-	return volume{m.drive.Files(), m.stored.place, m.groups.groups}.clone()
+	return volume{m.drive.Files(), m.stored.place, m.groups.groups, m.groups.aside}.clone()
 }
 
 // mountVolume replaces the disk of a machine whose broker does not run.
@@ -26,7 +27,8 @@ func (m *machine) mountVolume(v volume) {
 	v = v.clone()
 	m.recovered.Store(false)
 	m.drive.Restore(dataDir, v.files)
-	m.stored.place, m.groups.groups = v.place, v.groups
+	m.stored.place = v.place
+	m.groups.groups, m.groups.aside = v.groups, v.aside
 }
 
 func (v volume) clone() volume {
@@ -36,6 +38,7 @@ func (v volume) clone() volume {
 		groups[name] = cloneDirectories(dirs)
 	}
 	v.groups = groups
+	v.aside = slices.Clone(v.aside)
 	return v
 }
 
