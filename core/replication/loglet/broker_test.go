@@ -103,6 +103,7 @@ func (b *broker) record(records ...metadata.Record) {
 	is(b, d.ReplayAll(records), nil)
 	b.img = d.Image(old.Index+1, 1, consensus.Gate{Term: 1})
 	if b.set != nil {
+		b.set.Prepare(b.img)
 		b.set.Update(b.img, b.changesSince(old))
 		synctest.Wait()
 	}

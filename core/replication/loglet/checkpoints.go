@@ -57,6 +57,8 @@ type checkpoints struct {
 	kick     chan struct{}
 	progress func() // called after a sync or a save
 	strays   strays
+	// beforeTrim is cleanup.beforeTrim for this group.
+	beforeTrim func(context.Context, Backend) (ok bool, err error)
 
 	mu      sync.Mutex
 	backend Backend      // nil while there is none
@@ -191,6 +193,10 @@ func (c *checkpoints) save(ctx context.Context) error {
 	c.mu.Unlock()
 	if !ok || backend == nil || next.partial {
 		return nil
+	}
+	// The snapshot lets the backend trim its log, so the records of partitions that have left uncleanly come first.
+	if ok, err := c.beforeTrim(ctx, backend); !ok {
+		return err
 	}
 	if err := c.strays.setAside(ctx, backend, c.group); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package loglet
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -10,7 +11,10 @@ import (
 )
 
 func newCheckpoints(backend Backend) *checkpoints {
-	return &checkpoints{log: slog.New(slog.DiscardHandler), kick: make(chan struct{}, 1), progress: func() {}, backend: backend}
+	return &checkpoints{
+		log: slog.New(slog.DiscardHandler), kick: make(chan struct{}, 1), progress: func() {}, backend: backend,
+		beforeTrim: func(context.Context, Backend) (bool, error) { return true, nil },
+	}
 }
 
 func checkpointAt(index uint64, p Partition) checkpoint {

@@ -5,8 +5,8 @@
 // member applies the committed entries to its own logs. A loglet never changes members and never sends a snapshot.
 // For anything of that kind its partitions leave, use in-sync replicas, and join again. DESIGN.md has the details.
 //
-// A Set holds this broker's members. The owner of the partitions calls Set.Update with every image, and Set.Run
-// must return before it closes their logs. All methods may be called concurrently.
+// A Set holds this broker's members. The owner of the partitions calls Set.Prepare and Set.Update with every image,
+// and Set.Run must return before it closes their logs. All methods may be called concurrently.
 //
 // The package keeps no files. Its state is in the backend's log and snapshot, and in labels that the node stores
 // beside them, in the formats of docs/formats/loglet.md.

@@ -55,7 +55,11 @@ type StoredGroup struct {
 
 // label stores the labels if partitions have joined. It runs before their first records are applied.
 func (m *member) label() {
-	if m.backend == nil || m.labeled.Load() == m.machine.known {
+	if m.backend == nil || m.labeled == m.machine.known {
+		return
+	}
+	// The new labels would omit the partitions that have left, and after a restart nothing would protect their records.
+	if m.feed.process.cleanup.needsCopy(m.logID(), m.backend) {
 		return
 	}
 	var labels []Label
@@ -69,7 +73,7 @@ func (m *member) label() {
 		m.log.Warn("cannot record a loglet's partitions; a restore will need the metadata to read its log", "error", err)
 		return
 	}
-	m.labeled.Store(m.machine.known)
+	m.labeled = m.machine.known
 }
 
 func (m *member) storedLabels() map[uint32]Label {
@@ -99,32 +103,4 @@ func (g StoredGroup) Slots(images ...*metadata.Image) map[uint32]Label {
 		slots[l.Slot] = l
 	}
 	return slots
-}
-
-// removed reports whether img records the removal of the group's loglet.
-func (g StoredGroup) removed(img *metadata.Image) bool {
-	_, exists := img.Loglet(g.ID)
-	return !exists && g.ID < img.NextLoglet()
-}
-
-// released reports whether img shows that each of the group's partitions was deleted, or has left with a seal.
-// Otherwise the group may hold the last copy of a record.
-func (g StoredGroup) released(img *metadata.Image) bool {
-	return !slices.ContainsFunc(g.Labels, func(l Label) bool { return !l.released(img) })
-}
-
-func (l Label) released(img *metadata.Image) bool {
-	p := img.Partition(l.Topic, l.Partition)
-	if p == nil {
-		return img.TopicDeleted(l.Topic)
-	}
-	return p.LeaderEpoch > l.Epoch && p.UncleanEpoch <= l.Epoch
-}
-
-// forsaken reports whether a partition has left the group by an unclean election, while the loglet goes on.
-func (g StoredGroup) forsaken(img *metadata.Image) bool {
-	return !g.removed(img) && slices.ContainsFunc(g.Labels, func(l Label) bool {
-		p := img.Partition(l.Topic, l.Partition)
-		return p != nil && p.UncleanEpoch > l.Epoch
-	})
 }

@@ -35,9 +35,8 @@ type member struct {
 	outlook     atomic.Pointer[Outlook]  // the last from a leader
 	resignation atomic.Pointer[resignation]
 	status      atomic.Pointer[Status]
-	step        vitals.Step   // one turn of run
-	labeled     atomic.Uint32 // machine.known when the labels were stored
-	unlabeled   atomic.Bool   // see markUnlabeled
+	spell       atomic.Pointer[spell] // nil while there is a leader; only run replaces it
+	step        vitals.Step           // one turn of run
 
 	// The rest belongs to run.
 	img     *metadata.Image
@@ -50,7 +49,7 @@ type member struct {
 	view    View
 	term    *term // nil unless this broker has begun to lead the backend's current term
 	outbox  outbox
-	spell   *spell // nil while there is a leader
+	labeled uint32 // machine.known when the labels were stored
 	// labels is nil unless the log is in a store. It includes the partitions that have left.
 	labels map[uint32]Label
 }
@@ -102,9 +101,14 @@ func newMember(s *shared, l *metadata.Loglet, p *process) *member {
 	m.inbox.kick = make(chan struct{}, 1)
 	m.feed = feed{process: p, loglet: m.inbox.newest, leftBehind: m.cfg.LeftBehind, log: m.log, out: make(chan delivery)}
 	m.checkpoints = checkpoints{group: l.ID, log: m.log, kick: make(chan struct{}, 1), progress: func() { wake(m.poke) }}
-	m.checkpoints.strays.evacuator = p.evacuator
+	m.checkpoints.strays.evacuator = p.cleanup.evacuator
+	m.checkpoints.beforeTrim = func(ctx context.Context, backend Backend) (bool, error) {
+		return p.cleanup.beforeTrim(ctx, p, backend, l.ID)
+	}
 	return m
 }
+
+func (m *member) logID() logID { return logID{m.feed.process.name, m.id} }
 
 // run works until ctx ends. The inbox must hold the first image.
 func (m *member) run(ctx context.Context) {

@@ -21,27 +21,51 @@ type spell struct {
 	began    time.Time
 	heard    atomic.Bool // by a controller; without one there can be no election
 	searched atomic.Bool // the backend's log has been read, as far as that is possible
-	complete atomic.Bool // and the partitions have all of its records durably
+	// drained is nil, or has the slots whose partitions have all of that log's records durably.
+	drained atomic.Pointer[map[uint32]bool]
+}
+
+// noteDrained records the outcome of a search for the records of these slots.
+func (s *spell) noteDrained(slots []Change, complete bool) {
+	drained := map[uint32]bool{}
+	for _, c := range slots {
+		drained[c.Slot.Number] = complete
+	}
+	s.drained.Store(&drained)
+}
+
+// hasDrained reports whether the log holds no record of a slot that its partition lacks. Any goroutine may call it.
+func (m *member) hasDrained(slot uint32) bool {
+	spell := m.spell.Load()
+	if spell == nil {
+		return false
+	}
+	drained := spell.drained.Load()
+	return drained != nil && (*drained)[slot]
 }
 
 // reviewSpell begins or ends a spell. It returns the spell once that is longer than an ordinary election. A leader that
 // is not in the metadata lacks a partition, and may be of no use to a member that lacks one too.
 func (m *member) reviewSpell(now time.Time) *spell {
+	current := m.spell.Load()
+	useful := m.machine.lack == nil || m.loglet.Leader != metadata.NoLeader
 	switch {
-	case m.view.Leader != metadata.NoLeader && (m.machine.lack == nil || m.loglet.Leader != metadata.NoLeader):
-		m.spell = nil
-	case m.spell == nil:
-		m.spell = &spell{began: now}
-	case now.Sub(m.spell.began) >= 2*m.cfg.ReportInterval:
-		return m.spell
+	case m.view.Leader != metadata.NoLeader && useful:
+		m.spell.Store(nil)
+	case current == nil:
+		m.spell.Store(&spell{began: now})
+	case now.Sub(current.began) >= 2*m.cfg.ReportInterval:
+		return current
 	}
 	return nil
 }
 
 // describeOrphan adds what an unclean election needs to s.
 func (m *member) describeOrphan(s *logletstate.State, now time.Time) {
-	s.Unread = m.view.Leader == metadata.NoLeader && !m.spell.searched.Load() // first, because the search extends the copies
-	s.Records, s.Abandoned = m.machine.records(), now.Sub(m.spell.began) > m.cfg.MaxLagTime
+	spell := m.spell.Load()
+	s.Unread = m.view.Leader == metadata.NoLeader && !spell.searched.Load() // first, because the search extends the copies
+	s.Records = m.machine.records()
+	s.Abandoned = now.Sub(spell.began) > m.cfg.MaxLagTime
 	for _, slot := range byNumber(m.machine.slots) {
 		s.Copies = append(s.Copies, logletstate.SlotCopy{Slot: slot.Slot.Number, Copy: slot.Partition.Copy()})
 	}
@@ -50,7 +74,7 @@ func (m *member) describeOrphan(s *logletstate.State, now time.Time) {
 // rescue does what a member without a leader can do alone. Both steps may restart the backend, which costs an election
 // in its other loglets, so they wait until they are likely to be needed.
 func (m *member) rescue(now time.Time) {
-	spell, backend, applied := m.spell, m.backend, m.machine.index
+	spell, backend, applied := m.spell.Load(), m.backend, m.machine.index
 	live := slices.DeleteFunc(m.loglet.Brokers(), func(id int32) bool { return !up(m.img, id) || !m.img.HasDisk(m.loglet, id) })
 	hopeless := slices.Contains(live, m.cfg.BrokerID) && len(live) < metadata.Majority(len(m.loglet.Members))
 	switch {
@@ -63,7 +87,7 @@ func (m *member) rescue(now time.Time) {
 		})
 	case m.loglet.Leader != metadata.NoLeader: // there will be no unclean election, and the log may grow
 		spell.searched.Store(false)
-		spell.complete.Store(false)
+		spell.drained.Store(nil)
 	case !spell.searched.Load():
 		mayStop := spell.heard.Load() && (hopeless || now.Sub(spell.began) > m.cfg.behindAfter()/2)
 		// A broken member may have stopped within its last entry, and one that lacks a partition has skipped records.
@@ -78,7 +102,8 @@ func (m *member) rescue(now time.Time) {
 				return
 			case len(slots) > 0 && onStore(backend): // this node has no log to read, and may not have seen the end of the store's
 			case len(slots) == 0 || !broken && m.endsAt(ctx, backend, applied):
-				spell.complete.Store(syncAll(ctx, slots) == nil && !broken && !lacking) // a partition reports its own failure
+				synced := syncAll(ctx, slots) == nil // a partition reports its own failure
+				spell.noteDrained(slots, synced && !broken && !lacking)
 			case !mayStop || !m.search(ctx, spell, slots):
 				return
 			}
@@ -109,8 +134,9 @@ func (m *member) search(ctx context.Context, spell *spell, slots []Change) bool 
 	if !m.feed.process.whileStopped(ctx, func() { err = salvageInto(slots, open, m.id) }) {
 		return false
 	}
+	// Even after an error, the partitions compete in the election with what they have received, so that must be durable.
 	err = errors.Join(err, syncAll(ctx, slots))
-	spell.complete.Store(err == nil)
+	spell.noteDrained(slots, err == nil)
 	if err != nil && ctx.Err() == nil {
 		m.log.Warn("cannot read the log of a loglet without a leader; an unclean election would set it aside, and lose the records that only it has", "error", err)
 	}

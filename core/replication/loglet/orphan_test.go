@@ -208,3 +208,105 @@ func TestLogsThatCouldNotBeCopiedAreSetAside(t *testing.T) {
 		b.want("disk", "set aside")
 	})
 }
+
+// strand has slot 1 leave uncleanly with a record that the member has not applied. The loglet then finds a leader again.
+func (b *broker) strand() {
+	b.orphan(appendOf(1, "a"))
+	b.release(1, true)
+	b.replica().SetPaused(false)
+	b.resume()
+}
+
+func (b *broker) resume() {
+	b.change(func(l *metadata.Loglet) { l.Leader = 2 })
+	b.elect(2)
+	b.took("process")
+	b.took("labels")
+}
+
+// checkpoint commits a checkpoint that all members have synced, and returns its index.
+func (b *broker) checkpoint() uint64 {
+	index := b.commit(op{kind: opCheckpoint})
+	b.locked(func() { b.stable = index })
+	b.pass(2 * savePause)
+	return index
+}
+
+// Invariant 6.
+func TestStrandedRecordsAreCopiedBeforeTheLogIsTrimmed(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.strand()
+		b.join()
+		b.want("labels") // they would forget slot 1
+		b.want("disk")
+		index := b.checkpoint()
+		b.want("process", "stop", "launch")
+		b.want("disk", "copy aside")
+		b.want("labels", "label 2")
+		equal(b, "snapshots", b.took("snapshots"), []uint64{index})
+
+		b.checkpoint()
+		b.want("disk")
+	})
+}
+
+// Invariant 6. The backend keeps running, so that the other partitions can leave.
+func TestLogIsNotTrimmedWhileItCannotBeCopied(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.strand()
+		b.fail("copy aside", errBroken)
+		index := b.checkpoint()
+		b.pass(asidePause / 2)
+		b.want("disk", "copy aside")
+		b.want("process", "stop", "launch")
+		b.want("snapshots")
+
+		b.fail("copy aside", nil)
+		b.pass(asidePause)
+		b.want("disk", "copy aside")
+		equal(b, "snapshots", b.took("snapshots"), []uint64{index})
+	})
+}
+
+func TestDrainedLogIsTrimmedWithoutACopy(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.commit(appendOf(1, "a"))
+		b.orphan()
+		b.pass(3 * interval)
+		b.release(1, true)
+		b.resume()
+		index := b.checkpoint()
+		b.want("disk")
+		equal(b, "snapshots", b.took("snapshots"), []uint64{index})
+	})
+}
+
+// Invariant 6: the member drains the log only after slot 1 has left.
+func TestDrainingCoversOnlyThePartitionsThatAreLeft(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.fence(2, 3)
+		b.orphan(appendOf(1, "a"), appendOf(2, "b"))
+		b.release(1, true)
+		b.pass(12 * interval)
+		b.want("slot 2", "salvage b", "sync 1")
+		b.release(2, true)
+		b.record(metadata.RemoveLogletRecord{ID: theLoglet})
+		b.want("disk", "set aside")
+	})
+}
+
+// Invariant 6: the starting node has not read the log, and so cannot know whether it has records without a label.
+func TestLogThatItsLabelsProtectedAtTheStartStays(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.addLoglet()
+		b.stop()
+		b.dissolve(true)
+		b.fail("label", errBroken) // the fake keeps the labels of only one group
+		b.locked(func() { b.groups = []StoredGroup{{theLoglet, []Label{{Slot: 1, Topic: theTopic}}}} })
+		b.start()
+		b.partitions = b.partitions[:1]
+		b.record(metadata.RemoveTopicRecord{ID: theTopic})
+		b.record(metadata.RemoveLogletRecord{ID: theLoglet + 1})
+		b.want("disk", "set aside")
+	})
+}

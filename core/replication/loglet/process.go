@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/watched"
-	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // SyncJob follows a backend's name in the name of the job that stalls with its disk.
@@ -36,17 +34,7 @@ type process struct {
 	node    Node
 	log     *slog.Logger
 	trouble func(err error) // reports a failure, or nil after a launch
-	// spent reports whether a group may be destroyed.
-	spent func(StoredGroup) bool
-	// matched returns the newest image whose departed members have all stopped.
-	matched   func() *metadata.Image
-	evacuator *evacuator
-	// ended holds the ids of the groups that no member needs any more, until they have left the backend's store.
-	ended sync.Map
-	// tidied is called after groups have been destroyed.
-	tidied func()
-	// uncopied is set while the backend's logs hold records that running it would destroy. See copyAside.
-	uncopied atomic.Bool
+	cleanup *cleanup
 
 	backend watched.Value[*Backend] // nil while it is not running
 	stop    atomic.Pointer[context.CancelCauseFunc]
@@ -98,7 +86,7 @@ func (p *process) run(ctx context.Context) {
 
 // launch runs the backend until it fails, or an errand needs it to stop.
 func (p *process) launch(ctx context.Context) (errand func(), _ error) {
-	if err := p.copyAside(); err != nil {
+	if err := p.cleanup.beforeLaunch(p.name); err != nil {
 		return nil, err
 	}
 	backend, err := p.node.Launch(ctx, p.name)
@@ -125,18 +113,6 @@ func (p *process) launch(ctx context.Context) (errand func(), _ error) {
 	cancel(errors.New("it has stopped"))
 	helpers.Wait()
 	return errand, cmp.Or(err, context.Cause(ctx))
-}
-
-// copyAside sets aside a copy of the stopped backend's logs, if one is still due.
-func (p *process) copyAside() error {
-	if !p.uncopied.Load() {
-		return nil
-	}
-	if err := p.node.CopyAside(p.name); err != nil {
-		return fmt.Errorf("set aside a copy of the logs of %s before it starts: %w", p.name, err)
-	}
-	p.uncopied.Store(false)
-	return nil
 }
 
 // whileStopped stops the backend, calls f, and lets run launch it again. It returns false if ctx ends before f begins.
@@ -187,7 +163,7 @@ func (p *process) forceStepDown(backend Backend, why error) {
 // keepTidy destroys the groups of loglets that are gone, including those that went while the broker was down.
 func (p *process) keepTidy(ctx context.Context, backend Backend) {
 	for ctx.Err() == nil {
-		if err := p.tidy(ctx, backend); err != nil {
+		if err := p.cleanup.tidy(ctx, p, backend); err != nil {
 			if ctx.Err() == nil && !errors.Is(err, consensus.ErrUnavailable) {
 				p.log.Warn("cannot destroy an unused loglet; retrying", "error", err)
 			}
@@ -199,16 +175,4 @@ func (p *process) keepTidy(ctx context.Context, backend Backend) {
 		case <-ctx.Done():
 		}
 	}
-}
-
-func (p *process) tidy(ctx context.Context, backend Backend) error {
-	groups, err := p.node.Groups(p.name)
-	for _, g := range groups {
-		if onStore(backend) && p.evacuator.wants(g, p.matched()) {
-			err = errors.Join(err, p.evacuator.evacuate(ctx, p, backend, g, p.matched()))
-		} else if p.spent(g) {
-			err = errors.Join(err, p.destroy(ctx, backend, g.ID))
-		}
-	}
-	return err
 }

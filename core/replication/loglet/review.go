@@ -176,7 +176,7 @@ func (m *member) sealed(now time.Time) (sealed []logletstate.Sealed) {
 }
 
 func (m *member) tellController(s logletstate.State) {
-	spell := m.spell
+	spell := m.spell.Load()
 	m.outbox.toController.post(func(ctx context.Context) {
 		if err := m.report(ctx, logletstate.Report{State: &s}); err != nil {
 			m.log.Debug("cannot report a loglet to the controller", "error", err)

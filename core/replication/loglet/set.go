@@ -38,10 +38,10 @@ func (s *shared) report(ctx context.Context, r logletstate.Report) error {
 // A Set is this broker's members of loglets, and the backends that they need.
 type Set struct {
 	shared
-	evacuator evacuator
-	stopping  vitals.Step // the supervisor's wait for a member whose loglet is gone
-	offers    offers
-	kick      chan struct{} // members has changed
+	cleanup  cleanup
+	stopping vitals.Step // the supervisor's wait for a member whose loglet is gone
+	offers   offers
+	kick     chan struct{} // members has changed
 
 	// Update replaces these, one call at a time.
 	state atomic.Pointer[setState]
@@ -69,6 +69,8 @@ func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpo
 		processes: map[string]*process{},
 	}
 	s.state.Store(&setState{})
+	ledger := newLedger()
+	s.cleanup = cleanup{node: node, log: s.log, ledger: ledger, evacuator: &evacuator{ledger: ledger}, released: func() { wake(s.kick) }}
 	s.offers = offers{
 		shared: &s.shared, image: func() *metadata.Image { return s.state.Load().img },
 		kick: make(chan struct{}, 1), troubles: map[string]trouble{},
@@ -76,11 +78,10 @@ func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpo
 	return s
 }
 
-// Update passes on an image, and the slots on this broker that differ from the last one. Call it for every image from
-// this process's registration on, one call at a time. It does not block.
+// Update passes on an image, and the slots on this broker that differ from the last one. Call it after Prepare for every
+// image from this process's registration on, one call at a time. It does not block.
 func (s *Set) Update(img *metadata.Image, changes []Change) {
 	old := s.state.Load()
-	old.markUnlabeled(img)
 	byLoglet := map[consensus.GroupID][]Change{}
 	for _, c := range changes {
 		byLoglet[c.Slot.Loglet] = append(byLoglet[c.Slot.Loglet], c)
@@ -113,7 +114,7 @@ func (s *Set) process(backend string) *process {
 	if s.processes[backend] == nil {
 		s.processes[backend] = &process{
 			name: backend, cfg: &s.cfg, vitals: s.vitals, node: s.node, log: s.log.With("backend", backend), removed: make(chan struct{}, 1), errands: make(chan func()),
-			trouble: func(err error) { s.offers.note(backend, err) }, evacuator: &s.evacuator,
+			trouble: func(err error) { s.offers.note(backend, err) }, cleanup: &s.cleanup,
 		}
 	}
 	return s.processes[backend]

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -17,8 +16,8 @@ import (
 const (
 	// storeTimeout bounds the calls that tell whether a log exists, and where it ends.
 	storeTimeout = 30 * time.Second
-	// evacuationPause is the time between attempts to copy a log, each of which may read all of it.
-	evacuationPause = 30 * time.Second
+	// asidePause is the time between attempts to copy a log, each of which may read all of it.
+	asidePause = 30 * time.Second
 )
 
 // errNotYet makes keepTidy try again without a warning.
@@ -26,40 +25,34 @@ var errNotYet = fmt.Errorf("%w: the log is not set aside yet", consensus.ErrUnav
 
 // UseAside lets the set move the records of removed loglets from external stores to this node's disk. Call it before the
 // first image.
-func (s *Set) UseAside(store *aside.Store) { s.evacuator.aside = store }
+func (s *Set) UseAside(store *aside.Store) { s.cleanup.evacuator.aside = store }
 
-// An evacuator takes the log of a removed loglet out of its store. It first sets aside the records of every partition
-// that is not known to have left cleanly.
-//
-// Only the group's leader does so. One copy is enough, and a member that has not heard of the removal cannot append
-// while another leads. The leader then retires the log, because the members that were lost will never release it.
+// onStore reports whether a backend, which may be nil, keeps its logs in an external store. All members of a loglet then
+// share one log, and deleting the backend's directory does not remove it (rule E4 of the contract).
+func onStore(backend Backend) bool { return backend != nil && backend.Describe().OnStore() }
+
+// An evacuator sets aside records from a log in a store: those of every partition that is not known to have left cleanly.
 type evacuator struct {
-	aside      *aside.Store // nil if such logs stay in their stores
-	unreadable sync.Map     // the ids of the groups that stay, because their logs are damaged
-	postponed  sync.Map     // by group id, the time of the next attempt
+	aside  *aside.Store // nil if such logs stay in their stores
+	ledger *ledger
 }
 
-// wants reports whether a group has to be evacuated, if it is on a store.
-func (e *evacuator) wants(g StoredGroup, img *metadata.Image) bool {
-	_, unreadable := e.unreadable.Load(g.ID)
-	return e.aside != nil && !unreadable && g.removed(img)
-}
-
-// evacuate destroys a group once its records are set aside, here or by another member. Repeat it after an error.
+// evacuate saves the records of a removed loglet, so that its log can be retired. It returns nil once it has noted in the
+// ledger that the log is saved, gone or unreadable. Repeat it after an error.
+//
+// Only the group's leader saves the records. One copy is enough, and a member that has not heard of the removal cannot
+// append while another leads.
 func (e *evacuator) evacuate(ctx context.Context, p *process, backend Backend, g StoredGroup, img *metadata.Image) error {
-	if _, saved := p.ended.Load(g.ID); saved {
-		return p.destroy(ctx, backend, g.ID)
-	}
-	next, _ := e.postponed.Load(g.ID)
-	if at, ok := next.(time.Time); ok && time.Now().Before(at) {
+	id := logID{p.name, g.ID}
+	if time.Now().Before(e.ledger.of(id).nextAttempt) {
 		return errNotYet
 	}
-	e.postponed.Delete(g.ID)
 	opening, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	switch err := backend.OpenGroup(opening, GroupSpec(g.ID)); {
 	case errors.Is(err, consensus.ErrGroupNotFound): // another member has retired it (rule E1)
-		return p.destroy(ctx, backend, g.ID)
+		e.ledger.noteGone(id)
+		return nil
 	case err != nil:
 		return err
 	}
@@ -79,19 +72,18 @@ func (e *evacuator) evacuate(ctx context.Context, p *process, backend Backend, g
 	err = e.save(ctx, backend, g.ID, last, func(slot uint32) (aside.Origin, bool) { return inDoubt(slot, labels, img) })
 	if _, final := errors.AsType[damaged](err); final || errors.Is(err, disk.ErrDamaged) {
 		p.log.Warn("cannot read the log of a removed loglet; it stays in the store", "loglet", g.ID, "error", err)
-		e.unreadable.Store(g.ID, true)
-		p.tidied()
+		e.ledger.noteUnreadable(id)
 		return nil
 	}
 	if err != nil {
-		e.postponed.Store(g.ID, time.Now().Add(evacuationPause))
+		e.ledger.postpone(id, time.Now().Add(asidePause))
 		return fmt.Errorf("set aside the log of loglet %d: %w", g.ID, err)
 	}
 	if now, err := endAsLeader(ctx, backend, g.ID); err != nil || now != last { // another member may have led meanwhile
 		return errors.Join(errNotYet, err)
 	}
-	p.ended.Store(g.ID, true)
-	return p.destroy(ctx, backend, g.ID)
+	e.ledger.noteSaved(id)
+	return nil
 }
 
 // endAsLeader returns the last index of a group's log, or errNotYet unless this member leads it.

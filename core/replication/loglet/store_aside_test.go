@@ -137,23 +137,22 @@ func TestALogIsSetAsideBeforeItLeavesItsStore(t *testing.T) {
 				}
 				set, store := NewSet(DefaultConfig(), storeShelf{&shelf{group: group}}, nil, nil, nil, quiet), aside.New(l, dir, quiet)
 				set.UseAside(store)
-				s, p := newSupervisor(set), set.process("raft")
-				s.matched.Store(&setState{img: d.Snapshot()})
-				s.adopt(p)
+				c, p := &set.cleanup, set.process("raft")
+				c.matched.Store(d.Snapshot())
 				p.errands = make(chan func(), 1)
 
-				err := p.tidy(t.Context(), l)
+				err := c.tidy(t.Context(), p, l)
 				if got := offsetsAside(t, store, dir); l.end != tt.end || got != tt.aside || len(p.errands) > 0 != tt.restarts {
 					t.Fatalf("the log is %q with %q aside and %d restarts, want %q with %q: %v", l.end, got, len(p.errands), tt.end, tt.aside, err)
 				}
 				stays := tt.exists || tt.damaged
-				if runs := s.owesStore(t.Context(), "raft"); runs == stays || (err == nil) != (stays || l.end != "") {
+				if runs := c.owesStore(t.Context(), "raft"); runs == stays || (err == nil) != (stays || l.end != "") {
 					t.Fatalf("the backend runs for the log: %t, after the error %v", runs, err)
 				}
 				if err != nil {
 					*l = storedLog{entries: l.entries}
-					time.Sleep(evacuationPause)
-					if err := p.tidy(t.Context(), l); err != nil || l.end != "retired" {
+					time.Sleep(asidePause)
+					if err := c.tidy(t.Context(), p, l); err != nil || l.end != "retired" {
 						t.Errorf("the log is %q after the obstacle has gone: %v", l.end, err)
 					}
 				}

@@ -66,21 +66,20 @@ func TestWhenALogLeavesItsStore(t *testing.T) {
 		img, backend := d.Snapshot(), &storeBackend{}
 		node := storeShelf{&shelf{group: StoredGroup{ID: 2, Labels: tt.labels}, disposition: "kept"}}
 		set := NewSet(DefaultConfig(), node, nil, nil, nil, slog.New(slog.DiscardHandler))
-		s, p := newSupervisor(set), set.process("raft")
-		s.matched.Store(&setState{img: img})
+		c, p := &set.cleanup, set.process("raft")
+		c.matched.Store(img)
 		if !tt.down {
 			l := &metadata.Loglet{ID: 2, Backend: "raft", Slots: tt.slots}
 			m := newMember(&set.shared, l, p)
 			m.inbox.post(img, l, nil)
 			m.backend = backend
-			s.noteEnd(m, img)
+			m.noteEnd()
 		}
 		if tt.drained {
-			s.drained.Store(consensus.GroupID(2), true)
+			c.ledger.noteDrained(logID{"raft", 2}, 1)
 		}
-		runs := s.owesStore(t.Context(), "raft")
-		s.adopt(p)
-		must.NoError(t, p.tidy(t.Context(), backend))
+		runs := c.owesStore(t.Context(), "raft")
+		must.NoError(t, c.tidy(t.Context(), p, backend))
 		if backend.end != tt.want || runs != (tt.want != "") {
 			t.Errorf("%s: the log is %q, want %q; the backend runs for it: %t", name, backend.end, tt.want, runs)
 		}

@@ -75,6 +75,9 @@ func (rc *reconciler) reconcile(img *metadata.Image) {
 	rc.host.quotas.set(rc.cfg.brokerConfig(img))
 	old := rc.assignments.img
 	r := rc.assignments.advance(img)
+	if rc.host.loglets != nil {
+		rc.host.loglets.Prepare(img) // before any partition leaves its loglet
+	}
 	removed, slots := rc.remove(r.removed) // before opening: a recreated topic has the same directory
 	if err := rc.logs.open(rc.host, img, r.changed); err != nil {
 		rc.disk.fail(err)
