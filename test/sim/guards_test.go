@@ -187,7 +187,7 @@ func guardedSources(t *testing.T) sources {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, harmGuards, mirrorGuards) {
+	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, harmGuards, mirrorGuards, lastCopyGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -239,6 +239,9 @@ func TestGuards(t *testing.T) {
 	}
 	for _, g := range tierGuards {
 		detect(g.name, tiers(g.cases), *from, most)
+	}
+	for _, g := range lastCopyGuards {
+		detect(g.name, lastCopies(g.cases), *from, most)
 	}
 	for _, g := range mirrorGuards {
 		detect(g.name, mirrors(g.cases), *from, most)

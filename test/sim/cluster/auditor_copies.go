@@ -40,7 +40,10 @@ func (c *cluster) survivorsInLoglets() (left []survivor) {
 // acknowledgedIn returns the acknowledged batches of the main topic in a loglet's log. Their values tell the partition,
 // so that the check does not depend on the labels.
 func (c *cluster) acknowledgedIn(log *directory) (held []survivor) {
-	for b := range record.Split(log.batches()) {
+	for b, err := range record.Split(log.batches()) {
+		if err != nil {
+			break
+		}
 		entries, err := decodeEntries(b)
 		if err != nil || len(entries) == 0 {
 			continue

@@ -135,7 +135,7 @@ func (c *cluster) exercise(ctx context.Context) {
 			}
 		})
 	}
-	if moves && c.plan.trial == nil && c.plan.lie == nil && c.plan.ordeal == nil {
+	if moves && c.plan.trial == nil && c.plan.lie == nil && c.plan.ordeal == nil && c.plan.stranding == nil {
 		mover.begin(ctx)
 		clients.Go(func() { mover.run(faulty) })
 	}
@@ -161,6 +161,9 @@ func (c *cluster) exercise(ctx context.Context) {
 		c.plan.trial.run(ctx, s)
 	case c.plan.lie != nil:
 		recovers = c.plan.lie.run(ctx, mover)
+	case c.plan.stranding != nil:
+		c.plan.stranding.run(ctx, mover)
+		recovers = false
 	case c.plan.flood != nil:
 		c.plan.flood.run(ctx, c.newClient(ctx, "flooder"))
 	case c.plan.switching:

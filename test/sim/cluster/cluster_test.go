@@ -21,6 +21,7 @@ var (
 	harm    = flag.Bool("harm", false, "compare runs with and without the protections instead of seeds")
 	only    = flag.String("only", "", "skip the runs whose description lacks this text")
 	lies    = flag.Bool("lies", false, "run the series with a lying backend instead of seeds")
+	strands = flag.Bool("last-copies", false, "run the series with last copies in backends' logs instead of seeds")
 	floods  = flag.Bool("floods", false, "run the series with disks that fill instead of seeds")
 	tiered  = flag.Bool("tiers", false, "run the series with tiered topics instead of seeds")
 	copying = flag.Bool("mirrors", false, "run the series with a mirror instead of seeds")
@@ -46,6 +47,9 @@ func describe(number uint64) string {
 	if *lies {
 		return liePlan(seed(number)).lie.String()
 	}
+	if *strands {
+		return strandingPlan(seed(number)).stranding.String()
+	}
 	if *tiered {
 		p := tieredPlan(seed(number))
 		return p.String() + p.tiers.String()
@@ -67,6 +71,9 @@ func TestSimulation(t *testing.T) {
 	}
 	if *lies {
 		run = Lies
+	}
+	if *strands {
+		run = LastCopies
 	}
 	if *sweep {
 		run, random = Sweep, func(number uint64) uint64 { return uint64(trialOf(number).seed) }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -226,13 +227,18 @@ func (i *incident) stop(ctx context.Context, machines []*machine, gap time.Durat
 		sleep.For(ctx, between(i.rand, 0, gap))
 	}
 	for _, m := range machines {
-		for m.busy.Load() && ctx.Err() == nil {
-			sleep.For(ctx, restartDelay)
-		}
-		if m.powerLost.Swap(false) {
-			m.recovered.Store(false)
-			m.drive.Crash(i.rand)
-		}
+		m.awaitExit(ctx, i.rand)
+	}
+}
+
+// awaitExit returns when a held machine's broker is gone, and a power cut has taken effect on its disk.
+func (m *machine) awaitExit(ctx context.Context, r *rand.Rand) {
+	for m.busy.Load() && ctx.Err() == nil {
+		sleep.For(ctx, restartDelay)
+	}
+	if m.powerLost.Swap(false) {
+		m.recovered.Store(false)
+		m.drive.Crash(r)
 	}
 }
 

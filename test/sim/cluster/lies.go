@@ -200,21 +200,9 @@ func (l *lie) allAlarmed(machines []*machine) error {
 
 // leaveStoppedLoglets holds unclean elections as docs/operations/stopped-log.md says, and fails while there is a loglet.
 func (m mover) leaveStoppedLoglets(ctx context.Context) error {
-	img := m.auditor.newest()
-	if !img.HasLoglets() {
+	if !m.auditor.newest().HasLoglets() {
 		return nil
 	}
-	req := &kmsg.ElectLeadersRequest{ElectionType: 1, TimeoutMillis: 1000}
-	for _, t := range slices.SortedFunc(img.Topics(), func(a, b *metadata.Topic) int { return cmp.Compare(a.Name, b.Name) }) {
-		for n, p := range t.Partitions {
-			if p.OnLoglet() {
-				req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: t.Name, Partitions: []int32{int32(n)}})
-			}
-		}
-	}
-	var err error
-	if len(req.Topics) > 0 {
-		_, err = call[*kmsg.ElectLeadersResponse](ctx, m.client, m.anyBroker(), 2, req)
-	}
-	return cmp.Or(err, fmt.Errorf("%d partitions are still on loglets", len(req.Topics)))
+	asked, err := m.electUncleanly(ctx, m.anyBroker(), func(string) bool { return true })
+	return cmp.Or(err, fmt.Errorf("%d partitions are still on loglets", asked))
 }

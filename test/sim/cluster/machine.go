@@ -39,10 +39,11 @@ type machine struct {
 	pluginSyncs syncFaults
 	snag        atomic.Pointer[shim.Snag] // the latest one; it also catches the next process
 
-	down           period // the broker is not restarted until this period ends
-	lagging        period // its plugins deliver no metadata
-	logletsLagging period // they deliver no entries of loglets
-	disturbed      period // a fault may get the broker fenced
+	down           period      // the broker is not restarted until this period ends
+	lagging        period      // its plugins deliver no metadata
+	logletsLagging period      // they deliver no entries of loglets
+	disturbed      period      // a fault may get the broker fenced
+	skipsImages    atomic.Bool // after lagging, it does not get the first entry by itself
 	powerLost      atomic.Bool
 	held           atomic.Bool // the operator keeps the broker from starting
 	busy           atomic.Bool // a process runs, or is winding down

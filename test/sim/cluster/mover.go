@@ -82,6 +82,23 @@ func (m mover) elect(ctx context.Context) error {
 	return cmp.Or(err, errorOf(resp.ErrorCode))
 }
 
+// electUncleanly asks a broker for unclean elections in those partitions of the chosen topics that are on loglets, and
+// returns their number.
+func (m mover) electUncleanly(ctx context.Context, broker int32, chosen func(topic string) bool) (asked int, err error) {
+	req := &kmsg.ElectLeadersRequest{ElectionType: 1, TimeoutMillis: 1000}
+	for _, t := range slices.SortedFunc(m.auditor.newest().Topics(), func(a, b *metadata.Topic) int { return cmp.Compare(a.Name, b.Name) }) {
+		for n, p := range t.Partitions {
+			if p.OnLoglet() && chosen(t.Name) {
+				req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: t.Name, Partitions: []int32{int32(n)}})
+			}
+		}
+	}
+	if len(req.Topics) > 0 {
+		_, err = call[*kmsg.ElectLeadersResponse](ctx, m.client, broker, 2, req)
+	}
+	return len(req.Topics), err
+}
+
 // configOf returns a topic's settings, without those of the config files. They do not name a backend.
 func configOf(img *metadata.Image, name string) metadata.TopicConfig {
 	return img.TopicConfig(name, img.BrokerConfig(1, nil))

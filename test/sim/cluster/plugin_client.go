@@ -112,8 +112,12 @@ func (p *plugin) Subscribe(ctx context.Context, g consensus.GroupID, from uint64
 		if err := cmp.Or(err, failure); err != nil {
 			return err
 		}
-		if !sleep.For(ctx, p.lag()+p.m.c.seed.latency(p.backend.latency, p.m.host, int(batch.Commit))) {
+		lag := p.lag()
+		if !sleep.For(ctx, lag+p.m.c.seed.latency(p.backend.latency, p.m.host, int(batch.Commit))) {
 			return ctx.Err()
+		}
+		if lag > 0 && p.m.skipsImages.Load() {
+			continue // the next batch has all that was committed meanwhile
 		}
 		shim.Yield()
 		var steps []string

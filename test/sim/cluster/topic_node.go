@@ -34,7 +34,7 @@ func (n topicNode) Launch(ctx context.Context, name string) (loglet.Backend, err
 	switch {
 	case ctx.Err() != nil || n.alive.Err() != nil:
 		return nil, context.Canceled
-	case n.carriers.down.left() > 0:
+	case n.carriers.down.left() > 0 || m.groups.unusable.left() > 0:
 		return nil, errors.New("signal: killed")
 	}
 	c := newCarrier(n.process, b)
@@ -50,6 +50,8 @@ type groupStore struct {
 	// full is a time during which these directories, as if on a disk of their own, take neither labels nor a copy. The
 	// logs still grow, into files that exist already.
 	full period
+	// unusable is a time during which no backend can be launched, and no log read.
+	unusable period
 
 	mu       sync.Mutex
 	aside    []*directory                                // the groups that have been set aside, or copies of them

@@ -98,6 +98,9 @@ func (n topicNode) Salvager(name string) loglet.Salvager {
 		if dir == nil || n.alive.Err() != nil {
 			return consensus.ErrGroupNotFound
 		}
+		if n.m.groups.unusable.left() > 0 {
+			return syscall.EIO
+		}
 		n.m.c.trace.add(n.m.String(), anyPartition, "salvages loglet %d on %s", g, name)
 		left := remains{*dir}
 		left.log = slices.Clone(dir.log)
