@@ -100,18 +100,37 @@ func (h *historian) findEpoch(ctx context.Context, q inquiry) error {
 		return err
 	}
 	got := resp.Topics[0].Partitions[0]
-	for b, err := range record.Split(q.batches) {
-		if err != nil {
-			return err
-		}
-		if b.LeaderEpoch() > epoch {
-			if got.ErrorCode == 0 && (got.LeaderEpoch != epoch || got.EndOffset != b.BaseOffset()) {
-				h.history.violate(tiersAgree, q.traced(), "broker %d ends epoch %d of %v at offset %d instead of %d", q.part.Leader, epoch, q.target, got.EndOffset, b.BaseOffset())
-			}
-			break
-		}
+	// For a consumer, the epoch may extend over those that moves have begun, as far as the broker remembers them.
+	least, known := epochEnd(q.batches, epoch)
+	most, bounded := epochEnd(q.batches, h.continuedUntil(q, epoch))
+	wrong := got.LeaderEpoch != epoch || got.EndOffset < least || (bounded && got.EndOffset > most)
+	if known && got.ErrorCode == 0 && wrong {
+		h.history.violate(tiersAgree, q.traced(), "broker %d ends epoch %d of %v at offset %d instead of %d", q.part.Leader, epoch, q.target, got.EndOffset, least)
 	}
 	return errorOf(got.ErrorCode)
+}
+
+// epochEnd returns the offset of the first batch of a later epoch, if there is one.
+func epochEnd(batches []byte, epoch int32) (end int64, found bool) {
+	for b, err := range record.Split(batches) {
+		if err == nil && b.LeaderEpoch() > epoch {
+			return b.BaseOffset(), true
+		}
+	}
+	return 0, false
+}
+
+// continuedUntil returns the last epoch that follows one through moves to and from a backend alone.
+func (h *historian) continuedUntil(q inquiry, epoch int32) int32 {
+	var before *metadata.Partition
+	for _, img := range h.auditor.since(0) {
+		p := img.Partition(q.id, q.partition)
+		if before != nil && p != nil && p.OnLoglet() != before.OnLoglet() && p.LeaderEpoch == epoch+1 {
+			epoch++
+		}
+		before = p
+	}
+	return epoch
 }
 
 // sleeper is an idempotent producer that keeps retrying its only batch, long after that has left the disks.
