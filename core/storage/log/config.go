@@ -23,8 +23,8 @@ const (
 	// SyncOS acknowledges immediately and bypasses the commit log. The append becomes durable at the
 	// next Sync, or within wal.CommitConfig.FlushInterval.
 	SyncOS
-	// SyncElsewhere is for a caller that keeps a durable copy of its own until it has called Sync. An append
-	// may not even survive the death of this process before that.
+	// SyncElsewhere is for a caller that keeps a durable copy of its own until it has called Sync. Before that, a
+	// leader's append survives the death of this process, but a follower's may not.
 	SyncElsewhere
 )
 

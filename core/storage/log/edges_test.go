@@ -22,7 +22,7 @@ func TestRunFitsIntoAFrame(t *testing.T) {
 	for offset := range int64(fit + 1) {
 		batches = append(batches, placed(offset, 0, b)...)
 	}
-	n, err := l.writer.writeRun(l.pub.view.Load().active(), batches, nil)
+	n, err := l.writer.writeRun(l.pub.view.Load().active(), batches, nil, false)
 	must.NoError(t, err)
 	wantSame(t, "bytes in the run", n, fit*len(b))
 	must.NoError(t, l.Discard()) // saves syncing them

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/disk/disktest"
+	"github.com/quorate/quorate/core/storage/log/filecache"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/core/storage/wal"
 	"github.com/quorate/quorate/protocol/record"
@@ -382,6 +383,17 @@ func TestACutOfALaterEpochIsAnnounced(t *testing.T) {
 			WithBeforeCut(func([]string) error { announced = true; return nil }))
 		wantSame(t, name, fmt.Sprint(l.End(), announced), fmt.Sprint(tt.end, tt.announced))
 	}
+}
+
+func TestLeadersAppendOnABackendSurvivesAKill(t *testing.T) {
+	fsys, cfg := disktest.New(), smallConfig()
+	cfg.Sync = SyncElsewhere
+	l := open(t, "/t", cfg, WithFS(fsys), WithFiles(filecache.New(10)))
+	for range 3 {
+		mustAppend(t, l, 0, batchOf(1, "r", 1))
+	}
+	fsys.Kill()
+	wantSame(t, "end", open(t, "/t", cfg, WithFS(fsys)).End(), 3)
 }
 
 func TestDamageBeforeAnExplicitSyncIsNoTornWrite(t *testing.T) {

@@ -200,7 +200,7 @@ func (w *writer) write(batches []byte, res *wal.Reservation, asFollower bool) er
 			}
 		}
 		s := w.pub.view.Load().active()
-		n, err := w.writeRun(s, batches, res)
+		n, err := w.writeRun(s, batches, res, asFollower)
 		if err != nil {
 			return w.health.fail("append", err)
 		}
@@ -212,7 +212,7 @@ func (w *writer) write(batches []byte, res *wal.Reservation, asFollower bool) er
 }
 
 // writeRun writes as many batches as fit into s, and at least one. It returns their size.
-func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n int, err error) {
+func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation, asFollower bool) (n int, err error) {
 	now, at := w.dir.now(), s.size.Load()
 	if at == 0 {
 		s.noteFirst(batches, now)
@@ -220,7 +220,7 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n i
 	for n == 0 || n < len(batches) && !w.full(s, n, batches[n:]) && n+record.Batch(batches[n:]).Size() <= wal.MaxAppendBytes {
 		n += record.Batch(batches[n:]).Size()
 	}
-	if err := w.store(s, batches[:n], at); err != nil {
+	if err := w.store(s, batches[:n], at, asFollower); err != nil {
 		return 0, err
 	}
 	var end int64
@@ -247,10 +247,13 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n i
 	return n, nil
 }
 
-// store adds batches to the segment's file. They may stay in its buffer if they are acknowledged only
-// once another log has them. In the other modes they must survive the death of this process.
-func (w *writer) store(s *segment, batches []byte, at int64) error {
-	if w.journal.active() && w.cfg.Sync == SyncAlways || w.cfg.Sync == SyncElsewhere {
+// store adds batches to the segment's file. They may stay in its buffer only if something else lets them survive the
+// death of this process: the commit log or, on a consensus backend, the leader's file. The backend's own log does not
+// count, because a cluster must be able to leave a backend that has lost it.
+func (w *writer) store(s *segment, batches []byte, at int64, asFollower bool) error {
+	inCommitLog := w.journal.active() && w.cfg.Sync == SyncAlways
+	onLeader := asFollower && w.cfg.Sync == SyncElsewhere
+	if inCommitLog || onLeader {
 		return s.file.Append(batches, at)
 	}
 	_, err := s.file.WriteAt(batches, at)
