@@ -72,6 +72,9 @@ type Health struct {
 	// CrashLoop is set after repeated crashes, until the process has stayed up for a
 	// while. The broker is not ready meanwhile, regardless of State.
 	CrashLoop bool
+	// Failures counts the exits and failed starts since the process last stayed up for a while. Unlike CrashLoop, it also
+	// covers a plugin that fails slowly, or cannot be run at all.
+	Failures int
 	// CommitP50 and CommitP99 are the recent commit latencies of this replica's proposals,
 	// including the round trip to the plugin. They are zero if there were none.
 	CommitP50, CommitP99 time.Duration
@@ -92,4 +95,12 @@ type Health struct {
 	SHA256 string
 	// StoreProblem is the plugin's reason why it cannot use its external store. It is empty while the store works.
 	StoreProblem string
+}
+
+// KeepsFailing reports whether restarts have failed to cure the process, so that waiting for the next one is unlikely to help.
+func (h Health) KeepsFailing() bool {
+	const tooMany = 3
+	runs := h.State == "running" || h.State == "slow"
+	waitsForStore := h.StoreProblem != ""
+	return h.CrashLoop || h.State == "failed" || (h.Failures >= tooMany && !runs && !waitsForStore)
 }

@@ -10,17 +10,19 @@ import (
 
 // backoff spaces out restarts and decides when to stop waiting for a lock.
 type backoff struct {
-	limits  Supervision
-	wait    time.Duration
-	crashes []time.Time // within the last minute
-	loop    bool        // in a crash loop
-	locked  time.Time   // when the data directory was first found locked
+	limits   Supervision
+	wait     time.Duration
+	crashes  []time.Time // within the last minute
+	loop     bool        // in a crash loop
+	failures int         // since an instance last lived for BackoffReset
+	locked   time.Time   // when the data directory was first found locked
 }
 
 // lived records how long an instance ran.
 func (b *backoff) lived(d time.Duration) {
 	if d >= b.limits.BackoffReset {
 		b.wait, b.loop = 0, false
+		b.failures = 0
 	}
 	b.locked = time.Time{}
 }
@@ -38,6 +40,7 @@ func (b *backoff) note(end *attemptError) *attemptError {
 	}
 	if end.code != consensus.ExitLocked {
 		b.locked = time.Time{}
+		b.failures++
 		return end
 	}
 	if b.locked.IsZero() {

@@ -53,6 +53,7 @@ func Launch(ctx context.Context, spec Spec, log *slog.Logger) (*Host, error) {
 		}
 		return nil, end.exitError()
 	}
+	h.state.setFailures(&backoff{limits: spec.Supervision}) // Run counts from the start again
 	h.first = i
 	return h, nil
 }
@@ -125,7 +126,7 @@ func (h *Host) watch(ctx context.Context, i *instance, b *backoff) bool {
 			return true
 		case <-healthy.C:
 			b.lived(time.Since(i.started))
-			h.state.setCrashLoop(b.looping())
+			h.state.setFailures(b)
 		}
 	}
 }
@@ -156,8 +157,8 @@ func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attempt
 			if end = b.note(end); h.givesUp(end) {
 				return nil, end
 			}
+			h.state.setFailures(b)
 			if b.looping() {
-				h.state.setCrashLoop(true)
 				h.log.Error("consensus plugin is in a crash loop", "last_lines", h.state.get().LastLines)
 			}
 			if attempts > 0 && n >= attempts && end.code != consensus.ExitLocked {

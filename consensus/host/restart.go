@@ -68,7 +68,7 @@ func (h *Host) try(ctx context.Context, b *backoff) (*instance, *attemptError) {
 	}
 	if !spec.sameProgram(h.tried.spec) { // the crashes were another build's
 		*b = backoff{limits: b.limits}
-		h.state.setCrashLoop(false)
+		h.state.setFailures(b)
 	}
 	h.tried.spec = spec
 	i, end := h.startInstance(ctx, spec)

@@ -75,10 +75,11 @@ func (s *state) setSHA256(sum string) {
 	s.health.SHA256 = sum
 }
 
-func (s *state) setCrashLoop(looping bool) {
+// setFailures publishes how often the process has failed lately.
+func (s *state) setFailures(b *backoff) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.health.CrashLoop = looping
+	s.health.CrashLoop, s.health.Failures = b.looping(), b.failures
 }
 
 func (s *state) get() consensus.Health {

@@ -49,7 +49,7 @@ func (i *instance) storePolicy() storePolicy {
 		p.waiting = func(reason error) {
 			i.noteStore(reason.Error())
 			if i.spec.Retrying != nil && !i.host.opened.Load() {
-				i.spec.Retrying(errors.New(oneLine(reason.Error())))
+				i.spec.Retrying(shortened{reason})
 			}
 		}
 	}
@@ -61,11 +61,17 @@ func (i *instance) noteStore(problem string) {
 	problem = oneLine(problem)
 	switch before := i.host.state.swapStoreProblem(problem); {
 	case before == "" && problem != "":
-		i.log.Warn("the consensus plugin cannot use its store; waiting", "reason", problem)
+		i.log.Warn("the consensus plugin cannot use its store", "reason", problem)
 	case before != "" && problem == "":
 		i.log.Info("the consensus plugin can use its store again")
 	}
 }
+
+// shortened is an error whose text fits into one line.
+type shortened struct{ error }
+
+func (e shortened) Error() string { return oneLine(e.error.Error()) }
+func (e shortened) Unwrap() error { return e.error }
 
 // oneLine fits a database client's error, which may have many lines, into a table or a log line.
 func oneLine(text string) string {

@@ -42,6 +42,7 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // clusterListener is the name of the listener for brokers.
@@ -69,6 +70,8 @@ type MetadataLog struct {
 	Observer *Observer
 	// Topics runs the backends that replicate topics. Without it, the broker offers none.
 	Topics loglet.Node
+	// Copy, if set, receives a member's images from its registration on. It must not block.
+	Copy func(*metadata.Image)
 	// Settled is set only for an observer, and for a learner that has just joined. The broker requests
 	// the learner's promotion, and calls Settled to record durably that the replica has its final role.
 	Settled func() error
@@ -187,6 +190,9 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	if metadataLog.Identity != nil {
 		b.images.OnImage("identity", metadataLog.Identity.OnImage)
 	}
+	if metadataLog.Copy != nil {
+		b.images.OnImage("copy", b.offerCopy)
+	}
 	b.images.OnImage("telemetry", b.telemetry.OnImage)
 	b.images.OnImage("replica", b.replicas.OnImage)
 	b.images.OnImage("group", b.groups.OnImage)
@@ -199,6 +205,16 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 		return nil, err
 	}
 	return b, nil
+}
+
+// offerCopy passes an image on to MetadataLog.Copy. It leaves out those before this run's registration, which are replayed
+// and may hold only a part of an import.
+func (b *Broker) offerCopy(_, img *metadata.Image) {
+	own, known := img.Broker(b.cfg.BrokerID)
+	_, member := b.localLog().Generation()
+	if member && known && own.Incarnation == b.cfg.Controller.Incarnation {
+		b.consensus.Copy(img)
+	}
 }
 
 // buildLoglets lets partitions move to consensus backends.
@@ -391,9 +407,9 @@ func (b *Broker) led(context.Context) error {
 func (b *Broker) stable(context.Context) error {
 	switch h := b.consensus.Health(); {
 	case h.CrashLoop:
-		return fmt.Errorf("the consensus plugin is in a crash loop; last crash: %s", h.LastExit)
+		return fmt.Errorf("the consensus plugin is in a crash loop; last crash: %s; %s", h.LastExit, causes.LeaveAdvice)
 	case h.StoreProblem != "":
-		return fmt.Errorf("the consensus plugin cannot use its store: %s", h.StoreProblem)
+		return fmt.Errorf("the consensus plugin cannot use its store: %s; %s", h.StoreProblem, causes.StoreAdvice(h.StoreProblem))
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -27,6 +28,17 @@ const snapshotBytes = 16 << 20
 // creates no directory.
 func HostSpec(cfg configs.Config) (host.Spec, error) {
 	d, err := fromFile(cfg, chain.Generation{Backend: cfg.Consensus.Backend})
+	if err != nil {
+		return host.Spec{}, err
+	}
+	return hostSpec(cfg, d)
+}
+
+// ConfiguredSpec is like HostSpec, but leaves out the options that a built-in backend has left in the file, as a start
+// would. It may start a plugin to query it.
+func ConfiguredSpec(ctx context.Context, cfg configs.Config) (host.Spec, error) {
+	g := chain.Generation{Backend: cfg.Consensus.Backend}
+	d, err := resolver{cfg: cfg, logs: datadir.Generations{First: g.Backend}}.define(ctx, g)
 	if err != nil {
 		return host.Spec{}, err
 	}

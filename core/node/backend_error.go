@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // BackendError is the failure of a consensus backend, in words for an operator.
@@ -37,7 +38,7 @@ func ExplainBackend(err error) error {
 func replaceAdvice(err error) string {
 	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
 		if errors.Is(err, damaged) {
-			return "; if a file is damaged and a majority of the nodes is alive, move only consensus/BACKEND (after a switch, BACKEND@N) out of the data directory and start again, which loses no record as long as consensus/*@topics stays; otherwise see quorate consensus recover and quorate consensus snapshot restore"
+			return "; if a file is damaged and a majority of the nodes is alive, move only consensus/BACKEND (after a switch, BACKEND@N) out of the data directory and start again, which loses no record as long as consensus/*@topics stays; otherwise " + causes.RestoreAdvice
 		}
 	}
 	return ""

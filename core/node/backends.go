@@ -150,7 +150,7 @@ func (b *backends) accept(d definition, plugin consensus.Description, mode conse
 	if section := configs.SectionOf(d.Backend); section != d.Backend && configs.ForPlugin(section, plugin.Backend) != d.Backend {
 		return configError(fmt.Errorf("the metadata log needs the backend %s, but %s is the plugin %q: correct %s", d.Backend, d.External.Path, plugin.Backend, configs.ExternalKey(d.Backend)))
 	}
-	d.Plugin = plugin.Backend
+	d.Plugin, d.OnStore = plugin.Backend, plugin.OnStore()
 	err := b.remember(d)
 	if err != nil && mode == consensus.OpenRecover { // a node must be able to start on a full disk
 		b.log.Warn("cannot record the consensus backend's settings: keep them in the config file", "backend", d.Backend, "error", err)

@@ -8,12 +8,12 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/node/datadir"
 )
 
 // definition is how a backend is run, for one generation or for topics. The data directory remembers it, because the operator
@@ -22,7 +22,9 @@ type definition struct {
 	Generation uint64 `json:"generation"`
 	Backend    string `json:"backend"`
 	// Plugin is the name that an external backend gave itself.
-	Plugin   string         `json:"plugin,omitempty"`
+	Plugin string `json:"plugin,omitempty"`
+	// OnStore reports that the plugin of a metadata log keeps that in an external store.
+	OnStore  bool           `json:"on_store,omitempty"`
 	External executable     `json:"external,omitzero"`
 	Options  map[string]any `json:"options,omitempty"`
 	// Listen, Advertise and TLS are those of the backend's section, and usually empty.
@@ -77,10 +79,6 @@ func (d definition) implied() bool {
 // definitions are those that a data directory remembers.
 type definitions []definition
 
-func definitionsPath(dataDir string) string {
-	return filepath.Join(dataDir, "consensus", "definitions.json")
-}
-
 func readDefinitions(path string) (definitions, error) {
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -118,7 +116,7 @@ func (all definitions) write(dataDir string, inUse []chain.Generation) error {
 			kept = append(kept, d)
 		}
 	}
-	return kept.writeTo(definitionsPath(dataDir))
+	return kept.writeTo(datadir.DefinitionsOf(dataDir))
 }
 
 // writeTo stores the definitions that are not implied. Only the owner can read the file, because a plugin's

@@ -18,5 +18,5 @@
 // Tests that bring their own metadata log start at the last step, [Node.RunBroker].
 //
 // Whatever needs the config file (configs), the data directory as a whole (datadir), a plugin process or a stopped
-// node (offline, metafile, restoreplan) belongs in this folder.
+// node (offline, metafile, metacopy, restoreplan) belongs in this folder.
 package node

@@ -13,19 +13,53 @@ import (
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
-// startFirst starts the backend that the node begins with, and reports its progress on the admin listener.
+// startFirst starts the backend that the node begins with.
 func (n *Node) startFirst(ctx context.Context, spec host.Spec) (chain.Backend, error) {
-	progress := n.broker.Admin.Starting
-	opening := fmt.Sprintf("the consensus backend %s is opening the metadata log", spec.Label)
-	progress(opening)
+	spec = n.reportingProgress(spec)
 	if n.opts.InProcess != nil && n.opts.InProcess.Describe().Backend == spec.Name {
 		return host.Embed(ctx, n.opts.InProcess, spec, n.log)
 	}
+	backend, err := embedder(n.opts.Embed).launch(ctx, spec, n.log)
+	if err != nil && spec.Groups[0].Mode == consensus.OpenRecover {
+		return nil, WithWayOut(err, spec)
+	}
+	return backend, err
+}
+
+// reportingProgress returns a spec whose start waits for the backend's store, and shows that on the admin listener.
+func (n *Node) reportingProgress(spec host.Spec) host.Spec {
+	progress := n.broker.Admin.Starting
+	opening := fmt.Sprintf("the consensus backend %s is opening the metadata log", spec.Label)
+	progress(opening)
 	spec.AwaitStore = true
-	spec.Retrying = func(reason error) { progress(fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)) }
-	return embedder(n.opts.Embed).launch(ctx, spec, n.log)
+	spec.Retrying = func(reason error) {
+		text := fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)
+		if errors.Is(reason, consensus.ErrStoreUnreachable) {
+			text += "; " + causes.StoreAdvice(reason.Error())
+		}
+		progress(text)
+	}
+	return spec
+}
+
+// probeStore calls ProbeStore if the data directory remembers that a store keeps the log.
+func (n *Node) probeStore(ctx context.Context, b *backends, g chain.Generation, applied identity.Applied) error {
+	cfg := b.get().cfg
+	r, err := b.resolver(cfg)
+	if err != nil {
+		return err
+	}
+	if known, _ := r.remembered.find(g); !known.OnStore {
+		return nil
+	}
+	_, spec, err := b.prepare(ctx, cfg, g, consensus.OpenRecover)
+	if err != nil {
+		return err
+	}
+	return WithWayOut(ProbeStore(ctx, n.reportingProgress(spec), g, applied, n.log), spec)
 }
 
 // takePart finds the node's place in the cluster, and runs it there.
@@ -52,6 +86,9 @@ func (n *Node) takePart(ctx context.Context, b *backends) error {
 	}
 	if err == nil {
 		err = n.serve(ctx, b, keeper, log, replica)
+		if errors.Is(err, consensus.ErrAheadOfLog) && log.Describe().OnStore() { // a plugin that restarted has found it
+			err = identity.StoreWentBack(log.Describe().Backend, keeper.Applied().Index)
+		}
 		cause = err
 	}
 	// One rejoin per start: a disk that spoils every log must not use up replica ids.
@@ -100,6 +137,9 @@ func (n *Node) launch(ctx context.Context, b *backends, keeper *identity.Keeper,
 		mode := replica.OpenMode()
 		if replica.State == datadir.ReplicaLearner && !keeper.HasStoredEntries() {
 			mode = consensus.OpenJoin // the leader may never have reached it, and an empty log cannot be recovered
+		}
+		if err := n.probeStore(ctx, b, current, keeper.Applied()); err != nil {
+			return nil, replica, err
 		}
 		if c.Current, err = b.launch(ctx, current, mode, n.startFirst); err != nil {
 			return nil, replica, err

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/metacopy"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/storage/bucket"
@@ -186,6 +187,11 @@ func (n *Node) serve(ctx context.Context, b *backends, keeper *identity.Keeper, 
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return log.Run(supervised) })
 	g.Go(func() error { return b.checkWishes(supervised) })
+	copies := metacopy.NewKeeper(b.dir.Path, n.log)
+	g.Go(func() error {
+		copies.Run(supervised) // it ends after the broker, and so gets the last image
+		return nil
+	})
 	topics := newTopics(b, n.opts.BuiltIn)
 	g.Go(func() error { return topics.keepOffers(supervised) })
 	if n.cfg.Joinable() {
@@ -201,6 +207,7 @@ func (n *Node) serve(ctx context.Context, b *backends, keeper *identity.Keeper, 
 			return err
 		}
 		metadata.Topics, metadata.Identity = topics, keeper
+		metadata.Copy = copies.Offer
 		return n.runBroker(ctx, metadata, func(featureLevel int16) {
 			n.recordGuards(b.dir, featureLevel)
 			n.spendFlags(b.dir, featureLevel)

@@ -63,7 +63,7 @@ func (b *backends) reloadOf(p *process, d definition, first host.Spec) *host.Rel
 		return resolver.define(ctx, p.Generation)
 	}
 	r.upgraded = func(d definition, spec host.Spec, plugin consensus.Description) {
-		d.Plugin = plugin.Backend
+		d.Plugin, d.OnStore = plugin.Backend, plugin.OnStore()
 		if err := b.remember(d); err != nil {
 			b.log.Warn("cannot record the consensus backend's settings: keep them in the config file", "backend", d.Backend, "error", err)
 		}

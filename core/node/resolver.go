@@ -33,7 +33,7 @@ type resolver struct {
 }
 
 func newResolver(cfg configs.Config, logs datadir.Generations) (resolver, error) {
-	remembered, err := readDefinitions(definitionsPath(cfg.Node.DataDir))
+	remembered, err := readDefinitions(datadir.DefinitionsOf(cfg.Node.DataDir))
 	return resolver{cfg: cfg, logs: logs, remembered: remembered}, configError(err)
 }
 

@@ -48,6 +48,8 @@ type survey struct {
 	earlier map[string]candidate
 	// sockets names the folder of run/ for the plugins that are queried. Empty means "survey".
 	sockets string
+	// only, if set, names the one backend to query, so that another which hangs costs no time.
+	only string
 }
 
 // run returns the candidates by their names in quorate.replication. It briefly starts each plugin that is new or has
@@ -59,7 +61,8 @@ func (s survey) run(ctx context.Context) (map[string]candidate, error) {
 	}
 	for name, c := range all {
 		c.offer.Backend = name
-		if !c.removed {
+		wanted := s.only == "" || s.only == name
+		if wanted && !c.removed {
 			if err := s.examine(ctx, &c, known[name]); err != nil {
 				c.offer.Unable = err.Error()
 			}

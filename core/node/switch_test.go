@@ -216,7 +216,7 @@ func TestBackendOutlivesItsSection(t *testing.T) {
 	s.awaitFiles("solo")
 	s.reload("consensus: {backend: toy, backends: {toy: {options: {depth: 9007199254740993}, external: " + s.plugin("toy", "toy") + "}}}")
 	s.awaitFiles("definitions.json solo.retired toy@1")
-	if info, err := os.Stat(definitionsPath(s.data())); err != nil || info.Mode().Perm() != 0o600 {
+	if info, err := os.Stat(datadir.DefinitionsOf(s.data())); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("got %v, %v, want a file that only its owner can read", info, err)
 	}
 	s.stop()

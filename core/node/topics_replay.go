@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/certificates"
@@ -33,6 +34,8 @@ type TopicLogs struct {
 	Log    *slog.Logger
 	// Copy, if set, returns a copy of a backend's directory, which is then read in its place.
 	Copy func(dir string) (string, error)
+	// Patience, if set, is how long an external backend may deliver nothing. The rest of its logs then count as unread.
+	Patience time.Duration
 	// external reads the logs of a backend that is not built in. RunAlone or RunWithPeers sets it.
 	external func(backend string, groups []loglet.StoredGroup) (loglet.Salvager, error)
 
@@ -116,10 +119,8 @@ func (t *TopicLogs) open(backend string) (found []storedLoglet, _ error) {
 
 // skip notes a log that cannot be read. It returns the errors that say nothing about the log, which an operator can fix.
 func (t *TopicLogs) skip(what string, err error) error {
-	for _, passing := range []error{context.Canceled, fs.ErrPermission, syscall.ENOSPC, syscall.EDQUOT, sdkdir.ErrLocked} {
-		if errors.Is(err, passing) {
-			return fmt.Errorf("read %s in %s: %w", what, t.DataDir, err)
-		}
+	if isPassing(err) {
+		return fmt.Errorf("read %s in %s: %w", what, t.DataDir, err)
 	}
 	if err != nil {
 		t.Log.Warn("cannot read a backend's log for topics", "data_dir", t.DataDir, "log", what, "error", err)
@@ -128,53 +129,85 @@ func (t *TopicLogs) skip(what string, err error) error {
 	return nil
 }
 
+// isPassing reports whether an error says nothing about a log.
+func isPassing(err error) bool {
+	// A plugin that may not be run is as dead as one that is gone, and must not keep a cluster from leaving it.
+	_, ofPlugin := errors.AsType[*host.ExitError](err)
+	if errors.Is(err, fs.ErrPermission) && !ofPlugin {
+		return true
+	}
+	return slices.ContainsFunc([]error{context.Canceled, syscall.ENOSPC, syscall.EDQUOT, sdkdir.ErrLocked}, func(passing error) bool {
+		return errors.Is(err, passing)
+	})
+}
+
 // RunAlone has external backends read beside stand-ins for their peers. The caller has locked the data directory of cfg.
 func (t *TopicLogs) RunAlone(ctx context.Context, cfg configs.Config) {
 	t.external = func(backend string, _ []loglet.StoredGroup) (loglet.Salvager, error) {
-		return readAlone(ctx, cfg, t.DataDir, backend), nil
+		ctx, patience := withPatience(ctx, t.Patience)
+		return patience.salvager(readAlone(ctx, cfg, t.DataDir, backend)), nil
 	}
 }
 
 // RunWithPeers has external backends run, as the other nodes must at the same time. A group that elects no leader within
-// patience is read alone. Call stop once every node has read its logs.
-func (t *TopicLogs) RunWithPeers(ctx context.Context, cfg configs.Config, dir *datadir.Dir, patience time.Duration, log *slog.Logger) (stop func()) {
+// election is read alone. Call stop once every node has read its logs.
+func (t *TopicLogs) RunWithPeers(ctx context.Context, cfg configs.Config, dir *datadir.Dir, election time.Duration, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	node := newTopics(&backends{choice: newChoice(cfg), dir: dir, certs: certificates.NewWatcher(certificates.Interval, log), log: log}, t.BuiltIn)
-	t.external = func(name string, groups []loglet.StoredGroup) (loglet.Salvager, error) {
-		found, err := survey{cfg: cfg, builtIn: t.BuiltIn}.run(ctx)
-		if err != nil {
-			return nil, err
-		}
-		node.set(found)
-		backend, err := node.Launch(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		running.Go(func() {
-			if err := backend.Run(ctx); err != nil {
-				t.Log.Warn("the consensus backend for topics has failed", "backend", name, "error", err)
-			}
+	b := &backends{choice: newChoice(cfg), dir: dir, certs: certificates.NewWatcher(certificates.Interval, log), log: log}
+	r := &peerReading{logs: t, cfg: cfg, node: newTopics(b, t.BuiltIn), election: election}
+	t.external = func(name string, groups []loglet.StoredGroup) (read loglet.Salvager, _ error) {
+		ctx, patience := withPatience(ctx, t.Patience)
+		err := patience.run(func(func()) (err error) {
+			read, err = r.start(ctx, name, groups)
+			return err
 		})
-		closed := map[consensus.GroupID]error{}
-		for _, g := range groups { // all at once, because the other nodes have other groups to begin with
-			closed[g.ID] = backend.OpenGroup(ctx, loglet.GroupSpec(g.ID))
-		}
-		deadline := time.Now().Add(patience)
-		return func(g consensus.GroupID, sink loglet.Sink) error {
-			if closed[g] != nil {
-				return closed[g]
-			}
-			if err := loglet.Drain(ctx, backend, g, deadline, sink); !errors.Is(err, loglet.ErrNoLeader) {
-				return err
-			}
-			return readAlone(ctx, cfg, t.DataDir, name)(g, sink) // the backend stays up for the peers, but takes no proposals
-		}, nil
+		return patience.salvager(read), err
 	}
 	return func() {
 		cancel()
-		running.Wait()
+		r.running.Wait()
 	}
+}
+
+// peerReading is the state of one call of RunWithPeers.
+type peerReading struct {
+	logs     *TopicLogs
+	cfg      configs.Config
+	node     *topics
+	election time.Duration
+	running  sync.WaitGroup // the backends
+}
+
+// start runs a backend until ctx ends, and returns how to read its groups.
+func (r *peerReading) start(ctx context.Context, name string, groups []loglet.StoredGroup) (loglet.Salvager, error) {
+	found, err := survey{cfg: r.cfg, builtIn: r.logs.BuiltIn, only: name}.run(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.node.set(found)
+	backend, err := r.node.Launch(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	r.running.Go(func() {
+		if err := backend.Run(ctx); err != nil {
+			r.logs.Log.Warn("the consensus backend for topics has failed", "backend", name, "error", err)
+		}
+	})
+	closed := map[consensus.GroupID]error{}
+	for _, g := range groups { // all at once, because the other nodes have other groups to begin with
+		closed[g.ID] = backend.OpenGroup(ctx, loglet.GroupSpec(g.ID))
+	}
+	deadline := time.Now().Add(r.election)
+	return func(g consensus.GroupID, sink loglet.Sink) error {
+		if closed[g] != nil {
+			return closed[g]
+		}
+		if err := loglet.Drain(ctx, backend, g, deadline, sink); !errors.Is(err, loglet.ErrNoLeader) {
+			return err
+		}
+		return readAlone(ctx, r.cfg, r.logs.DataDir, name)(g, sink) // the backend stays up for the peers, but takes no proposals
+	}, nil
 }
 
 // keepCommitted completes the partitions before a starting node stops using its backends' logs for topics. After a

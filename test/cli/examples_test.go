@@ -26,6 +26,7 @@ const repository = "../.."
 var followedPages = map[string]string{
 	"docs/operations/offline-restore.md": "test/cli/backup_test.go",
 	"docs/operations/containers.md":      "test/container/manual_test.go",
+	"docs/operations/lost-backend.md":    "test/cluster/lost_backend_page_test.go",
 	"docs/operations/stopped-log.md":     "test/cluster/stopped_log_test.go",
 	"docs/operations/two-sites.md":       "test/cluster/two_sites_test.go",
 	"docs/plugins/tutorial.md":           "test/thirdparty/tutorial_test.go",
@@ -35,6 +36,7 @@ var followedPages = map[string]string{
 // comparedPages lists the pages whose output is compared by their test in followedPages, or by the one in the comment.
 var comparedPages = []string{
 	"docs/operations/clients.md", // test/compat/telemetry_test.go
+	"docs/operations/lost-backend.md",
 	"docs/operations/offline-restore.md",
 	"docs/operations/stopped-log.md",
 	"docs/operations/two-sites.md",

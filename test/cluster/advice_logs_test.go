@@ -44,16 +44,16 @@ func TestAdviceForALostMajorityOfFixedMembers(t *testing.T) {
 	c, ctx := tally{cluster, t, map[string]int{}}, within(t, time.Minute)
 	c.fillEveryKindOfTopic(ctx)
 	awaitReplicated(ctx, t, cluster, "carried-3")
-	survivor, file := c.Node(3), filepath.Join(c.Dir, "metadata.qa")
+	survivor := c.Node(3)
+	must.NoError(t, survivor.AwaitCopy(ctx))
 	for _, n := range survivor.Others() {
 		loseDisk(t, n)
 	}
-	says(ctx, t, cluster, true, "", "consensus", "snapshot", "save", file, "--local", "--admin", survivor.Admin)
 	endNodes(ctx, t, cluster)
 	must.NoError(t, c.Forget(1))
 	must.NoError(t, c.Forget(2))
 	offline(ctx, t, c.Nodes(), consensus.ExitConfig, "quorate consensus snapshot restore --without", "recover", "--dry-run")
-	offline(ctx, t, c.Nodes(), 0, "Restored", "snapshot", "restore", "--file", file, "--without", "1,2")
+	offline(ctx, t, c.Nodes(), 0, "only the absent nodes had", "snapshot", "restore", "--without", "1,2")
 	must.NoError(t, c.Start(ctx))
 	c.configure(ctx, "carried-3", lab.ReplicationSetting, lab.ISR) // one replica is no majority
 	for topic := range c.written {

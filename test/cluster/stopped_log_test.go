@@ -22,7 +22,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/divergence"
+	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/test/examples"
 	"github.com/quorate/quorate/test/must"
 )
@@ -270,6 +272,8 @@ func stopAndRestoreMetadata(t *testing.T, d *deceived) {
 	d.wantShown(blocks[0], out, "cluster quorate", "cluster lab")
 	endNodes(ctx, t, c)
 	must.NoError(t, c.Wish(ctx, "etcd-raft"))
+	offline(ctx, t, c.Nodes(), consensus.ExitConfig, "you must choose one node's metadata.qa", "snapshot", "restore")
+	offline(ctx, t, c.Nodes(), 0, "Dry run", "snapshot", "restore", "--dry-run", "--timeout", "1m", "--file", datadir.MetadataCopyOf(victim.DataDir()))
 	d.restore(ctx, fmt.Sprintf("node%d.qa", victim.ID))
 	must.NoError(t, c.AwaitBackend(ctx, "etcd-raft"))
 	d.awaitRecorded(ctx, false)

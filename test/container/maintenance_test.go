@@ -5,6 +5,9 @@ package container
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -109,6 +112,65 @@ func TestChartAfterLostVolumes(t *testing.T) {
 	p.upgrade("founded: true")
 	p.replaceAll()
 	wantIn(t, "the restored topics", client(p.all[0].quorate).must(t, "topic", "list"), "orders")
+}
+
+// Follows docs/operations/lost-backend.md, after every pod has lost its backend's logs.
+//
+//test:dist
+func TestChartLeavesABackend(t *testing.T) {
+	p := newPods(t)
+	t.Parallel()
+	values := map[string]string{"backend": "hashicorp-raft"}
+	upgrade := func() {
+		var file strings.Builder
+		for name, value := range values {
+			fmt.Fprintf(&file, "%s: %s\n", name, value)
+		}
+		p.upgrade(file.String())
+	}
+	upgrade()
+	records := roundTrip(t, 3, p.all[0].quorate)
+	for i, c := range p.all {
+		p.end(i)
+		logs, err := filepath.Glob(filepath.Join(p.volumes[c.names[0]], "consensus"))
+		if len(logs) != 1 {
+			t.Fatalf("the volume of pod %d has the logs %q (%v)", i, logs, err)
+		}
+		must.NoError(t, os.RemoveAll(logs[0]))
+	}
+	p.startWaiting("docs/operations/lost-backend.md", 0, 1, 2)
+
+	blocks := scripts(t, "docs/operations/lost-backend.md")
+	inEveryPod := regexp.MustCompile(`^for n in 0 1 2; do kubectl exec quorate-\$n -- (.*) & done; wait$`)
+	for line := range strings.Lines(blocks[len(blocks)-1]) {
+		line = strings.TrimSpace(line)
+		set, isUpgrade := strings.CutPrefix(line, "helm upgrade quorate configs/helm/quorate --reuse-values --set ")
+		switch loop := inEveryPod.FindStringSubmatch(line); {
+		case isUpgrade:
+			for pair := range strings.SplitSeq(set, ",") {
+				name, value, _ := strings.Cut(pair, "=")
+				values[name] = value
+			}
+			upgrade()
+		case strings.HasPrefix(line, "kubectl delete pod"):
+			p.replaceAll()
+		case loop != nil:
+			var commands errgroup.Group
+			for i, c := range p.all {
+				commands.Go(func() error {
+					_, err := c.exec(strings.Fields(strings.ReplaceAll(loop[1], "$n", fmt.Sprint(i)))...)
+					return err
+				})
+			}
+			must.NoError(t, commands.Wait())
+		case strings.HasPrefix(line, "kubectl wait"), strings.HasPrefix(line, "kubectl rollout status"): // replaceAll has waited
+		default:
+			t.Fatalf("this test cannot follow %q", line)
+		}
+	}
+	awaitHealthyCluster(t, p.all[0].quorate)
+	awaitBackend(t, p.all[0].quorate, "etcd-raft")
+	wantRecords(t, p.all[2].quorate, records)
 }
 
 //test:dist

@@ -80,6 +80,7 @@ type world struct {
 	made    [partitions]int           // records that were produced
 	acked   [partitions]map[int]int64 // those acknowledged, and their offsets
 	lost    int                       // number of pages lost
+	copied  uint64                    // the last entry in the node's copy of the metadata, as of the last cut
 	large   bool                      // some records are large enough to be written once
 }
 
@@ -267,6 +268,7 @@ func (w *world) restart(ctx context.Context, cut int) {
 		}
 	}
 	w.fs.allow(-1)
+	w.checkCopy()
 	w.start(ctx)
 }
 

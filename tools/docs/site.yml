@@ -94,6 +94,7 @@ nav:
       - Damaged records: operations/damage.md
       - Set-aside records: operations/aside.md
       - A stopped log: operations/stopped-log.md
+      - A backend that has failed: operations/lost-backend.md
       - Restore stopped nodes: operations/offline-restore.md
   - Reference:
       - Commands: reference/commands/

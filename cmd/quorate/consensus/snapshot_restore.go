@@ -19,21 +19,27 @@ func newSnapshotRestore() *cobra.Command {
 	var f offline.Restore
 	var out output.Flag
 	cmd := &cobra.Command{
-		Use:   "restore --config FILE --file BACKUP",
-		Short: "Put saved metadata back on a stopped cluster",
-		Long: `Put saved metadata back on a stopped cluster.
+		Use:   "restore --config FILE [--file BACKUP]",
+		Short: "Give a stopped cluster a new metadata log, from a file or from the nodes' own copies",
+		Long: `Give a stopped cluster a new metadata log, from a file or from the nodes' own copies.
 
-Stop every node. Then run this on all of them, observers too, at once and with the same file.
-Run it as the user that the node runs as.
+Stop every node. Then run this on all of them, observers too, at once and with the same flags.
+Run it as the user that the node runs as. The new log gets the backend that consensus/backend
+names on all members. If they differ, it gets the one that the cluster ran last.
 
-Topics, settings, users, passwords, ACLs and quotas become what they are in the file: what
-was deleted since comes back, and what was added since goes. Records are not rolled back.
-The nodes compare their disks, and each partition is led by a replica that has all its
-records. Brokers, replica assignments and the feature level stay as they are.
+Without --file, the cluster keeps the newest metadata on its disks. That leaves a backend that
+has failed, and needs nothing from it. See docs/operations/lost-backend.md.
 
-Nothing is deleted. The present metadata log, and the partitions that the file does not
-know, are set aside in the data directory. If the command is interrupted, run it again on
-every node.
+With --file, topics, settings, users, passwords, ACLs and quotas become what they are in the
+file: what was deleted since comes back, and what was added since goes.
+
+Records are not rolled back. The nodes compare their disks, and each partition is led by a
+replica that has all its records. Brokers, replica assignments and the feature level stay as
+they are.
+
+Nothing is deleted. The present metadata log, and the partitions that the restored metadata
+does not know, are set aside in the data directory. If the command is interrupted, run it
+again on every node.
 
 A dry run lists the changes. It also works on a single node, but then shows only what that
 node knows.`,
@@ -45,13 +51,15 @@ node knows.`,
 	out.Register(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "how long to wait for the other nodes; a dry run waits " + dryRunWait.String() + " unless this is set"
 	cmd.Flags().Lookup("linger").Usage = "how long to keep running if the nodes disagree, so that all of them can report it"
-	cmd.Flags().StringVarP(&f.File, "file", "f", "", "the `backup`, written by snapshot save or export; - for standard input")
+	cmd.Flags().StringVarP(&f.File, "file", "f", "", "the `backup`, written by snapshot save or export; - for standard input (default: the newest metadata on the nodes)")
 	cmd.Flags().BoolVar(&f.DryRun, "dry-run", false, "only show what would change")
 	cmd.Flags().StringSliceVar(&f.Keep, "keep", nil, "`topics`, by name or id, to keep as they are, or to bring back if they were set aside")
 	cmd.Flags().Int32SliceVar(&f.Without, "without", nil, "`ids` of nodes that are permanently lost, and do not take part")
 	cmd.Flags().BoolVar(&f.UnsafeTruncate, "unsafe-truncate", false, "continue if the commit log is lost or damaged; records that only it had are lost")
-	cli.Must(cmd.MarkFlagRequired("file"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if f.File == "" && cmd.Flags().Changed("file") { // such as an unset variable in a script
+			return cli.Usagef("--file is empty: name a backup, or leave the flag out to keep the nodes' own metadata")
+		}
 		cfg, err := n.load(cmd)
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/node/offline"
@@ -18,14 +19,23 @@ type restoreText offline.RestoreReport
 // print writes the changes, and what the operator does next.
 func (r restoreText) print(w io.Writer) error {
 	var b strings.Builder
+	what := cmp.Or(r.File, "the nodes' own metadata")
 	if r.DryRun {
-		fmt.Fprintf(&b, "Dry run of restoring %s on node %d. Nothing was changed.\n", r.File, r.Node)
+		fmt.Fprintf(&b, "Dry run of restoring %s on node %d. Nothing was changed.\n", what, r.Node)
 	} else {
-		fmt.Fprintf(&b, "Restored %s on node %d: %s.\n", r.File, r.Node, r.Has)
+		fmt.Fprintf(&b, "Restored %s on node %d: %s.\n", what, r.Node, r.Has)
 	}
 	r.printScope(&b)
+	r.printBackend(&b)
+	if r.File == "" {
+		r.printSource(&b, time.Now())
+	}
 	if err := r.printChanges(&b); err != nil {
 		return err
+	}
+	onBackend := "Partitions that start on in-sync replicas with the records of their consensus backend, and then return to it"
+	if len(r.LeftBehind) > 0 {
+		onBackend += " if it runs"
 	}
 	for _, note := range []struct {
 		partitions []string
@@ -35,8 +45,9 @@ func (r restoreText) print(w io.Writer) error {
 		{r.Empty, "Partitions that start empty, because no node has their records (tiered ones get their uploads back, except for the last transactions)"},
 		{r.Offline, "Partitions without a leader, because only a lost node may have their records"},
 		{r.Behind, "Partitions whose newest records may be on a lost node or disk only"},
-		{r.OnBackend, "Partitions that start on in-sync replicas with the records of their consensus backend, and then return to it"},
-		{r.UnreadTopics, "Logs for topics that this node has set aside unread. After a crash, their last records survive only if another node has read its copy"},
+		{r.OnBackend, onBackend},
+		{r.LeftBehind, "Topics that would return to " + r.FormerBackend + ", unless you set their quorate.replication to isr"},
+		{r.UnreadTopics, "Logs for topics that this node has set aside unread. The partitions have their records too, but after a power cut or the loss of a node, the last ones may be missing"},
 	} {
 		if len(note.partitions) > 0 {
 			fmt.Fprintf(&b, "\n%s: %s.\n", note.text, some(note.partitions))
@@ -67,12 +78,46 @@ func (r restoreText) printScope(w io.Writer) {
 	if r.Unreadable != "" {
 		fmt.Fprintf(w, "This node's metadata log cannot be read: %s.\n", r.Unreadable)
 	}
+	if r.NoCopy != "" {
+		fmt.Fprintf(w, "This node's copy of the metadata cannot be used: %s.\n", r.NoCopy)
+	}
 	if !r.Compared {
 		fmt.Fprintln(w, "There is no present metadata to compare with, so everything in the file is listed. Whatever was added since goes.")
 	}
 }
 
+// printBackend names the backend of the new log, unless that goes without saying.
+func (r restoreText) printBackend(w io.Writer) {
+	switch {
+	case r.FormerBackend != "" && r.Backend != r.FormerBackend:
+		fmt.Fprintf(w, "The new log is on %s, instead of %s.\n", r.Backend, r.FormerBackend)
+	case r.File == "":
+		fmt.Fprintf(w, "The new log is on %s, like the old one. To leave it, name the same other backend in every member's config file.\n", r.Backend)
+	}
+}
+
+// printSource says how old the nodes' own metadata is, and what it may lack.
+func (r restoreText) printSource(w io.Writer, now time.Time) {
+	s := r.Source
+	if s.Copied.IsZero() {
+		fmt.Fprintf(w, "\nThe metadata comes from the log of node %d, up to entry %d.\n", s.Node, s.Index)
+	} else {
+		age := max(0, now.Sub(s.Copied)).Round(time.Second)
+		fmt.Fprintf(w, "\nThe metadata comes from the copy on node %d, up to entry %d. It was written at %s, %v ago.\n", s.Node, s.Index, s.Copied.Format(time.RFC3339), age)
+		fmt.Fprintln(w, "Any later change is missing, such as a new topic, a new password or a revoked ACL. A node copies each change within about a second, unless it is killed or its disk is full.")
+	}
+	if s.Missing > 0 {
+		fmt.Fprintf(w, "Some changes are known to be missing: a node had applied the log up to entry %d.\n", s.Index+s.Missing)
+	}
+	if len(r.Absent) > 0 && !r.Partial {
+		fmt.Fprintln(w, "Changes that only the absent nodes had are missing too.")
+	}
+}
+
 func (r restoreText) printChanges(w io.Writer) error {
+	if r.File == "" && len(r.Changes) == 0 {
+		return nil // it was compared with itself
+	}
 	if len(r.Changes) == 0 {
 		fmt.Fprintln(w, "\nNo topic, setting, user, ACL or quota changes.")
 		return nil
@@ -105,7 +150,7 @@ func (r restoreText) printNextSteps(w io.Writer) {
 	if r.FormerLog != "" {
 		fmt.Fprintf(w, "The former log is kept in %s.\n", r.FormerLog)
 	}
-	if r.FormerMetadata != "" {
+	if r.FormerMetadata != "" && r.File != "" {
 		fmt.Fprintf(w, "To undo this restore, restore %s.\n", r.FormerMetadata)
 	}
 	if voters := len(r.Nodes) - len(r.Observers); voters > restoreplan.UsualVoters {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/lag"
 	"github.com/quorate/quorate/core/view/switching"
 )
@@ -141,10 +142,14 @@ func statusRow(s admin.ConsensusStatus, commit uint64) []any {
 }
 
 func pluginState(p admin.PluginStatus) string {
-	if p.CrashLoop {
+	switch {
+	case p.CrashLoop:
 		return p.State + " (crash loop)"
-	}
-	if p.StoreProblem != "" {
+	case p.KeepsFailing:
+		return p.State + " (keeps failing)"
+	case causes.IsLoss(p.StoreProblem):
+		return p.State + " (store lost entries)"
+	case p.StoreProblem != "":
 		return p.State + " (store unreachable)"
 	}
 	return p.State

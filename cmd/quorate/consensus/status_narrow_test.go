@@ -23,10 +23,11 @@ NODE  ALSO RUNS       AS        ROLE          RESTARTS  STATE
 
 node 1001 cannot use its store: why
 `
-	if err != nil || got.String() != want {
+	tables, _, _ := strings.Cut(got.String(), "what to do: ") // a sentence may wrap
+	if err != nil || tables != want {
 		t.Errorf("got %v and\n%swant\n%s", err, &got, want)
 	}
-	for line := range strings.SplitSeq(got.String(), "\n") {
+	for line := range strings.SplitSeq(tables, "\n") {
 		if len(line) > 100 {
 			t.Errorf("a line has %d characters: %s", len(line), line)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -55,13 +56,45 @@ func bestInformed(statuses []admin.ConsensusStatus) admin.ConsensusStatus {
 	})
 }
 
-// notes gives the plugins' reasons for an outage of their store, and describes the cluster as the best informed node sees it.
-func notes(statuses []admin.ConsensusStatus) (lines []string) {
+// troubles says what keeps each node's plugin from working, and then what to do. Advice that several nodes share stands once.
+func troubles(statuses []admin.ConsensusStatus) (lines []string) {
+	var advice []string
 	for _, s := range statuses {
-		if s.Plugin.StoreProblem != "" {
-			lines = append(lines, fmt.Sprintf("node %d cannot use its store: %s", s.Node, s.Plugin.StoreProblem))
+		text, todo := troubleOf(s.Plugin)
+		if text == "" {
+			continue
+		}
+		lines = append(lines, fmt.Sprintf("node %d %s", s.Node, text))
+		if todo = "what to do: " + todo; !slices.Contains(advice, todo) {
+			advice = append(advice, todo)
 		}
 	}
+	hasLeader := slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool { return s.Replica.Leader != 0 })
+	if len(lines) == 0 && !hasLeader {
+		return []string{"no leader is known; if a majority of the voters is permanently lost, or runs but elects none, see " + causes.LostBackendPage}
+	}
+	return append(lines, advice...)
+}
+
+// troubleOf returns what is wrong with a node's plugin, or nothing.
+func troubleOf(p admin.PluginStatus) (text, advice string) {
+	restarting := p.State == "backoff" || (p.State == "starting" && p.LastExit != "")
+	switch {
+	case causes.IsLoss(p.StoreProblem):
+		return "finds that its store has lost entries: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblem)
+	case p.StoreProblem != "":
+		return "cannot use its store: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblem)
+	case p.KeepsFailing, p.CrashLoop: // earlier releases report only the second
+		return "has a plugin that keeps failing: " + p.LastExit, causes.PluginAdvice(true)
+	case restarting:
+		return "is restarting its plugin: " + p.LastExit, causes.PluginAdvice(false)
+	}
+	return "", ""
+}
+
+// notes gives the troubles of the plugins, and describes the cluster as the best informed node sees it.
+func notes(statuses []admin.ConsensusStatus) []string {
+	lines := troubles(statuses)
 	best := bestInformed(statuses)
 	if best.IsObserver() && len(best.Config.Members) > 0 {
 		lines = append(lines, describeMembers(best))

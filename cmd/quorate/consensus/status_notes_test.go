@@ -2,11 +2,13 @@ package consensus
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/ops/admin"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -36,7 +38,7 @@ func TestBelowTheTable(t *testing.T) {
 		statuses []admin.ConsensusStatus
 		want     string
 	}{
-		{"an older release", []admin.ConsensusStatus{{Node: 1}}, ""},
+		{"an older release", []admin.ConsensusStatus{{Node: 1, Replica: admin.ReplicaStatus{Leader: 1}}}, ""},
 		{"an observer", []admin.ConsensusStatus{inLargeCluster(9, "observer")}, "members: nodes 1,2,3; node 2 leads\nobservers: nodes 4-50\n"},
 		{"the leader knows best", []admin.ConsensusStatus{stale, leader}, `NODE  ALSO RUNS  AS    GENERATION  ROLE       PID  RESTARTS  STATE
    2  mine       next           2  candidate   77         0  running
@@ -52,6 +54,43 @@ the backend has not changed; to cancel, change consensus/backend back and send S
 		if _, got, _ := strings.Cut(out.String(), "\n\n"); err != nil || got != tt.want {
 			t.Errorf("%s: got %v and\n%swant\n%s", tt.name, err, got, tt.want)
 		}
+	}
+}
+
+func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
+	for name, tt := range map[string]struct {
+		plugin              admin.PluginStatus
+		state, text, advice string
+	}{
+		"one crash": {
+			admin.PluginStatus{State: "backoff", LastExit: "killed"},
+			"backoff", "is restarting its plugin: killed", causes.PluginAdvice(false),
+		},
+		"a missing file": {
+			admin.PluginStatus{State: "backoff", LastExit: "no file", KeepsFailing: true},
+			"backoff (keeps failing)", "has a plugin that keeps failing: no file", causes.PluginAdvice(true),
+		},
+		"a crash loop on an earlier release": {
+			admin.PluginStatus{State: "running", LastExit: "a bug", CrashLoop: true},
+			"running (crash loop)", "has a plugin that keeps failing: a bug", causes.PluginAdvice(true),
+		},
+		"a store that is away": {
+			admin.PluginStatus{State: "running", StoreProblem: "refused"},
+			"running (store unreachable)", "cannot use its store: refused", causes.StoreAdvice("refused"),
+		},
+		"a store that has gone back": {
+			admin.PluginStatus{State: "running", StoreProblem: "it has lost the entries"},
+			"running (store lost entries)", "finds that its store has lost entries: it has lost the entries", causes.LostStoreAdvice,
+		},
+	} {
+		got := troubles([]admin.ConsensusStatus{{Node: 1, Plugin: tt.plugin}, {Node: 2, Plugin: tt.plugin}})
+		want := []string{"node 1 " + tt.text, "node 2 " + tt.text, "what to do: " + tt.advice}
+		if state := pluginState(tt.plugin); !slices.Equal(got, want) || state != tt.state {
+			t.Errorf("%s: got %q and %q, want %q and %q", name, state, got, tt.state, want)
+		}
+	}
+	if got := troubles([]admin.ConsensusStatus{{Node: 1}}); len(got) != 1 || !strings.Contains(got[0], causes.LostBackendPage) {
+		t.Errorf("without a leader: got %q", got)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 const (
@@ -400,4 +401,4 @@ func (st *startup) join(ctx context.Context, fault error) error {
 	return nil
 }
 
-const rejoinAdvice = "rejoining needs a majority of the voters without this node; if there is none, see quorate consensus recover and quorate consensus snapshot restore"
+const rejoinAdvice = "rejoining needs a majority of the voters without this node; if there is none, waiting will not help: " + causes.RestoreAdvice

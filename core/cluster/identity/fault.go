@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/membership"
@@ -23,25 +21,14 @@ var ErrLogUnreadable = errors.New("the metadata log cannot be read")
 // CheckLog detects a metadata log that was restored from a copy without the rest of the directory. It fails if the newly
 // opened log lacks entries that this node has applied.
 func (k *Keeper) CheckLog(ctx context.Context, log consensus.Client) error {
-	s := k.handler.file.get()
-	// After a switch, the log has no status until a subscription has found its start.
-	for wait := 10 * time.Millisecond; s.StoredBy != "" && wait < callTimeout && ctx.Err() == nil; wait *= 2 {
-		if status, err := log.Status(ctx, consensus.Metadata); err == nil && status.LastIndex >= s.Position.Index {
-			break
-		}
-		attempt, cancel := context.WithTimeout(ctx, wait)
-		err := log.Subscribe(attempt, consensus.Metadata, s.Position.Index+1, func(consensus.Batch) error { return io.EOF })
-		cancel()
-		if errors.Is(err, consensus.ErrAheadOfLog) {
-			return refusal("the metadata log in %s/consensus is an old copy, or was cut short: this node has applied position %d, but %w; put the newest log back, or see quorate consensus recover and quorate consensus snapshot restore",
-				k.handler.cfg.DataDir, s.Position.Index, consensus.ErrAheadOfLog)
-		}
-		if !errors.Is(err, context.DeadlineExceeded) {
-			break // the broker will hit any other error itself
-		}
+	if err := k.Applied().Check(ctx, log); err != nil {
+		return err
 	}
 	return k.stopReason()
 }
+
+// Applied returns how far this node has applied its own metadata log, in this run or an earlier one.
+func (k *Keeper) Applied() Applied { return k.handler.file.get().applied(k.handler.cfg.DataDir) }
 
 // RestartError means that the node has stopped, but can recover by calling Enter again.
 type RestartError struct {

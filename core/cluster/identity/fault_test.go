@@ -82,6 +82,16 @@ type stubLog struct {
 	consensus.Client
 	last     uint64
 	timeouts int
+	// onStore makes it a store's log, all of whose entries have this term.
+	onStore bool
+	term    uint64
+}
+
+func (l *stubLog) Describe() (d consensus.Description) {
+	if l.onStore {
+		d.Capabilities = []consensus.Capability{consensus.CapExternalStore}
+	}
+	return d
 }
 
 func (l *stubLog) Status(context.Context, consensus.GroupID) (consensus.Status, error) {
@@ -91,9 +101,12 @@ func (l *stubLog) Status(context.Context, consensus.GroupID) (consensus.Status, 
 	return consensus.Status{LastIndex: l.last}, nil
 }
 
-func (l *stubLog) Subscribe(ctx context.Context, _ consensus.GroupID, from uint64, _ func(consensus.Batch) error) error {
+func (l *stubLog) Subscribe(ctx context.Context, _ consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
 	if l.timeouts--; l.timeouts < 0 && from > l.last+1 {
 		return consensus.ErrAheadOfLog
+	}
+	if l.onStore && from <= l.last {
+		return handle(consensus.Batch{Entries: []consensus.Entry{{Index: from, Term: l.term}}})
 	}
 	<-ctx.Done()
 	return ctx.Err()
@@ -123,6 +136,24 @@ func TestCheckLogFindsMissingEntries(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAStoreThatHasGoneBackIsRefusedWithoutARejoin(t *testing.T) {
+	for name, tt := range map[string]struct {
+		log     stubLog
+		refused bool
+	}{
+		"complete":                {stubLog{onStore: true, last: 25, term: 3}, false},
+		"short":                   {stubLog{onStore: true, last: 19, term: 3}, true},
+		"grown back by elections": {stubLog{onStore: true, last: 25, term: 7}, true},
+	} {
+		k := &Keeper{handler: handlerOf(helloOf(1))}
+		k.handler.file.update(func(s *state) { s.StoredBy, s.Position = "pg", position{Term: 3, Index: 20} })
+		err := k.CheckLog(t.Context(), &tt.log)
+		if errors.Is(err, ErrRefused) != tt.refused || k.Again(err) != nil {
+			t.Errorf("%s: got %v, and the restart %v", name, err, k.Again(err))
+		}
+	}
 }
 
 func handlerOf(self hello) *helloHandler {

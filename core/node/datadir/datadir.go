@@ -19,6 +19,7 @@ import (
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/wal"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // Identity names the owner of a data directory.
@@ -301,8 +302,8 @@ func (d *Dir) whole() error {
 	if at < 0 {
 		return nil
 	}
-	return fmt.Errorf("data directory %s has partitions but no metadata log in consensus/%s, without which %s and any others would be lost: put the log back, run quorate consensus snapshot restore, or give up its records by moving the data directory aside",
-		d.Path, logName(g.Current), entries[at].Name())
+	return fmt.Errorf("data directory %s has partitions but no metadata log in consensus/%s, without which %s and any others would be lost: put the log back, run quorate consensus snapshot restore as in %s, or give up its records by moving the data directory aside",
+		d.Path, logName(g.Current), entries[at].Name(), causes.LostBackendPage)
 }
 
 // partitionName matches the names of partitions' directories.

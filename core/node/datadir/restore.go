@@ -11,6 +11,7 @@ import (
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/storage/disk"
 )
 
 // Restore is the data directory of a stopped node whose metadata log is about to be replaced, on every
@@ -39,6 +40,9 @@ type Switch struct {
 	Committed   bool
 	// From and To are set if the new log has another backend than the old one.
 	From, To string `json:",omitempty"`
+	// Redefined is set if the new log's backend runs as the config file defines it. The directory then forgets how the
+	// former ones were run, because one of them may have the same name.
+	Redefined bool `json:",omitempty"`
 }
 
 // Move renames an entry of the data directory. One of the names must be unique to this move.
@@ -138,7 +142,13 @@ func (r *Restore) Prepare(s Switch) error {
 }
 
 // Abandon discards a prepared switch that no node has committed.
-func (r *Restore) Abandon() error { return r.removeMarker() }
+func (r *Restore) Abandon() error {
+	// The marker goes first, because Commit needs the staged copy for as long as the switch is prepared.
+	if err := r.removeMarker(); err != nil {
+		return err
+	}
+	return disk.RemoveIfThere(disk.OS{}, r.stagedCopy())
+}
 
 // Commit carries out a prepared switch. It may be interrupted anywhere and called again.
 func (r *Restore) Commit(s Switch) error {
@@ -160,6 +170,12 @@ func (r *Restore) Commit(s Switch) error {
 	if err := r.moveLogs(from.builtDir(), s); err != nil {
 		return unusable(r.Path, err)
 	}
+	if err := r.forgetDefinitions(s); err != nil {
+		return unusable(r.Path, err)
+	}
+	if err := r.adoptCopy(); err != nil {
+		return unusable(r.Path, err)
+	}
 	if err := r.leaveIncarnation(); err != nil {
 		return err
 	}
@@ -173,6 +189,19 @@ func (r *Restore) Commit(s Switch) error {
 		return err
 	}
 	return r.removeMarker()
+}
+
+// DefinitionsOf returns the file in which a data directory remembers how the backends of its metadata logs are run.
+func DefinitionsOf(path string) string { return logPath(path, "definitions.json") }
+
+func (r *Restore) forgetDefinitions(s Switch) error {
+	if !s.Redefined {
+		return nil
+	}
+	if err := disk.RemoveIfThere(disk.OS{}, DefinitionsOf(r.Path)); err != nil {
+		return err
+	}
+	return sdkdir.Sync(logPath(r.Path, ""))
 }
 
 // moveLogs puts the new log in place, unless it is there already. An observer has none.

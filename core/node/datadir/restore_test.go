@@ -81,3 +81,33 @@ func TestInterruptedSwitchToAnotherBackend(t *testing.T) {
 		}
 	}
 }
+
+// A restore may be abandoned once it is prepared, and its commit may be repeated.
+func TestOnlyACommitReplacesTheCopyAndTheDefinitions(t *testing.T) {
+	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "external"}
+	s := datadir.Switch{
+		Incarnation: "next", Kept: "external.before", Redefined: true,
+		Replica: datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled},
+	}
+	dir := t.TempDir()
+	put(t, datadir.MetadataCopyOf(dir), "former")
+	put(t, datadir.DefinitionsOf(dir), "the dead plugin")
+	r, err := datadir.OpenForRestore(dir, id, false)
+	must.NoError(t, err)
+	defer r.Close()
+
+	must.NoError(t, r.StageCopy([]byte("abandoned")), r.Prepare(s), r.Abandon())
+	copies, err := filepath.Glob(datadir.MetadataCopyOf(dir) + "*")
+	must.NoError(t, err)
+	if len(copies) != 1 || content(t, copies[0]) != "former" || content(t, datadir.DefinitionsOf(dir)) != "the dead plugin" {
+		t.Errorf("an abandoned restore has changed the directory, which has the copies %q", copies)
+	}
+
+	must.NoError(t, r.StageCopy([]byte("restored")), r.Commit(s), r.Commit(s))
+	if got := content(t, datadir.MetadataCopyOf(dir)); got != "restored" {
+		t.Errorf("the copy is %q", got)
+	}
+	if _, err := os.Stat(datadir.DefinitionsOf(dir)); err == nil {
+		t.Error("the directory still defines the former plugin, which a start would prefer")
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/outfile"
@@ -32,7 +31,12 @@ func ReadExport(file, cluster string) (*metadata.Image, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if strings.HasPrefix(string(content), archive.Magic) { // written by snapshot save
+	return DecodeExport(file, content, cluster)
+}
+
+// DecodeExport is ReadExport for the content of a file.
+func DecodeExport(file string, content []byte, cluster string) (*metadata.Image, []byte, error) {
+	if bytes.HasPrefix(content, []byte(archive.Magic)) { // written by snapshot save
 		r, err := archive.NewReader(bytes.NewReader(content))
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", file, err)

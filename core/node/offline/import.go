@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -56,7 +57,7 @@ func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dry
 		return refused(err)
 	}
 	if node.ChoosesStore(ctx, cfg) { // an import keeps the cluster's id, under which the store may have a log already
-		return refused(fmt.Errorf("the backend %s keeps its log in an external store, which an import cannot fill: start the cluster on its present backend, and switch while it runs", cfg.Consensus.Backend))
+		return refused(fmt.Errorf("the backend %s keeps its log in an external store, which an import cannot fill: start the cluster on its present backend, and switch while it runs; if that backend no longer works, see %s", cfg.Consensus.Backend, causes.LostBackendPage))
 	}
 	had, err := o.checkImport(ctx, cfg, own, file, img)
 	if err != nil {
@@ -148,6 +149,7 @@ func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, 
 		if err := dir.Adopt(); err != nil {
 			return err
 		}
+		o.keepCopy(dir.Path, arrived)
 		done(arrived)
 		return nil
 	})

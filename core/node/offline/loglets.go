@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // checkLoglets refuses an import that would set the loglets back. The backends' logs for topics stay in use, and they
@@ -41,8 +42,8 @@ func (o Runner) checkLoglets(ctx context.Context, cfg configs.Config, file strin
 	case errors.Is(err, errNeedsPeers) && !img.HasLoglets():
 		return refuseUnknownBackends(cfg, file, img, stored)
 	case err != nil:
-		return fmt.Errorf("a consensus backend replicates topics, and node %d cannot check that %s has their latest state (%w): start the cluster on its present backend, set quorate.replication to isr for these topics, wait until they have changed, and export again; or switch backends while the cluster runs",
-			cfg.Node.ID, file, err)
+		return fmt.Errorf("a consensus backend replicates topics, and node %d cannot check that %s has their latest state (%w): start the cluster on its present backend, set quorate.replication to isr for these topics, wait until they have changed, and export again; or switch backends while the cluster runs; if the present backend no longer works, see %s",
+			cfg.Node.ID, file, err, causes.LostBackendPage)
 	case isLater(own.image, img) && !own.image.SameLoglets(img):
 		return fmt.Errorf("%s is older than node %d's metadata, and topics that a consensus backend replicates have changed since: import a new export of the stopped cluster; to go back to this file, use quorate consensus snapshot restore",
 			file, cfg.Node.ID)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -16,9 +17,11 @@ import (
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/metacopy"
 	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // Recovery starts a new metadata log from what is left after the loss of a majority. This node is its only voter.
@@ -41,7 +44,7 @@ type Recovered struct {
 
 // Run recovers the node, or finishes an interrupted recovery. It returns nil if Confirm declines.
 func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, error) {
-	n, err := r.inspect(ctx, cfg)
+	n, err := r.inspectWithoutPlugin(ctx, cfg) // only a built-in backend gets past the next checks
 	if err != nil {
 		return nil, refused(err)
 	}
@@ -62,9 +65,12 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	}
 	found, observers, err := r.find(n)
 	if err != nil {
-		return nil, refused(err)
+		return nil, refused(withRestoreAdvice(err))
 	}
 	best := furthest(found)
+	if err := r.refuseOlderLog(cfg, best); err != nil {
+		return nil, refused(err)
+	}
 	report := newRecoveryReport(cfg, found, observers, best)
 	report.Archive = r.Archive
 	strays, err := logdir.Strays(cfg.Node.DataDir, cfg.Node.ID, best.image)
@@ -101,6 +107,24 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 		return nil, err
 	}
 	return r.recover(ctx, cfg, dir, img)
+}
+
+// withRestoreAdvice adds the way out to the failure to read a log.
+func withRestoreAdvice(err error) error {
+	if _, unreadable := errors.AsType[unreadableLogError](err); !unreadable || probablyIntact(err) {
+		return err
+	}
+	return fmt.Errorf("%w; if no survivor has an intact log, %s", err, causes.RestoreAdvice)
+}
+
+// refuseOlderLog keeps a recovery from discarding metadata that this node's copy still has.
+func (r *Recovery) refuseOlderLog(cfg configs.Config, best survivor) error {
+	kept, err := metacopy.Read(cfg.Node.DataDir)
+	if err == nil && r.Archive == "" && lacksEntriesOf(best.image, kept.Image) {
+		return fmt.Errorf("the metadata log of node %d is an old copy, or was cut short: it ends at position %d, and node %d has applied position %d; %s",
+			best.node, best.image.Index, cfg.Node.ID, kept.Image.Index, causes.RestoreAdvice)
+	}
+	return nil
 }
 
 // discardedNodes returns the other members of the metadata log. Unlike observers, they can return only with empty disks.
@@ -176,8 +200,9 @@ func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	group.Members = []consensus.Member{{
 		ReplicaID: spec.Start.ReplicaID, BrokerID: cfg.Node.ID, Address: cfg.Consensus.Peer.Advertise, Role: consensus.Voter,
 	}}
-	err = r.launch(ctx, spec, r.Log, func(ctx context.Context, client consensus.Client) error {
-		_, err := metadata.Import(ctx, client, consensus.Metadata, img, r.Log)
+	var arrived *metadata.Image
+	err = r.launch(ctx, spec, r.Log, func(ctx context.Context, client consensus.Client) (err error) {
+		arrived, err = metadata.Import(ctx, client, consensus.Metadata, img, r.Log)
 		return err
 	})
 	if err != nil {
@@ -190,6 +215,7 @@ func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	if err != nil {
 		return nil, fmt.Errorf("move the new log into place: %w; run this again to finish", err)
 	}
+	r.keepCopy(cfg.Node.DataDir, arrived)
 	return &Recovered{Incarnation: incarnation, Inventory: metafile.Inventory(img), FormerLog: kept}, nil
 }
 

@@ -16,11 +16,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/metacopy"
 	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/outfile"
 	"github.com/quorate/quorate/core/node/restoreplan"
@@ -29,10 +31,10 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// Restore puts a backup back. All nodes must do this at the same time, with the same options.
+// Restore gives a stopped cluster a new metadata log. All nodes must do this at the same time, with the same options.
 type Restore struct {
 	Runner
-	File           string
+	File           string   // the metadata to put back; if it is empty, the newest that the nodes have
 	Keep           []string // topics, by name or id, that stay as they are
 	Without        []int32  // nodes that are permanently lost
 	DryRun         bool
@@ -55,23 +57,26 @@ func (f *Restore) Run(ctx context.Context, cfg configs.Config) (*RestoreReport, 
 
 // open reads the file and locks the data directory.
 func (f *Restore) open(ctx context.Context, cfg configs.Config) (*restoration, error) {
-	saved, content, err := metafile.ReadExport(f.File, cfg.Cluster.ID)
-	if err != nil {
-		return nil, err
+	r := &restoration{Restore: f, saved: metadata.Empty()}
+	if f.File != "" {
+		saved, content, err := metafile.ReadExport(f.File, cfg.Cluster.ID)
+		if err != nil {
+			return nil, err
+		}
+		r.saved, r.sum = saved, sha256.Sum256(content)
 	}
 	for i := range f.Keep {
 		f.Keep[i] = strings.TrimSpace(f.Keep[i])
 	}
 	f.Keep, f.Without = slices.Compact(slices.Sorted(slices.Values(f.Keep))), slices.Compact(slices.Sorted(slices.Values(f.Without)))
-	n, err := f.inspect(ctx, cfg)
-	if err != nil {
+	var err error
+	if r.stopped, err = f.inspectWithoutPlugin(ctx, cfg); err != nil {
 		return nil, err
 	}
-	dir, err := datadir.OpenForRestore(cfg.Node.DataDir, node.Identity(n.cfg), f.DryRun)
-	if err != nil {
+	if r.dir, err = datadir.OpenForRestore(cfg.Node.DataDir, node.Identity(r.cfg), f.DryRun); err != nil {
 		return nil, err
 	}
-	return &restoration{Restore: f, stopped: n, dir: dir, saved: saved, sum: sha256.Sum256(content)}, nil
+	return r, nil
 }
 
 // explain adds what state the node is in, and what to do next.
@@ -83,10 +88,15 @@ func (r *restoration) explain(err error) error {
 		return fmt.Errorf("%w; nothing was changed: stop every node and run this on all of them at the same time, or, for nodes that are permanently lost, pass --without %s",
 			err, phrase.IDs(slices.Concat(r.Without, absent.Nodes)))
 	}
-	if errors.Is(err, restoreplan.ErrDisagree) {
+	if everyNodeFinds(err) {
 		return refused(fmt.Errorf("%w; nothing was changed", err))
 	}
 	return fmt.Errorf("%w; the metadata was not changed", err)
+}
+
+// everyNodeFinds reports whether all nodes arrive at an error by themselves, so that none has to be told.
+func everyNodeFinds(err error) bool {
+	return errors.Is(err, restoreplan.ErrDisagree) || errors.Is(err, restoreplan.ErrNeedsFile)
 }
 
 // unknownNodesWait is how long a restore waits for nodes that neither the file nor the config names, if
@@ -98,15 +108,13 @@ type restoration struct {
 	*Restore
 	stopped // readState renews it
 	dir     *datadir.Restore
-	saved   *metadata.Image
-	sum     [sha256.Size]byte // of the file
+	// saved is the file's metadata. Without a file, it is empty until the nodes have compared their own.
+	saved *metadata.Image
+	sum   [sha256.Size]byte // of the file, or zero
 
 	// Set by readState.
 	incarnation string
-	backend     string          // of the log that was read, which during a switch may not be the recorded one
-	present     *metadata.Image // nil if the log cannot be read
-	position    *restoreplan.Position
-	unreadable  error
+	present     present
 
 	unreadTopics []string // see node.TopicLogs.Unread
 }
@@ -130,7 +138,7 @@ func (r *restoration) run(ctx context.Context) (*RestoreReport, error) {
 	if absent, ok := errors.AsType[*restoreplan.AbsentError](err); ok && r.DryRun && r.hasPeers() {
 		return r.alone(absent)
 	}
-	if !errors.Is(err, restoreplan.ErrDisagree) { // every node finds that out by itself
+	if !everyNodeFinds(err) {
 		meeting.Fail(ctx, err)
 	}
 	return nil, err
@@ -141,27 +149,22 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 	if r.incarnation, err = datadir.IncarnationOf(r.dir.Path, ""); err != nil {
 		return err
 	}
-	if r.stopped, err = r.inspect(ctx, r.file); err != nil {
+	if r.stopped, err = r.inspectWithoutPlugin(ctx, r.file); err != nil {
 		return err
 	}
 	if r.replica.Observes() {
-		r.backend, r.present, r.position, r.unreadable = r.file.Consensus.Backend, nil, nil, nil
+		r.present = present{backend: r.file.Consensus.Backend}
 		return nil
 	}
-	r.grown = r.cfg.Joinable() && len(restoreplan.NodesOf(r.saved, nil)) > 1
-	own, err := r.readOwnLog(ctx, r.stopped, r.backendLog())
-	if probablyIntact(err) {
-		return err // the log must not be treated as lost
-	}
-	r.backend, r.present, r.position, r.unreadable = r.cfg.Consensus.Backend, nil, nil, err
-	if err == nil {
-		r.backend, r.present = cmp.Or(own.backend, r.backend), own.image
-		r.position = &restoreplan.Position{
-			Incarnation: r.incarnation, Generation: own.image.Switch.Generation, Term: own.extent.LastTerm, Index: own.extent.LastIndex,
-			BrokerEpoch: own.image.NextBrokerEpoch,
-		}
-	}
-	return ctx.Err()
+	r.grown = r.cfg.Joinable() && len(restoreplan.NodesOf(r.saved, r.ownCopy())) > 1
+	r.present, err = r.readPresent(ctx)
+	return err
+}
+
+// ownCopy returns the node's copy of the metadata, or nil. readPresent reports why there is none.
+func (r *restoration) ownCopy() *metadata.Image {
+	kept, _ := metacopy.Read(r.dir.Path)
+	return kept.Image
 }
 
 // backendLog is silent below the debug level. Raft libraries log errors whenever a peer starts or stops,
@@ -175,7 +178,7 @@ func (r *restoration) backendLog() *slog.Logger {
 
 // hasPeers reports whether other nodes may take part. Others may have joined a node whose file lists only itself.
 func (r *restoration) hasPeers() bool {
-	return !r.cfg.Single() || r.cfg.Joinable() && (r.present == nil || len(restoreplan.NodesOf(r.saved, r.present)) > 1)
+	return !r.cfg.Single() || r.cfg.Joinable() && (r.present.image == nil || len(restoreplan.NodesOf(r.saved, r.present.image)) > 1)
 }
 
 // address returns that of the cluster listener, which a single node does not have.
@@ -192,7 +195,7 @@ func (r *restoration) meet() (*restoreplan.Meeting, error) {
 			Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, Address: r.address(), DryRun: r.DryRun,
 			Options:     fmt.Sprintf("%x %q %v", r.sum, r.Keep, r.Without),
 			Request:     fmt.Sprintf("%x %s %q %v", r.sum, r.cfg.Consensus.Backend, r.Keep, r.Without),
-			Incarnation: r.incarnation, Log: r.position, Nodes: restoreplan.NodesOf(r.saved, r.present),
+			Incarnation: r.incarnation, Log: r.present.position, Nodes: restoreplan.NodesOf(r.saved, r.present.image),
 		},
 		Without: r.Without, Timeout: r.Timeout, Linger: r.Linger, Grace: unknownNodesWait,
 	}
@@ -215,6 +218,12 @@ func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting
 	if err := r.resume(ctx, nodes); err != nil {
 		return nil, err
 	}
+	if r.File == "" {
+		// An observer has no metadata of its own, and needs the others' to replay its logs.
+		if r.saved, err = r.newestOfAll(ctx, meeting); err != nil {
+			return nil, err
+		}
+	}
 	surveys, err := r.surveyAll(ctx, meeting)
 	if err != nil {
 		return nil, err
@@ -230,11 +239,32 @@ func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting
 	return report, r.apply(ctx, meeting, plan, report)
 }
 
+// newestOfAll returns the most recent metadata that any node has.
+func (r *restoration) newestOfAll(ctx context.Context, meeting *restoreplan.Meeting) (*metadata.Image, error) {
+	own, err := r.surveyMetadata()
+	if err != nil {
+		return nil, err
+	}
+	all, err := restoreplan.Exchange(ctx, meeting, restoreplan.Compared, own)
+	if err != nil {
+		return nil, err
+	}
+	return restoreplan.Newest(all)
+}
+
 // alone makes a dry run with what this node knows.
 func (r *restoration) alone(absent *restoreplan.AbsentError) (*RestoreReport, error) {
 	own, err := r.survey()
 	if err != nil {
 		return nil, err
+	}
+	if r.File == "" && own.Log == nil {
+		return nil, fmt.Errorf("node %d has no metadata of its own: %w", own.Node, absent)
+	}
+	if r.File == "" {
+		if r.saved, err = restoreplan.Newest([]restoreplan.Survey{own}); err != nil {
+			return nil, err
+		}
 	}
 	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: []restoreplan.Survey{own}, Keep: r.Keep, Partial: true})
 	if err != nil {
@@ -272,11 +302,16 @@ func (r *restoration) resolvePending(nodes []restoreplan.Hello) error {
 	return nil
 }
 
+// minPluginPatience is the least time that a plugin gets to deliver anything from its logs for topics. It normally gets half
+// of the time for which the other nodes wait.
+const minPluginPatience = 30 * time.Second
+
 // surveyAll returns the surveys of all nodes. A real run first completes the partitions from the commit log and from
 // the backends' logs for topics.
 func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meeting) ([]restoreplan.Survey, error) {
 	if !r.DryRun {
 		logs := r.topicLogs(r.dir.Path, r.images()...)
+		logs.Patience = max(r.Timeout/2, minPluginPatience)
 		moved, err := identity.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
 		if err != nil {
 			return nil, err
@@ -301,28 +336,39 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meetin
 
 // images returns the metadata that this node knows, the most recent last.
 func (r *restoration) images() []*metadata.Image {
-	if r.present == nil {
+	if r.present.image == nil {
 		return []*metadata.Image{r.saved}
 	}
-	return []*metadata.Image{r.saved, r.present}
+	return []*metadata.Image{r.saved, r.present.image}
 }
 
 // survey describes this node's disk.
 func (r *restoration) survey() (restoreplan.Survey, error) {
-	s := restoreplan.Survey{
-		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise,
-		Clock: time.Now(), Log: r.position,
-		Backend: r.backend, Generation: r.logs.Current.Number, Observer: r.replica.Observes(), Role: r.cfg.Consensus.Role,
+	s, err := r.surveyMetadata()
+	if err != nil {
+		return s, err
 	}
-	if r.present != nil {
-		var b bytes.Buffer
-		if err := r.present.WriteSnapshot(&b); err != nil {
-			return s, err
-		}
-		s.Metadata = b.Bytes()
-	}
-	var err error
 	s.Copies, err = logdir.Copies(r.dir.Path, r.images()...)
+	return s, err
+}
+
+// surveyMetadata is like survey, but leaves out the partitions.
+func (r *restoration) surveyMetadata() (restoreplan.Survey, error) {
+	p := r.present
+	s := restoreplan.Survey{
+		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise, Clock: time.Now(),
+		Log: p.position, Copied: p.copied, Incarnation: r.incarnation, Applied: p.applied, Stopped: p.halted,
+		Backend: p.backend, Generation: r.logs.Current.Number, Observer: r.replica.Observes(), Role: r.cfg.Consensus.Role,
+	}
+	if r.file.NamesBackend() { // the default changes no backend, as in a switch
+		s.Configured = r.file.Consensus.Backend
+	}
+	if p.image == nil {
+		return s, nil
+	}
+	var b bytes.Buffer
+	err := p.image.WriteSnapshot(&b)
+	s.Metadata = b.Bytes()
 	return s, err
 }
 
@@ -334,8 +380,9 @@ func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, p
 	if own := r.cfg.Consensus.Backend; plan.Backend != "" && plan.Backend != own && !s.Replica.Observes() {
 		s.From, s.To = own, plan.Backend
 	}
+	s.Redefined = plan.Configured
 	if err := r.build(ctx, meeting, plan, s); err != nil {
-		return fmt.Errorf("create the new log: %w", err)
+		return fmt.Errorf("create the new log on %s: %w", plan.Backend, err)
 	}
 	kept := filepath.Join(filepath.Dir(r.dir.LogDir()), s.Kept)
 	if _, err := os.Lstat(r.dir.CurrentLogDir()); err == nil && !s.Replica.Observes() {
@@ -351,6 +398,9 @@ func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, p
 			return fmt.Errorf("save the present metadata: %w", err)
 		}
 	}
+	if err := r.stageCopy(plan, s); err != nil {
+		return fmt.Errorf("save a copy of the restored metadata: %w", err)
+	}
 	if err := logdir.Disown(r.dir.Path, r.cfg.Node.ID, plan.Image); err != nil {
 		return err
 	}
@@ -362,6 +412,18 @@ func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, p
 	}
 	report.Incarnation = s.Incarnation
 	return r.dir.Commit(s)
+}
+
+// stageCopy prepares a member's copy of the restored metadata.
+func (r *restoration) stageCopy(plan *restoreplan.Plan, s datadir.Switch) error {
+	if s.Replica.Observes() {
+		return nil
+	}
+	content, err := metacopy.Encode(datadir.Identity{NodeID: r.cfg.Node.ID, Backend: plan.Backend, Incarnation: s.Incarnation}, plan.Image)
+	if err != nil {
+		return err
+	}
+	return r.dir.StageCopy(content)
 }
 
 // replicaIn returns this node's replica of the new log, or its identity as an observer.
@@ -406,9 +468,9 @@ func (r *restoration) build(ctx context.Context, meeting *restoreplan.Meeting, p
 		_, err := restoreplan.Exchange(ctx, meeting, restoreplan.Built, struct{}{})
 		return err
 	}
-	spec, err := node.HostSpec(r.configFor(cmp.Or(s.To, r.cfg.Consensus.Backend)))
+	spec, err := r.newSpec(ctx, plan, s)
 	if err != nil {
-		return err
+		return withBackendAdvice(err)
 	}
 	dir, err := r.dir.NewLogDir()
 	if err != nil {
@@ -419,11 +481,33 @@ func (r *restoration) build(ctx context.Context, meeting *restoreplan.Meeting, p
 	}
 	spec.Start.ClusterID, spec.Start.ReplicaID = consensus.ClusterIncarnation(r.cfg.Cluster.ID, s.Incarnation), s.Replica.ID
 	spec.Groups[0].Mode, spec.Groups[0].Members = consensus.OpenBootstrap, plan.Members
-	return Runner{Timeout: r.Timeout}.launch(ctx, spec, r.backendLog(), func(ctx context.Context, client consensus.Client) error {
+	imported := false
+	err = Runner{Timeout: r.Timeout}.launch(ctx, spec, r.backendLog(), func(ctx context.Context, client consensus.Client) error {
 		if _, err := metadata.Import(ctx, client, consensus.Metadata, plan.Image, r.Log); err != nil {
 			return fmt.Errorf("%w (--set log/level=debug shows the backend's log)", err)
 		}
+		imported = true
 		_, err := restoreplan.Exchange(ctx, meeting, restoreplan.Built, struct{}{})
 		return err
 	})
+	if err != nil && !imported && ctx.Err() == nil {
+		return withBackendAdvice(err)
+	}
+	return err
+}
+
+// newSpec describes how to launch the backend of the new log.
+func (r *restoration) newSpec(ctx context.Context, plan *restoreplan.Plan, s datadir.Switch) (host.Spec, error) {
+	if plan.Configured {
+		return node.ConfiguredSpec(ctx, r.file)
+	}
+	n, err := r.defined(ctx)
+	if err != nil {
+		return host.Spec{}, err
+	}
+	return node.HostSpec(n.configFor(cmp.Or(s.To, n.cfg.Consensus.Backend)))
+}
+
+func withBackendAdvice(err error) error {
+	return fmt.Errorf("%w; if that backend does not work, set consensus/backend to one that does, the same on every node", err)
 }

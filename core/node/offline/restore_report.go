@@ -9,13 +9,15 @@ import (
 type RestoreReport struct {
 	Cluster string `json:"cluster"`
 	Node    int32  `json:"node"`
-	File    string `json:"file"`
+	File    string `json:"file"` // empty if the nodes' own metadata is restored
 	DryRun  bool   `json:"dry_run"`
 	// Partial is set if a dry run did not hear from every node. Absent then lists the silent ones.
 	Partial bool   `json:"partial"`
 	Has     string `json:"has"`
 	// Unreadable says why this node's metadata log cannot be read.
 	Unreadable string `json:"unreadable_log,omitempty"`
+	// NoCopy says why this node's copy of the metadata cannot stand in for that log.
+	NoCopy string `json:"unreadable_copy,omitempty"`
 	// UnreadTopics says which of this node's backend logs for topics could not be replayed, and why.
 	UnreadTopics []string `json:"unread_topic_logs,omitempty"`
 	restoreplan.Report
@@ -33,8 +35,9 @@ func (r *restoration) newReport(plan *restoreplan.Plan) *RestoreReport {
 		Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, File: r.File, DryRun: r.DryRun, Has: metafile.Inventory(plan.Image),
 		Report: plan.Report(r.cfg.Node.ID), UnreadTopics: r.unreadTopics, Pinned: r.cfg.Consensus.Incarnation != "",
 	}
-	if r.unreadable != nil {
-		report.Unreadable = r.unreadable.Error()
+	if r.present.logErr != nil {
+		report.Unreadable = r.present.logErr.Error()
 	}
+	report.NoCopy = r.present.copyProblem()
 	return report
 }

@@ -16,9 +16,11 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metafile"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // survivor is what is left of the metadata log on one node's disk.
@@ -38,7 +40,7 @@ func (n stopped) salvagerOf(backend string) (consensus.Salvager, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; use the backend's own tools, or restore a backup with quorate consensus snapshot restore --without LOST_NODES; a survivor that is still running can write one with quorate consensus snapshot save --local", backend)
+	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; stop the surviving nodes and run quorate consensus snapshot restore --without LOST_NODES on them, as in %s", backend, causes.LostBackendPage)
 }
 
 // salvageArchive takes the metadata from an archive.
@@ -169,6 +171,9 @@ func (o Runner) readOwnLog(ctx context.Context, n stopped, log *slog.Logger) (su
 
 // readByRunning reads the log of a cluster's only member by running its backend on a copy.
 func (o Runner) readByRunning(ctx context.Context, n stopped, own survivor, log *slog.Logger) (_ survivor, err error) {
+	if n, err = n.defined(ctx); err != nil {
+		return own, &node.BackendError{Code: consensus.ExitConfig, Reason: err.Error()} // the fault is the plugin's, not the log's
+	}
 	spec, byPosition, err := n.currentSpec()
 	if err != nil {
 		return own, err
@@ -189,8 +194,16 @@ func (o Runner) readByRunning(ctx context.Context, n stopped, own survivor, log 
 		}
 		return err
 	})
+	if err == nil && own.image.ClusterID != n.cfg.Cluster.ID {
+		return own, fmt.Errorf("the log in %s belongs to cluster %q, not %q", dir, own.image.ClusterID, n.cfg.Cluster.ID)
+	}
 	return own, err
 }
+
+// unreadableLogError is the failure to read a survivor's log.
+type unreadableLogError struct{ error }
+
+func (e unreadableLogError) Unwrap() error { return e.error }
 
 // salvage reads a copy of one generation's log, leaving the survivor's files untouched.
 func (n stopped) salvage(who survivor, g chain.Generation) (_ survivor, err error) {
@@ -198,7 +211,7 @@ func (n stopped) salvage(who survivor, g chain.Generation) (_ survivor, err erro
 	who.backend = g.Backend
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("read the metadata log of node %d in %s: %w", who.node, log, err)
+			err = unreadableLogError{fmt.Errorf("read the metadata log of node %d in %s: %w", who.node, log, err)}
 		}
 	}()
 	s, err := n.salvagerOf(g.Backend)

@@ -8,10 +8,12 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // stopped is a node that is not running. Its config file may wish for another backend than its data has.
@@ -21,11 +23,22 @@ type stopped struct {
 	logs    datadir.Generations
 	replica datadir.Replica
 	builtIn map[string]func() consensus.Backend
-	grown   bool // other nodes are known to have joined, whatever the file lists
+	// undefined is set while cfg has only the name of an external backend; see defined.
+	undefined bool
+	grown     bool // other nodes are known to have joined, whatever the file lists
 }
 
 // inspect reads what a node's data directory records, if this user may change it. It takes no lock.
-func (o Runner) inspect(ctx context.Context, file configs.Config) (n stopped, err error) {
+func (o Runner) inspect(ctx context.Context, file configs.Config) (stopped, error) {
+	n, err := o.inspectWithoutPlugin(ctx, file)
+	if err != nil {
+		return n, err
+	}
+	return n.defined(ctx)
+}
+
+// inspectWithoutPlugin is like inspect, but needs neither the definition nor the executable of an external backend.
+func (o Runner) inspectWithoutPlugin(ctx context.Context, file configs.Config) (n stopped, err error) {
 	if err := datadir.CheckUser(file.Node.DataDir); err != nil {
 		return n, err
 	}
@@ -40,8 +53,45 @@ func (o Runner) inspect(ctx context.Context, file configs.Config) (n stopped, er
 		n.cfg.Consensus.Backend = n.logs.Current.Backend
 		return n, nil
 	}
-	n.cfg, err = node.AsRunning(ctx, file)
-	return n, err
+	atStart, err := datadir.GenerationsAtStart(file.Node.DataDir, node.Identity(file))
+	if err != nil {
+		return n, err
+	}
+	n.cfg.Consensus.Backend = atStart.Current.Backend
+	n.undefined = true
+	if configs.IsBuiltIn(atStart.Current.Backend) {
+		return n.defined(ctx)
+	}
+	return n, nil
+}
+
+// defined returns n with the settings of its backend in cfg. It may start a plugin to query it.
+func (n stopped) defined(ctx context.Context) (stopped, error) {
+	if !n.undefined {
+		return n, nil
+	}
+	cfg, err := node.AsRunning(ctx, n.file)
+	if err != nil {
+		return n, err
+	}
+	n.cfg = cfg
+	n.undefined = false
+	return n, nil
+}
+
+// local describes a member's data directory to package identity.
+func (n stopped) local() (identity.Local, error) {
+	incarnation, err := datadir.IncarnationOf(n.cfg.Node.DataDir, "")
+	return identity.Local{Replica: n.replica.ID, Incarnation: incarnation, Backend: n.logs.Current.Backend}, err
+}
+
+// applied returns how far a member has applied its metadata log.
+func (n stopped) applied() (identity.Applied, error) {
+	local, err := n.local()
+	if err != nil {
+		return identity.Applied{}, err
+	}
+	return identity.AppliedIn(n.cfg.Node.DataDir, local)
 }
 
 // refuseSwitch returns an error if a node stopped while its metadata was in two logs. The node records the end of a
@@ -58,17 +108,21 @@ func refuseSwitch(id int32, logs datadir.Generations, known metadata.Switch) err
 }
 
 func switchError(id int32, from, to string) error {
-	return fmt.Errorf("node %d stopped during a switch from %s to %s: start the cluster, wait until quorate consensus status shows that the switch has ended, and stop it again", id, from, to)
+	return fmt.Errorf("node %d stopped during a switch from %s to %s: start the cluster, wait until quorate consensus status shows that the switch has ended, and stop it again; if one of the two backends no longer works, see %s", id, from, to, causes.LostBackendPage)
 }
 
 // currentSpec describes how to launch the backend on the node's present log, and returns how to see that log by
 // position.
 func (n stopped) currentSpec() (host.Spec, func(consensus.Client) consensus.Client, error) {
 	spec, g, err := node.CurrentSpec(n.cfg)
-	if err != nil || g.Number == 0 {
-		return spec, func(c consensus.Client) consensus.Client { return c }, err
+	if err != nil {
+		return spec, nil, err
 	}
-	spec.Groups[0].Mode, spec.Groups[0].Members = consensus.OpenRecover, nil
+	spec.Groups[0].Mode = consensus.OpenRecover // any other mode would start an empty log in place of a lost one
+	if g.Number == 0 {
+		return spec, func(c consensus.Client) consensus.Client { return c }, nil
+	}
+	spec.Groups[0].Members = nil
 	return spec, chain.Successor, nil
 }
 

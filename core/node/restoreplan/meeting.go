@@ -82,6 +82,8 @@ const (
 	Built
 	Prepared
 	failed // not a stage: the sender has aborted
+	// Compared precedes Surveyed in a restore without a file. It has the last number, because earlier releases send the others.
+	Compared
 )
 
 type slot struct {
@@ -310,7 +312,7 @@ func (m *Meeting) receive(msg message) error {
 	defer m.mu.Unlock()
 	defer m.wake()
 	switch h, met := m.met[msg.Node]; {
-	case !met || h.Run != msg.Run || msg.Stage < Surveyed || msg.Stage > failed:
+	case !met || h.Run != msg.Run || msg.Stage < Surveyed || msg.Stage > Compared:
 		return errors.New("it does not know this run of the command")
 	case msg.Stage == failed:
 		m.fail(fmt.Errorf("node %d failed: %s", msg.Node, msg.Body))

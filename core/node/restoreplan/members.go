@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -17,8 +18,8 @@ func (s Survey) wasMember() bool { return s.Replica != 0 && !s.Observer }
 
 // chooseMembers sets Backend and Members. Every former member votes. A node with an empty disk gets the role that it would
 // get by joining. Observers stay observers, unless no other node is left.
-func (p *Plan) chooseMembers() (err error) {
-	if p.Backend, err = backendOf(p.in.Surveys); err != nil {
+func (p *Plan) chooseMembers() error {
+	if err := p.chooseBackend(); err != nil {
 		return err
 	}
 	limit := UsualVoters
@@ -45,6 +46,59 @@ func (p *Plan) chooseMembers() (err error) {
 // IsMember reports whether a node has a replica of the new log.
 func (p *Plan) IsMember(node int32) bool {
 	return slices.ContainsFunc(p.Members, func(m consensus.Member) bool { return m.BrokerID == node })
+}
+
+// chooseBackend sets Backend and Configured. The config files decide if they agree, so that a cluster can leave a backend
+// that no longer runs. Otherwise the new log has the backend that the cluster ran last.
+func (p *Plan) chooseBackend() error {
+	last, err := backendOf(p.in.Surveys)
+	p.former = last
+	if configured := p.configuredBackend(); configured != "" {
+		p.Backend, p.Configured = configured, true
+		return nil
+	}
+	p.Backend = last
+	return err
+}
+
+// configuredBackend returns the backend that the file of every possible member names, or "".
+func (p *Plan) configuredBackend() string {
+	voters := slices.DeleteFunc(slices.Clone(p.in.Surveys), func(s Survey) bool {
+		return s.Observer || (s.Role == "observer" && !s.wasMember())
+	})
+	if len(voters) == 0 { // the observers become members
+		voters = p.in.Surveys
+	}
+	backend := voters[0].Configured
+	differs := slices.ContainsFunc(voters, func(s Survey) bool { return s.Configured != backend })
+	if differs || (backend == configs.Solo && len(voters) > 1) {
+		return ""
+	}
+	return backend
+}
+
+// topicsLeftBehind returns the topics that ask for the backend which the cluster leaves, or were on it.
+func (p *Plan) topicsLeftBehind() (names []string) {
+	former := configs.SectionOf(p.former)
+	if former == "" || former == configs.SectionOf(p.Backend) {
+		return nil
+	}
+	wasOnIt := func(part *metadata.Partition) bool {
+		if !part.OnLoglet() {
+			return false
+		}
+		l, ok := p.present().Loglet(part.Slot.Loglet)
+		return ok && l.Backend == former
+	}
+	for t := range p.Image.Topics() {
+		asks := topicOf(p.Image, t).config[settings.Replication] == former
+		before, existed := p.present().TopicByID(t.ID)
+		if asks || (existed && slices.ContainsFunc(before.Partitions, wasOnIt)) {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // backendOf returns the backend that the cluster ran last. Nodes that stopped during a switch may name different ones.

@@ -63,6 +63,30 @@ func TestBackendOfTheNewLog(t *testing.T) {
 }
 
 // A file that was saved during a switch and a drain brings back neither.
+func TestConfigFilesChooseTheBackendIfTheyAgree(t *testing.T) {
+	member := func(configured string) Survey { return Survey{Replica: 1, Backend: "old", Configured: configured} }
+	observer := Survey{Replica: 9, Observer: true, Configured: "other"}
+	for name, tt := range map[string]struct {
+		surveys []Survey
+		want    string
+	}{
+		"all agree":                   {[]Survey{member("new"), member("new")}, "new"},
+		"one file is unchanged":       {[]Survey{member("new"), member("old")}, "old"},
+		"one file names no backend":   {[]Survey{member("new"), member("")}, "old"},
+		"an observer does not count":  {[]Survey{member("new"), observer}, "new"},
+		"an empty disk counts":        {[]Survey{member("new"), {Backend: "other", Configured: "other"}}, "old"},
+		"only observers are left":     {[]Survey{observer}, "other"},
+		"solo takes a single member":  {[]Survey{member("solo"), observer}, "solo"},
+		"but not two":                 {[]Survey{member("solo"), member("solo")}, "old"},
+		"the logs' backends conflict": {[]Survey{member("new"), {Replica: 2, Backend: "older", Configured: "new"}}, "new"},
+	} {
+		p := &Plan{in: Input{Surveys: tt.surveys}}
+		if err := p.chooseBackend(); err != nil || p.Backend != tt.want || p.Configured != (tt.want != "old") {
+			t.Errorf("%s: got %q (configured: %t), %v; want %q", name, p.Backend, p.Configured, err, tt.want)
+		}
+	}
+}
+
 func TestCordonsAndSwitchesAreNotRestored(t *testing.T) {
 	cordon := func(id int32) metadata.Record {
 		return metadata.ConfigRecord{Resource: metadata.ResourceOfBroker(id), Name: settings.Cordon, Value: new("*")}

@@ -33,12 +33,15 @@ type Plan struct {
 	// Image is the restored metadata, and Snapshot its encoding.
 	Image    *metadata.Image
 	Snapshot []byte
-	// Present is the metadata that is replaced, or nil if no node can read its log.
+	// Present is the metadata that is replaced, or nil if no node can read its log or its copy.
 	Present *metadata.Image
 	// Members are the replicas of the new metadata log, and Backend runs it. The other nodes are observers.
 	Members []consensus.Member
 	Backend string
+	// Configured reports that Backend is the one that the members' config files name and define.
+	Configured bool
 
+	former  string // the backend that the cluster ran last
 	in      Input
 	brokers map[int32]metadata.Broker
 	copies  map[partitionID][]nodeCopy

@@ -17,16 +17,24 @@ type Report struct {
 	Observers []int32 `json:"observers"`
 	// Absent lists the brokers that do not take part.
 	Absent []int32 `json:"absent_nodes"`
-	// Compared is false if no metadata log could be read. Changes then lists everything in the file.
+	// Compared is false if no metadata log or copy could be read. Changes then lists everything in the file.
 	Compared bool     `json:"compared"`
 	Changes  []Change `json:"changes"`
+	// Source describes the present metadata, which takes the place of a file if none was given. It is nil unless Compared.
+	Source *Source `json:"present_metadata,omitempty"`
+
+	// Backend runs the new log, and FormerBackend ran the old one.
+	Backend       string `json:"backend"`
+	FormerBackend string `json:"former_backend"`
+	// LeftBehind lists the topics that will return to FormerBackend if that runs again.
+	LeftBehind []string `json:"topics_of_former_backend"`
 
 	// These lists of partitions are empty if the plan is partial.
 	Moved   []string `json:"partitions_moved"`   // stay on other brokers than in the file
 	Empty   []string `json:"partitions_empty"`   // have no copy on any node
 	Offline []string `json:"partitions_offline"` // may have copies only on absent nodes
 	Behind  []string `json:"partitions_behind"`  // may have newer records on absent nodes or lost disks
-	// OnBackend lists the partitions that a consensus backend replicated. Records that only its log has are lost.
+	// OnBackend lists the partitions that a consensus backend replicated. They start on in-sync replicas.
 	OnBackend []string `json:"partitions_on_a_backend"`
 
 	// SetAside and BroughtBack concern this node's disk.
@@ -70,6 +78,7 @@ func (p *Plan) Report(node int32) Report {
 		Changes: changes(p.present(), p.Image), Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
 		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
 		OnBackend: list(notes.onBackend),
+		Source:    p.Source(), Backend: p.Backend, FormerBackend: p.former, LeftBehind: list(p.topicsLeftBehind()),
 	}
 	for _, s := range p.in.Surveys {
 		r.Nodes = append(r.Nodes, s.Node)

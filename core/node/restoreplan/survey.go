@@ -19,15 +19,25 @@ type Survey struct {
 	Address        string // of the cluster listener; empty for a single node
 	ReplicaAddress string
 	Clock          time.Time
-	Log            *Position // nil if the metadata log cannot be read
-	Metadata       []byte    // a snapshot of that log
 	Copies         []logdir.Copy
+
+	// Metadata is a snapshot of the node's metadata log or, if that cannot be read, of its copy. Copied is then when the
+	// copy was written. Log is the snapshot's position, or nil if the node has neither.
+	Log      *Position
+	Metadata []byte
+	Copied   time.Time `json:",omitzero"`
+	// Applied is the last index that the node is known to have applied in Incarnation.
+	Incarnation string
+	Applied     uint64
+	// Stopped reports that the node has stopped the metadata log, because the replicas differ.
+	Stopped bool
 
 	// Backend and Generation are those of the node's log. A node without one names the backend in its config file.
 	Backend    string
 	Generation uint64
 	Observer   bool   // the data directory is an observer's
 	Role       string // consensus/role
+	Configured string // consensus/backend; empty if the config file leaves it out
 }
 
 // Position says how recent a metadata log is.

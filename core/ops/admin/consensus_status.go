@@ -52,6 +52,8 @@ type PluginStatus struct {
 	ContractMinor uint32    `json:"contract_minor"`
 	// StoreProblem is the plugin's reason why it cannot use its external store.
 	StoreProblem string `json:"store_problem,omitempty"`
+	// KeepsFailing reports that restarts have not cured the plugin.
+	KeepsFailing bool `json:"keeps_failing,omitempty"`
 }
 
 // ReplicaStatus is a replica of the metadata log.
@@ -155,7 +157,7 @@ func pluginStatus(d consensus.Description, h consensus.Health) PluginStatus {
 		State: h.State, CrashLoop: h.CrashLoop, PID: h.PID, Since: h.Since, Restarts: h.Restarts, LastExit: h.LastExit,
 		LastLines: h.LastLines, CommitP50: millis(h.CommitP50), CommitP99: millis(h.CommitP99),
 		HopP50: millis(h.HopP50), HopP99: millis(h.HopP99), LoopAge: millis(h.LoopAge), SyncAge: millis(h.SyncAge), SHA256: h.SHA256,
-		Capabilities: []string{}, ContractMinor: d.ContractMinor, StoreProblem: h.StoreProblem,
+		Capabilities: []string{}, ContractMinor: d.ContractMinor, StoreProblem: h.StoreProblem, KeepsFailing: h.KeepsFailing(),
 	}
 	for _, capability := range d.Capabilities {
 		p.Capabilities = append(p.Capabilities, capability.String())

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin/archive"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // snapshotWait bounds the wait for an image that includes every acknowledged change.
@@ -48,6 +50,11 @@ func (c *consensusAPI) snapshot(w http.ResponseWriter, r *http.Request, images L
 		return
 	}
 	img := images.Current()
+	if img.ClusterID == "" { // an archive of it would describe an empty cluster
+		status, e := c.failure(fmt.Errorf("%w: this node has not read the metadata yet; if its backend cannot deliver that, see %s", consensus.ErrUnavailable, causes.LostBackendPage))
+		c.answer(w, status, e)
+		return
+	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if err := archive.Write(w, c.archiveHeader(img, configuration(members)), img.WriteSnapshot); err != nil {
 		c.log.Warn("snapshot transfer was interrupted", "remote", r.RemoteAddr, "index", img.Index, "error", err)

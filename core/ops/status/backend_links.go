@@ -112,7 +112,7 @@ func leads(l consensus.Leadership) bool {
 func (b *Backends) examine(ctx context.Context, p process) causes.Backend {
 	health := p.client.Health()
 	out := causes.Backend{Port: p.port, Name: p.name, State: health.State, LastExit: health.LastExit, Syncing: health.SyncAge >= slowSync}
-	out.StoreProblem = health.StoreProblem
+	out.StoreProblem, out.KeepsFailing = health.StoreProblem, health.KeepsFailing()
 	if !out.Runs() || p.client.Describe().OnStore() { // the clients of a store have no peer port
 		return out
 	}

@@ -138,7 +138,11 @@ func (d *diagnosis) findDisks() {
 // findStores reports each node once, although its plugins for metadata and topics usually share a store.
 func (d *diagnosis) findStores() {
 	for _, v := range d.sorted() {
-		if at := slices.IndexFunc(v.Backends, func(b Backend) bool { return b.StoreProblem != "" }); at >= 0 {
+		at := slices.IndexFunc(v.Backends, func(b Backend) bool { return IsLoss(b.StoreProblem) })
+		if at < 0 {
+			at = slices.IndexFunc(v.Backends, func(b Backend) bool { return b.StoreProblem != "" })
+		}
+		if at >= 0 {
 			d.add(storeCause(v.Broker, v.Backends[at]))
 		}
 	}
@@ -152,7 +156,8 @@ func (d *diagnosis) findPlugins() {
 	for _, v := range d.sorted() {
 		for _, b := range v.Backends {
 			restarting := b.State == "starting" && b.LastExit != "" && b.StoreProblem == ""
-			if (restarting || slices.Contains([]string{"hung", "backoff", "failed"}, b.State)) && !d.blames(v.Broker, Disk) {
+			down := restarting || slices.Contains([]string{"hung", "backoff", "failed"}, b.State)
+			if (down || b.KeepsFailing) && !d.blames(v.Broker, Disk) {
 				d.add(pluginCause(v.Broker, b))
 			}
 		}

@@ -3,6 +3,7 @@ package causes
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -172,5 +173,31 @@ func TestAnUnreachableStoreIsOneCauseForEachNode(t *testing.T) {
 	const want = "the plugin for metadata on raft cannot use its store on node 2: connection refused"
 	if got := Diagnose(c.Evidence); len(got) != 1 || got[0].Kind != Store || got[0].Text != want {
 		t.Errorf("got %+v, want only %q", got, want)
+	}
+}
+
+func TestOnlyPassingFaultsOfAPluginAdviseWaiting(t *testing.T) {
+	const (
+		wentBack = "the database has lost the entries of c/0 from 9 on, as after a failover to an asynchronous standby"
+		emptied  = `ERROR: relation "quorate_logs" does not exist (SQLSTATE 42P01)`
+	)
+	for name, tt := range map[string]struct {
+		change       func(b *Backend)
+		text, advice string
+	}{
+		"restarting":             {func(b *Backend) { b.State, b.LastExit = "backoff", "killed" }, "does not run", "wait a moment"},
+		"hanging once":           {func(b *Backend) { b.State = "hung" }, "hangs", "wait a moment"},
+		"failing":                {func(b *Backend) { b.State, b.KeepsFailing = "backoff", true }, "keeps failing", LeaveAdvice},
+		"between two crashes":    {func(b *Backend) { b.KeepsFailing = true }, "keeps failing", LeaveAdvice},
+		"a store that is away":   {func(b *Backend) { b.StoreProblem = "connection refused" }, "cannot use its store", AwayStoreAdvice},
+		"a store that is older":  {func(b *Backend) { b.StoreProblem = wentBack }, "has lost entries", LostStoreAdvice},
+		"a store without a log":  {func(b *Backend) { b.StoreProblem = "the database no longer has the log c/0" }, "has lost entries", LostStoreAdvice},
+		"a store without tables": {func(b *Backend) { b.StoreProblem = emptied }, "has lost entries", LostStoreAdvice},
+	} {
+		c := newCluster(3)
+		tt.change(&c.Views[2].Backends[0])
+		if got := Diagnose(c.Evidence); len(got) != 1 || !strings.Contains(got[0].Text, tt.text) || !strings.Contains(got[0].Advice, tt.advice) {
+			t.Errorf("%s: got %+v, want %q and %q", name, got, tt.text, tt.advice)
+		}
 	}
 }

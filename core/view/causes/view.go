@@ -125,6 +125,8 @@ type Backend struct {
 	// State is that of consensus.Health.
 	State    string `json:"state"`
 	LastExit string `json:"last_exit,omitempty"`
+	// KeepsFailing reports that restarts have not cured it.
+	KeepsFailing bool `json:"keeps_failing,omitempty"`
 	// Syncing reports that it has been waiting for its disk for a while, which explains silence.
 	Syncing bool `json:"syncing,omitempty"`
 	// StoreProblem is its reason why it cannot use its external store.

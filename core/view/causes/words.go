@@ -125,25 +125,6 @@ func diskCause(node int32, s Stall) Cause {
 	}
 }
 
-func pluginCause(node int32, b Backend) Cause {
-	c := Cause{Kind: Plugin, Node: node, Port: b.Port, Backend: b.Name, Advice: `"quorate consensus status" and the node's log show its last output`}
-	c.Text = fmt.Sprintf("the plugin for %s on %s does not run on node %d", b.Port, b.Name, node)
-	if b.State == "hung" {
-		c.Text = fmt.Sprintf("the plugin for %s on %s hangs on node %d", b.Port, b.Name, node)
-	} else if b.LastExit != "" {
-		c.Text += ": " + b.LastExit
-	}
-	return c
-}
-
-func storeCause(node int32, b Backend) Cause {
-	return Cause{
-		Kind: Store, Node: node, Port: b.Port, Backend: b.Name,
-		Text:   fmt.Sprintf("the plugin for %s on %s cannot use its store on node %d: %s", b.Port, b.Name, node, b.StoreProblem),
-		Advice: fmt.Sprintf("check that the store runs, and that node %d reaches it; the node then continues by itself", node),
-	}
-}
-
 func stuckCause(node int32, s Stall) Cause {
 	return Cause{
 		Kind: Stuck, Node: node, Text: fmt.Sprintf("node %d is stuck: %s has made no progress for %v", node, s.Job, s.age()),

@@ -7,6 +7,9 @@
 //
 // The file may be missing, and is read again whenever it matters. STEP is a step of a switch, as chain.StepOf names it.
 //
+//	crash        the process exits before its handshake
+//	hang         Start never returns, and the process answers nothing more
+//	forget       Start empties the backend's directory first
 //	no-start     Start fails
 //	no-leader    the log waits for a leader, like that of a joining node
 //	exit STEP    the process exits instead of proposing the step
@@ -25,6 +28,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -46,7 +50,11 @@ func main() {
 	if !ok {
 		panic("the built-in backend lacks an optional interface")
 	}
-	var served consensus.Backend = &backend{fullBackend: inner, name: os.Args[1], control: os.Args[3]}
+	b := &backend{fullBackend: inner, name: os.Args[1], control: os.Args[3]}
+	if b.order() == "crash" {
+		panic("the puppet was told to crash")
+	}
+	var served consensus.Backend = b
 	if os.Args[2] == "fixed" {
 		served = fixedBackend{served}
 	}
@@ -86,13 +94,28 @@ func (b *backend) Describe() consensus.Description {
 	return d
 }
 
-// Start obeys no-start.
+// Start obeys hang, forget and no-start.
 func (b *backend) Start(ctx context.Context, cfg consensus.StartConfig) error {
-	if b.order() == "no-start" {
+	switch b.order() {
+	case "hang":
+		return syscall.Kill(os.Getpid(), syscall.SIGSTOP)
+	case "forget":
+		if err := emptyDir(cfg.DataDir); err != nil {
+			return err
+		}
+	case "no-start":
 		return errors.New("the puppet was told not to start")
 	}
 	b.broker = cfg.BrokerID
 	return b.fullBackend.Start(ctx, cfg)
+}
+
+func emptyDir(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
+	}
+	return err
 }
 
 // OpenGroup obeys no-leader.

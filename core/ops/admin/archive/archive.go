@@ -35,8 +35,10 @@ var ErrDamaged = errors.New("the archive is damaged")
 // Header describes an archive's origin and content.
 type Header struct {
 	Cluster string `json:"cluster"`
-	Backend string `json:"backend"`
-	Node    int32  `json:"node"` // the node that wrote the archive
+	// Incarnation is set only in the copy that a node keeps in its data directory.
+	Incarnation string `json:"incarnation,omitempty"`
+	Backend     string `json:"backend"`
+	Node        int32  `json:"node"` // the node that wrote the archive
 	// Index and Term identify the last metadata log entry included in the content.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`

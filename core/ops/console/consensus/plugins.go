@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/view/causes"
 )
 
 // pluginRow is a plugin process.
@@ -47,6 +48,10 @@ func pluginBadge(p admin.PluginStatus) badge {
 	switch {
 	case p.CrashLoop:
 		return badge{"crash loop", "bad"}
+	case p.KeepsFailing:
+		return badge{"keeps failing", "bad"}
+	case causes.IsLoss(p.StoreProblem):
+		return badge{"store lost entries", "bad"}
 	case p.StoreProblem != "":
 		return badge{"store unreachable", "bad"}
 	case p.State == "running":
