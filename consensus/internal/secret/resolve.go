@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/user"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,9 +91,27 @@ func (r *Resolved) refuse(path string, why error) {
 	r.Problems = append(r.Problems, consensus.Diagnostic{Path: strings.TrimPrefix(path, "/"), Message: why.Error()})
 }
 
+// expandHome replaces a leading ~ or ~user, as a shell would. A file that exists under the literal name comes first.
+func expandHome(path string) string {
+	first, _, _ := strings.Cut(path, "/")
+	name, ok := strings.CutPrefix(first, "~")
+	if _, err := os.Lstat(path); !ok || err == nil {
+		return path
+	}
+	if name == "" {
+		if home, err := os.UserHomeDir(); err == nil {
+			return home + path[len(first):]
+		}
+	} else if u, err := user.Lookup(name); err == nil {
+		return u.HomeDir + path[len(first):]
+	}
+	return path
+}
+
 // readFile returns the text in a file, without a byte order mark and final line ends. Unlike a password it may have
 // several lines, as a private key does.
 func readFile(path string) (string, error) {
+	path = expandHome(path)
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):

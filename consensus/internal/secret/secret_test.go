@@ -34,7 +34,9 @@ func TestMask(t *testing.T) {
 }
 
 func TestResolve(t *testing.T) {
-	t.Chdir(t.TempDir())
+	home := t.TempDir()
+	t.Chdir(home)
+	t.Setenv("HOME", home)
 	const fromFile = `{"password_file":"f"}`
 	for _, tt := range []struct{ options, file, want string }{
 		{fromFile, "\ufeff a \r\n", `{"password":" a "}`},
@@ -45,6 +47,8 @@ func TestResolve(t *testing.T) {
 		{fromFile, "\xe4", "save it as UTF-8"},
 		{fromFile, "\n", "is empty"},
 		{fromFile, strings.Repeat("a", maxFileBytes+1), "larger than"},
+		{`{"password_file":"~/f"}`, "a", `{"password":"a"}`},
+		{`{"password_file":"~no-such-user/f"}`, "a", "~no-such-user/f does not exist"},
 		{`{"password_file":"."}`, "", "regular file"},
 		{`{"logins":[{"key_file":"f"}]}`, "a", `{"logins":[{"key":"a"}]}`},
 		{`{"own_file": "f", "size_file": "f"}`, "a", `{"own_file": "f", "size_file": "f"}`},
