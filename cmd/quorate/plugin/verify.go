@@ -216,10 +216,12 @@ func (v *verification) judge(cmd *cobra.Command, out io.Writer, front kit.Front,
 	if v.output == "table" {
 		progress = out
 	}
-	report, err := kit.Run(ctx, front, v.options, func(r kit.Result) { fmt.Fprint(progress, r.Line()+"\n"+r.Details()) })
+	lines := caseLines{out: progress, all: v.verbose || v.trace || len(v.options.OnlyAny) > 0}
+	report, err := kit.Run(ctx, front, v.options, lines.print)
 	if err != nil {
 		return err
 	}
+	lines.sumUp()
 	report.SHA256 = what.sha256
 	if err := v.write(out, report); err != nil {
 		return err
@@ -227,6 +229,30 @@ func (v *verification) judge(cmd *cobra.Command, out io.Writer, front kit.Front,
 	err = v.conclude(cmd, progress, report, what)
 	_, printErr := fmt.Fprintf(progress, "\n%s\n", report.Verdict())
 	return cmp.Or(err, printErr)
+}
+
+// caseLines prints a line for each case as it ends. The cases that do not apply share one line, unless all is set.
+type caseLines struct {
+	out     io.Writer
+	all     bool
+	omitted int
+}
+
+func (c *caseLines) print(r kit.Result) {
+	if r.DoesNotApply() && !c.all {
+		c.omitted++
+		return
+	}
+	fmt.Fprint(c.out, r.Line()+"\n"+r.Details())
+}
+
+func (c *caseLines) sumUp() {
+	switch {
+	case c.omitted == 1:
+		fmt.Fprintln(c.out, "1 case does not apply to this backend; --verbose lists it")
+	case c.omitted > 1:
+		fmt.Fprintf(c.out, "%d cases do not apply to this backend; --verbose lists them\n", c.omitted)
+	}
 }
 
 // conclude returns why the command fails, or writes the certificate if one was asked for.

@@ -150,6 +150,12 @@ type Result struct {
 // Failed reports whether the case found a violation.
 func (r Result) Failed() bool { return len(r.Findings) > 0 }
 
+// The reasons why a case needs more than the backend offers.
+const (
+	fixedMembers = "the backend's members are fixed"
+	notClaimed   = "the backend does not claim the capability "
+)
+
 // skip returns why c cannot be run, or "".
 func skip(front Front, o Options, c Case, d consensus.Description) string {
 	_, processes := front.(commander)
@@ -165,9 +171,9 @@ func skip(front Front, o Options, c Case, d consensus.Description) string {
 	case tooSmall(c, o, d):
 		return fmt.Sprintf("it needs %d replicas", max(c.Nodes, c.Members))
 	case changesMembers(c) && !slices.Contains(d.Capabilities, c.Needs) && !slices.Contains(d.Capabilities, consensus.CapLearners):
-		return "the backend's members are fixed"
+		return fixedMembers
 	case c.Needs != 0 && !slices.Contains(d.Capabilities, c.Needs):
-		return fmt.Sprintf("the backend does not claim the capability %s", c.Needs)
+		return notClaimed + c.Needs.String()
 	case c.Faults && !injectable:
 		return "storage faults can only be injected into processes"
 	case c.Gate && !injectable: // an in-process backend is asked to block its own syncs

@@ -2,7 +2,9 @@ package kit
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -16,6 +18,48 @@ var clusterCases = []Case{
 	{Number: 13, Name: "a leader without followers steps down", Level: 2, Nodes: 3, Rules: []string{"T5", "P3", "R1"}, run: withoutFollowers, notOnStore: noPeers},
 	{Number: 15, Name: "a leader is frozen", Level: 3, Nodes: 3, Rules: []string{"R1", "P1", "P3", "T2", "D3"}, Process: true, run: frozenLeader},
 	{Number: 21, Name: "transfer of leadership", Level: 3, Nodes: 3, Rules: []string{"P2", "P3", "T2", "D3"}, Needs: consensus.CapLeaderTransfer, run: transfer},
+	{Number: 39, Name: "a leader keeps its term under load", Level: 2, Nodes: 3, Rules: []string{"T8", "P3"}, Alone: true, run: steadyLeader},
+}
+
+// steadyLeader injects no fault. A backend that gives up its term over a batch still commits everything in the end, so
+// no other case notices.
+func steadyLeader(l *lab) {
+	useBrokerTiming(l)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	limits := l.described.Limits
+	for range l.scale(1, 3, 10) {
+		for _, size := range []int{1 << 10, largeEntry - 64} {
+			count := min(256, int(limits.MaxInflightProposals), int(min(limits.MaxInflightBytes, topicWindow*largeEntry))/(size+64))
+			l.cluster.persists("T8", func() (string, bool) { return burst(l, max(count, 1), size) })
+		}
+	}
+	l.load.converge()
+}
+
+// burst is one window of steadyLeader. It has count proposals in flight at once, twice.
+func burst(l *lab, count, size int) (what string, stalled bool) {
+	leader, at := l.cluster.leader()
+	for range 2 {
+		commands := make([]string, count)
+		for i := range commands {
+			name := l.load.command()
+			commands[i] = name + strings.Repeat(" ", size-len(name))
+		}
+		var results []<-chan consensus.Result
+		for _, command := range commands {
+			results = append(results, l.load.propose(leader, at.Term, command))
+		}
+		_, stalledNow := l.cluster.watchUntil(l.opts.Patience, func() bool { return len(results[count-1]) > 0 })
+		stalled = stalled || stalledNow
+		lost := false
+		for _, r := range results {
+			lost = l.load.await(r).Outcome == consensus.Unknown || lost
+		}
+		if _, now := l.cluster.leader(); lost || now.Term != at.Term {
+			return fmt.Sprintf("without a fault, replica %d lost term %d while %d proposals of %d bytes were in flight", leader.id, at.Term, count, size), stalled
+		}
+	}
+	return "", stalled
 }
 
 func elections(l *lab) {

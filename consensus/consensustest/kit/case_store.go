@@ -140,17 +140,22 @@ func loseAnswer(l *lab, step time.Duration, how traffic) bool {
 }
 
 // lateAppend holds a leader's append back until its successor has committed. The leader is suspended meanwhile, so that it
-// cannot cancel the statement.
+// cannot cancel the statement. An append may take several exchanges, such as a comparison and then a write, so the rounds
+// let different numbers of them pass first.
 func lateAppend(l *lab) {
 	l.cluster.atLeast(time.Second)
 	l.cluster.startAll(consensus.OpenBootstrap)
-	for range l.scale(2, 6, 20) {
+	for round := range l.scale(4, 8, 20) {
 		l.load.commit(20, 4)
 		leader, at := l.cluster.leader()
 		l.cluster.links.setStore(leader, withheld, passing)
 		command := l.load.command()
 		late := l.load.propose(leader, at.Term, command)
 		l.pause(firstStep) // usually enough for it to be sent
+		for range round % 4 {
+			l.cluster.links.proxies.Release(leader.id, theStore, time.Now(), math.MaxInt)
+			l.pause(firstStep)
+		}
 		var next consensus.Leadership
 		whileSuspended(leader, func() {
 			_, next = replace(l, leader, at.Term)
@@ -208,7 +213,10 @@ func storeOutage(l *lab) {
 		}
 		starting := l.cluster.nodes[round%3]
 		starting.kill()
-		if err := starting.tryStart(consensus.OpenRecover); err != nil && !errors.Is(err, consensus.ErrStoreUnreachable) {
+		starting.impatient = true
+		err := starting.tryStart(consensus.OpenRecover)
+		starting.impatient = false
+		if err != nil && !errors.Is(err, consensus.ErrStoreUnreachable) {
 			l.giveUp("E3", "replica %d starts while its store is unreachable, and does not answer STORE_UNREACHABLE: %v", starting.id, err)
 		}
 		l.cluster.links.heal()

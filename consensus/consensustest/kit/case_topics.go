@@ -206,13 +206,14 @@ func useBrokerTiming(l *lab) {
 	}
 }
 
-// largeEntries kills a leader that has large entries in flight. After its restart it delivers them from its disk.
+// largeEntries commits large entries, and then kills a leader that has some in flight. After its restart it delivers them from its disk.
 func largeEntries(l *lab) {
 	useBrokerTiming(l)
 	l.cluster.startAll(consensus.OpenBootstrap)
 	g := newTopicGroup(l, "G3", 2, l.cluster.nodes, largeEntry, largeEntry, smallEntry, largeEntry-1, 64<<10+1, largeEntry, largeEntry/2)
 	g.open(consensus.OpenBootstrap, g.voters...)
 	for range l.scale(1, 3, 10) {
+		l.cluster.persists("G3", func() (string, bool) { return commitInOneTerm(l, g) })
 		leader, _ := g.leader()
 		halfway := g.writer.committed.Load() + 2*topicWindow
 		done := g.commitLater(4 * topicWindow)
@@ -223,6 +224,22 @@ func largeEntries(l *lab) {
 		g.await("commits", done)
 		g.converge()
 	}
+}
+
+// commitInOneTerm is the window of largeEntries that has no fault.
+func commitInOneTerm(l *lab, g *topicGroup) (what string, stalled bool) {
+	_, term := g.leader()
+	done := g.commitLater(2 * topicWindow)
+	_, stalled = l.cluster.watchUntil(l.opts.Patience, func() bool {
+		_, now := g.ready()
+		l.checks.sawTerm(now) // for persists
+		return done()
+	})
+	g.await("commits", done)
+	if _, now := g.leader(); now != term {
+		return fmt.Sprintf("without a fault, group %d went from term %d to term %d while it committed large entries", g.id, term, now), stalled
+	}
+	return "", stalled
 }
 
 const (

@@ -35,6 +35,8 @@ type Launch struct {
 	Gated bool
 	// Strange adds to every message fields that no version of the contract defines.
 	Strange bool
+
+	impatient bool // the start fails at the first STORE_UNREACHABLE
 }
 
 // Replica is one started backend.

@@ -40,6 +40,7 @@ type node struct {
 	plaintext bool               // it runs without TLS
 	faults    string             // fault injection directory, if enabled
 	gated     bool               // its syncs can be held back
+	impatient bool               // it does not wait for its store when it starts
 	joined    bool               // not an initial member
 	removed   bool               // no longer a member
 	failures  chan error         // if not nil, receives the error that ends the delivery, which is then no finding
@@ -70,6 +71,7 @@ func (n *node) launch(mode consensus.OpenMode) Launch {
 		start.Peer.TLS = n.tls
 	}
 	launch := Launch{Start: start, Groups: n.cluster.groups(n, mode), RunDir: filepath.Join(n.cluster.dir, "run", fmt.Sprint(n.id)), Strange: n.cluster.strange}
+	launch.impatient = n.impatient
 	if _, processes := n.cluster.front.(commander); processes {
 		launch.Gated = n.gated
 	}

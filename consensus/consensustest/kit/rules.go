@@ -15,6 +15,7 @@ var statements = map[string]string{
 	"T5": "A leader that cannot reach a quorum stops leading within two election timeouts.",
 	"T6": "Events report the newest state, and a replica that is connected to a ready leader eventually reports it.",
 	"T7": "A slow disk does not cost a leader its term.",
+	"T8": "Without a fault, a leader keeps its term under any load within the backend's limits.",
 
 	"P1": "A proposal is appended only by the leader of its expected term.",
 	"P2": "The proposals of a group and term are appended in the order of their sequences, without gaps.",
@@ -60,7 +61,7 @@ var statements = map[string]string{
 
 	"G1": "Independent groups open at any time, in a process without the metadata group.",
 	"G2": "A destroyed group is gone, and the others are unharmed.",
-	"G3": "Several proposals of 1 MiB in flight are delivered byte for byte.",
+	"G3": "Several proposals of 1 MiB in flight are committed without elections, and delivered byte for byte.",
 	"G4": "The log behind a snapshot is freed, whatever idle groups hold.",
 	"G5": "A member that was away catches up from the log, and memory stays bounded.",
 	"G6": "A busy group neither deposes nor starves a quiet one.",

@@ -11,7 +11,12 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensuspb"
+	"github.com/quorate/quorate/consensus/consensustest/internal/redirect"
+	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
 // theStore is the external store's id among the links. No replica has it.
@@ -50,6 +55,12 @@ func (c Case) inapplicable(d consensus.Description) string {
 // NotApplicable reports whether the case was skipped because it has no meaning for this kind of backend.
 func (r Result) NotApplicable() bool { return strings.HasPrefix(r.Skipped, notApplicable) }
 
+// DoesNotApply reports whether the case was skipped because of what the backend is: it is not applicable, or needs a
+// capability that the backend does not claim.
+func (r Result) DoesNotApply() bool {
+	return r.NotApplicable() || r.Skipped == fixedMembers || strings.HasPrefix(r.Skipped, notClaimed)
+}
+
 // SelectedFor is like [Selected], but leaves out the cases for external stores if the backend has none and o names no cases.
 func SelectedFor(o Options, d consensus.Description) []Case {
 	named := len(patterns(o.Only, o.OnlyAny)) > 0
@@ -79,7 +90,7 @@ func (cl *cluster) formOnStore(c Case) {
 
 // linkToStore puts proxies of its own between n and the store.
 func (cl *cluster) linkToStore(n *node) {
-	options, err := redirectOptions(cl.t.opts.Backend, cl.described.ConfigSchema, func(target string) string {
+	options, err := redirect.Options(cl.t.opts.Backend, cl.described.ConfigSchema, func(target string) string {
 		address := cl.freePort()
 		cl.t.must(cl.links.proxies.Listen(n.id, theStore, address, target))
 		return address
@@ -97,6 +108,28 @@ func (w *network) setStore(n *node, requests, answers traffic) {
 	w.timeline.note("traffic from replica %d to the store %s, and traffic back %s", n.id, requests, answers)
 	w.proxies.Set(n.id, theStore, requests.link())
 	w.proxies.Set(theStore, n.id, answers.link())
+}
+
+const (
+	// storePause is the time between two attempts to start, as in a node.
+	storePause = 500 * time.Millisecond
+	// storePatience ends the attempts before the start's own time limit does, so that the report has the plugin's reason.
+	storePatience = startPatience - 10*time.Second
+)
+
+// awaitStore repeats Start and OpenGroup in the same process while they answer STORE_UNREACHABLE, as a node does (rule E3).
+func awaitStore(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	starts := method == consensuspb.Consensus_Start_FullMethodName || method == consensuspb.Consensus_OpenGroup_FullMethodName
+	for began := time.Now(); ; {
+		err := invoke(ctx, method, req, reply, cc, opts...)
+		if err == nil || !starts || !errors.Is(wire.FromStatus(err), consensus.ErrStoreUnreachable) {
+			return err
+		}
+		wait(ctx, storePause)
+		if ctx.Err() != nil || time.Since(began) > storePatience {
+			return err
+		}
+	}
 }
 
 // groupRetirer is a Replica that can end a log for all members.

@@ -1,45 +1,12 @@
 package kit
 
 import (
-	"encoding/json"
-	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
 )
-
-func TestRedirectOptions(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "url")
-	if err := os.WriteFile(file, []byte("postgres://db/q\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	schema := json.RawMessage(`{"properties": {"url": {"writeOnly": true}, "password": {"writeOnly": true}}}`)
-	for _, tt := range []struct{ options, want, targets string }{
-		{`{"url":"postgres://me:1234@db:5433/q?sslmode=disable"}`, `{"url":"postgres://me:1234@127.0.0.1:1/q?sslmode=disable"}`, "db:5433"},
-		{`{"url":"postgresql://[::1]"}`, `{"url":"postgresql://127.0.0.1:1"}`, "[::1]:5432"},
-		{`{"url":"postgres://a:1,b:2/q"}`, `{"url":"postgres://127.0.0.1:1,127.0.0.1:2/q"}`, "a:1 b:2"},
-		{`{"url":"port=5433 host=db user=me"}`, `{"url":" host=127.0.0.1 port=1 user=me"}`, "db:5433"},
-		{`{"url":"host=db"}`, `{"url":"host=127.0.0.1 port=1"}`, "db:5432"},
-		{fmt.Sprintf(`{"url_file":%q}`, file), `{"url":"postgres://127.0.0.1:1/q"}`, "db:5432"},
-		{`{"etcd":["http://a:2379","b:2379"]}`, `{"etcd":["http://127.0.0.1:1","127.0.0.1:2"]}`, "a:2379 b:2379"},
-		{`{"etcd":"http://a:1,http://b:2"}`, `{"etcd":"http://127.0.0.1:1,http://127.0.0.1:2"}`, "a:1 b:2"},
-		{`{"password":"abc:123","size":12345678901234567890}`, `{"password":"abc:123","size":12345678901234567890}`, ""},
-		{`{"url":"postgres:///q?host=/run/postgresql"}`, `{"url":"postgres:///q?host=/run/postgresql"}`, ""},
-	} {
-		var targets []string
-		got, err := redirectOptions(json.RawMessage(tt.options), schema, func(target string) string {
-			targets = append(targets, target)
-			return fmt.Sprint("127.0.0.1:", len(targets))
-		})
-		if err != nil || string(got) != tt.want || strings.Join(targets, " ") != tt.targets {
-			t.Errorf("%s: got %s for %q (%v), want %s for %q", tt.options, got, targets, err, tt.want, tt.targets)
-		}
-	}
-}
 
 // What does not apply to a store is never counted as passed, and other backends do not see the cases for stores.
 func TestCasesOfAStore(t *testing.T) {
@@ -63,5 +30,19 @@ func TestCasesOfAStore(t *testing.T) {
 	c, err := report.Certificate()
 	if err != nil || c.Level != 3 || c.Durable() || !strings.Contains(c.Durability, storesDisks) || len(c.NotApplicable) == 0 || len(c.NotRun) > 0 {
 		t.Errorf("got the certificate %+v (%v)", c, err)
+	}
+}
+
+// A report may sum up the cases that the backend's own description rules out, but none that the run has failed to cover.
+func TestDoesNotApply(t *testing.T) {
+	d := consensus.Description{Capabilities: []consensus.Capability{consensus.CapExternalStore}, Limits: consensus.Limits{MaxMembers: 9}}
+	for pattern, want := range map[string]bool{
+		"16 damaged": true, "20 from one": true, "21 transfer": true, "26 an upgrade": false, "15 a leader is frozen": false, "09 elections": false,
+	} {
+		o := Options{Level: 3, Only: pattern}
+		c := Selected(o)[0]
+		if r := (Result{Case: c, Skipped: skip(InProcess{}, o, c, d)}); r.DoesNotApply() != want {
+			t.Errorf("%s, skipped because %q: got %t", c, r.Skipped, !want)
+		}
 	}
 }

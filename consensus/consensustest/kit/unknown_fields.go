@@ -50,10 +50,17 @@ func ours(method string) bool {
 }
 
 // dial returns the options for connecting to the replica.
-func (l Launch) dial() []grpc.DialOption {
-	if !l.Strange {
-		return nil
+func (l Launch) dial() (options []grpc.DialOption) {
+	if !l.impatient {
+		options = append(options, grpc.WithChainUnaryInterceptor(awaitStore))
 	}
+	if l.Strange {
+		options = append(options, withUnknownFields()...)
+	}
+	return options
+}
+
+func withUnknownFields() []grpc.DialOption {
 	unary := func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		if m, ok := req.(proto.Message); ok && ours(method) {
 			req = strange(m)

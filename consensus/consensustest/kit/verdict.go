@@ -7,8 +7,9 @@ import (
 )
 
 // Version is the version of the kit. It grows when the kit finds a kind of mistake that it did not find before. Version 2
-// attacks the algorithm; version 3 damages every file and fails real syncs. The certificates of version 1 name no version.
-const Version = 3
+// attacks the algorithm; version 3 damages every file and fails real syncs; version 4 finds leaders that lose their terms
+// under load. The certificates of version 1 name no version.
+const Version = 4
 
 // Verdict returns the outcome of the run in one line.
 func (r *Report) Verdict() string {

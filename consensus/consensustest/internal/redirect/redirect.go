@@ -1,4 +1,6 @@
-package kit
+// Package redirect puts a test between a plugin and its store, by changing the addresses in the plugin's options. That
+// needs no help from the plugin, so it works with any database client in any language.
+package redirect
 
 import (
 	"bytes"
@@ -10,9 +12,6 @@ import (
 
 	"github.com/quorate/quorate/consensus/internal/secret"
 )
-
-// The kit reaches a plugin's link to its store by changing the addresses in its options. That needs no help from the
-// plugin, so it works with any database client in any language.
 
 const hostPattern = `(?:\[[0-9a-fA-F:]+\]|[\w.-]+)`
 
@@ -32,9 +31,9 @@ var defaultPorts = map[string]string{
 	"postgres": postgresPort, "postgresql": postgresPort, "mysql": "3306", "redis": "6379", "http": "80", "https": "443",
 }
 
-// redirectOptions returns options in which each TCP address is replaced by proxy's result for it. Secrets from files are
+// Options returns options in which each TCP address is replaced by proxy's result for it. Secrets from files are
 // read first.
-func redirectOptions(options, schema json.RawMessage, proxy func(target string) string) (json.RawMessage, error) {
+func Options(options, schema json.RawMessage, proxy func(target string) string) (json.RawMessage, error) {
 	if len(options) == 0 {
 		return nil, nil
 	}
