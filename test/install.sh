@@ -68,7 +68,10 @@ for need; do
   qemu:dist) program qemu-aarch64 qemu-user && program kcat ;; # only a recommended package would register binary formats
   qemu:*) ;;
   postgresql:quick | postgresql:gate) ;; # they only compile the backend on it
-  postgresql:*) compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || command -v initdb >/dev/null || package postgresql ;;
+  postgresql:*)
+    compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || command -v initdb >/dev/null || package postgresql
+    [[ -x /usr/sbin/pgbouncer ]] || program pgbouncer
+    ;;
   seaweedfs:long) seaweedfs ;;
   seaweedfs:*) ;; # the other tiers use a directory
   containers:*) containers && orchestrators && testcontainers ;;

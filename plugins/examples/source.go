@@ -12,5 +12,5 @@ import "embed"
 //go:embed rust/.gitignore rust/*.toml rust/Cargo.lock rust/DESIGN.md rust/src
 //go:embed rust/sdk/Cargo.toml rust/sdk/build.rs rust/sdk/src
 //go:embed rust/sdk/proto/controller.proto rust/sdk/proto/health.proto
-//go:embed store/*.go store/schema.sql store/store.mod store/store.sum
+//go:embed store/*.go store/store.mod store/store.sum
 var Source embed.FS

@@ -40,7 +40,7 @@ func TestPluginNewWritesProjects(t *testing.T) {
 			"go.mod": "github.com/lni/dragonboat/v4 v4", "go.sum": "github.com/lni/dragonboat/v4 v4", "README.md": "switch ./boat",
 		},
 		"books --store": {
-			"main.go": `const name = "books"`, "schema.sql": "CREATE TABLE quorate_logs", "go.mod": "github.com/jackc/pgx/v5 v5",
+			"main.go": `const name = "books"`, "store.go": "CREATE TABLE quorate_store", "store_test.go": "storetest.Run", "go.mod": "github.com/jackc/pgx/v5 v5",
 			"go.sum": "github.com/jackc/pgx/v5 v5", "README.md": "switch ./books",
 		},
 		"mine --language rust --replicated": {"Cargo.toml": `name = "mine"`},

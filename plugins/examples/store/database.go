@@ -5,150 +5,93 @@ package main
 import (
 	"cmp"
 	"context"
-	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/watched"
+	"github.com/quorate/quorate/consensus/sdk/stored"
 )
 
-//go:embed schema.sql
-var schema string
+type database struct{ pool *pgxpool.Pool }
 
-const (
-	statementTimeout = 10 * time.Second // for everything but snapshots and leases
-	checkTimeout     = 3 * time.Second  // a database that is silent for this long counts as unreachable
-	retryPause       = 100 * time.Millisecond
-)
-
-// logRow is a row of quorate_logs. Statements and notifications return it as JSON.
-type logRow struct {
-	ID                                         string
-	Members                                    []consensus.Member
-	Leader, Term, First, Last, Snapshot, Bytes uint64
-}
-
-// database holds the connections. Every change is a single statement, so a replica that freezes holds no lock.
-type database struct {
-	data    *pgxpool.Pool
-	leases  *pgxpool.Pool        // apart, so that a renewal never waits behind large entries
-	problem watched.Value[error] // why no notifications arrive
-	stop    context.CancelFunc
-}
-
-// connect creates the tables if they are missing, and calls changed for each change of a log.
-func connect(ctx context.Context, config *pgxpool.Config, changed func(*logRow)) (*database, error) {
-	c := config.ConnConfig
-	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, checkTimeout)
-	c.RuntimeParams["synchronous_commit"] = cmp.Or(c.RuntimeParams["synchronous_commit"], "on") // whatever the server's default is
-	c.RuntimeParams["default_transaction_isolation"] = "read committed"
-	c.RuntimeParams["enable_seqscan"] = "off" // a plan for an empty table would outlive it
-	if err := createTables(ctx, c); err != nil {
-		// No retry cures a wrong password (class 28), a missing database or a missing privilege.
-		if state := sqlState(err); strings.HasPrefix(state, "28") || state == "3D000" || state == "42501" {
-			return nil, fmt.Errorf("%w: option url: %w", consensus.ErrInvalidArgument, err)
-		}
-		return nil, unreachable(err)
-	}
-	small := config.Copy()
-	config.MaxConns, small.MaxConns = 4, 2
-	data, dataErr := pgxpool.NewWithConfig(context.Background(), config)
-	leases, leasesErr := pgxpool.NewWithConfig(context.Background(), small)
-	if err := errors.Join(dataErr, leasesErr); err != nil {
+func connect(ctx context.Context, s settings) (stored.Store, error) {
+	config, err := parseURL(s.url)
+	if err != nil {
 		return nil, err
 	}
-	life, stop := context.WithCancel(context.Background())
-	db := &database{data: data, leases: leases, stop: stop}
-	go func() {
-		for again := true; again; again = pause(life, retryPause) {
-			db.problem.Set(db.listen(life, c, changed))
-		}
-	}()
-	return db, nil
-}
-
-func createTables(ctx context.Context, config *pgx.ConnConfig) error {
-	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
-	defer cancel()
-	conn, err := pgx.ConnectConfig(ctx, config)
+	pool, err := pgxpool.NewWithConfig(context.Background(), config)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer hangUp(ctx, conn)
-	var exist bool
-	if err := conn.QueryRow(ctx, `SELECT to_regclass('quorate_logs') IS NOT NULL`).Scan(&exist); err != nil || exist {
-		return err
-	}
-	// The script is one transaction. Replicas that start at the same time take turns, and the later ones find the tables.
-	if _, err = conn.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext('quorate'));"+schema); sqlState(err) == "42P07" {
-		return nil
-	}
-	return err
-}
-
-// listen passes on notifications until its connection breaks. A group catches up on those that it has missed when it
-// next looks at the lease.
-func (db *database) listen(ctx context.Context, config *pgx.ConnConfig, changed func(*logRow)) error {
-	conn, err := pgx.ConnectConfig(ctx, config)
+	db := database{pool}
+	// Replicas that start at the same time take turns, and the later ones find the table.
+	_, err = db.query(ctx, `DO $$ BEGIN PERFORM pg_advisory_xact_lock(hashtext('quorate'));
+		IF to_regclass('quorate_store') IS NULL THEN `+schema+`; END IF; END $$`)
 	if err != nil {
-		return err
+		go pool.Close() // it would wait for a server that is silent
 	}
-	defer hangUp(ctx, conn)
-	if _, err := conn.Exec(ctx, `LISTEN quorate`); err != nil {
-		return err
+	// No retry cures a wrong password (class 28), a missing database or a missing privilege.
+	if state := sqlState(err); strings.HasPrefix(state, "28") || state == "3D000" || state == "42501" {
+		err = fmt.Errorf("%w: option url: %w", consensus.ErrInvalidArgument, err)
 	}
-	db.problem.Set(nil)
-	for {
-		n, err := conn.WaitForNotification(ctx)
-		if err != nil {
-			return err
-		}
-		var row logRow
-		if err := json.Unmarshal([]byte(n.Payload), &row); err != nil {
-			return fmt.Errorf("read a notification: %w", err)
-		}
-		changed(&row)
-	}
+	return db, err
 }
 
-// close does not wait for a database that is silent.
-func (db *database) close() {
-	db.stop()
-	go db.data.Close()
-	go db.leases.Close()
+type row struct {
+	Version string
+	Value   []byte
+	Keys    []string
 }
 
-func hangUp(ctx context.Context, conn *pgx.Conn) { _ = conn.Close(ctx) } // it has nothing to commit
+// query runs a statement in one round trip, and returns its row, if it has one. Each transaction brings its settings
+// along, so they hold behind a pooler and whatever the server's defaults are.
+func (db database) query(ctx context.Context, sql string, args ...any) (row, error) {
+	var readOnly bool
+	var rows []row
+	var batch pgx.Batch
+	batch.Queue(`BEGIN ISOLATION LEVEL READ COMMITTED`)
+	batch.Queue(`SELECT current_setting('transaction_read_only')::bool, set_config('synchronous_commit', 'on', true)`).
+		QueryRow(func(r pgx.Row) error { return r.Scan(&readOnly, nil) })
+	batch.Queue(sql, args...).Query(func(r pgx.Rows) (err error) {
+		rows, err = pgx.CollectRows(r, pgx.RowToStructByNameLax[row])
+		return err
+	})
+	batch.Queue(`COMMIT`)
+	switch err := db.pool.SendBatch(ctx, &batch).Close(); {
+	case readOnly: // its rows may be stale
+		db.pool.Reset()
+		return row{}, errors.New("the server is a standby, or read-only")
+	case sqlState(err) == "42P01": // a missing table has no rows
+		return row{}, nil
+	case err != nil || len(rows) == 0:
+		return row{}, err
+	}
+	return rows[0], nil
+}
+
+// missing returns ErrMissing, unless the key is the head of a log in quorate_logs. Projects from before package stored
+// use that table, and a cluster whose executable was replaced must not take its log for lost or new.
+func (db database) missing(ctx context.Context, key string) error {
+	log, _ := url.PathUnescape(strings.ReplaceAll(key, ".", "%")) // every dot in a key begins an escape
+	r, err := db.query(ctx, `SELECT array_agg(relname) AS keys FROM pg_class WHERE oid = to_regclass('quorate_logs')`)
+	if len(r.Keys) > 0 {
+		r, err = db.query(ctx, `SELECT array_agg(id) AS keys FROM quorate_logs WHERE id || '/head' = $1`, log)
+	}
+	if len(r.Keys) > 0 {
+		return fmt.Errorf("the log %s is in the tables of an earlier project: put its executable back, and then switch to this one", r.Keys[0])
+	}
+	return cmp.Or(err, stored.ErrMissing)
+}
 
 func sqlState(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
 	}
 	return ""
-}
-
-// unreachable marks an error as an outage, after which the broker tries again (rule E3).
-func unreachable(err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", consensus.ErrStoreUnreachable, err)
-}
-
-// pause waits for d, and reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -1,0 +1,53 @@
+//go:build ignore
+
+package main
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+const urlForm = "postgres://USER:PASSWORD@HOST:5432/DATABASE"
+
+var (
+	// wellFormed matches a URL with at most one @, which precedes the path, and libpq's form "host=db user=app".
+	wellFormed = regexp.MustCompile(`^postgres(ql)?://([^@/?\s]*@)?[^@\s]*$|^(host|port|dbname|user|password|service|sslmode) *=`)
+	hostName   = regexp.MustCompile(`^[\w.:%-]+$|^/`)
+	// serverSettings are the parameters that may be passed on to the server. Any other is more likely a mistake.
+	serverSettings = []string{"application_name", "options", "search_path", "timezone"}
+)
+
+// parseURL never quotes the URL or the parser's error, because any part of a mistyped URL may belong to the password.
+func parseURL(url string) (*pgxpool.Config, error) {
+	url = strings.TrimSpace(url)
+	if url == "" {
+		return nil, errors.New("is missing: give the database's URL, or name a file that holds it in url_file")
+	}
+	if !wellFormed.MatchString(url) {
+		return nil, errors.New("must have the form " + urlForm + "; in the user or the password, write @ as %40, / as %2F, ? as %3F and a space as %20")
+	}
+	config, err := pgxpool.ParseConfig(url)
+	if err != nil || !hostName.MatchString(config.ConnConfig.Host) || strings.Contains(config.ConnConfig.Database, "=") {
+		return nil, errors.New("must have the form " + urlForm + "?NAME=VALUE; check the host, the port, the parameters and the files that they name, and write % as %25")
+	}
+	c := config.ConnConfig
+	for parameter := range c.RuntimeParams {
+		if !slices.Contains(serverSettings, parameter) {
+			return nil, errors.New("has an unknown parameter: use those of libpq, as in " + urlForm + "?sslmode=require")
+		}
+	}
+	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // of several hosts, skip the standbys
+	c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe               // a pooler may not know a prepared statement
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 3*time.Second)
+	config.PingTimeout = cmp.Or(config.PingTimeout, time.Second)
+	config.MaxConns = 6
+	return config, nil
+}
