@@ -16,9 +16,11 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
+// bulk is the topic of large batches.
+var bulk = series{topic: "bulk", format: "%01000d", first: 1, last: 3000}
+
 // The samples of the fifth release hold all that those of the fourth do, a topic of large batches, and an ACL for a subnet.
 func TestFifthReleaseSamples(t *testing.T) {
-	bulk := series{topic: "bulk", format: "%01000d", first: 1, last: 3000}
 	eachSample(t, fifthRelease, 5, func(t *testing.T, binary, name, archive string) {
 		s := unpackSample(t, binary, archive)
 		identities := s.identities(t)

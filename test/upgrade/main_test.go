@@ -21,6 +21,7 @@ const (
 	thirdRelease  = "1f3c9c68" // feature level 5
 	fourthRelease = "f82efde0" // feature level 6
 	fifthRelease  = "98cc8575" // feature level 7
+	sixthRelease  = "c7212b9e" // feature level 8
 )
 
 // current is the binary of this version.

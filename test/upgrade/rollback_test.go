@@ -31,6 +31,9 @@ func TestFourthReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, f
 //test:dist
 func TestFifthReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, fifthRelease, 7) }
 
+//test:dist
+func TestSixthReleaseOpensWhatThisVersionLeaves(t *testing.T) { rollBackTo(t, sixthRelease, 8) }
+
 func rollBackTo(t *testing.T, release string, level int16) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
@@ -57,7 +60,7 @@ func rollBackTo(t *testing.T, release string, level int16) {
 					t.Errorf("mirror create printed %q", errs)
 				}
 			}
-			for _, pattern := range []string{"identity", "identity.spare", "moved-here", "*@topics.stamp", "consensus/*@topics/current/groups/*.labels", "*-aside/aside.json"} {
+			for _, pattern := range []string{"identity", "identity.spare", "metadata.qa", "moved-here", "*@topics.stamp", "consensus/*@topics/current/groups/*.labels", "*-aside/aside.json"} {
 				if found, _ := filepath.Glob(filepath.Join(r.c.Node(1).DataDir(), pattern)); len(found) == 0 {
 					t.Errorf("node 1 has no %s, so the rollback does not meet one", pattern)
 				}

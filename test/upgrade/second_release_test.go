@@ -127,7 +127,7 @@ func unpackSample(t *testing.T, binary, archive string) sample {
 		}
 	}
 	extract(t, archive, s.Node(1))
-	if strings.Contains(archive, fourthRelease) || strings.Contains(archive, fifthRelease) {
+	if slices.Contains([]string{fourthRelease, fifthRelease, sixthRelease}, filepath.Base(filepath.Dir(archive))) {
 		s.Env = append(s.Env, "QUORATE_TIERING__URL=file://"+filepath.Join(s.Node(1).Dir, "objects"))
 	}
 	for _, n := range s.Nodes() {
