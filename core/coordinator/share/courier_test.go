@@ -3,6 +3,7 @@ package share
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -56,6 +57,13 @@ func TestEveryWayToBeArchivedWritesADeadLetter(t *testing.T) {
 	}
 }
 
+func shown(field []byte) string {
+	if field == nil {
+		return "null"
+	}
+	return fmt.Sprintf("%.20q", field)
+}
+
 func TestADeadLetterHasKafkasHeaders(t *testing.T) {
 	for copies, content := range map[string]string{"true": `"k" ""`, "false": "null null"} {
 		withLetters(t, func(b *broker) {
@@ -66,12 +74,6 @@ func TestADeadLetterHasKafkasHeaders(t *testing.T) {
 			now := time.Now().UnixMilli()
 			b.rejectFirst("jobs")
 			r := b.recordsOf(dlq)[0]
-			shown := func(field []byte) string {
-				if field == nil {
-					return "null"
-				}
-				return fmt.Sprintf("%q", field)
-			}
 			b.want("key and value", shown(r.Key)+" "+shown(r.Value), content)
 			b.want("timestamp", r.Timestamp, now)
 			b.want("headers", fmt.Sprintf("%s", r.Headers), "[{__dlq.errors.topic jobs} {__dlq.errors.partition 0} {__dlq.errors.offset 0} "+
@@ -303,12 +305,74 @@ func TestARecordThatFitsOnlyCompressedIsCopied(t *testing.T) {
 	}
 }
 
-func TestRecordsDoNotCircleThroughDeadLetterTopics(t *testing.T) {
-	for name, c := range map[string]struct{ route, want string }{
-		"its own topic":     {"a a", "a"},
-		"two topics":        {"a b a", "a b"},
-		"four topics":       {"a b c d a", "a b c:dlq.a d:dlq.a,dlq.b"},
-		"into a later loop": {"a b c d b", "a b c:dlq.a d:dlq.a,dlq.b"},
+// incompressible returns bytes that no codec makes smaller.
+func incompressible(size int) []byte {
+	value := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
+	return value
+}
+
+func TestALargeRecordDoesNotStopItsQueue(t *testing.T) {
+	const limit = 5000
+	for name, c := range map[string]struct {
+		key, value []byte
+		codec      record.Codec
+		setting    string // of the dead-letter topic
+		want       string // the key and value of the large record's letter
+	}{
+		"a value":                    {key: []byte("k"), value: incompressible(2 * limit), want: "null null"},
+		"a key":                      {key: incompressible(2 * limit), want: "null null"},
+		"too large with its headers": {value: incompressible(limit - 100), want: "null null"},
+		"too large when compressed":  {value: incompressible(2 * limit), codec: record.Zstd, want: "null null"},
+		"a topic that decompresses":  {value: make([]byte, 2*limit), codec: record.Gzip, setting: "compression.type=uncompressed", want: "null null"},
+		"a compacted topic":          {key: []byte("k"), value: incompressible(2 * limit), setting: "cleanup.policy=compact", want: `"jobs/0/1/workers" ""`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLetters(t, func(b *broker) {
+				b.set(ofTopic(dlq), "max.message.bytes", fmt.Sprint(limit))
+				if name, value, ok := strings.Cut(c.setting, "="); ok {
+					b.set(ofTopic(dlq), name, value)
+				}
+				builder := record.NewBuilder()
+				builder.Add(1, []byte("a"), []byte("before"))
+				builder.Add(1, c.key, c.value)
+				builder.Add(1, []byte("b"), []byte("after"))
+				batch, _, err := record.Batch(builder.Bytes()).Recompress(record.Recompression{Codec: c.codec, Level: 1, Limits: record.DefaultDecompressLimits()})
+				b.must(err)
+				b.append(0, batch)
+				b.rejectUpTo("jobs", 2)
+				var got []string
+				for _, r := range b.recordsOf(dlq) {
+					got = append(got, fmt.Sprintf("%s: %s %s", r.Headers[2].Value, shown(r.Key), shown(r.Value)))
+				}
+				b.want("letters", strings.Join(got, ", "), `0: "a" "before", 1: `+c.want+`, 2: "b" "after"`)
+				b.want("incomplete", b.lettersCounted("incomplete"), 1)
+				b.want("the start", b.store.state().Start, 3)
+			})
+		})
+	}
+}
+
+// trails sums up the letters of a topic by their trails.
+func (b *broker) trails(topic string) (all []string) {
+	for _, r := range b.recordsOf(topic) {
+		trail := "-"
+		if len(r.Headers) > 6 {
+			trail = string(r.Headers[6].Value)
+		}
+		all = append(all, trail)
+	}
+	return all
+}
+
+func TestOnlyAGroupsOwnTopicGetsNoLetter(t *testing.T) {
+	for name, c := range map[string]struct {
+		route, want string
+		looped      int
+	}{
+		"its own topic":     {"a a", "[-] [] [] []", 1},
+		"two topics":        {"a b a", "[- dlq.a] [-] [] []", 0},
+		"into a later step": {"a b c d b", "[-] [- dlq.a,dlq.b,dlq.c] [dlq.a] [dlq.a,dlq.b]", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withBroker(t, func(b *broker) {
@@ -325,14 +389,37 @@ func TestRecordsDoNotCircleThroughDeadLetterTopics(t *testing.T) {
 				}
 				var got []string
 				for _, topic := range topics {
-					for _, r := range b.recordsOf("dlq." + topic) {
-						if got = append(got, topic); len(r.Headers) > 6 {
-							got[len(got)-1] += ":" + string(r.Headers[6].Value)
-						}
-					}
+					got = append(got, fmt.Sprint(b.trails("dlq."+topic)))
 				}
-				b.want("letters with their trails", strings.Join(got, " "), c.want)
-				b.want("looped", b.lettersCounted("looped"), 1)
+				b.want("the trails in each topic", strings.Join(got, " "), c.want)
+				b.want("looped", b.lettersCounted("looped"), c.looped)
+			})
+		})
+	}
+}
+
+func TestARecordThatIsSentBackGetsItsLetter(t *testing.T) {
+	for name, c := range map[string]struct{ trail, limit, want string }{
+		"from a later step":   {"dlq.1", "5000", "dlq.1,dlq.2"},
+		"too often":           {strings.Repeat("dlq.3,", 1000) + "dlq.1", "5000", strings.Repeat("dlq.3,", 13) + "dlq.1,dlq.2"},
+		"with unknown topics": {",,jobs,gone,dlq.1,", "5000", "dlq.1,dlq.2"},
+		"without room":        {strings.Repeat("dlq.3,", 1000), "300", "-"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBroker(t, func(b *broker) {
+				for _, topic := range []string{"dlq.1", "dlq.2", "dlq.3"} {
+					b.createForLetters(topic)
+				}
+				b.set(ofTopic("dlq.2"), "max.message.bytes", c.limit)
+				b.sendLettersTo("dlq.2")
+				batch := record.NewBuilder()
+				batch.Add(1, nil, []byte("again"),
+					record.Header{Key: deadletter.TopicHeader, Value: []byte("dlq.2")}, record.Header{Key: "__quorate.dlq.trail", Value: []byte(c.trail)})
+				first, _ := b.Current().Topic("dlq.1")
+				_, err := deadletter.Inbox{Image: b.Current, Replicas: b.replicas}.Append(b.t.Context(), deadletter.Parcel{Key: progress.Key{Topic: first.ID}, Batch: batch.Bytes()})
+				b.must(err)
+				b.rejectFirst("dlq.1")
+				b.want("the trail", b.trails("dlq.2"), "["+c.want+"]")
 			})
 		})
 	}

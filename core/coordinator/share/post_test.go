@@ -152,11 +152,13 @@ func (b *broker) remind(partition progress.Key) {
 }
 
 // rejectFirst makes the group reject offset 0 of a topic's first partition, whatever it holds.
-func (b *broker) rejectFirst(topic string) {
+func (b *broker) rejectFirst(topic string) { b.rejectUpTo(topic, 0) }
+
+func (b *broker) rejectUpTo(topic string, last int64) {
 	t, _ := b.Current().Topic(topic)
 	at := progress.Key{Topic: t.ID}
 	b.store.mu.Lock()
-	b.store.saved[at] = progress.Save{State: progress.State{Epoch: progress.NoEpoch, Ranges: []progress.Range{{Deliveries: 1, Reason: progress.Rejected}}}}
+	b.store.saved[at] = progress.Save{State: progress.State{Epoch: progress.NoEpoch, Ranges: []progress.Range{{Last: last, Deliveries: 1, Reason: progress.Rejected}}}}
 	b.store.mu.Unlock()
 	b.remind(at)
 }

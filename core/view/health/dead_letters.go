@@ -46,7 +46,7 @@ func explainLetters(c storage.LetterCause, topic string) (cause, remedy string) 
 	case storage.LettersFull:
 		return "topic " + topic + " is on a full disk", "free space as the rule " + SpaceRule + " says"
 	case storage.LettersTooLarge:
-		return "one is too large for topic " + topic, "raise the topic's max.message.bytes, or turn the group's errors.deadletterqueue.copy.record.enable off"
+		return "even their headers are too large for topic " + topic, "raise the topic's max.message.bytes"
 	case storage.LettersUnreadable:
 		return "a record of topic " + topic + " cannot be read", "see the rules no-damage and object-store"
 	case storage.LettersUnconfirmed:

@@ -21,9 +21,11 @@ type packer struct {
 	source string // the topic of the records
 	to     destination
 	copies bool // letters have the key and value of their records
-	// relays is set if the records may be dead letters themselves. The headers of any other record are ignored, so that a
-	// producer cannot suppress a dead letter by forging them.
+	// relays is set if the records may be dead letters themselves, so that their letters continue their trails.
 	relays bool
+
+	bare    bool // the key and value have turned out to be too large
+	letters int  // in the last batch
 }
 
 func newPacker(img *metadata.Image, due Due, source string, to destination) *packer {
@@ -35,7 +37,7 @@ func newPacker(img *metadata.Image, due Due, source string, to destination) *pac
 
 // packed covers the due records below end.
 type packed struct {
-	batch []byte // empty if none of them gets a letter
+	batch []byte
 	end   int64
 	tally tally
 }
@@ -53,16 +55,33 @@ func (p *packer) pack(now time.Time) (out packed, _ *Obstacle) {
 		if err != nil || batch.Count() > 0 && batch.Len()+l.maxSize() > room {
 			break
 		}
-		if l.result != looped {
-			batch.Add(now.UnixMilli(), l.key, l.value, l.headers...)
-			codec = reader.codec
-		}
+		batch.Add(now.UnixMilli(), l.key, l.value, l.headers...)
+		codec = reader.codec
 		out.end = offset + 1
 		out.tally[l.result]++
 	}
+	p.letters = batch.Count()
 	var obstacle *Obstacle
 	out.batch, obstacle = p.fit(batch.Bytes(), codec, out.end-1)
 	return out, obstacle
+}
+
+// shrink makes the next batch smaller than the last, which was too large. It reports false if that was a single letter
+// with nothing but Kafka's headers.
+func (p *packer) shrink() bool {
+	switch {
+	case p.letters > 1: // the first one may fit alone
+	case p.copies && !p.bare:
+		p.bare = true
+	case p.relays:
+		p.relays = false
+	default:
+		return false
+	}
+	first := p.due.Ranges[0]
+	first.Last = first.First
+	p.due.Ranges = []progress.Range{first}
+	return true
 }
 
 // offsets yields each due offset with its range.
@@ -78,17 +97,15 @@ func (p *packer) offsets(yield func(int64, progress.Range) bool) {
 
 func (p *packer) letterFor(reader *originals, offset int64, r progress.Range) (l letter, err error) {
 	var o original
-	found := false
-	if p.copies || p.relays {
+	found, whole := false, p.copies && !p.bare
+	if whole || p.relays {
 		if o, found, err = reader.at(offset); err != nil {
 			return l, err
 		}
 	}
 	var passed trail
 	if p.relays {
-		if passed = trailOf(o, p.img); passed.endsBefore(p.to.name) {
-			return letter{result: looped}, nil
-		}
+		passed = trailOf(o, p.img)
 	}
 	l.headers = passed.appendHeader([]record.Header{
 		{Key: TopicHeader, Value: []byte(p.source)},
@@ -99,8 +116,12 @@ func (p *packer) letterFor(reader *originals, offset int64, r progress.Range) (l
 		{Key: MessageHeader, Value: messages[r.Reason]},
 	})
 	switch {
-	case p.copies && found:
+	case whole && found:
 		l.key, l.value = o.key, o.value
+	case p.copies && p.to.config.Compacts():
+		// Such a topic needs a key. This one replaces no other letter, and a null value would be a tombstone.
+		l.key, l.value = fmt.Appendf(nil, "%s/%d/%d/%s", p.source, p.due.Partition, offset, p.due.Group), []byte{}
+		l.result = incomplete
 	case p.copies:
 		l.result = incomplete
 	}

@@ -7,16 +7,16 @@ type result int
 
 const (
 	written    result = iota
-	incomplete        // written without the key and value that the group asks for, because the record is gone or malformed
-	looped            // not written, because the record has been in the dead-letter topic before
+	incomplete        // written without the key and value that the group asks for, because the record is gone, malformed or too large
+	looped            // not written, because the record is in the dead-letter topic itself
 	discarded         // not written, because the group no longer has a dead-letter topic
 )
 
 // results has each result's label, and the reason why it deserves a warning.
 var results = [...]struct{ label, reason string }{
 	written:    {"written", ""},
-	incomplete: {"incomplete", "the records are deleted or malformed, so their letters have no key and value"},
-	looped:     {"looped", "the records have been in the group's dead-letter topic before"},
+	incomplete: {"incomplete", "the records are deleted, malformed or too large for the dead-letter topic, so their letters have no key and value"},
+	looped:     {"looped", "the records are in the group's own dead-letter topic"},
 	discarded:  {"discarded", "the group no longer has a dead-letter topic"},
 }
 

@@ -13,20 +13,24 @@ import (
 // by commas. Kafka has no such header, and only a record's third dead letter and later ones have it.
 const trailHeader = "__quorate.dlq.trail"
 
-// maxTrail bounds a trail, and thereby how often a record is passed on.
-const maxTrail = 16
+// maxTrail is how many topics a trail lists. It keeps the latest ones.
+const maxTrail = 15
 
-// trail lists the dead-letter topics that a record was in before its current one. It keeps groups that read each other's
-// dead-letter topics from passing a record around endlessly.
+// trail lists the dead-letter topics that a record was in before its current one. It only informs readers: a person who
+// sends a letter back copies its headers, so they cannot show that a record circles.
 type trail []string
 
 // trailOf returns the trail of a record in a dead-letter topic.
 func trailOf(o original, img *metadata.Image) (t trail) {
-	for _, name := range append(bytes.SplitN(o.trail, []byte(","), maxTrail+1), o.previous) {
+	name, rest := o.previous, o.trail
+	for range maxTrail { // from the latest to the earliest, since a producer can make the header long
 		if topic, exists := img.Topic(string(name)); exists && takesLetters(img, topic.Name) {
 			t = append(t, topic.Name)
 		}
+		comma := bytes.LastIndexByte(rest, ',')
+		name, rest = rest[comma+1:], rest[:max(comma, 0)]
 	}
+	slices.Reverse(t)
 	return t
 }
 
@@ -39,9 +43,6 @@ func (o *original) note(key, value []byte) {
 		o.trail = value
 	}
 }
-
-// endsBefore reports whether the record must stay where it is, instead of getting a dead letter in topic.
-func (t trail) endsBefore(topic string) bool { return len(t) >= maxTrail || slices.Contains(t, topic) }
 
 func (t trail) appendHeader(headers []record.Header) []record.Header {
 	if len(t) == 0 {

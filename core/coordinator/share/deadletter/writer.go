@@ -165,17 +165,25 @@ func (w *Writer) destination(ctx context.Context, name string, partition int32) 
 	return to, nil
 }
 
+// writeTo writes less until the topic takes it. Only its leader knows for certain what fits, because it may compress the batch differently.
 func (w *Writer) writeTo(ctx context.Context, to destination, p *packer) (end int64, _ *Obstacle) {
+	for {
+		end, obstacle := w.writeBatch(ctx, to, p)
+		if obstacle == nil || obstacle.Cause != storage.LettersTooLarge || !p.shrink() {
+			return end, obstacle
+		}
+	}
+}
+
+func (w *Writer) writeBatch(ctx context.Context, to destination, p *packer) (end int64, _ *Obstacle) {
 	packed, release, obstacle := w.pack(ctx, p)
 	if obstacle != nil {
 		return 0, obstacle
 	}
 	defer release()
-	if len(packed.batch) > 0 {
-		if obstacle := w.send(ctx, to, packed.batch); obstacle != nil {
-			obstacle.Topic = to.name
-			return 0, obstacle
-		}
+	if obstacle := w.send(ctx, to, packed.batch); obstacle != nil {
+		obstacle.Topic = to.name
+		return 0, obstacle
 	}
 	w.report(p.due, p.source, packed.tally)
 	return packed.end, nil
