@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,15 +32,16 @@ func newRestore(f *flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore LOCATION [TOPIC...]",
 		Short: "Bring topics or a whole cluster back, into a running cluster",
-		Long: `Bring topics back with their offsets, settings and groups' offsets, into a running cluster of any
-size and backend. Topics that are restored together agree on every transaction.
+		Long: `Bring topics back with their offsets and settings, and those of their groups, into a running cluster
+of any size and backend. Topics that are restored together agree on every transaction.
 
 Nothing is overwritten: a name that is taken is refused, and existing users, ACLs, quotas and
 settings stay. The topics are read-only until they are complete. Stop their clients first, and
 start them afterwards. To continue an interrupted restore, repeat the command.
 
 A topic keeps its denials under any name. The command names every user who gains access regardless,
-and every setting that differs from the original's. --dry-run prints the same.
+and every setting that differs from the original's. Settings that describe the original's machines
+are left out. --dry-run prints the same.
 
 Exit codes: 0 done; 1 failed, or something could not be restored; 2 wrong usage.`,
 		Example: `  quorate backup restore /mnt/safe/prod --all --dry-run
@@ -136,7 +138,7 @@ func printRestored(w io.Writer, r restore.Result) (err error) {
 	}
 	line := func(format string, args ...any) { err = cmp.Or(err, output.Line(w, format, args...)) }
 	for _, name := range r.Added {
-		line("%s %s", added, name)
+		line("%s %s", added, withValues(name, r.Values[name]))
 	}
 	for _, name := range r.Kept {
 		line("kept the existing %s", name)
@@ -159,4 +161,15 @@ func printRestored(w io.Writer, r restore.Result) (err error) {
 	}
 	line("%s %s and the offsets of %s from point %s", restored, phrase.Plural(len(rows), "topic"), phrase.Plural(len(r.Groups), "group"), r.Point)
 	return err
+}
+
+// withValues adds the values of its settings to an entry of restore.Result.Added.
+func withValues(entry string, values map[string]string) string {
+	switch {
+	case len(values) == 0:
+		return entry
+	case strings.HasPrefix(entry, "setting "): // which names it already
+		return "setting " + phrase.Settings(values)
+	}
+	return entry + ": " + phrase.Settings(values)
 }

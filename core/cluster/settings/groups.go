@@ -2,6 +2,8 @@ package settings
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,6 +51,21 @@ func Group(name string) (Setting, bool) { return byName(groupIndex, Groups, name
 func GroupBounds(name string) (low, high string) {
 	kind, rest, _ := strings.Cut(name, ".")
 	return "group." + kind + ".min." + rest, "group." + kind + ".max." + rest
+}
+
+// GroupSteps divides a group's settings into the smallest steps that are valid by themselves, so that a cluster that refuses
+// one step can take the others. A session timeout and its heartbeat interval constrain each other, and stay together.
+func GroupSteps[V any](values map[string]V) (steps [][]string) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		kind, rest, _ := strings.Cut(name, ".")
+		beat := slices.IndexFunc(steps, func(step []string) bool { return step[0] == kind+".heartbeat.interval.ms" })
+		if rest == "session.timeout.ms" && beat >= 0 {
+			steps[beat] = append(steps[beat], name)
+		} else {
+			steps = append(steps, []string{name})
+		}
+	}
+	return steps
 }
 
 // ofGroup returns the group setting that overrides a broker setting.

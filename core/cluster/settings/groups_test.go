@@ -1,6 +1,9 @@
 package settings
 
 import (
+	"fmt"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 )
@@ -34,6 +37,29 @@ func TestGroupSettingsHaveBounds(t *testing.T) {
 			if _, ok := Broker(name); ok != (s.Inherits != nil) && !s.Fixed() {
 				t.Errorf("%s inherits from %v, and brokers have %s: %v", s.Name, s.Inherits, name, ok)
 			}
+		}
+	}
+}
+
+func TestGroupSteps(t *testing.T) {
+	values := map[string]int{"share.session.timeout.ms": 1, "share.isolation.level": 1, "share.heartbeat.interval.ms": 1, "consumer.session.timeout.ms": 1}
+	want := "[[consumer.session.timeout.ms] [share.heartbeat.interval.ms share.session.timeout.ms] [share.isolation.level]]"
+	if got := fmt.Sprint(GroupSteps(values)); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// A restore and its dry run print the values of settings, and leave some out by name.
+func TestSettingsThatARestoreMeets(t *testing.T) {
+	for _, name := range ofMachines {
+		if def, ok := Broker(name); !ok || !def.Dynamic {
+			t.Errorf("%s is no dynamic broker setting", name)
+		}
+	}
+	secret := regexp.MustCompile(`password|secret|jaas|\.key$`)
+	for _, def := range slices.Concat(Brokers, Groups) {
+		if def.Dynamic && secret.MatchString(def.Name) {
+			t.Errorf("%s may hold a secret, which a restore would print", def.Name)
 		}
 	}
 }

@@ -62,6 +62,9 @@ func (a *storageAPI) describeForBackup(ctx context.Context, c access, _ struct{}
 			}
 		}
 	}
+	if prefix, set := a.self.static[settings.DeadLetterPrefix]; set {
+		static[settings.DeadLetterPrefix] = prefix
+	}
 	a.log.Info("sending the metadata to a backup command", "principal", c.client.Principal)
 	var snapshot bytes.Buffer
 	err := a.images.Current().WriteSnapshot(&snapshot)

@@ -44,6 +44,7 @@ type fakeCluster struct {
 	held        int64 // bytes
 	commits     []int64
 	activeGroup string
+	idleGroup   string // has an offset in the topic "other"
 	movedGroups []string
 	space       storage.Space
 	spaces      map[int32]storage.Space // of the brokers that differ
@@ -210,7 +211,10 @@ func (c *fakeCluster) Request(_ context.Context, broker int32, req kmsg.Request)
 		c.append(req.Topics[0].Partitions[0].Records) // even with an error, as if an earlier attempt had arrived
 		return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{answer}}}}, nil
 	case *kmsg.ListGroupsRequest:
-		return &kmsg.ListGroupsResponse{Groups: []kmsg.ListGroupsResponseGroup{{Group: c.activeGroup, GroupState: "Stable"}}}, nil
+		return &kmsg.ListGroupsResponse{Groups: []kmsg.ListGroupsResponseGroup{{Group: c.activeGroup, GroupState: "Stable"}, {Group: c.idleGroup, GroupState: "Empty"}}}, nil
+	case *kmsg.OffsetFetchRequest:
+		other := kmsg.OffsetFetchResponseGroupTopic{Topic: "other", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: 1}}}
+		return &kmsg.OffsetFetchResponse{Groups: []kmsg.OffsetFetchResponseGroup{{Group: c.idleGroup, Topics: []kmsg.OffsetFetchResponseGroupTopic{other}}}}, nil
 	}
 	return nil, kerr.UnsupportedVersion
 }

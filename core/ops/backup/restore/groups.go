@@ -42,28 +42,30 @@ func (r *run) offsetsIn(point *location.Point) iter.Seq2[location.Offset, *parti
 }
 
 // planGroups lists the groups to restore. It fails if one has members, because that group would not get its offsets,
-// and might skip to the end of the restored topics.
-func (r *run) planGroups(ctx context.Context) error {
+// and might skip to the end of the restored topics. occupied are those that already have offsets in other topics here.
+func (r *run) planGroups(ctx context.Context) (occupied map[string]bool, _ error) {
 	wanted := map[string]bool{}
 	for o := range r.savedOffsets {
 		wanted[o.Group] = true
 	}
 	if r.Groups = slices.Sorted(maps.Keys(wanted)); len(wanted) == 0 {
-		return nil
+		return nil, nil
 	}
 	groups, err := remote.Get(ctx, r.cluster, func(ctx context.Context) ([]*source.Group, error) {
 		return r.cluster.Reader().Groups(ctx, func(name string) bool { return wanted[name] }, false)
 	})
 	var active []string
+	occupied = map[string]bool{}
 	for _, g := range groups {
 		if g.Active {
 			active = append(active, g.Name)
 		}
+		occupied[g.Name] = slices.ContainsFunc(g.Commits, func(c source.Commit) bool { return !r.restores(c.Topic) })
 	}
 	if len(active) > 0 {
-		return fmt.Errorf("these groups have members, so their offsets cannot be restored: %s; stop their consumers, or leave the groups out with --skip-groups", strings.Join(active, ", "))
+		return occupied, fmt.Errorf("these groups have members, so their offsets cannot be restored: %s; stop their consumers, or leave the groups out with --skip-groups", strings.Join(active, ", "))
 	}
-	return err
+	return occupied, err
 }
 
 // offsetsToCommit returns the saved offsets by group. A group with many offsets has several entries.

@@ -27,7 +27,7 @@ func clusterSetting(name, value string) metadata.Record {
 func (c *fakeCluster) runAsPlanned() (Result, error) {
 	c.t.Helper()
 	text := func(r Result, err error) string {
-		all := fmt.Sprintln(r.Point, r.OffsetsFrom, r.Groups, r.Added, r.Warnings, err)
+		all := fmt.Sprintln(r.Point, r.OffsetsFrom, r.Groups, r.Added, r.Values, r.Warnings, err)
 		for _, t := range r.Topics {
 			all += fmt.Sprintln(t.Topic, t.Changes, t.Undo)
 		}
@@ -92,6 +92,24 @@ func TestDryRunNamesEverySetting(t *testing.T) {
 	}
 }
 
+func TestSettingsOfTheOldMachinesAreLeftOut(t *testing.T) {
+	for name, value := range settingsOf(`disk.max.bytes=209715200 disk.min.free.bytes=1000000000000 remote.log.delete.inherited=abc
+		log.cleaner.threads=64 log.cleaner.dedupe.buffer.size=68719476736 log.cleaner.io.max.bytes.per.second=5 log.scrub.bytes.per.second=5
+		leader.replication.throttled.rate=5 follower.replication.throttled.rate=5 reassignment.throttled.rate=5 num.io.threads=64`) {
+		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+			point := c.newPoint("ab")
+			point.Metadata = snapshotOf(t, imageOf(t, clusterSetting(name, value), clusterSetting("log.retention.ms", "-1")))
+			c.save(point)
+			result, err := c.runAsPlanned()
+			must.NoError(t, err)
+			wantLine(t, result.Warnings, name+"="+value+" is left out: it describes the original's machines")
+			if got := fmt.Sprint(c.img.Config(allBrokers), result.Values); got != "map[log.retention.ms:-1] map[setting log.retention.ms:map[log.retention.ms:-1]]" {
+				t.Errorf("the cluster's settings and the reported values are %s", got)
+			}
+		})
+	}
+}
+
 func TestLimitsComeAfterTheRecords(t *testing.T) {
 	withCluster(t, "a quota, a limit and a default", func(t *testing.T, c *fakeCluster) {
 		rules := []metadata.Record{
@@ -122,7 +140,6 @@ func TestRoomOfEachBroker(t *testing.T) {
 		room       []int64 // of brokers 1 to N in MiB, or -1 without a report; 3 and 4 have a rack of their own
 		sizes      []int64
 		replicas   int16
-		floor      int64 // that the restore sets
 		want, fail string
 	}{
 		"any placement fits":           {room: []int64{300, 300, 300}, sizes: []int64{100, 100}, replicas: 1, want: "[]"},
@@ -136,8 +153,6 @@ func TestRoomOfEachBroker(t *testing.T) {
 		"a rack has no room":           {room: []int64{150, 150, 50, 50}, sizes: []int64{100}, replicas: 2, want: "[[1 2]]"},
 		"only a tight packing fits":    {room: []int64{100, 100}, sizes: []int64{60, 30, 30, 30, 30}, replicas: 1, want: "[[1] [2] [2] [1] [2]]"},
 		"empty partitions":             {room: []int64{0}, sizes: []int64{0, 0}, replicas: 1, want: "[]"},
-		"a restored floor takes room":  {room: []int64{300}, sizes: []int64{100}, replicas: 1, floor: 250 * mib, fail: "make room"},
-		"a restored floor stops it":    {room: []int64{300}, sizes: []int64{0}, replicas: 1, floor: 400 * mib, fail: "would stop broker 1"},
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			c.spaces = map[int32]storage.Space{}
@@ -149,7 +164,7 @@ func TestRoomOfEachBroker(t *testing.T) {
 			for n, size := range tt.sizes {
 				topic.parts = append(topic.parts, &partition{topic: topic, number: int32(n), end: size, local: size * mib})
 			}
-			r := &run{cluster: c.remote(), state: remote.State{Image: c.img}, floor: tt.floor, Result: Result{Topics: []*Topic{topic}}}
+			r := &run{cluster: c.remote(), state: remote.State{Image: c.img}, Result: Result{Topics: []*Topic{topic}}}
 			err := r.checkRoom(t.Context())
 			if wantError(t, err, tt.fail); err == nil && fmt.Sprint(topic.Assignment) != tt.want {
 				t.Errorf("assigned %v, want %s", topic.Assignment, tt.want)

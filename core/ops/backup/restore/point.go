@@ -197,12 +197,19 @@ func (a ancestry) note(p *location.Point) {
 
 // restoredFrom returns the ids of the originals of a point's restored topics, by their own ids.
 func restoredFrom(p *location.Point) map[string]string {
+	img, err := p.Image()
+	if err != nil { // without it, there is one more warning
+		return nil
+	}
+	return originsIn(img)
+}
+
+// originsIn is restoredFrom for a cluster's metadata.
+func originsIn(img *metadata.Image) map[string]string {
 	sources := map[string]string{}
-	if img, err := p.Image(); err == nil { // without it, there is one more warning
-		for _, mark := range img.MirrorMarks(metadata.RestoreSource, metadata.PromotedMark) {
-			if words := strings.Fields(mark); len(words) == 4 { // the id and the origin
-				sources[words[0]] = words[2]
-			}
+	for _, mark := range img.MirrorMarks(metadata.RestoreSource, metadata.PromotedMark) {
+		if words := strings.Fields(mark); len(words) == 4 { // the id and the origin
+			sources[words[0]] = words[2]
 		}
 	}
 	return sources

@@ -52,10 +52,12 @@ type Result struct {
 	// OffsetsFrom is the point that the groups' offsets come from. It is empty if the groups start at the beginning.
 	OffsetsFrom string `json:"offsets_from"`
 	// Added, Kept and Refused list users, ACLs, quotas and settings. Kept ones exist in the cluster, and stay as they are.
-	Added    []string `json:"added"`
-	Kept     []string `json:"kept"`
-	Refused  []string `json:"refused"`
-	Warnings []string `json:"warnings"`
+	Added   []string `json:"added"`
+	Kept    []string `json:"kept"`
+	Refused []string `json:"refused"`
+	// Values has the names and values of the settings behind each entry of Added. No setting holds a secret.
+	Values   map[string]map[string]string `json:"added_values"`
+	Warnings []string                     `json:"warnings"`
 }
 
 // perCall limits the rules, topics or groups in one call, to keep the controller's rounds short.
@@ -70,7 +72,6 @@ type run struct {
 	state, present remote.State
 	point          *location.Point
 	original       *metadata.Image // the point's
-	floor          int64           // the disk.min.free.bytes that the restore sets, or 0
 	Result
 }
 
@@ -145,7 +146,12 @@ func (r *run) plan(ctx context.Context) (rules []rule, err error) {
 	if err := r.planUntil(ctx); err != nil {
 		return nil, err
 	}
-	return rules, errors.Join(r.checkRoom(ctx), r.tryOut(ctx, rules), r.checkLogin(), r.checkBrokers(), r.checkExpiry(), r.planGroups(ctx))
+	occupied, groupsErr := r.planGroups(ctx) // only now, because --until changes which groups there are
+	for _, each := range r.planGroupSettings(occupied) {
+		r.noteAdded(each)
+		rules = append(rules, each)
+	}
+	return rules, errors.Join(r.checkRoom(ctx), r.tryOut(ctx, rules), r.checkLogin(), r.checkBrokers(), r.checkExpiry(), groupsErr)
 }
 
 // tryOut has the controller validate the rules and the topics.
@@ -161,12 +167,12 @@ func (r *run) tryOut(ctx context.Context, rules []rule) error {
 }
 
 func (r *run) carryOut(ctx context.Context, rules []rule) error {
-	r.Added, r.Refused = nil, nil
+	r.Added, r.Values, r.Refused = nil, nil, nil
 	add := func(limits bool) func(context.Context) error {
 		some := slices.DeleteFunc(slices.Clone(rules), func(each rule) bool { return each.isLimit() != limits })
 		return func(ctx context.Context) error { return r.add(ctx, some, false) }
 	}
-	// No topic exists without its ACLs, and none is writable without the limits.
+	// No topic exists without its ACLs, no group exists without its settings, and no topic is writable without the limits.
 	for _, step := range []func(context.Context) error{add(false), r.refit, r.createTopics, r.recheckRoom, r.sendAll, r.commitOffsets, add(true), r.finish} {
 		if err := step(ctx); err != nil {
 			return err
@@ -174,7 +180,7 @@ func (r *run) carryOut(ctx context.Context, rules []rule) error {
 	}
 	for _, each := range rules {
 		if r.state.Image.Defines(each.records[0]) {
-			r.Added = append(r.Added, each.name)
+			r.noteAdded(each)
 		}
 	}
 	return nil

@@ -93,15 +93,8 @@ func (r *run) askRoom(ctx context.Context) (map[int32]int64, error) {
 		if !s.Enforced {
 			continue
 		}
-		floor := s.Floor
-		if _, from := r.state.Image.BrokerConfig(report.Broker, nil).Value(settings.DiskFloor); from != metadata.SourceBroker && r.floor > floor {
-			if floor = r.floor; s.Free < floor {
-				return nil, fmt.Errorf("the backup's %s=%d would stop broker %d, which has %s free; first choose one with 'quorate broker config set %[1]s=BYTES'",
-					settings.DiskFloor, floor, report.Broker, phrase.Bytes(s.Free))
-			}
-		}
 		// The margin keeps the brake from stopping a restore that was planned to fit.
-		if room[report.Broker] = max(0, s.Free-floor-reserveOf(floor)*3/2); s.Full {
+		if room[report.Broker] = max(0, s.Free-s.Floor-reserveOf(s.Floor)*3/2); s.Full {
 			room[report.Broker] = 0
 		}
 	}

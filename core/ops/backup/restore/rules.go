@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,14 +31,31 @@ func (each rule) isLimit() bool {
 	return false
 }
 
+// noteAdded lists a rule in the result. Consecutive rules with the same name share an entry.
+func (r *run) noteAdded(each rule) {
+	if len(r.Added) == 0 || r.Added[len(r.Added)-1] != each.name {
+		r.Added = append(r.Added, each.name)
+	}
+	for _, rec := range each.records {
+		c, isSetting := rec.(metadata.ConfigRecord)
+		if !isSetting {
+			continue
+		}
+		if r.Values == nil {
+			r.Values = map[string]map[string]string{}
+		}
+		if r.Values[each.name] == nil {
+			r.Values[each.name] = map[string]string{}
+		}
+		r.Values[each.name][c.Name] = *c.Value
+	}
+}
+
 // anticipate lists the rules in the result, and lets the rest of the plan see the cluster as it will be when the topics are created.
 func (r *run) anticipate(rules []rule) error {
 	delta := metadata.NewDelta(r.state.Image)
 	for _, each := range rules {
-		r.Added = append(r.Added, each.name)
-		if c, _ := each.records[0].(metadata.ConfigRecord); c.Resource == allBrokers && c.Name == settings.DiskFloor {
-			r.floor = r.original.BrokerConfig(metadata.NoLeader, nil).Int64(settings.DiskFloor)
-		}
+		r.noteAdded(each)
 		if each.isLimit() {
 			continue
 		}
@@ -91,8 +109,8 @@ func (r *run) warnOfDifferences(img *metadata.Image) {
 
 var allBrokers = metadata.ConfigResource{Type: metadata.BrokerResource}
 
-// ruleName names the rule that a record belongs to. It returns "" for records that describe a topic or the original
-// cluster itself.
+// ruleName names the rule that a record belongs to. It returns "" for records that describe a topic, a group or the
+// original cluster itself.
 func ruleName(rec metadata.Record) string {
 	switch rec := rec.(type) {
 	case metadata.ScramCredentialRecord:
@@ -105,8 +123,6 @@ func ruleName(rec metadata.Record) string {
 		switch {
 		case rec.Resource == allBrokers:
 			return "setting " + rec.Name
-		case rec.Resource.Type == metadata.GroupResource:
-			return "settings of group " + rec.Resource.Name
 		case rec.Resource.Type == metadata.ClientMetricsResource:
 			return "settings of client metrics " + rec.Resource.Name
 		}
@@ -128,8 +144,11 @@ func (r *run) mayAdd(rec metadata.Record) bool {
 }
 
 // checkDefault fails if a cluster-wide setting would change an existing topic, which could delete its records. It also
-// fails if the setting names a backend that a broker cannot run.
+// fails if the setting describes the original's machines, or names a backend that a broker cannot run.
 func (r *run) checkDefault(c metadata.ConfigRecord) error {
+	if settings.DescribesMachines(c.Name) {
+		return errors.New("it describes the original's machines; choose a value for these with 'quorate broker config set', if they need one")
+	}
 	delta, after := metadata.NewDelta(r.state.Image), r.state
 	if err := delta.ReplayAll([]metadata.Record{c}); err != nil {
 		return err
