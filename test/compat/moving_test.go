@@ -168,7 +168,7 @@ func (m *move) nameSource(ctx context.Context) error {
 func (m *move) plan(ctx context.Context) error {
 	m.want(ctx, "! quorate mirror create old --topics '*' --acls", "Read on topic orders", "DescribeConfigs on topic orders", "Describe on the cluster", "sizes and users are unknown")
 	m.old.addACLs(ctx, kadm.NewACLs().Allow("User:mirror").Topics("*").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
-	m.old.addACLs(ctx, kadm.NewACLs().Allow("User:mirror").Groups("*").Operations(kadm.OpDescribe))
+	m.old.addACLs(ctx, kadm.NewACLs().Allow("User:mirror").Groups("*").Operations(kadm.OpDescribe, kadm.OpDescribeConfigs))
 	m.old.addACLs(ctx, kadm.NewACLs().Allow("User:mirror").Clusters().Operations(kadm.OpDescribe, kadm.OpDescribeConfigs))
 	dryRun := m.next("--dry-run")
 	must.NoError(m.t, lab.Await(ctx, "the grants to reach Kafka's brokers", func(ctx context.Context) (bool, string) {

@@ -29,7 +29,8 @@ func newCreate(conn *kafka.Connection) *cobra.Command {
 		Use:   "create SOURCE",
 		Short: "Start copying topics from a source, or change what a mirror copies",
 		Long: `Create read-only topics that follow those of a source, with the same offsets, timestamps, keys,
-values and headers. Later topics and partitions follow too, as do settings and groups' offsets.
+values and headers. Later topics and partitions follow too, as do their settings, and groups
+with their offsets and settings.
 
 A pattern is a name, a wildcard such as 'orders-*', or a regular expression. It must match the
 whole name. Separate patterns with commas, or repeat the flag.
@@ -47,8 +48,8 @@ matching topic cannot be copied; 2 wrong usage.`,
 	flags := cmd.Flags()
 	flags.StringArrayVar(&order.Topics, "topics", nil, "`pattern` of the topics to copy")
 	flags.StringArrayVar(&order.Exclude, "exclude", nil, "`pattern` of topics to leave out")
-	flags.StringArrayVar(&order.Groups, "groups", nil, "`pattern` of the groups whose offsets are copied (default: all)")
-	flags.BoolVar(&noGroups, "no-groups", false, "copy no group's offsets")
+	flags.StringArrayVar(&order.Groups, "groups", nil, "`pattern` of the groups whose offsets and settings are copied (default: all)")
+	flags.BoolVar(&noGroups, "no-groups", false, "copy no group's offsets or settings")
 	flags.BoolVar(&acls, "acls", false, "copy ACLs and quotas; --acls=false ends that, and keeps the copies")
 	flags.Var(&throttle, "throttle", "`bytes` per second that all brokers together fetch, such as 50MB; 0: no limit")
 	flags.Int16Var(&replicas, "replication-factor", 0, "`number` of replicas for new topics (default: the source's, but at least this cluster's default)")

@@ -22,12 +22,15 @@ type MirrorChange struct {
 	Pause     *MirrorPause     `json:",omitempty"`
 	Promote   []PromotedTopic  `json:",omitempty"`
 	Rules     []MirroredRule   `json:",omitempty"`
+	Groups    []GroupChange    `json:",omitempty"`
 	Delete    *MirrorDeletion  `json:",omitempty"`
 	Restore   *backups.Change  `json:",omitempty"` // only for metadata.RestoreSource
 
 	// With Put, Reopen makes a mirror that was taken over copy again, and Recopy forgets the promotions of deleted topics.
 	Reopen bool     `json:",omitempty"`
 	Recopy []string `json:",omitempty"`
+	// With Groups, DryRun only checks them, and needs no mirror.
+	DryRun bool `json:",omitempty"`
 }
 
 // SourceTopic is a topic as the source has it. The controller creates its copy, or brings that up to date.
@@ -66,13 +69,19 @@ type MirroredRule struct {
 	Quota *metadata.ClientQuotaRecord `json:",omitempty"`
 }
 
+// GroupChange changes some settings of a group together. A nil value removes one.
+type GroupChange struct {
+	Group  string
+	Values map[string]*string
+}
+
 // MirrorDeletion removes a mirror, and its remaining topics if Topics is set.
 type MirrorDeletion struct{ Topics bool }
 
 // MirrorOutcome is the result of a MirrorChange.
 type MirrorOutcome struct {
 	Index   uint64   // at which it is visible
-	Refused []string // why some of its Topics were left as they are
+	Refused []string // why some of its Topics were left as they are; for Groups, one entry each, empty if it is accepted
 }
 
 type mirrorAsk struct {

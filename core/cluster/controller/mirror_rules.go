@@ -1,6 +1,11 @@
 package controller
 
 import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -50,4 +55,24 @@ func (d mirrorDecider) copyQuota(rec metadata.ClientQuotaRecord, mark metadata.M
 		return errTooMany("quota entities")
 	}
 	return d.draft.stage(rec, mark)
+}
+
+// changeGroups changes groups' settings as a client would, and returns for each change why it is refused, or "".
+func (d mirrorDecider) changeGroups(groups []GroupChange, dryRun bool) []string {
+	refused := make([]string, len(groups))
+	for i, g := range groups {
+		var changes []change
+		for _, name := range slices.Sorted(maps.Keys(g.Values)) {
+			c := change{name: name, op: kmsg.IncrementalAlterConfigOpSet, value: g.Values[name]}
+			if c.value == nil {
+				c.op = kmsg.IncrementalAlterConfigOpDelete
+			}
+			changes = append(changes, c)
+		}
+		resource := metadata.ResourceOf(metadata.GroupResource, g.Group)
+		if err := d.settings.alterConfig(resource, changes, map[metadata.ConfigResource]bool{}, dryRun); err != nil {
+			refused[i] = refusalText(err)
+		}
+	}
+	return refused
 }

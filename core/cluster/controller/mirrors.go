@@ -26,6 +26,9 @@ func (r *round) changeMirror(a *mirrorAsk) error {
 		return restoreDecider{deciders: r.deciders, draft: r.draft, img: img}.decide(a)
 	case c.Put != nil:
 		return d.put(c)
+	case c.DryRun:
+		a.refused = d.changeGroups(c.Groups, true)
+		return nil
 	case !exists:
 		return protocol.Errorf(protocol.InvalidRequest, "there is no mirror of %q; 'quorate mirror status' lists the mirrors", c.Source)
 	case c.Delete == nil && c.Promote == nil && img.IsTakenOver(c.Source):
@@ -39,6 +42,9 @@ func (r *round) changeMirror(a *mirrorAsk) error {
 		return d.promote(c.Promote)
 	case c.Rules != nil:
 		return d.copyRules(c.Rules)
+	case c.Groups != nil:
+		a.refused = d.changeGroups(c.Groups, false)
+		return nil
 	case c.Delete != nil:
 		return d.remove(c.Delete.Topics)
 	case c.Topics != nil:

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/acl"
@@ -17,6 +19,7 @@ func TestTakeoverFencesTheRefresh(t *testing.T) {
 		for _, c := range []MirrorChange{
 			{Promote: []PromotedTopic{{ID: orders, Ends: []int64{7}}}},
 			{Rules: []MirroredRule{{Mark: "m", ACL: &metadata.ACLRecord{Binding: grant}}}},
+			{Groups: []GroupChange{{Group: "g", Values: map[string]*string{"share.isolation.level": new("read_committed")}}}},
 			{Topics: []SourceTopic{{Name: "test", Partitions: 1, Replicas: 1}}},
 		} {
 			c.Source = "old"
@@ -25,6 +28,30 @@ func TestTakeoverFencesTheRefresh(t *testing.T) {
 		img := r.delta.Snapshot()
 		if len(r.steps) != 1 || !img.IsTakenOver("old") || len(img.MirrorMarks("old", metadata.EndsMark)) != wantEnds || img.NextProducerID < metadata.MinUniqueProducerID {
 			t.Errorf("level %d: got %+v", level, r.steps)
+		}
+	}
+}
+
+func TestAMirrorChangesGroupsOneStepAtATime(t *testing.T) {
+	workers := metadata.ResourceOf(metadata.GroupResource, "workers")
+	for dryRun, want := range map[bool]string{true: "map[share.auto.offset.reset:earliest]", false: "map[share.isolation.level:read_committed]"} {
+		records := append(brokerRecords(1), metadata.FeatureLevelRecord{Level: metadata.DeadLettersLevel},
+			metadata.ConfigRecord{Resource: workers, Name: "share.auto.offset.reset", Value: new("earliest")})
+		if !dryRun {
+			records = append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}})
+		}
+		r := testRound(image(t, records...))
+		a := &mirrorAsk{change: MirrorChange{Source: "old", DryRun: dryRun, Groups: []GroupChange{
+			{"workers", map[string]*string{"share.delivery.count.limit": new("20")}},
+			{"workers", map[string]*string{"share.isolation.level": new("read_committed")}},
+			{"workers", map[string]*string{"share.auto.offset.reset": nil}},
+		}}}
+		must.NoError(t, r.changeMirror(a))
+		if len(a.refused) != 3 || !strings.Contains(a.refused[0], "must be from 2 to 10") || a.refused[1]+a.refused[2] != "" {
+			t.Errorf("dry run %t: refused %q", dryRun, a.refused)
+		}
+		if got := fmt.Sprint(r.delta.Config(workers)); got != want {
+			t.Errorf("dry run %t: got %s, want %s", dryRun, got, want)
 		}
 	}
 }

@@ -75,8 +75,11 @@ func (a *storageAPI) describeMirrors(ctx context.Context, c access, q mirrors.Qu
 // withoutFreeText removes the parts of a status that may name any topic.
 func withoutFreeText(s *mirrors.Status) {
 	s.TopicPatterns, s.Exclude, s.GroupPatterns = nil, nil, nil
-	for i := range s.Groups {
-		s.Groups[i].Reason = ""
+	for i, g := range s.Groups {
+		s.Groups[i] = mirrors.Group{Name: g.Name, State: g.State, Active: g.Active}
+		if len(g.Caveats()) > 0 {
+			s.Groups[i].Notes = []string{"its settings need attention; the details need the Alter permission on the cluster"}
+		}
 	}
 	if len(s.NotCompared) > 0 {
 		s.NotCompared = []string{"the details need the Alter permission on the cluster"}

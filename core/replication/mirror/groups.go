@@ -31,7 +31,16 @@ type groupCopy struct {
 	err     error
 }
 
-// copyOffsets copies the groups' offsets in the reported partitions. With final, an offset in an open transaction is a failure.
+func newGroupCopy(g *source.Group) *groupCopy {
+	return &groupCopy{status: mirrors.Group{Name: g.Name, Active: g.Active}, offsets: offsets.Group{Name: g.Name, Share: g.Share}, err: g.Err}
+}
+
+// deliverable returns the groups that have offsets to copy, and have not failed.
+func deliverable(all []*groupCopy) []*groupCopy {
+	return slices.DeleteFunc(slices.Clone(all), func(c *groupCopy) bool { return c.err != nil || len(c.offsets.Offsets) == 0 })
+}
+
+// copyOffsets copies the groups' offsets in the reported partitions, and their settings. With final, an offset in an open transaction is a failure.
 func (v *visit) copyOffsets(ctx context.Context, reports map[copier.ID]copier.Report, final bool) (groups []mirrors.Group) {
 	if len(v.groups) == 0 {
 		return nil
@@ -50,11 +59,16 @@ func (v *visit) copyOffsets(ctx context.Context, reports map[copier.ID]copier.Re
 			all = append(all, c)
 		}
 	}
-	due := slices.DeleteFunc(slices.Clone(all), func(c *groupCopy) bool { return c.err != nil || len(c.offsets.Offsets) == 0 })
+	due := deliverable(all)
 	for try := 0; try < coordinatorTries && len(due) > 0; try++ {
 		sleep.For(ctx, time.Duration(try)*coordinatorPause)
 		v.deliver(ctx, reading, due)
 		due = slices.DeleteFunc(due, func(c *groupCopy) bool { return c.err == nil || errors.Is(c.err, context.DeadlineExceeded) })
+	}
+	// The settings come second, because only a coordinator knows whether a group has moved.
+	v.copyGroupSettings(ctx, deliverable(all), false)
+	if err == nil {
+		v.agreed.keepOnly(theirs)
 	}
 	for _, c := range all {
 		if c.err != nil {
@@ -71,7 +85,7 @@ func (v *visit) copyOffsets(ctx context.Context, reports map[copier.ID]copier.Re
 
 // translate caps a group's offsets at the high watermarks here. The state is empty if it has none in the reported partitions.
 func (v *visit) translate(g *source.Group, reports map[copier.ID]copier.Report) *groupCopy {
-	c := &groupCopy{status: mirrors.Group{Name: g.Name, Active: g.Active}, offsets: offsets.Group{Name: g.Name, Share: g.Share}, err: g.Err}
+	c := newGroupCopy(g)
 	img := v.cfg.Images.Current()
 	for _, commit := range g.Commits {
 		t, how, _ := findTopic(img, commit.Topic)

@@ -29,7 +29,8 @@ type overseer struct {
 	lookup       chan struct{} // held by Reserved, so that clients here cannot flood the source
 	client       atomic.Pointer[source.Client]
 	findings     atomic.Pointer[findings]
-	lookupFailed time.Time // guarded by lookup
+	lookupFailed time.Time      // guarded by lookup
+	agreed       agreedSettings // guarded by turn
 	// ends stands in for the marks of topics that were promoted below metadata.PromotedEndsLevel. It holds their
 	// metadata.PromotedEnds by topic id, as this process first saw them.
 	ends sync.Map
@@ -49,7 +50,7 @@ type findings struct {
 }
 
 func newOverseer(s *Service, name string) *overseer {
-	return &overseer{Service: s, name: name, turn: make(chan struct{}, 1), lookup: make(chan struct{}, 1)}
+	return &overseer{Service: s, name: name, turn: make(chan struct{}, 1), lookup: make(chan struct{}, 1), agreed: agreedSettings{}}
 }
 
 func (o *overseer) run(ctx context.Context) {
@@ -177,6 +178,7 @@ type visit struct {
 	mirror metadata.Mirror
 	client *source.Client
 	layout source.Layout
+	agreed agreedSettings // the overseer's
 
 	topics, exclude, groups mirrors.Patterns
 	recopy                  []string // promoted topics that are to be mirrored again, sorted
@@ -190,7 +192,7 @@ type visit struct {
 }
 
 func (o *overseer) newVisit(mirror metadata.Mirror) (*visit, error) {
-	v := &visit{Service: o.Service, mirror: mirror, tiered: map[string]bool{}, formats: map[string]string{}}
+	v := &visit{Service: o.Service, mirror: mirror, agreed: o.agreed, tiered: map[string]bool{}, formats: map[string]string{}}
 	var errs [3]error
 	v.topics, errs[0] = mirrors.ParsePatterns(mirror.Topics)
 	v.exclude, errs[1] = mirrors.ParsePatterns(mirror.Exclude)

@@ -175,11 +175,15 @@ func (p *planner) addGroups(ctx context.Context) {
 			p.warn("--groups %q matches no group that the login may describe at the source", pattern)
 		}
 	}
+	var copies []*groupCopy
 	for _, g := range groups {
 		if !p.fail(g.Err) && slices.ContainsFunc(g.Commits, func(c source.Commit) bool { return planned[c.Topic] }) {
 			p.Groups = append(p.Groups, g.Name)
+			copies = append(copies, newGroupCopy(g))
 		}
 	}
+	p.addGroupSettings(ctx, copies)
+	p.addIdleGroups(ctx, groups)
 }
 
 func (p *planner) addUsers(ctx context.Context) {

@@ -38,6 +38,7 @@ func (s *Service) promote(ctx context.Context, order mirrors.Promotion) (done ou
 		if p.isTakeover() {
 			p.result.Warnings = p.lastKnownRest()
 		}
+		p.result.Warnings = append(p.result.Warnings, p.lastKnownCaveats()...)
 		err = p.commit(ctx, false)
 	} else {
 		err = p.checkAndCommit(ctx, order.All)
@@ -111,6 +112,7 @@ func (p *promotion) checkAndCommit(ctx context.Context, all bool) error {
 	if err := p.commit(ctx, true); err != nil {
 		return err
 	}
+	endWaits(p.cfg.Images.Current(), p.result.Groups)
 	for _, g := range p.result.Groups {
 		if g.Active {
 			p.result.Warnings = append(p.result.Warnings, fmt.Sprintf("group %s still has members at the source; what they commit for these topics is no longer copied", g.Name))
@@ -129,6 +131,19 @@ func (p *promotion) lastKnownRest() []string {
 		return []string{"this controller has not copied from the source, so it cannot tell whether matching topics are missing here"}
 	}
 	return shortened(uncopiedLines(last.Skipped))
+}
+
+// lastKnownCaveats names the groups that lacked something when the source was last read.
+func (p *promotion) lastKnownCaveats() (lines []string) {
+	for _, g := range cmp.Or(p.findings.Load(), &findings{}).Groups {
+		if slices.Contains(p.names, g.WaitsFor) {
+			g.WaitsFor = ""
+		}
+		for _, caveat := range g.Caveats() {
+			lines = append(lines, fmt.Sprintf("group %s: %s", g.Name, caveat))
+		}
+	}
+	return shortened(lines)
 }
 
 // checkRest looks for the matching topics that a takeover would leave behind. With all, they are an error.

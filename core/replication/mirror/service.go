@@ -1,7 +1,7 @@
 // Package mirror makes read-only topics follow another cluster with the same offsets, and promotes them to ordinary ones.
 //
 // On every broker, package copier copies the records. On the controller's broker, this package copies the list of topics,
-// their settings, groups' offsets, ACLs and quotas, and carries out operators' commands. DESIGN.md has the invariants.
+// their settings, groups' offsets and settings, ACLs and quotas, and carries out operators' commands. DESIGN.md has the invariants.
 package mirror
 
 import (

@@ -117,6 +117,7 @@ func (s *Service) status(ctx context.Context, img *metadata.Image, m metadata.Mi
 	if status.TakenOver {
 		status.Groups = nil
 	}
+	endWaits(img, status.Groups)
 	if m.Paused {
 		status.State = mirrors.Paused
 	}
@@ -138,4 +139,13 @@ func (s *Service) topicStatus(img *metadata.Image, t *metadata.Topic, reports ma
 		topic.Add(p.Progress)
 	}
 	return topic
+}
+
+// endWaits notes which of the groups' dead-letter topics have been promoted since the source was read.
+func endWaits(img *metadata.Image, groups []mirrors.Group) {
+	for i, g := range groups {
+		if t, exists := img.Topic(g.WaitsFor); exists && !img.IsMirrored(t.ID) {
+			groups[i].WaitsFor = ""
+		}
+	}
 }

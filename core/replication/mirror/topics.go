@@ -77,7 +77,7 @@ func (v *visit) selected() (topics []source.Topic) {
 // describe adds the settings to topics, and leaves out those whose settings cannot be read. With listOthers, it notes the
 // overrides that are not copied.
 func (v *visit) describe(ctx context.Context, topics []source.Topic, listOthers bool) (all []controller.SourceTopic) {
-	names, wanted := make([]string, len(topics)), slices.Concat(copiedSettings, tierSettings, []string{source.TimestampDifference})
+	names, wanted := make([]string, len(topics)), slices.Concat(copiedSettings, tierSettings, []string{source.TimestampDifference, settings.DeadLetterEnable})
 	for i, t := range topics {
 		names[i] = t.Name
 	}
@@ -105,9 +105,15 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 	}
 	v.formats[topic] = theirs.Values["message.format.version"]
 	names := copiedSettings
+	_, how, _ := findTopic(v.cfg.Images.Current(), topic)
+	earlier := settingsMap(how.Settings)
+	// Most topics have nothing to do with dead letters, and a release before feature level 8 lacks the setting.
+	if theirs.Values[settings.DeadLetterEnable] == "true" || earlier[settings.DeadLetterEnable] != "" {
+		names = slices.Concat(names, []string{settings.DeadLetterEnable})
+	}
 	if v.tiered[topic] = theirs.Values[settings.RemoteStorage] == "true"; v.tiered[topic] && v.hasStore() {
 		names = slices.Concat(names, tierSettings)
-	} else if _, how, _ := findTopic(v.cfg.Images.Current(), topic); settingsMap(how.Settings)[localRetention[0]] != "" {
+	} else if earlier[localRetention[0]] != "" {
 		names = slices.Concat(names, localRetention) // it stays tiered here, and these must fit its retention
 	}
 	for _, name := range slices.Sorted(slices.Values(names)) {
@@ -124,7 +130,7 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 	}
 	for _, name := range theirs.Overridden {
 		switch _, known := settings.Topic(name); {
-		case slices.Contains(names, name), name == source.TimestampDifference:
+		case slices.Contains(names, name), name == source.TimestampDifference, name == settings.DeadLetterEnable:
 		case known:
 			skip(name, "it depends on the cluster; set it here if you need it")
 		default:

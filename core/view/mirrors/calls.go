@@ -74,7 +74,7 @@ type PlannedTopic struct {
 // Skipped is something that is not copied.
 type Skipped struct {
 	Kind   string `json:"kind"` // topic, setting, acl or quota
-	Name   string `json:"name"` // of a setting: "TOPIC: KEY=VALUE"
+	Name   string `json:"name"` // of a setting: "TOPIC: KEY=VALUE" or "group GROUP: KEY=VALUE"
 	Reason string `json:"reason"`
 }
 

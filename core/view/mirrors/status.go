@@ -135,4 +135,10 @@ type Group struct {
 	State  GroupState `json:"state"`
 	Active bool       `json:"active"` // it has members at the source, so its offsets are not final
 	Reason string     `json:"reason,omitempty"`
+	// LeftOut has its settings at the source that it lacks here, each named KEY=VALUE.
+	LeftOut []Skipped `json:"left_out,omitempty"`
+	// WaitsFor is its dead-letter topic, if that is still a mirror and so takes no letters.
+	WaitsFor string `json:"waits_for,omitempty"`
+	// Notes say what else would keep it from working as it does at the source.
+	Notes []string `json:"notes,omitempty"`
 }

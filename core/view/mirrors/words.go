@@ -62,6 +62,31 @@ func (s Status) Obstacles(filter func(Partition) bool) (lines []string) {
 
 // Advice says what the group's state means for moving its consumers.
 func (g Group) Advice() string {
+	caveats := g.Caveats()
+	if len(caveats) == 0 {
+		return g.stateInWords()
+	}
+	separator := "; "
+	if g.stateInWords() == readyToMove {
+		separator = ", but "
+	}
+	return g.stateInWords() + separator + strings.Join(caveats, "; ")
+}
+
+// Caveats lists the ways in which the group would work differently here than at the source.
+func (g Group) Caveats() (all []string) {
+	if g.WaitsFor != "" {
+		all = append(all, "its dead letters wait until you promote "+g.WaitsFor)
+	}
+	for _, s := range g.LeftOut {
+		all = append(all, fmt.Sprintf("%s is not copied (%s)", s.Name, s.Reason))
+	}
+	return append(all, g.Notes...)
+}
+
+const readyToMove = "ready to move"
+
+func (g Group) stateInWords() string {
 	switch {
 	case g.Reason != "":
 		return g.Reason
@@ -72,7 +97,7 @@ func (g Group) Advice() string {
 	case g.Active:
 		return "has members at the source"
 	case g.State == Copied:
-		return "ready to move"
+		return readyToMove
 	case g.State == Behind:
 		return "waits for records to be copied"
 	}

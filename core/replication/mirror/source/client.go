@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -47,7 +46,7 @@ func ask[Response kmsg.Response](ctx context.Context, c *Client, broker int32, r
 // lacksAPI reports whether the source is known to be too old for a request.
 func (c *Client) lacksAPI(ctx context.Context, key kmsg.Key) bool {
 	resp, err := c.versions(ctx)
-	return err == nil && !slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() })
+	return err == nil && !offers(resp, key, 0)
 }
 
 func (c *Client) versions(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
