@@ -71,11 +71,11 @@ func TestGroupListAsksForAllGroupsAtOnce(t *testing.T) {
 		s.must(adm.CommitAllOffsets(s.ctx, fmt.Sprint("g", i), kadm.Offsets{"t": {0: {Topic: "t", At: 1, LeaderEpoch: -1}}}))
 	}
 	s.ok("", "acl add --deny --user * --operation all --group g0")
-	adm = kadm.NewClient(s.client(kgo.WithHooks(requests)))
-	groups, err := adm.ListGroups(s.ctx)
+	counted := s.client(kgo.WithHooks(requests))
+	groups, err := kadm.NewClient(counted).ListGroups(s.ctx)
 	s.must(err)
 	requests.Store(0)
-	list, err := view.SummarizeGroups(s.ctx, adm, groups)
+	list, err := view.SummarizeGroups(s.ctx, counted, groups)
 	lags := map[string]int64{}
 	for _, g := range list {
 		if g.Lag != nil {

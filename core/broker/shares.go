@@ -66,7 +66,7 @@ func (b *Broker) shareSettings(id string) share.Settings {
 		MaxLocks: config.Int64("share.partition.max.record.locks"), Renew: value("share.renew.acknowledge.enable") == "true",
 		DeadLetters: config.DeadLetterTopic() != "",
 	}
-	if value("share.isolation.level") == "read_committed" {
+	if config.ReadsCommitted() {
 		s.Isolation = replica.ReadCommitted
 	}
 	s.Earliest, s.Age, _ = settings.ParseOffsetReset(value("share.auto.offset.reset")) // checked when it was set

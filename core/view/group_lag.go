@@ -3,18 +3,17 @@ package view
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/view/lag"
 )
 
 // SummarizeGroups sorts the groups and adds their lag. With an error, it returns the groups without their lag.
-func SummarizeGroups(ctx context.Context, adm *kadm.Client, groups kadm.ListedGroups) ([]GroupSummary, error) {
-	lags, err := groupLags(ctx, adm, groups)
+func SummarizeGroups(ctx context.Context, client *kgo.Client, groups kadm.ListedGroups) ([]GroupSummary, error) {
+	lags, err := groupLags(ctx, client, groups)
 	list := []GroupSummary{}
 	for _, g := range groups.Sorted() {
 		row := GroupSummary{g.Group, g.State, g.ProtocolType, g.Coordinator, nil}
@@ -28,12 +27,12 @@ func SummarizeGroups(ctx context.Context, adm *kadm.Client, groups kadm.ListedGr
 
 // groupLags returns the sum of the lags that DescribeGroup shows. The number of requests depends on the number of
 // brokers, not of groups.
-func groupLags(ctx context.Context, adm *kadm.Client, groups kadm.ListedGroups) (map[string]lag.Lag, error) {
-	all, err := progressOfGroups(ctx, adm, groups)
+func groupLags(ctx context.Context, client *kgo.Client, groups kadm.ListedGroups) (map[string]lag.Lag, error) {
+	all, err := progressOfGroups(ctx, kadm.NewClient(client), groups)
 	if err != nil {
 		return nil, err
 	}
-	logs, err := listLogs(ctx, adm, slices.Collect(maps.Values(all))...)
+	logs, err := listLogs(ctx, client, all)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/lag"
@@ -18,10 +19,12 @@ type groupProgress struct {
 	// unfinished is a share group's lag according to its coordinator, which alone knows the finished records. It is nil
 	// for other groups.
 	unfinished map[PartitionID]int64
+	// readable has the offsets that the group can get, where the leader has said so.
+	readable map[PartitionID]lag.Log
 }
 
 func consumerProgress(fetched kadm.OffsetResponses) groupProgress {
-	p := groupProgress{topics: map[string]bool{}, offsets: map[PartitionID]int64{}}
+	p := groupProgress{topics: map[string]bool{}, offsets: map[PartitionID]int64{}, readable: map[PartitionID]lag.Log{}}
 	fetched.Each(func(o kadm.OffsetResponse) {
 		if o.At >= 0 {
 			p.topics[o.Topic], p.offsets[PartitionID{o.Topic, o.Partition}] = true, o.At
@@ -31,7 +34,7 @@ func consumerProgress(fetched kadm.OffsetResponses) groupProgress {
 }
 
 func shareProgress(described kadm.ShareOffsets) groupProgress {
-	p := groupProgress{map[string]bool{}, map[PartitionID]int64{}, map[PartitionID]int64{}}
+	p := groupProgress{map[string]bool{}, map[PartitionID]int64{}, map[PartitionID]int64{}, map[PartitionID]lag.Log{}}
 	described.Each(func(o kadm.ShareOffset) {
 		if id := (PartitionID{o.Topic, o.Partition}); o.StartOffset >= 0 {
 			p.topics[o.Topic], p.offsets[id], p.unfinished[id] = true, o.StartOffset, o.Lag
@@ -69,19 +72,30 @@ func (p groupProgress) offset(id PartitionID) int64 {
 	return lag.None
 }
 
+func (p groupProgress) position(id PartitionID) lag.Position {
+	return lag.Position{Offset: p.offset(id), Share: p.unfinished != nil}
+}
+
 func (p groupProgress) lagIn(id PartitionID, log lag.Log) lag.Lag {
-	l := lag.Position{Offset: p.offset(id), Share: p.unfinished != nil}.In(log)
+	at := p.position(id)
+	l := at.In(log)
+	var withheld int64
+	if r, ok := p.readable[id]; ok {
+		withheld = l.Records - at.In(lag.Log{Start: max(log.Start, r.Start), End: min(log.End, r.End)}).Records
+	}
 	if reported, ok := p.unfinished[id]; ok {
 		if reported < 0 {
 			return lag.Lag{Unknown: 1}
 		}
 		l.Records = min(l.Records, reported) // Kafka and earlier releases count deleted records
 	}
-	return l
+	return l.Without(withheld)
 }
 
-// listLogs returns every partition of the groups' topics, except for topics that the user may not describe.
-func listLogs(ctx context.Context, adm *kadm.Client, groups ...groupProgress) (map[string][]lag.Log, error) {
+// listLogs returns every partition of the groups' topics, except for topics that the user may not describe. It also
+// notes in each group's progress which offsets it can get.
+func listLogs(ctx context.Context, client *kgo.Client, groups map[string]groupProgress) (map[string][]lag.Log, error) {
+	adm := kadm.NewClient(client)
 	visible, err := adm.ListTopicsWithInternal(ctx) // kadm fails a whole request that names a forbidden topic
 	if err != nil {
 		return nil, failure.Explain(err, "")
@@ -106,5 +120,6 @@ func listLogs(ctx context.Context, adm *kadm.Client, groups ...groupProgress) (m
 			}
 		}
 	}
+	addReadable(ctx, client, visible, logs, groups)
 	return logs, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // GroupSummary is a group in a list.
@@ -48,7 +49,8 @@ type Group struct {
 func (d Group) IsShare() bool { return d.Kind == shareProtocol }
 
 // DescribeGroup describes a group of any kind.
-func DescribeGroup(ctx context.Context, adm *kadm.Client, name string) (Group, error) {
+func DescribeGroup(ctx context.Context, client *kgo.Client, name string) (Group, error) {
+	adm := kadm.NewClient(client)
 	m, err := DescribeMembers(ctx, adm, name)
 	if err != nil {
 		return Group{}, err
@@ -67,7 +69,7 @@ func DescribeGroup(ctx context.Context, adm *kadm.Client, name string) (Group, e
 		}
 		member.Assigned.Each(func(topic string, partition int32) { holders[PartitionID{topic, partition}] = member })
 	}
-	logs, err := listLogs(ctx, adm, p)
+	logs, err := listLogs(ctx, client, map[string]groupProgress{name: p})
 	for _, topic := range slices.Sorted(maps.Keys(logs)) {
 		for i, log := range logs[topic] {
 			id := PartitionID{topic, int32(i)}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/ops/admin"
@@ -21,10 +22,11 @@ import (
 // behind the console. It then checks the metric.
 func (s *scraped) wantLag(t *testing.T, group string, want int64) {
 	t.Helper()
+	client := s.client(t, root)
 	until(s.ctx, t, fmt.Sprintf("every view shows a lag of %d for %s", want, group), func() bool {
 		listed, listErr := s.adm.ListGroups(s.ctx)
-		list, sumErr := view.SummarizeGroups(s.ctx, s.adm, kadm.ListedGroups{group: listed[group]})
-		described, describeErr := view.DescribeGroup(s.ctx, s.adm, group)
+		list, sumErr := view.SummarizeGroups(s.ctx, client, kadm.ListedGroups{group: listed[group]})
+		described, describeErr := view.DescribeGroup(s.ctx, client, group)
 		var sum int64
 		for _, o := range described.Offsets {
 			sum += max(o.Lag, 0)
@@ -96,4 +98,48 @@ func TestEveryViewHasTheSameLag(t *testing.T) {
 	if rates, _ := s.brokers[0].History().TopicRates(s.ctx, root); !math.IsNaN(rates["t"].BytesIn) {
 		t.Errorf("without one of its leaders, the topic has the rates %+v", rates["t"])
 	}
+}
+
+func TestLagCountsOnlyWhatAGroupCanGet(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Metrics.ShowAllNames = true })
+	s.fill(t, "t", 1, time.Now())
+	s.commit(t, "consumers", "t", 1, 1)
+	for _, queue := range []string{"strict", "lax"} {
+		_, err := s.adm.AlterShareGroupOffsets(s.ctx, queue, kadm.Offsets{"t": {0: {Topic: "t", At: 1}, 1: {Topic: "t", Partition: 1, At: 1}}})
+		must.NoError(t, err)
+	}
+	alter := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "strict",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.isolation.level", Value: new("read_committed")}},
+	}}}
+	producer := s.client(t, root, kgo.TransactionalID("checkout"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RequestRetries(100))
+	_, err := alter.RequestWith(s.ctx, producer)
+	must.NoError(t, err)
+
+	const none, anHour, twoHours = "0", `[3-6]\d\d\d`, `[7-9]\d\d\d`
+	want := func(records int64, seconds string, groups ...string) {
+		t.Helper()
+		for _, group := range groups {
+			s.wantLag(t, group, records)
+			s.expect(t, 1, "/metrics/cluster", nil, http.StatusOK, fmt.Sprintf(`quorate_consumergroup_lag_seconds{consumergroup=%q,topic="t"} %s`, group, seconds))
+		}
+	}
+	write := func(records int, age time.Duration) {
+		must.NoError(t, producer.BeginTransaction())
+		for range records {
+			must.NoError(t, producer.ProduceSync(s.ctx, &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-age)}).FirstErr())
+		}
+	}
+	write(3, 2*time.Hour)
+	want(3, twoHours, "lax")
+	want(0, none, "consumers", "strict")
+	must.NoError(t, producer.EndTransaction(s.ctx, kgo.TryAbort))
+	want(4, twoHours, "lax")
+	want(0, none, "consumers", "strict")
+	write(1, time.Hour)
+	must.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
+	want(6, twoHours, "lax")
+	want(2, anHour, "consumers", "strict")
 }

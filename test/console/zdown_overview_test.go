@@ -48,7 +48,7 @@ func TestNodeDownLag(t *testing.T) {
 	b := visit(t, admin, "groups/gauges")
 	b.Want("Lag ≥", "1 partition without a leader", "sensors 2 – 1 No leader – –")
 	b.Check("group-down")
-	d, err := view.DescribeGroup(step(t), c.Admin, "gauges")
+	d, err := view.DescribeGroup(step(t), c.Kafka, "gauges")
 	must.NoError(t, err)
 	equal(t, "the row of the command line", d.Offsets[2], view.GroupOffset{Topic: "sensors", Partition: 2, Committed: 1, End: -1, Lag: -1})
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -35,8 +34,9 @@ func newDescribe(conn *kafka.Connection) *cobra.Command {
 		Use:   "describe NAME",
 		Short: "Show a group's members, offsets, lag and own settings",
 		Long: `Show a group's members, offsets, lag and own settings. An offset or a lag that is absent or
-unknown is - in the table, and -1 in JSON and YAML. Deleted records are no lag. Without a
-committed offset, a consumer group is behind by the whole partition.
+unknown is - in the table, and -1 in JSON and YAML. Deleted records are no lag, and neither are
+open transactions, or aborted ones that the group will skip next. Without a committed offset, a
+consumer group is behind by the whole partition.
 
 A share group has a start offset in place of a committed one: its first record that is not
 finished. In JSON and YAML, that field is still called committed. Its lag leaves out the
@@ -46,7 +46,7 @@ records after the start offset that are finished.`,
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				d := describedGroup{Configs: map[string]string{}}
 				if err := kafka.UntilAvailable(ctx, func() (err error) {
-					d.Group, err = view.DescribeGroup(ctx, kadm.NewClient(client), args[0])
+					d.Group, err = view.DescribeGroup(ctx, client, args[0])
 					return err
 				}); err != nil {
 					return err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
@@ -26,15 +27,15 @@ The protocol is the kind of group: consumer, or share for a share group, whose l
 number of records that it has not finished.`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
+			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				var groups kadm.ListedGroups
 				if err := kafka.UntilAvailable(ctx, func() (err error) {
-					groups, err = adm.ListGroups(ctx)
+					groups, err = kadm.NewClient(client).ListGroups(ctx)
 					return err
 				}); err != nil {
 					return failure.Explain(err, "")
 				}
-				list, err := view.SummarizeGroups(ctx, adm, groups)
+				list, err := view.SummarizeGroups(ctx, client, groups)
 				if err != nil {
 					cli.Warnf(cmd, "the lag is unknown: %v", failure.Explain(err, ""))
 				}

@@ -54,6 +54,12 @@ func groupSetting(name string) settings.Setting {
 	return def
 }
 
+// ReadsCommitted reports whether a share group gets only committed records.
+func (c GroupConfig) ReadsCommitted() bool {
+	level, _ := c.Value("share.isolation.level")
+	return level == "read_committed"
+}
+
 // Int64 returns the value of an integer setting.
 func (c GroupConfig) Int64(name string) int64 {
 	v, _ := c.Value(name)

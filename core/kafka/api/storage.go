@@ -34,6 +34,7 @@ func (a *storageAPI) calls() []storageCall {
 		onStorage(storage.ListDamage, a.listDamage),
 		onStorage(storage.SkipDamage, a.skipDamage),
 		onStorage(storage.ListTiered, a.listTiered),
+		onStorage(storage.DescribeReadable, a.describeReadable),
 	}
 }
 

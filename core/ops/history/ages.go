@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // place is where a group will continue to read.
@@ -13,12 +14,15 @@ type place struct {
 	topic     metadata.UUID
 	partition int32
 	offset    int64
+	isolation replica.Isolation
+	epoch     int32 // another leader may have other records there
 }
 
 // placeTime is the timestamp at a place, unknownTime or noRecords.
 type placeTime struct {
 	millis int64
-	end    int64 // of the partition, when the timestamp was read
+	next   int64 // the offset after the aborted records at the place, as far as they have been read
+	end    int64 // of what could be read in the partition, when the timestamp was read
 }
 
 // holds reports whether t is still right for a partition that now ends at end.
@@ -61,7 +65,8 @@ func (s *Survey) lagging(yield func(*PartitionLag, place) bool) {
 	each := func(name string, partitions []PartitionLag) bool {
 		topic, _ := s.Image.Topic(name) // addGroup kept only the topics of the image
 		for i := range partitions {
-			if p := &partitions[i]; p.Records > 0 && !yield(p, place{topic.ID, p.Partition, p.Next}) {
+			p := &partitions[i]
+			if p.Records > 0 && !yield(p, place{topic.ID, p.Partition, p.Next, p.isolation, s.Extents[name][p.Partition].epoch}) {
 				return false
 			}
 		}
@@ -88,41 +93,63 @@ type timesQuestion struct {
 	answer []int64
 }
 
-// addAges fills in the age of every lag.
+func (q *timesQuestion) add(topic string, at place, from int64) {
+	q.topics, q.places = appendOffset(q.topics, topic, at.partition, from), append(q.places, at)
+	last := &q.topics[len(q.topics)-1]
+	last.Isolations = append(last.Isolations, at.isolation)
+}
+
+// addAges fills in the age of every lag, and leaves out the aborted records that its group will skip.
 func (h *History) addAges(ctx context.Context, s *Survey) {
-	known, times, questions := h.times.load(), map[place]placeTime{}, map[int32]*timesQuestion{}
-	for p, at := range s.lagging {
-		if _, done := times[at]; done {
-			continue
-		}
-		if t, ok := known[at]; ok && t.holds(p.End) {
-			times[at] = t
-			continue
-		}
-		times[at] = placeTime{unknownTime, p.End}
-		leader := s.Extents[p.Topic][p.Partition].Leader
-		if questions[leader] == nil {
-			questions[leader] = &timesQuestion{}
-		}
-		if q := questions[leader]; len(q.places) < maxTimesAsked {
-			q.topics, q.places = appendOffset(q.topics, p.Topic, p.Partition, at.offset), append(q.places, at)
-		}
-	}
+	times, questions := s.planTimes(h.times.load())
 	h.askForTimes(ctx, questions)
 	for _, q := range questions {
 		for i, at := range q.places[:min(len(q.places), len(q.answer))] {
-			times[at] = placeTime{q.answer[i], times[at].end}
+			t := times[at]
+			t.millis = q.answer[i]
+			if len(q.answer) == 2*len(q.places) { // earlier releases send only the timestamps
+				t.next = q.answer[len(q.places)+i]
+			}
+			times[at] = t
 		}
 	}
 	h.times.store(times)
 	now := time.Now()
 	for p, at := range s.lagging {
-		if millis := times[at].millis; millis >= 0 {
-			p.Age = max(0, now.Sub(time.UnixMilli(millis)))
-		} else if millis == unknownTime {
+		t := times[at]
+		p.Lag, p.Next = p.Without(t.next-at.offset), t.next
+		if t.millis >= 0 {
+			p.Age = max(0, now.Sub(time.UnixMilli(t.millis)))
+		} else if t.millis == unknownTime {
 			p.Undated = 1
 		}
 	}
+}
+
+// planTimes returns the known times that still hold, and the questions to each leader for the others.
+func (s *Survey) planTimes(known map[place]placeTime) (map[place]placeTime, map[int32]*timesQuestion) {
+	times, questions := map[place]placeTime{}, map[int32]*timesQuestion{}
+	for p, at := range s.lagging {
+		if _, done := times[at]; done {
+			continue
+		}
+		extent := s.Extents[p.Topic][p.Partition]
+		end := extent.log(at.isolation).End
+		t, ok := known[at]
+		if ok && t.holds(end) {
+			times[at] = t
+			continue
+		}
+		from := max(at.offset, t.next) // a long aborted transaction takes several questions
+		times[at] = placeTime{millis: unknownTime, next: from, end: end}
+		if questions[extent.Leader] == nil {
+			questions[extent.Leader] = &timesQuestion{}
+		}
+		if q := questions[extent.Leader]; len(q.places) < maxTimesAsked {
+			q.add(p.Topic, at, from)
+		}
+	}
+	return times, questions
 }
 
 // maxTimesAsked is about as many as a node can read within timesBudget.

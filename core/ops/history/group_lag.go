@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/lag"
 )
 
@@ -13,8 +15,9 @@ type PartitionLag struct {
 	Partition int32
 	Committed int64 // for a share group, the start offset; or lag.None
 	Next      int64 // the first offset that the group has yet to consume, if Records is above 0
-	End       int64 // or lag.None
+	End       int64 // the high watermark, or lag.None
 	lag.Lag
+	isolation replica.Isolation
 }
 
 // TopicLag is a group's lag in all partitions of a topic.
@@ -51,8 +54,9 @@ type GroupLag struct {
 
 // reader is a kind of group in a topic.
 type reader struct {
-	topic string
-	share bool
+	topic     string
+	share     bool
+	isolation replica.Isolation
 }
 
 func (s *Survey) addGroup(g groupOffsets) {
@@ -64,23 +68,27 @@ func (s *Survey) addGroup(g groupOffsets) {
 		topics[t.Topic] = t
 	}
 	out := GroupLag{Share: g.Share, Members: g.Members}
+	isolation := replica.ReadCommitted
+	if g.Share && !s.Image.GroupConfig(string(g.Group), metadata.BrokerConfig{}).ReadsCommitted() {
+		isolation = replica.ReadUncommitted
+	}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
 		if len(s.Extents[name]) > 0 {
-			out.Topics = append(out.Topics, s.topicLag(topics[name], g.Share))
+			out.Topics = append(out.Topics, s.topicLag(topics[name], reader{name, g.Share, isolation}))
 		}
 	}
 	s.Groups[string(g.Group)] = out
 }
 
-func (s *Survey) topicLag(t topicOffsets, share bool) TopicLag {
+func (s *Survey) topicLag(t topicOffsets, r reader) TopicLag {
 	out, extents := TopicLag{Topic: t.Topic, Committed: make([]PartitionLag, 0, len(t.Partitions))}, s.Extents[t.Topic]
 	for i := range min(len(t.Partitions), len(t.Offsets)) {
 		if p := t.Partitions[i]; p >= 0 && int(p) < len(extents) {
-			out.Committed = append(out.Committed, partitionLag(t.Topic, p, t.position(i, share), extents[p].log()))
+			out.Committed = append(out.Committed, r.lagIn(p, t.position(i, r.share), extents[p]))
 		}
 	}
 	if len(out.Committed) < len(extents) {
-		out.unread = s.unreadBy(reader{t.Topic, share})
+		out.unread = s.unreadBy(r)
 	}
 	return out
 }
@@ -91,14 +99,15 @@ func (s *Survey) unreadBy(r reader) []PartitionLag {
 	}
 	if s.unread[r] == nil {
 		for p, e := range s.Extents[r.topic] {
-			s.unread[r] = append(s.unread[r], partitionLag(r.topic, int32(p), lag.Position{Offset: lag.None, Share: r.share}, e.log()))
+			s.unread[r] = append(s.unread[r], r.lagIn(int32(p), lag.Position{Offset: lag.None, Share: r.share}, e))
 		}
 	}
 	return s.unread[r]
 }
 
-func partitionLag(topic string, partition int32, at lag.Position, log lag.Log) PartitionLag {
-	return PartitionLag{topic, partition, at.Offset, at.Next(log), log.End, at.In(log)}
+func (r reader) lagIn(partition int32, at lag.Position, e Extent) PartitionLag {
+	log := e.log(r.isolation)
+	return PartitionLag{r.topic, partition, at.Offset, at.Next(log), e.log(replica.ReadUncommitted).End, at.In(log), r.isolation}
 }
 
 // addTotals sums up the partitions, once they have their ages.

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/storage/log"
 )
 
 const (
@@ -34,7 +35,7 @@ var ErrForbidden = errors.New("the cluster's throughput requires the Describe pe
 type Replicas interface {
 	Traffic() (topics map[metadata.UUID]replica.Traffic, total replica.Traffic)
 	Extents() []replica.Extent
-	TimeAt(topic metadata.UUID, partition int32, offset int64) (timestamp int64, found bool, err error)
+	TimeAt(topic metadata.UUID, partition int32, offset int64, isolation replica.Isolation) (log.Ahead, error)
 }
 
 // Groups is the part of group.Coordinator that a History reads.

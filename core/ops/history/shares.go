@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/group"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/lag"
 )
 
@@ -30,6 +31,7 @@ type topicExtents struct {
 	ID                 []byte // tells a recreated topic from the one that the asking node knows
 	Partitions, Epochs []int32
 	Starts, Ends       []int64
+	Stables            []int64 // earlier releases do not report them
 }
 
 type groupOffsets struct {
@@ -47,6 +49,8 @@ type topicOffsets struct {
 	// Only a share group has the rest. Earlier releases know only Finished, the number of offsets in Runs.
 	Finished []int64     `json:",omitempty"`
 	Runs     [][]lag.Run `json:",omitempty"`
+	// Only a question for times has Isolations. Earlier releases neither send nor read them.
+	Isolations []replica.Isolation `json:",omitempty"`
 }
 
 func (t *topicOffsets) appendFinished(runs []lag.Run) {
@@ -116,6 +120,7 @@ func (h *History) ownExtents() (topics []topicExtents) {
 		t := &topics[at]
 		t.Partitions, t.Epochs = append(t.Partitions, e.Partition), append(t.Epochs, e.LeaderEpoch)
 		t.Starts, t.Ends = append(t.Starts, e.Start), append(t.Ends, e.End)
+		t.Stables = append(t.Stables, e.Stable)
 	}
 	return topics
 }
@@ -123,38 +128,46 @@ func (h *History) ownExtents() (topics []topicExtents) {
 // What ownTimes returns in place of a timestamp.
 const (
 	unknownTime = -1
-	noRecords   = -2 // only transaction markers follow the offset
+	noRecords   = -2 // the group gets no record after the offset
 )
 
-// ownTimes returns the timestamps at the offsets, in their order, for as many as it gets to.
+// ownTimes returns the timestamps at the offsets, in their order, with unknownTime for those that it does not get to. For each, the
+// offset after the aborted records there follows in the same list, where earlier releases ignore it.
 func (h *History) ownTimes(ctx context.Context, topics []topicOffsets) (times []int64, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, timesBudget)
 	defer cancel()
 	img := h.cfg.Image()
+	var nexts []int64
 	for _, t := range topics {
 		for i := range min(len(t.Partitions), len(t.Offsets)) {
-			times = append(times, h.timeAt(img, t.Topic, t.Partitions[i], t.Offsets[i]))
-			select {
-			case <-ctx.Done():
-				return times, nil
-			default:
+			millis, next := int64(unknownTime), t.Offsets[i]
+			if len(times) == 0 || ctx.Err() == nil { // even a slow node makes progress
+				millis, next = h.timeAt(img, t, i)
 			}
+			times, nexts = append(times, millis), append(nexts, next)
 		}
 	}
-	return times, nil
+	return append(times, nexts...), nil
 }
 
-func (h *History) timeAt(img *metadata.Image, topic string, partition int32, offset int64) int64 {
-	t, ok := img.Topic(topic)
+// timeAt answers for one of a topic's offsets.
+func (h *History) timeAt(img *metadata.Image, asked topicOffsets, i int) (millis, next int64) {
+	t, ok := img.Topic(asked.Topic)
 	if !ok {
-		return unknownTime
+		return unknownTime, asked.Offsets[i]
 	}
-	timestamp, found, err := h.cfg.Replicas.TimeAt(t.ID, partition, offset)
+	isolation := replica.ReadUncommitted
+	if i < len(asked.Isolations) {
+		isolation = asked.Isolations[i]
+	}
+	ahead, err := h.cfg.Replicas.TimeAt(t.ID, asked.Partitions[i], asked.Offsets[i], isolation)
 	switch {
-	case err != nil || timestamp < 0: // a consumer that reads there gets the error
-		return unknownTime
-	case !found:
-		return noRecords
+	case err != nil: // a consumer that reads there gets the error
+		return unknownTime, asked.Offsets[i]
+	case ahead.Unfinished || ahead.Timestamp < 0:
+		return unknownTime, ahead.Next
+	case !ahead.Found:
+		return noRecords, ahead.Next
 	}
-	return timestamp
+	return ahead.Timestamp, ahead.Next
 }

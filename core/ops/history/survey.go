@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/group"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/lag"
 )
 
@@ -32,12 +33,17 @@ type Extent struct {
 	Known      bool  // its leader has answered
 	Leader     int32 // the broker that did
 	Start, End int64
+	stable     int64
 	epoch      int32
 }
 
-func (e Extent) log() lag.Log {
-	if !e.Known {
+// log returns the offsets that a group can read.
+func (e Extent) log(isolation replica.Isolation) lag.Log {
+	switch {
+	case !e.Known:
 		return lag.Log{End: lag.None}
+	case isolation == replica.ReadCommitted:
+		return lag.Log{Start: e.Start, End: e.stable}
 	}
 	return lag.Log{Start: e.Start, End: e.End}
 }
@@ -102,7 +108,10 @@ func (s *Survey) addExtents(broker int32, topics []topicExtents) {
 		extents := s.Extents[t.Topic]
 		for i := range min(len(t.Partitions), len(t.Epochs), len(t.Starts), len(t.Ends)) {
 			if p := t.Partitions[i]; p >= 0 && int(p) < len(extents) && (!extents[p].Known || extents[p].epoch < t.Epochs[i]) {
-				extents[p] = Extent{Known: true, Leader: broker, Start: t.Starts[i], End: t.Ends[i], epoch: t.Epochs[i]}
+				extents[p] = Extent{Known: true, Leader: broker, Start: t.Starts[i], End: t.Ends[i], stable: t.Ends[i], epoch: t.Epochs[i]}
+				if i < len(t.Stables) {
+					extents[p].stable = t.Stables[i]
+				}
 			}
 		}
 	}

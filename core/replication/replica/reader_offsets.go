@@ -2,6 +2,7 @@ package replica
 
 import (
 	"github.com/quorate/quorate/core/replication/replica/tiering"
+	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/tier"
 )
 
@@ -84,12 +85,30 @@ func (rd *reader) findTieredTime(b bounds, timestamp, local int64) (at tier.Posi
 }
 
 // timeAt is log.Log.TimeAt for both tiers. Until the store has answered, it returns the time of the first local record.
-func (rd *reader) timeAt(offset int64) (timestamp int64, found bool, err error) {
-	if b := rd.bounds(); b.remote(max(offset, b.start)) {
-		task := rd.tier.task.Load()
-		if timestamp, found, err := task.Reader().TimeNear(task.Chain(b.pointer), offset); found && err == nil {
-			return timestamp, true, nil
-		}
+func (rd *reader) timeAt(offset int64, isolation Isolation) (log.Ahead, error) {
+	stored, storeErr := rd.tieredTimeAt(offset, isolation)
+	if storeErr == nil && stored.Found {
+		return stored, nil
 	}
-	return rd.log.TimeAt(offset, rd.highWatermark.Load())
+	ahead, err := rd.log.TimeAt(stored.Next, rd.fetchable(isolation), isolation == ReadCommitted)
+	if storeErr != nil { // the store may have readable records
+		ahead.Next, ahead.Unfinished = offset, !ahead.Found
+	}
+	return ahead, err
+}
+
+func (rd *reader) tieredTimeAt(offset int64, isolation Isolation) (ahead log.Ahead, err error) {
+	ahead.Next = offset
+	b := rd.bounds()
+	if !b.remote(max(offset, b.start)) {
+		return ahead, nil
+	}
+	task := rd.tier.task.Load()
+	if isolation == ReadCommitted {
+		ahead.Next, err = task.Reader().PastAborted(task.Chain(b.pointer), offset)
+	}
+	if err == nil && b.remote(max(ahead.Next, b.start)) {
+		ahead.Timestamp, ahead.Found, err = task.Reader().TimeNear(task.Chain(b.pointer), ahead.Next)
+	}
+	return ahead, err
 }

@@ -191,6 +191,21 @@ func TestReadSearchesNoLaterChunks(t *testing.T) {
 	})
 }
 
+func TestPastAbortedCrossesChunks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &slowStore{}
+		c, _ := upload(t, s, 0, 3, 1)
+		r := runReader(t, s, 1<<20)
+		next, err := r.PastAborted(c, 1)
+		for ; errors.Is(err, ErrPending); next, err = r.PastAborted(c, 1) {
+			time.Sleep(s.latency)
+		}
+		if next != longTransaction.Last+1 || err != nil {
+			t.Errorf("got %d, %v; want the offset after the marker", next, err)
+		}
+	})
+}
+
 func TestReadAheadCrossesChunks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s slowStore

@@ -82,6 +82,26 @@ func (r *Reader) TimeNear(c Chain, offset int64) (timestamp int64, found bool, e
 	return 0, false, nil
 }
 
+// PastAborted returns the offset after the aborted transactions that lie around an offset, or that begin right behind it,
+// where the marker of the previous one would be. It downloads no batches, so it also passes other producers' records
+// among them, and is good enough only for monitoring.
+func (r *Reader) PastAborted(c Chain, offset int64) (int64, error) {
+	for t, err := range c.chunks(r.prefetcher(c.Folder), func(e Entry) bool { return e.End > offset }) {
+		if err != nil {
+			return offset, err
+		}
+		for _, a := range t.Aborted {
+			if a.First-1 <= offset && offset <= a.Last {
+				offset = a.Last + 1
+			}
+		}
+		if offset < t.End {
+			break
+		}
+	}
+	return offset, nil
+}
+
 // search calls f for the batches of a block that have records from the log start on, until it reports a match.
 func (c *call) search(t *Trailer, i int, f func(record.Batch) bool) error {
 	it, err := c.getBlock(t, i)

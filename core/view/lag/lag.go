@@ -3,6 +3,9 @@
 //
 // A group's lag is the sum of [Position.In] over every partition of its topics. Those are the topics in which it has
 // an offset, or of which a member holds a partition.
+//
+// For a group that reads only committed records, the log ends at the last stable offset, and the aborted records at its
+// position do not count. A broker cannot know the isolation level of a consumer group. It assumes that one, which raises no false alert.
 package lag
 
 import "time"
@@ -55,10 +58,11 @@ func (p Position) In(log Log) Lag {
 
 // Lag is how far a group is behind in some partitions. The zero value covers none.
 type Lag struct {
-	// Records counts offsets, so it includes transaction markers and records that compaction has removed.
+	// Records counts offsets, so it includes transaction markers and records that compaction has removed. It also includes
+	// aborted records behind the next one that the group will get.
 	Records int64
-	// Age is how old the oldest record is that the group has not consumed, by the timestamp of its batch. It is 0 if
-	// only transaction markers remain.
+	// Age is how old the oldest record is that the group has yet to get, by the timestamp of its batch. It is 0 if
+	// there is none.
 	Age time.Duration
 	// Counted is the number of partitions in Records, and Undated of those among them whose age is not known. Unknown
 	// is the number of the others, which usually have no leader.
@@ -68,6 +72,12 @@ type Lag struct {
 // Plus combines the lags of different partitions.
 func (l Lag) Plus(other Lag) Lag {
 	return Lag{l.Records + other.Records, max(l.Age, other.Age), l.Counted + other.Counted, l.Undated + other.Undated, l.Unknown + other.Unknown}
+}
+
+// Without leaves out offsets that the group cannot get.
+func (l Lag) Without(offsets int64) Lag {
+	l.Records -= min(max(offsets, 0), l.Records)
+	return l
 }
 
 // Exact reports whether Records is the whole lag.
