@@ -94,7 +94,7 @@ func TestConsumeTransactions(t *testing.T) {
 	s.await(`"end": 8`, "topic describe t -o json")
 	s.ok(`^1\n2\n$`, "consume t -e --isolation committed")
 	s.ok(`^$`, "consume t -e --isolation committed -g g")
-	s.ok(`\nt 0 6 8 2\n`, "group describe g")
+	s.ok(`\nt 0 6 8 0\n`, "group describe g") // the rest is behind an open transaction
 	s.ok(`doomed\nopen\n$`, "consume t -e")
 
 	commit(kgo.TryCommit)

@@ -84,7 +84,7 @@ func (o *origin) answer(broker int32, req kmsg.Request) kmsg.Response {
 	case *kmsg.OffsetFetchRequest:
 		topics := []kmsg.OffsetFetchResponseGroupTopic{{Topic: mirroredTopic, Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: o.logs[0].committed}}}}
 		return &kmsg.OffsetFetchResponse{Groups: []kmsg.OffsetFetchResponseGroup{{Group: stayingGroup, Topics: topics}, {Group: movingGroup, Topics: topics}}}
-	case *kmsg.DescribeLogDirsRequest, *kmsg.DescribeUserSCRAMCredentialsRequest:
+	case *kmsg.ApiVersionsRequest, *kmsg.DescribeLogDirsRequest, *kmsg.DescribeUserSCRAMCredentialsRequest:
 		return req.ResponseKind()
 	}
 	o.c.history.violate(sourceIsOnlyRead, anyPartition, "the source got %T%+[1]v", req)
