@@ -239,7 +239,7 @@ func TestKilledLeaderKeepsWhatItsBackendLoses(t *testing.T) {
 
 // The nodes lose a backend at each step of a switch. They go to a third, and so need neither of the two.
 //
-//test:long /(old|new)
+//test:long
 func TestLeaveABackendDuringASwitch(t *testing.T) {
 	t.Parallel()
 	for _, dies := range []string{"old", "new"} {

@@ -208,6 +208,8 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 			offline(ctx, t, nodes[:1], 78, "stopped during a switch from "+from, "export", "--file", "unwritten")
 			offline(ctx, t, nodes[:1], 78, "stopped during a switch from "+from, "import", "--file", backup)
 			offline(ctx, t, nodes[:1], 0, "2 topics", "recover", "--dry-run")
+			offline(ctx, t, nodes[1:2], 78, "is an old copy", "recover", "--dry-run") // rewind has left its copy of the metadata
+			must.NoError(t, os.Remove(datadir.MetadataCopyOf(c.Node(2).DataDir())))
 			offline(ctx, t, nodes[1:2], 0, "1 topic ", "recover", "--dry-run")
 			offline(ctx, t, nodes[1:2], 0, "Taken from node 3", "recover", "--dry-run", "--survivor", c.Node(3).DataDir())
 

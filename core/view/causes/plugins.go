@@ -47,14 +47,18 @@ func PluginAdvice(keepsFailing bool) string {
 
 func pluginCause(node int32, b Backend) Cause {
 	c := Cause{Kind: Plugin, Node: node, Port: b.Port, Backend: b.Name, Advice: PluginAdvice(b.KeepsFailing)}
-	trouble := "does not run"
+	plugin := fmt.Sprintf("the plugin for %s on %s", b.Port, b.Name)
 	switch {
-	case b.KeepsFailing:
-		trouble = "keeps failing"
+	case b.Runs(): // between two crashes
+		c.Text = fmt.Sprintf("%s keeps failing on node %d", plugin, node)
 	case b.State == "hung":
-		trouble = "hangs"
+		c.Text = fmt.Sprintf("%s hangs on node %d", plugin, node)
+	default:
+		c.Text = fmt.Sprintf("%s does not run on node %d", plugin, node)
 	}
-	c.Text = fmt.Sprintf("the plugin for %s on %s %s on node %d", b.Port, b.Name, trouble, node)
+	if b.KeepsFailing && !b.Runs() {
+		c.Text += ", and keeps failing"
+	}
 	if b.State != "hung" && b.LastExit != "" {
 		c.Text += ": " + b.LastExit
 	}
