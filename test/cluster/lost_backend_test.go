@@ -167,22 +167,29 @@ func eraseBackend(t *testing.T, c *lab.Cluster, name string) {
 // A plugin fails permanently under load. The operator reads the messages, and follows docs/operations/lost-backend.md.
 //
 //test:gate /crash$
-//test:long /(crash_and_erase|hang|forget)
+//test:long /(crash_and_erase|hang|forget|uninstall)
 func TestLeaveADeadPlugin(t *testing.T) {
 	t.Parallel()
 	for i, tt := range []struct {
 		name, order string
 		stop        func(context.Context, *testing.T, *lab.Cluster)
-		erase       bool
+		erase       bool // its section and its directories
+		uninstall   bool // its executable, which the files still name
 	}{
 		{name: "crash", order: "crash", stop: endNodes},
 		{name: "crash and erase", order: "crash", stop: stopTogether, erase: true},
 		{name: "hang", order: "hang", stop: endNodes},
 		{name: "forget", order: "forget", stop: stopTogether},
+		{name: "uninstall", order: "crash", stop: endNodes, uninstall: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			p, target := newPuppet(t, "stranger", backends[1-i%2]), backends[i%2]
+			installed := filepath.Join(t.TempDir(), p.name)
+			must.NoError(t, os.Symlink(p.section.Path, installed))
+			if tt.uninstall {
+				p.section.Path = installed
+			}
 			c := start(t, lab.Options{Backend: p.name, Nodes: 3, Sections: map[string]lab.Section{p.name: p.section}, TopicLimits: noCheckpoints, Kafka: withACLs})
 			ctx, members := within(t, 4*time.Minute), c.Nodes()
 			observer := grow(ctx, t, c, 1, "observer")[0]
@@ -210,6 +217,7 @@ func TestLeaveADeadPlugin(t *testing.T) {
 			}
 
 			must.NoError(t, c.SetBackend(target))
+			must.NoError(t, os.Remove(installed))
 			if tt.erase {
 				eraseBackend(t, c, p.name)
 			}

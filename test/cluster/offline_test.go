@@ -200,6 +200,7 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 				t.Fatalf("snapshot save: %v\n%s%s", err, out, errs)
 			}
 			awaitRetired(ctx, t, nodes, from)
+			must.NoError(t, c.Node(2).AwaitTopic(ctx, "after", 3), c.Node(2).AwaitCopy(ctx))
 			endNodes(ctx, t, c)
 			rewind(t, c.Node(1), from, to)
 			rewind(t, c.Node(2), from, to)

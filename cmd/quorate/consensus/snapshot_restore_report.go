@@ -91,7 +91,10 @@ func (r restoreText) printBackend(w io.Writer) {
 	switch {
 	case r.FormerBackend != "" && r.Backend != r.FormerBackend:
 		fmt.Fprintf(w, "The new log is on %s, instead of %s.\n", r.Backend, r.FormerBackend)
-	case r.File == "":
+	case r.File != "":
+	case r.Configured:
+		fmt.Fprintf(w, "The new log is on %s, as the config file defines it.\n", r.Backend)
+	default:
 		fmt.Fprintf(w, "The new log is on %s, like the old one. To leave it, name the same other backend in every member's config file.\n", r.Backend)
 	}
 }

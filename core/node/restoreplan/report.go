@@ -26,6 +26,8 @@ type Report struct {
 	// Backend runs the new log, and FormerBackend ran the old one.
 	Backend       string `json:"backend"`
 	FormerBackend string `json:"former_backend"`
+	// Configured reports that the members' config files have chosen Backend.
+	Configured bool `json:"backend_configured"`
 	// LeftBehind lists the topics that will return to FormerBackend if that runs again.
 	LeftBehind []string `json:"topics_of_former_backend"`
 
@@ -78,7 +80,7 @@ func (p *Plan) Report(node int32) Report {
 		Changes: changes(p.present(), p.Image), Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
 		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
 		OnBackend: list(notes.onBackend),
-		Source:    p.Source(), Backend: p.Backend, FormerBackend: p.former, LeftBehind: list(p.topicsLeftBehind()),
+		Source:    p.Source(), Backend: p.Backend, FormerBackend: p.former, Configured: p.Configured, LeftBehind: list(p.topicsLeftBehind()),
 	}
 	for _, s := range p.in.Surveys {
 		r.Nodes = append(r.Nodes, s.Node)
