@@ -29,8 +29,8 @@ func (g *group) look() (won *head, problem error) {
 	err = g.trackLoss(err)
 	if err != nil {
 		g.follow(false)
-		if g.joined && g.view.seen().version == "" && errors.Is(err, errNoLog) {
-			return nil, nil // it may join a log that does not exist
+		if g.hasNoLogYet(err) {
+			return nil, nil
 		}
 		return nil, err
 	}

@@ -109,6 +109,11 @@ func (g *group) refresh(ctx context.Context) (*head, error) {
 	return h, nil
 }
 
+// hasNoLogYet reports whether refresh has failed because the replica has joined a log that does not exist. That log counts as empty.
+func (g *group) hasNoLogYet(refreshed error) bool {
+	return g.joined && g.view.seen().version == "" && errors.Is(refreshed, errNoLog)
+}
+
 func (g *group) isVoter(h *head) bool {
 	return slices.ContainsFunc(h.members, func(m consensus.Member) bool {
 		return m.ReplicaID == g.self && m.Role != consensus.LearnerMember

@@ -100,7 +100,10 @@ func TestAMissingLogIsNotCreated(t *testing.T) {
 		c.wantError(r.open(consensus.OpenRecover), consensus.ErrGroupNotFound, "no longer has the log")
 		c.must(r.open(consensus.OpenJoin))
 		c.settle()
-		c.must(errors.Join(r.storeProblem(), r.destroy()))
+		_, _, _, err := r.Read(2, 100) // as a starting node does, to learn whether the store has what it has applied
+		c.wantError(err, consensus.ErrAheadOfLog, "no longer has the log")
+		c.must(r.storeProblem())
+		c.must(r.destroy())
 		if c.store.writes() > 0 {
 			t.Errorf("a replica has written %q", c.store.keys())
 		}
@@ -271,6 +274,28 @@ func TestSlowChunks(t *testing.T) {
 		c.settle()
 		if left := c.store.keys(); len(left) > 0 {
 			t.Errorf("the ended log has left %q", left)
+		}
+	})
+}
+
+// repeatsPointer has a client library that sends the write of the snapshot's pointer twice.
+type repeatsPointer struct{ *memory }
+
+func (s repeatsPointer) Put(ctx context.Context, key string, value []byte, version string) (string, error) {
+	if key == testPrefix+snapshotName {
+		_, _ = s.memory.Put(ctx, key, value, version) // its answer is lost
+	}
+	return s.memory.Put(ctx, key, value, version)
+}
+
+func TestASnapshotSurvivesAConflictWithItself(t *testing.T) {
+	inBubble(t, 0, func(c *cluster) {
+		c.wrap = func(m *memory) Store { return repeatsPointer{m} }
+		c.start(consensus.OpenBootstrap)
+		c.must(c.replicas[1].save(c.commit(3, 10), []byte("state")))
+		c.settle()
+		if _, content, err := readSnapshot(c.replicas[2].group); string(content) != "state" {
+			t.Errorf("got %q (%v)", content, err)
 		}
 	})
 }

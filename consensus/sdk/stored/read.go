@@ -11,7 +11,11 @@ import (
 // Read asks the store only for entries that the view has. Otherwise the caller waits for the next head.
 func (g *group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-chan struct{}, error) {
 	if from > g.view.seen().last+1 { // this replica may just be behind
-		if _, err := g.refresh(g.life); err != nil {
+		_, err := g.refresh(g.life)
+		if g.hasNoLogYet(err) {
+			return nil, 0, nil, fmt.Errorf("%w: %w", consensus.ErrAheadOfLog, err)
+		}
+		if err != nil {
 			return nil, 0, nil, forHost(err)
 		}
 	}
