@@ -27,6 +27,9 @@ func TestUnit(t *testing.T) {
 	if out := run(t, "systemd-analyze", "verify", "--man=no", path); strings.Contains(out, path) {
 		t.Errorf("systemd-analyze: %s", out)
 	}
+	if !bytes.Contains(unit, []byte("\nOOMPolicy=continue\n")) {
+		t.Error("systemd would stop the whole node when the kernel kills only a plugin")
+	}
 }
 
 //test:dist
