@@ -26,6 +26,7 @@ type fileBackend struct {
 		FailGroup  bool   `json:"fail_group"` // fail the group whenever it is opened
 		Transfer   string `json:"transfer"`   // "works" or "hangs"; otherwise there is no successor
 		SlowMillis int    `json:"slow_ms"`    // commit delay
+		Print      string `json:"print"`      // a secret that Start prints on every stream
 		Endless    int    `json:"endless"`    // entry size of an endless log, in bytes
 	}
 }
@@ -46,6 +47,9 @@ const (
 // hostStderr is the stream that the host reads. go-plugin replaces os.Stderr.
 var hostStderr = os.Stderr
 
+// hostStdout is likewise the stream with the handshake.
+var hostStdout = os.Stdout
+
 // windowKey is the environment variable that overrides the small default limit on proposals in flight.
 const windowKey = "FILE_BACKEND_WINDOW"
 
@@ -59,7 +63,7 @@ func (b *fileBackend) Describe() consensus.Description {
 		Limits: consensus.Limits{
 			MaxGroups: 4, MaxMembers: 1, MaxProposalBytes: 1 << 20, MaxInflightProposals: uint32(window), MaxInflightBytes: 4 << 20,
 		},
-		ConfigSchema: json.RawMessage(`{"type":"object"}`),
+		ConfigSchema: json.RawMessage(`{"type":"object","properties":{"print":{"type":"string","writeOnly":true}}}`),
 	}
 }
 
@@ -78,6 +82,12 @@ func (b *fileBackend) Start(_ context.Context, cfg consensus.StartConfig) error 
 	if len(cfg.Options) > 0 {
 		if err := json.Unmarshal(cfg.Options, &b.options); err != nil {
 			return fmt.Errorf("%w: %w", consensus.ErrInvalidArgument, err)
+		}
+	}
+	if secret := b.options.Print; secret != "" {
+		for name, stream := range map[string]*os.File{"os.Stdout": os.Stdout, "os.Stderr": os.Stderr, "descriptor 1": hostStdout} {
+			fmt.Fprint(stream, name, " has ", secret[:3]) // in two writes
+			fmt.Fprintln(stream, secret[3:])
 		}
 	}
 	if err := outageOf("start"); err != nil {

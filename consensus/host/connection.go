@@ -25,6 +25,8 @@ type connection struct {
 	conn     *grpc.ClientConn
 	plugin   *plugin.Client
 	released chan struct{}
+	// In a plugin that serves with go-plugin, os.Stdout and os.Stderr lead to a gRPC stream, which ends in these.
+	relayedStdout, relayedStderr *printed
 }
 
 func (p *process) connect(spec Spec, h handshake, extra []grpc.DialOption) error {
@@ -43,6 +45,7 @@ func (p *process) connect(spec Spec, h handshake, extra []grpc.DialOption) error
 		secure = &tls.Config{Certificates: []tls.Certificate{p.identity.Pair}, RootCAs: h.roots, ServerName: serverName, MinVersion: tls.VersionTLS12}
 	}
 	p.released = make(chan struct{})
+	p.relayedStdout, p.relayedStderr = p.stderr.stdout(), p.stderr.relayed()
 	p.plugin = plugin.NewClient(&plugin.ClientConfig{
 		Reattach: &plugin.ReattachConfig{
 			Protocol: plugin.ProtocolGRPC, Addr: h.address,
@@ -51,6 +54,8 @@ func (p *process) connect(spec Spec, h handshake, extra []grpc.DialOption) error
 		TLSConfig:       secure,
 		GRPCDialOptions: append(dial, extra...),
 		Logger:          hclog.NewNullLogger(),
+		SyncStdout:      p.relayedStdout,
+		SyncStderr:      p.relayedStderr,
 	})
 	client, err := p.plugin.Client()
 	if err != nil {
@@ -69,6 +74,7 @@ func (c *connection) disconnect() {
 	if c.plugin != nil {
 		close(c.released)
 		c.plugin.Kill()
+		_, _ = c.relayedStdout.Close(), c.relayedStderr.Close() // they only log
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/base64"
+	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -14,9 +15,10 @@ import (
 	"github.com/quorate/quorate/consensus/sdk"
 )
 
-// firstLine keeps the first line of a plugin's stdout, and discards the rest.
+// firstLine keeps the first line of a plugin's stdout, and passes on the rest.
 type firstLine struct {
 	complete chan struct{} // closed at the end of the line or of the output, or after maxLineBytes
+	rest     io.WriteCloser
 
 	mu   sync.Mutex
 	line []byte // with its newline
@@ -25,28 +27,35 @@ type firstLine struct {
 
 // Write implements io.Writer.
 func (f *firstLine) Write(p []byte) (int, error) {
+	_, err := f.rest.Write(f.keep(p))
+	return len(p), err
+}
+
+// keep takes the part of p that belongs to the first line, and returns the rest.
+func (f *firstLine) keep(p []byte) (rest []byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.done {
-		return len(p), nil
+		return p
 	}
-	part, _, ended := bytes.Cut(p, []byte{'\n'})
-	if f.line = append(f.line, part...); ended || len(f.line) > maxLineBytes {
+	part, rest, ended := bytes.Cut(p, []byte{'\n'})
+	f.line = append(f.line, part...)
+	if ended || len(f.line) > maxLineBytes {
 		f.line, f.done = append(f.line, '\n'), true
 		close(f.complete)
 	}
-	return len(p), nil
+	return rest
 }
 
 // Close implements io.Closer.
 func (f *firstLine) Close() error {
 	f.mu.Lock()
-	defer f.mu.Unlock()
 	if !f.done {
 		f.done = true
 		close(f.complete)
 	}
-	return nil
+	f.mu.Unlock()
+	return f.rest.Close()
 }
 
 func (f *firstLine) text() string {

@@ -43,7 +43,8 @@ func startProcess(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc
 		return nil, notRun(err)
 	}
 	defer b.close()
-	p := &process{sockets: socketDir, stdout: &firstLine{complete: make(chan struct{})}, stderr: &stderrLog{log: log}}
+	p := &process{sockets: socketDir, stderr: &stderrLog{log: log}}
+	p.stdout = &firstLine{complete: make(chan struct{}), rest: p.stderr.stdout()}
 	if err := p.start(spec, b, log); err != nil {
 		return nil, notRun(spec.notStarted(err))
 	}

@@ -48,17 +48,8 @@ type stderrLog struct {
 func (s *stderrLog) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := len(p)
-	for len(p) > 0 {
-		part, rest, ended := bytes.Cut(p, []byte{'\n'})
-		s.line = append(s.line, part[:min(len(part), maxLineBytes-len(s.line))]...)
-		if ended {
-			s.take(s.line)
-			s.line = s.line[:0]
-		}
-		p = rest
-	}
-	return n, nil
+	s.line = splitLines(s.line, p, s.take)
+	return len(p), nil
 }
 
 // Close takes a last line that lacks its newline.

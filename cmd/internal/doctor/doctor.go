@@ -235,7 +235,7 @@ func (e *examination) noLine(ctx context.Context, inTime bool) Finding {
 		"it exits immediately with %s%s", e.running.state(), e.running.lastStderrLine()))
 }
 
-// stdout requires silence after the line (rule L7): a broker would misread or drop anything that
+// stdout requires silence after the line (rule L7): a broker of an earlier release drops anything that
 // follows.
 func (e *examination) stdout(context.Context) (Finding, error) {
 	if output := e.running.chatter.String(); output != "" {
