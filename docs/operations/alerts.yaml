@@ -206,6 +206,14 @@ groups:
         annotations:
           summary: "group {{ $labels.consumergroup }} is {{ $value | humanize }} records behind on {{ $labels.topic }}"
           action: Add consumers, or raise this threshold if the lag is normal for the topic's rate.
+      - alert: QuorateHangingTransaction
+        # A group's lag leaves out what such a transaction hides. The time exceeds transaction.max.timeout.ms.
+        expr: quorate_replica_last_stable_offset_lag_records > 0 and resets(quorate_replica_last_stable_offset_lag_records[5m]) == 0
+        for: 20m
+        labels: {severity: warn}
+        annotations:
+          summary: "a transaction on {{ $labels.instance }} keeps records from read_committed consumers"
+          action: Find it with `quorate txn list --hanging`.
       - alert: QuorateClusterMetricsIncomplete
         expr: up{job="quorate-cluster"} == 0 or quorate_cluster_scrape_complete == 0 or quorate_cluster_hidden_groups > 0
         for: 15m

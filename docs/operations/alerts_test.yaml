@@ -263,6 +263,20 @@ tests:
             exp_annotations:
               summary: group billing is 200k records behind on orders
               action: Add consumers, or raise this threshold if the lag is normal for the topic's rate.
+  - name: a transaction hangs on one node, and transactions come and go on another
+    interval: 1m
+    input_series:
+      - {series: 'quorate_replica_last_stable_offset_lag_records{instance="a"}', values: 0+10x25}
+      - {series: 'quorate_replica_last_stable_offset_lag_records{instance="b"}', values: 10+10x9 10+10x9 10+10x9}
+    alert_rule_test:
+      - {alertname: QuorateHangingTransaction, eval_time: 20m, exp_alerts: []}
+      - alertname: QuorateHangingTransaction
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: a}
+            exp_annotations:
+              summary: a transaction on a keeps records from read_committed consumers
+              action: Find it with `quorate txn list --hanging`.
   - name: the scraper may not see the groups
     interval: 1m
     input_series:
