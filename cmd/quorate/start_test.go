@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/test/must"
@@ -147,7 +148,7 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 			return err
 		}
 	}
-	spec, err := node.HostSpec(cfg)
+	spec, err := backend.HostSpec(cfg)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"log/slog"
 	"maps"
 	"os"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
-	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
 )
@@ -20,28 +18,6 @@ import (
 // paths of the diagnostics are full configuration keys.
 func Diagnose(cfg configs.Config) []consensus.Diagnostic {
 	return append(diagnoseCertificates(cfg), diagnoseCommitLog(cfg)...)
-}
-
-// DiagnoseOptions has the chosen backend check its options, in a temporary process that leaves nothing behind. The
-// paths of the diagnostics are relative to the options.
-func DiagnoseOptions(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
-	d, err := fromFile(cfg, chain.Generation{Backend: cfg.Consensus.Backend})
-	if err != nil {
-		return nil, err
-	}
-	_, diagnostics, err := resolver{cfg: cfg}.describe(ctx, &d)
-	return diagnostics, err
-}
-
-// ChoosesStore reports whether cfg chooses a plugin that keeps its log in an external store. A plugin that cannot be asked
-// counts as none, and its launch says why.
-func ChoosesStore(ctx context.Context, cfg configs.Config) bool {
-	d, err := fromFile(cfg, chain.Generation{Backend: cfg.Consensus.Backend})
-	if err != nil || configs.IsBuiltIn(d.Backend) {
-		return false
-	}
-	plugin, _, err := resolver{cfg: cfg}.describe(ctx, &d)
-	return err == nil && plugin.OnStore()
 }
 
 // diagnoseCommitLog reports a wal.dir that cannot be created because a file is in the way.
@@ -79,14 +55,14 @@ func diagnoseCertificates(cfg configs.Config) []consensus.Diagnostic {
 	}
 	listener("admin/tls", cfg.Admin.TLS)
 	peer := func(key string, c configs.PeerTLS) {
-		identity, err := readPeerTLS(c)
+		identity, err := certificates.ReadPeer(c)
 		if err == nil && identity != nil {
 			_, err = peertls.Server(identity)
 		}
 		check(key, err)
 	}
 	peer("cluster/tls", cfg.Cluster.TLS)
-	if own := cfg.Consensus.Peer.TLS; peerFiles(own) != peerFiles(cfg.Cluster.TLS) {
+	if own := cfg.Consensus.Peer.TLS; certificates.PeerFiles(own) != certificates.PeerFiles(cfg.Cluster.TLS) {
 		peer("consensus/peer/tls", own)
 	}
 	for _, name := range slices.Sorted(maps.Keys(cfg.Consensus.Backends)) {

@@ -8,12 +8,7 @@
 //  3. Found, resume, join or rejoin, as package identity decides (join.go), and launch the consensus plugin (launch.go).
 //  4. Run the broker.
 //
-// Package chain switches between backends. This package tells it which backend the config file chooses
-// (choice.go, wish.go), launches the ones that it asks for (backends.go), and runs the backend of the node's
-// data even if the file no longer has it (resolver.go, definitions.go).
-//
-// Package loglet replicates topics through backends. This package tells it which ones the node can run (offers.go,
-// survey.go), and launches a further process for each that it asks for (topics.go).
+// Package backend leads from the config file to a running plugin, for the metadata log and for topics.
 //
 // Tests that bring their own metadata log start at the last step, [Node.RunBroker].
 //

@@ -12,7 +12,9 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/observer"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/startup"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -66,7 +68,7 @@ func (n *Node) founders() (members []consensus.Member) {
 
 // nodeDir records a node's place in its data directory. It implements identity.Directory.
 type nodeDir struct {
-	*backends
+	*participant
 	node    int32
 	members []consensus.Member // of the log that the node has just been admitted to
 }
@@ -81,14 +83,7 @@ func (d *nodeDir) CanRun(ctx context.Context, g observer.Generation) error { ret
 
 // addressFor returns where a new replica of g would be reached. CanRun reports the errors.
 func (d *nodeDir) addressFor(g observer.Generation) string {
-	r, err := d.resolver(d.get().cfg)
-	if err != nil {
-		return ""
-	}
-	r.logs.First = g.Backend
-	definition, _ := r.merged(chainGeneration(g))
-	peer, _ := peerOf(r.cfg, definition)
-	return peer.Advertise
+	return d.backends.AddressFor(chainGeneration(g))
 }
 
 // Join implements identity.Directory.
@@ -119,15 +114,29 @@ func (d *nodeDir) Join(a membership.Admission) error {
 }
 
 // metadataLog describes an opened replica, or an observer, to the broker.
-func (b *backends) metadataLog(log *chain.Log, replica datadir.Replica) (l broker.MetadataLog, err error) {
+func (p *participant) metadataLog(log *chain.Log, replica datadir.Replica) (l broker.MetadataLog, err error) {
 	l = broker.MetadataLog{Client: log, Chain: log, ReplicaID: replica.ID}
 	if replica.State == datadir.ReplicaLearner || replica.Observes() {
-		l.Settled = func() error { return b.dir.SetReplica(replica.Settled()) }
+		l.Settled = func() error { return p.dir.SetReplica(replica.Settled()) }
 	}
 	if replica.Observes() {
-		l.Observer, err = b.observe(log, replica)
+		l.Observer, err = p.observe(log, replica)
 		return l, err
 	}
-	l.Incarnation, err = datadir.IncarnationOf(b.dir.Path, b.get().cfg.Consensus.Incarnation)
-	return l, configError(err)
+	l.Incarnation, err = datadir.IncarnationOf(p.dir.Path, p.config().Consensus.Incarnation)
+	return l, startup.Misconfigured(err)
+}
+
+// keepCommitted completes the partitions before a starting node stops using its backends' logs for topics. After a
+// failure the records are still in those logs, so the node starts anyway.
+func (p *participant) keepCommitted() {
+	stored, err := datadir.TopicBackendsOf(p.dir.Path)
+	if len(stored) > 0 {
+		logs := &backend.TopicLogs{DataDir: p.dir.Path, BuiltIn: p.backends.BuiltIn, Log: p.log}
+		logs.RunAlone(context.Background(), p.config()) // not even a stop may skip this
+		err = ReplayTopicLogs(p.config(), false, logs)
+	}
+	if err != nil {
+		p.log.Warn("cannot complete the partitions from the backends' logs; their last records may be missing", "error", err)
+	}
 }

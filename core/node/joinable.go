@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/node/startup"
 )
 
 const (
@@ -21,18 +22,18 @@ const (
 // admitJoiners binds the cluster listener of a single node ahead of the broker. The node works without other brokers,
 // so an address that it cannot bind is no reason to stop. Call release after the broker has stopped.
 func (n *Node) admitJoiners() (release func()) {
-	s := socket{key: "cluster/bind", bind: n.broker.ClusterBind}
-	if !n.cfg.Single() || s.bind == "" || n.opts.Listen != nil {
+	s := startup.Socket{Key: "cluster/bind", Bind: n.broker.ClusterBind}
+	if !n.cfg.Single() || s.Bind == "" || n.opts.Listen != nil {
 		return func() {}
 	}
-	bound, err := net.Listen("tcp", s.bind)
+	bound, err := net.Listen("tcp", s.Bind)
 	if err != nil {
-		n.unbound, n.broker.ClusterBind = s.explain(err, n.cfg.Origins[s.key]), ""
+		n.unbound, n.broker.ClusterBind = s.Explain(err, n.cfg.Origins[s.Key]), ""
 		n.log.Warn("other nodes cannot join this one", "error", n.unbound)
 		return func() {}
 	}
 	n.broker.Server.Listen = func(address string) (net.Listener, error) {
-		if address == s.bind {
+		if address == s.Bind {
 			return bound, nil
 		}
 		return net.Listen("tcp", address)
@@ -65,16 +66,16 @@ func (n *Node) watchForJoiners(ctx context.Context, log *chain.Log) error {
 // keepReachable corrects the address at which the metadata log lists a single node. The log may date from
 // a time when the node had no address for others, and a node that joins could not reach it there. It returns
 // once that is done or ctx ends.
-func (b *backends) keepReachable(ctx context.Context, log *chain.Log, replica uint64) {
+func (p *participant) keepReachable(ctx context.Context, log *chain.Log, replica uint64) {
 	for {
 		leadership, changed := log.LeaderFor(consensus.Metadata)
 		var retry <-chan time.Time
 		if leadership.Role == consensus.LeaderReady {
-			err := b.correctAddress(ctx, log, replica)
+			err := p.correctAddress(ctx, log, replica)
 			if err == nil || ctx.Err() != nil {
 				return
 			}
-			b.log.Warn("cannot correct this node's address in the metadata log; retrying", "error", err)
+			p.log.Warn("cannot correct this node's address in the metadata log; retrying", "error", err)
 			retry = time.After(addressPause)
 		}
 		select {
@@ -86,10 +87,10 @@ func (b *backends) keepReachable(ctx context.Context, log *chain.Log, replica ui
 	}
 }
 
-func (b *backends) correctAddress(ctx context.Context, log *chain.Log, replica uint64) error {
+func (p *participant) correctAddress(ctx context.Context, log *chain.Log, replica uint64) error {
 	g, _ := log.Generation()
-	p, ok := b.processes.find(func(p *process) bool { return p.Number == g.Number })
-	if !ok || g.Backend == configs.Solo || hasNoPort(p.advertise) {
+	advertised, ok := p.backends.Advertised(g.Number)
+	if !ok || g.Backend == configs.Solo || hasNoPort(advertised) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, addressTimeout)
@@ -100,20 +101,20 @@ func (b *backends) correctAddress(ctx context.Context, log *chain.Log, replica u
 	}
 	for _, self := range m.Members {
 		// With other members, the listed address may be the result of consensus set-address.
-		if self.ReplicaID != replica || self.Address == p.advertise || len(m.Members) > 1 && !hasNoPort(self.Address) {
+		if self.ReplicaID != replica || self.Address == advertised || len(m.Members) > 1 && !hasNoPort(self.Address) {
 			continue
 		}
 		old := self.Address
-		self.Address = p.advertise
+		self.Address = advertised
 		_, err := log.ChangeMembers(ctx, consensus.Metadata, m.ConfigIndex, []consensus.Change{{Op: consensus.SetAddress, Member: self}})
 		if errors.Is(err, consensus.ErrUnsupported) {
-			b.log.Warn("other nodes cannot join as voters: the consensus backend cannot change this node's address", "address", old)
+			p.log.Warn("other nodes cannot join as voters: the consensus backend cannot change this node's address", "address", old)
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		b.log.Info("corrected this node's address in the metadata log", "from", old, "to", self.Address)
+		p.log.Info("corrected this node's address in the metadata log", "from", old, "to", self.Address)
 	}
 	return nil
 }

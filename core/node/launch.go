@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/quorate/quorate/consensus"
@@ -11,81 +12,46 @@ import (
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
-	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/node/startup"
 )
 
-// startFirst starts the backend that the node begins with.
-func (n *Node) startFirst(ctx context.Context, spec host.Spec) (chain.Backend, error) {
-	spec = n.reportingProgress(spec)
-	if n.opts.InProcess != nil && n.opts.InProcess.Describe().Backend == spec.Name {
-		return host.Embed(ctx, n.opts.InProcess, spec, n.log)
-	}
-	backend, err := embedder(n.opts.Embed).launch(ctx, spec, n.log)
-	if err != nil && spec.Groups[0].Mode == consensus.OpenRecover {
-		return nil, WithWayOut(err, spec)
-	}
-	return backend, err
+// participant is a node whose data directory is open, while it joins, observes or votes.
+type participant struct {
+	backends *backend.Metadata
+	dir      *datadir.Dir
+	log      *slog.Logger
 }
 
-// reportingProgress returns a spec whose start waits for the backend's store, and shows that on the admin listener.
-func (n *Node) reportingProgress(spec host.Spec) host.Spec {
-	progress := n.broker.Admin.Starting
-	opening := fmt.Sprintf("the consensus backend %s is opening the metadata log", spec.Label)
-	progress(opening)
-	spec.AwaitStore = true
-	spec.Retrying = func(reason error) {
-		text := fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)
-		if errors.Is(reason, consensus.ErrStoreUnreachable) {
-			text += "; " + causes.StoreAdvice(reason.Error())
-		}
-		progress(text)
-	}
-	return spec
-}
-
-// probeStore calls ProbeStore if the data directory remembers that a store keeps the log.
-func (n *Node) probeStore(ctx context.Context, b *backends, g chain.Generation, applied identity.Applied) error {
-	cfg := b.get().cfg
-	r, err := b.resolver(cfg)
-	if err != nil {
-		return err
-	}
-	if known, _ := r.remembered.find(g); !known.OnStore {
-		return nil
-	}
-	_, spec, err := b.prepare(ctx, cfg, g, consensus.OpenRecover)
-	if err != nil {
-		return err
-	}
-	return WithWayOut(ProbeStore(ctx, n.reportingProgress(spec), g, applied, n.log), spec)
-}
+// config returns the configuration, with the backends as they were last reloaded.
+func (p *participant) config() configs.Config { return p.backends.Config.Current() }
 
 // takePart finds the node's place in the cluster, and runs it there.
-func (n *Node) takePart(ctx context.Context, b *backends) error {
-	local, err := n.local(b.dir)
+func (n *Node) takePart(ctx context.Context, p *participant) error {
+	local, err := n.local(p.dir)
 	if err != nil {
-		return configError(err)
+		return startup.Misconfigured(err)
 	}
-	place := &nodeDir{backends: b, node: n.cfg.Node.ID}
+	place := &nodeDir{participant: p, node: n.cfg.Node.ID}
 	self := n.entrant()
-	self.AddressFor, self.LogDir, self.CanRejoin = place.addressFor, b.dir.LogDirInUse, b.dir.CanSetAsideLogs
-	self.ReplicaAddresses = b.replicaAddresses()
+	self.AddressFor, self.LogDir, self.CanRejoin = place.addressFor, p.dir.LogDirInUse, p.dir.CanSetAsideLogs
+	self.ReplicaAddresses = p.backends.ReplicaAddresses()
 	n.broker.Admin.Starting("looking for this node in the cluster")
 	keeper, err := identity.Enter(ctx, self, place, local, n.log)
 	if err != nil {
-		return configError(err)
+		return startup.Misconfigured(err)
 	}
 	defer keeper.Close(ctx)
-	b.moving = keeper.Moving
-	log, replica, err := n.launch(ctx, b, keeper, place.members)
+	p.backends.Moving = keeper.Moving
+	log, replica, err := n.launch(ctx, p, keeper, place.members)
 	cause := err
 	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == consensus.ExitStorage && replica.OpenMode() == consensus.OpenRecover {
 		cause = fmt.Errorf("%w: %w", identity.ErrLogUnreadable, err)
 	}
 	if err == nil {
-		err = n.serve(ctx, b, keeper, log, replica)
+		err = n.serve(ctx, p, keeper, log, replica)
 		if errors.Is(err, consensus.ErrAheadOfLog) && log.Describe().OnStore() { // a plugin that restarted has found it
 			err = identity.StoreWentBack(log.Describe().Backend, keeper.Applied().Index)
 		}
@@ -96,7 +62,7 @@ func (n *Node) takePart(ctx context.Context, b *backends) error {
 		return again
 	}
 	if errors.Is(err, membership.ErrRemoved) {
-		return explainRemoval(err, b.dir)
+		return explainRemoval(err, p.dir)
 	}
 	return err
 }
@@ -112,23 +78,21 @@ func explainRemoval(removed error, dir *datadir.Dir) error {
 
 // launch opens the data directory's replica of the metadata log. members are those of a log that the node has just been
 // admitted to. The caller must run the log that it returns.
-func (n *Node) launch(ctx context.Context, b *backends, keeper *identity.Keeper, members []consensus.Member) (*chain.Log, datadir.Replica, error) {
-	replica, err := datadir.ReplicaOf(b.dir.Path, Identity(n.cfg))
+func (n *Node) launch(ctx context.Context, p *participant, keeper *identity.Keeper, members []consensus.Member) (*chain.Log, datadir.Replica, error) {
+	replica, err := datadir.ReplicaOf(p.dir.Path, Identity(n.cfg))
 	if err != nil {
-		return nil, replica, configError(err)
+		return nil, replica, startup.Misconfigured(err)
 	}
 	if replica.State == datadir.ReplicaNew && slices.Contains(membership.Founders(n.cfg.Cluster.Peers), n.cfg.Node.ID) {
 		members = n.founders()
 	}
-	b.tidy() // the last run may have ended before it could
-	logs, err := datadir.GenerationsOf(b.dir.Path)
+	p.backends.Tidy() // the last run may have ended before it could
+	logs, err := datadir.GenerationsOf(p.dir.Path)
 	if err != nil {
-		return nil, replica, configError(err)
+		return nil, replica, startup.Misconfigured(err)
 	}
-	if c := b.get(); configs.SectionOf(logs.Current.Backend) == c.cfg.Consensus.Backend { // until the first check
-		b.publish(chain.Wish{Backend: logs.Current.Backend, Serial: c.serial})
-	}
-	c := chain.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: b, State: logs.State}
+	p.backends.PresumeWish(logs.Current.Backend)
+	c := chain.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: p.backends, State: logs.State}
 	if !replica.Observes() {
 		current := logs.Current
 		if len(members) > 0 {
@@ -138,21 +102,19 @@ func (n *Node) launch(ctx context.Context, b *backends, keeper *identity.Keeper,
 		if replica.State == datadir.ReplicaLearner && !keeper.HasStoredEntries() {
 			mode = consensus.OpenJoin // the leader may never have reached it, and an empty log cannot be recovered
 		}
-		if err := n.probeStore(ctx, b, current, keeper.Applied()); err != nil {
-			return nil, replica, err
-		}
-		if c.Current, err = b.launch(ctx, current, mode, n.startFirst); err != nil {
+		first := backend.First{Applied: keeper.Applied(), Progress: n.broker.Admin.Starting, InProcess: n.opts.InProcess}
+		if c.Current, err = p.backends.LaunchFirst(ctx, current, mode, first); err != nil {
 			return nil, replica, err
 		}
 		replica = replica.Opened() // every later start must find the log
-		if err := b.dir.SetReplica(replica); err != nil {
-			return nil, replica, errors.Join(configError(err), stopBackend(ctx, c.Current))
+		if err := p.dir.SetReplica(replica); err != nil {
+			return nil, replica, errors.Join(startup.Misconfigured(err), backend.Stop(ctx, c.Current))
 		}
 	}
 	log := chain.New(c, n.log)
 	if c.Current != nil {
 		if err := keeper.CheckLog(ctx, log); err != nil {
-			return nil, replica, errors.Join(err, stopBackend(ctx, c.Current))
+			return nil, replica, errors.Join(err, backend.Stop(ctx, c.Current))
 		}
 	}
 	n.broker.Admin.Starting("the broker is starting")

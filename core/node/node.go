@@ -17,10 +17,12 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metacopy"
+	"github.com/quorate/quorate/core/node/startup"
 	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/storage/bucket"
@@ -77,28 +79,17 @@ type Options struct {
 	Loglets *loglet.Config
 }
 
-// ConfigError is a failure that a restart would repeat: the configuration does not match the
-// data directory, the cluster or the files that it names.
-type ConfigError struct{ Err error }
-
-func (e *ConfigError) Error() string { return e.Err.Error() }
-func (e *ConfigError) Unwrap() error { return e.Err }
-
-func configError(err error) error {
-	if err == nil {
-		return nil
-	}
-	return &ConfigError{err}
-}
+// ConfigError is a failure that a restart would repeat.
+type ConfigError = startup.ConfigError
 
 // Node is a broker with its consensus plugin and admin listener. It can be run once.
 type Node struct {
-	cfg    configs.Config
-	choice *choice
-	opts   Options
-	broker broker.Config
-	certs  *certificates.Watcher
-	log    *slog.Logger
+	cfg      configs.Config
+	backends *backend.Config
+	opts     Options
+	broker   broker.Config
+	certs    *certificates.Watcher
+	log      *slog.Logger
 	// unbound is why a single node has no cluster listener although its file names one.
 	unbound error
 	// listeners are those of broker, with their bound ports.
@@ -114,21 +105,19 @@ func New(cfg configs.Config, opts Options, log *slog.Logger) (*Node, error) {
 	certs := certificates.NewWatcher(certificates.Interval, log)
 	broker, err := brokerConfig(cfg, opts, certs, log)
 	if err != nil {
-		return nil, configError(err)
+		return nil, startup.Misconfigured(err)
 	}
-	return &Node{cfg: cfg, choice: newChoice(cfg), opts: opts, broker: broker, certs: certs, log: log}, nil
+	return &Node{cfg: cfg, backends: backend.NewConfig(cfg), opts: opts, broker: broker, certs: certs, log: log}, nil
 }
 
 // Config returns the configuration, with the backends as they were last reloaded.
-func (n *Node) Config() configs.Config { return n.choice.get().cfg }
+func (n *Node) Config() configs.Config { return n.backends.Current() }
 
 // Readiness returns a handler that answers every request like /readyz of the admin listener.
 func (n *Node) Readiness() http.Handler { return http.HandlerFunc(n.broker.Admin.ServeReadiness) }
 
 // Identity returns the owner that cfg expects its data directory to have.
-func Identity(cfg configs.Config) datadir.Identity {
-	return datadir.Identity{ClusterID: cfg.Cluster.ID, NodeID: cfg.Node.ID, Backend: cfg.Consensus.Backend, Incarnation: cfg.Consensus.Incarnation}
-}
+func Identity(cfg configs.Config) datadir.Identity { return startup.Identity(cfg) }
 
 // identityAtStart also accepts a directory that has lost its metadata log, if other nodes may have one.
 func identityAtStart(cfg configs.Config) datadir.Identity {
@@ -145,22 +134,22 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	dir, err := datadir.Open(n.cfg.Node.DataDir, identityAtStart(n.cfg))
 	if err != nil {
-		return configError(err)
+		return startup.Misconfigured(err)
 	}
 	defer dir.Close()
 	if err := n.checkGuards(dir); err != nil {
-		return configError(err)
+		return startup.Misconfigured(err)
 	}
 	ignored, err := n.dropSpentFlags(dir)
 	if err != nil {
-		return configError(err)
+		return startup.Misconfigured(err)
 	}
 	if err := n.broker.Admin.Listen(); err != nil {
 		return err
 	}
 	logs, err := datadir.GenerationsOf(dir.Path)
 	if err != nil {
-		return configError(err)
+		return startup.Misconfigured(err)
 	}
 	n.log.Info("starting", "version", n.opts.Version, "node", n.cfg.Node.ID, "cluster", n.cfg.Cluster.ID,
 		"backend", logs.Current.Backend, "data_dir", n.cfg.Node.DataDir)
@@ -169,8 +158,8 @@ func (n *Node) Run(ctx context.Context) error {
 	defer release()
 	n.broker.Controller.DiskIgnoresCase = dir.IgnoresCase()
 	err = n.withAdmin(ctx, func(ctx context.Context) error {
-		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, builtIn: n.opts.BuiltIn, embed: n.opts.Embed, log: n.log}
-		return n.takePart(ctx, b)
+		l := backend.Launcher{Config: n.backends, Dir: dir, Certificates: n.certs, Log: n.log, BuiltIn: n.opts.BuiltIn, Embed: n.opts.Embed, Launched: n.opts.Launched}
+		return n.takePart(ctx, &participant{backends: backend.NewMetadata(l), dir: dir, log: n.log})
 	})
 	if err != nil {
 		return fmt.Errorf("%w%s", err, ignored)
@@ -181,37 +170,37 @@ func (n *Node) Run(ctx context.Context) error {
 
 // serve runs the broker and supervises the backends. They stop last, because the broker
 // needs them to hand over its partitions.
-func (n *Node) serve(ctx context.Context, b *backends, keeper *identity.Keeper, log *chain.Log, replica datadir.Replica) error {
+func (n *Node) serve(ctx context.Context, p *participant, keeper *identity.Keeper, log *chain.Log, replica datadir.Replica) error {
 	supervised, stopBackends := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopBackends()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return log.Run(supervised) })
-	g.Go(func() error { return b.checkWishes(supervised) })
-	copies := metacopy.NewKeeper(b.dir.Path, n.log)
+	g.Go(func() error { return p.backends.CheckWishes(supervised) })
+	copies := metacopy.NewKeeper(p.dir.Path, n.log)
 	g.Go(func() error {
 		copies.Run(supervised) // it ends after the broker, and so gets the last image
 		return nil
 	})
-	topics := newTopics(b, n.opts.BuiltIn)
-	g.Go(func() error { return topics.keepOffers(supervised) })
+	topics := backend.NewTopics(p.backends.Launcher)
+	g.Go(func() error { return topics.KeepOffers(supervised) })
 	if n.cfg.Joinable() {
 		g.Go(func() error {
-			b.keepReachable(supervised, log, replica.ID)
+			p.keepReachable(supervised, log, replica.ID)
 			return nil
 		})
 	}
 	g.Go(func() error {
 		defer stopBackends()
-		metadata, err := b.metadataLog(log, replica)
+		metadata, err := p.metadataLog(log, replica)
 		if err != nil {
 			return err
 		}
 		metadata.Topics, metadata.Identity = topics, keeper
 		metadata.Copy = copies.Offer
 		return n.runBroker(ctx, metadata, func(featureLevel int16) {
-			n.recordGuards(b.dir, featureLevel)
-			n.spendFlags(b.dir, featureLevel)
-			if err := b.dir.Reserve(); err != nil {
+			n.recordGuards(p.dir, featureLevel)
+			n.spendFlags(p.dir, featureLevel)
+			if err := p.dir.Reserve(); err != nil {
 				n.log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)
 			}
 			g.Go(func() error {

@@ -3,15 +3,14 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/core/cluster/chain"
-	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/node/startup"
 )
 
 // Port is a TCP port on which a node listens, or may come to listen without a change of its ports' settings.
@@ -52,17 +51,28 @@ func Ports(cfg configs.Config) (ports []Port, unusable []error, _ error) {
 	if cfg.Joinable() {
 		l.add(Port{Listen: cfg.Cluster.Bind, Advertise: cfg.Cluster.Advertise, Purpose: "cluster", From: "nodes", Use: Always, Setting: "cluster/bind"})
 	}
-	if err := cmp.Or(l.addMetadata(), l.addTopics()); err != nil {
+	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, Identity(cfg))
+	if err != nil {
+		return nil, nil, startup.Misconfigured(err)
+	}
+	backends, err := backend.ListenersOf(cfg)
+	if err != nil {
 		return nil, nil, err
 	}
+	running := Always
+	if startsAsObserver(cfg, replica) {
+		running = AsVoter
+	}
+	l.addBackends("metadata", running, backends.Running)
+	l.addBackends("metadata", AfterSwitch, backends.AfterSwitch)
+	l.addBackends("topics", ForTopics, backends.ForTopics)
 	slices.SortStableFunc(l.ports, func(a, b Port) int { return cmp.Compare(a.Port, b.Port) })
-	return l.ports, l.unusable, nil
+	return l.ports, backends.Unusable, nil
 }
 
 type portList struct {
-	cfg      configs.Config
-	ports    []Port
-	unusable []error
+	cfg   configs.Config
+	ports []Port
 }
 
 func (l *portList) add(p Port) {
@@ -71,95 +81,17 @@ func (l *portList) add(p Port) {
 	}
 }
 
-// addBackend leaves out a backend that takes any free port, which no other node dials.
-func (l *portList) addBackend(p Port, peer configs.Peer) {
-	if p.Backend == configs.Solo || portOf(peer.Listen) == 0 {
-		return
-	}
-	p.Listen, p.Advertise, p.From = peer.Listen, peer.Advertise, "nodes"
+// addBackends leaves out a backend that takes any free port, which no other node dials.
+func (l *portList) addBackends(purpose string, use Use, listeners []backend.Listener) {
+	from := "nodes"
 	if !l.cfg.Joinable() {
-		p.From = "none"
+		from = "none"
 	}
-	l.add(p)
-}
-
-func (l *portList) addMetadata() error {
-	replica, err := datadir.ReplicaOf(l.cfg.Node.DataDir, Identity(l.cfg))
-	if err != nil {
-		return configError(err)
-	}
-	r, err := resolverAtStart(l.cfg)
-	if err != nil {
-		return err
-	}
-	running := Always
-	if replica.Observes() || replica.ID == 0 && l.cfg.Consensus.Role == string(membership.Observer) {
-		running = AsVoter
-	}
-	for _, g := range r.logs.All() {
-		d, err := r.merged(g)
-		if err == nil {
-			err = l.addGeneration(d, running)
-		}
-		if err != nil {
-			return err
+	for _, x := range listeners {
+		if x.Backend != configs.Solo && portOf(x.Listen) != 0 {
+			l.add(Port{Listen: x.Listen, Advertise: x.Advertise, Purpose: purpose, Backend: x.Backend, From: from, Use: use, Setting: x.Setting})
 		}
 	}
-	for _, d := range r.successors() {
-		if err := l.addGeneration(d, AfterSwitch); err != nil {
-			l.unusable = append(l.unusable, fmt.Errorf("%s has no port for a switch: %w", configs.SectionOf(d.Backend), err))
-		}
-	}
-	return nil
-}
-
-func (l *portList) addGeneration(d definition, use Use) error {
-	peer, err := peerOf(l.cfg, d)
-	if err == nil {
-		l.addBackend(Port{Purpose: "metadata", Backend: configs.SectionOf(d.Backend), Use: use, Setting: peerSocket(d, peer.Listen).key}, peer)
-	}
-	return err
-}
-
-// successors returns the backends that the node may switch to, once for each port that they may get.
-func (r resolver) successors() (all []definition) {
-	sections := slices.Sorted(maps.Values(r.cfg.TopicBackends()))
-	plugins := slices.DeleteFunc(slices.Clone(sections), configs.IsBuiltIn)
-	for _, name := range sections {
-		if slices.ContainsFunc(r.logs.All(), func(g chain.Generation) bool { return configs.SectionOf(g.Backend) == name }) {
-			if configs.IsBuiltIn(name) {
-				continue
-			}
-			name = configs.ForPlugin(name, "next") // another plugin may take over the section
-		}
-		d, err := r.merged(chain.Generation{Number: r.logs.Highest + 1, Backend: name})
-		if err != nil {
-			continue // the configuration does not define it
-		}
-		all = append(all, d)
-		if len(plugins) > 1 && d.PortOffset != 0 { // its port depends on which plugin runs before it
-			d.PortOffset = configs.PortOffset(name, d.PortOffset)
-			all = append(all, d)
-		}
-	}
-	return all
-}
-
-func (l *portList) addTopics() error {
-	all, _, err := survey{cfg: l.cfg}.candidates()
-	if err != nil {
-		return configError(err)
-	}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		c := all[name]
-		peer, err := c.topicsPeer(l.cfg)
-		if err = cmp.Or(c.unlaunchable, err); err != nil {
-			l.unusable = append(l.unusable, fmt.Errorf("%s has no port for topics: %w", name, err))
-			continue
-		}
-		l.addBackend(Port{Purpose: "topics", Backend: name, Use: ForTopics, Setting: configs.TopicsKey(c.Backend) + "/listen"}, peer)
-	}
-	return nil
 }
 
 // portOf returns the port of an address that the configuration has validated.

@@ -1,63 +1,18 @@
 package node
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
 
-	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
 )
-
-// AsRunning returns cfg with the backend that the node would start with as its choice, and that backend's settings.
-// It may start a plugin to query it.
-func AsRunning(ctx context.Context, cfg configs.Config) (configs.Config, error) {
-	r, err := resolverAtStart(cfg)
-	if err != nil {
-		return cfg, err
-	}
-	d, err := r.define(ctx, r.logs.Current)
-	if err != nil {
-		return cfg, err
-	}
-	c, section := &cfg.Consensus, d.section()
-	c.Backend, c.Options = d.Backend, nil
-	if configs.SectionOf(d.Backend) == configs.ExternalBackend {
-		c.External = section.External
-	}
-	c.Backends = map[string]configs.Backend{configs.SectionOf(d.Backend): section}
-	return cfg, nil
-}
-
-// CurrentSpec is like HostSpec, but for the current generation of the node's log. cfg comes from AsRunning.
-func CurrentSpec(cfg configs.Config) (host.Spec, chain.Generation, error) {
-	r, err := resolverAtStart(cfg)
-	if err != nil {
-		return host.Spec{}, chain.Generation{}, err
-	}
-	g := r.logs.Current
-	d, err := r.merged(g)
-	if err != nil {
-		return host.Spec{}, g, err
-	}
-	spec, err := hostSpec(cfg, d)
-	if err != nil {
-		return spec, g, err
-	}
-	if group := &spec.Groups[0]; g.Number > 0 {
-		group.Members = g.Members
-	} else {
-		group.Members = withoutGuesses(cfg, group.Members)
-	}
-	return spec, g, nil
-}
 
 // ReplayCommitLog is [logdir.ReplayCommitLog] for a stopped node whose data directory the caller has
 // locked.
@@ -81,4 +36,10 @@ func ClusterTLS(cfg configs.Config) (server, client *tls.Config, err error) {
 		return nil, nil, fmt.Errorf("cluster/tls: %w", err)
 	}
 	return c.ClusterServerTLS, c.ClusterClientTLS, nil
+}
+
+// ReplayTopicLogs completes a stopped node's partitions from its commit log and from its backends' logs for topics. The caller
+// has locked the data directory.
+func ReplayTopicLogs(cfg configs.Config, unsafeTruncate bool, logs *backend.TopicLogs) error {
+	return replica.ReplayLoglets(stoppedReplicas(cfg, unsafeTruncate), logs.Log, logs.Read, logs.Images...)
 }

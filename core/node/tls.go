@@ -3,10 +3,7 @@ package node
 import (
 	"context"
 	"crypto/tls"
-	"errors"
-	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
@@ -14,9 +11,6 @@ import (
 	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/configs"
 )
-
-// reloadWait bounds one handover of new certificates to the consensus plugin.
-const reloadWait = 10 * time.Second
 
 // listenerTLS returns the TLS configuration of a client or admin listener, and watches its
 // files. name identifies them in the log.
@@ -96,70 +90,15 @@ func clusterTLS(c *broker.Config, cluster configs.Cluster, certs *certificates.W
 		client.Store(cl)
 		return nil
 	}
-	m, err := peerFiles(cluster.TLS).Read()
+	m, err := certificates.PeerFiles(cluster.TLS).Read()
 	if err != nil {
 		return err
 	}
-	if err := take(peerTLS(cluster.TLS, m)); err != nil {
+	if err := take(certificates.PeerIdentity(cluster.TLS, m)); err != nil {
 		return err
 	}
-	watchPeers("cluster/tls", cluster.TLS, m, certs, func(_ context.Context, fresh *consensus.PeerTLS) error { return take(fresh) })
+	certs.AddPeer("cluster/tls", cluster.TLS, m, func(_ context.Context, fresh *consensus.PeerTLS) error { return take(fresh) })
 	c.ClusterServerTLS, c.ClusterClientTLS = newest(server), client.Load()
 	c.ClusterClientTLSNow = client
 	return nil
-}
-
-// watchPluginTLS passes renewed certificates to a backend that was started with initial, until the result
-// is called.
-func watchPluginTLS(key string, c configs.PeerTLS, initial *consensus.PeerTLS, certs *certificates.Watcher, backend consensus.Client) (stop func()) {
-	if initial == nil {
-		return func() {}
-	}
-	m := certificates.Material{CA: initial.CA, Cert: initial.Cert, Key: initial.Key}
-	return watchPeers(key, c, m, certs, func(ctx context.Context, fresh *consensus.PeerTLS) error {
-		ctx, cancel := context.WithTimeout(ctx, reloadWait)
-		defer cancel()
-		err := backend.ReloadPeerTLS(ctx, *fresh)
-		switch {
-		case errors.Is(err, consensus.ErrUnavailable), errors.Is(err, consensus.ErrShuttingDown):
-			return nil // the backend gets them when it restarts
-		case errors.Is(err, consensus.ErrUnsupported):
-			return fmt.Errorf("the consensus backend reads them only when it starts: restart the node (%w)", err)
-		default:
-			return err
-		}
-	})
-}
-
-func watchPeers(name string, c configs.PeerTLS, m certificates.Material, certs *certificates.Watcher, take func(context.Context, *consensus.PeerTLS) error) (stop func()) {
-	return certs.Add(name, peerFiles(c), m, func(ctx context.Context, fresh certificates.Material) error {
-		if err := fresh.CheckPeer(); err != nil {
-			return err
-		}
-		return take(ctx, peerTLS(c, fresh))
-	})
-}
-
-// readPeerTLS reads a node's peer identity, or returns nil if there is none.
-func readPeerTLS(c configs.PeerTLS) (*consensus.PeerTLS, error) {
-	if !c.Enabled() {
-		return nil, nil
-	}
-	m, err := peerFiles(c).Read()
-	if err != nil {
-		return nil, err
-	}
-	return peerTLS(c, m), nil
-}
-
-// peerFiles returns no files if TLS is off.
-func peerFiles(c configs.PeerTLS) certificates.Files {
-	if !c.Enabled() {
-		return certificates.Files{}
-	}
-	return certificates.Files{CA: c.CA, Cert: c.Cert, Key: c.Key}
-}
-
-func peerTLS(c configs.PeerTLS, m certificates.Material) *consensus.PeerTLS {
-	return &consensus.PeerTLS{CA: m.CA, Cert: m.Cert, Key: m.Key, ServerName: c.ServerName, AllowedSANs: c.AllowedSANs}
 }

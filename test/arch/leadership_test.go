@@ -16,7 +16,7 @@ func TestEndsOfLeadershipAreListed(t *testing.T) {
 	ends := regexp.MustCompile(`\.TransferLeadership\(|TransferLeadership: true|\.Restart\((why|err|errors\.|fmt\.)|process\.(restart|forceStepDown)\(`)
 	onlyPassOn := paths{
 		"consensus/host/operate.go", "core/cluster/chain/client.go", "core/cluster/chain/restart.go", "core/cluster/controller/transfer.go",
-		"core/cluster/observer/contract.go", "core/node/backends.go", "core/node/carrier.go", "core/replication/loglet/process.go",
+		"core/cluster/observer/contract.go", "core/node/backend/metadata_processes.go", "core/node/backend/process.go", "core/replication/loglet/process.go",
 	}
 	root := os.DirFS("../..")
 	listed, err := fs.ReadFile(root, page)

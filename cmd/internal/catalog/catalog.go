@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/sdk"
-	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 )
 
 // BuiltIn is the source of plugins that are in this binary.
@@ -64,11 +64,11 @@ func Describe(ctx context.Context, l Launch) (Plugin, error) {
 	if l.IsBuiltIn() {
 		return describeBuiltIn(server.Backends[l.Backend](), spec.Start.Options)
 	}
-	if spec.RunDir, err = node.SocketDir("quorate-plugin-"); err != nil {
+	if spec.RunDir, err = host.SocketDir("quorate-plugin-"); err != nil {
 		return Plugin{}, err
 	}
 	defer os.RemoveAll(spec.RunDir)
-	ctx, cancel := context.WithTimeout(ctx, node.DescribeTimeout(spec))
+	ctx, cancel := context.WithTimeout(ctx, backend.DescribeTimeout(spec))
 	defer cancel()
 	d, diagnostics, err := host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
-	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -110,20 +110,20 @@ func (f *Flags) OneOfSeveral(ctx context.Context, backend string) (Launch, error
 
 // fromFile returns what the config file has for a name or a path. A path that it lacks is taken for another build of the
 // plugin that it chooses.
-func (f *Flags) fromFile(ctx context.Context, backend string) (l Launch, err error) {
-	section := backend
-	_, known := f.cfg.Definition(backend)
+func (f *Flags) fromFile(ctx context.Context, name string) (l Launch, err error) {
+	section := name
+	_, known := f.cfg.Definition(name)
 	if !known {
-		section, known = f.cfg.SectionWith(backend)
+		section, known = f.cfg.SectionWith(name)
 	}
 	if f.File == "" || !known && configs.IsBuiltIn(f.Chosen()) {
-		return Launch{Backend: backend, StartTimeout: f.StartTimeout()}, nil
+		return Launch{Backend: name, StartTimeout: f.StartTimeout()}, nil
 	}
 	section = cmp.Or(section, f.Chosen())
 	l = Configured(f.cfg, section)
-	l.Options, err = node.OptionsOf(ctx, f.cfg, section)
+	l.Options, err = backend.OptionsOf(ctx, f.cfg, section)
 	if !known {
-		l.Backend, l.SHA256, l.lent = backend, "", slices.Sorted(maps.Keys(l.Options))
+		l.Backend, l.SHA256, l.lent = name, "", slices.Sorted(maps.Keys(l.Options))
 	}
 	return l, err
 }
@@ -137,6 +137,6 @@ func (f *Flags) override(l Launch) Launch {
 	env := map[string]string{}
 	maps.Copy(env, l.Env)
 	maps.Copy(env, f.Given.Env)
-	l.Env, l.Options = env, node.OverrideOptions(l.Options, f.Given.Options)
+	l.Env, l.Options = env, backend.OverrideOptions(l.Options, f.Given.Options)
 	return l
 }

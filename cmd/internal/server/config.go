@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 )
@@ -76,7 +77,7 @@ func DiagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
 	if problems := node.Diagnose(cfg); len(problems) > 0 {
 		return problems, nil
 	}
-	spec, err := node.HostSpec(cfg)
+	spec, err := backend.HostSpec(cfg)
 	if err != nil {
 		return nil, nodeError(err)
 	}
@@ -116,7 +117,7 @@ func below(section string, diagnostics []consensus.Diagnostic) []consensus.Diagn
 
 // DiagnoseExternal queries an external backend in a temporary process, and leaves nothing behind.
 func DiagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
-	diagnostics, err := node.DiagnoseOptions(ctx, cfg)
+	diagnostics, err := backend.DiagnoseOptions(ctx, cfg)
 	if _, ok := errors.AsType[*node.ConfigError](err); ok {
 		return nil, nodeError(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/storage/wal"
 )
 
@@ -45,8 +46,8 @@ func isNewer(err error) bool {
 
 // WithExitCode attaches the requested exit code to a backend error.
 func WithExitCode(err error) error {
-	err = node.ExplainBackend(err)
-	if e, ok := errors.AsType[*node.BackendError](err); ok {
+	err = backend.Explain(err)
+	if e, ok := errors.AsType[*backend.Error](err); ok {
 		return cli.Exit(e.Code, err)
 	}
 	return err

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -25,5 +25,5 @@ func ClearStores(c *lab.Cluster) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	return node.ClearStores(ctx, nodes)
+	return backend.ClearStores(ctx, nodes)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/cmd/lab/load"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 )
 
 // Contender is a backend being compared.
@@ -85,7 +85,7 @@ func (s Source) contender(ctx context.Context, argument string) (Contender, erro
 	if within && !launch.IsBuiltIn() {
 		return Contender{}, fmt.Errorf("%s: only built-in backends run in process", spec)
 	}
-	launch.Options = node.OverrideOptions(launch.Options, options)
+	launch.Options = backend.OverrideOptions(launch.Options, options)
 	plugin, err := catalog.Describe(ctx, launch)
 	if err != nil {
 		return Contender{}, fmt.Errorf("%s is neither a built-in backend nor a plugin: %w", name, err)

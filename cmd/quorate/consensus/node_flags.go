@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/offline"
 )
@@ -55,7 +55,7 @@ func withExitCode(err error) error {
 	if _, ok := errors.AsType[*offline.RefusedError](err); ok {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
-	if e, ok := errors.AsType[*node.BackendError](err); ok {
+	if e, ok := errors.AsType[*backend.Error](err); ok {
 		return cli.Exit(e.Code, err)
 	}
 	return err

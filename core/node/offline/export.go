@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metafile"
@@ -42,9 +43,9 @@ func (o Runner) Export(ctx context.Context, cfg configs.Config, file *outfile.Fi
 	if err != nil {
 		return refused(err)
 	}
-	if node.ChoosesStore(ctx, n.cfg) {
-		if err := node.ProbeStore(ctx, spec, n.logs.Current, applied, o.Log); err != nil {
-			return explainLaunch(node.WithWayOut(err, spec))
+	if backend.ChoosesStore(ctx, n.cfg) {
+		if err := backend.ProbeStore(ctx, spec, n.logs.Current, applied, o.Log); err != nil {
+			return explainLaunch(backend.WithWayOut(err, spec))
 		}
 	}
 	o.existingLog = true

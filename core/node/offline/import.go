@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metafile"
@@ -56,7 +57,7 @@ func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dry
 	if err != nil {
 		return refused(err)
 	}
-	if node.ChoosesStore(ctx, cfg) { // an import keeps the cluster's id, under which the store may have a log already
+	if backend.ChoosesStore(ctx, cfg) { // an import keeps the cluster's id, under which the store may have a log already
 		return refused(fmt.Errorf("the backend %s keeps its log in an external store, which an import cannot fill: start the cluster on its present backend, and switch while it runs; if that backend no longer works, see %s", cfg.Consensus.Backend, causes.LostBackendPage))
 	}
 	had, err := o.checkImport(ctx, cfg, own, file, img)
@@ -120,7 +121,7 @@ func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, 
 		return refused(err)
 	}
 	defer dir.Close()
-	spec, err := node.HostSpec(cfg)
+	spec, err := backend.HostSpec(cfg)
 	if err != nil {
 		return refused(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/divergence"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/logdir"
@@ -116,8 +117,8 @@ func (o Runner) surveyCopies(ctx context.Context, cfg configs.Config, img *metad
 	return copies, unread, nil
 }
 
-func (o Runner) topicLogs(dataDir string, images ...*metadata.Image) *node.TopicLogs {
-	return &node.TopicLogs{DataDir: dataDir, BuiltIn: o.BuiltIn, Images: images, Log: o.Log}
+func (o Runner) topicLogs(dataDir string, images ...*metadata.Image) *backend.TopicLogs {
+	return &backend.TopicLogs{DataDir: dataDir, BuiltIn: o.BuiltIn, Images: images, Log: o.Log}
 }
 
 // keepCommitted completes a node's partitions before a recovery sets aside its backends' logs. The operator has agreed
@@ -128,7 +129,7 @@ func (o Runner) keepCommitted(ctx context.Context, cfg configs.Config, img *meta
 	}
 	logs := o.topicLogs(cfg.Node.DataDir, img)
 	logs.RunAlone(ctx, cfg)
-	err := logs.Replay(cfg, false)
+	err := node.ReplayTopicLogs(cfg, false, logs)
 	if err == nil && len(logs.Unread) > agreed {
 		err = errors.New(strings.Join(logs.Unread, "; "))
 	}

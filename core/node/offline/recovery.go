@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metacopy"
@@ -187,7 +188,7 @@ func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	if err != nil {
 		return nil, err
 	}
-	spec, err := node.HostSpec(cfg)
+	spec, err := backend.HostSpec(cfg)
 	if err != nil {
 		return nil, refused(err)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metacopy"
@@ -116,7 +117,7 @@ type restoration struct {
 	incarnation string
 	present     present
 
-	unreadTopics []string // see node.TopicLogs.Unread
+	unreadTopics []string // see backend.TopicLogs.Unread
 }
 
 func (r *restoration) run(ctx context.Context) (*RestoreReport, error) {
@@ -322,7 +323,7 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meetin
 			stop := logs.RunWithPeers(ctx, r.file, r.dir.Dir, r.Timeout/4, r.backendLog())
 			defer stop()
 		}
-		if err := logs.Replay(r.cfg, r.UnsafeTruncate); err != nil {
+		if err := node.ReplayTopicLogs(r.cfg, r.UnsafeTruncate, logs); err != nil {
 			return nil, err
 		}
 		r.unreadTopics = logs.Unread
@@ -499,13 +500,13 @@ func (r *restoration) build(ctx context.Context, meeting *restoreplan.Meeting, p
 // newSpec describes how to launch the backend of the new log.
 func (r *restoration) newSpec(ctx context.Context, plan *restoreplan.Plan, s datadir.Switch) (host.Spec, error) {
 	if plan.Configured {
-		return node.ConfiguredSpec(ctx, r.file)
+		return backend.ConfiguredSpec(ctx, r.file)
 	}
 	n, err := r.defined(ctx)
 	if err != nil {
 		return host.Spec{}, err
 	}
-	return node.HostSpec(n.configFor(cmp.Or(s.To, n.cfg.Consensus.Backend)))
+	return backend.HostSpec(n.configFor(cmp.Or(s.To, n.cfg.Consensus.Backend)))
 }
 
 func withBackendAdvice(err error) error {

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/metacopy"
 )
 
@@ -44,27 +44,27 @@ func refused(err error) error { return &RefusedError{err} }
 
 // launch starts a backend, calls f with it, and lingers if f succeeds.
 func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f func(context.Context, consensus.Client) error) error {
-	backend, err := host.Launch(ctx, spec, log)
+	launched, err := host.Launch(ctx, spec, log)
 	if errors.Is(err, host.ErrLiveStore) {
 		return errNeedsPeers
 	}
 	if err != nil && o.existingLog {
-		err = node.WithWayOut(err, spec)
+		err = backend.WithWayOut(err, spec)
 	}
 	if err != nil {
-		return node.ExplainBackend(err)
+		return backend.Explain(err)
 	}
 	supervised, stop := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)
-	go func() { ended <- backend.Run(supervised) }()
+	go func() { ended <- launched.Run(supervised) }()
 	waiting, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	err = f(waiting, backend)
+	err = f(waiting, launched)
 	if err == nil {
 		o.stay(ctx)
 	}
 	stop()
-	return errors.Join(err, node.ExplainBackend(<-ended))
+	return errors.Join(err, backend.Explain(<-ended))
 }
 
 // explainLaunch classifies the error of a backend that was launched to check its log.
@@ -72,7 +72,7 @@ func explainLaunch(err error) error {
 	if errors.Is(err, identity.ErrRefused) {
 		return refused(err)
 	}
-	return node.ExplainBackend(err)
+	return backend.Explain(err)
 }
 
 // keepCopy replaces the node's copy of the metadata once a new log is in place. That log has the metadata too, so a

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metafile"
@@ -172,7 +172,7 @@ func (o Runner) readOwnLog(ctx context.Context, n stopped, log *slog.Logger) (su
 // readByRunning reads the log of a cluster's only member by running its backend on a copy.
 func (o Runner) readByRunning(ctx context.Context, n stopped, own survivor, log *slog.Logger) (_ survivor, err error) {
 	if n, err = n.defined(ctx); err != nil {
-		return own, &node.BackendError{Code: consensus.ExitConfig, Reason: err.Error()} // the fault is the plugin's, not the log's
+		return own, &backend.Error{Code: consensus.ExitConfig, Reason: err.Error()} // the fault is the plugin's, not the log's
 	}
 	spec, byPosition, err := n.currentSpec()
 	if err != nil {

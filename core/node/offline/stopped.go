@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/view/causes"
@@ -70,7 +71,7 @@ func (n stopped) defined(ctx context.Context) (stopped, error) {
 	if !n.undefined {
 		return n, nil
 	}
-	cfg, err := node.AsRunning(ctx, n.file)
+	cfg, err := backend.AsRunning(ctx, n.file)
 	if err != nil {
 		return n, err
 	}
@@ -114,7 +115,7 @@ func switchError(id int32, from, to string) error {
 // currentSpec describes how to launch the backend on the node's present log, and returns how to see that log by
 // position.
 func (n stopped) currentSpec() (host.Spec, func(consensus.Client) consensus.Client, error) {
-	spec, g, err := node.CurrentSpec(n.cfg)
+	spec, g, err := backend.CurrentSpec(n.cfg)
 	if err != nil {
 		return spec, nil, err
 	}

@@ -1,0 +1,58 @@
+package backend
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/chain"
+	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/view/causes"
+)
+
+// WithWayOut tells the operator how to leave a backend that has failed to open a cluster's existing log.
+func WithWayOut(err error, spec host.Spec) error {
+	exit, ok := errors.AsType[*host.ExitError](err)
+	if !ok || exit.Code == consensus.ExitLocked || replaceAdvice(err) != "" {
+		return err
+	}
+	explained := *exit
+	switch {
+	case errors.Is(err, consensus.ErrGroupNotFound), causes.IsLoss(exit.Reason):
+		explained.Reason += "; the backend has lost the metadata log, so " + causes.LostStoreAdvice
+	case errors.Is(err, consensus.ErrStoreUnreachable):
+		explained.Reason += "; if the store will not return with its data, see " + causes.LostBackendPage
+	case spec.Name == host.External:
+		explained.Reason += "; " + causes.LeaveAdvice
+	}
+	return &explained
+}
+
+// ProbeStore fails if the log in a backend's store lacks entries that this node has applied. It opens the log as a replica
+// that joins, because one that recovers may take the lead and append. Those entries would replace the lost ones, and
+// nodes that still run would follow a second history.
+func ProbeStore(ctx context.Context, spec host.Spec, g chain.Generation, applied identity.Applied, log *slog.Logger) error {
+	if applied.Index == 0 {
+		return nil
+	}
+	group := spec.Groups[0]
+	group.Mode, group.Members = consensus.OpenJoin, nil
+	spec.Groups = []consensus.GroupSpec{group}
+	backend, err := host.Launch(ctx, spec, log)
+	if errors.Is(err, consensus.ErrUnsupported) || errors.Is(err, consensus.ErrInvalidArgument) {
+		return nil // a backend with fixed members need not join; the check is repeated once the log is open
+	}
+	if err != nil {
+		return err
+	}
+	var byPosition consensus.Client = backend
+	if g.Number > 0 {
+		byPosition = chain.Successor(backend)
+	}
+	if err := applied.Check(ctx, byPosition); err != nil {
+		return errors.Join(err, Stop(ctx, backend))
+	}
+	return Stop(ctx, backend)
+}
