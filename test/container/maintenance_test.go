@@ -156,9 +156,9 @@ func TestChartLeavesABackend(t *testing.T) {
 			p.replaceAll()
 		case loop != nil:
 			var commands errgroup.Group
-			for i, c := range p.all {
+			for _, c := range p.all {
 				commands.Go(func() error {
-					_, err := c.exec(strings.Fields(strings.ReplaceAll(loop[1], "$n", fmt.Sprint(i)))...)
+					_, err := c.exec(strings.Fields(strings.ReplaceAll(loop[1], "quorate-$n", c.names[0]))...)
 					return err
 				})
 			}
