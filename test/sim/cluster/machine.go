@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/sleep"
@@ -121,6 +122,9 @@ func (m *machine) exited(err error) {
 	switch excused := m.spoiled.Load() || m.c.history.excused.Load(); {
 	case excused && restarts:
 		m.fault = again.Fault
+	case excused && errors.Is(err, membership.ErrRemoved) && m.c.plan.mishap.is(mayBeRemoved):
+		clear(m.stored.directories) // the operator moves the metadata log out, as the node's message says
+		m.down.extend(time.Second)
 	case excused && (errors.Is(err, identity.ErrRefused) || m.c.plan.mishap.is(mayExit)):
 		m.down.extend(time.Second)
 	case !m.drive.failed.Load():

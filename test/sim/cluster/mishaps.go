@@ -34,7 +34,10 @@ const (
 	needsStranger        // a disk of an earlier founding
 	needsLoglets
 	syncsLazily
-	mayExit   // the victim may refuse to run
+	mayExit // the victim may refuse to run
+	// mayBeRemoved marks a join that is interrupted. If it has removed the old replica and added no new one, the old disk
+	// looks like that of a node which an operator has removed.
+	mayBeRemoved
 	staysDown // the victim does not start until it is mended
 	blocks    // the cluster need not serve until it is mended
 	fatal     // the cluster need not recover; it must only keep the records that are left
@@ -47,7 +50,7 @@ var mishaps = []mishap{
 	{"a disk is emptied", 1, (*incident).empty, (*incident).replace, 0},
 	{"a disk is replaced", 1, (*incident).replace, nil, 0},
 	{"a disk is mounted late", 1, (*incident).empty, (*incident).putBack, 0},
-	{"a disk is mounted late on a node that may join", 1, (*incident).replace, (*incident).putBack, 0},
+	{"a disk is mounted late on a node that may join", 1, (*incident).replace, (*incident).putBack, mayBeRemoved},
 	{"a disk is swapped for one of another founding", 1, (*incident).estrange, (*incident).putBack, needsStranger},
 	{"a disk is rolled back", 1, (*incident).rollBack, nil, outdates},
 	{"a partition is removed", 1, (*incident).removePartition, nil, 0},
