@@ -108,6 +108,12 @@ func (s queueSite) alterGroup(group, list string) {
 	s.run("group alter " + group + " --config " + strings.ReplaceAll(list, ", ", " --config "))
 }
 
+func (s queueSite) commit(group, topic string) {
+	var first kadm.Offsets
+	first.AddOffset(topic, 0, 0, -1)
+	must.NoError(s.t, kadm.NewClient(patientClient(s.t, s.bootstrap)).CommitAllOffsets(s.ctx, group, first))
+}
+
 // reject writes an aborted job, a large one and a small one. The group must get only the last two, and rejects them. It
 // returns the offset of the last.
 func (s queueSite) reject(job string) int64 {
@@ -184,6 +190,8 @@ func (q *queueMove) runOnKafka() queueSite {
 	consumer := patientClient(q.t, s.bootstrap, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("jobs"), kgo.ServerSideBalancer())
 	must.NoError(q.t, errors.Join(consumer.PollFetches(q.ctx).Err(), consumer.CommitUncommittedOffsets(q.ctx)))
 	consumer.Close()
+	s.alterGroup("namesake", billingSettings)
+	s.commit("namesake", "jobs")
 	return s
 }
 
@@ -191,21 +199,25 @@ func (q *queueMove) mirrorFrom(kafka queueSite) {
 	s := q.startQuorate(func(file map[string]any) {
 		file["mirror"] = map[string]any{"sources": map[string]any{"old": map[string]any{"bootstrap": kafka.bootstrap[0], "refresh": "500ms"}}}
 	})
+	s.run("topic create local")
+	s.commit("namesake", "local")
 	s.run("mirror create old --topics * --dry-run", "group idle: share.delivery.count.limit=3: the group has no offsets", "!group workers", "!errors.deadletterqueue")
 	s.run("mirror create old --topics *")
 	s.await("mirror status", "ready to move, but its dead letters wait until you promote dlq.jobs")
+	s.await("mirror status", billingSettings+" is not copied (the group already consumes here)")
+	s.run("group describe namesake", "!50000")
 	kafka.alterGroup("billing", "consumer.session.timeout.ms=55000")
 	s.await("group describe billing", "55000")
 	kafka.alterGroup("billing", billingSettings)
 	s.await("group describe billing", "50000")
 	s.run("mirror promote dlq.jobs")
-	s.run("mirror status", "!ready to move, but")
-	s.run("mirror promote old --all", "!ready to move, but")
+	s.run("mirror status", "!dead letters wait")
+	s.run("mirror promote old --all", "!dead letters wait")
 	s.awaitFinished(s.reject("after the mirror"))
 	s.wantLetters("on Kafka", "after the mirror")
 
 	s.run("broker config set disk.max.bytes=10000000000 log.retention.ms=-1")
-	s.run("backup create " + q.backup)
+	s.run("backup create " + q.backup + " --exclude local")
 }
 
 func (q *queueMove) restore(what string) {

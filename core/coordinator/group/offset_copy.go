@@ -15,19 +15,35 @@ import (
 // copiedSequence marks a share group's progress as copied. Progress without a lease has no other use for its sequence.
 const copiedSequence = 1
 
-// CopyOffsets stores a group's offsets from a mirror's source. It reports moved if it has left some alone, because the group
-// has members here or has committed them here.
-func (c *Coordinator) CopyOffsets(ctx context.Context, reading offsets.Reading, g offsets.Group) (moved bool, err error) {
+// CopyOffsets stores a group's offsets from a mirror's source.
+func (c *Coordinator) CopyOffsets(ctx context.Context, reading offsets.Reading, g offsets.Group) (offsets.Outcome, error) {
 	if g.Name == "" || len(g.Name) > maxGroupIDBytes || len(g.Offsets) > maxProgressRecords(g.Name) {
-		return false, protocol.Errorf(protocol.InvalidGroupID, "the group id is empty or too long, or the group has too many offsets")
+		return offsets.Outcome{}, protocol.Errorf(protocol.InvalidGroupID, "the group id is empty or too long, or the group has too many offsets")
 	}
-	return on(ctx, c, g.Name, func(m *machine, t *coordinator.Turn, r coordinator.Reply[bool]) {
+	return on(ctx, c, g.Name, func(m *machine, t *coordinator.Turn, r coordinator.Reply[offsets.Outcome]) {
 		if moved, err := m.copyOffsets(t, reading, g); err != nil {
 			r.Fail(err)
 		} else {
-			r.SendCommitted(t, moved)
+			r.SendCommitted(t, offsets.Outcome{Moved: moved, Occupied: m.hasOwnOffsets(g.Name)})
 		}
 	})
+}
+
+// hasOwnOffsets reports whether a group of any kind has an offset that was not copied.
+func (m *machine) hasOwnOffsets(group string) bool {
+	for _, o := range m.offsets.committed[group] {
+		if !o.copied {
+			return true
+		}
+	}
+	if g, ok := m.groups.find(group).(*shareGroup); ok {
+		for _, p := range g.progress {
+			if p.lease != 0 || p.sequence != copiedSequence {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (m *machine) copyOffsets(t *coordinator.Turn, reading offsets.Reading, g offsets.Group) (moved bool, err error) {

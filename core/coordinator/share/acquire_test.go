@@ -13,6 +13,12 @@ func TestRation(t *testing.T) {
 			t.Errorf("after %d of 6 deliveries: got %d of 16 records, want %d", deliveries, got, want)
 		}
 	}
+	// As the manual says, the last delivery is alone only from a limit of 3 on.
+	for limit, want := range map[int16]int64{2: 0, 3: 1} {
+		if got := ration(batch{first: 100, last: 115}, limit-1, limit); got != want {
+			t.Errorf("the last of %d deliveries: got a ration of %d, want %d", limit, got, want)
+		}
+	}
 }
 
 func TestALastAttemptJoinsNoRation(t *testing.T) {

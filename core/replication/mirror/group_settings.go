@@ -131,7 +131,7 @@ func (v *visit) decideSettings(c *settingsCopy) {
 		was, known := agreed[name]
 		return !set || known && ours == was
 	}
-	moved := c.status.State == mirrors.Moved
+	moved := c.status.State == mirrors.Moved || c.occupied
 	otherTopic := !follows(settings.DeadLetterTopic) && here[settings.DeadLetterTopic] != c.theirs[settings.DeadLetterTopic]
 	for _, name := range slices.Sorted(maps.Keys(c.theirs)) {
 		value := c.theirs[name]

@@ -29,6 +29,8 @@ type groupCopy struct {
 	status  mirrors.Group
 	offsets offsets.Group
 	err     error
+	// occupied means that it has offsets of its own here, so it may be another application's group with the same name.
+	occupied bool
 }
 
 func newGroupCopy(g *source.Group) *groupCopy {
@@ -123,7 +125,7 @@ type (
 		Groups  []offsets.Group
 	}
 	stored struct {
-		Moved bool
+		offsets.Outcome
 		Error string
 	}
 )
@@ -164,6 +166,8 @@ func (v *visit) deliverTo(ctx context.Context, broker int32, reading offsets.Rea
 			c.err = errors.New(results[i].Error)
 		case results[i].Moved:
 			c.status.State, c.status.Reason = mirrors.Moved, ""
+		default:
+			c.occupied = results[i].Occupied
 		}
 	}
 }
@@ -180,7 +184,7 @@ func (s *Service) storeOffsets(ctx context.Context, d offsetDelivery) ([]stored,
 	for i, g := range d.Groups {
 		commits.Go(func() {
 			var err error
-			if results[i].Moved, err = s.cfg.CopyOffsets(ctx, d.Reading, g); err != nil {
+			if results[i].Outcome, err = s.cfg.CopyOffsets(ctx, d.Reading, g); err != nil {
 				results[i].Error = text(err)
 			}
 		})

@@ -34,7 +34,7 @@ type Config struct {
 	// Coordinator returns a group's coordinator, or -1. It creates the offsets topic if necessary.
 	Coordinator func(ctx context.Context, group string) int32
 	// CopyOffsets stores offsets with this broker's coordinator.
-	CopyOffsets func(context.Context, offsets.Reading, offsets.Group) (moved bool, err error)
+	CopyOffsets func(context.Context, offsets.Reading, offsets.Group) (offsets.Outcome, error)
 }
 
 // Service is a broker's part in all mirrors. It is safe for concurrent use.

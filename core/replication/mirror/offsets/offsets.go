@@ -29,3 +29,11 @@ type Offset struct {
 	Offset    int64
 	Metadata  []byte `json:",omitempty"` // not always UTF-8
 }
+
+// Outcome is what a coordinator knows of a group once it has stored its offsets.
+type Outcome struct {
+	// Moved means that some were left alone, because the group has members here or has committed them here.
+	Moved bool
+	// Occupied means that the group has offsets of its own here, in any topic.
+	Occupied bool
+}
