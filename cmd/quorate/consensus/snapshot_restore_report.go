@@ -33,10 +33,6 @@ func (r restoreText) print(w io.Writer) error {
 	if err := r.printChanges(&b); err != nil {
 		return err
 	}
-	onBackend := "Partitions that start on in-sync replicas with the records of their consensus backend, and then return to it"
-	if len(r.LeftBehind) > 0 {
-		onBackend += " if it runs"
-	}
 	for _, note := range []struct {
 		partitions []string
 		text       string
@@ -45,7 +41,7 @@ func (r restoreText) print(w io.Writer) error {
 		{r.Empty, "Partitions that start empty, because no node has their records (tiered ones get their uploads back, except for the last transactions)"},
 		{r.Offline, "Partitions without a leader, because only a lost node may have their records"},
 		{r.Behind, "Partitions whose newest records may be on a lost node or disk only"},
-		{r.OnBackend, onBackend},
+		{r.OnBackend, "Partitions that start on in-sync replicas with the records of their consensus backend, and then return to it if it runs"},
 		{r.LeftBehind, "Topics that would return to " + r.FormerBackend + ", unless you set their quorate.replication to isr"},
 		{r.UnreadTopics, "Logs for topics that this node has set aside unread. The partitions have their records too, but after a power cut or the loss of a node, the last ones may be missing"},
 	} {
@@ -107,7 +103,7 @@ func (r restoreText) printSource(w io.Writer, now time.Time) {
 	} else {
 		age := max(0, now.Sub(s.Copied)).Round(time.Second)
 		fmt.Fprintf(w, "\nThe metadata comes from the copy on node %d, up to entry %d. It was written at %s, %v ago.\n", s.Node, s.Index, s.Copied.Format(time.RFC3339), age)
-		fmt.Fprintln(w, "Any later change is missing, such as a new topic, a new password or a revoked ACL. A node copies each change within about a second, unless it is killed or its disk is full.")
+		fmt.Fprintln(w, "Any later change is missing, such as a new topic, a new password or a revoked ACL. A node copies each change within 1 to 10 seconds, unless it is killed or its disk is full.")
 	}
 	if s.Missing > 0 {
 		fmt.Fprintf(w, "Some changes are known to be missing: a node had applied the log up to entry %d.\n", s.Index+s.Missing)

@@ -7,19 +7,25 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/test/must"
 )
 
 // onLoglet returns the records of orders-0 on a loglet of brokers 1 to 3.
 func onLoglet(epoch int32, inSync ...int32) []metadata.Record {
-	l := metadata.Loglet{ID: 4, Backend: "raft", Terms: 1, Leader: inSync[0], InSync: inSync, Formed: true, Slots: 1}
+	return onBackend("raft", epoch, inSync...)
+}
+
+// onBackend is like onLoglet, with the name of the loglet's backend.
+func onBackend(backend string, epoch int32, inSync ...int32) []metadata.Record {
+	l := metadata.Loglet{ID: 4, Backend: backend, Terms: 1, Leader: inSync[0], InSync: inSync, Formed: true, Slots: 1}
 	for id := range int32(3) {
 		l.Members = append(l.Members, consensus.Member{ReplicaID: uint64(id + 1), BrokerID: id + 1, Role: consensus.Voter})
 	}
 	return []metadata.Record{
 		metadata.FeatureLevelRecord{Level: metadata.LogletsLevel},
-		metadata.OffersRecord{Broker: 1, Offers: []metadata.Offer{{Backend: "raft"}}},
+		metadata.OffersRecord{Broker: 1, Offers: []metadata.Offer{{Backend: backend}}},
 		metadata.LogletRecord{Loglet: l},
 		metadata.TopicRecord{Name: "orders", ID: ordersID},
 		metadata.PartitionRecord{
@@ -51,6 +57,40 @@ func TestRestoreEndsLoglets(t *testing.T) {
 	wantInSyncReplicas(t, plan.Image, epoch, 3)
 	if got := plan.Report(1).OnBackend; !slices.Equal(got, []string{"orders-0"}) {
 		t.Errorf("the report warns of %v, want orders-0", got)
+	}
+}
+
+func TestRestoreWarnsOfALostLeaderOnAPlugin(t *testing.T) {
+	all := []nodeCopy{own(1, 7, 9), own(2, 7, 9), own(3, 7, 9)}
+	for _, tt := range []struct {
+		backend string
+		copies  []nodeCopy
+		behind  bool
+	}{
+		{"my-raft", all, false},
+		{"my-raft", all[1:], true},
+		{"etcd-raft", all[1:], false}, // its log completes the copies
+	} {
+		img := imageOf(t, onBackend(tt.backend, 7, 1, 2, 3)...)
+		plan, err := NewPlan(Input{File: img, Surveys: surveysOf(t, []int32{1, 2, 3}, img, tt.copies...)})
+		must.NoError(t, err)
+		if got := plan.Report(1).Behind; (len(got) > 0) != tt.behind {
+			t.Errorf("with %d copies on %s, the report lists %v as behind", len(tt.copies), tt.backend, got)
+		}
+	}
+}
+
+func TestRestoreNamesTopicsThatInheritTheFormerBackend(t *testing.T) {
+	byDefault := metadata.ConfigRecord{
+		Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: settings.Replication, Value: new("my-raft"),
+	}
+	img := imageOf(t, append(orders(0, []int32{1}, 1), byDefault)...)
+	surveys := surveysOf(t, []int32{1}, img, own(1, 0, 9))
+	surveys[0].Backend, surveys[0].Configured = "my-raft", "etcd-raft"
+	plan, err := NewPlan(Input{File: img, Surveys: surveys})
+	must.NoError(t, err)
+	if got := plan.Report(1).LeftBehind; !slices.Equal(got, []string{"orders"}) {
+		t.Errorf("the report says that %v would return to my-raft, want orders", got)
 	}
 }
 

@@ -90,8 +90,9 @@ func (p *Plan) topicsLeftBehind() (names []string) {
 		l, ok := p.present().Loglet(part.Slot.Loglet)
 		return ok && l.Backend == former
 	}
+	defaults := p.Image.BrokerConfig(p.in.Surveys[0].Node, metadata.Static{})
 	for t := range p.Image.Topics() {
-		asks := topicOf(p.Image, t).config[settings.Replication] == former
+		asks := p.Image.TopicConfig(t.Name, defaults).Replication() == settings.Fold(former)
 		before, existed := p.present().TopicByID(t.ID)
 		if asks || (existed && slices.ContainsFunc(before.Partitions, wasOnIt)) {
 			names = append(names, t.Name)

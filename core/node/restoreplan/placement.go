@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/replication/logdir"
 )
 
@@ -49,7 +50,7 @@ func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
 	absent := slices.DeleteFunc(slices.Clone(replicas), p.takesPart)
 	deleted, birth := p.Present != nil && present == nil, base.Birth
 	switch {
-	case len(copies) > 0 && mayBeBehind(copies, present, absent):
+	case len(copies) > 0 && (mayBeBehind(copies, present, absent) || p.mayHaveLostLeader(present, copies)):
 		p.notes.behind = append(p.notes.behind, name)
 	case len(copies) > 0:
 	case len(absent) == len(replicas) || len(absent) > 0 && !deleted:
@@ -86,6 +87,16 @@ func mayBeBehind(copies []nodeCopy, present *metadata.Partition, absent []int32)
 		return false
 	}
 	return !slices.ContainsFunc(copies, func(c nodeCopy) bool { return slices.Contains(present.Candidates(), c.node) })
+}
+
+// mayHaveLostLeader reports whether a partition on a plugin lacks a copy. If the plugin has failed, its log cannot
+// complete the other copies, and only the last leader is sure to have every acknowledged record.
+func (p *Plan) mayHaveLostLeader(present *metadata.Partition, copies []nodeCopy) bool {
+	if present == nil || !present.OnLoglet() {
+		return false
+	}
+	l, ok := p.present().Loglet(present.Slot.Loglet)
+	return ok && !configs.IsBuiltIn(l.Backend) && len(copies) < len(present.Replicas)
 }
 
 // candidates returns at most one copy per node, the furthest first. Copies that were set aside or put
