@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// minPause is the shortest time between two writes.
+	// minPause and maxPause bound the time between two writes, and so what a node that is killed can lose.
 	minPause = time.Second
+	maxPause = 10 * time.Second
 	// After encoding a copy, the keeper rests restFactor times as long. That bounds its share of a core in a large cluster.
 	restFactor = 50
 	// stopPatience bounds how long a stopping node waits for the last write.
@@ -74,7 +75,7 @@ func (k *Keeper) keep(ctx context.Context) {
 			return
 		case due:
 			encoding := k.replace(img)
-			sleep.For(ctx, max(minPause, restFactor*encoding))
+			sleep.For(ctx, min(max(minPause, restFactor*encoding), maxPause))
 		default:
 			select {
 			case <-changed:

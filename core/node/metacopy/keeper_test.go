@@ -91,22 +91,24 @@ func TestKeeperWritesAtOnceThenOnceASecondAndAtTheStop(t *testing.T) {
 }
 
 func TestKeeperRestsAfterASlowEncoding(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		dir := newDataDir(t)
-		k := NewKeeper(dir, quiet)
-		k.encode = func(owner datadir.Identity, img *metadata.Image) ([]byte, error) {
-			time.Sleep(time.Second)
-			return Encode(owner, img)
-		}
-		defer run(t, k)()
-		k.Offer(imageAt(t, 1))
-		synctest.Wait()
-		k.Offer(imageAt(t, 2))
-		time.Sleep((1 + restFactor) * time.Second)
-		wantIndex(t, dir, 1)
-		time.Sleep(time.Second)
-		wantIndex(t, dir, 2)
-	})
+	for encoding, rest := range map[time.Duration]time.Duration{100 * time.Millisecond: 5 * time.Second, time.Second: maxPause} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := newDataDir(t)
+			k := NewKeeper(dir, quiet)
+			k.encode = func(owner datadir.Identity, img *metadata.Image) ([]byte, error) {
+				time.Sleep(encoding)
+				return Encode(owner, img)
+			}
+			defer run(t, k)()
+			k.Offer(imageAt(t, 1))
+			synctest.Wait()
+			k.Offer(imageAt(t, 2))
+			time.Sleep(encoding + rest)
+			wantIndex(t, dir, 1)
+			time.Sleep(encoding)
+			wantIndex(t, dir, 2)
+		})
+	}
 }
 
 func TestKeeperWarnsOnceAndRetries(t *testing.T) {
