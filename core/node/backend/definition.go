@@ -24,8 +24,9 @@ type definition struct {
 	Backend    string `json:"backend"`
 	// Plugin is the name that an external backend gave itself.
 	Plugin string `json:"plugin,omitempty"`
-	// OnStore reports that the plugin of a metadata log keeps that in an external store.
-	OnStore  bool           `json:"on_store,omitempty"`
+	// OnStore reports that the plugin of a metadata log keeps that in an external store. Earlier releases did not
+	// record it.
+	OnStore  *bool          `json:"on_store,omitempty"`
 	External executable     `json:"external,omitzero"`
 	Options  map[string]any `json:"options,omitempty"`
 	// Listen, Advertise and TLS are those of the backend's section, and usually empty.

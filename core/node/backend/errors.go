@@ -38,8 +38,11 @@ func Explain(err error) error {
 func replaceAdvice(err error) string {
 	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
 		if errors.Is(err, damaged) {
-			return "; if a file is damaged and a majority of the nodes is alive, move only consensus/BACKEND (after a switch, BACKEND@N) out of the data directory and start again, which loses no record as long as consensus/*@topics stays; otherwise " + causes.RestoreAdvice
+			return "; if a file is damaged and a majority of the nodes is alive, " + rejoinAdvice
 		}
 	}
 	return ""
 }
+
+// rejoinAdvice makes a node fetch the metadata log from the others.
+const rejoinAdvice = "move only consensus/BACKEND (after a switch, BACKEND@N) out of the data directory and start again, which loses no record as long as consensus/*@topics stays; otherwise " + causes.RestoreAdvice

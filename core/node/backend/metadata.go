@@ -140,7 +140,7 @@ func (md *Metadata) accept(d definition, plugin consensus.Description, mode cons
 	if section := configs.SectionOf(d.Backend); section != d.Backend && configs.ForPlugin(section, plugin.Backend) != d.Backend {
 		return startup.Misconfigured(fmt.Errorf("the metadata log needs the backend %s, but %s is the plugin %q: correct %s", d.Backend, d.External.Path, plugin.Backend, configs.ExternalKey(d.Backend)))
 	}
-	d.Plugin, d.OnStore = plugin.Backend, plugin.OnStore()
+	d.Plugin, d.OnStore = plugin.Backend, new(plugin.OnStore())
 	err := md.remember(d)
 	if err != nil && mode == consensus.OpenRecover {
 		md.warnUnrecorded(d, err)
@@ -161,7 +161,7 @@ func (md *Metadata) redefine(ctx context.Context, cfg configs.Config, g chain.Ge
 
 // upgraded records that a restart has given p the definition d.
 func (md *Metadata) upgraded(p *member, d definition, plugin consensus.Description) {
-	d.Plugin, d.OnStore = plugin.Backend, plugin.OnStore()
+	d.Plugin, d.OnStore = plugin.Backend, new(plugin.OnStore())
 	if err := md.remember(d); err != nil {
 		md.warnUnrecorded(d, err)
 	}

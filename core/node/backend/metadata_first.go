@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -25,8 +26,14 @@ type First struct {
 // LaunchFirst is like Launch for the backend that the node begins with. It waits for the backend's store, and its errors say
 // how to leave a backend that has failed.
 func (md *Metadata) LaunchFirst(ctx context.Context, g chain.Generation, mode consensus.OpenMode, f First) (chain.Backend, error) {
-	if err := md.probeStore(ctx, g, f); err != nil {
+	onStore, err := md.isOnStore(ctx, g)
+	if err != nil {
 		return nil, err
+	}
+	if onStore {
+		if err := md.probeStore(ctx, g, f); err != nil {
+			return nil, err
+		}
 	}
 	return md.launchGeneration(ctx, g, mode, func(ctx context.Context, spec host.Spec) (plugin, error) {
 		spec = f.reportingProgress(spec)
@@ -35,7 +42,7 @@ func (md *Metadata) LaunchFirst(ctx context.Context, g chain.Generation, mode co
 		}
 		started, err := md.start(ctx, spec)
 		if err != nil && mode == consensus.OpenRecover {
-			return nil, WithWayOut(err, spec)
+			return nil, WithWayOut(err, spec, onStore)
 		}
 		return started, err
 	})
@@ -56,19 +63,33 @@ func (f First) reportingProgress(spec host.Spec) host.Spec {
 	return spec
 }
 
-// probeStore calls ProbeStore if the data directory remembers that a store keeps the log.
+// isOnStore reports whether a store keeps a generation that this node has opened before. It asks the plugin only if an
+// earlier release wrote the data directory. A plugin that does not answer counts as none, and its launch says why.
+func (md *Metadata) isOnStore(ctx context.Context, g chain.Generation) (bool, error) {
+	r, err := md.resolver(md.Config.Current())
+	if err != nil {
+		return false, err
+	}
+	known, ok := r.remembered.find(g)
+	switch {
+	case !ok || configs.IsBuiltIn(g.Backend):
+		return false, nil
+	case known.OnStore != nil:
+		return *known.OnStore, nil
+	}
+	d, err := r.define(ctx, g)
+	if err != nil {
+		return false, err
+	}
+	plugin, _, err := r.prober().describe(ctx, &d)
+	return err == nil && plugin.OnStore(), nil
+}
+
+// probeStore calls ProbeStore for a generation.
 func (md *Metadata) probeStore(ctx context.Context, g chain.Generation, f First) error {
-	cfg := md.Config.Current()
-	r, err := md.resolver(cfg)
+	_, spec, err := md.prepare(ctx, md.Config.Current(), g, consensus.OpenRecover)
 	if err != nil {
 		return err
 	}
-	if known, _ := r.remembered.find(g); !known.OnStore {
-		return nil
-	}
-	_, spec, err := md.prepare(ctx, cfg, g, consensus.OpenRecover)
-	if err != nil {
-		return err
-	}
-	return WithWayOut(ProbeStore(ctx, f.reportingProgress(spec), g, f.Applied, md.Log), spec)
+	return WithWayOut(ProbeStore(ctx, f.reportingProgress(spec), g, f.Applied, md.Log), spec, true)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
@@ -13,13 +14,16 @@ import (
 )
 
 // WithWayOut tells the operator how to leave a backend that has failed to open a cluster's existing log.
-func WithWayOut(err error, spec host.Spec) error {
+// onStore reports that a store keeps that log, instead of this node.
+func WithWayOut(err error, spec host.Spec, onStore bool) error {
 	exit, ok := errors.AsType[*host.ExitError](err)
 	if !ok || exit.Code == consensus.ExitLocked || replaceAdvice(err) != "" {
 		return err
 	}
 	explained := *exit
 	switch {
+	case errors.Is(err, consensus.ErrGroupNotFound) && !onStore:
+		explained.Reason += "; this node's metadata log is missing: if a majority of the nodes is alive, " + rejoinAdvice
 	case errors.Is(err, consensus.ErrGroupNotFound), causes.IsLoss(exit.Reason):
 		explained.Reason += "; the backend has lost the metadata log, so " + causes.LostStoreAdvice
 	case errors.Is(err, consensus.ErrStoreUnreachable):
@@ -51,8 +55,19 @@ func ProbeStore(ctx context.Context, spec host.Spec, g chain.Generation, applied
 	if g.Number > 0 {
 		byPosition = chain.Successor(backend)
 	}
-	if err := applied.Check(ctx, byPosition); err != nil {
+	checking, cancel := context.WithTimeout(ctx, probePatience(ctx, backend))
+	defer cancel()
+	if err := applied.Check(checking, byPosition); err != nil {
 		return errors.Join(err, Stop(ctx, backend))
 	}
 	return Stop(ctx, backend)
+}
+
+// probePatience bounds the check of a probe. A replica that shows no entries may be waiting to be added, and then never
+// answers a subscription.
+func probePatience(ctx context.Context, backend consensus.Client) time.Duration {
+	if status, err := backend.Status(ctx, consensus.Metadata); err == nil && status.LastIndex == 0 {
+		return time.Second
+	}
+	return time.Minute
 }

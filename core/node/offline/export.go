@@ -43,12 +43,12 @@ func (o Runner) Export(ctx context.Context, cfg configs.Config, file *outfile.Fi
 	if err != nil {
 		return refused(err)
 	}
-	if backend.ChoosesStore(ctx, n.cfg) {
+	o.existingLog, o.onStore = true, backend.ChoosesStore(ctx, n.cfg)
+	if o.onStore {
 		if err := backend.ProbeStore(ctx, spec, n.logs.Current, applied, o.Log); err != nil {
-			return explainLaunch(backend.WithWayOut(err, spec))
+			return explainLaunch(backend.WithWayOut(err, spec, o.onStore))
 		}
 	}
-	o.existingLog = true
 	return o.launch(ctx, spec, o.Log, func(ctx context.Context, backend consensus.Client) error {
 		log := byPosition(backend)
 		if err := applied.Check(ctx, log); err != nil {

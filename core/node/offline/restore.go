@@ -303,8 +303,8 @@ func (r *restoration) resolvePending(nodes []restoreplan.Hello) error {
 	return nil
 }
 
-// minPluginPatience is the least time that a plugin gets to deliver anything from its logs for topics. It normally gets half
-// of the time for which the other nodes wait.
+// minPluginPatience is the least time that a plugin gets to deliver anything from its logs for topics. It also gets a
+// quarter of the time for which the other nodes wait.
 const minPluginPatience = 30 * time.Second
 
 // surveyAll returns the surveys of all nodes. A real run first completes the partitions from the commit log and from
@@ -312,7 +312,7 @@ const minPluginPatience = 30 * time.Second
 func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meeting) ([]restoreplan.Survey, error) {
 	if !r.DryRun {
 		logs := r.topicLogs(r.dir.Path, r.images()...)
-		logs.Patience = max(r.Timeout/2, minPluginPatience)
+		logs.Patience = minPluginPatience + r.Timeout/4
 		moved, err := identity.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
 		if err != nil {
 			return nil, err

@@ -31,6 +31,7 @@ type Runner struct {
 	Log     *slog.Logger
 
 	existingLog bool // launch opens the cluster's log, so a failure is a reason to leave the backend
+	onStore     bool // a store keeps that log
 }
 
 // RefusedError is returned when the configuration, the data directory or the given file rules an operation out, so
@@ -49,7 +50,7 @@ func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f 
 		return errNeedsPeers
 	}
 	if err != nil && o.existingLog {
-		err = backend.WithWayOut(err, spec)
+		err = backend.WithWayOut(err, spec, o.onStore)
 	}
 	if err != nil {
 		return backend.Explain(err)
