@@ -206,6 +206,12 @@ func TestAMoveIsNoTruncationForConsumers(t *testing.T) {
 		want("after the join", 2)
 		p.must(commit(c, leaderBatch(2, 1, "c")))
 		want("on the backend", 3)
+		seen := p.leadership.Load()
+		forgetful := *seen
+		forgetful.moves = nil
+		p.leadership.Store(&forgetful)
+		want("after a restart", 3)
+		p.leadership.Store(seen)
 		p.publish(leaving)
 		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Slot: &metadata.Slot{}, MinLeaderEpoch: 2})
 		p.write(batchOf("d"))

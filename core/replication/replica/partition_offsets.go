@@ -69,6 +69,9 @@ func (p *Partition) EpochEnd(currentEpoch, epoch int32) (largest int32, end int6
 // skips aborted records. It would take the true end for a truncation.
 func (r *localReplica) endOfConsumersEpoch(l *leadership, epoch int32) (largest int32, end int64, ok bool) {
 	last := l.continuedUntil(epoch)
+	if last == epoch && r.joinedAfter(l, epoch) {
+		last++
+	}
 	if last > epoch && last == l.epoch {
 		return epoch, r.log.End(), true // even if it has no records yet
 	}
@@ -78,4 +81,11 @@ func (r *localReplica) endOfConsumersEpoch(l *leadership, epoch int32) (largest 
 	}
 	// Mirrors and backups take any other epoch than theirs for a truncation.
 	return min(largest, epoch), end, true
+}
+
+// joinedAfter reports whether the partition's first record on its loglet is of the next epoch. That shows the latest
+// move even to a process that has not seen it.
+func (r *localReplica) joinedAfter(l *leadership, epoch int32) bool {
+	stored := l.onLoglet() && l.slot.Offset >= r.log.Start() && l.slot.Offset < r.log.End()
+	return stored && epoch >= 0 && r.log.EpochAt(l.slot.Offset) == epoch+1
 }
