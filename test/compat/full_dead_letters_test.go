@@ -40,7 +40,6 @@ func TestUnusableDeadLetterTopic(t *testing.T) {
 		{"wrong_name", "change the group's", []func(){run(name + "jobs")}, run(name + "dlq.new")},
 		{"not_enabled", "run quorate topic alter dlq.jobs" + enable, []func(){run(name + "dlq.jobs")}, run("topic alter dlq.jobs" + enable)},
 		{"too_large", "raise the topic's", []func(){run("topic alter dlq.jobs --config max.message.bytes=100")}, run("topic alter dlq.jobs --config max.message.bytes=1000")},
-		{"refused", "without a key", []func(){run("topic alter dlq.jobs --config cleanup.policy=compact")}, run("topic alter dlq.jobs --config cleanup.policy=delete")},
 		{
 			"full", "is on a full disk",
 			[]func(){run("broker config set disk.min.free.bytes=1000000000000000"), func() { c.await(ctx, "cluster health", "(?s)node 2 is full.*node 3 is full") }},

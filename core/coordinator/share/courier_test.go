@@ -99,7 +99,6 @@ func TestRecordsWaitForAnUnusableTopic(t *testing.T) {
 		"no prefix":   {setting(ofBrokers, settings.DeadLetterPrefix, "dead."), setting(ofBrokers, settings.DeadLetterPrefix, ""), dlq, "wrong_name"},
 		"no leader":   {func(b *broker) { b.post.leaderless.Store(true) }, func(b *broker) { b.post.leaderless.Store(false) }, dlq, "no_leader"},
 		"too small":   {setting(ofTopic(dlq), "max.message.bytes", "100"), setting(ofTopic(dlq), "max.message.bytes", "300"), dlq, "too_large"},
-		"compacted":   {setting(ofTopic(dlq), "cleanup.policy", "compact"), setting(ofTopic(dlq), "cleanup.policy", "delete"), dlq, "refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withLetters(t, func(b *broker) {
@@ -349,6 +348,21 @@ func TestALargeRecordDoesNotStopItsQueue(t *testing.T) {
 				b.want("incomplete", b.lettersCounted("incomplete"), 1)
 				b.want("the start", b.store.state().Start, 3)
 			})
+		})
+	}
+}
+
+func TestALetterWithoutAKeyGetsOneInACompactedTopic(t *testing.T) {
+	for copies, value := range map[string]string{"true": `"job 00000"`, "false": `""`} {
+		withLetters(t, func(b *broker) {
+			b.set(ofWorkers, settings.DeadLetterCopy, copies)
+			b.set(ofTopic(dlq), "cleanup.policy", "compact")
+			b.produce(0, 1)
+			b.rejectFirst("jobs")
+			b.want("blocked", b.blocked(), "[]")
+			r := b.recordsOf(dlq)[0]
+			b.want("key and value", shown(r.Key)+" "+fmt.Sprintf("%.9q", r.Value), `"jobs/0/0/workers" `+value)
+			b.want("written", b.lettersCounted("written"), 1)
 		})
 	}
 }

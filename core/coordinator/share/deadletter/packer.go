@@ -118,12 +118,14 @@ func (p *packer) letterFor(reader *originals, offset int64, r progress.Range) (l
 	switch {
 	case whole && found:
 		l.key, l.value = o.key, o.value
-	case p.copies && p.to.config.Compacts():
-		// Such a topic needs a key. This one replaces no other letter, and a null value would be a tombstone.
-		l.key, l.value = fmt.Appendf(nil, "%s/%d/%d/%s", p.source, p.due.Partition, offset, p.due.Group), []byte{}
-		l.result = incomplete
 	case p.copies:
 		l.result = incomplete
+	}
+	if l.key == nil && p.to.config.Compacts() { // such a topic needs a key; this one replaces no other letter
+		l.key = fmt.Appendf(nil, "%s/%d/%d/%s", p.source, p.due.Partition, offset, p.due.Group)
+		if l.value == nil { // it would be a tombstone
+			l.value = []byte{}
+		}
 	}
 	return l, nil
 }
