@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,8 +60,8 @@ func (v *visit) copyGroupSettings(ctx context.Context, groups []*groupCopy, dryR
 	for _, c := range copies {
 		here := maps.Clone(ownSettings(img, c.status.Name))
 		topic := here[settings.DeadLetterTopic]
-		if planned := c.changes[settings.DeadLetterTopic]; dryRun && planned != nil {
-			topic = *planned
+		if planned, changes := c.changes[settings.DeadLetterTopic]; dryRun && changes {
+			topic = *cmp.Or(planned, new(""))
 		}
 		v.noteDeadLetterTopic(c.groupCopy, img, topic, dryRun)
 		if !dryRun && c.err == nil {
@@ -122,6 +123,8 @@ func (v *visit) validSettings(g *groupCopy, theirs source.Settings) map[string]s
 	return valid
 }
 
+const foreignTopic = "the topic of that name here is not from this source; name a dead-letter topic with 'quorate group alter'"
+
 // decideSettings fills in the changes.
 func (v *visit) decideSettings(c *settingsCopy) {
 	img := v.cfg.Images.Current()
@@ -136,13 +139,16 @@ func (v *visit) decideSettings(c *settingsCopy) {
 	for _, name := range slices.Sorted(maps.Keys(c.theirs)) {
 		value := c.theirs[name]
 		switch ours, set := here[name]; {
+		case name == settings.DeadLetterTopic && ours == value && !moved && v.isCopyOfAnother(img, value):
+			c.changes[name] = nil
+			c.leaveOut(name, value, foreignTopic)
 		case set && ours == value:
 		case moved:
 			c.leaveOut(name, value, "the group already consumes here")
 		case !follows(name):
 			c.leaveOut(name, value, fmt.Sprintf("it is %q here; unset that to get the source's value", ours))
 		case name == settings.DeadLetterTopic && v.isForeign(img, value):
-			c.leaveOut(name, value, "the topic of that name here is not from this source; name a dead-letter topic with 'quorate group alter'")
+			c.leaveOut(name, value, foreignTopic)
 		case name == settings.DeadLetterCopy && otherTopic:
 			c.leaveOut(name, value, "the group has another dead-letter topic here")
 		default:
@@ -160,6 +166,13 @@ func (v *visit) decideSettings(c *settingsCopy) {
 func (v *visit) isForeign(img *metadata.Image, topic string) bool {
 	_, exists := img.Topic(topic)
 	return exists && !v.owns(img, topic)
+}
+
+// isCopyOfAnother reports whether another mirror or a restore is filling a topic. It may have taken a name that was free when a
+// group got it. Any other topic that appears later is taken for the one that the operator has created for the group.
+func (v *visit) isCopyOfAnother(img *metadata.Image, topic string) bool {
+	_, how, err := findTopic(img, topic)
+	return err == nil && how.Source != v.mirror.Source
 }
 
 // changeSettings has the controller make or check the changes. It moves those that are refused to the groups' statuses.
@@ -218,7 +231,7 @@ func (v *visit) noteDeadLetterTopic(g *groupCopy, img *metadata.Image, topic str
 		g.status.WaitsFor = topic
 	case !exists && planning && atSource && v.matches(topic):
 	case !exists && !broker.Bool(settings.DeadLetterCreate):
-		note("does not exist here; add it to --topics, or create it")
+		note("does not exist here; add it to --topics, or create it once the mirror has copied the group")
 	}
 	if exists && !img.TopicConfig(topic, broker).TakesDeadLetters() {
 		note("is not enabled for them; set its " + settings.DeadLetterEnable)

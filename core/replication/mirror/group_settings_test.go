@@ -156,6 +156,30 @@ func TestAGroupsSettingsFollowUnlessTheyWereChangedHere(t *testing.T) {
 	}
 }
 
+func TestADeadLetterTopicThatAppearsLater(t *testing.T) {
+	for name, tt := range map[string]struct{ source, want, caveat string }{
+		"created by the operator":   {want: letters},
+		"brought by another mirror": {source: "other", caveat: "not from this source"},
+		"brought by a restore":      {source: metadata.RestoreSource, caveat: "not from this source"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newGroupScene(t, "", "")
+			s.setThere(letters, 0)
+			s.copy(mirrors.Copied, false)
+			s.apply(metadata.TopicRecord{Name: "pay", ID: payID})
+			s.apply(metadata.ConfigRecord{Resource: metadata.ResourceOf(metadata.TopicResource, "pay"), Name: settings.DeadLetterEnable, Value: new("true")})
+			if tt.source != "" {
+				s.apply(metadata.MirrorRecord{Mirror: metadata.Mirror{Source: tt.source}})
+				s.apply(metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: payID, Source: tt.source}})
+			}
+			for range 2 {
+				wantText(t, strings.Join(s.copy(mirrors.Copied, false).status.Caveats(), "\n"), tt.caveat)
+				s.wantHere(tt.want)
+			}
+		})
+	}
+}
+
 func TestAGroupIsNotReadyWhileItsSettingsCannotBeRead(t *testing.T) {
 	s := newGroupScene(t, "", "")
 	if g := s.copy(mirrors.Copied, false); g.err == nil {

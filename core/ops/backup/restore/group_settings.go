@@ -18,10 +18,10 @@ func (r *run) planGroupSettings(occupied map[string]bool) (rules []rule) {
 		saved := r.original.Config(resourceOf(group))
 		_, restored := slices.BinarySearch(r.Groups, group)
 		switch {
-		case r.opts.all(), restored && !occupied[group]:
+		case occupied[group]:
+			r.leaveOut(group, saved, "a group of that name is in use here")
+		case r.opts.all(), restored:
 			rules = append(rules, r.settingsOf(group, saved)...)
-		case restored:
-			r.leaveOut(group, saved, "the group also reads other topics here")
 		case r.restores(saved[settings.DeadLetterTopic]):
 			r.leaveOut(group, saved, "the group gets no offsets from this restore")
 		}
@@ -92,7 +92,7 @@ func (r *run) checkDeadLetters(group string, saved, lacking map[string]string) {
 	switch ours, exists := r.state.Image.Topic(topic); {
 	case r.restores(topic):
 	case !exists:
-		r.warn("group %s has the dead-letter topic %s, which is not restored; the records that it rejects wait until you restore or create that topic", group, topic)
+		r.warn("group %s has the dead-letter topic %s, which is not restored; the records that it rejects wait until you restore that topic, or create it after this restore", group, topic)
 	case !r.descendsFromOriginal(ours):
 		drop(settings.DeadLetterTopic, fmt.Sprintf("the topic %s here is not the original's, so the records that the group rejects get no dead letter", topic))
 		return

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
@@ -42,25 +43,32 @@ func (r *run) offsetsIn(point *location.Point) iter.Seq2[location.Offset, *parti
 }
 
 // planGroups lists the groups to restore. It fails if one has members, because that group would not get its offsets,
-// and might skip to the end of the restored topics. occupied are those that already have offsets in other topics here.
+// and might skip to the end of the restored topics. occupied are those that are due for settings, and are in use here.
 func (r *run) planGroups(ctx context.Context) (occupied map[string]bool, _ error) {
 	wanted := map[string]bool{}
 	for o := range r.savedOffsets {
 		wanted[o.Group] = true
 	}
-	if r.Groups = slices.Sorted(maps.Keys(wanted)); len(wanted) == 0 {
+	r.Groups = slices.Sorted(maps.Keys(wanted))
+	asked := maps.Clone(wanted)
+	if r.opts.all() {
+		for _, name := range r.original.ConfigNames(metadata.GroupResource) {
+			asked[name] = true
+		}
+	}
+	if len(asked) == 0 {
 		return nil, nil
 	}
 	groups, err := remote.Get(ctx, r.cluster, func(ctx context.Context) ([]*source.Group, error) {
-		return r.cluster.Reader().Groups(ctx, func(name string) bool { return wanted[name] }, false)
+		return r.cluster.Reader().Groups(ctx, func(name string) bool { return asked[name] }, false)
 	})
 	var active []string
 	occupied = map[string]bool{}
 	for _, g := range groups {
-		if g.Active {
+		if g.Active && wanted[g.Name] {
 			active = append(active, g.Name)
 		}
-		occupied[g.Name] = slices.ContainsFunc(g.Commits, func(c source.Commit) bool { return !r.restores(c.Topic) })
+		occupied[g.Name] = g.Active || slices.ContainsFunc(g.Commits, func(c source.Commit) bool { return !r.restores(c.Topic) })
 	}
 	if len(active) > 0 {
 		return occupied, fmt.Errorf("these groups have members, so their offsets cannot be restored: %s; stop their consumers, or leave the groups out with --skip-groups", strings.Join(active, ", "))
