@@ -114,18 +114,24 @@ func (t TopicsDir) SetAside() error {
 }
 
 // CopyAside is like SetAside, but the data also stays in use. A crash may leave a partial copy.
-func (t TopicsDir) CopyAside() error {
+func (t TopicsDir) CopyAside() error { return t.copyAside(syncTree) }
+
+func (t TopicsDir) copyAside(syncCopy func(string) error) error {
 	if err := CheckCopy(t.current(), t.Root, 1); err != nil {
 		return err
 	}
 	to := asideName(t.current())
-	if _, err := CopyTree(t.current(), to); err != nil {
+	_, err := CopyTree(t.current(), to)
+	if err == nil {
+		err = syncCopy(to)
+	}
+	if err == nil {
+		err = sdkdir.Sync(t.Root)
+	}
+	if err != nil { // the copy cannot be trusted, and every retry would add another
 		return errors.Join(err, os.RemoveAll(to))
 	}
-	if err := syncTree(to); err != nil {
-		return err
-	}
-	return sdkdir.Sync(t.Root)
+	return nil
 }
 
 // TopicBackendsOf returns the names of the backends that have data for topics in a data directory.

@@ -128,6 +128,16 @@ func TestCopyTopicsAside(t *testing.T) {
 	}
 }
 
+func TestUnsyncedCopyOfTopicsIsRemoved(t *testing.T) {
+	dir := storeTopics(t, t.TempDir(), "a")
+	if err := dir.copyAside(func(string) error { return syscall.EIO }); !errors.Is(err, syscall.EIO) {
+		t.Errorf("got %v, want EIO", err)
+	}
+	if left, _ := filepath.Glob(filepath.Join(dir.Root, "current*")); !slices.Equal(left, []string{dir.current()}) {
+		t.Errorf("the failed copy has left %v", left)
+	}
+}
+
 func TestCopyTopicsAsideChecksFirst(t *testing.T) {
 	dir := storeTopics(t, t.TempDir(), "a")
 	log, link := filepath.Join(dir.Data(), "log"), filepath.Join(dir.Data(), "link")
