@@ -38,6 +38,17 @@ func TestFormerLeaderSetsAsideOnlyWhatItAcknowledged(t *testing.T) {
 	}
 }
 
+func TestRetiredLeaderKeepsWhatItAcknowledged(t *testing.T) {
+	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
+		_, err := p.Acked(p.appendAlone(AcksLeader), AcksLeader)
+		p.must(err)
+		p.retire()
+		if !p.dispute.open {
+			t.Error("no dispute protects the record that the follower lacks")
+		}
+	})
+}
+
 func TestHeldAcksWaitOnlyForASuccessor(t *testing.T) {
 	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
 		want := func(a Appended, done bool, unreplicated int64) {

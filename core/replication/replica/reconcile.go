@@ -131,7 +131,6 @@ func (rc *reconciler) remove(keys []partitionKey) (removed []*Partition, slots [
 			rc.host.listeners.tell(p.topic, key.partition, false, l.epoch)
 		}
 		p.retire()
-		p.inSync.keepAcknowledged()
 		retired = append(retired, dirRetired(p))
 	}
 	rc.logs.evict(rc.assignments.img, retired, parts)
@@ -180,7 +179,6 @@ func (rc *reconciler) close() error {
 	for p := range trie.Values(rc.partitions.current()) {
 		p.leave(nil)
 		p.retire()
-		p.inSync.keepAcknowledged()
 		g.Go(func() error {
 			if err := p.log.Close(); err != nil && p.failure.Load() == nil {
 				return fmt.Errorf("close %s: %w", p, err)

@@ -84,6 +84,7 @@ func (p *Partition) leave(changes []loglet.Change) []loglet.Change {
 func (p *Partition) retire() {
 	p.mu.Lock()
 	p.leadership.Store(nil)
+	p.inSync.keepAcknowledged()
 	p.mu.Unlock()
 	p.inSync.forget()
 	p.wakeAll()
