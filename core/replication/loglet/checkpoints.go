@@ -159,7 +159,9 @@ func (c *checkpoints) run(ctx context.Context) error {
 			return err
 		}
 		if err := c.save(ctx); err != nil && ctx.Err() == nil {
-			c.log.Warn("cannot save a loglet's snapshot; retrying", "error", err)
+			if !errors.Is(err, errNotYet) {
+				c.log.Warn("cannot save a loglet's snapshot; retrying", "error", err)
+			}
 			rest(ctx, savePause, c.kick)
 			wake(c.kick)
 		}

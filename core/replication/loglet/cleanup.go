@@ -174,20 +174,29 @@ func (c *cleanup) beforeTrim(ctx context.Context, p *process, backend Backend, g
 	if !c.needsCopy(id, backend) {
 		return true, nil
 	}
-	if time.Now().Before(c.ledger.of(id).nextAttempt) {
+	if c.ledger.copyPostponed(p.name, time.Now()) {
 		return false, errNotYet
 	}
 	p.whileStopped(ctx, func() {
 		if c.needsCopy(id, backend) { // another member may have asked for the same copy
-			c.warnOfCopy(p.name, g)
-			err = c.copyAside(p.name)
+			err = c.attemptCopy(id)
 		}
 	})
-	if err != nil { // the backend runs again regardless, so that the partitions can leave a full disk
-		c.ledger.postpone(id, time.Now().Add(asidePause))
-		return false, fmt.Errorf("set aside a copy of the logs of %s: %w", p.name, err)
+	return false, err
+}
+
+// attemptCopy makes the copy for beforeTrim, unless another member's attempt has just failed. The backend runs again even
+// after an error, so that the partitions can leave a full disk.
+func (c *cleanup) attemptCopy(id logID) error {
+	if c.ledger.copyPostponed(id.backend, time.Now()) {
+		return errNotYet
 	}
-	return false, nil
+	c.warnOfCopy(id.backend, id.group)
+	if err := c.copyAside(id.backend); err != nil {
+		c.ledger.postponeCopy(id.backend, time.Now())
+		return fmt.Errorf("set aside a copy of the logs of %s: %w", id.backend, err)
+	}
+	return nil
 }
 
 func (c *cleanup) warnOfCopy(backend string, g consensus.GroupID) {

@@ -2,6 +2,7 @@ package loglet
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -43,6 +44,18 @@ func (m *member) noteUncleanElection(p *metadata.Partition, img *metadata.Image)
 		ledger.noteDrained(m.logID(), p.Slot.Number)
 	case p.OnLoglet() || m.mayHaveMissedJoin(img):
 		ledger.noteStranded(m.logID())
+	}
+}
+
+// noteLocalStrays marks a local log as stranded if a slot has got records since it was drained.
+func (m *member) noteLocalStrays(slots []uint32) {
+	if m.machine.index == m.drainedAt { // no checkpoint has synced these strays, but the draining has
+		return
+	}
+	ledger, id := m.feed.process.cleanup.ledger, m.logID()
+	drained := ledger.of(id).drained
+	if slices.ContainsFunc(slots, func(slot uint32) bool { return drained[slot] }) {
+		ledger.noteStranded(id)
 	}
 }
 

@@ -51,7 +51,7 @@ func (d *diary) Commit(batches []byte) (int64, error) {
 	return d.end, nil
 }
 
-func (d *diary) Cut(end int64, terms int32) error {
+func (d *diary) Cut(end int64, terms int32, _ bool) error {
 	d.note("cut %d in %d", end, terms)
 	return nil
 }

@@ -35,7 +35,7 @@ type evidence struct {
 	// stranded is whether the log may have the last copy of records whose partition has left it by an unclean election.
 	// Unlike the labels, it also covers slots that were never labeled.
 	stranded finding
-	// drained has the slots whose partitions had all of the log's records durably when they left.
+	// drained has the slots whose partitions had all of the log's records durably when they left. A later record is stranded.
 	drained map[uint32]bool
 
 	starting bool // the node has not launched a backend yet

@@ -13,7 +13,17 @@ import (
 type ledger struct {
 	mu       sync.Mutex
 	accounts map[logID]account
-	uncopied map[string]bool // the backends that must not be launched until a copy of their logs is set aside
+	uncopied map[string]bool  // the backends that must not be launched until a copy of their logs is set aside
+	retries  map[string]retry // by backend, after a copy before a trim has failed
+}
+
+// maxCopyPause bounds the pause between attempts to copy a running backend's logs.
+const maxCopyPause = 16 * asidePause
+
+// A retry says when a copy may be attempted again. The zero value allows it now.
+type retry struct {
+	at    time.Time
+	pause time.Duration // since the last failure
 }
 
 // logID names a stored log.
@@ -28,7 +38,9 @@ type account struct {
 	nextAttempt time.Time // to set its records aside, after one has failed
 }
 
-func newLedger() *ledger { return &ledger{accounts: map[logID]account{}, uncopied: map[string]bool{}} }
+func newLedger() *ledger {
+	return &ledger{accounts: map[logID]account{}, uncopied: map[string]bool{}, retries: map[string]retry{}}
+}
 
 // of returns a log's account, which later changes do not affect.
 func (l *ledger) of(id logID) account {
@@ -85,6 +97,20 @@ func (l *ledger) postpone(id logID, until time.Time) {
 	l.change(id, func(a *account) { a.nextAttempt = until })
 }
 
+// postponeCopy delays the next attempt to copy a backend's logs. The pause doubles, because each attempt restarts the backend.
+func (l *ledger) postponeCopy(backend string, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	pause := min(max(asidePause, 2*l.retries[backend].pause), maxCopyPause)
+	l.retries[backend] = retry{at: now.Add(pause), pause: pause}
+}
+
+func (l *ledger) copyPostponed(backend string, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return now.Before(l.retries[backend].at)
+}
+
 // demandCopy keeps a backend from being launched until noteCopied or forgetBackend.
 func (l *ledger) demandCopy(backend string) {
 	l.mu.Lock()
@@ -103,6 +129,7 @@ func (l *ledger) noteCopied(backend string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.uncopied, backend)
+	delete(l.retries, backend)
 	for id, a := range l.accounts {
 		if id.backend == backend {
 			a.stranded = none
@@ -123,5 +150,6 @@ func (l *ledger) forgetBackend(backend string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.uncopied, backend)
+	delete(l.retries, backend)
 	maps.DeleteFunc(l.accounts, func(id logID, _ account) bool { return id.backend == backend })
 }

@@ -45,6 +45,8 @@ type machine struct {
 	known uint32 // every slot up to this number is in slots or has left
 	run   []byte // the parts so far of batches that continue
 
+	onStore bool // the log is in an external store
+
 	checked  position         // the last checkpoint
 	dirty    map[uint32]*slot // changed since then
 	deleting bool             // a DeleteRecords request waits for the next checkpoint
@@ -160,7 +162,7 @@ func (m *machine) cut() error {
 		if s.sealed != 0 || s.lacking {
 			continue
 		}
-		if err := s.Partition.Cut(s.end, m.terms); err != nil {
+		if err := s.Partition.Cut(s.end, m.terms, m.onStore); err != nil {
 			return err
 		}
 	}

@@ -52,6 +52,8 @@ type member struct {
 	labeled uint32 // machine.known when the labels were stored
 	// labels is nil unless the log is in a store. It includes the partitions that have left.
 	labels map[uint32]Label
+	// drainedAt is machine.index when the member last began to drain its log.
+	drainedAt uint64
 }
 
 // inbox holds the images that a member has yet to see, merged.
@@ -205,6 +207,7 @@ func (m *member) take(d delivery) {
 	m.pending = d
 	if d.backend != nil {
 		m.backend = d.backend
+		m.machine.onStore = onStore(d.backend)
 		m.checkpoints.use(d.backend)
 		m.label()
 	}

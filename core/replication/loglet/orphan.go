@@ -96,6 +96,7 @@ func (m *member) rescue(now time.Time) {
 		for _, s := range byNumber(m.machine.slots) {
 			slots = append(slots, s.Change)
 		}
+		m.drainedAt = applied
 		m.outbox.toProcess.post(func(ctx context.Context) {
 			switch {
 			case spell.searched.Load():

@@ -3,6 +3,7 @@ package loglet
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/election"
@@ -266,6 +267,51 @@ func TestLogIsNotTrimmedWhileItCannotBeCopied(t *testing.T) {
 		b.want("disk", "copy aside")
 		equal(b, "snapshots", b.took("snapshots"), []uint64{index})
 	})
+}
+
+// Each attempt restarts the backend, which interrupts all its loglets.
+func TestFailingCopyIsAttemptedLessAndLessOften(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.strand()
+		b.fail("copy aside", errBroken)
+		b.checkpoint()
+		b.pass(5 * asidePause) // the attempts are at 0, 1, 3 and 7 pauses
+		b.want("disk", "copy aside", "copy aside", "copy aside")
+		b.wantLogged("cannot save a loglet's snapshot", 3)
+
+		c := &b.set.cleanup
+		is(b, c.attemptCopy(logID{"raft", theLoglet + 1}), errNotYet) // another loglet shares the pause
+		b.want("disk")
+
+		for range 100 {
+			c.ledger.postponeCopy("raft", time.Now())
+		}
+		equal(b, "postponed beyond the limit", c.ledger.copyPostponed("raft", time.Now().Add(maxCopyPause)), false)
+		c.ledger.noteCopied("raft")
+		equal(b, "postponed after a copy", c.ledger.copyPostponed("raft", time.Now()), false)
+	})
+}
+
+// Invariant 6: the loglet's next leader commits a record that this member's log did not have when it was drained.
+func TestRecordsAfterTheDrainingAreStranded(t *testing.T) {
+	for want, end := range map[string]func(*broker){
+		"copy aside": func(b *broker) { b.checkpoint() },
+		"set aside": func(b *broker) {
+			b.release(2, false)
+			b.record(metadata.RemoveLogletRecord{ID: theLoglet})
+		},
+	} {
+		ledBy(t, 2, func(b *broker) {
+			b.commit(appendOf(1, "a"))
+			b.orphan()
+			b.pass(3 * interval)
+			b.release(1, true)
+			b.resume()
+			b.commit(appendOf(1, "b"))
+			end(b)
+			b.want("disk", want)
+		})
+	}
 }
 
 func TestDrainedLogIsTrimmedWithoutACopy(t *testing.T) {

@@ -24,8 +24,9 @@ type Partition interface {
 	// batches is not retained.
 	Commit(batches []byte) (end int64, err error)
 	// Cut is called when the loglet's terms have grown to this count. It deposes the former leader, and removes
-	// what that appended from end on.
-	Cut(end int64, terms int32) error
+	// what that appended from end on. If the log is onStore, it first sets aside records from before this process
+	// started: the store may have committed them, and lost them while no member was running.
+	Cut(end int64, terms int32, onStore bool) error
 	// MoveStart notes that the next Sync deletes the records before offset. index is that of the entry which says so.
 	MoveStart(offset int64, index uint64) error
 	// Show publishes who leads.

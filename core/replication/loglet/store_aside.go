@@ -20,7 +20,7 @@ const (
 	asidePause = 30 * time.Second
 )
 
-// errNotYet makes keepTidy try again without a warning.
+// errNotYet makes keepTidy and checkpoints.run try again without a warning.
 var errNotYet = fmt.Errorf("%w: the log is not set aside yet", consensus.ErrUnavailable)
 
 // UseAside lets the set move the records of removed loglets from external stores to this node's disk. Call it before the

@@ -61,7 +61,11 @@ func (s *strays) setAside(ctx context.Context, backend Backend, g consensus.Grou
 
 // noteStrays takes the slots of effects.strays.
 func (m *member) noteStrays(slots []uint32) {
-	if len(slots) == 0 || !onStore(m.backend) {
+	if len(slots) == 0 {
+		return
+	}
+	if !onStore(m.backend) {
+		m.noteLocalStrays(slots)
 		return
 	}
 	for _, slot := range slots {

@@ -70,3 +70,14 @@ func TestStraysAreSetAsideBeforeAStoreIsTrimmed(t *testing.T) {
 		})
 	}
 }
+
+func TestCutKnowsOfTheStore(t *testing.T) {
+	for want, store := range map[string]*aside.Store{"on a store: false": nil, "on a store: true": aside.New(disk.OS{}, t.TempDir(), slog.New(slog.DiscardHandler))} {
+		onBroker(t, func(b *broker) {
+			b.aside = store
+			b.start()
+			b.elect(2)
+			b.want("cuts of slot 1", want)
+		})
+	}
+}

@@ -283,7 +283,8 @@ func (p *fakePartition) Salvage(batches []byte) error {
 	return p.do("salvage", string(batches), func() { p.log.End += int64(len(batches)) })
 }
 
-func (p *fakePartition) Cut(end int64, _ int32) error {
+func (p *fakePartition) Cut(end int64, _ int32, onStore bool) error {
+	p.note(fmt.Sprint("cuts of slot ", p.slot), "on a store:", onStore)
 	return p.do("cut", end, func() { p.log.End = end })
 }
 

@@ -45,6 +45,9 @@ func (x discard) accounted() int64 { return max(x.deletedBefore, x.copiedBefore)
 type discarder struct {
 	replica *localReplica
 	rescue  rescue
+	// inherited is the end of the records that the log has had since this process opened it. The high watermark's
+	// checkpoint may be stale, so any of them may be committed.
+	inherited int64
 }
 
 // check returns nil if remove may proceed. It changes nothing. If records must be set aside first, it returns an error
@@ -90,6 +93,7 @@ func (d *discarder) cut(from int64) error {
 		return err
 	}
 	r.highWatermark.lower(r.log.End()) // a cut inside a batch removes all of it
+	d.inherited = min(d.inherited, r.log.End())
 	d.rescue.truncated(r.log.End(), r.lastEpoch())
 	return nil
 }
@@ -116,6 +120,7 @@ func (d *discarder) startOver(next restart) error {
 	}
 	r.dispute.emptied()
 	d.rescue = rescue{}
+	d.inherited = 0
 	r.chores.Emptied(next.at)
 	r.highWatermark.raise(next.at)
 	return nil

@@ -109,32 +109,61 @@ func checkFromBackend(l *log.Log, batches []byte) error {
 	return nil
 }
 
-// Cut implements loglet.Partition. It deposes the leader first, so that none of its appends follows the cut, and
-// none is acknowledged on the strength of its successor's records.
-func (c carried) Cut(end int64, terms int32) error {
+// Cut implements loglet.Partition.
+func (c carried) Cut(end int64, terms int32, onStore bool) error {
 	defer c.r.wakeAll()
-	return c.attached(func(r *onLoglet) error {
-		if terms > r.view.Terms {
-			r.view = loglet.View{Terms: terms, Leader: metadata.NoLeader}
-			if err := r.publish(); err != nil {
-				return err
-			}
-		}
-		// Records of the new epoch or a later one are from after this entry, which is being replayed.
-		epoch := r.image.epoch + terms - r.image.terms
-		if end < r.log.Start() || end >= r.log.End() || r.log.EpochAt(end) >= epoch {
-			return nil
-		}
-		oldEnd := r.log.End()
-		err := r.discarder.remove(discard{from: end})
-		if errors.Is(err, errCommitted) {
-			return fmt.Errorf("the backend's log ends at offset %d, but the records up to %d are committed", end, r.highWatermark.Load())
-		}
-		if err == nil {
-			r.logger.Info("removing records that the last leader did not commit", "from", end, "end", oldEnd)
-		}
+	attempt := func() error {
+		return c.attached(func(r *onLoglet) error { return r.cut(end, terms, onStore) })
+	}
+	err := c.r.discarder.withAside(attempt, c.r.wakeAll)
+	if !errors.Is(err, errNotAside) {
 		return err
-	})
+	}
+	// The partition will return to in-sync replicas. Without a dispute, it would then truncate the records unsaved.
+	return c.attached(func(r *onLoglet) error { return errors.Join(err, r.dispute.begin()) })
+}
+
+// cut deposes the leader first, so that none of its appends follows the cut, and none is acknowledged on the strength of
+// its successor's records. The caller holds mu.
+func (r *onLoglet) cut(end int64, terms int32, onStore bool) error {
+	if terms > r.view.Terms {
+		r.view = loglet.View{Terms: terms, Leader: metadata.NoLeader}
+		if err := r.publish(); err != nil {
+			return err
+		}
+	}
+	// Records of the new epoch or a later one are from after this entry, which is being replayed.
+	epoch := r.image.epoch + terms - r.image.terms
+	if end < r.log.Start() || end >= r.log.End() || r.log.EpochAt(end) >= epoch {
+		return nil
+	}
+	tail := discard{from: end}
+	// The check comes before the doubt, with which the discarder would remove even records that are known to be committed.
+	if err := r.discarder.check(tail); err != nil {
+		return fmt.Errorf("the backend's log ends at offset %d, but the records up to %d are committed", end, r.highWatermark.Load())
+	}
+	if onStore && end < r.discarder.inherited {
+		tail.doubt = "the backend's store lacked these records after a restart"
+		if err := r.checkUnlinked(end); err != nil {
+			return err
+		}
+	}
+	oldEnd := r.log.End()
+	if err := r.discarder.remove(tail); err != nil {
+		return err
+	}
+	r.logger.Info("removing records that the last leader did not commit", "from", end, "end", oldEnd)
+	return nil
+}
+
+// checkUnlinked refuses a cut inside a segment that is set aside as a link. Unlike a follower, a member cannot drop the
+// whole segment and fetch its earlier records again.
+func (r *onLoglet) checkUnlinked(cut int64) error {
+	to, err := r.discarder.spareLinked(cut)
+	if err == nil && to != cut {
+		return fmt.Errorf("%w: the disk has no room for a copy from offset %d on", errNotAside, cut)
+	}
+	return err
 }
 
 // MoveStart implements loglet.Partition.

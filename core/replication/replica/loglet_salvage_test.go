@@ -34,9 +34,9 @@ func TestSalvagedRecordsAreAnUncommittedTail(t *testing.T) {
 
 		// The majority returns, without the last record.
 		p.must(commit(c, leaderBatch(2, 1, "c")))
-		p.must(c.Cut(3, 2))
+		p.must(c.Cut(3, 2, false))
 		p.must(commit(c, leaderBatch(3, 2, "d")))
-		p.must(c.Cut(4, 3))
+		p.must(c.Cut(4, 3, false))
 		p.wantValues("abcd")
 	})
 }

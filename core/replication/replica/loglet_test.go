@@ -323,7 +323,7 @@ func TestNewTermCutsOnlyTheUncommittedTail(t *testing.T) {
 		}
 		replay := func() {
 			p.must(commit(c, leaderBatch(2, 1, "c")))
-			p.must(c.Cut(3, 2))
+			p.must(c.Cut(3, 2, false))
 			p.must(commit(c, leaderBatch(3, 2, "d", "e")))
 		}
 		replay()
@@ -332,7 +332,7 @@ func TestNewTermCutsOnlyTheUncommittedTail(t *testing.T) {
 			t.Errorf("the record that was cut: done %t, error %v", done, err)
 		}
 
-		p.must(c.Cut(2, 1))
+		p.must(c.Cut(2, 1, false))
 		replay() // as after a restart
 		p.wantValues("abcde")
 		p.must(p.discarder.deleteBefore(5))
@@ -369,7 +369,7 @@ func TestLogThatDoesNotFitTheLoglet(t *testing.T) {
 			"continues at 3":           commit(c, leaderBatch(3, 1, "d")),
 			"has leader epoch 0":       commit(c, leaderBatch(0, 1, "a", "b")),
 			"records from the backend": commit(c, corrupt),
-			"up to 2 are committed":    c.Cut(0, 2),
+			"up to 2 are committed":    c.Cut(0, 2, false),
 		} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
@@ -384,7 +384,7 @@ func TestLogletLeavesAloneWhatHasLeft(t *testing.T) {
 	asCarried(t, func(t *testing.T, p fixture, c carried) {
 		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Slot: &metadata.Slot{}, MinLeaderEpoch: 2})
 		p.write(batchOf("c"))
-		p.must(c.Cut(2, 9))
+		p.must(c.Cut(2, 9, false))
 		p.must(commit(c, leaderBatch(3, 9, "x")))
 		c.Show(loglet.View{Terms: 9, Leader: 2})
 		p.wantValues("abc")

@@ -114,6 +114,7 @@ func (pl *partitionLogs) openLog(p *Partition, a assignment) error {
 		return fmt.Errorf("open %s: %w", p, err)
 	}
 	p.log, p.chores = l, pl.housekeeper.Chores(l, logOwner{p}, p.logger)
+	p.discarder.inherited = l.End()
 	p.reader = newReader(p)
 	return nil
 }
