@@ -172,22 +172,26 @@ func otherRecords(file *metadata.Image) []metadata.Record {
 	})
 }
 
-// settingRecords returns all settings except those of topics. They come from the file, with two exceptions that keep their
-// present values. Cordons and the reassignment throttle belong to the brokers and assignments, which are not rolled back.
-// The defaults that tiered topics inherit stay because the file's values could delete their history.
+// settingRecords returns all settings except those of topics. They come from the file, but three kinds keep their present
+// values. Cordons belong to the brokers, which are not rolled back, and neither are the machines that some settings
+// describe. The defaults that tiered topics inherit stay because the file's values could delete their history.
 func (p *Plan) settingRecords() []metadata.Record {
 	tiered := hasTieredTopic(p.present())
 	stays := func(name string) bool {
 		inherited, isDefault := strings.CutPrefix(name, "log.")
-		return name == settings.Cordon || name == settings.ReassignmentRate || tiered && isDefault && affectsRetention(inherited)
+		return name == settings.Cordon || settings.DescribesMachines(name) || tiered && isDefault && affectsRetention(inherited)
 	}
-	from := func(img *metadata.Image, staying bool) []metadata.Record {
+	from := func(img *metadata.Image, takes func(name string) bool) []metadata.Record {
 		return slices.DeleteFunc(img.Records(), func(rec metadata.Record) bool {
 			c, ok := rec.(metadata.ConfigRecord)
-			return !ok || c.Resource.Type == metadata.TopicResource || stays(c.Name) != staying
+			return !ok || c.Resource.Type == metadata.TopicResource || !takes(c.Name)
 		})
 	}
-	return append(from(p.in.File, false), from(cmp.Or(p.Present, p.in.File), true)...)
+	if p.Present == nil {
+		sameMachines := slices.ContainsFunc(p.in.Surveys, Survey.wasMember)
+		return from(p.in.File, func(name string) bool { return sameMachines || !settings.DescribesMachines(name) })
+	}
+	return append(from(p.in.File, func(name string) bool { return !stays(name) }), from(p.Present, stays)...)
 }
 
 // featureLevel returns the highest level that the cluster is known to have had.

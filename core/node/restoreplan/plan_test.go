@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/quota"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/test/must"
@@ -224,6 +225,39 @@ func TestChanges(t *testing.T) {
 	want := []string{"user bob changes", "user eve comes back", "user new goes", "acl allow comes back", "acl deny goes", "quota user comes back"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSettingsOfMachinesAreNotRolledBack(t *testing.T) {
+	allBrokers := metadata.ConfigResource{Type: metadata.BrokerResource}
+	withLimit := func(limit string) *metadata.Image {
+		return imageOf(t, metadata.ConfigRecord{Resource: allBrokers, Name: settings.DiskLimit, Value: &limit})
+	}
+	for name, tt := range map[string]struct {
+		surveys []Survey
+		want    string
+	}{
+		"the cluster has larger disks now": {surveysOf(t, []int32{1}, withLimit("2000")), "2000"},
+		"only the metadata is lost":        {surveysOf(t, []int32{1}, nil), "1000"},
+		"the machines are new":             {[]Survey{{Node: 1, Clock: clock}}, ""},
+	} {
+		plan, err := NewPlan(Input{File: withLimit("1000"), Surveys: tt.surveys})
+		must.NoError(t, err)
+		if got := plan.Image.Config(allBrokers)[settings.DiskLimit]; got != tt.want {
+			t.Errorf("%s: the limit is %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestChangesNameTheSettingsThatAGroupLoses(t *testing.T) {
+	level := metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}
+	workers := metadata.ConfigResource{Type: metadata.GroupResource, Name: "workers"}
+	present := imageOf(t, level, metadata.ConfigRecord{Resource: workers, Name: settings.DeadLetterTopic, Value: new("dlq.jobs")})
+	plan, err := NewPlan(Input{File: imageOf(t, level), Surveys: surveysOf(t, []int32{1}, present)})
+	must.NoError(t, err)
+	want := []Change{{Kind: "config", Name: "group workers", Change: "goes", Detail: settings.DeadLetterTopic + " dlq.jobs"}}
+	if got := plan.Report(1).Changes; !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
