@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,16 @@ func (c carried) attached(f func(r *onLoglet) error) (err error) {
 	return nil
 }
 
+// removing is like attached, for an f that may remove records. It sets them aside if f needs that, and repeats f.
+func (c carried) removing(f func(r *onLoglet) error) error {
+	err := c.r.discarder.withAside(func() error { return c.attached(f) }, c.r.wakeAll)
+	if !errors.Is(err, errNotAside) {
+		return err
+	}
+	// The partition will return to in-sync replicas. Without a dispute, it would then truncate the records unsaved.
+	return c.attached(func(r *onLoglet) error { return errors.Join(err, r.dispute.begin()) })
+}
+
 // Restore implements loglet.Partition.
 func (c carried) Restore(end int64) error {
 	moved := false
@@ -54,7 +65,7 @@ func (c carried) Restore(end int64) error {
 // Commit implements loglet.Partition.
 func (c carried) Commit(batches []byte) (end int64, err error) {
 	moved := false
-	err = c.attached(func(r *onLoglet) (err error) {
+	err = c.removing(func(r *onLoglet) (err error) {
 		if end, err = r.store(batches); err == nil {
 			moved = r.raiseHighWatermark(end)
 		}
@@ -73,6 +84,9 @@ func (r *onLoglet) store(batches []byte) (end int64, err error) {
 		if err != nil {
 			return 0, err
 		}
+		if err := r.makeWayFor(b); err != nil {
+			return 0, err
+		}
 		if b.LastOffset() >= r.log.End() {
 			return r.appendCommitted(batches)
 		}
@@ -82,6 +96,25 @@ func (r *onLoglet) store(batches []byte) (end int64, err error) {
 		end, batches = b.LastOffset()+1, rest
 	}
 	return end, nil
+}
+
+// makeWayFor removes records that a store has lost, if b has taken their place. A store that loses the start of a term
+// repeats its leader epoch, so only the bytes tell them from a batch that is being replayed.
+func (r *onLoglet) makeWayFor(b record.Batch) error {
+	base := b.BaseOffset()
+	if !r.mayBeLost(base) {
+		return nil
+	}
+	own, err := r.log.Read(base, base+1, 1, true)
+	if err != nil || bytes.Equal(own, b) {
+		return err
+	}
+	return r.removeTail(base)
+}
+
+// mayBeLost reports whether a store may have committed the record at an offset, and lost it while no member was running.
+func (r *onLoglet) mayBeLost(offset int64) bool {
+	return r.onStore && offset < r.discarder.inherited && offset >= r.highWatermark.Load()
 }
 
 func (r *onLoglet) appendCommitted(batches []byte) (end int64, err error) {
@@ -112,20 +145,15 @@ func checkFromBackend(l *log.Log, batches []byte) error {
 // Cut implements loglet.Partition.
 func (c carried) Cut(end int64, terms int32, onStore bool) error {
 	defer c.r.wakeAll()
-	attempt := func() error {
-		return c.attached(func(r *onLoglet) error { return r.cut(end, terms, onStore) })
-	}
-	err := c.r.discarder.withAside(attempt, c.r.wakeAll)
-	if !errors.Is(err, errNotAside) {
-		return err
-	}
-	// The partition will return to in-sync replicas. Without a dispute, it would then truncate the records unsaved.
-	return c.attached(func(r *onLoglet) error { return errors.Join(err, r.dispute.begin()) })
+	return c.removing(func(r *onLoglet) error {
+		r.onStore = onStore
+		return r.cut(end, terms)
+	})
 }
 
 // cut deposes the leader first, so that none of its appends follows the cut, and none is acknowledged on the strength of
 // its successor's records. The caller holds mu.
-func (r *onLoglet) cut(end int64, terms int32, onStore bool) error {
+func (r *onLoglet) cut(end int64, terms int32) error {
 	if terms > r.view.Terms {
 		r.view = loglet.View{Terms: terms, Leader: metadata.NoLeader}
 		if err := r.publish(); err != nil {
@@ -137,23 +165,27 @@ func (r *onLoglet) cut(end int64, terms int32, onStore bool) error {
 	if end < r.log.Start() || end >= r.log.End() || r.log.EpochAt(end) >= epoch {
 		return nil
 	}
-	tail := discard{from: end}
-	// The check comes before the doubt, with which the discarder would remove even records that are known to be committed.
-	if err := r.discarder.check(tail); err != nil {
-		return fmt.Errorf("the backend's log ends at offset %d, but the records up to %d are committed", end, r.highWatermark.Load())
-	}
-	if onStore && end < r.discarder.inherited {
+	return r.removeTail(end)
+}
+
+// removeTail removes the records from an offset on, which the backend's log lacks.
+func (r *onLoglet) removeTail(from int64) error {
+	tail := discard{from: from}
+	if r.mayBeLost(from) {
 		tail.doubt = "the backend's store lacked these records after a restart"
-		if err := r.checkUnlinked(end); err != nil {
+		if err := r.checkUnlinked(from); err != nil {
 			return err
 		}
 	}
 	oldEnd := r.log.End()
-	if err := r.discarder.remove(tail); err != nil {
-		return err
+	err := r.discarder.remove(tail)
+	if errors.Is(err, errCommitted) {
+		return fmt.Errorf("the backend's log ends at offset %d, but the records up to %d are committed", from, r.highWatermark.Load())
 	}
-	r.logger.Info("removing records that the last leader did not commit", "from", end, "end", oldEnd)
-	return nil
+	if err == nil {
+		r.logger.Info("removing records that the last leader did not commit", "from", from, "end", oldEnd)
+	}
+	return err
 }
 
 // checkUnlinked refuses a cut inside a segment that is set aside as a link. Unlike a follower, a member cannot drop the

@@ -33,6 +33,20 @@ func TestCutOnAStoreSetsAsideInheritedRecords(t *testing.T) {
 	}
 }
 
+// The store has lost the start of the term in which d was written, so the next leader has the same epoch.
+func TestRepeatedEpochOnAStoreSetsAsideWhatItReplaces(t *testing.T) {
+	asRestarted(t, func(t *testing.T, p fixture, c carried) {
+		p.must(c.Cut(2, 1, true))
+		p.must(commit(c, leaderBatch(2, 1, "c")))
+		p.wantValues("abcd")
+		wantAside(t, p.m)
+
+		p.must(commit(c, leaderBatch(3, 1, "x")))
+		p.wantValues("abcx")
+		wantAside(t, p.m, "orders[3]")
+	})
+}
+
 func TestCutOnAStoreKeepsCommittedRecords(t *testing.T) {
 	asRestarted(t, func(t *testing.T, p fixture, c carried) {
 		p.must(c.Restore(3))

@@ -23,6 +23,7 @@ type onLoglet struct {
 	view      loglet.View // what this broker's member has applied; Terms is -1 until it says
 	inherited int32       // the epoch in which this broker carried its leadership into the loglet, or -1
 	moved     movedStart
+	onStore   bool // what the last Cut has said; one precedes the first Commit after a restart
 }
 
 // movedStart is the last deletion of records that this member has applied.
