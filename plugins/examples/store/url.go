@@ -35,8 +35,8 @@ func parseURL(url string) (*pgxpool.Config, error) {
 		return nil, errors.New("must have the form " + urlForm + "; in the user or the password, write @ as %40, / as %2F, ? as %3F and a space as %20")
 	}
 	config, err := pgxpool.ParseConfig(url)
-	if err != nil || !hostName.MatchString(config.ConnConfig.Host) || strings.Contains(config.ConnConfig.Database, "=") {
-		return nil, errors.New("must have the form " + urlForm + "?NAME=VALUE; check the host, the port, the parameters and the files that they name, and write % as %25")
+	if err != nil || !isPlain(config.ConnConfig) {
+		return nil, errors.New("must have the form " + urlForm + "?NAME=VALUE; check the user, the host, the port, the parameters and the files that they name, and write % as %25")
 	}
 	c := config.ConnConfig
 	for parameter := range c.RuntimeParams {
@@ -50,4 +50,10 @@ func parseURL(url string) (*pgxpool.Config, error) {
 	config.PingTimeout = cmp.Or(config.PingTimeout, time.Second)
 	config.MaxConns = 6
 	return config, nil
+}
+
+// isPlain reports whether the names that pgx prints in its errors are free of a misplaced password.
+func isPlain(c *pgx.ConnConfig) bool {
+	isOdd := func(f *pgconn.FallbackConfig) bool { return !hostName.MatchString(f.Host) }
+	return hostName.MatchString(c.Host) && !slices.ContainsFunc(c.Fallbacks, isOdd) && !strings.ContainsAny(c.User+c.Database, "=:;")
 }
