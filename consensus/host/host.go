@@ -98,15 +98,21 @@ func (h *Host) Run(ctx context.Context) error {
 	defer rotating.Wait()
 	defer stop()
 	for i := h.first; ; {
-		if !h.watch(ctx, i, b) {
-			i.stop()
+		var end *attemptError
+		switch h.watch(ctx, i, b) {
+		case cancelled:
+			i.stop(h.spec.Supervision.StopGrace)
 			h.stopped()
 			return nil
+		case outdated:
+			end = h.renew(i)
+		case exited:
+			h.log.Error("consensus plugin exited", "reason", i.end)
+			h.state.ended(i.end.Error(), i.proc.stderr.last())
+			end = i.end
 		}
-		h.log.Error("consensus plugin exited", "reason", i.end)
-		h.state.ended(i.end.Error(), i.proc.stderr.last())
 		b.lived(time.Since(i.started))
-		next, end := h.start(ctx, b, 0, i.end)
+		next, end := h.start(ctx, b, 0, end)
 		if next == nil {
 			return h.ended(ctx, end)
 		}
@@ -114,16 +120,37 @@ func (h *Host) Run(ctx context.Context) error {
 	}
 }
 
-// watch waits for i to exit and returns true, or returns false if ctx ends first.
-func (h *Host) watch(ctx context.Context, i *instance, b *backoff) bool {
+// watchEnd is why the host no longer watches an instance.
+type watchEnd int
+
+const (
+	exited    watchEnd = iota
+	outdated           // it runs with options or secrets that have changed
+	cancelled          // the host's context has ended
+)
+
+// watch waits until i must be replaced or stopped.
+func (h *Host) watch(ctx context.Context, i *instance, b *backoff) watchEnd {
 	healthy := time.NewTimer(time.Until(i.started.Add(h.spec.Supervision.BackoffReset)))
 	defer healthy.Stop()
+	var poll <-chan time.Time
+	if h.reloads() && h.Describe().OnStore() {
+		poll = time.Tick(secretPoll)
+	}
 	for {
 		select {
 		case <-ctx.Done():
-			return false
+			return cancelled
 		case <-i.done:
-			return true
+			return exited
+		case <-h.tried.changed:
+			if h.renewsAfterReload(ctx, i) {
+				return outdated
+			}
+		case <-poll:
+			if h.renewsForStore(i) {
+				return outdated
+			}
 		case <-healthy.C:
 			b.lived(time.Since(i.started))
 			h.state.setFailures(b)

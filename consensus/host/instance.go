@@ -205,10 +205,9 @@ func (i *instance) whyEnded() error {
 }
 
 // stop asks the process to stop, then closes its pipe, then kills it.
-func (i *instance) stop() {
+func (i *instance) stop(grace time.Duration) {
 	i.stopping.Store(true)
 	i.cancelMonitor()
-	grace := i.host.spec.Supervision.StopGrace
 	ctx, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
 	req := &consensuspb.StopRequest{GraceMs: wire.Millis(grace), TransferLeadership: true}

@@ -14,7 +14,7 @@ import (
 // filePoll is how often a host that waits to restart a plugin looks for a change of its file.
 const filePoll = 500 * time.Millisecond
 
-// Reload connects a [Host] to a configuration that can change while it runs. All fields are required.
+// Reload connects a [Host] to a configuration that can change while it runs. All fields but Renews are required.
 type Reload struct {
 	// Spec is called before each restart. Of its result, the host takes Path, SHA256, Args and Env. It takes Start.Options
 	// with a change of those, or once the plugin has failed to start or is in a crash loop. An error counts as a failed
@@ -24,6 +24,9 @@ type Reload struct {
 	Restarted func(Spec, consensus.Description)
 	// Changed returns a channel that is closed at the next change of the configuration. That ends a back-off.
 	Changed func() <-chan struct{}
+	// Renews is called after such a change while the plugin runs. newSecrets reports that a secret file has changed. If
+	// it returns true, the host stops the plugin, and starts it with the options from Spec.
+	Renews func(ctx context.Context, newSecrets bool) bool
 }
 
 // attempt is what the latest start was based on. A change of it is worth another attempt at once.
@@ -31,8 +34,8 @@ type attempt struct {
 	spec    Spec
 	file    os.FileInfo
 	changed <-chan struct{}
-	// refused reports that the plugin has failed a start since it last ran, so its options may be out of date.
-	refused bool
+	// outdated reports that the plugin was renewed, or has failed a start, since it last ran. It then gets the present options.
+	outdated bool
 }
 
 // reloads reports whether the next start is a restart that follows Spec.Reload.
@@ -62,7 +65,7 @@ func (h *Host) try(ctx context.Context, b *backoff) (*instance, *attemptError) {
 		return nil, &attemptError{err: err, code: exitFailure, notRun: true}
 	}
 	spec := h.latest.Load().spec
-	if !spec.sameProgram(fresh) || h.tried.refused || b.looping() {
+	if !spec.sameProgram(fresh) || h.tried.outdated || b.looping() {
 		spec.Path, spec.SHA256, spec.Args, spec.Env = fresh.Path, fresh.SHA256, fresh.Args, fresh.Env
 		spec.Start.Options = fresh.Start.Options
 	}
@@ -72,7 +75,7 @@ func (h *Host) try(ctx context.Context, b *backoff) (*instance, *attemptError) {
 	}
 	h.tried.spec = spec
 	i, end := h.startInstance(ctx, spec)
-	h.tried.refused = end != nil && (h.tried.refused || !end.notRun)
+	h.tried.outdated = end != nil && (h.tried.outdated || !end.notRun)
 	if end == nil {
 		h.state.setSHA256(spec.Checksum())
 		h.spec.Reload.Restarted(spec, h.Describe())

@@ -22,8 +22,9 @@ const (
 // storePolicy says how the start of a backend treats an external store. The zero value fails at the first outage.
 type storePolicy struct {
 	refuse bool // see Spec.StandIn
-	// waiting, if it is set, makes the start wait for the store. It is called with the reason before each pause.
-	waiting func(reason error)
+	// waiting, if it is set, makes the start wait for the store. It is called with the reason before each pause, and
+	// ends the wait with an error.
+	waiting func(reason error) error
 }
 
 // call runs one step of a start. The process survives an outage of its store (rule E3), so only the call is repeated.
@@ -33,7 +34,9 @@ func (p storePolicy) call(ctx context.Context, step func() error) error {
 		if p.waiting == nil || !errors.Is(err, consensus.ErrStoreUnreachable) {
 			return err
 		}
-		p.waiting(err)
+		if err := p.waiting(err); err != nil {
+			return err
+		}
 		select {
 		case <-time.After(storePause):
 		case <-ctx.Done():
@@ -46,11 +49,15 @@ func (p storePolicy) call(ctx context.Context, step func() error) error {
 func (i *instance) storePolicy() storePolicy {
 	p := storePolicy{refuse: i.spec.StandIn}
 	if i.spec.AwaitStore || i.host.opened.Load() {
-		p.waiting = func(reason error) {
+		p.waiting = func(reason error) error {
 			i.noteStore(reason.Error())
 			if i.spec.Retrying != nil && !i.host.opened.Load() {
 				i.spec.Retrying(shortened{reason})
 			}
+			if i.host.waitsInVain(i) {
+				return errRenewed
+			}
+			return nil
 		}
 	}
 	return p

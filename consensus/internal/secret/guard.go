@@ -1,6 +1,7 @@
 package secret
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -26,6 +27,7 @@ type Guard struct {
 	mu      sync.Mutex
 	schema  Schema
 	secrets []string
+	started []byte // the resolved options of the last Start
 }
 
 // DialOptions put the guard on a connection.
@@ -41,6 +43,16 @@ func (g *Guard) Redact(text string) string {
 	return text
 }
 
+// FilesChanged reports whether the files in options, with which the plugin was started, now hold other secrets. A file
+// that cannot be read has not changed.
+func (g *Guard) FilesChanged(options []byte) bool {
+	g.mu.Lock()
+	schema, started := g.schema, g.started
+	g.mu.Unlock()
+	now := schema.Resolve(options)
+	return started != nil && len(now.Problems) == 0 && !bytes.Equal(now.Options, started)
+}
+
 func (g *Guard) call(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	var problems []consensus.Diagnostic
 	switch r := request.(type) {
@@ -53,6 +65,9 @@ func (g *Guard) call(ctx context.Context, method string, request, reply any, con
 		if r.BackendConfig, problems = g.resolve(r.GetBackendConfig()); len(problems) > 0 {
 			return wire.ToStatus(fmt.Errorf("%w: option %s: %s", consensus.ErrInvalidArgument, problems[0].Path, problems[0].Message))
 		}
+		g.mu.Lock()
+		g.started = r.GetBackendConfig()
+		g.mu.Unlock()
 		request = r
 	}
 	if err := invoke(ctx, method, request, reply, conn, opts...); err != nil {

@@ -77,6 +77,7 @@ func (md *Metadata) launchGeneration(ctx context.Context, g chain.Generation, mo
 		redefine: func(ctx context.Context, cfg configs.Config, _ definition) (definition, error) {
 			return md.redefine(ctx, cfg, g, spec.RunDir)
 		},
+		merged:   definition.completed,
 		upgraded: func(d definition, plugin consensus.Description) { md.upgraded(p, d, plugin) },
 	})
 	if err != nil {
@@ -198,7 +199,14 @@ func (md *Metadata) outdated(name string) bool {
 	cfg := md.Config.Current()
 	now, _ := cfg.Definition(name)
 	p, ok := md.processes.find(func(p *member) bool { return p.Backend == name })
-	return ok && !reflect.DeepEqual(*p.configured.Load(), now)
+	if !ok {
+		return false
+	}
+	started := *p.configured.Load()
+	if !configs.IsBuiltIn(name) { // see restarts.renews
+		started.Options = now.Options
+	}
+	return !reflect.DeepEqual(started, now)
 }
 
 // Save implements chain.Node.

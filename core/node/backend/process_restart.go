@@ -6,10 +6,12 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
-// restarts gives a crashed plugin the build that a restart of the node would give it. Only the plugin's host calls it.
+// restarts gives a crashed plugin the build that a restart of the node would give it, and a running one the options of
+// the last reload. Only the plugin's host calls it.
 type restarts struct {
 	launcher Launcher
 	plan     plan
@@ -23,7 +25,7 @@ func newRestarts(l Launcher, p plan) *restarts {
 }
 
 func (r *restarts) reload() *host.Reload {
-	return &host.Reload{Spec: r.spec, Restarted: r.restarted, Changed: r.launcher.Config.nextReload}
+	return &host.Reload{Spec: r.spec, Restarted: r.restarted, Changed: r.launcher.Config.nextReload, Renews: r.renews}
 }
 
 func (r *restarts) spec(ctx context.Context) (host.Spec, error) {
@@ -51,4 +53,40 @@ func (r *restarts) restarted(spec host.Spec, plugin consensus.Description) {
 	r.running, r.options = r.next, spec.Start.Options
 	r.plan.upgraded(r.running, plugin)
 	r.launcher.report(spec, plugin)
+}
+
+// renews reports whether a plugin must restart to get the options and secrets that are configured now. One that refuses
+// them keeps running, so that a typing error does not stop the cluster. So does one whose build has changed too, because
+// a new build goes to one node at a time.
+func (r *restarts) renews(ctx context.Context, newSecrets bool) bool {
+	cfg := r.launcher.Config.Current()
+	d := r.configured(cfg)
+	if configs.IsBuiltIn(d.Backend) || !d.External.equal(r.running.External) {
+		return false
+	}
+	if !newSecrets && r.runsWithOptionsOf(cfg, d) {
+		return false
+	}
+	if _, err := (prober{cfg: cfg}).check(ctx, &d); err != nil {
+		r.launcher.Log.Error("the consensus plugin keeps its options, because it cannot start with the new ones: correct them, and reload again", "plugin", r.plan.spec.Label, "error", err)
+		return false
+	}
+	return newSecrets || !r.runsWithOptionsOf(cfg, d) // the check may have removed a built-in backend's options
+}
+
+// configured returns the backend's definition under cfg. If cfg has none, that is the running one.
+func (r *restarts) configured(cfg configs.Config) definition {
+	d, err := fromFile(cfg, chain.Generation{Backend: r.running.Backend})
+	switch {
+	case err != nil:
+		return r.running
+	case r.plan.merged != nil:
+		return r.plan.merged(d, r.running, cfg)
+	}
+	return d
+}
+
+func (r *restarts) runsWithOptionsOf(cfg configs.Config, d definition) bool {
+	spec, err := processSpec(cfg, d)
+	return err == nil && bytes.Equal(spec.Start.Options, r.options)
 }
