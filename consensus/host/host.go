@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -26,6 +27,8 @@ type Host struct {
 
 	first *instance // passed from Launch to Run
 	tried attempt   // likewise
+	// reloaded is closed at the first change of the configuration that Reload.Renews has not been asked about.
+	reloaded <-chan struct{}
 }
 
 // Launch starts the backend and returns once its groups are open. It retries transient
@@ -40,6 +43,9 @@ func Launch(ctx context.Context, spec Spec, log *slog.Logger) (*Host, error) {
 	log = pluginLog.With("component", "consensus")
 	h := &Host{client: newClient(spec.Groups, catalog(spec.GroupsDir), log), spec: spec, log: log, pluginLog: pluginLog, hops: newLatency()}
 	h.tried.spec = spec
+	if spec.Reload != nil {
+		h.reloaded = spec.Reload.Changed()
+	}
 	go func() { h.state.setSHA256(spec.Checksum()) }() // it can take longer than the rest of a start
 	if spec.Name == External && spec.SHA256 == "" {
 		log.Warn("the external consensus plugin is run without a checksum", "path", spec.Path)
@@ -143,7 +149,7 @@ func (h *Host) watch(ctx context.Context, i *instance, b *backoff) watchEnd {
 			return cancelled
 		case <-i.done:
 			return exited
-		case <-h.tried.changed:
+		case <-h.reloaded:
 			if h.renewsAfterReload(ctx, i) {
 				return outdated
 			}
@@ -188,7 +194,7 @@ func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attempt
 			if b.looping() {
 				h.log.Error("consensus plugin is in a crash loop", "last_lines", h.state.get().LastLines)
 			}
-			if attempts > 0 && n >= attempts && end.code != consensus.ExitLocked {
+			if attempts > 0 && n >= attempts && end.code != consensus.ExitLocked && !errors.Is(end, errRenewed) {
 				return nil, end
 			}
 			if !h.pause(ctx, b) {

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -23,35 +24,47 @@ func (i *instance) hasOldSecrets() bool {
 	return i.proc.stderr.secrets.FilesChanged(i.spec.Start.Options)
 }
 
-// renewsAfterReload reports whether the changed configuration is a reason to restart a plugin that runs.
+// renewsAfterReload reports whether the changed configuration is a reason to restart a plugin that runs. If so, the next
+// start gets the present options.
 func (h *Host) renewsAfterReload(ctx context.Context, i *instance) bool {
-	h.tried.changed = h.spec.Reload.Changed()
-	return h.spec.Reload.Renews != nil && h.spec.Reload.Renews(ctx, i.hasOldSecrets())
+	h.reloaded = h.spec.Reload.Changed()
+	now := Running{HasOldSecrets: i.hasOldSecrets(), LacksStore: h.state.get().StoreProblem != ""}
+	h.tried.outdated = h.spec.Reload.Renews != nil && h.spec.Reload.Renews(ctx, now)
+	return h.tried.outdated
 }
 
 // renewsForStore reports whether a plugin that cannot use its store has been given a new secret. No signal need come.
+// The plugin keeps its other options, because nothing has checked the configured ones.
 func (h *Host) renewsForStore(i *instance) bool {
-	return h.reloads() && h.state.get().StoreProblem != "" && i.hasOldSecrets()
+	return h.state.get().StoreProblem != "" && i.hasOldSecrets()
 }
 
-// waitsInVain reports whether a restart that waits for its store should begin again, with the present options.
+// waitsInVain reports whether a start that waits for its store should begin again.
 func (h *Host) waitsInVain(i *instance) bool {
 	select {
 	case <-h.tried.changed:
-		return h.reloads()
+		if h.reloads() {
+			return true
+		}
 	default:
-		return h.renewsForStore(i)
 	}
+	return i.hasOldSecrets()
 }
 
-// renew stops a plugin so that it starts with the present options. That is no crash, so it returns nil unless the
-// plugin's disk has failed.
+// renew stops a plugin so that it starts again. That is no crash, so it returns nil unless the plugin's disk has failed.
 func (h *Host) renew(i *instance) *attemptError {
 	i.log.Info("restarting the consensus plugin, because its options or secrets have changed")
 	i.stop(min(renewGrace, h.spec.Supervision.StopGrace))
-	h.tried.outdated = true
 	if i.end.code == consensus.ExitStorage {
 		return i.end
 	}
 	return nil
+}
+
+// asAway marks the error of a process that is stopping as temporary, because a renewed one may follow.
+func asAway(err error) error {
+	if errors.Is(err, consensus.ErrShuttingDown) {
+		return fmt.Errorf("%w: %w", consensus.ErrUnavailable, err)
+	}
+	return err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/test/must"
@@ -21,12 +22,13 @@ type rotating struct {
 	t       *testing.T
 	file    string
 	changed atomic.Pointer[chan struct{}]
-	asked   chan bool // receives each argument of Reload.Renews
+	asked   chan bool // receives HasOldSecrets at each call of Reload.Renews
 }
 
-func launchRotating(t *testing.T) *rotating {
+func launchRotating(t *testing.T, backOff time.Duration) *rotating {
 	t.Helper()
 	spec, s := onStore(t)
+	spec.Supervision.BackoffMin, spec.Supervision.BackoffMax = backOff, backOff
 	r := &rotating{store: s, t: t, file: filepath.Join(t.TempDir(), "secret"), asked: make(chan bool, 1)}
 	r.changed.Store(new(make(chan struct{})))
 	r.rotate("the first secret")
@@ -35,9 +37,9 @@ func launchRotating(t *testing.T) *rotating {
 		Spec:      func(context.Context) (Spec, error) { return spec.complete() },
 		Restarted: func(Spec, consensus.Description) {},
 		Changed:   func() <-chan struct{} { return *r.changed.Load() },
-		Renews: func(_ context.Context, newSecrets bool) bool {
-			r.asked <- newSecrets
-			return newSecrets
+		Renews: func(_ context.Context, now Running) bool {
+			r.asked <- now.HasOldSecrets
+			return now.HasOldSecrets
 		},
 	}
 	r.launched = launch(t, spec)
@@ -53,7 +55,7 @@ func (r *rotating) awaitAnotherProcess(than int) {
 }
 
 func TestReloadRenewsOnlyChangedSecrets(t *testing.T) {
-	r := launchRotating(t)
+	r := launchRotating(t, time.Millisecond)
 	term := leader(t, r.launched, 0).Term
 	for _, secret := range []string{"the first secret\n", ""} { // the same, and a file that is being written
 		r.rotate(secret)
@@ -74,7 +76,7 @@ func TestReloadRenewsOnlyChangedSecrets(t *testing.T) {
 }
 
 func TestPluginWithoutItsStoreGetsANewSecretUnasked(t *testing.T) {
-	r := launchRotating(t)
+	r := launchRotating(t, time.Millisecond)
 	first := r.Health().PID
 	r.fail(t, "health")
 	r.rotate("the second secret")
@@ -87,7 +89,7 @@ func TestRestartThatWaitsForItsStoreBeginsAgain(t *testing.T) {
 		"secret": func(r *rotating) { r.rotate("the second secret") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := launchRotating(t)
+			r := launchRotating(t, time.Millisecond)
 			r.fail(t, "open")
 			r.Restart(errors.New("as ordered"))
 			must.Eventually(t, "the wait", func() bool { return strings.HasSuffix(r.Health().StoreProblem, "open was refused") })
@@ -96,4 +98,27 @@ func TestRestartThatWaitsForItsStoreBeginsAgain(t *testing.T) {
 			r.awaitAnotherProcess(waiting)
 		})
 	}
+}
+
+func TestReloadDuringABackOffIsNotLost(t *testing.T) {
+	r := launchRotating(t, time.Hour)
+	r.Restart(errors.New("as ordered"))
+	must.Eventually(t, "the back-off", func() bool { return r.Health().State == StateBackoff })
+	r.reload()
+	<-r.asked
+}
+
+func TestFirstLaunchThatWaitsForItsStoreGetsANewSecret(t *testing.T) {
+	spec, s := onStore(t, "open")
+	file := filepath.Join(t.TempDir(), "secret")
+	writeFile(t, file, "the first secret", 0o600)
+	spec.Start.Options = json.RawMessage(fmt.Sprintf(`{"print_file":%q}`, file))
+	spec.AwaitStore, spec.Supervision.LaunchAttempts = true, 1
+	spec.Retrying = func(reason error) {
+		writeFile(t, file, "the second secret", 0o600)
+		if errors.Is(reason, errRenewed) {
+			must.NoError(t, s.mend("open"))
+		}
+	}
+	leader(t, launch(t, spec), 0)
 }

@@ -24,9 +24,17 @@ type Reload struct {
 	Restarted func(Spec, consensus.Description)
 	// Changed returns a channel that is closed at the next change of the configuration. That ends a back-off.
 	Changed func() <-chan struct{}
-	// Renews is called after such a change while the plugin runs. newSecrets reports that a secret file has changed. If
-	// it returns true, the host stops the plugin, and starts it with the options from Spec.
-	Renews func(ctx context.Context, newSecrets bool) bool
+	// Renews is called after such a change while the plugin runs. If it returns true, the host stops the plugin, and
+	// starts it with the options from Spec.
+	Renews func(context.Context, Running) bool
+}
+
+// Running describes a plugin's process to [Reload.Renews].
+type Running struct {
+	// HasOldSecrets reports that a secret's file has changed since the process started.
+	HasOldSecrets bool
+	// LacksStore reports that the process cannot use its store, so that a restart can do no harm.
+	LacksStore bool
 }
 
 // attempt is what the latest start was based on. A change of it is worth another attempt at once.

@@ -141,7 +141,7 @@ func (s *session) snapshot(ctx context.Context, g consensus.GroupID) (consensus.
 	r, err := wire.ReceiveSnapshot(func() (*consensuspb.SnapshotPart, error) {
 		part, err := stream.Recv()
 		if err != nil && !errors.Is(err, io.EOF) {
-			return nil, callError(ctx, "fetch snapshot", err)
+			return nil, asAway(callError(ctx, "fetch snapshot", err))
 		}
 		return part, err
 	})

@@ -77,7 +77,6 @@ func (md *Metadata) launchGeneration(ctx context.Context, g chain.Generation, mo
 		redefine: func(ctx context.Context, cfg configs.Config, _ definition) (definition, error) {
 			return md.redefine(ctx, cfg, g, spec.RunDir)
 		},
-		merged:   definition.completed,
 		upgraded: func(d definition, plugin consensus.Description) { md.upgraded(p, d, plugin) },
 	})
 	if err != nil {

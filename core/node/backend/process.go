@@ -48,8 +48,6 @@ type plan struct {
 	accept func(consensus.Description) error
 	// redefine returns how to restart the plugin under a configuration. It is not called for a built-in backend.
 	redefine func(ctx context.Context, cfg configs.Config, running definition) (definition, error)
-	// merged, if set, adds to the config file's definition what only the running one has.
-	merged func(file, running definition, cfg configs.Config) definition
 	// canRestart, if set, returns why no restart can succeed.
 	canRestart func() error
 	// upgraded is called once another build runs, or the same one with other options.

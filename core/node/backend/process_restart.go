@@ -55,35 +55,51 @@ func (r *restarts) restarted(spec host.Spec, plugin consensus.Description) {
 	r.launcher.report(spec, plugin)
 }
 
-// renews reports whether a plugin must restart to get the options and secrets that are configured now. One that refuses
-// them keeps running, so that a typing error does not stop the cluster. So does one whose build has changed too, because
-// a new build goes to one node at a time.
-func (r *restarts) renews(ctx context.Context, newSecrets bool) bool {
+// renews reports whether a plugin must restart to get the options and secrets that are configured now. If they do not
+// work, it keeps running, so that a typing error does not stop the cluster. So does a plugin whose build has changed too,
+// because a new build goes to one node at a time.
+func (r *restarts) renews(ctx context.Context, now host.Running) bool {
 	cfg := r.launcher.Config.Current()
 	d := r.configured(cfg)
 	if configs.IsBuiltIn(d.Backend) || !d.External.equal(r.running.External) {
 		return false
 	}
-	if !newSecrets && r.runsWithOptionsOf(cfg, d) {
+	if !now.HasOldSecrets && r.runsWithOptionsOf(cfg, d) {
 		return false
 	}
-	if _, err := (prober{cfg: cfg}).check(ctx, &d); err != nil {
+	plugin, err := prober{cfg: cfg}.check(ctx, &d)
+	if err == nil && plugin.OnStore() && !now.LacksStore {
+		err = r.tryStore(ctx, cfg, d)
+	}
+	if err != nil {
 		r.launcher.Log.Error("the consensus plugin keeps its options, because it cannot start with the new ones: correct them, and reload again", "plugin", r.plan.spec.Label, "error", err)
 		return false
 	}
-	return newSecrets || !r.runsWithOptionsOf(cfg, d) // the check may have removed a built-in backend's options
+	return now.HasOldSecrets || !r.runsWithOptionsOf(cfg, d) // the check may have removed a built-in backend's options
+}
+
+// tryStore fails unless a second process of the plugin can connect to its store with the options of d.
+func (r *restarts) tryStore(ctx context.Context, cfg configs.Config, d definition) error {
+	fresh, err := processSpec(cfg, d)
+	if err != nil {
+		return err
+	}
+	options := fresh.Start.Options
+	fresh.Start = r.plan.spec.Start
+	fresh.Start.Options = options
+	fresh.Supervision.LaunchAttempts = 1
+	ctx, cancel := context.WithTimeout(ctx, DescribeTimeout(fresh))
+	defer cancel()
+	return withStore(ctx, fresh, func(*host.Host) error { return nil })
 }
 
 // configured returns the backend's definition under cfg. If cfg has none, that is the running one.
 func (r *restarts) configured(cfg configs.Config) definition {
 	d, err := fromFile(cfg, chain.Generation{Backend: r.running.Backend})
-	switch {
-	case err != nil:
+	if err != nil {
 		return r.running
-	case r.plan.merged != nil:
-		return r.plan.merged(d, r.running, cfg)
 	}
-	return d
+	return d.completed(r.running, cfg)
 }
 
 func (r *restarts) runsWithOptionsOf(cfg configs.Config, d definition) bool {

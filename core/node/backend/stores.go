@@ -96,14 +96,25 @@ func (s storedLogs) addTopics(ctx context.Context, cfg configs.Config) error {
 	return nil
 }
 
-// retire starts the backend in a directory of its own, and ends its groups if a store keeps them.
+// retire ends the backend's groups if a store keeps them.
 func (l backendLogs) retire(ctx context.Context) error {
-	dir, err := host.SocketDir("quorate-retire-")
+	return withStore(ctx, l.spec, func(h *host.Host) (err error) {
+		for g := range l.groups {
+			err = errors.Join(err, h.RetireGroup(ctx, g))
+		}
+		return err
+	})
+}
+
+// withStore starts a backend on a store in a temporary directory and without groups, and calls use. It does nothing for
+// any other backend.
+func withStore(ctx context.Context, spec host.Spec, use func(*host.Host) error) error {
+	dir, err := host.SocketDir("quorate-store-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	spec, quiet := l.spec, slog.New(slog.DiscardHandler)
+	quiet := slog.New(slog.DiscardHandler)
 	spec.RunDir, spec.Start.DataDir, spec.Groups = filepath.Join(dir, "run"), filepath.Join(dir, "data"), nil
 	if plugin, _, err := host.Describe(ctx, spec, quiet); err != nil || !plugin.OnStore() {
 		return err
@@ -118,9 +129,7 @@ func (l backendLogs) retire(ctx context.Context) error {
 	running, stop := context.WithCancel(ctx)
 	ended := make(chan error, 1)
 	go func() { ended <- h.Run(running) }()
-	for g := range l.groups {
-		err = errors.Join(err, h.RetireGroup(ctx, g))
-	}
+	err = use(h)
 	stop()
 	return errors.Join(err, <-ended)
 }
