@@ -47,6 +47,7 @@
 //	T5  a leader without its quorum steps down within two election timeouts
 //	T6  leadership reports are level-triggered: the newest state is never skipped
 //	T7  a slow disk does not cause a leader to be deposed
+//	T8  without a fault, a leader keeps its term under load
 //	P1  an entry is appended only by the leader of the expected term
 //	P2  per group and term in sequence order, without gaps
 //	P3  exactly one outcome per proposal; REJECTED means never appended, anywhere

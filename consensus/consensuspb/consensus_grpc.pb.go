@@ -185,7 +185,7 @@ type ConsensusClient interface {
 	// Propose carries the proposals of all groups; results are returned in-band. The first
 	// message from the plugin is a Window.
 	//
-	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7 G3 G6 E1
+	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7 T8 G3 G6 E1
 	// Errors: NOT_LEADER TERM_MISMATCH LEADER_NOT_READY OUT_OF_SEQUENCE OVERLOADED TOO_LARGE TRANSFER_PENDING LEADERSHIP_LOST TIMEOUT GROUP_NOT_FOUND STORAGE_FAILED SHUTTING_DOWN UNAVAILABLE
 	// Example: the second proposal is sent twice; the duplicate is not appended to any log
 	//
@@ -678,7 +678,7 @@ type ConsensusServer interface {
 	// Propose carries the proposals of all groups; results are returned in-band. The first
 	// message from the plugin is a Window.
 	//
-	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7 G3 G6 E1
+	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7 T8 G3 G6 E1
 	// Errors: NOT_LEADER TERM_MISMATCH LEADER_NOT_READY OUT_OF_SEQUENCE OVERLOADED TOO_LARGE TRANSFER_PENDING LEADERSHIP_LOST TIMEOUT GROUP_NOT_FOUND STORAGE_FAILED SHUTTING_DOWN UNAVAILABLE
 	// Example: the second proposal is sent twice; the duplicate is not appended to any log
 	//
