@@ -31,6 +31,8 @@ type topic struct {
 	ID         string            `json:"id"`
 	Settings   map[string]string `json:"settings"` // topic-level overrides
 	Partitions []partition       `json:"partitions"`
+
+	onBackend bool // its quorate.replication names a backend
 }
 
 type partition struct {
@@ -90,6 +92,9 @@ func (c *contents) readTopic(ctx context.Context, client *kgo.Client, n *lab.Nod
 		for _, s := range r.Configs {
 			if s.Source == kmsg.ConfigSourceDynamicTopicConfig {
 				t.Settings[s.Key] = s.MaybeValue()
+			}
+			if s.Key == "quorate.replication" {
+				t.onBackend = s.MaybeValue() != lab.ISR
 			}
 		}
 	}

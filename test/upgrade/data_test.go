@@ -150,6 +150,7 @@ func (c contents) heldBy(t *testing.T, found contents) {
 				name, got.ID, got.Settings, len(got.Partitions), want.ID, want.Settings, len(want.Partitions))
 			continue
 		}
+		onBackend := got.onBackend
 		for n, want := range want.Partitions {
 			got, records := got.Partitions[n], found.records[partitionName(name, int32(n))]
 			if len(records) < want.Records || digest(records[:want.Records]) != want.SHA256 {
@@ -159,7 +160,9 @@ func (c contents) heldBy(t *testing.T, found contents) {
 				t.Errorf("%s-%d: got leader epoch %d, want at least %d", name, n, got.LeaderEpoch, want.LeaderEpoch)
 			}
 			for epoch, end := range want.EpochEnds {
-				if got.EpochEnds[epoch] != end {
+				// For consumers, the epoch that a move to a backend has begun continues the previous one.
+				continued := onBackend && got.EpochEnds[epoch] == got.EpochEnds[epoch+1]
+				if got.EpochEnds[epoch] != end && !continued {
 					t.Errorf("%s-%d: leader epoch %d ends at %d, want %d", name, n, epoch, got.EpochEnds[epoch], end)
 				}
 			}
