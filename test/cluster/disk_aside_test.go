@@ -53,10 +53,10 @@ func (c tally) wantAside(ctx context.Context, n *lab.Node, topic string, from in
 	return entries[0].Name
 }
 
-// metadataSwapper copies a node's metadata, with the identity that would reveal a rollback. The function that it returns
+// metadataSwapper copies a node's metadata, with the files that would reveal a rollback. The function that it returns
 // kills all nodes, and exchanges the copy with the metadata in use.
 func (c tally) metadataSwapper(ctx context.Context, n *lab.Node) (swap func()) {
-	t, names := c.t, []string{filepath.Join("consensus", c.Backend), "identity"}
+	t, names := c.t, []string{filepath.Join("consensus", c.Backend), "identity", "metadata.qa"}
 	must.NoError(t, n.Stop(ctx))
 	for _, name := range names {
 		must.NoError(t, exec.CommandContext(ctx, "cp", "-a", filepath.Join(n.DataDir(), name), c.Dir).Run())
