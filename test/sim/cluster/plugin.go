@@ -328,11 +328,7 @@ func (p *plugin) replicate(ctx context.Context) {
 	}
 	travel(func() {
 		term, index = p.dir.term, p.dir.last().Index
-		followers = p.q.reach(p)
-		if late := p.rand.IntN(4 * brokers); late < len(followers) && p.majority(slices.Delete(slices.Clone(followers), late, late+1)) {
-			followers = slices.Delete(followers, late, late+1)
-		}
-		followers = p.send(followers)
+		followers = p.send(p.withoutLatecomer(p.q.reach(p)))
 	})
 	travel(func() {
 		before := p.commit
@@ -350,6 +346,21 @@ func (p *plugin) replicate(ctx context.Context) {
 			p.answer()
 		}
 	})
+}
+
+// withoutLatecomer now and then leaves a follower out of a round, so that the replicas' logs differ. It does so only if
+// the followers that can receive the entries remain a majority. Otherwise the model itself would depose a healthy leader.
+func (p *plugin) withoutLatecomer(followers []*plugin) []*plugin {
+	late := p.rand.IntN(4 * brokers)
+	if late >= len(followers) {
+		return followers
+	}
+	rest := slices.Concat(followers[:late], followers[late+1:])
+	receiving := slices.DeleteFunc(slices.Clone(rest), func(other *plugin) bool { return !p.entriesPass(other) })
+	if !p.majority(receiving) {
+		return followers
+	}
+	return rest
 }
 
 func (p *plugin) reached(at moment, steps []string) {
