@@ -37,9 +37,6 @@ func brokerSources(t *testing.T) sources {
 	files.replace(t, "declinedPause = time.Minute", "declinedPause = 20 * time.Second")
 	files.replace(t, "BlockBytes: 1 << 20, MergeBytes: 64 << 20, PageChunks: 128", "BlockBytes: 400, MergeBytes: 3000, PageChunks: 3")
 	files.replace(t, "waiting >= p.c.cfg.InPlaceBytes", "waiting >= shim.InPlaceBytesOr(p.c.cfg.InPlaceBytes)")
-	for function, result := range protections {
-		files.replace(t, function, function+" if shim.Unprotected { return "+result+" };")
-	}
 	return files
 }
 

@@ -235,7 +235,7 @@ func TestGuards(t *testing.T) {
 		detect(g.name, ordeals(g.cases), 1, livenessRounds*cluster.Ordeals())
 	}
 	for _, g := range harmGuards {
-		detect(g.name, comparisons(g.cases), 1, cluster.Comparisons())
+		detect(g.name, situations(g.cases), 1, cluster.Situations())
 	}
 	for _, g := range tierGuards {
 		detect(g.name, tiers(g.cases), *from, most)

@@ -89,8 +89,8 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	}
 	running.Go(func() { c.auditor.watchFreezes(ctx) })
 	running.Go(func() { c.auditor.watchLoglets(ctx) })
-	if p.comparison != nil {
-		p.comparison.run(ctx, c)
+	if p.situation != nil {
+		p.situation.run(ctx, c)
 	} else {
 		c.exercise(ctx)
 	}

@@ -18,7 +18,7 @@ var (
 	sweep   = flag.Bool("sweep", false, "run cases of the sweep instead of seeds")
 	disks   = flag.Bool("disks", false, "run the series with bad disks instead of seeds")
 	live    = flag.Bool("liveness", false, "run the series with a lasting fault instead of seeds")
-	harm    = flag.Bool("harm", false, "compare runs with and without the protections instead of seeds")
+	harm    = flag.Bool("harm", false, "run the series with a lasting fault in other layouts instead of seeds")
 	only    = flag.String("only", "", "skip the runs whose description lacks this text")
 	lies    = flag.Bool("lies", false, "run the series with a lying backend instead of seeds")
 	strands = flag.Bool("last-copies", false, "run the series with last copies in backends' logs instead of seeds")
@@ -33,7 +33,7 @@ func describe(number uint64) string {
 		return trialOf(number).String()
 	}
 	if *harm {
-		return comparisonOf(number).String()
+		return situationOf(number).String()
 	}
 	if *live {
 		return ordealOf(number).String()
@@ -82,7 +82,7 @@ func TestSimulation(t *testing.T) {
 		run = Disks
 	}
 	if *harm {
-		run = Compare
+		run = NoHarm
 	}
 	if *live {
 		run = Liveness

@@ -10,7 +10,7 @@
 //	sweep.go        every fault at every step of a switch or a move
 //	illness.go      faults that leave a node half working; links.go and plugin_faults.go give them their effect
 //	ordeal.go       one of them lasts, beside features.go; probes.go and leaders.go check that the others carry on
-//	comparison.go   one of them lasts, with and without the protections; services.go records what clients get
+//	situation.go    one of them lasts in other layouts, or beside a second fault; situation_clients.go checks the records
 //	migration.go    a mirror of the Kafka cluster that origin.go models
 //	history.go      what clients observed, and the invariants that judge it
 //	shares.go       a share group, whose consumers are in worker.go and invariants in share_history.go

@@ -93,21 +93,21 @@ type plan struct {
 	faults        []fault // in chronological order
 	partial       bool    // some of them leave a node half working
 
-	backends   []*backend // the cluster starts on the first; only the last is bad
-	lie        *lie       // replaces the faults in the series of Lies
-	stranding  *stranding // likewise in the series of LastCopies
-	flood      *flood     // set in the series of Floods
-	learner    int        // the host whose replica does not vote, or 0
-	guest      string     // the role of a fourth node, if there is one
-	switching  bool       // an operator keeps changing the wished backend
-	ambushes   []ambush
-	moves      moves
-	tiers      *tierPlan    // set in the series of Tiers
-	trial      *trial       // replaces the faults and the switching in a run of the sweep
-	mishap     *mishap      // likewise in the series of Disks
-	ordeal     *ordeal      // likewise in the series of Liveness
-	comparison *comparison  // replaces the workload too, in the series of Compare
-	mirror     mirrorEnding // empty outside the series of Mirrors
+	backends  []*backend // the cluster starts on the first; only the last is bad
+	lie       *lie       // replaces the faults in the series of Lies
+	stranding *stranding // likewise in the series of LastCopies
+	flood     *flood     // set in the series of Floods
+	learner   int        // the host whose replica does not vote, or 0
+	guest     string     // the role of a fourth node, if there is one
+	switching bool       // an operator keeps changing the wished backend
+	ambushes  []ambush
+	moves     moves
+	tiers     *tierPlan    // set in the series of Tiers
+	trial     *trial       // replaces the faults and the switching in a run of the sweep
+	mishap    *mishap      // likewise in the series of Disks
+	ordeal    *ordeal      // likewise in the series of Liveness
+	situation *situation   // replaces the workload too, in the series of NoHarm
+	mirror    mirrorEnding // empty outside the series of Mirrors
 }
 
 // String returns the description that -only searches.

@@ -54,10 +54,17 @@ func swapMechanisms(ctx context.Context, p *patient, _ time.Time) {
 // stopAll ends all brokers just as the fault begins, so that they start with it.
 func stopAll(ctx context.Context, p *patient, mended time.Time) {
 	way := oneOf(p.seed.stream("full stop"), stopBroker, killBroker, cutPower)
-	if sleep.For(ctx, time.Until(mended.Add(-p.lasts))) {
-		for _, m := range p.machines {
-			p.strike(way, m, time.Second)
-		}
+	if !sleep.For(ctx, time.Until(mended.Add(-p.lasts))) {
+		return
+	}
+	ended := map[*machine]*process{}
+	for _, m := range p.machines {
+		ended[m] = m.process.Load()
+		p.strike(way, m, time.Second)
+	}
+	isAway := func(m *machine) bool { return m != p.ill && (m.process.Load() == ended[m] || !m.recovered.Load()) }
+	for slices.ContainsFunc(p.machines, isAway) && sleep.For(ctx, 100*time.Millisecond) {
+		p.restartedAt.Store(p.auditor.newest().Index)
 	}
 }
 

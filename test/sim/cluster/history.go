@@ -52,7 +52,10 @@ const (
 	majorityServes invariant = "the healthy majority serves"
 	leadersStay    invariant = "leadership does not flap"
 	nodeRejoins    invariant = "a mended node rejoins"
-	noHarm         invariant = "a protection does no harm"
+
+	cutIsSetAside     invariant = "cut records are set aside"
+	slowKeepsRecords  invariant = "a slow leader keeps its records"
+	neededLeadersStay invariant = "a slow leader needs a successor"
 
 	oneFounding      invariant = "there is one founding"
 	goodDisksResume  invariant = "good disks keep their replicas"

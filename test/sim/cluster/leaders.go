@@ -33,7 +33,7 @@ func (p *patient) checkLeaders(from uint64) {
 	var terms []uint64
 	for n, img := range images {
 		// While a second node restarts, no majority works. The backend may then elect leaders that commit only their first entry.
-		if !p.beside.restarts || n == 0 || img.Term == images[n-1].Term {
+		if n == 0 || img.Term == images[n-1].Term || img.Index > p.restartedAt.Load() {
 			terms = append(terms, img.Term)
 		}
 	}

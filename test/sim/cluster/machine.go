@@ -162,7 +162,7 @@ func (m *machine) runBroker(ctx context.Context) error {
 		Listen: sockets.listen, Dial: sockets.dial, Near: 3 * wireLatency, FS: m.drive.mount(alive, m.c.seed, m.host, m.c.plan.crawl),
 		Ready: func() { m.recovered.Store(true) }, Loglets: m.c.plan.moves.limits, Sources: m.c.origin.sources(m), Bucket: p.store(),
 	}
-	if m.c.plan.comparison != nil {
+	if m.c.plan.situation != nil {
 		opts.Near = time.Hour // without early fetches, a small backlog takes long to copy
 	}
 	log := m.c.trace.logger(m.String(), &killed, m.checkLogged)

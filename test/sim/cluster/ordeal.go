@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/core/sleep"
@@ -60,6 +61,9 @@ var ordeals = func() (all []ordeal) {
 
 // Ordeals returns the number of cases in one round of the liveness series.
 func Ordeals() int { return len(ordeals) }
+
+// OrdealRounds returns how many consecutive rounds after the first have each ordeal once beside each feature.
+func OrdealRounds() int { return len(features) }
 
 // ordealOf returns a case; they count from 1. The first round has no features, and each later one shifts them by one.
 func ordealOf(number uint64) ordeal {
@@ -132,6 +136,8 @@ type patient struct {
 	*switcher
 	ill     *machine
 	healthy *machine // neither ill nor at the other end of a bad link
+	// restartedAt is the position of the metadata at which the two other nodes served again after a full stop, or 0.
+	restartedAt atomic.Uint64
 }
 
 // run returns once the node has rejoined.

@@ -91,9 +91,6 @@ var removed = os.Getenv(RemovedVariable)
 // Removed reports whether a guard is switched off.
 func Removed(guard string) bool { return guard == removed }
 
-// Unprotected switches off sidelining, stepping down and sending clients on. Change it only between runs.
-var Unprotected bool
-
 // InPlaceBytes is the size from which appends are written once, or 0 for the broker's own. Change it only between runs.
 var InPlaceBytes int64
 
