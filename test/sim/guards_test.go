@@ -216,16 +216,16 @@ func TestGuards(t *testing.T) {
 			t.Setenv(shim.RemovedVariable, name)
 			var err error
 			if likely, ok := likelySeeds[name]; ok {
-				err = s.search(t.Context(), program, likely, 1)
+				err = s.firstFailure(t.Context(), program, likely, 1)
 			}
 			if err == nil {
-				err = s.search(t.Context(), program, first, count)
+				err = s.firstFailure(t.Context(), program, first, count)
 			}
 			f, ok := errors.AsType[*failure](err)
 			if !ok || !violated.MatchString(f.output) {
 				t.Fatalf("%d seeds violate no invariant: got %v", count, err)
 			}
-			t.Logf("%s -seed %s: %s", f.test, f.seed, violated.FindString(f.output))
+			t.Logf("%s -seed %d: %s", f.test, f.seed, violated.FindString(f.output))
 		})
 	}
 	for _, g := range switchGuards {

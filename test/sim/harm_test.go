@@ -3,7 +3,6 @@
 package sim
 
 import (
-	"cmp"
 	"testing"
 
 	"github.com/quorate/quorate/test/sim/cluster"
@@ -18,10 +17,9 @@ func situations(text string) suite { return suite{"TestNoHarm", 4, []string{"-ha
 //test:gate -every=5
 //test:long -rounds=2
 //test:long -seed=590
-//test:stress -from=${SEED}
+//test:stress -from=${SEED} -table
 func TestNoHarm(t *testing.T) {
-	round := cluster.Situations()
-	situations(*only).run(t, 1+(*from-1)*round, cmp.Or(*seeds, *rounds*round))
+	situations(*only).runRounds(t, cluster.Situations(), cluster.SituationRounds())
 }
 
 // harmGuards keep a protection from doing more harm than the fault. TestNoHarm tests them.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/quorate/quorate/test/sim/tally"
 )
 
 // shownBytes is how much of a failed job's output is printed, from each end.
@@ -21,6 +23,7 @@ type report struct {
 	began   time.Time
 	planned int // 0 in a search
 	results []result
+	seeds   tally.Tally // also of the jobs that were interrupted
 }
 
 func newReport(out io.Writer, planned int) *report {
@@ -28,6 +31,7 @@ func newReport(out io.Writer, planned int) *report {
 }
 
 func (p *report) add(r result) {
+	p.seeds = append(p.seeds, r.seeds...)
 	if r.interrupted && !r.failed() {
 		fmt.Fprintf(p.out, "ended after %.0f s, without a failure so far: %s\n", r.took.Seconds(), r.job.name())
 		return
@@ -84,6 +88,9 @@ func (p *report) finish() error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
+	if err := p.printSeeds(); err != nil {
+		return err
+	}
 	if len(slow) > 0 {
 		slices.Sort(slow)
 		fmt.Fprintf(p.out, "\nslow unit tests, left to the gate: %s\n", strings.Join(slices.Compact(slow), " "))
@@ -102,4 +109,15 @@ func (p *report) finish() error {
 		return fmt.Errorf("interrupted after %d of %d jobs", len(p.results), p.planned)
 	}
 	return nil
+}
+
+// printSeeds prints how often the simulation has failed in a search, and what it has not reached.
+func (p *report) printSeeds() error {
+	if len(p.seeds) == 0 {
+		return nil
+	}
+	if err := p.seeds.PrintRates(p.out); err != nil {
+		return err
+	}
+	return p.seeds.PrintUnreached(p.out, os.DirFS("."))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/test/sim/tally"
 	"github.com/quorate/quorate/test/slow"
 )
 
@@ -24,6 +25,7 @@ type result struct {
 	slow        []string       // tests that -short has skipped
 	outcomes    map[string]int // of tests and subtests: pass, fail and skip
 	untested    []string       // what tests have reported as SKIPPED, because the machine lacks something
+	seeds       tally.Tally    // of the simulation, in a search
 }
 
 // addCPU counts a process and the children that it has waited for. ended is nil if it never started.
@@ -91,5 +93,11 @@ var skipLine = regexp.MustCompile(`(?m)^SKIPPED.*`)
 func (r *result) readSkips() error {
 	text, err := os.ReadFile(r.log)
 	r.untested = append(r.untested, skipLine.FindAllString(string(text), -1)...)
+	return err
+}
+
+// readSeeds adds what the simulation has tried. Other jobs leave no such file.
+func (r *result) readSeeds(file string) (err error) {
+	r.seeds, err = tally.Read(file)
 	return err
 }

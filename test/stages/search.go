@@ -48,7 +48,8 @@ func round(all []job, seed uint64) (jobs []job, next uint64) {
 }
 
 // search runs rounds until the time is up, and then ends the jobs that still run. A job that has found something is
-// left out of later rounds, and the others continue.
+// left out of later rounds, and the others continue. So does a series of the simulation, unless all its seeds failed,
+// because its rate of failures is part of the result.
 func search(ctx context.Context, opts options, jobs []job, run func(context.Context, job) result, report *report) {
 	timed, cancel := context.WithTimeout(ctx, opts.duration)
 	defer cancel()
@@ -66,7 +67,7 @@ func search(ctx context.Context, opts options, jobs []job, run func(context.Cont
 		some, seed = round(jobs, seed)
 		schedule(timed, some, opts.jobs, runTimed, func(r result) {
 			report.add(r)
-			if r.failed() {
+			if r.failed() && !r.seeds.SomePassed() {
 				jobs = slices.DeleteFunc(jobs, func(j job) bool { return j.seeded(r.job.seed).name() == r.job.name() })
 			}
 		})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/sim/tally"
 )
 
 func searches(t *testing.T) []job {
@@ -55,6 +56,29 @@ func TestASearchContinuesAfterAFindAndSaysHowToRepeatIt(t *testing.T) {
 		again, err := choose(jobs, commands[0][2:], regexp.MustCompile(commands[0][1]))
 		must.NoError(t, err)
 		same(t, names(seeded(again, 7)), "new:stress TestBroken -seed=7 /etcd-raft")
+	})
+}
+
+func TestASearchReportsTheRateOfTheSimulation(t *testing.T) {
+	jobs := searches(t)[:1]
+	t.Chdir("../..")
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		report := newReport(&out, 0)
+		search(t.Context(), options{duration: 150 * time.Second, seed: 7, jobs: 1}, jobs, func(ctx context.Context, j job) result {
+			if !sleep.For(ctx, time.Minute) {
+				return result{job: j, interrupted: true, err: ctx.Err(), seeds: tally.Tally{{Series: "TestBroken", Seeds: 5}}}
+			}
+			return result{job: j, err: errors.New("found"), seeds: tally.Tally{{Series: "TestBroken", Seeds: 10, Failed: []int{3}}}}
+		}, report)
+		if report.finish() == nil {
+			t.Error("the search has passed")
+		}
+		for _, want := range []string{`TestBroken +25 +0 +2, with`, `no seed has reached \d+ of`, `core/cluster/controller/\w+.go:\d+: `} {
+			if !regexp.MustCompile(want).MatchString(out.String()) {
+				t.Errorf("the report lacks %q:\n%s", want, &out)
+			}
+		}
 	})
 }
 

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/test/sim/tally"
 )
 
 // logDir keeps the output of each job's last run.
@@ -117,7 +119,9 @@ func (w *workshop) fill(ctx context.Context, r *result) error {
 		return err
 	}
 	cmd.Env = append(cmd.Environ(), "GOTESTSUM_JSONFILE="+events, "GOTESTSUM_FORMAT=pkgname")
+	seeds := filepath.Join(w.dir, fileName(r.job.name())+".tally")
 	if r.job.tier == stress {
+		cmd.Env = append(cmd.Env, tally.Variable+"="+seeds)
 		cmd.Env = append(cmd.Env, "TMPDIR="+w.dir) // a job that is ended cannot remove its clusters' files
 	}
 	end := cmd.Cancel
@@ -127,7 +131,7 @@ func (w *workshop) fill(ctx context.Context, r *result) error {
 	}
 	err = cmd.Run()
 	r.addCPU(cmd.ProcessState)
-	return errors.Join(err, r.count(events), r.readSkips())
+	return errors.Join(err, r.count(events), r.readSkips(), r.readSeeds(seeds))
 }
 
 // testsFunction leaves vet to the stage lint. Here it would analyze every dependency again for each set of build flags.

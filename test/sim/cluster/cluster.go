@@ -102,6 +102,9 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	}
 	abort(nil)
 	running.Wait()
+	if !verbose {
+		c.trace.printWarnings(w)
+	}
 	return err
 }
 

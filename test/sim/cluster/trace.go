@@ -44,8 +44,9 @@ func (t target) traced() int32 {
 type trace struct {
 	began time.Time
 
-	mu     sync.Mutex
-	events []event
+	mu       sync.Mutex
+	events   []event
+	warnings []string // the messages that brokers have logged at the level Warn or above, each once
 }
 
 type event struct {
@@ -74,6 +75,23 @@ func (t *trace) print(w io.Writer, partition int32) {
 		if partition == anyPartition || e.partition == anyPartition || e.partition == partition {
 			fmt.Fprintf(w, "%8.4f  %-10s  %s\n", e.at.Seconds(), e.actor, strings.ReplaceAll(e.text(), "\n", "; "))
 		}
+	}
+}
+
+func (t *trace) noteWarning(message string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !slices.Contains(t.warnings, message) {
+		t.warnings = append(t.warnings, message)
+	}
+}
+
+// printWarnings writes the lines from which a search learns what its seeds have reached.
+func (t *trace) printWarnings(w io.Writer) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, message := range t.warnings {
+		fmt.Fprintln(w, "logged:", message)
 	}
 }
 
@@ -112,6 +130,9 @@ func (h traceHandler) Handle(_ context.Context, r slog.Record) error {
 		}
 		return strings.Join(words, " ")
 	})
+	if r.Level >= slog.LevelWarn {
+		h.trace.noteWarning(message)
+	}
 	h.heard(message)
 	return nil
 }
