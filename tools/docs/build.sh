@@ -11,6 +11,6 @@ if ! cmp -s tools/docs/requirements.txt $venv/installed.txt; then
   cp tools/docs/requirements.txt $venv/installed.txt
 fi
 $venv/bin/python tools/docs/stage.py
-$venv/bin/python -m zensical build --strict --config-file bin/site-source/mkdocs.yml
+PYTHONPATH=tools/docs $venv/bin/python -B -m zensical build --strict --config-file bin/site-source/mkdocs.yml
 rm -rf bin/site
 mv bin/site-source/site bin/site
