@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/quorate/quorate/cmd/internal/adminclient"
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -23,6 +25,10 @@ var update = flag.Bool("update", false, "write the command reference into the ma
 const (
 	referenceDir  = "../../docs/reference/commands"
 	referenceNote = "<!-- Generated from the commands' help: go test ./cmd/quorate -run TestReference -update -->\n\n"
+
+	connectionPage       = "../../docs/reference/connection.md"
+	flagsBegin, flagsEnd = "<!-- begin flags -->\n", "<!-- end flags -->\n"
+	connectionLink       = "[connection flags](../connection.md)"
 )
 
 // TestReference checks that the manual's command reference matches the help.
@@ -48,12 +54,54 @@ func TestReference(t *testing.T) {
 	}
 }
 
+// TestReferenceOfConnectionFlags checks the one page that lists the flags which the commands' pages leave out.
+func TestReferenceOfConnectionFlags(t *testing.T) {
+	page, err := os.ReadFile(connectionPage)
+	must.NoError(t, err)
+	before, rest, opened := strings.Cut(string(page), flagsBegin)
+	_, after, closed := strings.Cut(rest, flagsEnd)
+	if !opened || !closed {
+		t.Fatalf("%s has no place for the flags", connectionPage)
+	}
+	want := before + flagsBegin + flagTable(connectionFlags()) + "\n" + flagsEnd + after
+	if *update {
+		must.NoError(t, os.WriteFile(connectionPage, []byte(want), 0o644))
+	} else if diff := gocmp.Diff(want, string(page)); diff != "" {
+		t.Errorf("run go test ./cmd/quorate -run TestReference -update (-want +got):\n%s", diff)
+	}
+}
+
+// connectionFlags returns the flags with which commands reach a Kafka listener or an admin listener.
+func connectionFlags() *pflag.FlagSet {
+	var toKafka, toAdmin cobra.Command
+	new(kafka.Connection).Register(&toKafka)
+	new(adminclient.Nodes).Register(&toAdmin)
+	flags := toKafka.PersistentFlags()
+	flags.AddFlagSet(toAdmin.PersistentFlags())
+	return flags
+}
+
+// withoutConnection returns the flags that the page on connections does not describe, and whether it left any out.
+// A flag to which a command gives another meaning or default, as some do to --user and --timeout, stays.
+func withoutConnection(flags *pflag.FlagSet) (own *pflag.FlagSet, connects bool) {
+	own = pflag.NewFlagSet("", pflag.ContinueOnError)
+	shared := connectionFlags()
+	flags.VisitAll(func(f *pflag.Flag) {
+		if s := shared.Lookup(f.Name); s != nil && s.Usage == f.Usage && s.DefValue == f.DefValue {
+			connects = true
+		} else {
+			own.AddFlag(f)
+		}
+	})
+	return own, connects
+}
+
 // referencePages returns an index, and a page for each top-level command, by file name.
 func referencePages(root *cobra.Command) map[string]string {
 	pages := map[string]string{}
 	index := "# Commands\n\n" + referenceNote + "One executable, `quorate`, runs a node and has all the tools. " +
 		"These pages have the same text as `quorate COMMAND --help`.\n" +
-		"See also the forms of [times, sizes and addresses](../../operations/values.md), and the [exit codes](../../operations/service.md#exit-codes).\n\n" +
+		"See also the " + connectionLink + ", the forms of [times, sizes and addresses](../../operations/values.md), and the [exit codes](../../operations/service.md#exit-codes).\n\n" +
 		"| command | purpose |\n|---|---|\n"
 	for _, top := range root.Commands() {
 		if !top.IsAvailableCommand() {
@@ -67,8 +115,8 @@ func referencePages(root *cobra.Command) map[string]string {
 				pages[name] += "\n## " + cmd.CommandPath() + "\n\n" + describe(cmd) + sharedFlags(cmd)
 			}
 		}
-		if top.HasAvailableSubCommands() && top.HasAvailablePersistentFlags() {
-			pages[name] += "\n## Flags of every " + top.Name() + " command\n" + flagTable(top.PersistentFlags())
+		if own, _ := withoutConnection(top.PersistentFlags()); top.HasAvailableSubCommands() && own.HasAvailableFlags() {
+			pages[name] += "\n## Flags of every " + top.Name() + " command\n" + flagTable(own)
 		}
 	}
 	pages["README.md"] = index + "\n`quorate completion bash` prints a script that completes commands in that shell; so do `zsh`, `fish` and `powershell`.\n"
@@ -85,7 +133,7 @@ func describe(cmd *cobra.Command) string {
 		text += "\n```sh\n" + dedent(cmd.Example) + "\n```\n"
 	}
 	if !cmd.HasAvailableSubCommands() {
-		return text + flagTable(cmd.LocalFlags())
+		return text + localFlags(cmd)
 	}
 	text += "\n| command | purpose |\n|---|---|\n"
 	for _, sub := range cmd.Commands() {
@@ -94,9 +142,21 @@ func describe(cmd *cobra.Command) string {
 		}
 	}
 	if cmd.Parent().HasParent() {
-		return text + flagTable(cmd.LocalFlags())
+		return text + localFlags(cmd)
+	}
+	if _, connects := withoutConnection(cmd.PersistentFlags()); connects {
+		text += "\nAll of them take the " + connectionLink + ".\n"
 	}
 	return text + flagTable(cmd.LocalNonPersistentFlags()) // the others end the page
+}
+
+// localFlags describes the flags that a command does not inherit.
+func localFlags(cmd *cobra.Command) string {
+	own, connects := withoutConnection(cmd.LocalFlags())
+	if !connects {
+		return flagTable(own)
+	}
+	return flagTable(own) + "\nIt also takes the " + connectionLink + ".\n"
 }
 
 func sharedFlags(cmd *cobra.Command) string {
@@ -104,7 +164,7 @@ func sharedFlags(cmd *cobra.Command) string {
 	for top.Parent().HasParent() {
 		top = top.Parent()
 	}
-	if cmd.HasAvailableSubCommands() || !top.HasAvailablePersistentFlags() {
+	if own, _ := withoutConnection(top.PersistentFlags()); cmd.HasAvailableSubCommands() || !own.HasAvailableFlags() {
 		return ""
 	}
 	return fmt.Sprintf("\nIt also takes the [flags of every %[1]s command](#flags-of-every-%[1]s-command).\n", top.Name())
