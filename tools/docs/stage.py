@@ -21,8 +21,10 @@ CODE_OR_LINK = re.compile(r"(?ms)^ *```.*?^ *```|`[^`]*`|(?P<start>\]\(|<img src
 NAV_FOLDER = re.compile(r"(?m)^( +)- (.*): (\S+/)$")
 NAV_PAGE = re.compile(r"(?m)(?<= )\S+\.md$")
 
-# Pages for contributors would crowd out the answers that users search for.
-UNSEARCHED = ("adr/", "formats/", "simulation.md", "testing.md", "planted-bugs.md")
+# The last part of the navigation. Its pages would crowd out the answers that users search for.
+CONTRIBUTORS = "  - For contributors:\n"
+# So would the plugin's calls, with names such as Health and Stop. The search finds them through their index.
+CALL_PAGE = re.compile(r"plugins/rpc/(?!README)")
 NO_SEARCH = "---\nsearch:\n  exclude: true\n---\n\n"
 
 
@@ -47,6 +49,13 @@ def visible(path: str) -> str:
     return path.replace("/.", "/")
 
 
+def unsearched(config: str) -> set[str]:
+    """Returns the pages that the site's search leaves out."""
+    for_users, for_contributors = config.split(CONTRIBUTORS)
+    calls = {page for page in NAV_PAGE.findall(for_users) if CALL_PAGE.match(page)}
+    return calls | {visible(page) for page in NAV_PAGE.findall(for_contributors)}
+
+
 def relink(page: str, paths: dict[str, str], problems: list[str]) -> str:
     """Returns the text of a page with the links that it needs in the site."""
 
@@ -68,6 +77,7 @@ def main() -> None:
     listed = NAV_PAGE.findall(config)
     paths, pages = site_paths(listed), {visible(p) for p in listed}
     problems = [f"tools/docs/site.yml lists {p}, which does not exist" for p in pages - set(paths.values())]
+    hidden = unsearched(config)
     if STAGE.exists():
         shutil.rmtree(STAGE)
     for path, in_site in paths.items():
@@ -76,7 +86,7 @@ def main() -> None:
         if not path.endswith(".md"):
             shutil.copyfile(ROOT / path, copy)
             continue
-        front_matter = NO_SEARCH if in_site.startswith(UNSEARCHED) else ""
+        front_matter = NO_SEARCH if in_site in hidden else ""
         copy.write_text(front_matter + relink(path, paths, problems), encoding="utf-8")
         if in_site not in pages:
             problems.append(f"{path} is not in the navigation; add it to tools/docs/site.yml")

@@ -53,7 +53,7 @@ func TestPages(t *testing.T) {
 		{"../../../docs/compatibility.md", "clients", clientTable(t)},
 		{"../../../docs/compatibility.md", "apis", apis},
 		{"../../../docs/operations/acls.md", "checks", checkTable(t)},
-		{"../../../README.md", "missing", missing},
+		{"../../../docs/evaluating.md", "missing", missing},
 	} {
 		content, err := os.ReadFile(section.file)
 		if err != nil {
