@@ -55,6 +55,8 @@ func (r *roster) see(img *metadata.Image, l *metadata.Loglet) {
 	for _, p := range r.members {
 		p.gone = !img.HasDisk(l, p.Broker)
 		if b, ok := img.Broker(p.Broker); ok {
+			// A broker that restarts quickly was never silent for long, but its backend may not be running yet.
+			p.inSync = p.inSync && p.registered == b.Epoch
 			p.registered = b.Epoch
 		}
 	}
