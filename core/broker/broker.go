@@ -8,6 +8,7 @@ import (
 	"net"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
@@ -120,6 +121,8 @@ type Broker struct {
 	registration atomic.Pointer[controller.Registration]
 	// caughtUp is set when the broker is first unfenced; its image is current from then on.
 	caughtUp atomic.Bool
+	// settled is set when a replica that joins during this run has its final role.
+	settled atomic.Bool
 }
 
 // New builds a broker. It starts and binds nothing.
@@ -346,8 +349,14 @@ func (b *Broker) brokerEpoch() int64 {
 // checks returns the conditions of /readyz.
 func (b *Broker) checks() []admin.Check {
 	var progress catchUp
-	inSync := func(context.Context) error {
-		return progress.check(b.images.Current(), b.cfg.BrokerID, b.brokerEpoch())
+	caughtUp := func(context.Context) error {
+		if err := progress.check(b.images.Current(), b.cfg.BrokerID, b.brokerEpoch(), time.Now()); err != nil {
+			return err
+		}
+		if why := b.missingVote(); why != "" {
+			return errors.New(why)
+		}
+		return nil
 	}
 	return []admin.Check{
 		{Name: "registered", Func: b.registered},
@@ -355,7 +364,7 @@ func (b *Broker) checks() []admin.Check {
 		{Name: "partitions", Func: b.opened},
 		{Name: "consensus", Func: b.stable},
 		{Name: "vitals", Func: b.vitals.Check},
-		{Name: "caught-up", Func: inSync, OnRequest: true},
+		{Name: "caught-up", Func: caughtUp, OnRequest: true},
 	}
 }
 

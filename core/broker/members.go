@@ -50,6 +50,9 @@ func (b *Broker) buildMembership() {
 	observer.NewSource(observer.SourceConfig{
 		ClusterID: b.cfg.ClusterID, ReplicaID: b.consensus.ReplicaID, Replica: b.consensus.Client,
 		Tail: b.images.Tail(), Members: b.roster.Members, Generation: b.localLog().Generation,
+		Vacancy: func(members []consensus.Member) bool {
+			return membership.HasVacancy(members, b.consensus.Client.Describe())
+		},
 	}, b.calls)
 	b.steward = membership.NewSteward(membership.StewardConfig{
 		ClusterID: b.cfg.ClusterID, Log: b.consensus.Client, Images: b.images, Peers: b.pool,
@@ -92,8 +95,11 @@ func (b *Broker) registeredAddresses() map[int32]string {
 func (b *Broker) lifecycle() *membership.Lifecycle {
 	l := &membership.Lifecycle{Observer: b.observer, Candidate: b.candidate, Promotion: membership.Promotion{
 		Self: b.self(), Role: b.cfg.Role, ClusterID: b.cfg.ClusterID, AskLeader: b.quorum().AskLeader,
-		Fenced: b.registration.Load().Fenced, Settled: b.consensus.Settled, Log: b.log.With("component", "learner"),
+		Fenced: b.registration.Load().Fenced, Known: b.roster.Members, Log: b.log.With("component", "learner"),
 	}}
+	if b.consensus.Settled != nil {
+		l.Promotion.Settled = b.settle
+	}
 	if b.cluster != nil && b.consensus.ReplicaID != 0 {
 		l.Steward = b.steward
 		l.Removal = &membership.RemovalWatch{
@@ -102,6 +108,26 @@ func (b *Broker) lifecycle() *membership.Lifecycle {
 		}
 	}
 	return l
+}
+
+// settle records that this node's replica has its final role.
+func (b *Broker) settle() error {
+	if err := b.consensus.Settled(); err != nil {
+		return err
+	}
+	b.settled.Store(true)
+	return nil
+}
+
+// missingVote is membership.Standing.MissingVote for this node. It does not block.
+func (b *Broker) missingVote() string {
+	s := membership.Standing{Self: b.self(), Role: b.cfg.Role, Settled: b.consensus.Settled == nil || b.settled.Load()}
+	if b.observer != nil {
+		view, _ := b.observer.View()
+		s.Observer, s.Role = true, b.candidate.Role()
+		s.Members, s.Vacancy = view.Members, view.Vacancy
+	}
+	return s.MissingVote()
 }
 
 // buildLocator lets the members of the metadata log find each other at new addresses.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -62,8 +63,25 @@ func TestFixedMembersLoseADisk(t *testing.T) {
 	if log, err := lost.Log(); err != nil || !strings.Contains(log, wayOut) {
 		t.Errorf("node 3 has not logged %q: %v", wayOut, err)
 	}
+	must.NoError(t, lab.Await(ctx, "the probe to give the way out", func(ctx context.Context) (bool, string) {
+		ready, seen := probeSays(ctx, c, lost)
+		if ready {
+			t.Fatal("node 3 has caught up, although its vote is lost")
+		}
+		return strings.Contains(seen, wayOut), seen
+	}))
 
+	// The switch leaves two voters and an observer, so the signals must still wait.
 	must.NoError(t, c.Switch(ctx, withLearners))
+	var asked sync.WaitGroup
+	for _, s := range signals {
+		asked.Go(func() {
+			if err := s.check(ctx, c, lost); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	asked.Wait()
 	awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
 	must.NoError(t, c.Switch(ctx, backend))
 	awaitOneGeneration(ctx, t, c, backend)

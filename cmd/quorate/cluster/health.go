@@ -42,8 +42,8 @@ On a terminal, rules that pass are left out, unless you add --all.
   reachable              a broker answers
   logs-agree             no log is stopped because its replicas differ; otherwise the backend and the index
   metadata-leader        the metadata log has a leader
-  metadata-voters        all its voters answer the leader and keep up;
-                         warning: no further voter may fail
+  metadata-voters        all its voters answer the leader and keep up, and every node that
+                         joins as a voter votes; warning: no further voter may fail
   brokers-unfenced       every registered broker is up
   no-offline-partitions  every partition has a leader
   min-isr                every partition has min.insync.replicas, so that acks=all works

@@ -113,7 +113,7 @@ func (c *Candidate) Await(ctx context.Context) (role Role, err error) {
 			c.log.Info("this observer has been given a replica of the metadata log", "replica", m.ReplicaID, "backend", view.Generation.Backend)
 			if err = c.cfg.Start(ctx, view.Generation); err == nil {
 				c.started.Store(true)
-				return c.role(), nil
+				return c.Role(), nil
 			}
 			if ctx.Err() == nil {
 				c.log.Error("cannot start this node's replica of the metadata log; retrying", "replica", m.ReplicaID, "error", err)
@@ -129,7 +129,8 @@ func (c *Candidate) Await(ctx context.Context) (role Role, err error) {
 	}
 }
 
-func (c *Candidate) role() Role {
+// Role returns the role that the node asks for once it has a replica.
+func (c *Candidate) Role() Role {
 	if c.learner.Load() {
 		return Observer
 	}

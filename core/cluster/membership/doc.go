@@ -7,5 +7,5 @@
 //
 // From feature level 4, the leader's [Steward] decides who gets a replica. An observer's
 // [Candidate] starts the one that it is given. A [Lifecycle] runs these in order, and a [Quorum] exposes the
-// members to the Kafka APIs.
+// members to the Kafka APIs. A node's [Standing] says whether the cluster still waits for its vote.
 package membership

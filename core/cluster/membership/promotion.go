@@ -34,8 +34,9 @@ type Promotion struct {
 	Role      Role // Voter ignores the number of voters; Observer never asks for a vote
 	ClusterID string
 	AskLeader func(context.Context, kmsg.Request) (kmsg.Response, error)
-	Fenced    func() bool  // reports whether this broker is fenced
-	Settled   func() error // records durably that the promotion is over
+	Fenced    func() bool                 // reports whether this broker is fenced
+	Settled   func() error                // records durably that the promotion is over
+	Known     func() consensus.Membership // the members as this node's own replica knows them
 	Log       *slog.Logger
 
 	promoted bool
@@ -87,9 +88,16 @@ func (p *Promotion) step(ctx context.Context) (done bool, err error) {
 		return false, err
 	case len(former) > 0:
 		return false, p.remove(ctx, former[0])
+	case self.Role == consensus.Voter && !p.knowsItVotes():
+		return false, nil // until then it would not stand for election if the leader failed
 	}
 	p.Log.Info("this node's replica has finished joining", "replica", p.Self.ReplicaID, "role", self.Role.String())
 	return true, nil
+}
+
+func (p *Promotion) knowsItVotes() bool {
+	self, _ := find(p.Known().Members, p.Self.ReplicaID)
+	return self.Role == consensus.Voter
 }
 
 // classify splits the members into this replica, the number of voters on other brokers, and this broker's former replicas.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -107,6 +108,7 @@ func TestPromotion(t *testing.T) {
 					Self:      consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101"},
 					ClusterID: "test", AskLeader: leader.request,
 					Fenced:  func() bool { fenced--; return fenced >= 0 },
+					Known:   func() consensus.Membership { return consensus.Membership{Members: leader.members} },
 					Settled: func() error { settled++; return nil },
 					Log:     slog.New(slog.DiscardHandler),
 				}
@@ -119,6 +121,29 @@ func TestPromotion(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPromotionEndsOnceTheReplicaKnowsOfIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		self := consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101", Role: consensus.LearnerMember}
+		leader := &fakeLeader{members: append(voters(2, 3), self)}
+		learnsAt, settledAt := time.Now().Add(time.Minute), time.Time{}
+		l := &Promotion{
+			Self: self, AskLeader: leader.request,
+			Fenced: func() bool { return false },
+			Known: func() consensus.Membership {
+				if time.Now().Before(learnsAt) {
+					return consensus.Membership{Members: append(voters(2, 3), self)}
+				}
+				return consensus.Membership{Members: leader.members}
+			},
+			Settled: func() error { settledAt = time.Now(); return nil },
+			Log:     slog.New(slog.DiscardHandler),
+		}
+		if err := l.Run(t.Context()); err != nil || settledAt.Before(learnsAt) {
+			t.Errorf("got error %v, and settled at %v; want at %v or later", err, settledAt, learnsAt)
+		}
+	})
 }
 
 // A replica that is not a member waits, and must not be considered settled.

@@ -89,6 +89,7 @@ func (c *cluster) serve(id int32, client consensus.Client) *broker {
 			}
 			return consensus.Membership{}
 		},
+		Vacancy: func([]consensus.Member) bool { return false },
 		Generation: func() (Generation, bool) {
 			return Generation{Number: 2, Backend: "fake", Incarnation: "second"}, member
 		},

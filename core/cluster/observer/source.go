@@ -32,6 +32,8 @@ type SourceConfig struct {
 	Members func() consensus.Membership
 	// Generation returns the generation that this broker runs; ok is false on an observer.
 	Generation func() (g Generation, ok bool)
+	// Vacancy returns View.Vacancy for these members.
+	Vacancy func([]consensus.Member) bool
 }
 
 // Source serves the metadata log to observers. It keeps nothing per observer, and a fetch never
@@ -58,6 +60,7 @@ func (s *Source) View() (v View, ok bool) {
 	members := s.cfg.Members()
 	v = View{Term: lead.Term, ConfigIndex: members.ConfigIndex, Members: members.Members, Addresses: map[int32]string{}}
 	v.Generation, ok = s.cfg.Generation()
+	v.Vacancy = s.cfg.Vacancy(v.Members)
 	settled := v.Generation == before // otherwise the term may be the previous generation's
 	if settled && slices.ContainsFunc(v.Members, func(m consensus.Member) bool { return m.ReplicaID == lead.Leader }) {
 		v.Leader = lead.Leader

@@ -39,6 +39,8 @@ type View struct {
 	Members     []consensus.Member `json:"members"`
 	Addresses   map[int32]string   `json:"addresses"` // the cluster listeners of the members' brokers
 	Generation  Generation         `json:"generation"`
+	// Vacancy reports that the leader offers a replica to the observers. Earlier releases leave it unset.
+	Vacancy bool `json:"vacancy,omitempty"`
 }
 
 // fetchRequest asks for the entries after Position. The source responds when it has some, when its leader differs from

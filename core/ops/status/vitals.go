@@ -19,6 +19,8 @@ type Vitals struct {
 	Status   func() vitals.Status
 	Image    func() *metadata.Image
 	Backends *Backends
+	// MissingVote is as in causes.View.
+	MissingVote func() string
 	// CommitDir is the directory of the commit log.
 	CommitDir string
 }
@@ -28,7 +30,7 @@ func (v Vitals) View(ctx context.Context) causes.View {
 	s, img, plugins := v.Status(), v.Image(), v.Backends.survey(ctx)
 	view := causes.View{
 		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, Lost: s.Lost, Sidelined: map[int32]string{},
-		Cluster: v.Cluster(), Backends: plugins.backends,
+		Cluster: v.Cluster(), Backends: plugins.backends, MissingVote: v.MissingVote(),
 	}
 	for b := range img.Brokers() {
 		if b.Sidelined != "" {

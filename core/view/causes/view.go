@@ -23,6 +23,8 @@ type View struct {
 	Leads bool `json:"leads,omitempty"`
 	// Lost says why it sends clients away, or is empty.
 	Lost string `json:"lost,omitempty"`
+	// MissingVote says why the metadata log still lacks its vote, or is empty. Earlier releases leave it empty.
+	MissingVote string `json:"missing_vote,omitempty"`
 	// Sidelined holds the controller's reason for each broker that is sidelined as of Index.
 	Sidelined map[int32]string `json:"sidelined,omitempty"`
 	// Links lead to the cluster ports of the brokers that it watches.

@@ -192,13 +192,18 @@ func metadataLeader(f Facts) []string {
 	return nil
 }
 
-// metadataVoters requires every voter of the metadata log to keep up.
+// metadataVoters requires every voter of the metadata log to keep up, and every node that joins as a voter to vote.
 func metadataVoters(f Facts) (problems []string) {
 	if f.Quorum == nil {
 		return []string{"unknown while there is no leader"}
 	}
 	for _, v := range f.Quorum.CurrentVoters {
 		if problem := voterProblem(f, v); problem != "" {
+			problems = append(problems, problem)
+		}
+	}
+	for _, problem := range missingVotes(f) {
+		if !slices.Contains(problems, problem) { // a lost voter shows both ways
 			problems = append(problems, problem)
 		}
 	}
@@ -232,7 +237,7 @@ func observes(f Facts, broker int32) bool {
 	return f.Log != nil && slices.ContainsFunc(f.Log.Observers, func(b switching.Observer) bool { return b.Broker == broker })
 }
 
-// votersRule fails for a voter that does not keep up, and warns when the majority is at risk.
+// votersRule fails for a voter that does not keep up or has yet to join, and warns when the majority is at risk.
 const votersRule = "metadata-voters"
 
 // withMargin adds a warning if the loss of one more voter would cost the metadata log its majority. It counts the voter
@@ -262,20 +267,6 @@ func withMargin(found Finding, f Facts) Finding {
 		found.State = Warning
 	}
 	return found
-}
-
-// metadataLearners reports replicas that do not vote although more voters are wanted.
-func metadataLearners(f Facts) (problems []string) {
-	if f.Quorum == nil || len(f.Quorum.CurrentVoters) >= enoughVoters {
-		return nil
-	}
-	for _, o := range f.Quorum.Observers {
-		if observes(f, o.ReplicaID) {
-			continue // Kafka's term covers both learners and brokers without a replica
-		}
-		problems = append(problems, fmt.Sprintf("the replica on node %d does not vote: it is joining, or was demoted", o.ReplicaID))
-	}
-	return problems
 }
 
 // backendSwitch reports a switch that is wished or running. The cluster works meanwhile.

@@ -50,7 +50,21 @@ func version(supported, inUse int16) *kmsg.ApiVersionsResponse {
 	}
 }
 
+// learner takes the vote from node 3, and gives it a view unless that is nil.
+func learner(f *Facts, view *causes.View) {
+	f.Quorum.Observers = f.Quorum.CurrentVoters[2:]
+	f.Quorum.CurrentVoters = f.Quorum.CurrentVoters[:2]
+	if view != nil {
+		view.Broker = 3
+		f.Evidence.Views = map[int32]causes.View{3: *view}
+	}
+}
+
 func TestJudge(t *testing.T) {
+	const (
+		noMargin = "2 of 2 voters available: no further voter may fail"
+		noVote   = "metadata-learners warning: the replica on node 3 does not vote: it is joining, or was demoted"
+	)
 	tests := []struct {
 		name    string
 		change  func(*Facts)
@@ -94,13 +108,30 @@ func TestJudge(t *testing.T) {
 		}, true, nil},
 		{"a fixed member has lost its disk", func(f *Facts) {
 			f.Log = &switching.Overview{Observers: []switching.Observer{{Broker: 3, Replica: 4}}}
+			f.Evidence.Views = map[int32]causes.View{3: {Broker: 3, MissingVote: switching.DescribeLostVoter(3)}}
 		}, false, []string{
 			"metadata-voters failed: " + switching.DescribeLostVoter(3) + "; 2 of 3 voters available: no further voter may fail",
 		}},
 		{"a voter lags", func(f *Facts) { f.Quorum.CurrentVoters[1].LogEndOffset = 10 }, false, []string{
 			"metadata-voters failed: the voter on node 2 is 4990 entries behind; 2 of 3 voters available: no further voter may fail",
 		}},
-		{"a replica joins", func(f *Facts) {
+		{"a node joins as a voter", func(f *Facts) { learner(f, &causes.View{MissingVote: "node 3 is joining"}) }, false, []string{
+			"metadata-voters failed: node 3 is joining; " + noMargin,
+		}},
+		{"a voter was demoted, or joins with an earlier release", func(f *Facts) { learner(f, &causes.View{}) }, true, []string{
+			"metadata-voters warning: " + noMargin, noVote,
+		}},
+		{"a learner beside two voters did not answer", func(f *Facts) { learner(f, nil) }, false, []string{
+			"metadata-voters failed: node 3 may be joining the metadata log: its replica does not vote, and the node did not answer; " + noMargin, noVote,
+		}},
+		{"a demoted voter is down", func(f *Facts) { learner(f, nil); f.Brokers[2].IsFenced = true }, false, []string{
+			"metadata-voters warning: " + noMargin, "brokers-unfenced failed: broker 3 is fenced: it is down, or just starting", noVote,
+		}},
+		{"an observer beside two voters did not answer", func(f *Facts) {
+			learner(f, nil)
+			f.Log = &switching.Overview{Observers: []switching.Observer{{Broker: 3}}}
+		}, true, []string{"metadata-voters warning: " + noMargin}},
+		{"a learner beside three voters did not answer", func(f *Facts) {
 			f.Quorum.Observers = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 4}}
 		}, true, []string{"metadata-learners warning: the replica on node 4 does not vote: it is joining, or was demoted"}},
 		{"an observer is no learner", func(f *Facts) {
