@@ -100,10 +100,14 @@ func (m *machine) blameBatches(batches []byte, err error) error {
 	return err
 }
 
+// leaveTrail records the state for the comparison with other members. Before the first checksum, a point says only that
+// there is none yet. That is enough to expose a member from which the backend has hidden every proposal.
 func (m *machine) leaveTrail() {
-	if m.sum != 0 {
-		m.trail.Add(checksum.At(m.index, m.sum, m.gate.Term, m.gate.Sequence, uint64(m.terms)))
+	if m.sum == 0 {
+		m.trail.Add(checksum.At(m.index, 0))
+		return
 	}
+	m.trail.Add(checksum.At(m.index, m.sum, m.gate.Term, m.gate.Sequence, uint64(m.terms)))
 }
 
 // beginChecksums makes a leader's entries carry checksums once the metadata log's do, and so every member can read them.

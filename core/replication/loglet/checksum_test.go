@@ -93,6 +93,14 @@ func TestMissedEntryShowsBeforeTheNextTerm(t *testing.T) {
 	wantMismatch(t, honest.apply(noop(7, 2)), 6)
 }
 
+func TestMemberThatMissedEveryProposalDiffers(t *testing.T) {
+	honest, _ := machineWith(t, 1)
+	mustApply(t, honest, noop(1, 1), new(proposer).entry(2, 1, 1, appendOf(1, "a")))
+	deceived, _ := machineWith(t, 1)
+	mustApply(t, deceived, noop(1, 1), noop(2, 1))
+	equal(t, "comparison", honest.trail.Compare(deceived.trail.Points()), checksum.Comparison{Differs: 2, Agreed: 1})
+}
+
 func TestCheckedFormats(t *testing.T) {
 	got := hex.EncodeToString(new(proposer).entry(0, 2, 3, appendOf(5, "ab")).Data)
 	if want := strings.ReplaceAll("01 0000000000000002 0000000000000003 01 00000005 06 00000000 00000008 7ac82f6ee353eee5 01 00000005 00000002 6162", " ", ""); got != want {
