@@ -157,22 +157,21 @@ func (c situation) run(ctx context.Context, in *cluster) {
 	w := newWorkload(ctx, o, nodes)
 	c.prepare(ctx, w, nodes)
 	using, stop := context.WithCancel(ctx)
-	var clients sync.WaitGroup
-	clients.Go(func() { w.use(ctx, using) })
+	var running sync.WaitGroup
+	running.Go(func() { w.use(ctx, using) })
 
-	kept := c.rolesToKeep(nodes[0])
+	for _, each := range c.rolesToKeep(nodes[0]) {
+		running.Go(func() { each.watch(using) })
+	}
 	o.strike(c.illness.faultKind, nodes[0], illFor)
 	sleep.For(ctx, partnerStopsAfter)
 	if c.complication == partnerStops {
 		w.stop(nodes[1], illFor-partnerStopsAfter)
 	}
 	sleep.For(ctx, illFor-partnerStopsAfter)
-	for _, each := range kept {
-		each.checkKept()
-	}
 
 	stop()
-	clients.Wait()
+	running.Wait()
 	o.outlastFaults(ctx)
 	w.checkRecords(ctx, c.illness.is(slowsDown))
 }
@@ -197,13 +196,18 @@ func (c situation) rolesToKeep(x *machine) (kept []reign) {
 	return kept
 }
 
-func (t reign) checkKept() {
-	t.locked(func() {
-		ended := t.err != nil // a loglet ends once a member has been down for long
-		if t.dir.term != t.term || (!t.leads() && !ended) {
-			t.m.c.history.violate(neededLeadersStay, anyPartition, "%v gave up term %d of %v, although no successor could win", t.m, t.term, t.plugin)
+// watch requires the reign to last until ctx ends, or until its loglet does. That happens once a member has been down for long.
+func (r reign) watch(ctx context.Context) {
+	for sleep.For(ctx, 100*time.Millisecond) {
+		if _, exists := r.m.c.auditor.newest().Loglet(r.group); r.isLoglet() && !exists {
+			return
 		}
-	})
+		r.locked(func() {
+			if !r.leads() || r.dir.term != r.term {
+				r.m.c.history.violate(neededLeadersStay, anyPartition, "%v gave up term %d of %v, although no successor could win", r.m, r.term, r.plugin)
+			}
+		})
+	}
 }
 
 // prepare causes the complications that precede the illness.
