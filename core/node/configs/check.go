@@ -37,7 +37,14 @@ func (l *loader) wrong(key, format string, args ...any) {
 // tainted reports whether a value under key is invalid, so that further checks would only add
 // noise.
 func (l *loader) tainted(key string) bool {
-	return slices.ContainsFunc(l.problems.List[:l.valueProblems], func(p Problem) bool { return below(p.Key, key) })
+	invalid := slices.ContainsFunc(l.problems.List[:l.valueProblems], func(p Problem) bool { return below(p.Key, key) })
+	return invalid || slices.Contains(l.partialTLS, key)
+}
+
+// wrongTLS reports a TLS section that lacks a file. That taints it, or later checks would suggest allowing plaintext.
+func (l *loader) wrongTLS(key, message string) {
+	l.wrong(key, "%s", message)
+	l.partialTLS = append(l.partialTLS, key)
 }
 
 func (l *loader) checkNode(c *Config) {
@@ -189,7 +196,7 @@ func (l *loader) checkListenerTLS(key string, t ListenerTLS) {
 			l.wrong(key+"/ca", "is needed to verify the certificates of clients")
 		}
 	case t.Cert != "" || t.Key != "" || t.CA != "":
-		l.wrong(key, "needs both cert and key")
+		l.wrongTLS(key, "needs both cert and key")
 	}
 }
 
@@ -240,7 +247,7 @@ const plaintextPeers = "%s is beyond loopback, and traffic between nodes would n
 
 func (l *loader) checkPeerTLS(key string, t PeerTLS) {
 	if !t.Enabled() && (t.CA != "" || t.Cert != "" || t.Key != "") && !l.tainted(key) {
-		l.wrong(key, "needs all of ca, cert and key")
+		l.wrongTLS(key, "needs all of ca, cert and key")
 	}
 }
 

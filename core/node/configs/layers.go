@@ -49,6 +49,8 @@ type loader struct {
 
 	// valueProblems is the number of problems that concern a single value.
 	valueProblems int
+	// partialTLS holds the keys of TLS sections that name only some of their files.
+	partialTLS []string
 }
 
 // complain adds a problem with a key, at its origin. message does not include the key.

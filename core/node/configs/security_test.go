@@ -76,6 +76,24 @@ consensus:
 	}
 }
 
+func TestPartialTLSIsTheOnlyProblem(t *testing.T) {
+	for key, config := range map[string]string{
+		"listeners/0/tls": "listeners: [{ name: a, bind: 10.0.0.1:9092, sasl: PLAIN, tls: { cert: quorate.yaml } }]",
+		"admin/tls":       "admin: { bind: 10.0.0.1:9644, tls: { key: quorate.yaml, client_auth: require } }",
+		"cluster/tls":     "cluster: { bind: 10.0.0.1:7001, tls: { cert: quorate.yaml, key: quorate.yaml } }",
+		"consensus/peer/tls": "consensus: { peer: { listen: 10.0.0.1:7101, tls: { ca: quorate.yaml } }, " +
+			"backends: { hashicorp-raft: { peer: { listen: 10.0.0.1:7400 } } } }",
+		"consensus/backends/hashicorp-raft/peer/tls": "consensus: { backends: { hashicorp-raft: { peer: { listen: 10.0.0.1:7400, tls: { ca: quorate.yaml } } } } }",
+	} {
+		t.Run(key, func(t *testing.T) {
+			_, err := Load(source(t, txtar.Parse([]byte("-- quorate.yaml --\n"+config))))
+			if problems, ok := errors.AsType[*Problems](err); !ok || len(problems.List) != 1 || problems.List[0].Key != key {
+				t.Errorf("got %v, want only what the section lacks", err)
+			}
+		})
+	}
+}
+
 func TestAdminFollowsTheAuthorizer(t *testing.T) {
 	certificates := []Listener{{TLS: ListenerTLS{Cert: "c", Key: "k", ClientAuth: "require"}}}
 	for _, tt := range []struct {
