@@ -87,6 +87,15 @@ func startCluster(t *testing.T, backend string, session time.Duration) *cluster 
 	c := newCluster(t, backend, session)
 	must.NoError(t, c.Start(step(t)))
 	c.admin(t, "cluster", "health", "--wait")
+	founders := 0
+	for _, n := range c.Nodes() {
+		log, err := n.Log()
+		must.NoError(t, err)
+		founders += strings.Count(log, "created the first user")
+	}
+	if founders > 1 {
+		t.Errorf("%d nodes created the first user, and each failed the logins that were under way", founders)
+	}
 	c.admin(t, "user", "create", "alice", "--new-password-file", c.file("right/alice/password"))
 	c.admin(t, "acl", "add", "--user", "alice", "--operation", "write", "--topic", "orders")
 	c.admin(t, "topic", "create", "orders", "-p", "3") // waits for every broker

@@ -54,8 +54,10 @@ func (d *securityDecider) alterScramCredentials(req *kmsg.AlterUserSCRAMCredenti
 	for _, u := range req.Upsertions {
 		changeOf(u.Name).add(credentialUpdate(u))
 	}
+	refusal := d.checkFirstUser(req)
 	for i := range resp.Results {
 		out := &resp.Results[i]
+		changes[out.User].err = cmp.Or(refusal, changes[out.User].err)
 		out.ErrorCode, out.ErrorMessage = result(d.changeUser(out.User, changes[out.User]))
 	}
 	return resp

@@ -20,8 +20,7 @@ const (
 	retryPause     = time.Second
 )
 
-// Founder creates the first user. Brokers that start together may each do so, with the same
-// password.
+// Founder creates the first user. Brokers that start together may each try, and the controller accepts one.
 type Founder struct {
 	Name, PasswordFile string // without a name, there is nothing to do
 
@@ -62,7 +61,7 @@ func (f *Founder) create(ctx context.Context) error {
 	if err := f.raiseLevel(ctx); err != nil {
 		return fmt.Errorf("users need feature level %d: %w", metadata.SecurityLevel, err)
 	}
-	if len(f.Images.Current().ScramUsers()) > 0 {
+	if f.hasUsers() {
 		return nil
 	}
 	password, err := auth.ReadSecretFile(f.PasswordFile)
@@ -73,11 +72,15 @@ func (f *Founder) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	controller.AskForFirstUser(req)
 	resp, err := req.RequestWith(ctx, requestor(f.Decisions.Do))
 	if err != nil {
 		return err
 	}
 	for _, result := range resp.Results {
+		if protocol.ErrorCode(result.ErrorCode) == protocol.DuplicateResource && f.hasUsers() {
+			return nil // another broker was faster
+		}
 		if err := refusal(result.ErrorCode, result.ErrorMessage); err != nil {
 			return err
 		}
@@ -85,6 +88,8 @@ func (f *Founder) create(ctx context.Context) error {
 	f.Log.Info("created the first user", "user", f.Name)
 	return nil
 }
+
+func (f *Founder) hasUsers() bool { return len(f.Images.Current().ScramUsers()) > 0 }
 
 // raiseLevel raises the feature level of an empty cluster so that it can have users. If a founding
 // node restarts before the last founder arrives, the controller leaves the level to the operator,

@@ -1,0 +1,35 @@
+package controller
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/test/must"
+)
+
+func TestTheFirstUserIsCreatedOnce(t *testing.T) {
+	r := roundAt(t, metadata.SecurityLevel)
+	for _, tt := range []struct {
+		salt string
+		want protocol.ErrorCode
+	}{{"first", protocol.None}, {"second", protocol.DuplicateResource}} {
+		req := &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []upsertion{password("admin", 4096)}}
+		req.Upsertions[0].Salt = []byte(tt.salt)
+		AskForFirstUser(req)
+		sealed, err := seal(req) // as from another broker
+		must.NoError(t, err)
+		_, forwarded, err := unseal(sealed.RequestData)
+		must.NoError(t, err)
+		resp := r.security.alterScramCredentials(forwarded.(*kmsg.AlterUserSCRAMCredentialsRequest))
+		stored, _ := r.security.draft.delta.ScramCredential("admin", metadata.ScramSHA256)
+		if got := code(resp.Results[0].ErrorCode); got != tt.want || string(stored.Salt) != "first" {
+			t.Errorf("the %s broker got %v, and the salt is %q; want %v and the first salt", tt.salt, got, stored.Salt, tt.want)
+		}
+	}
+	if got := upsert(r, password("admin", 4096)); got != protocol.None {
+		t.Errorf("a change of the password got %v", got)
+	}
+}
