@@ -54,3 +54,16 @@ func TestBrokerConfig(t *testing.T) {
 	s.fails(cli.ExitUsage, "is given more than once", "broker config set log.cleaner.threads=5 log.cleaner.threads=6")
 	s.ok(`\nlog.cleaner.threads 1 default 1\n(.*\n)*message.max.bytes 2000 cluster 1\n`, "broker config get --all")
 }
+
+func TestSettingsThatAreListedOnlyWhileSet(t *testing.T) {
+	s := newSession(t)
+	s.ok(`\nnum.io.threads 4 cluster 1\n$`, "broker config set num.io.threads=4")
+	for _, command := range []string{"unset", "unset", "get"} {
+		s.ok(`\nnum.io.threads - default 1\n$`, "broker config "+command+" num.io.threads")
+		if s.stderr != "" {
+			t.Errorf("%s printed %q on standard error", command, s.stderr)
+		}
+	}
+	s.ok("", "topic create t")
+	s.ok("internal.segment.bytes unset", "topic alter t --unset internal.segment.bytes")
+}

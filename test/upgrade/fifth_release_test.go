@@ -41,6 +41,12 @@ func TestFifthReleaseSamples(t *testing.T) {
 		if _, errs, _ := s.Run(ctx, append(deadLetters, "--bootstrap", s.Node(1).Client)...); !strings.Contains(errs, "requires feature level 8") {
 			t.Errorf("naming a dead-letter topic at level 7 printed %q", errs)
 		}
+		last := fmt.Sprint(s.Nodes()[len(s.Nodes())-1].ID)
+		quorate(ctx, t, s.Cluster, "broker", "config", "set", "disk.max.bytes=1000000000000", "--broker", last)
+		out, errs, err := s.Run(ctx, "broker", "config", "unset", "disk.max.bytes", "--broker", last, "--bootstrap", s.Node(1).Client)
+		if err != nil || errs != "" || !strings.Contains(out, "default") {
+			t.Errorf("unsetting a setting that level 7 does not list printed %q and %q (%v)", out, errs, err)
+		}
 		raiseLevel(ctx, t, s.Cluster)
 		quorate(ctx, t, s.Cluster, deadLetters...)
 		s.checkJobs(ctx, t)

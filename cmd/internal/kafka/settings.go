@@ -84,14 +84,32 @@ func DescribeSettings(ctx context.Context, broker kmsg.Requestor, kind kmsg.Conf
 	return all, failure.ExplainCode(r.ErrorCode, r.ErrorMessage)
 }
 
-// CheckKeys returns an error if one of the keys is not among the known settings.
-func CheckKeys(known map[string]describedSetting, keys []string) error {
+// CompleteSettings adds to a description those of the keys that it lacks, and fails if one is no setting. A broker leaves
+// out a setting that has its default, if it is internal or needs a higher feature level.
+func CompleteSettings(described map[string]describedSetting, kind kmsg.ConfigResourceType, keys []string) error {
 	for _, key := range keys {
-		if _, ok := known[key]; !ok {
+		if _, ok := described[key]; ok {
+			continue
+		}
+		def, ok := lookupFor(kind)(key)
+		if !ok {
 			return fmt.Errorf("there is no setting %q", key)
 		}
+		described[key] = describedSetting{Name: key, Value: &def.Default, Source: kmsg.ConfigSourceDefaultConfig}
 	}
 	return nil
+}
+
+// lookupFor returns the function that finds the settings of a topic, group or broker by name.
+func lookupFor(kind kmsg.ConfigResourceType) func(name string) (settings.Setting, bool) {
+	switch kind {
+	case kmsg.ConfigResourceTypeTopic:
+		return settings.Topic
+	case kmsg.ConfigResourceTypeGroupConfig:
+		return settings.Group
+	default:
+		return settings.Broker
+	}
 }
 
 // SettingsChange sets and unsets settings of one topic, one group, one broker or all brokers. It is applied atomically.
@@ -129,7 +147,10 @@ func (c SettingsChange) Unset() []string {
 func (c SettingsChange) Send(ctx context.Context, broker kmsg.Requestor, model string) error {
 	if unset := c.Unset(); len(unset) > 0 {
 		known, err := DescribeSettings(ctx, broker, c.Kind, model)
-		if err := cmp.Or(err, CheckKeys(known, unset)); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := CompleteSettings(known, c.Kind, unset); err != nil {
 			return err
 		}
 	}
@@ -165,12 +186,12 @@ func (c SettingsChange) Warn(cmd *cobra.Command, lookup func(name string) (setti
 
 // ShownIn reports whether a broker that describes these settings has seen the change.
 func (c SettingsChange) ShownIn(described map[string]describedSetting) bool {
-	source, lookup := kmsg.ConfigSourceDynamicBrokerConfig, settings.Broker
+	source, lookup := kmsg.ConfigSourceDynamicBrokerConfig, lookupFor(c.Kind)
 	switch {
 	case c.Kind == kmsg.ConfigResourceTypeTopic:
-		source, lookup = kmsg.ConfigSourceDynamicTopicConfig, settings.Topic
+		source = kmsg.ConfigSourceDynamicTopicConfig
 	case c.Kind == kmsg.ConfigResourceTypeGroupConfig:
-		source, lookup = kmsg.ConfigSourceGroupConfig, settings.Group
+		source = kmsg.ConfigSourceGroupConfig
 	case c.Name == "":
 		source = kmsg.ConfigSourceDynamicDefaultBrokerConfig
 	}

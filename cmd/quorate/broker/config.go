@@ -214,7 +214,7 @@ func readBrokerSettings(ctx context.Context, client *kgo.Client, brokers []int32
 			errs = append(errs, failure.Of("broker "+brokerName(id), err))
 			continue
 		}
-		if err := kafka.CheckKeys(described, keys); err != nil {
+		if err := kafka.CompleteSettings(described, kmsg.ConfigResourceTypeBroker, keys); err != nil {
 			return []settingRow{}, fmt.Errorf("%w; see quorate broker config get --all", err)
 		}
 		for key, s := range described {
