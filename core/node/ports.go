@@ -25,6 +25,8 @@ type Port struct {
 	// From is who connects: clients, operators, nodes, or none on a node that others cannot join.
 	From string `json:"from"`
 	Use  Use    `json:"use"`
+	// Retiring marks the port of the backend that a switch is leaving. It is needed until that switch has ended.
+	Retiring bool `json:"retiring,omitempty"`
 	// Setting is the key that changes the port.
 	Setting string `json:"setting"`
 }
@@ -89,7 +91,7 @@ func (l *portList) addBackends(purpose string, use Use, listeners []backend.List
 	}
 	for _, x := range listeners {
 		if x.Backend != configs.Solo && portOf(x.Listen) != 0 {
-			l.add(Port{Listen: x.Listen, Advertise: x.Advertise, Purpose: purpose, Backend: x.Backend, From: from, Use: use, Setting: x.Setting})
+			l.add(Port{Listen: x.Listen, Advertise: x.Advertise, Purpose: purpose, Backend: x.Backend, From: from, Use: use, Retiring: x.Retiring, Setting: x.Setting})
 		}
 	}
 }

@@ -8,8 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestPorts(t *testing.T) {
@@ -82,5 +85,37 @@ func TestPorts(t *testing.T) {
 				t.Error("the data directory was created")
 			}
 		})
+	}
+}
+
+func TestPortsAtTheEndOfASwitch(t *testing.T) {
+	cfg, err := configs.Load(configs.Source{Env: []string{"QUORATE_CLUSTER__BIND=127.0.0.1:7001", "QUORATE_NODE__DATA_DIR=" + t.TempDir()}})
+	must.NoError(t, err)
+	dir, err := datadir.Open(cfg.Node.DataDir, node.Identity(cfg))
+	must.NoError(t, err)
+	defer dir.Close()
+	must.NoError(t, dir.SetReplica(datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled}))
+	old, next := chain.Generation{Backend: "etcd-raft"}, chain.Generation{Number: 1, Backend: "hashicorp-raft"}
+	cfg.Consensus.Backend = next.Backend
+	for _, step := range []struct {
+		state chain.State
+		want  string
+	}{
+		{chain.State{Current: old, Next: &next, Highest: 1}, "7101 always false|7301 always false"},
+		{chain.State{Current: next, Previous: &old, Highest: 1}, "7101 switch true|7301 always false"},
+		{chain.State{Current: next, Highest: 1}, "7101 switch false|7301 always false"},
+	} {
+		must.NoError(t, dir.SetGenerations(step.state))
+		ports, _, err := node.Ports(cfg)
+		must.NoError(t, err)
+		var got []string
+		for _, p := range ports {
+			if p.Purpose == "metadata" {
+				got = append(got, fmt.Sprintf("%d %s %t", p.Port, p.Use, p.Retiring))
+			}
+		}
+		if strings.Join(got, "|") != step.want {
+			t.Errorf("got %q, want %q", got, step.want)
+		}
 	}
 }

@@ -1,7 +1,10 @@
 package config
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -38,6 +41,9 @@ Nothing is started, and the node may be running.`,
 		}
 		for _, why := range unusable {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", cli.Printable(why.Error()))
+		}
+		if _, err := os.Stat(cfg.Node.DataDir); errors.Is(err, fs.ErrNotExist) {
+			fmt.Fprintln(cmd.ErrOrStderr(), "note: node/data_dir does not exist here, so these are the ports of a new node; a switch changes them")
 		}
 		var rows [][]any
 		for _, p := range ports {
@@ -78,6 +84,9 @@ func visitorsOf(p node.Port) string {
 }
 
 func timeOf(p node.Port) string {
+	if p.Retiring {
+		return "until the switch from it has ended"
+	}
 	return map[node.Use]string{
 		node.Always:      "always",
 		node.AsVoter:     "once this observer is promoted",

@@ -17,13 +17,15 @@ type Listener struct {
 	Backend, Listen, Advertise string
 	// Setting is the key that changes the address.
 	Setting string
+	// Retiring marks the backend that the metadata log has just left. It runs until every member knows that.
+	Retiring bool
 }
 
 // Listeners are the addresses that a node's backends bind, or may come to bind without a change of their settings.
 type Listeners struct {
-	// Running belong to the generations of the metadata log that are in use.
+	// Running belong to the generations of the metadata log that are in use or being prepared.
 	Running []Listener
-	// AfterSwitch belong to the backends that the metadata log may switch to.
+	// AfterSwitch belong to the backends that the metadata log may switch to, or back to.
 	AfterSwitch []Listener
 	ForTopics   []Listener
 	// Unusable says why some backends that are not in use have no address.
@@ -54,7 +56,12 @@ func (l *Listeners) addMetadata(cfg configs.Config) error {
 		if err != nil {
 			return err
 		}
-		l.Running = append(l.Running, listener)
+		listener.Retiring = r.logs.Previous != nil && g.Number == r.logs.Previous.Number
+		if listener.Retiring {
+			l.AfterSwitch = append(l.AfterSwitch, listener)
+		} else {
+			l.Running = append(l.Running, listener)
+		}
 	}
 	for _, d := range r.successors() {
 		listener, err := listenerOf(cfg, d)
