@@ -2,10 +2,12 @@ package hashicorpraft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
+	"net"
 	"slices"
 
 	"github.com/hashicorp/go-hclog"
@@ -46,10 +48,16 @@ func (l logger) minor(level hclog.Level, msg string) bool {
 	return l.terse && msg != "election won" && (level < hclog.Error || slices.Contains(routine, msg))
 }
 
+// closedHere reports whether arg is the error of a connection that this process has closed, as it does when it stops.
+func closedHere(arg any) bool {
+	err, ok := arg.(error)
+	return ok && errors.Is(err, net.ErrClosed)
+}
+
 // Log implements hclog.Logger.
 func (l logger) Log(level hclog.Level, msg string, args ...any) {
 	to, known := levels[level]
-	if l.minor(level, msg) {
+	if l.minor(level, msg) || slices.ContainsFunc(args, closedHere) {
 		to = min(to, slog.LevelDebug)
 	}
 	if !known || !l.to.Enabled(context.Background(), to) {
