@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus/sdk/logqueue"
@@ -19,18 +20,27 @@ func newLogQueue(stderr io.Writer, level string) *logqueue.Writer {
 	})
 }
 
-// lastWordsFirst writes to a queue, and waits briefly after a line with the attribute exit_code. A backend logs such a
-// line right before it calls os.Exit, which would discard the queue.
-type lastWordsFirst struct {
+// promptLog writes to a queue, and waits briefly until the line has left the process, because a panic or os.Exit would
+// discard the queue. After one wait in vain, it does not wait again until the reader has caught up.
+type promptLog struct {
 	queue *logqueue.Writer
 	wait  time.Duration
+	// lastWait always applies to a line with the attribute exit_code, which a backend logs right before it exits.
+	lastWait time.Duration
+	behind   atomic.Bool
 }
 
 // Write implements io.Writer.
-func (w lastWordsFirst) Write(line []byte) (int, error) {
+func (w *promptLog) Write(line []byte) (int, error) {
+	keepsUp := !w.behind.Load() || w.queue.Empty()
 	n, err := w.queue.Write(line)
-	if bytes.Contains(line, []byte(`"exit_code":`)) {
+	switch {
+	case bytes.Contains(line, []byte(`"exit_code":`)):
+		w.queue.Flush(w.lastWait)
+	case keepsUp:
+		began := time.Now()
 		w.queue.Flush(w.wait)
+		w.behind.Store(time.Since(began) >= w.wait)
 	}
 	return n, err
 }

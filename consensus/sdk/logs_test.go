@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestLogLinesUseHclogFormat(t *testing.T) {
@@ -63,9 +65,32 @@ func TestTheLineBeforeAnExitIsWritten(t *testing.T) {
 		time.Sleep(5 * time.Millisecond) // a slow reader
 		return out.Write(p)
 	}), "")
-	slog.New(newLogHandler(lastWordsFirst{q, time.Minute}, "")).Error("the backend cannot continue", "exit_code", 70)
+	slog.New(newLogHandler(&promptLog{queue: q, lastWait: time.Minute}, "")).Error("the backend cannot continue", "exit_code", 70)
 	if !strings.Contains(out.String(), "cannot continue") {
 		t.Errorf("stderr has %q, want the line", out.String())
+	}
+}
+
+func TestALogWaitsOnlyOnceForAReaderThatHasStopped(t *testing.T) {
+	read := make(chan string)
+	w := &promptLog{wait: time.Millisecond, queue: newLogQueue(writerFunc(func(p []byte) (int, error) {
+		read <- string(p)
+		return len(p), nil
+	}), "")}
+	_, _ = w.Write([]byte("one\n"))
+	w.wait = time.Hour
+	_, _ = w.Write([]byte("two\n"))
+	if !w.behind.Load() {
+		t.Error("the log has waited again")
+	}
+	for got := ""; got != "one\ntwo\n"; {
+		got += <-read
+	}
+	must.Eventually(t, "an empty queue", w.queue.Empty)
+	go func() { <-read }()
+	_, _ = w.Write([]byte("three\n"))
+	if w.behind.Load() {
+		t.Error("the log does not wait for a reader that has caught up")
 	}
 }
 

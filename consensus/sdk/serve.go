@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 
@@ -26,6 +27,8 @@ const (
 	hostGoneGrace = 700 * time.Millisecond
 	// lastAnswer is how long the final response is given to reach the host.
 	lastAnswer = 100 * time.Millisecond
+	// logWait is how long a log line may hold up its goroutine when the host stops reading.
+	logWait = 25 * time.Millisecond
 )
 
 // Option changes how a backend is served.
@@ -48,8 +51,8 @@ func WithLogger(log *slog.Logger) Option {
 }
 
 // Serve is a plugin's main. It never returns: the process exits with one of the codes of package consensus. It sets
-// slog's default logger to one that writes to stderr in the host's format. Nothing may be written to stdout before
-// calling it.
+// slog's default logger to one that writes to stderr in the host's format. Write nothing to stdout before
+// calling it: brokers of earlier releases refuse such a plugin.
 func Serve(b consensus.Backend, opts ...Option) {
 	os.Exit(serve(b, opts))
 }
@@ -68,7 +71,7 @@ func serve(b consensus.Backend, opts []Option) int {
 	level := os.Getenv(LogLevelKey)
 	logs := newLogQueue(os.Stderr, level)
 	defer logs.Flush(lastAnswer)
-	slog.SetDefault(slog.New(newLogHandler(lastWordsFirst{logs, lastAnswer}, level)))
+	slog.SetDefault(slog.New(newLogHandler(&promptLog{queue: logs, wait: logWait, lastWait: lastAnswer}, level)))
 
 	s := NewServer(b, opts...)
 	gone := watchHost(s, os.Getenv(HostFDKey))
@@ -96,6 +99,7 @@ func ignoreSignals() {
 
 // servePlugin blocks while go-plugin serves s, and returns false if it could not.
 func servePlugin(s *Server, logs io.Writer) (initialized bool) {
+	restoreOutput := outputRestorer()
 	plugin.Serve(&plugin.ServeConfig{
 		HandshakeConfig: plugin.HandshakeConfig{
 			ProtocolVersion: ProtocolVersion, MagicCookieKey: CookieKey, MagicCookieValue: CookieValue,
@@ -115,10 +119,22 @@ func servePlugin(s *Server, logs io.Writer) (initialized bool) {
 			for _, key := range []string{CookieKey, HostFDKey, wire.HostPIDKey, "PLUGIN_CLIENT_CERT"} {
 				_ = os.Unsetenv(key)
 			}
-			return grpc.NewServer(append(append(opts, wire.ServerCodec()), s.Options()...)...)
+			return grpc.NewServer(append(append(opts, wire.ServerCodec(), restoreOutput), s.Options()...)...)
 		},
 	})
 	return initialized
+}
+
+// outputRestorer returns an option that gives os.Stdout and os.Stderr their present values back. go-plugin replaces
+// them with pipes that a goroutine copies to the host, so a crash would lose the last lines. It does so after the
+// handshake and offers no hook there, but the host's first call comes later still.
+func outputRestorer() grpc.ServerOption {
+	stdout, stderr := os.Stdout, os.Stderr
+	restore := sync.OnceFunc(func() { os.Stdout, os.Stderr = stdout, stderr })
+	return grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+		restore()
+		return handle(ctx, request)
+	})
 }
 
 // waitForEnd waits for a reason to exit, and returns the exit code.

@@ -74,13 +74,23 @@ func (w *Writer) Lost() uint64 {
 	return w.lost
 }
 
+// Empty reports whether everything is written.
+func (w *Writer) Empty() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.empty()
+}
+
+// empty is Empty while w.mu is held.
+func (w *Writer) empty() bool { return !w.writing && len(w.waiting) == 0 }
+
 // Flush waits until everything is written, for at most limit. It returns early if the
 // reader has stalled.
 func (w *Writer) Flush(limit time.Duration) {
 	deadline := time.Now().Add(limit)
 	for {
 		w.mu.Lock()
-		done, progress := !w.writing && len(w.waiting) == 0, w.progress
+		done, progress := w.empty(), w.progress
 		giveUp := deadline
 		if w.writing && w.moved.Add(stalled).Before(deadline) {
 			giveUp = w.moved.Add(stalled)
