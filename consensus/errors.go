@@ -38,6 +38,10 @@ var (
 	ErrShuttingDown     = errors.New("shutting down")
 )
 
+// ErrLogUnused is a cause for ending the context in which a backend runs: no replica needs its log any more. The backend
+// then stops without handing over its leadership, because every successor is stopping too.
+var ErrLogUnused = errors.New("the log is no longer in use")
+
 // Exit codes of a plugin process (rule L8). The broker exits with the same code
 // if the plugin's failure is final.
 const (

@@ -107,7 +107,8 @@ func (h *Host) Run(ctx context.Context) error {
 		var end *attemptError
 		switch h.watch(ctx, i, b) {
 		case cancelled:
-			i.stop(h.spec.Supervision.StopGrace)
+			handOver := !errors.Is(context.Cause(ctx), consensus.ErrLogUnused)
+			i.stop(h.spec.Supervision.StopGrace, handOver)
 			h.stopped()
 			return nil
 		case outdated:

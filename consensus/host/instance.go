@@ -205,12 +205,12 @@ func (i *instance) whyEnded() error {
 }
 
 // stop asks the process to stop, then closes its pipe, then kills it.
-func (i *instance) stop(grace time.Duration) {
+func (i *instance) stop(grace time.Duration, handOver bool) {
 	i.stopping.Store(true)
 	i.cancelMonitor()
 	ctx, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()
-	req := &consensuspb.StopRequest{GraceMs: wire.Millis(grace), TransferLeadership: true}
+	req := &consensuspb.StopRequest{GraceMs: wire.Millis(grace), TransferLeadership: handOver}
 	if _, err := consensuspb.NewConsensusClient(i.proc.conn).Stop(ctx, req); err != nil {
 		i.log.Warn("the consensus plugin did not stop when asked", "error", wire.FromStatus(err))
 	}

@@ -54,7 +54,7 @@ func (h *Host) waitsInVain(i *instance) bool {
 // renew stops a plugin so that it starts again. That is no crash, so it returns nil unless the plugin's disk has failed.
 func (h *Host) renew(i *instance) *attemptError {
 	i.log.Info("restarting the consensus plugin, because its options or secrets have changed")
-	i.stop(min(renewGrace, h.spec.Supervision.StopGrace))
+	i.stop(min(renewGrace, h.spec.Supervision.StopGrace), true)
 	if i.end.code == consensus.ExitStorage {
 		return i.end
 	}

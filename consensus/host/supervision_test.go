@@ -456,3 +456,17 @@ func TestStreamBreaks(t *testing.T) {
 	}
 	leader(t, h, term)
 }
+
+func TestTheLeadershipOfAnUnusedLogIsNotHandedOver(t *testing.T) {
+	t.Parallel()
+	spec := with(t, map[string]any{"transfer": "works"})
+	h, err := Launch(t.Context(), spec, discard())
+	must.NoError(t, err)
+	leader(t, h, 0)
+	ctx, stop := context.WithCancelCause(t.Context())
+	stop(consensus.ErrLogUnused)
+	must.NoError(t, h.Run(ctx))
+	if _, err := os.Stat(filepath.Join(spec.Start.DataDir, "group-1-handed-over")); err == nil {
+		t.Error("the leadership was handed over")
+	}
+}

@@ -13,7 +13,7 @@ import (
 // Each decision to end a leadership has to say why a successor can win.
 func TestEndsOfLeadershipAreListed(t *testing.T) {
 	const page = "docs/adr/0027-an-ill-broker-is-sidelined.md"
-	ends := regexp.MustCompile(`\.TransferLeadership\(|TransferLeadership: true|\.Restart\((why|err|errors\.|fmt\.)|process\.(restart|forceStepDown)\(`)
+	ends := regexp.MustCompile(`\.TransferLeadership\(|TransferLeadership: (true|handOver)|\.Restart\((why|err|errors\.|fmt\.)|process\.(restart|forceStepDown)\(`)
 	onlyPassOn := paths{
 		"consensus/host/operate.go", "core/cluster/chain/client.go", "core/cluster/chain/restart.go", "core/cluster/controller/transfer.go",
 		"core/cluster/observer/contract.go", "core/node/backend/metadata_processes.go", "core/node/backend/process.go", "core/replication/loglet/process.go",

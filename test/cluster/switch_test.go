@@ -64,6 +64,11 @@ func TestSwitchUnderLoad(t *testing.T) {
 	if s := awaitOneBackend(ctx, t, c, c.Backend); s.Generation != uint64(*switches) {
 		t.Errorf("the log is in generation %d after %d switches: an attempt was given up", s.Generation, *switches)
 	}
+	for _, n := range c.Nodes() {
+		if log, err := n.Log(); err != nil || strings.Contains(log, "leadership was not handed over") {
+			t.Errorf("node %d has tried to hand over a log that was retired (%v)", n.ID, err)
+		}
+	}
 	if failed := ch.failed.Load(); failed > 0 {
 		t.Errorf("%d transactions failed", failed)
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -410,6 +411,7 @@ type fakeBackend struct {
 	generation uint64
 	crash      chan struct{}         // closing it fails the backend permanently
 	state      watched.Value[string] // replaces the state in Health
+	unused     atomic.Bool           // it was stopped with ErrLogUnused
 }
 
 func (b *fakeBackend) Run(ctx context.Context) error {
@@ -417,6 +419,7 @@ func (b *fakeBackend) Run(ctx context.Context) error {
 	case <-b.crash:
 		return errBroken
 	case <-ctx.Done():
+		b.unused.Store(errors.Is(context.Cause(ctx), consensus.ErrLogUnused))
 		b.n.note("stop", b.generation)
 		return nil
 	}

@@ -303,7 +303,7 @@ func (m *member) retire(ctx context.Context) {
 // dropOther leaves only the current generation. If that cannot be saved, the next start repeats it.
 func (m *member) dropOther(ctx context.Context) {
 	m.removeFromStore(ctx, m.other.Load())
-	m.other.Load().stop()
+	m.other.Load().stopBecause(consensus.ErrLogUnused)
 	m.other.Store(nil)
 	if err := m.save(State{Current: m.state.Current, Highest: m.state.Highest}); err != nil {
 		m.l.log.Warn("cannot put away an unused metadata log", "error", err)

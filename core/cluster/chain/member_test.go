@@ -35,6 +35,18 @@ func TestSwitchAndSwitchBack(t *testing.T) {
 	})
 }
 
+func TestOnlyTheOldLogStopsWithoutAHandover(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		n := c.node(1)
+		previous := n.backend(0)
+		c.switchTo("new")
+		current := n.backend(1)
+		n.stop()
+		equal(c, "the old log is unused", previous.unused.Load(), true)
+		equal(c, "the new log is unused", current.unused.Load(), false)
+	})
+}
+
 // Invariant 4.
 func TestRestartBeforeEveryStep(t *testing.T) {
 	for _, step := range allSteps {

@@ -10,7 +10,7 @@ import (
 // process is the backend of one generation, from its launch until it has stopped.
 type process struct {
 	Generation
-	cancel   func()
+	cancel   context.CancelCauseFunc
 	launched chan struct{} // closed when link is set; never if the launch fails
 	done     chan struct{} // closed when the backend has stopped or failed permanently
 	link     atomic.Pointer[link]
@@ -19,7 +19,7 @@ type process struct {
 
 // start launches a backend and runs it in the background, until ctx ends or stop is called.
 func start(ctx context.Context, g Generation, launch func(context.Context) (Backend, error)) *process {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	p := &process{Generation: g, cancel: cancel, launched: make(chan struct{}), done: make(chan struct{})}
 	go func() {
 		defer close(p.done)
@@ -36,9 +36,12 @@ func start(ctx context.Context, g Generation, launch func(context.Context) (Back
 }
 
 // stop returns once the backend is gone. A nil process is stopped already.
-func (p *process) stop() {
+func (p *process) stop() { p.stopBecause(context.Canceled) }
+
+// stopBecause is like stop, and tells the backend why.
+func (p *process) stopBecause(cause error) {
 	if p != nil {
-		p.cancel()
+		p.cancel(cause)
 		<-p.done
 	}
 }
