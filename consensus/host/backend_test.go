@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -27,6 +29,7 @@ type fileBackend struct {
 		Transfer   string `json:"transfer"`   // "works" or "hangs"; otherwise there is no successor
 		SlowMillis int    `json:"slow_ms"`    // commit delay
 		Print      string `json:"print"`      // a secret that Start prints on every stream
+		LastWords  string `json:"last_words"` // how Start prints a line right before it exits
 		Endless    int    `json:"endless"`    // entry size of an endless log, in bytes
 	}
 }
@@ -77,6 +80,20 @@ func (b *fileBackend) Validate(options json.RawMessage) []consensus.Diagnostic {
 	return nil
 }
 
+func printAndExit(way string) {
+	switch way {
+	case "os.Stdout":
+		fmt.Fprintln(os.Stdout, "farewell")
+	case "os.Stderr":
+		fmt.Fprint(os.Stderr, "farewell")
+	case "log":
+		log.Print("farewell")
+	case "slog":
+		slog.Default().Info("farewell")
+	}
+	os.Exit(consensus.ExitBug)
+}
+
 func (b *fileBackend) Start(_ context.Context, cfg consensus.StartConfig) error {
 	b.dir = cfg.DataDir
 	if len(cfg.Options) > 0 {
@@ -89,6 +106,9 @@ func (b *fileBackend) Start(_ context.Context, cfg consensus.StartConfig) error 
 			fmt.Fprint(stream, name, " has ", secret[:3]) // in two writes
 			fmt.Fprintln(stream, secret[3:])
 		}
+	}
+	if way := b.options.LastWords; way != "" {
+		printAndExit(way)
 	}
 	if err := outageOf("start"); err != nil {
 		return err

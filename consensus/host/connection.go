@@ -25,7 +25,8 @@ type connection struct {
 	conn     *grpc.ClientConn
 	plugin   *plugin.Client
 	released chan struct{}
-	// In a plugin that serves with go-plugin, os.Stdout and os.Stderr lead to a gRPC stream, which ends in these.
+	// go-plugin leads a plugin's os.Stdout and os.Stderr to a gRPC stream, which ends in these. The SDK undoes that at
+	// the first call, but its earlier releases do not.
 	relayedStdout, relayedStderr *printed
 }
 

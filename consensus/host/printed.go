@@ -60,6 +60,6 @@ func (s *stderrLog) takeStdout(line []byte) {
 	wanted := len(bytes.TrimSpace(line)) > 0 && s.log.Enabled(context.Background(), slog.LevelInfo)
 	if wanted && s.budget.admit(time.Now(), len(line)) {
 		s.reportDropped()
-		s.log.Info("plugin wrote to stdout", "line", s.secrets.Redact(string(line)))
+		s.emit(slog.LevelInfo, "plugin wrote to stdout", slog.String("line", s.secrets.Redact(string(line))))
 	}
 }

@@ -27,7 +27,7 @@ type process struct {
 	sockets  string    // the directory of its socket
 	identity *Identity // the host's; nil if the two authenticate each other by process id
 	death    *os.File  // the pipe's write end; the plugin exits when the host or the kernel closes it
-	stdout   *firstLine
+	stdout   *handshakeFinder
 	stderr   *stderrLog
 }
 
@@ -44,12 +44,13 @@ func startProcess(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc
 	}
 	defer b.close()
 	p := &process{sockets: socketDir, stderr: &stderrLog{log: log}}
-	p.stdout = &firstLine{complete: make(chan struct{}), rest: p.stderr.stdout()}
+	p.stderr.withholding = mayHoldSecrets(spec.Start.Options)
+	p.stdout = newHandshakeFinder(p.stderr.stdout())
 	if err := p.start(spec, b, log); err != nil {
 		return nil, notRun(spec.notStarted(err))
 	}
 	defer context.AfterFunc(ctx, p.Kill)()
-	failed := p.greet(spec, append(p.stderr.secrets.DialOptions(), dial...))
+	failed := p.greet(spec, append(p.stderr.dialOptions(), dial...))
 	changed := b.unchanged(spec) // an interpreter opens its script after the start
 	if failed == nil && changed == nil {
 		return p, nil
@@ -105,14 +106,14 @@ func (p *process) greet(spec Spec, dial []grpc.DialOption) *attemptError {
 	case <-p.stdout.complete:
 	case <-p.Exited():
 	case <-time.After(time.Until(deadline)):
-		return p.silent(spec, p.stdout.text())
+		return p.silent(spec)
 	}
-	line := p.stdout.text()
+	line := p.stdout.greeting().handshake
 	if line == "" {
 		if p.HasExited(time.Until(deadline)) {
 			return p.endedEarly(spec)
 		}
-		return spec.incurable("do not redirect its stdout", "closed its stdout without printing the handshake line")
+		return spec.incurable("do not redirect its stdout", "closed its stdout without printing the handshake line%s", p.printedInstead())
 	}
 	h, failed := spec.parseHandshake(line, p.identity != nil)
 	if failed != nil {
@@ -164,6 +165,7 @@ func (p *process) killHung(grace time.Duration) {
 // reap releases the resources of a process that has exited or failed to start.
 func (p *process) reap() {
 	p.disconnect()
+	p.stderr.release()
 	_ = p.death.Close()
 	_ = removeSockets(p.sockets) // leftovers are removed at the next start
 }

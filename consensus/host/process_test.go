@@ -199,7 +199,7 @@ func TestLaunchErrors(t *testing.T) {
 		{"not executable", external(littered.Start.DataDir+"/hello", ""), consensus.ExitConfig, "is not an executable file"},
 		{"wrong checksum", external(script, strings.Repeat("ab", 32)), consensus.ExitConfig, "has the SHA-256 "},
 		{"another major version", external(future, ""), consensus.ExitConfig, "speaks version 9 of the contract, this broker version 1: install"},
-		{"not a plugin", external(script, fileSum(script)), consensus.ExitConfig, `printed "a banner", but its stdout must begin`},
+		{"not a plugin", external(script, fileSum(script)), consensus.ExitConfig, `ends with "a banner", which is not a handshake line`},
 		{"storage fails", with(func(s *Spec) { s.Start.Options = options(t, map[string]string{"start_error": "storage"}) }), consensus.ExitStorage, "the disk is on fire"},
 		{"the answer is lost", with(func(s *Spec) { s.Start.Options = options(t, map[string]string{"start_error": "unanswered"}) }), consensus.ExitConfig, "(exit status 78); its last error: giving up error=the data is foreign"},
 		{"port in use", with(func(s *Spec) { s.Start.Options = options(t, map[string]string{"start_error": "port"}) }), 1, "address already in use"},

@@ -80,9 +80,11 @@ func (p *process) endedEarly(s Spec) *attemptError {
 	if f := program.Damaged(s.Path); f != nil {
 		return s.incurable(f.Remedy, "%s", f.Problem)
 	}
-	problem := fmt.Sprintf("ended during its start (%s), and printed nothing", p.Ending())
+	problem := fmt.Sprintf("ended during its start (%s)%s", p.Ending(), p.printedInstead())
 	if said := p.stderr.cause(); said != "" {
-		problem = fmt.Sprintf("ended during its start (%s); it said: %s", p.Ending(), said)
+		problem += "; it said: " + said
+	} else if p.printedInstead() == "" {
+		problem += ", and printed nothing"
 	}
 	said := func(pattern string) bool {
 		return slices.ContainsFunc(p.stderr.last(), regexp.MustCompile(pattern).MatchString)
@@ -104,12 +106,20 @@ func (p *process) endedEarly(s Spec) *attemptError {
 	return s.curable("check its arguments and variables, or report this to its author", "%s", problem)
 }
 
-// silent explains why a process that still runs has not completed its first line.
-func (p *process) silent(s Spec, begun string) *attemptError {
-	if begun != "" {
-		return s.incurable("print only the handshake line on stdout, with a newline", "printed %.200q without ending the line", begun)
+// printedInstead continues a sentence about a missing handshake with the plugin's last line on stdout, if there is one.
+func (p *process) printedInstead() string {
+	if last := p.stdout.greeting().lastOther; last != "" {
+		return fmt.Sprintf("; its stdout ends with %.200q, which is not a handshake line", last)
 	}
-	problem := fmt.Sprintf("printed no handshake line on stdout within %s", s.Supervision.StartTimeout)
+	return ""
+}
+
+// silent explains why a process that still runs has not completed its handshake line.
+func (p *process) silent(s Spec) *attemptError {
+	if begun := p.stdout.greeting().handshake; begun != "" {
+		return s.incurable("end the handshake line with a newline", "printed %.200q without ending the line", begun)
+	}
+	problem := fmt.Sprintf("printed no handshake line on stdout within %s%s", s.Supervision.StartTimeout, p.printedInstead())
 	if said := p.stderr.cause(); said != "" {
 		problem += fmt.Sprintf(" (on stderr it said %.200q)", said)
 	}

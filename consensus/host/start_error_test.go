@@ -29,10 +29,11 @@ func TestFailedStartsAreExplained(t *testing.T) {
 		code         int
 		want         string
 	}{
-		{"endless line", "exec cat /dev/zero", 78, "must begin with the handshake"},
-		{"endless lines", "exec yes", 78, `printed "y"`},
-		{"empty line", "echo\n" + servePlugin, 78, `printed ""`},
-		{"text before the handshake", "printf loading\n" + servePlugin, 78, `printed "loading1|1|`},
+		{"only a banner", "echo engine 3.1; echo", 78, `(exit status 0); its stdout ends with "engine 3.1", which is not a handshake line`},
+		{"a banner and a crash", "printf loading; echo oops >&2; exit 3", 1, `"loading", which is not a handshake line; it said: oops`},
+		{"another go-plugin", "echo banner; echo '2|1|unix|/x|grpc|'", 78, `begins its handshake with "2|1" instead of "1|1"`},
+		{"no version", "echo '1||unix|/x|grpc|'", 78, `begins its handshake with "1|"`},
+		{"another network", "echo '1|1|pipe|/x|grpc|'", 78, "invalid address"},
 		{"no certificate", "echo '1|1|unix|/x|grpc|'", 78, "no valid certificate"},
 		{"not gRPC", "echo '1|1|unix|/x'", 78, "instead of grpc"},
 		{"no plugin", "true", 78, "(exit status 0), and printed nothing"},
@@ -69,8 +70,14 @@ func TestPanicAtStartHasItsTraceback(t *testing.T) {
 
 func TestUnansweredCallsEnd(t *testing.T) {
 	slow.Test(t)
+	shell := func(script string) func(*Spec) {
+		return func(s *Spec) { s.Name, s.Path, s.Args = External, "/bin/sh", []string{"-c", script} }
+	}
 	for want, change := range map[string]func(*Spec){
 		"no handshake line":     func(s *Spec) { s.Name, s.Path, s.Args = External, "/bin/sleep", []string{"1000"} },
+		`ends with "y", which`:  shell("exec yes"),
+		`ends with "\x00\x00`:   shell("exec cat /dev/zero"),
+		"without ending the":    shell("printf '1|1|unix|/x|grpc|'; exec sleep 1000"),
 		"answer ValidateConfig": func(s *Spec) { s.Start.Options = []byte(`{"mute": true}`) },
 		"answer Start":          func(s *Spec) { s.Start.Options = []byte(`{"start_error": "hang"}`) },
 		"answer OpenGroup":      func(s *Spec) { s.Groups[0].Name = orderHold },

@@ -42,6 +42,9 @@ type stderrLog struct {
 	failure  string   // the last line of level error, in human-readable form
 	tail     []string // at most tailLines, oldest first
 	worst    []string // at most worstLines warnings and errors, in human-readable form
+
+	withholding bool          // the secrets are not known yet; see withheld.go
+	withheld    []slog.Record // bounded by budget
 }
 
 // Write implements io.Writer.
@@ -61,18 +64,20 @@ func (s *stderrLog) Close() error {
 	return nil
 }
 
-// forward logs a line of size bytes, unless it is part of a flood. The level debug asks for everything.
+// forward logs a line of size bytes, unless it is part of a flood. The level debug asks for everything that need not be
+// kept in memory.
 func (s *stderrLog) forward(size int, level slog.Level, message string, attrs ...slog.Attr) {
 	ctx := context.Background()
-	if s.log.Enabled(ctx, level) && (s.log.Enabled(ctx, slog.LevelDebug) || s.budget.admit(time.Now(), size)) {
+	unlimited := s.log.Enabled(ctx, slog.LevelDebug) && !s.withholding
+	if s.log.Enabled(ctx, level) && (unlimited || s.budget.admit(time.Now(), size)) {
 		s.reportDropped()
-		s.log.LogAttrs(ctx, level, message, attrs...) //nolint:sloglint // the plugin's message, passed on
+		s.emit(level, message, attrs...)
 	}
 }
 
 func (s *stderrLog) reportDropped() {
 	if s.budget.dropped > 0 {
-		s.log.Warn("the plugin writes too much to stderr: lines were dropped", "lines", s.budget.dropped)
+		s.emit(slog.LevelWarn, "the plugin writes too much to stderr: lines were dropped", slog.Int("lines", s.budget.dropped))
 		s.budget.dropped = 0
 	}
 }
@@ -151,7 +156,18 @@ func announcesStorageExit(a slog.Attr) bool {
 	return a.Key == "exit_code" && a.Value.String() == strconv.Itoa(consensus.ExitStorage)
 }
 
+// take handles a line of stderr. A log message may follow a print that lacks its newline.
 func (s *stderrLog) take(line []byte) {
+	if at := bytes.Index(line, []byte(`{"@`)); at > 0 {
+		if _, _, _, ok := parseHclog(line[at:]); ok {
+			s.takeWhole(line[:at])
+			line = line[at:]
+		}
+	}
+	s.takeWhole(line)
+}
+
+func (s *stderrLog) takeWhole(line []byte) {
 	if len(bytes.TrimSpace(line)) == 0 {
 		return
 	}

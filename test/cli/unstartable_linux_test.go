@@ -117,7 +117,6 @@ func TestUnstartablePlugins(t *testing.T) {
 		{"no command", "#!/bin/sh\nexec no-engine\n", "", 78, "no-engine", "PATH"},
 		{"noexec", soloLauncher, `mount --bind my-raft my-raft; mount -o remount,bind,noexec my-raft`, 78, "mounted with noexec", "another file system"},
 		{"no environment", "#!/bin/sh\nexec env -i " + bin + "/quorate plugin serve solo\n", "", 78, "by hand", "pass its environment on"},
-		{"banner", "#!/bin/sh\necho cache size set to 64 MB >&2\necho engine 3.1\n" + soloLauncher, "", 78, `"engine 3.1"`, "to stderr"},
 		{"no module", python + "import no_raft\n", "", 78, "No module named 'no_raft'", "PYTHONPATH"},
 		{"syntax error", python + "def (\n", "", 78, "my-raft\", line 2\n", "correct the script"},
 		{"crash", python + "def recover() -> None: [].ned\nrecover()\n", "", 1, "my-raft\", line 2, in recover\n", "its author"},
@@ -138,6 +137,16 @@ func TestUnstartablePlugins(t *testing.T) {
 			s.want("config validate node.yaml", 0)
 		})
 	}
+}
+
+// A node runs such a plugin, but one of an earlier release does not.
+func TestToolsPointOutABanner(t *testing.T) {
+	t.Parallel()
+	s := pluginSite{t: t, dir: t.TempDir()}
+	s.install("#!/bin/sh\necho engine 3.1\n" + soloLauncher)
+	s.want("config validate node.yaml", 0)
+	s.want("plugin doctor ./my-raft", 1, `"engine 3.1"`, "on stderr", "earlier releases")
+	s.want("plugin verify ./my-raft --only hand", 1, "L7", "engine 3.1")
 }
 
 func TestToolsEndBesideAHelper(t *testing.T) {

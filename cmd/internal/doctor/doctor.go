@@ -189,6 +189,8 @@ func (e *examination) cookie(context.Context) (Finding, error) {
 	ended := p.hasEnded(time.Second)
 	p.kill()
 	switch {
+	case text != "" && ended && p.raw.Wait(0).ExitCode() == consensus.ExitConfig:
+		return bad(checkCookie, onlyHandshake, "when started by hand, it refuses to run, but prints %q on stdout", shorten(text)), nil
 	case text != "":
 		return bad(checkCookie, fix, "when started by hand, it prints %q instead of refusing to run", shorten(text)), nil
 	case !inTime || !ended:

@@ -18,6 +18,8 @@ const (
 	maxSocketPath = 107
 	// coreProtocol is go-plugin's own version.
 	coreProtocol = "1"
+
+	onlyHandshake = "print only the handshake line on stdout, and all else on stderr: brokers of earlier releases refuse the plugin otherwise"
 )
 
 // line is what a plugin prints on stdout: CORE|MAJOR|unix|PATH|grpc|CERTIFICATE.
@@ -34,8 +36,8 @@ func parseLine(text string) (line, Finding) {
 		return line{}, bad(checkHandshake, fix, format, args...)
 	}
 	switch {
-	case len(fields) < 5:
-		return wrong("print only the handshake line on stdout; write log messages to stderr",
+	case len(fields) < 5, strings.HasSuffix(fields[0], coreProtocol) && fields[0] != coreProtocol: // the latter follows a print without a newline
+		return wrong(onlyHandshake,
 			"the first line on stdout is %q, which is not a handshake", shorten(text))
 	case fields[0] != coreProtocol:
 		return wrong("the first field is go-plugin's own version, "+coreProtocol, "the first field is %q", fields[0])

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -57,8 +58,8 @@ const maxLine = 64 << 10
 func (p *process) read(stdout io.Reader) {
 	r := bufio.NewReaderSize(stdout, maxLine)
 	text, _ := r.ReadSlice('\n') // text is empty if stdout closes without output
-	if s := strings.TrimSpace(string(text)); s != "" {
-		p.lines <- s
+	if len(text) > 0 {
+		p.lines <- cmp.Or(strings.TrimSpace(string(text)), "\n") // a blank line counts too
 	}
 	close(p.lines)
 	_, _ = io.Copy(&p.chatter, r)
