@@ -14,7 +14,7 @@ import (
 // filePoll is how often a host that waits to restart a plugin looks for a change of its file.
 const filePoll = 500 * time.Millisecond
 
-// Reload connects a [Host] to a configuration that can change while it runs. All fields but Renews are required.
+// Reload connects a [Host] to a configuration that can change while it runs. All fields but Renews and Failed are required.
 type Reload struct {
 	// Spec is called before each restart. Of its result, the host takes Path, SHA256, Args and Env. It takes Start.Options
 	// with a change of those, or once the plugin has failed to start or is in a crash loop. An error counts as a failed
@@ -22,6 +22,8 @@ type Reload struct {
 	Spec func(context.Context) (Spec, error)
 	// Restarted is called once the last result of Spec runs.
 	Restarted func(Spec, consensus.Description)
+	// Failed is called when a restart has failed, with the spec that was tried. The next result of Spec may avoid its options.
+	Failed func(Spec, error)
 	// Changed returns a channel that is closed at the next change of the configuration. That ends a back-off.
 	Changed func() <-chan struct{}
 	// Renews is called after such a change while the plugin runs. If it returns true, the host stops the plugin, and
@@ -84,9 +86,12 @@ func (h *Host) try(ctx context.Context, b *backoff) (*instance, *attemptError) {
 	h.tried.spec = spec
 	i, end := h.startInstance(ctx, spec)
 	h.tried.outdated = end != nil && (h.tried.outdated || !end.notRun)
-	if end == nil {
+	switch {
+	case end == nil:
 		h.state.setSHA256(spec.Checksum())
 		h.spec.Reload.Restarted(spec, h.Describe())
+	case h.spec.Reload.Failed != nil && ctx.Err() == nil && !errors.Is(end, errRenewed):
+		h.spec.Reload.Failed(spec, end)
 	}
 	return i, end
 }

@@ -92,7 +92,7 @@ func (n *Node) launch(ctx context.Context, p *participant, keeper *identity.Keep
 		return nil, replica, startup.Misconfigured(err)
 	}
 	p.backends.PresumeWish(logs.Current.Backend)
-	c := chain.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: p.backends, State: logs.State}
+	c := chain.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: p.backends, State: logs.State, RefusedReload: p.backends.Config.Refusal}
 	if !replica.Observes() {
 		current := logs.Current
 		if len(members) > 0 {

@@ -13,16 +13,13 @@ func (n *Node) reload() {
 	if n.opts.Reload == nil {
 		return
 	}
-	fresh, err := n.opts.Reload()
-	var keys []string
-	if err == nil {
-		keys, err = n.backends.Reload(fresh)
-	}
+	keys, err := n.backends.Reload(n.opts.Reload)
 	if err != nil {
 		n.log.Error("the configuration cannot be reloaded: the old one stays in effect", "error", err)
 		return
 	}
-	n.log.Info("configuration reloaded", "backend", fresh.Consensus.Backend, "backend_from", fresh.Origins["consensus/backend"].String())
+	now := n.Config()
+	n.log.Info("configuration reloaded", "backend", now.Consensus.Backend, "backend_from", now.Origins["consensus/backend"].String())
 	if len(keys) > maxLoggedKeys {
 		keys = append(slices.Clip(keys[:maxLoggedKeys]), "...")
 	}

@@ -154,6 +154,9 @@ func TestReloadTakesOnlyTheBackend(t *testing.T) {
 	for file, why := range map[string]string{"consensus: {backend: sollo}": "did you mean", "": "sets nothing", "node: {id: 2}": "file of another node"} {
 		s.reload(file)
 		s.AwaitLog(why)
+		if got := s.node.backends.Refusal(); !strings.Contains(got, why) {
+			t.Errorf("got the refusal %q, want one with %q", got, why)
+		}
 	}
 	if chosen := s.node.Config().Consensus.Backend; chosen != "solo" || strings.Contains(s.Logged(), "configuration reloaded") {
 		t.Errorf("a broken file was taken; the choice is %s", chosen)
@@ -163,6 +166,9 @@ func TestReloadTakesOnlyTheBackend(t *testing.T) {
 	s.reload("node: {rack: b}\nconsensus: {backend: external, options: {log_store: seglog, depth: 2}, external: " + s.Plugin("toy", "toy") + "}")
 	s.AwaitLog(`msg="changed settings need a restart" keys=node/rack`)
 	s.AwaitFiles("definitions.json external@1 solo.retired")
+	if got := s.node.backends.Refusal(); got != "" {
+		t.Errorf("the refusal %q outlasts a good reload", got)
+	}
 	if rack := s.node.Config().Node.Rack; rack != "" {
 		t.Errorf("the reload set node/rack to %q", rack)
 	}

@@ -114,9 +114,14 @@ func TestConsensusAsItHappens(t *testing.T) {
 	b.awaitEvent("Node 3 restarted etcd-raft for the metadata log", true)
 	b.Reload("3 of 3")
 
+	must.NoError(t, c.Node(2).SetBackend("<b>raft"), c.Node(2).Reload(step(t)))
+	b.Reload("node 2 refused the last reload")
+	b.Want("<b>raft")
+	b.Check("consensus-reload-refused")
 	must.NoError(t, c.Node(2).SetBackend("hashicorp-raft"))
 	must.NoError(t, c.Node(2).Reload(step(t)))
 	b.Reload("Waiting to switch from etcd-raft to hashicorp-raft")
+	b.WantNot("node 2 refused the last reload; correct")
 	b.Reload("The backend has not changed.")
 	b.WantNot("works as before") // the cluster may have lost its majority meanwhile
 	b.Check("consensus-switch-asked")

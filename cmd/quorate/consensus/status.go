@@ -1,10 +1,12 @@
 package consensus
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,7 +29,8 @@ func newStatus(nodes *adminclient.Nodes) *cobra.Command {
 		Short: "Show the replicas of the metadata log, their plugins, and a switch of backends",
 		Long: `Show the replicas of the metadata log and their plugins. Below the table come the observers
 and, during a switch of backends, which one is configured, which step runs, which nodes it
-waits for, and why it cannot start or was given up.
+waits for, and why it cannot start or was given up. A node that has refused its last reload
+is named with the reason.
 
 On a terminal, the table has only the main columns. --wide adds the log's indexes and each
 plugin's version, checksum, process id and latencies.
@@ -44,12 +47,17 @@ as the leader sees it: in sync, catching up, no answer, silent, or never heard f
 	backend := cmd.Flags().String("wait-for", "", "wait until the cluster has switched to this `backend`, a name or the path of a plugin, and fail after --timeout")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		switched := *backend == ""
+		var refused []string
 		if !switched {
 			wanted, err := identify(*backend)
 			if err != nil {
 				return err
 			}
-			if switched, err = nodes.AwaitStatuses(cmd, func(all []admin.ConsensusStatus) bool { return hasSwitched(all, wanted) }); err != nil {
+			switched, err = nodes.AwaitStatuses(cmd, func(all []admin.ConsensusStatus) bool {
+				refused = refusedReloads(all)
+				return hasSwitched(all, wanted)
+			})
+			if err != nil {
 				return err
 			}
 		}
@@ -64,7 +72,8 @@ as the leader sees it: in sync, catching up, no answer, silent, or never heard f
 		if err := out.Show(cmd.OutOrStdout(), statuses, func(w io.Writer) error { return printStatus(w, table, statuses, restSilent) }); err != nil || switched {
 			return err
 		}
-		return fmt.Errorf("the cluster has not switched to %q within --timeout; every member needs it in consensus/backend, and then SIGHUP", *backend)
+		why := cmp.Or(strings.Join(refused, "; "), "every member needs it in consensus/backend, and then SIGHUP")
+		return fmt.Errorf("the cluster has not switched to %q within --timeout; %s", *backend, why)
 	}
 	return cmd
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/cmd/internal/output"
@@ -107,7 +108,17 @@ func notes(statuses []admin.ConsensusStatus) []string {
 			lines = append(lines, switching.DescribeLostVoter(o.Broker))
 		}
 	}
-	return append(lines, best.Switch.Lines()...)
+	return slices.Concat(lines, best.Switch.Lines(), refusedReloads(statuses))
+}
+
+// refusedReloads prefers a node's own word, because the others learn of it with their heartbeats.
+func refusedReloads(statuses []admin.ConsensusStatus) []string {
+	refused := switching.RefusedReloads{}
+	maps.Copy(refused, bestInformed(statuses).RefusedReloads)
+	for _, s := range statuses {
+		refused[s.Node] = s.RefusedReloads[s.Node]
+	}
+	return refused.Lines()
 }
 
 // authority ranks the nodes: the leader runs a switch, and the others learn of it with their heartbeats.

@@ -227,14 +227,14 @@ func equal(t testing.TB, what string, got, want any) {
 // node is the Node and the Controller of one Log.
 type node struct {
 	*Log
-	c      *cluster
-	id     int32
-	wished watched.Value[string]
-	up     watched.Value[*Log] // nil while the node is stopped
-	loader *metadata.Loader
-	cancel func()
-	tasks  sync.WaitGroup
-	failed chan error // the error of Run
+	c               *cluster
+	id              int32
+	wished, refused watched.Value[string]
+	up              watched.Value[*Log] // nil while the node is stopped
+	loader          *metadata.Loader
+	cancel          func()
+	tasks           sync.WaitGroup
+	failed          chan error // the error of Run
 
 	mu       sync.Mutex
 	saved    State // zero on an observer
@@ -245,6 +245,10 @@ type node struct {
 func (n *node) start() {
 	ctx, cancel := context.WithCancel(n.c.Context())
 	cfg := Config{BrokerID: n.id, ReplicaID: uint64(n.id), Node: n, State: n.saved}
+	cfg.RefusedReload = func() string {
+		why, _ := n.refused.Get()
+		return why
+	}
 	if n.saved.Current.Backend != "" {
 		cfg.Current = n.open(n.saved.Current)
 	}

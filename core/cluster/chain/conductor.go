@@ -95,7 +95,7 @@ func (l *Log) Conduct(ctx context.Context, controller Controller) error {
 		switch {
 		case lead.Role != consensus.LeaderReady:
 			newer = nil
-			c.publish(Status{})
+			c.publish(Status{}, nil)
 		case img.Index >= lead.ReadyIndex && c.act(ctx, controller, lead.Term, img):
 			tick = time.After(decisionInterval)
 		}
@@ -119,8 +119,9 @@ func (c *conductor) act(ctx context.Context, controller Controller, term uint64,
 	c.enterLocked(term)
 	reports := maps.Clone(c.reports)
 	c.mu.Unlock()
-	if len(reports) == 0 && img.Switch.Step == metadata.NoSwitch {
-		c.publish(Status{})
+	refused := refusedReloads(reports, img)
+	if !anyWish(reports) && img.Switch.Step == metadata.NoSwitch {
+		c.publish(Status{}, refused)
 		return false
 	}
 	current, _ := c.l.Generation()
@@ -134,7 +135,7 @@ func (c *conductor) act(ctx context.Context, controller Controller, term uint64,
 		silent: controller.Silent, elapsed: time.Since(c.since),
 	}
 	next, status := s.decide()
-	c.publish(status)
+	c.publish(status, refused)
 	if next == nil {
 		return true
 	}
@@ -148,6 +149,27 @@ func (c *conductor) act(ctx context.Context, controller Controller, term uint64,
 	return true
 }
 
+func anyWish(reports map[int32]report) bool {
+	for _, r := range reports {
+		if r.Wish.Backend != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// refusedReloads leaves out the brokers that are down, because they read their files again when they start.
+func refusedReloads(reports map[int32]report, img *metadata.Image) map[int32]string {
+	refused := map[int32]string{}
+	for id, r := range reports {
+		b, registered := img.Broker(id)
+		if registered && !b.Fenced && r.RefusedReload != "" {
+			refused[id] = r.RefusedReload
+		}
+	}
+	return refused
+}
+
 // members counts a call of ChangeMembers as pending even before the backend has seen it.
 func (c *conductor) members(ctx context.Context) (consensus.Membership, error) {
 	ctx, cancel := context.WithTimeout(ctx, membersTimeout)
@@ -159,10 +181,10 @@ func (c *conductor) members(ctx context.Context) (consensus.Membership, error) {
 }
 
 // publish passes the status to the brokers' next heartbeats, and logs what is new in it.
-func (c *conductor) publish(s Status) {
+func (c *conductor) publish(s Status, refused map[int32]string) {
 	var encoded []byte
-	if len(s.Wishes) > 0 || s.Step != "" {
-		encoded = c.l.encode(s)
+	if len(s.Wishes) > 0 || s.Step != "" || len(refused) > 0 {
+		encoded = c.l.encode(notice{Status: s, RefusedReloads: refused})
 	}
 	c.mu.Lock()
 	c.status = encoded

@@ -65,6 +65,29 @@ func TestEveryNodeSaysWhyNoSwitchStarts(t *testing.T) {
 	})
 }
 
+func TestEveryNodeKnowsOfARefusedReload(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		refuse := func(why string) {
+			c.node(3).refused.Set(why)
+			c.node(3).reported.Wake() // stands for the next regular heartbeat
+			pass(time.Second)
+		}
+		refuse("a typing error")
+		for _, n := range c.nodes {
+			equal(c, "refused reloads", n.RefusedReloads(), "map[3:a typing error]")
+			equal(c, "status", n.Switch(), Status{})
+		}
+		c.node(1).wished.Set("new")
+		c.node(2).wished.Set("new")
+		pass(time.Second)
+		equal(c, "obstacle", c.node(2).Switch().Blocked, "new is not in effect on every member yet, because node 3 refused the last reload")
+		refuse("")
+		for _, n := range c.nodes {
+			equal(c, "refused reloads", n.RefusedReloads(), "map[]")
+		}
+	})
+}
+
 func TestHeartbeatsAreEmptyWithoutASwitch(t *testing.T) {
 	inCluster(t, 3, func(c *cluster) {
 		c.switchTo("new")

@@ -146,7 +146,11 @@ func (s situation) obstacle(to string) (nodes []int32, reason string) {
 		}
 		return nodes, fmt.Sprintf("a switch needs every member of the metadata log: start %s, %s", named(nodes), otherwise)
 	}
-	if nodes = brokers(members, func(m consensus.Member) bool { return s.report(m).Wish.Backend != to }); len(nodes) > 0 {
+	unwilling := func(m consensus.Member) bool { return s.report(m).Wish.Backend != to }
+	if nodes = brokers(members, func(m consensus.Member) bool { return unwilling(m) && s.report(m).RefusedReload != "" }); len(nodes) > 0 {
+		return nodes, fmt.Sprintf("%s is not in effect on every member yet, because %s refused the last reload", to, named(nodes))
+	}
+	if nodes = brokers(members, unwilling); len(nodes) > 0 {
 		return nodes, fmt.Sprintf("%s is not configured on every member yet: set consensus/backend on %s, and send SIGHUP or restart", to, named(nodes))
 	}
 	if nodes = brokers(members, unchecked); len(nodes) > 0 {

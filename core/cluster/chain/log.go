@@ -26,7 +26,7 @@ type Log struct {
 	current watched.Value[*link] // nil on an observer
 	image   watched.Value[*metadata.Image]
 	state   atomic.Pointer[State]  // published by member
-	told    atomic.Pointer[Status] // from the last heartbeat's response
+	told    atomic.Pointer[notice] // from the last heartbeat's response
 	// changing counts the calls of ChangeMembers in progress.
 	changing atomic.Int32
 	halted   atomic.Bool

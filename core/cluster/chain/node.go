@@ -69,6 +69,8 @@ type Config struct {
 	State State
 	// Current is the backend of State.Current, launched but not yet run. It is nil on an observer.
 	Current Backend
+	// RefusedReload returns why the node's last reload has not taken effect, or "". It may be nil, and never blocks.
+	RefusedReload func() string
 
 	// PrepareTimeout is how long the new backend has to start and commit on all members. Default 20 s.
 	PrepareTimeout time.Duration

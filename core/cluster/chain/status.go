@@ -58,12 +58,20 @@ type Status struct {
 	GivenUp string `json:"given_up,omitempty"`
 }
 
-// report is what a member's heartbeat says while it has a wish or a switch is under way.
+// notice is the controller's answer to heartbeats, while it has anything to say.
+type notice struct {
+	Status
+	// RefusedReloads has the reason of each member whose last reload has not taken effect.
+	RefusedReloads map[int32]string `json:"refused_reloads,omitempty"`
+}
+
+// report is what a member's heartbeat says while it has a wish or a refused reload, or a switch is under way.
 type report struct {
 	Replica uint64 `json:"replica"`
 	// Generation is the current generation on the member's disk.
-	Generation uint64 `json:"generation"`
-	Wish       Wish   `json:"wish,omitzero"` // zero if the member runs the backend that it wishes
+	Generation    uint64 `json:"generation"`
+	Wish          Wish   `json:"wish,omitzero"` // zero if the member runs the backend that it wishes
+	RefusedReload string `json:"refused_reload,omitempty"`
 	progress
 }
 
@@ -81,7 +89,7 @@ func shorten(text string) string {
 func (l *Log) Switch() Status {
 	var s Status
 	if told := l.told.Load(); told != nil {
-		s = *told
+		s = told.Status
 	}
 	img, _ := l.image.Get()
 	s = s.reconciled(img.Switch)
@@ -98,6 +106,27 @@ func (l *Log) Switch() Status {
 		s.Wishes = wishes
 	}
 	return s
+}
+
+// RefusedReloads returns why the last reload has not taken effect on this node, and on the members that the controller
+// has named.
+func (l *Log) RefusedReloads() map[int32]string {
+	refused := map[int32]string{}
+	if told := l.told.Load(); told != nil {
+		maps.Copy(refused, told.RefusedReloads)
+	}
+	delete(refused, l.cfg.BrokerID)
+	if why := l.refusedReload(); why != "" {
+		refused[l.cfg.BrokerID] = why
+	}
+	return refused
+}
+
+func (l *Log) refusedReload() string {
+	if l.cfg.RefusedReload == nil {
+		return ""
+	}
+	return shorten(l.cfg.RefusedReload())
 }
 
 // reconciled lets the recorded state decide when a switch ends. The controller's status arrives with a heartbeat, so it
@@ -147,8 +176,8 @@ func (l *Log) Report() ([]byte, <-chan struct{}) {
 	if k == nil {
 		return nil, changed
 	}
-	r := report{Replica: l.cfg.ReplicaID, Generation: k.Number, Wish: l.wish(k)}
-	if img, _ := l.image.Get(); r.Wish.Backend == "" && img.Switch.Step == metadata.NoSwitch {
+	r := report{Replica: l.cfg.ReplicaID, Generation: k.Number, Wish: l.wish(k), RefusedReload: l.refusedReload()}
+	if img, _ := l.image.Get(); r.Wish.Backend == "" && r.RefusedReload == "" && img.Switch.Step == metadata.NoSwitch {
 		return nil, changed
 	}
 	if t := l.member.trial.Load(); t != nil {
@@ -163,12 +192,12 @@ func (l *Log) Told(status []byte) {
 		l.told.Store(nil)
 		return
 	}
-	var s Status
-	if err := json.Unmarshal(status, &s); err != nil {
+	var n notice
+	if err := json.Unmarshal(status, &n); err != nil {
 		l.log.Debug("the controller's status of the switch is malformed", "error", err)
 		return
 	}
-	l.told.Store(&s)
+	l.told.Store(&n)
 }
 
 func (l *Log) encode(message any) []byte {

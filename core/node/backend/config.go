@@ -25,6 +25,7 @@ type Config struct {
 	resurvey chan struct{}
 	// readings belongs to the goroutine that reloads.
 	readings *configs.Readings
+	refusals refusals
 
 	mu      sync.Mutex
 	chosen  chosen
@@ -58,21 +59,34 @@ func NewConfig(cfg configs.Config) *Config {
 // Current returns the configuration of the start, with the backends as they were last reloaded.
 func (c *Config) Current() configs.Config { return c.get().cfg }
 
-// Reload takes the choice and the definitions of backends from a new reading of the config file, unless that must not take
-// effect. It returns the other keys that have changed.
-func (c *Config) Reload(fresh configs.Config) (needRestart []string, _ error) {
-	if err := sameNode(c.started, fresh); err != nil {
-		return nil, err
+// Reload reads the config file again, and takes the choice and the definitions of backends from it, unless they must not
+// take effect. It returns the other keys that have changed.
+func (c *Config) Reload(read func() (configs.Config, error)) (needRestart []string, _ error) {
+	fresh, err := read()
+	if err == nil {
+		err = c.admit(fresh)
 	}
-	logs, err := datadir.GenerationsOf(c.started.Node.DataDir)
+	c.refusals.ofFile(err)
 	if err != nil {
-		return nil, err
-	}
-	if err := c.readings.Admit(fresh, logs.Current.Backend); err != nil {
 		return nil, err
 	}
 	return c.take(fresh), nil
 }
+
+// admit returns why a reading must not take effect, or nil.
+func (c *Config) admit(fresh configs.Config) error {
+	if err := sameNode(c.started, fresh); err != nil {
+		return err
+	}
+	logs, err := datadir.GenerationsOf(c.started.Node.DataDir)
+	if err != nil {
+		return err
+	}
+	return c.readings.Admit(fresh, logs.Current.Backend)
+}
+
+// Refusal returns why the last reload has not taken effect, or not for every plugin. It is empty otherwise.
+func (c *Config) Refusal() string { return c.refusals.String() }
 
 // Wish returns the backend that the node wants for the metadata log, and a channel that is closed when that changes.
 func (c *Config) Wish() (chain.Wish, <-chan struct{}) {

@@ -202,7 +202,7 @@ func (md *Metadata) outdated(name string) bool {
 		return false
 	}
 	started := *p.configured.Load()
-	if !configs.IsBuiltIn(name) { // see restarts.renews
+	if md.Embed == nil { // see restarts.renews
 		started.Options = now.Options
 	}
 	return !reflect.DeepEqual(started, now)

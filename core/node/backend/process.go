@@ -46,7 +46,7 @@ type plan struct {
 
 	// accept, if set, checks a backend that has started.
 	accept func(consensus.Description) error
-	// redefine returns how to restart the plugin under a configuration. It is not called for a built-in backend.
+	// redefine returns how to restart the plugin under a configuration.
 	redefine func(ctx context.Context, cfg configs.Config, running definition) (definition, error)
 	// canRestart, if set, returns why no restart can succeed.
 	canRestart func() error
@@ -57,7 +57,8 @@ type plan struct {
 // launch starts a backend, which gets the current build at each restart, and renewed certificates. The caller must run it.
 func (l Launcher) launch(ctx context.Context, p plan) (*process, error) {
 	spec := p.spec
-	spec.Reload = newRestarts(l, p).reload()
+	restarts := newRestarts(l, p)
+	spec.Reload = restarts.reload()
 	started, err := p.start(ctx, spec)
 	if err != nil {
 		return nil, err
@@ -69,7 +70,7 @@ func (l Launcher) launch(ctx context.Context, p plan) (*process, error) {
 	}
 	l.report(spec, started.Describe())
 	unwatch := watchPluginTLS(p.definition.tlsKey(), p.tls, spec.Start.Peer.TLS, l.Certificates, started)
-	return &process{plugin: started, unwatch: unwatch}, nil
+	return &process{plugin: started, unwatch: unwatch, restarts: restarts}, nil
 }
 
 // start starts a backend in a process of its own, unless Embed is set.
@@ -98,12 +99,14 @@ func (l Launcher) warnUnrecorded(d definition, err error) {
 // process is a launched backend.
 type process struct {
 	plugin
-	unwatch func() // ends the renewal of its certificates
+	unwatch  func() // ends the renewal of its certificates
+	restarts *restarts
 }
 
 // Run supervises the backend until ctx ends or it fails.
 func (p *process) Run(ctx context.Context) error {
 	defer p.unwatch()
+	defer p.restarts.withdrawRefusal()
 	return p.plugin.Run(ctx)
 }
 

@@ -18,6 +18,8 @@ type restarts struct {
 
 	running, next definition
 	options       []byte // as the running process got them
+	// fallBack reports that the plugin has failed to start with the configured options, so it gets those of running.
+	fallBack bool
 }
 
 func newRestarts(l Launcher, p plan) *restarts {
@@ -25,7 +27,7 @@ func newRestarts(l Launcher, p plan) *restarts {
 }
 
 func (r *restarts) reload() *host.Reload {
-	return &host.Reload{Spec: r.spec, Restarted: r.restarted, Changed: r.launcher.Config.nextReload, Renews: r.renews}
+	return &host.Reload{Spec: r.spec, Restarted: r.restarted, Failed: r.failed, Changed: r.launcher.Config.nextReload, Renews: r.renews}
 }
 
 func (r *restarts) spec(ctx context.Context) (host.Spec, error) {
@@ -35,22 +37,44 @@ func (r *restarts) spec(ctx context.Context) (host.Spec, error) {
 		}
 	}
 	cfg := r.launcher.Config.Current()
-	r.next = r.running
-	if !configs.IsBuiltIn(r.running.Backend) {
-		d, err := r.plan.redefine(ctx, cfg, r.running)
-		if err != nil {
-			return host.Spec{}, err
-		}
-		r.next.External, r.next.Options = d.External, d.Options // its addresses stay
+	d, err := r.plan.redefine(ctx, cfg, r.running)
+	if err != nil {
+		return host.Spec{}, err
+	}
+	r.next = r.running // its addresses stay
+	if !r.fallBack || !d.External.equal(r.running.External) {
+		r.next.External, r.next.Options = d.External, d.Options
 	}
 	return processSpec(cfg, r.next)
 }
+
+// failed makes the restarts alternate between the configured options and the last ones that worked. No check can
+// tell whether options suit the plugin's data, and a reload gives them to all nodes at once.
+func (r *restarts) failed(tried host.Spec, why error) {
+	sameBuild := r.next.External.equal(r.running.External)
+	r.fallBack = sameBuild && !bytes.Equal(tried.Start.Options, r.options)
+	if r.fallBack {
+		r.refuse(why)
+	}
+}
+
+// refuse reports that the plugin does not get the configured options.
+func (r *restarts) refuse(why error) {
+	label := r.plan.spec.Label
+	r.launcher.Log.Error("the consensus plugin keeps its options, because it cannot start with the new ones: correct them, and reload again", "plugin", label, "error", why)
+	r.launcher.Config.refusals.ofPlugin(label, why)
+}
+
+// withdrawRefusal ends what refuse has reported.
+func (r *restarts) withdrawRefusal() { r.launcher.Config.refusals.ofPlugin(r.plan.spec.Label, nil) }
 
 func (r *restarts) restarted(spec host.Spec, plugin consensus.Description) {
 	if r.next.External.equal(r.running.External) && bytes.Equal(spec.Start.Options, r.options) {
 		return
 	}
 	r.running, r.options = r.next, spec.Start.Options
+	r.fallBack = false
+	r.withdrawRefusal()
 	r.plan.upgraded(r.running, plugin)
 	r.launcher.report(spec, plugin)
 }
@@ -59,23 +83,34 @@ func (r *restarts) restarted(spec host.Spec, plugin consensus.Description) {
 // work, it keeps running, so that a typing error does not stop the cluster. So does a plugin whose build has changed too,
 // because a new build goes to one node at a time.
 func (r *restarts) renews(ctx context.Context, now host.Running) bool {
-	cfg := r.launcher.Config.Current()
-	d := r.configured(cfg)
-	if configs.IsBuiltIn(d.Backend) || !d.External.equal(r.running.External) {
+	r.fallBack = false // the operator may have removed the obstacle
+	renews, err := r.checkRenewal(ctx, now)
+	if err != nil {
+		r.refuse(err)
 		return false
 	}
+	r.withdrawRefusal()
+	return renews
+}
+
+// checkRenewal reports whether the configured options or secrets are new to the plugin, or returns why it cannot use them.
+func (r *restarts) checkRenewal(ctx context.Context, now host.Running) (bool, error) {
+	cfg := r.launcher.Config.Current()
+	d := r.configured(cfg)
+	if !d.External.equal(r.running.External) {
+		return false, nil
+	}
 	if !now.HasOldSecrets && r.runsWithOptionsOf(cfg, d) {
-		return false
+		return false, nil
 	}
 	plugin, err := prober{cfg: cfg}.check(ctx, &d)
 	if err == nil && plugin.OnStore() && !now.LacksStore {
 		err = r.tryStore(ctx, cfg, d)
 	}
 	if err != nil {
-		r.launcher.Log.Error("the consensus plugin keeps its options, because it cannot start with the new ones: correct them, and reload again", "plugin", r.plan.spec.Label, "error", err)
-		return false
+		return false, err
 	}
-	return now.HasOldSecrets || !r.runsWithOptionsOf(cfg, d) // the check may have removed a built-in backend's options
+	return now.HasOldSecrets || !r.runsWithOptionsOf(cfg, d), nil // the check may have removed a built-in backend's options
 }
 
 // tryStore fails unless a second process of the plugin can connect to its store with the options of d.

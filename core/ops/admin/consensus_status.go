@@ -29,6 +29,8 @@ type ConsensusStatus struct {
 	Backends   []BackendStatus      `json:"backends,omitempty"` // all that run on the node; none on an observer
 	Observers  []switching.Observer `json:"observers,omitempty"`
 	Switch     switching.Status     `json:"switch,omitzero"`
+	// RefusedReloads covers the node itself and the members of the log.
+	RefusedReloads switching.RefusedReloads `json:"refused_reloads,omitempty"`
 }
 
 // PluginStatus describes the state of the plugin's process.
@@ -128,6 +130,7 @@ func (c *consensusAPI) status(ctx context.Context) ConsensusStatus {
 	if c.chain != nil {
 		o := c.chain.Overview(members.Members)
 		s.Name, s.Generation, s.Observers, s.Switch = o.Backend, o.Generation, o.Observers, o.Switch
+		s.RefusedReloads = o.RefusedReloads
 		s.Backends = backends(c.chain.Running())
 	}
 	return s

@@ -45,12 +45,20 @@ func (v Log) Overview(members []consensus.Member) switching.Overview {
 	if current, member := v.Chain.Generation(); member {
 		o.Backend, o.Generation = current.Backend, current.Number
 	}
+	o.RefusedReloads = v.refusedReloads()
 	s := v.Chain.Switch()
 	o.Switch = switching.Status{
 		Wishes: s.Wishes, From: s.From, To: s.To, Step: s.Step, WaitingFor: s.WaitingFor,
 		Blocked: s.Blocked, Checking: s.Checking, GivenUp: s.GivenUp, Failures: img.Switch.FailedAttempts(),
 	}
 	return o
+}
+
+func (v Log) refusedReloads() switching.RefusedReloads {
+	if v.Chain == nil {
+		return nil
+	}
+	return v.Chain.RefusedReloads()
 }
 
 // observers returns the registered brokers that are not among the members, if those are known.

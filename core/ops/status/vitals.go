@@ -31,6 +31,7 @@ func (v Vitals) View(ctx context.Context) causes.View {
 	view := causes.View{
 		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, Lost: s.Lost, Sidelined: map[int32]string{},
 		Cluster: v.Cluster(), Backends: plugins.backends, MissingVote: v.MissingVote(),
+		RefusedReload: v.Backends.Log.refusedReloads()[s.Broker],
 	}
 	for b := range img.Brokers() {
 		if b.Sidelined != "" {

@@ -31,6 +31,8 @@ type View struct {
 	Links    []Link    `json:"links,omitempty"`
 	Stalls   []Stall   `json:"stalls,omitempty"`
 	Backends []Backend `json:"backends,omitempty"`
+	// RefusedReload says why its last reload has not taken effect, or is empty.
+	RefusedReload string `json:"refused_reload,omitempty"`
 	// Authorization is nil if the broker is too old to report it.
 	Authorization *Authorization `json:"authorization,omitempty"`
 	// Retention is nil if the broker is too old to report it.

@@ -136,6 +136,7 @@ var rules = []struct {
 	})},
 	{"same-version", Warning, sameVersion},
 	{"feature-level", Warning, featureLevel},
+	{reloadRule, Warning, configReloaded},
 	{"backend-switch", Warning, backendSwitch},
 	{"loglet-members", Warning, logletMembers},
 	{"topic-backends", Warning, topicBackends},

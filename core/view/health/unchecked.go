@@ -145,7 +145,7 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 		return cmp.Or(topics, when(f.hidden().Mirrored > 0, hiddenTopics), when(len(f.Evidence.Views) == 0, ofBrokers(f.Unseen.Views, noReport))), false
 	case "same-version", "feature-level":
 		return silent, true
-	case NodesRule:
+	case NodesRule, reloadRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), false
 	case authorizationRule, retentionRule: // a broker reports both or neither
 		return cmp.Or(denied, ofBrokers(f.Unseen.Authorization, noReport)), true

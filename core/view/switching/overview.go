@@ -18,6 +18,8 @@ type Overview struct {
 	Generation uint64     `json:"generation"`
 	Observers  []Observer `json:"observers,omitempty"`
 	Switch     Status     `json:"switch,omitzero"`
+	// RefusedReloads covers the broker itself and the members of the log.
+	RefusedReloads RefusedReloads `json:"refused_reloads,omitempty"`
 }
 
 // Observer is a registered broker without a replica of the metadata log.

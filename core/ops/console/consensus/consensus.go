@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/view/switching"
 )
 
 //go:embed templates static
@@ -50,13 +51,14 @@ func Section(from Source) frame.Section {
 
 // view is the whole page.
 type view struct {
-	Log        logView
-	Switch     *switchView
-	Mechanisms []mechanism
-	Topics     frame.Table[topicRow]
-	Loglets    frame.Table[logletRow]
-	Troubles   []replication.Trouble
-	Plugins    frame.Table[pluginRow]
+	Log            logView
+	Switch         *switchView
+	Mechanisms     []mechanism
+	Topics         frame.Table[topicRow]
+	Loglets        frame.Table[logletRow]
+	Troubles       []replication.Trouble
+	RefusedReloads []string
+	Plugins        frame.Table[pluginRow]
 	// Events are the latest, and EarlierEvents are folded away.
 	Events, EarlierEvents []eventRow
 }
@@ -86,7 +88,7 @@ func (s Source) show(ctx context.Context, r *frame.Request) error {
 	}
 	report, events := s.Report(img, topics), all.events()
 	v := view{
-		Log: describeLog(all, events), Switch: describeSwitch(all), Troubles: report.Troubles,
+		Log: describeLog(all, events), Switch: describeSwitch(all), Troubles: report.Troubles, RefusedReloads: all.refusedReloads(),
 		Mechanisms: describeMechanisms(all, topics, report, rates),
 		Topics:     topicsTable(r, topics, report), Loglets: logletsTable(r, all, report), Plugins: pluginsTable(r, all),
 	}
@@ -115,6 +117,14 @@ func (ns nodes) events() (all []history.Event) {
 		all = append(all, n.Events...)
 	}
 	return history.MergeEvents(all)
+}
+
+func (ns nodes) refusedReloads() []string {
+	refused := switching.RefusedReloads{}
+	for id, n := range ns.answered {
+		refused[id] = n.Log.RefusedReloads[id]
+	}
+	return refused.Lines()
 }
 
 // formatMillis shows a latency, of which zero means that there is no measurement.

@@ -56,7 +56,7 @@ func (f finding) Page() string {
 		return "./#brokers"
 	case "no-offline-partitions", "min-isr", "full-isr":
 		return "topics?internal=1&sort=state"
-	case "metadata-leader", "metadata-voters", "metadata-learners", "backend-switch", "loglet-leaders", "loglet-members", "topic-backends":
+	case "metadata-leader", "metadata-voters", "metadata-learners", "config-reloaded", "backend-switch", "loglet-leaders", "loglet-members", "topic-backends":
 		return "consensus"
 	case "mirrors-following":
 		return "mirrors"
@@ -101,6 +101,7 @@ func titles() map[string]string {
 		"same-retention":        "Brokers keep records for different times",
 		"same-version":          "Versions differ",
 		"feature-level":         "An upgrade is not finished",
+		"config-reloaded":       "A changed config file is not in effect",
 		"backend-switch":        "The backend is being switched",
 		"loglet-members":        "Replicas of consensus topics are behind",
 		"topic-backends":        "Backends for topics fail",
