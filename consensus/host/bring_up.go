@@ -1,7 +1,9 @@
 package host
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -41,7 +43,33 @@ func (c *client) bringUp(ctx context.Context, conn grpc.ClientConnInterface, sta
 	if err != nil {
 		return nil, callError(ctx, "start the backend", err)
 	}
+	if !bytes.Equal(start.Options, c.provenOptions) {
+		// This precedes the session, or a caller would take a refused group for a damaged one.
+		if err := c.tryGroups(ctx, rpc); err != nil {
+			return nil, err
+		}
+		c.provenOptions = start.Options
+	}
 	return openSession(ctx, conn, c)
+}
+
+// tryGroups reopens the groups from OpenGroup, and fails if the backend's options do not suit the data of one. Other
+// failures are left to the repair.
+func (c *client) tryGroups(ctx context.Context, rpc consensuspb.ConsensusClient) error {
+	for id, g := range c.groups.all() {
+		if err := g.take(ctx); err != nil {
+			return err
+		}
+		var err error
+		if g.kept.Load() && !g.fixed {
+			err = g.open(ctx, rpc)
+		}
+		g.release()
+		if errors.Is(err, consensus.ErrDataIncompatible) || errors.Is(err, consensus.ErrInvalidArgument) {
+			return fmt.Errorf("reopen group %d: %w", id, err)
+		}
+	}
+	return nil
 }
 
 // checkOptions logs the warnings and returns all errors, joined.

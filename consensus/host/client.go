@@ -23,6 +23,8 @@ type client struct {
 	failures    *failures                         // groups that failed in the current session
 	commits     *latency                          // commit latencies of this replica's proposals
 	peerTLS     atomic.Pointer[consensus.PeerTLS] // replaces the certificates that the process started with
+	// provenOptions are the last ones with which the groups opened. Only bringUp uses it.
+	provenOptions []byte
 
 	mu      sync.Mutex
 	session *session

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/quorate/quorate/core/cluster/membership"
@@ -50,6 +51,9 @@ func preflight(ctx context.Context, cfg configs.Config) error {
 		if err := datadir.CheckJoin(cfg.Node.DataDir, id); err != nil {
 			return startup.Misconfigured(err)
 		}
+	}
+	if wrong := backend.DiagnoseDefaultReplication(ctx, cfg); len(wrong) > 0 {
+		return startup.Misconfigured(fmt.Errorf("%s: %s", wrong[0].Path, wrong[0].Message))
 	}
 	all, err := sockets(cfg)
 	if err != nil {

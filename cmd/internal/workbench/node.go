@@ -3,7 +3,9 @@ package workbench
 import (
 	"context"
 	"os"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
@@ -13,7 +15,7 @@ import (
 // stopTimeout is how long an orderly stop of a node may take.
 const stopTimeout = 15 * time.Second
 
-// backendName is the plugin's name in the nodes' config files, and so in the topic setting quorate.replication.
+// backendName is the plugin's name in the nodes' config files.
 const backendName = "external"
 
 // newCluster returns nodes whose ports and data are kept across builds of the plugin. They share our process group, so
@@ -60,4 +62,16 @@ func stopNode(n *lab.Node) error {
 		_ = n.Stop(ctx) // its log says why it failed, and End covers a timeout
 	}
 	return n.End()
+}
+
+// plainName matches the names that need no quotes in a command.
+var plainName = regexp.MustCompile(`^[\w.-]+$`)
+
+// nameForTopics returns the value of quorate.replication that chooses a plugin. That is its own name, unless it is taken.
+func nameForTopics(plugin string) string {
+	name := strings.ToLower(plugin)
+	if configs.IsBuiltIn(name) || name == "isr" || !plainName.MatchString(name) {
+		return backendName
+	}
+	return name
 }

@@ -261,7 +261,7 @@ func (b *bench) reportReady(ctx context.Context, d Described) {
 			replicas = 1 // a backend does not replicate to two
 		}
 		create = fmt.Sprintf("  %s topic create quickstart --replicas %d --config quorate.replication=%s -b %s\n",
-			b.cfg.Command, replicas, backendName, at)
+			b.cfg.Command, replicas, nameForTopics(d.Name), at)
 	}
 	b.out.say("ready on %s. In another terminal:\n\n%[4]s  echo hello | %[2]s produce quickstart -b %[1]s\n  %[2]s consume quickstart -o start -e -b %[1]s\n\nSave a file in %[3]s to rebuild; Ctrl-C to quit.\n",
 		at, b.cfg.Command, b.cfg.Dir, create)

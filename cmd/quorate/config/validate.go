@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/server"
+	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 )
 
@@ -19,7 +20,8 @@ func newValidate() *cobra.Command {
 		Long: `Report every problem in a config file; exit code 2 if there is one.
 
 The environment and flags override the file, as they do for a node. If the environment has
-a node's settings, FILE can be left out.`,
+a node's settings, FILE can be left out. On the node's own machine, the command also warns
+if the file would take a consensus backend away from topics.`,
 	}
 	path := takeFile(cmd, !configs.DescribesNode(cli.SettingsEnvironment()))
 	configs.AddFlags(cmd.Flags())
@@ -43,6 +45,7 @@ func validate(cmd *cobra.Command, file string) error {
 		return err
 	}
 	warnOfFullDisk(cmd, cfg)
+	warnOfLeavingTopics(cmd, cfg)
 	fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %d of cluster %s, backend %s\n", cmp.Or(file, "the configuration"), cfg.Node.ID, cfg.Cluster.ID, cmp.Or(cfg.Consensus.TypedPath, cfg.Consensus.Backend))
 	return checkStore(cmd, cfg.Tiering)
 }
@@ -56,5 +59,17 @@ func validateOptions(cmd *cobra.Command, cfg configs.Config, file string) error 
 	if err != nil {
 		return err
 	}
+	diagnostics = append(diagnostics, backend.DiagnoseDefaultReplication(cmd.Context(), cfg)...)
 	return server.ReportOptions(cfg, file, diagnostics, cmd.ErrOrStderr())
+}
+
+// warnOfLeavingTopics compares the file with the topics in the node's data directory, if this machine has that.
+func warnOfLeavingTopics(cmd *cobra.Command, cfg configs.Config) {
+	warnings, err := backend.WarnOfLeavingTopics(cmd.Context(), cfg)
+	if err != nil {
+		cli.Warnf(cmd, "cannot tell whether topics would lose their backend: %v", err)
+	}
+	for _, warning := range warnings {
+		cli.Warnf(cmd, "%s", warning)
+	}
 }

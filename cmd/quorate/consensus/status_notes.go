@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -43,7 +44,7 @@ func besideRows(statuses []admin.ConsensusStatus) (rows [][]any) {
 	for _, s := range statuses {
 		for _, b := range s.Backends {
 			if b.Use != admin.CurrentBackend {
-				rows = append(rows, []any{s.Node, b.Name, b.Use, b.Generation, b.Role, output.If(b.Plugin.PID > 0, b.Plugin.PID), b.Plugin.Restarts, pluginState(b.Plugin)})
+				rows = append(rows, []any{s.Node, phrase.Backend(b.Name, b.Plugin.Name), b.Use, b.Generation, b.Role, output.If(b.Plugin.PID > 0, b.Plugin.PID), b.Plugin.Restarts, pluginState(b.Plugin)})
 			}
 		}
 	}

@@ -96,7 +96,7 @@ func partitionTable(d view.Topic) (header []string, rows [][]any) {
 func memberRows(loglets []replication.Loglet) (rows [][]any) {
 	for _, l := range loglets {
 		for _, m := range l.Members {
-			rows = append(rows, []any{l.ID, l.Backend, m.Broker, output.Number(m.LagBytes), replication.Millis(m.LagMillis), replication.Millis(m.SilentMillis), l.Condition(m)})
+			rows = append(rows, []any{l.ID, l.Name(), m.Broker, output.Number(m.LagBytes), replication.Millis(m.LagMillis), replication.Millis(m.SilentMillis), l.Condition(m)})
 		}
 	}
 	return rows

@@ -95,7 +95,7 @@ func (l *Log) Conduct(ctx context.Context, controller Controller) error {
 		switch {
 		case lead.Role != consensus.LeaderReady:
 			newer = nil
-			c.publish(Status{}, nil)
+			c.publish(notice{})
 		case img.Index >= lead.ReadyIndex && c.act(ctx, controller, lead.Term, img):
 			tick = time.After(decisionInterval)
 		}
@@ -121,7 +121,7 @@ func (c *conductor) act(ctx context.Context, controller Controller, term uint64,
 	c.mu.Unlock()
 	refused := refusedReloads(reports, img)
 	if !anyWish(reports) && img.Switch.Step == metadata.NoSwitch {
-		c.publish(Status{}, refused)
+		c.publish(notice{RefusedReloads: refused})
 		return false
 	}
 	current, _ := c.l.Generation()
@@ -135,7 +135,7 @@ func (c *conductor) act(ctx context.Context, controller Controller, term uint64,
 		silent: controller.Silent, elapsed: time.Since(c.since),
 	}
 	next, status := s.decide()
-	c.publish(status, refused)
+	c.publish(notice{Status: status, RefusedReloads: refused, Plugins: s.plugins()})
 	if next == nil {
 		return true
 	}
@@ -181,10 +181,11 @@ func (c *conductor) members(ctx context.Context) (consensus.Membership, error) {
 }
 
 // publish passes the status to the brokers' next heartbeats, and logs what is new in it.
-func (c *conductor) publish(s Status, refused map[int32]string) {
+func (c *conductor) publish(n notice) {
+	s := n.Status
 	var encoded []byte
-	if len(s.Wishes) > 0 || s.Step != "" || len(refused) > 0 {
-		encoded = c.l.encode(notice{Status: s, RefusedReloads: refused})
+	if len(s.Wishes) > 0 || s.Step != "" || len(n.RefusedReloads) > 0 {
+		encoded = c.l.encode(n)
 	}
 	c.mu.Lock()
 	c.status = encoded

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // maxRetryPause bounds the pause after failed attempts.
@@ -76,6 +77,17 @@ func (s situation) wishes() map[int32]string {
 	return wishes
 }
 
+// plugins returns the names that the plugins of the wished backends report.
+func (s situation) plugins() map[string]string {
+	plugins := map[string]string{}
+	for _, m := range s.members.Members {
+		if wish := s.report(m).Wish; wish.Plugin != "" {
+			plugins[wish.Backend] = wish.Plugin
+		}
+	}
+	return plugins
+}
+
 // gone reports whether a member's broker was unregistered, or has returned with a newer disk. A backend with fixed
 // members cannot remove such a member, so the switch does that by leaving it out.
 func (s situation) gone(m consensus.Member) bool {
@@ -130,8 +142,8 @@ func (s situation) start(status *Status) *metadata.Switch {
 const checking = "checking "
 
 // obstacle returns why no switch to a backend can start, and the nodes that are the cause.
-func (s situation) obstacle(to string) (nodes []int32, reason string) {
-	members := s.members.Members
+func (s situation) obstacle(backend string) (nodes []int32, reason string) {
+	members, to := s.members.Members, phrase.Backend(backend, s.plugins()[backend])
 	if level := s.img.FeatureLevel; level < metadata.SwitchLevel {
 		return nil, fmt.Sprintf("a switch needs feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", metadata.SwitchLevel, level)
 	}
@@ -146,7 +158,7 @@ func (s situation) obstacle(to string) (nodes []int32, reason string) {
 		}
 		return nodes, fmt.Sprintf("a switch needs every member of the metadata log: start %s, %s", named(nodes), otherwise)
 	}
-	unwilling := func(m consensus.Member) bool { return s.report(m).Wish.Backend != to }
+	unwilling := func(m consensus.Member) bool { return s.report(m).Wish.Backend != backend }
 	if nodes = brokers(members, func(m consensus.Member) bool { return unwilling(m) && s.report(m).RefusedReload != "" }); len(nodes) > 0 {
 		return nodes, fmt.Sprintf("%s is not in effect on every member yet, because %s refused the last reload", to, named(nodes))
 	}

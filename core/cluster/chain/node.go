@@ -34,6 +34,8 @@ type Backend interface {
 // Wish is the backend that a node's config file names. The other fields matter only if the node runs another.
 type Wish struct {
 	Backend string `json:"backend"`
+	// Plugin is the name that the backend reports, once it has been checked.
+	Plugin string `json:"plugin,omitempty"`
 	// Address is where peers will dial the backend on this node.
 	Address      string                 `json:"address,omitempty"`
 	Version      string                 `json:"version,omitempty"`

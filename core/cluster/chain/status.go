@@ -63,6 +63,8 @@ type notice struct {
 	Status
 	// RefusedReloads has the reason of each member whose last reload has not taken effect.
 	RefusedReloads map[int32]string `json:"refused_reloads,omitempty"`
+	// Plugins has the names that the plugins of the wished backends report.
+	Plugins map[string]string `json:"plugins,omitempty"`
 }
 
 // report is what a member's heartbeat says while it has a wish or a refused reload, or a switch is under way.
@@ -106,6 +108,18 @@ func (l *Log) Switch() Status {
 		s.Wishes = wishes
 	}
 	return s
+}
+
+// Plugins returns the names that plugins report, for the backends that run on this node or are wished for.
+func (l *Log) Plugins() map[string]string {
+	plugins := map[string]string{}
+	if told := l.told.Load(); told != nil {
+		maps.Copy(plugins, told.Plugins)
+	}
+	for _, r := range l.Running() {
+		plugins[r.Backend] = r.Client.Describe().Backend
+	}
+	return plugins
 }
 
 // RefusedReloads returns why the last reload has not taken effect on this node, and on the members that the controller

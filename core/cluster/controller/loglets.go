@@ -89,8 +89,9 @@ func (d *logletDecider) steer(topic *metadata.Topic) {
 		return
 	}
 	config := d.draft.topicConfig(topic.Name)
-	backend, minISR := config.Replication(), config.MinISR()
+	wanted, minISR := config.Replication(), config.MinISR()
 	for n, p := range topic.Partitions {
+		backend := d.draft.delta.BackendFor(wanted, p)
 		fits := backend != metadata.InSyncReplicas && p.WhyUnfit(minISR) == ""
 		if slot, changed := d.nextSlot(p, backend, fits); changed {
 			d.draft.must(metadata.PartitionChangeRecord{TopicID: topic.ID, Partition: int32(n), Slot: &slot})

@@ -23,7 +23,8 @@ func (p *placer) assignment(config metadata.TopicConfig, factor int) (func(parti
 		return nil, err
 	}
 	// A topic that does not qualify needs no group, so it is spread as widely as any other.
-	if backend := config.Replication(); backend != metadata.InSyncReplicas && metadata.CheckReplicas(factor, config.MinISR()) == nil {
+	backend := p.delta.BackendFor(config.Replication(), nil)
+	if backend != metadata.InSyncReplicas && metadata.CheckReplicas(factor, config.MinISR()) == nil {
 		if sets := p.replicaSets(place.alive, backend, factor); len(sets) > 0 {
 			start := p.random.IntN(len(sets))
 			return func(partition int) []int32 { return slices.Clone(sets[(start+partition)%len(sets)]) }, nil

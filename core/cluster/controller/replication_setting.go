@@ -51,11 +51,15 @@ func (c *backendCheck) checkOffer(b *metadata.Broker, backend string) error {
 	return nil
 }
 
-// checkBackend returns an error unless some broker can carry topics on a backend.
-func (c *backendCheck) checkBackend(backend string) error {
+// checkBackend returns an error unless some broker can carry topics on the backend that a value of the setting means.
+func (c *backendCheck) checkBackend(name string) error {
 	if level := c.draft.delta.FeatureLevel(); level < metadata.LogletsLevel {
 		return fmt.Errorf("a consensus backend for topics requires feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", metadata.LogletsLevel, level)
 	}
+	if err := c.draft.delta.CheckUnambiguous(name); err != nil {
+		return err
+	}
+	backend := c.draft.delta.BackendFor(name, nil)
 	able, refusal := map[string]bool{}, error(nil)
 	for _, b := range slices.SortedFunc(c.draft.delta.Brokers(), byID) {
 		for _, o := range c.offersOf(b) {
@@ -69,8 +73,31 @@ func (c *backendCheck) checkBackend(backend string) error {
 	if able[backend] {
 		return nil
 	}
-	choices := append([]string{metadata.InSyncReplicas}, slices.Sorted(maps.Keys(able))...)
-	return fmt.Errorf("%w; use one of: %s", cmp.Or(refusal, errors.New("no broker has a backend of that name")), strings.Join(choices, ", "))
+	return fmt.Errorf("%w; use one of: %s", cmp.Or(refusal, c.whyUnknown(name)), strings.Join(c.choices(able), ", "))
+}
+
+// whyUnknown explains a name that no broker has reported.
+func (c *backendCheck) whyUnknown(name string) error {
+	level := c.draft.delta.FeatureLevel()
+	isPlugin := c.ownOffers != nil && slices.ContainsFunc(c.ownOffers(), func(o metadata.Offer) bool { return o.Plugin == name })
+	if isPlugin && level < metadata.PluginNamesLevel {
+		return fmt.Errorf("the name that a plugin reports requires feature level %d, but the cluster is at %d (see 'quorate cluster upgrade')", metadata.PluginNamesLevel, level)
+	}
+	return errors.New("no broker has a backend of that name")
+}
+
+// choices returns the values of the setting that choose in-sync replicas or one of these backends.
+func (c *backendCheck) choices(backends map[string]bool) []string {
+	names := maps.Clone(backends)
+	for b := range c.draft.delta.Brokers() {
+		for _, o := range b.Offers {
+			if o.Plugin != "" && backends[c.draft.delta.BackendFor(o.Plugin, nil)] {
+				names[o.Plugin] = true
+			}
+		}
+	}
+	delete(names, metadata.InSyncReplicas)
+	return append([]string{metadata.InSyncReplicas}, slices.Sorted(maps.Keys(names))...)
 }
 
 func byID(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) }
@@ -116,7 +143,7 @@ func (c *backendCheck) checkCarriers(config metadata.TopicConfig, replicas [][]i
 	}
 	for _, id := range slices.Sorted(maps.Keys(used)) {
 		if b, ok := c.draft.delta.Broker(id); ok {
-			if err := c.checkOffer(b, backend); err != nil {
+			if err := c.checkOffer(b, c.draft.delta.BackendFor(backend, nil)); err != nil {
 				return refuseReplication(protocol.InvalidConfig, backend, err)
 			}
 		}

@@ -12,7 +12,9 @@ func encodeLogletRecord(rec Record) (*metadatapb.Record, error) {
 	case OffersRecord:
 		out := &metadatapb.Offers{Broker: rec.Broker}
 		for _, o := range rec.Offers {
-			out.Offers = append(out.Offers, &metadatapb.Offers_Offer{Backend: o.Backend, Address: o.Address, MaxGroups: o.MaxGroups, MaxMembers: o.MaxMembers, Unable: o.Unable, Trouble: o.Trouble})
+			out.Offers = append(out.Offers, &metadatapb.Offers_Offer{
+				Backend: o.Backend, Plugin: o.Plugin, Address: o.Address, MaxGroups: o.MaxGroups, MaxMembers: o.MaxMembers, Unable: o.Unable, Trouble: o.Trouble,
+			})
 		}
 		return &metadatapb.Record{Kind: &metadatapb.Record_Offers{Offers: out}}, nil
 	case LogletRecord:
@@ -38,7 +40,10 @@ func decodeLogletRecord(r *metadatapb.Record) (Record, error) {
 	case *metadatapb.Record_Offers:
 		rec := OffersRecord{Broker: k.Offers.GetBroker()}
 		for _, o := range k.Offers.GetOffers() {
-			rec.Offers = append(rec.Offers, Offer{Backend: o.GetBackend(), Address: o.GetAddress(), MaxGroups: o.GetMaxGroups(), MaxMembers: o.GetMaxMembers(), Unable: o.GetUnable(), Trouble: o.GetTrouble()})
+			rec.Offers = append(rec.Offers, Offer{
+				Backend: o.GetBackend(), Plugin: o.GetPlugin(), Address: o.GetAddress(), MaxGroups: o.GetMaxGroups(), MaxMembers: o.GetMaxMembers(),
+				Unable: o.GetUnable(), Trouble: o.GetTrouble(),
+			})
 		}
 		return rec, nil
 	case *metadatapb.Record_Loglet:

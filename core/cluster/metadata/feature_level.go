@@ -17,7 +17,7 @@ const (
 	// FirstFeatureLevel is the level of a log that does not name one.
 	FirstFeatureLevel int16 = 1
 	// LatestFeatureLevel is the highest level that this version supports.
-	LatestFeatureLevel int16 = 8
+	LatestFeatureLevel int16 = 9
 	// UncleanElectionLevel is the first level at which PartitionChangeRecord.Unclean may be set.
 	UncleanElectionLevel int16 = 2
 	// TransactionsLevel is the first level at which brokers write transaction markers for each other.
@@ -101,6 +101,7 @@ var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.Record.mirror_position":           MirrorLevel,
 	"quorate.metadata.v1.Record.mirror_mark":               MirrorLevel,
 	"quorate.metadata.v1.Record.tombstone":                 DiskSafetyLevel,
+	"quorate.metadata.v1.Offers.Offer.plugin":              PluginNamesLevel,
 }
 
 // NeededFeatureLevel returns the lowest level at which rec may be written.

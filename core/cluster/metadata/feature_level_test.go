@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"bytes"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/quorate/quorate/core/cluster/metadata/metadatapb"
 )
@@ -25,14 +25,12 @@ func TestEveryFieldHasALevel(t *testing.T) {
 	for name := range strings.FieldsSeq(string(content)) {
 		first[protoreflect.FullName(name)] = true
 	}
-	known := maps.Clone(first)
 	messages := metadatapb.File_core_cluster_metadata_metadatapb_records_proto.Messages()
 	for i := range messages.Len() {
 		fields := messages.Get(i).Fields()
 		for j := range fields.Len() {
 			name := fields.Get(j).FullName()
 			level := neededLevel[name]
-			known[name] = true
 			if _, wholly := neededLevel[kindOf(messages.Get(i))]; wholly {
 				continue // the whole record is newer
 			}
@@ -42,7 +40,8 @@ func TestEveryFieldHasALevel(t *testing.T) {
 		}
 	}
 	for name, level := range neededLevel {
-		if !known[name] || level > LatestFeatureLevel {
+		_, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
+		if err != nil || level > LatestFeatureLevel {
 			t.Errorf("neededLevel has %s at level %d, which is not a field or is above the newest level", name, level)
 		}
 	}

@@ -100,6 +100,8 @@ type Offer struct {
 	MaxMembers int32  // of a group; 0 if it is not known
 	Unable     string // why it cannot carry topics on this broker, or ""
 	Trouble    string // why it has just failed to run, or ""
+	// Plugin is the name that its plugin reports, as in quorate.replication, or "" if that is Backend or not known.
+	Plugin string
 }
 
 // Offers returns a broker's offers, sorted by backend. They outlast its restarts.

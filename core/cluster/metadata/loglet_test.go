@@ -25,7 +25,7 @@ func changedPair(change func(*Loglet)) Record {
 
 // carriedImage has the first partition of orders on the loglet pair.
 func carriedImage(t *testing.T) *Image {
-	offers := OffersRecord{Broker: 1, Offers: []Offer{{"a", "h:1", 8, 5, "unable", "trouble"}}}
+	offers := OffersRecord{Broker: 1, Offers: []Offer{{"a", "h:1", 8, 5, "unable", "trouble", "plugin"}}}
 	return mustImage(t, Empty(), append(baseRecords(), offers, LogletRecord{pair}, slotChange(Carried, 1))...)
 }
 

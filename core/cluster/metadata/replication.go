@@ -3,6 +3,7 @@ package metadata
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // maxLogletMembers is the most replicas that a backend has to manage for a topic.
@@ -81,7 +82,20 @@ func (d *Delta) GroupLimit(backend string, brokers []int32) string {
 	return d.next.GroupLimit(backend, brokers)
 }
 
-// Replication returns the mechanism that replicates a partition now: InSyncReplicas or a backend. why is empty if
+// CheckUnambiguous returns an error if a value of quorate.replication can mean several backends.
+func (i *Image) CheckUnambiguous(name string) error {
+	if backends := i.BackendsCalled(name); len(backends) > 1 {
+		return fmt.Errorf("several backends have the plugin %s; use one of: %s", name, strings.Join(backends, ", "))
+	}
+	return nil
+}
+
+// CheckUnambiguous is Image.CheckUnambiguous.
+func (d *Delta) CheckUnambiguous(name string) error { return d.next.CheckUnambiguous(name) }
+
+// Replication returns the mechanism that replicates a partition now: InSyncReplicas or a backend, by the name that its
+// topic uses for it.
+// why is empty if
 // the partition is settled on the mechanism that its topic asks for, and otherwise says what it is waiting for.
 func (i *Image) Replication(c TopicConfig, p *Partition) (now, why string) {
 	want := c.Replication()
@@ -89,7 +103,10 @@ func (i *Image) Replication(c TopicConfig, p *Partition) (now, why string) {
 	if p.Slot != nil {
 		l = i.loglets[p.Slot.Loglet]
 	}
+	backend := i.BackendFor(want, p)
 	switch {
+	case p.OnLoglet() && l.Backend == backend:
+		return want, whyUnsettled(l, p)
 	case p.OnLoglet():
 		return l.Backend, whyUnsettled(l, p)
 	case want == InSyncReplicas:
@@ -100,7 +117,10 @@ func (i *Image) Replication(c TopicConfig, p *Partition) (now, why string) {
 	if t, ok := i.Topic(c.name); ok && i.IsMirrored(t.ID) {
 		return InSyncReplicas, "it is a mirror, and joins " + want + " once it is promoted"
 	}
-	for _, why := range []string{p.WhyUnfit(c.MinISR()), i.WhyNotJoin(want, p), i.GroupLimit(want, p.Replicas)} {
+	if err := i.CheckUnambiguous(want); err != nil {
+		return InSyncReplicas, err.Error()
+	}
+	for _, why := range []string{p.WhyUnfit(c.MinISR()), i.WhyNotJoin(backend, p), i.GroupLimit(backend, p.Replicas)} {
 		if why != "" {
 			return InSyncReplicas, why
 		}

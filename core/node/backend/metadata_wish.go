@@ -127,6 +127,7 @@ func (md *Metadata) checkBackend(ctx context.Context, r resolver, w *chain.Wish)
 	if err != nil {
 		return err
 	}
+	w.Plugin = plugin.Backend
 	w.Address, w.Version, w.SHA256 = spec.Start.Peer.Advertise, plugin.Version, spec.Checksum()
 	w.Capabilities, w.MaxMembers = plugin.Capabilities, plugin.Limits.MaxMembers
 	if w.Backend == configs.Solo {

@@ -65,9 +65,9 @@ func (t *Topics) KeepOffers(ctx context.Context) error {
 
 // logOffer reports a change. Many backends are not meant for topics, so that alone is no warning.
 func (t *Topics) logOffer(c, before candidate) {
-	switch {
-	case c.removed && !before.removed:
-		t.Log.Warn("a consensus backend that the config file no longer defines still has topics", "backend", c.offer.Backend)
+	switch why := c.whyTopicsLeave(); {
+	case why != "" && why != before.whyTopicsLeave():
+		t.Log.Warn("the topics on a consensus backend return to in-sync replicas", "backend", c.name(), "reason", why)
 	case c.offer.Unable != "" && c.offer.Unable != before.offer.Unable && c.Backend != configs.Solo:
 		t.Log.Info("a consensus backend cannot replicate topics on this node", "backend", c.offer.Backend, "reason", c.offer.Unable)
 	}

@@ -14,9 +14,13 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 )
+
+// maxPluginName bounds the name that a plugin gets into the metadata. Topics call one with a longer name by its section.
+const maxPluginName = 249
 
 // candidate is a backend that may replicate topics on this node. The addresses of its definition are those for topics.
 type candidate struct {
@@ -24,7 +28,9 @@ type candidate struct {
 	offer metadata.Offer
 	// removed reports that only the data directory defines the backend. It runs for its data, but is not offered.
 	removed bool
-	// unlaunchable is why not even that is possible.
+	// hasTopics reports that the data directory has logs of the backend.
+	hasTopics bool
+	// unlaunchable is why it cannot even run for its data.
 	unlaunchable error
 	// mayHeal reports that the offer may become valid without a change of the config file.
 	mayHeal bool
@@ -48,6 +54,8 @@ type survey struct {
 	earlier map[string]candidate
 	// sockets names the folder of run/ for the plugins that are queried. Empty means "survey".
 	sockets string
+	// outside reports that the survey does not run in the node, which owns that folder.
+	outside bool
 	// only, if set, names the one backend to query, so that another which hangs costs no time.
 	only string
 }
@@ -67,6 +75,10 @@ func (s survey) run(ctx context.Context) (map[string]candidate, error) {
 				c.offer.Unable = err.Error()
 			}
 		}
+		if plugin := settings.Fold(c.Plugin); plugin != name && len(plugin) <= maxPluginName {
+			c.offer.Plugin = plugin
+		}
+		c.hasTopics = s.hasGroups(name)
 		all[name] = c
 	}
 	return all, ctx.Err()
@@ -113,6 +125,16 @@ func (s survey) remembered(name string) (definitions, error) {
 		return nil, err
 	}
 	return readDefinitions(dir.Definition())
+}
+
+// hasGroups reports whether the data directory has logs of a backend. What cannot be read is reported by its launch.
+func (s survey) hasGroups(name string) bool {
+	dir, err := datadir.TopicsDirOf(s.cfg.Node.DataDir, name)
+	if err != nil {
+		return false
+	}
+	groups, _ := dir.GroupIDs()
+	return len(groups) > 0
 }
 
 // assignPorts gives a default port to the candidates that have none yet and need one.
@@ -184,6 +206,9 @@ func (s survey) ask(ctx context.Context, d definition, earlier *answer) (_ *answ
 		a.plugin, a.diagnostics = backend.Describe(), backend.Validate(spec.Start.Options)
 	} else {
 		p := prober{cfg: s.cfg, runDir: filepath.Join(s.cfg.Node.DataDir, "run", cmp.Or(s.sockets, "survey"))}
+		if s.outside {
+			p.runDir = ""
+		}
 		a.plugin, a.diagnostics, err = p.describe(ctx, &d)
 	}
 	if err != nil {

@@ -21,7 +21,7 @@ func (l *loader) checkChoice(c *Config) {
 		return
 	}
 	if x.External.Path != "" {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("consensus/external is not chosen, because consensus/backend is %s: choose external, or remove the section", x.Backend))
+		c.Warnings = append(c.Warnings, fmt.Sprintf("consensus/external is not chosen, because consensus/backend is %s: choose external, or remove the section unless topics use it", x.Backend))
 	}
 	for _, option := range slices.Sorted(maps.Keys(x.Options)) {
 		switch key := "consensus/options/" + option; {

@@ -98,11 +98,23 @@ func (l *loader) checkTopics(c *Config) {
 	}
 }
 
+// DefaultReplicationKey sets the mechanism of the topics that name none.
+const DefaultReplicationKey = "kafka/quorate.replication"
+
+// DefaultReplication returns the value of DefaultReplicationKey.
+func (c *Config) DefaultReplication() string {
+	return metadata.Empty().TopicConfig("", c.Kafka.Values()).Replication()
+}
+
 // checkDefaultReplication refuses a default that this node could not follow. The default ports of other backends
 // are not checked, because the cluster may never use them.
 func (l *loader) checkDefaultReplication(c *Config) {
-	const key = "kafka/quorate.replication"
-	name, backends := metadata.Empty().TopicConfig("", c.Kafka.Values()).Replication(), c.TopicBackends()
+	const key = DefaultReplicationKey
+	name, backends := c.DefaultReplication(), c.TopicBackends()
+	hasPlugin := slices.ContainsFunc(slices.Collect(maps.Values(backends)), func(section string) bool { return !IsBuiltIn(section) })
+	if hasPlugin && backends[name] == "" { // it may be the name that a plugin reports, which only a query can tell
+		return
+	}
 	delete(backends, Solo)
 	choices := value{of: append([]string{metadata.InSyncReplicas}, slices.Sorted(maps.Keys(backends))...)}
 	if err := choices.choice(name); err != nil {

@@ -51,7 +51,7 @@ func TestTopicBackends(t *testing.T) {
 func TestDefaultReplicationNamesABackend(t *testing.T) {
 	for typed, want := range map[string]string{
 		"My-Raft": "", "ISR": "", "": "",
-		"etcd": `"etcd" is not one of isr, etcd-raft, hashicorp-raft, my-raft`, "solo": `"solo" is not one of`,
+		"the-name-of-its-plugin": "", "solo": `"solo" is not one of`,
 		"etcd-raft": "", "hashicorp-raft": "127.0.0.1:7701 is also used by admin/bind",
 	} {
 		src := source(t, txtar.Parse([]byte("-- quorate.yaml --\nconsensus: {backends: {My-Raft: {external: "+somePlugin+"}}}")))
@@ -59,5 +59,10 @@ func TestDefaultReplicationNamesABackend(t *testing.T) {
 		if _, err := Load(src); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", typed, err, want)
 		}
+	}
+	const want = `"etcd" is not one of isr, etcd-raft, hashicorp-raft`
+	_, err := Load(source(t, txtar.Parse([]byte("-- quorate.yaml --\nkafka: {quorate.replication: etcd}"))))
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("without a plugin: got %v, want %q", err, want)
 	}
 }

@@ -92,7 +92,8 @@ func (p *Plan) topicsLeftBehind() (names []string) {
 	}
 	defaults := p.Image.BrokerConfig(p.in.Surveys[0].Node, metadata.Static{})
 	for t := range p.Image.Topics() {
-		asks := p.Image.TopicConfig(t.Name, defaults).Replication() == settings.Fold(former)
+		wanted := p.Image.TopicConfig(t.Name, defaults).Replication()
+		asks := p.Image.BackendFor(wanted, nil) == settings.Fold(former)
 		before, existed := p.present().TopicByID(t.ID)
 		if asks || (existed && slices.ContainsFunc(before.Partitions, wasOnIt)) {
 			names = append(names, t.Name)

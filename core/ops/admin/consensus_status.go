@@ -35,6 +35,7 @@ type ConsensusStatus struct {
 
 // PluginStatus describes the state of the plugin's process.
 type PluginStatus struct {
+	Name          string    `json:"name,omitempty"` // as the plugin reports it
 	State         string    `json:"state"`
 	CrashLoop     bool      `json:"crash_loop,omitempty"`
 	PID           int       `json:"pid,omitempty"`
@@ -157,7 +158,7 @@ func (c *consensusAPI) addReplica(ctx context.Context, s *ConsensusStatus) error
 
 func pluginStatus(d consensus.Description, h consensus.Health) PluginStatus {
 	p := PluginStatus{
-		State: h.State, CrashLoop: h.CrashLoop, PID: h.PID, Since: h.Since, Restarts: h.Restarts, LastExit: h.LastExit,
+		Name: d.Backend, State: h.State, CrashLoop: h.CrashLoop, PID: h.PID, Since: h.Since, Restarts: h.Restarts, LastExit: h.LastExit,
 		LastLines: h.LastLines, CommitP50: millis(h.CommitP50), CommitP99: millis(h.CommitP99),
 		HopP50: millis(h.HopP50), HopP99: millis(h.HopP99), LoopAge: millis(h.LoopAge), SyncAge: millis(h.SyncAge), SHA256: h.SHA256,
 		Capabilities: []string{}, ContractMinor: d.ContractMinor, StoreProblem: h.StoreProblem, KeepsFailing: h.KeepsFailing(),

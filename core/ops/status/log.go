@@ -44,12 +44,16 @@ func (v Log) Overview(members []consensus.Member) switching.Overview {
 	}
 	if current, member := v.Chain.Generation(); member {
 		o.Backend, o.Generation = current.Backend, current.Number
+		o.Plugin = v.Client.Describe().Backend
 	}
 	o.RefusedReloads = v.refusedReloads()
 	s := v.Chain.Switch()
 	o.Switch = switching.Status{
 		Wishes: s.Wishes, From: s.From, To: s.To, Step: s.Step, WaitingFor: s.WaitingFor,
 		Blocked: s.Blocked, Checking: s.Checking, GivenUp: s.GivenUp, Failures: img.Switch.FailedAttempts(),
+	}
+	if o.Switch.Open() {
+		o.Switch.Plugins = v.Chain.Plugins()
 	}
 	return o
 }

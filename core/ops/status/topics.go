@@ -86,7 +86,7 @@ func (v Topics) Report(img *metadata.Image, topics []*metadata.Topic) replicatio
 	members := v.members()
 	for l := range img.Loglets() {
 		if used[uint64(l.ID)] {
-			report.Loglets = append(report.Loglets, describeLoglet(l, members))
+			report.Loglets = append(report.Loglets, describeLoglet(l, img.PluginOf(l), members))
 		}
 	}
 	return report
@@ -116,8 +116,8 @@ func replicationOf(img *metadata.Image, config metadata.TopicConfig, t *metadata
 }
 
 // describeLoglet prefers a member's own view to the image, which stands still while the metadata log has no majority.
-func describeLoglet(l *metadata.Loglet, members map[consensus.GroupID]loglet.Status) replication.Loglet {
-	out := replication.Loglet{ID: uint64(l.ID), Backend: l.Backend, Leader: l.Leader, Starting: !l.Formed, Ending: l.Ending}
+func describeLoglet(l *metadata.Loglet, plugin string, members map[consensus.GroupID]loglet.Status) replication.Loglet {
+	out := replication.Loglet{ID: uint64(l.ID), Backend: l.Backend, Plugin: plugin, Leader: l.Leader, Starting: !l.Formed, Ending: l.Ending}
 	own, member := members[l.ID]
 	if member && own.Broken == "" && own.Terms >= l.Terms {
 		out.Leader = own.Leader

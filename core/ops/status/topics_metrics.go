@@ -127,7 +127,8 @@ func (c topicsMetrics) countPartitions(img *metadata.Image, values gauges) {
 				inSync++
 			default:
 				inSync++
-				values[gauge{fallbackPartitions, wanted, fallbackReason(img, wanted, config.MinISR(), p)}]++
+				backend := img.BackendFor(wanted, p)
+				values[gauge{fallbackPartitions, backend, fallbackReason(img, backend, config.MinISR(), p)}]++
 			}
 		}
 	}

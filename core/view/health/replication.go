@@ -38,7 +38,7 @@ func carrying(r replication.Report) []replication.Loglet {
 func logletLeaders(f Facts) (problems []string) {
 	for _, l := range carrying(f.Replication) {
 		if l.Leader < 0 {
-			problems = append(problems, fmt.Sprintf("loglet %d of %s has no leader; it needs %d of brokers %s", l.ID, l.Backend, len(l.Members)/2+1, ids(l.Brokers())))
+			problems = append(problems, fmt.Sprintf("loglet %d of %s has no leader; it needs %d of brokers %s", l.ID, l.Name(), len(l.Members)/2+1, ids(l.Brokers())))
 		}
 	}
 	return problems
@@ -48,7 +48,7 @@ func logletMembers(f Facts) (problems []string) {
 	for _, l := range carrying(f.Replication) {
 		for _, m := range l.Members {
 			if m.Broken != "" || l.Leader >= 0 && !m.InSync {
-				problems = append(problems, fmt.Sprintf("loglet %d of %s: broker %d %s", l.ID, l.Backend, m.Broker, memberProblem(m)))
+				problems = append(problems, fmt.Sprintf("loglet %d of %s: broker %d %s", l.ID, l.Name(), m.Broker, memberProblem(m)))
 			}
 		}
 	}

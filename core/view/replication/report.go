@@ -3,7 +3,11 @@
 // topics that the client may describe, and other clients never see it.
 package replication
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/core/view/phrase"
+)
 
 // InSyncReplicas is the mechanism that needs no backend.
 const InSyncReplicas = "isr"
@@ -104,8 +108,10 @@ func (t Topic) Reasons() (reasons []Reason) {
 
 // Loglet is one consensus group that replicates partitions.
 type Loglet struct {
-	ID      uint64   `json:"id"`
-	Backend string   `json:"backend"`
+	ID      uint64 `json:"id"`
+	Backend string `json:"backend"`
+	// Plugin is the name that the backend's plugin reports, if that differs.
+	Plugin  string   `json:"plugin,omitempty"`
 	Leader  int32    `json:"leader"`  // -1 if there is none
 	Members []Member `json:"members"` // the preferred leader first
 	// Starting is set until all its members have come up. No partition depends on it yet.
@@ -113,6 +119,9 @@ type Loglet struct {
 	// Ending says why its partitions are returning to in-sync replicas.
 	Ending string `json:"ending,omitempty"`
 }
+
+// Name returns what to call the loglet's backend.
+func (l Loglet) Name() string { return phrase.Backend(l.Backend, l.Plugin) }
 
 // Brokers returns the members' brokers.
 func (l Loglet) Brokers() []int32 {

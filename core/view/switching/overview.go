@@ -14,6 +14,8 @@ import (
 type Overview struct {
 	// Backend is the current backend's name in the config file. An observer may not know it.
 	Backend string `json:"backend,omitempty"`
+	// Plugin is the name that its plugin reports.
+	Plugin string `json:"plugin,omitempty"`
 	// Generation is 0 until the first switch, and grows with each.
 	Generation uint64     `json:"generation"`
 	Observers  []Observer `json:"observers,omitempty"`

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // Status is the state of a switch of backends. It is zero while all is quiet.
@@ -24,7 +26,12 @@ type Status struct {
 	Checking bool `json:"checking,omitempty"`
 	// Failures counts the attempts that were given up since the last switch.
 	Failures uint64 `json:"failures,omitempty"`
+	// Plugins holds the names that the plugins of these backends report, as far as they are known.
+	Plugins map[string]string `json:"plugins,omitempty"`
 }
+
+// Name returns what to call a backend of the status.
+func (s Status) Name(backend string) string { return phrase.Backend(backend, s.Plugins[backend]) }
 
 // Steps lists the steps of a switch in order.
 var Steps = []struct{ Name, Meaning string }{
@@ -68,7 +75,7 @@ func (s Status) Progress() string {
 func (s Status) Lines() (lines []string) {
 	switch {
 	case s.Step != "":
-		lines = append(lines, fmt.Sprintf("switching from %s to %s: %s", s.From, s.To, s.Progress()))
+		lines = append(lines, fmt.Sprintf("switching from %s to %s: %s", s.Name(s.From), s.Name(s.To), s.Progress()))
 	case len(s.Wishes) > 0:
 		lines = append(lines, s.wished())
 	default:
@@ -90,7 +97,8 @@ func (s Status) Lines() (lines []string) {
 func (s Status) wished() string {
 	by := map[string][]int32{}
 	for id, backend := range s.Wishes {
-		by[backend] = append(by[backend], id)
+		name := s.Name(backend)
+		by[name] = append(by[name], id)
 	}
 	var parts []string
 	for _, backend := range slices.Sorted(maps.Keys(by)) {

@@ -3419,7 +3419,9 @@ type Offers_Offer struct {
 	// Why it has just failed to run; usually empty.
 	Trouble string `protobuf:"bytes,5,opt,name=trouble,proto3" json:"trouble,omitempty"`
 	// The most members that a group can have; 0 if it is not known.
-	MaxMembers    int32 `protobuf:"varint,6,opt,name=max_members,json=maxMembers,proto3" json:"max_members,omitempty"`
+	MaxMembers int32 `protobuf:"varint,6,opt,name=max_members,json=maxMembers,proto3" json:"max_members,omitempty"`
+	// The name that its plugin reports, in lower case, if that differs from backend.
+	Plugin        string `protobuf:"bytes,7,opt,name=plugin,proto3" json:"plugin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3494,6 +3496,13 @@ func (x *Offers_Offer) GetMaxMembers() int32 {
 		return x.MaxMembers
 	}
 	return 0
+}
+
+func (x *Offers_Offer) GetPlugin() string {
+	if x != nil {
+		return x.Plugin
+	}
+	return ""
 }
 
 // Member is a voter of the group.
@@ -3797,10 +3806,10 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\areplica\x18\x01 \x01(\x04R\areplica\x12\x16\n" +
 	"\x06broker\x18\x02 \x01(\x05R\x06broker\x12\x18\n" +
 	"\aaddress\x18\x03 \x01(\tR\aaddress\x12\x12\n" +
-	"\x04role\x18\x04 \x01(\x05R\x04role\"\x8b\x02\n" +
+	"\x04role\x18\x04 \x01(\x05R\x04role\"\xa3\x02\n" +
 	"\x06Offers\x12\x16\n" +
 	"\x06broker\x18\x01 \x01(\x05R\x06broker\x129\n" +
-	"\x06offers\x18\x02 \x03(\v2!.quorate.metadata.v1.Offers.OfferR\x06offers\x1a\xad\x01\n" +
+	"\x06offers\x18\x02 \x03(\v2!.quorate.metadata.v1.Offers.OfferR\x06offers\x1a\xc5\x01\n" +
 	"\x05Offer\x12\x18\n" +
 	"\abackend\x18\x01 \x01(\tR\abackend\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1d\n" +
@@ -3809,7 +3818,8 @@ const file_core_cluster_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x06unable\x18\x04 \x01(\tR\x06unable\x12\x18\n" +
 	"\atrouble\x18\x05 \x01(\tR\atrouble\x12\x1f\n" +
 	"\vmax_members\x18\x06 \x01(\x05R\n" +
-	"maxMembers\"\xf1\x02\n" +
+	"maxMembers\x12\x16\n" +
+	"\x06plugin\x18\a \x01(\tR\x06plugin\"\xf1\x02\n" +
 	"\x06Loglet\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\abackend\x18\x02 \x01(\tR\abackend\x12<\n" +

@@ -138,7 +138,8 @@ func (t *Topic) withDefaults(present, planned remote.State) backups.Topic {
 }
 
 // checkBackend fails if a broker is known to be unable to replicate topics with a backend.
-func checkBackend(img *metadata.Image, backend string) error {
+func checkBackend(img *metadata.Image, name string) error {
+	backend := img.BackendFor(name, nil)
 	for b := range img.Brokers() {
 		if offer, offered := img.Offer(b.ID, backend); len(b.Offers) > 0 && (!offered || offer.Unable != "") {
 			return fmt.Errorf("broker %d cannot run that backend for topics", b.ID)

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view/lag"
+	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -67,7 +68,7 @@ func oneIf(holds bool) uint64 {
 
 func describeLog(all nodes, events []history.Event) logView {
 	ref := reference(all)
-	v := logView{Status: ref, Backend: cmp.Or(ref.Name, ref.Backend), Led: leads(ref)}
+	v := logView{Status: ref, Backend: phrase.Backend(cmp.Or(ref.Name, ref.Backend), ref.Backend), Led: leads(ref)}
 	if at := slices.IndexFunc(events, func(e history.Event) bool {
 		return e.Kind == history.Election && e.Term == ref.Replica.Term
 	}); at >= 0 {

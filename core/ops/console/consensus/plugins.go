@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/core/ops/console/frame"
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // pluginRow is a plugin process.
@@ -26,10 +27,10 @@ func pluginsTable(r *frame.Request, all nodes) frame.Table[pluginRow] {
 			if b.Use != admin.CurrentBackend {
 				use = b.Use + " " + use
 			}
-			rows = append(rows, pluginRow{id, b.Name, b.Version, use, pluginBadge(b.Plugin), b.Plugin})
+			rows = append(rows, pluginRow{id, phrase.Backend(b.Name, b.Plugin.Name), b.Version, use, pluginBadge(b.Plugin), b.Plugin})
 		}
 		for _, b := range n.Topics.Backends {
-			rows = append(rows, pluginRow{id, b.Name, b.Version, "topics", pluginBadge(b.Plugin), b.Plugin})
+			rows = append(rows, pluginRow{id, phrase.Backend(b.Name, b.Plugin.Name), b.Version, "topics", pluginBadge(b.Plugin), b.Plugin})
 		}
 	}
 	return frame.NewTable(r, rows, frame.TableSpec[pluginRow]{Noun: "plugin", Prefix: "plugins-", Sort: "node", Columns: []frame.Column[pluginRow]{

@@ -41,8 +41,13 @@ func describeSwitch(all nodes) *switchView {
 		v.Waiting = switching.Nodes(v.WaitingFor)
 	}
 	if v.Step == "" {
-		v.From, v.To = ref.Name, strings.Join(slices.Compact(slices.Sorted(maps.Values(v.Wishes))), " or ")
+		var wished []string
+		for _, backend := range slices.Compact(slices.Sorted(maps.Values(v.Wishes))) {
+			wished = append(wished, v.Name(backend))
+		}
+		v.From, v.To = ref.Name, strings.Join(wished, " or ")
 		v.Asked = v.Lines()[0]
 	}
+	v.From, v.To = v.Name(v.From), v.Name(v.To)
 	return &v
 }

@@ -57,19 +57,19 @@ func describeMechanisms(all nodes, topics []*metadata.Topic, report replication.
 			m.Rate.RecordsIn += share * rates[t.Name].RecordsIn
 		}
 	}
-	for _, l := range report.Loglets {
-		if m := byName[l.Backend]; m != nil {
-			m.Loglets++
-		}
-	}
-	for _, n := range all.answered {
-		for name, c := range n.Commits {
-			if m := byName[name]; m != nil {
-				m.Commit.P50, m.Commit.P99 = max(m.Commit.P50, c.P50), max(m.Commit.P99, c.P99)
+	loglets := logletsByMechanism(report)
+	for _, m := range byName {
+		backend := m.Name
+		for _, l := range report.Loglets {
+			if loglets[m.Name][l.ID] {
+				backend = l.Backend
+				m.Loglets++
 			}
 		}
-	}
-	for _, m := range byName {
+		for _, n := range all.answered {
+			c := n.Commits[backend]
+			m.Commit.P50, m.Commit.P99 = max(m.Commit.P50, c.P50), max(m.Commit.P99, c.P99)
+		}
 		slices.SortFunc(m.Topics, func(a, b string) int {
 			internal := func(topic string) uint64 { return oneIf(strings.HasPrefix(topic, "__")) }
 			return cmp.Or(cmp.Compare(rates[b].BytesIn, rates[a].BytesIn), cmp.Compare(internal(a), internal(b)), cmp.Compare(a, b))
@@ -81,6 +81,28 @@ func describeMechanisms(all nodes, topics []*metadata.Topic, report replication.
 		return cmp.Or(cmp.Compare(oneIf(a.IsBackend), oneIf(b.IsBackend)), cmp.Compare(a.Name, b.Name))
 	})
 	return out
+}
+
+// logletsByMechanism returns the loglets of each mechanism, under every name that topics use for it.
+func logletsByMechanism(report replication.Report) map[string]map[uint64]bool {
+	loglets := map[string]map[uint64]bool{}
+	add := func(name string, id uint64) {
+		if loglets[name] == nil {
+			loglets[name] = map[uint64]bool{}
+		}
+		loglets[name][id] = true
+	}
+	for _, l := range report.Loglets {
+		add(l.Backend, l.ID)
+	}
+	for _, t := range report.Topics {
+		for _, s := range t.Shares {
+			if s.Now != replication.InSyncReplicas {
+				add(s.Now, s.Loglet)
+			}
+		}
+	}
+	return loglets
 }
 
 // topicRow is a topic that asks for a backend, or has not left one yet.
@@ -126,7 +148,7 @@ type memberView struct {
 func logletsTable(r *frame.Request, all nodes, report replication.Report) frame.Table[logletRow] {
 	return frame.NewTable(r, describeLoglets(all, report), frame.TableSpec[logletRow]{Noun: "loglet", Prefix: "loglets-", Sort: "members", Columns: []frame.Column[logletRow]{
 		{Title: "Loglet", Key: "id", Compare: frame.By(func(l logletRow) uint64 { return l.ID })},
-		{Title: "Backend", Key: "backend", Compare: frame.By(func(l logletRow) string { return l.Backend })},
+		{Title: "Backend", Key: "backend", Compare: frame.By(func(l logletRow) string { return l.Name() })},
 		{Title: "Term", Numeric: true, Class: "wide"},
 		{Title: "Partitions", Numeric: true, Class: "wide"},
 		{Title: "Members", Key: "members", Compare: frame.By(func(l logletRow) uint64 { return oneIf(!l.troubled) })},

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/health"
+	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
@@ -141,7 +142,7 @@ func inWords(report health.Report, whole bool) verdict {
 		v.Title, v.Text = "Your topics are healthy", "Every broker is up, and every partition that you may see has a leader and all its replicas in sync."
 	}
 	if report.Log != nil {
-		v.Backend = report.Log.Backend
+		v.Backend = phrase.Backend(report.Log.Backend, report.Log.Plugin)
 	}
 	v.report, v.Causes = report, report.Causes[:min(len(report.Causes), shownProblems)]
 	v.MoreCauses = len(report.Causes) - len(v.Causes)

@@ -1,0 +1,67 @@
+package controller
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
+
+// namePlugins has every broker report the names of the plugins in its backends a and b.
+func (s steering) namePlugins(ofA, ofB string) {
+	var records []metadata.Record
+	for id := int32(1); id <= 4; id++ {
+		offers := offersOf(id, "").(metadata.OffersRecord)
+		offers.Offers[0].Plugin, offers.Offers[1].Plugin = ofA, ofB
+		records = append(records, offers)
+	}
+	s.commit(records...)
+}
+
+func TestTopicsMayNameTheirPlugin(t *testing.T) {
+	const settled = "leader 1, epoch 1, ISR [1 2 3]"
+	s := carriedSteering(t)
+	s.commit(metadata.FeatureLevelRecord{Level: metadata.PluginNamesLevel})
+	s.namePlugins("toy", "")
+	s.set("quorate.replication", "Toy")
+	s.want("toy", "", settled)
+
+	// A second section with the same plugin moves nothing, but new topics must choose.
+	s.namePlugins("toy", "toy")
+	s.want("toy", "", settled)
+	if got := creating("t", 1, 3, "quorate.replication=toy")(s.trial, true); !strings.Contains(got, "several backends have the plugin toy; use one of: a, b") {
+		t.Errorf("got %q", got)
+	}
+
+	// A backend's own name wins.
+	s.namePlugins("b", "")
+	s.set("quorate.replication", "b")
+	s.want("a", "leaving a", settled)
+}
+
+func TestTopicFollowsItsPluginAndNotItsSection(t *testing.T) {
+	s := carriedSteering(t)
+	s.commit(metadata.FeatureLevelRecord{Level: metadata.PluginNamesLevel})
+	s.namePlugins("toy", "")
+	s.set("quorate.replication", "toy")
+	s.namePlugins("another", "")
+	s.seal(1, 1, 1, 2, 3)
+	s.want("isr", "broker 1 does not have the backend toy", "leader 1, epoch 2, ISR [1 2 3]")
+	if got := creating("t", 1, 3, "quorate.replication=toy")(s.trial, true); !strings.HasSuffix(got, "use one of: isr, a, another, b.") {
+		t.Errorf("got %q", got)
+	}
+	if got := creating("t", 6, 3, "quorate.replication=another")(s.trial, true); got != "" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestPluginNamesWaitForTheirFeatureLevel(t *testing.T) {
+	r := testRound(image(t, offeringBrokers(3, 8)...), func(c *Config) {
+		c.Offers = func() []metadata.Offer { return []metadata.Offer{{Backend: "raft", Plugin: "toy"}} }
+	})
+	want := fmt.Sprintf("requires feature level %d, but the cluster is at %d (see 'quorate cluster upgrade'); use one of: isr, raft", metadata.PluginNamesLevel, metadata.LogletsLevel)
+	if got := creating("t", 1, 3, "quorate.replication=toy")(r, false); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

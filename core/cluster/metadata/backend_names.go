@@ -1,0 +1,59 @@
+package metadata
+
+import "slices"
+
+// PluginNamesLevel is the first feature level at which quorate.replication may hold the name that a plugin reports. An
+// older controller would take such a topic off its backend.
+const PluginNamesLevel int16 = 9
+
+// BackendsCalled returns the offered backends that a value of quorate.replication can mean, sorted. A backend's own name
+// wins over the names of plugins, so there are several only if several sections hold the same plugin.
+func (i *Image) BackendsCalled(name string) (backends []string) {
+	for b := range i.Brokers() {
+		for _, o := range b.Offers {
+			if o.Backend == name {
+				return []string{name}
+			}
+			if o.Plugin == name && !slices.Contains(backends, o.Backend) {
+				backends = append(backends, o.Backend)
+			}
+		}
+	}
+	slices.Sort(backends)
+	return backends
+}
+
+// BackendFor returns the backend that a value of quorate.replication means for a partition, or the value itself if it does
+// not single one out. Of several, a partition keeps the one that it is on. p is nil for a new partition.
+func (i *Image) BackendFor(name string, p *Partition) string {
+	if name == InSyncReplicas {
+		return name
+	}
+	backends := i.BackendsCalled(name)
+	if len(backends) == 1 {
+		return backends[0]
+	}
+	if p != nil && p.Slot != nil {
+		l, ok := i.loglets[p.Slot.Loglet]
+		if ok && slices.Contains(backends, l.Backend) {
+			return l.Backend
+		}
+	}
+	return name
+}
+
+// PluginOf returns the name that the plugin of a loglet's backend reports, or "" if that is the backend's or not known.
+func (i *Image) PluginOf(l *Loglet) string {
+	for _, m := range l.Members {
+		if offer, _ := i.Offer(m.BrokerID, l.Backend); offer.Plugin != "" {
+			return offer.Plugin
+		}
+	}
+	return ""
+}
+
+// BackendsCalled is Image.BackendsCalled.
+func (d *Delta) BackendsCalled(name string) []string { return d.next.BackendsCalled(name) }
+
+// BackendFor is Image.BackendFor.
+func (d *Delta) BackendFor(name string, p *Partition) string { return d.next.BackendFor(name, p) }
