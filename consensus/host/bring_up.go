@@ -53,23 +53,34 @@ func (c *client) bringUp(ctx context.Context, conn grpc.ClientConnInterface, sta
 	return openSession(ctx, conn, c)
 }
 
-// tryGroups reopens the groups from OpenGroup, and fails if the backend's options do not suit the data of one. Other
-// failures are left to the repair.
+// tryGroups reopens the groups from OpenGroup, and fails if the backend's options do not suit the data of one, or lead to
+// a store that has none of them. Other failures are left to the repair.
 func (c *client) tryGroups(ctx context.Context, rpc consensuspb.ConsensusClient) error {
+	var missing error
+	found := false
 	for id, g := range c.groups.all() {
 		if err := g.take(ctx); err != nil {
 			return err
 		}
-		var err error
-		if g.kept.Load() && !g.fixed {
-			err = g.open(ctx, rpc)
+		if !g.kept.Load() || g.fixed {
+			g.release()
+			continue
 		}
+		err := g.open(ctx, rpc)
 		g.release()
-		if errors.Is(err, consensus.ErrDataIncompatible) || errors.Is(err, consensus.ErrInvalidArgument) {
+		switch {
+		case errors.Is(err, consensus.ErrDataIncompatible), errors.Is(err, consensus.ErrInvalidArgument):
 			return fmt.Errorf("reopen group %d: %w", id, err)
+		case errors.Is(err, consensus.ErrGroupNotFound): // another member may have retired this one
+			missing = fmt.Errorf("reopen group %d: %w", id, err)
+		default:
+			found = true
 		}
 	}
-	return nil
+	if found {
+		return nil
+	}
+	return missing
 }
 
 // checkOptions logs the warnings and returns all errors, joined.

@@ -88,6 +88,9 @@ func (s situation) plugins() map[string]string {
 	return plugins
 }
 
+// name returns what to call a wished backend.
+func (s situation) name(backend string) string { return phrase.Backend(backend, s.plugins()[backend]) }
+
 // gone reports whether a member's broker was unregistered, or has returned with a newer disk. A backend with fixed
 // members cannot remove such a member, so the switch does that by leaving it out.
 func (s situation) gone(m consensus.Member) bool {
@@ -110,6 +113,9 @@ func (s situation) start(status *Status) *metadata.Switch {
 	}
 	status.From, status.To = s.current.Backend, ""
 	if len(wished) > 1 {
+		for i, backend := range wished {
+			wished[i] = s.name(backend)
+		}
 		status.Blocked = fmt.Sprintf("the nodes are configured for different backends (%s): set the same consensus/backend on all of them", strings.Join(wished, ", "))
 		return nil
 	}
@@ -143,7 +149,7 @@ const checking = "checking "
 
 // obstacle returns why no switch to a backend can start, and the nodes that are the cause.
 func (s situation) obstacle(backend string) (nodes []int32, reason string) {
-	members, to := s.members.Members, phrase.Backend(backend, s.plugins()[backend])
+	members, to := s.members.Members, s.name(backend)
 	if level := s.img.FeatureLevel; level < metadata.SwitchLevel {
 		return nil, fmt.Sprintf("a switch needs feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", metadata.SwitchLevel, level)
 	}
@@ -231,11 +237,11 @@ func (s situation) trouble() string {
 		r := s.report(m)
 		switch {
 		case s.progress(m).Problem != "":
-			return fmt.Sprintf("%s on node %d: %s", attempt.To, m.BrokerID, r.Problem)
+			return fmt.Sprintf("%s on node %d: %s", s.name(attempt.To), m.BrokerID, r.Problem)
 		case s.down(m):
 			return fmt.Sprintf("node %d stopped or became unreachable", m.BrokerID)
 		case r.Replica != 0 && r.Wish.Backend != attempt.To:
-			return fmt.Sprintf("node %d is no longer configured for %s", m.BrokerID, attempt.To)
+			return fmt.Sprintf("node %d is no longer configured for %s", m.BrokerID, s.name(attempt.To))
 		}
 	}
 	same := func(a, b consensus.Member) bool { return a.ReplicaID == b.ReplicaID && a.Role == b.Role }

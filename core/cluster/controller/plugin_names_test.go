@@ -34,9 +34,15 @@ func TestTopicsMayNameTheirPlugin(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 
-	// A backend's own name wins.
-	s.namePlugins("b", "")
-	s.set("quorate.replication", "b")
+	// Nor does a section of that name, until all members have it.
+	withSection := func(id int32) metadata.Record {
+		offers := offersOf(id, "").(metadata.OffersRecord)
+		offers.Offers = append(offers.Offers, metadata.Offer{Backend: "toy", Address: fmt.Sprint(id, ":3"), MaxGroups: 3})
+		return offers
+	}
+	s.commit(withSection(1), withSection(2))
+	s.want("toy", "", settled)
+	s.commit(withSection(3))
 	s.want("a", "leaving a", settled)
 }
 

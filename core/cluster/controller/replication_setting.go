@@ -79,9 +79,17 @@ func (c *backendCheck) checkBackend(name string) error {
 // whyUnknown explains a name that no broker has reported.
 func (c *backendCheck) whyUnknown(name string) error {
 	level := c.draft.delta.FeatureLevel()
-	isPlugin := c.ownOffers != nil && slices.ContainsFunc(c.ownOffers(), func(o metadata.Offer) bool { return o.Plugin == name })
-	if isPlugin && level < metadata.PluginNamesLevel {
+	var own []metadata.Offer
+	if c.ownOffers != nil {
+		own = c.ownOffers()
+	}
+	isPlugin := slices.ContainsFunc(own, func(o metadata.Offer) bool { return o.Plugin == name })
+	isChecking := slices.ContainsFunc(own, func(o metadata.Offer) bool { return o.Unable == metadata.StillChecking })
+	switch {
+	case isPlugin && level < metadata.PluginNamesLevel:
 		return fmt.Errorf("the name that a plugin reports requires feature level %d, but the cluster is at %d (see 'quorate cluster upgrade')", metadata.PluginNamesLevel, level)
+	case isPlugin, isChecking: // its offers are not recorded yet
+		return errors.New(metadata.StillChecking)
 	}
 	return errors.New("no broker has a backend of that name")
 }

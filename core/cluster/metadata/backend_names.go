@@ -24,20 +24,20 @@ func (i *Image) BackendsCalled(name string) (backends []string) {
 }
 
 // BackendFor returns the backend that a value of quorate.replication means for a partition, or the value itself if it does
-// not single one out. Of several, a partition keeps the one that it is on. p is nil for a new partition.
+// not single one out. A partition keeps its backend while any member calls the plugin by that name, so that a new
+// section moves nothing. p is nil for a new partition.
 func (i *Image) BackendFor(name string, p *Partition) string {
 	if name == InSyncReplicas {
 		return name
 	}
-	backends := i.BackendsCalled(name)
-	if len(backends) == 1 {
-		return backends[0]
-	}
 	if p != nil && p.Slot != nil {
 		l, ok := i.loglets[p.Slot.Loglet]
-		if ok && slices.Contains(backends, l.Backend) {
+		if ok && (l.Backend == name || i.PluginOf(l) == name) {
 			return l.Backend
 		}
+	}
+	if backends := i.BackendsCalled(name); len(backends) == 1 {
+		return backends[0]
 	}
 	return name
 }

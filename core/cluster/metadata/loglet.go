@@ -100,9 +100,13 @@ type Offer struct {
 	MaxMembers int32  // of a group; 0 if it is not known
 	Unable     string // why it cannot carry topics on this broker, or ""
 	Trouble    string // why it has just failed to run, or ""
-	// Plugin is the name that its plugin reports, as in quorate.replication, or "" if that is Backend or not known.
+	// Plugin is the name that its plugin reports, as in quorate.replication, or "" if that is not known, or is the
+	// name of one of the broker's backends.
 	Plugin string
 }
+
+// StillChecking is Offer.Unable until a broker has queried a new plugin.
+const StillChecking = "the node is still checking the plugin, so try again in a few seconds"
 
 // Offers returns a broker's offers, sorted by backend. They outlast its restarts.
 func (i *Image) Offers(broker int32) []Offer {

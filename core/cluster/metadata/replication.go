@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // maxLogletMembers is the most replicas that a backend has to manage for a topic.
@@ -40,6 +42,7 @@ func (i *Image) WhyNotJoin(backend string, p *Partition) string {
 	for _, id := range p.Replicas {
 		b, registered := i.Broker(id)
 		offer, offered := i.Offer(id, backend)
+		name := phrase.Backend(backend, offer.Plugin)
 		switch {
 		case !registered || b.Fenced || b.InControlledShutdown:
 			return fmt.Sprintf("broker %d is down", id)
@@ -48,11 +51,11 @@ func (i *Image) WhyNotJoin(backend string, p *Partition) string {
 		case !offered:
 			return fmt.Sprintf("broker %d does not have the backend %s", id, backend)
 		case offer.Unable != "":
-			return fmt.Sprintf("%s cannot carry topics on broker %d: %s", backend, id, offer.Unable)
+			return fmt.Sprintf("%s cannot carry topics on broker %d: %s", name, id, offer.Unable)
 		case offer.MaxMembers > 0 && len(p.Replicas) > int(offer.MaxMembers):
-			return fmt.Sprintf("%s supports at most %d replicas", backend, offer.MaxMembers)
+			return fmt.Sprintf("%s supports at most %d replicas", name, offer.MaxMembers)
 		case offer.Trouble != "":
-			return fmt.Sprintf("%s fails on broker %d: %s", backend, id, offer.Trouble)
+			return fmt.Sprintf("%s fails on broker %d: %s", name, id, offer.Trouble)
 		}
 	}
 	return ""
@@ -106,13 +109,13 @@ func (i *Image) Replication(c TopicConfig, p *Partition) (now, why string) {
 	backend := i.BackendFor(want, p)
 	switch {
 	case p.OnLoglet() && l.Backend == backend:
-		return want, whyUnsettled(l, p)
+		return want, whyUnsettled(l, want, p)
 	case p.OnLoglet():
-		return l.Backend, whyUnsettled(l, p)
+		return i.nameOf(l), whyUnsettled(l, i.nameOf(l), p)
 	case want == InSyncReplicas:
 		return InSyncReplicas, ""
 	case l != nil:
-		return InSyncReplicas, whyJoining(l)
+		return InSyncReplicas, whyJoining(l, i.nameOf(l))
 	}
 	if t, ok := i.Topic(c.name); ok && i.IsMirrored(t.ID) {
 		return InSyncReplicas, "it is a mirror, and joins " + want + " once it is promoted"
@@ -128,26 +131,29 @@ func (i *Image) Replication(c TopicConfig, p *Partition) (now, why string) {
 	return InSyncReplicas, "it is about to join " + want
 }
 
-func whyUnsettled(l *Loglet, p *Partition) string {
+// nameOf returns what to call a loglet's backend.
+func (i *Image) nameOf(l *Loglet) string { return phrase.Backend(l.Backend, i.PluginOf(l)) }
+
+func whyUnsettled(l *Loglet, backend string, p *Partition) string {
 	switch {
 	case l.Leader == NoLeader:
-		return fmt.Sprintf("%s has no leader; it needs %d of brokers %v", l.Backend, Majority(len(l.Members)), l.Brokers())
+		return fmt.Sprintf("%s has no leader; it needs %d of brokers %v", backend, Majority(len(l.Members)), l.Brokers())
 	case p.Slot.Stage == Carried:
 		return ""
 	case l.Ending != "":
 		return "it is returning to in-sync replicas: " + l.Ending
 	}
-	return "it is leaving " + l.Backend
+	return "it is leaving " + backend
 }
 
-func whyJoining(l *Loglet) string {
+func whyJoining(l *Loglet, backend string) string {
 	if l.Leader == NoLeader {
-		return fmt.Sprintf("it is waiting for %s to elect a leader among brokers %v", l.Backend, l.Brokers())
+		return fmt.Sprintf("it is waiting for %s to elect a leader among brokers %v", backend, l.Brokers())
 	}
 	for _, m := range l.Members {
 		if !slices.Contains(l.InSync, m.BrokerID) {
-			return fmt.Sprintf("it is waiting for %s to reach broker %d at %s", l.Backend, m.BrokerID, m.Address)
+			return fmt.Sprintf("it is waiting for %s to reach broker %d at %s", backend, m.BrokerID, m.Address)
 		}
 	}
-	return "it is joining " + l.Backend
+	return "it is joining " + backend
 }

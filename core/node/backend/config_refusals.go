@@ -1,7 +1,6 @@
 package backend
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -48,7 +47,7 @@ func (r *refusals) String() string {
 		text = r.file.Error()
 	case len(r.plugins) > 0:
 		label := slices.Min(slices.Collect(maps.Keys(r.plugins)))
-		text = fmt.Sprintf("the plugin %s keeps its options: %v", label, r.plugins[label])
+		text = r.plugins[label].Error()
 	}
 	return strings.Join(strings.Fields(text), " ")
 }

@@ -68,6 +68,7 @@ func (l Launcher) launch(ctx context.Context, p plan) (*process, error) {
 			return nil, errors.Join(err, Stop(ctx, started))
 		}
 	}
+	restarts.launched(started.Describe())
 	l.report(spec, started.Describe())
 	unwatch := watchPluginTLS(p.definition.tlsKey(), p.tls, spec.Start.Peer.TLS, l.Certificates, started)
 	return &process{plugin: started, unwatch: unwatch, restarts: restarts}, nil

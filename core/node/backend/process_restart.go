@@ -3,11 +3,15 @@ package backend
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // restarts gives a crashed plugin the build that a restart of the node would give it, and a running one the options of
@@ -18,8 +22,10 @@ type restarts struct {
 
 	running, next definition
 	options       []byte // as the running process got them
-	// fallBack reports that the plugin has failed to start with the configured options, so it gets those of running.
-	fallBack bool
+	name          string // for operators
+	// tried is the serial of the reading that the last start was based on. failedWith is that of a reading with whose options
+	// the plugin has failed to start, or 0. Until the next reading, it gets the options of running.
+	tried, failedWith uint64
 }
 
 func newRestarts(l Launcher, p plan) *restarts {
@@ -36,24 +42,26 @@ func (r *restarts) spec(ctx context.Context) (host.Spec, error) {
 			return host.Spec{}, err
 		}
 	}
-	cfg := r.launcher.Config.Current()
-	d, err := r.plan.redefine(ctx, cfg, r.running)
+	reading := r.launcher.Config.get()
+	r.tried = reading.serial
+	d, err := r.plan.redefine(ctx, reading.cfg, r.running)
 	if err != nil {
 		return host.Spec{}, err
 	}
 	r.next = r.running // its addresses stay
-	if !r.fallBack || !d.External.equal(r.running.External) {
+	if r.failedWith != reading.serial || !d.External.equal(r.running.External) {
 		r.next.External, r.next.Options = d.External, d.Options
 	}
-	return processSpec(cfg, r.next)
+	return processSpec(reading.cfg, r.next)
 }
 
 // failed makes the restarts alternate between the configured options and the last ones that worked. No check can
 // tell whether options suit the plugin's data, and a reload gives them to all nodes at once.
 func (r *restarts) failed(tried host.Spec, why error) {
 	sameBuild := r.next.External.equal(r.running.External)
-	r.fallBack = sameBuild && !bytes.Equal(tried.Start.Options, r.options)
-	if r.fallBack {
+	r.failedWith = 0
+	if sameBuild && !bytes.Equal(tried.Start.Options, r.options) {
+		r.failedWith = r.tried
 		r.refuse(why)
 	}
 }
@@ -62,28 +70,37 @@ func (r *restarts) failed(tried host.Spec, why error) {
 func (r *restarts) refuse(why error) {
 	label := r.plan.spec.Label
 	r.launcher.Log.Error("the consensus plugin keeps its options, because it cannot start with the new ones: correct them, and reload again", "plugin", label, "error", why)
-	r.launcher.Config.refusals.ofPlugin(label, why)
+	r.launcher.Config.refusals.ofPlugin(label, fmt.Errorf("the plugin %s keeps its options: %w", r.name, why))
 }
 
 // withdrawRefusal ends what refuse has reported.
 func (r *restarts) withdrawRefusal() { r.launcher.Config.refusals.ofPlugin(r.plan.spec.Label, nil) }
 
 func (r *restarts) restarted(spec host.Spec, plugin consensus.Description) {
-	if r.next.External.equal(r.running.External) && bytes.Equal(spec.Start.Options, r.options) {
+	unchanged := r.next.External.equal(r.running.External) && bytes.Equal(spec.Start.Options, r.options)
+	if cfg := r.launcher.Config.Current(); !unchanged || r.runsWithOptionsOf(cfg, r.configured(cfg)) {
+		r.withdrawRefusal()
+	}
+	if unchanged {
 		return
 	}
 	r.running, r.options = r.next, spec.Start.Options
-	r.fallBack = false
-	r.withdrawRefusal()
 	r.plan.upgraded(r.running, plugin)
 	r.launcher.report(spec, plugin)
+}
+
+// launched notes what the plugin calls itself. It precedes the host's calls.
+func (r *restarts) launched(plugin consensus.Description) {
+	r.name = phrase.Backend(r.running.Backend, plugin.Backend)
+	if strings.HasSuffix(r.plan.spec.Label, datadir.TopicsMark) {
+		r.name += " for topics"
+	}
 }
 
 // renews reports whether a plugin must restart to get the options and secrets that are configured now. If they do not
 // work, it keeps running, so that a typing error does not stop the cluster. So does a plugin whose build has changed too,
 // because a new build goes to one node at a time.
 func (r *restarts) renews(ctx context.Context, now host.Running) bool {
-	r.fallBack = false // the operator may have removed the obstacle
 	renews, err := r.checkRenewal(ctx, now)
 	if err != nil {
 		r.refuse(err)

@@ -40,6 +40,7 @@ func (t *Topics) KeepOffers(ctx context.Context) error {
 		found, err := survey{cfg: cfg, builtIn: t.BuiltIn, earlier: earlier}.run(ctx)
 		again := err != nil
 		if err == nil {
+			t.keepRunning(found)
 			for name, c := range found {
 				t.logOffer(c, earlier[name])
 				again = again || c.mayHeal

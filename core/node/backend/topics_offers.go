@@ -33,6 +33,19 @@ func (o *offers) Offers() ([]metadata.Offer, <-chan struct{}) {
 	return o.list, o.changed
 }
 
+// keepRunning leaves the offers of the running backends that only refuse their new options as they are. Those plugins keep
+// their old options, so a typing error need not move their topics.
+func (o *offers) keepRunning(found map[string]candidate) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for name, running := range o.running {
+		if c := found[name]; c.refusesOptions {
+			c.offer = running.offer
+			found[name] = c
+		}
+	}
+}
+
 // set adopts the result of a survey.
 func (o *offers) set(candidates map[string]candidate) {
 	o.mu.Lock()
@@ -62,14 +75,12 @@ func (o *offers) announce(names iter.Seq[string]) {
 	list := slices.Clone(o.list)
 	for name := range names {
 		if !slices.ContainsFunc(list, func(known metadata.Offer) bool { return known.Backend == name }) {
-			list = append(list, metadata.Offer{Backend: name, Unable: stillChecking})
+			list = append(list, metadata.Offer{Backend: name, Unable: metadata.StillChecking})
 		}
 	}
 	slices.SortFunc(list, func(a, b metadata.Offer) int { return cmp.Compare(a.Backend, b.Backend) })
 	o.publish(list)
 }
-
-const stillChecking = "the node is still checking the plugin, so try again in a few seconds"
 
 // publish replaces the list. The caller holds mu.
 func (o *offers) publish(list []metadata.Offer) {

@@ -20,7 +20,7 @@ func TestANewBackendIsAnnouncedWhileItIsChecked(t *testing.T) {
 	want("before the first survey")
 	o.set(map[string]candidate{"raft": {offer: raft}})
 	o.announce(names)
-	want("after a reload", metadata.Offer{Backend: "paxos", Unable: stillChecking}, raft)
+	want("after a reload", metadata.Offer{Backend: "paxos", Unable: metadata.StillChecking}, raft)
 	o.set(map[string]candidate{"raft": {offer: raft}, "paxos": {offer: paxos}})
 	o.announce(names)
 	want("after its survey", paxos, raft)

@@ -28,6 +28,8 @@ type candidate struct {
 	offer metadata.Offer
 	// removed reports that only the data directory defines the backend. It runs for its data, but is not offered.
 	removed bool
+	// refusesOptions reports that the build which wrote its data is fine, and only refuses the configured options.
+	refusesOptions bool
 	// hasTopics reports that the data directory has logs of the backend.
 	hasTopics bool
 	// unlaunchable is why it cannot even run for its data.
@@ -75,7 +77,7 @@ func (s survey) run(ctx context.Context) (map[string]candidate, error) {
 				c.offer.Unable = err.Error()
 			}
 		}
-		if plugin := settings.Fold(c.Plugin); plugin != name && len(plugin) <= maxPluginName {
+		if plugin := settings.Fold(c.Plugin); !namesSection(all, plugin) && len(plugin) <= maxPluginName {
 			c.offer.Plugin = plugin
 		}
 		c.hasTopics = s.hasGroups(name)
@@ -127,6 +129,12 @@ func (s survey) remembered(name string) (definitions, error) {
 	return readDefinitions(dir.Definition())
 }
 
+// namesSection reports whether the config file gives a name to a backend, which is then what topics mean by it.
+func namesSection(all map[string]candidate, name string) bool {
+	c, ok := all[name]
+	return ok && !c.removed
+}
+
 // hasGroups reports whether the data directory has logs of a backend. What cannot be read is reported by its launch.
 func (s survey) hasGroups(name string) bool {
 	dir, err := datadir.TopicsDirOf(s.cfg.Node.DataDir, name)
@@ -166,6 +174,7 @@ func (s survey) examine(ctx context.Context, c *candidate, known definition) err
 		err = c.answer.check(s.cfg, known.Plugin)
 	}
 	c.mayHeal = c.answer == nil || c.answer.blamesFile()
+	c.refusesOptions = err != nil && c.answer != nil && known.External.equal(c.External)
 	if err != nil {
 		if resolve(known, c.definition, false) == noBuild {
 			c.unlaunchable = err

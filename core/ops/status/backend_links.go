@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 const (
@@ -93,7 +94,7 @@ func (b *Backends) survey(ctx context.Context) surveyed {
 		for n, p := range processes {
 			all.Go(func() { s.backends[n] = b.examine(ctx, p) })
 			if age := p.client.Health().SyncAge; age >= b.StallTimeout {
-				s.stalls = append(s.stalls, causes.Stall{Job: fmt.Sprintf("the plugin for %s on %s", p.port, p.name), Dir: b.Dir, Millis: age.Milliseconds()})
+				s.stalls = append(s.stalls, causes.Stall{Job: fmt.Sprintf("the plugin for %s on %s", p.port, phrase.Backend(p.name, p.client.Describe().Backend)), Dir: b.Dir, Millis: age.Milliseconds()})
 			}
 		}
 		all.Wait()
@@ -112,6 +113,7 @@ func leads(l consensus.Leadership) bool {
 func (b *Backends) examine(ctx context.Context, p process) causes.Backend {
 	health := p.client.Health()
 	out := causes.Backend{Port: p.port, Name: p.name, State: health.State, LastExit: health.LastExit, Syncing: health.SyncAge >= slowSync}
+	out.Plugin = p.client.Describe().Backend
 	out.StoreProblem, out.KeepsFailing = health.StoreProblem, health.KeepsFailing()
 	if !out.Runs() || p.client.Describe().OnStore() { // the clients of a store have no peer port
 		return out

@@ -139,7 +139,7 @@ func troubles(img *metadata.Image) (all []replication.Trouble) {
 	for b := range img.Brokers() {
 		for _, o := range b.Offers {
 			if fails(o) && !b.Fenced {
-				all = append(all, replication.Trouble{Broker: b.ID, Backend: o.Backend, Why: o.Trouble})
+				all = append(all, replication.Trouble{Broker: b.ID, Backend: o.Backend, Plugin: o.Plugin, Why: o.Trouble})
 			}
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // The advice for a backend that may never work again. Every message about one leads to the same page.
@@ -47,7 +49,7 @@ func PluginAdvice(keepsFailing bool) string {
 
 func pluginCause(node int32, b Backend) Cause {
 	c := Cause{Kind: Plugin, Node: node, Port: b.Port, Backend: b.Name, Advice: PluginAdvice(b.KeepsFailing)}
-	plugin := fmt.Sprintf("the plugin for %s on %s", b.Port, b.Name)
+	plugin := fmt.Sprintf("the plugin for %s on %s", b.Port, phrase.Backend(b.Name, b.Plugin))
 	switch {
 	case b.Runs(): // between two crashes
 		c.Text = fmt.Sprintf("%s keeps failing on node %d", plugin, node)
@@ -68,9 +70,9 @@ func pluginCause(node int32, b Backend) Cause {
 func storeCause(node int32, b Backend) Cause {
 	c := Cause{Kind: Store, Node: node, Port: b.Port, Backend: b.Name, Advice: StoreAdvice(b.StoreProblem)}
 	if IsLoss(b.StoreProblem) {
-		c.Text = fmt.Sprintf("the store of the plugin for %s on %s has lost entries, as seen on node %d: %s", b.Port, b.Name, node, b.StoreProblem)
+		c.Text = fmt.Sprintf("the store of the plugin for %s on %s has lost entries, as seen on node %d: %s", b.Port, phrase.Backend(b.Name, b.Plugin), node, b.StoreProblem)
 	} else {
-		c.Text = fmt.Sprintf("the plugin for %s on %s cannot use its store on node %d: %s", b.Port, b.Name, node, b.StoreProblem)
+		c.Text = fmt.Sprintf("the plugin for %s on %s cannot use its store on node %d: %s", b.Port, phrase.Backend(b.Name, b.Plugin), node, b.StoreProblem)
 	}
 	return c
 }

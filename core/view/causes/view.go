@@ -126,6 +126,8 @@ const (
 type Backend struct {
 	Port Port   `json:"port"`
 	Name string `json:"name"`
+	// Plugin is the name that it reports.
+	Plugin string `json:"plugin,omitempty"`
 	// State is that of consensus.Health.
 	State    string `json:"state"`
 	LastExit string `json:"last_exit,omitempty"`

@@ -67,7 +67,7 @@ func memberProblem(m replication.Member) string {
 
 func topicBackends(f Facts) (problems []string) {
 	for _, t := range f.Replication.Troubles {
-		problems = append(problems, fmt.Sprintf("%s fails on broker %d: %s", t.Backend, t.Broker, t.Why))
+		problems = append(problems, fmt.Sprintf("%s fails on broker %d: %s", t.Name(), t.Broker, t.Why))
 	}
 	return problems
 }

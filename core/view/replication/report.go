@@ -149,5 +149,10 @@ type Member struct {
 type Trouble struct {
 	Broker  int32  `json:"broker"`
 	Backend string `json:"backend"`
-	Why     string `json:"why"`
+	// Plugin is the name that its plugin reports, if that differs.
+	Plugin string `json:"plugin,omitempty"`
+	Why    string `json:"why"`
 }
+
+// Name returns what to call the backend.
+func (t Trouble) Name() string { return phrase.Backend(t.Backend, t.Plugin) }
