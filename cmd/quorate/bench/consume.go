@@ -13,7 +13,7 @@ import (
 
 func newConsume() *cobra.Command {
 	f := &runFlags{}
-	partition, fetch := byteSize(1<<20), byteSize(50<<20)
+	partition, fetch := cli.ByteSize(1<<20), cli.ByteSize(50<<20)
 	var offset string
 	cmd := &cobra.Command{
 		Use:   "consume TOPIC",

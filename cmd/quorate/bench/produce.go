@@ -16,12 +16,12 @@ type produceFlags struct {
 	replicas     int16
 	topicConfigs []string
 	replication  string
-	record       byteSize
+	record       cli.ByteSize
 	rate         float64
 	acks         string
 	inFlight     int
-	batch        byteSize
-	request      byteSize
+	batch        cli.ByteSize
+	request      cli.ByteSize
 	compression  string
 	keys         int64
 	distribution string
