@@ -36,7 +36,7 @@ func (o outcome) bytes() float64 {
 	return float64(o.Records) * float64(cmp.Or(o.valueBytes, recordBytes))
 }
 
-// MegabytesPerSecond replaces the method of workload.Outcome, which knows only one size of values.
+// MegabytesPerSecond returns the throughput of values.
 func (o outcome) MegabytesPerSecond() float64 { return o.bytes() / 1e6 / o.Took.Seconds() }
 
 func (o outcome) writtenPerByte() float64 {
@@ -57,7 +57,7 @@ func (t topic) newProducer() (*kgo.Client, error) { return workload.NewProducer(
 func (t topic) connect(ctx context.Context) (*application, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	s, err := workload.OpenStream(ctx, t.client, t.name)
+	s, err := workload.OpenStream(ctx, t.client, t.name, recordBytes)
 	return &application{topic: t, stream: s}, err
 }
 

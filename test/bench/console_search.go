@@ -29,7 +29,7 @@ func consoleSearch(ctx context.Context, r *runner) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	stream, err := workload.OpenStream(ctx, s.client, written.name)
+	stream, err := workload.OpenStream(ctx, s.client, written.name, recordBytes)
 	if err != nil {
 		return nil, err
 	}

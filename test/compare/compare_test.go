@@ -58,20 +58,41 @@ func TestPlantedFaults(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, shown)
 	}
-	for _, want := range []string{"lossy-raft cannot be trusted: ", "than slow-raft: "} {
+	for _, want := range []string{"lossy-raft cannot be trusted: ", "For the metadata, choose etcd-raft for faster commits"} {
 		if !strings.Contains(string(shown), want) {
-			t.Errorf("the verdict does not say %q:\n%s", want, shown)
+			t.Errorf("the summary does not say %q:\n%s", want, shown)
 		}
 	}
 }
 
+// A backend whose commits take 15 % longer is called worse, with an interval that contains that factor.
+//
+//test:stress
+//test:alone
+func TestPlantedSlowdown(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), binary, "compare", plant(t, "late"), plant(t, "later"), "--only", "commits", "--rounds", "6").Output()
+	must.NoError(t, err)
+	t.Logf("%s", out)
+	found := regexp.MustCompile(`times the metadata commit latency \((.+) to (.+)\): worse\n`).FindSubmatch(out)
+	if found == nil {
+		t.Fatal("the summary does not call the commits slower")
+	}
+	var low, high float64
+	_, err = fmt.Sscan(string(found[1])+" "+string(found[2]), &low, &high)
+	must.NoError(t, err)
+	if low > 1.15 || high < 1.15 {
+		t.Errorf("the interval from %v to %v does not contain 1.15", low, high)
+	}
+}
+
 // Records are measured on a built-in backend, on a plugin and on in-sync replicas. A backend that cannot carry topics
-// gets a sentence. The run reports its progress, and warns that one round decides nothing.
+// gets a sentence. The run reports its progress, takes the user's workload, and warns that one round is too few.
 //
 //test:long
 func TestRecords(t *testing.T) {
 	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), binary, "compare", "hashicorp-raft", plant(t, "slow"), plant(t, "single"), "--only", "records", "--rounds", "1", "-o", "json")
+	cmd := exec.CommandContext(t.Context(), binary, "compare", "hashicorp-raft", plant(t, "slow"), plant(t, "single"), "--only", "records", "--rounds", "1", "-o", "json",
+		"--record-size", "20KiB", "--rate", "100", "--partitions", "3")
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	if err := cmd.Run(); err != nil {
 		t.Fatalf("%v\n%s", err, &stderr)
@@ -95,6 +116,10 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s: want a value for every column except single-raft's; warnings: %q", m.Key, r.Warnings)
 		}
 	}
+	// Three disks hold each record, so this shows that the records had the size.
+	if want, written := (compare.Workload{RecordBytes: 20 << 10, Rate: 100, Partitions: 3}), value(0, "isr/written_record"); r.Workload != want || written < 40 {
+		t.Errorf("got the workload %+v and %v KB written per record, want %+v", r.Workload, written, want)
+	}
 	// In-sync replicas wait for the follower on any machine, so these show that the faults took effect.
 	if slow, frozen := value(0, "isr/records_slow"), value(0, "isr/records_freeze"); slow < 0.15 || frozen < 1 {
 		t.Errorf("in-sync replicas waited %v s for a slow disk and %v s for a frozen follower", slow, frozen)
@@ -106,24 +131,33 @@ func TestRecords(t *testing.T) {
 	}
 }
 
-// A backend is no different from itself in at least nine out of ten runs.
+// A summary may call equal backends different in one run out of twenty. At that rate, more than three of twenty runs
+// are wrong less than twice in a hundred. The first run is the default one.
 //
 //test:stress
 //test:alone
 func TestBackendAgainstItself(t *testing.T) {
+	const runs, allowed = 20, 3
+	match := regexp.MustCompile(`Compared with etcd-raft, etcd-raft \(2\) has:\n(  .*\n)+`)
+	decided := regexp.MustCompile(`\): (better|worse)`)
 	wrong := 0
-	for range 10 {
-		out, err := exec.Command(binary, "compare", "etcd-raft", "etcd-raft", "--only", "commits", "--rounds", "5").CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v\n%s", err, out)
+	for run := range runs {
+		args := []string{"compare", "etcd-raft", "etcd-raft"}
+		if run > 0 {
+			args = append(args, "--only", "commits", "--rounds", "5")
 		}
-		if !strings.Contains(string(out), "No difference") {
+		out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput()
+		lines := match.Find(out)
+		if err != nil || lines == nil {
+			t.Fatalf("got %v, want a summary:\n%s", err, out)
+		}
+		if decided.Match(lines) {
 			wrong++
 			t.Logf("%s", out)
 		}
 	}
-	if wrong > 1 {
-		t.Errorf("%d of 10 runs did not find the backend equal to itself", wrong)
+	if wrong > allowed {
+		t.Errorf("%d of %d runs found the backend different from itself", wrong, runs)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestDistanceDelaysAllReplication(t *testing.T) {
 	var table strings.Builder
 	must.NoError(t, r.PrintTable(&table))
 	t.Log(&table)
-	if seen != 5 || !strings.HasSuffix(r.Command, flags) || !strings.Contains(table.String(), "of a record in round trips to node 3: ") {
-		t.Errorf("got %d latencies from %q; want 5, the flags, and round trips in the table", seen, r.Command)
+	if seen != 4 || !strings.HasSuffix(r.Command, flags) || !strings.Contains(table.String(), "median, in round trips of 60ms") {
+		t.Errorf("got %d latencies from %q; want 4, the flags, and round trips in the table", seen, r.Command)
 	}
 }

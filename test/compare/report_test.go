@@ -26,6 +26,7 @@ const drawn = `(() => {
   const seen = (selector) => [...document.querySelectorAll(selector)].filter(e => { const b = e.getBoundingClientRect(); return b.width > 0 && b.height > 0 }).length;
   return {
     replicas: seen('#failures circle'), figures: seen('#failures td'),
+    ratios: seen('#summary .point'), intervals: seen('#summary .interval'),
     waits: seen('#waits .s6 .dot'), abilities: seen('#abilities td'), dots: seen('#outages .dot'), medians: seen('#outages .median'), lines: seen('#latency polyline'), bands: seen('#latency polygon'),
     bars: seen('.bars .bar'), whiskers: seen('.bars .whisker'), charts: document.querySelectorAll('.chart').length,
     data: JSON.parse(document.getElementById('result').textContent).samples.length,
@@ -35,7 +36,7 @@ const drawn = `(() => {
 
 // parts is what drawn returns.
 type parts struct {
-	Replicas, Figures                                                           int
+	Ratios, Intervals, Replicas, Figures                                        int
 	Waits, Abilities, Dots, Medians, Lines, Bands, Bars, Whiskers, Charts, Data int
 	Wide                                                                        bool
 }
@@ -44,13 +45,23 @@ type parts struct {
 func TestEarlierResult(t *testing.T) {
 	out, err := exec.Command(binary, "compare", "show", "testdata/without_records.json").CombinedOutput()
 	if text := string(out); err != nil || strings.Contains(text, "isr") || strings.Contains(text, "What can it do?") ||
-		!strings.Contains(text, "etcd-raft uses less CPU at idle than hashicorp-raft") {
+		!strings.Contains(text, "times the CPU at idle (") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	out, err = exec.Command(binary, "compare", "show", "testdata/without_partial.json").CombinedOutput()
-	if text := string(out); err != nil || strings.Contains(text, "partial") || strings.Contains(text, "links") || !strings.Contains(text, "For records, choose") {
+	if text := string(out); err != nil || strings.Contains(text, "partial") || strings.Contains(text, "links") || !strings.Contains(text, "For topics, choose") {
 		t.Errorf("%v\n%s", err, out)
 	}
+}
+
+// pageOf writes the report of a saved result, and returns its URL.
+func pageOf(t *testing.T, result string) string {
+	t.Helper()
+	page := filepath.Join(t.TempDir(), "report.html")
+	if out, err := exec.Command(binary, "compare", "show", result, "--html", page).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return "file://" + page
 }
 
 // The report opens offline, in every width and colour scheme, with all charts drawn and
@@ -63,10 +74,8 @@ func TestReport(t *testing.T) {
 		}
 		t.Skip("SKIPPED: chromium is missing; apt-get install chromium")
 	}
-	page := filepath.Join(t.TempDir(), "report.html")
-	if out, err := exec.Command(binary, "compare", "show", "testdata/result.json", "--html", page).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	// The first has every chart, but too few rounds for intervals.
+	page, example := pageOf(t, "testdata/result.json"), pageOf(t, "../../docs/results/example.json")
 	results := filepath.Join("..", "results")
 	if err := os.MkdirAll(results, 0o755); err != nil {
 		t.Fatal(err)
@@ -100,13 +109,19 @@ func TestReport(t *testing.T) {
 					Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 				})
 				must.NoError(t, err)
-				must.NoError(t, chromedp.Do(ctx, chromedp.Navigate("file://"+page)))
+				must.NoError(t, chromedp.Do(ctx, chromedp.Navigate(page)))
 				seen, err := chromedp.Run(ctx, chromedp.Evaluate[parts](drawn))
 				must.NoError(t, err)
 				picture, err := chromedp.Run(ctx, chromedp.FullScreenshot(100))
 				must.NoError(t, err)
 				if err := os.WriteFile(filepath.Join(results, fmt.Sprintf("compare-%s-%s.png", scheme, name)), picture, 0o644); err != nil {
 					t.Error(err)
+				}
+				must.NoError(t, chromedp.Do(ctx, chromedp.Navigate(example)))
+				summary, err := chromedp.Run(ctx, chromedp.Evaluate[parts](drawn))
+				must.NoError(t, err)
+				if summary.Ratios == 0 || summary.Intervals == 0 || summary.Wide {
+					t.Errorf("the ratios are not drawn with their intervals, or not within the window: %+v", summary)
 				}
 				if len(complaints) > 0 {
 					t.Errorf("got console messages %q, want none", complaints)

@@ -23,7 +23,7 @@ TABLES = {
     + [("How long am I down", "")],
     "partial": [("What if only some links", f"{s}: longest") for s in ("quorum loss", "constrained election", "chain")],
 }
-INTERVAL = re.compile(r" \([^()]* to [^()]*\)")
+RANGE = re.compile(r" \([^()]* to [^()]*\)")
 
 
 def show(saved: Path, *flags: str) -> str:
@@ -41,17 +41,14 @@ def replace(page: Path, before: str, after: str, text: str) -> None:
 
 
 def table(report: str, wanted: list[tuple[str, str]]) -> str:
-    """Returns some rows of a report in Markdown. They keep the medians and the winners."""
+    """Returns some rows of a report in Markdown. They keep only the medians."""
     rows: list[list[str]] = []
     for block in report.split("\n\n"):
-        lines = [line.strip("| ").split(" | ") for line in block.splitlines() if line.startswith("| ")]
-        for label, *cells, difference in lines[1:]:
+        lines = [[c.strip() for c in line.split("|")[1:-1]] for line in block.splitlines() if line.startswith("| ")]
+        for label, *cells, _ in lines[1:]:
             if any(lines[0][0].startswith(question) and label.startswith(start) for question, start in wanted):
-                rows = rows or [["", *lines[0][1:-1], "best"], ["---"] * len(lines[0])]
-                best, *caveats = difference.split("; ")
-                caveats = [c for c in caveats if not c.startswith("not measured") and "its store" not in c]
-                best = "; ".join(["undecided" if best == "~" else best, *caveats])
-                rows.append([label, *(INTERVAL.sub("", cell) for cell in cells), best])
+                rows = rows or [["", *lines[0][1:-1]], ["---"] * (len(cells) + 1)]
+                rows.append([label, *(RANGE.sub("", cell) for cell in cells)])
     if not rows:
         sys.exit(f"the run has no answer to: {wanted[0][0]}")
     return "".join(f"| {' | '.join(row)} |\n" for row in rows)
@@ -61,11 +58,12 @@ def describe(result: dict[str, Any], report: str) -> str:
     """Says how a run was made, with the report's warnings."""
     machine, minutes = result["machine"], result["took_ns"] / 6e10
     notes = [n for n in re.findall(r"(?m)^Note: (.*)$", report) if not re.match("this was|.*(certif|own tests)", n)]
+    caveats = re.findall(r"(?m)^\**((?:Warning|Workload): .*\.)\**$", report)
     return (
         f"Results are medians of {result['rounds']} rounds of [one run](#repeat-the-run), which took {minutes:.0f} "
         f"minutes. All nodes shared {machine['cores']} cores ({machine['cpu']}) and one {machine['disk']} disk.\n"
-        "`best` names the contenders that no other one clearly beats. [The samples](results/backends.json) give the "
-        "full report with `quorate compare show`.\n" + "".join(f"\nNote: {note}.\n" for note in notes)
+        "To see which differences are clear, run `quorate compare show` on [the samples](results/backends.json).\n"
+        + "".join(f"\n{line}\n" for line in caveats + [f"Note: {note}." for note in notes])
     )
 
 
@@ -103,12 +101,14 @@ def save(result: dict[str, Any], name: str) -> Path:
 
 def renew_example(result: dict[str, Any]) -> None:
     if not result.get("focused"):
-        sys.exit("the example needs a default run, which has a summary")
+        sys.exit("the example needs a default run")
     saved = save(result, "example.json")
-    rows = re.findall(r"(?m)^(?:Which one for|  throughput  |  producer to consumer|  outage: kill).*\n", show(saved))
-    replace(DOCS / "compare.md", "$ quorate compare show saved.json\n…\n", "…\n```", "".join(rows))
-    replace(DOCS / "compare.md", "<!-- begin other -->\n", "<!-- end other -->", "It is the run in the picture.\n")
-    photograph(saved, DOCS / "compare.png", "h1", "#records .row:nth-child(3)")
+    first, *_, basis, recommendation = show(saved).partition("\nSummary\n\n")[2].split("\n\n")
+    if not first.startswith("Compared with"):
+        sys.exit(f"the example needs a run without warnings, but it has: {first}")
+    excerpt = f"{first}\n…\n{basis}\n\n{recommendation}"
+    replace(DOCS / "compare.md", "$ quorate compare show saved.json\n…\n", "```", excerpt)
+    photograph(saved, DOCS / "compare.png", "h1", "#summary .ratios")
 
 
 def renew_figures(result: dict[str, Any]) -> None:
@@ -117,7 +117,7 @@ def renew_figures(result: dict[str, Any]) -> None:
     parts = {"run": describe(result, report)} | {name: table(report, rows) for name, rows in TABLES.items()}
     for name, text in parts.items():
         replace(DOCS / "backends.md", f"<!-- begin {name} -->\n", f"<!-- end {name} -->", f"\n{text}\n")
-    photograph(saved, DOCS / "backends.png", "h2", "#waits")
+    photograph(saved, DOCS / "backends.png", "#summary ~ h2", "#waits")
 
 
 def main() -> None:

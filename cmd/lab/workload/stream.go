@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,8 +14,12 @@ import (
 	"github.com/quorate/quorate/core/sleep"
 )
 
-// RecordBytes is the size of a Stream's values.
-const RecordBytes = 1000
+const (
+	// RecordBytes is the size of Flood's values, and the usual size of a Stream's.
+	RecordBytes = 1000
+	// bufferedRecords is how many records of that size a producer keeps unacknowledged.
+	bufferedRecords = 10_000
+)
 
 // Connect returns a client of a cluster, with further options.
 type Connect func(...kgo.Opt) (*kgo.Client, error)
@@ -24,6 +29,7 @@ type Connect func(...kgo.Opt) (*kgo.Client, error)
 type Stream struct {
 	producer, consumer *kgo.Client
 	epoch              time.Time // records carry the time since then
+	values             *randomValues
 }
 
 // Outcome is what one run of a Stream measured.
@@ -35,22 +41,23 @@ type Outcome struct {
 	Latencies, Acks []float64
 }
 
-// MegabytesPerSecond returns the throughput of values.
-func (o Outcome) MegabytesPerSecond() float64 {
-	return float64(o.Records) * RecordBytes / 1e6 / o.Took.Seconds()
-}
-
 // NewProducer returns a producer that is idempotent, uses acks=all, does not linger or compress, and writes to all
 // partitions in turn.
 func NewProducer(connect Connect, topic string) (*kgo.Client, error) {
-	return connect(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MaxBufferedRecords(10_000))
+	return newBufferedProducer(connect, topic, bufferedRecords)
 }
 
-// OpenStream starts a stream at the end of a topic that has no other producer. The caller must close it.
-func OpenStream(ctx context.Context, connect Connect, topic string) (s *Stream, err error) {
-	s = &Stream{epoch: time.Now()}
-	if s.producer, err = NewProducer(connect, topic); err != nil {
+func newBufferedProducer(connect Connect, topic string, buffered int) (*kgo.Client, error) {
+	return connect(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.MaxBufferedRecords(buffered))
+}
+
+// OpenStream starts a stream at the end of a topic that has no other producer. Its values are random, and have
+// between 8 bytes and a batch's limit of 1 MB. The caller must close it.
+func OpenStream(ctx context.Context, connect Connect, topic string, valueBytes int) (s *Stream, err error) {
+	s = &Stream{epoch: time.Now(), values: newRandomValues(valueBytes)}
+	buffered := bufferedRecords * RecordBytes / max(valueBytes, RecordBytes) // or large values would take minutes to flush
+	if s.producer, err = newBufferedProducer(connect, topic, buffered); err != nil {
 		return nil, err
 	}
 	ends, err := kadm.NewClient(s.producer).ListEndOffsets(ctx, topic)
@@ -61,7 +68,8 @@ func OpenStream(ctx context.Context, connect Connect, topic string) (s *Stream, 
 		s.producer.Close()
 		return nil, fmt.Errorf("consume %s from its end: %w", topic, err)
 	}
-	if _, err := s.Paced(ctx, 500, 100); err != nil { // opens the connections and the fetch sessions
+	warmup := max(100, len(ends[topic])) // opens the connections and the fetch sessions, and writes to every partition
+	if _, err := s.Paced(ctx, 5*warmup, warmup); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -85,7 +93,7 @@ func (s *Stream) Paced(ctx context.Context, rate, records int) (Outcome, error) 
 			if !sleep.For(ctx, due-time.Since(s.epoch)) {
 				return 0, ctx.Err()
 			}
-			value, promise := make([]byte, RecordBytes), produced.Promise()
+			value, promise := slices.Clone(s.values.next()), produced.Promise()
 			binary.BigEndian.PutUint64(value, uint64(due))
 			s.producer.Produce(ctx, kgo.SliceRecord(value), func(r *kgo.Record, err error) {
 				acks[n] = s.age(r)
@@ -110,7 +118,7 @@ func (s *Stream) age(r *kgo.Record) float64 {
 func (s *Stream) FullSpeed(ctx context.Context, d time.Duration) (Outcome, error) {
 	began := time.Now()
 	return s.run(ctx, func() (int, error) {
-		return Flood(ctx, s.producer, func(int) bool { return time.Since(began) < d })
+		return flood(ctx, s.producer, s.values.next, func(int) bool { return time.Since(began) < d })
 	}, func(*kgo.Record) {})
 }
 
@@ -138,11 +146,17 @@ func (s *Stream) run(ctx context.Context, produce func() (int, error), each func
 	return o, err
 }
 
-// Flood produces records for as long as more reports true, and returns their number once all are acknowledged.
+// Flood produces records for as long as more reports true, and returns their number once all are acknowledged. The
+// values are zeros.
 func Flood(ctx context.Context, producer *kgo.Client, more func(records int) bool) (records int, err error) {
-	produced, value := kgo.AbortingFirstErrPromise(producer), make([]byte, RecordBytes)
+	zeros := make([]byte, RecordBytes)
+	return flood(ctx, producer, func() []byte { return zeros }, more)
+}
+
+func flood(ctx context.Context, producer *kgo.Client, value func() []byte, more func(records int) bool) (records int, err error) {
+	produced := kgo.AbortingFirstErrPromise(producer)
 	for ; more(records) && ctx.Err() == nil; records++ {
-		producer.Produce(ctx, kgo.SliceRecord(value), produced.Promise())
+		producer.Produce(ctx, kgo.SliceRecord(value()), produced.Promise())
 	}
 	return records, acknowledged(ctx, producer, produced)
 }

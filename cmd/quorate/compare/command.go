@@ -25,7 +25,7 @@ import (
 
 // NewCommand returns `quorate compare`.
 func NewCommand() *cobra.Command {
-	cfg := Config{Source: Source{BuiltIn: server.Backends}}
+	cfg := Config{Source: Source{BuiltIn: server.Backends}, Workload: defaultWorkload}
 	var form, page string
 	cmd := &cobra.Command{
 		Use:   "compare BACKEND BACKEND [BACKEND...]",
@@ -34,10 +34,11 @@ func NewCommand() *cobra.Command {
 Topics that each backend replicates are measured beside topics with in-sync replicas
 (isr), to help you choose a value for quorate.replication.
 
-By default, throughput, latency, CPU and outages are measured until they are decided, for
-about five minutes with two backends. A summary says which to pick for what, what is equal
-and what is still open. --all takes about eleven minutes, and adds partial network failures,
-half-broken nodes, cost and bytes. --rtt and --far put a distance between the nodes.
+By default, throughput, latency, CPU and outages are measured for about five minutes with
+two backends. A summary gives each difference as a ratio with its interval, and recommends
+what to choose. --all takes about eleven minutes, and adds partial network failures,
+half-broken nodes, cost and bytes. --record-size, --rate and --partitions describe your
+workload. --rtt and --far put a distance between the nodes.
 
 A backend is a built-in name, the path of a plugin, or a built-in name with :inprocess,
 which shows the cost of the process boundary. Append ?option=value for the backend's own
@@ -55,9 +56,10 @@ Ctrl-C keeps the finished rounds.`,
 	f := cmd.Flags()
 	cli.DurationVar(f, &cfg.Distance.RTT, "rtt", 0, distance.RTTUsage)
 	cli.DurationVar(f, &cfg.Distance.Far, "far", 0, distance.FarUsage)
+	cfg.Workload.register(f)
 	f.BoolVar(&cfg.All, "all", false, "answer every question except scale, in as many rounds as fit into about ten minutes")
 	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
-	f.IntVar(&cfg.Rounds, "rounds", 0, "take this many rounds of every question, decided or not; 0: as many as fit, or 20 with --full")
+	f.IntVar(&cfg.Rounds, "rounds", 0, "take this many rounds of every question; 0: as many as fit, or 20 with --full")
 	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: records, commits, outages, partial, half-broken, cost, bytes, scale")
 	f.StringSliceVar(&cfg.Skip, "skip", nil, "leave out these `questions`; see --only")
 	f.Uint64Var(&cfg.Seed, "seed", 0, "seed of an earlier run, to repeat its order; 0: random")
@@ -76,6 +78,9 @@ Ctrl-C keeps the finished rounds.`,
 		}
 		if !slices.ContainsFunc(slices.Collect(maps.Values(Questions)), cfg.asks) {
 			return cli.Usagef("--skip leaves no question to answer")
+		}
+		if err := cfg.Workload.check(); err != nil {
+			return err
 		}
 		if err := cfg.Distance.CheckFlags(); err != nil {
 			return cli.Usagef("%w", err)
@@ -117,7 +122,7 @@ Ctrl-C keeps the finished rounds.`,
 		}
 		err = errors.Join(err, printComparison(out, result, form))
 		if len(result.Faults) > 0 {
-			err = errors.Join(err, errors.New("a backend lost, duplicated or reordered data; see the verdict"))
+			err = errors.Join(err, errors.New("a backend lost, duplicated or reordered data; see the summary"))
 		}
 		if page == "" {
 			return err

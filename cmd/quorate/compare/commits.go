@@ -74,6 +74,9 @@ func (r *run) measureCommits(ctx context.Context, v visit, g *group) error {
 	for _, p := range curve {
 		r.note(v, p.key(), p.of(single.times))
 	}
+	if !r.wants("commit_rate") {
+		return nil
+	}
 	busy, err := g.propose(ctx, small, 256, window)
 	if err != nil {
 		return err

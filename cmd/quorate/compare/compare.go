@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,9 +29,10 @@ type Config struct {
 	Only      []string // keys of Questions; empty: all, and scale only in the full run
 	Skip      []string // keys of Questions that are left out
 	All       bool     // the quick run was asked for by name
-	// Focused measures only the headlines, each until it is decided. It excludes All, Full, Rounds and Only.
+	// Focused measures only the headlines. It excludes All, Full, Rounds and Only.
 	Focused  bool
 	Distance distance.Layout
+	Workload Workload
 	// Progress receives the progress, and a warning if the run has too few rounds. If it is a Terminal, the progress is
 	// one line that is redrawn.
 	Progress io.Writer
@@ -85,7 +85,7 @@ func (c Config) quick() time.Duration {
 }
 
 const (
-	// quickShare is the quick run's time for each backend, and for the first backend's second half.
+	// quickShare is the quick run's time for each backend, and for in-sync replicas.
 	quickShare = 112 * time.Second
 	// recordsShare is added to it if records are measured besides other questions.
 	recordsShare = 80 * time.Second
@@ -110,7 +110,7 @@ type run struct {
 	result   *Result
 	progress *progress
 	notes             // collected during the current visit
-	agenda   []string // keys of what a focused run measures in this round
+	agenda   []string // the optional steps that a focused run takes in this round
 	failed   map[int]int
 	busy     []float64 // share of the CPUs that other programs used before each turn
 }
@@ -124,7 +124,7 @@ type notes struct {
 // visit is one turn of one contender.
 type visit struct {
 	contender int
-	again     bool // the second half of the first contender
+	again     bool // the first contender's second turn, which measures in-sync replicas
 	round     int
 	folder    string
 }
@@ -168,8 +168,9 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	r := &run{cfg: cfg, source: cfg.Source, folder: folder, failed: map[int]int{}, result: &Result{
 		Format: format, Command: command(cfg, shown...), Quorate: cfg.Version, Full: cfg.Full, Seed: cfg.Seed, Began: time.Now(),
 		Machine: describeMachine(folder.Dir), Contenders: contenders, Focused: cfg.Focused, Distance: cfg.Distance,
+		Workload: cfg.Workload,
 	}}
-	r.progress = newProgress(cfg, r.result.Began, roundsNeeded(cfg, contenders))
+	r.progress = newProgress(cfg, r.result.Began)
 	defer r.progress.end()
 	if !measuresUsage {
 		r.result.Warnings = []string{"CPU, memory, bytes written and the machine's background load are measured only on Linux"}
@@ -203,6 +204,7 @@ func command(cfg Config, arguments ...string) string {
 	if cfg.Distance.Far > 0 {
 		words = append(words, fmt.Sprint("--far ", cfg.Distance.Far))
 	}
+	words = append(words, cfg.Workload.flags()...)
 	if len(cfg.Only) > 0 {
 		words = append(words, "--only "+strings.Join(cfg.Only, ","))
 	}
@@ -218,7 +220,6 @@ func command(cfg Config, arguments ...string) string {
 // rounds gives every contender one turn per round, in an order drawn from the seed.
 func (r *run) rounds(ctx context.Context) error {
 	random := rand.New(rand.NewPCG(r.cfg.Seed, 0))
-	limit := r.cfg.limit()
 	began, err := readProcessors()
 	if err != nil {
 		return err
@@ -231,21 +232,14 @@ func (r *run) rounds(ctx context.Context) error {
 		start = time.Now()
 		r.progress.began = start
 	}
-	var before time.Duration // used when the previous round began
-	for round := range cmp.Or(limit, fullRounds) {
-		used := time.Since(start)
+	var took []time.Duration // by round
+	for round := 0; r.cfg.continues(took); round++ {
 		var deadline time.Time
-		if r.cfg.Focused {
-			if r.agenda, before = r.cfg.agenda(r.result, used, used-before), used; len(r.agenda) == 0 {
-				break
-			}
-			r.progress.open = len(r.agenda)
-		} else if limit == 0 && round > 0 { // without a first round there is nothing to report
-			if used+used/time.Duration(round) > r.cfg.quick() {
-				break
-			}
+		if r.cfg.mayEndAfter(round) {
 			deadline = start.Add(r.cfg.quick() + overtime)
 		}
+		r.agenda = agenda(round)
+		roundBegan := time.Now()
 		turns := turnsOf(r.result.Contenders, round)
 		random.Shuffle(len(turns), func(a, b int) { turns[a], turns[b] = turns[b], turns[a] })
 		finished, err := r.round(ctx, turns, deadline)
@@ -253,6 +247,7 @@ func (r *run) rounds(ctx context.Context) error {
 			return err
 		}
 		r.result.Rounds++
+		took = append(took, time.Since(roundBegan))
 		now, err := readProcessors()
 		if err != nil {
 			return err
@@ -313,6 +308,10 @@ func (r *run) turn(ctx context.Context, v visit) error {
 	if r.result.broken(v.contender) {
 		return nil // its figures no longer count
 	}
+	steps := r.steps(v)
+	if len(steps) == 0 {
+		return nil
+	}
 	if err := r.quiet(ctx); err != nil {
 		return err
 	}
@@ -321,7 +320,7 @@ func (r *run) turn(ctx context.Context, v visit) error {
 		return err
 	}
 	r.notes = notes{}
-	err := r.measure(ctx, v)
+	err := r.measure(ctx, v, steps)
 	err = errors.Join(err, os.RemoveAll(v.folder))
 	switch {
 	case ctx.Err() != nil:
@@ -345,30 +344,41 @@ func firstLine(err error) string {
 	return line
 }
 
-func (r *run) measure(ctx context.Context, v visit) error {
-	name, mechanism := r.result.label(v.contender), r.result.label(v.contender)
+// step is a part of a turn, with processes of its own.
+type step struct {
+	wanted  bool
+	what    string
+	measure func(context.Context, visit) error
+}
+
+// steps returns what a visit measures.
+func (r *run) steps(v visit) []step {
 	if v.again {
-		mechanism = r.result.label(len(r.result.Contenders))
+		if !r.cfg.asks(records) || !r.wants(isrTurn) || !hasRecords(r.result.Contenders, v) {
+			return nil
+		}
+		return []step{{what: "records on " + r.result.label(len(r.result.Contenders)), measure: r.measureRecords}}
 	}
-	metadata := !r.cfg.Focused || !v.again // the focused run takes its noise from the spread of the rounds
-	alone := r.cfg.asksBesides(partial, halfBroken) && (v.round == 0 || r.wants("commit_p50"))
-	brokers := (r.cfg.asks(commits) || r.cfg.asks(cost) || r.cfg.asks(outages)) && r.wants("outage_kill")
-	for _, step := range []struct {
-		wanted  bool
-		what    string
-		measure func(context.Context, visit) error
-	}{
-		{metadata && alone, "commits on " + name, r.measureGroup}, // it also checks that the backend can be trusted
-		{metadata && brokers, "brokers on " + name, r.measureCluster},
+	name := r.result.label(v.contender)
+	brokers := r.cfg.asks(commits) || r.cfg.asks(cost) || r.cfg.asks(outages)
+	return slices.DeleteFunc([]step{
+		{r.cfg.asksBesides(partial, halfBroken), "commits on " + name, r.measureGroup}, // it also checks that the backend can be trusted
+		{brokers, "brokers on " + name, r.measureCluster},
 		{r.cfg.asks(outages) && r.cfg.Full, "a cut network on " + name, r.measureCut},
-		{r.wantsRecords() && hasRecords(r.result.Contenders, v), "records on " + mechanism, r.measureRecords},
+		{r.cfg.asks(records) && hasRecords(r.result.Contenders, v), "records on " + name, r.measureRecords},
 		{r.cfg.asks(scale) && (!r.cfg.Full || v.round%2 == 0), "many partitions on " + name, r.measureScale},
-	} {
-		if step.wanted && !r.result.broken(v.contender) {
-			r.progress.step(time.Now(), step.what)
-			if err := step.measure(ctx, v); err != nil {
-				return err
-			}
+	}, func(s step) bool { return !s.wanted })
+}
+
+// measure takes the steps, until one fails or shows that the contender cannot be trusted.
+func (r *run) measure(ctx context.Context, v visit, steps []step) error {
+	for _, s := range steps {
+		if r.result.broken(v.contender) {
+			break
+		}
+		r.progress.step(time.Now(), s.what)
+		if err := s.measure(ctx, v); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -415,7 +425,7 @@ func warnings(r *Result) (out []string) {
 	if r.Machine.Steal > maxSteal {
 		out = append(out, fmt.Sprintf("the hypervisor took %.0f %% of the CPU time", 100*r.Machine.Steal))
 	}
-	if r.Machine.Disk == "tmpfs" {
+	if r.Machine.Disk == inMemory {
 		out = append(out, "the data was in memory (tmpfs), where a sync costs nothing; set TMPDIR to a directory on a disk")
 	}
 	const minSyncs = 50 // minimum syncs per 100 sequential commits for a durable backend
@@ -424,13 +434,13 @@ func warnings(r *Result) (out []string) {
 		if contender.onStore() {
 			continue // see storeNotes
 		}
-		if syncs := r.values("syncs", c, both); len(syncs) > 0 {
+		if syncs := r.values("syncs", c); len(syncs) > 0 {
 			if median(syncs) < minSyncs {
 				lax = append(lax, contender.Label)
 			} else {
 				syncing = append(syncing, contender.Label)
 			}
-		} else if len(r.values(curve[0].key(), c, both)) > 0 {
+		} else if len(r.values(curve[0].key(), c)) > 0 {
 			out = append(out, fmt.Sprintf("durability may differ: %s does not report log_syncs_total; `quorate plugin verify` checks its syncs", contender.Label))
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRoundEndsAtTheDeadline(t *testing.T) {
-	r := &run{result: &Result{Samples: make([]Sample, 3)}}
+	r := &run{cfg: Config{Only: []string{"commits"}}, result: &Result{Contenders: make([]Contender, 1), Samples: make([]Sample, 3)}}
 	turns := []visit{{round: 1}}
 	if finished, err := r.round(t.Context(), turns, time.Now()); finished || err != nil || len(r.result.Samples) != 3 {
 		t.Errorf("out of time: finished %t, %v, %d samples; want a clean end with the 3 earlier samples", finished, err, len(r.result.Samples))

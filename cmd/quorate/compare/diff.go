@@ -3,13 +3,19 @@ package compare
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/view/phrase"
 )
 
 // PrintDiff writes what has changed from one run to a later one, contender by contender. Only
-// differences beyond the noise of both runs count.
+// differences that are clear and large enough to matter count.
 func PrintDiff(w io.Writer, before, after *Result) error {
+	if before.Workload != after.Workload && before.hasWorkload() && after.hasWorkload() {
+		fmt.Fprintf(w, "Warning: the workloads differ, which changes the figures for records.\n  before: %v\n  after:  %v\n", before.Workload, after.Workload)
+	}
 	if before.Machine.CPU != after.Machine.CPU || before.Machine.Cores != after.Machine.Cores || before.Machine.Disk != after.Machine.Disk {
 		fmt.Fprintf(w, "Note: the runs are from different machines (%s, %d cores, %s; %s, %d cores, %s)\n",
 			before.Machine.CPU, before.Machine.Cores, before.Machine.Disk, after.Machine.CPU, after.Machine.Cores, after.Machine.Disk)
@@ -17,77 +23,67 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 	if before.Distance != after.Distance {
 		fmt.Fprintf(w, "Note: the runs had different networks (%v; %v)\n", before.Distance, after.Distance)
 	}
-	for _, line := range before.violations() {
+	for _, line := range slices.Concat(before.violations(), before.Warnings) {
 		fmt.Fprintln(w, "Before:", line)
 	}
-	for _, line := range after.violations() {
+	for _, line := range slices.Concat(after.violations(), after.Warnings) {
 		fmt.Fprintln(w, "After:", line)
 	}
-	type change struct {
-		measure  Measure
-		old, new int // columns
-		noise    float64
+	changes := changesBetween(before, after)
+	var rows [][]any
+	judged := 0
+	for _, c := range changes {
+		if c.hasInterval() {
+			judged++
+		}
+		if c.decided() && c.matters(c.Base, c.Value) {
+			was := before.limited(c.Measure).value(median(before.values(c.Key, c.old)))
+			is := after.limited(c.Measure).value(median(after.values(c.Key, c.new)))
+			ratio := fmt.Sprintf("%s times%s, %s", multiple(c.Value), c.interval(), c.direction(c.Ratio))
+			rows = append(rows, []any{before.label(c.old), c.Label, was, is, ratio})
+		}
 	}
-	var changes []change
-	var p []float64
-	best := 1.0
+	var err error
+	switch {
+	case len(changes) == 0:
+		_, err = fmt.Fprintln(w, "The two runs have no backend with a figure in common.")
+	case judged == 0:
+		_, err = fmt.Fprintln(w, "Too few rounds for intervals: measure with --rounds 10.")
+	case len(rows) == 0:
+		_, err = fmt.Fprintf(w, "No difference is clear and large enough to matter, in %s.\n", phrase.Plural(judged, "comparison"))
+	default:
+		err = output.Titled(w, []string{"backend", "measure", "before", "after", "change"}, rows)
+	}
+	return err
+}
+
+// change is a column's figure in a later run, divided by that in an earlier one.
+type change struct {
+	Measure
+	Ratio
+	old, new int // columns
+}
+
+// changesBetween compares the columns that have the same label. As in a summary, all intervals hold together.
+func changesBetween(before, after *Result) (changes []change) {
 	for old := range before.columns(records) {
 		for now := range after.columns(records) {
 			if before.label(old) != after.label(now) {
 				continue
 			}
 			for _, m := range Measures {
-				x, y := before.values(m.Key, old, both), after.values(m.Key, now, both)
-				if !m.comparable(len(x), len(y)) {
-					continue
+				// A count or a share that is zero in some rounds has no ratio.
+				hasRatio := m.Topic != partial || m.Name != ""
+				if hasRatio && len(before.logarithms(m.Key, old)) > 0 && len(after.logarithms(m.Key, now)) > 0 {
+					changes = append(changes, change{Measure: m, old: old, new: now})
 				}
-				noise := max(before.noise(m), after.noise(m))
-				changes = append(changes, change{measure: m, old: old, new: now, noise: noise})
-				p = append(p, differ(x, y))
-				best = min(best, smallestP(len(x), len(y)))
 			}
 		}
 	}
-	if len(changes) == 0 {
-		_, err := fmt.Fprintln(w, "The two runs have no backend in common.")
-		return err
+	miss := errorRate / float64(len(changes)*before.looks()*after.looks())
+	for i, c := range changes {
+		x, y := before.logarithms(c.Key, c.old), after.logarithms(c.Key, c.new)
+		changes[i].Ratio = c.unpairedRatio(slices.Sorted(maps.Values(x)), slices.Sorted(maps.Values(y)), miss)
 	}
-	if best*float64(len(changes)) > significant {
-		_, err := fmt.Fprintln(w, tooFewRounds)
-		return err
-	}
-	var rows [][]any
-	for i, corrected := range holm(p) {
-		c := changes[i]
-		x, y := median(before.values(c.measure.Key, c.old, both)), median(after.values(c.measure.Key, c.new, both))
-		if corrected > significant || !c.measure.apart(x, y, c.noise) {
-			continue
-		}
-		word, hollow := "worse", before.hollow(c.measure.Key, c.old)
-		if (y > x) == c.measure.Higher {
-			word, hollow = "better", after.hollow(c.measure.Key, c.new)
-		}
-		if hollow {
-			continue
-		}
-		if c.measure.least == 0 {
-			word = fmt.Sprintf("%+.0f %%, %s", 100*(y/x-1), word)
-		}
-		rows = append(rows, []any{before.label(c.old), c.measure.Label, before.limited(c.measure).value(x), after.limited(c.measure).value(y), word})
-	}
-	if len(rows) == 0 {
-		_, err := fmt.Fprintf(w, "No difference larger than the noise, in %d comparisons.\n", len(changes))
-		return err
-	}
-	return output.Titled(w, []string{"backend", "measure", "before", "after", "change"}, rows)
-}
-
-// noise returns the ratio between two halves of the same thing, but no less than negligible. They are the two turns of
-// the first contender. Its second turn measures records on in-sync replicas, so there they are the even and the odd rounds.
-func (r *Result) noise(m Measure) float64 {
-	column, a, b := 0, first, second
-	if m.Topic == records {
-		column, a, b = len(r.Contenders), even, odd
-	}
-	return max(negligible, ratio(median(r.values(m.Key, column, a)), median(r.values(m.Key, column, b))))
+	return changes
 }

@@ -1,21 +1,21 @@
 // Package compare measures consensus backends side by side. Each runs on its own clusters of real
-// processes with fresh data, in rounds whose order is drawn from a seed. The first backend takes part
-// twice: the difference between its two halves is the noise, and a difference between backends that
-// does not exceed it gets no verdict. Records are measured on topics that the backend replicates; the
-// first backend's second turn measures them on in-sync replicas instead, which adds the column "isr".
-// Partial network failures are tried once per round, on all backends side by side. Half-broken
-// nodes are too, but the quick run tries them only once.
+// processes with fresh data, in rounds whose order is drawn from a seed. Records are measured on
+// topics that the backend replicates; a second turn of the first backend measures them on in-sync
+// replicas instead, which adds the column "isr". Partial network failures are tried once per round, on
+// all backends side by side. Half-broken nodes are too, but the quick run tries them only once.
 //
-// The default is the focused run. It measures only what users choose by, drops each figure once
-// it is decided, and uses the second turn for in-sync replicas alone.
+// The default is the focused run, which measures only what users choose by. Every run ends with the
+// same summary: each difference as a ratio with its interval, and a recommendation. A result keeps
+// only samples, so the summary is computed whenever it is shown.
 //
 //	command.go     `quorate compare` and its subcommands
 //	measures.go    what is measured, in which unit, and which direction is better
 //	contender.go   a backend: its name and how to run it
 //	abilities.go   what a backend can do, and its conformance level
 //	compare.go     rounds, their time limit, and which samples are kept
-//	focus.go       what the focused run measures next, and when it ends
-//	progress.go    how far a run is, and whether its rounds can decide anything
+//	workload.go    the size and rate of records, and their partitions
+//	schedule.go    what a round measures, and when a run ends
+//	progress.go    how far a run is, and whether it has enough rounds
 //	group.go       a backend without brokers: commits, bytes, the round trip to the plugin
 //	group_network.go   the proxies and the distance between its replicas
 //	witness.go     checks that committed proposals are delivered everywhere
@@ -30,14 +30,13 @@
 //	half_broken.go what a client sees of a node with a cut link, a blocked port or a hanging disk
 //	scale.go       thousands of partitions
 //	machine.go     the machine, how busy it was, and what processes use of it
-//	stats.go       medians with their intervals, and which differences are significant
-//	sequential.go  the focused run's tests, which allow a look after every round
+//	stats.go       ratios with their intervals
 //	result.go      a run as data
-//	judge.go       the findings of a run, as data and as sentences
-//	summary.go     what to pick, what is equal and what is open
-//	distance.go    latency in round trips, and what suits a network
-//	advice.go      which mechanism to choose for records
-//	partial_verdict.go   what the partial network failures showed, in sentences
-//	table.go, markdown.go, benchstat.go, html.go, html_partial.go   output formats
+//	judge.go       which columns are compared, and which differences matter
+//	summary.go     those differences in words, after what puts them in doubt
+//	recommend.go   what to choose
+//	distance.go    latency in round trips
+//	words.go       numbers and lists as text
+//	table.go, markdown.go, benchstat.go, html*.go   output formats
 //	diff.go        the differences between two runs
 package compare

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -29,8 +28,9 @@ const (
 // impairment leaves the leader of a partition running, but unable to do all of its job.
 type impairment struct {
 	key, name    string
-	onController bool // the leader is also the controller
-	isolates     bool // it stands for the loss of the node's network, which would take a store away too
+	short        string // its name in the summary
+	onController bool   // the leader is also the controller
+	isolates     bool   // it stands for the loss of the node's network, which would take a store away too
 	// cannot returns why this system cannot cause it. It may be nil.
 	cannot func(leader *lab.Node) error
 	cause  func(c *lab.Cluster, leader, controller *lab.Node) error
@@ -40,26 +40,29 @@ type impairment struct {
 const impairmentPrefix = "half_"
 
 var impairments = []impairment{
-	{key: "half_cut", name: "the leader is cut off from the other nodes", isolates: true, cause: func(c *lab.Cluster, leader, _ *lab.Node) error {
+	{key: "half_cut", name: "the leader is cut off from the other nodes", short: "an isolated leader", isolates: true, cause: func(c *lab.Cluster, leader, _ *lab.Node) error {
 		return c.Isolate(leader.ID, lab.Frozen)
 	}},
-	{key: "half_oneway", name: "what the leader sends to one follower is lost", cause: func(c *lab.Cluster, leader, controller *lab.Node) error {
+	{key: "half_oneway", name: "what the leader sends to one follower is lost", short: "a one-way link", cause: func(c *lab.Cluster, leader, controller *lab.Node) error {
 		others := leader.Others()
 		at := slices.IndexFunc(others, func(n *lab.Node) bool { return n != controller })
 		return c.Cut(leader.ID, others[at].ID, lab.Frozen)
 	}},
-	{key: "half_port", name: "the controller leads, and its cluster port is blocked", onController: true, cause: func(c *lab.Cluster, leader, _ *lab.Node) error {
+	{key: "half_port", name: "the controller leads, and its cluster port is blocked", short: "a blocked cluster port", onController: true, cause: func(c *lab.Cluster, leader, _ *lab.Node) error {
 		c.BlockPort(leader.ID)
 		return nil
 	}},
-	{key: "half_disk", name: "the leader's disk hangs", cannot: (*lab.Node).CanHangDisk, cause: func(_ *lab.Cluster, leader, _ *lab.Node) error {
+	{key: "half_disk", name: "the leader's disk hangs", short: "a hanging disk", cannot: (*lab.Node).CanHangDisk, cause: func(_ *lab.Cluster, leader, _ *lab.Node) error {
 		return leader.HangDisk()
 	}},
 }
 
 func halfBrokenMeasures() (all []Measure) {
 	for _, i := range impairments {
-		all = append(all, Measure{Key: i.key, Topic: halfBroken, Label: "outage: " + i.name, Unit: "s", least: 0.5})
+		all = append(all, Measure{
+			Key: i.key, Topic: halfBroken, Label: "outage: " + i.name, Unit: "s",
+			Name: "outage with " + i.short, Better: "recovering sooner from " + i.short, least: 0.5, step: retry,
+		})
 	}
 	return all
 }
@@ -187,27 +190,4 @@ func (b *testbed) placeLeader(ctx context.Context, i impairment) (leader *lab.No
 		err = errors.New("it did not let the controller lead the partition")
 	}
 	return leader, err
-}
-
-// halfBrokenVerdict returns a sentence for each impairment in which a column beat another, or never recovered. The latter
-// is an observation, so it is reported however few rounds there were.
-func halfBrokenVerdict(r *Result, findings []Finding) (out []string) {
-	for _, f := range findings {
-		if f.Topic != halfBroken {
-			continue
-		}
-		var clauses []string
-		if l, ok := f.lead(r); ok {
-			p := l.widest
-			clauses = append(clauses, fmt.Sprintf("writes resume sooner on %s (%s against %s on %s)",
-				l.choices, f.value(f.Estimates[p.Winner].Median), f.value(f.Estimates[p.loser()].Median), r.label(p.loser())))
-		}
-		for _, n := range f.nevers(r) {
-			clauses = append(clauses, fmt.Sprintf("writes on %s did not resume within %g s (%s)", enumerate(n.labels), f.limit, n.text))
-		}
-		if len(clauses) > 0 {
-			out = append(out, fmt.Sprintf("If %s, %s.", strings.TrimPrefix(f.Label, "outage: "), strings.Join(clauses, "; ")))
-		}
-	}
-	return out
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// One trial is an observation: it is shown in every format, but neither compared nor a reason to ask for more rounds.
+// One trial is an observation: it is shown in every format, but has no interval.
 func TestHalfBrokenNodesInEveryFormat(t *testing.T) {
 	r := &Result{Format: format, Rounds: 1, Contenders: []Contender{{Label: "one"}, {Label: "two"}}, Samples: []Sample{
 		{Measure: "half_cut", Value: 1.5},
@@ -17,7 +17,7 @@ func TestHalfBrokenNodesInEveryFormat(t *testing.T) {
 	for form, wants := range map[string][]string{
 		"table": {
 			"1.50 s  ", "never within 20 s", "not measured for two: it uses io_uring",
-			"If the leader's disk hangs, writes on isr did not resume within 20 s (1 of 1 trial).",
+			"3.33 times the outage with a hanging disk: no interval from 1 round; isr never recovered in 1 of 1 trial, counted as 20 s",
 		},
 		"markdown": {"| " + halfBroken + " | one | two | isr |", "| 1.50 s | 1.25 s | 3.00 s |"},
 		"bench":    {"BenchmarkHalfDisk/backend=isr 1 20 s 1 never", "BenchmarkHalfCut/backend=two 1 1.25 s 0 never"},
@@ -35,20 +35,6 @@ func TestHalfBrokenNodesInEveryFormat(t *testing.T) {
 			}
 		}
 	}
-	for _, f := range judge(r) {
-		if len(f.Pairs) > 0 {
-			t.Errorf("%s: single trials were compared", f.Key)
-		}
-	}
-}
-
-func TestHalfBrokenNodesCostTheQuickRunNoRounds(t *testing.T) {
-	with := Config{Arguments: []string{"one", "two"}}
-	without := Config{Arguments: with.Arguments, Skip: []string{"half-broken"}}
-	contenders := []Contender{{Abilities: &Abilities{}}, {Abilities: &Abilities{}}}
-	if got, want := roundsNeeded(with, contenders), roundsNeeded(without, contenders); got != want || with.repeatsHalfBroken() {
-		t.Errorf("the quick run needs %d rounds, and %d without half-broken nodes", got, want)
-	}
 }
 
 func TestRepeatedHalfBrokenNodesAreCompared(t *testing.T) {
@@ -58,8 +44,5 @@ func TestRepeatedHalfBrokenNodesAreCompared(t *testing.T) {
 		r.Samples = append(r.Samples, Sample{Measure: "half_cut", Round: round, Value: 1 + jitter},
 			Sample{Measure: "half_cut", Contender: 1, Round: round, Value: 1.2 + jitter}, Sample{Measure: "isr/half_cut", Again: true, Round: round, Value: 3 + jitter})
 	}
-	const want = "If the leader is cut off from the other nodes, writes resume sooner on one or two (1.03 s against 3.03 s on isr)."
-	if got := verdict(r, judge(r)); len(got) != 1 || got[0] != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	wantAll(t, summaryOf(r), "2.94 times the outage with an isolated leader (", "For topics, either one or two will do.")
 }

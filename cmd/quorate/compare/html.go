@@ -19,15 +19,7 @@ var reportPage string
 func reportTemplate() *template.Template {
 	return template.Must(template.New("report").Funcs(template.FuncMap{"percent": func(share float64) template.CSS {
 		return template.CSS(fmt.Sprintf("%.3f%%", 100*share)) //nolint:gosec // a number
-	}, "spelled": spelled}).Parse(reportPage))
-}
-
-// spelled replaces the sign for an inconclusive result, which saves room in a terminal, by a word.
-func spelled(difference string) string {
-	if difference == "~" || strings.HasPrefix(difference, "~; ") {
-		return "undecided" + difference[1:]
-	}
-	return difference
+	}}).Parse(reportPage))
 }
 
 // report is what the page shows. All positions are fractions of the chart's width or height, so
@@ -35,10 +27,9 @@ func spelled(difference string) string {
 type report struct {
 	Title, Kind string
 	Result      *Result
-	Violations  []string // shown as a banner, and not repeated in Verdict
-	Verdict     []string
-	Summary     []list
-	Remarks     []string
+	Summary     summary
+	Ratios      []ratioChart
+	Notes       []string
 	Legend      []lane
 	Records     []barRow
 	Waits       *strips // the outages among the figures for records
@@ -60,8 +51,8 @@ type section struct {
 }
 
 type barRow struct {
-	Label, Difference string
-	Bars              []bar
+	Label, Remarks string
+	Bars           []bar
 }
 
 type bar struct {
@@ -83,8 +74,8 @@ type tickMark struct {
 }
 
 type stripRow struct {
-	Label, Difference string
-	Lanes             []lane
+	Label, Remarks string
+	Lanes          []lane
 }
 
 type lane struct {
@@ -100,7 +91,7 @@ type mark struct {
 	Title string
 }
 
-// latencies holds percentile curves and their intervals.
+// latencies holds percentile curves and their ranges.
 type latencies struct {
 	Across, Up []tickMark
 	Curves     []latencyCurve
@@ -112,18 +103,19 @@ type latencyCurve struct {
 	Line, Band string // points in a 100 by 100 drawing
 }
 
-// PrintHTML writes a self-contained page: verdicts, charts and the data itself.
+// PrintHTML writes a self-contained page: the summary, charts and the data itself.
 func (r *Result) PrintHTML(w io.Writer) error {
 	data, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	findings, violations := judge(r), r.violations()
+	findings := judge(r)
+	s := summarize(r, findings)
 	page := report{
-		Title: enumerate(r.labels(commits)), Kind: "quick run", Result: r, Remarks: r.remarks(),
-		Violations: violations, Verdict: verdict(r, findings)[len(violations):],
+		Title: enumerate(r.labels(commits)), Kind: "quick run", Result: r, Notes: r.notes(),
+		Summary: s, Ratios: r.ratioCharts(s),
 		Waits: r.strips(findings, records), Abilities: r.abilities(), Outages: r.strips(findings, outages),
-		Failures: r.failures(findings), HalfBroken: r.halfBrokenTable(findings), Latency: r.latencies(), Settings: r.settings(), Summary: summary(r, findings),
+		Failures: r.failures(findings), HalfBroken: r.halfBrokenTable(findings), Latency: r.latencies(), Settings: r.settings(),
 		Date: r.Began.Format(time.DateOnly), Took: r.Took.Round(time.Second).String(),
 		Data: template.JS(data), //nolint:gosec // json.Marshal escapes what would end the script
 	}
@@ -164,9 +156,12 @@ func (r *Result) series(column int) int {
 }
 
 func (f Finding) bars(r *Result) barRow {
-	row, largest := barRow{Label: f.Label, Difference: f.difference(r)}, 0.0
+	row, largest := barRow{Label: f.Label, Remarks: f.remarks(r)}, 0.0
 	for _, e := range f.Estimates {
 		largest = max(largest, e.High)
+	}
+	if r.isDelayed(f.Measure) {
+		row.Remarks = strings.TrimPrefix(row.Remarks+"; "+f.roundTrips(r), "; ")
 	}
 	for c, e := range f.Estimates {
 		b := bar{Series: r.series(c), Name: r.label(c), Value: f.value(e.Median), Missing: e.Count == 0}
@@ -185,7 +180,7 @@ func (r *Result) strips(findings []Finding, question string) *strips {
 	findings = slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return f.Topic != question || !f.isOutage() })
 	for _, f := range findings {
 		for c := range f.Estimates {
-			longest = max(longest, slices.Max(append(r.values(f.Key, c, both), 0)))
+			longest = max(longest, slices.Max(append(r.values(f.Key, c), 0)))
 		}
 	}
 	if longest == 0 {
@@ -193,9 +188,9 @@ func (r *Result) strips(findings []Finding, question string) *strips {
 	}
 	s.Ticks, longest = ticks(longest)
 	for _, f := range findings {
-		row := stripRow{Label: f.Label, Difference: f.difference(r)}
+		row := stripRow{Label: f.Label, Remarks: f.remarks(r)}
 		for c := range f.Estimates {
-			values := r.values(f.Key, c, both)
+			values := r.values(f.Key, c)
 			l := lane{Series: r.series(c), Name: r.label(c), Value: "–"}
 			for _, v := range values {
 				l.Marks = append(l.Marks, mark{v / longest, f.value(v)})
@@ -215,7 +210,7 @@ func (r *Result) latencies() *latencies {
 	estimates, longest := make([][]Estimate, len(r.Contenders)), 0.0
 	for c := range r.Contenders {
 		for _, p := range curve {
-			if values := r.values(p.key(), c, both); len(values) > 0 {
+			if values := r.values(p.key(), c); len(values) > 0 {
 				e := estimate(values)
 				estimates[c], longest = append(estimates[c], e), max(longest, e.High)
 			}

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -25,11 +26,11 @@ type drawnLink struct {
 }
 
 type failureRow struct {
-	Label, Difference string
-	Cells             []failureCell
+	Label, Remarks string
+	Cells          []failureCell
 }
 
-type failureCell struct{ Median, Interval string }
+type failureCell struct{ Median, Range string }
 
 // failures returns the scenarios that have findings.
 func (r *Result) failures(findings []Finding) (out []failure) {
@@ -37,7 +38,7 @@ func (r *Result) failures(findings []Finding) (out []failure) {
 		page := failure{Name: s.name, Description: s.description}
 		page.Replicas, page.Links = s.drawing()
 		for _, f := range s.findings(findings) {
-			page.Rows = append(page.Rows, f.row(r, s.name))
+			page.Rows = append(page.Rows, f.row(r))
 		}
 		if len(page.Rows) > 0 {
 			out = append(out, page)
@@ -46,12 +47,12 @@ func (r *Result) failures(findings []Finding) (out []failure) {
 	return out
 }
 
-// row returns a finding as a row of a table, under a heading that its label need not repeat.
-func (f Finding) row(r *Result, heading string) failureRow {
-	row := failureRow{Label: strings.TrimPrefix(f.Label, heading+": "), Difference: f.difference(r)}
+// row returns a finding as a row of a table.
+func (f Finding) row(r *Result) failureRow {
+	row := failureRow{Label: f.Label, Remarks: f.remarks(r)}
 	for _, e := range f.Estimates {
-		median, interval, _ := strings.Cut(strings.TrimSuffix(f.cell(e), ")"), " (")
-		row.Cells = append(row.Cells, failureCell{median, interval})
+		median, spread, _ := strings.Cut(strings.TrimSuffix(f.cell(e), ")"), " (")
+		row.Cells = append(row.Cells, failureCell{median, spread})
 	}
 	return row
 }
@@ -68,7 +69,7 @@ func (r *Result) halfBrokenTable(findings []Finding) *halfBrokenTable {
 	t := &halfBrokenTable{Question: halfBroken, Columns: r.labels(halfBroken)}
 	for _, f := range findings {
 		if f.Topic == halfBroken {
-			t.Rows = append(t.Rows, f.row(r, "outage"))
+			t.Rows = append(t.Rows, f.row(r))
 		}
 	}
 	if t.Rows == nil {
@@ -90,4 +91,9 @@ func (s scenario) drawing() (replicas []drawnReplica, links []drawnLink) {
 		replicas = append(replicas, replica)
 	}
 	return replicas, links
+}
+
+// findings returns those findings that are about the scenario.
+func (s scenario) findings(all []Finding) []Finding {
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !strings.HasPrefix(f.Key, s.measure("")) })
 }

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 )
@@ -12,7 +13,7 @@ func TestPrintHTML(t *testing.T) {
 	if err := simulated(1, 7, func(string) float64 { return 1 }).PrintHTML(&page); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"one and two", "No difference", "proposals of 16 KB", "<span>undecided</span>"} {
+	for _, want := range []string{"one and two", "no clear difference", "proposals of 16 KB"} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %q", want)
 		}
@@ -41,5 +42,22 @@ func TestLostDataIsABanner(t *testing.T) {
 	}
 	if !strings.Contains(page.String(), `role="alert">two cannot be trusted: it lost an entry`) || strings.Count(page.String(), "cannot be trusted") != 1 {
 		t.Errorf("want the violation once, as a banner:\n%s", &page)
+	}
+}
+
+func TestRatiosAreDrawnOnALogarithmicScale(t *testing.T) {
+	r := steady(3, nil)
+	for _, tt := range []struct {
+		ratio Ratio
+		want  ratioRow
+	}{
+		{Ratio{Value: 1, Low: 0.5, High: 2, Rounds: 3}, ratioRow{OnScale: true, At: 0.5, Low: 0.25, High: 0.75}},
+		{Ratio{Value: 16, Low: 2, High: 128, Rounds: 3}, ratioRow{Decided: true, At: 1, Low: 0.75, High: 1, AboveScale: true}},
+		{Ratio{Value: 0.5, Low: 0.1, High: 4, Rounds: 3}, ratioRow{OnScale: true, At: 0.25, Low: 0, High: 1, BelowScale: true}},
+		{Ratio{Value: 2, High: math.Inf(1), Rounds: 1}, ratioRow{OnScale: true, At: 0.75, Low: 0.75, High: 0.75}},
+	} {
+		if got := r.ratioCharts(summary{Matches: []match{{Lines: []line{{Ratio: tt.ratio}}}}})[0].Rows[0]; got != tt.want {
+			t.Errorf("%+v: got %+v, want %+v", tt.ratio, got, tt.want)
+		}
 	}
 }

@@ -6,29 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/quorate/quorate/test/slow"
 )
-
-func TestHolm(t *testing.T) {
-	got := holm([]float64{0.04, 0.01, 0.03, 0.005})
-	for i, want := range []float64{0.06, 0.03, 0.06, 0.02} {
-		if math.Abs(got[i]-want) > 1e-12 {
-			t.Errorf("got p-values %v, want %v at index %d", got, want, i)
-			break
-		}
-	}
-}
-
-func TestEstimate(t *testing.T) {
-	e := estimate([]float64{5, 1, 4, 2, 3, 100})
-	if e.Median != 3.5 || e.Low < 1 || e.Low > 3 || e.High < 4 || e.High > 100 || e.Count != 6 {
-		t.Errorf("got %+v, want the median 3.5 of 6 values, inside its interval", e)
-	}
-	if again := estimate([]float64{5, 1, 4, 2, 3, 100}); again != e {
-		t.Errorf("the same values give %+v and %+v", e, again)
-	}
-}
 
 // simulated returns rounds in which each measure of the second backend is the first's multiplied by slower. All figures
 // in a round share one noise factor.
@@ -57,41 +35,32 @@ func simulated(seed uint64, rounds int, slower func(measure string) float64) *Re
 	return r
 }
 
-// A backend compared with itself shows no difference in at least nine runs out of ten.
-func TestNoDifference(t *testing.T) {
-	slow.Test(t)
-	const runs = 40
-	wrong := 0
-	for seed := range uint64(runs) {
-		if r := simulated(seed, 7, func(string) float64 { return 1 }); !strings.HasPrefix(verdict(r, judge(r))[0], "No difference") {
-			wrong++
-		}
-	}
-	if wrong > runs/10 {
-		t.Errorf("a difference was found in %d of %d runs", wrong, runs)
-	}
-}
-
 func TestDifference(t *testing.T) {
-	r := simulated(7, 7, func(measure string) float64 {
+	r := simulated(7, 10, func(measure string) float64 {
 		if measure == "commit_p50" {
 			return 3
 		}
 		return 1
 	})
-	lines := verdict(r, judge(r))
-	if len(lines) != 1 || !strings.HasPrefix(lines[0], "one commits a single change faster than two: ") {
-		t.Errorf("unexpected verdict %q", lines)
+	if got := summaryOf(r); strings.Count(got, "): worse") != 1 || strings.Contains(got, "): better") || !strings.Contains(got, "choose one for faster commits.") {
+		t.Errorf("want one difference:\n%s", got)
 	}
+}
+
+// A turn that failed leaves a gap, which must not shift the other rounds against each other.
+func TestRoundsArePaired(t *testing.T) {
+	r := steady(5, nil).add("commit_p50", 0, 1, 10, 100, 5, 50).add("commit_p50", 1, 2, 20, 200, 10, 100)
+	r.Samples = slices.Delete(r.Samples, 1, 2)
+	wantAll(t, summaryOf(r), "2.00 times the metadata commit latency (1.97 to 2.03): worse")
 }
 
 // A violated guarantee is the headline, and the figures of that backend are void.
 func TestViolatedGuarantee(t *testing.T) {
 	r := simulated(7, 6, func(string) float64 { return 0.2 })
 	r.Faults = []Fault{{Contender: 1, Round: 2, During: "outage_kill", What: "3 acknowledged records were lost"}}
-	lines := verdict(r, judge(r))
-	if len(lines) != 1 || !strings.HasPrefix(lines[0], "two cannot be trusted: 3 acknowledged records were lost (round 3") {
-		t.Errorf("unexpected verdict %q", lines)
+	got := summaryOf(r)
+	if !strings.HasPrefix(got, "two cannot be trusted: 3 acknowledged records were lost (round 3") || strings.Contains(got, "two has") || !strings.Contains(got, "Do not use two,") {
+		t.Errorf("unexpected summary:\n%s", got)
 	}
 	if e := judge(r)[0].Estimates; e[0].Count == 0 || e[1].Count > 0 {
 		t.Errorf("only the second backend's figures should be void: %+v", e)
@@ -102,13 +71,6 @@ func TestViolatedGuarantee(t *testing.T) {
 	}
 	if !strings.HasPrefix(diff.String(), "After: two cannot be trusted") || strings.Contains(diff.String(), "better") {
 		t.Errorf("unexpected diff:\n%s", &diff)
-	}
-}
-
-func TestTooFewRoundsAreInconclusive(t *testing.T) {
-	r := simulated(7, 3, func(string) float64 { return 10 })
-	if lines := verdict(r, judge(r)); !strings.HasPrefix(lines[0], "Too few rounds") {
-		t.Errorf("unexpected verdict %q", lines)
 	}
 }
 

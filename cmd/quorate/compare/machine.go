@@ -23,7 +23,11 @@ type Machine struct {
 const (
 	maxBusy  = 0.15
 	maxSteal = 0.05
+	inMemory = "tmpfs"
 )
+
+// wasDisturbed reports whether other work took enough of the CPUs to void the speeds.
+func (m Machine) wasDisturbed() bool { return m.Busy > maxBusy || m.Steal > maxSteal }
 
 func describeMachine(dir string) Machine {
 	m := Machine{OS: runtime.GOOS, CPU: runtime.GOARCH, Cores: runtime.NumCPU(), Go: runtime.Version(), Kernel: "unknown", Disk: "unknown"}

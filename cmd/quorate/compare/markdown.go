@@ -10,12 +10,7 @@ import (
 func (r *Result) PrintMarkdown(w io.Writer) error {
 	findings := judge(r)
 	var b strings.Builder
-	for _, line := range verdict(r, findings) {
-		fmt.Fprintf(&b, "- %s\n", line)
-	}
-	for _, l := range summary(r, findings) {
-		fmt.Fprintf(&b, "- **%s**\n  - %s\n", l.Title, strings.Join(l.Items, "\n  - "))
-	}
+	b.WriteString(summarize(r, findings).text("**%s**\n\n", "- "))
 	for _, t := range r.tables(findings) {
 		fmt.Fprintf(&b, "\n| %s |\n|%s\n", strings.Join(t.header, " | "), strings.Repeat("---|", len(t.header)))
 		for _, row := range t.rows {
@@ -26,10 +21,10 @@ func (r *Result) PrintMarkdown(w io.Writer) error {
 		}
 	}
 	b.WriteString("\n")
-	for _, line := range r.remarks() {
+	for _, line := range r.notes() {
 		fmt.Fprintf(&b, "Note: %s\n\n", line)
 	}
-	fmt.Fprintf(&b, "%s, %d cores, %s, Quorate %s. Medians with 95 %% intervals. Repeat with `%s`.\n", r.Machine.CPU, r.Machine.Cores, r.Machine.Disk, r.Quorate, r.Command)
+	fmt.Fprintf(&b, "%s, %d cores, %s, Quorate %s. %s Repeat with `%s`.\n", r.Machine.CPU, r.Machine.Cores, r.Machine.Disk, r.Quorate, aboutCells, r.Command)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -46,7 +46,7 @@ func (r *run) planTrials(round int) (trials []*trial) {
 	for c, contender := range r.result.Contenders {
 		for _, s := range scenarios {
 			t, key := &trial{scenario: s, visit: visit{contender: c, round: round}}, s.measure(waitFigure)
-			hopeless := len(r.result.about(r.result.Omissions, key, c)) >= tries && len(r.result.values(key, c, both)) == 0
+			hopeless := len(r.result.about(r.result.Omissions, key, c)) >= tries && len(r.result.values(key, c)) == 0
 			if why := s.skips(contender); why != "" {
 				r.omit(t, why)
 			} else if !hopeless && !r.result.broken(c) {

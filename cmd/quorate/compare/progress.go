@@ -2,7 +2,6 @@ package compare
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,15 +13,13 @@ import (
 type progress struct {
 	cfg    Config
 	began  time.Time
-	needed int // rounds
 	turns  int // those that have ended
-	open   int // figures that a focused run still measures
 	warned bool
 	drawn  bool // the terminal's cursor is at the end of a bar
 }
 
-func newProgress(cfg Config, began time.Time, needed int) *progress {
-	p := &progress{cfg: cfg, began: began, needed: needed}
+func newProgress(cfg Config, began time.Time) *progress {
+	p := &progress{cfg: cfg, began: began}
 	if limit := cfg.limit(); limit > 0 {
 		p.check(limit, "this run has")
 	}
@@ -33,12 +30,12 @@ func (p *progress) turnsPerRound() int { return len(p.cfg.Arguments) + 1 }
 
 // check warns, once, if a number of rounds is too small.
 func (p *progress) check(rounds int, subject string) {
-	if rounds >= p.needed || p.warned {
+	if rounds >= usefulRounds || p.warned {
 		return
 	}
 	p.warned = true
 	p.end()
-	fmt.Fprintf(p.cfg.Progress, "warning: %s %s, too few to decide every comparison; use --rounds %d or more\n", subject, phrase.Plural(rounds, "round"), p.needed)
+	fmt.Fprintf(p.cfg.Progress, "warning: %s %s, too few for useful intervals; use --rounds %d or more\n", subject, phrase.Plural(rounds, "round"), usefulRounds)
 }
 
 // turnEnded counts a turn. The quick run's number of rounds is known only once a whole round has been timed.
@@ -71,7 +68,7 @@ func (p *progress) step(now time.Time, what string) {
 		if used < p.cfg.quick() {
 			left = fmt.Sprint((p.cfg.quick() - used).Round(time.Second), " left")
 		}
-		text, filled = fmt.Sprintf("round %d, %d open, %s: %s", round, p.open, left, what), int(width*used/p.cfg.quick())
+		text, filled = fmt.Sprintf("round %d, %s: %s", round, left, what), int(width*used/p.cfg.quick())
 	} else if p.turns > 0 {
 		rounds, left := p.forecast(now)
 		rounds = max(rounds, round)
@@ -93,50 +90,4 @@ func (p *progress) end() {
 		fmt.Fprintln(p.cfg.Progress)
 		p.drawn = false
 	}
-}
-
-// roundsNeeded returns the smallest number of rounds in which every pair of columns can show a significant difference,
-// or 0 if there is nothing to compare.
-func roundsNeeded(cfg Config, contenders []Contender) int {
-	for rounds := 1; rounds <= fullRounds; rounds++ {
-		var planned []Finding
-		for _, m := range Measures {
-			onlyFull := m.Key == cut.measure || slices.ContainsFunc(outageKinds, func(o outage) bool { return o.measure == m.Key && o.full })
-			if cfg.asks(m.Topic) && (cfg.Full || !onlyFull) {
-				planned = append(planned, plan(cfg, contenders, m, rounds))
-			}
-		}
-		if decidable(planned) {
-			return rounds
-		}
-	}
-	return 0
-}
-
-// plan returns a finding with the number of samples that a run would have of a measure.
-func plan(cfg Config, contenders []Contender, m Measure, rounds int) Finding {
-	if m.Topic == scale && cfg.Full {
-		rounds = (rounds + 1) / 2
-	}
-	if m.Topic == halfBroken && !cfg.repeatsHalfBroken() {
-		rounds = 1
-	}
-	f := Finding{Measure: m, Estimates: make([]Estimate, len(contenders)+1)}
-	for _, v := range turnsOf(contenders, 0) {
-		switch {
-		case m.Topic == partial:
-			at := slices.IndexFunc(scenarios, func(s scenario) bool { return slices.Contains(s.measures(), m) })
-			if scenarios[at].skips(contenders[v.contender]) == "" {
-				f.Estimates[v.contender].Count = rounds
-			}
-		case !onTopics(m.Topic):
-			f.Estimates[v.contender].Count += rounds
-		case hasRecords(contenders, v) && v.again:
-			f.Estimates[len(contenders)].Count = rounds
-		case hasRecords(contenders, v):
-			f.Estimates[v.contender].Count = rounds
-		}
-	}
-	f.pair()
-	return f
 }

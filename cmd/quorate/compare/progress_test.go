@@ -1,29 +1,10 @@
 package compare
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
 )
-
-// The number in the warning is the one at which the verdict stops saying that there were too few rounds.
-func TestRoundsNeeded(t *testing.T) {
-	able := Contender{Abilities: &Abilities{}}
-	for _, only := range []string{"records", "commits", "bytes", "partial"} {
-		if only == "partial" && scenarios[0].skips(able) != "" {
-			continue
-		}
-		cfg := Config{Only: []string{only}}
-		needed := roundsNeeded(cfg, []Contender{able, able})
-		for rounds, want := range map[int]bool{needed - 1: false, needed: true} {
-			findings := judge(simulated(1, rounds, func(string) float64 { return 1 }))
-			if got := decidable(slices.DeleteFunc(findings, func(f Finding) bool { return !cfg.asks(f.Topic) })); got != want {
-				t.Errorf("%s needs %d rounds, but %d rounds are decidable: %t", only, needed, rounds, got)
-			}
-		}
-	}
-}
 
 func TestProgress(t *testing.T) {
 	for _, tt := range []struct {
@@ -36,18 +17,18 @@ func TestProgress(t *testing.T) {
 			"round 1: work", "round 1 of 8, about 3m50s left: work", "round 1 of 8, about 3m40s left: work", "round 2 of 8, about 3m30s left: work",
 		}},
 		{"too few rounds", 2, 10 * time.Second, []string{
-			"warning: this run has 2 rounds, too few to decide every comparison; use --rounds 7 or more",
+			"warning: this run has 2 rounds, too few for useful intervals; use --rounds 5 or more",
 			"round 1: work", "round 1 of 2, about 50s left: work", "round 1 of 2, about 40s left: work", "round 2 of 2, about 30s left: work",
 		}},
 		{"a slow machine", 0, time.Minute, []string{
 			"round 1: work", "round 1 of 3, about 8m0s left: work", "round 1 of 3, about 7m0s left: work",
-			"warning: on this machine the quick run has time for 3 rounds, too few to decide every comparison; use --rounds 7 or more",
+			"warning: on this machine the quick run has time for 3 rounds, too few for useful intervals; use --rounds 5 or more",
 			"round 2 of 3, about 6m0s left: work",
 		}},
 	} {
 		var out strings.Builder
 		now := time.Now()
-		p := newProgress(Config{Arguments: []string{"one", "two"}, Rounds: tt.rounds, Progress: &out}, now, 7)
+		p := newProgress(Config{Arguments: []string{"one", "two"}, Rounds: tt.rounds, Progress: &out}, now)
 		for range 4 {
 			p.step(now, "work")
 			now = now.Add(tt.turn)

@@ -17,11 +17,9 @@ import (
 )
 
 const (
-	streamTopic      = "stream"
-	streamPartitions = 12
-	streamRate       = 1000 // records per second while the latency is measured, for one second
-	streamWarmup     = 700 * time.Millisecond
-	streamTime       = 1500 * time.Millisecond // at full speed
+	streamTopic  = "stream"
+	streamWarmup = 700 * time.Millisecond
+	streamTime   = 1500 * time.Millisecond // at full speed
 	// joinTimeout is how long a topic may take to move to its backend.
 	joinTimeout = 30 * time.Second
 )
@@ -82,7 +80,7 @@ func (r *run) measureRecords(ctx context.Context, v visit) (err error) {
 		return fmt.Errorf("start three brokers: %w\n%s", err, b.cluster.Logs(10))
 	}
 	err = b.createFollowed(ctx)
-	if astray, ok := errors.AsType[*load.AstrayError](err); ok && !v.again && len(r.result.values("records_mb", v.contender, both)) == 0 {
+	if astray, ok := errors.AsType[*load.AstrayError](err); ok && !v.again && len(r.result.values("records_mb", v.contender)) == 0 {
 		contender.Abilities.NoTopics = fmt.Sprintf("it did not take over a topic within %v: %s", joinTimeout, astray.Why)
 		return nil
 	}
@@ -93,8 +91,8 @@ func (r *run) measureRecords(ctx context.Context, v visit) (err error) {
 	}{
 		{r.wants(slowTopic), b.slowFollower},
 		{r.wants(freezeTopic), b.freezeFollower},
-		{r.wants(killTopic), b.killLeader},
-		{r.wants("records_p50", "records_mb", "cpu_record"), b.measureStream},
+		{true, b.killLeader},
+		{true, b.measureStream},
 	} {
 		if step.wanted && err == nil && !r.result.broken(v.contender) {
 			err = step.take(ctx)
@@ -106,37 +104,40 @@ func (r *run) measureRecords(ctx context.Context, v visit) (err error) {
 	return nil
 }
 
-// start starts the victim last, so that it is not the controller.
+// start starts all nodes at once, because a new cluster waits seconds for a node that is missing. The victim is the last
+// one that is not the controller, and so the far one if there is one.
 func (b *testbed) start(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	c := b.cluster
-	b.controller, b.bystander, b.victim = c.Node(1), c.Node(2), c.Node(3)
-	if err := lab.StartNodes(ctx, b.controller, b.bystander); err != nil {
+	if err := startNearFirst(ctx, b.cluster); err != nil {
 		return err
 	}
-	if !b.run.wants(slowTopic) {
-		err = b.victim.Start()
-	} else if b.gate, b.ungated = syncgate.New(); b.ungated != nil {
-		err = b.victim.Start()
-	} else if err = b.victim.StartBehind(b.gate); err == nil {
+	if b.controller, err = b.cluster.AwaitController(ctx); err != nil {
+		return err
+	}
+	others := b.controller.Others()
+	b.bystander, b.victim = others[0], others[1]
+	if b.run.wants(slowTopic) {
+		if err := b.gateVictim(ctx); err != nil {
+			return err
+		}
+	}
+	b.client, err = lab.Client(b.cluster.Bootstrap()...)
+	return err
+}
+
+// gateVictim restarts the victim behind a gate for its syncs, if the system allows one.
+func (b *testbed) gateVictim(ctx context.Context) error {
+	if b.gate, b.ungated = syncgate.New(); b.ungated == nil {
+		if err := b.victim.Stop(ctx); err != nil {
+			return err
+		}
+		if err := b.victim.StartBehind(b.gate); err != nil {
+			return err
+		}
 		b.gatedPID, b.ungated = b.victim.PID(), b.gate.Ready()
 	}
-	if err != nil {
-		return err
-	}
-	if err := b.victim.AwaitReady(ctx); err != nil {
-		return err
-	}
-	elected, err := c.AwaitController(ctx)
-	if err != nil {
-		return err
-	}
-	if elected == b.bystander {
-		b.controller, b.bystander = b.bystander, b.controller
-	}
-	b.client, err = lab.Client(c.Bootstrap()...)
-	return err
+	return b.victim.AwaitReady(ctx)
 }
 
 func (b *testbed) close() error {
@@ -185,34 +186,32 @@ func (b *testbed) watched(ctx context.Context, topic string, measures []string, 
 
 // measureStream measures the latency at a steady rate, and then throughput and cost at full speed.
 func (b *testbed) measureStream(ctx context.Context) error {
+	w := b.run.cfg.Workload
 	if err := b.restoreVictim(ctx); err != nil {
 		return err
 	}
-	if err := b.cluster.CreateTopic(ctx, b.controller, streamTopic, streamPartitions, replicas, nil); err != nil {
+	if err := b.cluster.CreateTopic(ctx, b.controller, streamTopic, int32(w.Partitions), replicas, nil); err != nil {
 		return err
 	}
-	measures, fullSpeed := []string{"records_p50", "records_p99"}, b.run.wants("records_mb", "cpu_record")
-	if fullSpeed {
-		measures = append(measures, "records_mb", "cpu_record", "written_record")
-	}
+	measures := []string{"records_p50", "records_p99", "records_mb", "cpu_record", "written_record"}
 	return b.watched(ctx, streamTopic, measures, func() error {
 		s, err := workload.OpenStream(ctx, func(options ...kgo.Opt) (*kgo.Client, error) {
 			return kgo.NewClient(append(options, kgo.SeedBrokers(b.cluster.Bootstrap()...), kgo.MetadataMinAge(100*time.Millisecond))...)
-		}, streamTopic)
+		}, streamTopic, w.RecordBytes)
 		if err != nil {
 			return err
 		}
 		defer s.Close()
-		paced, err := s.Paced(ctx, streamRate, streamRate)
+		paced, err := s.Paced(ctx, w.Rate, w.Rate) // for one second
 		if err != nil {
 			return err
+		}
+		if paced.Took > behindAfter {
+			b.run.warnOfBacklog(b.visit)
 		}
 		slices.Sort(paced.Latencies)
 		b.run.note(b.visit, "records_p50", middle(paced.Latencies))
 		b.run.note(b.visit, "records_p99", percentile(99).of(paced.Latencies))
-		if !fullSpeed {
-			return nil
-		}
 		return b.measureFullSpeed(ctx, s)
 	})
 }
@@ -241,7 +240,7 @@ func (b *testbed) measureFullSpeed(ctx context.Context, s *workload.Stream) erro
 	if err != nil {
 		return err
 	}
-	b.run.note(b.visit, "records_mb", full.MegabytesPerSecond())
+	b.run.note(b.visit, "records_mb", float64(full.Records)*float64(b.run.cfg.Workload.RecordBytes)/1e6/full.Took.Seconds())
 	b.run.note(b.visit, "cpu_record", (after.cpu-before.cpu).Seconds()*1e6/float64(full.Records))
 	b.run.note(b.visit, "written_record", float64(after.written-before.written)/1e3/float64(full.Records))
 	return nil

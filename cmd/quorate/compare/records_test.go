@@ -41,17 +41,17 @@ func printed(t *testing.T, write func(io.Writer) error) string {
 func TestRecordsInEveryFormat(t *testing.T) {
 	r := withRecords()
 	everywhere := []string{
-		"For records, choose two for a short wait when a follower freezes (", "two fell back in 1 round",
-		"For metadata, two commits a single change faster than one: ",
+		"For topics, choose two for riding out a frozen follower", "two fell back in 1 round",
+		"For the metadata, choose two for faster commits",
 		"a topic on two fell back to in-sync replicas, first in round 3: broker 3 is behind", "not measured for one, two, isr: no seccomp",
 	}
 	for name, tt := range map[string]struct {
 		write func(io.Writer) error
 		want  []string
 	}{
-		"table": {r.PrintTable, append(everywhere, "Which one for my records? one two isr difference", "What does it cost? one two difference",
+		"table": {r.PrintTable, append(everywhere, "Which one for my records? one two isr remarks", "What does it cost? one two remarks",
 			"conformance level 3 (quick) no certificate carries topics yes yes, not certified", "learners yes no multi-group yes yes")},
-		"markdown": {r.PrintMarkdown, append(everywhere, "| one | two | isr | difference | |---|---|---|---|---| ", "| learners | yes | no |")},
+		"markdown": {r.PrintMarkdown, append(everywhere, "| one | two | isr | remarks | |---|---|---|---|---| ", "| learners | yes | no |")},
 		"html":     {r.PrintHTML, append(everywhere, `class="key s6">isr`, `id="waits"`, "<td>3 (quick)</td>")},
 		"bench":    {r.PrintBenchmarks, []string{"BenchmarkRecordsMb/backend=isr 1 ", "BenchmarkRecordsMb/backend=one 1 "}},
 	} {
@@ -64,44 +64,12 @@ func TestRecordsInEveryFormat(t *testing.T) {
 	}
 }
 
-func TestAdvice(t *testing.T) {
-	r := &Result{Contenders: []Contender{{Label: "one"}, {Label: "two"}}}
-	finding := func(better string, one, two, isr float64, winners ...int) Finding {
-		f := Finding{Measure: Measure{Topic: records, Better: better}, Estimates: []Estimate{{Median: one, Count: 9}, {Median: two, Count: 9}, {Median: isr, Count: 9}}}
-		f.pair()
-		for i := range f.Pairs { // one and two, one and isr, two and isr
-			f.Pairs[i].Winner = winners[i]
-		}
-		return f
-	}
-	findings := []Finding{
-		finding("cost", 200, 400, 100, 0, 2, 2), finding("stalls", 100, 110, 990, -1, 0, 1), finding("size", 300, 300, 100, -1, 2, 2),
-		finding("nothing", 100, 100, 100, -1, -1, -1), finding("speed", 150, 200, 100, -1, -1, 2),
-	}
-	want := []string{
-		"For records, choose isr for cost (100 against 400 on two) and size (100 against 300 on two).",
-		"For records, choose one or two for stalls (100 against 990 on isr).",
-		"For records, choose one or isr for speed (100 against 200 on two).",
-	}
-	if got := advice(r, findings); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-	for i, want := range []string{"isr, 2.0 to 4.0 x", "one or two, 9.0 to 9.9 x", "isr, 3.0 x", "~", "one or isr, 2.0 x"} {
-		if got := findings[i].difference(r); got != want {
-			t.Errorf("%s: got %q, want %q", findings[i].Better, got, want)
-		}
-	}
-}
-
 func TestDiffOfInSyncReplicas(t *testing.T) {
 	after := withRecords()
 	for i, s := range after.Samples {
 		if s.Measure == "isr/records_mb" {
 			after.Samples[i].Value *= 10
 		}
-	}
-	for i := range 3 { // a diff compares every measure of every column, so it needs more rounds
-		after.Samples = append(after.Samples, Sample{Measure: "isr/records_mb", Round: i, Value: 100})
 	}
 	got := printed(t, func(w io.Writer) error { return PrintDiff(w, withRecords(), after) })
 	if !strings.Contains(got, "change isr throughput ") || strings.Count(got, "better") != 1 {

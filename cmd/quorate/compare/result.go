@@ -33,8 +33,10 @@ type Result struct {
 	Samples     []Sample      `json:"samples"`
 	Faults      []Fault       `json:"faults,omitempty"`
 	Warnings    []string      `json:"warnings,omitempty"`
-	// Focused reports that the run stopped measuring what was decided, so that its samples need the sequential tests.
+	// Focused marks the default run, which measures only the headlines.
 	Focused bool `json:"focused,omitempty"`
+	// Workload is the load on topics. It is zero in results of earlier versions, whose load was fixed.
+	Workload Workload `json:"workload,omitzero"`
 	// Distance is the delay that the run put between the nodes.
 	Distance distance.Layout `json:"distance,omitzero"`
 	// Omissions are values that could not be measured.
@@ -48,7 +50,7 @@ type Sample struct {
 	// Measure is a key in Measures. With the prefix "isr/" it was measured on a topic with in-sync replicas, and the
 	// contender only kept the cluster's metadata.
 	Measure string `json:"measure"`
-	// Contender is an index into Result.Contenders; Again marks the second half of the first contender.
+	// Contender is an index into Result.Contenders; Again marks the first contender's second turn in a round.
 	Contender int     `json:"contender"`
 	Again     bool    `json:"again,omitempty"`
 	Round     int     `json:"round"`
@@ -107,23 +109,40 @@ func (r *Result) about(remarks []Remark, measure string, column int) []Remark {
 	return slices.DeleteFunc(slices.Clone(remarks), func(m Remark) bool { return m.Measure != key || m.Contender != contender })
 }
 
-// values returns a column's values of a measure, in the order of their rounds. For the first contender, half picks
-// either half, or both. A contender that violated a guarantee has none. "Never" is infinity, which
-// ranks behind every time.
-func (r *Result) values(measure string, column int, half func(Sample) bool) (out []float64) {
+// samples returns a column's samples of a measure, in the order of their rounds. A contender that violated a guarantee
+// has none.
+func (r *Result) samples(measure string, column int) (out []Sample) {
 	measure, contender := r.locate(measure, column)
 	if r.broken(contender) {
 		return nil
 	}
 	for _, s := range r.Samples {
-		if s.Measure == measure && s.Contender == contender && half(s) {
-			if s.Never {
-				s.Value = math.Inf(1)
-			}
-			out = append(out, s.Value)
+		if s.Measure == measure && s.Contender == contender {
+			out = append(out, s)
 		}
 	}
 	return out
+}
+
+// values returns the values of those samples. "Never" is infinity, which ranks behind every time.
+func (r *Result) values(measure string, column int) (out []float64) {
+	for _, s := range r.samples(measure, column) {
+		if s.Never {
+			s.Value = math.Inf(1)
+		}
+		out = append(out, s.Value)
+	}
+	return out
+}
+
+// nevers returns the number of trials in which a column did not recover.
+func (r *Result) nevers(measure string, column int) int {
+	return len(slices.DeleteFunc(r.samples(measure, column), func(s Sample) bool { return !s.Never }))
+}
+
+// broken reports whether a contender has violated a guarantee.
+func (r *Result) broken(contender int) bool {
+	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Contender == contender })
 }
 
 // limited returns a measure that knows how long this run waited before it noted "never".
@@ -133,12 +152,6 @@ func (r *Result) limited(m Measure) Measure {
 	}
 	return m
 }
-
-func both(Sample) bool     { return true }
-func first(s Sample) bool  { return !s.Again }
-func second(s Sample) bool { return s.Again }
-func even(s Sample) bool   { return s.Round%2 == 0 }
-func odd(s Sample) bool    { return s.Round%2 == 1 }
 
 // Read reads a result written by `quorate compare -o json`.
 func Read(path string) (*Result, error) {

@@ -99,14 +99,20 @@ const partialPrefix = "partial_"
 func (s scenario) measure(figure string) string { return partialPrefix + s.key + "_" + figure }
 
 func (s scenario) measures() []Measure {
-	of := func(figure, label, unit string, least float64) Measure {
-		return Measure{Key: s.measure(figure), Topic: partial, Label: s.name + ": " + label, Unit: unit, Higher: figure == shareFigure, least: least}
+	of := func(figure, label, unit string) Measure {
+		return Measure{Key: s.measure(figure), Topic: partial, Label: s.name + ": " + label, Unit: unit, Higher: figure == shareFigure}
 	}
+	compared := func(m Measure, name, better string) Measure {
+		m.Name, m.Better = name+" a "+s.name, better+" a "+s.name
+		m.least, m.step = stall.Seconds(), pace.Seconds()
+		return m
+	}
+	// The share and the number of leaders can be zero, so they have no ratio.
 	return []Measure{
-		of(waitFigure, "longest wait for a commit", "s", stall.Seconds()),
-		of(shareFigure, "time with commits", "%", 100*stall.Seconds()/cutFor.Seconds()),
-		of(leadersFigure, "leader changes", "", 1),
-		of(healFigure, "recovery after healing", "s", stall.Seconds()),
+		compared(of(waitFigure, "longest wait for a commit", "s"), "wait for a commit in", "committing sooner in"),
+		of(shareFigure, "time with commits", "%"),
+		of(leadersFigure, "leader changes", ""),
+		compared(of(healFigure, "recovery after healing", "s"), "recovery time after", "recovering sooner after"),
 	}
 }
 

@@ -1,26 +1,34 @@
 package compare
 
 import (
-	"cmp"
 	"math"
-	"math/rand/v2"
 	"slices"
 
-	"github.com/aclements/go-moremath/mathx"
 	"github.com/aclements/go-moremath/stats"
 )
 
 const (
-	resamples  = 2000
-	confidence = 0.95
+	// errorRate is the chance that any interval of a summary misses its true ratio.
+	errorRate = 0.05
+	// minRounds is the fewest rounds that give an interval. That of two would span many orders of magnitude.
+	minRounds = 3
+	// usefulRounds is the fewest rounds whose intervals usually exclude a twofold difference.
+	usefulRounds = 5
+	// leastDeviation is the resolution of any measurement, on the scale of logarithms. Samples that agree more closely do so
+	// by chance.
+	leastDeviation = 0.01
 )
 
-// Estimate is a median with its 95% confidence interval.
+// Estimate describes the samples of one column. It is no basis for a comparison; see Ratio.
 type Estimate struct {
-	Median float64 `json:"median"`
-	Low    float64 `json:"low"`
-	High   float64 `json:"high"`
-	Count  int     `json:"count"`
+	Median    float64
+	Low, High float64 // the range
+	Count     int
+}
+
+// estimate describes one or more values.
+func estimate(values []float64) Estimate {
+	return Estimate{Median: median(values), Low: slices.Min(values), High: slices.Max(values), Count: len(values)}
 }
 
 // median returns the median of values, or NaN if there are none.
@@ -39,60 +47,64 @@ func middle(sorted []float64) float64 {
 	return sorted[middle]
 }
 
-// estimate bootstraps the median's confidence interval. The resampling is deterministic.
-func estimate(values []float64) Estimate {
-	random := rand.New(rand.NewPCG(1, uint64(len(values))))
-	medians, drawn := make([]float64, resamples), make([]float64, len(values))
-	for i := range medians {
-		for j := range drawn {
-			drawn[j] = values[random.IntN(len(values))]
-		}
-		slices.Sort(drawn)
-		medians[i] = middle(drawn)
-	}
-	slices.Sort(medians)
-	tail := (1 - confidence) / 2
-	return Estimate{
-		Median: median(values), Count: len(values),
-		Low: medians[int(tail*resamples)], High: medians[resamples-1-int(tail*resamples)],
-	}
+// Ratio is the geometric mean of one series divided by that of another, with its confidence interval.
+//
+// Intervals are Student's, on logarithms. One on ranks would assume less, but needs ten rounds at these error rates,
+// however large the difference is.
+type Ratio struct {
+	Value     float64
+	Low, High float64 // 0 and infinity below minRounds
+	Rounds    int
+	Base      float64 // the geometric mean of the divisor
 }
 
-// differ returns the p-value of the Mann-Whitney test for two samples, or 1 if they are too small.
-func differ(a, b []float64) float64 {
-	r, err := stats.MannWhitneyUTest(a, b, stats.LocationDiffers)
-	if err == nil && r.U > float64(len(a)*len(b))/2 {
-		// The library takes the lower tail of the first sample's U, and with ties the two tails differ.
-		r, err = stats.MannWhitneyUTest(b, a, stats.LocationDiffers)
+// hasInterval reports whether there were enough rounds for one.
+func (q Ratio) hasInterval() bool { return q.Rounds >= minRounds }
+
+// decided reports whether the interval excludes 1.
+func (q Ratio) decided() bool { return q.Low > 1 || q.High < 1 }
+
+// bound returns the largest factor between the two series, in either direction, that the interval allows.
+func (q Ratio) bound() float64 { return max(q.High, 1/q.Low) }
+
+// pairedRatio returns b divided by a. Both are logarithms, taken in the same rounds, so that the machine's drift cancels
+// out. miss is the chance that the interval may miss the true ratio.
+func (m Measure) pairedRatio(a, b []float64, miss float64) Ratio {
+	differences := make([]float64, len(a))
+	for i := range a {
+		differences[i] = b[i] - a[i]
 	}
-	if err != nil { // all values are equal, or there are none
-		return 1
-	}
-	return r.P
+	n := float64(len(a))
+	variance := max(stats.Variance(differences), m.leastVariance(a, b))
+	return ratioOf(a, b, math.Sqrt(variance/n), n-1, miss)
 }
 
-// smallestP is what differ returns for samples of these sizes that do not overlap.
-func smallestP(a, b int) float64 { return 2 / mathx.Choose(a+b, a) }
-
-// holm corrects p-values for multiple comparisons, since some will look different by chance.
-func holm(p []float64) []float64 {
-	order := make([]int, len(p))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(p[a], p[b]) })
-	corrected, worst := make([]float64, len(p)), 0.0
-	for rank, i := range order {
-		worst = max(worst, min(1, p[i]*float64(len(p)-rank)))
-		corrected[i] = worst
-	}
-	return corrected
+// unpairedRatio is like pairedRatio, for series from different runs. It uses Welch's degrees of freedom.
+func (m Measure) unpairedRatio(a, b []float64, miss float64) Ratio {
+	least := m.leastVariance(a, b) / 2
+	na, nb := float64(len(a)), float64(len(b))
+	x, y := max(stats.Variance(a), least)/na, max(stats.Variance(b), least)/nb
+	freedom := (x + y) * (x + y) / (x*x/(na-1) + y*y/(nb-1))
+	return ratioOf(a, b, math.Sqrt(x+y), freedom, miss)
 }
 
-// ratio returns the larger of two medians divided by the smaller, or 1 if either is 0.
-func ratio(a, b float64) float64 {
-	if !(a > 0 && b > 0) {
-		return 1
+func ratioOf(a, b []float64, standardError, freedom, miss float64) Ratio {
+	base := stats.Mean(a)
+	q := Ratio{Value: math.Exp(stats.Mean(b) - base), High: math.Inf(1), Rounds: min(len(a), len(b)), Base: math.Exp(base)}
+	if q.hasInterval() {
+		factor := math.Exp(standardError * stats.InvCDF(stats.TDist{V: freedom})(1-miss/2))
+		q.Low, q.High = q.Value/factor, q.Value*factor
 	}
-	return max(a/b, b/a)
+	return q
+}
+
+// leastVariance returns the smallest variance of a round's ratio that is credible. An outage that ends with a retry takes
+// one of a few values, so several rounds often agree exactly although the next one would not.
+func (m Measure) leastVariance(a, b []float64) float64 {
+	deviation := leastDeviation
+	if m.step > 0 {
+		shorter := math.Exp(min(stats.Mean(a), stats.Mean(b)))
+		deviation = max(deviation, math.Log1p(m.step/max(m.step, shorter))/2)
+	}
+	return deviation * deviation
 }

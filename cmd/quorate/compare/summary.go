@@ -2,110 +2,163 @@ package compare
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// list is one part of a focused run's summary.
-type list struct {
-	Title string
-	Items []string
+// summary is the verdict on a run. Every format shows its parts in this order.
+type summary struct {
+	Violations     []string // of guarantees
+	Warnings       []string // what else puts the figures in doubt
+	Matches        []match
+	Basis          []string // the workload, and what the intervals mean
+	Recommendation []string
 }
 
-// summary says what to pick for what, what is equal and what is open. Only a focused run has one.
-func summary(r *Result, findings []Finding) []list {
-	if !r.Focused {
-		return nil
-	}
-	findings = slices.DeleteFunc(slices.Clone(findings), func(f Finding) bool { return !f.isHeadline() })
-	var picks []string
-	for _, f := range findings {
-		picks = append(picks, f.picks(r)...)
-	}
-	equal, open := byPair(r, findings, func(p Pair) bool { return p.Equal }), byPair(r, findings, Pair.open)
-	if r.crowded() {
-		equal, open = equalSets(r, findings), openFigures(r, findings)
-	}
-	return slices.DeleteFunc([]list{
-		{"What to pick", picks},
-		{fmt.Sprintf("Equal within %g %% (outages: plus %g s)", 100*margin, outageMargin), equal},
-		{fmt.Sprintf("Still open after %s (--full measures for longer)", phrase.Plural(r.Rounds, "round")), open},
-	}, func(l list) bool { return len(l.Items) == 0 })
+// match compares one column with another in every measure that both have.
+type match struct {
+	Title  string
+	Column int
+	Lines  []line
 }
 
-// picks returns a line for each set of columns that have beaten the same others, the best first.
-func (f Finding) picks(r *Result) (out []string) {
-	losers, order := make([][]string, len(f.Estimates)), []int{}
-	for _, p := range f.Pairs {
-		if p.Winner >= 0 {
-			losers[p.Winner] = append(losers[p.Winner], f.labelled(r, p.loser()))
-		}
-	}
-	for c := range losers {
-		if len(losers[c]) > 0 && (!r.crowded() || !f.beatenByBackend(r, c)) {
-			order = append(order, c)
-		}
-	}
-	slices.SortStableFunc(order, func(a, b int) int { return len(losers[b]) - len(losers[a]) })
-	var winners sharedTexts
-	for _, c := range order {
-		winners.add(enumerate(losers[c]), f.labelled(r, c))
-	}
-	for _, w := range winners {
-		out = append(out, fmt.Sprintf("%s: %s, over %s", headlines[f.Key], strings.Join(w.labels, " or "), w.text))
-	}
-	return out
+// line is one ratio in words.
+type line struct {
+	Ratio
+	Claim   string // "1.15 times the throughput (1.05 to 1.25)"
+	Meaning string // "better"
 }
 
-// beatenByBackend reports whether a column has lost to one other than isr. A crowded report does not recommend it.
-func (f Finding) beatenByBackend(r *Result, column int) bool {
-	return slices.ContainsFunc(f.Pairs, func(p Pair) bool { return p.Winner >= 0 && p.Winner < len(r.Contenders) && p.loser() == column })
-}
-
-// labelled returns a column's name with its median.
-func (f Finding) labelled(r *Result, column int) string {
-	return fmt.Sprintf("%s (%s)", r.label(column), f.value(f.Estimates[column].Median))
-}
-
-// byPair returns a line for each pair of columns, with the figures in which it has an outcome.
-func byPair(r *Result, findings []Finding, has func(Pair) bool) (out []string) {
-	var pairs sharedTexts
-	for _, f := range findings {
-		for _, p := range f.Pairs {
-			if has(p) {
-				pairs.add(r.label(p.A)+" and "+r.label(p.B), headlines[f.Key]+f.leaning(r, p))
+func summarize(r *Result, findings []Finding) summary {
+	s := summary{Violations: r.violations(), Recommendation: recommend(r, findings)}
+	for _, warning := range r.Warnings {
+		s.Warnings = append(s.Warnings, "Warning: "+warning+".")
+	}
+	if r.Interrupted {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("Warning: the run was interrupted after %s.", phrase.Plural(r.Rounds, "complete round")))
+	}
+	for b := 1; b <= len(r.Contenders); b++ { // in-sync replicas are the last column, so the user's backends come first
+		for a := range b {
+			if m := matchOf(r, findings, a, b); len(m.Lines) > 0 {
+				s.Matches = append(s.Matches, m)
 			}
 		}
 	}
-	for _, p := range pairs {
-		out = append(out, p.text+": "+strings.Join(p.labels, ", "))
+	s.Basis = r.basis()
+	return s
+}
+
+// crowded reports whether there are too many pairs of columns to show each: five backends and isr make 15.
+func (r *Result) crowded() bool { return len(r.Contenders) > 3 }
+
+// matchOf compares column b with column a. A crowded summary compares only with the first column that has a measure.
+func matchOf(r *Result, findings []Finding, a, b int) match {
+	m := match{Title: fmt.Sprintf("Compared with %s, %s has", r.label(a), r.label(b)), Column: b}
+	for _, f := range findings {
+		at := slices.IndexFunc(f.Pairs, func(p Pair) bool { return p.A == a && p.B == b })
+		if at < 0 || (r.crowded() && a != f.Pairs[0].A) {
+			continue
+		}
+		p := f.Pairs[at]
+		m.Lines = append(m.Lines, line{Ratio: p.Ratio, Claim: f.claim(p.Ratio), Meaning: f.meaning(p) + f.unrecovered(r, p)})
+	}
+	return m
+}
+
+func (m Measure) claim(q Ratio) string {
+	return fmt.Sprintf("%s times the %s%s", multiple(q.Value), m.Name, q.interval())
+}
+
+// interval returns the interval in parentheses after a blank, or "" if there is none.
+func (q Ratio) interval() string {
+	if !q.hasInterval() {
+		return ""
+	}
+	return fmt.Sprintf(" (%s to %s)", multiple(q.Low), multiple(q.High))
+}
+
+// meaning says whether a pair differs, and otherwise by how much it could.
+func (m Measure) meaning(p Pair) string {
+	switch {
+	case !p.hasInterval():
+		return "no interval from " + phrase.Plural(p.Rounds, "round")
+	case p.leans():
+		return fmt.Sprintf("not certain, but %s by a factor of %s or more in all %d rounds; at most %s",
+			m.direction(p.Ratio), multiple(p.Consistent), p.Rounds, p.amount())
+	case m.couldMatter(p):
+		return "no clear difference; at most " + p.amount()
+	case !p.decided():
+		return "no clear difference; at most " + p.amount() + ", too little to choose by"
+	case !m.matters(p.Base, p.Value):
+		return m.direction(p.Ratio) + ", but too little to choose by"
+	default:
+		return m.direction(p.Ratio)
+	}
+}
+
+func (m Measure) direction(q Ratio) string {
+	if m.favours(q) {
+		return "better"
+	}
+	return "worse"
+}
+
+// unrecovered names the columns of a pair that did not recover in some trials, or is "".
+func (f Finding) unrecovered(r *Result, p Pair) (text string) {
+	var columns sharedTexts
+	for _, c := range []int{p.A, p.B} {
+		if n := r.nevers(f.Key, c); n > 0 {
+			columns.add(fmt.Sprintf("%d of %s", n, phrase.Plural(f.Estimates[c].Count, "trial")), r.label(c))
+		}
+	}
+	for _, c := range columns {
+		text += fmt.Sprintf("; %s never recovered in %s, counted as %g s", enumerate(c.labels), c.text, f.limit)
+	}
+	return text
+}
+
+// violations names each contender that violated a guarantee.
+func (r *Result) violations() (out []string) {
+	for c, contender := range r.Contenders {
+		if at := slices.IndexFunc(r.Faults, func(f Fault) bool { return f.Contender == c }); at >= 0 {
+			f := r.Faults[at]
+			out = append(out, fmt.Sprintf("%s cannot be trusted: %s (round %d, %s). Its figures do not count.", contender.Label, f.What, f.Round+1, f.During))
+		}
 	}
 	return out
 }
 
-// leaning names the column of an open pair that was ahead by more than the margin in every round, or is "". That is an
-// observation and not a test, but it shows where more rounds would pay.
-func (f Finding) leaning(r *Result, p Pair) string {
-	a, b := r.paired(f.Measure, p)
-	if !p.open() || len(a) <= firstLook {
-		return ""
+// basis says what the ratios rest on.
+func (r *Result) basis() (out []string) {
+	if r.hasWorkload() {
+		out = append(out, fmt.Sprintf("Workload: %v.", r.Workload))
 	}
-	for i := range a {
-		if math.Abs(b[i]-a[i]) <= math.Log1p(margin) || (b[i] > a[i]) != (b[0] > a[0]) {
-			return ""
-		}
+	if !r.Distance.IsZero() {
+		out = append(out, fmt.Sprintf("Measured with %v.", r.Distance))
 	}
-	ahead := p.A
-	if (b[0] > a[0]) == f.Higher {
-		ahead = p.B
-	}
-	return " (leans to " + r.label(ahead) + ")"
+	return append(out, fmt.Sprintf("The intervals of the ratios hold all together with %g %% confidence.", 100*(1-errorRate)))
 }
 
-// allEqual reports whether every column is known to be within the margin of every other.
-func (f Finding) allEqual() bool {
-	return len(f.Pairs) > 0 && !slices.ContainsFunc(f.Pairs, func(p Pair) bool { return !p.Equal })
+// text returns the summary in paragraphs. heading is the format of a heading, and bullet begins the lines below one.
+func (s summary) text(heading, bullet string) string {
+	var b strings.Builder
+	for _, doubt := range slices.Concat(s.Violations, s.Warnings) {
+		fmt.Fprintf(&b, heading, doubt)
+	}
+	paragraphs := []string{b.String()}
+	for _, m := range s.Matches {
+		list := fmt.Sprintf(heading, m.Title+":")
+		for _, l := range m.Lines {
+			list += fmt.Sprintf("%s%s: %s\n", bullet, l.Claim, l.Meaning)
+		}
+		paragraphs = append(paragraphs, list)
+	}
+	paragraphs = append(paragraphs, strings.Join(s.Basis, "\n"),
+		fmt.Sprintf(heading, "Recommendation:")+bullet+strings.Join(s.Recommendation, "\n"+bullet))
+	for i := range paragraphs {
+		paragraphs[i] = strings.TrimSpace(paragraphs[i])
+	}
+	return strings.TrimSpace(strings.Join(paragraphs, "\n\n")) + "\n"
 }

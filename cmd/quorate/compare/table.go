@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -12,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// PrintTable writes the findings for a terminal. It ends with the verdict and the summary.
+// PrintTable writes the findings for a terminal. It ends with the summary, which therefore stays on the screen.
 func (r *Result) PrintTable(w io.Writer) error {
 	findings := judge(r)
 	for _, t := range r.tables(findings) {
@@ -27,18 +26,16 @@ func (r *Result) PrintTable(w io.Writer) error {
 			return err
 		}
 	}
-	fmt.Fprintln(w)
-	for _, line := range r.remarks() {
+	fmt.Fprintf(w, "\n%s\n", aboutCells)
+	for _, line := range r.notes() {
 		fmt.Fprintln(w, "Note:", line)
 	}
-	for _, line := range verdict(r, findings) {
-		fmt.Fprintln(w, line)
-	}
-	for _, l := range summary(r, findings) {
-		fmt.Fprintf(w, "\n%s:\n  %s\n", l.Title, strings.Join(l.Items, "\n  "))
-	}
-	return nil
+	_, err := fmt.Fprintf(w, "\nSummary\n\n%s", summarize(r, findings).text("%s\n", "  "))
+	return err
 }
+
+// aboutCells explains the tables.
+const aboutCells = "The tables give the median of all rounds, and their range."
 
 // grid is the table that answers one question. The question heads the column of labels.
 type grid struct {
@@ -70,7 +67,7 @@ func (r *Result) tables(findings []Finding) (out []*grid) {
 		for _, e := range f.Estimates {
 			cells = append(cells, f.cell(e))
 		}
-		under(f.Topic, "difference").add(f.Label, append(cells, f.difference(r)))
+		under(f.Topic, "remarks").add(f.Label, append(cells, f.remarks(r)))
 		under(f.Topic).addRoundTrips(r, f)
 	}
 	return out
@@ -84,48 +81,21 @@ func (r *Result) labels(question string) (out []string) {
 	return out
 }
 
-// cell is a median with its interval, or a dash.
+// cell is a median with the range of its samples, or a dash.
 func (f Finding) cell(e Estimate) string {
 	if e.Count == 0 {
 		return "-"
 	}
-	if math.IsInf(e.Low, 1) || e.Count == 1 && f.Topic == halfBroken {
+	if math.IsInf(e.Low, 1) || e.Count == 1 {
 		return f.value(e.Median)
 	}
 	return fmt.Sprintf("%s (%s to %s)", f.value(e.Median), f.number(e.Low), f.number(e.High))
 }
 
-// difference describes how the pairs differ, with ~ for an inconclusive result, and which figures are missing or
-// include a fallback.
-func (f Finding) difference(r *Result) string {
-	var out []string
-	if l, ok := f.lead(r); ok && (f.Topic == partial || f.Topic == halfBroken) {
-		out = append(out, l.choices)
-	} else if ok && (f.Topic == records || r.crowded()) {
-		out = append(out, l.String())
-	}
-	for _, p := range f.Pairs {
-		if p.Winner < 0 || onTopics(f.Topic) || f.Topic == partial || r.crowded() {
-			continue
-		}
-		text := fmt.Sprintf("%s, %.1f x", r.label(p.Winner), ratio(p.Ratio, 1))
-		if len(r.Contenders) > 2 {
-			text += " over " + r.label(p.loser())
-		}
-		out = append(out, text)
-	}
-	if f.allEqual() {
-		out = append(out, "equal")
-	}
-	if len(out) == 0 && len(f.Pairs) > 0 {
-		out = append(out, "~")
-	}
-	return cmp.Or(strings.Join(append(out, f.caveats(r)...), "; "), "~")
-}
-
-// caveats says which columns have no value and why, which fell back while they were measured, and which recovered in
+// remarks says which columns have no value and why, which fell back while they were measured, and which recovered in
 // only some trials.
-func (f Finding) caveats(r *Result) (out []string) {
+func (f Finding) remarks(r *Result) string {
+	var out []string
 	var omitted sharedTexts
 	for c, e := range f.Estimates {
 		if remarks := r.about(r.Omissions, f.Key, c); e.Count == 0 && len(remarks) > 0 {
@@ -144,19 +114,16 @@ func (f Finding) caveats(r *Result) (out []string) {
 	for _, o := range omitted {
 		out = append(out, fmt.Sprintf("not measured for %s: %s", strings.Join(o.labels, ", "), o.text))
 	}
-	return out
+	return strings.Join(out, "; ")
 }
 
-// remarks returns the caveats to show before the verdict.
-func (r *Result) remarks() []string {
+// notes says what the run covered. What puts its figures in doubt is in the summary instead.
+func (r *Result) notes() []string {
 	var out []string
 	if r.Focused {
 		out = append(out, "--all also measures partial network failures, half-broken nodes, cost and bytes")
 	} else if !r.Full {
 		out = append(out, fmt.Sprintf("this was the quick run (rounds: %d); --full measures more and for longer", r.Rounds))
-	}
-	if r.Interrupted {
-		out = append(out, fmt.Sprintf("interrupted; complete rounds: %d", r.Rounds))
 	}
 	for c, contender := range r.Contenders {
 		if a := contender.Abilities; a != nil && a.NoTopics != "" {
@@ -170,5 +137,44 @@ func (r *Result) remarks() []string {
 	if note := r.partialNote(); note != "" {
 		out = append(out, note)
 	}
-	return slices.Concat(out, r.storeNotes(), r.certificateNotes(), r.Warnings)
+	out = append(out, r.storeNotes()...)
+	if r.Focused {
+		return out
+	}
+	return append(out, r.certificateNotes()...)
+}
+
+// partialNote says how the partial network failures were measured, or is "" if they were not.
+func (r *Result) partialNote() string {
+	if !slices.ContainsFunc(r.Samples, func(s Sample) bool { return strings.HasPrefix(s.Measure, partialPrefix) }) {
+		return ""
+	}
+	note := "partial network failures were tried on the backends alone, because the brokers' own heartbeats would decide the outcome"
+	switch {
+	case len(r.Faults) > 0:
+		return note
+	case slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.Never && strings.HasSuffix(s.Measure, healFigure) }):
+		return note + "; no committed entry was lost or changed, as far as the replicas had caught up"
+	default:
+		return note + "; no committed entry was lost or changed"
+	}
+}
+
+// narrow moves each range to a row below its median, which halves the width of the columns.
+func (g *grid) narrow() {
+	var rows [][]any
+	for _, row := range g.rows {
+		below, split := slices.Repeat([]any{""}, len(row)), false
+		for i := 1; i < len(row)-1; i++ {
+			median, spread, found := strings.Cut(fmt.Sprint(row[i]), " (")
+			if found && strings.Contains(spread, " to ") {
+				row[i], below[i], split = median, "("+spread, true
+			}
+		}
+		rows = append(rows, row)
+		if split {
+			rows = append(rows, below)
+		}
+	}
+	g.rows = rows
 }

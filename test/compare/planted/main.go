@@ -16,13 +16,19 @@ import (
 	"github.com/quorate/quorate/plugins/etcdraft"
 )
 
-// fault is "slow", "lossy", "single", "stuck" or "garbling".
+// fault is "slow", "late", "later", "lossy", "single", "stuck" or "garbling".
 var fault string
 
 const (
 	delay = 2 * time.Millisecond // added to every response
 	lost  = 100                  // the index whose change is lost on every replica
 )
+
+// The faults "late" and "later" differ by a known factor. Both add lateBy to a commit's time, so that the way to the
+// plugin and the timer's error, which no factor applies to, are negligible.
+const lateBy = 40 * time.Millisecond
+
+var stretch = map[string]float64{"late": 1, "later": 1.15}
 
 func main() { sdk.Serve(backend{etcdraft.New()}) }
 
@@ -54,7 +60,7 @@ func (g group) afterElection(term uint64) bool {
 	return first != 0 && term > first
 }
 
-// Propose delays its result if fault is "slow", and rejects everything after an election if it is "stuck".
+// Propose delays its result if fault is "slow", "late" or "later", and rejects everything after an election if it is "stuck".
 func (g group) Propose(term uint64, data []byte, done func(consensus.Result)) {
 	if fault == "stuck" && g.afterElection(term) {
 		done(consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrOverloaded})
@@ -63,6 +69,13 @@ func (g group) Propose(term uint64, data []byte, done func(consensus.Result)) {
 	if fault == "slow" {
 		answer := done
 		done = func(r consensus.Result) { time.AfterFunc(delay, func() { answer(r) }) }
+	}
+	if factor, ok := stretch[fault]; ok {
+		answer, began := done, time.Now()
+		done = func(r consensus.Result) {
+			due := began.Add(time.Duration(factor * float64(time.Since(began)+lateBy)))
+			time.AfterFunc(time.Until(due), func() { answer(r) })
+		}
 	}
 	g.Group.Propose(term, data, done)
 }
