@@ -42,7 +42,6 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	run(b.history.Run)
 	run(b.status.WatchEvents)
 	run(b.vitals.Run)
-	run(b.sendClientsOn)
 	run(b.controller.Run)
 	run(registration.Run)
 	if log := b.consensus.Chain; log != nil {
@@ -76,23 +75,26 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 		}
 		return nil
 	})
-	err := b.awaitStop(running, g)
+	err := b.awaitStop(ctx, running, g)
 	b.clients.Close() // it is bound, but has not run unless the broker was admitted
 	b.delegates.Close()
 	b.pool.Close()
 	return err
 }
 
-// awaitStop waits for the components. One of them may hang after the others have ended, and the metadata log must not be
-// left with a leader that has no controller.
-func (b *Broker) awaitStop(running context.Context, components *errgroup.Group) error {
-	stopping, stopped := context.WithCancel(context.WithoutCancel(running))
-	var vacating sync.WaitGroup
-	defer vacating.Wait()
+// awaitStop waits for the components, which run until running ends. One of them may hang after the others have ended.
+// Clients must not wait for it, and the metadata log must not be left with a leader that has no controller.
+func (b *Broker) awaitStop(ctx, running context.Context, components *errgroup.Group) error {
+	alive, stopped := context.WithCancel(context.WithoutCancel(running))
+	var watchers sync.WaitGroup
+	defer watchers.Wait()
 	defer stopped()
-	vacating.Go(func() {
+	watchers.Go(func() {
+		b.sendClientsOn(alive, func() bool { return ctx.Err() != nil || running.Err() != nil })
+	})
+	watchers.Go(func() {
 		<-running.Done()
-		b.controller.Vacate(stopping)
+		b.controller.Vacate(alive)
 	})
 	return components.Wait()
 }

@@ -31,7 +31,6 @@ func (b *Broker) buildVitals() {
 		Leaders: func() vitals.Leaders { return b.replicas },
 		Probe:   b.probeDisk,
 		Space:   b.diskSpace,
-		HangUp:  func() { b.clients.HangUp() },
 		Work: func() uint64 {
 			rounds, _ := b.replicas.CommitProgress()
 			return rounds + b.images.Current().Index

@@ -48,17 +48,12 @@ func NewClient(self int32, c *Controller, pool Forwarder, leader func() (int32, 
 // retried only if that is harmless. The error is a *protocol.Error, or maps to REQUEST_TIMED_OUT
 // if it is unknown whether the request was decided.
 func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return c.DoWhileLost(ctx, req, func() bool { return false })
-}
-
-// DoWhileLost is like Do, but does not wait for the image if the broker has still lost the cluster when the controller answers.
-func (c *Client) DoWhileLost(ctx context.Context, req kmsg.Request, lost func() bool) (kmsg.Response, error) {
 	resp, index, err := c.ask(ctx, req)
-	if err != nil || lost() {
-		return resp, err
+	if err != nil {
+		return nil, err
 	}
 	if err := c.images.AwaitIndex(ctx, index); err != nil {
-		return nil, notVisible(err)
+		return nil, &NotVisibleError{resp, err}
 	}
 	return resp, nil
 }
@@ -75,16 +70,24 @@ func (c *Client) heartbeat(ctx context.Context, req *kmsg.BrokerHeartbeatRequest
 		case err == nil:
 			return resp, nil
 		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
-			return nil, notVisible(err)
+			return nil, &NotVisibleError{resp, err}
 		}
 		_, _, err = c.ask(ctx, req)
 	}
 	return nil, err
 }
 
-func notVisible(err error) error {
-	return fmt.Errorf("the controller processed the request, but the result is not yet visible on this broker: %w", err)
+// NotVisibleError is returned when the controller has answered, but this broker's image has not caught up.
+type NotVisibleError struct {
+	Response kmsg.Response
+	Err      error // why the wait for the image ended
 }
+
+func (e *NotVisibleError) Error() string {
+	return fmt.Sprintf("the controller processed the request, but the result is not yet visible on this broker: %v", e.Err)
+}
+
+func (e *NotVisibleError) Unwrap() error { return e.Err }
 
 // ask returns the controller's response, and the index that it depends on.
 func (c *Client) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, uint64, error) {

@@ -27,6 +27,9 @@ func (c Config) Validate() error {
 	return nil
 }
 
+// Patience is how long a request may be overdue on a broker that is lost or has been replaced.
+func (c Config) Patience() time.Duration { return c.SessionTimeout + c.interval() }
+
 // tick is the time between two samples of the jobs, and between two verdicts.
 func (c Config) tick() time.Duration { return c.SessionTimeout / 6 }
 

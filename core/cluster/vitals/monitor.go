@@ -39,8 +39,6 @@ type Node struct {
 	Probe func() error
 	// Leaders returns the broker's partition leaders. It may be nil.
 	Leaders func() Leaders
-	// HangUp closes the connections of clients.
-	HangUp func()
 	// Stopped reports whether the metadata log is stopped, so that no broker is expected to catch up. It may be nil.
 	Stopped func() bool
 }
@@ -70,8 +68,7 @@ type Monitor struct {
 	handover  handover
 	deferrals deferrals
 	probe     probe
-	starved   time.Time   // when a tick last came late
-	hangUps   []time.Time // since this broker was sidelined
+	starved   time.Time // when a tick last came late
 	testing   sync.WaitGroup
 }
 
@@ -122,6 +119,15 @@ func (m *Monitor) Verdict() *Verdict { return m.verdict.Load() }
 // Lost returns why the other brokers have probably carried on without this one, or "". The channel is closed at the
 // next change.
 func (m *Monitor) Lost() (why string, changed <-chan struct{}) { return m.lost.Get() }
+
+// Replaced reports whether the controller has fenced this broker, or has sidelined it and it has not recovered yet.
+func (m *Monitor) Replaced() bool {
+	self, registered := m.node.Image().Broker(m.cfg.BrokerID)
+	if !registered || self.Fenced {
+		return true
+	}
+	return self.Sidelined != "" && !m.Verdict().Well[self.ID]
+}
 
 // Reaches reports false while this broker's link to a peer is known to be bad.
 func (m *Monitor) Reaches(id int32) bool {
@@ -322,20 +328,6 @@ func (m *Monitor) review(now time.Time) {
 	s.Findings, s.Lost = v.Findings, c.lost(m.cfg)
 	m.verdict.Store(v)
 	m.announce(m.status.Swap(s), s)
-	m.freeClients(s, now)
-}
-
-// freeClients hangs up if a sidelined broker holds requests in stuck appends, which a change of leader does not end.
-// It does so a second time, because clients may have come back before its loglets had new leaders.
-func (m *Monitor) freeClients(s *Status, now time.Time) {
-	due := len(m.hangUps) == 0 || len(m.hangUps) == 1 && now.Sub(m.hangUps[0]) >= m.cfg.settle()
-	switch {
-	case s.Sidelined == "":
-		m.hangUps = nil
-	case due && slices.ContainsFunc(s.Jobs, func(j Job) bool { return j.Name == JobLeader && j.Behind > 0 }):
-		m.hangUps = append(m.hangUps, now)
-		m.node.HangUp()
-	}
 }
 
 // announce logs what has changed, and wakes the callers of Lost.

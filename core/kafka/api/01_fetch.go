@@ -20,6 +20,11 @@ const consumer = -1
 // maxFetchWait bounds a long poll, whatever the client asks for.
 const maxFetchWait = 5 * time.Minute
 
+// pollTime returns how long a long poll lasts, given the client's max_wait.
+func pollTime(millis int32) time.Duration {
+	return min(time.Duration(max(millis, 0))*time.Millisecond, maxFetchWait)
+}
+
 // beginFetch answers Fetch (key 1), v4 to v18.
 //
 // It waits until min_bytes are available across all partitions, or max_wait has passed, or a
@@ -98,7 +103,7 @@ func (a *fetchAPI) fetch(ctx context.Context, s *Session, req *protocol.FetchReq
 	}
 	plan := replica.FetchPlan{
 		MaxBytes:  maxBytes,
-		MaxWait:   min(time.Duration(max(req.MaxWaitMillis, 0))*time.Millisecond, maxFetchWait),
+		MaxWait:   pollTime(req.MaxWaitMillis),
 		Replica:   kind == Cluster,
 		ReplicaID: req.ReplicaID,
 	}

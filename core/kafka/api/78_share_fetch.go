@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -80,7 +79,7 @@ func (a *shareAPI) shareFetchRequest(s *Session, req *kmsg.ShareFetchRequest, ma
 	case req.IsRenewAck && (req.MaxWaitMillis != 0 || req.MinBytes != 0 || req.MaxBytes != 0 || req.MaxRecords != 0):
 		return r, protocol.Errorf(protocol.InvalidRequest, "a fetch that renews locks must have 0 as its wait, its sizes and its number of records")
 	}
-	r.MaxWait = min(time.Duration(max(req.MaxWaitMillis, 0))*time.Millisecond, maxFetchWait)
+	r.MaxWait = pollTime(req.MaxWaitMillis)
 	r.MinBytes, r.MaxBytes, r.MaxRecords, r.Exact = int(req.MinBytes), maxBytes, int(req.MaxRecords), req.ShareAcquireMode == exactRecords
 	r.BatchSize = int(req.BatchSize)
 	for _, t := range req.Topics {

@@ -59,8 +59,6 @@ func DefaultConfig() Config {
 type Controller interface {
 	// Do returns once the decision is committed and visible in this broker's image.
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-	// DoWhileLost is like Do, but does not wait for the image if lost is true once the decision is committed.
-	DoWhileLost(ctx context.Context, req kmsg.Request, lost func() bool) (kmsg.Response, error)
 	// HandleForwarded answers a request forwarded by another broker (KIP-590).
 	HandleForwarded(ctx context.Context, req *kmsg.EnvelopeRequest) *kmsg.EnvelopeResponse
 	// HandleDirect answers the requests that brokers send to the controller without an envelope.
@@ -111,5 +109,6 @@ func (a *API) Begin(ctx context.Context, s *Session, r *Request) Answer {
 		err := fmt.Errorf("no handler for API key %d on listener %s", r.Key, s.Listener)
 		return func(context.Context) (protocol.Response, error) { return nil, err }
 	}
+	r.MayWait = mayWait(r)
 	return e.begin(ctx, s, r)
 }

@@ -24,7 +24,7 @@ type forwarder struct {
 
 // decide passes req to the active controller, local or remote, and waits up to the client's
 // timeout. When decide returns, the change is visible in this broker's image, so a subsequent
-// Metadata request reflects it, unless the broker has lost the cluster.
+// Metadata request reflects it, unless the broker has hung up on the client.
 func decide[Resp kmsg.Response](ctx context.Context, f *forwarder, timeoutMillis int32, req kmsg.Request) (resp Resp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout(timeoutMillis))
 	defer cancel()
@@ -40,13 +40,14 @@ func decide[Resp kmsg.Response](ctx context.Context, f *forwarder, timeoutMillis
 	return resp, nil
 }
 
-// ask spares the clients of a lost broker the wait for its image, which may stand still. They would time out on a change
-// that has been made.
+// ask confirms a committed change if the broker hangs up while it waits for its image, which may stand still. The client
+// would otherwise repeat a change that has been made.
 func (f *forwarder) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	if f.self.isLost() {
-		return f.controller.DoWhileLost(ctx, req, f.self.isLost)
+	resp, err := f.controller.Do(ctx, req)
+	if unseen, ok := errors.AsType[*controller.NotVisibleError](err); ok && errors.Is(err, context.Canceled) {
+		return unseen.Response, nil
 	}
-	return f.controller.Do(ctx, req)
+	return resp, err
 }
 
 // timeout returns how long a request may wait, given its own timeout.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -25,6 +26,24 @@ import (
 // SetLost says whether this broker has lost the cluster. It applies to requests that are answered from now on; use
 // server.Server.HangUp to end the waits of the others.
 func (a *API) SetLost(lost bool) { a.lost.Store(lost) }
+
+// mayWait returns how long a request's Answer may wait even on a broker that has been replaced.
+func mayWait(r *Request) time.Duration {
+	// These wait only while this broker leads their partition or coordinator, so no other broker could answer them.
+	if r.Produce != nil || stateTopicOf(r.Body) != "" {
+		return server.Indefinitely
+	}
+	if r.Fetch != nil {
+		return pollTime(r.Fetch.MaxWaitMillis)
+	}
+	switch req := r.Body.(type) {
+	case *kmsg.ShareFetchRequest:
+		return pollTime(req.MaxWaitMillis)
+	case *kmsg.DescribeLogDirsRequest: // operators examine and repair this very broker with it
+		return server.Indefinitely
+	}
+	return 0
+}
 
 var errLost = protocol.Errorf(protocol.NotLeaderOrFollower, "this broker has lost contact with the cluster; ask another broker")
 

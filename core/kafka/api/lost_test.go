@@ -6,10 +6,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/txn"
@@ -131,25 +133,43 @@ func TestLostBrokerRefusesAsACoordinator(t *testing.T) {
 // stalledImage is a controller that decides at once, on a broker whose image stands still.
 type stalledImage struct{ Controller }
 
-func (stalledImage) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
-	return nil, context.DeadlineExceeded
-}
-
-func (c stalledImage) DoWhileLost(ctx context.Context, req kmsg.Request, lost func() bool) (kmsg.Response, error) {
-	if lost() {
-		return req.ResponseKind(), nil
-	}
-	return c.Do(ctx, req)
+func (stalledImage) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	<-ctx.Done()
+	return nil, &controller.NotVisibleError{Response: req.ResponseKind(), Err: ctx.Err()}
 }
 
 // The other brokers list a sidelined one, so admin clients keep reaching it.
-func TestOnlyALostBrokerConfirmsAChangeThatItCannotSee(t *testing.T) {
+func TestOnlyAHangUpConfirmsAChangeThatTheBrokerCannotSee(t *testing.T) {
 	self, img := lostBroker(t)
 	f := &forwarder{self: self, images: published{img}, controller: stalledImage{}}
-	for _, lost := range []bool{true, false} {
-		self.lost.Store(lost)
-		if _, err := decide[*kmsg.AlterClientQuotasResponse](t.Context(), f, 1000, &kmsg.AlterClientQuotasRequest{}); (err == nil) != lost {
-			t.Errorf("lost %t: got %v", lost, err)
+	hungUp, hangUp := context.WithCancel(t.Context())
+	hangUp()
+	_, err := decide[*kmsg.AlterClientQuotasResponse](hungUp, f, 60_000, &kmsg.AlterClientQuotasRequest{})
+	if err != nil {
+		t.Errorf("after a hang-up: got %v", err)
+	}
+	_, err = decide[*kmsg.AlterClientQuotasResponse](t.Context(), f, 1, &kmsg.AlterClientQuotasRequest{})
+	if protocol.CodeOf(err) != protocol.RequestTimedOut {
+		t.Errorf("after the client's timeout: got %v", err)
+	}
+}
+
+func TestWhichRequestsMayWaitOnAReplacedBroker(t *testing.T) {
+	for name, tt := range map[string]struct {
+		request Request
+		want    time.Duration
+	}{
+		"a write":                 {Request{Produce: &protocol.ProduceRequest{}}, server.Indefinitely},
+		"a rebalance":             {Request{Body: &kmsg.JoinGroupRequest{}}, server.Indefinitely},
+		"a look at its disk":      {Request{Body: &kmsg.DescribeLogDirsRequest{}}, server.Indefinitely},
+		"a long poll":             {Request{Fetch: &protocol.FetchRequest{MaxWaitMillis: 9000}}, 9 * time.Second},
+		"a share consumer's poll": {Request{Body: &kmsg.ShareFetchRequest{MaxWaitMillis: 9000}}, 9 * time.Second},
+		"a new topic":             {Request{Body: &kmsg.CreateTopicsRequest{TimeoutMillis: 9000}}, 0},
+		"a deletion of records":   {Request{Body: &kmsg.DeleteRecordsRequest{TimeoutMillis: 9000}}, 0},
+		"a producer id":           {Request{Body: &kmsg.InitProducerIDRequest{}}, 0},
+	} {
+		if got := mayWait(&tt.request); got != tt.want {
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
 		}
 	}
 }

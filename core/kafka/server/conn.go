@@ -46,6 +46,8 @@ type conn struct {
 	closing    atomic.Bool // see closeSoon
 	mute       mute
 	violations violations
+	// The reader sets beginning while it is in Begin, and the writer sets answering while it is in an Answer.
+	beginning, answering dueTime
 	// opened is set once the first bytes have been checked. Only the reader uses it.
 	opened bool
 	// produced is set by the first Produce request. Only the reader uses it.
@@ -63,6 +65,7 @@ type exchange struct {
 	answer      Answer
 	ready       Readiness // may be nil
 	reserved    reservation
+	mayWait     time.Duration // see Request.MayWait
 	answerBytes int64         // estimated size of a huge response; 0 for all others
 	penalty     time.Duration // the connection's delay for a malformed request
 	api         string
@@ -123,7 +126,7 @@ func (c *conn) serveRequests(ctx context.Context) {
 	// answers is the context of pending answers: it outlives ctx by DrainTimeout.
 	answers, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	waits, release := c.untilHangUp(answers)
+	waits, release := c.server.lines.add(answers, c)
 	defer release()
 	var wg sync.WaitGroup
 	defer wg.Wait()

@@ -73,6 +73,8 @@ type Request struct {
 	// Readiness may be set by Begin for a Produce request. Its response can then share a send with the
 	// one before it.
 	Readiness Readiness
+	// MayWait is set by Begin to how long the Answer may wait before it is overdue; see Server.HangUpOverdue.
+	MayWait time.Duration
 
 	conn *conn // nil unless the server created the Request
 }
@@ -106,9 +108,11 @@ func (r *Request) Delay(ctx context.Context, d time.Duration) error {
 		return nil
 	}
 	r.Mute(d)
+	r.conn.beginning.clear() // a throttled request is not overdue
 	if err := r.conn.awaitUnmuted(ctx); err != nil {
 		return err
 	}
+	r.conn.beginning.set(time.Now(), 0)
 	return r.conn.allow(ctx, r.Size)
 }
 

@@ -2,16 +2,40 @@ package server
 
 import (
 	"context"
+	"maps"
+	"math"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // hangUpDelay lets a client read its last responses. Some discard a response that arrives together with the close.
 const hangUpDelay = 250 * time.Millisecond
 
-// HangUp cancels the context of the Answers on all open connections, and closes them shortly afterwards. That also frees
-// a client whose request is blocked in Begin. It affects neither later connections nor delegated ones.
-func (s *Server) HangUp() { s.hangUps.signal() }
+// Indefinitely is the Request.MayWait of a request whose Answer is never overdue.
+const Indefinitely time.Duration = math.MaxInt64
+
+// HangUp cancels the context of the Answers on all open connections, and closes them shortly afterwards. It affects
+// neither later connections nor delegated ones.
+func (s *Server) HangUp() {
+	for _, l := range s.lines.all() {
+		if l.conn.listener.cfg.Name != Delegated {
+			l.hangUp()
+		}
+	}
+}
+
+// HangUpOverdue is like HangUp, but only for the connections, delegated or not, on which a request has spent more than
+// patience in Begin, or in its Answer beyond Request.MayWait. It frees the client even if the handler never returns.
+func (s *Server) HangUpOverdue(patience time.Duration) {
+	limit := time.Now().Add(-patience)
+	for _, l := range s.lines.all() {
+		if l.conn.beginning.dueBefore(limit) || l.conn.answering.dueBefore(limit) {
+			l.hangUp()
+		}
+	}
+}
 
 // HangUp closes the request's connection shortly, so that its client turns to another broker. Any goroutine may call it.
 func (r *Request) HangUp() {
@@ -20,46 +44,61 @@ func (r *Request) HangUp() {
 	}
 }
 
-// hangUps passes Server.HangUp on to the connections. The zero value is ready for use.
-type hangUps struct {
-	mu     sync.Mutex
-	next   context.Context // ends with the next signal; nil until it is needed
+// A dueTime is when a call of the handler should have returned. The zero value is never due. It is safe for concurrent use.
+type dueTime struct{ unixNanos atomic.Int64 }
+
+func (d *dueTime) set(began time.Time, mayWait time.Duration) {
+	if mayWait != Indefinitely {
+		d.unixNanos.Store(began.Add(mayWait).UnixNano())
+	}
+}
+
+func (d *dueTime) clear() { d.unixNanos.Store(0) }
+
+func (d *dueTime) dueBefore(limit time.Time) bool {
+	due := d.unixNanos.Load()
+	return due != 0 && due < limit.UnixNano()
+}
+
+// A line is a connection that serves requests, and the means to cancel its Answers.
+type line struct {
+	conn   *conn
 	cancel context.CancelFunc
 }
 
-// atNext calls f on its own goroutine at the next signal, unless stop is called first.
-func (h *hangUps) atNext(f func()) (stop func() bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.next == nil {
-		h.next, h.cancel = context.WithCancel(context.Background())
-	}
-	return context.AfterFunc(h.next, f)
+func (l line) hangUp() {
+	l.cancel()
+	l.conn.closeSoon()
 }
 
-func (h *hangUps) signal() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.next != nil {
-		h.cancel()
-		h.next = nil
-	}
+// lines holds a server's lines by Session.ID. The zero value is ready for use.
+type lines struct {
+	mu   sync.Mutex
+	open map[uint64]line
 }
 
-// untilHangUp returns a context that also ends with Server.HangUp. The caller must call release.
-func (c *conn) untilHangUp(ctx context.Context) (_ context.Context, release func()) {
+// add returns a context that also ends when the server hangs up on c. The caller must call release.
+func (ls *lines) add(ctx context.Context, c *conn) (_ context.Context, release func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	if c.listener.cfg.Name == Delegated {
-		return ctx, cancel
+	id := c.session.ID
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.open == nil {
+		ls.open = map[uint64]line{}
 	}
-	stop := c.server.hangUps.atNext(func() {
-		cancel()
-		c.closeSoon()
-	})
+	ls.open[id] = line{c, cancel}
 	return ctx, func() {
-		stop()
 		cancel()
+		ls.mu.Lock()
+		defer ls.mu.Unlock()
+		delete(ls.open, id)
 	}
+}
+
+func (ls *lines) all() []line {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return slices.Collect(maps.Values(ls.open))
 }
 
 func (c *conn) closeSoon() {

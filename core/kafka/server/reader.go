@@ -187,7 +187,9 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 	if c.login != nil && isSASL(req.Key) {
 		x.answer = c.beginSASL(ctx, x, req.Body)
 	} else {
+		c.beginning.set(x.arrived, 0)
 		x.answer = c.server.handler.Begin(ctx, c.session, req)
+		c.beginning.clear()
 	}
 	if req.Malformed {
 		c.violated(x)
@@ -195,6 +197,7 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 	if req.AnswerBytes > hugeAnswer {
 		x.answerBytes = int64(req.AnswerBytes)
 	}
+	x.mayWait = req.MayWait
 	x.ready, x.begun = req.Readiness, time.Now()
 	c.server.metrics.spent(x, stageBegin, x.begun.Sub(x.arrived))
 }

@@ -28,7 +28,7 @@ type Server struct {
 
 	addresses *addresses
 	peers     *peers
-	hangUps   hangUps
+	lines     lines
 	adoptions chan adoption
 	adopting  atomic.Bool // Run receives from adoptions
 

@@ -63,6 +63,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 	}
 	turn := time.Now()
 	c.server.metrics.spent(x, stageResponseQueue, turn.Sub(x.begun))
+	c.answering.set(turn, x.mayWait)
 	if x.answerBytes > 0 {
 		m := &c.server.memory[c.kind].hugeAnswers
 		if taken, err := m.take(ctx, x.answerBytes); err == nil { // otherwise the answer gets a canceled context
@@ -70,6 +71,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 		}
 	}
 	resp, err := x.answer(ctx)
+	c.answering.clear()
 	x.answer, x.ready = nil, nil // drops their references to the request
 	ready := time.Now()
 	c.server.metrics.spent(x, stageWait, ready.Sub(turn))
