@@ -24,7 +24,7 @@ func TestNoHarm(t *testing.T) {
 
 // harmGuards keep a protection from doing more harm than the fault. TestNoHarm tests them.
 var harmGuards = []compoundGuard{
-	{"no harm: a controller needs a successor", "is stopped", []string{"len(well) > 0 && up >= majority", "len(well) > 0 && (up >= majority || OFF)"}},
+	{"no harm: a controller needs a successor", "is stopped", []string{"len(well) > 0 && s.replaceable", "len(well) > 0 && (s.replaceable || OFF)"}},
 	{"no harm: a loglet needs a successor", "is stopped", []string{"NoLeader, in.needed", "$0 && !OFF"}},
 	{"no harm: a slow leader keeps its backlog", "followers return", []string{"e.probations.ill[id] == illDown", "($0 || OFF)"}},
 	{"no harm: followers in sync catch up first", "followers lag", []string{"!ill || f.HandingOver", "$0 && !OFF"}},

@@ -25,8 +25,8 @@ const (
 type stepDownInput struct {
 	// ill is the cause, if witnesses show that this broker is at fault.
 	ill string
-	// slow reports that this broker is stalled.
-	slow bool
+	// replaceable reports that a successor can win without this broker, whose vote may come too late.
+	replaceable bool
 	// suspicious allows stepping down without witnesses. If every broker is cut off, one of them must stay in the end.
 	suspicious bool
 	others     []voter
@@ -36,9 +36,7 @@ type stepDownInput struct {
 type voter struct {
 	consensus.Member
 	well   bool // it is shown to work, and is not sidelined
-	up     bool // it is not fenced, gone or stalled, and so can vote in time
 	silent bool // it sends no heartbeats or its link is down, although its process is not known to be gone
-	slow   bool // it is stalled
 }
 
 // A stepDown is a decision to hand over the leadership of the metadata log.
@@ -49,11 +47,10 @@ type stepDown struct {
 	force bool
 }
 
-// decide returns a stepDown if another voter would do better, and can win without this one, whose vote may come too late.
+// decide returns a stepDown if another voter would do better, and can win.
 // A backend that still leads has a quorum, so if a majority of the voters seems silent, the fault is more likely here.
 func (s stepDownInput) decide() (d stepDown, leave bool) {
 	var well, silent []consensus.Member
-	up, majority := 0, metadata.Majority(len(s.others)+1)
 	for _, v := range s.others {
 		if v.well {
 			well = append(well, v.Member)
@@ -61,14 +58,11 @@ func (s stepDownInput) decide() (d stepDown, leave bool) {
 		if v.silent {
 			silent = append(silent, v.Member)
 		}
-		if v.up && (v.well || !v.silent) {
-			up++
-		}
 	}
 	switch {
-	case s.ill != "" && len(well) > 0 && up >= majority:
+	case s.ill != "" && len(well) > 0 && s.replaceable:
 		return stepDown{s.ill, well, true}, true
-	case s.suspicious && len(silent) >= majority:
+	case s.suspicious && len(silent) >= metadata.Majority(len(s.others)+1):
 		return stepDown{"most voters are out of its reach", silent, true}, true
 	}
 	return stepDown{}, false
@@ -113,28 +107,46 @@ func (c *Controller) stepDownInput(rested bool, patience time.Duration, now time
 	img, verdict, t := c.images.Current(), c.cfg.Oversight.Verdict(), c.active.Load()
 	s := stepDownInput{suspicious: rested || t != nil && t.beganOut && !c.failedIn(t.number)}
 	if f, ill := verdict.Ill(c.cfg.BrokerID); ill {
-		s.ill, s.slow = f.Cause, f.Kind == vitals.KindStalled
+		s.ill = f.Cause
 	} else if self, ok := img.Broker(c.cfg.BrokerID); ok && !verdict.Well[self.ID] {
 		s.ill = self.Sidelined
 	}
-	s.ill, s.slow = cmp.Or(s.ill, verdict.Stall), s.slow || verdict.Stall != ""
-	for _, m := range c.cfg.Oversight.Voters() {
+	s.ill = cmp.Or(s.ill, verdict.Stall)
+	voters := c.cfg.Oversight.Voters()
+	// Heartbeats show a loss of power a little sooner than the links do.
+	missing := func(id int32) bool {
+		return isUnfenced(img, id) && !verdict.Gone[id] && t != nil && t.live.unexplained(id, now) >= patience
+	}
+	for _, m := range voters {
 		id := m.BrokerID
 		if id == c.cfg.BrokerID {
 			continue
 		}
+		v := voter{Member: m, well: verdict.Well[id] && !isOut(img, id), silent: verdict.Cut[id] || missing(id)}
 		b, registered := img.Broker(id)
-		v := voter{Member: m, up: registered && !b.Fenced, well: verdict.Well[id] && !isOut(img, id)}
-		v.silent = verdict.Cut[id] || v.up && !verdict.Gone[id] && t != nil && t.live.unexplained(id, now) >= patience
-		if verdict.Idle[id] && !v.up && (!registered || b.Sidelined == "") { // it may be waiting for this very controller
-			v.up, v.well = true, true
+		awaitsEntry := !registered || (b.Fenced && b.Sidelined == "")
+		if awaitsEntry && verdict.Idle[id] { // it may be waiting for this very controller
+			v.well = true
 		}
-		f, _ := verdict.Ill(id)
-		v.slow = f.Kind == vitals.KindStalled
-		v.up = v.up && !verdict.Gone[id] && !v.slow
 		s.others = append(s.others, v)
 	}
+	s.replaceable = verdict.SuccessorCanWin(vitals.Election{
+		Leader: c.cfg.BrokerID, Voters: brokerIDs(voters), Unfit: true,
+		Up: func(id int32) bool { return isUnfenced(img, id) && (verdict.Well[id] || !missing(id)) },
+	})
 	return s
+}
+
+func brokerIDs(members []consensus.Member) (ids []int32) {
+	for _, m := range members {
+		ids = append(ids, m.BrokerID)
+	}
+	return ids
+}
+
+func isUnfenced(img *metadata.Image, id int32) bool {
+	b, ok := img.Broker(id)
+	return ok && !b.Fenced
 }
 
 func (c *Controller) failedIn(term uint64) bool {

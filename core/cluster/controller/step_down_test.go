@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -149,46 +150,41 @@ func TestOneControllerStaysIfNoneIsReachable(t *testing.T) {
 	})
 }
 
-func TestTransferNeedsAPromptMajority(t *testing.T) {
-	well, slow, dead := voter{well: true, up: true}, voter{slow: true}, voter{}
-	for name, tt := range map[string]struct {
-		input   stepDownInput
-		refused bool
-	}{
-		"no fault":                       {stepDownInput{others: []voter{well, well}}, false},
-		"one is dead":                    {stepDownInput{others: []voter{well, dead}}, false},
-		"the brokers have yet to return": {stepDownInput{others: []voter{dead, dead}}, false},
-		"a slow leader":                  {stepDownInput{slow: true, others: []voter{well, well}}, false},
-		"a slow leader, and one is dead": {stepDownInput{slow: true, others: []voter{well, dead}}, true},
-		"a slow leader of two":           {stepDownInput{slow: true, others: []voter{well}}, true},
-		"a slow follower":                {stepDownInput{others: []voter{slow, well}}, false},
-		"one is slow, and one is dead":   {stepDownInput{others: []voter{slow, dead}}, true},
-		"the same among five":            {stepDownInput{others: []voter{slow, dead, well, well}}, false},
-	} {
-		if got := tt.input.needsSlowVote(); got != tt.refused {
-			t.Errorf("%s: refused = %t", name, got)
+func TestNoLeadershipEndsIfAStalledVoterIsNeeded(t *testing.T) {
+	inOverseenCluster(t, true, func(t *testing.T, c *cluster, o *overseer) {
+		guarded := c.node[1].controller.GuardTransfers(overseenBackend{c.node[1].fake, o})
+		c.kill(3)
+		c.eventually("broker 3 is fenced", time.Minute, func() bool { return isOut(c.node[1].images.Current(), 3) })
+		for _, stalled := range []int32{1, 2} {
+			o.ill.Store(stalled)
+			time.Sleep(time.Minute)
+			err := guarded.TransferLeadership(t.Context(), consensus.Metadata, 2)
+			if lead := c.leadership(); !errors.Is(err, consensus.ErrNoQuorum) || lead.Leader != 1 {
+				t.Errorf("with broker %d stalled: got %v, and the leadership %+v", stalled, err, lead)
+			}
 		}
-	}
+		o.ill.Store(0)
+		if err := guarded.TransferLeadership(t.Context(), consensus.Metadata, 2); err != nil {
+			t.Errorf("without a stall: got %v", err)
+		}
+	})
 }
 
 func TestStepDownDecision(t *testing.T) {
-	well, unproven, silent, dead := voter{well: true, up: true}, voter{up: true}, voter{up: true, silent: true}, voter{}
+	well, unproven, silent := voter{well: true}, voter{}, voter{silent: true}
 	for _, c := range []struct {
 		name         string
 		input        stepDownInput
 		leave, force bool
 	}{
 		{"no fault", stepDownInput{suspicious: true, others: []voter{well, well}}, false, false},
-		{"ill", stepDownInput{ill: "x", others: []voter{well, unproven}}, true, true},
-		{"ill, and needed for the quorum", stepDownInput{ill: "x", others: []voter{well, dead}}, false, false},
-		{"ill, and a voter has lost power", stepDownInput{ill: "x", others: []voter{well, silent}}, false, false},
-		{"ill, and one of two", stepDownInput{ill: "x", others: []voter{well}}, false, false},
-		{"ill, and one of five is dead", stepDownInput{ill: "x", others: []voter{well, well, well, dead}}, true, true},
-		{"ill, but no other is well", stepDownInput{ill: "x", others: []voter{unproven, unproven}}, false, false},
+		{"ill", stepDownInput{ill: "x", replaceable: true, others: []voter{well, unproven}}, true, true},
+		{"ill, and needed for the quorum", stepDownInput{ill: "x", others: []voter{well, silent}}, false, false},
+		{"ill, but no other is well", stepDownInput{ill: "x", replaceable: true, others: []voter{unproven, unproven}}, false, false},
 		{"ill, and the only voter", stepDownInput{ill: "x", suspicious: true}, false, false},
 		{"all are silent", stepDownInput{suspicious: true, others: []voter{silent, silent}}, true, true},
 		{"all are silent, but stepping down has not helped", stepDownInput{others: []voter{silent, silent}}, false, false},
-		{"one is silent and one dead", stepDownInput{suspicious: true, others: []voter{silent, dead}}, false, false},
+		{"one is silent and one dead", stepDownInput{suspicious: true, others: []voter{silent, unproven}}, false, false},
 		{"two of five are silent", stepDownInput{suspicious: true, others: []voter{silent, silent, well, well}}, false, false},
 	} {
 		if d, leave := c.input.decide(); leave != c.leave || d.force != c.force {

@@ -137,8 +137,15 @@ func (m *Monitor) Reaches(id int32) bool {
 // Recovered reports whether a sidelined peer works again.
 func (m *Monitor) Recovered(id int32) bool { return m.Verdict().Recovered[id] }
 
-// Outdoes reports whether a peer, fenced or not, has no slow job while this broker is stalled.
-func (m *Monitor) Outdoes(id int32) bool { return m.Verdict().Idle[id] }
+// Longest returns the longest recent step of one of this broker's jobs, or 0 if none was long.
+func (m *Monitor) Longest(job string) time.Duration {
+	for _, j := range m.status.Load().Jobs {
+		if j.Name == job {
+			return j.Longest
+		}
+	}
+	return 0
+}
 
 // Check fails while this broker is lost, sidelined or ill.
 func (m *Monitor) Check(context.Context) error {

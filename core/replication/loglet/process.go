@@ -38,7 +38,6 @@ type process struct {
 
 	backend watched.Value[*Backend] // nil while it is not running
 	stop    atomic.Pointer[context.CancelCauseFunc]
-	syncs   syncs
 	removed chan struct{} // a loglet has been removed
 	errands chan func()   // see whileStopped
 }
@@ -58,8 +57,21 @@ func (p *process) await(ctx context.Context) (_ *Backend, ok bool) {
 	return nil, false
 }
 
+// syncAge returns how long the backend's current sync has taken, or 0.
+func (p *process) syncAge() time.Duration {
+	backend, _ := p.backend.Get()
+	if backend == nil {
+		return 0
+	}
+	return (*backend).Health().SyncAge
+}
+
+// slowestSync returns the backend's longest recent sync. It misses those that are shorter than the backend's health checks.
+func (p *process) slowestSync() time.Duration { return p.vitals.Longest(p.name + SyncJob) }
+
 // run returns when ctx has ended and the backend has stopped.
 func (p *process) run(ctx context.Context) {
+	defer p.vitals.Watch(p.name+SyncJob, p.syncAge)()
 	for pause := minRelaunchPause; ctx.Err() == nil; {
 		launched := time.Now()
 		errand, err := p.launch(ctx)
@@ -100,8 +112,6 @@ func (p *process) launch(ctx context.Context) (errand func(), _ error) {
 	p.stop.Store(&cancel)
 	var helpers sync.WaitGroup
 	helpers.Go(func() { p.keepTidy(ctx, backend) })
-	helpers.Go(func() { p.syncs.sample(ctx, backend, p.cfg.ReportInterval/2) })
-	defer p.vitals.Watch(p.name+SyncJob, p.syncs.age)()
 	helpers.Go(func() {
 		select {
 		case errand = <-p.errands:

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 // maxHandOvers is how often a leader tries to hand over to the preferred leader before it stays.
@@ -82,7 +83,7 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 func (m *member) progress(synced uint64) Progress {
 	p := Progress{
 		Loglet: m.id, Broker: m.cfg.BrokerID, Replica: m.cfg.ReplicaID, Epoch: m.brokerEpoch(),
-		Applied: m.machine.index, Bytes: m.machine.bytes, Synced: synced, SlowSync: m.feed.process.syncs.slowest(),
+		Applied: m.machine.index, Bytes: m.machine.bytes, Synced: synced, SlowSync: m.feed.process.slowestSync(),
 	}
 	p.Space, p.Room = m.space.report()
 	if m.broken != nil {
@@ -202,14 +203,14 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 	preferred := m.loglet.Members[0]
 	others := slices.DeleteFunc(slices.Clone(inSync), func(id int32) bool { return id == m.cfg.BrokerID })
 	fit := slices.DeleteFunc(slices.Clone(others), func(id int32) bool { return !well(m.img, id) })
-	needed := m.needsSlowVote(others)
+	needed := !m.successorCanWin(others)
 	if len(fit) > 0 { // a sidelined member is better only than one that cannot serve at all
 		others = fit
 	}
 	successor, resigns := m.takeResignation(fit)
 	to, why := consensus.NoLeader, "" // without a successor, the loglet is blocked while this member leads
 	switch {
-	case m.broken != nil || stuck > max(m.cfg.silentAfter(), slowCommit*m.roster.slowSync(m.feed.process.syncs.slowest())):
+	case m.broken != nil || stuck > max(m.cfg.silentAfter(), slowCommit*m.roster.slowSync(m.feed.process.slowestSync())):
 		why = "this broker cannot apply the log"
 	case m.view.Pipeline == nil, needed && !unlisted && m.machine.lack == nil:
 		return
@@ -248,14 +249,14 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 	})
 }
 
-// needsSlowVote reports whether an election among this member and the others needs a vote that takes longer to sync than
-// an election lasts. No successor could win then.
-func (m *member) needsSlowVote(others []int32) bool {
-	prompt := m.roster.syncsWithin(m.cfg.ReportInterval, others)
-	if m.feed.process.syncs.slowest() <= m.cfg.ReportInterval {
-		prompt++
-	}
-	return prompt <= len(others) && prompt < metadata.Majority(len(m.loglet.Members))
+// successorCanWin judges an election among this member and the others. It is for a hand-over that can wait, so it
+// avoids every member whose recent syncs have taken longer than an election lasts.
+func (m *member) successorCanWin(others []int32) bool {
+	return m.vitals.Verdict().SuccessorCanWin(vitals.Election{
+		Leader: m.cfg.BrokerID, Voters: m.loglet.Brokers(),
+		Up:   func(id int32) bool { return slices.Contains(others, id) },
+		Slow: func(id int32) bool { return m.roster.slowSyncOf(id) > m.cfg.ReportInterval },
+	})
 }
 
 // up reports whether clients are told of a broker.

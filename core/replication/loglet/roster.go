@@ -234,16 +234,16 @@ func (r *roster) slowSync(own time.Duration) time.Duration {
 	return max(own, syncs[metadata.Majority(len(syncs))-1])
 }
 
-// syncsWithin counts those of the brokers whose recent syncs have all taken at most limit.
-func (r *roster) syncsWithin(limit time.Duration, brokers []int32) (count int) {
+// slowSyncOf returns the longest recent sync that a member has reported.
+func (r *roster) slowSyncOf(broker int32) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.members {
-		if p.SlowSync <= limit && slices.Contains(brokers, p.Broker) {
-			count++
+		if p.Broker == broker {
+			return p.SlowSync
 		}
 	}
-	return count
+	return 0
 }
 
 // successor returns the replica of the other member that is well and has applied most, or consensus.NoLeader. It need not

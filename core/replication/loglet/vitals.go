@@ -2,10 +2,10 @@ package loglet
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 // Vitals judges this broker and its links. *vitals.Monitor implements it. No method blocks.
@@ -14,8 +14,10 @@ type Vitals interface {
 	Check(ctx context.Context) error
 	// Reaches reports whether the link to another broker works.
 	Reaches(broker int32) bool
-	// Outdoes reports whether another broker works while this one is stalled. It holds however old the image is.
-	Outdoes(broker int32) bool
+	// Verdict returns the latest verdict on all brokers.
+	Verdict() *vitals.Verdict
+	// Longest returns the longest recent step of a watched job.
+	Longest(job string) time.Duration
 	// Watch has a job judged by the age of its oldest unfinished step, until stop is called.
 	Watch(name string, age func() time.Duration) (stop func())
 }
@@ -28,43 +30,12 @@ type unwatched struct{}
 
 func (unwatched) Check(context.Context) error               { return nil }
 func (unwatched) Reaches(int32) bool                        { return true }
-func (unwatched) Outdoes(int32) bool                        { return false }
+func (unwatched) Verdict() *vitals.Verdict                  { return &vitals.Verdict{} }
+func (unwatched) Longest(string) time.Duration              { return 0 }
 func (unwatched) Watch(string, func() time.Duration) func() { return func() {} }
 
 // well reports whether a broker is up, and the controller has not sidelined it.
 func well(img *metadata.Image, id int32) bool {
 	b, _ := img.Broker(id)
 	return up(img, id) && b.Sidelined == ""
-}
-
-// syncMemory is how long a backend's slowest sync is remembered.
-const syncMemory = time.Minute
-
-// syncs follows how long a backend waits for its disk. The getters are safe for concurrent use.
-type syncs struct{ current, longest atomic.Int64 }
-
-// age returns how long the current sync has taken, or 0.
-func (s *syncs) age() time.Duration { return time.Duration(s.current.Load()) }
-
-// slowest returns the longest recent sync. It misses those that are shorter than the backend's health checks.
-func (s *syncs) slowest() time.Duration { return time.Duration(s.longest.Load()) }
-
-// sample runs until ctx ends.
-func (s *syncs) sample(ctx context.Context, backend Backend, interval time.Duration) {
-	defer s.current.Store(0)
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
-	for peaked := time.Now(); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		age := backend.Health().SyncAge
-		s.current.Store(int64(age))
-		if age >= s.slowest() || time.Since(peaked) > syncMemory {
-			s.longest.Store(int64(age))
-			peaked = time.Now()
-		}
-	}
 }

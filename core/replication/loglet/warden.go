@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
 const (
@@ -38,7 +38,7 @@ type stepDownInput struct {
 	slowSync  time.Duration // see roster.slowSync
 	unfit     error         // the verdict on this broker, or nil
 	cutOff    bool          // this broker's links reach no majority of the members
-	needed    bool          // the other members that are up could not elect a leader
+	needed    bool          // no successor can win without this member
 	successor uint64        // the replica that can do better, or consensus.NoLeader
 }
 
@@ -82,20 +82,20 @@ func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (i
 	if _, stopped := w.cfg.Findings.Current().Stop(img.Lineage, l.ID); stopped { // no other leader would do better
 		return stepDownInput{}
 	}
-	// A stalled broker may not have learned that a member is down, but its links show it.
-	reached, electors, stalled := 0, 0, slices.ContainsFunc(l.Brokers(), w.vitals.Outdoes)
+	verdict := w.vitals.Verdict()
+	in.needed = !verdict.SuccessorCanWin(vitals.Election{
+		Leader: w.cfg.BrokerID, Voters: l.Brokers(), Unfit: true,
+		Up: func(id int32) bool { return up(img, id) },
+	})
+	reached := 0
 	for _, id := range l.Brokers() {
 		if id == w.cfg.BrokerID || w.vitals.Reaches(id) {
 			reached++
 		}
-		if id != w.cfg.BrokerID && (up(img, id) && (!stalled || w.vitals.Reaches(id)) || w.vitals.Outdoes(id)) {
-			electors++
-		}
 	}
-	in.needed = electors < metadata.Majority(len(l.Members))
 	in.cutOff = reached < metadata.Majority(len(l.Members))
-	in.slowSync = w.member.roster.slowSync(w.member.feed.process.syncs.slowest())
-	in.successor = w.member.roster.successor(func(id int32) bool { return well(img, id) || !up(img, id) && w.vitals.Outdoes(id) })
+	in.slowSync = w.member.roster.slowSync(w.member.feed.process.slowestSync())
+	in.successor = w.member.roster.successor(func(id int32) bool { return well(img, id) || (!up(img, id) && verdict.Idle[id]) })
 	in.unfit = w.vitals.Check(ctx)
 	return in
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/logletstate"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/storage/aside"
 )
 
@@ -88,9 +89,16 @@ func (w *world) Call(_ context.Context, broker int32, _, _ string, args, result 
 }
 
 func (w *world) Check(context.Context) error               { return w.fault("vitals") }
-func (w *world) Outdoes(int32) bool                        { return w.fault("stall") != nil }
+func (w *world) Longest(string) time.Duration              { return 0 }
 func (w *world) Reaches(id int32) bool                     { return w.fault(fmt.Sprint("link ", id)) == nil }
 func (w *world) Watch(string, func() time.Duration) func() { return func() {} }
+
+func (w *world) Verdict() *vitals.Verdict {
+	if w.fault("stall") != nil {
+		return &vitals.Verdict{Stall: "it hangs", Idle: map[int32]bool{2: true, 3: true}}
+	}
+	return &vitals.Verdict{}
+}
 
 func (w *world) Offers() (offers []metadata.Offer, _ <-chan struct{}) {
 	w.locked(func() { offers = w.offered })
