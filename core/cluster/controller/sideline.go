@@ -40,9 +40,6 @@ type probations struct {
 	verdict   *vitals.Verdict // the last one reviewed; nil without Oversight
 	wellSince map[int32]time.Time
 	ill       map[int32]illness // according to verdict; replaced, never changed
-
-	excused      int32 // see excuse
-	excusedUntil time.Time
 }
 
 // illness is how badly a broker works at present. The zero value is no illness.
@@ -83,23 +80,7 @@ func (p *probations) review(o *Oversight, img *metadata.Image, now time.Time) []
 		}
 	}
 	p.wellSince = since
-	return rule(brokers, p.withoutExcused(*p.verdict, now), wellFor, o.Probation)
-}
-
-// excuse keeps a controller that has just come out of a long stall from sidelining its own broker for it, until the verdicts
-// have caught up. They may name another job, which held up the controller. The broker no longer holds acks=1 by then, so a
-// change of leader would cut records.
-func (p *probations) excuse(cfg Config, stall time.Duration, now time.Time) {
-	if cfg.Oversight != nil && stall > cfg.Oversight.Probation {
-		p.excused, p.excusedUntil = cfg.BrokerID, now.Add(cfg.Oversight.Probation+cfg.SessionTimeout)
-	}
-}
-
-func (p *probations) withoutExcused(v vitals.Verdict, now time.Time) *vitals.Verdict {
-	v.Findings = slices.DeleteFunc(slices.Clone(v.Findings), func(f vitals.Finding) bool {
-		return f.Broker == p.excused && f.Kind == vitals.KindStalled && now.Before(p.excusedUntil)
-	})
-	return &v
+	return rule(brokers, p.verdict, wellFor, o.Probation)
 }
 
 // trusts reports whether leadership may return to a broker.

@@ -89,34 +89,6 @@ func TestRule(t *testing.T) {
 	}
 }
 
-func TestControllerDoesNotSidelineItselfForAStallThatIsOver(t *testing.T) {
-	img := image(t, append(brokerRecords(3),
-		metadata.BrokerChangeRecord{ID: 1, Epoch: 1, Fenced: new(false)}, metadata.BrokerChangeRecord{ID: 2, Epoch: 2, Fenced: new(false)})...)
-	img.FeatureLevel = metadata.SidelineLevel
-	for name, tt := range map[string]struct {
-		broker       int32
-		kind         vitals.Kind
-		stall, after time.Duration
-		sidelined    bool
-	}{
-		"at once":         {1, vitals.KindStalled, time.Minute, 0, false},
-		"a verdict later": {1, vitals.KindStalled, time.Minute, testProbation, false},
-		"still stalled":   {1, vitals.KindStalled, time.Minute, time.Minute, true},
-		"a short stall":   {1, vitals.KindStalled, testProbation, 0, true},
-		"another illness": {1, vitals.KindFull, time.Minute, 0, true},
-		"another broker":  {2, vitals.KindStalled, time.Minute, 0, true},
-	} {
-		verdict := &vitals.Verdict{Findings: []vitals.Finding{{Broker: tt.broker, Kind: tt.kind, Cause: "it is ill"}}}
-		o := &Oversight{Verdict: func() *vitals.Verdict { return verdict }, Probation: testProbation}
-		r, resumed := testRound(img, func(c *Config) { c.Oversight = o }), epoch0.Add(tt.stall)
-		r.t.detectStall(epoch0)
-		r.t.detectStall(resumed)
-		if changes := r.t.probations.review(o, img, resumed.Add(tt.after)); len(changes) > 0 != tt.sidelined {
-			t.Errorf("%s: the verdict leads to %+v, want sidelined: %t", name, changes, tt.sidelined)
-		}
-	}
-}
-
 func TestSidelinedBrokerKeepsOnlyWhatOthersCannotDo(t *testing.T) {
 	inOverseenCluster(t, true, func(t *testing.T, c *cluster, o *overseer) {
 		n := c.node[3]

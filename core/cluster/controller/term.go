@@ -138,7 +138,6 @@ func (t *term) detectStall(now time.Time) {
 	if gap := now.Sub(t.lastLoop); gap > t.c.cfg.SessionTimeout/2 && !t.lastLoop.IsZero() {
 		t.c.log.Warn("controller stalled; restarting broker sessions", "for", gap)
 		t.live.restart(now)
-		t.probations.excuse(t.c.cfg, gap, now)
 	}
 	t.lastLoop = now
 }
