@@ -184,7 +184,6 @@ func (c *cluster) exercise(ctx context.Context) {
 	o.mendStore(ctx)
 	if moves {
 		o.insist(ctx, o.converged)
-		mover.outlastSlowVotes(ctx)
 		mover.insist(ctx, mover.carried)
 	}
 	if switches || moves {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -102,24 +101,6 @@ func (m mover) electUncleanly(ctx context.Context, broker int32, chosen func(top
 // configOf returns a topic's settings, without those of the config files. They do not name a backend.
 func configOf(img *metadata.Image, name string) metadata.TopicConfig {
 	return img.TopicConfig(name, img.BrokerConfig(1, nil))
-}
-
-// outlastSlowVotes waits while a loglet may put off its hand-over, and with it all joins, because it remembers that several
-// disks were slow.
-func (m mover) outlastSlowVotes(ctx context.Context) {
-	const syncMemory = time.Minute // as in package loglet
-	for ctx.Err() == nil {
-		slow := 0
-		for _, each := range m.machines {
-			if min(time.Since(each.pluginSyncs.stalled.over()), time.Since(each.pluginSyncs.crawling.over())) < syncMemory {
-				slow++
-			}
-		}
-		if slow < 2 || !slices.ContainsFunc(slices.Collect(m.auditor.newest().Loglets()), func(l *metadata.Loglet) bool { return l.Returning }) {
-			return
-		}
-		sleep.For(ctx, time.Second)
-	}
 }
 
 // carried fails until every partition is on the mechanism that its topic names.
