@@ -159,6 +159,7 @@ func TestLost(t *testing.T) {
 		s.set(Link{State: Unreachable}, ids(1), silent...)
 		return *s[0].Report
 	}
+	stalled := func(job string) Report { return Report{Broker: 1, Jobs: []Job{{Name: job, Stalled: true}}} }
 	replaced, all := []Report{{Broker: 2, Index: 9, Out: ids(1)}}, ids(1, 2, 3)
 	for _, c := range []struct {
 		name string
@@ -180,6 +181,9 @@ func TestLost(t *testing.T) {
 		{"sidelined, and it knows", connectivity{own: links(Unanswered, Unanswered), voters: all, sidelinedAt: 7, lagging: time.Second}, false},
 		{"sidelined, and slow to apply more", connectivity{own: links(Up, Up), heard: replaced, knowsSidelined: true, lagging: 2 * time.Second}, false},
 		{"sidelined, and applies no more", connectivity{own: links(Up, Up), heard: replaced, knowsSidelined: true, lagging: time.Minute}, true},
+		{"sidelined, with a stuck append", connectivity{own: stalled(JobLeader), replaced: true}, true},
+		{"sidelined, with a slow disk", connectivity{own: stalled(JobCommitLog), replaced: true}, false},
+		{"a stuck append, but no successor", connectivity{own: stalled(JobLeader)}, false},
 		{"one voter is dead, and an observer has no vote", connectivity{own: Report{Broker: 1, Links: []Link{
 			{Peer: 2, State: Refused}, {Peer: 3, State: Unreachable}, {Peer: 4, State: Unreachable},
 		}}, voters: all, unanswered: time.Hour}, false},

@@ -19,6 +19,8 @@ type connectivity struct {
 	sidelinedAt uint64
 	// knowsSidelined reports that the broker has applied its own sidelining, and so leads only what it was left with.
 	knowsSidelined bool
+	// replaced reports that the broker is fenced or sidelined in its newest image, applied or not.
+	replaced bool
 }
 
 // lost returns why the rest of the cluster has probably carried on without this broker, or "". Peers that refuse
@@ -35,6 +37,10 @@ func (c connectivity) lost(cfg Config) string {
 	}
 	if stale && c.sidelinedAt > c.own.Index {
 		return "the controller has newer metadata, in which this broker has been replaced"
+	}
+	// A stuck append holds its partition's lock, so the partition cannot learn of its new leader.
+	if c.replaced && slices.ContainsFunc(c.own.Jobs, func(j Job) bool { return j.Name == JobLeader && j.Stalled }) {
+		return "this broker has been replaced, and a stuck append keeps it from giving up its partitions"
 	}
 	silent, silentVoters, otherVoters := 0, 0, len(c.voters)
 	for _, l := range c.own.Links {

@@ -311,6 +311,7 @@ func (m *Monitor) review(now time.Time) {
 	c := connectivity{own: s.Report, sidelinedAt: sidelinedAt, voters: m.node.Voters(), lagging: m.lag.step.Age(), unanswered: now.Sub(m.node.Answered())}
 	if self, ok := img.Broker(m.cfg.BrokerID); ok {
 		s.Sidelined = self.Sidelined
+		c.replaced = self.Sidelined != "" || self.Fenced
 		c.knowsSidelined = self.Sidelined != "" && !self.Fenced && slices.Contains(s.Out, self.ID)
 	}
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
