@@ -171,6 +171,9 @@ func TestMonitorsNoticeEveryThirdExchange(t *testing.T) {
 			return 0, nil
 		})))
 		c.expect(t, 4*time.Second, "2 lossy", 1, 2, 3)
+		if c.monitors[2].Check(t.Context()) == nil {
+			t.Error("the broker that loses packets is ready")
+		}
 	})
 }
 
