@@ -178,3 +178,13 @@ func named(r *Result) *Result {
 	r.Contenders = []Contender{{Label: "one"}, {Label: "two"}}
 	return r
 }
+
+// One of two equal backends may well need a second retry four times in a row.
+func TestRetriesThatAgreeProveNothing(t *testing.T) {
+	r := steady(4, example).add(killTopic, 0, 0.057, 0.058, 0.057, 0.056).add(killTopic, 1, 0.108, 0.107, 0.109, 0.108)
+	for _, f := range judge(r) {
+		if f.Key == killTopic && f.Pairs[0].decided() {
+			t.Errorf("got %+v, want an interval that includes 1", f.Pairs[0].Ratio)
+		}
+	}
+}
