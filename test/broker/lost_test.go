@@ -107,7 +107,14 @@ func sendRaw(ctx context.Context, t *testing.T, b *broker.Broker, req kmsg.Reque
 	return socket
 }
 
-// The broker already knows of its state when the request arrives, and would wait an hour for the controller.
+func wantClosed(t *testing.T, socket net.Conn) {
+	t.Helper()
+	if rest, err := io.ReadAll(socket); err != nil || len(rest) > 0 {
+		t.Errorf("got %d bytes and %v, want a closed connection", len(rest), err)
+	}
+}
+
+// The broker already knows of its state when the request arrives, and cannot reach the controller.
 func TestAdminRequestDoesNotWaitOnAReplacedBroker(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -126,13 +133,15 @@ func TestAdminRequestDoesNotWaitOnAReplacedBroker(t *testing.T) {
 				Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "client-id", Name: new("billing")}},
 				Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1000}},
 			}}}
-			frame, err := protocol.ReadResponseFrame(sendRaw(ctx, t, c.brokers[0], req), 1<<20)
+			socket := sendRaw(ctx, t, c.brokers[0], req)
+			frame, err := protocol.ReadResponseFrame(socket, 1<<20)
 			must.NoError(t, err)
 			var resp kmsg.AlterClientQuotasResponse
 			must.NoError(t, resp.ReadFrom(frame[4:])) // after the correlation id
 			if err := kerr.ErrorForCode(resp.Entries[0].ErrorCode); !kerr.IsRetriable(err) {
 				t.Errorf("got %v, want a retriable error", err)
 			}
+			wantClosed(t, socket) // an error from a later timeout would leave it open
 		})
 	}
 }
@@ -199,7 +208,5 @@ func TestStoppingBrokerHangsUpOnAStuckAppend(t *testing.T) {
 		t.Fatal("the append has not reached the segment")
 	}
 	stop()
-	if answer, err := io.ReadAll(socket); err != nil || len(answer) > 0 {
-		t.Errorf("got %d bytes and %v, want a closed connection", len(answer), err)
-	}
+	wantClosed(t, socket)
 }
