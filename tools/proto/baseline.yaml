@@ -2308,6 +2308,11 @@ file:
                 label: LABEL_OPTIONAL
                 type: TYPE_INT32
                 jsonName: maxMembers
+              - name: plugin
+                number: 7
+                label: LABEL_OPTIONAL
+                type: TYPE_STRING
+                jsonName: plugin
       - name: Loglet
         field:
           - name: id
