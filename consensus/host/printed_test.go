@@ -2,7 +2,9 @@ package host
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -131,6 +133,19 @@ func TestOutputOfAPluginThatNeverShakesHandsIsLogged(t *testing.T) {
 	_, _, err := Describe(t.Context(), spec, slog.New(slog.NewTextHandler(&logged, nil)))
 	if text := logged.String(); err == nil || !strings.Contains(text, "line=first") || !strings.Contains(text, "line=second") {
 		t.Errorf("got %v, and the log:\n%s", err, text)
+	}
+}
+
+func TestAPluginThatNeverShakesHandsShowsNoSecret(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "url")
+	writeFile(t, file, "hunter-in-a-file\n", 0o600)
+	spec := script(t, "echo 'on db: hunter-inline hunter-in-a-url' >&2; cat "+file+"; exit 78")
+	spec.Start.Options = options(t, map[string]any{"url_file": file, "api_token": "hunter-inline", "dsn": "pg://app:hunter-in-a-url@db/log"})
+	var logged transcript
+	_, _, err := Describe(t.Context(), spec, slog.New(slog.NewTextHandler(&logged, nil)))
+	if shown := fmt.Sprint(err, &logged); strings.Contains(shown, "hunter") || !strings.Contains(shown, "on db: (hidden) (hidden)") {
+		t.Errorf("got %s", shown)
 	}
 }
 

@@ -109,7 +109,7 @@ func (p *process) endedEarly(s Spec) *attemptError {
 // printedInstead continues a sentence about a missing handshake with the plugin's last line on stdout, if there is one.
 func (p *process) printedInstead() string {
 	if last := p.stdout.greeting().lastOther; last != "" {
-		return fmt.Sprintf("; its stdout ends with %.200q, which is not a handshake line", last)
+		return fmt.Sprintf("; its stdout ends with %.200q, which is not a handshake line", p.stderr.secrets.Redact(last))
 	}
 	return ""
 }

@@ -21,13 +21,16 @@ func newLogQueue(stderr io.Writer, level string) *logqueue.Writer {
 }
 
 // promptLog writes to a queue, and waits briefly until the line has left the process, because a panic or os.Exit would
-// discard the queue. After one wait in vain, it does not wait again until the reader has caught up.
+// discard the queue. After one wait in vain, it does not wait again until the reader has caught up. All waits of one
+// second together are about as long as one may be, so that a slow reader does not set the pace of consensus.
 type promptLog struct {
 	queue *logqueue.Writer
 	wait  time.Duration
 	// lastWait always applies to a line with the attribute exit_code, which a backend logs right before it exits.
 	lastWait time.Duration
 	behind   atomic.Bool
+	// second is the latest second with a wait, in Unix time, and waited is the sum of its waits.
+	second, waited atomic.Int64
 }
 
 // Write implements io.Writer.
@@ -37,12 +40,23 @@ func (w *promptLog) Write(line []byte) (int, error) {
 	switch {
 	case bytes.Contains(line, []byte(`"exit_code":`)):
 		w.queue.Flush(w.lastWait)
-	case keepsUp:
+	case keepsUp && w.hasTimeLeft(time.Now()):
 		began := time.Now()
 		w.queue.Flush(w.wait)
-		w.behind.Store(time.Since(began) >= w.wait)
+		took := time.Since(began)
+		w.waited.Add(int64(took))
+		w.behind.Store(took >= w.wait)
 	}
 	return n, err
+}
+
+// hasTimeLeft reports whether the waits of the present second leave room for another.
+func (w *promptLog) hasTimeLeft(now time.Time) bool {
+	previous := w.second.Swap(now.Unix())
+	if previous != now.Unix() {
+		w.waited.Store(0)
+	}
+	return time.Duration(w.waited.Load()) < w.wait
 }
 
 // hclogTime is how hclog writes @timestamp.

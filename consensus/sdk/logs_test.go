@@ -94,6 +94,20 @@ func TestALogWaitsOnlyOnceForAReaderThatHasStopped(t *testing.T) {
 	}
 }
 
+func TestASlowReaderDoesNotSetThePace(t *testing.T) {
+	w, now, waits := &promptLog{wait: 25 * time.Millisecond}, time.Unix(1000, 0), 0
+	for range 200 { // two seconds of lines, each of which takes 10 ms to leave
+		if w.hasTimeLeft(now) {
+			w.waited.Add(int64(10 * time.Millisecond))
+			waits++
+		}
+		now = now.Add(10 * time.Millisecond)
+	}
+	if waits != 6 {
+		t.Errorf("the log has waited for %d lines, want three in each second", waits)
+	}
+}
+
 type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }

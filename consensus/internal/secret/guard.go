@@ -22,7 +22,7 @@ import (
 // ValidateConfig and Start, and removes the secrets from all free text that comes back. No code above the connection
 // therefore sees a secret from a file. The zero Guard is ready for concurrent use.
 type Guard struct {
-	redactor atomic.Pointer[strings.Replacer] // nil until the plugin gets a secret
+	redactor atomic.Pointer[strings.Replacer] // nil while no secret is known or presumed
 
 	mu      sync.Mutex
 	schema  Schema
