@@ -149,11 +149,12 @@ func (s summary) text(heading, bullet string) string {
 	}
 	paragraphs := []string{b.String()}
 	for _, m := range s.Matches {
-		list := fmt.Sprintf(heading, m.Title+":")
+		var list strings.Builder
+		fmt.Fprintf(&list, heading, m.Title+":")
 		for _, l := range m.Lines {
-			list += fmt.Sprintf("%s%s: %s\n", bullet, l.Claim, l.Meaning)
+			fmt.Fprintf(&list, "%s%s: %s\n", bullet, l.Claim, l.Meaning)
 		}
-		paragraphs = append(paragraphs, list)
+		paragraphs = append(paragraphs, list.String())
 	}
 	paragraphs = append(paragraphs, strings.Join(s.Basis, "\n"),
 		fmt.Sprintf(heading, "Recommendation:")+bullet+strings.Join(s.Recommendation, "\n"+bullet))
