@@ -87,7 +87,7 @@ func printAndExit(way string) {
 	case "os.Stderr":
 		fmt.Fprint(os.Stderr, "farewell")
 	case "log":
-		log.Print("farewell")
+		log.Print("farewell") //nolint:forbidigo // as a plugin's author would
 	case "slog":
 		slog.Default().Info("farewell")
 	}

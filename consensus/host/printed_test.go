@@ -97,7 +97,7 @@ func TestTheHandshakeIsFoundAmongOtherOutput(t *testing.T) {
 				t.Errorf("%s in writes of %d: no handshake was announced", tt.name, writeBytes)
 			}
 			must.NoError(t, f.Close())
-			if want := append(tt.logged, "1|1|tcp|later"); f.greeting().handshake != someHandshake || !slices.Equal(got, want) {
+			if want := append(slices.Clone(tt.logged), "1|1|tcp|later"); f.greeting().handshake != someHandshake || !slices.Equal(got, want) {
 				t.Errorf("%s in writes of %d: found %.40q and logged %.40q, want %.40q", tt.name, writeBytes, f.greeting().handshake, got, want)
 			}
 		}

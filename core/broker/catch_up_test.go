@@ -26,7 +26,7 @@ func catchUpImage(t *testing.T, records ...metadata.Record) *metadata.Image {
 
 func TestWhatARolloutWaitsFor(t *testing.T) {
 	const stale, copying, electing = "this broker has not caught up", "this broker is still copying 1", "a backend is electing"
-	topic, all, none := metadata.UUID{1}, []int32{1, 2, 3}, int32(metadata.NoLeader)
+	topic, all, none := metadata.UUID{1}, []int32{1, 2, 3}, metadata.NoLeader
 	partition := func(index, leader int32, isr ...int32) metadata.PartitionRecord {
 		return metadata.PartitionRecord{TopicID: topic, Partition: index, Replicas: all, ISR: isr, Leader: leader}
 	}

@@ -51,7 +51,7 @@ func (b *Broker) buildMembership() {
 		ClusterID: b.cfg.ClusterID, ReplicaID: b.consensus.ReplicaID, Replica: b.consensus.Client,
 		Tail: b.images.Tail(), Members: b.roster.Members, Generation: b.localLog().Generation,
 		Vacancy: func(members []consensus.Member) bool {
-			return membership.HasVacancy(members, b.consensus.Client.Describe())
+			return membership.HasVacancy(members, b.consensus.Describe())
 		},
 	}, b.calls)
 	b.steward = membership.NewSteward(membership.StewardConfig{

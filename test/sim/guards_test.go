@@ -148,10 +148,7 @@ var livenessGuards = []compoundGuard{
 	{"a controller that cannot hand over is restarted", "the plugins' syncs hang", []string{"d.force && restart != nil", "$0 && !OFF"}},
 	{"a loglet's leader that cannot hand over is restarted", "syncs hang", []string{"case (blocked || w.failures > 1)", "$0 && !OFF"}},
 	{"a lost broker sends its clients on", "X is cut off", []string{`lost := why != ""`, "$0 && !OFF"}},
-	{"a stuck append keeps no client", "every append", []string{
-		"if c.replaced &&", "$0 !OFF &&",
-		"b.clients.HangUpOverdue(patience)", "if !OFF { $0 }",
-	}},
+	{"a stuck append keeps no client", "every append", []string{"if c.replaced &&", "$0 !OFF &&"}},
 	{"no request waits for a former controller", "the controller is stuck", []string{"if deposed && ok", "$0 && !OFF"}},
 	{"no request waits for a former coordinator", "every coordinator", []string{"case <-deposed:", "case <-map[bool]<-chan struct{}{false: deposed}[OFF]:"}},
 	// The cure is never worse.

@@ -159,7 +159,9 @@ func TestLost(t *testing.T) {
 		s.set(Link{State: Unreachable}, ids(1), silent...)
 		return *s[0].Report
 	}
-	stalled := func(job string) Report { return Report{Broker: 1, Jobs: []Job{{Name: job, Stalled: true}}} }
+	stalled := func(job string) Report {
+		return Report{Broker: 1, Jobs: []Job{{Name: job, Stalled: true, Stuck: true}}}
+	}
 	replaced, all := []Report{{Broker: 2, Index: 9, Out: ids(1)}}, ids(1, 2, 3)
 	for _, c := range []struct {
 		name string
@@ -182,6 +184,7 @@ func TestLost(t *testing.T) {
 		{"sidelined, and slow to apply more", connectivity{own: links(Up, Up), heard: replaced, knowsSidelined: true, lagging: 2 * time.Second}, false},
 		{"sidelined, and applies no more", connectivity{own: links(Up, Up), heard: replaced, knowsSidelined: true, lagging: time.Minute}, true},
 		{"sidelined, with a stuck append", connectivity{own: stalled(JobLeader), replaced: true}, true},
+		{"sidelined, with slow appends", connectivity{own: Report{Broker: 1, Jobs: []Job{{Name: JobLeader, Stalled: true}}}, replaced: true}, false},
 		{"sidelined, with a slow disk", connectivity{own: stalled(JobCommitLog), replaced: true}, false},
 		{"a stuck append, but no successor", connectivity{own: stalled(JobLeader)}, false},
 		{"one voter is dead, and an observer has no vote", connectivity{own: Report{Broker: 1, Links: []Link{
@@ -247,5 +250,12 @@ func TestBrokerWithHangingFetchersCanLead(t *testing.T) {
 	}
 	if !cannotLead(cfg, []Job{fetcher, commits}) {
 		t.Error("a hanging fetcher hides a hanging commit log")
+	}
+}
+
+func TestSlowStepsCountWithALongStallTimeout(t *testing.T) {
+	var j job
+	if found := j.observe(Config{SessionTimeout: time.Second, StallTimeout: time.Minute}, 2*time.Second, time.Now()); found.Longest != 2*time.Second {
+		t.Errorf("got %+v, want the step as the longest", found)
 	}
 }

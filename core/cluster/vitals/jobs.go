@@ -39,6 +39,9 @@ func (js *jobs) sample(cfg Config, now time.Time) (slow []Job) {
 	return slow
 }
 
+// alwaysRemembered is the length of a step that counts whatever the stall timeout, because it can delay an election.
+const alwaysRemembered = 250 * time.Millisecond
+
 // job turns samples of a step's age into progress. Slow steps that follow each other form one run, so a disk that takes
 // seconds for every sync stalls like one that hangs.
 type job struct {
@@ -63,13 +66,14 @@ func (j *job) observe(cfg Config, age time.Duration, now time.Time) Job {
 		running, j.lastSlow = true, now
 	}
 	// A step that is not slow itself may still show that this broker would do no better than a stalled one.
-	if age >= max(cfg.slow()/advantage, j.longest/2) {
+	if age >= max(min(cfg.slow()/advantage, alwaysRemembered), j.longest/2) {
 		j.longest, j.longestAt = max(j.longest, age), now
 	}
 	found := Job{Name: j.name, Longest: j.longest}
 	if running && j.name != JobProbe { // nothing waits for a probe
 		found.Behind = j.lastSlow.Sub(j.runBegan)
 		found.Stalled = found.Behind >= cfg.StallTimeout
+		found.Stuck = age >= cfg.StallTimeout
 	}
 	return found
 }

@@ -39,7 +39,7 @@ func (c connectivity) lost(cfg Config) string {
 		return "the controller has newer metadata, in which this broker has been replaced"
 	}
 	// A stuck append holds its partition's lock, so the partition cannot learn of its new leader.
-	if c.replaced && slices.ContainsFunc(c.own.Jobs, func(j Job) bool { return j.Name == JobLeader && j.Stalled }) {
+	if c.replaced && slices.ContainsFunc(c.own.Jobs, func(j Job) bool { return j.Name == JobLeader && j.Stuck }) {
 		return "this broker has been replaced, and a stuck append keeps it from giving up its partitions"
 	}
 	silent, silentVoters, otherVoters := 0, 0, len(c.voters)

@@ -47,6 +47,8 @@ type Job struct {
 	Longest time.Duration `json:"longest,omitempty"`
 	// Stalled reports that Behind has reached the broker's stall timeout.
 	Stalled bool `json:"stalled,omitempty"`
+	// Stuck reports that the present step alone has reached it. Only the broker itself uses that.
+	Stuck bool `json:"-"`
 }
 
 // Link is the state of the exchanges that a broker starts with one peer.

@@ -112,7 +112,7 @@ func (c *conn) serve(ctx context.Context) {
 		}
 		return
 	}
-	c.input.socket = c.socket
+	c.input.socket, c.input.beginning = c.socket, &c.beginning
 	defer c.dropReader()
 	if c.opensDelegation(ctx) {
 		adopted = c.handOver(ctx)

@@ -55,6 +55,8 @@ func (d *dueTime) set(began time.Time, mayWait time.Duration) {
 
 func (d *dueTime) clear() { d.unixNanos.Store(0) }
 
+func (d *dueTime) isSet() bool { return d.unixNanos.Load() != 0 }
+
 func (d *dueTime) dueBefore(limit time.Time) bool {
 	due := d.unixNanos.Load()
 	return due != 0 && due < limit.UnixNano()

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"net"
 	"sync"
 	"testing"
 	"time"
@@ -123,5 +124,25 @@ func TestServerHangsUpOnlyOnOverdueRequests(t *testing.T) {
 	for _, id := range []int32{pollsForAnHour, waitsIndefinitely, answeredAtOnce} {
 		clients[id].send(request(answeredAtOnce, &kmsg.MetadataRequest{}, 9))
 		clients[id].answer()
+	}
+}
+
+func TestWaitForTheRestOfARequestIsNotOverdue(t *testing.T) {
+	socket, peer := net.Pipe()
+	defer socket.Close()
+	defer peer.Close()
+	var beginning dueTime
+	beginning.set(time.Unix(1, 0), 0)
+	in, read := &input{socket: socket, beginning: &beginning}, make(chan error)
+	go func() {
+		_, err := in.Read(make([]byte, 1))
+		read <- err
+	}()
+	must.Eventually(t, "the wait for the client", func() bool { return !beginning.dueBefore(time.Now()) })
+	sent := time.Now()
+	_, err := peer.Write([]byte{1})
+	must.NoError(t, err, <-read)
+	if !beginning.isSet() || beginning.dueBefore(sent) {
+		t.Error("the time in Begin does not count again from the end of the read")
 	}
 }

@@ -13,6 +13,8 @@ type input struct {
 	socket          net.Conn
 	deadline, armed time.Time   // owned by the reader
 	interrupted     atomic.Bool // if set, all further reads fail
+	// beginning is that of the connection. Begin reads a Produce request, and must not become overdue for a slow client.
+	beginning *dueTime
 }
 
 // Read implements io.Reader.
@@ -20,7 +22,13 @@ func (in *input) Read(p []byte) (int, error) {
 	if err := in.arm(); err != nil {
 		return 0, err
 	}
-	return in.socket.Read(p)
+	if !in.beginning.isSet() {
+		return in.socket.Read(p)
+	}
+	in.beginning.clear()
+	n, err := in.socket.Read(p)
+	in.beginning.set(time.Now(), 0)
+	return n, err
 }
 
 // arm applies the deadline to the socket.
