@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/adminclient"
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -81,19 +82,25 @@ func connectionFlags() *pflag.FlagSet {
 	return flags
 }
 
-// withoutConnection returns the flags that the page on connections does not describe, and whether it left any out.
+// overrideFlags returns the flags that override keys of the config file. The page of serve describes them.
+func overrideFlags() *pflag.FlagSet {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	configs.AddFlags(flags)
+	return flags
+}
+
+// without returns the flags that are not among the shared ones, and whether it left any out.
 // A flag to which a command gives another meaning or default, as some do to --user and --timeout, stays.
-func withoutConnection(flags *pflag.FlagSet) (own *pflag.FlagSet, connects bool) {
+func without(flags, shared *pflag.FlagSet) (own *pflag.FlagSet, found bool) {
 	own = pflag.NewFlagSet("", pflag.ContinueOnError)
-	shared := connectionFlags()
 	flags.VisitAll(func(f *pflag.Flag) {
 		if s := shared.Lookup(f.Name); s != nil && s.Usage == f.Usage && s.DefValue == f.DefValue {
-			connects = true
+			found = true
 		} else {
 			own.AddFlag(f)
 		}
 	})
-	return own, connects
+	return own, found
 }
 
 // referencePages returns an index, and a page for each top-level command, by file name.
@@ -115,7 +122,7 @@ func referencePages(root *cobra.Command) map[string]string {
 				pages[name] += "\n## " + cmd.CommandPath() + "\n\n" + describe(cmd) + sharedFlags(cmd)
 			}
 		}
-		if own, _ := withoutConnection(top.PersistentFlags()); top.HasAvailableSubCommands() && own.HasAvailableFlags() {
+		if own, _ := without(top.PersistentFlags(), connectionFlags()); top.HasAvailableSubCommands() && own.HasAvailableFlags() {
 			pages[name] += "\n## Flags of every " + top.Name() + " command\n" + flagTable(own)
 		}
 	}
@@ -144,7 +151,7 @@ func describe(cmd *cobra.Command) string {
 	if cmd.Parent().HasParent() {
 		return text + localFlags(cmd)
 	}
-	if _, connects := withoutConnection(cmd.PersistentFlags()); connects {
+	if _, connects := without(cmd.PersistentFlags(), connectionFlags()); connects {
 		text += "\nAll of them take the " + connectionLink + ".\n"
 	}
 	return text + flagTable(cmd.LocalNonPersistentFlags()) // the others end the page
@@ -152,11 +159,16 @@ func describe(cmd *cobra.Command) string {
 
 // localFlags describes the flags that a command does not inherit.
 func localFlags(cmd *cobra.Command) string {
-	own, connects := withoutConnection(cmd.LocalFlags())
-	if !connects {
-		return flagTable(own)
+	var links string
+	own, connects := without(cmd.LocalFlags(), connectionFlags())
+	if connects {
+		links += "\nIt also takes the " + connectionLink + ".\n"
 	}
-	return flagTable(own) + "\nIt also takes the " + connectionLink + ".\n"
+	if rest, overrides := without(own, overrideFlags()); overrides && cmd.Name() != "serve" {
+		own = rest
+		links += "\nIt also takes `--set` and the other flags with which [`serve`](serve.md) overrides keys of the config file.\n"
+	}
+	return flagTable(own) + links
 }
 
 func sharedFlags(cmd *cobra.Command) string {
@@ -164,7 +176,7 @@ func sharedFlags(cmd *cobra.Command) string {
 	for top.Parent().HasParent() {
 		top = top.Parent()
 	}
-	if own, _ := withoutConnection(top.PersistentFlags()); cmd.HasAvailableSubCommands() || !own.HasAvailableFlags() {
+	if own, _ := without(top.PersistentFlags(), connectionFlags()); cmd.HasAvailableSubCommands() || !own.HasAvailableFlags() {
 		return ""
 	}
 	return fmt.Sprintf("\nIt also takes the [flags of every %[1]s command](#flags-of-every-%[1]s-command).\n", top.Name())
