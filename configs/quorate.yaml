@@ -59,7 +59,7 @@ consensus:
       server_name: "" # Name that the other nodes' certificates must have; empty: the host of their address.
       allowed_sans: [] # If set, only certificates with one of these names are accepted.
   peers: {} # The backend of every node, as id: host:port; empty: the addresses in cluster/peers, with the port plus 100.
-  incarnation: "" # For nodes that join a recovered cluster below feature level 4: the value that "quorate consensus recover" printed.
+  incarnation: "" # Normally empty, because a joining node learns it from the cluster. Otherwise the value that "quorate consensus recover" printed.
   # How quickly a lost leader is replaced.
   timing:
     heartbeat: 50ms # Time between the leader's heartbeats.

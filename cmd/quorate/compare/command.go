@@ -57,7 +57,7 @@ Ctrl-C keeps the finished rounds.`,
 	cli.DurationVar(f, &cfg.Distance.RTT, "rtt", 0, distance.RTTUsage)
 	cli.DurationVar(f, &cfg.Distance.Far, "far", 0, distance.FarUsage)
 	cfg.Workload.register(f)
-	f.BoolVar(&cfg.All, "all", false, "answer every question except scale, in as many rounds as fit into about ten minutes")
+	f.BoolVar(&cfg.All, "all", false, "answer every question except scale, in as many rounds as its time allows")
 	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
 	f.IntVar(&cfg.Rounds, "rounds", 0, "take this many rounds of every question; 0: as many as fit, or 20 with --full")
 	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: records, commits, outages, partial, half-broken, cost, bytes, scale")

@@ -86,7 +86,7 @@ type Consensus struct {
 	Backends    map[string]Backend `koanf:"backends" doc:"Backends by name, each with its own external, options, peer and topics. A built-in backend needs no entry."`
 	Peer        Peer               `koanf:"peer"        doc:"Connections between the backends of the nodes."`
 	Peers       map[int32]string   `koanf:"peers"       kind:"address" doc:"The backend of every node, as id: host:port; empty: the addresses in cluster/peers, with the port plus 100."`
-	Incarnation string             `koanf:"incarnation" kind:"text" doc:"For nodes that join a recovered cluster below feature level 4: the value that \"quorate consensus recover\" printed."`
+	Incarnation string             `koanf:"incarnation" kind:"text" doc:"Normally empty, because a joining node learns it from the cluster. Otherwise the value that \"quorate consensus recover\" printed."`
 	Timing      Timing             `koanf:"timing"      doc:"How quickly a lost leader is replaced."`
 	Log         ConsensusLog       `koanf:"log"         doc:"How much of the metadata log is kept."`
 	Topics      Topics             `koanf:"topics"      doc:"How much a backend keeps in its log for the topics that it replicates."`
