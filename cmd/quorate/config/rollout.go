@@ -27,7 +27,7 @@ const fewestNodes = 3
 
 const walDir = "wal.dir"
 
-// outlines holds the clusters, listeners and commit log directories of some config files, by file name.
+// outlines holds the clusters, listeners, backends and commit log directories of some config files, by file name.
 type outlines map[string]*configs.Config
 
 // readOutlines reads a directory without validating its files. Those that are running may be for another version, or
@@ -49,6 +49,7 @@ func readOutlines(dir string) (outlines, error) {
 				TLS           configs.PeerTLS
 			}
 			Listeners []configs.Listener
+			Consensus consensusOutline
 			Kafka     struct {
 				WALDir string `yaml:"wal.dir"`
 			}
@@ -63,6 +64,7 @@ func readOutlines(dir string) (outlines, error) {
 		all[e.Name()] = &configs.Config{
 			Cluster:   configs.Cluster{ID: file.Cluster.ID, Advertise: file.Cluster.Advertise, Join: file.Cluster.Join, TLS: file.Cluster.TLS},
 			Listeners: file.Listeners,
+			Consensus: file.Consensus.section(),
 			Kafka:     configs.Kafka{walDir: file.Kafka.WALDir},
 		}
 	}
@@ -73,7 +75,7 @@ func readOutlines(dir string) (outlines, error) {
 func (all outlines) lackCertificates() bool {
 	for _, c := range all {
 		for _, l := range c.Listeners {
-			if _, err := os.Stat(l.TLS.Cert); l.TLS.Enabled() && errors.Is(err, fs.ErrNotExist) {
+			if l.TLS.Enabled() && isMissing(l.TLS.Cert) {
 				return true
 			}
 		}
@@ -118,8 +120,20 @@ func canCreate(dir string) bool {
 	return err == nil
 }
 
+// rollbackNote accompanies every refusal, because the hook cannot tell a rollback from an upgrade. Helm leaves a
+// release pending when the hook of a rollback fails.
+const rollbackNote = `note: after a refused rollback, Helm allows no upgrade until you roll back to the revision that "helm history" shows as deployed`
+
 // validateRollout checks file and those beside it as replacements for the files in runningDir.
 func validateRollout(cmd *cobra.Command, file, runningDir string) error {
+	err := checkRollout(cmd, file, runningDir)
+	if err != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), rollbackNote)
+	}
+	return err
+}
+
+func checkRollout(cmd *cobra.Command, file, runningDir string) error {
 	running, runningErr := readOutlines(runningDir)
 	next, nextErr := readOutlines(filepath.Dir(file))
 	if err := errors.Join(runningErr, nextErr); err != nil {
@@ -141,6 +155,11 @@ func validateRollout(cmd *cobra.Command, file, runningDir string) error {
 		}
 		if _, err := os.Stat(cfg.FirstUser.PasswordFile); err != nil && cfg.FirstUser.Name != "" && len(running) > 0 {
 			return cli.Exit(cli.ExitUsage, fmt.Errorf("auth.secret must name a secret with the key password: %w", err))
+		}
+		if from := running[name]; from != nil {
+			if err := checkSwitch(from, &cfg); err != nil {
+				return cli.Exit(cli.ExitUsage, err)
+			}
 		}
 	}
 	return validate(cmd, file)
