@@ -15,6 +15,20 @@ package() {
   log=$({ apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$1"; } 2>&1) || tail -3 <<<"$log"
 }
 
+# unpack DIRECTORY NAME... puts the files of Debian packages into a directory. Installing them would start their services.
+unpack() {
+  local debs
+  debs=$(mktemp -d)
+  echo "unpacking ${*:2}"
+  if (cd "$debs" && apt-get update -qq && apt-get download -qq "${@:2}" && for deb in *.deb; do dpkg -x "$deb" files || exit; done) 2>/dev/null; then
+    mkdir -p "$(dirname "$1")"
+    mv "$debs/files" "$1"
+  else
+    echo "missing: apt-get install ${*:2}"
+  fi
+  rm -rf "$debs"
+}
+
 # program NAME [PACKAGE]
 program() { command -v "$1" >/dev/null || package "${2:-$1}"; }
 
@@ -36,9 +50,12 @@ orchestrators() {
   for name in podman rpm iptables; do program $name; done
   for name in aardvark-dns netavark; do [ -x /usr/lib/podman/$name ] || package $name; done
   if command -v micromamba >/dev/null && [ ! -d bin/kubernetes ]; then # Debian has none of these
-    micromamba create -q -y -p "$PWD/bin/kubernetes" -c conda-forge docker-compose etcd kubernetes-client kubernetes-server
+    micromamba create -q -y -p "$PWD/bin/kubernetes" -c conda-forge docker-compose etcd kubernetes-client=1.34 kubernetes-server=1.34
   fi
+  [ -d bin/containerd ] || unpack bin/containerd containerd runc containernetworking-plugins
 }
+
+postgresql() { compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || command -v initdb >/dev/null || package postgresql; }
 
 testcontainers() {
   program javac default-jdk-headless
@@ -69,12 +86,12 @@ for need; do
   qemu:*) ;;
   postgresql:quick | postgresql:gate) ;; # they only compile the backend on it
   postgresql:*)
-    compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || command -v initdb >/dev/null || package postgresql
+    postgresql
     [[ -x /usr/sbin/pgbouncer ]] || program pgbouncer
     ;;
   seaweedfs:long) seaweedfs ;;
   seaweedfs:*) ;; # the other tiers use a directory
-  containers:*) containers && orchestrators && testcontainers ;;
+  containers:*) containers && orchestrators && testcontainers && postgresql ;;
   *) echo "test/install.sh does not know $need" >&2 && exit 2 ;;
   esac
 done

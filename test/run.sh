@@ -3,7 +3,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 PATH=$("${GO:-go}" env GOROOT)/bin:$PATH
-PATH=$PATH:$PWD/bin/helm/bin:$PWD/bin/python-kubernetes/bin:$PWD/bin/kubernetes/bin # filled by test/install.sh
+PATH=$PATH:$PWD/bin/containerd/usr/bin:$PWD/bin/containerd/usr/sbin                # filled by test/install.sh
+PATH=$PATH:$PWD/bin/helm/bin:$PWD/bin/python-kubernetes/bin:$PWD/bin/kubernetes/bin # and so are these
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/bin/cargo}                         # Rust dependencies compile once
 export GORACE=${GORACE:-atexit_sleep_ms=0}                                          # the default is a second for each process
 export QUORATE_BINARY=$PWD/bin/quorate

@@ -3,7 +3,6 @@
 package container
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -46,13 +45,7 @@ func TestChartLimitsTheDisk(t *testing.T) {
 
 //test:dist
 func TestHelmLimitsOnlyNewDisks(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("SKIPPED, and so not tested: the chart's lookups, whose API server only root can isolate here")
-	}
-	need(t, "the chart's lookups", "helm", "kube-apiserver", "etcd", "kubectl", "ip")
-	m := &machine{t: t, dir: t.TempDir(), host: newNetwork(t).host}
-	must.NoError(t, os.CopyFS(m.dir+"/chart", os.DirFS(chart)))
-	m.withAPIServer()
+	m := newAPIServer(t)
 	m.run("kubectl config set-context test --namespace new")
 	const (
 		upgrade, size = "helm upgrade quorate ./chart --no-hooks", "21474836480"

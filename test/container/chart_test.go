@@ -3,7 +3,6 @@
 package container
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,11 +15,6 @@ import (
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/test/must"
-)
-
-const (
-	podsDomain  = "events-quorate-nodes.shop.svc.cluster.local"
-	serviceHost = "events-quorate.shop.svc.cluster.local"
 )
 
 // everything turns on every part of the chart.
@@ -175,94 +169,89 @@ func TestChartRefusals(t *testing.T) {
 //
 //test:dist
 func TestChartRunsAndSwitches(t *testing.T) {
-	p := newPods(t)
-	t.Parallel()
-	const values = "zones: {enabled: true}\nexternal: {enabled: true, type: NodePort, addresses: [127.0.0.1], allowUnauthenticated: true}\n"
-	p.upgrade(values)
-	outside := p.network.onHost(t, "127.0.0.1:31093")
-	records := roundTrip(t, 3, p.network.inContainer(t, serviceHost+":9092"), outside)
-	wantIn(t, "the brokers", outside.must(t, "broker", "list"), "zone-0", "zone-1", "zone-2")
-	wantConsole(t, p.network, p.all[0].address.String()+":9644", "events-quorate.shop")
-	awaitBackend(t, p.all[0].quorate, "etcd-raft")
+	k := newKubernetes(t)
+	k.install("zones: {enabled: true}\nexternal: {enabled: true, type: NodePort, addresses: [127.0.0.1], allowUnauthenticated: true}")
+	k.publishNodePorts()
+	outside := k.network.onHost(t, "127.0.0.1:31093")
+	records := roundTrip(t, 3, k.pod(0).with("--bootstrap", serviceHost+":9092"), outside)
+	if brokers := outside.must(t, "broker", "list"); strings.Count(brokers, machineZone) != 3 {
+		t.Errorf("not every broker is in %s:\n%s", machineZone, brokers)
+	}
+	wantConsole(t, k.network, k.field(0, "status.podIP")+":9644", "quorate.default")
+	awaitBackend(t, k.pod(0), "etcd-raft")
 
-	if replaced := p.upgrade(values + "backend: hashicorp-raft\n"); replaced > 0 {
+	if replaced := k.upgrade("backend: hashicorp-raft"); replaced > 0 {
 		t.Errorf("the switch replaced %d pods", replaced)
 	}
-	awaitBackend(t, p.all[0].quorate, "hashicorp-raft")
+	awaitBackend(t, k.pod(0), "hashicorp-raft")
 
-	if replaced := p.upgrade(values + "backend: hashicorp-raft\nconfig: {kafka: {log.retention.bytes: 10737418240}}"); replaced != 3 {
+	if replaced := k.upgrade("config: {kafka: {log.retention.bytes: 10737418240}}"); replaced != 3 {
 		t.Errorf("a new setting replaced %d pods", replaced)
 	}
+	k.wantNoFailedHook()
 	wantIn(t, "the setting", outside.must(t, "broker", "config", "get", "log.retention.bytes"), "10737418240")
 	wantRecords(t, outside, records)
 }
 
 //test:dist
 func TestChartWithSecrets(t *testing.T) {
-	p := newPods(t)
-	t.Parallel()
+	k := newKubernetes(t)
 	certificates, err := lab.NewCertificates(t.TempDir())
 	must.NoError(t, err)
-	for secret, names := range map[string][]string{"nodes": {"*." + podsDomain, serviceHost}, "public": {"kafka.example"}} {
-		must.NoError(t, certificates.Issue(secret, names...))
-		p.mount(secret, map[string]string{"ca.crt": read(t, certificates.CA()), "tls.crt": read(t, certificates.Cert(secret)), "tls.key": read(t, certificates.Key(secret))})
-	}
-	p.mount("admin", map[string]string{"password": "correct horse"})
-	p.upgrade(`{backend: hashicorp-raft, tls: {secret: nodes}, auth: {secret: admin}, config: {kafka: {super.users: "User:ops"}},
-  external: {enabled: true, type: NodePort, addresses: [localhost], tlsSecret: public}}`)
+	must.NoError(t, certificates.Issue("nodes", "*."+podsDomain, serviceHost))
+	k.run(fmt.Sprintf("cp %s ca.crt && cp %s tls.crt && cp %s tls.key && echo correct horse >password", certificates.CA(), certificates.Cert("nodes"), certificates.Key("nodes")))
+	k.follow(kubernetesPage, "Secure a cluster")
+	inside := k.pod(1)
+	wantIn(t, "the users", inside.must(t, "user", "list"), "shop")
+	k.refuses("helm upgrade quorate configs/helm/quorate --set image.tag=v1.3.0", "cannot become none")
 
-	inside := client(p.all[1].quorate)
-	anonymous := p.network.onHost(t, "localhost:31092").with("--tls-ca", certificates.CA(), "--tls-server-name", "kafka.example")
-	roundTrip(t, 3, inside, anonymous.with("--user", "admin", "--password-file", filepath.Join(p.files["admin"], "password")))
+	k.addCertificate(certificates, "public", "kafka.example")
+	k.upgrade(`{backend: hashicorp-raft, config: {kafka: {super.users: "User:ops"}}, external: {enabled: true, type: NodePort, addresses: [localhost], tlsSecret: public}}`)
+	k.publishNodePorts()
+	anonymous := k.network.onHost(t, "localhost:31092").with("--tls-ca", certificates.CA(), "--tls-server-name", "kafka.example")
+	roundTrip(t, 3, inside, anonymous.with("--user", "admin", "--password-file", filepath.Join(k.dir, "password")))
 	awaitBackend(t, inside, "hashicorp-raft")
 	wantLoginRequired(t, anonymous)
-	if _, err := p.network.get(fmt.Sprintf("https://%s:9644/metrics", p.all[0].address)); err == nil || !strings.Contains(err.Error(), "401") {
+	if _, err := k.network.get("https://" + k.field(0, "status.podIP") + ":9644/metrics"); err == nil || !strings.Contains(err.Error(), "401") {
 		t.Errorf("the metrics without a login: %v", err)
 	}
-	p.delete(2) // its hook logs in
+	k.stopCleanly(2) // its hook logs in
 }
 
 // A cluster grows from one node to six, of which five vote, and replaces the volume of its only founder.
 //
 //test:dist
 func TestChartGrows(t *testing.T) {
-	p := newPods(t)
-	t.Parallel()
-	p.upgrade("replicas: 1")
-	records := roundTrip(t, 1, p.all[0].quorate)
-	p.upgrade("{replicas: 3, founders: 1}")
-	awaitVoters(t, p.all[0].quorate, 3) // a leader that has restarted does not reserve a vacancy for an earlier learner
-	if replaced := p.upgrade("{replicas: 6, founders: 1}"); replaced > 0 {
+	k := newKubernetes(t)
+	k.install(impatient + "replicas: 1")
+	records := roundTrip(t, 1, k.pod(0))
+	// Helm looks up how many nodes a cluster began with. Without that, the API server refuses to let it grow.
+	k.refuses("helm template quorate configs/helm/quorate -s templates/statefulset.yaml | kubectl apply -f -", "is invalid")
+	k.upgrade("replicas: 2")
+	awaitVoters(t, k.pod(0), 2)
+	k.uninstall() // the claims remember it
+	k.install(impatient)
+	awaitVoters(t, k.pod(0), 3) // a leader that has restarted does not reserve a vacancy for an earlier learner
+	if replaced := k.upgrade("{replicas: 6, founders: 1}"); replaced > 0 {
 		t.Errorf("more nodes replaced %d pods", replaced)
 	}
-	last := client(p.all[5].quorate)
+	last := k.pod(5)
 	awaitHealthyCluster(t, last)
 	awaitVoters(t, last, 5)
 	wantIn(t, "the status", last.must(t, "consensus", "status"), "observers: node ")
 	last.must(t, "topic", "reassign", "--from", "1", "--to", "2", "--wait")
 
-	p.delete(0)
-	must.NoError(t, os.RemoveAll(p.volumes[p.all[0].names[0]]))
-	delete(p.volumes, p.all[0].names[0])
-	// The name server learns of the others only after a while.
-	restore := p.network.hideNames()
-	empty := p.start(0)
-	eventually(t, "the wait for the peers", func() error {
-		empty.mustRun()
-		if !strings.Contains(empty.log(), "waiting for other nodes") {
-			return errors.New(empty.log())
-		}
-		return nil
-	})
+	// The name server learns of the others only after a while. Without founded, only they can keep the node from founding.
+	restore := k.network.hideNames()
+	k.run(`kubectl patch configmap quorate --field-manager helm -p '{"data": {"founded": null}}'`)
+	k.loseVolumes(0)
+	k.awaitLog("waiting for other nodes", 0)
 	restore()
-	if code := empty.wait(); code != 78 {
-		t.Fatalf("a founder without its data exits with %d", code)
-	}
-	p.network.detach(t, empty.address)
-	p.upgrade("{replicas: 6, founders: 1, rejoin: [1]}")
-	p.all[0] = p.start(0)
-	p.awaitReady(p.all[0])
-	wantRecords(t, p.all[0].quorate, records)
+	k.awaitRefusal(0)
+	k.run(helmUpgrade + " --set 'rejoin={1}'")
+	k.replacePods(0)
+	k.awaitRollout()
+	wantRecords(t, k.pod(0), records)
 }
 
 func awaitVoters(t *testing.T, c client, voters int) {

@@ -32,7 +32,6 @@ type container struct {
 	// The entry point, its arguments and the health check; nil: the image's.
 	entrypoint, args, check []string
 	env                     []string
-	user                    map[string]any // as in the runtime's configuration; nil: the image's
 	// volumes maps paths in the container to directories. start adds those that the image declares.
 	volumes map[string]string
 
@@ -124,9 +123,6 @@ func (c *container) spec(n namespace) string {
 
 	process["terminal"], process["capabilities"], process["rlimits"] = false, map[string]any{}, nil
 	process["env"] = slices.Concat(c.image.config.Env, c.env)
-	if c.user != nil {
-		process["user"] = c.user
-	}
 	if c.entrypoint != nil {
 		process["args"] = slices.Concat(c.entrypoint, c.args)
 	} else if c.args != nil {

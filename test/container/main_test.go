@@ -30,6 +30,13 @@ var backends = []string{"etcd-raft", "hashicorp-raft"}
 var shared string
 
 func TestMain(m *testing.M) {
+	if role := roles[os.Args[0]]; role != nil {
+		if err := role(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
 	var err error
 	if shared, err = os.MkdirTemp("", "quorate-container-test-"); err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -26,12 +27,25 @@ func scripts(t *testing.T, page string) (all []string) {
 	return all
 }
 
+// section returns the text between a heading of a page and the next one.
+func section(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, rest, ok := strings.Cut(read(t, filepath.Join(repository, page)), "## "+heading+"\n")
+	if !ok {
+		t.Fatalf("%s has no heading %q", page, heading)
+	}
+	text, _, _ := strings.Cut(rest, "\n##")
+	return text
+}
+
 // machine is a checkout on a host without a network, where a reader types commands.
 type machine struct {
 	t    *testing.T
 	dir  string
 	host namespace
 	env  []string
+	// limit ends a script that hangs, so that the test can say why. 0 is no limit.
+	limit time.Duration
 }
 
 func (m *machine) command(script string) *exec.Cmd {
@@ -40,7 +54,25 @@ func (m *machine) command(script string) *exec.Cmd {
 	return cmd
 }
 
-func (m *machine) try(script string) (string, error) { return m.host.output(m.command(script)) }
+// try runs a script, which gets any further arguments from $0 on.
+func (m *machine) try(script string, args ...string) (string, error) {
+	cmd := m.command(script)
+	cmd.Args = append(cmd.Args, args...)
+	if m.limit > 0 { // timeout also ends the script's children
+		limited := exec.Command("timeout", append([]string{"--verbose", fmt.Sprint(m.limit.Seconds())}, cmd.Args...)...)
+		cmd.Path, cmd.Args, cmd.Err = limited.Path, limited.Args, limited.Err
+	}
+	return m.host.output(cmd)
+}
+
+// await repeats a script until it succeeds.
+func (m *machine) await(script string) {
+	m.t.Helper()
+	eventually(m.t, script, func() error {
+		_, err := m.try(script)
+		return err
+	})
+}
 
 func (m *machine) run(script string) string {
 	m.t.Helper()

@@ -101,6 +101,13 @@ func (w *network) detach(t *testing.T, address netip.Addr) {
 	must.NoError(t, w.host.Detach(address))
 }
 
+// setNames replaces all names, for a network whose containers another program attaches.
+func (w *network) setNames(names map[netip.Addr][]string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.names = names
+}
+
 // hideNames makes no name resolve until restore is called.
 func (w *network) hideNames() (restore func()) {
 	w.hidden.Store(true)
@@ -167,13 +174,22 @@ func (w *network) publish(t *testing.T, published int, name string, target int) 
 	}()
 }
 
+// dial connects from the host to the container that has a name.
+func (w *network) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	name, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	found := w.lookup(name)
+	if len(found) == 0 {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}}
+	}
+	return w.host.dial(ctx, network, net.JoinHostPort(found[0].String(), port))
+}
+
 func (w *network) forward(ctx context.Context, conn net.Conn, name string, target int) {
 	defer conn.Close()
-	addresses := w.lookup(name)
-	if len(addresses) == 0 {
-		return
-	}
-	inner, err := w.host.dial(ctx, "tcp", fmt.Sprintf("%s:%d", addresses[0], target))
+	inner, err := w.dial(ctx, "tcp", fmt.Sprintf("%s:%d", name, target))
 	if err != nil {
 		return
 	}

@@ -3,28 +3,26 @@
 package container
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 )
 
 //test:dist
 func TestPodIsReadyOnceItHasCaughtUp(t *testing.T) {
-	p := newPods(t)
-	t.Parallel()
-	p.upgrade("config: {kafka: {replica.fetch.max.bytes: 1}}")
-	c := client(p.all[0].quorate)
+	k := newKubernetes(t)
+	k.install("config: {kafka: {replica.fetch.max.bytes: 1}}")
+	c := k.pod(0)
 	c.must(t, "topic", "create", "t", "-c", "leader.replication.throttled.replicas=*")
-	p.delete(2)
-	c.must(t, "broker", "config", "set", "leader.replication.throttled.rate=1")
-	for range 5 {
-		c.must(t, "produce", "t", strings.Repeat("x", 100_000))
-	}
-	late := p.start(2)
-	late.awaitHealth()
-	probe := fmt.Sprintf("http://%s:9644%s", late.address, p.set.Spec.Template.Spec.Containers[0].ReadinessProbe.HTTPGet.Path)
+	k.whileDown(func() {
+		c.must(t, "broker", "config", "set", "leader.replication.throttled.rate=1")
+		for range 5 {
+			c.must(t, "produce", "t", strings.Repeat("x", 100_000))
+		}
+	}, 2)
+	k.await("kubectl exec quorate-2 -- quorate probe")
+	probe := "http://" + k.field(2, "status.podIP") + ":9644" + k.field(2, "spec.containers[0].readinessProbe.httpGet.path")
 	eventually(t, "the reason for the wait", func() error {
-		_, err := p.network.get(probe)
+		_, err := k.network.get(probe)
 		if err == nil {
 			t.Fatal("a node that is behind is ready")
 		}
@@ -33,6 +31,7 @@ func TestPodIsReadyOnceItHasCaughtUp(t *testing.T) {
 		}
 		return nil
 	})
+	k.run("kubectl wait --for=condition=Ready=false --timeout 0 pod/quorate-2")
 	c.must(t, "broker", "config", "set", "leader.replication.throttled.rate=1000000000")
-	p.awaitReady(late)
+	k.awaitRollout()
 }

@@ -3,6 +3,8 @@
 package container
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -14,30 +16,42 @@ import (
 const secured = "tls: {secret: nodes}\nauth: {secret: admin}\n"
 
 // addSecrets creates the secrets that secured names.
-func (p *pods) addSecrets() {
-	t := p.t
-	c, err := lab.NewCertificates(t.TempDir())
-	must.NoError(t, err)
-	must.NoError(t, c.Issue("nodes", "*."+podsDomain, serviceHost))
-	p.mount("nodes", map[string]string{"ca.crt": read(t, c.CA()), "tls.crt": read(t, c.Cert("nodes")), "tls.key": read(t, c.Key("nodes"))})
-	p.mount("admin", map[string]string{"password": "correct horse"})
+func (k *kubernetes) addSecrets() {
+	certificates, err := lab.NewCertificates(k.t.TempDir())
+	must.NoError(k.t, err)
+	k.addCertificate(certificates, "nodes", "*."+podsDomain, serviceHost)
+	k.run("kubectl create secret generic admin --from-literal 'password=correct horse'")
 }
 
-func rendered(t *testing.T, values string, flags ...string) []object {
-	t.Helper()
-	manifest, err := template(values, flags...)
-	must.NoError(t, err)
-	return objectsIn(t, manifest)
+// applyRendered renders one of the chart's templates without asking the cluster, and applies it.
+func (k *kubernetes) applyRendered(file, values string) {
+	k.t.Helper()
+	k.run(withValues("helm template quorate configs/helm/quorate --set image.repository=$REGISTRY/quorate,image.tag=v1.2.3 -s templates/"+file+" >rendered.yaml", values))
+	k.run("kubectl apply -f rendered.yaml")
+}
+
+const checkPods = " -l app.kubernetes.io/name=quorate-check"
+
+// runHook runs the job that would precede an upgrade. Its error has the job's log.
+func (k *kubernetes) runHook(values string) error {
+	k.t.Helper()
+	k.applyRendered("hook.yaml", values)
+	k.await("kubectl get pods -o jsonpath={.items[0].status.phase}" + checkPods + " | grep -E 'Succeeded|Failed'")
+	phase, log := k.run("kubectl get pods -o jsonpath={.items[0].status.phase}"+checkPods), k.run("kubectl logs"+checkPods)
+	k.run("kubectl delete jobs --all --cascade=orphan && kubectl delete pods" + checkPods)
+	if phase == "Failed" {
+		return errors.New(log)
+	}
+	return nil
 }
 
 // The chart is only rendered here, as by Argo CD, so it cannot look anything up.
 //
 //test:dist
 func TestHookRefusesHarmfulUpgrades(t *testing.T) {
-	p := newPods(t)
-	t.Parallel()
-	must.NoError(t, p.runHook(rendered(t, secured))) // the first sync may be what creates the secrets
-	p.addSecrets()
+	k := newKubernetes(t)
+	must.NoError(t, k.runHook(secured)) // the first sync may be what creates the secrets
+	k.addSecrets()
 	const five = secured + "replicas: 5\n"
 	for running, upgrades := range map[string]map[string]string{
 		five: {
@@ -53,9 +67,9 @@ func TestHookRefusesHarmfulUpgrades(t *testing.T) {
 		},
 		"replicas: 1": {"replicas: 3": "set founders", secured + "replicas: 1": "has no TLS"},
 	} {
-		p.mountConfigs(rendered(t, running), false)
+		k.applyRendered("configmap.yaml", running)
 		for values, want := range upgrades {
-			if err := p.runHook(rendered(t, values)); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			if err := k.runHook(values); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%q: got %v, want %q", values, err, want)
 			}
 		}
@@ -66,41 +80,31 @@ func TestHookRefusesHarmfulUpgrades(t *testing.T) {
 //
 //test:dist
 func TestNodeKeepsItsSecurity(t *testing.T) {
-	p := newPods(t)
-	t.Parallel()
-	p.addSecrets()
-	p.upgrade(secured + "replicas: 1")
-	p.delete(0)
-	open := rendered(t, "replicas: 1")
-	p.set, p.all = ofKind(open, "StatefulSet")[0], nil
-	p.mountConfigs(open, false)
-	node := p.start(0)
-	if code := node.wait(); code != 78 || !strings.Contains(node.log(), "was secured with tls and auth") {
-		t.Fatalf("a node without its security exits with %d", code)
-	}
-	p.network.detach(t, node.address)
-	p.upgrade("{replicas: 1, skipChecks: [security]}")
-	p.upgrade("replicas: 1")
+	k := newKubernetes(t)
+	k.addSecrets()
+	k.install(secured + "replicas: 1")
+	k.uninstall()
+	k.run(helmInstall + ",replicas=1")
+	k.awaitRefusal(0)
+	k.awaitLog("was secured with tls and auth", 0)
+	k.run(helmUpgrade + " --set 'skipChecks={security}'")
+	k.replacePods(0)
+	k.awaitRollout()
+	k.upgrade("skipChecks: []")
 }
 
 //test:dist
 func TestChartWithAnotherUser(t *testing.T) {
-	p := newPods(t)
-	t.Parallel()
-	const values = "replicas: 1\nconfig: {kafka: {quorate.replication: hashicorp-raft}}\n" // for a second plugin
-	p.upgrade(values)
-	records := roundTrip(t, 1, p.all[0].quorate)
+	k := newKubernetes(t)
+	k.install("replicas: 1\nconfig: {kafka: {quorate.replication: hashicorp-raft}}") // for a second plugin
+	records := roundTrip(t, 1, k.pod(0))
 	for _, ids := range []string{"{runAsUser: 2000}", "{runAsUser: 3000, runAsGroup: 3000, fsGroup: 3000}"} {
-		p.upgrade(values + "podSecurityContext: " + ids)
-		wantRecords(t, p.all[0].quorate, records)
+		k.upgrade("podSecurityContext: " + ids)
+		wantRecords(t, k.pod(0), records)
 	}
-	p.delete(0)
-	spec := &p.set.Spec.Template.Spec
-	spec.SecurityContext.RunAsUser = 4000
-	spec.Containers[0].Args = []string{"consensus", "export", "--config", "/etc/quorate/nodes/$(POD_NAME).yaml", "--file", "/var/lib/quorate/export"}
-	if code := p.start(0).wait(); code != 0 {
-		t.Errorf("an offline command of a new user exits with %d", code)
-	}
+	k.run(helmUpgrade + " --set maintenance=true,podSecurityContext.runAsUser=4000")
+	k.replacePods(0)
+	k.pod(0).must(t, "consensus", "export", "--config", "/etc/quorate/nodes/quorate-0.yaml", "--file", "/var/lib/quorate/export")
 }
 
 //test:dist
@@ -110,7 +114,13 @@ func TestChartOnOpenShift(t *testing.T) {
 	for values, want := range map[string]int{"{}": 0, "openshift: false": 1000, "podSecurityContext: {runAsUser: 7, runAsGroup: 7, fsGroup: 7}": 7} {
 		objects := rendered(t, values, "--api-versions", "security.openshift.io/v1")
 		for _, kind := range []string{"StatefulSet", "Job"} {
-			if got := ofKind(objects, kind)[0].Spec.Template.Spec.SecurityContext; got.RunAsUser != want || got.RunAsGroup != want || got.FSGroup != want {
+			var pod struct {
+				Spec struct {
+					SecurityContext struct{ RunAsUser, RunAsGroup, FSGroup int }
+				}
+			}
+			must.NoError(t, json.Unmarshal(ofKind(objects, kind)[0].Spec.Template, &pod))
+			if got := pod.Spec.SecurityContext; got.RunAsUser != want || got.RunAsGroup != want || got.FSGroup != want {
 				t.Errorf("%s: the %s has %+v, want the id %d", values, kind, got, want)
 			}
 		}
@@ -123,7 +133,7 @@ func TestNewNodeRestartsNoOther(t *testing.T) {
 	t.Parallel()
 	pod := func(nodes int, racks, addresses string) string {
 		values := fmt.Sprintf("{replicas: %d, zones: {enabled: true, racks: [%s]}, external: {enabled: true, allowUnauthenticated: true, addresses: [%s]}}", nodes, racks, addresses)
-		return fmt.Sprint(ofKind(rendered(t, values), "StatefulSet")[0].Spec.Template)
+		return string(ofKind(rendered(t, values), "StatefulSet")[0].Spec.Template)
 	}
 	three := pod(3, "a,b,c", "a,b,c")
 	if three != pod(4, "a,b,c,d", "a,b,c,d") {
