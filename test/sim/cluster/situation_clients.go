@@ -36,10 +36,11 @@ var layouts = []struct {
 // workload is the clients of a situation.
 type workload struct {
 	operator
-	clients []actor
-	writers []*ledger
-	backlog *ledger
-	stopped map[*process]bool // told to stop by the operator
+	clients    []actor
+	writers    []*ledger
+	backlog    *ledger
+	stopped    map[*process]bool // told to stop by the operator
+	hasBacklog bool
 }
 
 // ledger is a writer that remembers what was acknowledged.
@@ -114,6 +115,7 @@ func (w *workload) stop(m *machine, d time.Duration) {
 
 // writeBacklog writes with acks=1, faster than followers copy.
 func (w *workload) writeBacklog(ctx context.Context, batches int) {
+	w.hasBacklog = true
 	for range batches {
 		if w.backlog.step(ctx) != nil {
 			w.backlog.insist(ctx, w.backlog.step)
@@ -137,7 +139,7 @@ func (w *workload) use(ctx, using context.Context) {
 }
 
 // checkRecords judges every acknowledged record that its partition no longer has. merelySlow says that the illness was
-// a slow disk. A record may then be cut only because its leader was stopped before a follower had it.
+// a slow disk. A record may then be cut only because its leader was stopped while its followers were behind.
 func (w *workload) checkRecords(ctx context.Context, merelySlow bool) {
 	for _, l := range w.writers {
 		w.insist(ctx, func(context.Context) error {
@@ -152,14 +154,20 @@ func (w *workload) checkRecords(ctx context.Context, merelySlow bool) {
 					return &violation{acknowledgedIsDurable, anyPartition, fmt.Sprintf("%v acknowledged %s, which is cut", r.from.m, r.value)}
 				case !bytes.Contains(aside, []byte(r.value)):
 					return &violation{cutIsSetAside, anyPartition, fmt.Sprintf("%v acknowledged %s, which is lost although no leader crashed", r.from.m, r.value)}
-				case merelySlow && !w.stopped[r.from]:
-					return &violation{slowKeepsRecords, anyPartition, fmt.Sprintf("%v acknowledged %s, which is cut although that broker kept running", r.from.m, r.value)}
+				case merelySlow && !(w.stopped[r.from] && w.lacksCurrentFollower(l.to.topic)):
+					return &violation{slowKeepsRecords, anyPartition, fmt.Sprintf("%v acknowledged %s, which is cut although a follower had time to copy it", r.from.m, r.value)}
 				}
 			}
 			w.trace.add(l.name, anyPartition, "%d acknowledged records are cut, and set aside", len(cut))
 			return nil
 		})
 	}
+}
+
+// lacksCurrentFollower reports whether a topic's leader may be stopped while all its followers are behind: the only one is
+// the slow node, or they are still copying the backlog.
+func (w *workload) lacksCurrentFollower(topic string) bool {
+	return topic == "two-followed" || topic == backlogTopic && w.hasBacklog
 }
 
 // findCut returns the acknowledged records that the leader lacks. It fails until all replicas are in sync.
