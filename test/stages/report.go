@@ -103,7 +103,7 @@ func (p *report) finish() error {
 	switch {
 	case len(failed) > 0:
 		return fmt.Errorf("FAILED:\n  %s", strings.Join(failed, "\n  "))
-	case len(p.results) == 0 && p.planned == 0:
+	case len(p.results) == 0 && p.planned == 0 && len(p.seeds) == 0:
 		return errors.New("no job has run to its end; search for a longer time")
 	case len(p.results) < p.planned:
 		return fmt.Errorf("interrupted after %d of %d jobs", len(p.results), p.planned)
