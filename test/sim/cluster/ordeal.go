@@ -118,6 +118,12 @@ func (o ordeal) newPlan(s seed) plan {
 	if o.common() {
 		p.crawl = oneOf(r, time.Second, 3*time.Second, 4*time.Second)
 	}
+	if o.common() && o.is(slowsDown) {
+		// Each repeat of a dropped proposal takes two slow syncs. Drops in a row would exceed any limit on the outage.
+		for _, b := range p.backends {
+			b.habits.drops = 0
+		}
+	}
 	if o.victim == onlyNode {
 		p.founders, p.moves = 1, moves{}
 		for _, name := range []string{"min.insync.replicas", "transaction.state.log.min.isr", "transaction.state.log.replication.factor", "offsets.topic.replication.factor"} {

@@ -230,6 +230,7 @@ func (p *plugin) accept() {
 				continue
 			}
 			if p.now(p.habits.drops) {
+				p.q.trace.add(p.m.String(), anyPartition, "%v drops proposal %d", p, next.Sequence)
 				dropped, p.sequence = cmp.Or(dropped, next), next.Sequence
 				p.reject(next, consensus.ErrOverloaded)
 				continue
