@@ -31,6 +31,7 @@ const (
 	slowsDown                         // the node's own partitions still work, slowly
 	ofLoglets                         // the node can still lead a partition that is on no loglet
 	onCoordinator                     // it affects no other node
+	onMember                          // it affects only a member of a loglet
 )
 
 func (i illness) is(t symptom) bool { return i.symptoms&t != 0 }
@@ -61,7 +62,7 @@ var illnesses = []illness{
 	stuck("the commit log", 0, "wal.(*Committer).runRound"),
 	stuck("every append as a leader", 0, "log.(*Log).AppendAsLeader"),
 	stuck("every fetcher", 0, "replica.(*fetcher).apply"),
-	stuck("every member of a loglet", 0, "loglet.(*member).run"),
+	stuck("every member of a loglet", onMember, "loglet.(*member).run"),
 	stuck("every coordinator", onCoordinator, "coordinator.(*Shard[...]).Run"),
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -166,9 +167,7 @@ func (o ordeal) run(ctx context.Context, s *switcher) {
 	sleep.For(ctx, lead)
 
 	before, struck := p.auditor.newest().Index, time.Now()
-	// After a restart, another node may be the controller throughout. A loglet's backend may have chosen another coordinator.
-	offsets, _ := p.auditor.newest().Topic(offsetsTopic)
-	spared := o.is(onController) && o.beside.restarts || o.is(onCoordinator) && offsets.Partitions[0].Leader != int32(p.ill.host)
+	spared := p.lacksAffectedRole()
 	p.strike(o.faultKind, p.ill, o.lasts)
 	running.Go(func() { p.watch(probing, probes, struck) })
 	sleep.For(ctx, o.lasts)
@@ -189,6 +188,26 @@ func (o ordeal) run(ctx context.Context, s *switcher) {
 			each.insist(ctx, each.check)
 		}
 	}
+}
+
+// lacksAffectedRole reports whether the illness may find nothing to strike on the ill node.
+func (p *patient) lacksAffectedRole() bool {
+	img, ill := p.auditor.newest(), int32(p.ill.host)
+	switch {
+	case p.is(onController): // after a restart, another node may be the controller throughout
+		return p.beside.restarts
+	case p.is(onCoordinator): // a loglet's backend may have chosen another coordinator
+		offsets, _ := img.Topic(offsetsTopic)
+		return offsets.Partitions[0].Leader != ill
+	case p.is(onMember): // a drain may have taken the node off all loglets already
+		for l := range img.Loglets() {
+			if slices.Contains(l.Brokers(), ill) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
 }
 
 // prepare chooses the victim, gives it every kind of role, and returns the probes once each has succeeded.
