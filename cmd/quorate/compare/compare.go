@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/lab/distance"
 )
@@ -187,10 +186,7 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 
 // command returns the command line that repeats the run. arguments come from shownArguments.
 func command(cfg Config, arguments ...string) string {
-	words := []string{"quorate compare"}
-	for _, a := range arguments {
-		words = append(words, cli.ShellWord(a))
-	}
+	words := append([]string{"quorate compare"}, shellWords(arguments)...)
 	words = append(words, fmt.Sprint("--seed ", cfg.Seed))
 	if cfg.Full {
 		words = append(words, "--full")
@@ -428,24 +424,34 @@ func warnings(r *Result) (out []string) {
 	if r.Machine.Disk == inMemory {
 		out = append(out, "the data was in memory (tmpfs), where a sync costs nothing; set TMPDIR to a directory on a disk")
 	}
-	const minSyncs = 50 // minimum syncs per 100 sequential commits for a durable backend
-	var syncing, lax []string
-	for c, contender := range r.Contenders {
-		if contender.onStore() {
-			continue // see storeNotes
-		}
-		if syncs := r.values("syncs", c); len(syncs) > 0 {
-			if median(syncs) < minSyncs {
-				lax = append(lax, contender.Label)
-			} else {
-				syncing = append(syncing, contender.Label)
-			}
-		} else if len(r.values(curve[0].key(), c)) > 0 {
-			out = append(out, fmt.Sprintf("durability may differ: %s does not report log_syncs_total; `quorate plugin verify` checks its syncs", contender.Label))
-		}
+	d := r.durability()
+	for _, label := range d.unknown {
+		out = append(out, fmt.Sprintf("durability may differ: %s does not report log_syncs_total; `quorate plugin verify` checks its syncs", label))
 	}
-	if len(syncing) > 0 && len(lax) > 0 {
-		out = append(out, fmt.Sprintf("durability differs: %s syncs its disk for every commit, %s does not", strings.Join(syncing, ", "), strings.Join(lax, ", ")))
+	if d.differs() {
+		out = append(out, fmt.Sprintf("durability differs: %s syncs its disk for every commit, %s does not", strings.Join(d.syncing, ", "), strings.Join(d.lax, ", ")))
 	}
 	return out
+}
+
+// durability sorts the labels of the contenders by whether they sync every commit.
+type durability struct{ syncing, lax, unknown []string }
+
+func (d durability) differs() bool { return len(d.syncing) > 0 && len(d.lax) > 0 }
+
+func (r *Result) durability() (d durability) {
+	const minSyncs = 50 // minimum syncs per 100 sequential commits for a durable backend
+	for c, contender := range r.Contenders {
+		syncs := r.values("syncs", c)
+		switch {
+		case contender.onStore(): // see storeNotes
+		case len(syncs) > 0 && median(syncs) < minSyncs:
+			d.lax = append(d.lax, contender.Label)
+		case len(syncs) > 0:
+			d.syncing = append(d.syncing, contender.Label)
+		case len(r.values(curve[0].key(), c)) > 0:
+			d.unknown = append(d.unknown, contender.Label)
+		}
+	}
+	return d
 }

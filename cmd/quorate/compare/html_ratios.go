@@ -18,6 +18,7 @@ type ratioRow struct {
 	Decided, OnScale       bool
 	At, Low, High          float64
 	BelowScale, AboveScale bool // the interval continues beyond the edge
+	Void                   bool // there is no ratio to draw
 }
 
 // widestRatio is the edge of the scale. A wider one would shrink a difference of 10 % to nothing.
@@ -34,6 +35,10 @@ func (r *Result) ratioCharts(s summary) (charts []ratioChart) {
 	for _, m := range s.Matches {
 		chart := ratioChart{Title: m.Title, Series: r.series(m.Column), Ticks: ticks}
 		for _, l := range m.Lines {
+			if l.isVoid() {
+				chart.Rows = append(chart.Rows, ratioRow{Claim: l.Claim, Meaning: l.Meaning, Void: true})
+				continue
+			}
 			low, high := l.Low, l.High
 			if !l.hasInterval() {
 				low, high = l.Value, l.Value

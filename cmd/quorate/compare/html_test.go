@@ -54,6 +54,8 @@ func TestRatiosAreDrawnOnALogarithmicScale(t *testing.T) {
 		{Ratio{Value: 1, Low: 0.5, High: 2, Rounds: 3}, ratioRow{OnScale: true, At: 0.5, Low: 0.25, High: 0.75}},
 		{Ratio{Value: 16, Low: 2, High: 128, Rounds: 3}, ratioRow{Decided: true, At: 1, Low: 0.75, High: 1, AboveScale: true}},
 		{Ratio{Value: 0.5, Low: 0.1, High: 4, Rounds: 3}, ratioRow{OnScale: true, At: 0.25, Low: 0, High: 1, BelowScale: true}},
+		{Ratio{Value: 2, Low: 1, High: 4, Rounds: 3}.censored(false, true), ratioRow{OnScale: true, At: 0.75, Low: 0.5, High: 1, AboveScale: true}},
+		{Ratio{Value: 1, Low: 0.5, High: 2, Rounds: 3}.censored(true, true), ratioRow{Void: true}},
 		{Ratio{Value: 2, High: math.Inf(1), Rounds: 1}, ratioRow{OnScale: true, At: 0.75, Low: 0.75, High: 0.75}},
 	} {
 		if got := r.ratioCharts(summary{Matches: []match{{Lines: []line{{Ratio: tt.ratio}}}}})[0].Rows[0]; got != tt.want {

@@ -54,6 +54,7 @@ func judge(r *Result) (out []Finding) {
 			p := &f.Pairs[i]
 			a, b := r.paired(f.Key, p.A, p.B)
 			p.Ratio, p.Consistent = f.pairedRatio(a, b, miss), consistentFactor(a, b)
+			p.Ratio = p.censored(r.hasNeverBeside(f.Key, p.A, p.B), r.hasNeverBeside(f.Key, p.B, p.A))
 		}
 	}
 	return out
@@ -96,11 +97,29 @@ func (r *Result) paired(measure string, columnA, columnB int) (a, b []float64) {
 	return a, b
 }
 
+// hasNeverBeside reports whether a column did not recover in one of the rounds that it shares with another.
+func (r *Result) hasNeverBeside(measure string, column, other int) bool {
+	ofOther := r.logarithms(measure, other)
+	return slices.ContainsFunc(r.counted(measure, column), func(s Sample) bool {
+		_, shared := ofOther[s.Round]
+		return s.Never && shared
+	})
+}
+
+// counted returns the samples that enter a comparison. One that was taken after a fallback shows the speed of in-sync
+// replicas, and not that of the backend.
+func (r *Result) counted(measure string, column int) []Sample {
+	fallbacks := r.about(r.Fallbacks, measure, column)
+	return slices.DeleteFunc(r.samples(measure, column), func(s Sample) bool {
+		return slices.ContainsFunc(fallbacks, func(m Remark) bool { return m.Round == s.Round })
+	})
+}
+
 // logarithms returns a column's logarithm of a measure in each round. "Never" counts as the time that the run waited,
 // and zero is left out. Earlier versions measured the first backend twice in a round; those samples are averaged.
 func (r *Result) logarithms(measure string, column int) map[int]float64 {
 	all := map[int][]float64{}
-	for _, s := range r.samples(measure, column) {
+	for _, s := range r.counted(measure, column) {
 		if s.Value > 0 {
 			all[s.Round] = append(all[s.Round], math.Log(s.Value))
 		}
@@ -122,7 +141,9 @@ func consistentFactor(a, b []float64) float64 {
 
 // leans reports whether a pair is undecided although one column was twice as good in every round. That is an
 // observation and not a test, but it shows where more rounds would pay.
-func (p Pair) leans() bool { return p.hasInterval() && !p.decided() && p.Consistent >= 2 }
+func (p Pair) leans() bool {
+	return p.hasInterval() && !p.isVoid() && !p.decided() && p.Consistent >= 2
+}
 
 // favours reports whether a ratio is in favour of its dividend.
 func (m Measure) favours(q Ratio) bool { return (q.Value > 1) == m.Higher }

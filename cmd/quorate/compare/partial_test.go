@@ -47,10 +47,15 @@ func TestSummaryOfPartialFailures(t *testing.T) {
 			"0.060 times the wait for a commit in a constrained election (", "choose two for committing sooner in a constrained election",
 		}},
 		{"two are stuck", tried(t, 7, always(stuck), always(stuck), always(reelected)), []string{
-			"one and two never recovered in 7 of 7 trials, counted as 5 s", "better; one never recovered in 7 of 7 trials", "choose three for",
+			"no ratio for the wait for a commit in a constrained election: one and two never recovered in 7 of 7 trials\n",
+			"(0.21 or less): better; one never recovered in 7 of 7 trials", "choose three for",
 		}},
 		{"a single round", tried(t, 1, always(stuck), always(reelected)), []string{"no interval from 1 round; one never recovered in 1 of 1 trial", "too short to choose"}},
-		{"once not healed", unhealed, []string{"two never recovered in 1 of 7 trials, counted as 10 s"}},
+		{"the second is stuck", tried(t, 7, always(reelected), always(stuck)), []string{" or more): worse; two never recovered in 7 of 7 trials, counted as 5 s"}},
+		{"once not healed", unhealed, []string{
+			" or more): no clear difference; it could be of any size; two never recovered in 1 of 7 trials, counted as 10 s",
+			"; two never recovered in a trial of the recovery time after a constrained election).", "could still differ by any amount",
+		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) { wantAll(t, summaryOf(tt.r), tt.want...) })
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// recommend returns two or three sentences: one for each choice that the run informs, and the main reservation.
+// recommend returns a sentence for each choice that the run informs, and then its doubts or else its main reservation.
 func recommend(r *Result, findings []Finding) (out []string) {
 	for _, topics := range []bool{false, true} {
 		if c := choiceOf(r, findings, topics); len(c.columns) > 0 {
@@ -16,7 +16,10 @@ func recommend(r *Result, findings []Finding) (out []string) {
 	if len(out) == 0 {
 		out = append(out, "This run has no figure for two contenders, so it cannot choose.")
 	}
-	return append(out, reservation(r, findings))
+	if all := doubts(r); len(all) > 0 {
+		return append(out, all...)
+	}
+	return append(out, reservation(findings))
 }
 
 // choice is one of a user's two decisions: what keeps the metadata, or what replicates topics.
@@ -64,16 +67,65 @@ func (c choice) sentence() string {
 	for _, why := range reasons {
 		clauses = append(clauses, join(why.labels, "or")+" for "+why.text)
 	}
+	var advice string
+	caveats := slices.Concat(c.wideOpen(candidates), c.unrecovered())
 	switch {
 	case len(clauses) > 0:
-		return fmt.Sprintf("For %s, choose %s.", c.subject, strings.Join(clauses, "; or "))
+		advice = "choose " + strings.Join(clauses, "; or ")
 	case c.isVague(candidates):
-		return fmt.Sprintf("For %s, this run is too short to choose between %s.", c.subject, enumerate(labels))
+		advice = "this run is too short to choose between " + enumerate(labels)
+		caveats = c.unrecovered()
 	case len(labels) == 2:
-		return fmt.Sprintf("For %s, either %s will do.", c.subject, join(labels, "or"))
+		advice = fmt.Sprintf("either %s will do", join(labels, "or"))
 	default:
-		return fmt.Sprintf("For %s, any of %s will do.", c.subject, enumerate(labels))
+		advice = fmt.Sprintf("any of %s will do", enumerate(labels))
 	}
+	if len(caveats) > 0 {
+		advice += " (" + strings.Join(caveats, "; ") + ")"
+	}
+	return fmt.Sprintf("For %s, %s.", c.subject, advice)
+}
+
+// wideOpen returns a clause that names the measures which could still overturn the choice, if there are any: those that
+// are wide open between two candidates, or between the only one and another column.
+func (c choice) wideOpen(candidates []int) []string {
+	concerns := func(p Pair) bool {
+		a, b := slices.Contains(candidates, p.A), slices.Contains(candidates, p.B)
+		if len(candidates) == 1 {
+			return a || b
+		}
+		return a && b
+	}
+	var names []string
+	for _, f := range c.findings {
+		if slices.ContainsFunc(f.Pairs, func(p Pair) bool { return concerns(p) && f.isWideOpen(p) }) {
+			names = append(names, "the "+f.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{"still wide open: " + enumerateFirst(names)}
+}
+
+// unrecovered returns clauses that name the columns which did not recover in some trial.
+func (c choice) unrecovered() (clauses []string) {
+	var measures sharedTexts // by the columns that did not recover in them
+	for _, f := range c.findings {
+		var labels []string
+		for _, column := range c.columns {
+			if c.result.nevers(f.Key, column) > 0 {
+				labels = append(labels, c.result.label(column))
+			}
+		}
+		if len(labels) > 0 && f.Name != "" {
+			measures.add(enumerate(labels), "the "+f.Name)
+		}
+	}
+	for _, m := range measures {
+		clauses = append(clauses, fmt.Sprintf("%s never recovered in a trial of %s", m.text, enumerateFirst(m.labels)))
+	}
+	return clauses
 }
 
 // candidates returns the columns that remain if each is dropped that loses to another and leads it in nothing.
@@ -94,7 +146,6 @@ func (c choice) candidates() []int {
 // reasons names the first measures in which a column loses to no rival, and leads one that is clearly beaten. So of two
 // similar columns, both are named even if the lead of only one is proven.
 func (c choice) reasons(column int, rivals []int) string {
-	const most = 3
 	var all []string
 	for _, f := range c.findings {
 		isBeaten := func(loser int) bool {
@@ -108,10 +159,7 @@ func (c choice) reasons(column int, rivals []int) string {
 	if len(all) == 0 {
 		return ""
 	}
-	if len(all) > most {
-		all = append(all[:most], "more")
-	}
-	return enumerate(all)
+	return enumerateFirst(all)
 }
 
 // isVague reports whether the lack of a clear difference among some columns says little: one of them leans ahead, or
@@ -127,7 +175,7 @@ func (c choice) isVague(columns []int) bool {
 				return true
 			}
 			pairs++
-			if p.bound() > 2 && f.couldMatter(p) {
+			if f.isWideOpen(p) {
 				wide++
 			}
 		}
@@ -137,26 +185,54 @@ func (c choice) isVague(columns []int) bool {
 
 // couldMatter reports whether a pair is undecided, and its interval allows a difference that matters.
 func (m Measure) couldMatter(p Pair) bool {
-	return !p.decided() && (m.matters(p.Base, p.Low) || m.matters(p.Base, p.High))
+	return !p.isVoid() && !p.decided() && (m.matters(p.Base, p.Low) || m.matters(p.Base, p.High))
 }
 
-// reservation returns what most limits the recommendation, and what to do about it.
-func reservation(r *Result, findings []Finding) string {
-	var untrusted []string
-	for c, contender := range r.Contenders {
-		if r.broken(c) {
-			untrusted = append(untrusted, contender.Label)
+// isWideOpen reports whether a pair is undecided, and its interval allows a twofold difference that matters.
+func (m Measure) isWideOpen(p Pair) bool { return p.bound() > 2 && m.couldMatter(p) }
+
+// doubts returns a sentence for each reason not to rely on the recommendation. None may hide another, because each has
+// its own remedy.
+func doubts(r *Result) (out []string) {
+	about := func(format string, labels []string) {
+		if len(labels) > 0 {
+			out = append(out, fmt.Sprintf(format, join(labels, "or")))
 		}
 	}
+	var untrusted, fellBack, behind []string
+	for c := range r.columns(records) {
+		if r.broken(c) {
+			untrusted = append(untrusted, r.label(c))
+		}
+		if _, ok := r.firstFallback(c); ok {
+			fellBack = append(fellBack, r.label(c))
+		}
+		if slices.Contains(r.Warnings, r.backlogWarning(c)) {
+			behind = append(behind, r.label(c))
+		}
+	}
+	about("Do not use %s, which lost or changed data.", untrusted)
+	d := r.durability()
+	if d.differs() {
+		about("Do not choose %s for speed: without a sync for every commit, a power failure can lose data.", d.lax)
+	}
+	about("Before you choose %s, check with `quorate plugin verify` that every commit is synced.", d.unknown)
+	about("Before you choose %s for topics, find out why a topic fell back to in-sync replicas.", fellBack)
+	about("The latency of %s includes a backlog, so repeat the run with a lower --rate before you choose by latency.", behind)
+	switch {
+	case r.Machine.wasDisturbed():
+		out = append(out, "The machine was not idle, so repeat the run before you rely on this.")
+	case r.Machine.Disk == inMemory:
+		out = append(out, "The data was in memory, so repeat the run on a disk before you rely on this.")
+	}
+	return out
+}
+
+// reservation returns what most limits the recommendation of a run without doubts, and what to do about it.
+func reservation(findings []Finding) string {
 	f, p, open := leastCertain(findings)
 	again := fmt.Sprintf("--only %s --rounds %d", shortName(f.Topic), max(fullRounds, 2*p.Rounds))
 	switch {
-	case len(untrusted) > 0:
-		return fmt.Sprintf("Do not use %s, which lost or changed data.", join(untrusted, "or"))
-	case r.Machine.wasDisturbed():
-		return "The machine was not idle, so repeat the run before you rely on this."
-	case r.Machine.Disk == inMemory:
-		return "The data was in memory, so repeat the run on a disk before you rely on this."
 	case !open:
 		return "This holds for the machine and the load of this run."
 	case !p.hasInterval():

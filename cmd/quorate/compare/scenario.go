@@ -108,10 +108,13 @@ func (s scenario) measures() []Measure {
 		return m
 	}
 	// The share and the number of leaders can be zero, so they have no ratio.
+	share, leaders := of(shareFigure, "time with commits", "%"), of(leadersFigure, "leader changes", "")
+	share.least = 100 * stall.Seconds() / cutFor.Seconds()
+	leaders.least = 1
 	return []Measure{
 		compared(of(waitFigure, "longest wait for a commit", "s"), "wait for a commit in", "committing sooner in"),
-		of(shareFigure, "time with commits", "%"),
-		of(leadersFigure, "leader changes", ""),
+		share,
+		leaders,
 		compared(of(healFigure, "recovery after healing", "s"), "recovery time after", "recovering sooner after"),
 	}
 }

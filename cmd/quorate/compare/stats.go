@@ -56,7 +56,25 @@ type Ratio struct {
 	Low, High float64 // 0 and infinity below minRounds
 	Rounds    int
 	Base      float64 // the geometric mean of the divisor
+
+	// unknownDividend and unknownDivisor report that a series has a "never", whose true time is longer than the one counted.
+	unknownDividend, unknownDivisor bool
 }
+
+// censored opens the interval on each side on which a series has a "never".
+func (q Ratio) censored(divisor, dividend bool) Ratio {
+	q.unknownDivisor, q.unknownDividend = divisor, dividend
+	if divisor {
+		q.Low = 0
+	}
+	if dividend {
+		q.High = math.Inf(1)
+	}
+	return q
+}
+
+// isVoid reports whether both series have a "never", so that their ratio says nothing.
+func (q Ratio) isVoid() bool { return q.unknownDividend && q.unknownDivisor }
 
 // hasInterval reports whether there were enough rounds for one.
 func (q Ratio) hasInterval() bool { return q.Rounds >= minRounds }
@@ -81,18 +99,27 @@ func (m Measure) pairedRatio(a, b []float64, miss float64) Ratio {
 
 // unpairedRatio is like pairedRatio, for series from different runs. It uses Welch's degrees of freedom.
 func (m Measure) unpairedRatio(a, b []float64, miss float64) Ratio {
-	least := m.leastVariance(a, b) / 2
+	standardError, freedom := welch(a, b, m.leastVariance(a, b)/2)
+	return ratioOf(a, b, standardError, freedom, miss)
+}
+
+// welch returns the standard error of the difference of two means. Each series has at least the variance least.
+func welch(a, b []float64, least float64) (standardError, freedom float64) {
 	na, nb := float64(len(a)), float64(len(b))
 	x, y := max(stats.Variance(a), least)/na, max(stats.Variance(b), least)/nb
-	freedom := (x + y) * (x + y) / (x*x/(na-1) + y*y/(nb-1))
-	return ratioOf(a, b, math.Sqrt(x+y), freedom, miss)
+	return math.Sqrt(x + y), (x + y) * (x + y) / (x*x/(na-1) + y*y/(nb-1))
+}
+
+// margin returns half the width of Student's interval.
+func margin(standardError, freedom, miss float64) float64 {
+	return standardError * stats.InvCDF(stats.TDist{V: freedom})(1-miss/2)
 }
 
 func ratioOf(a, b []float64, standardError, freedom, miss float64) Ratio {
 	base := stats.Mean(a)
 	q := Ratio{Value: math.Exp(stats.Mean(b) - base), High: math.Inf(1), Rounds: min(len(a), len(b)), Base: math.Exp(base)}
 	if q.hasInterval() {
-		factor := math.Exp(standardError * stats.InvCDF(stats.TDist{V: freedom})(1-miss/2))
+		factor := math.Exp(margin(standardError, freedom, miss))
 		q.Low, q.High = q.Value/factor, q.Value*factor
 	}
 	return q

@@ -167,7 +167,7 @@ func TestDiffOfEqualRuns(t *testing.T) {
 	random, wrong := rand.New(rand.NewPCG(1, 2)), 0
 	for range runs {
 		changes := changesBetween(named(focusedRun(random, 5, observed, 1)), named(focusedRun(random, 10, observed, 1)))
-		if slices.ContainsFunc(changes, func(c change) bool { return c.decided() }) {
+		if slices.ContainsFunc(changes, func(c change) bool { return c.clear }) {
 			wrong++
 		}
 	}

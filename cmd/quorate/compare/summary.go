@@ -33,7 +33,7 @@ type line struct {
 
 func summarize(r *Result, findings []Finding) summary {
 	s := summary{Violations: r.violations(), Recommendation: recommend(r, findings)}
-	for _, warning := range r.Warnings {
+	for _, warning := range r.allWarnings() {
 		s.Warnings = append(s.Warnings, "Warning: "+warning+".")
 	}
 	if r.Interrupted {
@@ -50,6 +50,26 @@ func summarize(r *Result, findings []Finding) summary {
 	return s
 }
 
+// allWarnings returns the warnings of the run, and one for each contender whose topic fell back.
+func (r *Result) allWarnings() []string {
+	out := slices.Clone(r.Warnings)
+	for c, contender := range r.Contenders {
+		if first, ok := r.firstFallback(c); ok {
+			out = append(out, fmt.Sprintf("a topic on %s fell back to in-sync replicas, first in round %d: %s; the ratios leave out those rounds",
+				contender.Label, first.Round+1, first.Why))
+		}
+	}
+	return out
+}
+
+func (r *Result) firstFallback(contender int) (Remark, bool) {
+	at := slices.IndexFunc(r.Fallbacks, func(m Remark) bool { return m.Contender == contender })
+	if at < 0 {
+		return Remark{}, false
+	}
+	return r.Fallbacks[at], true
+}
+
 // crowded reports whether there are too many pairs of columns to show each: five backends and isr make 15.
 func (r *Result) crowded() bool { return len(r.Contenders) > 3 }
 
@@ -62,21 +82,42 @@ func matchOf(r *Result, findings []Finding, a, b int) match {
 			continue
 		}
 		p := f.Pairs[at]
-		m.Lines = append(m.Lines, line{Ratio: p.Ratio, Claim: f.claim(p.Ratio), Meaning: f.meaning(p) + f.unrecovered(r, p)})
+		m.Lines = append(m.Lines, line{Ratio: p.Ratio, Claim: f.claim(p.Ratio), Meaning: f.explanation(r, p)})
 	}
 	return m
 }
 
+// explanation returns what follows the claim about a pair.
+func (f Finding) explanation(r *Result, p Pair) string {
+	if p.isVoid() {
+		return strings.Join(f.unrecovered(r, p), "; ")
+	}
+	parts := []string{f.meaning(p)}
+	for _, never := range f.unrecovered(r, p) {
+		parts = append(parts, fmt.Sprintf("%s, counted as %g s", never, f.limit))
+	}
+	return strings.Join(parts, "; ")
+}
+
 func (m Measure) claim(q Ratio) string {
+	if q.isVoid() {
+		return "no ratio for the " + m.Name
+	}
 	return fmt.Sprintf("%s times the %s%s", multiple(q.Value), m.Name, q.interval())
 }
 
 // interval returns the interval in parentheses after a blank, or "" if there is none.
 func (q Ratio) interval() string {
-	if !q.hasInterval() {
+	switch {
+	case !q.hasInterval():
 		return ""
+	case q.unknownDividend:
+		return fmt.Sprintf(" (%s or more)", multiple(q.Low))
+	case q.unknownDivisor:
+		return fmt.Sprintf(" (%s or less)", multiple(q.High))
+	default:
+		return fmt.Sprintf(" (%s to %s)", multiple(q.Low), multiple(q.High))
 	}
-	return fmt.Sprintf(" (%s to %s)", multiple(q.Low), multiple(q.High))
 }
 
 // meaning says whether a pair differs, and otherwise by how much it could.
@@ -85,12 +126,12 @@ func (m Measure) meaning(p Pair) string {
 	case !p.hasInterval():
 		return "no interval from " + phrase.Plural(p.Rounds, "round")
 	case p.leans():
-		return fmt.Sprintf("not certain, but %s by a factor of %s or more in all %d rounds; at most %s",
-			m.direction(p.Ratio), multiple(p.Consistent), p.Rounds, p.amount())
+		return fmt.Sprintf("not certain, but %s by a factor of %s or more in all %d rounds; %s",
+			m.direction(p.Ratio), multiple(p.Consistent), p.Rounds, p.atMost())
 	case m.couldMatter(p):
-		return "no clear difference; at most " + p.amount()
+		return "no clear difference; " + p.atMost()
 	case !p.decided():
-		return "no clear difference; at most " + p.amount() + ", too little to choose by"
+		return "no clear difference; " + p.atMost() + ", too little to choose by"
 	case !m.matters(p.Base, p.Value):
 		return m.direction(p.Ratio) + ", but too little to choose by"
 	default:
@@ -105,8 +146,8 @@ func (m Measure) direction(q Ratio) string {
 	return "worse"
 }
 
-// unrecovered names the columns of a pair that did not recover in some trials, or is "".
-func (f Finding) unrecovered(r *Result, p Pair) (text string) {
+// unrecovered names the columns of a pair that did not recover in some trials.
+func (f Finding) unrecovered(r *Result, p Pair) (out []string) {
 	var columns sharedTexts
 	for _, c := range []int{p.A, p.B} {
 		if n := r.nevers(f.Key, c); n > 0 {
@@ -114,9 +155,9 @@ func (f Finding) unrecovered(r *Result, p Pair) (text string) {
 		}
 	}
 	for _, c := range columns {
-		text += fmt.Sprintf("; %s never recovered in %s, counted as %g s", enumerate(c.labels), c.text, f.limit)
+		out = append(out, fmt.Sprintf("%s never recovered in %s", enumerate(c.labels), c.text))
 	}
-	return text
+	return out
 }
 
 // violations names each contender that violated a guarantee.

@@ -122,6 +122,9 @@ func TestRecommendation(t *testing.T) {
 	three := []string{"a", "b", "c"}
 	inMemoryRun := steady(6, figures{"commit_p50": {2, 1}})
 	inMemoryRun.Machine.Disk = inMemory
+	behind := steady(6, figures{"records_p50": {900, 3}})
+	behind.Warnings = []string{"one fell behind at 1000 records a second, so its latency includes a backlog; lower --rate"}
+	behind.Machine.Busy = 0.5
 	for _, tt := range []struct {
 		name string
 		r    *Result
@@ -148,12 +151,45 @@ func TestRecommendation(t *testing.T) {
 		{
 			"one lead is proven, and a similar one is not",
 			steady(3, figures{"records_mb": {100, 100, 200}}).add(freezeTopic, 0, 0.01, 0.01, 0.01).add(freezeTopic, 1, 0.004, 0.01, 0.025).add(freezeTopic, 2, 1, 1, 1),
-			"For topics, choose one or two for riding out a frozen follower; or isr for higher throughput. The outage with a frozen follower could still",
+			"For topics, choose one or two for riding out a frozen follower; or isr for higher throughput (still wide open: the outage with a frozen follower).",
+		},
+		{
+			"one of two measures is wide open", steady(3, figures{"commit_p50": {1, 1}}).add("outage_kill", 0, 1, 1, 1).add("outage_kill", 1, 0.7, 1, 1.4),
+			"For the metadata, either one or two will do (still wide open: the outage after a killed controller).",
+		},
+		{"the winner does not sync", steady(6, figures{"commit_p50": {2, 1}, "syncs": {100, 0}}), "For the metadata, choose two for faster commits. Do not choose two for speed"},
+		{
+			"the winner reports no syncs", steady(6, figures{"commit_p50": {2, 1}, "syncs": {100}, curve[0].key(): {1, 1}}),
+			"For the metadata, choose two for faster commits. Before you choose two, check",
+		},
+		{
+			"a backlog on a busy machine", behind, "For topics, choose two for lower latency. The latency of one includes a backlog, " +
+				"so repeat the run with a lower --rate before you choose by latency. The machine was not idle",
 		},
 		{"tmpfs", inMemoryRun, "For the metadata, choose two for faster commits. The data was in memory, so repeat the run on a disk before you rely on this."},
 	} {
 		if got := strings.Join(recommend(tt.r, judge(tt.r)), " "); !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestFallbacksAreLeftOut(t *testing.T) {
+	for _, tt := range []struct {
+		rounds []int
+		want   string
+	}{
+		{[]int{4, 5}, "Compared with one, two has:\n  1.00 times the throughput"},
+		{[]int{4, 0, 1, 2, 3, 5}, "This run has no figure for two contenders"},
+	} {
+		r := steady(6, figures{"records_mb": {100}}).add("records_mb", 1, 100, 100, 100, 100, 400, 400)
+		for _, round := range tt.rounds {
+			r.Fallbacks = append(r.Fallbacks, Remark{Measure: "records_mb", Contender: 1, Round: round, Why: "it stalled"})
+		}
+		got := summaryOf(r)
+		wantAll(t, got, tt.want, "Before you choose two for topics")
+		if !strings.HasPrefix(got, "Warning: a topic on two fell back to in-sync replicas, first in round 5: it stalled") {
+			t.Errorf("the warning does not come first:\n%s", got)
 		}
 	}
 }

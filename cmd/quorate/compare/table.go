@@ -125,13 +125,9 @@ func (r *Result) notes() []string {
 	} else if !r.Full {
 		out = append(out, fmt.Sprintf("this was the quick run (rounds: %d); --full measures more and for longer", r.Rounds))
 	}
-	for c, contender := range r.Contenders {
+	for _, contender := range r.Contenders {
 		if a := contender.Abilities; a != nil && a.NoTopics != "" {
 			out = append(out, fmt.Sprintf("%s has no figures for records: %s", contender.Label, a.NoTopics))
-		}
-		if at := slices.IndexFunc(r.Fallbacks, func(m Remark) bool { return m.Contender == c }); at >= 0 {
-			out = append(out, fmt.Sprintf("a topic on %s fell back to in-sync replicas, first in round %d: %s; the marked figures include that time",
-				contender.Label, r.Fallbacks[at].Round+1, r.Fallbacks[at].Why))
 		}
 	}
 	if note := r.partialNote(); note != "" {

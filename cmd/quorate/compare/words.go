@@ -64,6 +64,15 @@ func (s *sharedTexts) add(text, label string) {
 // enumerate joins one or more words as in "a, b and c".
 func enumerate(words []string) string { return join(words, "and") }
 
+// enumerateFirst is like enumerate, but ends with "more" after three words.
+func enumerateFirst(words []string) string {
+	const most = 3
+	if len(words) > most {
+		words = append(words[:most:most], "more")
+	}
+	return enumerate(words)
+}
+
 // join joins one or more words with commas, and the last one with a conjunction.
 func join(words []string, conjunction string) string {
 	last := len(words) - 1
@@ -85,8 +94,19 @@ func multiple(v float64) string {
 	}
 }
 
+// atMost says how large an undecided difference could be.
+func (q Ratio) atMost() string {
+	if math.IsInf(q.bound(), 1) {
+		return "it could be of any size"
+	}
+	return "at most " + q.amount()
+}
+
 // amount returns the largest difference that the interval allows. It rounds a percentage up, because it follows "at most".
 func (q Ratio) amount() string {
+	if math.IsInf(q.bound(), 1) {
+		return "any amount"
+	}
 	if q.bound() < 2 {
 		return fmt.Sprintf("%.0f %%", math.Ceil(100*max(q.High-1, 1-q.Low)))
 	}

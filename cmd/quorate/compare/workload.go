@@ -89,8 +89,14 @@ func (r *run) warnOfBacklog(v visit) {
 	if v.again {
 		column = len(r.result.Contenders)
 	}
-	warning := fmt.Sprintf("%s fell behind at %d records a second, so its latency includes a backlog; lower --rate", r.result.label(column), r.cfg.Workload.Rate)
+	warning := r.result.backlogWarning(column)
 	if !slices.Contains(r.result.Warnings, warning) {
 		r.result.Warnings = append(r.result.Warnings, warning)
 	}
+}
+
+// backlogWarning returns the warning that a column fell behind. A saved result has no other record of that, so its words
+// must not change.
+func (r *Result) backlogWarning(column int) string {
+	return fmt.Sprintf("%s fell behind at %d records a second, so its latency includes a backlog; lower --rate", r.label(column), r.Workload.Rate)
 }
