@@ -149,12 +149,13 @@ func (w *workload) checkRecords(ctx context.Context, merelySlow bool) {
 			}
 			aside := w.setAside()
 			for _, r := range cut {
+				stoppedTooEarly := w.stopped[r.from] && w.lacksCurrentFollower(l.to.topic)
 				switch {
 				case l.durable:
 					return &violation{acknowledgedIsDurable, anyPartition, fmt.Sprintf("%v acknowledged %s, which is cut", r.from.m, r.value)}
 				case !bytes.Contains(aside, []byte(r.value)):
 					return &violation{cutIsSetAside, anyPartition, fmt.Sprintf("%v acknowledged %s, which is lost although no leader crashed", r.from.m, r.value)}
-				case merelySlow && !(w.stopped[r.from] && w.lacksCurrentFollower(l.to.topic)):
+				case merelySlow && !stoppedTooEarly:
 					return &violation{slowKeepsRecords, anyPartition, fmt.Sprintf("%v acknowledged %s, which is cut although a follower had time to copy it", r.from.m, r.value)}
 				}
 			}
