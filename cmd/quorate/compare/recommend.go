@@ -128,7 +128,8 @@ func (c choice) unrecovered() (clauses []string) {
 	return clauses
 }
 
-// candidates returns the columns that remain if each is dropped that loses to another and leads it in nothing.
+// candidates returns the columns that remain if each is dropped that loses to another and leads it in nothing. One
+// that alone beats a remaining column stays, because the reader would otherwise not learn of that trade.
 func (c choice) candidates() []int {
 	isBehind := func(column, other int) bool {
 		loses := slices.ContainsFunc(c.findings, func(f Finding) bool { return f.beats(other, column) })
@@ -140,7 +141,22 @@ func (c choice) candidates() []int {
 	if len(left) == 0 { // they beat each other in a circle
 		return c.columns
 	}
-	return left
+	return slices.DeleteFunc(slices.Clone(c.columns), func(column int) bool {
+		return !slices.Contains(left, column) && !c.winsAlone(column, left)
+	})
+}
+
+// winsAlone reports whether a column clearly beats one of the others, in a measure in which none of them does that.
+func (c choice) winsAlone(column int, others []int) bool {
+	for _, f := range c.findings {
+		for _, loser := range others {
+			shared := slices.ContainsFunc(others, func(other int) bool { return f.beats(other, loser) })
+			if f.beats(column, loser) && !shared {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // reasons names the first measures in which a column loses to no rival, and leads one that is clearly beaten. So of two

@@ -154,6 +154,11 @@ func TestRecommendation(t *testing.T) {
 			"For topics, choose one or two for riding out a frozen follower; or isr for higher throughput (still wide open: the outage with a frozen follower).",
 		},
 		{
+			"a trade that is proven against only one of two",
+			steady(3, figures{freezeTopic: {0.01, 0.01, 1}}).add("records_mb", 0, 100, 100, 100).add("records_mb", 1, 90, 130, 210).add("records_mb", 2, 200, 200, 200),
+			"For topics, choose one or two for riding out a frozen follower; or isr for higher throughput",
+		},
+		{
 			"one of two measures is wide open", steady(3, figures{"commit_p50": {1, 1}}).add("outage_kill", 0, 1, 1, 1).add("outage_kill", 1, 0.7, 1, 1.4),
 			"For the metadata, either one or two will do (still wide open: the outage after a killed controller).",
 		},
