@@ -63,6 +63,7 @@ type habits struct {
 	late          int    // how many proposals a deposed leader keeps, and appends in its next term
 	window        int    // the most proposals of a group in flight; 0 is no limit
 	drops         int    // one proposal in so many is rejected, although its successors are appended
+	dropsSingly   bool   // but never two in a row
 	losesOutcomes int    // one commit in so many is reported as unknown, and fewer proposals are lost that way
 	keepsLead     bool   // it cannot transfer leadership
 }

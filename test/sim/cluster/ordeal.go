@@ -122,7 +122,7 @@ func (o ordeal) newPlan(s seed) plan {
 	if o.common() && o.is(slowsDown) {
 		// Each repeat of a dropped proposal takes two slow syncs. Drops in a row would exceed any limit on the outage.
 		for _, b := range p.backends {
-			b.habits.drops = 0
+			b.habits.dropsSingly = true
 		}
 	}
 	if o.victim == onlyNode {

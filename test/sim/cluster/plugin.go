@@ -42,15 +42,16 @@ type plugin struct {
 
 	// The fields below are guarded by q.mu.
 	replica
-	up        bool
-	err       error // why the plugin is permanently gone
-	lastExit  string
-	proposals []*proposal // sent by the host and not yet answered
-	shown     consensus.Leadership
-	newer     chan struct{} // closed and replaced when shown changes
-	changed   chan struct{} // closed and replaced whenever a call may be able to continue
-	wanted    uint64
-	wantedNow chan struct{} // closed and replaced when wanted changes
+	up          bool
+	err         error // why the plugin is permanently gone
+	lastExit    string
+	proposals   []*proposal // sent by the host and not yet answered
+	droppedLast bool        // the latest proposal was dropped
+	shown       consensus.Leadership
+	newer       chan struct{} // closed and replaced when shown changes
+	changed     chan struct{} // closed and replaced whenever a call may be able to continue
+	wanted      uint64
+	wantedNow   chan struct{} // closed and replaced when wanted changes
 }
 
 // ailments are the faults of a plugin's process.
@@ -229,7 +230,9 @@ func (p *plugin) accept() {
 				p.reject(next, err)
 				continue
 			}
-			if p.now(p.habits.drops) {
+			spared := p.habits.dropsSingly && p.droppedLast
+			p.droppedLast = p.now(p.habits.drops) && !spared
+			if p.droppedLast {
 				p.q.trace.add(p.m.String(), anyPartition, "%v drops proposal %d", p, next.Sequence)
 				dropped, p.sequence = cmp.Or(dropped, next), next.Sequence
 				p.reject(next, consensus.ErrOverloaded)
