@@ -205,6 +205,7 @@ var likelySeeds = map[string]int{
 	"a member without the partition does not hold its seal": 475,
 	"an entry waits for its slot":                           285,
 	"a follower joins at the high watermark":                70,
+	"a starting node copies a forsaken log":                 7327,
 }
 
 // TestGuards tests the simulation: without any one guard, some seed must violate an invariant.
