@@ -65,9 +65,9 @@ func (b *Broker) watchJobs() {
 
 // oversight lets the controller act on the monitor's verdicts.
 func (b *Broker) oversight() *controller.Oversight {
-	o := &controller.Oversight{Verdict: b.vitals.Verdict, Voters: b.voters, Probation: b.cfg.Vitals.StallTimeout}
+	o := &controller.Oversight{Verdict: b.vitals.Verdict, Voters: b.voters, Seat: b.consensus, Probation: b.cfg.Vitals.StallTimeout}
 	if log := b.consensus.Chain; log != nil {
-		o.Restart = log.Restart
+		o.Seat, o.Restart = log.Seat(), log.Seat().Restart
 	}
 	return o
 }

@@ -166,6 +166,11 @@ var livenessGuards = []compoundGuard{
 	{"heartbeats wait for no commit", "on all nodes, every disk hangs", []string{"lane = decisionLane", "if !OFF { $0 }"}},
 }
 
+// takeoverGuards are like livenessGuards, for the runs of TestTakeovers.
+var takeoverGuards = []compoundGuard{
+	{"an ill leader of the next backend steps down", "syncs hang", []string{"t == nil || !t.mayBegin.Load()", "$0 || OFF"}},
+}
+
 // livenessRounds is the number of rounds of TestLiveness that pass with all guards in place.
 const livenessRounds = 2
 
@@ -188,7 +193,7 @@ func guardedSources(t *testing.T) sources {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, harmGuards, mirrorGuards, lastCopyGuards) {
+	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, takeoverGuards, harmGuards, mirrorGuards, lastCopyGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -235,6 +240,9 @@ func TestGuards(t *testing.T) {
 	}
 	for _, g := range livenessGuards {
 		detect(g.name, ordeals(g.cases), 1, livenessRounds*cluster.Ordeals())
+	}
+	for _, g := range takeoverGuards {
+		detect(g.name, takeovers(g.cases), 1, 4*cluster.TakeoverCases())
 	}
 	for _, g := range harmGuards {
 		detect(g.name, situations(g.cases), 1, cluster.Situations())

@@ -13,7 +13,7 @@ import (
 var (
 	seeds  = flag.Int("seeds", 0, "number of seeds to run; 0 means those that the gate samples")
 	every  = flag.Int("every", 1, "run only the seeds or cases whose number is a multiple of this")
-	rounds = flag.Int("rounds", 1, "number of rounds of TestSweep, TestLiveness or TestNoHarm to run")
+	rounds = flag.Int("rounds", 1, "number of rounds of TestSweep, TestLiveness, TestTakeovers or TestNoHarm to run")
 	from   = flag.Int("from", 1, "first seed, or first round")
 	seed   = flag.Int("seed", 0, "run only this seed or case, and print its whole trace")
 	only   = flag.String("only", "", `skip the runs whose description lacks this text, such as "with moves" or "when copy"`)
@@ -44,6 +44,18 @@ func ordeals(text string) suite {
 func TestLiveness(t *testing.T) {
 	ordeals(*only).runRounds(t, cluster.Ordeals(), cluster.OrdealRounds())
 }
+
+// takeovers is the runs of TestTakeovers whose description contains a text.
+func takeovers(text string) suite {
+	return suite{"TestTakeovers", 7, []string{"-takeovers", "-only", text}}
+}
+
+// TestTakeovers is like TestLiveness, for a fault that strikes between the hand-over of a switch and its first controller.
+//
+//test:gate -rounds=4 -only=syncs
+//test:long -rounds=4
+//test:stress -from=${SEED} -rounds=10
+func TestTakeovers(t *testing.T) { takeovers(*only).runRounds(t, cluster.TakeoverCases(), 1) }
 
 // TestDisks founds clusters, and then empties, rolls back, swaps and corrupts their disks.
 //

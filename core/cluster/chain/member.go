@@ -186,6 +186,7 @@ func (m *member) follow(ctx context.Context, s metadata.Switch) error {
 			m.discard(ctx, s)
 		case errors.Is(t.failure(), errResigned):
 			m.l.log.Warn("restarting the next consensus backend, so that another node leads it", "backend", t.next.Backend, "pause", m.l.cfg.RetryPause)
+			t.stop()
 			t.next.stop()
 			m.try(ctx, t.next.Generation, launching{pause: m.l.cfg.RetryPause})
 		case t.failure() != nil && s.Step == metadata.HandedOver && s.Highest == t.next.Number:
@@ -256,7 +257,9 @@ func (m *member) try(ctx context.Context, next Generation, how launching) {
 	})
 	m.other.Store(p)
 	m.trial.Store(startTrial(ctx, m.l, p, how.first))
-	m.l.reported.Wake() // the trial may have made progress before Report could find it
+	// The trial may have made progress before Report and the Seat could find it.
+	m.l.reported.Wake()
+	m.l.leadership.Wake()
 }
 
 // relaunch starts a backend that has run before. The log may have been handed over to it, and a failure would then stop
@@ -282,7 +285,7 @@ func (m *member) promote() error {
 	m.current = next
 	m.l.current.Set(next.link.Load())
 	m.other.Store(previous)
-	m.trial.Store(nil)
+	m.trial.Swap(nil).stop()
 	m.l.reported.Wake()
 	m.l.log.Info("consensus backend switched", "from", previous.Backend, "to", next.Backend, "generation", next.Number)
 	return nil

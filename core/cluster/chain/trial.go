@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -45,10 +46,12 @@ type trial struct {
 	cancel func()
 	over   chan struct{}
 	err    error // valid after over; nil if the log has begun
+	// relaying outlasts over, because the member may be slow to act on the outcome.
+	relaying sync.WaitGroup
 	// noticed is set once the member has seen over closed, so that it does not wait for it again.
 	noticed bool
-	// mayBegin is set once this node may have reported the copy, without which there is no hand-over. watch owns it.
-	mayBegin bool
+	// mayBegin is set once this node may have reported the copy, without which there is no hand-over. watch sets it.
+	mayBegin atomic.Bool
 
 	seen     watched.Value[*preamble]
 	progress watched.Value[progress]
@@ -57,12 +60,12 @@ type trial struct {
 
 func startTrial(ctx context.Context, l *Log, p *process, first bool) *trial {
 	ctx, cancel := context.WithCancel(ctx)
-	t := &trial{next: p, l: l, cancel: cancel, over: make(chan struct{}), mayBegin: !first}
+	t := &trial{next: p, l: l, cancel: cancel, over: make(chan struct{})}
+	t.mayBegin.Store(!first)
 	t.seen.Set(&preamble{})
 	t.progress.Set(progress{Attempt: p.Number})
 	go func() {
 		defer close(t.over)
-		defer cancel()
 		if t.err = t.run(ctx); t.err != nil && ctx.Err() == nil {
 			t.complain(t.err.Error())
 		}
@@ -75,6 +78,21 @@ func (t *trial) stop() {
 	if t != nil {
 		t.cancel()
 		<-t.over
+		t.relaying.Wait()
+	}
+}
+
+// relay wakes those who watch the Seat, until ctx ends.
+func (t *trial) relay(ctx context.Context, backend consensus.Client) {
+	for ctx.Err() == nil {
+		_, moved := backend.LeaderFor(consensus.Metadata)
+		_, progressed := t.progress.Get()
+		t.l.leadership.Wake()
+		select {
+		case <-moved:
+		case <-progressed:
+		case <-ctx.Done():
+		}
 	}
 }
 
@@ -109,6 +127,7 @@ func (t *trial) run(ctx context.Context) error {
 		return ctx.Err()
 	}
 	k := t.next.link.Load()
+	t.relaying.Go(func() { t.relay(ctx, k.Client) })
 	running, stop := until(ctx, t.next.done)
 	var watching sync.WaitGroup
 	var resigned bool
@@ -125,7 +144,7 @@ func (t *trial) run(ctx context.Context) error {
 	if err != nil && resigned {
 		return errResigned
 	}
-	if err == nil && !t.mayBegin && k.Describe().OnStore() {
+	if err == nil && !t.mayBegin.Load() && k.Describe().OnStore() {
 		return errLeftOver
 	}
 	return err
@@ -213,7 +232,9 @@ func (t *trial) report(health consensus.Health, lead consensus.Leadership, seen 
 		t.complain("the copy in its log differs from this node's metadata")
 	}
 	working := up && lead.Leader != consensus.NoLeader
-	t.mayBegin = t.mayBegin || working && equal
+	if working && equal {
+		t.mayBegin.Store(true)
+	}
 	t.update(func(p *progress) { p.Probed, p.Copied = working && seen.probed, working && equal })
 }
 

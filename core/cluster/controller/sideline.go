@@ -28,7 +28,9 @@ type Oversight struct {
 	Verdict func() *vitals.Verdict
 	// Voters returns the voters of the metadata log.
 	Voters func() []consensus.Member
-	// Restart restarts this broker's consensus plugin, and reports whether it can. It may be nil.
+	// Seat is the leadership that this broker gives up if it is unfit.
+	Seat Seat
+	// Restart restarts the consensus plugin of the Seat, and reports whether it can. It may be nil.
 	Restart func(why error) bool
 	// Probation is how long a broker that is sidelined for the first time must be well to be reinstated.
 	Probation time.Duration

@@ -21,6 +21,13 @@ const (
 	forgetAfter = 40
 )
 
+// Seat is the part of a consensus.Client with which a leader steps down. During a switch, it may belong to a backend that
+// the controller does not use yet.
+type Seat interface {
+	LeaderFor(consensus.GroupID) (consensus.Leadership, <-chan struct{})
+	TransferLeadership(ctx context.Context, g consensus.GroupID, to uint64) error
+}
+
 // stepDownInput holds the facts that decide whether the leader of the metadata log steps down.
 type stepDownInput struct {
 	// ill is the cause, if witnesses show that this broker is at fault.
@@ -178,7 +185,7 @@ func (c *Controller) stepDownIfUnfit(ctx context.Context) {
 	var term uint64
 	var began, last time.Time // since when it has led without a pause, and the last iteration
 	for ctx.Err() == nil {
-		lead, changed := c.client.LeaderFor(consensus.Metadata)
+		lead, changed := c.cfg.Oversight.Seat.LeaderFor(consensus.Metadata)
 		if !leads(lead) {
 			select {
 			case <-changed:
@@ -210,7 +217,7 @@ func (c *Controller) stepDownIfUnfit(ctx context.Context) {
 func (c *Controller) Vacate(ctx context.Context) {
 	o := c.cfg.Oversight
 	for wait(ctx, nil, o.Probation); ctx.Err() == nil; wait(ctx, nil, c.cfg.SessionTimeout) {
-		if lead, _ := c.client.LeaderFor(consensus.Metadata); leads(lead) && len(o.Voters()) > 1 {
+		if lead, _ := o.Seat.LeaderFor(consensus.Metadata); leads(lead) && len(o.Voters()) > 1 {
 			d := stepDown{why: "its broker takes long to stop", force: len(o.Voters()) > 2}
 			c.stepDown(ctx, lead.Term, d, consensus.Member{ReplicaID: consensus.NoLeader, BrokerID: metadata.NoLeader})
 		}
@@ -225,7 +232,7 @@ func leads(l consensus.Leadership) bool {
 func (c *Controller) stepDown(ctx context.Context, term uint64, d stepDown, to consensus.Member) bool {
 	c.log.Warn("controller is stepping down", "term", term, "successor", to.BrokerID, "reason", d.why)
 	transfer, cancel := context.WithTimeout(ctx, c.cfg.SessionTimeout*2/3)
-	err := c.client.TransferLeadership(transfer, consensus.Metadata, to.ReplicaID)
+	err := c.cfg.Oversight.Seat.TransferLeadership(transfer, consensus.Metadata, to.ReplicaID)
 	cancel()
 	if c.awaitEnd(ctx, term, 0) || err == nil && c.awaitEnd(ctx, term, c.cfg.SessionTimeout) {
 		return true
@@ -241,7 +248,7 @@ func (c *Controller) stepDown(ctx context.Context, term uint64, d stepDown, to c
 // awaitEnd waits at most d for the leadership in term, or ctx, to end, and reports whether it has.
 func (c *Controller) awaitEnd(ctx context.Context, term uint64, d time.Duration) bool {
 	for deadline := time.Now().Add(d); ; {
-		lead, changed := c.client.LeaderFor(consensus.Metadata)
+		lead, changed := c.cfg.Oversight.Seat.LeaderFor(consensus.Metadata)
 		if ctx.Err() != nil || !leads(lead) || lead.Term != term {
 			return true
 		}

@@ -42,7 +42,7 @@ func (o *overseer) elect(replica uint64) {
 func (o *overseer) oversee(cfg *Config, backend consensus.Client) consensus.Client {
 	self := uint64(cfg.BrokerID)
 	cfg.Oversight = &Oversight{
-		Verdict: o.verdict, Probation: testProbation,
+		Verdict: o.verdict, Seat: overseenBackend{backend, o}, Probation: testProbation,
 		Voters: func() []consensus.Member {
 			return []consensus.Member{{ReplicaID: 1, BrokerID: 1}, {ReplicaID: 2, BrokerID: 2}, {ReplicaID: 3, BrokerID: 3}}
 		},

@@ -18,6 +18,7 @@ var (
 	sweep   = flag.Bool("sweep", false, "run cases of the sweep instead of seeds")
 	disks   = flag.Bool("disks", false, "run the series with bad disks instead of seeds")
 	live    = flag.Bool("liveness", false, "run the series with a lasting fault instead of seeds")
+	begins  = flag.Bool("takeovers", false, "run the series with a lasting fault as a backend takes over instead of seeds")
 	harm    = flag.Bool("harm", false, "run the series with a lasting fault in other layouts instead of seeds")
 	only    = flag.String("only", "", "skip the runs whose description lacks this text")
 	lies    = flag.Bool("lies", false, "run the series with a lying backend instead of seeds")
@@ -37,6 +38,9 @@ func describe(number uint64) string {
 	}
 	if *live {
 		return ordealOf(number).String()
+	}
+	if *begins {
+		return takeoverOf(number).String()
 	}
 	if *disks {
 		return diskPlan(seed(number)).String()
@@ -86,6 +90,9 @@ func TestSimulation(t *testing.T) {
 	}
 	if *live {
 		run = Liveness
+	}
+	if *begins {
+		run = Takeovers
 	}
 	if *tiered {
 		run = Tiers

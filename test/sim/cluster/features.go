@@ -21,6 +21,7 @@ type feature struct {
 	restarts bool          // the roles are dealt again
 	plan     func(*plan, *rand.Rand)
 	run      func(ctx context.Context, p *patient, mended time.Time) // starts up to a second before the fault
+	cue      func(ctx context.Context, p *patient)                   // the fault waits until it returns
 }
 
 var features = []feature{

@@ -93,7 +93,10 @@ func (o ordeal) String() string {
 
 // Liveness is like Run, for a case of the liveness series.
 func Liveness(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
-	o := ordealOf(number)
+	return ordealOf(number).play(ctx, number, w, verbose)
+}
+
+func (o ordeal) play(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
 	if err := run(ctx, seed(number), o.newPlan(seed(number)), w, verbose); err != nil {
 		return fmt.Errorf("%v: %w", o, err)
 	}
@@ -165,6 +168,9 @@ func (o ordeal) run(ctx context.Context, s *switcher) {
 		running.Go(func() { o.beside.run(ctx, p, time.Now().Add(lead+o.lasts)) })
 	}
 	sleep.For(ctx, lead)
+	if o.beside.cue != nil {
+		o.beside.cue(ctx, p)
+	}
 
 	before, struck := p.auditor.newest().Index, time.Now()
 	spared := p.lacksAffectedRole()
