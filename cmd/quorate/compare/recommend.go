@@ -80,10 +80,21 @@ func (c choice) sentence() string {
 	default:
 		advice = fmt.Sprintf("any of %s will do", enumerate(labels))
 	}
+	if c.lacksOutages() {
+		caveats = append(caveats, "outages were not measured")
+	}
 	if len(caveats) > 0 {
 		advice += " (" + strings.Join(caveats, "; ") + ")"
 	}
 	return fmt.Sprintf("For %s, %s.", c.subject, advice)
+}
+
+// lacksOutages reports whether --only or --skip has left the choice for the metadata with speeds alone.
+func (c choice) lacksOutages() bool {
+	has := func(question string) bool {
+		return slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Topic == question })
+	}
+	return !c.result.Focused && has(commits) && !has(outages)
 }
 
 // wideOpen returns a clause that names the measures which could still overturn the choice, if there are any: those that

@@ -131,12 +131,20 @@ func (m Measure) meaning(p Pair) string {
 	case m.couldMatter(p):
 		return "no clear difference; " + p.atMost()
 	case !p.decided():
-		return "no clear difference; " + p.atMost() + ", too little to choose by"
+		return "no clear difference; " + m.tooLittle(p) + ", too little to choose by"
 	case !m.matters(p.Base, p.Value):
 		return m.direction(p.Ratio) + ", but too little to choose by"
 	default:
 		return m.direction(p.Ratio)
 	}
+}
+
+// tooLittle bounds a difference that cannot matter. A large ratio of short times is given as a time.
+func (m Measure) tooLittle(p Pair) string {
+	if p.bound() >= negligible {
+		return fmt.Sprintf("it is under %g %s either way", m.least, m.Unit)
+	}
+	return p.atMost()
 }
 
 func (m Measure) direction(q Ratio) string {

@@ -76,18 +76,18 @@ func TestOneSummaryInEveryFormat(t *testing.T) {
 
 Compared with one, two has:
   1.15 times the throughput (1.13 to 1.17): better
-  1.00 times the latency (0.98 to 1.02): no clear difference; at most 2 %, too little to choose by
+  1.00 times the latency (0.98 to 1.02): no clear difference; it is at most 2 % either way, too little to choose by
   3.00 times the outage with a frozen follower (2.94 to 3.06): worse, but too little to choose by
-  1.00 times the metadata commit latency (0.98 to 1.02): no clear difference; at most 2 %, too little to choose by
+  1.00 times the metadata commit latency (0.98 to 1.02): no clear difference; it is at most 2 % either way, too little to choose by
 
 Compared with one, isr has:
   1.80 times the throughput (1.77 to 1.84): better
-  1.00 times the latency (0.98 to 1.02): no clear difference; at most 2 %, too little to choose by
+  1.00 times the latency (0.98 to 1.02): no clear difference; it is at most 2 % either way, too little to choose by
   150 times the outage with a frozen follower (147 to 153): worse
 
 Compared with two, isr has:
   1.57 times the throughput (1.54 to 1.60): better
-  1.00 times the latency (0.98 to 1.02): no clear difference; at most 2 %, too little to choose by
+  1.00 times the latency (0.98 to 1.02): no clear difference; it is at most 2 % either way, too little to choose by
   50 times the outage with a frozen follower (49 to 51): worse
 
 Workload: records of 1000 random bytes on 12 partitions, with the latency taken at 1000 records a second.
@@ -101,6 +101,10 @@ Recommendation:
 	for _, focused := range []bool{true, false} {
 		r := steady(6, example)
 		r.Focused, r.Machine.Busy = focused, 0.5
+		want := want
+		if !focused {
+			want = strings.Replace(want, "will do.", "will do (outages were not measured).", 1)
+		}
 		r.Warnings = []string{"the machine was busy: other programs used 50 % of its CPUs between turns"}
 		var table strings.Builder
 		if err := r.PrintTable(&table); err != nil || !strings.HasSuffix(table.String(), want) {
@@ -125,12 +129,15 @@ func TestRecommendation(t *testing.T) {
 	behind := steady(6, figures{"records_p50": {900, 3}})
 	behind.Warnings = []string{"one fell behind at 1000 records a second, so its latency includes a backlog; lower --rate"}
 	behind.Machine.Busy = 0.5
+	onlyCommits := steady(6, figures{"commit_p50": {1, 1}})
+	onlyCommits.Focused = false
 	for _, tt := range []struct {
 		name string
 		r    *Result
 		want string
 	}{
 		{"equals", steady(6, figures{"commit_p50": {1, 1}}), "For the metadata, either one or two will do." + holds},
+		{"only commits", onlyCommits, "For the metadata, either one or two will do (outages were not measured)." + holds},
 		{"certain but small", steady(6, figures{"commit_p50": {1, 1.03}}), "For the metadata, either one or two will do." + holds},
 		{"a winner", steady(6, figures{"commit_p50": {2, 1}}), "For the metadata, choose two for faster commits." + holds},
 		{
@@ -177,6 +184,11 @@ func TestRecommendation(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
+}
+
+func TestLargeRatioOfShortOutagesIsGivenAsATime(t *testing.T) {
+	r := steady(3, nil).add(freezeTopic, 0, 0.01, 0.01, 0.01).add(freezeTopic, 1, 0.008, 0.01, 0.012)
+	wantAll(t, summaryOf(r), "no clear difference; it is under 0.05 s either way, too little to choose by")
 }
 
 func TestFallbacksAreLeftOut(t *testing.T) {

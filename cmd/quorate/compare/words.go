@@ -99,7 +99,7 @@ func (q Ratio) atMost() string {
 	if math.IsInf(q.bound(), 1) {
 		return "it could be of any size"
 	}
-	return "at most " + q.amount()
+	return "it is at most " + q.amount() + " either way"
 }
 
 // amount returns the largest difference that the interval allows. It rounds a percentage up, because it follows "at most".

@@ -41,7 +41,7 @@ func (r restoreText) print(w io.Writer) error {
 		{r.Empty, "Partitions that start empty, because no node has their records (tiered ones get their uploads back, except for the last transactions)"},
 		{r.Offline, "Partitions without a leader, because only a lost node may have their records"},
 		{r.Behind, "Partitions whose newest records may be on a lost node or disk only"},
-		{r.OnBackend, "Partitions that start on in-sync replicas with the records of their consensus backend, and then return to it if it runs"},
+		{r.OnBackend, "These partitions keep their records, and use in-sync replicas until their consensus backend runs"},
 		{r.LeftBehind, "Topics that would return to " + r.FormerBackend + ", unless you set their quorate.replication to isr"},
 		{r.UnreadTopics, "Logs for topics that this node has set aside unread. The partitions have their records too, but after a power cut or the loss of a node, the last ones may be missing"},
 	} {
@@ -155,9 +155,13 @@ func (r restoreText) printNextSteps(w io.Writer) {
 	if voters := len(r.Nodes) - len(r.Observers); voters > restoreplan.UsualVoters {
 		fmt.Fprintf(w, "%d nodes vote now; quorate consensus demote makes learners of those beyond %d.\n", voters, restoreplan.UsualVoters)
 	}
-	who := "Start the nodes once all have finished. Below feature level 4, nodes that join later need"
-	if r.Pinned {
-		who = "Before it starts, this node needs"
+	setting := fmt.Sprintf("this in the config file:\n\n  consensus:\n    incarnation: %q", r.Incarnation)
+	switch {
+	case r.Pinned:
+		fmt.Fprintln(w, "Before it starts, this node needs", setting)
+	case r.JoinersPin:
+		fmt.Fprintln(w, "Start the nodes once all have finished. Nodes that join later need", setting)
+	default:
+		fmt.Fprintln(w, "Start the nodes once all have finished.")
 	}
-	fmt.Fprintf(w, "%s this in the config file:\n\n  consensus:\n    incarnation: %q\n", who, r.Incarnation)
 }

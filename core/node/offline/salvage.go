@@ -148,7 +148,7 @@ func latest(logs datadir.Generations, log *slog.Logger, read func(chain.Generati
 
 // errNeedsPeers is returned by readOwnLog for a replicated backend that is not a consensus.Salvager, and for one on
 // an external store.
-var errNeedsPeers = errors.New("this backend's log cannot be read without its peers")
+var errNeedsPeers = errors.New("this backend reads its log only while it runs with its peers or its store")
 
 // readOwnLog returns the metadata in a stopped node's log, whose files it leaves untouched.
 func (o Runner) readOwnLog(ctx context.Context, n stopped, log *slog.Logger) (survivor, error) {

@@ -75,8 +75,8 @@ func (db database) query(ctx context.Context, sql string, args ...any) (row, err
 	return rows[0], nil
 }
 
-// missing returns ErrMissing, unless the key is the head of a log in quorate_logs. Projects from before package stored
-// use that table, and a cluster whose executable was replaced must not take its log for lost or new.
+// missing returns ErrMissing, unless the log exists in the table quorate_logs. An earlier release of this backend keeps
+// its logs there. If this executable replaced that one by mistake, the cluster would otherwise think that its log is lost.
 func (db database) missing(ctx context.Context, key string) error {
 	log, _ := url.PathUnescape(strings.ReplaceAll(key, ".", "%")) // every dot in a key begins an escape
 	r, err := db.query(ctx, `SELECT array_agg(relname) AS keys FROM pg_class WHERE oid = to_regclass('quorate_logs')`)

@@ -10,7 +10,7 @@ import (
 )
 
 // A key has two rows: one with the value, and one with the version 0, which keeps the key from being created twice.
-// With the version in the index, no statement has to pass the dead rows that pile up during a long pg_dump.
+// The version is in the index so that statements can skip old rows, which accumulate during a long pg_dump.
 const schema = `CREATE TABLE quorate_store (key text COLLATE "C", version bigint, value bytea, PRIMARY KEY (key, version));
 	ALTER TABLE quorate_store ALTER value SET STORAGE EXTERNAL` // compression would slow every commit
 
