@@ -140,6 +140,31 @@ func TestLeaderThatMissesTheHandOverYields(t *testing.T) {
 	})
 }
 
+func TestSeatShowsTheNextBackendOnceItMayTakeOver(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		c.switchUntil(StepCopy)
+		n := c.node(3)
+		lead, changed := n.Seat().LeaderFor(consensus.Metadata)
+		equal(c, "the role before the copy", lead.Role, consensus.Follower)
+
+		c.fail(StepBegin, consensus.ErrOverloaded)
+		c.resume(StepCopy)
+		equal(c, "the step", n.image().Switch.Step, metadata.HandedOver)
+		equal(c, "the change is signalled", closed(changed), true)
+		equal(c, "the role in the log", leadership(n).Role, consensus.Follower)
+		lead, changed = n.Seat().LeaderFor(consensus.Metadata)
+		equal(c, "the role in the seat", lead.Role, consensus.LeaderReady)
+
+		c.ok(n.Seat().TransferLeadership(c.Context(), consensus.Metadata, 2))
+		pass(heartbeat)
+		equal(c, "the transfer is signalled", closed(changed), true)
+		lead, _ = n.Seat().LeaderFor(consensus.Metadata)
+		equal(c, "the leader", lead.Leader, 2)
+		c.resume(StepBegin)
+		c.wantSettled(1)
+	})
+}
+
 func TestLeaderYieldsOnlyToAnotherVoter(t *testing.T) {
 	for size, want := range map[int]string{1: "", 2: "transfer to 1"} {
 		inCluster(t, size, func(c *cluster) {

@@ -41,6 +41,7 @@ func (p *patient) checkLeaders(from uint64) {
 	if terms = slices.Compact(terms); len(terms)-1 > most && p.text != noController.text && !relaunched {
 		p.history.violate(leadersStay, anyPartition, "the metadata log went through the terms %v", terms)
 	}
+	noticed := p.noticedAt(images)
 	for t := range images[0].Topics() {
 		if strings.HasPrefix(t.Name, foundedPrefix) { // it may still be on its way to a loglet
 			continue
@@ -50,12 +51,12 @@ func (p *patient) checkLeaders(from uint64) {
 				continue
 			}
 			var leaders, affected []int32
-			for _, img := range images {
+			for n, img := range images {
 				now := img.Partition(t.ID, i)
 				if now.Leader != metadata.NoLeader || p.common() {
 					leaders = append(leaders, now.Leader)
 				}
-				if now.Leader != metadata.NoLeader && (now.OnLoglet() || !p.is(ofLoglets)) {
+				if n >= noticed && now.Leader != metadata.NoLeader && (now.OnLoglet() || !p.is(ofLoglets)) {
 					affected = append(affected, now.Leader)
 				}
 			}
@@ -64,6 +65,19 @@ func (p *patient) checkLeaders(from uint64) {
 			}
 		}
 	}
+}
+
+// noticedAt returns the first image from which the ill node must not get a partition back. If a feature changes leaders
+// itself, that is the last one before the node is sidelined: until then, the controller cannot know better.
+func (p *patient) noticedAt(images []*metadata.Image) int {
+	if !p.beside.elects {
+		return 0
+	}
+	sidelined := slices.IndexFunc(images, func(img *metadata.Image) bool {
+		b, ok := img.Broker(int32(p.ill.host))
+		return ok && b.Sidelined != ""
+	})
+	return max(sidelined-1, 0)
 }
 
 // returns reports whether the ill node has lost a partition and got it back.
