@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -21,6 +22,8 @@ const (
 	rejoinTime = 5 * time.Second
 	// steadyOutage is the longest that a client may wait once the cluster has got around the fault.
 	steadyOutage = 2 * time.Second
+	// downAfter is how long a leader must hang before a replica that is not in sync replaces it.
+	downAfter = 15 * time.Second
 )
 
 // role says which node an illness strikes.
@@ -277,6 +280,9 @@ func slowOutage(crawl time.Duration) time.Duration { return steadyOutage + 8*cra
 func (p *patient) watch(ctx context.Context, probes []*probe, struck time.Time) {
 	first, later := p.limits()
 	for sleep.For(ctx, 100*time.Millisecond) {
+		if p.beside.restarts && p.outage == diskOutage && p.leadsAlone() {
+			first = max(first, downAfter+p.beside.delay)
+		}
 		for _, each := range probes {
 			last, err := each.progress()
 			limit := first
@@ -289,6 +295,15 @@ func (p *patient) watch(ctx context.Context, probes []*probe, struck time.Time) 
 			}
 		}
 	}
+}
+
+// leadsAlone reports whether the ill node is the only in-sync replica of a partition of the probes that it leads. That
+// happens if it is the last to stop.
+func (p *patient) leadsAlone() bool {
+	t, _ := p.auditor.newest().Topic(isrTopic)
+	return slices.ContainsFunc(t.Partitions, func(each *metadata.Partition) bool {
+		return each.Leader == int32(p.ill.host) && len(each.ISR) == 1
+	})
 }
 
 // checkRejoins returns once every broker is in sync again.

@@ -267,8 +267,15 @@ func (f *founder) step(ctx context.Context) (err error) {
 // bornAlone reports whether a topic was created while only one broker was up, and has not gained a replica since. No other
 // can lead it, so the guarantees leave it out.
 func (f *founder) bornAlone(name string) bool {
-	t, ok := f.auditor.newest().Topic(name)
-	return ok && t.Partitions[0].PartitionEpoch == 0 && len(t.Partitions[0].Candidates()) == 1
+	alone := false
+	for _, img := range f.auditor.since(0) {
+		if t, ok := img.Topic(name); ok {
+			if alone = len(t.Partitions[0].Candidates()) == 1; !alone {
+				break
+			}
+		}
+	}
+	return alone
 }
 
 // work is a worker's step that succeeds when it receives records.
