@@ -203,8 +203,8 @@ func (o ordeal) run(ctx context.Context, s *switcher) {
 func (p *patient) lacksAffectedRole() bool {
 	img, ill := p.auditor.newest(), int32(p.ill.host)
 	switch {
-	case p.is(onController): // after a restart, another node may be the controller throughout
-		return p.beside.restarts
+	case p.is(onController): // after a restart or a hand-over, another node may be the controller throughout
+		return p.beside.restarts || img.Switch.Frozen() || img.Switch.Generation > 0
 	case p.is(onCoordinator): // a loglet's backend may have chosen another coordinator
 		offsets, _ := img.Topic(offsetsTopic)
 		return offsets.Partitions[0].Leader != ill
