@@ -181,7 +181,7 @@ func TestTopicsNeedAMajority(t *testing.T) {
 				}, topic))
 			}
 			must.NoError(t, errors.Join(<-write(), <-writeWeak()))
-			must.NoError(t, errors.Join(second.Kill(), third.Kill()))
+			killAndOutwaitPlugins(ctx, t, second, third)
 			waiting, waitingWeak := write(), writeWeak()
 			awaitNoLeader()
 			if len(waitingWeak) > 0 {
@@ -217,5 +217,20 @@ func TestTopicsNeedAMajority(t *testing.T) {
 			wantRecords(ctx, t, c, records)
 			awaitReplicated(ctx, t, c, topic)
 		})
+	}
+}
+
+// killAndOutwaitPlugins returns once nothing of the nodes can count towards a majority. A plugin outlives its killed
+// broker for a moment, in which it still stores and acknowledges entries.
+func killAndOutwaitPlugins(ctx context.Context, t *testing.T, nodes ...*lab.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		must.NoError(t, n.Kill())
+	}
+	for _, n := range nodes {
+		must.NoError(t, lab.Await(ctx, fmt.Sprintf("the plugins of node %d to exit", n.ID), func(context.Context) (bool, string) {
+			pids, err := n.Plugins()
+			return err == nil && len(pids) == 0, fmt.Sprint(pids, err)
+		}))
 	}
 }

@@ -173,7 +173,7 @@ func (c situation) run(ctx context.Context, in *cluster) {
 	stop()
 	running.Wait()
 	o.outlastFaults(ctx)
-	w.checkRecords(ctx, c.illness.is(slowsDown))
+	w.checkRecords(ctx, nodes[0], c.illness.is(slowsDown))
 }
 
 // A reign is a plugin's leadership in one term.

@@ -138,9 +138,9 @@ func (w *workload) use(ctx, using context.Context) {
 	running.Wait()
 }
 
-// checkRecords judges every acknowledged record that its partition no longer has. merelySlow says that the illness was
-// a slow disk. A record may then be cut only because its leader was stopped while its followers were behind.
-func (w *workload) checkRecords(ctx context.Context, merelySlow bool) {
+// checkRecords judges every acknowledged record that its partition no longer has. merelySlow says that the illness of
+// ill was a slow disk. A record may then be cut only because its leader was stopped while its followers were behind.
+func (w *workload) checkRecords(ctx context.Context, ill *machine, merelySlow bool) {
 	for _, l := range w.writers {
 		w.insist(ctx, func(context.Context) error {
 			cut, err := l.findCut()
@@ -149,7 +149,7 @@ func (w *workload) checkRecords(ctx context.Context, merelySlow bool) {
 			}
 			aside := w.setAside()
 			for _, r := range cut {
-				stoppedTooEarly := w.stopped[r.from] && w.lacksCurrentFollower(l.to.topic)
+				stoppedTooEarly := w.stopped[r.from] && w.lacksCurrentFollower(l.to.topic, r.from.m == ill)
 				switch {
 				case l.durable:
 					return &violation{acknowledgedIsDurable, anyPartition, fmt.Sprintf("%v acknowledged %s, which is cut", r.from.m, r.value)}
@@ -167,8 +167,8 @@ func (w *workload) checkRecords(ctx context.Context, merelySlow bool) {
 
 // lacksCurrentFollower reports whether a topic's leader may be stopped while all its followers are behind: the only one is
 // the slow node, or they are still copying the backlog.
-func (w *workload) lacksCurrentFollower(topic string) bool {
-	return topic == "two-followed" || topic == backlogTopic && w.hasBacklog
+func (w *workload) lacksCurrentFollower(topic string, slowNodeLeads bool) bool {
+	return topic == "two-followed" || topic == "two-led" && !slowNodeLeads || topic == backlogTopic && w.hasBacklog
 }
 
 // findCut returns the acknowledged records that the leader lacks. It fails until all replicas are in sync.
