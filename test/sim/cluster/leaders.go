@@ -32,6 +32,10 @@ func (p *patient) checkLeaders(from uint64) {
 	}
 	var terms []uint64
 	for n, img := range images {
+		// The next backend of a switch passes its leadership around until it hears of the hand-over. No controller has those terms.
+		if n > 0 && img.Switch.Step == metadata.HandedOver && images[n-1].Switch.Step == metadata.HandedOver {
+			continue
+		}
 		// While a second node restarts, no majority works. The backend may then elect leaders that commit only their first entry.
 		if n == 0 || img.Term == images[n-1].Term || img.Index > p.restartedAt.Load() {
 			terms = append(terms, img.Term)

@@ -28,6 +28,7 @@ func (w *witness) Subscribe(ctx context.Context, g consensus.GroupID, from uint6
 	if reached := w.position.Load(); from <= reached {
 		w.m.c.history.violate(positionsGrow, anyPartition, "%v reads from position %d after it reached %d", w.m, from, reached)
 	}
+	w.settled.Store(w.position.Load()) // a snapshot may have come last, and no entry may follow
 	return w.Client.Subscribe(ctx, g, from, func(b consensus.Batch) error {
 		for _, e := range b.Entries {
 			if w.m.c.plan.lie.misleadsImages() { // a misled controller proposes on its own history
