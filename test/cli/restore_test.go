@@ -65,7 +65,8 @@ func TestRestoreAfterTheClusterMovedOn(t *testing.T) {
 				if err := json.Unmarshal([]byte(got.stdout), &report); err != nil || got.err != nil {
 					t.Fatalf("node %d: %v, %v\n%s", id, got.err, err, got.stderr)
 				}
-				if !slices.Equal(report.Moved, []string{"moved-0"}) || (len(report.SetAside) == 1) != (id == 2) || report.Compared {
+				// The logs are gone, so the nodes compare the file with their own copies of the metadata.
+				if !slices.Equal(report.Moved, []string{"moved-0"}) || (len(report.SetAside) == 1) != (id == 2) || !report.Compared {
 					t.Errorf("node %d reports %s", id, got.stdout)
 				}
 				for _, d := range report.SetAside {

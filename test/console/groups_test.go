@@ -37,7 +37,7 @@ func TestGroups(t *testing.T) {
 	b.Go("groups?topic=payments")
 	equal(t, "the groups of a topic", b.Texts("#groups tbody th"), []string{"billing"})
 	b.Follow("billing")
-	b.Want("classic protocol", "billing-1", "billing-2", "payments 0 – 0 5 5")
+	b.Want("classic protocol", "billing-1", "billing-2", "payments 0 – 0 5 4") // the last record is in an open transaction
 }
 
 //test:long
