@@ -104,7 +104,7 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 
 	t.Log("a restore replaces them")
 	endNodes(ctx, t, c)
-	offline(ctx, t, c.Nodes(), 0, "return to it: alone-0, founded-0, mixed-0.", "snapshot", "restore", "--file", older)
+	offline(ctx, t, c.Nodes(), 0, "until their consensus backend runs: alone-0, founded-0, mixed-0.", "snapshot", "restore", "--file", older)
 	must.NoError(t, c.Start(ctx))
 	progress()
 	restored := savedOnLoglets(ctx, t, c, newer, topics...)

@@ -101,7 +101,11 @@ func (s *scene) set(settings ...string) {
 	for _, broker := range s.admin.SeedBrokers() {
 		must.NoError(s.t, lab.Await(s.ctx, name+"="+value, func(ctx context.Context) (bool, string) {
 			resp, err := req.RequestWith(ctx, broker)
-			return err == nil && len(resp.Resources[0].Configs) == 1 && *resp.Resources[0].Configs[0].Value == value, fmt.Sprint(resp, err)
+			if err != nil || len(resp.Resources[0].Configs) != 1 {
+				return false, fmt.Sprint(resp, err)
+			}
+			got := resp.Resources[0].Configs[0] // the broker's own setting may have the same value
+			return got.Source == kmsg.ConfigSourceGroupConfig && *got.Value == value, fmt.Sprint(got)
 		}))
 	}
 }
