@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/test/must"
@@ -215,6 +217,10 @@ func TestSlowControllerKeepsServing(t *testing.T) {
 		for n := range 24 { // each takes a sync
 			c.configure(ctx, "plain", "retention.bytes", fmt.Sprint(1<<30+n))
 		}
+		awaitPage(ctx, t, "/metrics", isSidelined, slow)
+		c.slowDisk(slow, 3*time.Second) // any other sidelined broker would hang up sooner
+		c.configureOn(ctx, slow, "plain", "retention.bytes", "-1")
+		c.slowDisk(slow, 1500*time.Millisecond)
 		says(ctx, t, c.Cluster, false, "start the voters that are down", "consensus", "transfer-leader")
 		if after, err := slow.Consensus(ctx); err != nil || after.Replica.Term != before.Replica.Term {
 			t.Fatalf("the term went from %d to %d: %v", before.Replica.Term, after.Replica.Term, err)
@@ -229,6 +235,21 @@ func TestSlowControllerKeepsServing(t *testing.T) {
 		c.slowDisk(slow, 0)
 		c.wantUsable(ctx)
 	})
+}
+
+// configureOn is like configure, but asks only this node, and only once.
+func (c tally) configureOn(ctx context.Context, n *lab.Node, topic, key, value string) {
+	c.t.Helper()
+	client, err := lab.Client(n.Client)
+	must.NoError(c.t, err)
+	defer client.Close()
+	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}},
+	}}}
+	resp, err := req.RequestWith(ctx, client.SeedBrokers()[0])
+	must.NoError(c.t, err)
+	must.NoError(c.t, kerr.ErrorForCode(resp.Resources[0].ErrorCode))
 }
 
 // Three stalls make the probation outlast the rest of the test.

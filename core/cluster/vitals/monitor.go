@@ -121,10 +121,14 @@ func (m *Monitor) Verdict() *Verdict { return m.verdict.Load() }
 func (m *Monitor) Lost() (why string, changed <-chan struct{}) { return m.lost.Get() }
 
 // Replaced reports whether the controller has fenced this broker, or has sidelined it and it has not recovered yet.
+// A sidelined broker that is still the controller has not been replaced: no other could change the metadata sooner.
 func (m *Monitor) Replaced() bool {
 	self, registered := m.node.Image().Broker(m.cfg.BrokerID)
 	if !registered || self.Fenced {
 		return true
+	}
+	if controller, ok := m.node.Controller(); ok && controller == self.ID {
+		return false
 	}
 	return self.Sidelined != "" && !m.Verdict().Well[self.ID]
 }
