@@ -62,7 +62,11 @@ func TestPackagedManual(t *testing.T) {
 	checkManual(t, dir)
 }
 
-var relativeLink = regexp.MustCompile(`\]\(([^:)#]+)(#[^)]*)?\)`)
+var (
+	relativeLink = regexp.MustCompile(`\]\(([^:)#]+)(#[^)]*)?\)`)
+	// goListing matches code, in which the call of a generic function looks like a link.
+	goListing = regexp.MustCompile("(?ms)^```go\\b.*?^```")
+)
 
 // checkManual expects the operator's pages, no test fixture, and no link that leads nowhere.
 func checkManual(t *testing.T, dir string) {
@@ -80,7 +84,7 @@ func checkManual(t *testing.T, dir string) {
 			return err
 		}
 		page, err := fs.ReadFile(manual, name)
-		for _, link := range relativeLink.FindAllStringSubmatch(string(page), -1) {
+		for _, link := range relativeLink.FindAllStringSubmatch(goListing.ReplaceAllString(string(page), ""), -1) {
 			if _, err := fs.Stat(manual, path.Join(path.Dir(name), link[1])); err != nil {
 				t.Errorf("%s links to a file outside the manual: %v", name, err)
 			}
