@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/consensus/consensustest/ports"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -101,6 +102,33 @@ func TestSignalsAllowTheNextDisk(t *testing.T) {
 				must.NoError(t, err)
 			}
 		}
+	})
+}
+
+// A node that has stopped looks well in the metadata until its session ends, and here that takes longer than the test.
+// Health must fail all the same. It must pass if only the client cannot reach the node.
+//
+//test:gate
+func TestHealthTellsAStoppedNodeFromAnUnreachableOne(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, Kafka: map[string]any{"broker.session.timeout.ms": 600_000}}, func(_ context.Context, t *testing.T, c tally) {
+		ctx := within(t, time.Minute)
+		observer := grow(ctx, t, c.Cluster, 1, "observer")[0] // it has no replica whose silence could show
+		awaitHealthy(ctx, t, c.Cluster)
+		health := []string{"cluster", "health", "--timeout", "5m", "-b", c.Node(1).Client}
+		must.NoError(t, observer.Pause())
+		says(ctx, t, c.Cluster, false, "broker 4 answers neither this client nor the controller", health...)
+		must.NoError(t, observer.Resume())
+
+		must.NoError(t, observer.Stop(ctx))
+		unused, err := ports.ReserveWith(1)
+		must.NoError(t, err)
+		t.Cleanup(func() { must.NoError(t, unused.Release()) })
+		must.NoError(t, observer.Edit(func(file map[string]any) {
+			file["listeners"].([]any)[0].(map[string]any)["advertise"] = fmt.Sprint("127.0.0.1:", unused.Numbers[0])
+		}))
+		must.NoError(t, observer.Start())
+		must.NoError(t, observer.AwaitReady(ctx))
+		says(ctx, t, c.Cluster, true, "not checked: broker 4 did not answer", append(health, "--wait")...)
 	})
 }
 

@@ -18,6 +18,7 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 		return nil
 	}
 	t.live.hear(b.ID, now)
+	t.live.noteBeat(b.ID, now)
 	t.live.apply(b.ID, req.CurrentMetadataOffset)
 	t.live.noteDiskEpoch(req)
 	t.live.support(b.ID, advertisedLevel(req))

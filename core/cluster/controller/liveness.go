@@ -23,6 +23,7 @@ type liveness struct {
 // contact is the known state of one broker's process.
 type contact struct {
 	heard   time.Time // last heartbeat or registration; initially the start of the term
+	beat    time.Time // last heartbeat from the process whose registration is committed; zero if none
 	knocked time.Time // last attempt to register, which does not renew the session of an earlier process
 	probed  time.Time // when the last probe began; zero if never
 	probing bool
@@ -64,6 +65,33 @@ func (l *liveness) hear(id int32, now time.Time) {
 	c := l.contactLocked(id)
 	c.heard, c.refused, c.hungUp = now, false, false
 	l.contacts[id] = c
+}
+
+// noteBeat records a heartbeat for HeartbeatAges.
+func (l *liveness) noteBeat(id int32, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := l.contactLocked(id)
+	c.beat = now
+	l.contacts[id] = c
+}
+
+// HeartbeatAges returns the time since the last heartbeat of each broker that has sent one to this active controller.
+// An image that is read afterwards has the registration of the process that sent it.
+func (c *Controller) HeartbeatAges() map[int32]time.Duration {
+	t := c.active.Load()
+	if t == nil {
+		return nil
+	}
+	t.live.mu.Lock()
+	defer t.live.mu.Unlock()
+	ages := map[int32]time.Duration{}
+	for id, contact := range t.live.contacts {
+		if !contact.beat.IsZero() {
+			ages[id] = time.Since(contact.beat)
+		}
+	}
+	return ages
 }
 
 // Suspect reports that a broker has closed its heartbeat connection, as a dying process does. The active

@@ -2,8 +2,10 @@ package status
 
 import (
 	"context"
+	"maps"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -21,15 +23,19 @@ type Vitals struct {
 	Backends *Backends
 	// MissingVote is as in causes.View.
 	MissingVote func() string
+	// HeartbeatAges is that of the controller.
+	HeartbeatAges func() map[int32]time.Duration
 	// CommitDir is the directory of the commit log.
 	CommitDir string
 }
 
 // View implements api.Vitals. It asks no other broker, and waits for no disk.
 func (v Vitals) View(ctx context.Context) causes.View {
+	ages := map[int32]time.Duration{}
+	maps.Copy(ages, v.HeartbeatAges()) // before the image, so that Index covers the senders' registrations
 	s, img, plugins := v.Status(), v.Image(), v.Backends.survey(ctx)
 	view := causes.View{
-		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, Lost: s.Lost, Sidelined: map[int32]string{},
+		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, HeartbeatAges: ages, Lost: s.Lost, Sidelined: map[int32]string{},
 		Cluster: v.Cluster(), Backends: plugins.backends, MissingVote: v.MissingVote(),
 		RefusedReload: v.Backends.Log.refusedReloads()[s.Broker],
 	}

@@ -21,6 +21,9 @@ type View struct {
 	Index uint64 `json:"index"`
 	// Leads reports that its replica leads the metadata log.
 	Leads bool `json:"leads,omitempty"`
+	// HeartbeatAges holds the time since each broker's last heartbeat, and is empty unless this one is the controller.
+	// It is nil if the broker is too old to report it.
+	HeartbeatAges map[int32]time.Duration `json:"heartbeat_ages_ns,omitzero"`
 	// Lost says why it sends clients away, or is empty.
 	Lost string `json:"lost,omitempty"`
 	// MissingVote says why the metadata log still lacks its vote, or is empty. Earlier releases leave it empty.

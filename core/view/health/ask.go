@@ -41,8 +41,10 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 		return f, fmt.Errorf("create a client for each broker: %w", err)
 	}
 	defer each.close()
+	began := time.Now()
 	f.Evidence = each.views(ctx, relay != nil)
 	dropForeignViews(&f.Evidence, f.Brokers)
+	f.Unheard = awaitHeartbeats(ctx, f.Evidence, began, each.poll)
 	// The client would ask any broker, also one that hangs or whose metadata is old.
 	var source kmsg.Requestor = client
 	if freshest, ok := f.Evidence.Freshest(); ok {

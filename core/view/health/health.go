@@ -93,8 +93,12 @@ type Facts struct {
 	MirrorsError error
 	// Evidence holds each broker's own view. The other facts come from the broker with the newest metadata.
 	Evidence causes.Evidence
-	Unseen   Unseen
+	// Unheard lists the brokers that did not answer, and from which no controller has had a heartbeat since.
+	Unheard []int32
+	Unseen  Unseen
 }
+
+func (f Facts) hasLeader() bool { return f.Quorum != nil && f.Quorum.LeaderID >= 0 }
 
 // rules lists all rules, most urgent first.
 var rules = []struct {
@@ -299,6 +303,8 @@ func brokersUnfenced(f Facts) (problems []string) {
 			known[b.NodeID] = fmt.Sprintf("broker %d is fenced, although it runs: the controller does not hear it, or it is just starting", b.NodeID)
 		case b.IsFenced:
 			known[b.NodeID] = fmt.Sprintf("broker %d is fenced: it is down, or just starting", b.NodeID)
+		case f.hasLeader() && slices.Contains(f.Unheard, b.NodeID): // without a leader, nobody takes heartbeats
+			known[b.NodeID] = fmt.Sprintf("broker %d answers neither this client nor the controller: it is down, or just starting", b.NodeID)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(known)) {

@@ -156,6 +156,12 @@ func TestJudge(t *testing.T) {
 			"metadata-voters warning: 2 of 3 voters available: no further voter may fail",
 			"brokers-unfenced failed: broker 3 is fenced: it is down, or just starting",
 		}},
+		{"a node has died, and is not fenced yet", func(f *Facts) { f.Unheard = []int32{3} }, false, []string{
+			"brokers-unfenced failed: broker 3 answers neither this client nor the controller: it is down, or just starting",
+		}},
+		{"no heartbeat without a leader", func(f *Facts) { f.Unheard, f.Quorum.LeaderID = []int32{3}, -1 }, false, []string{
+			"metadata-leader failed: the metadata log has no leader",
+		}},
 		{"a fenced broker answers", func(f *Facts) {
 			f.Brokers[2].IsFenced, f.Evidence.Views = true, map[int32]causes.View{3: {Broker: 3}}
 		}, false, []string{

@@ -124,7 +124,7 @@ func withUnchecked(found Finding, f Facts) Finding {
 func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 	isDenied := errors.Is(f.QuorumError, kerr.ClusterAuthorizationFailed)
 	denied, silent := when(isDenied, NeedsPermission), ofBrokers(f.Unseen.Silent, "%s"+noAnswer)
-	leaderless := when(!isDenied && (f.Quorum == nil || f.Quorum.LeaderID < 0), "without a leader, the metadata may be out of date")
+	leaderless := when(!isDenied && !f.hasLeader(), "without a leader, the metadata may be out of date")
 	// The metadata shows a broker's failure only once the controller has fenced it.
 	stale := cmp.Or(leaderless, silent)
 	topics := cmp.Or(denied, when(f.Unseen.Topics, "there may be topics that you may not describe"))

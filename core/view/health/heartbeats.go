@@ -1,0 +1,70 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/causes"
+)
+
+const (
+	// heartbeatWait is how long a broker that did not answer has for its next heartbeat. Kafka's interval is 2 s.
+	heartbeatWait = 5 * time.Second
+	// heartbeatPause is the interval between requests meanwhile.
+	heartbeatPause = 100 * time.Millisecond
+)
+
+// poll returns a broker's view, and the registered brokers that it knows.
+type poll func(ctx context.Context, broker int32) (causes.View, []kmsg.DescribeClusterResponseBroker, error)
+
+func (d direct) poll(ctx context.Context, broker int32) (causes.View, []kmsg.DescribeClusterResponseBroker, error) {
+	view, err := causes.Describe.Do(ctx, d.broker(broker), struct{}{})
+	if err != nil {
+		return view, nil, err
+	}
+	brokers, err := askBrokers(ctx, d.broker(broker))
+	return view, brokers, err
+}
+
+// awaitHeartbeats returns the brokers that did not answer, and have sent no heartbeat since began. That tells a broker
+// which has just died, and still looks well in the metadata, from one that only this client cannot reach.
+//
+// It renews the controller's view in e, so that the metadata which is read next is no older than the heartbeats.
+func awaitHeartbeats(ctx context.Context, e causes.Evidence, began time.Time, ask poll) (unheard []int32) {
+	unheard = slices.Clone(e.Unanswered)
+	controller, led := e.Leader()
+	if !led || len(unheard) == 0 {
+		return unheard
+	}
+	if e.Views[controller].HeartbeatAges == nil {
+		return nil // an earlier release cannot tell
+	}
+	ctx, cancel := patiently(ctx, heartbeatWait)
+	defer cancel()
+	for {
+		elapsed := time.Since(began) // before the request, so that its delay makes no heartbeat look newer
+		view, brokers, err := ask(ctx, controller)
+		if err != nil || view.Broker != controller || !view.Leads {
+			return unheard
+		}
+		e.Views[controller] = view
+		unheard = slices.DeleteFunc(unheard, func(id int32) bool {
+			age, sent := view.HeartbeatAges[id]
+			return sent && age < elapsed
+		})
+		looksWell := func(b kmsg.DescribeClusterResponseBroker) bool {
+			return !b.IsFenced && slices.Contains(unheard, b.NodeID)
+		}
+		if !slices.ContainsFunc(brokers, looksWell) {
+			return unheard
+		}
+		select {
+		case <-ctx.Done():
+			return unheard
+		case <-time.After(heartbeatPause):
+		}
+	}
+}
