@@ -62,7 +62,7 @@ var switchGuards = []compoundGuard{
 	{"a freeze has a time limit", "the wished backend", []string{"case s.elapsed < limit", "$0 || OFF && next.Step == metadata.Frozen"}},
 	{"a new leader that misses the hand-over yields", "when hand-over", []string{"case time.Since(waitingSince) >= handOverPatience", "$0 && !OFF"}},
 	{"heartbeats count during a freeze", "the wished backend", []string{
-		"t.live.hear(b.ID, now)\n\tt.live.apply", "if !OFF || !t.c.images.Current().Switch.Frozen() { t.live.hear(b.ID, now) }\n\tt.live.apply",
+		"t.live.hear(b.ID, now)", "if !OFF || !t.c.images.Current().Switch.Frozen() { $0 }",
 	}},
 }
 
