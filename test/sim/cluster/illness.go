@@ -32,6 +32,8 @@ const (
 	ofLoglets                         // the node can still lead a partition that is on no loglet
 	onCoordinator                     // it affects no other node
 	onMember                          // it affects only a member of a loglet
+	onFollower                        // it affects only a follower of a partition that is on no loglet
+	onLeader                          // it affects only a leader of a partition
 )
 
 func (i illness) is(t symptom) bool { return i.symptoms&t != 0 }
@@ -60,8 +62,8 @@ var illnesses = []illness{
 	stuck("the controller", onController, "controller.(*term).run"),
 	stuck("the heartbeat", 0, "controller.(*Registration).Run"),
 	stuck("the commit log", 0, "wal.(*Committer).runRound"),
-	stuck("every append as a leader", 0, "log.(*Log).AppendAsLeader"),
-	stuck("every fetcher", 0, "replica.(*fetcher).apply"),
+	stuck("every append as a leader", onLeader, "log.(*Log).AppendAsLeader"),
+	stuck("every fetcher", onFollower, "replica.(*fetcher).apply"),
 	stuck("every member of a loglet", onMember, "loglet.(*member).run"),
 	stuck("every coordinator", onCoordinator, "coordinator.(*Shard[...]).Run"),
 }

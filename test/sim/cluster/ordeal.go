@@ -215,6 +215,21 @@ func (p *patient) lacksAffectedRole() bool {
 			}
 		}
 		return true
+	case p.is(onFollower): // or off all partitions
+		return !anyPartitionIs(img, func(part *metadata.Partition) bool {
+			return part.Slot == nil && part.Leader != ill && slices.Contains(part.Replicas, ill)
+		})
+	case p.is(onLeader):
+		return !anyPartitionIs(img, func(part *metadata.Partition) bool { return part.Leader == ill })
+	}
+	return false
+}
+
+func anyPartitionIs(img *metadata.Image, such func(*metadata.Partition) bool) bool {
+	for topic := range img.Topics() {
+		if slices.ContainsFunc(topic.Partitions, such) {
+			return true
+		}
 	}
 	return false
 }
