@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -54,8 +53,7 @@ func ResolveGroup(ctx context.Context, adm *kadm.Client, name string, share bool
 func shareOffsets(ctx context.Context, adm *kadm.Client, name string) (kadm.ShareOffsets, error) {
 	groups, err := adm.DescribeShareGroupOffsets(ctx, name)
 	g := groups[name]
-	// The client does not export its error for a request that the broker lacks.
-	if errors.Is(g.Err, kerr.UnsupportedVersion) || err != nil && strings.Contains(err.Error(), "broker is too old") {
+	if errors.Is(g.Err, kerr.UnsupportedVersion) || failure.LacksAPI(err) {
 		err = failure.New("share groups need feature level 5; upgrade every node, then run quorate cluster upgrade", kerr.UnsupportedVersion)
 	}
 	if err = cmp.Or(err, g.Err, g.Offsets.Error()); err != nil {

@@ -163,7 +163,7 @@ func replace(ctx context.Context, t *testing.T, c *lab.Cluster, w *lab.Workload,
 	must.NoError(t, n.Start())
 	must.NoError(t, n.AwaitReady(ctx))
 	out, errs, err := c.Run(ctx, "cluster", "health", "--wait", "--timeout", "3m", "--bootstrap", strings.Join(c.Bootstrap(), ","))
-	if err != nil {
+	if err != nil || strings.Contains(out, "broker is too old") { // the client's error must not count as a broker's fault
 		t.Fatalf("cluster health: %v\n%s%s", err, out, errs)
 	}
 	for _, n := range c.Nodes() {

@@ -3,6 +3,7 @@ package failure
 import (
 	"errors"
 	"net"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,4 +21,10 @@ func IsUnavailable(err error) bool {
 // HasMembers reports whether a commit from outside a group was refused because the group has members.
 func HasMembers(err error) bool {
 	return errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.RebalanceInProgress)
+}
+
+// LacksAPI reports whether the client did not send a request because the broker does not offer it.
+// The client does not export that error.
+func LacksAPI(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "broker is too old")
 }

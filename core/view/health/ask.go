@@ -33,9 +33,11 @@ const (
 
 // Ask gathers the facts from a reachable cluster. relay is nil if the client dials the brokers itself.
 func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err error) {
-	if f.Brokers, err = askBrokers(ctx, client); err != nil {
+	cluster, err := askCluster(ctx, client)
+	if err != nil {
 		return f, err
 	}
+	f.Brokers = cluster.Brokers
 	each, err := connectEach(client, f.Brokers, relay)
 	if err != nil {
 		return f, fmt.Errorf("create a client for each broker: %w", err)
@@ -44,14 +46,15 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 	began := time.Now()
 	f.Evidence = each.views(ctx, relay != nil)
 	dropForeignViews(&f.Evidence, f.Brokers)
-	f.Unheard = awaitHeartbeats(ctx, f.Evidence, began, each.poll)
+	f.Unheard = awaitHeartbeats(ctx, f.Evidence, cluster.ControllerID, began, each.poll)
 	// The client would ask any broker, also one that hangs or whose metadata is old.
 	var source kmsg.Requestor = client
 	if freshest, ok := f.Evidence.Freshest(); ok {
 		source = each.broker(freshest.Broker)
-		if f.Brokers, err = askBrokers(ctx, source); err != nil {
+		if cluster, err = askCluster(ctx, source); err != nil {
 			return f, err
 		}
+		f.Brokers = cluster.Brokers
 	}
 	if f.Topics, f.Replication, err = askTopics(ctx, source); err != nil {
 		return f, fmt.Errorf("list topics: %w", err)
@@ -88,7 +91,7 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 	return f, err
 }
 
-func askBrokers(ctx context.Context, source kmsg.Requestor) ([]kmsg.DescribeClusterResponseBroker, error) {
+func askCluster(ctx context.Context, source kmsg.Requestor) (*kmsg.DescribeClusterResponse, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
 	cluster, err := req.RequestWith(ctx, source)
@@ -98,7 +101,7 @@ func askBrokers(ctx context.Context, source kmsg.Requestor) ([]kmsg.DescribeClus
 	if err != nil {
 		return nil, fmt.Errorf("list brokers: %w", err)
 	}
-	return cluster.Brokers, nil
+	return cluster, nil
 }
 
 // askTopics returns all topics, internal ones included, and how they are replicated.

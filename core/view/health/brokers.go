@@ -61,19 +61,24 @@ func (d direct) views(ctx context.Context, relayed bool) causes.Evidence {
 	for id := range d {
 		asked.Go(func() {
 			view, err := causes.Describe.Do(ctx, d.broker(id), struct{}{})
-			_, refused := errors.AsType[*kerr.Error](err)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
 			case err == nil && view.Broker == id:
 				e.Views[id] = view
-			case !refused && !errors.Is(err, storage.ErrUnsupported): // also if another broker has taken over its address
+			case !declined(err): // also if another broker has taken over its address
 				e.Unanswered = append(e.Unanswered, id)
 			}
 		})
 	}
 	asked.Wait()
 	return e
+}
+
+// declined reports whether a broker has answered, but is too old for a call or does not let this client make it.
+func declined(err error) bool {
+	_, refused := errors.AsType[*kerr.Error](err)
+	return refused || errors.Is(err, storage.ErrUnsupported)
 }
 
 // dropForeignViews counts a fenced broker as silent if another cluster answers at its address. A copy of a cluster has

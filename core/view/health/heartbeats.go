@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -21,32 +22,43 @@ const (
 type poll func(ctx context.Context, broker int32) (causes.View, []kmsg.DescribeClusterResponseBroker, error)
 
 func (d direct) poll(ctx context.Context, broker int32) (causes.View, []kmsg.DescribeClusterResponseBroker, error) {
+	if d[broker] == nil {
+		return causes.View{}, nil, fmt.Errorf("broker %d is not registered", broker)
+	}
 	view, err := causes.Describe.Do(ctx, d.broker(broker), struct{}{})
 	if err != nil {
 		return view, nil, err
 	}
-	brokers, err := askBrokers(ctx, d.broker(broker))
-	return view, brokers, err
+	cluster, err := askCluster(ctx, d.broker(broker))
+	if err != nil {
+		return view, nil, err
+	}
+	return view, cluster.Brokers, nil
 }
 
 // awaitHeartbeats returns the brokers that did not answer, and have sent no heartbeat since began. That tells a broker
 // which has just died, and still looks well in the metadata, from one that only this client cannot reach.
 //
+// It asks the controller that the metadata names, unless a view in e shows the leader. That view is missing if the
+// controller is too old for one, or if the client's link is slow.
+//
 // It renews the controller's view in e, so that the metadata which is read next is no older than the heartbeats.
-func awaitHeartbeats(ctx context.Context, e causes.Evidence, began time.Time, ask poll) (unheard []int32) {
+func awaitHeartbeats(ctx context.Context, e causes.Evidence, controller int32, began time.Time, ask poll) (unheard []int32) {
 	unheard = slices.Clone(e.Unanswered)
-	controller, led := e.Leader()
-	if !led || len(unheard) == 0 {
-		return unheard
+	if leader, led := e.Leader(); led {
+		controller = leader
 	}
-	if e.Views[controller].HeartbeatAges == nil {
-		return nil // an earlier release cannot tell
+	if controller < 0 || len(unheard) == 0 {
+		return unheard
 	}
 	ctx, cancel := patiently(ctx, heartbeatWait)
 	defer cancel()
 	for {
 		elapsed := time.Since(began) // before the request, so that its delay makes no heartbeat look newer
 		view, brokers, err := ask(ctx, controller)
+		if declined(err) || err == nil && view.HeartbeatAges == nil {
+			return nil // an earlier release cannot tell
+		}
 		if err != nil || view.Broker != controller || !view.Leads {
 			return unheard
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 // Broker 3 has not answered, and broker 1 is the controller.
@@ -20,6 +21,7 @@ func TestSilentBrokerNeedsANewHeartbeat(t *testing.T) {
 		name         string
 		beat, fenced time.Duration // since the start: when broker 3 sends its only heartbeat, and when it is fenced
 		change       func(*causes.View)
+		late         bool // the controller's first view has not arrived
 		err          error
 		unheard      bool
 		takes        time.Duration
@@ -31,6 +33,10 @@ func TestSilentBrokerNeedsANewHeartbeat(t *testing.T) {
 		{name: "a new controller has never heard it", beat: never, fenced: never, unheard: true, takes: heartbeatWait},
 		{name: "no broker leads", fenced: never, change: func(v *causes.View) { v.Leads = false }, unheard: true},
 		{name: "the controller fails", fenced: never, err: errors.New("EOF"), unheard: true},
+		{name: "the client's link is slow", beat: 150 * time.Millisecond, fenced: never, late: true, takes: 2 * heartbeatPause},
+		{name: "it has just died, and the link is slow", beat: -time.Millisecond, fenced: never, late: true, unheard: true, takes: heartbeatWait},
+		{name: "the controller has just died too", fenced: never, late: true, err: errors.New("EOF"), unheard: true},
+		{name: "a release without views", fenced: never, late: true, err: storage.ErrUnsupported},
 		{name: "an earlier release", fenced: never, change: func(v *causes.View) { v.HeartbeatAges = nil }},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -46,7 +52,10 @@ func TestSilentBrokerNeedsANewHeartbeat(t *testing.T) {
 				return v
 			}
 			e := causes.Evidence{Views: map[int32]causes.View{1: look()}, Unanswered: []int32{3}}
-			got := awaitHeartbeats(t.Context(), e, began, func(context.Context, int32) (causes.View, []kmsg.DescribeClusterResponseBroker, error) {
+			if tt.late {
+				clear(e.Views)
+			}
+			got := awaitHeartbeats(t.Context(), e, 1, began, func(context.Context, int32) (causes.View, []kmsg.DescribeClusterResponseBroker, error) {
 				return look(), []kmsg.DescribeClusterResponseBroker{{NodeID: 1}, {NodeID: 3, IsFenced: time.Since(began) >= tt.fenced}}, tt.err
 			})
 			if slices.Contains(got, 3) != tt.unheard || time.Since(began) != tt.takes {

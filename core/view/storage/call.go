@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/failure"
 )
 
 // The tagged fields of DescribeLogDirs. Brokers that do not know them ignore them.
@@ -36,6 +38,9 @@ func (c Call[Req, Resp]) Do(ctx context.Context, broker kmsg.Requestor, args Req
 	req.UnknownTags.Set(nameTag, []byte(c))
 	req.UnknownTags.Set(bodyTag, body)
 	resp, err := req.RequestWith(ctx, broker)
+	if failure.LacksAPI(err) { // the first release has no DescribeLogDirs
+		return result, ErrUnsupported
+	}
 	if err != nil {
 		return result, err
 	}
