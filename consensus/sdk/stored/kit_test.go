@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
@@ -47,6 +48,7 @@ func TestKitFindsAStoreThatRefusesLargeBatches(t *testing.T) {
 	slow.Test(t)
 	m := newMemory(0)
 	m.maxValue = 1536 << 10
+	m.largePut = 200 * time.Millisecond // entries share a batch only if they arrive while the store is busy
 	report := runKit(t, func() Driver[struct{}] { return m.driver(8 << 20) }, "39")
 	if strings.Contains(report.Results[0].Skipped, "stalls") {
 		t.Skip(report.Results[0].Skipped)

@@ -25,8 +25,9 @@ type memory struct {
 	data      map[string]versioned
 	random    *rand.Rand
 	faultRate float64
-	checksums bool // its versions are checksums, not numbers
-	maxValue  int  // it refuses larger values, unless this is 0
+	checksums bool          // its versions are checksums, not numbers
+	maxValue  int           // it refuses larger values, unless this is 0
+	largePut  time.Duration // the extra time that it takes for a value of over 512 KiB
 	revision  int
 
 	gets, puts, deletes int // the calls so far
@@ -105,6 +106,9 @@ func (m *memory) Get(ctx context.Context, key string) ([]byte, string, error) {
 }
 
 func (m *memory) Put(ctx context.Context, key string, value []byte, version string) (string, error) {
+	if len(value) > 512<<10 && !pause(ctx, m.largePut) {
+		return "", ctx.Err()
+	}
 	var next string
 	err := m.call(ctx, &m.puts, func() error {
 		if m.maxValue > 0 && len(value) > m.maxValue {
