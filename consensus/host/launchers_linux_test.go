@@ -275,7 +275,7 @@ func TestLauncherThatLeavesItsPluginIsNamed(t *testing.T) {
 	t.Parallel()
 	const cause = "its launcher exited and left it in the background"
 	dir, spec := launcher{shell: "./plugin &\nuntil rm leave 2>/dev/null; do sleep 0.05; done"}.install(t, servePlugin)
-	h := launch(t, spec)
+	h := launch(t, patientWithDeaths(spec))
 	term := leader(t, h, 0).Term
 	writeFile(t, dir+"/leave", "", 0o600)
 	term = leader(t, h, term).Term
