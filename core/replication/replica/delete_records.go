@@ -86,7 +86,7 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 	tick := time.NewTicker(lowWatermarkPoll)
 	defer tick.Stop()
 	for {
-		low, err := p.via().LowWatermark()
+		low, err := p.via().LowWatermark(offset)
 		if err == nil && low >= offset && p.start() < offset { // the partition has become tiered meanwhile
 			err = p.deleteTiered(ctx, offset)
 		}
@@ -102,7 +102,7 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 	}
 }
 
-func (r *inSyncReplicas) LowWatermark() (int64, error) {
+func (r *inSyncReplicas) LowWatermark(int64) (int64, error) {
 	l := r.leadership.Load()
 	if _, err := r.checkLeader(l, -1); err != nil {
 		return -1, err

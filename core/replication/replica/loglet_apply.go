@@ -204,10 +204,13 @@ func (c carried) MoveStart(offset int64, index uint64) error {
 		if offset > r.highWatermark.Load() {
 			return fmt.Errorf("records before offset %d are to be deleted, but only those before %d are committed", offset, r.highWatermark.Load())
 		}
-		if r.moved.index == 0 || r.host.loglets.SyncedByAll(r.slot.Loglet, r.moved.index) {
+		if offset <= r.moved.offset {
+			return nil
+		}
+		if r.syncedByAll(r.moved) {
 			r.moved.before = r.log.Start()
 		}
-		r.moved.offset, r.moved.index = max(r.moved.offset, offset), index
+		r.moved.offset, r.moved.index = offset, index
 		return nil
 	})
 }

@@ -403,6 +403,27 @@ func TestRecordsAreDeletedAtACheckpoint(t *testing.T) {
 	})
 }
 
+func TestOwnStartDoesNotAnswerAProposedDeletion(t *testing.T) {
+	for _, tt := range []struct {
+		name                   string
+		proposed, offset, want int64
+	}{
+		{"proposed", 2, 2, 1},
+		{"covered by a further one", 2, 1, 0},
+		{"nothing to delete", 2, 0, 2},
+		{"begun before the join", 0, 2, 2},
+	} {
+		asCarried(t, func(t *testing.T, p fixture, c carried) {
+			c.Show(loglet.View{Terms: 1, Leader: 1})
+			p.must(p.log.MoveStart(2))
+			p.onLoglet.proposed = tt.proposed
+			if low, err := p.via().LowWatermark(tt.offset); low != tt.want || err != nil {
+				t.Errorf("%s: got %d, %v; want %d", tt.name, low, err, tt.want)
+			}
+		})
+	}
+}
+
 func TestCompactionWaitsForEveryMember(t *testing.T) {
 	asCarried(t, func(t *testing.T, p fixture, c carried) {
 		p.must(commit(c, leaderBatch(2, 1, "c")))

@@ -22,15 +22,16 @@ type onLoglet struct {
 	image     *leadership // what the metadata says; nil once the partition has left
 	view      loglet.View // what this broker's member has applied; Terms is -1 until it says
 	inherited int32       // the epoch in which this broker carried its leadership into the loglet, or -1
+	proposed  int64       // the furthest start that this broker has proposed
 	moved     movedStart
 	onStore   bool // what the last Cut has said; one precedes the first Commit after a restart
 }
 
-// movedStart is the last deletion of records that this member has applied.
+// movedStart is the furthest deletion of records that this member has applied.
 type movedStart struct {
 	offset int64
 	index  uint64 // in the loglet
-	before int64  // the start that every member had reached by then
+	before int64  // this member's start when every member had last synced
 }
 
 func newOnLoglet(local *localReplica, slot metadata.Slot) *onLoglet {
@@ -140,6 +141,7 @@ func (r *onLoglet) DeleteRecords(l *leadership, offset int64) error {
 		return err
 	}
 	defer r.mu.Unlock()
+	r.proposed = max(r.proposed, offset)
 	pipeline.MoveStart(r.slot.Number, offset)
 	return nil
 }
@@ -161,7 +163,7 @@ func (r *onLoglet) Acked(a Appended, _ int16) (done bool, err error) {
 func (r *onLoglet) Compactable() int64 { return r.settled.Load() }
 
 // NearbyFollower does not know the followers' offsets. One that lacks the offset sends the consumer back. It may
-// lack tiered records permanently.
+// lack tiered records permanently, and those of a failed DeleteRecords until that is repeated.
 func (r *onLoglet) NearbyFollower(l *leadership, req ReadRequest) *int32 {
 	if req.Offset < r.bounds().needed() || req.Offset > r.highWatermark.Load() {
 		return nil
@@ -174,18 +176,32 @@ func (r *onLoglet) NearbyFollower(l *leadership, req ReadRequest) *int32 {
 	return nil
 }
 
-func (r *onLoglet) LowWatermark() (int64, error) {
+// LowWatermark stays below a proposed offset until every member has synced that deletion. This log's start proves
+// nothing: retention, or a DeleteRecords that failed before the join, may have moved it on this member alone.
+func (r *onLoglet) LowWatermark(offset int64) (int64, error) {
 	if _, err := r.checkLeader(r.leadership.Load(), -1); err != nil {
 		return -1, err
 	}
 	start := r.log.Start() // first, because MoveStart notes a deletion before it makes it
 	r.mu.Lock()
-	moved := r.moved
+	moved, proposed := r.moved, r.proposed
 	r.mu.Unlock()
-	if moved.index == 0 || r.host.loglets.SyncedByAll(r.slot.Loglet, moved.index) {
-		return start, nil
+	low, synced := start, r.syncedByAll(moved)
+	if !synced {
+		low = moved.before
 	}
-	return moved.before, nil
+	switch {
+	case offset == 0 || synced && moved.offset >= offset:
+		return low, nil
+	case offset > proposed: // the request began before the join, which waited for the followers' starts
+		return low, nil
+	}
+	return min(low, offset-1), nil
+}
+
+// syncedByAll reports whether every live member has made a deletion durable.
+func (r *onLoglet) syncedByAll(moved movedStart) bool {
+	return moved.index == 0 || r.host.loglets.SyncedByAll(r.slot.Loglet, moved.index)
 }
 
 // Synced does nothing, because the backend's log makes records durable.

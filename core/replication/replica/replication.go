@@ -38,7 +38,8 @@ type replication interface {
 	// NearbyFollower returns a follower in a consumer's rack that the leader l may send it to, or nil.
 	NearbyFollower(l *leadership, r ReadRequest) *int32
 	// LowWatermark returns the smallest log start among the live or electable replicas. Only the leader knows it.
-	LowWatermark() (int64, error)
+	// The result is below offset until they have all deleted the records before it.
+	LowWatermark(offset int64) (int64, error)
 }
 
 // heldError means that nothing was written, and that the caller should try again with the next leadership. If the
