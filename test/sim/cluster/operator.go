@@ -177,11 +177,9 @@ func (o operator) checkDisks() error {
 func (c *cluster) commonLog(partition target, start int64) (first []entry, err error) {
 	var firstBytes []byte
 	for i, m := range c.machines {
-		batches, err := m.batches(c.auditor.newest(), partition)
-		batches = batchesFrom(batches, start)
-		log, damaged := decodeEntries(batches)
-		if err := cmp.Or(err, damaged); err != nil {
-			return nil, fmt.Errorf("read %v on %v: %w", partition, m, err)
+		batches, log, err := c.logOn(m, partition, start)
+		if err != nil {
+			return nil, err
 		}
 		if i == 0 {
 			first, firstBytes = log, batches
@@ -194,6 +192,17 @@ func (c *cluster) commonLog(partition target, start int64) (first []entry, err e
 		}
 	}
 	return first, nil
+}
+
+// logOn returns what one disk has of a partition from an offset on, as bytes and as records.
+func (c *cluster) logOn(m *machine, partition target, start int64) (batches []byte, log []entry, err error) {
+	batches, err = m.batches(c.auditor.newest(), partition)
+	batches = batchesFrom(batches, start)
+	log, damaged := decodeEntries(batches)
+	if err := cmp.Or(err, damaged); err != nil {
+		return nil, nil, fmt.Errorf("read %v on %v: %w", partition, m, err)
+	}
+	return batches, log, nil
 }
 
 // batchesFrom drops the batches that end before an offset.

@@ -29,6 +29,7 @@ type incarnation struct {
 	id           [16]byte
 	acknowledged []entry
 	start        int64 // acknowledged
+	doubtful     int64 // the highest start of a request that failed; some replicas may have moved to it
 }
 
 func (r *recycler) step(ctx context.Context) error {
@@ -96,10 +97,12 @@ func (r *recycler) trim(ctx context.Context, leader int32, start int64) error {
 		err = errorOf(resp.Topics[0].Partitions[0].ErrorCode)
 	}
 	r.trace.add(r.name, otherPartition, "asks broker %d to delete the records before %d: %v", leader, start, err)
-	if err == nil {
-		r.current.start = max(r.current.start, start)
+	if err != nil {
+		r.current.doubtful = max(r.current.doubtful, start)
+		return err
 	}
-	return err
+	r.current.start = max(r.current.start, start)
+	return nil
 }
 
 func (r *recycler) delete(ctx context.Context) error {
@@ -136,7 +139,10 @@ func (r *recycler) check(ctx context.Context) error {
 	if start > r.highest {
 		return &violation{acknowledgedIsDurable, otherPartition, fmt.Sprintf("the log starts at %d, although only records before %d were deleted", start, r.highest)}
 	}
-	log, err := r.commonLog(target{recycledTopic, 0}, start)
+	if _, err := r.commonLog(target{recycledTopic, 0}, max(start, r.current.doubtful)); err != nil {
+		return &violation{replicasAgree, otherPartition, err.Error()}
+	}
+	_, log, err := r.logOn(r.machines[leader-1], target{recycledTopic, 0}, start)
 	if err != nil {
 		return &violation{replicasAgree, otherPartition, err.Error()}
 	}
