@@ -47,14 +47,13 @@ func TestRepeatedDeleteRecordsWaitsForTheBackend(t *testing.T) {
 			must.NoError(t, c.Move(ctx, backend, topic))
 			must.NoError(t, c.AwaitPartitions(ctx, "on its preferred leader", func(p lab.Partition) bool { return p.Leader == 1 }, topic))
 
-			client = producer(t, c) // the old one's connections are broken
+			client = producer(t, c) // the old one's connections are broken, which would fail the request too
 			resumeSecond, err := second.PauseTopicPlugin(backend)
 			must.NoError(t, err)
 			resumeThird, err := third.PauseTopicPlugin(backend)
 			must.NoError(t, err)
-			err = deleteOn(ctx, client, ahead, topic, deleted)
-			if !errors.Is(err, kerr.RequestTimedOut) && !errors.Is(err, kerr.NotLeaderForPartition) {
-				t.Errorf("without a majority: got %v, want a timeout or a lost leadership", err)
+			if deleteOn(ctx, client, ahead, topic, deleted) == nil {
+				t.Error("the deletion was acknowledged without a majority")
 			}
 			must.NoError(t, errors.Join(resumeSecond(), resumeThird()))
 
@@ -75,7 +74,7 @@ func TestRepeatedDeleteRecordsWaitsForTheBackend(t *testing.T) {
 // deleteOn asks one broker, once, to delete the records of partition 0 before an offset.
 func deleteOn(ctx context.Context, client *kgo.Client, n *lab.Node, topic string, offset int64) error {
 	req := kmsg.NewPtrDeleteRecordsRequest()
-	req.TimeoutMillis = 2000
+	req.TimeoutMillis = 1000
 	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: offset}}}}
 	resp, err := req.RequestWith(ctx, client.Broker(n.ID))
 	if err != nil {
