@@ -22,7 +22,7 @@ func TestChartAfterLostVolumes(t *testing.T) {
 	survivor := k.volume(0)
 	k.whileDown(func() {
 		k.loseVolumes(1, 2)
-		k.run("kubectl delete pod quorate-0")
+		k.deletePods(0)
 		must.NoError(t, os.Rename(survivor, survivor+".away"))
 	}, 1, 2)
 	k.awaitLog("an absent founder may have the cluster", 1, 2)

@@ -116,7 +116,8 @@ func (k *kubernetes) wantNoFailedHook() {
 // whileDown deletes some pods, and keeps their successors from starting until f returns.
 func (k *kubernetes) whileDown(f func(), indexes ...int) {
 	k.t.Helper()
-	k.run("kubectl cordon " + machineName + " && kubectl delete pod" + eachPod(" ", indexes))
+	k.run("kubectl cordon " + machineName)
+	k.deletePods(indexes...)
 	f()
 	k.run("kubectl uncordon " + machineName)
 }
@@ -124,7 +125,24 @@ func (k *kubernetes) whileDown(f func(), indexes ...int) {
 // loseVolumes gives some pods new volumes.
 func (k *kubernetes) loseVolumes(indexes ...int) {
 	k.t.Helper()
-	k.run("kubectl delete pvc --wait=false" + eachPod(" data-", indexes) + " && kubectl delete pod" + eachPod(" ", indexes))
+	k.run("kubectl delete pvc --wait=false" + eachPod(" data-", indexes))
+	k.deletePods(indexes...)
+}
+
+// deletePods deletes some pods at once, and waits until they are gone. It waits by their ids, because kubectl's own wait
+// can miss a deletion, and then hangs on the successor of the same name.
+func (k *kubernetes) deletePods(indexes ...int) {
+	k.t.Helper()
+	var ids []string
+	for _, i := range indexes {
+		ids = append(ids, k.field(i, "metadata.uid"))
+	}
+	k.run("kubectl delete pod --wait=false" + eachPod(" ", indexes))
+	k.run(fmt.Sprintf(`while true; do
+		present=$(kubectl get pods -o jsonpath='{.items[*].metadata.uid}')
+		[[ $present =~ %s ]] || break
+		sleep 0.3
+	done`, strings.Join(ids, "|")))
 }
 
 func eachPod(prefix string, indexes []int) (names string) {
@@ -137,7 +155,7 @@ func eachPod(prefix string, indexes []int) (names string) {
 // replacePods deletes all pods at once, and waits until their successors run.
 func (k *kubernetes) replacePods(indexes ...int) {
 	k.t.Helper()
-	k.run("kubectl delete pod" + eachPod(" ", indexes))
+	k.deletePods(indexes...)
 	k.await("kubectl wait --timeout 0 --for=jsonpath='{.status.phase}'=Running" + eachPod(" pod/", indexes))
 }
 
