@@ -134,12 +134,24 @@ func (l *Log) SaveSnapshot(ctx context.Context, g consensus.GroupID, m consensus
 	return errObserver
 }
 
-// Snapshot implements consensus.Client.
+// Snapshot implements consensus.Client. It stops waiting for the origin of a log that is replaced meanwhile, because
+// that log may never deliver again.
 func (l *Log) Snapshot(ctx context.Context, g consensus.GroupID) (consensus.SnapshotMeta, io.ReadCloser, error) {
-	if k, _ := l.current.Get(); k != nil {
-		return k.Snapshot(ctx, g)
+	for {
+		k, replaced := l.current.Get()
+		if k == nil {
+			return consensus.SnapshotMeta{}, nil, errObserver
+		}
+		if k.origin.Load() != nil {
+			return k.Snapshot(ctx, g)
+		}
+		reading, stop := until(ctx, replaced)
+		_, err := k.locate(reading, nil)
+		stop()
+		if err != nil && !closed(replaced) {
+			return consensus.SnapshotMeta{}, nil, err
+		}
 	}
-	return consensus.SnapshotMeta{}, nil, errObserver
 }
 
 // SnapshotWanted implements consensus.Client.

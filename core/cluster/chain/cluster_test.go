@@ -380,7 +380,7 @@ func (n *node) Launch(_ context.Context, g Generation, mode consensus.OpenMode) 
 }
 
 func (n *node) open(g Generation) *fakeBackend {
-	b := &fakeBackend{Fake: n.c.log(g.Number).Replica(uint64(n.id)), n: n, generation: g.Number, crash: make(chan struct{})}
+	b := &fakeBackend{Fake: n.c.log(g.Number).Replica(uint64(n.id)), n: n, generation: g.Number, crash: make(chan struct{}), dropped: make(chan struct{})}
 	b.SetDown(false)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -414,6 +414,7 @@ type fakeBackend struct {
 	n          *node
 	generation uint64
 	crash      chan struct{}         // closing it fails the backend permanently
+	dropped    chan struct{}         // closed when unused is set
 	state      watched.Value[string] // replaces the state in Health
 	unused     atomic.Bool           // it was stopped with ErrLogUnused
 }
@@ -425,8 +426,22 @@ func (b *fakeBackend) Run(ctx context.Context) error {
 	case <-ctx.Done():
 		b.unused.Store(errors.Is(context.Cause(ctx), consensus.ErrLogUnused))
 		b.n.note("stop", b.generation)
+		if b.unused.Load() {
+			close(b.dropped)
+		}
 		return nil
 	}
+}
+
+// Subscribe fails once a switch has stopped the backend, as that of a plugin does.
+func (b *fakeBackend) Subscribe(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
+	running, stop := until(ctx, b.dropped)
+	defer stop()
+	err := b.Fake.Subscribe(running, g, from, handle)
+	if ctx.Err() == nil && running.Err() != nil {
+		return consensus.ErrShuttingDown
+	}
+	return err
 }
 
 func (b *fakeBackend) Describe() consensus.Description {

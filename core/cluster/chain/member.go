@@ -63,7 +63,8 @@ func (l *Log) locateCurrent(ctx context.Context) error {
 	for ctx.Err() == nil {
 		k, replaced := l.current.Get()
 		if k != nil && k.origin.Load() == nil {
-			if _, err := k.locate(ctx, nil); err != nil && ctx.Err() == nil {
+			// A switch may retire this log, and stop its backend, before the origin has been read.
+			if _, err := k.locate(ctx, nil); err != nil && ctx.Err() == nil && !closed(replaced) {
 				return fmt.Errorf("read the start of the metadata log of %s: %w", k.Backend, err)
 			}
 			l.leadership.Wake()

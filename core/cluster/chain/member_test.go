@@ -160,6 +160,23 @@ func TestTroubleWithThePreviousLogStopsNothing(t *testing.T) {
 	})
 }
 
+// A restarted node may follow a switch to its end before it has found the origin of the old log.
+func TestRetiringAnUnreadLogStopsNothing(t *testing.T) {
+	inCluster(t, 3, func(c *cluster) {
+		c.switchTo("new")
+		c.fail(StepBegin, consensus.ErrOverloaded)
+		c.wish("old")
+		pass(heartbeat)
+		n := c.node(2)
+		n.stop()
+		n.backend(1).SetPaused(true)
+		n.start()
+		c.resume(StepBegin)
+		c.ok(n.failure())
+		c.wantSettled(2)
+	})
+}
+
 func TestObserverJoinsALaterGeneration(t *testing.T) {
 	inCluster(t, 3, func(c *cluster) {
 		c.switchTo("new")
