@@ -12,6 +12,9 @@ import (
 	"github.com/rogpeppe/go-internal/lockedfile"
 )
 
+// Previous is the commit of the newest release, the only one whose nodes may share a cluster with this version.
+const Previous = "06776868"
+
 // ErrNoHistory is returned when the clone is too shallow to have a released commit.
 var ErrNoHistory = errors.New("the released commit is not in this repository")
 
