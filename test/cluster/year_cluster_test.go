@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
@@ -27,7 +25,7 @@ const (
 
 // What prepare has found.
 var (
-	yearBinary          string // of yearRelease
+	yearBinary          string // of the previous release
 	yearSite            *network.Site
 	errRelease, errSite error
 )
@@ -35,7 +33,7 @@ var (
 func init() {
 	prepare = func() {
 		if yearWanted() {
-			yearBinary, errRelease = releases.Binary(yearRelease, "../../bin/releases") // no module can be fetched in the site
+			yearBinary, errRelease = releases.Binary(releases.Previous, "../../bin/releases") // no module can be fetched in the site
 			yearSite, errSite = network.Enter()
 		}
 	}
@@ -57,7 +55,7 @@ func yearSettings() map[string]any {
 	return settings
 }
 
-// found starts the released version, with each node on its own host, and the workloads that it supports.
+// found starts the previous release, with each node on its own host, and the workloads.
 func (y *year) found(ctx context.Context) {
 	if errSite != nil || errors.Is(errRelease, releases.ErrNoHistory) {
 		y.t.Skipf("SKIPPED, and so not tested: a year of operations: %v", cmp.Or(errSite, errRelease))
@@ -72,13 +70,12 @@ func (y *year) found(ctx context.Context) {
 	}
 	outside := lab.Options{Backend: "solo", Nodes: 1, Hosts: map[int]string{1: lan.SiteAddress()}, Kafka: map[string]any{"wal.segment.bytes": 1 << 20}}
 	y.source, y.partner = start(y.t, outside), newCluster(y.t, outside)
+	y.store = y.t.TempDir()
 	y.c = newCluster(y.t, lab.Options{
 		Backend: *yearBackend, Nodes: yearNodes, Hosts: lan.Hosts(), Gated: true, Kafka: yearSettings(),
 		SnapshotEntries: 200, RetainEntries: 50, TopicLimits: map[string]any{"checkpoint_interval": "5s", "max_lag_time": "5s"},
 		Amend: y.amend, Launch: y.launch, Login: y.keys.administrator(),
 	})
-	y.store = filepath.Join(y.c.Dir, "objects")
-	y.must(os.Mkdir(y.store, 0o700))
 	for _, n := range y.c.Nodes() {
 		n.Binary = yearBinary
 		y.keys.issue(n.ID, y.c.Hosts[n.ID])
@@ -114,9 +111,11 @@ func (y *year) amend(n *lab.Node, file map[string]any) {
 	consensus := file["consensus"].(map[string]any)
 	consensus["timing"] = map[string]any{"heartbeat": "250ms", "election_timeout": "1500ms"}
 	consensus["backends"] = map[string]any{"etcd-raft": small, "hashicorp-raft": small}
-	if y.upgraded {
-		y.addNewKeys(file)
-	}
+	file["tiering"] = map[string]any{"url": "file://" + y.store}
+	file["mirror"] = map[string]any{"sources": map[string]any{
+		yearSource:  map[string]any{"bootstrap": y.source.Bootstrap()},
+		yearPartner: map[string]any{"bootstrap": y.partner.Bootstrap(), "refresh": "1s"},
+	}}
 	if cluster := file["cluster"].(map[string]any); cluster["join"] == true { // its first seeds may have been removed
 		seeds := map[int]string{}
 		for _, other := range n.Others() {
@@ -124,15 +123,6 @@ func (y *year) amend(n *lab.Node, file map[string]any) {
 		}
 		cluster["peers"] = seeds
 	}
-}
-
-// addNewKeys adds what the released version does not know to a config file.
-func (y *year) addNewKeys(file map[string]any) {
-	file["tiering"] = map[string]any{"url": "file://" + y.store}
-	file["mirror"] = map[string]any{"sources": map[string]any{
-		yearSource:  map[string]any{"bootstrap": y.source.Bootstrap()},
-		yearPartner: map[string]any{"bootstrap": y.partner.Bootstrap(), "refresh": "1s"},
-	}}
 }
 
 // stop stops nodes at the same time. Each must exit with code 0.

@@ -21,7 +21,6 @@ func (y *year) upgrade(ctx context.Context) {
 		y.quorate(ctx, "config validate %s", n.ConfigFile())
 		y.stop(ctx, n)
 		n.Binary = binary
-		y.must(n.Edit(y.addNewKeys))
 		y.must(lab.StartNodes(ctx, n))
 		y.awaitHealthy(ctx)
 		if i == killAfter {
@@ -31,10 +30,8 @@ func (y *year) upgrade(ctx context.Context) {
 			y.awaitProgress(ctx)
 		}
 	}
-	y.upgraded = true
 	y.quorate(ctx, "cluster upgrade --dry-run")
 	y.quorate(ctx, "cluster upgrade")
-	y.startNewWorkloads(ctx)
 	y.moveTopics(ctx)
 	y.backUp(ctx)
 }

@@ -23,9 +23,6 @@ var (
 	yearSteps   = flag.String("year.steps", "", "the only steps that TestYear takes after the upgrade, as NAME or NAME:NUMBER from a timeline, with commas")
 )
 
-// yearRelease is the commit on which the cluster begins.
-const yearRelease = "1f3c9c68"
-
 // TestYear upgrades a secure cluster of five nodes under every kind of workload, and then takes it through the
 // operators' procedures and through faults, in an order derived from the seed. After each step the cluster must be
 // clean, and every workload must make progress.
@@ -72,7 +69,6 @@ type year struct {
 	lastID    int    // node ids are never reused
 	restores  int    // numbers the location of backups
 	store     string // the directory for tiered topics
-	upgraded  bool   // all config files may have the new version's keys
 
 	flows []*flow
 	chain *chain

@@ -37,7 +37,7 @@ func (y *year) createTopic(ctx context.Context, topic, settings string) {
 	y.quorate(ctx, "topic create %s --partitions %d --replicas 3 %s", topic, yearPartitions, settings)
 }
 
-// startWorkloads starts the workloads that the released version supports. No client is restarted for any step.
+// startWorkloads starts the workloads. No client is restarted for any step.
 func (y *year) startWorkloads(ctx context.Context) {
 	shop := y.keys.application(shopUser)
 	y.createTopic(ctx, inSyncTopic, "")
@@ -54,12 +54,9 @@ func (y *year) startWorkloads(ctx context.Context) {
 	for _, topic := range compactedTopics {
 		y.quorate(ctx, "topic alter %s --config segment.bytes=32768 --config delete.retention.ms=%d", topic, tombstoneTime.Milliseconds())
 	}
-}
 
-// startNewWorkloads starts the workloads that need the upgrade.
-func (y *year) startNewWorkloads(ctx context.Context) {
 	y.createTopic(ctx, tieredTopic, "--config remote.storage.enable=true --config local.retention.bytes=65536")
-	y.startFlow(tieredTopic, y.keys.application(shopUser), 4096)
+	y.startFlow(tieredTopic, shop, 4096)
 
 	y.must(y.source.CreateTopic(ctx, y.source.Node(1), mirroredTopic, yearPartitions, 1, nil))
 	y.quorate(ctx, "mirror create %s --topics %s", yearSource, mirroredTopic)
