@@ -199,6 +199,7 @@ kafka:
   replica.high.watermark.checkpoint.interval.ms: 5000 # Time between writes of the high watermarks to disk.
   replica.selector.class: "" # Set it to have consumers read from an in-sync replica whose node/rack is their client.rack. Otherwise they read from the leader.
   unclean.leader.election.enable: false # Whether a replica outside the ISR may become leader when no other can. This loses records.
+  feature.level.delay.ms: 3600000 # How long this node must have run a new release before the feature level rises, which ends the time for a rollback. -1 holds the level until 'quorate cluster upgrade'.
   auto.leader.rebalance.enable: true # Whether leadership returns to a partition's preferred leader, its first replica, once it is back in sync.
   leader.imbalance.check.interval.seconds: 300 # Time between checks for partitions that are not led by their preferred leader.
   leader.imbalance.per.broker.percentage: 10 # Has no effect, as in Kafka: every check rebalances all eligible partitions.

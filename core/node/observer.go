@@ -78,9 +78,6 @@ func (p *participant) startReplica(ctx context.Context, log *chain.Log, observin
 // recordAdded records a replica that the cluster expects, and first the log that it must open.
 func recordAdded(dir *datadir.Dir, id uint64, g observer.Generation) (datadir.Replica, error) {
 	r := datadir.Replica{ID: id, Origin: datadir.Joined, State: datadir.ReplicaAdded}
-	if g.Backend == "" { // below feature level 4, the config file has to match the cluster
-		return r, dir.SetReplica(r)
-	}
 	if err := dir.SetGenerations(chain.State{Current: chainGeneration(g), Highest: g.Number}); err != nil {
 		return r, err
 	}

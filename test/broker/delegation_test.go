@@ -40,11 +40,11 @@ type pair struct {
 	frozen, dead atomic.Bool
 }
 
-func startPair(t *testing.T, level int16, change func(*broker.Config)) *pair {
+func startPair(t *testing.T, change func(*broker.Config)) *pair {
 	t.Helper()
 	log := consensustest.NewFakeCluster(2)
 	log.Elect(1, 1)
-	payload, err := metadata.EncodeRecords([]metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: level}})
+	payload, err := metadata.EncodeRecords([]metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}})
 	must.NoError(t, err)
 	data := consensus.Envelope{ExpectedTerm: 1, Sequence: 1, Payload: payload}.Append(nil)
 	must.NoError(t, log.Replica(1).Propose(t.Context(), consensus.Proposal{Group: consensus.Metadata, Term: 1, Sequence: 1, Data: data}).Err)
@@ -157,7 +157,7 @@ func (p *pair) fetchError(t *testing.T, client *kgo.Client, broker int) error {
 
 func TestDelegatedClients(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, metadata.DelegationLevel, nil)
+	p := startPair(t, nil)
 	p.fill(t, "orders", 2, time.Now())
 
 	t.Run("a group consumes from both brokers", func(t *testing.T) {
@@ -265,7 +265,7 @@ func (s fetchSent) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 
 func TestDelegatedClientsHaveQuotasAndLimits(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, metadata.DelegationLevel, func(c *broker.Config) { c.Server.MaxConnectionsPerIP = 20 })
+	p := startPair(t, func(c *broker.Config) { c.Server.MaxConnectionsPerIP = 20 })
 	p.fill(t, "orders", 1, time.Now())
 	_, err := p.adm.AlterClientQuotas(p.ctx, []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("root")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1}},
@@ -301,7 +301,7 @@ func (p *pair) anyBrokerAnswers(t *testing.T) {
 
 func TestDelegationToABrokerThatIsDown(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, metadata.DelegationLevel, nil)
+	p := startPair(t, nil)
 	ask := func(client *kgo.Client) error {
 		_, err := kmsg.NewPtrMetadataRequest().RequestWith(p.ctx, client.Broker(2))
 		return err
@@ -324,14 +324,4 @@ func TestDelegationToABrokerThatIsDown(t *testing.T) {
 	p.anyBrokerAnswers(t)
 	p.frozen.Store(false)
 	until(p.ctx, t, "broker 2 is used again", func() bool { return ask(connected) == nil })
-}
-
-func TestDelegationBelowItsFeatureLevel(t *testing.T) {
-	t.Parallel()
-	p := startPair(t, metadata.DelegationLevel-1, nil)
-	_, err := kmsg.NewPtrMetadataRequest().RequestWith(p.ctx, p.root.Broker(2))
-	if !errors.Is(err, delegate.ErrFeatureLevel) || !strings.Contains(err.Error(), "quorate cluster upgrade") {
-		t.Errorf("got %v, want advice to upgrade", err)
-	}
-	p.anyBrokerAnswers(t)
 }

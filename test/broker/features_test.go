@@ -30,7 +30,7 @@ func TestFeatures(t *testing.T) {
 			t.Errorf("finalized: %+v, want group.version 1", versions.FinalizedFeatures)
 		}
 		if len(versions.SupportedFeatures) == 0 || versions.SupportedFeatures[0].Name != metadata.FeatureName ||
-			versions.SupportedFeatures[0].MinVersion != metadata.FirstFeatureLevel || versions.SupportedFeatures[0].MaxVersion != metadata.LatestFeatureLevel {
+			versions.SupportedFeatures[0].MinVersion != metadata.LowestServedLevel || versions.SupportedFeatures[0].MaxVersion != metadata.LatestFeatureLevel {
 			t.Errorf("supported: %+v", versions.SupportedFeatures)
 		}
 		if len(versions.FinalizedFeatures) == 0 || versions.FinalizedFeatures[0].Name != metadata.FeatureName ||

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/history"
 	"github.com/quorate/quorate/core/view/lag"
 	"github.com/quorate/quorate/test/must"
@@ -41,7 +40,7 @@ func (p *pair) lags(t *testing.T) (lags history.Lags) {
 
 func TestHistoryOfTwoBrokers(t *testing.T) {
 	t.Parallel()
-	p := startPair(t, metadata.DelegationLevel, nil)
+	p := startPair(t, nil)
 	h, written := p.brokers[0].History(), time.Now().Add(-time.Hour).Truncate(time.Millisecond) // as in a record: no monotonic reading
 	p.fill(t, "orders", 5, written)
 	p.fill(t, "secret", 1, written.Add(-time.Hour))

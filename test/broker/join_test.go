@@ -32,7 +32,7 @@ func freeAddress(t *testing.T) string {
 }
 
 // startJoinable starts a single broker whose backend supports that many members.
-func startJoinable(t *testing.T, address string, maxMembers int, level int16) *testBroker {
+func startJoinable(t *testing.T, address string, maxMembers int) *testBroker {
 	t.Helper()
 	fake := consensustest.NewFakeCluster(maxMembers).Replica(1)
 	fake.Elect(1)
@@ -43,7 +43,7 @@ func startJoinable(t *testing.T, address string, maxMembers int, level int16) *t
 		_, err = fake.ChangeMembers(t.Context(), consensus.Metadata, members.ConfigIndex, []consensus.Change{remove})
 		must.NoError(t, err)
 	}
-	payload, err := metadata.EncodeRecords([]metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: level}})
+	payload, err := metadata.EncodeRecords([]metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}})
 	must.NoError(t, err)
 	data := consensus.Envelope{ExpectedTerm: 1, Sequence: 1, Payload: payload}.Append(nil)
 	must.NoError(t, fake.Propose(t.Context(), consensus.Proposal{Group: consensus.Metadata, Term: 1, Sequence: 1, Data: data}).Err)
@@ -55,7 +55,7 @@ func startJoinable(t *testing.T, address string, maxMembers int, level int16) *t
 // A backend without room gets observers. They read the log on the cluster listener only, because it holds credentials.
 func TestObserver(t *testing.T) {
 	address := freeAddress(t)
-	leader := startJoinable(t, address, 1, metadata.ObserversLevel)
+	leader := startJoinable(t, address, 1)
 	ctx := within(t, 30*time.Second)
 	cfg := testConfig(t, 2)
 	cfg.ClusterBind, cfg.ReplicaAddress, cfg.Peers = freeAddress(t), "node:7101", map[int32]string{1: address}
@@ -104,17 +104,9 @@ func TestObserver(t *testing.T) {
 }
 
 func TestJoin(t *testing.T) {
-	for _, level := range []int16{metadata.ObserversLevel - 1, metadata.ObserversLevel} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			t.Parallel()
-			testJoin(t, level)
-		})
-	}
-}
-
-func testJoin(t *testing.T, level int16) {
+	t.Parallel()
 	address := freeAddress(t)
-	b := startJoinable(t, address, 9, level)
+	b := startJoinable(t, address, 9)
 	ctx := within(t, 30*time.Second)
 	log := slog.New(slog.DiscardHandler)
 	newcomer := func(id int32, cluster string) membership.Node {
@@ -128,8 +120,8 @@ func testJoin(t *testing.T, level int16) {
 	if first.Replica != 2 || len(first.Members) != 2 || first.Members[1].Address != "node:7101" {
 		t.Errorf("got %+v, want replica 2", first)
 	}
-	if named := first.Generation.Backend != ""; named != (level >= metadata.ObserversLevel) {
-		t.Errorf("got the generation %+v at level %d", first.Generation, level)
+	if first.Generation.Backend != "fake" {
+		t.Errorf("got the generation %+v", first.Generation)
 	}
 	// The node never started. When it asks again, it gets a new id that replaces the first.
 	second, err := membership.Join(ctx, newcomer(2, "test"), log)
@@ -145,12 +137,9 @@ func testJoin(t *testing.T, level int16) {
 		}
 	}
 	watcher := newcomer(5, "test")
-	waiting, giveUp := context.WithCancelCause(ctx)
-	defer giveUp(nil)
-	watcher.Role, watcher.Waiting = membership.Observer, giveUp
-	got, _ := membership.Join(waiting, watcher, log)
-	if reason := fmt.Sprint(context.Cause(waiting)); got.Observer == strings.Contains(reason, "observers need feature level 4") || got.Observer != (level >= metadata.ObserversLevel) {
-		t.Errorf("an observer at level %d: got %+v, %s", level, got, reason)
+	watcher.Role = membership.Observer
+	if got, err := membership.Join(ctx, watcher, log); err != nil || !got.Observer {
+		t.Errorf("got %+v, %v, want an observer", got, err)
 	}
 	impatient, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -13,7 +13,6 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/test/must"
 )
@@ -26,7 +25,7 @@ type scraped struct {
 
 func startScraped(t *testing.T, change func(*broker.Config, *admin.Config)) *scraped {
 	s := &scraped{}
-	s.pair = startPair(t, metadata.DelegationLevel, func(c *broker.Config) {
+	s.pair = startPair(t, func(c *broker.Config) {
 		cfg := admin.DefaultConfig()
 		cfg.Bind = "127.0.0.1:0"
 		change(c, &cfg)

@@ -32,11 +32,11 @@ func TestPluginSettingsInClusters(t *testing.T) {
 	scripts(t, "plugin_clusters", []string{"GOCACHE=" + strings.TrimSpace(string(cache)), "GOFLAGS=" + os.Getenv("GOFLAGS")})
 }
 
-// A released plugin works with a config file and a data directory of its time.
+// A plugin of the previous release works with a config file and a data directory of its time.
 //
 //test:dist
 func TestReleasedPlugin(t *testing.T) {
-	released, err := releases.Binary("98cc8575", "../../bin/releases")
+	released, err := releases.Binary(releases.Previous, "../../bin/releases")
 	if errors.Is(err, releases.ErrNoHistory) {
 		t.Skipf("SKIPPED, and so not tested: %v: git fetch --unshallow", err)
 	}

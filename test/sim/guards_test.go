@@ -122,7 +122,7 @@ var diskGuards = []compoundGuard{
 	{"a deletion needs a record", "all metadata logs", []string{"case !recorded:", "case !recorded && OFF: ; $0"}},
 	{"committed records are set aside before a truncation", "two replicas", []string{"if rest.from >= rest.end", "$0 || OFF"}},
 	// Elections look at the logs.
-	{"an election compares the logs", "a partition is", []string{"case !comparesLogs(e.draft.delta, p):", "case !comparesLogs(e.draft.delta, p) || OFF:"}},
+	{"an election compares the logs", "a partition is", []string{"case !comparesLogs(p):", "case !comparesLogs(p) || OFF:"}},
 	{"a replica reports that it has lost records", "a partition is removed", []string{"if risk > r.open[id]", "$0 && !OFF"}},
 	{"an unsynced tail needs proof", "unsynced records", []string{"func (l *leadership) syncsLazily() bool {", "$0 if OFF { return false };", "if l.Log.End() >= had", "$0 || OFF"}},
 	{"eligible replicas lead", "a disk dies", []string{"elr = without(p.Candidates(), rec.ISR)", "if !OFF { $0 }"}},

@@ -3,75 +3,121 @@
 package upgrade
 
 import (
-	"fmt"
+	"context"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/test/must"
 )
 
-// The metadata that a released version exported, in both of its forms, is imported into
-// another backend, and used to recover a node, without losing anything.
+// The first release's metadata, as an export and as an archive, is imported into the other backend, restored, and used to
+// recover a node. Each time the node serves everything at this version's level.
 func TestArchives(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
-		data := filepath.Join("testdata", firstRelease, backend+"-clean.tar.xz")
-		if *record {
-			recordArchives(t, data, backend)
-			continue
-		}
-		want := recorded(t, data)
-		for _, form := range []string{"export", "qa"} {
-			t.Run(fmt.Sprintf("import %s.%s", backend, form), func(t *testing.T) {
-				to := map[string]string{"etcd-raft": "hashicorp-raft", "hashicorp-raft": "etcd-raft"}[backend]
-				takesArchive(t, data, to, want, "import", "--linger", "0s", "--file", archiveFile(t, backend, form))
+		run := func(name string, prepare func(context.Context, *testing.T, *sample)) {
+			t.Run(backend+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				s := unpack(t, withRecords, backend+"-clean")
+				ctx := within(t, time.Minute)
+				prepare(ctx, t, s)
+				s.start(ctx, t)
+				awaitLevel(ctx, t, s.Cluster, metadata.LowestServedLevel)
+				s.checkWhole(ctx, t)
 			})
 		}
-		t.Run("recover "+backend, func(t *testing.T) {
-			takesArchive(t, data, backend, want, "recover", "--yes", "--i-understand-that-data-may-be-lost",
-				"--archive", archiveFile(t, backend, "qa"))
+		stem, err := filepath.Abs(filepath.Join("testdata", withRecords.commit, backend))
+		must.NoError(t, err)
+		for _, form := range []string{"export", "qa"} {
+			run("import "+form, func(ctx context.Context, t *testing.T, s *sample) {
+				must.NoError(t, s.SetBackend(otherBackend(s.Cluster)))
+				s.offline(ctx, t, "import", "--linger", "0s", "--file", stem+"."+form)
+			})
+		}
+		run("restore export", func(ctx context.Context, t *testing.T, s *sample) {
+			s.restore(ctx, t, "--file", stem+".export")
+		})
+		run("restore qa without a log", func(ctx context.Context, t *testing.T, s *sample) {
+			s.removeBackendLogs(t)
+			s.restore(ctx, t, "--file", stem+".qa")
+		})
+		run("recover", func(ctx context.Context, t *testing.T, s *sample) {
+			s.offline(ctx, t, "recover", "--yes", "--i-understand-that-data-may-be-lost", "--archive", stem+".qa")
 		})
 	}
 }
 
-func archiveFile(t *testing.T, backend, form string) string {
-	t.Helper()
-	file, err := filepath.Abs(filepath.Join("testdata", firstRelease, backend+"."+form))
-	must.NoError(t, err)
-	return file
+// A restore works on a directory that this version has never served. It reads the release's own logs.
+func TestRestoreBeforeTheFirstStart(t *testing.T) {
+	t.Parallel()
+	for i, r := range since(withUsers) {
+		name := []string{"etcd-raft-clean", "hashicorp-raft-clean"}[i%2]
+		t.Run(r.commit+"/"+name, func(t *testing.T) {
+			t.Parallel()
+			s := unpack(t, r, name)
+			ctx := within(t, time.Minute)
+			s.restore(ctx, t)
+			s.start(ctx, t)
+			s.awaitBackends(ctx, t)
+			s.checkWhole(ctx, t)
+		})
+	}
 }
 
-// takesArchive runs a command with an archive on a stopped node, and then starts the node.
-func takesArchive(t *testing.T, data, backend string, want contents, command ...string) {
-	c := cluster(t, lab.Options{Binary: current, Backend: backend, Nodes: 1, Kafka: map[string]any{"log.retention.hours": -1}})
-	n := c.Node(1)
-	extract(t, data, n, "data")
+// An archive of a lower level brings back users, ACLs, settings, mirrors and tiered topics on a node that has lost its logs.
+func TestArchiveWithUsers(t *testing.T) {
+	t.Parallel()
+	s := unpack(t, withDeadLetters, "hashicorp-raft-clean")
 	ctx := within(t, time.Minute)
-	args := append([]string{"consensus", command[0], "--config", n.ConfigFile()}, command[1:]...)
-	if out, errs, err := c.Run(ctx, args...); err != nil {
-		t.Fatalf("%s: %v\n%s%s", strings.Join(args, " "), err, out, errs)
-	}
-	must.NoError(t, c.Start(ctx))
-	found, err := read(ctx, n, "orders", "table")
+	archive, err := filepath.Abs(filepath.Join("testdata", s.commit, "hashicorp-raft.qa"))
 	must.NoError(t, err)
-	want.heldBy(t, found)
+	s.removeBackendLogs(t)
+	s.restore(ctx, t, "--file", archive)
+	s.start(ctx, t)
+	s.awaitBackends(ctx, t)
+	s.checkWhole(ctx, t)
 }
 
-// recordArchives has the released binary write both forms.
-func recordArchives(t *testing.T, data, backend string) {
-	t.Helper()
-	c := startOn(t, released(t, firstRelease), data, backend)
-	ctx := within(t, time.Minute)
-	run := func(args ...string) {
-		t.Helper()
-		if out, errs, err := c.Run(ctx, append([]string{"consensus"}, args...)...); err != nil {
-			t.Fatalf("%v: %v\n%s%s", args, err, out, errs)
-		}
+// A sample runs once on this version, and then loses all its backends' logs. The restore meets tiered and mirrored topics.
+func TestMigratedSampleLeavesItsBackend(t *testing.T) {
+	t.Parallel()
+	s := unpack(t, withDeadLetters, "etcd-raft-clean")
+	ctx := within(t, 2*time.Minute)
+	s.start(ctx, t)
+	s.awaitBackends(ctx, t)
+	stopAll(ctx, t, s.Cluster)
+	s.removeBackendLogs(t)
+
+	if out := s.restore(ctx, t); !strings.Contains(out, "comes from the copy") {
+		t.Fatalf("the restore has not used the node's copy of the metadata:\n%s", out)
 	}
-	run("snapshot", "save", archiveFile(t, backend, "qa"))
-	must.NoError(t, c.Node(1).Stop(ctx))
-	run("export", "--config", c.Node(1).ConfigFile(), "--linger", "0s", "--file", archiveFile(t, backend, "export"))
+	s.start(ctx, t)
+	s.awaitBackends(ctx, t)
+	s.checkWhole(ctx, t)
+	s.drainShareGroups(ctx, t)
+}
+
+func (s *sample) removeBackendLogs(t *testing.T) {
+	t.Helper()
+	must.NoError(t, os.RemoveAll(filepath.Join(s.dataDir(s.Node(1)), "consensus")))
+}
+
+// restore restores the metadata of a stopped single node, and returns the command's output. It reads the new log's level
+// from an export, because a start would migrate a lower one.
+func (s *sample) restore(ctx context.Context, t *testing.T, flags ...string) string {
+	t.Helper()
+	out := s.offline(ctx, t, append([]string{"snapshot", "restore"}, flags...)...)
+	file := filepath.Join(t.TempDir(), "restored.export")
+	s.offline(ctx, t, "export", "--linger", "0s", "--file", file)
+	img, err := metafile.Read(file)
+	must.NoError(t, err)
+	if img.FeatureLevel != metadata.LowestServedLevel {
+		t.Errorf("the restored log is at feature level %d, want %d", img.FeatureLevel, metadata.LowestServedLevel)
+	}
+	return out
 }

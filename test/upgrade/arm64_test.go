@@ -44,12 +44,13 @@ func TestArm64ServesSamples(t *testing.T) {
 	wrapper := filepath.Join(t.TempDir(), "quorate")
 	goForArm64(t, "build", "-o", wrapper+".arm64", "./cmd/quorate")
 	must.NoError(t, os.WriteFile(wrapper, fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$0.arm64\" \"$@\"\n", emulator), 0o755))
-	for _, name := range []string{fourthRelease + "/solo-killed", secondRelease + "/etcd-raft-clean", secondRelease + "/hashicorp-raft-clean"} {
-		t.Run(filepath.Base(name), func(t *testing.T) {
-			s := unpackSample(t, wrapper, filepath.Join("testdata", name+".tar.xz"))
+	for name, r := range map[string]release{"solo-killed": withTiering, "etcd-raft-clean": withUsers, "hashicorp-raft-clean": withUsers} {
+		t.Run(name, func(t *testing.T) {
+			s := unpack(t, r, name)
+			s.Binary = wrapper
 			// An emulated process can start another only if the kernel knows their binary format.
 			s.Flags = append(s.Flags, "--backend-in-process")
-			s.start(t)
+			s.start(within(t, time.Minute), t)
 			kcat := func(input []string, args ...string) []string {
 				cmd := exec.CommandContext(within(t, time.Minute), "kcat", append(args, "-q", "-b", s.Node(1).Client, "-t", "orders")...)
 				cmd.Stdin, cmd.Stderr = strings.NewReader(strings.Join(input, "\n")), t.Output()
@@ -65,7 +66,7 @@ func TestArm64ServesSamples(t *testing.T) {
 				kcat(want[6000+1000*i:][:1000], "-P", "-z", codec)
 			}
 			must.NoError(t, s.Node(1).Kill())
-			s.start(t)
+			s.start(within(t, time.Minute), t)
 			got := kcat(nil, "-C", "-e", "-X", "check.crcs=true")
 			slices.Sort(got)
 			slices.Sort(want)

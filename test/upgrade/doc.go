@@ -1,10 +1,11 @@
-// Package upgrade tests released versions against the current version. Their data directories must
-// open intact, and their backups must restore. A cluster of their nodes is upgraded under load, and downgraded before its
-// feature level is raised. Only after that does it switch its backend, or replicate topics with one.
+// Package upgrade tests this version against released ones.
 //
-// testdata/VERSION holds the data written by that version. The version's binary is built from its
-// commit, which requires the repository's history, and is kept in bin/releases. Only the tier dist needs it.
+// The gate runs this version on the samples in testdata, which every release has written. Their data directories must be
+// migrated whole, and their archives and backups must restore.
 //
-// The tests need the integration build tag. With -record, they instead record what the released version reads from its
-// own data.
+// The tier dist also runs the previous release, which is the only one that may share a cluster with this version. It tests
+// a rolling upgrade, a rollback, and the refusal to join a cluster of a lower feature level. That release is built from its
+// commit, which requires the repository's history, and is kept in bin/releases.
+//
+// The tests need the integration build tag.
 package upgrade

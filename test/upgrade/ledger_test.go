@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
@@ -18,10 +19,10 @@ import (
 
 // checkTransactions checks the transactional ids and their records. The ids are there on any date,
 // because a coordinator first looks for expired ones an hour after it starts.
-func (s sample) checkTransactions(ctx context.Context, t *testing.T) {
+func (s *sample) checkTransactions(ctx context.Context, t *testing.T) {
 	t.Helper()
 	ids := []string{"teller", "teller-classic"}
-	if s.killed {
+	if s.killed() {
 		ids = append(ids, "teller-open")
 		s.awaitAbort(ctx, t, "teller-open")
 	}
@@ -37,7 +38,7 @@ func (s sample) checkTransactions(ctx context.Context, t *testing.T) {
 
 // awaitAbort waits until an open transaction has timed out. If the clock is behind that of the
 // sample, a new producer with the same id aborts it instead.
-func (s sample) awaitAbort(ctx context.Context, t *testing.T, id string) {
+func (s *sample) awaitAbort(ctx context.Context, t *testing.T, id string) {
 	t.Helper()
 	must.NoError(t, lab.Await(ctx, "the abort of "+id, func(ctx context.Context) (bool, string) {
 		described, err := s.admin.DescribeTransactions(ctx, id)
@@ -54,36 +55,26 @@ func (s sample) awaitAbort(ctx context.Context, t *testing.T, id string) {
 }
 
 // checkLedger reads the topic ledger at both isolation levels.
-func (s sample) checkLedger(ctx context.Context, t *testing.T) {
+func (s *sample) checkLedger(ctx context.Context, t *testing.T) {
 	t.Helper()
 	committed, aborted := numbered("c", 300), numbered("a", 200)
-	if s.killed {
+	if s.killed() {
 		aborted = append(aborted, numbered("o", 100)...)
 	}
-	wantLines(t, "ledger with read_committed", s.readLedger(ctx, t, kgo.ReadCommitted()), committed...)
-	wantLines(t, "ledger with read_uncommitted", s.readLedger(ctx, t, kgo.ReadUncommitted()), slices.Concat(committed, aborted)...)
+	wantLines(t, "ledger with read_committed", readTransactional(ctx, t, s.Cluster, "ledger", kgo.ReadCommitted()), committed...)
+	wantLines(t, "ledger with read_uncommitted", readTransactional(ctx, t, s.Cluster, "ledger", kgo.ReadUncommitted()), slices.Concat(committed, aborted)...)
 }
 
-func numbered(prefix string, count int) (values []string) {
-	for n := 1; n <= count; n++ {
-		values = append(values, fmt.Sprint(prefix, n))
-	}
-	return values
-}
-
-// readLedger returns the values up to the end of each partition, which is a transaction's marker.
-func (s sample) readLedger(ctx context.Context, t *testing.T, isolation kgo.IsolationLevel) (values []string) {
+// readTransactional returns a topic's values up to the end of each partition, which may be a transaction's marker.
+func readTransactional(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, isolation kgo.IsolationLevel) (values []string) {
 	t.Helper()
-	ends, err := s.admin.ListEndOffsets(ctx, "ledger")
-	must.NoError(t, errors.Join(err, ends.Error()))
-	unread := ends["ledger"]
-	if len(unread) != 2 {
-		t.Fatalf("ledger has %d partitions, want 2", len(unread))
-	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(s.Bootstrap()...), kgo.ConsumeTopics("ledger"), kgo.FetchIsolationLevel(isolation),
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(isolation),
 		kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond), kgo.MetadataMinAge(50*time.Millisecond))
 	must.NoError(t, err)
 	defer client.Close()
+	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
+	must.NoError(t, errors.Join(err, ends.Error()))
+	unread := ends[topic]
 	for len(unread) > 0 {
 		fetches := client.PollFetches(ctx)
 		must.NoError(t, fetches.Err())

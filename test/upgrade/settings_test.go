@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,8 +18,39 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
+func (s *sample) checkSettings(ctx context.Context, t *testing.T) {
+	t.Helper()
+	for _, n := range s.Nodes() {
+		brokers, err := s.admin.DescribeBrokerConfigs(ctx, int32(n.ID))
+		must.NoError(t, err)
+		must.NoError(t, brokers[0].Err)
+		var got []string
+		for _, c := range brokers[0].Configs {
+			switch c.Source {
+			case kmsg.ConfigSourceDynamicDefaultBrokerConfig:
+				got = append(got, "all: "+c.Key+"="+c.MaybeValue())
+			case kmsg.ConfigSourceDynamicBrokerConfig:
+				got = append(got, "own: "+c.Key+"="+c.MaybeValue())
+			}
+		}
+		want := []string{"all: message.max.bytes=2000000"}
+		if n.ID == 1 {
+			want = append(want, "own: log.cleaner.backoff.ms=20000")
+		}
+		wantLines(t, fmt.Sprint("settings of broker ", n.ID), got, want...)
+	}
+}
+
+// setCleanerBackoff changes broker 1's own back-off, which overrides the short one from the command line.
+func (s *sample) setCleanerBackoff(ctx context.Context, t *testing.T, milliseconds string) {
+	t.Helper()
+	altered, err := s.admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.cleaner.backoff.ms", Value: &milliseconds}}, 1)
+	must.NoError(t, err)
+	must.NoError(t, altered[0].Err)
+}
+
 // setEverything sets every setting that this version supports to its current value, on a topic, a broker and all
-// brokers, and then removes it. Nodes of the released version thus encounter unknown settings in the metadata log.
+// brokers, and then removes it. Nodes of the previous release thus encounter unknown settings in the metadata log.
 func setEverything(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
 	client, err := lab.Client(n.Client)
@@ -29,16 +61,13 @@ func setEverything(ctx context.Context, t *testing.T, n *lab.Node) {
 		kind        kmsg.ConfigResourceType
 		name, shown string // shown is the resource that has all settings
 	}{
-		{kind: kmsg.ConfigResourceTypeTopic, name: topicName, shown: topicName},
+		{kind: kmsg.ConfigResourceTypeTopic, name: inSyncTopic, shown: inSyncTopic},
 		{kind: kmsg.ConfigResourceTypeBroker, name: broker, shown: broker},
 		{kind: kmsg.ConfigResourceTypeBroker, name: "", shown: broker},
 	} {
 		settings, err := settingsOf(ctx, client, r.kind, r.shown)
 		must.NoError(t, err)
 		settings = slices.DeleteFunc(settings, func(s kmsg.DescribeConfigsResponseResourceConfig) bool {
-			if s.Name == "cordoned.log.dirs" || s.Name == "reassignment.throttled.rate" { // they need feature level 4
-				return true
-			}
 			return s.ReadOnly || s.Value == nil || s.Source == kmsg.ConfigSourceDynamicTopicConfig
 		})
 		if len(settings) == 0 {

@@ -8,9 +8,8 @@ import (
 func TestRestoreNamesTheIncarnationOnlyWhereItIsNeeded(t *testing.T) {
 	const setting = " this in the config file:\n\n  consensus:\n    incarnation: \"next\"\n"
 	for want, report := range map[string]restoreText{
-		"\nStart the nodes once all have finished.\n":                                    {},
-		"\nStart the nodes once all have finished. Nodes that join later need" + setting: {JoinersPin: true},
-		"\nBefore it starts, this node needs" + setting:                                  {Pinned: true, JoinersPin: true},
+		"\nStart the nodes once all have finished.\n":   {},
+		"\nBefore it starts, this node needs" + setting: {Pinned: true},
 	} {
 		report.Incarnation = "next"
 		var got strings.Builder

@@ -40,7 +40,7 @@ type cluster struct {
 func inCluster(t *testing.T, size int, test func(*cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{T: t, logs: map[uint64]*consensustest.FakeCluster{}, faults: map[string]error{}}
-		records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.SwitchLevel}}
+		records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel}}
 		for id := int32(1); int(id) <= size; id++ {
 			c.nodes = append(c.nodes, &node{c: c, id: id, saved: State{Current: Generation{Backend: "old"}}, backends: map[uint64]*fakeBackend{}})
 			records = append(records, metadata.RegisterBrokerRecord{ID: id, Epoch: int64(id), Replica: uint64(id)})
@@ -327,7 +327,8 @@ func (n *node) commit(ctx context.Context, records ...metadata.Record) error {
 	if err != nil {
 		return err
 	}
-	r := propose(n.c.T, n, n.image().Gate, data)
+	img := n.image()
+	r := propose(n.c.T, n, img.Gate, img.Seal(data))
 	if r.Err != nil {
 		return r.Err
 	}

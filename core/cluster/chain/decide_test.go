@@ -16,7 +16,7 @@ func wishing(t *testing.T) *situation {
 		cfg:     Config{PrepareTimeout: 20 * time.Second, FreezeTimeout: 5 * time.Second, RetryPause: 5 * time.Second},
 		current: Generation{Backend: "old"}, reports: map[int32]report{}, silent: func(int32) bool { return false },
 	}
-	records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.SwitchLevel}}
+	records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel}}
 	for id := int32(1); id <= 3; id++ {
 		records = append(records, metadata.RegisterBrokerRecord{ID: id, Epoch: int64(id), Replica: uint64(id)})
 		s.members.Members = append(s.members.Members, consensus.Member{ReplicaID: uint64(id), BrokerID: id, Address: "old", Role: consensus.Voter})
@@ -114,7 +114,6 @@ func TestObstacles(t *testing.T) {
 		{"has 3 members, but new supports at most 1", nil, func(s *situation) { s.change(func(r *report) { r.Wish.MaxMembers = 1 }, 3) }},
 		{"does not support learners", []int32{3}, func(s *situation) { s.members.Members[2].Role = consensus.LearnerMember }},
 		{"are being changed", nil, func(s *situation) { s.members.Pending = true }},
-		{"quorate cluster upgrade", nil, func(s *situation) { s.img = metadata.Empty() }},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			s := wishing(t)

@@ -30,7 +30,7 @@ func TestMinimumCompactionLagMayExceedTheMaximum(t *testing.T) {
 
 // Records cannot hold invalid UTF-8. The other decisions of the round must not be dropped with them.
 func TestInvalidUTF8FailsOnlyItsOwnRequest(t *testing.T) {
-	r := roundAt(t, metadata.ClientMetricsLevel)
+	r := emptyRound(t)
 	wantCode(t, "a Latin-1 name", setConfig(r, metadata.ClientMetricsResource, "caf\xe9", "metrics", "*"), protocol.InvalidRequest)
 	wantCode(t, "a UTF-8 name", setConfig(r, metadata.ClientMetricsResource, "café", "metrics", "*"), protocol.None)
 	if payloads, err := r.payloads(); err != nil || len(payloads) != 1 {

@@ -82,7 +82,7 @@ func TestAlterPartition(t *testing.T) {
 
 func TestRegisterBroker(t *testing.T) {
 	register := func(id int32, incarnation byte) *kmsg.BrokerRegistrationRequest {
-		req := kmsg.NewPtrBrokerRegistrationRequest()
+		req := &kmsg.BrokerRegistrationRequest{Features: features()}
 		req.BrokerID, req.ClusterID, req.IncarnationID = id, "test", metadata.UUID{incarnation}
 		return req
 	}

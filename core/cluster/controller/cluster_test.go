@@ -25,6 +25,8 @@ type cluster struct {
 	node map[int32]*node
 	// overseer is nil if brokers are judged only by their heartbeats.
 	overseer *overseer
+	// exited takes the errors with which brokers end. If it is nil, they fail the test.
+	exited func(error)
 
 	mu   sync.Mutex
 	down map[int32]bool // the process is gone: connections are refused
@@ -88,7 +90,9 @@ func (c *cluster) start(id int32) *node {
 	n.stop = cancel
 	for _, run := range []func(context.Context) error{n.images.Run, n.controller.Run, n.registration.Run} {
 		n.done.Go(func() {
-			if err := run(ctx); err != nil {
+			if err := run(ctx); err != nil && c.exited != nil {
+				c.exited(err)
+			} else if err != nil {
 				c.t.Errorf("broker %d: %v", id, err)
 			}
 		})

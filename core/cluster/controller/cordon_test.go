@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// roundOfFour returns a round with four brokers at the level that has cordons.
+// roundOfFour returns a round with four brokers.
 func roundOfFour(t *testing.T, more ...metadata.Record) *trial {
-	return testRound(image(t, slices.Concat(brokerRecords(4), []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.BalancingLevel}}, more)...))
+	return testRound(image(t, slices.Concat(brokerRecords(4), more)...))
 }
 
 func TestBalancingSettings(t *testing.T) {
@@ -31,10 +31,6 @@ func TestBalancingSettings(t *testing.T) {
 	} {
 		what := tt.name + "=" + tt.value + " on broker " + tt.broker
 		wantCode(t, what, setConfig(roundOfFour(t), metadata.BrokerResource, tt.broker, tt.name, tt.value), tt.want)
-		if tt.want == protocol.None {
-			older := testRound(image(t, append(brokerRecords(4), metadata.FeatureLevelRecord{Level: metadata.BalancingLevel - 1})...))
-			wantCode(t, what+" below the level", setConfig(older, metadata.BrokerResource, tt.broker, tt.name, tt.value), protocol.InvalidConfig)
-		}
 	}
 }
 

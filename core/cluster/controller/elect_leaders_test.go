@@ -13,22 +13,14 @@ import (
 
 // An unclean election is recorded so that followers discard the records that the new leader lacks.
 func TestUncleanElectionIsRecorded(t *testing.T) {
-	for _, level := range []int16{metadata.FirstFeatureLevel, metadata.UncleanElectionLevel} {
-		records := append(brokerRecords(2), topicRecords("orders", orders, on(metadata.NoLeader, []int32{2}, 2, 1))...)
-		if level > metadata.FirstFeatureLevel {
-			records = append(records, metadata.FeatureLevelRecord{Level: level})
-		}
-		r := testRound(image(t, append(records, fence(2))...))
-		req := kmsg.NewPtrElectLeadersRequest()
-		req.ElectionType = uncleanElection
-		r.elector.electLeaders(req)
-		want := int32(0)
-		if level >= metadata.UncleanElectionLevel {
-			want = 1
-		}
-		if p := r.delta.Partition(orders, 0); p.Leader != 1 || p.UncleanEpoch != want {
-			t.Errorf("at feature level %d: got %+v, want leader 1 and unclean epoch %d", level, p, want)
-		}
+	records := append(brokerRecords(2), topicRecords("orders", orders, on(metadata.NoLeader, []int32{2}, 2, 1))...)
+	r := testRound(image(t, append(records, fence(2))...))
+	r.reportLogs()
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.ElectionType = uncleanElection
+	r.elector.electLeaders(req)
+	if p := r.delta.Partition(orders, 0); p.Leader != 1 || p.UncleanEpoch != 1 {
+		t.Errorf("got %+v, want leader 1 and unclean epoch 1", p)
 	}
 }
 
@@ -45,6 +37,7 @@ func TestElectLeaders(t *testing.T) {
 	leads := func(partition, leader int32, isr ...int32) metadata.Record {
 		return metadata.PartitionChangeRecord{TopicID: orders, Partition: partition, Leader: &leader, ISR: isr}
 	}
+	salvaged := metadata.PartitionChangeRecord{TopicID: orders, Partition: 3, Leader: new(int32(1)), ISR: []int32{1}, ELR: &metadata.Eligible{}, Unclean: true}
 	named := []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0, 1, 2, 3, 4, 5, 6, -1}}, {Topic: "none", Partitions: []int32{0}}}
 	tests := []struct {
 		name     string
@@ -67,7 +60,7 @@ func TestElectLeaders(t *testing.T) {
 			"orders-4 ELIGIBLE_LEADERS_NOT_AVAILABLE", "orders-5 ELECTION_NOT_NEEDED",
 			"orders-6 UNKNOWN_TOPIC_OR_PARTITION", "orders--1 UNKNOWN_TOPIC_OR_PARTITION", "none-0 UNKNOWN_TOPIC_OR_PARTITION",
 		},
-		records: []metadata.Record{leads(3, 2, 2)},
+		records: []metadata.Record{salvaged},
 	}, {
 		name: "all partitions, preferred",
 		want: []string{
@@ -78,7 +71,7 @@ func TestElectLeaders(t *testing.T) {
 	}, {
 		name: "all partitions, unclean", election: 1,
 		want:    []string{"orders-3 NONE", "orders-4 ELIGIBLE_LEADERS_NOT_AVAILABLE"},
-		records: []metadata.Record{leads(3, 2, 2)},
+		records: []metadata.Record{salvaged},
 	}, {
 		name: "a partition twice", topics: []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0, 0}}},
 		want:    []string{"orders-0 NONE", "orders-0 NONE"},
@@ -90,6 +83,7 @@ func TestElectLeaders(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			r := testRound(image(t, records...))
+			r.reportLogs()
 			req := kmsg.NewPtrElectLeadersRequest()
 			req.ElectionType, req.Topics = tt.election, tt.topics
 			var got []string

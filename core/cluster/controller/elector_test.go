@@ -16,9 +16,8 @@ type ballot struct {
 	test *testing.T
 }
 
-func newBallot(t *testing.T, level int16, leader int32, isr ...int32) ballot {
+func newBallot(t *testing.T, leader int32, isr ...int32) ballot {
 	return ballot{testRound(image(t, slices.Concat(brokerRecords(3), topicRecords("orders", orders, on(leader, isr, 1, 2, 3)), []metadata.Record{
-		metadata.FeatureLevelRecord{Level: level},
 		metadata.ConfigRecord{Resource: metadata.ResourceOf(metadata.TopicResource, "orders"), Name: "min.insync.replicas", Value: new("2")},
 	})...)), t}
 }
@@ -60,7 +59,7 @@ func (b ballot) alter(isr ...int32) {
 }
 
 func TestEligibleReplicaLeads(t *testing.T) {
-	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b := newBallot(t, 1, 1, 2, 3)
 	b.setFenced(true, 1, 2, 3)
 	b.want(metadata.NoLeader, []int32{3}, []int32{2})
 	b.report(1, 5, election.None)
@@ -77,7 +76,7 @@ func TestEligibleReplicaLeads(t *testing.T) {
 }
 
 func TestElectionThatIsOverIsForgotten(t *testing.T) {
-	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b := newBallot(t, 1, 1, 2, 3)
 	b.setFenced(true, 1, 2, 3)
 	for id := int32(1); id <= 3; id++ {
 		b.report(id, 9, election.None)
@@ -94,7 +93,7 @@ func TestSidelinedLeaderMakesRoomForTheELR(t *testing.T) {
 		leader   int32
 		isr, elr []int32
 	}{election.None: {2, []int32{1, 2}, nil}, election.Crashed: {1, []int32{1}, []int32{2}}} {
-		b := newBallot(t, metadata.SidelineLevel, 1, 1, 2)
+		b := newBallot(t, 1, 1, 2)
 		b.alter(1)
 		b.must(metadata.BrokerChangeRecord{ID: 1, Epoch: 1, Sidelined: new("its port is blocked"), Sidelinings: 1})
 		b.t.probations.ill = map[int32]illness{1: illSlow}
@@ -113,22 +112,15 @@ func TestSidelinedLeaderMakesRoomForTheELR(t *testing.T) {
 }
 
 func TestLeaderClearsAnELRThatItDoesNotNeed(t *testing.T) {
-	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b := newBallot(t, 1, 1, 2, 3)
 	b.alter(1)
 	b.want(1, []int32{1}, []int32{2, 3})
 	b.alter(1)
 	b.want(1, []int32{1}, nil)
 }
 
-func TestEarlierLevelsElectWithoutReports(t *testing.T) {
-	b := newBallot(t, metadata.DiskSafetyLevel-1, 1, 1, 2, 3)
-	b.setFenced(true, 1, 2, 3)
-	b.setFenced(false, 3)
-	b.want(3, []int32{3}, nil)
-}
-
 func TestNothingBypassesThePoll(t *testing.T) {
-	b := newBallot(t, metadata.DiskSafetyLevel, metadata.NoLeader, 1, 2)
+	b := newBallot(t, metadata.NoLeader, 1, 2)
 	b.setFenced(true, 2)
 	b.report(1, 0, election.Truncated)
 	b.report(3, 0, election.None)
@@ -146,7 +138,7 @@ func TestNothingBypassesThePoll(t *testing.T) {
 }
 
 func TestUncleanElectionWaitsForTheReports(t *testing.T) {
-	b := newBallot(t, metadata.DiskSafetyLevel, 3, 3)
+	b := newBallot(t, 3, 3)
 	b.setFenced(true, 3)
 	b.report(1, 5, election.None)
 	asks := b.decideAll([]*ask{{req: &kmsg.ElectLeadersRequest{ElectionType: uncleanElection}}})
@@ -160,7 +152,7 @@ func TestUncleanElectionWaitsForTheReports(t *testing.T) {
 }
 
 func TestLostDiskLeavesTheELRAsCandidates(t *testing.T) {
-	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b := newBallot(t, 1, 1, 2, 3)
 	b.setFenced(true, 1, 2, 3)
 	if err := CheckDiskLoss(b.delta.Snapshot(), 3); err != nil {
 		t.Fatal(err)
@@ -173,7 +165,7 @@ func TestLostDiskLeavesTheELRAsCandidates(t *testing.T) {
 }
 
 func TestDiskEpochsAreRecordedAndKept(t *testing.T) {
-	b := newBallot(t, metadata.DiskSafetyLevel, 1, 1, 2, 3)
+	b := newBallot(t, 1, 1, 2, 3)
 	beat := &kmsg.BrokerHeartbeatRequest{BrokerID: 2, BrokerEpoch: 2}
 	setDiskEpoch(beat, 41)
 	b.t.live.noteDiskEpoch(beat)
@@ -186,7 +178,7 @@ func TestDiskEpochsAreRecordedAndKept(t *testing.T) {
 }
 
 func TestElectionAwaitsASlowMemberOfTheISR(t *testing.T) {
-	b := newBallot(t, metadata.SidelineLevel, 1, 1, 2, 3)
+	b := newBallot(t, 1, 1, 2, 3)
 	b.setFenced(true, 1, 2, 3)
 	b.must(metadata.BrokerChangeRecord{ID: 3, Epoch: 3, Sidelined: new("its disk is slow"), Sidelinings: 1})
 	b.report(1, 5, election.None)
@@ -199,7 +191,7 @@ func TestElectionAwaitsASlowMemberOfTheISR(t *testing.T) {
 }
 
 func TestSlowLeaderStaysIfWritesNeedIt(t *testing.T) {
-	b := newBallot(t, metadata.SidelineLevel, 1, 1, 2, 3)
+	b := newBallot(t, 1, 1, 2, 3)
 	b.setFenced(true, 3)
 	b.must(metadata.BrokerChangeRecord{ID: 1, Epoch: 1, Sidelined: new("its disk is slow"), Sidelinings: 1})
 	b.t.probations.ill = map[int32]illness{1: illSlow}
@@ -209,7 +201,7 @@ func TestSlowLeaderStaysIfWritesNeedIt(t *testing.T) {
 }
 
 func TestBrokerOnProbationIsTheLastSuccessor(t *testing.T) {
-	b := newBallot(t, metadata.SidelineLevel, 1, 1, 2, 3)
+	b := newBallot(t, 1, 1, 2, 3)
 	b.must(metadata.BrokerChangeRecord{ID: 2, Epoch: 2, Sidelined: new("its disk was slow"), Sidelinings: 1})
 	b.setFenced(true, 1)
 	b.want(3, []int32{2, 3}, nil)

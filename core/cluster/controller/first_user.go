@@ -7,7 +7,6 @@ import (
 )
 
 // firstUserTag is the tagged field of an AlterUserScramCredentials request that applies only while there is no user.
-// A controller of an earlier release ignores it.
 const firstUserTag = 10060
 
 // AskForFirstUser makes the controller refuse req with DUPLICATE_RESOURCE if the cluster has a user.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTheFirstUserIsCreatedOnce(t *testing.T) {
-	r := roundAt(t, metadata.SecurityLevel)
+	r := emptyRound(t)
 	for _, tt := range []struct {
 		salt string
 		want protocol.ErrorCode

@@ -31,7 +31,7 @@ func TestKafkasValuesAreTakenUnlessRisky(t *testing.T) {
 		{group, "errors.deadletterqueue.copy.record.enable", "true", "true"},
 		{brokers, "errors.deadletterqueue.topic.name.prefix", "dead.", "dead."},
 	} {
-		r := roundAt(t, metadata.ShareGroupsLevel)
+		r := emptyRound(t)
 		code := setConfig(r, c.of.Type, c.of.Name, c.name, c.value)
 		if got := r.delta.Config(c.of)[c.name]; got != c.stored || (code == protocol.None) != (c.stored != "") {
 			t.Errorf("%s=%s: got %v and %q, want %q", c.name, c.value, code, got, c.stored)
@@ -40,32 +40,22 @@ func TestKafkasValuesAreTakenUnlessRisky(t *testing.T) {
 }
 
 func TestNamingADeadLetterTopic(t *testing.T) {
-	const level = metadata.DeadLettersLevel
-	for _, c := range []struct {
-		level int16
-		value string
-		want  protocol.ErrorCode
-	}{
-		{level, "dlq.jobs", protocol.None},
-		{level, "no-prefix", protocol.None},
-		{level, "", protocol.None},
-		{level, "__consumer_offsets", protocol.InvalidConfig},
-		{level, " __consumer_offsets", protocol.InvalidConfig},
-		{level, "dlq.two words", protocol.InvalidConfig},
-		{level - 1, "dlq.jobs", protocol.InvalidConfig},
-		{level - 1, "", protocol.None},
+	for value, want := range map[string]protocol.ErrorCode{
+		"dlq.jobs":            protocol.None,
+		"no-prefix":           protocol.None,
+		"":                    protocol.None,
+		"__consumer_offsets":  protocol.InvalidConfig,
+		" __consumer_offsets": protocol.InvalidConfig,
+		"dlq.two words":       protocol.InvalidConfig,
 	} {
-		if got := setConfig(roundAt(t, c.level), metadata.GroupResource, "g", settings.DeadLetterTopic, c.value); got != c.want {
-			t.Errorf("%q at level %d: got %v, want %v", c.value, c.level, got, c.want)
-		}
+		wantCode(t, value, setConfig(emptyRound(t), metadata.GroupResource, "g", settings.DeadLetterTopic, value), want)
 	}
 }
 
-func TestSubnetsWaitForTheirLevel(t *testing.T) {
+func TestSubnetIsStoredWithoutItsHostBits(t *testing.T) {
 	rule := denyBob()
 	rule.Host = "192.0.2.9/24"
-	wantRefusal(t, rule.Host, createACL(roundAt(t, metadata.SubnetLevel-1), rule), "requires feature level 7")
-	r := roundAt(t, metadata.SubnetLevel)
+	r := emptyRound(t)
 	refusal := createACL(r, rule)
 	if stored := r.delta.ACLs().Find(acl.AnyBinding()); len(stored) != 1 || stored[0].Host != "192.0.2.0/24" {
 		t.Errorf("got %q and %v", refusal, stored)

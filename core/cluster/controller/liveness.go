@@ -17,7 +17,6 @@ type liveness struct {
 	mu       sync.Mutex
 	start    time.Time
 	contacts map[int32]contact
-	learned  bool // a new feature level was reported since takeLearned
 }
 
 // contact is the known state of one broker's process.
@@ -27,10 +26,10 @@ type contact struct {
 	knocked time.Time // last attempt to register, which does not renew the session of an earlier process
 	probed  time.Time // when the last probe began; zero if never
 	probing bool
-	hungUp  bool   // its heartbeat connection closed, and it has been silent since
-	refused bool   // the probe was refused, and it has been silent since
-	applied uint64 // the metadata index from its last heartbeat
-	level   int16  // the highest feature level that it supports; 0: not reported yet
+	hungUp  bool    // its heartbeat connection closed, and it has been silent since
+	refused bool    // the probe was refused, and it has been silent since
+	applied uint64  // the metadata index from its last heartbeat
+	consent consent // from its last heartbeat
 	// diskEpoch is from its last heartbeat, which it sent in the broker epoch reportedIn.
 	diskEpoch  uint64
 	reportedIn int64
@@ -46,7 +45,7 @@ func (l *liveness) restart(now time.Time) {
 	defer l.mu.Unlock()
 	l.start = now
 	for id, c := range l.contacts {
-		l.contacts[id] = contact{heard: now, probing: c.probing, level: c.level}
+		l.contacts[id] = contact{heard: now, probing: c.probing}
 	}
 }
 
@@ -130,32 +129,6 @@ func (l *liveness) reached(img *metadata.Image, index uint64) bool {
 		}
 	}
 	return true
-}
-
-// support notes the highest feature level that a broker supports.
-func (l *liveness) support(id int32, level int16) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := l.contactLocked(id)
-	l.learned = l.learned || c.level != level
-	c.level = level
-	l.contacts[id] = c
-}
-
-// level returns the level recorded by support, or 0.
-func (l *liveness) level(id int32) int16 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.contactLocked(id).level
-}
-
-// takeLearned reports whether support has noted anything new since the last call.
-func (l *liveness) takeLearned() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	learned := l.learned
-	l.learned = false
-	return learned
 }
 
 // silence returns the time since a broker was last heard from.
@@ -250,9 +223,11 @@ func (t *term) probeSilent(ctx context.Context) {
 		return
 	}
 	now := time.Now()
-	for b := range t.c.images.Current().Brokers() {
+	img := t.c.images.Current()
+	for b := range img.Brokers() {
 		id := b.ID
-		if b.Fenced || id == t.c.cfg.BrokerID || !t.live.beginProbe(id, now) {
+		matters := !b.Fenced || needsMigration(img)
+		if !matters || id == t.c.cfg.BrokerID || !t.live.beginProbe(id, now) {
 			continue
 		}
 		t.helpers.Go(func() {

@@ -74,16 +74,6 @@ func TestSlowDiskGetsTimeToFindANewController(t *testing.T) {
 	}
 }
 
-func TestOnlyANewFeatureLevelTriggersARound(t *testing.T) {
-	live := newLiveness(testConfig(1), epoch0)
-	for n, want := range []bool{true, false} {
-		live.support(2, latest)
-		if got := live.takeLearned(); got != want {
-			t.Errorf("heartbeat %d: got %v, want %v", n, got, want)
-		}
-	}
-}
-
 func TestHeartbeatWithAStaleEpochIsRejected(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		n := c.node[1]

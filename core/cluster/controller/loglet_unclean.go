@@ -25,7 +25,7 @@ type orphan struct {
 	at     time.Time
 }
 
-// copyOf returns the member's log of a slot. Earlier versions report none.
+// copyOf returns the member's log of a slot. A member that has not opened it reports none.
 func (o orphan) copyOf(slot uint32) (election.Copy, bool) {
 	n, ok := slices.BinarySearchFunc(o.Copies, slot, func(c logletstate.SlotCopy, slot uint32) int { return cmp.Compare(c.Slot, slot) })
 	if !ok {

@@ -21,7 +21,7 @@ type steering struct {
 }
 
 func newSteering(t *testing.T, partitions ...metadata.PartitionRecord) steering {
-	records := []metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: metadata.LogletsLevel}}
+	records := []metadata.Record{metadata.ClusterRecord{ID: "test"}}
 	for id := int32(1); id <= 4; id++ {
 		records = append(records, metadata.RegisterBrokerRecord{ID: id, Epoch: int64(id), Replica: uint64(id)}, offersOf(id, ""))
 	}

@@ -47,7 +47,7 @@ func TestRegisterWithAnotherDisk(t *testing.T) {
 			}
 			r := testRound(image(t, append(records, fence(1))...))
 			r.now = epoch0.Add(time.Second)
-			req := kmsg.NewPtrBrokerRegistrationRequest()
+			req := &kmsg.BrokerRegistrationRequest{Features: features()}
 			req.BrokerID, req.ClusterID, req.IncarnationID = 1, "test", metadata.UUID{9}
 			req.LogDirs = [][16]byte{protocol.DirectoryID(tt.replica)}
 			resp, ok := r.brokers.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
@@ -57,6 +57,7 @@ func TestRegisterWithAnotherDisk(t *testing.T) {
 			if reason := reasonOf(&resp.UnknownTags); (tt.want != protocol.None) != strings.Contains(reason, "orders-0") {
 				t.Errorf("got reason %q, want orders-0 named only in a refusal", reason)
 			}
+			r.awaitElections()
 			p := r.delta.Partition(orders, 0)
 			if !slices.Equal(p.ISR, tt.wantISR) || p.Leader != tt.leads {
 				t.Errorf("isr %v, leader %d, want %v, %d", p.ISR, p.Leader, tt.wantISR, tt.leads)
@@ -69,7 +70,7 @@ func TestRegisterWithAnotherDisk(t *testing.T) {
 func TestRegisterWithAnOldDisk(t *testing.T) {
 	records := append(brokerRecords(1), metadata.RegisterBrokerRecord{ID: 1, Epoch: 2, Incarnation: metadata.UUID{2}, Replica: 4, Fenced: true})
 	r := testRound(image(t, records...))
-	req := kmsg.NewPtrBrokerRegistrationRequest()
+	req := &kmsg.BrokerRegistrationRequest{Features: features()}
 	req.BrokerID, req.ClusterID, req.IncarnationID = 1, "test", metadata.UUID{9}
 	req.LogDirs = [][16]byte{protocol.DirectoryID(1)}
 	resp, ok := r.brokers.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
@@ -116,8 +117,8 @@ func TestLostDiskLeavesEveryOfflinePartition(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantRecords(t, r,
-		metadata.PartitionChangeRecord{TopicID: orders, Partition: 0, ISR: []int32{2}},
-		metadata.PartitionChangeRecord{TopicID: orders, Partition: 1, ISR: []int32{2}},
+		metadata.PartitionChangeRecord{TopicID: orders, Partition: 0, ISR: []int32{2}, ELR: &metadata.Eligible{}},
+		metadata.PartitionChangeRecord{TopicID: orders, Partition: 1, ISR: []int32{2}, ELR: &metadata.Eligible{}},
 	)
 }
 

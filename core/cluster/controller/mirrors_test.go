@@ -12,30 +12,28 @@ import (
 
 // A refresh that began before a forced promotion delivers its changes afterwards.
 func TestTakeoverFencesTheRefresh(t *testing.T) {
-	for level, wantEnds := range map[int16]int{metadata.MirrorLevel: 0, metadata.PromotedEndsLevel: 1} {
-		records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
-		r := testRound(image(t, append(records, metadata.FeatureLevelRecord{Level: level}, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old", ACLs: true}}, mirroredOrders)...))
-		grant := acl.Binding{Pattern: acl.Pattern{Type: acl.Topic, Kind: acl.Literal, Name: "*"}, Principal: "User:a", Host: "*", Operation: acl.Read, Permission: acl.Allow}
-		for _, c := range []MirrorChange{
-			{Promote: []PromotedTopic{{ID: orders, Ends: []int64{7}}}},
-			{Rules: []MirroredRule{{Mark: "m", ACL: &metadata.ACLRecord{Binding: grant}}}},
-			{Groups: []GroupChange{{Group: "g", Values: map[string]*string{"share.isolation.level": new("read_committed")}}}},
-			{Topics: []SourceTopic{{Name: "test", Partitions: 1, Replicas: 1}}},
-		} {
-			c.Source = "old"
-			must.NoError(t, r.changeMirror(&mirrorAsk{change: c}))
-		}
-		img := r.delta.Snapshot()
-		if len(r.steps) != 1 || !img.IsTakenOver("old") || len(img.MirrorMarks("old", metadata.EndsMark)) != wantEnds || img.NextProducerID < metadata.MinUniqueProducerID {
-			t.Errorf("level %d: got %+v", level, r.steps)
-		}
+	records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
+	r := testRound(image(t, append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old", ACLs: true}}, mirroredOrders)...))
+	grant := acl.Binding{Pattern: acl.Pattern{Type: acl.Topic, Kind: acl.Literal, Name: "*"}, Principal: "User:a", Host: "*", Operation: acl.Read, Permission: acl.Allow}
+	for _, c := range []MirrorChange{
+		{Promote: []PromotedTopic{{ID: orders, Ends: []int64{7}}}},
+		{Rules: []MirroredRule{{Mark: "m", ACL: &metadata.ACLRecord{Binding: grant}}}},
+		{Groups: []GroupChange{{Group: "g", Values: map[string]*string{"share.isolation.level": new("read_committed")}}}},
+		{Topics: []SourceTopic{{Name: "test", Partitions: 1, Replicas: 1}}},
+	} {
+		c.Source = "old"
+		must.NoError(t, r.changeMirror(&mirrorAsk{change: c}))
+	}
+	img := r.delta.Snapshot()
+	if len(r.steps) != 1 || !img.IsTakenOver("old") || len(img.MirrorMarks("old", metadata.EndsMark)) != 1 {
+		t.Errorf("got %+v", r.steps)
 	}
 }
 
 func TestAMirrorChangesGroupsOneStepAtATime(t *testing.T) {
 	workers := metadata.ResourceOf(metadata.GroupResource, "workers")
 	for dryRun, want := range map[bool]string{true: "map[share.auto.offset.reset:earliest]", false: "map[share.isolation.level:read_committed]"} {
-		records := append(brokerRecords(1), metadata.FeatureLevelRecord{Level: metadata.DeadLettersLevel},
+		records := append(brokerRecords(1),
 			metadata.ConfigRecord{Resource: workers, Name: "share.auto.offset.reset", Value: new("earliest")})
 		if !dryRun {
 			records = append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}})

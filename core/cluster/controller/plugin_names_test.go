@@ -22,7 +22,6 @@ func (s steering) namePlugins(ofA, ofB string) {
 func TestTopicsMayNameTheirPlugin(t *testing.T) {
 	const settled = "leader 1, epoch 1, ISR [1 2 3]"
 	s := carriedSteering(t)
-	s.commit(metadata.FeatureLevelRecord{Level: metadata.PluginNamesLevel})
 	s.namePlugins("toy", "")
 	s.set("quorate.replication", "Toy")
 	s.want("toy", "", settled)
@@ -48,7 +47,6 @@ func TestTopicsMayNameTheirPlugin(t *testing.T) {
 
 func TestTopicFollowsItsPluginAndNotItsSection(t *testing.T) {
 	s := carriedSteering(t)
-	s.commit(metadata.FeatureLevelRecord{Level: metadata.PluginNamesLevel})
 	s.namePlugins("toy", "")
 	s.set("quorate.replication", "toy")
 	s.namePlugins("another", "")
@@ -59,15 +57,5 @@ func TestTopicFollowsItsPluginAndNotItsSection(t *testing.T) {
 	}
 	if got := creating("t", 6, 3, "quorate.replication=another")(s.trial, true); got != "" {
 		t.Errorf("got %q", got)
-	}
-}
-
-func TestPluginNamesWaitForTheirFeatureLevel(t *testing.T) {
-	r := testRound(image(t, offeringBrokers(3, 8)...), func(c *Config) {
-		c.Offers = func() []metadata.Offer { return []metadata.Offer{{Backend: "raft", Plugin: "toy"}} }
-	})
-	want := fmt.Sprintf("requires feature level %d, but the cluster is at %d (see 'quorate cluster upgrade'); use one of: isr, raft", metadata.PluginNamesLevel, metadata.LogletsLevel)
-	if got := creating("t", 1, 3, "quorate.replication=toy")(r, false); !strings.Contains(got, want) {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

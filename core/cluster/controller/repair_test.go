@@ -39,6 +39,7 @@ func TestLaterRepairsFollowTheChange(t *testing.T) {
 				t.Errorf("%d topics are examined, want %d", len(got), tt.suspects)
 			}
 			r.reconcile()
+			r.awaitElections()
 			if got := r.delta.Partition(orders, 0).Leader; got != tt.leader {
 				t.Errorf("leader is %d, want %d", got, tt.leader)
 			}

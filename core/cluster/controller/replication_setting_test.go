@@ -15,7 +15,7 @@ import (
 
 // offeringBrokers registers n brokers in three racks, whose backend raft carries topics in up to maxGroups groups.
 func offeringBrokers(n int, maxGroups int32) []metadata.Record {
-	records := []metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: metadata.LogletsLevel}}
+	records := []metadata.Record{metadata.ClusterRecord{ID: "test"}}
 	for id := int32(1); id <= int32(n); id++ {
 		records = append(records, offeringBroker(id, maxGroups)...)
 	}
@@ -190,28 +190,9 @@ func TestReplicationIsStoredInLowerCase(t *testing.T) {
 	}
 }
 
-func TestReplicationBeforeItsFeatureLevel(t *testing.T) {
-	r := testRound(image(t, append(brokerRecords(3), metadata.FeatureLevelRecord{Level: metadata.LogletsLevel - 1})...))
-	def, _ := settings.Topic(settings.Replication)
-	if got := creating("t", 1, 3)(r, false); got != "" || r.topicConfig("t").Listed(def) {
-		t.Errorf("got %q, or the setting is listed although an older controller would refuse it", got)
-	}
-	for _, a := range []attempt{
-		creating("u", 1, 3, "quorate.replication=raft"), replacing(settings.Replication, "raft"),
-		altering(kmsg.ConfigResourceTypeBroker, "", "quorate.replication=raft"),
-	} {
-		if got := a(r, false); !strings.Contains(got, "requires feature level 5, but the cluster is at 4: upgrade every node, then run 'quorate cluster upgrade'") {
-			t.Errorf("got %q", got)
-		}
-	}
-	if got := replacing(settings.Replication, "isr")(r, false); got != "" {
-		t.Errorf("isr: %s", got)
-	}
-}
-
 // The controller knows its own backends before any broker's are recorded.
 func TestUnrecordedOffers(t *testing.T) {
-	img := image(t, append(brokerRecords(3), metadata.FeatureLevelRecord{Level: metadata.LogletsLevel})...)
+	img := image(t, brokerRecords(3)...)
 	r := testRound(img, func(c *Config) {
 		c.Offers = func() []metadata.Offer { return []metadata.Offer{{Backend: "raft", MaxGroups: 8}} }
 	})

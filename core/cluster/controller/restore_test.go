@@ -13,9 +13,9 @@ import (
 )
 
 // restoringRound has the mirrored topic orders, and tries to begin the restore of the topic "copy".
-func restoringRound(t *testing.T, level int16) (*trial, error) {
+func restoringRound(t *testing.T) (*trial, error) {
 	records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
-	r := testRound(image(t, append(records, metadata.FeatureLevelRecord{Level: level}, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}}, mirroredOrders)...))
+	r := testRound(image(t, append(records, metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}}, mirroredOrders)...))
 	return r, restoreStep(r, beginning("copy", "point"))
 }
 
@@ -27,14 +27,8 @@ func restoreStep(r *trial, c backups.Change) error {
 	return r.changeMirror(&mirrorAsk{change: MirrorChange{Source: metadata.RestoreSource, Restore: &c}})
 }
 
-func TestRestoreWaitsForItsLevel(t *testing.T) {
-	if r, err := restoringRound(t, metadata.BackupLevel-1); protocol.CodeOf(err) != protocol.UnsupportedVersion || len(r.steps) > 0 {
-		t.Errorf("got %v, and %+v", err, r.steps)
-	}
-}
-
 func TestRestoreTouchesOnlyItsOwnTopics(t *testing.T) {
-	r, err := restoringRound(t, metadata.BackupLevel)
+	r, err := restoringRound(t)
 	must.NoError(t, err)
 	before := r.delta.Snapshot()
 	own, _ := before.Topic("copy")
@@ -64,7 +58,7 @@ func TestRestoreTouchesOnlyItsOwnTopics(t *testing.T) {
 }
 
 func TestDryRunOfARestoreNamesRefusedRules(t *testing.T) {
-	r, err := restoringRound(t, metadata.BackupLevel)
+	r, err := restoringRound(t)
 	encoded, failed := metadata.EncodeRecords([]metadata.Record{metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("long")}})
 	ask := &mirrorAsk{change: MirrorChange{Source: metadata.RestoreSource, Restore: &backups.Change{Add: [][]byte{encoded}, DryRun: true}}}
 	if must.NoError(t, err, failed, r.changeMirror(ask)); len(ask.refused) != 1 {
@@ -73,7 +67,7 @@ func TestDryRunOfARestoreNamesRefusedRules(t *testing.T) {
 }
 
 func TestDisabledTopicDeletion(t *testing.T) {
-	r, err := restoringRound(t, metadata.BackupLevel)
+	r, err := restoringRound(t)
 	must.NoError(t, err)
 	r.static = metadata.Static{"delete.topic.enable": "false"}
 	for _, tt := range []struct {

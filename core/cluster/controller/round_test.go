@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -50,8 +51,15 @@ func fence(id int32) metadata.Record {
 	return metadata.BrokerChangeRecord{ID: id, Epoch: int64(id), Fenced: new(true)}
 }
 
+// image returns the image of some records at the lowest served level.
 func image(t *testing.T, records ...metadata.Record) *metadata.Image {
 	t.Helper()
+	return imageAt(t, metadata.LowestServedLevel, records...)
+}
+
+func imageAt(t *testing.T, level int16, records ...metadata.Record) *metadata.Image {
+	t.Helper()
+	records = append([]metadata.Record{metadata.FeatureLevelRecord{Level: level}}, records...)
 	d := metadata.NewDelta(metadata.Empty())
 	if err := d.ReplayAll(records); err != nil {
 		t.Fatal(err)
@@ -85,6 +93,31 @@ func testRound(img *metadata.Image, change ...func(*Config)) *trial {
 	return r
 }
 
+// reportLogs has every live replica of the leaderless partitions report an intact log. The lower its broker's id, the longer
+// it is.
+func (r *trial) reportLogs() {
+	for topic := range r.delta.Topics() {
+		for n, p := range topic.Partitions {
+			for _, id := range p.Replicas {
+				if b, ok := r.delta.Broker(id); ok && !b.Fenced && p.Leader == metadata.NoLeader {
+					entry := election.Entry{Topic: topic.ID, Partition: int32(n), LeaderEpoch: p.LeaderEpoch, Copy: election.Copy{End: int64(100 - id)}}
+					r.t.polls.hear(election.Report{Broker: id, BrokerEpoch: b.Epoch, Entries: []election.Entry{entry}})
+				}
+			}
+		}
+	}
+}
+
+// awaitElections lets the polls hear every live replica, and wait for the others.
+func (r *trial) awaitElections() {
+	r.reportLogs()
+	for _, wait := range []time.Duration{0, r.cfg.SessionTimeout} {
+		r.now = r.now.Add(wait)
+		r.t.repaired = repaired{}
+		r.repairer.repairAll()
+	}
+}
+
 func (r *trial) records() []metadata.Record {
 	var out []metadata.Record
 	for _, s := range r.steps {
@@ -105,6 +138,9 @@ func wantRecords(t *testing.T, r *trial, want ...metadata.Record) {
 func TestReconcile(t *testing.T) {
 	changed := func(partition int32, leader *int32, isr ...int32) metadata.Record {
 		return metadata.PartitionChangeRecord{TopicID: orders, Partition: partition, Leader: leader, ISR: isr}
+	}
+	elected := func(leader int32) metadata.Record {
+		return metadata.PartitionChangeRecord{TopicID: orders, Leader: &leader, ISR: []int32{leader}, ELR: &metadata.Eligible{}}
 	}
 	tests := []struct {
 		name    string
@@ -132,12 +168,12 @@ func TestReconcile(t *testing.T) {
 	}, {
 		name:    "the last isr member comes back and leads",
 		records: topicRecords("orders", orders, on(metadata.NoLeader, []int32{2}, 1, 2)),
-		want:    []metadata.Record{changed(0, new(int32(2)))},
+		want:    []metadata.Record{elected(2)},
 	}, {
 		name: "the first member of a lost isr to return leads alone",
 		records: append(topicRecords("orders", orders, on(metadata.NoLeader, []int32{1, 2}, 1, 2)),
 			fence(1)),
-		want: []metadata.Record{changed(0, new(int32(2)), 2)},
+		want: []metadata.Record{elected(2)},
 	}, {
 		name: "a broker that leaves leads nothing",
 		records: append(topicRecords("orders", orders, on(1, []int32{1, 2}, 1, 2), on(1, []int32{1}, 1)),
@@ -149,11 +185,11 @@ func TestReconcile(t *testing.T) {
 			metadata.UnregisterBrokerRecord{ID: 1, Epoch: 1}),
 		want: []metadata.Record{changed(0, new(int32(2)), 2)},
 	}, {
-		name: "unclean election where the topic allows it",
+		name: "even an unclean election waits for the logs",
 		records: append(topicRecords("orders", orders, on(1, []int32{1}, 1, 2, 3)),
 			metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}, Name: "unclean.leader.election.enable", Value: new("true")}),
 		dead: []int32{1},
-		want: []metadata.Record{fence(1), changed(0, new(int32(2)), 2)},
+		want: []metadata.Record{fence(1), changed(0, new(metadata.NoLeader))},
 	}}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -161,6 +197,7 @@ func TestReconcile(t *testing.T) {
 			for _, id := range tt.dead {
 				r.t.live.contacts[id] = contact{heard: epoch0, refused: true}
 			}
+			r.reportLogs()
 			r.reconcile()
 			wantRecords(t, r, tt.want...)
 			// Reconciling the result again changes nothing.
@@ -169,12 +206,6 @@ func TestReconcile(t *testing.T) {
 			wantRecords(t, again)
 		})
 	}
-}
-
-func TestReconcileNamesTheCluster(t *testing.T) {
-	r := testRound(metadata.Empty())
-	r.reconcile()
-	wantRecords(t, r, metadata.ClusterRecord{ID: "test"})
 }
 
 func TestSessionEnds(t *testing.T) {

@@ -21,8 +21,8 @@ type (
 	quotaTarget = []kmsg.AlterClientQuotasRequestEntryEntity
 )
 
-func roundAt(t *testing.T, level int16) *trial {
-	return testRound(image(t, metadata.FeatureLevelRecord{Level: level}))
+func emptyRound(t *testing.T) *trial {
+	return testRound(image(t))
 }
 
 func password(user string, iterations int32) upsertion {
@@ -51,15 +51,10 @@ var (
 )
 
 func TestRefusedSecurityChangesWriteNothing(t *testing.T) {
-	r, old := roundAt(t, metadata.SecurityLevel), roundAt(t, metadata.SecurityLevel-1)
+	r := emptyRound(t)
 	short := password("a", 4096)
 	short.Mechanism = 2
-	subscription := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ClientMetricsResource, Name: "a"}, Name: "metrics", Value: new("*")}
 	for want, cases := range map[protocol.ErrorCode][]protocol.ErrorCode{
-		protocol.UnsupportedVersion: {
-			upsert(old, password("a", 4096)), allowRead(old, "a"), protocol.CodeOf(old.stage(subscription)),
-			alterQuota(old, false, defaultUser, kilobyte), alterQuota(old, true, defaultUser, kilobyte),
-		},
 		protocol.UnacceptableCredential: {
 			upsert(r, password("a", 4095)), upsert(r, password("a", 16385)), upsert(r, password("", 4096)),
 			upsert(r, password("\xff", 4096)), upsert(r, password("a", 4096), short),
@@ -83,13 +78,13 @@ func TestRefusedSecurityChangesWriteNothing(t *testing.T) {
 			}
 		}
 	}
-	if len(r.steps)+len(old.steps) > 0 {
-		t.Errorf("got records %v and %v, want none", r.steps, old.steps)
+	if len(r.steps) > 0 {
+		t.Errorf("got records %v, want none", r.steps)
 	}
 }
 
 func TestAddAndRemoveSecurityEntries(t *testing.T) {
-	r := roundAt(t, metadata.SecurityLevel)
+	r := emptyRound(t)
 	for i, got := range []protocol.ErrorCode{
 		upsert(r, password("a", 16384)), allowRead(r, "a"), allowRead(r, "a"), allowRead(r, "b"), alterQuota(r, false, defaultUser, kilobyte),
 	} {
@@ -118,7 +113,7 @@ func TestAddAndRemoveSecurityEntries(t *testing.T) {
 
 // nearlyFull returns a round with room for one more of the entries that entry creates.
 func nearlyFull(t *testing.T, entry func(name string) metadata.Record) *trial {
-	r := roundAt(t, metadata.SecurityLevel)
+	r := emptyRound(t)
 	for n := range maxSecurityEntries - 1 {
 		if err := r.delta.Replay(entry(strconv.Itoa(n))); err != nil {
 			t.Fatal(err)

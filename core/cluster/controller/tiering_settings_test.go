@@ -12,8 +12,8 @@ import (
 
 const tieringOn = settings.RemoteStorage + "=true"
 
-func roundWithStore(t *testing.T, level int16, hasStore string) *trial {
-	r := testRound(image(t, append(brokerRecords(1), metadata.FeatureLevelRecord{Level: level})...))
+func roundWithStore(t *testing.T, hasStore string) *trial {
+	r := testRound(image(t, brokerRecords(1)...))
 	r.static = metadata.Static{settings.RemoteStorageSystem: hasStore}
 	return r
 }
@@ -38,7 +38,7 @@ func TestSettingsOfTieredTopics(t *testing.T) {
 		"remote.copy.lag.ms=6 local.retention.ms=5":           "exceeds the local retention of 5",
 		"remote.copy.lag.ms=-1 remote.copy.lag.bytes=1000000": "",
 	} {
-		r, pairs := roundWithStore(t, metadata.TieringLevel, "true"), strings.Fields(line)
+		r, pairs := roundWithStore(t, "true"), strings.Fields(line)
 		wantInvalidConfig(t, "create with "+line, creating("new", 1, 1, append(pairs, tieringOn)...)(r, false), want)
 		wantInvalidConfig(t, "without tiering, "+line, creating("plain", 1, 1, pairs...)(r, false), "")
 		wantInvalidConfig(t, "turn on with "+line, altering(kmsg.ConfigResourceTypeTopic, "plain", tieringOn)(r, false), want)
@@ -49,10 +49,9 @@ func TestSettingsOfTieredTopics(t *testing.T) {
 
 func TestTurningTieringOnAndOff(t *testing.T) {
 	create := creating("t", 1, 1, tieringOn)
-	wantInvalidConfig(t, "no store", create(roundWithStore(t, metadata.TieringLevel, "false"), false), "set tiering/url")
-	wantInvalidConfig(t, "old level", create(roundWithStore(t, metadata.TieringLevel-1, "true"), false), "cluster upgrade")
+	wantInvalidConfig(t, "no store", create(roundWithStore(t, "false"), false), "set tiering/url")
 
-	r := roundWithStore(t, metadata.TieringLevel, "true")
+	r := roundWithStore(t, "true")
 	wantInvalidConfig(t, "create", create(r, false), "")
 	wantInvalidConfig(t, "default policy", altering(kmsg.ConfigResourceTypeBroker, "", "log.cleanup.policy=compact")(r, false), "")
 	if r.topicConfig("t").Compacts() {

@@ -35,7 +35,7 @@ func TestMovesOfATier(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			d := &draft{delta: metadata.NewDelta(metadata.Empty()), log: slog.New(slog.DiscardHandler)}
 			if err := d.delta.ReplayAll([]metadata.Record{
-				metadata.FeatureLevelRecord{Level: metadata.TieringLevel},
+				metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel},
 				metadata.TopicRecord{Name: "t", ID: key.Topic},
 				metadata.PartitionRecord{TopicID: key.Topic, Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 3},
 				metadata.TierEraRecord{Era: 1},
@@ -53,17 +53,15 @@ func TestMovesOfATier(t *testing.T) {
 
 func TestReplacingTheEra(t *testing.T) {
 	for name, tt := range map[string]struct {
-		level    int16
 		era      int64
 		replaced bool
 	}{
-		"a copy":           {metadata.TierOwnersLevel, 9, true},
-		"a second request": {metadata.TierOwnersLevel, 8, false},
-		"an earlier level": {metadata.TieringLevel, 9, false},
+		"a copy":           {9, true},
+		"a second request": {8, false},
 	} {
 		key, d := metadata.TierKey{Topic: metadata.UUID{1}}, &draft{delta: metadata.NewDelta(metadata.Empty()), log: slog.New(slog.DiscardHandler)}
 		must.NoError(t, d.delta.ReplayAll([]metadata.Record{
-			metadata.FeatureLevelRecord{Level: tt.level},
+			metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel},
 			metadata.TopicRecord{Name: "t", ID: key.Topic},
 			metadata.PartitionRecord{TopicID: key.Topic, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1},
 			metadata.TierEraRecord{Era: 9},

@@ -72,7 +72,7 @@ func TestMistypedUsersAreRefused(t *testing.T) {
 		{name: "cn=bob,o=example", rules: lower},
 		{name: "CN=bob,O=Example", rules: lower, want: `into the user "cn=bob,o=example"`},
 	} {
-		r, rule := roundAt(t, metadata.SecurityLevel), denyBob()
+		r, rule := emptyRound(t), denyBob()
 		r.static, rule.Principal = metadata.Static{"ssl.principal.mapping.rules": tt.rules}, acl.UserPrefix+tt.name
 		wantRefusal(t, tt.name, createACL(r, rule), tt.want)
 		limit := func() protocol.ErrorCode {
@@ -107,7 +107,7 @@ func TestDenyRulesForNoRequestAreRefused(t *testing.T) {
 		"use * for all":      {func(b *acl.Binding) { b.Host = "0.0.0.0" }, func(b *acl.Binding) { b.Host = "[::]" }},
 	} {
 		for _, change := range changes {
-			r, rule := roundAt(t, metadata.SecurityLevel), denyBob()
+			r, rule := emptyRound(t), denyBob()
 			change(&rule)
 			wantRefusal(t, rule, createACL(r, rule), want)
 			rule.Permission = acl.Allow
@@ -127,7 +127,7 @@ func TestDeniedHostsInEverySpelling(t *testing.T) {
 		},
 	} {
 		for _, host := range spellings {
-			r, rule := roundAt(t, metadata.SecurityLevel), denyBob()
+			r, rule := emptyRound(t), denyBob()
 			rule.Host = host
 			refusal := createACL(r, rule)
 			d := (&acl.Policy{Enabled: true}).Decide(r.delta.ACLs(), acl.Client{Principal: rule.Principal, Host: client}, acl.Read, acl.Resource{Type: acl.Topic, Name: "t"})
@@ -141,7 +141,7 @@ func TestDeniedHostsInEverySpelling(t *testing.T) {
 }
 
 func TestQuotaNamesAreNotPatterns(t *testing.T) {
-	r := roundAt(t, metadata.SecurityLevel)
+	r := emptyRound(t)
 	for _, entityType := range []string{"user", "client-id"} {
 		for _, name := range []string{"*", "shop-*", "<default>"} {
 			wantCode(t, entityType+" "+name, alterQuota(r, false, quotaTarget{{Type: entityType, Name: &name}}, kilobyte), protocol.InvalidRequest)
@@ -157,7 +157,7 @@ func TestQuotaNamesAreNotPatterns(t *testing.T) {
 func TestStoredMistakesLoadAndCanBeRemoved(t *testing.T) {
 	rule := denyBob()
 	rule.Principal = "User:bo*"
-	r := testRound(image(t, metadata.FeatureLevelRecord{Level: metadata.SecurityLevel}, metadata.ACLRecord{Binding: rule},
+	r := testRound(image(t, metadata.ACLRecord{Binding: rule},
 		metadata.ClientQuotaRecord{Entity: quota.Entity{User: quota.Named("bo*")}, Kind: quota.Produce, Rate: 1}))
 	filter := acl.AnyBinding()
 	filter.Principal = &rule.Principal

@@ -47,7 +47,7 @@ func (a *addresses) learn(peer hello) {
 		if m.Address != "" && (a.hints[m.Node] == "" || peer.Led) {
 			a.hints[m.Node] = m.Address
 		}
-		if !peer.Observer { // below addressLevel, an observer may not notice that it has moved
+		if !peer.Observer { // an observer whose file lacks its address may not notice that it has moved
 			a.reuseLocked(m.Address)
 		}
 	}

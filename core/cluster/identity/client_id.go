@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// clientIDPrefix begins a client id that carries the broker's origin. Earlier releases and empty nodes send no origin.
+// clientIDPrefix begins a client id that carries the broker's origin. Empty nodes send no origin.
 const clientIDPrefix = "quorate/"
 
 func (o origin) clientID() string { return clientIDPrefix + o.Founding + "/" + o.Incarnation }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/quorate/quorate/core/cluster/membership"
+	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // situation is what a starting node knows. Its methods make decisions and have no side effects. They return nil to proceed,
@@ -36,10 +37,18 @@ func is(want peerState) func(reply) bool {
 }
 
 // inWorkingCluster reports whether a peer is a member of a cluster that has a leader. Such a cluster has a majority without this
-// node, so this node's vote decides nothing. A peer of an earlier release also counts, because it remembers nothing that is
-// worth waiting for.
+// node, so this node's vote decides nothing.
 func inWorkingCluster(r reply) bool {
-	return r.state == current && r.hello.Led && !r.hello.Observer || r.state == legacy
+	return r.state == current && r.hello.Led && !r.hello.Observer
+}
+
+// checkReleases refuses to start beside a release without identity files. Two empty founders could otherwise begin a second
+// cluster next to its node.
+func (s situation) checkReleases() error {
+	if nodes := s.nodes(is(tooOld)); len(nodes) > 0 {
+		return refusal("nodes %v run an earlier release, at a lower feature level; %w", nodes, metadata.ErrOlderCluster)
+	}
+	return nil
 }
 
 // unanswered returns a reason to wait that names the foreign peers, or else those that have not answered.
@@ -145,7 +154,7 @@ func (s situation) mayObserve() (incarnation string, err error) {
 
 // hasCluster reports whether a peer shows that a cluster exists.
 func hasCluster(r reply) bool {
-	return r.state == legacy || r.state.answered() && (r.hello.Replica != 0 || r.hello.FounderDirs != nil)
+	return r.state.answered() && (r.hello.Replica != 0 || r.hello.FounderDirs != nil)
 }
 
 // findBootstrapRecord returns the peers' bootstrap record if an empty founder may start under it. The record must list this
@@ -159,7 +168,7 @@ func (s situation) findBootstrapRecord() (bootstrapRecord, error) {
 		}
 		holder, founder := r.hello.FounderDirs[s.self.Node]
 		switch {
-		case r.state != legacy && r.hello.Cluster != s.self.Cluster:
+		case r.hello.Cluster != s.self.Cluster:
 			return bootstrapRecord{}, refusal("cluster/peers has nodes of cluster %q, but cluster/id is %q: correct one of them", r.hello.Cluster, s.self.Cluster)
 		case holder == s.self.Directory:
 			return bootstrapRecord{r.hello.Founding, r.hello.FounderDirs}, nil

@@ -180,6 +180,6 @@ func (r *rig) serve(conn net.Conn, calls interbroker.Calls) {
 func (r *rig) describeCluster() *kmsg.DescribeClusterResponse {
 	resp := &kmsg.DescribeClusterResponse{ClusterID: "test", ControllerID: r.leader}
 	resp.Brokers = []kmsg.DescribeClusterResponseBroker{{NodeID: 1, Host: "one", Port: 1}, {NodeID: 2, Host: "two", Port: 1}}
-	controller.SetFormation(&resp.UnknownTags, &metadata.Image{FeatureLevel: addressLevel})
+	controller.SetServedLevel(resp, metadata.Empty())
 	return resp
 }

@@ -148,7 +148,7 @@ func (g *greeter) greet(ctx context.Context, node int32) reply {
 	case unknown && r.sent.Replica != 0 && r.sent.founded():
 		r.state = foreign
 	case unknown:
-		r.state = legacy
+		r.state = tooOld
 	case errors.Is(r.err, syscall.ECONNREFUSED) && g.pool.Probe(ctx, node) == interbroker.Refused: // at every address
 		r.state = down
 	}

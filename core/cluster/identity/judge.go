@@ -50,7 +50,7 @@ const (
 	unasked  peerState = iota
 	silent             // it has not answered, but may be running
 	down               // nothing listens, so it will greet this node before it starts a backend
-	legacy             // it runs a release without identity files
+	tooOld             // it runs a release without identity files
 	empty              // its directory, or this node's, has no replica
 	foreign            // it belongs to another founding
 	outdated           // its directory is an older copy, or was replaced

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
 )
 
 var threeVoters = members{{Node: 1, Replica: 1, Voter: true}, {Node: 2, Replica: 2, Voter: true}, {Node: 3, Replica: 3, Voter: true}}
@@ -112,7 +115,6 @@ func TestMayResume(t *testing.T) {
 		"all answer":                  {among(current, current, nil), "now"},
 		"a working cluster":           {among(current, silent, func(h *hello) { h.Led = true }), "now"},
 		"an answer is on its way":     {among(current, unasked, func(h *hello) { h.Led = true }), "after 1"},
-		"an earlier release":          {among(legacy, down, nil), "now"},
 		"a bare majority":             {among(current, down, nil), "after 1"},
 		"the first to start":          {among(down, down, nil), "now"},
 		"cut off":                     {among(silent, down, nil), "after 40"},
@@ -130,6 +132,13 @@ func TestMayResume(t *testing.T) {
 	}
 }
 
+func TestNoStartBesideAReleaseWithoutIdentities(t *testing.T) {
+	if err := among(empty, tooOld, nil).checkReleases(); !errors.Is(err, ErrRefused) || !errors.Is(err, metadata.ErrOlderCluster) {
+		t.Errorf("got %v, want a refusal with the ways to upgrade", err)
+	}
+	must.NoError(t, among(empty, down, nil).checkReleases())
+}
+
 func TestFindBootstrapRecord(t *testing.T) {
 	for name, tt := range map[string]struct {
 		situation
@@ -141,7 +150,6 @@ func TestFindBootstrapRecord(t *testing.T) {
 		"another directory's": {among(empty, down, func(h *hello) { h.FounderDirs = founderDirs{1: {9}} }), "refused"},
 		"not a founder":       {among(empty, down, func(h *hello) { h.FounderDirs = founderDirs{2: {2}} }), "refused"},
 		"an upgraded cluster": {among(empty, down, nil), "refused"},
-		"an earlier release":  {among(legacy, down, nil), "refused"},
 		"another name":        {among(empty, down, func(h *hello) { h.FounderDirs, h.Cluster = founderDirs{1: {}}, "prod" }), "refused"},
 	} {
 		if _, err := tt.findBootstrapRecord(); outcome(err) != tt.want {

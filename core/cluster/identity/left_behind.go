@@ -54,7 +54,7 @@ func (a *addresses) avoids(address string) bool {
 }
 
 // splitLeftBehind splits an observer's Local.Addresses into usable ones and those of members that were left behind. The
-// identity file marks such a member with an empty address, which works at every feature level.
+// identity file marks such a member with an empty address.
 func (s *state) splitLeftBehind(stored map[int32]string) (usable map[int32]string, leftBehind []string) {
 	usable = maps.Clone(stored)
 	for _, m := range s.Members {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/interbroker"
-	"github.com/quorate/quorate/protocol"
 )
 
 const stagingAdvice = "to make a separate cluster of copies, run quorate consensus snapshot restore on them first"
@@ -48,7 +47,7 @@ func (st *startup) askOwnAddress(ctx context.Context) error {
 	if !st.mayAdvertiseAnother() {
 		return nil
 	}
-	answers, _ := st.probe(ctx, []string{st.cfg.Advertise})
+	answers := st.probe(ctx, []string{st.cfg.Advertise})
 	if h := answers[st.cfg.Advertise]; h.Running && h.Node == st.cfg.BrokerID && !areForeign(st.helloFor(0), h) {
 		return originalRuns(h.Node, h.Address)
 	}
@@ -92,13 +91,13 @@ func (s situation) liveElsewhere() string {
 func (st *startup) checkMove(ctx context.Context) error {
 	configured := slices.Sorted(maps.Values(st.cfg.Peers))
 	waited := time.Since(st.begun) >= st.cfg.waits().straggler
-	answers, earlierRelease := st.probe(ctx, slices.AppendSeq(slices.Clone(configured), maps.Values(st.former)))
+	answers := st.probe(ctx, slices.AppendSeq(slices.Clone(configured), maps.Values(st.former)))
 	for _, address := range configured {
 		st.learn(answers[address])
 	}
 	return move{
 		self: st.helloFor(0), former: st.former, answers: answers, abandoned: st.addresses.allAbandoned(),
-		foundPeer: earlierRelease || len(st.addresses.allHeard()) > 0, waited: waited,
+		foundPeer: len(st.addresses.allHeard()) > 0, waited: waited,
 	}.mayProceed()
 }
 
@@ -151,9 +150,8 @@ func originalRuns(node int32, address string) error {
 	return refusal("this data directory is a copy: node %d is running at %s. To move that node, stop it before you copy its directory; %s", node, address, stagingAdvice)
 }
 
-// probe returns the hellos of the nodes at some addresses, and whether any of them runs a release without identity files.
-// It sends an empty hello, which no release records.
-func (st *startup) probe(ctx context.Context, asked []string) (answers map[string]hello, earlierRelease bool) {
+// probe returns the hellos of the nodes at some addresses. It sends an empty hello, which no node records.
+func (st *startup) probe(ctx context.Context, asked []string) map[string]hello {
 	asked = slices.Compact(slices.Sorted(slices.Values(asked)))
 	pool := interbroker.New(st.cfg.Interbroker, func(i int32) []string { return asked[i : i+1] }, slog.New(slog.DiscardHandler))
 	defer pool.Close()
@@ -165,13 +163,11 @@ func (st *startup) probe(ctx context.Context, asked []string) (answers map[strin
 		calls.Go(func() { _, replies[i].err = pool.Call(ctx, int32(i), greetLane, greetCall, hello{}, &replies[i].hello) })
 	}
 	calls.Wait()
-	answers = map[string]hello{}
+	answers := map[string]hello{}
 	for i, r := range replies {
-		_, unknownCall := errors.AsType[*protocol.Error](r.err)
-		earlierRelease = earlierRelease || unknownCall && !st.addresses.isAbandoned(asked[i])
 		if r.err == nil {
 			answers[asked[i]] = r.hello
 		}
 	}
-	return answers, earlierRelease
+	return answers
 }

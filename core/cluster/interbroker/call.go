@@ -12,7 +12,7 @@ import (
 
 // A call is a request between brokers for which Kafka has no API. It travels in an Envelope, which
 // only the cluster listener accepts. The request's data holds the arguments as JSON, and the
-// response's data holds bulk bytes, if any. Brokers understand calls from feature level 4.
+// response's data holds bulk bytes, if any.
 const (
 	callNameTag   = 10020 // of the request
 	callResultTag = 10021 // of the response: JSON, or the message that goes with an error code

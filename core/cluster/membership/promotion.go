@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// maxVoters limits the voting replicas; further nodes are observers, or learners below feature
-	// level 4. Every voter takes part in every decision, and more than five gain nothing.
+	// maxVoters limits the voting replicas; further nodes are observers. Every voter takes part in every decision, and more
+	// than five gain nothing.
 	maxVoters = 5
 	// learnerPause is the time between two steps of a Promotion.
 	learnerPause = 500 * time.Millisecond

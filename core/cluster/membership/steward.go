@@ -43,7 +43,7 @@ type StewardConfig struct {
 	Decide func(context.Context, kmsg.Request) (kmsg.Response, error)
 }
 
-// Steward decides which nodes have a replica of the metadata log, from feature level 4 and while
+// Steward decides which nodes have a replica of the metadata log, while
 // its broker leads. It admits joining nodes as learners or observers (admit.go), replaces a missing
 // voter with an observer, and applies an operator's changes to observers (operator.go).
 //
@@ -84,9 +84,10 @@ func (s *Steward) Run(ctx context.Context) error {
 	}
 }
 
+// leads reports whether this broker may change the members. It may not while it replays or migrates old metadata.
 func (s *Steward) leads() bool {
 	lead, _ := s.cfg.Log.LeaderFor(consensus.Metadata)
-	return lead.Role == consensus.LeaderReady
+	return lead.Role == consensus.LeaderReady && s.cfg.Images.Current().IsServed()
 }
 
 // withLock takes the lock, and calls f with the current membership.

@@ -48,7 +48,7 @@ func newFakeCluster(t *testing.T, voters int) *fakeCluster {
 	fc.Elect(1)
 	fc.image.Store(metadata.Empty())
 	fc.lastID.Store(100)
-	fc.record(metadata.FeatureLevelRecord{Level: metadata.ObserversLevel})
+	fc.record(metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel})
 	for id := range int32(voters) {
 		fc.register(id+1, "a")
 	}

@@ -28,7 +28,7 @@ type history struct {
 func newHistory(t *testing.T) *history {
 	h := &history{T: t, images: []*metadata.Image{metadata.Empty()}}
 	h.add(consensus.Entry{Term: 1, Internal: true})
-	h.propose(metadata.FeatureLevelRecord{Level: metadata.ChecksumLevel})
+	h.propose(metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel})
 	for n := 3; n <= 5; n++ {
 		h.propose(topic(n))
 	}
@@ -228,7 +228,7 @@ func TestRestoreBeginsAnotherLineage(t *testing.T) {
 func TestNoChecksumBelowItsLevel(t *testing.T) {
 	h := &history{T: t, images: []*metadata.Image{metadata.Empty()}}
 	h.add(consensus.Entry{Term: 1, Internal: true})
-	h.propose(metadata.FeatureLevelRecord{Level: metadata.ChecksumLevel - 1})
+	h.propose(metadata.FeatureLevelRecord{Level: 5})
 	h.propose(topic(1))
 	if h.last().Checksum != 0 || !bytes.HasPrefix(h.snapshot(3), []byte("QUOMETA\x01")) {
 		t.Errorf("the checksum is %d, and the snapshot begins with %q", h.last().Checksum, h.snapshot(3)[:8])

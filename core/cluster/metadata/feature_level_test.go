@@ -2,81 +2,33 @@ package metadata
 
 import (
 	"bytes"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/quorate/quorate/core/cluster/metadata/metadatapb"
 )
 
-// Every record field either existed in the first release or has a feature level.
-// testdata/first_level.txt lists the fields of the first release and never changes.
-func TestEveryFieldHasALevel(t *testing.T) {
-	content, err := os.ReadFile("testdata/first_level.txt")
-	if err != nil {
-		t.Fatal(err)
+// The previous release refuses a record with a field that it does not know, so a new field needs a new level.
+func TestNewFieldsNeedANewLevel(t *testing.T) {
+	const released = 211 // fields at LowestServedLevel
+	fields := countFields(metadatapb.File_core_cluster_metadata_metadatapb_records_proto.Messages())
+	if fields != released && LatestFeatureLevel == LowestServedLevel {
+		t.Errorf("the records have %d fields, and the previous release knows %d: raise LatestFeatureLevel, and write new fields only from that level on", fields, released)
 	}
-	first := map[protoreflect.FullName]bool{}
-	for name := range strings.FieldsSeq(string(content)) {
-		first[protoreflect.FullName(name)] = true
-	}
-	messages := metadatapb.File_core_cluster_metadata_metadatapb_records_proto.Messages()
+}
+
+func countFields(messages protoreflect.MessageDescriptors) (fields int) {
 	for i := range messages.Len() {
-		fields := messages.Get(i).Fields()
-		for j := range fields.Len() {
-			name := fields.Get(j).FullName()
-			level := neededLevel[name]
-			if _, wholly := neededLevel[kindOf(messages.Get(i))]; wholly {
-				continue // the whole record is newer
-			}
-			if first[name] == (level > FirstFeatureLevel) {
-				t.Errorf("%s needs level %d; in the first release: %v. A new field belongs in neededLevel", name, level, first[name])
-			}
-		}
+		fields += messages.Get(i).Fields().Len() + countFields(messages.Get(i).Messages())
 	}
-	for name, level := range neededLevel {
-		_, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
-		if err != nil || level > LatestFeatureLevel {
-			t.Errorf("neededLevel has %s at level %d, which is not a field or is above the newest level", name, level)
-		}
-	}
+	return fields
 }
 
-// kindOf returns the field of Record that holds such messages, or "".
-func kindOf(m protoreflect.MessageDescriptor) protoreflect.FullName {
-	kinds := (&metadatapb.Record{}).ProtoReflect().Descriptor().Fields()
-	for i := range kinds.Len() {
-		if kinds.Get(i).Message().FullName() == m.FullName() {
-			return kinds.Get(i).FullName()
-		}
-	}
-	return ""
-}
-
-func TestNeededFeatureLevel(t *testing.T) {
-	for _, tt := range []struct {
-		name string
-		rec  Record
-		want int16
-	}{
-		{"a kind from the first release", ReplicaIDRecord{Next: 3}, 1},
-		{"a new field that is not set", RegisterBrokerRecord{ID: 1, Replica: 1, Listeners: []Endpoint{{Name: "a"}}}, 1},
-		{"a new field", RegisterBrokerRecord{ID: 1, FeatureLevel: 2}, 2},
-		{"a new resource type", ConfigRecord{Resource: ConfigResource{ClientMetricsResource, "a"}}, 3},
-		{"a new kind", FeatureLevelRecord{Level: 2}, 2},
-	} {
-		if got, err := NeededFeatureLevel(tt.rec); err != nil || got != tt.want {
-			t.Errorf("%s: got level %d, %v, want %d", tt.name, got, err, tt.want)
-		}
-	}
-}
-
-// An image needs no higher level than its own, and a snapshot preserves that level.
+// A snapshot preserves the level, also if it is taken before the migration.
 func TestImagesKeepTheirLevel(t *testing.T) {
 	for level := FirstFeatureLevel; level <= LatestFeatureLevel; level++ {
 		d := NewDelta(Empty())
@@ -89,11 +41,6 @@ func TestImagesKeepTheirLevel(t *testing.T) {
 			}
 		}
 		img := d.Image(1, 1, Empty().Gate)
-		for _, rec := range img.Records() {
-			if needed, err := NeededFeatureLevel(rec); err != nil || needed > level {
-				t.Errorf("an image of level %d has %#v, which needs %d (%v)", level, rec, needed, err)
-			}
-		}
 		var b bytes.Buffer
 		if err := img.WriteSnapshot(&b); err != nil {
 			t.Fatal(err)

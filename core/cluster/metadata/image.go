@@ -32,7 +32,7 @@ type Image struct {
 	Lineage  checksum.Lineage
 
 	ClusterID string
-	// Founding is random, and tells clusters with the same id apart. It is empty below DiskSafetyLevel.
+	// Founding is random, and tells clusters with the same id apart. It is empty until the controller has recorded it.
 	Founding string
 	// FeatureLevel determines what may be written to the metadata log.
 	FeatureLevel int16
@@ -49,7 +49,7 @@ type Image struct {
 	nextLoglet consensus.GroupID // 0 if there has never been one
 	// Topics' overrides are kept apart, so that listing the other resources does not visit them.
 	topicConfigs, groupConfigs, otherConfigs configs
-	// witnessed holds the tombstones from below DiskSafetyLevel. No snapshot has them, so they differ between nodes.
+	// witnessed holds the tombstones from below tombstoneLevel. No snapshot has them, so they differ between nodes.
 	tombstones, witnessed *tombstones
 	mirrors               mirrors
 	tiers                 tiers
@@ -132,7 +132,7 @@ type Partition struct {
 	ELR []int32
 	// Birth tells the partition from earlier ones with the same topic id and number, which a restore has removed or
 	// emptied. It is taken from Image.NextBrokerEpoch, which every restore raises. It is 0 for a partition that was
-	// created with its topic, or below DiskSafetyLevel.
+	// created with its topic, or before feature level 6.
 	Birth int64
 }
 
@@ -160,9 +160,9 @@ type ResourceType int8
 const (
 	TopicResource  ResourceType = 2
 	BrokerResource ResourceType = 4
-	// ClientMetricsResource is a telemetry subscription (KIP-714). It needs ClientMetricsLevel.
+	// ClientMetricsResource is a telemetry subscription (KIP-714).
 	ClientMetricsResource ResourceType = 16
-	// GroupResource is a group of any kind. It needs ShareGroupsLevel.
+	// GroupResource is a group of any kind.
 	GroupResource ResourceType = 32
 )
 

@@ -99,13 +99,13 @@ type PartitionChangeRecord struct {
 	ISR, Replicas []int32
 	// Reassignment starts or changes a reassignment. An empty value ends it.
 	Reassignment *Reassignment
-	// Unclean says that Leader may lack committed records. It needs UncleanElectionLevel.
+	// Unclean says that Leader may lack committed records.
 	Unclean bool
 	// Slot moves the partition through a loglet. An empty value returns it to in-sync replicas.
 	Slot *Slot
-	// MinLeaderEpoch raises the leader epoch even if the leader stays. Like Slot, it needs LogletsLevel.
+	// MinLeaderEpoch raises the leader epoch even if the leader stays.
 	MinLeaderEpoch int32
-	// ELR replaces the eligible leader replicas. It needs DiskSafetyLevel. Even without it, a replica that joins the
+	// ELR replaces the eligible leader replicas. Even without it, a replica that joins the
 	// ISR or is removed leaves the ELR.
 	ELR *Eligible
 }

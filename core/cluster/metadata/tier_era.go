@@ -8,9 +8,6 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
-// TierOwnersLevel is the first feature level at which a running cluster may replace its era.
-const TierOwnersLevel int16 = 7
-
 // The era of a copy lies at most eraStep above that of its original, and those of further copies within eraFamily.
 const (
 	eraStep   = 1 << 40
@@ -25,7 +22,7 @@ func NextTierEra(era int64) int64 {
 	return max(1, (era+2+rand.Int64N(eraStep))&math.MaxInt64)
 }
 
-// GuestTierEra names the uploads of a cluster that does not own its era, and is below TierOwnersLevel.
+// GuestTierEra names the chunks that a cluster uploaded without owning its era, before tierOwnersLevel.
 func GuestTierEra(era int64) int64 { return (era + 1) & math.MaxInt64 }
 
 // TierEraDescends reports whether era belongs to a copy of the cluster that had the era from.
@@ -36,7 +33,7 @@ func TierEraDescends(era, from int64) bool {
 // replayTierEra takes the current pointers into the new era. Unlike those of a restore, they match the logs.
 func (d *Delta) replayTierEra(rec TierEraRecord) error {
 	old := d.next.tiers
-	if rec.Era <= 0 || old.era != 0 && d.FeatureLevel() < TierOwnersLevel {
+	if rec.Era <= 0 || old.era != 0 && d.FeatureLevel() < tierOwnersLevel {
 		return fmt.Errorf("replay tier era: %d cannot follow %d", rec.Era, old.era)
 	}
 	for key, p := range trie.All(old.pointers) {

@@ -16,7 +16,7 @@ func TestLifeOfATier(t *testing.T) {
 		}
 		return d.Snapshot()
 	}
-	created := after(FeatureLevelRecord{Level: TieringLevel}, TopicRecord{Name: "t", ID: id},
+	created := after(FeatureLevelRecord{Level: LowestServedLevel}, TopicRecord{Name: "t", ID: id},
 		PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1},
 		PartitionRecord{TopicID: id, Partition: 1, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1},
 		ConfigRecord{Resource: ConfigResource{TopicResource, "t"}, Name: "remote.storage.enable", Value: new("true")})

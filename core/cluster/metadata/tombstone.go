@@ -55,7 +55,7 @@ func (l *tombstones) all(yield func(TombstoneRecord) bool) {
 	}
 }
 
-// Tombstones yields the most recent tombstones, newest first. Of those from before DiskSafetyLevel, it has only the ones
+// Tombstones yields the most recent tombstones, newest first. Of those from before tombstoneLevel, it has only the ones
 // whose records this process has replayed.
 func (i *Image) Tombstones() iter.Seq[TombstoneRecord] {
 	return func(yield func(TombstoneRecord) bool) {
@@ -78,7 +78,7 @@ func (i *Image) MovedOff(broker int32) (partitions map[string][]int32, complete 
 			partitions[topic.Name] = append(partitions[topic.Name], t.Partition)
 		}
 	}
-	return partitions, i.FeatureLevel >= DiskSafetyLevel && (i.tombstones == nil || i.tombstones.length < keptTombstones)
+	return partitions, i.FeatureLevel >= tombstoneLevel && (i.tombstones == nil || i.tombstones.length < keptTombstones)
 }
 
 // TopicDeleted reports whether a topic is known to have been deleted. It searches the tombstones, newest first.
@@ -95,7 +95,7 @@ func (i *Image) TopicDeleted(id UUID) bool {
 }
 
 func (d *Delta) addTombstone(t TombstoneRecord) {
-	if d.next.FeatureLevel < DiskSafetyLevel {
+	if d.next.FeatureLevel < tombstoneLevel {
 		d.next.witnessed = d.next.witnessed.with(t)
 	} else {
 		d.next.tombstones = d.next.tombstones.with(t)

@@ -32,7 +32,7 @@ func TestTombstonesEnterSnapshotsAtTheirLevel(t *testing.T) {
 	}
 	early, late := UUID{1}, UUID{2}
 	d := NewDelta(Empty())
-	if err := d.ReplayAll(slices.Concat(life(early), []Record{FeatureLevelRecord{Level: DiskSafetyLevel}}, life(late))); err != nil {
+	if err := d.ReplayAll(slices.Concat(life(early), []Record{FeatureLevelRecord{Level: tombstoneLevel}}, life(late))); err != nil {
 		t.Fatal(err)
 	}
 	want := []TombstoneRecord{{late, WholeTopic, 0, 0}, {late, 0, 2, 2}, {early, WholeTopic, 0, 0}, {early, 0, 2, 2}}
@@ -45,7 +45,7 @@ func TestTombstonesEnterSnapshotsAtTheirLevel(t *testing.T) {
 }
 
 func TestMovedOff(t *testing.T) {
-	for level, want := range map[int16]bool{DiskSafetyLevel - 1: false, DiskSafetyLevel: true} {
+	for level, want := range map[int16]bool{tombstoneLevel - 1: false, tombstoneLevel: true} {
 		records := []Record{FeatureLevelRecord{Level: level}}
 		for i, name := range []string{"kept", "deleted"} {
 			id := UUID{byte(i + 1)}
@@ -71,7 +71,7 @@ func TestTombstonesAreBoundedAlikeOnEveryNode(t *testing.T) {
 	}
 	bury := func(img *Image, from, to int) *Image {
 		d := NewDelta(img)
-		d.next.FeatureLevel = DiskSafetyLevel
+		d.next.FeatureLevel = tombstoneLevel
 		for n := from; n < to; n++ {
 			d.addTombstone(TombstoneRecord{TopicID: id(n), Partition: WholeTopic})
 		}

@@ -39,7 +39,7 @@ type View struct {
 	Members     []consensus.Member `json:"members"`
 	Addresses   map[int32]string   `json:"addresses"` // the cluster listeners of the members' brokers
 	Generation  Generation         `json:"generation"`
-	// Vacancy reports that the leader offers a replica to the observers. Earlier releases leave it unset.
+	// Vacancy reports that the leader offers a replica to the observers.
 	Vacancy bool `json:"vacancy,omitempty"`
 }
 

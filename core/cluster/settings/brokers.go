@@ -26,6 +26,9 @@ const DiskFloor = "disk.min.free.bytes"
 // DiskLimit names the most that a broker's data directory may hold.
 const DiskLimit = "disk.max.bytes"
 
+// FeatureLevelDelay names how long a broker runs before it agrees to a higher feature level.
+const FeatureLevelDelay = "feature.level.delay.ms"
+
 // Brokers lists all broker settings, in the order of the config file.
 var Brokers = slices.Concat([]Setting{
 	{
@@ -208,6 +211,10 @@ var Brokers = slices.Concat([]Setting{
 		Doc: "Set it to have consumers read from an in-sync replica whose node/rack is their client.rack. Otherwise they read from the leader.",
 	},
 	inherited("unclean.leader.election.enable"),
+	{
+		Name: FeatureLevelDelay, Type: Long, Default: "3600000", valid: atLeast(-1), Dynamic: true,
+		Doc: "How long this node must have run a new release before the feature level rises, which ends the time for a rollback. -1 holds the level until 'quorate cluster upgrade'.",
+	},
 	{
 		Name: "auto.leader.rebalance.enable", Type: Boolean, Default: "true",
 		Doc: "Whether leadership returns to a partition's preferred leader, its first replica, once it is back in sync.",

@@ -250,17 +250,6 @@ func TestConsumerGroupAdmin(t *testing.T) {
 	})
 }
 
-// Consumer groups are refused until every broker supports them.
-func TestConsumersNeedTheFeatureLevel(t *testing.T) {
-	scenario(t, nil, func(t *testing.T, b *broker) {
-		b.images.Store(nil)
-		b.images.apply(t, slices.Concat(topicRecords(9, OffsetsTopic, 1), topicRecords(1, "orders", 3))...)
-		want(t, "join", b.agent("orders").join(), protocol.UnsupportedVersion)
-		b.images.apply(t, metadata.FeatureLevelRecord{Level: metadata.ConsumerGroupsLevel})
-		want(t, "join", b.agent("orders").join(), protocol.None)
-	})
-}
-
 // A delayed commit must not overwrite the offset of a member that owned the partition in between.
 func TestCommitFromAnEarlierOwnership(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {

@@ -134,11 +134,19 @@ func TestOffsetWithItsOwnRetentionDoesNotOutliveItsTopic(t *testing.T) {
 	})
 }
 
-func TestExpiryIsStoredAtEveryLevel(t *testing.T) {
-	for level, version := range map[int16]byte{metadata.DiskSafetyLevel - 1: expiringOffsetValue, metadata.DiskSafetyLevel: offsetValueVersion} {
-		value := offsetValue(offset{expires: time.UnixMilli(9)}, level)
+// expiringValue returns an offset with an expiry, as earlier releases stored it.
+func expiringValue(millis int64) []byte {
+	v := kmsg.OffsetCommitValue{Version: expiringOffsetValue, ExpireTimestamp: millis}
+	return v.AppendTo(nil)
+}
+
+func TestExpiryIsReadInBothFormats(t *testing.T) {
+	for version, value := range map[byte][]byte{
+		expiringOffsetValue: expiringValue(9),
+		offsetValueVersion:  offsetValue(offset{expires: time.UnixMilli(9)}),
+	} {
 		if o, err := offsetOf(groupPartition{}, value); err != nil || value[1] != version || o.expires.UnixMilli() != 9 {
-			t.Errorf("level %d: got version %d, %+v, %v", level, value[1], o, err)
+			t.Errorf("version %d: got version %d, %+v, %v", version, value[1], o, err)
 		}
 	}
 }

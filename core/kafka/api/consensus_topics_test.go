@@ -35,7 +35,7 @@ func ordersLoglet(terms, leader int32, returning bool) metadata.Record {
 
 // carriedOrders returns an image in which broker 2 leads orders-0 on a loglet, and broker 1 is preferred.
 func carriedOrders(t *testing.T) *metadata.Image {
-	records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.LogletsLevel}, metadata.TopicRecord{Name: "orders", ID: ordersID}}
+	records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}, metadata.TopicRecord{Name: "orders", ID: ordersID}}
 	for id := int32(1); id <= 3; id++ {
 		records = append(records, metadata.RegisterBrokerRecord{
 			ID: id, Epoch: int64(id), Incarnation: metadata.UUID{byte(id)}, Listeners: []metadata.Endpoint{{Name: "clients", Host: "h", Port: 9092}},

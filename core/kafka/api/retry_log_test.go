@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -30,12 +29,8 @@ func TestRetriesOfAMistakeAreLoggedOnce(t *testing.T) {
 		var out strings.Builder
 		log := slog.New(slog.NewTextHandler(&out, nil))
 		creator := &topicCreator{forwarder: &forwarder{controller: creatingNothing{}}, log: log}
-		txns := &transactionAPI{images: published{changed(t, metadata.Empty(), metadata.ClusterRecord{ID: "test"})}, log: log}
 		retry := func() {
 			if _, err := creator.createMissing(t.Context(), []kmsg.CreateTopicsRequestTopic{{Topic: "a_b"}, {Topic: "c_d"}}); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := txns.initProducerID(t.Context(), &Session{}, &kmsg.InitProducerIDRequest{TransactionalID: new("tx")}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -44,7 +39,7 @@ func TestRetriesOfAMistakeAreLoggedOnce(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		retry()
-		for text, want := range map[string]int{"topic=a_b": 2, "topic=c_d": 2, "transactional_id=tx": 2, "suppressed=9": 3} {
+		for text, want := range map[string]int{"topic=a_b": 2, "topic=c_d": 2, "suppressed=9": 2} {
 			if got := strings.Count(out.String(), text); got != want {
 				t.Errorf("%q is in %d lines, want %d:\n%s", text, got, want, &out)
 			}

@@ -186,7 +186,6 @@ func (r *restoration) meet() (*restoreplan.Meeting, error) {
 		Self: restoreplan.Hello{
 			Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, Address: r.address(), DryRun: r.DryRun,
 			Options:     fmt.Sprintf("%x %q %v", r.sum, r.Keep, r.Without),
-			Request:     fmt.Sprintf("%x %s %q %v", r.sum, r.cfg.Consensus.Backend, r.Keep, r.Without),
 			Incarnation: r.incarnation, Log: r.present.position, Nodes: restoreplan.NodesOf(r.saved, r.present.image),
 		},
 		Without: r.Without, Timeout: r.Timeout, Linger: r.Linger, Grace: unknownNodesWait,

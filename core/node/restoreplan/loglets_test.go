@@ -24,7 +24,7 @@ func onBackend(backend string, epoch int32, inSync ...int32) []metadata.Record {
 		l.Members = append(l.Members, consensus.Member{ReplicaID: uint64(id + 1), BrokerID: id + 1, Role: consensus.Voter})
 	}
 	return []metadata.Record{
-		metadata.FeatureLevelRecord{Level: metadata.LogletsLevel},
+		metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel},
 		metadata.OffersRecord{Broker: 1, Offers: []metadata.Offer{{Backend: backend}}},
 		metadata.LogletRecord{Loglet: l},
 		metadata.TopicRecord{Name: "orders", ID: ordersID},

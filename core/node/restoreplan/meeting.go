@@ -29,8 +29,6 @@ type Hello struct {
 	DryRun  bool
 	// Options identifies the file and the flags, which must be the same everywhere.
 	Options string
-	// Request replaces Options when the other node runs an older version that sends none. It also covers the backend.
-	Request string
 	// Incarnation is the data directory's incarnation. It shows whether an interrupted restore was committed.
 	Incarnation string
 	Log         *Position        // nil if the metadata log cannot be read
@@ -82,7 +80,7 @@ const (
 	Built
 	Prepared
 	failed // not a stage: the sender has aborted
-	// Compared precedes Surveyed in a restore without a file. It has the last number, because earlier releases send the others.
+	// Compared precedes Surveyed in a restore without a file. The numbers are sent to other nodes, so it stays last.
 	Compared
 )
 
@@ -272,7 +270,7 @@ func (m *Meeting) recordHello(h Hello) error {
 		return nil
 	case slices.Contains(m.cfg.Without, h.Node):
 		m.fail(fmt.Errorf("%w: node %d takes part, but --without names it", ErrDisagree, h.Node))
-	case h.Options != "" && h.Options != self.Options, h.Options == "" && h.Request != self.Request:
+	case h.Options != self.Options:
 		m.fail(fmt.Errorf("%w: node %d was given another file, backend, --keep or --without than node %d", ErrDisagree, h.Node, self.Node))
 	}
 	m.met[h.Node] = h

@@ -45,7 +45,7 @@ func TestMeeting(t *testing.T) {
 			return all
 		}},
 		{name: "another file", want: "was given another file", change: func(all []MeetingConfig) []MeetingConfig {
-			all[2].Self.Request = "other"
+			all[2].Self.Options = "other"
 			return all
 		}},
 		{name: "a node is left out", want: "node 3 at 127.0.0.1:", change: func(all []MeetingConfig) []MeetingConfig {

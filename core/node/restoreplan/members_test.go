@@ -13,20 +13,18 @@ import (
 func TestMembers(t *testing.T) {
 	for _, tt := range []struct {
 		name, backend string
-		level         int16
 		// One letter for each node: a member, an observer, or an empty disk with the role auto, Voter or Observer.
 		nodes string
 		want  []int32
 	}{
-		{"observers stay observers", "etcd-raft", 4, "momom", []int32{1, 3, 5}},
-		{"empty disks fill up to five", "etcd-raft", 4, "eeeemmo", []int32{1, 2, 3, 5, 6}},
-		{"roles", "etcd-raft", 4, "OmmmmmV", []int32{2, 3, 4, 5, 6, 7}},
-		{"only observers are left", "etcd-raft", 3, "ooooooo", []int32{1, 2, 3, 4, 5}},
-		{"solo", "solo", 4, "Vem", []int32{3}},
-		{"a level without observers", "etcd-raft", 3, "eeeeeee", []int32{1, 2, 3, 4, 5, 6, 7}},
+		{"observers stay observers", "etcd-raft", "momom", []int32{1, 3, 5}},
+		{"empty disks fill up to five", "etcd-raft", "eeeemmo", []int32{1, 2, 3, 5, 6}},
+		{"roles", "etcd-raft", "OmmmmmV", []int32{2, 3, 4, 5, 6, 7}},
+		{"only observers are left", "etcd-raft", "ooooooo", []int32{1, 2, 3, 4, 5}},
+		{"solo", "solo", "Vem", []int32{3}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			in := Input{File: imageOf(t, metadata.FeatureLevelRecord{Level: tt.level})}
+			in := Input{File: imageOf(t)}
 			for i, kind := range tt.nodes {
 				s := Survey{Node: int32(i + 1), Clock: clock, Backend: tt.backend, Observer: kind == 'o', Role: map[rune]string{'V': "voter", 'O': "observer"}[kind]}
 				if kind == 'm' || kind == 'o' {
@@ -40,8 +38,8 @@ func TestMembers(t *testing.T) {
 			for _, m := range p.Members {
 				got = append(got, m.BrokerID)
 			}
-			if !slices.Equal(got, tt.want) || len(got) < len(tt.nodes) && p.Image.FeatureLevel < metadata.ObserversLevel {
-				t.Errorf("got members %v at level %d, want %v", got, p.Image.FeatureLevel, tt.want)
+			if !slices.Equal(got, tt.want) {
+				t.Errorf("got members %v, want %v", got, tt.want)
 			}
 		})
 	}

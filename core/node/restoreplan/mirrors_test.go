@@ -9,7 +9,7 @@ import (
 
 func TestRestoreUndoesNoMove(t *testing.T) {
 	with := func(more ...metadata.Record) *metadata.Image {
-		return imageOf(t, append(append(orders(0, []int32{1}, 1), metadata.FeatureLevelRecord{Level: metadata.MirrorLevel}), more...)...)
+		return imageOf(t, append(append(orders(0, []int32{1}, 1), metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel}), more...)...)
 	}
 	mirror := metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}}
 	file := with(mirror, metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: ordersID, Source: "old"}})

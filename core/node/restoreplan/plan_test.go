@@ -147,7 +147,7 @@ func TestCountersOutrunAnEarlierRestore(t *testing.T) {
 	}
 }
 
-func TestMembershipAndLevelAreNotRolledBack(t *testing.T) {
+func TestMembershipIsNotRolledBackAndOldDataIsMigrated(t *testing.T) {
 	present := imageOf(t, metadata.FeatureLevelRecord{Level: 3}, metadata.UnregisterBrokerRecord{ID: 2, Epoch: 2},
 		metadata.RegisterBrokerRecord{ID: 3, Epoch: 4, Replica: 7}, metadata.RegisterBrokerRecord{ID: 4, Epoch: 5, Replica: 8}, metadata.ReplicaIDRecord{Next: 20})
 	surveys := surveysOf(t, []int32{1, 3, 4}, present)
@@ -162,8 +162,8 @@ func TestMembershipAndLevelAreNotRolledBack(t *testing.T) {
 	if want := []string{"1:1:1:true", "3:7:7:true", "4:8:8:true"}; !slices.Equal(got, want) || len(plan.Report(1).Absent) > 0 {
 		t.Errorf("got members %v and absent nodes %v, want %v and none", got, plan.Report(1).Absent, want)
 	}
-	if plan.Image.FeatureLevel != 3 || plan.Image.NextReplicaID != 20 {
-		t.Errorf("got feature level %d and next replica id %d, want 3 and 20", plan.Image.FeatureLevel, plan.Image.NextReplicaID)
+	if plan.Image.FeatureLevel != metadata.LowestServedLevel || plan.Image.NextReplicaID != 20 {
+		t.Errorf("got feature level %d and next replica id %d, want the served level and 20", plan.Image.FeatureLevel, plan.Image.NextReplicaID)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestChanges(t *testing.T) {
 	rule := func(p acl.Permission) metadata.Record {
 		return metadata.ACLRecord{Binding: acl.Binding{Pattern: acl.Pattern{Type: acl.Cluster, Kind: acl.Literal, Name: acl.TheCluster.Name}, Principal: "User:bob", Host: acl.Wildcard, Operation: acl.Alter, Permission: p}}
 	}
-	level := metadata.FeatureLevelRecord{Level: metadata.SecurityLevel}
+	level := metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel}
 	file := imageOf(t, level, user("bob", 1), user("eve", 1), rule(acl.Allow), metadata.ClientQuotaRecord{Entity: quota.Entity{User: quota.Named("bob")}, Kind: quota.Produce, Rate: 5})
 	present := imageOf(t, level, user("bob", 2), user("new", 1), rule(acl.Deny))
 	plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, present)})
@@ -269,15 +269,13 @@ func TestNewest(t *testing.T) {
 }
 
 func TestOnlyAnEmptiedPartitionGetsANewBirth(t *testing.T) {
-	for _, level := range []int16{metadata.DiskSafetyLevel - 1, metadata.DiskSafetyLevel} {
-		file := imageOf(t, append(orders(0, []int32{1}, 1), metadata.FeatureLevelRecord{Level: level})...)
-		for _, copies := range [][]nodeCopy{nil, {own(1, 0, 1)}} {
-			plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, file, copies...)})
-			must.NoError(t, err)
-			birth := plan.Image.Partition(ordersID, 0).Birth
-			if renewed := copies == nil && level == metadata.DiskSafetyLevel; (birth > file.NextBrokerEpoch) != renewed || birth > plan.Image.NextBrokerEpoch {
-				t.Errorf("level %d, %d copies: got birth %d", level, len(copies), birth)
-			}
+	file := imageOf(t, orders(0, []int32{1}, 1)...)
+	for _, copies := range [][]nodeCopy{nil, {own(1, 0, 1)}} {
+		plan, err := NewPlan(Input{File: file, Surveys: surveysOf(t, []int32{1, 2, 3}, file, copies...)})
+		must.NoError(t, err)
+		birth := plan.Image.Partition(ordersID, 0).Birth
+		if renewed := copies == nil; (birth > file.NextBrokerEpoch) != renewed || birth > plan.Image.NextBrokerEpoch {
+			t.Errorf("%d copies: got birth %d", len(copies), birth)
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/auth"
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/kafka/server"
 )
 
@@ -56,7 +55,7 @@ func TestAClientActsAsItsPerson(t *testing.T) {
 func TestRetriesReachEveryBroker(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		for brokers, want := range map[int32]int{0: 2, 3: 4, 20: maxRetries} {
-			c.register(metadata.DelegationLevel, brokers)
+			c.register(brokers)
 			c.want("retries", c.retries(), want)
 		}
 	})
@@ -74,8 +73,6 @@ func TestDialExplainsFailures(t *testing.T) {
 		c.expect(c.connect(other), dialTimeout, "broker 1 is unreachable: context deadline exceeded")
 		c.become(down)
 		c.expect(c.connect(other), 0, "broker 1 is unreachable: connection refused")
-		c.register(metadata.DelegationLevel-1, 3)
-		c.expect(c.connect(other), 0, ErrFeatureLevel.Error())
 		time.Sleep(pingEvery)
 		c.want("watched afterwards", c.watched(), 0)
 	})

@@ -63,7 +63,7 @@ func withCluster(t *testing.T, test func(*cluster)) {
 		watchdog := time.AfterFunc(3*remember, func() { panic("the test is stuck") })
 		defer watchdog.Stop()
 		c, address := &cluster{t: t}, func(id int32) []string { return []string{strconv.Itoa(int(id))} }
-		c.register(metadata.DelegationLevel, 3)
+		c.register(3)
 		pool := interbroker.New(interbroker.Config{Dial: c.accept}, address, slog.New(slog.DiscardHandler))
 		defer pool.Close()
 		c.Dialer = New(Config{BrokerID: self, Image: c.image.Load, Adopt: c.adoptLocally, Peers: pool, Calls: interbroker.Calls{}})
@@ -79,9 +79,8 @@ func withCluster(t *testing.T, test func(*cluster)) {
 	})
 }
 
-func (c *cluster) register(level int16, brokers int32) {
+func (c *cluster) register(brokers int32) {
 	d := metadata.NewDelta(metadata.Empty())
-	c.must(d.Replay(metadata.FeatureLevelRecord{Level: level}))
 	for id := int32(1); id <= brokers; id++ {
 		c.must(d.Replay(metadata.RegisterBrokerRecord{ID: id, Epoch: int64(id), Fenced: id == fenced}))
 	}
@@ -201,10 +200,8 @@ func (c *cluster) expect(action func() error, wait time.Duration, text string) {
 	if took := time.Since(began); took != wait || !strings.Contains(fmt.Sprint(err), text) {
 		c.t.Errorf("got %v after %v, want %s after %v", err, took, text, wait)
 	}
-	for _, sentinel := range []error{ErrUnreachable, ErrFeatureLevel} {
-		if want := strings.Contains(text, sentinel.Error()); errors.Is(err, sentinel) != want {
-			c.t.Errorf("%v wraps %q: got %t, want %t", err, sentinel, !want, want)
-		}
+	if want := strings.Contains(text, ErrUnreachable.Error()); errors.Is(err, ErrUnreachable) != want {
+		c.t.Errorf("%v wraps %q: got %t, want %t", err, ErrUnreachable, !want, want)
 	}
 }
 

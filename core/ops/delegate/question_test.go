@@ -4,8 +4,6 @@ import (
 	"errors"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 func TestAskExplainsFailures(t *testing.T) {
@@ -15,8 +13,6 @@ func TestAskExplainsFailures(t *testing.T) {
 		c.expect(c.ask(other, 0), 0, "broker 1 is unreachable: it did not answer")
 		c.become(down)
 		c.expect(c.ask(other, 0), 0, "broker 1 is unreachable: cannot connect to it")
-		c.register(metadata.DelegationLevel-1, 3)
-		c.expect(c.ask(other, 0), 0, ErrFeatureLevel.Error())
 		c.expect(c.ask(self, 0), 0, success)
 	})
 }
@@ -32,7 +28,7 @@ func TestAskAll(t *testing.T) {
 			unreachable = append(unreachable, errors.Is(r.Err, ErrUnreachable))
 		}
 		c.want("unreachable", unreachable, "[true false true]")
-		c.register(metadata.DelegationLevel, 0)
+		c.register(0)
 		c.want("before this node has registered", c.sleep.AskAll(c.t.Context(), 0), "[{2 rested <nil>}]")
 	})
 }

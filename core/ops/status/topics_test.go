@@ -31,7 +31,7 @@ func (f fixedLoglets) Backends() map[string]consensus.Client { return f.backends
 // the others are not, each for a reason of its own.
 func troubledTopics(t *testing.T, loglets fixedLoglets) Topics {
 	orders, plain, all := metadata.UUID{1}, metadata.UUID{2}, []int32{1, 2, 3}
-	records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.LogletsLevel}}
+	records := []metadata.Record{metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}}
 	l := metadata.Loglet{ID: metadata.FirstLoglet, Backend: "raft", Terms: 1, Leader: 1, InSync: all, Formed: true}
 	for id := int32(1); id <= 4; id++ {
 		offer := metadata.Offer{Backend: "raft", Address: "h", MaxGroups: 1}

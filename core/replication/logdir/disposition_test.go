@@ -51,11 +51,11 @@ func TestDispositions(t *testing.T) {
 		disputed  = disposition{reason: "it was moved away while the leader lacked committed records"}
 	)
 	tests := []struct {
-		name               string
-		records            []metadata.Record
-		since, lastEpoch   int32
-		disputed, oldLevel bool
-		want               disposition
+		name             string
+		records          []metadata.Record
+		since, lastEpoch int32
+		disputed         bool
+		want             disposition
 	}{
 		{name: "deleted topic", records: deletionOf(ordersKey.TopicID), want: deleted},
 		{name: "deleted topic, disputed", records: deletionOf(ordersKey.TopicID), disputed: true, want: deleted},
@@ -65,7 +65,6 @@ func TestDispositions(t *testing.T) {
 		{name: "no recorded move", records: ordersOn(2, 0), want: elsewhere},
 		{name: "moved from another broker", records: ordersOn(2, 0, movedFrom(3, 10)), want: elsewhere},
 		{name: "moved", records: ordersOn(2, 0, moved), since: 9, want: spare},
-		{name: "moved below the level of spares", records: ordersOn(2, 0, moved), oldLevel: true, want: deleted},
 		{name: "replica as new as the move", records: ordersOn(2, 0, moved), since: 10, want: newer},
 		{name: "moved twice", records: ordersOn(2, 0, moved, movedFrom(thisBroker, 15)), since: 12, want: spare},
 		{name: "missed an unclean election", records: ordersOn(2, 5, moved), lastEpoch: 4, want: unclean},
@@ -76,11 +75,7 @@ func TestDispositions(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			level := metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel}
-			if tt.oldLevel {
-				level.Level--
-			}
-			img := imageOf(t, append([]metadata.Record{level}, tt.records...)...)
+			img := imageOf(t, tt.records...)
 			r := unassignedReplica{ordersKey, tt.since, func() int32 { return tt.lastEpoch }, tt.disputed}
 			if got := dispositionsOf(img, thisBroker, []unassignedReplica{r})[0]; got != tt.want {
 				t.Errorf("got %+v, want %+v", got, tt.want)

@@ -40,8 +40,7 @@ func TestOffersAreRepeatedUntilTheImageHasThem(t *testing.T) {
 		offers := []metadata.Offer{{Backend: "raft", Address: "host1"}}
 		b.offered = offers
 		b.startUnder(2)
-		equal(b, "below the feature level", b.told(), logletstate.Report{})
-		b.record(metadata.FeatureLevelRecord{Level: metadata.LogletsLevel})
+		b.record(metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})
 		equal(b, "offers", b.told().Offers, &offers)
 		b.pass(interval)
 		equal(b, "repeated", b.told().Offers, &offers)
@@ -57,7 +56,7 @@ func TestFailureAppearsInTheOfferForAWhile(t *testing.T) {
 	onBroker(t, func(b *broker) {
 		why := strings.Repeat("x", maxTroubleBytes-1)
 		b.offered = []metadata.Offer{{Backend: "raft"}}
-		b.record(metadata.FeatureLevelRecord{Level: metadata.LogletsLevel})
+		b.record(metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})
 		b.fail("launch", errors.New(why+"é"))
 		b.start()
 		offers := *b.told().Offers

@@ -23,7 +23,7 @@ func scene(t *testing.T, states string, more ...metadata.Record) (*visit, *metad
 	v, err := newOverseer(&Service{}, "old").newVisit(metadata.Mirror{Source: "old", Topics: []string{"*"}})
 	must.NoError(t, err)
 	v.layout.Topics = map[string]source.Topic{}
-	records := []metadata.Record{metadata.ClusterRecord{ID: "here"}, metadata.FeatureLevelRecord{Level: metadata.PromotedEndsLevel}, metadata.RegisterBrokerRecord{ID: 1, Epoch: 1}, metadata.MirrorRecord{Mirror: v.mirror}}
+	records := []metadata.Record{metadata.ClusterRecord{ID: "here"}, metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}, metadata.RegisterBrokerRecord{ID: 1, Epoch: 1}, metadata.MirrorRecord{Mirror: v.mirror}}
 	for i, state := range strings.Fields(states) {
 		is := func(list ...string) bool { return slices.Contains(list, state) }
 		name, id := []string{"pay", "plain"}[i], metadata.UUID{byte(i + 1)}

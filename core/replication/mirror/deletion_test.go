@@ -58,26 +58,6 @@ func TestForcedPromotionSavesOldRecords(t *testing.T) {
 	}
 }
 
-// An older controller would not turn retention off.
-func TestForcedPromotionWithAnOlderController(t *testing.T) {
-	for name, tt := range map[string]struct {
-		level   int16
-		state   string
-		refused bool
-	}{
-		"a stopped topic":      {metadata.MirrorLevel, "stopped", true},
-		"a live topic":         {metadata.MirrorLevel, "live", false},
-		"a current controller": {metadata.PromotedEndsLevel, "stopped", false},
-	} {
-		v, img := scene(t, tt.state, metadata.RegisterBrokerRecord{ID: 2, Epoch: 2, FeatureLevel: tt.level})
-		v.cfg.Images, v.cfg.ControllerID = fixedImage{img: img}, func() (int32, bool) { return 2, true }
-		err := v.checkForOlderController(t.Context(), mirrors.Promotion{Topics: []string{"pay"}, Force: true})
-		if older := v.hasOlderController(); (older && err != nil) != tt.refused {
-			t.Errorf("%s: older is %t, and the error %v", name, older, err)
-		}
-	}
-}
-
 func TestOnlyCopiedQuotasChange(t *testing.T) {
 	for name, tt := range map[string]struct {
 		ours, theirs float64 // 0 for none

@@ -135,7 +135,7 @@ func TestWhichCopiedGrantsStay(t *testing.T) {
 				tt.change(&theirs[0])
 			}
 			v, img := scene(t, tt.state, metadata.ACLRecord{Binding: theirs[0]}, metadata.MirrorMarkRecord{MirrorMark: metadata.MarkOfACL("old", theirs[0])})
-			v.cfg.Authorization.AllowIfNoACL, img.FeatureLevel = tt.open, metadata.SubnetLevel
+			v.cfg.Authorization.AllowIfNoACL = tt.open
 			scope := v.aclScope(img, v.layout)
 			if changes := scope.changes(v.acls(scope, theirs)); (len(changes) == 0) != tt.stays {
 				t.Errorf("got %d changes; want it to stay: %t", len(changes), tt.stays)

@@ -171,14 +171,14 @@ func (c *cluster) rewind(img *metadata.Image) {
 	c.commit()
 }
 
-func TestRecordedDecisionsLeaveNothing(t *testing.T) {
+func TestRecordedDeletionsLeaveNothing(t *testing.T) {
 	inEveryState(t, func(t *testing.T, c *cluster, meanwhile func(func())) {
-		deleted, moved, recreated := c.topic("x-deleted", 1, []int32{1}), c.topic("x-moved", 2, []int32{1}), c.topic("again", 3, []int32{1})
-		for _, topic := range []metadata.UUID{deleted, moved, recreated} {
+		deleted, recreated := c.topic("x-deleted", 1, []int32{1}), c.topic("again", 3, []int32{1})
+		for _, topic := range []metadata.UUID{deleted, recreated} {
 			c.mustProduce(c.on(1, topic), AcksAll, "a")
 		}
 		meanwhile(func() {
-			c.commit(metadata.RemoveTopicRecord{ID: deleted}, metadata.RemoveTopicRecord{ID: recreated}, movedTo(moved, 2))
+			c.commit(metadata.RemoveTopicRecord{ID: deleted}, metadata.RemoveTopicRecord{ID: recreated})
 			c.topic("again", 4, []int32{1})
 		})
 		c.await("the space is freed", func() bool {
@@ -250,7 +250,6 @@ func TestMoveAfterAnUncleanElectionKeepsTheLostRecords(t *testing.T) {
 func TestDamagedTopicIDCostsOnlyTheReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testCluster(t, 2, nil)
-		c.commit(metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel})
 		topic := c.topic("t", 1, []int32{1, 2})
 		a := c.mustProduce(c.on(1, topic), AcksAll, "a")
 		c.nodes[2].halt()
@@ -321,6 +320,8 @@ func TestUnsafeTruncateKeepsTheCommitLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := testCluster(t, 1, func(cfg *Config) { cfg.Commit.UnsafeTruncate, cfg.FS = true, tt.fsys })
+				// Without a floor, the cramped disk still takes records.
+				c.commit(metadata.ConfigRecord{Resource: metadata.ResourceOfBroker(1), Name: "disk.min.free.bytes", Value: new("0")})
 				topic := c.topic("t", 1, []int32{1})
 				c.mustProduce(c.on(1, topic), AcksAll, "precious")
 				wantAside(t, c.nodes[1].m)
@@ -329,10 +330,8 @@ func TestUnsafeTruncateKeepsTheCommitLog(t *testing.T) {
 					t.Fatal(err)
 				}
 				if tt.home != "" {
-					c.commit(metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})
 					c.start(1)
 					c.kill(1)
-					c.config = nil // at this level, a full disk refuses records
 				}
 				c.start(1)
 				c.mustProduce(c.on(1, topic), AcksAll, "later")

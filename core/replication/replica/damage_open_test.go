@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/test/must"
 )
@@ -33,7 +32,6 @@ func TestALostFirstSegmentDoesNotSpread(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := testCluster(t, 2, func(cfg *Config) { cfg.Commit.UnsafeTruncate = tt.unsafe })
-				c.commit(metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel})
 				topic := c.topic("t", 1, []int32{2, 1}, untieredSettings...)
 				values := slices.Repeat([]string{strings.Repeat("x", 300)}, 3) // a segment each
 				for _, v := range values {

@@ -57,9 +57,8 @@ func (l distantLeader) answer(part *kmsg.FetchResponseTopicPartition) (wasEarly 
 }
 
 // withDistantLeader runs f once the follower has one record.
-func withDistantLeader(t *testing.T, level int16, f func(*testing.T, distantLeader), configs ...string) {
+func withDistantLeader(t *testing.T, f func(*testing.T, distantLeader), configs ...string) {
 	asFollower(t, func(t *testing.T, p fixture) {
-		p.publish(metadata.FeatureLevelRecord{Level: level})
 		l := distantLeader{p, make(chan *kmsg.FetchRequest, 100), make(chan *kmsg.FetchRequest, 100), make(chan *kmsg.FetchResponse)}
 		p.m.following.peers = l
 		fetcher := p.inSync.follower.fetcher.Load()
@@ -71,7 +70,7 @@ func withDistantLeader(t *testing.T, level int16, f func(*testing.T, distantLead
 
 func TestFetchesAndReportsOverlapWhileRecordsFlow(t *testing.T) {
 	for _, mode := range []string{"always", "interval"} {
-		withDistantLeader(t, metadata.EarlyFetchLevel, func(t *testing.T, l distantLeader) {
+		withDistantLeader(t, func(t *testing.T, l distantLeader) {
 			before := len(l.reports)
 			for n := 1; n <= 5; n++ {
 				if early := l.answer(l.response(1, 1)); !early || len(l.waiting) != testDepth || len(l.reports) != before+n {
@@ -90,14 +89,6 @@ func TestFetchesAndReportsOverlapWhileRecordsFlow(t *testing.T) {
 	}
 }
 
-func TestOlderLeaderGetsNoEarlyFetch(t *testing.T) {
-	withDistantLeader(t, metadata.EarlyFetchLevel-1, func(t *testing.T, l distantLeader) {
-		if l.answer(l.response(1, 0)) {
-			t.Error("the fetch is early")
-		}
-	})
-}
-
 func TestEarlyResponsesAreOnlyAppended(t *testing.T) {
 	type part = kmsg.FetchResponseTopicPartition
 	for name, change := range map[string]func(distantLeader, *part){
@@ -111,7 +102,7 @@ func TestEarlyResponsesAreOnlyAppended(t *testing.T) {
 			p.RecordBatches = nil
 		},
 	} {
-		withDistantLeader(t, metadata.EarlyFetchLevel, func(t *testing.T, l distantLeader) {
+		withDistantLeader(t, func(t *testing.T, l distantLeader) {
 			first, later := l.response(1, 1), l.response(1, 1)
 			change(l, first)
 			l.answer(first)

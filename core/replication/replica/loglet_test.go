@@ -296,7 +296,6 @@ func TestFallbackKeepsThePromise(t *testing.T) {
 		m, part, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}},
 			"quorate.replication", "a", "durability.sync", "os", "min.insync.replicas", "1")
 		p := fixture{part, m, t, imgs}
-		p.publish(metadata.FeatureLevelRecord{Level: metadata.LogletsLevel})
 		a, err := produce(part, AcksLeader, "a")
 		p.must(err)
 		pass(time.Second)

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/election"
-	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 func TestLossRisksAtStartup(t *testing.T) {
@@ -37,7 +36,6 @@ func TestLossRisksAtStartup(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			c := testCluster(t, 1, nil)
-			c.commit(metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel})
 			id, n, old := c.topic("t", 1, []int32{1}, "durability.sync", tt.sync), c.nodes[1], t.TempDir()
 			n.m.RaiseDiskEpoch()
 			state, err := os.ReadFile(filepath.Join(n.dir, stateFile))
@@ -68,14 +66,5 @@ func TestLossRisksAtStartup(t *testing.T) {
 			c.fence(1)
 			start(election.None)
 		})
-	}
-}
-
-func TestNoStateFileBelowItsLevel(t *testing.T) {
-	c := testCluster(t, 1, nil)
-	c.topic("t", 1, []int32{1})
-	c.nodes[1].halt()
-	if _, err := os.Stat(filepath.Join(c.nodes[1].dir, stateFile)); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("got %v, want no file", err)
 	}
 }

@@ -42,7 +42,6 @@ func (*repairNetwork) Resign(context.Context, metadata.UUID, int32, int32, int32
 
 // twoReplicas adds broker 2, and a topic with one record that it leads and broker 1 follows.
 func (c *cluster) twoReplicas() metadata.UUID {
-	c.commit(metadata.FeatureLevelRecord{Level: metadata.DiskSafetyLevel})
 	c.nodes[2] = &node{c: c, id: 2, dir: c.root + "/2"}
 	c.start(2)
 	topic := c.topic("t", 1, []int32{2, 1}, "retention.ms", "-1")

@@ -92,9 +92,6 @@ func newTieredCluster(t *testing.T, brokers int32, changes ...func(*Config)) *ti
 			change(cfg)
 		}
 	})}
-	if c.image.Load().FeatureLevel < metadata.TierOwnersLevel {
-		c.commit(metadata.FeatureLevelRecord{Level: metadata.TierOwnersLevel})
-	}
 	c.listen = func(m *Manager) {
 		c.must(os.MkdirAll(m.cfg.DataDir, 0o700))
 		m.UseTiering(&c.store, c)

@@ -211,7 +211,6 @@ func (w *cleanWorld) open() bool {
 		return false
 	}
 	w.c = c
-	c.AllowInPlace(true)
 	if !w.cleanModel.open(WithCommitter(c, 0)) {
 		return false
 	}

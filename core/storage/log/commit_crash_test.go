@@ -208,7 +208,6 @@ func (w *crashWorld) open() bool {
 		return w.survived(err)
 	}
 	w.c = c
-	c.AllowInPlace(w.inPlace)
 	files := filecache.New(1 + w.rnd.IntN(20))
 	for i, m := range w.logs {
 		m.options = []Option{WithCommitter(c, int32(i)), WithFiles(files)}

@@ -31,9 +31,7 @@ func paddedBatch(size int) record.Batch { return batchOf(1, strings.Repeat("x", 
 // openInPlace opens two logs that write appends of inPlaceBytes once.
 func openInPlace(t *testing.T, fsys disk.FS, opts ...Option) *committed {
 	t.Helper()
-	w := openCommitted(t, fsys, 2, func(c *wal.CommitConfig) { c.InPlaceBytes, c.SegmentBytes, c.SizeBytes = inPlaceBytes, 256<<10, 1<<20 }, opts...)
-	w.c.AllowInPlace(true)
-	return w
+	return openCommitted(t, fsys, 2, func(c *wal.CommitConfig) { c.InPlaceBytes, c.SegmentBytes, c.SizeBytes = inPlaceBytes, 256<<10, 1<<20 }, opts...)
 }
 
 // wantFrameTypes checks the frames of the first log.
@@ -53,23 +51,20 @@ func wantFrameTypes(t *testing.T, fsys disk.FS, want ...ring.Type) {
 
 func TestWhichAppendsAreWrittenOnce(t *testing.T) {
 	for name, tt := range map[string]struct {
-		mode    SyncMode
-		allowed bool
-		size    int
-		want    []ring.Type
+		mode SyncMode
+		size int
+		want []ring.Type
 	}{
-		"large":                {SyncAlways, true, inPlaceBytes, []ring.Type{ring.InPlace, ring.InPlace}},
-		"small":                {SyncAlways, true, inPlaceBytes - 100, []ring.Type{ring.Batches, ring.Batches}},
-		"below the level":      {SyncAlways, false, inPlaceBytes, []ring.Type{ring.Batches, ring.Batches}},
-		"interval":             {SyncInterval, true, inPlaceBytes, []ring.Type{ring.Batches, ring.Batches}},
-		"os":                   {SyncOS, true, inPlaceBytes, nil},
-		"on a consensus topic": {SyncElsewhere, true, inPlaceBytes, nil},
+		"large":                {SyncAlways, inPlaceBytes, []ring.Type{ring.InPlace, ring.InPlace}},
+		"small":                {SyncAlways, inPlaceBytes - 100, []ring.Type{ring.Batches, ring.Batches}},
+		"interval":             {SyncInterval, inPlaceBytes, []ring.Type{ring.Batches, ring.Batches}},
+		"os":                   {SyncOS, inPlaceBytes, nil},
+		"on a consensus topic": {SyncElsewhere, inPlaceBytes, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fsys := disktest.New()
 			w := openInPlace(t, fsys)
 			defer w.close()
-			w.c.AllowInPlace(tt.allowed)
 			l, cfg, b := w.logs[0], DefaultConfig(), paddedBatch(tt.size)
 			cfg.Sync = tt.mode
 			must.NoError(t, l.Reconfigure(cfg))
@@ -173,7 +168,6 @@ func TestSmallAppendsPassAQueueFullOfLargeOnes(t *testing.T) {
 		large := paddedBatch(inPlaceBytes)
 		w := openCommitted(t, fsys, 2, func(c *wal.CommitConfig) { c.InPlaceBytes, c.QueueBytes = inPlaceBytes, int64(len(large)) })
 		defer w.close()
-		w.c.AllowInPlace(true)
 		mustAppend(t, w.logs[0], 0, large)
 		second := make(chan error)
 		go func() {

@@ -223,6 +223,7 @@ func TestCheckpointHurriesOnlyIfItMust(t *testing.T) {
 		fsys := &countFS{FS: disktest.New(), let: make(chan struct{})}
 		w := openCommitted(t, fsys, 40, func(c *wal.CommitConfig) {
 			c.SegmentBytes, c.SizeBytes, c.SyncParallel = 1<<20, 8<<20, 8
+			c.InPlaceBytes = 1 << 20 // so that the appends below fill the ring
 		})
 		for _, l := range w.logs {
 			mustAppend(t, l, 0, batchOf(1, "r", 1))

@@ -19,7 +19,6 @@ func TestACommitLogOnAnotherDeviceTakesLargeAppends(t *testing.T) {
 		cfg.DataDir, cfg.Dir, cfg.SegmentBytes = t.TempDir(), dir, block
 		c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler))
 		check(t, err)
-		c.AllowInPlace(true)
 		equal(t, "written once with "+dir, new(Participant).Join(c, Owner{}, cfg.DataDir).isLarge(int(cfg.InPlaceBytes)), want)
 		check(t, c.Close())
 	}

@@ -28,7 +28,6 @@ func TestTieringRules(t *testing.T) {
 		"one has none":     {storage.Tiering{}, marked("a"), "broker 1 has no object store"},
 		"failing":          {marked("a"), storage.Tiering{Store: &storage.ObjectStore{Error: "denied"}}, "broker 2 cannot use the object store: denied"},
 		"lifecycle rule":   {marked("a"), storage.Tiering{Store: &storage.ObjectStore{Hazard: "rule 1"}}, "rule 1; until then"},
-		"moved":            {storage.Tiering{Unowned: true}, storage.Tiering{}, "cluster upgrade"},
 		"restored":         {storage.Tiering{Withheld: "0a"}, storage.Tiering{Withheld: "0a"}, "inherited=0a"},
 		"slightly late":    {marked(), leading(storage.TieredPartition{LagMillis: 60_000}), ""},
 		"late":             {marked(), leading(storage.TieredPartition{LagMillis: 3_600_000}), "is 1h0m0s late"},

@@ -54,7 +54,7 @@ func withCluster(t *testing.T, name string, f func(*testing.T, *fakeCluster)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := &fakeCluster{t: t, img: metadata.Empty(), openAt: -1, hooks: map[string]func() int16{}}
-			c.apply(metadata.ClusterRecord{ID: "here"}, metadata.FeatureLevelRecord{Level: metadata.BackupLevel}, metadata.RegisterBrokerRecord{ID: 1, Epoch: 1})
+			c.apply(metadata.ClusterRecord{ID: "here"}, metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}, metadata.RegisterBrokerRecord{ID: 1, Epoch: 1})
 			for i, name := range []string{"orders", settings.OffsetsTopic, settings.TransactionsTopic} {
 				c.addTopic(name, metadata.UUID{byte(i + 1)}, 0)
 			}

@@ -70,7 +70,7 @@ func withCluster(t *testing.T, name string, f func(*testing.T, *fakeCluster)) {
 // imageOf returns a cluster with broker 1 and the records.
 func imageOf(t *testing.T, records ...metadata.Record) *metadata.Image {
 	d := metadata.NewDelta(metadata.Empty())
-	first := []metadata.Record{metadata.ClusterRecord{ID: "here"}, metadata.FeatureLevelRecord{Level: metadata.BackupLevel}, metadata.RegisterBrokerRecord{ID: 1, Epoch: 1}}
+	first := []metadata.Record{metadata.ClusterRecord{ID: "here"}, metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}, metadata.RegisterBrokerRecord{ID: 1, Epoch: 1}}
 	must.NoError(t, d.ReplayAll(first), d.ReplayAll(records))
 	return d.Snapshot()
 }

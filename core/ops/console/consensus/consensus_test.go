@@ -60,10 +60,6 @@ func TestDescribeLog(t *testing.T) {
 			n[0].Value.Log = admin.ConsensusStatus{Error: "unavailable", Plugin: admin.PluginStatus{State: "backoff"}}
 			return n[:1]
 		}, "plugin backoff -1", "No replica"},
-		{"below the feature level", func(n nodes) nodes {
-			n[1].Err, n[2].Err = delegate.ErrFeatureLevel, delegate.ErrFeatureLevel
-			return n
-		}, "follower 0, not asked -1, not asked -1", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			v := describeLog(tt.change(healthy()), nil)

@@ -199,7 +199,7 @@ func TestRecordsWaitForCompactionSettings(t *testing.T) {
 	id, d := metadata.UUID{1}, metadata.NewDelta(metadata.Empty())
 	must.NoError(t, d.ReplayAll([]metadata.Record{
 		metadata.ClusterRecord{ID: "here"},
-		metadata.FeatureLevelRecord{Level: metadata.MirrorLevel},
+		metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel},
 		metadata.MirrorRecord{Mirror: metadata.Mirror{Source: "old"}},
 		metadata.TopicRecord{Name: "pay", ID: id},
 		metadata.MirrorTopicRecord{MirrorTopic: metadata.MirrorTopic{TopicID: id, Source: "old", Settings: []string{"cleanup.policy=compact"}}},

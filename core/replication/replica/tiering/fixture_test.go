@@ -93,13 +93,13 @@ type rig struct {
 var testKey = metadata.TierKey{Topic: metadata.UUID{1}}
 
 // newRig returns a partition whose chunks and segments have two batches from write.
-func newRig(t *testing.T, level int16) *rig {
+func newRig(t *testing.T) *rig {
 	r := &rig{t: t, store: &countingStore{}}
 	r.policy = Policy{metadata.TieringConfig{Enabled: true, LocalRetentionMillis: -1, LocalRetentionBytes: -1}, -1, -1}
 	r.image.Store(metadata.Empty())
 	r.emptyLog()
 	r.start()
-	r.commit(metadata.FeatureLevelRecord{Level: level}, metadata.RegisterBrokerRecord{ID: 1, Epoch: 1, Incarnation: metadata.UUID{1}},
+	r.commit(metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel}, metadata.RegisterBrokerRecord{ID: 1, Epoch: 1, Incarnation: metadata.UUID{1}},
 		metadata.TopicRecord{Name: "t", ID: testKey.Topic}, metadata.PartitionRecord{TopicID: testKey.Topic, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
 	r.commit(metadata.TierEraRecord{Era: firstEra})
 	return r
@@ -308,11 +308,7 @@ func (r *rig) sweep() {
 }
 
 func run(t *testing.T, name string, f func(*rig)) {
-	runAt(t, metadata.TierOwnersLevel, name, f)
-}
-
-func runAt(t *testing.T, level int16, name string, f func(*rig)) {
-	t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { f(newRig(t, level)) }) })
+	t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { f(newRig(t)) }) })
 }
 
 // upload writes batches, and waits until the store has them all.

@@ -124,52 +124,40 @@ func (r *rig) restartOn(directory uint64) {
 	r.settle()
 }
 
-func TestOwnersBeforeTheirFeatureLevel(t *testing.T) {
+// Earlier releases kept their marks among the objects that identify the store.
+func TestMarksOfEarlierReleasesAreRead(t *testing.T) {
 	for name, tt := range map[string]struct {
-		directories []uint64 // of the later starts; 0 is the original's
-		kept        bool
+		directory uint64 // of the next start; 0 is the original's
+		kept      bool
 	}{
-		"a restart":              {[]uint64{0}, false},
-		"a copy, started twice":  {[]uint64{1, 1}, true},
-		"the nodes after a move": {[]uint64{1, 0}, true},
+		"a restart": {0, false},
+		"a copy":    {1, true},
 	} {
-		runAt(t, metadata.TieringLevel, name, func(r *rig) {
+		run(t, name, func(r *rig) {
 			r.write("....")
 			r.sweep()
-			for _, directory := range tt.directories {
-				r.restartOn(directory)
+			ctx := r.t.Context()
+			marks, err := r.service.shared.listMarks(ctx)
+			must.NoError(r.t, err)
+			for _, m := range marks {
+				must.NoError(r.t, r.store.Put(ctx, "id/z"+m.name(), strings.NewReader("a mark")))
+				must.NoError(r.t, r.store.Delete(ctx, m.object))
 			}
-			deleteUpTo := func(offset int64, left int) {
-				must.NoError(r.t, r.task.RaiseStart(r.t.Context(), offset))
-				r.sweep()
-				if got := len(r.objects()); tt.kept && got != 2 || !tt.kept && got != left {
-					r.t.Fatalf("%d objects are left at offset %d", got, offset)
-				}
+			r.restartOn(tt.directory)
+			must.NoError(r.t, r.task.RaiseStart(ctx, 4))
+			r.sweep()
+			if got := r.objects(); (len(got) == 2) != tt.kept {
+				r.t.Errorf("got the objects %v; want them kept: %t", got, tt.kept)
 			}
-			deleteUpTo(2, 1)
-			if got := r.store.Objects(marksFolder); len(got) > 0 {
-				r.t.Errorf("got %v before the level was raised", got)
+			left := 1 // the origin mark, which keeps its time
+			if tt.kept {
+				left = len(marks)
 			}
-			r.commit(metadata.FeatureLevelRecord{Level: metadata.TierOwnersLevel})
-			deleteUpTo(4, 0)
+			if old := r.store.Objects("id/z"); len(old) != left {
+				r.t.Errorf("got the old marks %v, want %d: only their owner replaces them", old, left)
+			}
 		})
 	}
-}
-
-func TestIdenticalCloneBeforeTheFeatureLevel(t *testing.T) {
-	runAt(t, metadata.TieringLevel, "both have run", func(r *rig) {
-		r.write("....")
-		r.sweep()
-		original := r.service.shared.ownership
-		original.Images = fixedImage{r.Current()}
-		r.restartOn(0)
-		original.step(r.t.Context())
-		must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 4))
-		r.sweep()
-		if got := r.objects(); len(got) != 2 {
-			r.t.Errorf("got %v, want both objects", got)
-		}
-	})
 }
 
 type fixedImage struct{ img *metadata.Image }
@@ -178,21 +166,19 @@ func (f fixedImage) Current() *metadata.Image { return f.img }
 
 // A broker was a guest until its peers answered.
 func TestVouchedBrokerIsNoCopy(t *testing.T) {
-	for _, level := range []int16{metadata.TieringLevel, metadata.TierOwnersLevel} {
-		runAt(t, level, fmt.Sprint(level), func(r *rig) {
-			r.write("....")
-			r.sweep()
-			o := r.service.shared.ownership
-			before, waiting := len(r.store.Objects("")), o.claimTo(firstEra).ownershipMark
-			waiting.role = guest
-			must.NoError(r.t, o.write(r.t.Context(), r.Current(), waiting, nil))
-			must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 4))
-			r.sweep()
-			if got := r.store.Objects(""); len(got) != before-2 {
-				r.t.Errorf("got %v, want only the owner's marks", got)
-			}
-		})
-	}
+	run(t, "vouched for", func(r *rig) {
+		r.write("....")
+		r.sweep()
+		o := r.service.shared.ownership
+		before, waiting := len(r.store.Objects("")), o.claimTo(firstEra).ownershipMark
+		waiting.role = guest
+		must.NoError(r.t, o.write(r.t.Context(), r.Current(), waiting, nil))
+		must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 4))
+		r.sweep()
+		if got := r.store.Objects(""); len(got) != before-2 {
+			r.t.Errorf("got %v, want only the owner's marks", got)
+		}
+	})
 }
 
 // An earlier version leaves no marks, so only its uploads can reveal a copy.
@@ -360,29 +346,6 @@ func TestNewDirectoryNeedsAPeerToDelete(t *testing.T) {
 	}
 }
 
-func TestCopyBeforeTheFeatureLevel(t *testing.T) {
-	for name, remove := range map[string]func(*rig){
-		"deleted records": func(r *rig) { must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 2)) },
-		"a deleted topic": func(r *rig) { r.commit(metadata.RemoveTopicRecord{ID: testKey.Topic}) },
-	} {
-		runAt(t, metadata.TieringLevel, name, func(r *rig) {
-			r.upload("..")
-			r.restartOn(1)
-			r.upload("..")
-			if got := eraOf(r.pointer().Chunk.Name); got != metadata.GuestTierEra(firstEra) {
-				r.t.Errorf("the copy uploads in era %x, want a guest's", got)
-			}
-			before := r.service.Unowned()
-			remove(r)
-			after := r.service.Unowned()
-			r.commit(metadata.FeatureLevelRecord{Level: metadata.TierOwnersLevel})
-			if upgraded := r.service.Unowned(); before || !after || upgraded {
-				r.t.Errorf("Unowned is %t at first, %t after the deletion and %t after the upgrade", before, after, upgraded)
-			}
-		})
-	}
-}
-
 // The original keeps the chunks that are older than a copy's origin mark.
 func TestOnlyAGuestRenewsItsOrigin(t *testing.T) {
 	for name, tt := range map[string]struct {
@@ -414,15 +377,13 @@ func TestEveryFolderIsSearchedForSignsOfACopy(t *testing.T) {
 
 func TestWhichImagesCauseACheckOfTheMarks(t *testing.T) {
 	for name, tt := range map[string]struct {
-		level  int16
 		record metadata.Record
 		want   bool
 	}{
-		"a new era":           {metadata.TierOwnersLevel, metadata.TierEraRecord{Era: metadata.NextTierEra(firstEra)}, true},
-		"a new feature level": {metadata.TieringLevel, metadata.FeatureLevelRecord{Level: metadata.TierOwnersLevel}, true},
-		"a new topic":         {metadata.TierOwnersLevel, metadata.TopicRecord{Name: "other", ID: metadata.UUID{2}}, false},
+		"a new era":   {metadata.TierEraRecord{Era: metadata.NextTierEra(firstEra)}, true},
+		"a new topic": {metadata.TopicRecord{Name: "other", ID: metadata.UUID{2}}, false},
 	} {
-		runAt(t, tt.level, name, func(r *rig) {
+		run(t, name, func(r *rig) {
 			r.start()
 			r.commit(tt.record)
 			if got := r.service.shared.ownership.job.wanted; got != tt.want {

@@ -107,20 +107,3 @@ func TestSkipsOfAQuietPartition(t *testing.T) {
 		r.want("..__..__")
 	})
 }
-
-func TestEarlierLevelRecordsNoUnknownChunks(t *testing.T) {
-	run(t, "the newest", func(r *rig) {
-		r.Current().FeatureLevel, r.policy.LocalRetentionBytes = metadata.TieringLevel, 0
-		r.write(".....")
-		r.settle()
-		r.lose(0, 1)
-		r.write("....")
-		r.want("..!!.....")
-		before := r.pointer().End
-		r.service.Skip(r.service.Losses("t")[0].PartitionRange)
-		r.want("..__.....")
-		if after := r.pointer().End; before != 4 || after != 8 {
-			r.t.Errorf("the chunks end at %d before the skip, and at %d after it", before, after)
-		}
-	})
-}

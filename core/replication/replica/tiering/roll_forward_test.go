@@ -270,14 +270,3 @@ func TestOnlyOffsetsBeforeTheLogAreRecordedAsMissing(t *testing.T) {
 		})
 	}
 }
-
-func TestMissingOffsetsNeedTheFeatureLevel(t *testing.T) {
-	runAt(t, metadata.TierOwnersLevel-1, "an earlier level", func(r *rig) {
-		r.write("....")
-		must.NoError(r.t, r.log.SetStart(3))
-		err := r.task.begin(r.t.Context()).commitMissing(r.t.Context(), firstEra)
-		if err == nil || !strings.Contains(err.Error(), "lacks offsets 0 to 2;") || r.pointer() != nil {
-			r.t.Errorf("got %v and the pointer %+v, want a refusal that names the offsets", err, r.pointer())
-		}
-	})
-}

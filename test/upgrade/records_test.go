@@ -6,12 +6,9 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
-	"math"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -23,120 +20,54 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/lab"
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/test/must"
 )
 
-var record = flag.Bool("record", false, "record what the released binary finds in its data directories, instead of testing the current binary")
+func (s *sample) goldenFile() string { return filepath.Join("testdata", s.commit, s.name+".json") }
 
-// A data directory of the first release, stopped cleanly or killed, opens intact, and stays
-// intact across writes, a compaction and another restart.
-func TestDataDirectories(t *testing.T) {
-	t.Parallel()
-	for name, archive := range samplesOf(t, firstRelease, 6) {
-		t.Run(name, func(t *testing.T) {
-			backend := name[:strings.LastIndex(name, "-")]
-			if *record {
-				recordContents(t, startOn(t, released(t, firstRelease), archive, backend), archive)
-				return
-			}
-			c := startOn(t, current, archive, backend)
-			openTwice(t, c, recorded(t, archive))
-			levels(within(t, time.Minute), t, c, metadata.FirstFeatureLevel) // until an operator raises it
-		})
-	}
-}
-
-// samplesOf returns the archives of a release by their names, such as solo-clean.
-func samplesOf(t *testing.T, release string, want int) map[string]string {
-	t.Helper()
-	archives, err := filepath.Glob(filepath.Join("testdata", release, "*.tar.xz"))
-	must.NoError(t, err)
-	if len(archives) != want {
-		t.Fatalf("%d data directories in testdata/%s, want %d", len(archives), release, want)
-	}
-	samples := map[string]string{}
-	for _, archive := range archives {
-		samples[strings.TrimSuffix(filepath.Base(archive), ".tar.xz")] = archive
-	}
-	return samples
-}
-
-// startOn starts a node on a released data directory.
-func startOn(t *testing.T, binary, archive, backend string) *lab.Cluster {
-	t.Helper()
-	c := cluster(t, lab.Options{Binary: binary, Backend: backend, Nodes: 1, Kafka: map[string]any{
-		"log.retention.hours": -1, "log.cleaner.backoff.ms": 100, "offsets.retention.minutes": math.MaxInt32,
-		"group.initial.rebalance.delay.ms": 0,
-	}})
-	extract(t, archive, c.Node(1), "data")
-	must.NoError(t, c.Start(within(t, time.Minute)))
-	return c
-}
-
-// extract unpacks an archive, or only the given members, into the node's working directory.
-func extract(t *testing.T, archive string, n *lab.Node, members ...string) {
-	t.Helper()
-	if out, err := exec.Command("tar", append([]string{"xJf", archive, "-C", n.Dir}, members...)...).CombinedOutput(); err != nil {
-		t.Fatalf("extract %s (tar needs xz, Debian's xz-utils): %v\n%s", archive, err, out)
-	}
-}
-
-func goldenFile(archive string) string { return strings.TrimSuffix(archive, ".tar.xz") + ".json" }
-
-func recordContents(t *testing.T, c *lab.Cluster, archive string) {
-	t.Helper()
-	found, err := read(within(t, time.Minute), c.Node(1), "orders", "table")
+// recordContents writes down what the previous release reads from its own sample.
+func recordContents(t *testing.T, s *sample) {
+	s.Binary = previous(t)
+	ctx := within(t, time.Minute)
+	s.start(ctx, t)
+	s.awaitBackends(ctx, t)
+	found, err := read(ctx, s.Node(1), "orders", "table")
 	must.NoError(t, err)
 	out, err := json.MarshalIndent(found, "", "  ")
 	must.NoError(t, err)
-	must.NoError(t, os.WriteFile(goldenFile(archive), append(out, '\n'), 0o644))
+	must.NoError(t, os.WriteFile(s.goldenFile(), append(out, '\n'), 0o644))
 }
 
-// recorded returns what the released binary found.
-func recorded(t *testing.T, archive string) (want contents) {
+// recorded returns what the release itself has read from the sample.
+func (s *sample) recorded(t *testing.T) (want contents) {
 	t.Helper()
-	content, err := os.ReadFile(goldenFile(archive))
+	content, err := os.ReadFile(s.goldenFile())
 	must.NoError(t, err)
 	must.NoError(t, json.Unmarshal(content, &want))
 	return want
 }
 
-// openTwice checks the topics orders and table and the groups' offsets, changes them, and checks
-// them again after a restart of every node.
-func openTwice(t *testing.T, c *lab.Cluster, want contents) {
-	ctx, n := within(t, time.Minute), c.Node(1)
-	first, err := read(ctx, n, "orders", "table")
+// checkChangedRecords checks the topics orders and table and the group readers after produceMore, compactTable and
+// resumeGroup. first is what they held before.
+func (s *sample) checkChangedRecords(ctx context.Context, t *testing.T, first contents, added int) {
+	t.Helper()
+	found, err := read(ctx, s.Node(1), "orders", "table")
 	must.NoError(t, err)
-	want.heldBy(t, first)
-	ordersAsWritten(t, first)
-	tableAsWritten(t, first.records["table-0"])
-
-	added := produceMore(ctx, t, n, first)
-	compactTable(ctx, t, n, first.records["table-0"])
-	resumeGroup(ctx, t, n, want.Groups["readers"], first.count("orders")+added)
-
-	for _, n := range c.Nodes() {
-		must.NoError(t, n.Stop(ctx))
-		must.NoError(t, n.Start())
-		must.NoError(t, n.AwaitReady(ctx))
-	}
-	quorate(ctx, t, c, "cluster", "health", "--wait", "--timeout", "3m") // loglets elect their leaders after the nodes are ready
-	second, err := read(ctx, n, "orders", "table")
-	must.NoError(t, err)
-	delete(want.Topics, "table") // it was compacted
+	want := s.recorded(t)
+	delete(want.Topics, "table")
 	delete(want.Groups, "readers")
-	want.heldBy(t, second)
-	stillNewest(t, first.records["table-0"], second.records["table-0"])
-	if got := second.count("orders"); got != first.count("orders")+added {
-		t.Errorf("%d orders after the second restart, want %d and %d more", got, first.count("orders"), added)
+	want.heldBy(t, found)
+	stillNewest(t, first.records["table-0"], found.records["table-0"])
+	total := first.count("orders") + added
+	if got := found.count("orders"); got != total {
+		t.Errorf("got %d orders, want %d", got, total)
 	}
-	at := int64(0)
-	for _, offset := range second.Groups["readers"] {
-		at += offset
+	committed := int64(0)
+	for _, offset := range found.Groups["readers"] {
+		committed += offset
 	}
-	if want := int64(first.count("orders") + added); at != want {
-		t.Errorf("the group committed %d records, and has %d after the second restart", want, at)
+	if committed != int64(total) {
+		t.Errorf("the offsets of group readers add up to %d, want %d", committed, total)
 	}
 }
 
@@ -265,8 +196,13 @@ func produceMore(ctx context.Context, t *testing.T, n *lab.Node, before contents
 }
 
 // compactTable has the table compacted, and waits until it is.
-func compactTable(ctx context.Context, t *testing.T, n *lab.Node, before []*kgo.Record) {
+func (s *sample) compactTable(ctx context.Context, t *testing.T, before []*kgo.Record) {
 	t.Helper()
+	if s.has(withUsers) {
+		s.setCleanerBackoff(ctx, t, "100")
+		defer s.setCleanerBackoff(ctx, t, "20000")
+	}
+	n := s.Node(1)
 	client, err := lab.Client(n.Client)
 	must.NoError(t, err)
 	defer client.Close()
@@ -307,30 +243,4 @@ func stillNewest(t *testing.T, before, after []*kgo.Record) {
 			t.Errorf("the newest record of %s changed during the compaction", key)
 		}
 	}
-}
-
-// resumeGroup consumes from the group's committed offsets to the end, and commits.
-func resumeGroup(ctx context.Context, t *testing.T, n *lab.Node, committed map[string]int64, total int) {
-	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(n.Client), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
-	must.NoError(t, err)
-	defer client.Close()
-	rest := total
-	for _, at := range committed {
-		rest -= int(at)
-	}
-	next := maps.Clone(committed)
-	for rest > 0 {
-		fetches := client.PollFetches(ctx)
-		must.NoError(t, fetches.Err())
-		fetches.EachRecord(func(r *kgo.Record) {
-			p := partitionName(r.Topic, r.Partition)
-			if r.Offset != next[p] {
-				t.Fatalf("%s: the group resumes at offset %d, want %d", p, r.Offset, next[p])
-			}
-			next[p]++
-			rest--
-		})
-	}
-	must.NoError(t, client.CommitUncommittedOffsets(ctx))
 }
