@@ -193,7 +193,7 @@ func guardedSources(t *testing.T) sources {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, takeoverGuards, harmGuards, mirrorGuards, lastCopyGuards) {
+	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, takeoverGuards, harmGuards, mirrorGuards, lastCopyGuards, upgradeGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -252,6 +252,9 @@ func TestGuards(t *testing.T) {
 	}
 	for _, g := range lastCopyGuards {
 		detect(g.name, lastCopies(g.cases), *from, most)
+	}
+	for _, g := range upgradeGuards {
+		detect(g.name, upgrades(g.cases), *from, most)
 	}
 	for _, g := range mirrorGuards {
 		detect(g.name, mirrors(g.cases), *from, most)

@@ -87,6 +87,7 @@ func (a *auditor) applied(m *machine, e consensus.Entry) (before, after *metadat
 		a.c.tiers.audit(last, next)
 	}
 	a.audit(last, next)
+	a.auditMigration(last, next)
 	a.auditSwitch(last, next)
 	a.traceLoglets(last, next)
 	return last, next

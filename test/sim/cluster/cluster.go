@@ -167,6 +167,8 @@ func (c *cluster) exercise(ctx context.Context) {
 	case c.plan.stranding != nil:
 		c.plan.stranding.run(ctx, mover)
 		recovers = false
+	case c.plan.upgrade != nil:
+		c.plan.upgrade.run(ctx, c)
 	case c.plan.flood != nil:
 		c.plan.flood.run(ctx, c.newClient(ctx, "flooder"))
 	case c.plan.switching:

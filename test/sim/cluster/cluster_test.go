@@ -26,6 +26,7 @@ var (
 	floods  = flag.Bool("floods", false, "run the series with disks that fill instead of seeds")
 	tiered  = flag.Bool("tiers", false, "run the series with tiered topics instead of seeds")
 	copying = flag.Bool("mirrors", false, "run the series with a mirror instead of seeds")
+	aged    = flag.Bool("upgrades", false, "run the series with the data of earlier releases instead of seeds")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
 )
 
@@ -47,6 +48,9 @@ func describe(number uint64) string {
 	}
 	if *floods {
 		return floodPlan(seed(number)).flood.String()
+	}
+	if *aged {
+		return upgradePlan(seed(number)).upgrade.String()
 	}
 	if *lies {
 		return liePlan(seed(number)).lie.String()
@@ -72,6 +76,9 @@ func TestSimulation(t *testing.T) {
 	run, random := Run, func(number uint64) uint64 { return number }
 	if *floods {
 		run = Floods
+	}
+	if *aged {
+		run = Upgrades
 	}
 	if *lies {
 		run = Lies

@@ -96,6 +96,7 @@ type plan struct {
 	backends  []*backend // the cluster starts on the first; only the last is bad
 	lie       *lie       // replaces the faults in the series of Lies
 	stranding *stranding // likewise in the series of LastCopies
+	upgrade   *upgrade   // precedes the faults in the series of Upgrades
 	flood     *flood     // set in the series of Floods
 	learner   int        // the host whose replica does not vote, or 0
 	guest     string     // the role of a fourth node, if there is one

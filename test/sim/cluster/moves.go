@@ -137,15 +137,7 @@ func allPartitions(img *metadata.Image) (all []*metadata.Partition) {
 
 // stepsOfMoves returns the steps that an entry of the metadata log takes.
 func stepsOfMoves(data []byte) (steps []string) {
-	envelope, err := consensus.ParseEnvelope(data)
-	if err != nil {
-		return nil // an internal entry
-	}
-	records, err := metadata.DecodeRecords(envelope.Payload)
-	if err != nil {
-		return nil // a part of a switch
-	}
-	for _, rec := range records {
+	for _, rec := range metadataRecordsOf(data) {
 		switch rec := rec.(type) {
 		case metadata.LogletRecord:
 			if rec.Terms == 0 {
@@ -175,4 +167,17 @@ func sealsOf(data []byte) (steps []string) {
 		}
 	}
 	return steps
+}
+
+// metadataRecordsOf returns the records in an entry of the metadata log.
+func metadataRecordsOf(data []byte) []metadata.Record {
+	envelope, err := consensus.ParseEnvelope(data)
+	if err != nil {
+		return nil // an internal entry
+	}
+	records, err := metadata.DecodeRecords(envelope.Payload)
+	if err != nil {
+		return nil // a part of a switch
+	}
+	return records
 }

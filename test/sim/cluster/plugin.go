@@ -260,11 +260,14 @@ func (p *plugin) reject(next *proposal, err error) {
 	p.proposals = slices.DeleteFunc(p.proposals, func(other *proposal) bool { return other == next })
 }
 
-// stepsOf returns the steps that an entry takes. The first is that of a switch, or ""; the others are those of moves.
+// stepsOf returns the steps that an entry takes. The first is that of a switch, or ""; the others are those of moves
+// or of an upgrade.
 func (p *plugin) stepsOf(data []byte) []string {
 	switch {
 	case p.isLoglet():
 		return append([]string{""}, sealsOf(data)...)
+	case p.m.c.plan.upgrade != nil:
+		return append([]string{""}, stepsOfUpgrade(data)...)
 	case p.m.c.plan.moves.planned():
 		return append([]string{chain.StepOf(data)}, stepsOfMoves(data)...)
 	}
