@@ -9,7 +9,7 @@ import (
 )
 
 // lastRelease is the newest released commit. Every check of the gate has passed on it.
-const lastRelease = "c7212b9e"
+const lastRelease = "06776868"
 
 // withoutUnchanged drops the jobs whose inputs are the same as in a release, and says so. Their tools take minutes to
 // build or install, and would only repeat their verdict.
