@@ -9,30 +9,24 @@ import (
 	"strings"
 )
 
-// check compares current with every release in dir. An incompatible change that is not an
+// releaseFile holds the packages of the last release.
+const releaseFile = "released.zip"
+
+// check compares current with the release in dir. An incompatible change that is not an
 // exception is an error, and so is an exception that matches no change.
 func check(current api, dir string) error {
-	files, err := filepath.Glob(filepath.Join(dir, "released", "*.zip"))
-	if err != nil || len(files) == 0 {
-		return errors.Join(fmt.Errorf("%s has no releases: add one with -record", filepath.Join(dir, "released")), err)
+	released, err := readAPI(filepath.Join(dir, releaseFile))
+	if err != nil {
+		return err
 	}
-	var changes []string
-	for _, file := range files {
-		released, err := readAPI(file)
-		if err != nil {
-			return err
-		}
-		for _, change := range released.brokenBy(current) {
-			changes = append(changes, strings.TrimSuffix(filepath.Base(file), ".zip")+" "+change)
-		}
-	}
+	changes := released.brokenBy(current)
 	file := filepath.Join(dir, "exceptions.txt")
 	exceptions, err := readExceptions(file)
 	if err != nil {
 		return err
 	}
 	return errors.Join(
-		listError(without(changes, exceptions), "these changes break programs written against a release; undo them, or list them with a reason in "+file),
+		listError(without(changes, exceptions), "these changes break programs written against the last release; undo them, or list them with a reason in "+file),
 		listError(without(exceptions, changes), "these exceptions match no change; remove them from "+file),
 	)
 }

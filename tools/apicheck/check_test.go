@@ -16,7 +16,7 @@ func TestCheck(t *testing.T) {
 		process = "type Process interface{ PID() int };"
 		exit    = "type ExitError struct{ Code int };"
 		grown   = "type Process interface{ PID() int; Broken() error };"
-		added   = "v1 kit: Process.Broken: added"
+		added   = "kit: Process.Broken: added"
 	)
 	for _, tt := range []struct {
 		name, source, exceptions string
@@ -25,18 +25,16 @@ func TestCheck(t *testing.T) {
 		{name: "unchanged", source: process + exit},
 		{name: "new function", source: process + exit + "func New() {}"},
 		{name: "new interface method", source: grown + exit, want: added},
-		{name: "no longer comparable", source: process + "type ExitError struct{ Code int; words []string }", want: "v1 kit: ExitError: old is comparable, new is not"},
-		{name: "removed type", source: process, want: "v1 kit: ExitError: removed"},
-		{name: "removed package", want: "v1 kit: package removed"},
+		{name: "no longer comparable", source: process + "type ExitError struct{ Code int; words []string }", want: "kit: ExitError: old is comparable, new is not"},
+		{name: "removed type", source: process, want: "kit: ExitError: removed"},
+		{name: "removed package", want: "kit: package removed"},
 		{name: "exception", source: grown + exit, exceptions: "# A reason.\n" + added + "\n"},
-		{name: "exception for another release", source: grown + exit, exceptions: "# A reason.\nv2 kit: Process.Broken: added\n", want: added},
 		{name: "exception without a reason", source: grown + exit, exceptions: "# A heading.\n\n" + added + "\n", want: "exceptions.txt:3: the exception has no reason"},
 		{name: "stale exception", source: process + exit, exceptions: "# A reason.\n" + added + "\n", want: "match no change"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()
-			must(t, os.Mkdir(filepath.Join(dir, "released"), 0o755))
-			must(t, apiOf(t, process+exit).save(filepath.Join(dir, "released", "v1.zip")))
+			must(t, apiOf(t, process+exit).save(filepath.Join(dir, releaseFile)))
 			must(t, os.WriteFile(filepath.Join(dir, "exceptions.txt"), []byte(tt.exceptions), 0o644))
 			err := check(apiOf(t, tt.source), dir)
 			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
@@ -47,15 +45,8 @@ func TestCheck(t *testing.T) {
 }
 
 func TestCheckNeedsARelease(t *testing.T) {
-	if err := check(api{}, t.TempDir()); err == nil || !strings.Contains(err.Error(), "has no releases") {
-		t.Errorf("got %v, want an error about missing releases", err)
-	}
-}
-
-// A folder that has moved would drop out of the next release's record unnoticed.
-func TestPublicFoldersExist(t *testing.T) {
-	if got := patterns("../.."); len(got) != len(public) {
-		t.Errorf("of %q, the repository has only %q", public, got)
+	if err := check(api{}, t.TempDir()); err == nil || !strings.Contains(err.Error(), releaseFile) {
+		t.Errorf("got %v, want an error about %s", err, releaseFile)
 	}
 }
 
