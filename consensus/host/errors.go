@@ -9,21 +9,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ExitError reports why a backend could not be launched, and the broker's exit code. Its
-// values are comparable.
+// ExitError reports why a backend could not be launched, and the broker's exit code.
 type ExitError struct {
 	Code   int
 	Reason string
 	Err    error // the cause, if any
 	// Exited is how the process ended, if it did so by itself. Only LaunchBare and Describe set it.
 	Exited *os.ProcessState
-	// Stderr is never nil in an error returned by this package. It is a pointer because a
-	// slice field would make ExitError incomparable.
-	*Stderr
-}
-
-// Stderr is what a plugin wrote to its standard error before it failed.
-type Stderr struct {
 	// LastWords holds the plugin's last warnings and errors. Only LaunchBare and Describe collect them.
 	LastWords []string
 	// Traceback is what the plugin printed about its crash, or else its last lines if it exited by itself. Reason leaves
@@ -36,7 +28,7 @@ func (e *ExitError) Unwrap() error { return e.Err }
 
 // WithTraceback appends to err the traceback that an [ExitError] in it has, for showing it to a person.
 func WithTraceback(err error) error {
-	if e, ok := errors.AsType[*ExitError](err); ok && e.Stderr != nil && e.Traceback != "" && !strings.Contains(err.Error(), e.Traceback) {
+	if e, ok := errors.AsType[*ExitError](err); ok && e.Traceback != "" && !strings.Contains(err.Error(), e.Traceback) {
 		return fmt.Errorf("%w\n%s", err, e.Traceback)
 	}
 	return err
@@ -74,7 +66,7 @@ func (e *attemptError) Unwrap() error { return e.err }
 
 // exitError returns the error that callers see when this attempt is the last.
 func (e *attemptError) exitError() *ExitError {
-	return &ExitError{Code: e.code, Reason: e.Error(), Err: e.err, Stderr: &Stderr{Traceback: e.traceback}}
+	return &ExitError{Code: e.code, Reason: e.Error(), Err: e.err, Traceback: e.traceback}
 }
 
 // specError returns the error that callers see for an invalid Spec.

@@ -216,10 +216,6 @@ func TestLaunchErrors(t *testing.T) {
 			if !ok || exit.Code != tt.code || !strings.Contains(exit.Reason, tt.want) {
 				t.Fatalf("got %v\nwant code %d and %q", err, tt.code, tt.want)
 			}
-			// Programs compare these errors and read LastWords without checking Stderr.
-			if copied := *exit; copied != *exit || len(exit.LastWords) > 0 {
-				t.Errorf("got %#v, want an error that equals its copy and has no last words", exit)
-			}
 		})
 	}
 }

@@ -52,7 +52,7 @@ func WithLogger(log *slog.Logger) Option {
 
 // Serve is a plugin's main. It never returns: the process exits with one of the codes of package consensus. It sets
 // slog's default logger to one that writes to stderr in the host's format. Write nothing to stdout before
-// calling it: brokers of earlier releases refuse such a plugin.
+// calling it (rule L7).
 func Serve(b consensus.Backend, opts ...Option) {
 	os.Exit(serve(b, opts))
 }

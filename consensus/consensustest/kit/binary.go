@@ -150,8 +150,6 @@ type process struct {
 
 var _ interface {
 	Process
-	BreakReporter
-	StderrReporter
 	groupKeeper
 } = process{}
 

@@ -101,7 +101,6 @@ type Case struct {
 	Needs   consensus.Capability
 	run     func(*lab)
 
-	formerly   string // its Name in an earlier release, which scripts may still select it by
 	notOnStore string // why it does not apply to a backend on an external store, if so
 }
 

@@ -13,7 +13,7 @@ import (
 var durabilityCases = []Case{
 	{Number: 11, Name: "restarts", Level: 1, Nodes: 1, Rules: []string{"T1", "T3", "D3", "S1", "L6"}, run: restarts},
 	{Number: 11, Name: "killed under load", Level: 1, Nodes: 1, Rules: []string{"S1", "T1", "T3", "D3", "P3"}, run: killedUnderLoad},
-	{Number: 11, Name: "a copy made under load is complete", Level: 1, Nodes: 1, Rules: []string{"S1", "S3"}, run: copied, notOnStore: storesDisks, formerly: "what was acknowledged is on disk"},
+	{Number: 11, Name: "a copy made under load is complete", Level: 1, Nodes: 1, Rules: []string{"S1", "S3"}, run: copied, notOnStore: storesDisks},
 	{Number: 16, Name: "damaged files", Level: 1, Nodes: 1, Rules: []string{"S3"}, Process: true, run: damagedFiles, notOnStore: storesDisks},
 }
 

@@ -97,11 +97,7 @@ func (cl *cluster) allLost() (why error) {
 		if p == nil {
 			continue
 		}
-		reporter, ok := p.(BreakReporter)
-		if !ok {
-			return nil
-		}
-		broken := reporter.Broken()
+		broken := p.Broken()
 		if broken == nil {
 			return nil
 		}

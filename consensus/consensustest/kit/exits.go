@@ -27,11 +27,7 @@ type exits struct {
 
 // note records that p has exited, and returns how long that has been known.
 func (e *exits) note(replica uint64, p Process) time.Duration {
-	var words []string
-	if r, ok := p.(StderrReporter); ok {
-		words = r.LastWords()
-	}
-	return e.add("L8", replica, p.PID(), p.ExitCode(), whyItEnded(words))
+	return e.add("L8", replica, p.PID(), p.ExitCode(), whyItEnded(p.LastWords()))
 }
 
 func (e *exits) add(rule string, replica uint64, pid, code int, why string) time.Duration {
@@ -121,7 +117,7 @@ func whyItEnded(words []string) string {
 // noteLaunch keeps the last words of a process whose launch has returned err, and records its crash.
 func (n *node) noteLaunch(err error) {
 	exit, ok := errors.AsType[*host.ExitError](err)
-	if !ok || exit.Stderr == nil {
+	if !ok {
 		return
 	}
 	n.said(exit.LastWords)

@@ -33,6 +33,7 @@ func (p *stubProcess) PID() int                { return 1 }
 func (p *stubProcess) Exited() <-chan struct{} { return p.exited }
 func (p *stubProcess) ExitCode() int           { return p.code }
 func (p *stubProcess) LastWords() []string     { return p.words }
+func (p *stubProcess) Broken() error           { return nil }
 func (p *stubProcess) Kill()                   {}
 func (p *stubProcess) Stop() error             { return errors.New("connection refused") }
 

@@ -66,18 +66,8 @@ type Process interface {
 	Reconnect(ctx context.Context) ([]*consensuspb.SequencePosition, error)
 	// Ask returns the age of the loop and of a sync in progress.
 	Ask(ctx context.Context) (loop, sync time.Duration, err error)
-}
-
-// BreakReporter is an optional interface of a Process. With it, a case fails as soon as the kit has
-// lost every plugin, instead of when its patience runs out.
-type BreakReporter interface {
 	// Broken returns why there is no connection to the plugin, if the plugin ended it.
 	Broken() error
-}
-
-// StderrReporter is an optional interface of a Process. With it, the report of a failed case shows
-// what the plugin logged.
-type StderrReporter interface {
 	// LastWords returns the plugin's last errors on stderr.
 	LastWords() []string
 }

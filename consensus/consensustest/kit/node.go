@@ -167,8 +167,8 @@ func (n *node) endReplica(r Replica, how func(Replica)) {
 	if crashed || crashedFirst(r) {
 		n.cluster.exits.note(n.id, p)
 	}
-	if reporter, ok := r.(StderrReporter); ok {
-		n.said(reporter.LastWords())
+	if ok {
+		n.said(p.LastWords())
 	}
 }
 

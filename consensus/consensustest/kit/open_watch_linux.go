@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openWatch notices that any process opens one file. It needs no help from a plugin, so it also works for those that
-// were built with an earlier SDK. One goroutine uses it.
+// openWatch notices that any process opens one file. It needs no help from a plugin, so it works in any
+// language. One goroutine uses it.
 type openWatch struct {
 	fd   int // -1 if there is none
 	name string

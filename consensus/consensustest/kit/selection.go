@@ -34,7 +34,7 @@ func matching(all []Case, patterns []string) map[string]bool {
 	for _, p := range patterns {
 		matches := func(c Case) bool { return c.beginsWith(p) }
 		if !slices.ContainsFunc(all, matches) {
-			matches = func(c Case) bool { return containsWhole(c.Name, p) || containsWhole(c.formerly, p) }
+			matches = func(c Case) bool { return containsWhole(c.Name, p) }
 		}
 		for _, c := range all {
 			found[c.String()] = found[c.String()] || matches(c)
@@ -47,7 +47,7 @@ func matching(all []Case, patterns []string) map[string]bool {
 func (c Case) beginsWith(pattern string) bool {
 	digits, name, _ := strings.Cut(strings.TrimSpace(pattern), " ")
 	number, err := strconv.Atoi(digits)
-	return err == nil && number == c.Number && (strings.HasPrefix(c.Name, name) || strings.HasPrefix(c.formerly, name))
+	return err == nil && number == c.Number && strings.HasPrefix(c.Name, name)
 }
 
 var numbers = regexp.MustCompile(`\d+`)

@@ -19,8 +19,7 @@ func TestSelection(t *testing.T) {
 		{[]string{"16 and 256"}, nil, []int{4}},
 		{[]string{"0", "56", "99"}, nil, nil},
 		{[]string{"in flight", "16", "3", "33"}, []string{"16 ", "3"}, []int{4, 33}},
-		{[]string{"acknowledged is on disk"}, nil, []int{11}}, // a released name
-		{[]string{"11 what was"}, nil, []int{11}},
+		{[]string{"11 a copy"}, nil, []int{11}},
 	} {
 		o := Options{Level: 4, Topics: TopicsChecked, OnlyAny: tt.only, SkipAny: tt.skip}
 		var got []int
