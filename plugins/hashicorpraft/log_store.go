@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/consensus"
@@ -56,8 +55,7 @@ func openLog(dir string, o Options) (wal, error) {
 	return w, nil
 }
 
-// storeOf returns the store that created the log in dir, or "" if there is no log. A log
-// without the marker file predates seglog support.
+// storeOf returns the store that created the log in dir, or "" if there is no log.
 func storeOf(dir string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(dir, storeMark))
 	switch name := strings.TrimSuffix(string(b), "\n"); {
@@ -75,8 +73,6 @@ func storeOf(dir string) (string, error) {
 		return "", nil
 	case err != nil:
 		return "", fmt.Errorf("%w: %w", consensus.ErrStorageFailed, err)
-	case slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == raftwal.MetaFile }):
-		return storeRaftWAL, nil
 	}
 	return "", fmt.Errorf("%w: %s contains a log, but its %s file is missing", consensus.ErrStorageFailed, dir, storeMark)
 }

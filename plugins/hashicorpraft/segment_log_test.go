@@ -186,21 +186,8 @@ func TestLogStoreOfADirectory(t *testing.T) {
 			if err := os.Remove(mark); err != nil {
 				t.Fatal(err)
 			}
-			w, err := openLog(dir, smallLog(""))
-			if made == storeSegments {
-				if !errors.Is(err, consensus.ErrStorageFailed) {
-					t.Errorf("opened a segment log without its mark: got %v, want ErrStorageFailed", err)
-				}
-				return
-			}
-			if err != nil { // as in a directory that predates the mark
-				t.Fatal(err)
-			}
-			if last, err := w.LastIndex(); err != nil || last != 3 {
-				t.Errorf("got last index %d, %v; want 3", last, err)
-			}
-			if err := w.Close(); err != nil {
-				t.Fatal(err)
+			if _, err := openLog(dir, smallLog("")); !errors.Is(err, consensus.ErrStorageFailed) {
+				t.Errorf("opened without its %s: got %v, want ErrStorageFailed", storeMark, err)
 			}
 		})
 	}
