@@ -44,14 +44,14 @@ type Progress struct {
 	Checksum checksum.Sum `json:"checksum,omitempty"`
 	// Lacks lists, in order, the slots to which Broken applies. If it is empty, Broken applies to all.
 	Lacks []uint32 `json:"lacks,omitempty"`
-	// Epoch is the broker's, or 0 from an earlier version.
+	// Epoch is the broker's.
 	Epoch int64 `json:"epoch,omitempty"`
 	// Fenced is the index of the member's image if that shows the leader as down, which a leader that is cut off
 	// from the metadata cannot see.
 	Fenced uint64 `json:"fenced,omitempty"`
-	// SlowSync is the longest recent sync of the member's backend, or 0 from an earlier version.
+	// SlowSync is the longest recent sync of the member's backend.
 	SlowSync time.Duration `json:"slow_sync,omitempty"`
-	// Space is the level of the member's disk, which has Room for this many bytes after Bytes. Both are 0 from an earlier version.
+	// Space is the level of the member's disk, which has Room for this many bytes after Bytes.
 	Space space.Level `json:"space,omitempty"`
 	Room  int64       `json:"room,omitempty"`
 }

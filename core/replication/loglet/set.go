@@ -102,7 +102,7 @@ func (s *Set) Update(img *metadata.Image, changes []Change) {
 	if old.img == nil || !maps.Equal(old.members, next.members) {
 		wake(s.kick)
 	}
-	if old.img == nil || old.img.FeatureLevel != img.FeatureLevel || !slices.Equal(old.img.Offers(s.cfg.BrokerID), img.Offers(s.cfg.BrokerID)) {
+	if old.img == nil || !slices.Equal(old.img.Offers(s.cfg.BrokerID), img.Offers(s.cfg.BrokerID)) {
 		wake(s.offers.kick)
 	}
 }

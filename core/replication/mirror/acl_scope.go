@@ -78,7 +78,7 @@ func (v *visit) aclScope(img *metadata.Image, layout source.Layout) aclScope {
 	return s
 }
 
-// hasPromotedOriginal goes by the name alone for a topic that was promoted below metadata.PromotedEndsLevel.
+// hasPromotedOriginal goes by the name alone for a topic that an earlier release promoted without recording its ends.
 func (s aclScope) hasPromotedOriginal(layout source.Layout) bool {
 	replaced := map[string]bool{}
 	for _, mark := range s.img.MirrorMarks(s.source, metadata.EndsMark) {

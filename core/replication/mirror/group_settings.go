@@ -191,7 +191,7 @@ func (v *visit) changeSettings(ctx context.Context, copies []*settingsCopy, dryR
 	}
 	for some := range slices.Chunk(steps, rulesPerChange) {
 		out, err := v.cfg.Controller.ChangeMirror(ctx, controller.MirrorChange{Source: v.mirror.Source, Groups: some, DryRun: dryRun})
-		if err == nil && len(out.Refused) != len(some) { // it runs an earlier release, or the mirror was taken over
+		if err == nil && len(out.Refused) != len(some) { // the mirror was taken over
 			err = errors.New("the controller has ignored them")
 		}
 		for i, step := range some {

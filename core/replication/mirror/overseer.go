@@ -31,7 +31,7 @@ type overseer struct {
 	findings     atomic.Pointer[findings]
 	lookupFailed time.Time      // guarded by lookup
 	agreed       agreedSettings // guarded by turn
-	// ends stands in for the marks of topics that were promoted below metadata.PromotedEndsLevel. It holds their
+	// ends stands in for the marks of topics that an earlier release promoted without one. It holds their
 	// metadata.PromotedEnds by topic id, as this process first saw them.
 	ends sync.Map
 }

@@ -37,7 +37,7 @@ func (v *visit) findTails(ctx context.Context, img *metadata.Image) (all []mirro
 		if !known {
 			first, _ := v.overseer(v.mirror.Source).ends.LoadOrStore(ours.ID, now)
 			copied, _ = first.(metadata.PromotedEnds)
-			doubts = append(doubts, fmt.Sprintf("topic %s was promoted below feature level %d, so writes from before this controller started may not be listed", ours.Name, metadata.PromotedEndsLevel))
+			doubts = append(doubts, fmt.Sprintf("topic %s was promoted by an earlier release, so writes from before this controller started may not be listed", ours.Name))
 		}
 		if hasShrunk(copied, now) {
 			doubts = append(doubts, fmt.Sprintf("topic %s ends earlier at the source than it was copied, so any of its records there may differ", ours.Name))

@@ -107,7 +107,7 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 	names := copiedSettings
 	_, how, _ := findTopic(v.cfg.Images.Current(), topic)
 	earlier := settingsMap(how.Settings)
-	// Most topics have nothing to do with dead letters, and a release before feature level 8 lacks the setting.
+	// Most topics have nothing to do with dead letters, so they get no value of their own.
 	if theirs.Values[settings.DeadLetterEnable] == "true" || earlier[settings.DeadLetterEnable] != "" {
 		names = slices.Concat(names, []string{settings.DeadLetterEnable})
 	}

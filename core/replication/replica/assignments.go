@@ -61,7 +61,7 @@ func (as *assignments) advance(img *metadata.Image) reassignment {
 // sameDefaults reports whether the broker settings that settingsOf reads are the same in img.
 func (as *assignments) sameDefaults(img *metadata.Image) bool {
 	before, after := as.cfg.brokerConfig(as.img), as.cfg.brokerConfig(img)
-	return as.inherited != nil && as.img.FeatureLevel == img.FeatureLevel &&
+	return as.inherited != nil &&
 		metadata.SameTopicDefaults(before, after) && as.cfg.producerExpiry(after) == as.inherited.log.ProducerExpiry
 }
 

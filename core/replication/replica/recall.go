@@ -9,8 +9,7 @@ import (
 // answer now. Abandoning the fetch instead would lose the session, and the next request would have to name
 // every partition. On the wire a recall is a report without partitions.
 //
-// If a recall is lost, or the leader runs an older release that ignores it, the new partition waits for at
-// most Config.FetchMaxWait.
+// If a recall is lost, the new partition waits for at most Config.FetchMaxWait.
 
 // recalls is the leader's side.
 type recalls struct {

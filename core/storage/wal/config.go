@@ -33,7 +33,8 @@ type CommitConfig struct {
 	// PartBytes is the unit in which a backlog of lazy appends is committed. Default 1 MiB.
 	PartBytes int64
 	// InPlaceBytes is how much a log must have waiting for its segment to be synced, rather than the bytes
-	// copied to the commit log. See Committer.AllowInPlace. Default 128 KiB.
+	// copied to the commit log. It has no effect if the commit log has a device of its own, which is then presumably
+	// the faster one. Default 128 KiB.
 	InPlaceBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.

@@ -19,6 +19,10 @@ const (
 	kafkaSubnetLevel int16 = 32
 )
 
+// quorateSubnetLevel is the feature level that a source running Quorate must support to match subnets. A source is
+// another cluster, and may run any release. Earlier ones store such an ACL, and never apply it.
+const quorateSubnetLevel int16 = 7
+
 // hostMatching is how a source compares an ACL's host with a client. The zero value is Kafka before 4.4, which stores any
 // text, and compares it with the address as Java prints it.
 type hostMatching struct{ subnets, anySpelling bool }
@@ -77,7 +81,7 @@ func (c *Client) hostMatching(ctx context.Context) (m hostMatching, _ error) {
 		case kafkaFeature:
 			m.subnets = f.MaxVersion >= kafkaSubnetLevel
 		case metadata.FeatureName:
-			return hostMatching{subnets: f.MaxVersion >= metadata.SubnetLevel, anySpelling: true}, nil
+			return hostMatching{subnets: f.MaxVersion >= quorateSubnetLevel, anySpelling: true}, nil
 		}
 	}
 	return m, nil

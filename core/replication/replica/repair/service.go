@@ -77,7 +77,7 @@ type Broker interface {
 	InSync(ID) (brokers []int32, deleted bool)
 	// Pace returns the current settings of the scrubber.
 	Pace() Pace
-	// MayStore reports whether the cluster's feature level allows scrub-progress.
+	// MayStore reports whether scrub-progress may be written. It may not once the disk has failed.
 	MayStore() bool
 	// Call makes a call on another broker.
 	Call(ctx context.Context, broker int32, lane, name string, args, result any) (bulk []byte, err error)

@@ -104,8 +104,8 @@ func (s *Service) announceUploads(ctx context.Context) {
 	})
 }
 
-// lastHorizon returns the earliest horizon of the brokers that ran when a restored era ended. An era that ended below
-// metadata.TierOwnersLevel has none.
+// lastHorizon returns the earliest horizon of the brokers that ran when a restored era ended. The marks under
+// bucket.ClaimPrefix have none.
 func (s *shared) lastHorizon(ctx context.Context, era int64) (millis int64, ok bool, _ error) {
 	marks, err := s.listMarks(ctx)
 	if err != nil {
@@ -113,7 +113,7 @@ func (s *shared) lastHorizon(ctx context.Context, era int64) (millis int64, ok b
 	}
 	var all []int64
 	for _, m := range marks {
-		if m.role != owner || m.object != marksFolder+m.name() || m.cluster != hashOf(s.Images.Current().ClusterID) || !s.isRestored(m.era, era) {
+		if m.role != owner || m.object != m.objectName() || m.cluster != hashOf(s.Images.Current().ClusterID) || !s.isRestored(m.era, era) {
 			continue
 		}
 		horizon, err := s.readHorizon(ctx, m.object)

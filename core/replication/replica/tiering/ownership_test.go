@@ -172,7 +172,7 @@ func TestVouchedBrokerIsNoCopy(t *testing.T) {
 		o := r.service.shared.ownership
 		before, waiting := len(r.store.Objects("")), o.claimTo(firstEra).ownershipMark
 		waiting.role = guest
-		must.NoError(r.t, o.write(r.t.Context(), r.Current(), waiting, nil))
+		must.NoError(r.t, o.write(r.t.Context(), waiting, nil))
 		must.NoError(r.t, r.task.RaiseStart(r.t.Context(), 4))
 		r.sweep()
 		if got := r.store.Objects(""); len(got) != before-2 {
@@ -234,7 +234,7 @@ func TestOldNodesKeepWhatTheirSuccessorInherited(t *testing.T) {
 						if runs {
 							marks, err := o.listMarks(ctx)
 							must.NoError(r.t, err)
-							must.NoError(r.t, o.write(ctx, r.Current(), successor, marks))
+							must.NoError(r.t, o.write(ctx, successor, marks))
 						}
 						time.Sleep(maxMarkPeriod)
 						o.step(ctx)
@@ -354,7 +354,7 @@ func TestOnlyAGuestRenewsItsOrigin(t *testing.T) {
 	}{"an owner": {owner, 1}, "a guest": {guest, 2}} {
 		run(t, name, func(r *rig) {
 			self := ownershipMark{era: firstEra, role: tt.role}
-			must.NoError(r.t, r.service.shared.ownership.write(r.t.Context(), r.Current(), self, []listedMark{{ownershipMark: self.origin()}}))
+			must.NoError(r.t, r.service.shared.ownership.write(r.t.Context(), self, []listedMark{{ownershipMark: self.origin()}}))
 			if got := r.store.writes.Load(); got != tt.writes {
 				r.t.Errorf("a new process writes %d marks, want %d", got, tt.writes)
 			}
@@ -410,7 +410,7 @@ func TestOneCheckDeletesAllSupersededMarks(t *testing.T) {
 		for process := range uint64(2) {
 			earlier := o.claimTo(firstEra).ownershipMark
 			earlier.epoch, earlier.process = 0, process
-			must.NoError(r.t, o.putMark(r.t.Context(), r.Current(), earlier))
+			must.NoError(r.t, o.putMark(r.t.Context(), earlier))
 		}
 		o.step(r.t.Context())
 		if got := r.store.Objects(marksFolder); len(got) != want {
