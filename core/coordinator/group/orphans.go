@@ -39,8 +39,8 @@ func mayBeReplaced(topic metadata.UUID, img *metadata.Image) bool {
 	return exists || topic == metadata.UUID{}
 }
 
-// purgeOrphans deletes the progress in partitions that a restore has removed, as soon as the coordinator starts. Below
-// metadata.DiskSafetyLevel, nothing else keeps it from applying to partitions that are added later.
+// purgeOrphans deletes the progress in partitions that a restore has removed, as soon as the coordinator starts. Progress
+// that an earlier release stored has no birth, so nothing else keeps it from applying to partitions that are added later.
 func (m *machine) purgeOrphans(t *coordinator.Turn) {
 	ts, img := &tombstones{turn: t}, m.images.Current()
 	m.purgePending(ts, img)

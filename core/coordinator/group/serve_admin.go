@@ -35,8 +35,8 @@ func (c *Coordinator) ListGroups(ctx context.Context, req *kmsg.ListGroupsReques
 // DescribeGroups answers DescribeGroups (key 15), v0 to v6. An unknown group is described as dead,
 // and so is any group that is not classic: each other kind has its own API.
 //
-//	v6  GROUP_ID_NOT_FOUND (KIP-1043), except for consumer groups: released versions of quorate, and other programs that
-//	    use kadm, would then not show their offsets
+//	v6  GROUP_ID_NOT_FOUND (KIP-1043), except for consumer groups: programs that use kadm would then not show their
+//	    offsets
 func (c *Coordinator) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	resp.Version = req.Version

@@ -74,8 +74,8 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 			shareEnds: c.ShareEnds, auth: auth, quotas: quotas, maxFetchBytes: cfg.MaxFetchBytes,
 		},
 		&transactionAPI{
-			images: c.Images, groups: c.Groups, txns: c.Transactions, markers: c.Markers,
-			creator: creator, log: log, requestTimeout: cfg.RequestTimeout,
+			groups: c.Groups, txns: c.Transactions, markers: c.Markers,
+			creator: creator, requestTimeout: cfg.RequestTimeout,
 		},
 		&topicAPI{images: c.Images, quotas: quotas, forwarder: forward, log: log},
 		&configAPI{self: self, images: c.Images, forwarder: forward, log: log},

@@ -1,25 +1,20 @@
 package api
 
 import (
-	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/quiet"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/txn"
 )
 
 // transactionAPI serves idempotent and transactional producers.
 type transactionAPI struct {
-	images         Images
 	groups         *group.Coordinator
 	txns           *txn.Coordinator
 	markers        *txn.Markers
 	creator        *topicCreator
-	log            *slog.Logger
-	quiet          quiet.Limiter
 	requestTimeout time.Duration
 }
 

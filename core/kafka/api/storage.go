@@ -52,7 +52,7 @@ func onStorage[Req, Resp any](call storage.Call[Req, Resp], f func(context.Conte
 	}}
 }
 
-// answerStorage answers an unknown call with an empty body, as an older broker does.
+// answerStorage answers an unknown call with an empty body, which the caller reports as storage.ErrUnsupported.
 func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, args []byte) *kmsg.DescribeLogDirsResponse {
 	for _, call := range slices.Concat(a.calls(), a.mirrorCalls(), a.backupCalls()) {
 		if call.name != name {

@@ -101,7 +101,7 @@ func (s *Server) serveDelegated(ctx context.Context) {
 const delegationMark = 0xD1
 
 // Delegate turns a new connection to a cluster listener into a client connection of p. The caller
-// bounds the time. Brokers understand it from feature level 5.
+// bounds the time.
 func Delegate(socket net.Conn, p Person) error {
 	data, err := json.Marshal(p)
 	if err != nil {

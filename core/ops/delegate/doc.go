@@ -7,5 +7,5 @@
 //
 // A Question is for trusted code. Its answers pass no ACLs, so the caller must filter them.
 //
-// Other brokers understand both from feature level 5. Everything is safe for concurrent use.
+// Everything is safe for concurrent use.
 package delegate
