@@ -96,7 +96,7 @@ func (n *Node) putSections(consensus map[string]any) error {
 		backends[name] = section
 	}
 	delete(consensus, "backends")
-	if len(backends) > 0 { // released versions do not know the key
+	if len(backends) > 0 {
 		consensus["backends"] = backends
 	}
 	return nil

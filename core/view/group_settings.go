@@ -33,7 +33,7 @@ func DeadLetterTopic(settings []GroupSetting) string {
 	return ""
 }
 
-// GroupSettings returns the settings of a group by key. The group need not exist. There are none below feature level 5.
+// GroupSettings returns the settings of a group by key. The group need not exist.
 func GroupSettings(ctx context.Context, broker kmsg.Requestor, group string) ([]GroupSetting, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources, req.IncludeSynonyms = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}}, true

@@ -54,7 +54,7 @@ func shareOffsets(ctx context.Context, adm *kadm.Client, name string) (kadm.Shar
 	groups, err := adm.DescribeShareGroupOffsets(ctx, name)
 	g := groups[name]
 	if errors.Is(g.Err, kerr.UnsupportedVersion) || failure.LacksAPI(err) {
-		err = failure.New("share groups need feature level 5; upgrade every node, then run quorate cluster upgrade", kerr.UnsupportedVersion)
+		err = failure.New("the cluster does not support share groups", kerr.UnsupportedVersion)
 	}
 	if err = cmp.Or(err, g.Err, g.Offsets.Error()); err != nil {
 		return nil, failure.Of("group "+name, err)

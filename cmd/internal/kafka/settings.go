@@ -85,7 +85,7 @@ func DescribeSettings(ctx context.Context, broker kmsg.Requestor, kind kmsg.Conf
 }
 
 // CompleteSettings adds to a description those of the keys that it lacks, and fails if one is no setting. A broker leaves
-// out a setting that has its default, if it is internal or needs a higher feature level.
+// out a setting that has its default, if it is internal.
 func CompleteSettings(described map[string]describedSetting, kind kmsg.ConfigResourceType, keys []string) error {
 	for _, key := range keys {
 		if _, ok := described[key]; ok {

@@ -51,7 +51,7 @@ records after the start offset that are finished.`,
 				}); err != nil {
 					return err
 				}
-				// Settings take a permission of their own, and older brokers refuse the question.
+				// Settings take a permission of their own, and Kafka before 4.0 refuses the question.
 				settings, err := view.GroupSettings(ctx, client, args[0])
 				if err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.InvalidRequest) {
 					cli.Warnf(cmd, "%v", err)

@@ -31,9 +31,6 @@ func newSettings(conn *kafka.Connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if len(all) == 0 {
-					cli.Warnf(cmd, "groups have settings from feature level 5; see quorate cluster upgrade --help")
-				}
 				var rows [][]any
 				for _, s := range all {
 					rows = append(rows, []any{s.Key, s.Value, s.Source})
