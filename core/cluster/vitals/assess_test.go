@@ -117,7 +117,7 @@ func TestAssess(t *testing.T) {
 		{"most disks hang", 3, func(s scene) { s.job(1, 9*second, 9*second); s.job(2, 9*second, 9*second) }, "", ids(3)},
 		{"the first of two slow disks", 3, func(s scene) { s.job(1, 6*second, 3*second); s.job(2, 3*second, 3*second) }, "", ids(3)},
 		{"a single node", 1, func(s scene) { s.job(1, time.Minute, time.Minute) }, "", ids(1)},
-		{"peers of an earlier release", 3, func(s scene) { s.job(1, time.Minute, time.Minute); s[1].Report, s[2].Report = nil, nil }, "", ids(1, 2, 3)},
+		{"peers without a report", 3, func(s scene) { s.job(1, time.Minute, time.Minute); s[1].Report, s[2].Report = nil, nil }, "", ids(1, 2, 3)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := newScene(c.members)

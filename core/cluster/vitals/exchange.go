@@ -2,12 +2,9 @@ package vitals
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/quorate/quorate/protocol"
 )
 
 // ExchangeCall is the name of the call in which two brokers exchange their reports. Monitor.Answer answers it.
@@ -77,8 +74,6 @@ func (m *Monitor) exchange(ctx context.Context, l *link, padded bool) {
 	_, err := m.node.Peers.Call(ctx, l.peer, lane, ExchangeCall, out, &in)
 	if err == nil {
 		m.hear(in.Report)
-	} else if _, answered := errors.AsType[*protocol.Error](err); answered {
-		err = nil // an earlier release does not know the call, but the link works
 	}
 	l.end(m.cfg, time.Since(began), err)
 }

@@ -8,7 +8,7 @@ import (
 // KindFull is the illness of a broker whose disk is full while others have room.
 const KindFull Kind = "full"
 
-// Space says whether a broker's disk takes records. It is empty if there is room, and from an earlier release.
+// Space says whether a broker's disk takes records. It is empty if there is room.
 type Space string
 
 // The states of a disk without room.

@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/test/slow"
 )
 
@@ -138,7 +137,6 @@ func TestMonitorsFindTheIllBroker(t *testing.T) {
 		{"a longer route", when(400*time.Millisecond, nil, either), 65 * time.Second, "", ids(1, 2, 3), false},
 		{"one link", when(time.Hour, nil, func(from, to int32, _ int) bool { return from+to == 5 }), 5 * time.Second, "3 link", ids(1, 2, 3), false},
 		{"every link is slow", when(400*time.Millisecond, nil, func(_, _ int32, _ int) bool { return true }), time.Minute, "", ids(1, 2, 3), false},
-		{"an earlier release", when(0, protocol.Errorf(protocol.UnsupportedVersion, "unknown call"), inbound), time.Minute, "", ids(1, 2, 3), false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inTrio(t, func(t *testing.T, cluster *trio) {

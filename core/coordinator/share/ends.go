@@ -25,7 +25,7 @@ type Ends struct {
 }
 
 // Local answers EndsCall with the end of each partition, or -1 if this broker does not lead it. Their start offsets
-// follow in the same list, where earlier releases ignore them.
+// follow in the same list.
 func (e Ends) Local(_ context.Context, keys []progress.Key) ([]int64, error) {
 	ends := make([]int64, 2*len(keys))
 	for i, key := range keys {
@@ -55,15 +55,15 @@ func (e Ends) Ends(ctx context.Context, keys []progress.Key) map[progress.Key]la
 	for leader, keys := range byLeader {
 		asking.Go(func() {
 			ends, err := e.ask(ctx, leader, keys)
+			if err != nil || len(ends) != 2*len(keys) {
+				return
+			}
 			mu.Lock()
 			defer mu.Unlock()
-			for i := 0; err == nil && i < min(len(ends), len(keys)); i++ {
-				log := lag.Log{End: ends[i]}
-				if len(ends) == 2*len(keys) { // earlier releases send no start offsets
-					log.Start = ends[len(keys)+i]
-				}
+			for i, key := range keys {
+				log := lag.Log{Start: ends[len(keys)+i], End: ends[i]}
 				if log.End >= 0 {
-					found[keys[i]] = log
+					found[key] = log
 				}
 			}
 		})

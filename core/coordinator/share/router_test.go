@@ -45,7 +45,7 @@ func TestEndsOmitsWhatNoLeaderReports(t *testing.T) {
 		leaders := []int32{self, self, self, healthy, healthy, frozen, -1}
 		e := Ends{Self: self, Replicas: b.find, Leader: func(k progress.Key) int32 { return leaders[k.Partition] }}
 		e.Peers = peers(func(ctx context.Context, broker int32, _ string, result any) error {
-			*result.(*[]int64) = []int64{7}
+			*result.(*[]int64) = []int64{7, -1, 2, 0} // two ends, then their starts
 			if broker == frozen {
 				<-ctx.Done()
 			}
@@ -56,7 +56,7 @@ func TestEndsOmitsWhatNoLeaderReports(t *testing.T) {
 			keys = append(keys, key(int32(p)))
 		}
 		began := time.Now()
-		b.want("ends", e.Ends(b.t.Context(), keys), map[progress.Key]lag.Log{key(0): {End: 3}, key(1): {}, key(3): {End: 7}})
+		b.want("ends", e.Ends(b.t.Context(), keys), map[progress.Key]lag.Log{key(0): {End: 3}, key(1): {}, key(3): {Start: 2, End: 7}})
 		b.want("the wait", time.Since(began), endsTimeout)
 		b.deposed.Store(true)
 		b.want("on a follower", len(e.Ends(b.t.Context(), keys[:2])), 0)

@@ -53,8 +53,7 @@ type Coordinator struct {
 // call it before the first metadata image is published. cfg must be valid; reg may be nil.
 func New(cfg Config, images metadata.Images, m *replica.Manager, peers Peers, markers MarkerWriter, controller Controller, log *slog.Logger, reg prometheus.Registerer) *Coordinator {
 	ids := newProducerIDs(allocator(cfg.BrokerID, images, controller))
-	newID := func(ctx context.Context) (int64, error) { return ids.takeUnique(ctx, images.Current()) }
-	c := newCoordinator(cfg, images, coordinator.Replicas(images, m, StateTopic), peers, markers, newID, log, newMetrics(reg))
+	c := newCoordinator(cfg, images, coordinator.Replicas(images, m, StateTopic), peers, markers, ids.take, log, newMetrics(reg))
 	c.exhausted = c.exhaustedOn(m)
 	return c
 }

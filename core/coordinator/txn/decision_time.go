@@ -17,7 +17,7 @@ func setDecisionTime(tags *kmsg.Tags, at time.Time) {
 	}
 }
 
-// decisionTime returns the present for a marker from an operator or an earlier release.
+// decisionTime returns the present for a marker from an operator.
 func decisionTime(tags *kmsg.Tags) time.Time {
 	at := time.Now()
 	tags.Each(func(tag uint32, value []byte) {

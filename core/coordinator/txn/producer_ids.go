@@ -45,16 +45,6 @@ func (p *producerIDs) take(ctx context.Context) (int64, error) {
 	}
 }
 
-// takeUnique is like take, but skips what is left of a block from an earlier release's controller, once the cluster has better ids.
-func (p *producerIDs) takeUnique(ctx context.Context, img *metadata.Image) (int64, error) {
-	for {
-		id, err := p.take(ctx)
-		if err != nil || id >= metadata.MinUniqueProducerID || img.NextProducerID < metadata.MinUniqueProducerID {
-			return id, err
-		}
-	}
-}
-
 func (p *producerIDs) fromBlock() (int64, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -53,19 +52,6 @@ func TestFailedAllocationIsRetriable(t *testing.T) {
 			b.newID = newProducerIDs(allocator(1, b.images, &blocks{resp, {ProducerIDLen: 1}})).take
 			want(t, name, b.client(name, true).init(), protocol.CoordinatorLoadInProgress)
 			want(t, "retry after "+name, b.client(name, true).init(), protocol.None)
-		}
-	})
-}
-
-func TestBlockOfAnEarlierReleaseIsSkipped(t *testing.T) {
-	scenario(t, func(t *testing.T, b *broker) {
-		const unique = metadata.MinUniqueProducerID
-		ids := newProducerIDs(allocator(1, b.images, &blocks{{ProducerIDLen: 3}, {ProducerIDStart: unique, ProducerIDLen: 3}}))
-		for _, step := range []struct{ next, want int64 }{{3, 0}, {unique, unique}} {
-			got, err := ids.takeUnique(t.Context(), &metadata.Image{NextProducerID: step.next})
-			if got != step.want || err != nil {
-				t.Errorf("got id %d, %v, want %d", got, err, step.want)
-			}
 		}
 	})
 }

@@ -104,12 +104,12 @@ func (h *History) addAges(ctx context.Context, s *Survey) {
 	times, questions := s.planTimes(h.times.load())
 	h.askForTimes(ctx, questions)
 	for _, q := range questions {
-		for i, at := range q.places[:min(len(q.places), len(q.answer))] {
+		if len(q.answer) != 2*len(q.places) {
+			continue
+		}
+		for i, at := range q.places {
 			t := times[at]
-			t.millis = q.answer[i]
-			if len(q.answer) == 2*len(q.places) { // earlier releases send only the timestamps
-				t.next = q.answer[len(q.places)+i]
-			}
+			t.millis, t.next = q.answer[i], q.answer[len(q.places)+i]
 			times[at] = t
 		}
 	}

@@ -58,9 +58,9 @@ func TestAddUp(t *testing.T) {
 	}
 }
 
-func TestShareLagOfAnEarlierRelease(t *testing.T) {
+func TestShareLagLeavesOutFinishedOffsets(t *testing.T) {
 	s := &Survey{Image: metadata.Empty(), Extents: map[string][]Extent{"t": {{Known: true, End: 10}, {Known: true, End: 4}}}, Groups: map[string]GroupLag{}}
-	s.addGroup(groupOffsets{Group: []byte("g"), Share: true, Topics: []topicOffsets{{Topic: "t", Partitions: []int32{0}, Offsets: []int64{2}, Finished: []int64{3}}}})
+	s.addGroup(groupOffsets{Group: []byte("g"), Share: true, Topics: []topicOffsets{{Topic: "t", Partitions: []int32{0}, Offsets: []int64{2}, Runs: [][]lag.Run{{{First: 3, Last: 5}}}}}})
 	s.addTotals()
 	if g := s.Groups["g"]; !g.Share || g.Topics[0].Committed[0].Next != 2 || g.Records != 5 || !g.Exact() {
 		t.Errorf("got %+v, want a share group with a lag of 5 from offset 2", g)

@@ -27,11 +27,10 @@ type nodeOffsets struct {
 }
 
 type topicExtents struct {
-	Topic              string
-	ID                 []byte // tells a recreated topic from the one that the asking node knows
-	Partitions, Epochs []int32
-	Starts, Ends       []int64
-	Stables            []int64 // earlier releases do not report them
+	Topic                 string
+	ID                    []byte // tells a recreated topic from the one that the asking node knows
+	Partitions, Epochs    []int32
+	Starts, Ends, Stables []int64
 }
 
 type groupOffsets struct {
@@ -39,34 +38,23 @@ type groupOffsets struct {
 	Share    bool   `json:",omitempty"`
 	Members  int
 	Topics   []topicOffsets // by name
-	Assigned []string       `json:",omitempty"` // earlier releases do not report it
+	Assigned []string       `json:",omitempty"`
 }
 
 type topicOffsets struct {
 	Topic      string
 	Partitions []int32
 	Offsets    []int64
-	// Only a share group has the rest. Earlier releases know only Finished, the number of offsets in Runs.
-	Finished []int64     `json:",omitempty"`
-	Runs     [][]lag.Run `json:",omitempty"`
-	// Only a question for times has Isolations. Earlier releases neither send nor read them.
+	// Only a share group has Runs, the finished offsets after each of Offsets.
+	Runs [][]lag.Run `json:",omitempty"`
+	// Only a question for times has Isolations.
 	Isolations []replica.Isolation `json:",omitempty"`
-}
-
-func (t *topicOffsets) appendFinished(runs []lag.Run) {
-	var count int64
-	for _, r := range runs {
-		count += r.Last + 1 - r.First
-	}
-	t.Finished, t.Runs = append(t.Finished, count), append(t.Runs, runs)
 }
 
 func (t *topicOffsets) position(i int, share bool) lag.Position {
 	p := lag.Position{Offset: t.Offsets[i], Share: share}
 	if i < len(t.Runs) {
 		p.Finished = t.Runs[i]
-	} else if i < len(t.Finished) && t.Finished[i] > 0 {
-		p.Finished = []lag.Run{{First: p.Offset + 1, Last: p.Offset + t.Finished[i]}}
 	}
 	return p
 }
@@ -96,7 +84,7 @@ func (h *History) ownOffsets(ctx context.Context, _ struct{}) (own nodeOffsets, 
 		for _, o := range p.Offsets {
 			g.Topics = appendOffset(g.Topics, o.Topic, o.Partition, o.Offset)
 			if t := &g.Topics[len(g.Topics)-1]; p.Share {
-				t.appendFinished(o.Finished)
+				t.Runs = append(t.Runs, o.Finished)
 			}
 		}
 		own.Groups = append(own.Groups, g)
@@ -132,14 +120,14 @@ const (
 )
 
 // ownTimes returns the timestamps at the offsets, in their order, with unknownTime for those that it does not get to. For each, the
-// offset after the aborted records there follows in the same list, where earlier releases ignore it.
+// offset after the aborted records there follows in the same list.
 func (h *History) ownTimes(ctx context.Context, topics []topicOffsets) (times []int64, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, timesBudget)
 	defer cancel()
 	img := h.cfg.Image()
 	var nexts []int64
 	for _, t := range topics {
-		for i := range min(len(t.Partitions), len(t.Offsets)) {
+		for i := range min(len(t.Partitions), len(t.Offsets), len(t.Isolations)) {
 			millis, next := int64(unknownTime), t.Offsets[i]
 			if len(times) == 0 || ctx.Err() == nil { // even a slow node makes progress
 				millis, next = h.timeAt(img, t, i)
@@ -156,11 +144,7 @@ func (h *History) timeAt(img *metadata.Image, asked topicOffsets, i int) (millis
 	if !ok {
 		return unknownTime, asked.Offsets[i]
 	}
-	isolation := replica.ReadUncommitted
-	if i < len(asked.Isolations) {
-		isolation = asked.Isolations[i]
-	}
-	ahead, err := h.cfg.Replicas.TimeAt(t.ID, asked.Partitions[i], asked.Offsets[i], isolation)
+	ahead, err := h.cfg.Replicas.TimeAt(t.ID, asked.Partitions[i], asked.Offsets[i], asked.Isolations[i])
 	switch {
 	case err != nil: // a consumer that reads there gets the error
 		return unknownTime, asked.Offsets[i]

@@ -106,12 +106,9 @@ func (s *Survey) addExtents(broker int32, topics []topicExtents) {
 			continue
 		}
 		extents := s.Extents[t.Topic]
-		for i := range min(len(t.Partitions), len(t.Epochs), len(t.Starts), len(t.Ends)) {
+		for i := range min(len(t.Partitions), len(t.Epochs), len(t.Starts), len(t.Ends), len(t.Stables)) {
 			if p := t.Partitions[i]; p >= 0 && int(p) < len(extents) && (!extents[p].Known || extents[p].epoch < t.Epochs[i]) {
-				extents[p] = Extent{Known: true, Leader: broker, Start: t.Starts[i], End: t.Ends[i], stable: t.Ends[i], epoch: t.Epochs[i]}
-				if i < len(t.Stables) {
-					extents[p].stable = t.Stables[i]
-				}
+				extents[p] = Extent{Known: true, Leader: broker, Start: t.Starts[i], End: t.Ends[i], stable: t.Stables[i], epoch: t.Epochs[i]}
 			}
 		}
 	}
