@@ -12,9 +12,9 @@ import (
 const (
 	// Describe returns metadata that is as new as the controller's.
 	Describe storage.Call[struct{}, Cluster] = "backup.describe"
-	// Inspect describes the data directory of the broker that is asked. The first version with backups lacks it.
+	// Inspect describes the data directory of the broker that is asked.
 	Inspect storage.Call[struct{}, Directory] = "backup.inspect"
-	// DescribeCompaction asks the leader of a partition what compaction has removed. The first version with backups lacks it.
+	// DescribeCompaction asks the leader of a partition what compaction has removed.
 	DescribeCompaction storage.Call[Led, Compaction] = "backup.compaction"
 	// Hold makes a transaction coordinator delay commits, and returns once earlier commits have all their markers.
 	Hold storage.Call[Held, struct{}] = "backup.hold"
@@ -44,8 +44,7 @@ type Cluster struct {
 	// Static has the settings in the broker's config file that affect topics.
 	Static       map[string]string `json:"static"`
 	EnforcesACLs bool              `json:"enforces_acls"`
-	// Access is nil from the first version with backups.
-	Access *Access `json:"access,omitempty"`
+	Access       Access            `json:"access"`
 }
 
 // Access has what decides on a request apart from the ACLs.

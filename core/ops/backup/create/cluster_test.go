@@ -44,7 +44,6 @@ type fakeCluster struct {
 	openAt     int64 // the first offset of the producer's open transaction, or -1
 	directory  backups.Directory
 	compaction backups.Compaction
-	old        bool // the broker is of the first version with backups
 	// hooks run before the request or call with their name. A result other than 0 is the error code of a call or a fetch.
 	hooks map[string]func() int16
 }
@@ -201,9 +200,6 @@ func (c *fakeCluster) Request(_ context.Context, broker int32, req kmsg.Request)
 		}
 		if result, is := map[string]any{string(backups.Inspect): c.directory, string(backups.DescribeCompaction): c.compaction}[name]; is {
 			body, err := json.Marshal(result)
-			if c.old {
-				body = nil
-			}
 			return storage.Response(code, body), err
 		}
 		var snapshot bytes.Buffer

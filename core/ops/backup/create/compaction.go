@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror/copier"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/storage"
 )
 
 const (
@@ -31,7 +30,7 @@ var (
 // compaction is what a leader has said about its log.
 type compaction struct {
 	backups.Compaction
-	witness string // see location.History; empty if the broker is too old to say
+	witness string // see location.History
 }
 
 // reach returns the offset from which compaction is not known to have changed the log.
@@ -40,9 +39,6 @@ func (c compaction) reach() int64 { return max(c.Clean, c.Erased) }
 func (c *partitionCopy) describeCompaction(ctx context.Context) (compaction, error) {
 	from := c.goal.from
 	answer, err := backups.DescribeCompaction.Do(ctx, c.cluster.Broker(from.Leader), backups.Led{Topic: c.id, Partition: from.Number, LeaderEpoch: from.LeaderEpoch})
-	if errors.Is(err, storage.ErrUnsupported) {
-		return compaction{}, nil
-	}
 	// The epoch is part of it, because a follower can receive gaps without having made them.
 	return compaction{answer, fmt.Sprintf("%d-%d", answer.Opened, from.LeaderEpoch)}, err
 }
@@ -56,13 +52,13 @@ func (f *fetcher) checkHole(log compaction) error {
 		return nil
 	case f.compacted && time.Since(h.CaughtUp) > max(f.tombstoneLife, copier.MinTombstoneLife):
 		return errMissedTombstone
-	case log.witness != "" && log.witness == h.Witness:
+	case log.witness == h.Witness:
 		if log.Erased > max(f.position, h.Clean) {
 			return errMissedTombstone
 		}
 	case !f.current: // between two runs, the settings may have been anything
 		return errMissedTombstone
-	case log.witness != "": // it cannot say which tombstones were removed before it led
+	default: // it cannot say which tombstones were removed before it led
 		return errNewWitness
 	}
 	return nil

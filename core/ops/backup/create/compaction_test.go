@@ -29,7 +29,6 @@ func TestHoleBetweenTwoPoints(t *testing.T) {
 		"a tombstone was removed":       {"compact", func(c *fakeCluster) { c.compaction.Erased = 5 }, renewed, "[{0 6}]"},
 		"the broker has restarted":      {"compact", func(c *fakeCluster) { c.compaction.Opened++ }, renewed, "[{0 6}]"},
 		"another leader":                {"compact", func(c *fakeCluster) { c.epoch++ }, renewed, "[{0 6}]"},
-		"the broker is too old to say":  {"compact", func(c *fakeCluster) { c.old = true }, renewed, "[{0 6}]"},
 		"the point is too old to say":   {"compact", func(c *fakeCluster) { c.amend(asFirstVersion) }, renewed, "[{0 6}]"},
 		"compacted only in between":     {"delete", func(c *fakeCluster) { c.compaction.Clean = 6 }, renewed, "[{0 6}]"},
 		"never compacted":               {"delete", func(*fakeCluster) {}, continued, "[]"},

@@ -292,9 +292,8 @@ func mayLead(broker int32, img *metadata.Image) bool {
 func (c *cut) complete(point *location.Point) {
 	point.Complete, point.Time, point.Metadata = true, c.began.UTC(), c.state.Snapshot
 	point.Ended, point.Static = c.ended.UTC(), c.state.Static
-	if a := c.state.Access; a != nil {
-		point.Policy = &location.Policy{Enabled: c.state.EnforcesACLs, SuperUsers: a.SuperUsers, AllowIfNoACL: a.AllowIfNoACL}
-	}
+	access := c.state.Access
+	point.Policy = &location.Policy{Enabled: c.state.EnforcesACLs, SuperUsers: access.SuperUsers, AllowIfNoACL: access.AllowIfNoACL}
 	for _, t := range point.Topics {
 		for n := range t.Partitions {
 			t.Partitions[n].Open = c.goals[source.Key{Topic: t.Name, Number: int32(n)}].open

@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/replica/tiering"
 	"github.com/quorate/quorate/core/view/backups"
-	"github.com/quorate/quorate/core/view/storage"
 )
 
 // sighting is a live broker.
@@ -110,7 +109,7 @@ func (r *run) sightBrokers(ctx context.Context, img *metadata.Image) (live []sig
 			dir, err := backups.Inspect.Do(ctx, r.cluster.Broker(b.ID), struct{}{})
 			mu.Lock()
 			defer mu.Unlock()
-			if err != nil && !errors.Is(err, storage.ErrUnsupported) {
+			if err != nil {
 				unanswered = fmt.Errorf("ask broker %d for its data directory: %w", b.ID, err)
 				return
 			}

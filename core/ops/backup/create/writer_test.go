@@ -55,11 +55,9 @@ func TestOneWriter(t *testing.T) {
 		},
 		"a new broker": {change: func(c *fakeCluster) { c.apply(metadata.RegisterBrokerRecord{ID: 2, Epoch: 7}) }},
 
-		"an old broker":                    {change: func(c *fakeCluster) { c.old = true; c.restart(6, "a") }},
-		"an old broker at another address": {change: func(c *fakeCluster) { c.old = true; c.restart(6, "b") }, fail: isCopy},
-		"an old point":                     {point: asFirstVersion, change: func(c *fakeCluster) { c.restart(6, "a") }},
-		"an old point, another address":    {point: asFirstVersion, change: func(c *fakeCluster) { c.restart(6, "b") }, fail: isCopy},
-		"an old point, younger files":      {point: asFirstVersion, change: moveFiles, fail: isCopy},
+		"an old point":                  {point: asFirstVersion, change: func(c *fakeCluster) { c.restart(6, "a") }},
+		"an old point, another address": {point: asFirstVersion, change: func(c *fakeCluster) { c.restart(6, "b") }, fail: isCopy},
+		"an old point, younger files":   {point: asFirstVersion, change: moveFiles, fail: isCopy},
 		"an old incomplete point": {
 			point:  func(p *location.Point) { asFirstVersion(p); p.Complete, p.Metadata = false, nil },
 			change: moveFiles, fail: isCopy,

@@ -45,11 +45,8 @@ func (r *run) planAccess(rules []rule) (carried []rule) {
 }
 
 func (r *run) policy() acl.Policy {
-	policy := acl.Policy{Enabled: r.state.EnforcesACLs}
-	if a := r.state.Access; a != nil {
-		policy.SuperUsers, policy.AllowIfNoACL = a.SuperUsers, a.AllowIfNoACL
-	}
-	return policy
+	a := r.state.Access
+	return acl.Policy{Enabled: r.state.EnforcesACLs, SuperUsers: a.SuperUsers, AllowIfNoACL: a.AllowIfNoACL}
 }
 
 // originalPolicy guesses for a point that lacks the policy.
@@ -174,9 +171,6 @@ func (a *access) warnOfGains() {
 	if a.then.policy.Enabled && !a.after.policy.Enabled {
 		a.warn("this cluster does not enforce ACLs, so every client can read the restored records; set authorizer.enable")
 	}
-	if a.after.policy.Enabled && a.state.Access == nil {
-		a.warn("the brokers are too old to report super.users and allow.everyone.if.no.acl.found, through which clients may gain access to the restored records")
-	}
 	for _, who := range slices.Sorted(maps.Keys(a.gained)) {
 		topics := slices.Compact(slices.Sorted(slices.Values(a.gained[who])))
 		if more := len(topics) - maxNames; more > 0 {
@@ -186,18 +180,15 @@ func (a *access) warnOfGains() {
 	}
 }
 
-func (r *run) login() (c acl.Client) {
-	if a := r.state.Access; a != nil {
-		c = acl.Client{Principal: a.Principal, Host: a.Host}
-	}
-	return c
+func (r *run) login() acl.Client {
+	return acl.Client{Principal: r.state.Access.Principal, Host: r.state.Access.Host}
 }
 
-// mayRestore reports whether the login may restore a topic. It assumes so if the broker does not name the login.
+// mayRestore reports whether the login may restore a topic.
 func (r *run) mayRestore(g guard) bool {
 	c := r.login()
 	creates := g.permits(c, acl.Create) || g.allows(c, acl.Create, acl.TheCluster)
-	return c == acl.Client{} || creates && g.permits(c, acl.Write) && g.permits(c, acl.Describe)
+	return creates && g.permits(c, acl.Write) && g.permits(c, acl.Describe)
 }
 
 // checkLogin fails if the restored ACLs would shut this command out halfway.

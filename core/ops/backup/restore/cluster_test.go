@@ -245,7 +245,11 @@ func (c *fakeCluster) append(batches []byte) {
 func (c *fakeCluster) call(broker int32, name string, args []byte) (any, error) {
 	switch name {
 	case string(backups.Describe):
-		return backups.Cluster{Broker: 1, Snapshot: snapshotOf(c.t, c.img), EnforcesACLs: c.access != nil, Access: c.access}, nil
+		state := backups.Cluster{Broker: 1, Snapshot: snapshotOf(c.t, c.img)}
+		if c.access != nil {
+			state.EnforcesACLs, state.Access = true, *c.access
+		}
+		return state, nil
 	case string(storage.Describe):
 		if space, differs := c.spaces[broker]; differs {
 			return storage.Report{Broker: broker, Space: space}, nil

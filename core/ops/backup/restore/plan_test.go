@@ -191,14 +191,6 @@ func TestRoomDuringARestore(t *testing.T) {
 		must.NoError(t, err)
 		c.wantTopic(whole)
 	})
-	withCluster(t, "the controller ignores the assignment", func(t *testing.T, c *fakeCluster) {
-		c.save(c.newPoint("ab cd"))
-		c.apply(metadata.RegisterBrokerRecord{ID: 2, Epoch: 2})
-		c.spaces = map[int32]storage.Space{1: atFloor}
-		_, err := c.run()
-		wantError(t, err, "more on broker 1")
-		c.wantTopic("orders 0-0  [] read-only")
-	})
 }
 
 func TestLocalBytes(t *testing.T) {

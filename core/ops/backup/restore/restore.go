@@ -173,7 +173,7 @@ func (r *run) carryOut(ctx context.Context, rules []rule) error {
 		return func(ctx context.Context) error { return r.add(ctx, some, false) }
 	}
 	// No topic exists without its ACLs, no group exists without its settings, and no topic is writable without the limits.
-	for _, step := range []func(context.Context) error{add(false), r.refit, r.createTopics, r.recheckRoom, r.sendAll, r.commitOffsets, add(true), r.finish} {
+	for _, step := range []func(context.Context) error{add(false), r.refit, r.createTopics, r.sendAll, r.commitOffsets, add(true), r.finish} {
 		if err := step(ctx); err != nil {
 			return err
 		}

@@ -67,18 +67,6 @@ func (r *run) checkRoom(ctx context.Context) error {
 	return nil
 }
 
-// recheckRoom repeats the check if the controller has ignored the assignment, as the first version with backups does.
-func (r *run) recheckRoom(ctx context.Context) error {
-	for _, t := range r.unfinished() {
-		for n, replicas := range t.Assignment {
-			if !slices.Equal(replicas, t.created.Partitions[n].Replicas) {
-				return r.checkRoom(ctx)
-			}
-		}
-	}
-	return nil
-}
-
 // askRoom returns the bytes that the restore may put on each broker.
 func (r *run) askRoom(ctx context.Context) (map[int32]int64, error) {
 	room := map[int32]int64{}
