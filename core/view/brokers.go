@@ -112,7 +112,7 @@ func ReadCordons(ctx context.Context, broker kmsg.Requestor, brokers []Broker) e
 	}
 	cordoned := map[string]bool{}
 	for _, r := range resp.Resources {
-		// A version without cordons refuses to describe other brokers.
+		// Kafka refuses to describe other brokers.
 		if err := failure.ExplainCode(r.ErrorCode, r.ErrorMessage); err != nil && !errors.Is(err, kerr.InvalidRequest) {
 			return err
 		}

@@ -87,7 +87,7 @@ func (p groupProgress) lagIn(id PartitionID, log lag.Log) lag.Lag {
 		if reported < 0 {
 			return lag.Lag{Unknown: 1}
 		}
-		l.Records = min(l.Records, reported) // Kafka and earlier releases count deleted records
+		l.Records = min(l.Records, reported) // Kafka counts deleted records
 	}
 	return l.Without(withheld)
 }

@@ -43,7 +43,7 @@ func DescribeMembers(ctx context.Context, adm *kadm.Client, name string) (Member
 	case err != nil:
 		return Membership{}, failure.Of("group "+name, err)
 	case g.State == "Dead" || errors.Is(g.Err, kerr.GroupIDNotFound):
-		return newerMembers(ctx, adm, name, g.Err != nil)
+		return newerMembers(ctx, adm, name)
 	case g.Err != nil:
 		return Membership{}, failure.Of("group "+name, g.Err)
 	}
@@ -60,14 +60,13 @@ func DescribeMembers(ctx context.Context, adm *kadm.Client, name string) (Member
 	return d, nil
 }
 
-// newerMembers describes a group that is not classic. A broker that reports such a group as Dead, rather than with an
-// error, predates share groups.
-func newerMembers(ctx context.Context, adm *kadm.Client, name string, mayBeShare bool) (Membership, error) {
-	absent := func(err error) bool { // a protocol is unsupported below its feature level
-		return errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnsupportedVersion)
+// newerMembers describes a group that is not classic.
+func newerMembers(ctx context.Context, adm *kadm.Client, name string) (Membership, error) {
+	absent := func(err error) bool { // Kafka may lack either protocol, or have it turned off
+		return errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnsupportedVersion) || failure.LacksAPI(err)
 	}
 	d, err := consumerMembers(ctx, adm, name)
-	if absent(err) && mayBeShare {
+	if absent(err) {
 		d, err = shareMembers(ctx, adm, name)
 	}
 	switch {

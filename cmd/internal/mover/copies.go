@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	errCannotCheck = errors.New("the brokers are too old to check their replicas, or do not let this client ask for it")
+	errCannotCheck = errors.New("the brokers cannot check their replicas, or do not let this client ask for it")
 	errDamaged     = errors.New("its replica is damaged")
 )
 

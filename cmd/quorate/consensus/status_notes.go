@@ -86,7 +86,7 @@ func troubleOf(p admin.PluginStatus) (text, advice string) {
 		return "finds that its store has lost entries: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblem)
 	case p.StoreProblem != "":
 		return "cannot use its store: " + p.StoreProblem, causes.StoreAdvice(p.StoreProblem)
-	case p.KeepsFailing, p.CrashLoop: // earlier releases report only the second
+	case p.KeepsFailing:
 		return "has a plugin that keeps failing: " + p.LastExit, causes.PluginAdvice(true)
 	case restarting:
 		return "is restarting its plugin: " + p.LastExit, causes.PluginAdvice(false)

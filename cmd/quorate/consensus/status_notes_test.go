@@ -38,7 +38,7 @@ func TestBelowTheTable(t *testing.T) {
 		statuses []admin.ConsensusStatus
 		want     string
 	}{
-		{"an older release", []admin.ConsensusStatus{{Node: 1, Replica: admin.ReplicaStatus{Leader: 1}}}, ""},
+		{"nothing to note", []admin.ConsensusStatus{{Node: 1, Replica: admin.ReplicaStatus{Leader: 1}}}, ""},
 		{"an observer", []admin.ConsensusStatus{inLargeCluster(9, "observer")}, "members: nodes 1,2,3; node 2 leads\nobservers: nodes 4-50\n"},
 		{"the leader knows best", []admin.ConsensusStatus{stale, leader}, `NODE  ALSO RUNS  AS    GENERATION  ROLE       PID  RESTARTS  STATE
    2  mine       next           2  candidate   77         0  running
@@ -70,8 +70,8 @@ func TestTroublesAdviseWaitingOnlyWhereThatHelps(t *testing.T) {
 			admin.PluginStatus{State: "backoff", LastExit: "no file", KeepsFailing: true},
 			"backoff (keeps failing)", "has a plugin that keeps failing: no file", causes.PluginAdvice(true),
 		},
-		"a crash loop on an earlier release": {
-			admin.PluginStatus{State: "running", LastExit: "a bug", CrashLoop: true},
+		"a crash loop": {
+			admin.PluginStatus{State: "running", LastExit: "a bug", CrashLoop: true, KeepsFailing: true},
 			"running (crash loop)", "has a plugin that keeps failing: a bug", causes.PluginAdvice(true),
 		},
 		"a store that is away": {

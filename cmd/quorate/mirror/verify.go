@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/core/view/phrase"
-	"github.com/quorate/quorate/core/view/storage"
 )
 
 const (
@@ -67,9 +66,7 @@ that could not be read; 2 wrong usage.`,
 // checkComplete fails if the source has selected topics or partitions that are not mirrored.
 func checkComplete(ctx context.Context, c cluster, chosen selection) error {
 	uncopied, err := ask(ctx, c, mirrors.Uncopied, mirrors.Query{Source: chosen.Source})
-	if errors.Is(err, storage.ErrUnsupported) {
-		uncopied = chosen.Skipped
-	} else if err != nil {
+	if err != nil {
 		return fmt.Errorf("list the source's topics: %w", err)
 	}
 	return incomplete(slices.DeleteFunc(uncopied, func(s mirrors.Skipped) bool { return len(chosen.named) > 0 && !slices.Contains(chosen.named, s.Name) }))

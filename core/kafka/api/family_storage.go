@@ -28,7 +28,7 @@ type storageAPI struct {
 	creator  *topicCreator
 	log      *slog.Logger
 
-	authorization *causes.Authorization
+	authorization causes.Authorization
 }
 
 func (a *storageAPI) entries(p *pipeline) []entry {

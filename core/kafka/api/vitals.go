@@ -28,15 +28,15 @@ func (a *storageAPI) describeVitals(ctx context.Context, _ access, _ struct{}) (
 	return view, nil
 }
 
-func (a *storageAPI) retention() *causes.Retention {
+func (a *storageAPI) retention() causes.Retention {
 	img := a.images.Current()
 	t := img.TopicConfig("", img.BrokerConfig(a.self.id, a.self.static))
-	return &causes.Retention{Millis: t.RetentionMillis(), Bytes: t.RetentionBytes(), Deletes: t.Deletes(), Compacts: t.Compacts(), Clock: time.Now()}
+	return causes.Retention{Millis: t.RetentionMillis(), Bytes: t.RetentionBytes(), Deletes: t.Deletes(), Compacts: t.Compacts(), Clock: time.Now()}
 }
 
-func (a *storageAPI) placement() *causes.Placement {
+func (a *storageAPI) placement() causes.Placement {
 	img := a.images.Current()
-	p := &causes.Placement{Default: int(a.self.config(img).Int64("default.replication.factor"))}
+	p := causes.Placement{Default: int(a.self.config(img).Int64("default.replication.factor"))}
 	for _, t := range settings.InternalTopics {
 		if _, exists := img.Topic(t.Name); !exists {
 			p.Internal = append(p.Internal, causes.Factor{Topic: t.Name, Setting: t.FactorSetting, Replicas: int(a.creator.newTopic(t.Name).ReplicationFactor)})
@@ -51,11 +51,11 @@ func (a *storageAPI) placement() *causes.Placement {
 	return p
 }
 
-func authorizationOf(cfg Config) *causes.Authorization {
+func authorizationOf(cfg Config) causes.Authorization {
 	p := cfg.Authorization
 	users := slices.Compact(slices.Sorted(slices.Values(p.SuperUsers)))
 	digest := sha256.Sum256([]byte(strings.Join(users, ";")))
-	return &causes.Authorization{
+	return causes.Authorization{
 		Enabled: p.Enabled, AllowIfNoACL: p.AllowIfNoACL, SuperUsers: hex.EncodeToString(digest[:]),
 		Anonymous: cfg.AdmitsAnonymous, DeletesTopics: cfg.DeletesTopics,
 		LoginsBypassed: p.Enabled && cfg.AdmitsAnonymous && cfg.HasLogins && slices.Contains(users, server.Anonymous),

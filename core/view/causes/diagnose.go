@@ -41,7 +41,7 @@ type Cause struct {
 // Evidence is what could be learned from the brokers.
 type Evidence struct {
 	Views map[int32]View
-	// Unanswered are the registered brokers that did not answer. Those that are too old for a view, or refused it, are
+	// Unanswered are the registered brokers that did not answer. Those that offer no view, or refused it, are
 	// in neither list.
 	Unanswered []int32
 	// Relayed reports that the questions travelled through one of the brokers, so that a missing answer may be the fault

@@ -15,18 +15,18 @@ const Describe storage.Call[struct{}, View] = "vitals"
 // View is what one broker knows about itself and its links.
 type View struct {
 	Broker int32 `json:"broker"`
-	// Cluster is the cluster's id with its incarnation. Earlier releases leave it empty.
+	// Cluster is the cluster's id with its incarnation.
 	Cluster string `json:"cluster,omitempty"`
 	// Index is the last entry of the metadata log that it has applied.
 	Index uint64 `json:"index"`
 	// Leads reports that its replica leads the metadata log.
 	Leads bool `json:"leads,omitempty"`
 	// HeartbeatAges holds the time since each broker's last heartbeat, and is empty unless this one is the controller.
-	// It is nil if the broker is too old to report it.
+	// It is never nil, because the previous release takes that for a controller that cannot tell.
 	HeartbeatAges map[int32]time.Duration `json:"heartbeat_ages_ns,omitzero"`
 	// Lost says why it sends clients away, or is empty.
 	Lost string `json:"lost,omitempty"`
-	// MissingVote says why the metadata log still lacks its vote, or is empty. Earlier releases leave it empty.
+	// MissingVote says why the metadata log still lacks its vote, or is empty.
 	MissingVote string `json:"missing_vote,omitempty"`
 	// Sidelined holds the controller's reason for each broker that is sidelined as of Index.
 	Sidelined map[int32]string `json:"sidelined,omitempty"`
@@ -36,12 +36,10 @@ type View struct {
 	Backends []Backend `json:"backends,omitempty"`
 	// RefusedReload says why its last reload has not taken effect, or is empty.
 	RefusedReload string `json:"refused_reload,omitempty"`
-	// Authorization is nil if the broker is too old to report it.
-	Authorization *Authorization `json:"authorization,omitempty"`
-	// Retention is nil if the broker is too old to report it.
-	Retention *Retention `json:"retention,omitempty"`
-	// Placement is nil if the broker is too old to report it.
-	Placement *Placement `json:"placement,omitempty"`
+
+	Authorization Authorization `json:"authorization"`
+	Retention     Retention     `json:"retention"`
+	Placement     Placement     `json:"placement"`
 }
 
 // Placement is what a broker goes by when a topic is created.

@@ -22,7 +22,7 @@ func TestHandOverIsNoFailure(t *testing.T) {
 		{"the new backend takes over", []quorumAnswer{handedOver, handedOver, led}, nil},
 		{"it never does", []quorumAnswer{handedOver}, none},
 		{"no switch is running", []quorumAnswer{{err: none, log: &switching.Overview{}}, led}, none},
-		{"an older release", []quorumAnswer{{err: none}, led}, none},
+		{"no word of the log", []quorumAnswer{{err: none}, led}, none},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			asked := 0

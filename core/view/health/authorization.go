@@ -18,9 +18,6 @@ func sameAuthorization(f Facts) (problems []string) {
 	var bypassed []int32
 	for _, id := range slices.Sorted(maps.Keys(f.Evidence.Views)) {
 		a := f.Evidence.Views[id].Authorization
-		if a == nil {
-			continue
-		}
 		enabled[a.Enabled] = append(enabled[a.Enabled], id)
 		anonymous[a.Anonymous] = append(anonymous[a.Anonymous], id)
 		deletes[a.DeletesTopics] = append(deletes[a.DeletesTopics], id)

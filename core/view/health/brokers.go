@@ -75,7 +75,7 @@ func (d direct) views(ctx context.Context, relayed bool) causes.Evidence {
 	return e
 }
 
-// declined reports whether a broker has answered, but is too old for a call or does not let this client make it.
+// declined reports whether a broker has answered, but does not offer a call or does not let this client make it.
 func declined(err error) bool {
 	_, refused := errors.AsType[*kerr.Error](err)
 	return refused || errors.Is(err, storage.ErrUnsupported)

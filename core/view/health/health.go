@@ -48,7 +48,7 @@ type Report struct {
 	Causes []causes.Cause `json:"causes,omitempty"`
 	// Running lists the brokers that are fenced although they run.
 	Running []int32 `json:"fenced_but_running,omitempty"`
-	// Log is nil if the brokers are too old to report it.
+	// Log is nil if no broker has reported it.
 	Log *switching.Overview `json:"metadata_log,omitempty"`
 	// Loglets replicate the consensus topics.
 	Loglets []replication.Loglet `json:"loglets,omitempty"`

@@ -118,7 +118,7 @@ func TestJudge(t *testing.T) {
 		{"a node joins as a voter", func(f *Facts) { learner(f, &causes.View{MissingVote: "node 3 is joining"}) }, false, []string{
 			"metadata-voters failed: node 3 is joining; " + noMargin,
 		}},
-		{"a voter was demoted, or joins with an earlier release", func(f *Facts) { learner(f, &causes.View{}) }, true, []string{
+		{"a voter was demoted", func(f *Facts) { learner(f, &causes.View{}) }, true, []string{
 			"metadata-voters warning: " + noMargin, noVote,
 		}},
 		{"a learner beside two voters did not answer", func(f *Facts) { learner(f, nil) }, false, []string{

@@ -40,7 +40,7 @@ func (d direct) poll(ctx context.Context, broker int32) (causes.View, []kmsg.Des
 // which has just died, and still looks well in the metadata, from one that only this client cannot reach.
 //
 // It asks the controller that the metadata names, unless a view in e shows the leader. That view is missing if the
-// controller is too old for one, or if the client's link is slow.
+// client's link is slow.
 //
 // It renews the controller's view in e, so that the metadata which is read next is no older than the heartbeats.
 func awaitHeartbeats(ctx context.Context, e causes.Evidence, controller int32, began time.Time, ask poll) (unheard []int32) {
@@ -56,8 +56,8 @@ func awaitHeartbeats(ctx context.Context, e causes.Evidence, controller int32, b
 	for {
 		elapsed := time.Since(began) // before the request, so that its delay makes no heartbeat look newer
 		view, brokers, err := ask(ctx, controller)
-		if declined(err) || err == nil && view.HeartbeatAges == nil {
-			return nil // an earlier release cannot tell
+		if declined(err) {
+			return nil // this client cannot find out
 		}
 		if err != nil || view.Broker != controller || !view.Leads {
 			return unheard

@@ -36,8 +36,7 @@ func TestSilentBrokerNeedsANewHeartbeat(t *testing.T) {
 		{name: "the client's link is slow", beat: 150 * time.Millisecond, fenced: never, late: true, takes: 2 * heartbeatPause},
 		{name: "it has just died, and the link is slow", beat: -time.Millisecond, fenced: never, late: true, unheard: true, takes: heartbeatWait},
 		{name: "the controller has just died too", fenced: never, late: true, err: errors.New("EOF"), unheard: true},
-		{name: "a release without views", fenced: never, late: true, err: storage.ErrUnsupported},
-		{name: "an earlier release", fenced: never, change: func(v *causes.View) { v.HeartbeatAges = nil }},
+		{name: "a broker without views", fenced: never, late: true, err: storage.ErrUnsupported},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()

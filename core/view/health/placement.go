@@ -41,12 +41,12 @@ func topicsCreatable(f Facts) (problems []string) {
 func openBrokers(f Facts) (open, cordoned []int32) {
 	var newest causes.View
 	for _, v := range f.Evidence.Views {
-		if v.Placement != nil && (newest.Placement == nil || v.Index > newest.Index) {
+		if v.Index >= newest.Index {
 			newest = v
 		}
 	}
 	for _, b := range f.Brokers {
-		if newest.Placement != nil && slices.Contains(newest.Placement.Cordoned, b.NodeID) {
+		if slices.Contains(newest.Placement.Cordoned, b.NodeID) {
 			cordoned = append(cordoned, b.NodeID)
 		} else {
 			open = append(open, b.NodeID)
@@ -59,13 +59,9 @@ func openBrokers(f Facts) (open, cordoned []int32) {
 func shortfalls(f Facts) (all []shortfall) {
 	const defaultSetting = "default.replication.factor"
 	open, _ := openBrokers(f)
-	reporting, short := 0, map[string]int{} // brokers, by setting
+	reporting, short := len(f.Evidence.Views), map[string]int{} // brokers, by setting
 	for _, id := range slices.Sorted(maps.Keys(f.Evidence.Views)) {
 		v := f.Evidence.Views[id]
-		if v.Placement == nil {
-			continue
-		}
-		reporting++
 		ordinary := causes.Factor{Topic: "a topic with the default settings", Setting: defaultSetting, Replicas: v.Placement.Default}
 		for _, factor := range append([]causes.Factor{ordinary}, v.Placement.Internal...) {
 			_, exists := f.Topics[factor.Topic] // the broker's metadata may be older

@@ -55,14 +55,14 @@ func TestTopicsCreatable(t *testing.T) {
 			f.Topics[offsets] = kadm.TopicDetail{Topic: offsets}
 		}},
 		"the drain has just been undone": {defaults: [3]int{3, 3, 3}, cordoned: []int32{3}, state: OK, change: func(f *Facts) {
-			f.Evidence.Views[2] = causes.View{Broker: 2, Index: 9, Placement: &causes.Placement{Default: 3}}
+			f.Evidence.Views[2] = causes.View{Broker: 2, Index: 9, Placement: causes.Placement{Default: 3}}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := healthy()
 			f.Evidence.Views = map[int32]causes.View{}
 			for i := range int32(3) {
-				p := &causes.Placement{Default: tt.defaults[i], Cordoned: tt.cordoned}
+				p := causes.Placement{Default: tt.defaults[i], Cordoned: tt.cordoned}
 				if tt.internal[i] > 0 {
 					p.Internal = []causes.Factor{{Topic: offsets, Setting: "offsets.topic.replication.factor", Replicas: tt.internal[i]}}
 				}

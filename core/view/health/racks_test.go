@@ -13,8 +13,7 @@ import (
 
 // inRacks returns a cluster with a voter for each letter, which is its rack, or "-" for none. An upper-case one is cordoned.
 func inRacks(letters string) Facts {
-	f, placement := Facts{Quorum: &kmsg.DescribeQuorumResponseTopicPartition{LeaderID: 1}}, &causes.Placement{}
-	f.Evidence.Views = map[int32]causes.View{1: {Broker: 1, Placement: placement}}
+	f, placement := Facts{Quorum: &kmsg.DescribeQuorumResponseTopicPartition{LeaderID: 1}}, causes.Placement{}
 	for i, letter := range strings.Split(letters, "") {
 		b := kmsg.DescribeClusterResponseBroker{NodeID: int32(i + 1)}
 		if letter != "-" {
@@ -26,6 +25,7 @@ func inRacks(letters string) Facts {
 		f.Brokers = append(f.Brokers, b)
 		f.Quorum.CurrentVoters = append(f.Quorum.CurrentVoters, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: b.NodeID})
 	}
+	f.Evidence.Views = map[int32]causes.View{1: {Broker: 1, Placement: placement}}
 	return f
 }
 

@@ -17,13 +17,11 @@ const maxClockLead = 20 * time.Minute
 // that deletes first decides for all replicas.
 func sameRetention(f Facts) (problems []string) {
 	millis, bytes, policy := map[int64][]int32{}, map[int64][]int32{}, map[[2]bool][]int32{}
-	var reporting []int32
-	for _, id := range slices.Sorted(maps.Keys(f.Evidence.Views)) {
-		if r := f.Evidence.Views[id].Retention; r != nil {
-			p := [2]bool{r.Deletes, r.Compacts}
-			millis[r.Millis], bytes[r.Bytes], policy[p] = append(millis[r.Millis], id), append(bytes[r.Bytes], id), append(policy[p], id)
-			reporting = append(reporting, id)
-		}
+	reporting := slices.Sorted(maps.Keys(f.Evidence.Views))
+	for _, id := range reporting {
+		r := f.Evidence.Views[id].Retention
+		p := [2]bool{r.Deletes, r.Compacts}
+		millis[r.Millis], bytes[r.Bytes], policy[p] = append(millis[r.Millis], id), append(bytes[r.Bytes], id), append(policy[p], id)
 	}
 	if len(reporting) == 0 {
 		return nil

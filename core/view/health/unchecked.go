@@ -25,27 +25,16 @@ const hiddenTopics = "there are topics that you may not describe"
 
 // Unseen is what Ask could not learn.
 type Unseen struct {
-	// Topics is set if some may be hidden, and the broker is too old to count them.
+	// Topics is set if some may be hidden, and the broker has not counted them.
 	Topics bool
 	// Silent, Views and Storage list the brokers that are not fenced, and gave no answer at all, no view, and no complete
 	// storage report.
 	Silent, Views, Storage []int32
-	// Space lists the brokers that are too old to report their free space.
-	Space []int32
-	// Authorization lists the brokers that are not fenced, and did not say how they authorize.
-	Authorization []int32
-	// Placement lists the brokers that are not fenced, and did not say how they create topics.
-	Placement []int32
 	// Fenced brokers are not asked for their versions and storage reports.
 	Fenced []int32
 }
 
 func (u *Unseen) addBrokers(f Facts) {
-	for _, r := range f.Storage {
-		if r.Error == "" && r.Space.Dir == "" {
-			u.Space = append(u.Space, r.Broker)
-		}
-	}
 	for _, b := range f.Brokers {
 		id := b.NodeID
 		if b.IsFenced {
@@ -55,12 +44,6 @@ func (u *Unseen) addBrokers(f Facts) {
 		_, hasView := f.Evidence.Views[id]
 		if !hasView {
 			u.Views = append(u.Views, id)
-		}
-		if f.Evidence.Views[id].Authorization == nil {
-			u.Authorization = append(u.Authorization, id)
-		}
-		if f.Evidence.Views[id].Placement == nil {
-			u.Placement = append(u.Placement, id)
 		}
 		if f.Versions[id] == nil {
 			u.Silent = append(u.Silent, id)
@@ -77,8 +60,7 @@ func mayHideTopics(ctx context.Context, broker kmsg.Requestor) bool {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeClusterAuthorizedOperations = true
 	resp, err := req.RequestWith(ctx, broker)
-	unreported := err == nil && resp.ClusterAuthorizedOperations < 0 // by a release without ACLs
-	if err != nil || !unreported && resp.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationClusterAction) == 0 {
+	if err != nil || resp.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationClusterAction) == 0 {
 		return true
 	}
 	_, err = view.AskLayout(ctx, broker, "quorate-health-probe") // last, because the broker logs a denial
@@ -145,16 +127,12 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 		return cmp.Or(topics, when(f.hidden().Mirrored > 0, hiddenTopics), when(len(f.Evidence.Views) == 0, ofBrokers(f.Unseen.Views, noReport))), false
 	case "same-version", "feature-level":
 		return silent, true
-	case NodesRule, reloadRule:
+	case NodesRule, reloadRule, PlacementRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), false
-	case authorizationRule, retentionRule: // a broker reports both or neither
-		return cmp.Or(denied, ofBrokers(f.Unseen.Authorization, noReport)), true
-	case PlacementRule:
-		return cmp.Or(denied, ofBrokers(f.Unseen.Placement, noReport)), false
+	case authorizationRule, retentionRule:
+		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), true
 	case rackRule:
 		return when(severalRacks(f), cmp.Or(topics, leaderless, when(f.hidden().Partitions > 0, hiddenTopics), unknownMinISR(f, isReplicated))), false
-	case SpaceRule:
-		return cmp.Or(denied, silent, ofBrokers(slices.Concat(f.Unseen.Storage, f.Unseen.Space), noReport)), true
 	default: // the other rules read the storage reports
 		return cmp.Or(denied, silent, ofBrokers(f.Unseen.Storage, noReport)), true
 	}

@@ -25,7 +25,7 @@ func TestUnseenIsNotCalledWell(t *testing.T) {
 		"hidden, another leader":  {hide(replication.Hidden{NotPreferred: 1}), true, "healthy, with 1 warning.", "preferred-leaders"},
 		"hidden and offline":      {hide(replication.Hidden{Offline: 1, OutOfSync: 1}), false, "some partitions are unavailable", "no-offline-partitions min-isr full-isr"},
 		"hidden consensus topics": {hide(replication.Hidden{Consensus: 1}), true, "3 rules could not be checked", "loglet-leaders"},
-		"an older broker":         {func(f *Facts) { f.Unseen.Topics = true }, true, "could not be checked", "no-offline-partitions full-isr"},
+		"uncounted topics":        {func(f *Facts) { f.Unseen.Topics = true }, true, "could not be checked", "no-offline-partitions full-isr"},
 		"no reports":              {func(f *Facts) { f.Unseen.addBrokers(*f) }, true, "could not be checked", "logs-agree no-damage nodes-working object-store same-authorization same-retention topics-creatable"},
 		"a silent broker":         {func(f *Facts) { f.Unseen.Silent = []int32{3} }, true, "could not be checked", "brokers-unfenced no-offline-partitions same-version"},
 		"no leader":               {func(f *Facts) { f.Quorum, f.QuorumError = nil, errors.New("timeout") }, false, "no known leader", "brokers-unfenced no-offline-partitions"},

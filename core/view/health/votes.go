@@ -9,7 +9,7 @@ import (
 )
 
 // missingVotes reports the nodes that should vote on the metadata log, and do not yet. Each node says so itself, with the
-// reason that also fails its /readyz?caught-up. A node of an earlier release says nothing, and only gets a warning.
+// reason that also fails its /readyz?caught-up.
 func missingVotes(f Facts) (problems []string) {
 	for _, id := range slices.Sorted(maps.Keys(f.Evidence.Views)) {
 		if why := f.Evidence.Views[id].MissingVote; why != "" {

@@ -14,14 +14,13 @@ const InSyncReplicas = "isr"
 
 // Report is what one broker knows.
 type Report struct {
-	// Topics leaves out those that only ask for in-sync replicas and have them, unless they are mirrored. So does a broker
-	// that is too old to know another mechanism.
+	// Topics leaves out those that only ask for in-sync replicas and have them, unless they are mirrored.
 	Topics map[string]Topic `json:"topics,omitempty"`
 	// Loglets are those that the topics are on or are joining, by id.
 	Loglets []Loglet `json:"loglets,omitempty"`
 	// Troubles is sent only to a client that may describe the cluster.
 	Troubles []Trouble `json:"troubles,omitempty"`
-	// Hidden is sent only to such a client too, if it asks for all topics. Older brokers do not send it.
+	// Hidden is sent only to such a client too, if it asks for all topics.
 	Hidden *Hidden `json:"hidden,omitempty"`
 }
 

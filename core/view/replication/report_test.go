@@ -43,7 +43,7 @@ func TestReasonString(t *testing.T) {
 	}
 }
 
-// A broker of an older release ignores the tag, and has only in-sync replicas.
+// Kafka ignores the tag, and has only in-sync replicas.
 func TestReadWithoutReport(t *testing.T) {
 	resp := kmsg.NewPtrMetadataResponse()
 	if r, err := Read(resp); err != nil || !r.Topics["orders"].Settled(InSyncReplicas) {

@@ -21,8 +21,8 @@ const (
 	bodyTag = 10103 // JSON, or in a response the message that goes with an error code
 )
 
-// ErrUnsupported is returned when a broker does not know a call.
-var ErrUnsupported = errors.New("the broker runs a version of quorate without this operation; upgrade it")
+// ErrUnsupported is returned when a broker does not know a call, as Kafka's do not.
+var ErrUnsupported = errors.New("the broker does not offer this operation, which needs a current version of quorate")
 
 // Call names an operation on one broker's storage, and gives it types.
 type Call[Req, Resp any] string
@@ -34,11 +34,11 @@ func (c Call[Req, Resp]) Do(ctx context.Context, broker kmsg.Requestor, args Req
 		return result, err
 	}
 	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // nil would make an older broker list every replica
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // nil would make Kafka list every replica
 	req.UnknownTags.Set(nameTag, []byte(c))
 	req.UnknownTags.Set(bodyTag, body)
 	resp, err := req.RequestWith(ctx, broker)
-	if failure.LacksAPI(err) { // the first release has no DescribeLogDirs
+	if failure.LacksAPI(err) { // not every Kafka-compatible broker has DescribeLogDirs
 		return result, ErrUnsupported
 	}
 	if err != nil {

@@ -71,7 +71,7 @@ type DamageSummary struct {
 type ScrubOrder struct {
 	Topic          string `json:"topic,omitempty"`            // empty for all
 	BytesPerSecond int64  `json:"bytes_per_second,omitempty"` // 0 for no limit
-	// Partitions narrows the order, unless it is empty. Earlier releases ignore it.
+	// Partitions narrows the order, unless it is empty.
 	Partitions map[string][]int32 `json:"partitions,omitempty"`
 }
 

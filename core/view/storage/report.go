@@ -32,7 +32,7 @@ type Report struct {
 	DeadLetters []BlockedLetters `json:"blocked_dead_letters,omitempty"`
 }
 
-// Ask returns the brokers' reports in the given order. It leaves out the brokers that are too old to report, and
+// Ask returns the brokers' reports in the given order. It leaves out the brokers that do not offer the call, and
 // all if the client may not describe the cluster.
 func Ask(ctx context.Context, brokers []int32, dial func(id int) kmsg.Requestor) (reports []Report) {
 	ctx, cancel := context.WithTimeout(ctx, reportPatience)

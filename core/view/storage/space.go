@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// Space is a broker's free disk space. It is zero from a release without a floor.
+// Space is a broker's free disk space.
 type Space struct {
 	Dir  string `json:"dir"`
 	Free int64  `json:"free_bytes"`
@@ -31,7 +31,7 @@ type Space struct {
 type TopicSize struct {
 	Topic string `json:"topic"`
 	Bytes int64  `json:"bytes"`
-	// Cleanup is empty for a topic with trims and retention, and from a release that does not say.
+	// Cleanup is empty for a topic with trims and retention.
 	Cleanup Cleanup `json:"cleanup,omitempty"`
 	// CompactionLacks is how many more bytes must be free before compaction can rewrite one of its segments.
 	CompactionLacks int64 `json:"compaction_lacks_bytes,omitempty"`
