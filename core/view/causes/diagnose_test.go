@@ -177,22 +177,18 @@ func TestAnUnreachableStoreIsOneCauseForEachNode(t *testing.T) {
 }
 
 func TestOnlyPassingFaultsOfAPluginAdviseWaiting(t *testing.T) {
-	const (
-		wentBack = "the database has lost the entries of c/0 from 9 on, as after a failover to an asynchronous standby"
-		emptied  = `ERROR: relation "quorate_logs" does not exist (SQLSTATE 42P01)`
-	)
+	const wentBack = "the database has lost the entries of c/0 from 9 on, as after a failover to an asynchronous standby"
 	for name, tt := range map[string]struct {
 		change       func(b *Backend)
 		text, advice string
 	}{
-		"restarting":             {func(b *Backend) { b.State, b.LastExit = "backoff", "killed" }, "does not run", "wait a moment"},
-		"hanging once":           {func(b *Backend) { b.State = "hung" }, "hangs", "wait a moment"},
-		"failing":                {func(b *Backend) { b.State, b.KeepsFailing = "backoff", true }, "keeps failing", LeaveAdvice},
-		"between two crashes":    {func(b *Backend) { b.KeepsFailing = true }, "keeps failing", LeaveAdvice},
-		"a store that is away":   {func(b *Backend) { b.StoreProblem = "connection refused" }, "cannot use its store", AwayStoreAdvice},
-		"a store that is older":  {func(b *Backend) { b.StoreProblem = wentBack }, "has lost entries", LostStoreAdvice},
-		"a store without a log":  {func(b *Backend) { b.StoreProblem = "the database no longer has the log c/0" }, "has lost entries", LostStoreAdvice},
-		"a store without tables": {func(b *Backend) { b.StoreProblem = emptied }, "has lost entries", LostStoreAdvice},
+		"restarting":            {func(b *Backend) { b.State, b.LastExit = "backoff", "killed" }, "does not run", "wait a moment"},
+		"hanging once":          {func(b *Backend) { b.State = "hung" }, "hangs", "wait a moment"},
+		"failing":               {func(b *Backend) { b.State, b.KeepsFailing = "backoff", true }, "keeps failing", LeaveAdvice},
+		"between two crashes":   {func(b *Backend) { b.KeepsFailing = true }, "keeps failing", LeaveAdvice},
+		"a store that is away":  {func(b *Backend) { b.StoreProblem = "connection refused" }, "cannot use its store", AwayStoreAdvice},
+		"a store that is older": {func(b *Backend) { b.StoreProblem = wentBack }, "has lost entries", LostStoreAdvice},
+		"a store without a log": {func(b *Backend) { b.StoreProblem = "the database no longer has the log c/0" }, "has lost entries", LostStoreAdvice},
 	} {
 		c := newCluster(3)
 		tt.change(&c.Views[2].Backends[0])

@@ -22,9 +22,8 @@ const (
 	LostStoreAdvice = "waiting or restarting will not help: unless the backend was only pointed at the wrong store, " + RestoreAdvice
 )
 
-// lossMarks are the words with which a plugin says that its store has lost entries (rule E3). The last is PostgreSQL's code
-// for a missing table, which the plugins of earlier releases pass on when their database has been emptied.
-var lossMarks = []string{"has lost the entries", "no longer has the log", "SQLSTATE 42P01"}
+// lossMarks are the words with which a plugin says that its store has lost entries (rule E3).
+var lossMarks = []string{"has lost the entries", "no longer has the log"}
 
 // IsLoss reports whether a plugin's problem with its store is a loss of entries, as opposed to an outage.
 func IsLoss(storeProblem string) bool {
