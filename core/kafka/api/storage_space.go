@@ -13,7 +13,7 @@ const namedTopics = 3
 
 func (a *storageAPI) spaceOf(c access) storage.Space {
 	r := a.replicas.Space()
-	s := storage.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Enforced: r.Policy.Enforced, Full: r.Level >= space.Full, Resume: r.Resume}
+	s := storage.Space{Dir: r.Dir, Free: r.Free, Floor: r.Floor, Full: r.Level >= space.Full, Resume: r.Resume}
 	if r.Limited {
 		s.Limit = r.Policy.Limit
 	}

@@ -33,8 +33,6 @@ type Config struct {
 // A Policy is the part of a Gauge's configuration that changes at run time. The zero value refuses nothing.
 type Policy struct {
 	Floor int64 // in bytes, or Automatic
-	// Enforced is false if the floor is only reported.
-	Enforced bool
 	// Limit is the most that the data directory may hold, in bytes; 0 means no limit.
 	Limit int64
 }
@@ -42,8 +40,7 @@ type Policy struct {
 // A Reading is one measurement.
 type Reading struct {
 	Policy Policy
-	// Level is Ample unless the policy is enforced.
-	Level Level
+	Level  Level
 	// Dir is the data directory, or the commit log's if only that is full. The other fields describe its disk, in bytes.
 	Dir         string
 	Free, Floor int64
@@ -54,9 +51,9 @@ type Reading struct {
 	// CommitLog reports that Dir is the commit log's.
 	CommitLog bool
 
-	thresholds thresholds // zero unless the policy is enforced
-	written    int64      // Gauge.written before the measurement
-	borrowable int64      // zero unless the policy is enforced
+	thresholds thresholds
+	written    int64 // Gauge.written before the measurement
+	borrowable int64 // zero without a floor
 }
 
 // survey holds what changes too slowly to be measured with each Reading.
@@ -224,9 +221,7 @@ func (g *Gauge) read(last *Reading) *Reading {
 	readDir := func(dir string, left int64, t thresholds) *Reading {
 		free := g.free(dir)
 		r := &Reading{Policy: p, Dir: dir, Free: min(free, left), Limited: left < free, Floor: t[Full], Resume: t.end(Full), written: written}
-		if p.Enforced {
-			r.thresholds, r.Level = t, t.level(r.Free, previous)
-		}
+		r.thresholds, r.Level = t, t.level(r.Free, previous)
 		if r.thresholds[Full] > 0 {
 			r.borrowable = max(s.defaultFloor/4, minBorrowable)
 		}

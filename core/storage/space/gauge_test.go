@@ -45,7 +45,7 @@ func TestDefaultFloor(t *testing.T) {
 }
 
 func TestLevelsEndAboveWhereTheyBegin(t *testing.T) {
-	g, fsys := gaugeOn(300*mib, Policy{Floor: Automatic, Enforced: true})
+	g, fsys := gaugeOn(300*mib, Policy{Floor: Automatic})
 	for _, step := range []struct {
 		free int64
 		want Level
@@ -58,7 +58,7 @@ func TestLevelsEndAboveWhereTheyBegin(t *testing.T) {
 }
 
 func TestPolicies(t *testing.T) {
-	for p, want := range map[Policy]Level{{Automatic, false, 0}: Ample, {0, true, 0}: Ample, {Automatic, true, 0}: Full, {1<<63 - 1, true, 0}: Full} {
+	for p, want := range map[Policy]Level{{Floor: 0}: Ample, {Floor: Automatic}: Full, {Floor: 1<<63 - 1}: Full} {
 		if g, _ := gaugeOn(50*mib, p); g.Level() != want || g.Admit(mib, Full) != (want == Ample) {
 			t.Errorf("%+v: level %d, want %d", p, g.Level(), want)
 		}
@@ -66,7 +66,7 @@ func TestPolicies(t *testing.T) {
 }
 
 func TestWritersStopAtTheFloorBetweenSamples(t *testing.T) {
-	g, fsys := gaugeOn(10*gib, Policy{Floor: 64 * mib, Enforced: true})
+	g, fsys := gaugeOn(10*gib, Policy{Floor: 64 * mib})
 	if g.Admit(6*gib, Full) {
 		t.Error("admitted a write that does not fit twice")
 	}
@@ -95,7 +95,7 @@ func TestPeersAreForgotten(t *testing.T) {
 }
 
 func BenchmarkAdmit(b *testing.B) {
-	g, _ := gaugeOn(1000*gib, Policy{Floor: Automatic, Enforced: true})
+	g, _ := gaugeOn(1000*gib, Policy{Floor: Automatic})
 	for b.Loop() {
 		g.Admit(1000, Full)
 	}

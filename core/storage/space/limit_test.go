@@ -37,7 +37,7 @@ func TestLimitIsTheSizeOfTheDisk(t *testing.T) {
 	} {
 		var used atomic.Int64
 		used.Store(c.used)
-		g := limitedGauge(&used, Policy{c.floor, true, c.limit})
+		g := limitedGauge(&used, Policy{c.floor, c.limit})
 		if r := g.Reading(); r.Free != c.free || r.Floor != c.wantFloor || r.Level != c.level || r.Limited != (c.free < 1000*gib) {
 			t.Errorf("%s: got %+v", name, r)
 		}
@@ -57,7 +57,7 @@ func TestWritersStopAtTheFloorOfALimit(t *testing.T) {
 	}{{2, 0}, {2, 10 * time.Millisecond}, {1, 10 * time.Millisecond}} {
 		synctest.Test(t, func(t *testing.T) {
 			var used atomic.Int64
-			g := limitedGauge(&used, Policy{100 * mib, true, 1000 * mib})
+			g := limitedGauge(&used, Policy{100 * mib, 1000 * mib})
 			ctx, stop := context.WithCancel(t.Context())
 			done := make(chan error)
 			go func() { done <- g.Run(ctx) }()

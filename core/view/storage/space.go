@@ -11,9 +11,8 @@ import (
 type Space struct {
 	Dir  string `json:"dir"`
 	Free int64  `json:"free_bytes"`
-	// Floor is disk.min.free.bytes. Enforced is false while its default waits for the feature level.
-	Floor    int64 `json:"min_free_bytes"`
-	Enforced bool  `json:"enforced"`
+	// Floor is disk.min.free.bytes.
+	Floor int64 `json:"min_free_bytes"`
 	// Full reports that the broker refuses records, until Resume bytes are free.
 	Full   bool  `json:"full"`
 	Resume int64 `json:"resume_bytes"`
@@ -54,6 +53,9 @@ const (
 // lowPercent is the share of the partitions' space that should stay free. On a large disk, two floors last only seconds.
 const lowPercent = 15
 
+// IsKnown reports whether the broker has answered.
+func (s Space) IsKnown() bool { return s.Dir != "" }
+
 // Low reports whether an operator should act.
 func (s Space) Low() bool {
 	return s.Full || s.Free/2 < s.Floor || s.Free < (s.Free+s.Records)/100*lowPercent
@@ -71,10 +73,8 @@ func (s Space) Describe(broker int32) string {
 			broker, s.Dir, phrase.Bytes(s.Free), floor, phrase.Bytes(s.Resume-s.Free))
 	case s.Floor == 0:
 		text += ", and stops when that is used up, because disk.min.free.bytes is 0"
-	case s.Enforced:
-		text += ", and refuses records below " + floor
 	default:
-		text += ", and will refuse records below " + floor + " once the feature level is raised"
+		text += ", and refuses records below " + floor
 	}
 	var topics []string
 	for _, t := range s.Largest {

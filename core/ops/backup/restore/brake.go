@@ -33,7 +33,7 @@ func (b *brake) admit(ctx context.Context, brokers []int32, size int64) error {
 		for _, report := range storage.Ask(ctx, []int32{id}, dialerOf(b.cluster)) {
 			s := report.Space
 			room := s.Free - s.Floor - reserveOf(s.Floor)
-			if !s.Enforced {
+			if !s.IsKnown() {
 				continue
 			}
 			if room < size {

@@ -158,7 +158,9 @@ func TestRoomOfEachBroker(t *testing.T) {
 			c.spaces = map[int32]storage.Space{}
 			for i, room := range tt.room {
 				c.apply(metadata.RegisterBrokerRecord{ID: int32(i + 1), Epoch: int64(i + 2), Rack: fmt.Sprint(i / 2)})
-				c.spaces[int32(i+1)] = storage.Space{Enforced: room >= 0, Free: room * mib}
+				if room >= 0 {
+					c.spaces[int32(i+1)] = storage.Space{Dir: "/data", Free: room * mib}
+				}
 			}
 			topic := &Topic{Topic: backups.Topic{Name: "orders", Replicas: tt.replicas}}
 			for n, size := range tt.sizes {
@@ -175,10 +177,10 @@ func TestRoomOfEachBroker(t *testing.T) {
 
 func TestRoomDuringARestore(t *testing.T) {
 	const whole, half = "orders 0-4 abcd []", "orders 0-2 ab [] read-only"
-	atFloor := storage.Space{Enforced: true, Free: 1250, Floor: 1000}
+	atFloor := storage.Space{Dir: "/data", Free: 1250, Floor: 1000}
 	withCluster(t, "the disk fills meanwhile", func(t *testing.T, c *fakeCluster) {
 		c.save(c.newPoint("ab cd"))
-		c.space = storage.Space{Enforced: true, Free: 1 << 20}
+		c.space = storage.Space{Dir: "/data", Free: 1 << 20}
 		c.hooks[string(backups.Settle)] = func() int16 { c.space = atFloor; c.space.Free += 100; return 0 }
 		c.hooks["Produce"] = func() int16 { c.space = atFloor; return 0 }
 		_, err := c.run()

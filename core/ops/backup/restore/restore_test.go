@@ -70,7 +70,7 @@ func TestRefusalsAndFailures(t *testing.T) {
 		{"the controller refuses", func(c *fakeCluster) {
 			c.hooks[string(backups.Apply)] = func() int16 { return kerr.InvalidConfig.Code }
 		}, "", "nothing was changed: INVALID_CONFIG"},
-		{"a full disk", func(c *fakeCluster) { c.space = storage.Space{Enforced: true} }, "", "make room"},
+		{"a full disk", func(c *fakeCluster) { c.space = storage.Space{Dir: "/data"} }, "", "make room"},
 		{"expired records", func(c *fakeCluster) { c.opts.Settings = settingsOf("retention.ms=99") }, "", "would delete restored records"},
 		{"a running group", func(c *fakeCluster) { c.activeGroup = "billing" }, "", "have members"},
 		{"another running group", func(c *fakeCluster) { c.activeGroup = "other" }, whole, ""},

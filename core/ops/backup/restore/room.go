@@ -78,7 +78,7 @@ func (r *run) askRoom(ctx context.Context) (map[int32]int64, error) {
 	}
 	for _, report := range storage.Ask(ctx, live, dialerOf(r.cluster)) {
 		s := report.Space
-		if !s.Enforced {
+		if !s.IsKnown() {
 			continue
 		}
 		// The margin keeps the brake from stopping a restore that was planned to fit.
