@@ -22,7 +22,7 @@ type storageCall struct {
 
 func (a *storageAPI) calls() []storageCall {
 	return []storageCall{
-		onStorage(storage.Describe, a.describeStorage),
+		onStorage(storage.Call[struct{}, enforcedReport](storage.Describe), a.describeEnforced),
 		onStorage(causes.Describe, a.describeVitals),
 		onStorage(storage.ListAside, a.listAside),
 		onStorage(storage.ReadAside, a.readAside),

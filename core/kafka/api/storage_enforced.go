@@ -1,0 +1,28 @@
+package api
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/core/view/storage"
+)
+
+// enforcedReport is a storage.Report with the field "enforced", which release 06776868 reads. Without it, that release
+// restores a backup regardless of the free space. Delete this file once 06776868 is no longer the previous release.
+type enforcedReport struct {
+	storage.Report
+	Space enforcedSpace `json:"space"`
+}
+
+type enforcedSpace struct {
+	storage.Space
+	Enforced bool `json:"enforced"`
+}
+
+func withEnforced(r storage.Report) enforcedReport {
+	return enforcedReport{Report: r, Space: enforcedSpace{Space: r.Space, Enforced: true}}
+}
+
+func (a *storageAPI) describeEnforced(ctx context.Context, c access, args struct{}) (enforcedReport, error) {
+	report, err := a.describeStorage(ctx, c, args)
+	return withEnforced(report), err
+}
