@@ -24,7 +24,6 @@ import (
 
 // checkpointFile holds the high watermarks: a line with the version, a line with the number of
 // entries, a line "topic partition offset topic-id" per entry, and "crc" with the CRC-32C of the rest.
-// Version 1 lacks the checksum. Version 0, which is Kafka's, also lacks the IDs.
 //
 // A value that is too low is harmless. A value that is too high would make a leader serve uncommitted
 // records and a follower refuse to truncate them, so a file with a bad checksum is rejected.
@@ -37,16 +36,8 @@ var errCheckpointVersion = errors.New("a later release has written it")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// HighWatermarks is the content of a checkpoint. The topic ids are zero in version 0.
+// HighWatermarks is the content of a checkpoint.
 type HighWatermarks map[Key]int64
-
-// Of returns the high watermark of a partition, or 0 if there is none.
-func (marks HighWatermarks) Of(key Key) int64 {
-	if mark, ok := marks[key]; ok {
-		return mark
-	}
-	return marks[Key{Topic: key.Topic, Partition: key.Partition}]
-}
 
 // Checkpoint is one update of the stored high watermarks, which also record which directories are the broker's own.
 type Checkpoint struct {
@@ -148,15 +139,11 @@ func decodeCheckpoint(b []byte) (map[Key]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	if version < 0 || version > checkpointVersion {
-		err := fmt.Errorf("version is %d; supported versions are 0 to %d", version, checkpointVersion)
-		if summed {
-			err = fmt.Errorf("%w: %w", err, errCheckpointVersion)
-		}
-		return nil, err
-	}
-	if version > 1 != summed {
+	switch {
+	case !summed:
 		return nil, errors.New("its checksum is missing or does not match")
+	case version != checkpointVersion:
+		return nil, fmt.Errorf("its version is %d instead of %d: %w", version, checkpointVersion, errCheckpointVersion)
 	}
 	count, err := number("number of entries")
 	if err != nil {
@@ -164,7 +151,7 @@ func decodeCheckpoint(b []byte) (map[Key]int64, error) {
 	}
 	marks := map[Key]int64{}
 	for lines.Scan() {
-		key, mark, err := decodeEntry(lines.Text(), version)
+		key, mark, err := decodeEntry(lines.Text())
 		if err != nil {
 			return nil, err
 		}
@@ -185,23 +172,19 @@ func withoutChecksum(b []byte) (body []byte, ok bool) {
 	return b[:at], true
 }
 
-func decodeEntry(line string, version int) (Key, int64, error) {
+func decodeEntry(line string) (Key, int64, error) {
 	fields := strings.Fields(line)
-	if len(fields) != 3+min(version, 1) {
-		return Key{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)
+	if len(fields) != 4 {
+		return Key{}, 0, fmt.Errorf("not a topic, a partition, an offset and a topic id: %q", line)
 	}
-	var id metadata.UUID
-	if version > 0 {
-		b, err := hex.DecodeString(fields[3])
-		if err != nil || len(b) != len(id) {
-			return Key{}, 0, fmt.Errorf("not a topic id: %q", line)
-		}
-		id = metadata.UUID(b)
+	id, err := hex.DecodeString(fields[3])
+	if err != nil || len(id) != len(metadata.UUID{}) {
+		return Key{}, 0, fmt.Errorf("not a topic id: %q", line)
 	}
 	partition, perr := strconv.ParseInt(fields[1], 10, 32)
 	mark, oerr := strconv.ParseInt(fields[2], 10, 64)
 	if err := errors.Join(perr, oerr); err != nil {
 		return Key{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)
 	}
-	return Key{fields[0], int32(partition), id}, mark, nil
+	return Key{fields[0], int32(partition), metadata.UUID(id)}, mark, nil
 }

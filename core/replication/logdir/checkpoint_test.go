@@ -107,21 +107,26 @@ func TestDumpHighWatermarks(t *testing.T) {
 	}
 }
 
+// summed adds the line with the checksum.
+func summed(text string) string {
+	return fmt.Sprintf("%scrc %08x\n", text, crc32.Checksum([]byte(text), castagnoli))
+}
+
 func TestDecodeCheckpoint(t *testing.T) {
+	const id = "01000000000000000000000000000000"
 	tests := []struct {
 		name, text, wantErr string
 	}{
-		{name: "no entries", text: "0\n0\n"},
+		{name: "no entries", text: summed("2\n0\n")},
 		{name: "empty", wantErr: "version is missing"},
-		{name: "newer version", text: "3\n0\n", wantErr: "version is 3"},
+		{name: "newer version", text: summed("3\n0\n"), wantErr: "version is 3"},
 		{name: "without its checksum", text: "2\n0\n", wantErr: "checksum is missing"},
-		{name: "without an id", text: "1\n1\norders 0 1\n", wantErr: "not a topic"},
-		{name: "with an invalid id", text: "1\n1\norders 0 1 x\n", wantErr: "not a topic id"},
-		{name: "Kafka format", text: "0\n1\norders 0 1\n"},
-		{name: "without a count", text: "0\n", wantErr: "number of entries is missing"},
-		{name: "cut short", text: "0\n2\norders 0 1\n", wantErr: "1 entries instead of 2"},
-		{name: "with a short line", text: "0\n1\norders 0\n", wantErr: "not a topic"},
-		{name: "with an invalid offset", text: "0\n1\norders 0 x\n", wantErr: "not a topic"},
+		{name: "Kafka format", text: "0\n1\norders 0 1\n", wantErr: "checksum is missing"},
+		{name: "without an id", text: summed("2\n1\norders 0 1\n"), wantErr: "not a topic"},
+		{name: "with an invalid id", text: summed("2\n1\norders 0 1 x\n"), wantErr: "not a topic id"},
+		{name: "without a count", text: summed("2\n"), wantErr: "number of entries is missing"},
+		{name: "cut short", text: summed("2\n2\norders 0 1 " + id + "\n"), wantErr: "1 entries instead of 2"},
+		{name: "with an invalid offset", text: summed("2\n1\norders 0 x " + id + "\n"), wantErr: "not a topic"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -152,12 +157,10 @@ func TestDamagedCheckpointIsRefused(t *testing.T) {
 
 // FuzzDecodeCheckpoint repairs the input's checksum so that the fuzzer reaches the parser.
 func FuzzDecodeCheckpoint(f *testing.F) {
-	f.Add("0\n1\norders 0 17\n")
-	f.Add("1\n1\norders 0 17 01000000000000000000000000000000\n")
 	f.Add(string(encodeCheckpoint(HighWatermarks{{"orders", 0, metadata.UUID{1}}: 17, {"payments", 11, metadata.UUID{2}}: 1 << 40})))
 	f.Fuzz(func(t *testing.T, text string) {
 		if at := strings.LastIndex(text, "crc "); at >= 0 {
-			text = fmt.Sprintf("%scrc %08x\n", text[:at], crc32.Checksum([]byte(text[:at]), castagnoli))
+			text = summed(text[:at])
 		}
 		marks, err := decodeCheckpoint([]byte(text))
 		if err != nil {

@@ -35,7 +35,7 @@ func (n *newPartitions) read() (keys []Key, err error) {
 		return nil, fmt.Errorf("read the list of new partitions: %w", err)
 	}
 	for line := range strings.Lines(string(b)) {
-		if key, _, err := decodeEntry(line, checkpointVersion); err == nil {
+		if key, _, err := decodeEntry(line); err == nil {
 			keys = append(keys, key)
 		}
 	}

@@ -75,7 +75,7 @@ func TestFailedCheckpointIsWrittenAgain(t *testing.T) {
 		}
 		p.must(os.Remove(path))
 		p.must(p.m.checkpoints.write())
-		if marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks.Of(p.dirKey()) != 1 {
+		if marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks[p.dirKey()] != 1 {
 			t.Errorf("the checkpoint has %v, %v; want 1", marks, err)
 		}
 	})

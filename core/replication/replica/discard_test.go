@@ -58,7 +58,7 @@ func TestDiscarderLosesNoCommittedRecord(t *testing.T) {
 				p.must(err)
 				p.wantOffsets(tt.start, tt.mark, tt.end)
 				marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir)
-				if got := marks.Of(p.dirKey()); err != nil || got > tt.mark {
+				if got := marks[p.dirKey()]; err != nil || got > tt.mark {
 					t.Errorf("the high watermark on disk is %d, want at most %d: %v", got, tt.mark, err)
 				}
 			}, "durability.sync", "os")

@@ -94,7 +94,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 				t.Errorf("the follower has [%d, %d) and high watermark %d, want [%d, %d)", s.Start, s.End, s.HighWatermark, tt.wantStart, tt.wantEnd)
 			}
 			marks, err := logdir.ReadCheckpoint(m.cfg.fs(), m.cfg.DataDir)
-			if got := marks.Of(p.dirKey()); err != nil || !tt.refused && got > tt.leaderEnd {
+			if got := marks[p.dirKey()]; err != nil || !tt.refused && got > tt.leaderEnd {
 				t.Errorf("the high watermark on disk is %d, the leader's log ends at %d: %v", got, tt.leaderEnd, err)
 			}
 		})

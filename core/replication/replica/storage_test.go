@@ -215,7 +215,7 @@ func TestRetentionAndCheckpointsRunPeriodically(t *testing.T) {
 			p.write(batchOf("from 1970"))
 			pass(p.m.cfg.RetentionInterval + time.Second) // longer than CheckpointInterval
 			p.wantOffsets(end, end, end)
-			if marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks.Of(p.dirKey()) != end {
+			if marks, err := logdir.ReadCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || marks[p.dirKey()] != end {
 				t.Errorf("the checkpoint has %v, %v; want %d", marks, err, end)
 			}
 		}

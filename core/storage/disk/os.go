@@ -92,7 +92,7 @@ func Separate(fsys FS, a, b string) bool {
 const lockFile = "lock"
 
 // Lock implements FS. It locks both a file and the directory itself: NFS does not share directory
-// locks between machines, and older versions lock only the directory.
+// locks between machines, and the first release, which may still run on a commit log, locks only the directory.
 func (OS) Lock(dir string) (io.Closer, error) {
 	d, err := os.Open(dir)
 	if err != nil {

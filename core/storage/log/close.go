@@ -54,7 +54,7 @@ func (w *writer) seal(syncFiles func() error) error {
 	}
 	// The marker need not be synced: if it is missing or torn, the next Open scans the log.
 	m := logfile.CleanMarker{End: w.pub.end.Load(), ActiveBase: v.active().base, ActiveSize: v.active().size.Load()}
-	if err := disk.WriteFile(w.dir.fsys, w.dir.file(logfile.CleanFile), m.Encode(logfile.Version), false); err != nil {
+	if err := disk.WriteFile(w.dir.fsys, w.dir.file(logfile.CleanFile), m.Encode(), false); err != nil {
 		return w.health.fail("close", err)
 	}
 	return nil

@@ -61,8 +61,8 @@ func sealedLog(b []byte) []byte {
 func FuzzRecovery(f *testing.F) {
 	two := append(append([]byte(nil), batchOf(2, "r", 1)...), batchOf(1, "s", 2)...)
 	record.Batch(two[len(batchOf(2, "r", 1)):]).SetBaseOffset(2)
-	f.Add(two, []byte{}, []byte{}, []byte{}, []byte("0\n1\n0 0\n"), []byte("0\nstart 0\nrecovery-point 0\n"), []byte(nil), false)
-	f.Add(two, []byte{0, 0, 0, 2, 0, 0, 0, 80}, make([]byte, 12), producer.NewState(DefaultConfig().producerLimits()).Snapshot(), []byte("0\n0\n"), []byte("0\nstart 1\nrecovery-point 0\n"), logfile.CleanMarker{End: 3, ActiveBase: 0, ActiveSize: int64(len(two))}.Encode(logfile.Version), false)
+	f.Add(two, []byte{}, []byte{}, []byte{}, []byte("0\n1\n0 0\n"), logfile.Checkpoint{}.Encode(), []byte(nil), false)
+	f.Add(two, []byte{0, 0, 0, 2, 0, 0, 0, 80}, make([]byte, 12), producer.NewState(DefaultConfig().producerLimits()).Snapshot(), []byte("0\n0\n"), logfile.Checkpoint{Start: 1}.Encode(), logfile.CleanMarker{End: 3, ActiveBase: 0, ActiveSize: int64(len(two))}.Encode(), false)
 	written := sealedLog(slices.Concat(producerBatchOf(2, "r", 7, 0, 0), txnBatchOf(1, "s", 8, 0, 0), txnBatchOf(1, "t", 8, 0, 1)))
 	ps, end := producer.NewState(DefaultConfig().producerLimits()), int64(0)
 	for b := range record.Split(written) {
@@ -73,7 +73,7 @@ func FuzzRecovery(f *testing.F) {
 			}
 		}
 	}
-	f.Add(written, []byte{}, []byte{}, ps.Snapshot(), []byte("0\n1\n0 0\n"), logfile.Checkpoint{Gaps: true}.Encode(logfile.Version), []byte(nil), true)
+	f.Add(written, []byte{}, []byte{}, ps.Snapshot(), []byte("0\n1\n0 0\n"), logfile.Checkpoint{Gaps: true}.Encode(), []byte(nil), true)
 	f.Fuzz(func(t *testing.T, log, index, times, snapshot, epochs, check, clean []byte, seal bool) {
 		if seal {
 			log, snapshot, check, clean = sealedLog(log), sealedSnapshot(snapshot), sealed(check), sealed(clean)
@@ -114,8 +114,8 @@ func FuzzRecovery(f *testing.F) {
 func FuzzDecoders(f *testing.F) {
 	f.Add(producer.NewState(DefaultConfig().producerLimits()).Snapshot())
 	f.Add([]byte("0\n2\n1 0\n3 17\n"))
-	f.Add(logfile.Checkpoint{Start: 3, RecoveryPoint: 2, Gaps: true, Clean: 1}.Encode(logfile.Version))
-	f.Add(logfile.CleanMarker{End: 3, ActiveBase: 0, ActiveSize: 152}.Encode(logfile.Version))
+	f.Add(logfile.Checkpoint{Start: 3, RecoveryPoint: 2, Gaps: true, Clean: 1}.Encode())
+	f.Add(logfile.CleanMarker{End: 3, ActiveBase: 0, ActiveSize: 152}.Encode())
 	f.Add(logfile.EncodeTopicID([16]byte{1}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		ps := producer.NewState(DefaultConfig().producerLimits())

@@ -182,7 +182,7 @@ func (r *recovery) implausibleEpoch(b record.Batch, sc *logfile.Scanner) bool {
 func (y *syncer) markSynced() error {
 	f, err := y.dir.fsys.OpenFile(y.dir.file(logfile.CleanFile), os.O_RDWR|os.O_CREATE)
 	if err == nil {
-		text := logfile.CleanMarker{End: y.flushed, ActiveBase: math.MaxInt64, ActiveSize: math.MaxInt64}.Encode(logfile.Version)
+		text := logfile.CleanMarker{End: y.flushed, ActiveBase: math.MaxInt64, ActiveSize: math.MaxInt64}.Encode()
 		_, err = f.WriteAt(text, 0)
 		err = joinClose(err, f)
 	}

@@ -60,7 +60,7 @@ func (r *damageRig) reopen() {
 
 // forgetShutdown leaves the files as they are after a sync and a crash.
 func (r *damageRig) forgetShutdown() {
-	putFile(r.T, r.fs, "/t/"+logfile.CleanFile, logfile.CleanMarker{End: r.other.End(), ActiveBase: -1}.Encode(logfile.Version))
+	putFile(r.T, r.fs, "/t/"+logfile.CleanFile, logfile.CleanMarker{End: r.other.End(), ActiveBase: -1}.Encode())
 	must.NoError(r.T, r.fs.Remove(logfile.Name("/t", r.other.End(), logfile.SnapshotSuffix)))
 }
 

@@ -119,7 +119,7 @@ func withoutFiles(part string) storedEdit {
 }
 
 func withCheckpoint(c logfile.Checkpoint) storedEdit {
-	return withFile(logfile.CheckpointFile, c.Encode(logfile.Version))
+	return withFile(logfile.CheckpointFile, c.Encode())
 }
 
 // withNumber overwrites four bytes of a file.

@@ -139,7 +139,7 @@ func (y *syncer) saveCheckpoint(c logfile.Checkpoint) error {
 	if c == y.checkpoint {
 		return nil
 	}
-	if err := disk.ReplaceFile(y.dir.fsys, y.dir.file(logfile.CheckpointFile), c.Encode(logfile.Version)); err != nil {
+	if err := disk.ReplaceFile(y.dir.fsys, y.dir.file(logfile.CheckpointFile), c.Encode()); err != nil {
 		return err
 	}
 	y.checkpoint = c

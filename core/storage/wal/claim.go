@@ -34,7 +34,7 @@ const (
 
 // reference is a data directory's record of its commit log.
 type reference struct {
-	id    string // empty for a commit log that predates IDs
+	id    string
 	clean bool   // it was closed cleanly, so it is not needed
 	dir   string // its last location
 }
@@ -65,7 +65,8 @@ func (c *claim) acquire() error {
 	if c.id, err = readText(c.fsys, filepath.Join(c.cfg.Dir, idFile)); err != nil {
 		return errors.Join(err, c.lock.Close())
 	}
-	c.own, c.replaces = c.id == m.id, m.id != ""
+	c.replaces = m.id != ""
+	c.own = c.replaces && c.id == m.id
 	if c.own || m.clean {
 		return nil
 	}
@@ -95,7 +96,7 @@ func (c *claim) foreign() error {
 // bind records, before the first commit, that the data directory needs this commit log. A new ID is
 // written first; the commit log is still empty, so a crash in between loses nothing.
 func (c *claim) bind() error {
-	if !c.own || c.id == "" {
+	if !c.own {
 		if c.replaces {
 			c.log.Warn("previous commit log not found; starting a new one", "dir", c.cfg.Dir, "data_dir", c.cfg.DataDir)
 		}
@@ -116,7 +117,7 @@ func (c *claim) remember(state string) error {
 	return nil
 }
 
-// recall reads the reference. It is missing if the data directory is new or predates references.
+// recall reads the reference. It is missing if the data directory is new.
 func (c *claim) recall() (reference, error) {
 	text, err := readText(c.fsys, filepath.Join(c.cfg.DataDir, referenceFile))
 	if err != nil || text == "" {

@@ -92,29 +92,20 @@ func TestCommitLogMovesAfterACleanStop(t *testing.T) {
 // TestPowerCutWhileTheCommitLogIsClaimed cuts the power at every call of a start that binds a commit log to its data
 // directory. The next start is never refused, and recovers the record.
 func TestPowerCutWhileTheCommitLogIsClaimed(t *testing.T) {
-	for name, c := range map[string]struct {
-		dir    string
-		before func(*disktest.FS)
-	}{
-		"from a version without IDs": {"/data/wal", func(fsys *disktest.FS) {
-			must.NoError(t, errors.Join(fsys.Remove("/data/wal/"+wal.IDFile), fsys.Remove("/data/"+wal.ReferenceFile), fsys.SyncDir("/data")))
-		}},
-		"in another directory": {"/mnt/wal", func(fsys *disktest.FS) { wantRecord(t, fsys, nil) }},
-	} {
-		for calls, cut := 0, true; cut && !t.Failed(); calls++ {
-			fsys := crashedLog(t)
-			c.before(fsys)
-			fsys.Budget = calls
-			w, err := tryCommitted(fsys, 1, in(c.dir))
-			if cut = err != nil; cut && !errors.Is(err, disktest.ErrPower) {
-				t.Errorf("%s: %v", name, err)
-			}
-			if !cut {
-				w.die(fsys)
-			}
-			fsys.Crash(rand.New(rand.NewPCG(uint64(calls), 1)))
-			wantRecord(t, fsys, in(c.dir))
+	elsewhere := in("/mnt/wal")
+	for calls, cut := 0, true; cut && !t.Failed(); calls++ {
+		fsys := crashedLog(t)
+		wantRecord(t, fsys, nil)
+		fsys.Budget = calls
+		w, err := tryCommitted(fsys, 1, elsewhere)
+		if cut = err != nil; cut && !errors.Is(err, disktest.ErrPower) {
+			t.Error(err)
 		}
+		if !cut {
+			w.die(fsys)
+		}
+		fsys.Crash(rand.New(rand.NewPCG(uint64(calls), 1)))
+		wantRecord(t, fsys, elsewhere)
 	}
 }
 

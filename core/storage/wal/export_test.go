@@ -3,9 +3,7 @@ package wal
 // The tests drive the committer with real partition logs, so they live in an external package.
 
 const (
-	IDFile        = idFile
-	ReferenceFile = referenceFile
-	CalmParallel  = calmParallel
+	CalmParallel = calmParallel
 )
 
 func (c *Committer) CurrentFile() uint64                 { return c.ring.Current() }

@@ -27,16 +27,12 @@ type Checkpoint struct {
 	Clean int64
 }
 
-// Version is the format version of log-checkpoint and clean-shutdown. Version 0 has no checksum and is
-// still readable.
+// Version is the format version of log-checkpoint and clean-shutdown.
 const Version = 1
 
-// withChecksum frames text with a version line and, from version 1 on, a CRC-32C line.
-func withChecksum(version int, text string) []byte {
-	b := fmt.Appendf(nil, "%d\n%s", version, text)
-	if version == 0 {
-		return b
-	}
+// withChecksum frames text with a version line and a CRC-32C line.
+func withChecksum(text string) []byte {
+	b := fmt.Appendf(nil, "%d\n%s", Version, text)
 	return fmt.Appendf(b, "crc %08x\n", checksum(b))
 }
 
@@ -52,23 +48,13 @@ func versionOf(b []byte) (version int, ok bool) {
 	return version, err == nil
 }
 
-// readsAs reports whether b equals the encoding in any readable version.
-func readsAs(b []byte, encode func(version int) []byte) bool {
-	for version := range Version + 1 {
-		if bytes.Equal(b, encode(version)) {
-			return true
-		}
-	}
-	return false
-}
-
-// Encode returns the file content in the given format version.
-func (c Checkpoint) Encode(version int) []byte {
+// Encode returns the file content.
+func (c Checkpoint) Encode() []byte {
 	text := fmt.Sprintf("start %d\nrecovery-point %d\n", c.Start, c.RecoveryPoint)
 	if c.Gaps {
 		text += fmt.Sprintf("clean %d\n", c.Clean)
 	}
-	return withChecksum(version, text)
+	return withChecksum(text)
 }
 
 // ReadCheckpoint reads log-checkpoint. A missing file yields the zero Checkpoint.
@@ -89,7 +75,7 @@ func ReadCheckpoint(fsys disk.FS, dir string) (c Checkpoint, err error) {
 	if err == nil {
 		c.Gaps, c.Clean, err = decodeClean(b)
 	}
-	if err != nil || !readsAs(b, c.Encode) || c.Start < 0 || c.RecoveryPoint < 0 || c.Clean < 0 {
+	if err != nil || !bytes.Equal(b, c.Encode()) || c.Start < 0 || c.RecoveryPoint < 0 || c.Clean < 0 {
 		return c, &CorruptError{File: name, Reason: "it is not a checkpoint of this version, or its checksum does not match"}
 	}
 	return c, nil
@@ -113,9 +99,9 @@ type CleanMarker struct {
 	ActiveSize int64 // bytes
 }
 
-// Encode returns the file content in the given format version.
-func (m CleanMarker) Encode(version int) []byte {
-	return withChecksum(version, fmt.Sprintf("end %d\nactive %d %d\n", m.End, m.ActiveBase, m.ActiveSize))
+// Encode returns the file content.
+func (m CleanMarker) Encode() []byte {
+	return withChecksum(fmt.Sprintf("end %d\nactive %d %d\n", m.End, m.ActiveBase, m.ActiveSize))
 }
 
 // ReadCleanMarker reads clean-shutdown. ok is false if the file is missing or unreadable.
@@ -126,7 +112,7 @@ func ReadCleanMarker(fsys disk.FS, dir string) (m CleanMarker, ok bool) {
 	}
 	var version int
 	_, err = fmt.Sscanf(string(b), "%d\nend %d\nactive %d %d\n", &version, &m.End, &m.ActiveBase, &m.ActiveSize)
-	return m, err == nil && readsAs(b, m.Encode)
+	return m, err == nil && bytes.Equal(b, m.Encode())
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -21,30 +21,29 @@ func holding(t *testing.T, name string, content []byte) disk.FS {
 	return fsys
 }
 
-func TestCheckpointsOfEveryVersionAreRead(t *testing.T) {
+func TestCheckpointFormat(t *testing.T) {
 	for text, want := range map[string]Checkpoint{
 		"start 0\nrecovery-point 0\n":          {},
 		"start 1\nrecovery-point 2\nclean 3\n": {Start: 1, RecoveryPoint: 2, Gaps: true, Clean: 3},
 	} {
-		current := fmt.Sprintf("1\n%scrc %08x\n", text, checksum([]byte("1\n"+text)))
-		for version, file := range []string{"0\n" + text, current} {
-			if got := string(want.Encode(version)); got != file {
-				t.Errorf("encoded as %q, want %q", got, file)
-			}
-			if got, err := ReadCheckpoint(holding(t, CheckpointFile, []byte(file)), "/log"); got != want || err != nil {
-				t.Errorf("%q: %+v, %v", file, got, err)
-			}
+		file := fmt.Sprintf("1\n%scrc %08x\n", text, checksum([]byte("1\n"+text)))
+		if got := string(want.Encode()); got != file {
+			t.Errorf("encoded as %q, want %q", got, file)
+		}
+		if got, err := ReadCheckpoint(holding(t, CheckpointFile, []byte(file)), "/log"); got != want || err != nil {
+			t.Errorf("%q: %+v, %v", file, got, err)
 		}
 	}
 }
 
 func TestDamagedAndNewerCheckpointsAreDistinguished(t *testing.T) {
 	files := [][]byte{
-		Checkpoint{Start: -1}.Encode(Version),
-		Checkpoint{RecoveryPoint: -1}.Encode(Version),
-		Checkpoint{Gaps: true, Clean: -1}.Encode(Version),
+		[]byte("0\nstart 0\nrecovery-point 0\n"),
+		Checkpoint{Start: -1}.Encode(),
+		Checkpoint{RecoveryPoint: -1}.Encode(),
+		Checkpoint{Gaps: true, Clean: -1}.Encode(),
 	}
-	good := Checkpoint{Start: 1, Gaps: true}.Encode(Version)
+	good := Checkpoint{Start: 1, Gaps: true}.Encode()
 	for i := range good {
 		flipped := slices.Clone(good)
 		flipped[i] ^= 2
@@ -55,7 +54,8 @@ func TestDamagedAndNewerCheckpointsAreDistinguished(t *testing.T) {
 			t.Errorf("%q: got %v, want disk.ErrDamaged", file, err)
 		}
 	}
-	_, err := ReadCheckpoint(holding(t, CheckpointFile, Checkpoint{}.Encode(Version+1)), "/log")
+	newer := fmt.Appendf(nil, "2\ncrc %08x\n", checksum([]byte("2\n")))
+	_, err := ReadCheckpoint(holding(t, CheckpointFile, newer), "/log")
 	if _, ok := errors.AsType[*disk.VersionError](err); !ok {
 		t.Errorf("a newer version: %v", err)
 	}
@@ -63,7 +63,7 @@ func TestDamagedAndNewerCheckpointsAreDistinguished(t *testing.T) {
 
 func TestOnlyAWholeCleanMarkerCounts(t *testing.T) {
 	want := CleanMarker{End: 3, ActiveBase: 2, ActiveSize: 70}
-	file := want.Encode(Version)
+	file := want.Encode()
 	for n := range len(file) + 1 {
 		if got, ok := ReadCleanMarker(holding(t, CleanFile, file[:n]), "/log"); ok != (n == len(file)) || ok && got != want {
 			t.Errorf("%q: %+v, %v", file[:n], got, ok)
