@@ -19,7 +19,7 @@ const (
 	quick  = "quick"
 	gate   = "gate"
 	long   = "long" // of the broker
-	dist   = "dist" // packages, images, other platforms and older releases
+	dist   = "dist" // packages, images, other platforms and the previous release
 	stress = "stress"
 )
 
