@@ -8,9 +8,6 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata/trie"
 )
 
-// PromotedEndsLevel is the first feature level with an EndsMark.
-const PromotedEndsLevel int16 = 7
-
 // MinUniqueProducerID separates the producer ids that start from the clock from those that Kafka and earlier releases count from 0.
 const MinUniqueProducerID int64 = 1 << 40
 
