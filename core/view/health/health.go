@@ -375,7 +375,7 @@ func featureLevel(f Facts) (problems []string) {
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(highest), cmp.Compare[string]) {
 		if level, ok := inUse[name]; ok && level < highest[name] {
-			problems = append(problems, fmt.Sprintf("%s is %d, and every broker supports %d: see quorate cluster upgrade", name, level, highest[name]))
+			problems = append(problems, fmt.Sprintf("%s is %d, and every broker supports %d: it rises by itself unless feature.level.delay.ms holds it, or at once with quorate cluster upgrade", name, level, highest[name]))
 		}
 	}
 	return problems

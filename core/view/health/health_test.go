@@ -204,7 +204,7 @@ func TestJudge(t *testing.T) {
 			for id := range f.Versions {
 				f.Versions[id] = version(3, 2)
 			}
-		}, true, []string{"feature-level warning: metadata is 2, and every broker supports 3: see quorate cluster upgrade"}},
+		}, true, []string{"feature-level warning: metadata is 2, and every broker supports 3: it rises by itself unless feature.level.delay.ms holds it, or at once with quorate cluster upgrade"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
