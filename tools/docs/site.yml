@@ -86,6 +86,7 @@ nav:
           - Alerts: operations/alerts.md
           - Back up and restore: operations/backup.md
           - Upgrade: operations/upgrade.md
+          - Changelog: source/CHANGELOG.md
           - Add and remove nodes: operations/membership.md
           - Rebalance: operations/balancing.md
           - Durability: operations/durability.md
