@@ -160,10 +160,6 @@ func TestMarksOfEarlierReleasesAreRead(t *testing.T) {
 	}
 }
 
-type fixedImage struct{ img *metadata.Image }
-
-func (f fixedImage) Current() *metadata.Image { return f.img }
-
 // A broker was a guest until its peers answered.
 func TestVouchedBrokerIsNoCopy(t *testing.T) {
 	run(t, "vouched for", func(r *rig) {
