@@ -105,15 +105,14 @@ func (rc *reconciler) reconcile(img *metadata.Image) {
 }
 
 // current reports whether the images have reached this process's registration. Earlier images
-// are replayed history, with outdated leaders and without newer topics. A registration at a level that is not served does
-// not count, because the broker is about to exit.
+// are replayed history, with outdated leaders and without newer topics.
 func (rc *reconciler) current(img *metadata.Image) bool {
 	if rc.adopted {
 		return true
 	}
 	epoch := rc.brokerEpoch()
 	b, ok := img.Broker(rc.cfg.BrokerID)
-	rc.adopted = ok && epoch >= 0 && b.Epoch == epoch && img.IsServed()
+	rc.adopted = ok && epoch >= 0 && b.Epoch == epoch
 	return rc.adopted
 }
 
