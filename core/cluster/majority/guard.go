@@ -1,0 +1,149 @@
+package majority
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/watched"
+)
+
+// A Guard holds this broker's lease on one log, across restarts of the backend. It is safe for concurrent use.
+type Guard struct {
+	witness *Witness
+	group   consensus.GroupID
+	voters  func() []consensus.Member
+
+	lease   atomic.Pointer[lease] // the latest one; only Run writes it
+	changed watched.Value[struct{}]
+}
+
+// A lease lets this broker lead a term until some instant.
+type lease struct {
+	term  uint64
+	until time.Time
+}
+
+func (l *lease) covers(term uint64) bool { return l.term == term && time.Now().Before(l.until) }
+
+// Guard returns the guard of a group. voters must not block, and returns none while they are unknown.
+func (w *Witness) Guard(group consensus.GroupID, voters func() []consensus.Member) *Guard {
+	g := &Guard{witness: w, group: group, voters: voters}
+	g.lease.Store(&lease{})
+	return g
+}
+
+// Wrap returns the guard's group in a backend, as its users have to see it.
+func (g *Guard) Wrap(backend consensus.Client) Log { return Log{backend, g} }
+
+// A Log is a consensus.Client whose leader needs a majority. It changes nothing unless the backend is on a store, and
+// then needs Run.
+type Log struct {
+	consensus.Client
+	guard *Guard
+}
+
+// LeaderFor implements consensus.Client. This replica is not the leader unless it has a lease.
+func (l Log) LeaderFor(g consensus.GroupID) (consensus.Leadership, <-chan struct{}) {
+	_, leaseChanged := l.guard.changed.Get() // first, so that no change is missed
+	lead, changed := l.Client.LeaderFor(g)
+	if !l.Describe().OnStore() {
+		return lead, changed
+	}
+	return l.shown(lead), leaseChanged
+}
+
+// Status implements consensus.Client, with the leadership of LeaderFor.
+func (l Log) Status(ctx context.Context, g consensus.GroupID) (consensus.Status, error) {
+	status, err := l.Client.Status(ctx, g)
+	if l.Describe().OnStore() {
+		status.Leadership = l.shown(status.Leadership)
+	}
+	return status, err
+}
+
+func (l Log) shown(lead consensus.Leadership) consensus.Leadership {
+	if isNamed(lead) && !l.guard.lease.Load().covers(lead.Term) {
+		return consensus.Leadership{Term: lead.Term, Leader: consensus.NoLeader, Role: consensus.Follower}
+	}
+	return lead
+}
+
+// isNamed reports whether a backend names this replica as the leader.
+func isNamed(lead consensus.Leadership) bool {
+	return lead.Role == consensus.Leader || lead.Role == consensus.LeaderReady
+}
+
+// errWithheld ends a subscription that has reached entries which need a leader.
+var errWithheld = errors.New("the next entry waits for a leader")
+
+// Subscribe implements consensus.Client. While there is no leader, it withholds the entries that withheld describes. It then
+// reads them again, because the backend may have been given another store meanwhile.
+func (l Log) Subscribe(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
+	for {
+		var changed <-chan struct{}
+		err := l.Client.Subscribe(ctx, g, from, func(b consensus.Batch) error {
+			all := len(b.Entries)
+			if l.Describe().OnStore() {
+				var lead consensus.Leadership
+				if lead, changed = l.LeaderFor(g); lead.Leader == consensus.NoLeader {
+					b.Entries = b.Entries[:withheld(b, l.guard.lease.Load().term)]
+				}
+			}
+			from += uint64(len(b.Entries))
+			if err := handle(b); err != nil || len(b.Entries) == all {
+				return err
+			}
+			return errWithheld
+		})
+		if !errors.Is(err, errWithheld) {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// withheld returns the position of a batch's first entry that must wait for a leader, or else the number of its entries.
+//
+// Entries of the term in which this broker last led wait, because applying them would acknowledge them. So do the no-ops
+// at the end of the log. A lone node writes those even on a copy of the store, and would then differ from the other members.
+func withheld(b consensus.Batch, ledTerm uint64) int {
+	end := slices.IndexFunc(b.Entries, func(e consensus.Entry) bool { return e.Term == ledTerm })
+	if end >= 0 {
+		return end
+	}
+	end = len(b.Entries)
+	if end == 0 || b.Entries[end-1].Index < b.Commit {
+		return end // a proposal may follow
+	}
+	for end > 0 && b.Entries[end-1].Internal {
+		end--
+	}
+	return end
+}
+
+// Run answers other leaders from this backend, and renews the lease while the backend names this replica. It returns
+// when ctx ends. A guard may run only one Log at a time.
+func (l Log) Run(ctx context.Context) {
+	g := l.guard
+	defer g.witness.observe(g.group, l.Client)()
+	for ctx.Err() == nil {
+		lead, changed := l.Client.LeaderFor(g.group)
+		g.changed.Wake()
+		if isNamed(lead) && l.Describe().OnStore() {
+			g.canvass(ctx, lead.Term, changed)
+			continue
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
