@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/locator"
+	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/observer"
@@ -88,6 +89,8 @@ type Broker struct {
 	roster     *membership.Roster
 	images     *metadata.Loader
 	pool       *interbroker.Pool
+	witness    *majority.Witness
+	guarded    majority.Log // the metadata log, beneath an observer's client
 	vitals     *vitals.Monitor
 	store      *bucket.Monitor
 	replicas   *replica.Manager
@@ -158,6 +161,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	}
 	b := &Broker{cfg: cfg, consensus: metadataLog, log: log, registry: registry, store: store}
 	b.pool = interbroker.New(cfg.Interbroker, b.addressBook().Resolve, log)
+	b.requireMajority()
 	if metadataLog.Observer != nil {
 		b.observe(metadataLog.Observer)
 	}
@@ -176,6 +180,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.replicas.UseElections(controller.Reporter{Client: b.decisions, Peers: b.pool})
 	interbroker.Handle(b.calls, election.ReportCall, b.controller.HearCopies)
 	interbroker.Handle(b.calls, election.HandoverCall, b.replicas.PrepareHandovers)
+	interbroker.Handle(b.calls, majority.ConfirmCall, b.witness.Confirm)
 	b.buildLoglets()
 	b.buildDivergence()
 	b.buildRepairs()
@@ -229,6 +234,7 @@ func (b *Broker) buildLoglets() {
 	b.loglets = loglet.NewSet(b.cfg.Loglets, b.consensus.Topics, b.pool, controller.Reporter{Client: b.decisions, Peers: b.pool}, b.brokerEpoch, b.log)
 	interbroker.Handle(b.calls, loglet.ProgressCall, b.loglets.Hear)
 	b.loglets.UseVitals(b.vitals)
+	b.loglets.UseWitness(b.witness)
 	b.replicas.UseLoglets(b.loglets)
 }
 

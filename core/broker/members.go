@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/locator"
+	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/observer"
@@ -24,6 +25,14 @@ type Observer struct {
 	Enter         func(incarnation string) error
 	// Check and Start are those of membership.CandidateConfig.
 	Check, Start func(context.Context, observer.Generation) error
+}
+
+// requireMajority keeps this broker from leading the metadata log on a store by itself.
+func (b *Broker) requireMajority() {
+	cfg := majority.Config{ReplicaID: b.consensus.ReplicaID, Lease: b.cfg.Controller.SessionTimeout, Peers: b.pool}
+	b.witness = majority.NewWitness(cfg, b.log)
+	b.guarded = b.witness.Guard(consensus.Metadata, b.voters).Wrap(b.consensus.Client)
+	b.consensus.Client = b.guarded
 }
 
 // observe puts an observer's client in front of the metadata log, which has no backend yet.

@@ -29,6 +29,10 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	run := func(f func(context.Context) error) {
 		g.Go(func() error { return f(running) })
 	}
+	run(func(ctx context.Context) error {
+		b.guarded.Run(ctx)
+		return nil
+	})
 	run(b.roster.Run)
 	run(b.images.Run)
 	run(b.divergence.Run)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/test/must"
@@ -60,7 +61,13 @@ func runBrokerWith(t *testing.T, cfg broker.Config, fake *consensustest.Fake, sh
 	return runUntilCleanup(t, cfg, fake, show).Addr("clients").String()
 }
 
-func runUntilCleanup(t *testing.T, cfg broker.Config, fake *consensustest.Fake, show ...func(*broker.Broker)) *broker.Broker {
+// fakeReplica is a consensustest.Fake, or a wrapper of one.
+type fakeReplica interface {
+	consensus.Client
+	ID() uint64
+}
+
+func runUntilCleanup(t *testing.T, cfg broker.Config, fake fakeReplica, show ...func(*broker.Broker)) *broker.Broker {
 	t.Helper()
 	b, err := broker.New(cfg, broker.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
 	if err != nil {

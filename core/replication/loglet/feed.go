@@ -7,11 +7,13 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
+	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
@@ -29,6 +31,7 @@ type delivery struct {
 // A feed opens a loglet's group and delivers its log in order, across restarts of the backend.
 type feed struct {
 	process *process
+	guard   *majority.Guard
 	loglet  func() (*metadata.Image, *metadata.Loglet)
 	log     *slog.Logger
 	out     chan delivery
@@ -125,13 +128,19 @@ func (f *feed) follow(ctx context.Context, running *Backend) error {
 	if errors.Is(err, consensus.ErrGroupNotFound) || errors.Is(err, consensus.ErrDataIncompatible) {
 		return damaged{err}
 	}
-	if err == nil {
-		err = f.deliver(ctx, delivery{backend: backend})
+	if err != nil {
+		return err
 	}
 	subscribe := backend.Subscribe
 	if b, ok := backend.(lender); ok {
 		subscribe = b.SubscribeSharing
 	}
+	if onStore(backend) {
+		guarded := f.guard.Wrap(backend)
+		defer keepGuarding(ctx, guarded)()
+		subscribe = guarded.Subscribe
+	}
+	err = f.deliver(ctx, delivery{backend: backend})
 	for err == nil {
 		// Loading the snapshot even if the log reaches further back keeps a restart short.
 		if err = f.deliverSnapshot(ctx, backend, spec.ID); err != nil {
@@ -153,6 +162,17 @@ func (f *feed) follow(ctx context.Context, running *Backend) error {
 		return damaged{err}
 	}
 	return err
+}
+
+// keepGuarding runs a guarded log until stop is called.
+func keepGuarding(ctx context.Context, log majority.Log) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { log.Run(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // deliverSnapshot delivers the group's snapshot if it is ahead of what has been delivered.

@@ -101,7 +101,8 @@ func newMember(s *shared, l *metadata.Loglet, p *process) *member {
 	self, _ := l.Member(s.cfg.BrokerID)
 	m.former = self.ReplicaID != s.cfg.ReplicaID
 	m.inbox.kick = make(chan struct{}, 1)
-	m.feed = feed{process: p, loglet: m.inbox.newest, leftBehind: m.cfg.LeftBehind, log: m.log, out: make(chan delivery)}
+	guard := s.witness.Guard(l.ID, func() []consensus.Member { return l.Members })
+	m.feed = feed{process: p, guard: guard, loglet: m.inbox.newest, leftBehind: m.cfg.LeftBehind, log: m.log, out: make(chan delivery)}
 	m.checkpoints = checkpoints{group: l.ID, log: m.log, kick: make(chan struct{}, 1), progress: func() { wake(m.poke) }}
 	m.checkpoints.strays.evacuator = p.cleanup.evacuator
 	m.checkpoints.beforeTrim = func(ctx context.Context, backend Backend) (bool, error) {
@@ -176,6 +177,9 @@ func (m *member) rolledBack() bool {
 func (m *member) leadership() (consensus.Leadership, <-chan struct{}) {
 	if m.backend == nil {
 		return consensus.Leadership{}, nil
+	}
+	if m.machine.onStore {
+		return m.feed.guard.Wrap(m.backend).LeaderFor(m.id)
 	}
 	return m.backend.LeaderFor(m.id)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/logletstate"
+	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/protocol"
@@ -28,6 +29,7 @@ type shared struct {
 	log         *slog.Logger
 	vitals      Vitals
 	space       *memberSpace
+	witness     *majority.Witness
 }
 
 func (s *shared) report(ctx context.Context, r logletstate.Report) error {
@@ -64,10 +66,11 @@ func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpo
 		cfg.Findings = checksum.NewRegistry(checksum.Findings{})
 	}
 	s := &Set{
-		shared:    shared{cfg, node, peers, controller, brokerEpoch, log.With("component", "loglet"), unwatched{}, nil},
+		shared:    shared{cfg, node, peers, controller, brokerEpoch, log.With("component", "loglet"), unwatched{}, nil, nil},
 		kick:      make(chan struct{}, 1),
 		processes: map[string]*process{},
 	}
+	s.witness = majority.NewWitness(majority.Config{ReplicaID: cfg.ReplicaID, Lease: cfg.silentAfter(), Peers: peers}, log)
 	s.state.Store(&setState{})
 	ledger := newLedger()
 	s.cleanup = cleanup{node: node, log: s.log, ledger: ledger, evacuator: &evacuator{ledger: ledger}, released: func() { wake(s.kick) }}
@@ -77,6 +80,9 @@ func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpo
 	}
 	return s
 }
+
+// UseWitness makes the members answer through the broker's witness, and use its lease. Call it before the first image.
+func (s *Set) UseWitness(w *majority.Witness) { s.witness = w }
 
 // Update passes on an image, and the slots on this broker that differ from the last one. Call it after Prepare for every
 // image from this process's registration on, one call at a time. It does not block.

@@ -26,7 +26,7 @@ type warden struct {
 	member *member // only the parts that are safe for concurrent use
 	log    *slog.Logger
 
-	unready  time.Time // since when the member has led without having committed the term's first entry
+	unready  time.Time // since when the member has led without having committed the term's first entry, or without a majority
 	attempts int       // to step down, since the last quiet spell
 	failures int       // of those, in a row
 	tried    time.Time // when the last one ended
@@ -71,7 +71,8 @@ func (w *warden) run(ctx context.Context) {
 func (w *warden) observe(ctx context.Context, backend Backend, now time.Time) (in stepDownInput) {
 	lead, _ := backend.LeaderFor(w.member.id)
 	named := lead.Leader == w.cfg.ReplicaID
-	in.stalled = since(&w.unready, named && lead.Role != consensus.LeaderReady, now)
+	shown, _ := w.member.feed.guard.Wrap(backend).LeaderFor(w.member.id)
+	in.stalled = since(&w.unready, named && shown.Role != consensus.LeaderReady, now)
 	if !named {
 		return in
 	}

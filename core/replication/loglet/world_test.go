@@ -84,6 +84,10 @@ func (w *world) ReportLoglets(_ context.Context, r logletstate.Report) error {
 }
 
 func (w *world) Call(_ context.Context, broker int32, _, _ string, args, result any) ([]byte, error) {
+	if confirmed, ok := result.(*bool); ok {
+		*confirmed = w.fault("majority") == nil
+		return nil, nil
+	}
 	w.locked(func() { w.progress, *result.(*Outlook) = args.(Progress), Outlook{Stable: w.stable} })
 	return nil, w.try("peers", "call", broker)
 }
