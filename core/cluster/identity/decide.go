@@ -13,7 +13,10 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// situation is what a starting node knows. Its methods make decisions and have no side effects. They return nil to proceed,
+// errLeftOut refuses a node that has missed a recovery or restore.
+var errLeftOut = fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
+
+// situation is what a node knows of its peers. Its methods make decisions and have no side effects. They return nil to proceed,
 // an ErrRefused to stop, or any other error as the reason to wait.
 type situation struct {
 	self    hello
@@ -80,7 +83,7 @@ func (s situation) mayResume() error {
 	case s.any(inWorkingCluster):
 		return nil
 	case !majority && s.any(s.wasRebuiltWithoutSelf):
-		return fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
+		return errLeftOut
 	case !majority && s.any(s.isMergeableForeigner):
 		return s.unanswered()
 	case s.reported() != nil && absent > 0:
@@ -107,6 +110,20 @@ func (s situation) isMergeableForeigner(r reply) bool {
 // node knows no members, because it has then just been restored itself.
 func (s situation) wasRebuiltWithoutSelf(r reply) bool {
 	return r.state == foreign && r.hello.Led && r.hello.rebuilt() && len(s.self.Members) > 0
+}
+
+// checkNotLeftOut stops a running member once most of its voters work in a cluster that was rebuilt without it. Its own
+// incarnation can then never have a majority again.
+func (s situation) checkNotLeftOut() error {
+	voters := s.self.Members.voters()
+	moved := s.nodes(func(r reply) bool {
+		isVoter := slices.ContainsFunc(voters, func(m member) bool { return m.Node == r.node })
+		return isVoter && r.hello.Node == r.node && r.hello.Cluster == s.self.Cluster && s.wasRebuiltWithoutSelf(r)
+	})
+	if !s.self.Observer && 2*len(moved) > len(voters) {
+		return errLeftOut
+	}
+	return nil
 }
 
 func (s situation) hasMajority() bool {

@@ -132,6 +132,27 @@ func TestMayResume(t *testing.T) {
 	}
 }
 
+func TestRunningNodeStopsOnceMostVotersWereRestoredWithoutIt(t *testing.T) {
+	restored := func(h *hello) { h.Incarnation, h.Led = "ab", true }
+	for name, tt := range map[string]struct {
+		three  peerState
+		change func(*hello)
+		want   string
+	}{
+		"both others":           {foreign, restored, "refused"},
+		"one of three":          {down, restored, "now"},
+		"without a leader":      {foreign, func(h *hello) { h.Incarnation = "ab" }, "now"},
+		"of another founding":   {foreign, func(h *hello) { h.Incarnation, h.Led = "f-2", true }, "now"},
+		"of another cluster id": {foreign, func(h *hello) { h.Cluster, h.Incarnation, h.Led = "prod", "ab", true }, "now"},
+	} {
+		s := among(foreign, tt.three, tt.change)
+		tt.change(&s.replies[1].hello)
+		if got := outcome(s.checkNotLeftOut()); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
 func TestNoStartBesideAReleaseWithoutIdentities(t *testing.T) {
 	if err := among(empty, tooOld, nil).checkReleases(); !errors.Is(err, ErrRefused) || !errors.Is(err, metadata.ErrOlderCluster) {
 		t.Errorf("got %v, want a refusal with the ways to upgrade", err)
