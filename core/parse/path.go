@@ -1,8 +1,10 @@
 package parse
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -64,13 +66,28 @@ func expandHome(path string) (string, error) {
 	return home + path[len(first):], nil
 }
 
-// ReadFile returns the content of a file, or of standard input for Stream. The file may be a pipe, so read it only once.
-func ReadFile(path string) ([]byte, error) {
+// Open opens a file for reading, or returns standard input for Stream. The file may be a pipe, so open it only once.
+func Open(path string) (fs.File, error) {
 	switch {
 	case path != Stream:
-		return os.ReadFile(path)
+		return os.Open(path)
 	case exists(path):
 		return nil, &AmbiguousError{path, Reading{"standard input", "/dev/stdin"}, Reading{"the file of that name", "./-"}}
 	}
-	return io.ReadAll(os.Stdin)
+	return unclosed{os.Stdin}, nil
+}
+
+// unclosed is a file that belongs to the process, and stays open.
+type unclosed struct{ *os.File }
+
+func (unclosed) Close() error { return nil }
+
+// ReadFile returns the content of the file that Open opens.
+func ReadFile(path string) ([]byte, error) {
+	f, err := Open(path)
+	if err != nil {
+		return nil, err
+	}
+	content, err := io.ReadAll(f)
+	return content, errors.Join(err, f.Close())
 }

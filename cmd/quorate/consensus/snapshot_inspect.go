@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/node/metafile"
-	"github.com/quorate/quorate/core/parse"
 )
 
 func newSnapshotInspect() *cobra.Command {
@@ -24,11 +23,7 @@ func newSnapshotInspect() *cobra.Command {
 	}
 	out.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		content, err := parse.ReadFile(args[0])
-		if err != nil {
-			return err
-		}
-		found, err := metafile.Inspect(args[0], content)
+		found, err := metafile.InspectFile(args[0])
 		if err != nil {
 			return err
 		}

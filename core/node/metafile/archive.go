@@ -10,7 +10,6 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/admin/archive"
-	"github.com/quorate/quorate/core/parse"
 )
 
 // Summary describes an archive and its contents.
@@ -24,15 +23,16 @@ type Summary struct {
 
 // ReadArchive reads and decodes a whole archive.
 func ReadArchive(file string) (*archive.Reader, *metadata.Image, error) {
-	content, err := parse.ReadFile(file)
+	in, err := open(file)
 	if err != nil {
 		return nil, nil, err
 	}
-	return decodeArchive(file, content)
+	defer in.Close()
+	return decodeArchive(file, in)
 }
 
-func decodeArchive(file string, content []byte) (*archive.Reader, *metadata.Image, error) {
-	r, err := archive.NewReader(bytes.NewReader(content))
+func decodeArchive(file string, in io.Reader) (*archive.Reader, *metadata.Image, error) {
+	r, err := archive.NewReader(in)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -51,7 +51,21 @@ func decodeArchive(file string, content []byte) (*archive.Reader, *metadata.Imag
 
 // Inspect verifies the content of an archive and counts its records.
 func Inspect(file string, content []byte) (Summary, error) {
-	r, img, err := decodeArchive(file, content)
+	return inspect(file, bytes.NewReader(content))
+}
+
+// InspectFile is like Inspect, but reads the file.
+func InspectFile(file string) (Summary, error) {
+	in, err := open(file)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer in.Close()
+	return inspect(file, in)
+}
+
+func inspect(file string, in io.Reader) (Summary, error) {
+	r, img, err := decodeArchive(file, in)
 	if err != nil {
 		return Summary{}, err
 	}

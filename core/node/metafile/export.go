@@ -3,15 +3,16 @@
 package metafile
 
 import (
+	"bufio"
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"io"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/outfile"
 	"github.com/quorate/quorate/core/ops/admin/archive"
-	"github.com/quorate/quorate/core/parse"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -27,25 +28,33 @@ func WriteExport(ctx context.Context, file *outfile.File, img *metadata.Image) e
 // ReadExport reads an export or archive of the given cluster, and returns the image and its encoding. It fails if this
 // version would lose part of the metadata, which it detects by encoding the image again and comparing the bytes.
 func ReadExport(file, cluster string) (*metadata.Image, []byte, error) {
-	content, err := parse.ReadFile(file)
+	in, err := open(file)
 	if err != nil {
 		return nil, nil, err
 	}
-	return DecodeExport(file, content, cluster)
+	defer in.Close()
+	return decodeExport(file, in.Reader, cluster)
 }
 
 // DecodeExport is ReadExport for the content of a file.
 func DecodeExport(file string, content []byte, cluster string) (*metadata.Image, []byte, error) {
-	if bytes.HasPrefix(content, []byte(archive.Magic)) { // written by snapshot save
-		r, err := archive.NewReader(bytes.NewReader(content))
+	return decodeExport(file, bufio.NewReader(bytes.NewReader(content)), cluster)
+}
+
+func decodeExport(file string, in *bufio.Reader, cluster string) (*metadata.Image, []byte, error) {
+	snapshot, archived := io.Reader(in), isArchive(in)
+	if archived { // written by snapshot save
+		r, err := archive.NewReader(in)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", file, err)
 		}
-		if content, err = io.ReadAll(r); err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", file, err)
-		}
+		snapshot = r
 	}
-	img, err := metadata.ReadSnapshot(bytes.NewReader(content))
+	sum := sha256.New()
+	img, err := metadata.ReadSnapshot(io.TeeReader(snapshot, sum))
+	if err != nil && archived {
+		return nil, nil, fmt.Errorf("%s: %w", file, err)
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s is not an export, or it is damaged: %w", file, err)
 	}
@@ -53,26 +62,27 @@ func DecodeExport(file string, content []byte, cluster string) (*metadata.Image,
 	if err := img.WriteSnapshot(&again); err != nil {
 		return nil, nil, err
 	}
-	if !bytes.Equal(again.Bytes(), content) {
+	if sha256.Sum256(again.Bytes()) != [sha256.Size]byte(sum.Sum(nil)) {
 		return nil, nil, fmt.Errorf("%s contains metadata that this version does not know and would lose; use the version that wrote it", file)
 	}
 	if img.ClusterID != cluster {
 		return nil, nil, fmt.Errorf("%s belongs to cluster %q, but cluster/id is %q", file, img.ClusterID, cluster)
 	}
-	return img, content, nil
+	return img, again.Bytes(), nil
 }
 
 // Read reads an export, an archive, or a snapshot's content.
 func Read(file string) (*metadata.Image, error) {
-	content, err := parse.ReadFile(file)
+	in, err := open(file)
 	if err != nil {
 		return nil, err
 	}
-	if bytes.HasPrefix(content, []byte(archive.Magic)) {
-		_, img, err := decodeArchive(file, content)
+	defer in.Close()
+	if isArchive(in.Reader) {
+		_, img, err := decodeArchive(file, in)
 		return img, err
 	}
-	img, err := metadata.ReadSnapshot(bytes.NewReader(content))
+	img, err := metadata.ReadSnapshot(in)
 	if err != nil {
 		return nil, fmt.Errorf("%s is not an export or archive, or it is damaged: %w", file, err)
 	}
