@@ -101,6 +101,7 @@ type Broker struct {
 	shareEnds  share.Ends
 	markers    *txn.Markers
 	txns       *txn.Coordinator
+	sweeper    *txn.Sweeper
 	telemetry  *telemetry.Receiver
 	controller *controller.Controller
 	decisions  *controller.Client
@@ -191,6 +192,8 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.buildHistory()
 	b.markers = txn.NewMarkers(b.images, b.replicas, map[string]txn.Offsets{group.OffsetsTopic: b.groups})
 	b.txns = txn.New(cfg.Txn, b.images, b.replicas, b.pool, b.markers, b.decisions, log, b.registry)
+	b.sweeper = txn.NewSweeper(b.txns, b.pool, b.markers)
+	interbroker.Handle(b.calls, txn.ClaimsCall, b.txns.Claims)
 	b.telemetry = telemetry.NewReceiver(log, b.registry)
 	if metadataLog.Chain != nil {
 		b.images.OnImage("chain", metadataLog.Chain.OnImage)
@@ -250,6 +253,7 @@ func (b *Broker) buildServers() (err error) {
 		Vitals:     b.status.Vitals,
 		Tiers:      b.tiersView(),
 		Stopped:    b.divergence.Stopped,
+		Forgotten:  b.sweeper.Aborted,
 	}, b.log)
 	own := b.cfg.Server
 	own.Authentication = b.buildAuthentication()

@@ -127,6 +127,7 @@ func (b *Broker) serveClients(ctx context.Context, ready func()) error {
 	if ready != nil {
 		ready()
 	}
+	g.Go(func() error { return b.sweeper.Run(ctx) })
 	g.Go(func() error { return b.clients.Run(ctx) })
 	return g.Wait()
 }

@@ -24,7 +24,9 @@ import (
 func TestReadCommittedOnTheWire(t *testing.T) {
 	fake := consensustest.NewFake()
 	fake.Elect(1)
-	broker, addr := runBrokerItself(t, testConfig(t, int32(fake.ID())), fake)
+	cfg := testConfig(t, int32(fake.ID()))
+	cfg.Txn.SweepInterval = time.Hour // no coordinator knows these transactions
+	broker, addr := runBrokerItself(t, cfg, fake)
 	b := &testBroker{addr: addr, log: fake}
 	ctx := within(t, 60*time.Second)
 	created, err := kadm.NewClient(b.client(t)).CreateTopic(ctx, 1, 1, map[string]*string{"internal.segment.bytes": new("4096")}, "orders")

@@ -11,8 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/quorate/quorate/core/broker"
+	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
 )
@@ -181,4 +184,59 @@ func TestAbortedByOperator(t *testing.T) {
 	if err := producer.ProduceSync(ctx, kgo.StringRecord("late")).FirstErr(); err != nil && !errors.Is(err, kerr.InvalidTxnState) {
 		t.Logf("produce after the abort: %v", err)
 	}
+}
+
+// The coordinators lose a transaction with a record and a group's offset. Neither may hold up consumers.
+func TestForgottenTransaction(t *testing.T) {
+	for name, opts := range transactionalClients {
+		t.Run(name, func(t *testing.T) {
+			b := startBroker(t, func(cfg *broker.Config) { cfg.Txn.SweepInterval = 10 * time.Millisecond })
+			ctx, client := within(t, 20*time.Second), b.client(t)
+			admin := kadm.NewClient(client)
+			_, err := admin.CreateTopic(ctx, 1, 1, nil, "orders")
+			must.NoError(t, err)
+			producer := b.client(t, append(opts, kgo.TransactionalID("tx"), kgo.DefaultProduceTopic("orders"))...)
+			must.NoError(t, producer.BeginTransaction())
+			must.NoError(t, producer.ProduceSync(ctx, kgo.StringRecord("forgotten")).FirstErr())
+			commitOffsetInTransaction(ctx, t, producer)
+			must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("later")}).FirstErr())
+			aborted := func() int {
+				report, err := storage.Describe.Do(ctx, client.SeedBrokers()[0], struct{}{})
+				must.NoError(t, err)
+				return len(report.Forgotten)
+			}
+			time.Sleep(100 * time.Millisecond)
+			if aborted() > 0 {
+				t.Fatal("a transaction was aborted although its coordinator knows it")
+			}
+
+			_, err = admin.DeleteTopic(ctx, "__transaction_state")
+			must.NoError(t, err)
+			awaitTrue(ctx, t, "two aborts", func() bool { return aborted() == 2 })
+			if got := consumeCommitted(ctx, t, b, "orders", 1); !slices.Equal(got, []string{"later"}) {
+				t.Errorf("committed: %v", got)
+			}
+			offsets, err := admin.FetchOffsets(kadm.RequireStable(ctx), "readers")
+			if err != nil || offsets.Error() != nil || len(offsets) > 0 {
+				t.Errorf("got the offsets %v, %v, want none", offsets, err)
+			}
+		})
+	}
+}
+
+func commitOffsetInTransaction(ctx context.Context, t *testing.T, producer *kgo.Client) {
+	t.Helper()
+	id, epoch, err := producer.ProducerID(ctx)
+	must.NoError(t, err)
+	_, err = kadm.NewClient(producer).FetchOffsets(ctx, "readers") // creates the topic for offsets
+	must.NoError(t, err)
+	added, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: "tx", ProducerID: id, ProducerEpoch: epoch, Group: "readers"}).RequestWith(ctx, producer)
+	must.NoError(t, err)
+	must.NoError(t, kerr.ErrorForCode(added.ErrorCode))
+	committed, err := (&kmsg.TxnOffsetCommitRequest{
+		TransactionalID: "tx", ProducerID: id, ProducerEpoch: epoch, Group: "readers", Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "orders", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1}}}},
+	}).RequestWith(ctx, producer)
+	must.NoError(t, err)
+	must.NoError(t, kerr.ErrorForCode(committed.Topics[0].Partitions[0].ErrorCode))
 }

@@ -79,6 +79,7 @@ On a terminal, rules that pass are left out, unless you add --all.
   object-store           warning: all brokers have the same object store, or none, and can use it
   tiered-uploads         warning: no upload of a tiered partition fails or is 15 minutes late
   dead-letters           warning: share groups can write their dead letters; otherwise why not
+  transactions-known     warning: no forgotten transaction was aborted in the last hour
 
 Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --timeout;
 2 wrong usage.`,

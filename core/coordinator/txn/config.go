@@ -29,6 +29,9 @@ type Config struct {
 	EndWait time.Duration
 	// RequestTimeout bounds a request to another broker. Default 10 s.
 	RequestTimeout time.Duration
+	// SweepInterval is the time between two searches for forgotten transactions. One is aborted within two intervals,
+	// which must be less than the 10 s after which Kafka Streams expects a timeout. Default 4 s.
+	SweepInterval time.Duration
 	// Shard configures the underlying coordinator runtime.
 	Shard coordinator.Config
 }
@@ -43,6 +46,7 @@ func DefaultConfig() Config {
 		RetryBackoff:         100 * time.Millisecond,
 		EndWait:              500 * time.Millisecond,
 		RequestTimeout:       10 * time.Second,
+		SweepInterval:        4 * time.Second,
 		Shard:                coordinator.DefaultConfig(),
 	}
 }
@@ -61,6 +65,7 @@ func (c Config) Validate() error {
 		{"marker retry back-off", int64(c.RetryBackoff)},
 		{"transaction completion wait", int64(c.EndWait)},
 		{"request timeout", int64(c.RequestTimeout)},
+		{"interval between sweeps", int64(c.SweepInterval)},
 	} {
 		if n.value <= 0 {
 			errs = append(errs, fmt.Errorf("%s %d: must be above 0", n.name, n.value))

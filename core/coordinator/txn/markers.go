@@ -19,6 +19,7 @@ type marker struct {
 	producerEpoch int16
 	decided       time.Time
 	guard         replica.TransactionGuard
+	leaderEpoch   *int32 // if not nil, the only epoch in which it may be appended
 }
 
 // Offsets is a topic whose partitions have a coordinator, which alone may write to them.
@@ -83,6 +84,20 @@ func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *
 	return resp
 }
 
+// OpenTransactions implements Partitions.
+func (w *Markers) OpenTransactions() []replica.OpenTransaction { return w.replicas.OpenTransactions() }
+
+// Abort implements Partitions. Like an abort after a timeout, it begins a new epoch. A producer that is still alive could
+// otherwise continue in this partition, and commit the rest of its transaction.
+func (w *Markers) Abort(ctx context.Context, x replica.OpenTransaction) error {
+	wait := w.begin(ctx, x.Topic, x.Partition, marker{
+		Marker:     record.Marker{Type: record.Abort, CoordinatorEpoch: max(0, x.CoordinatorEpoch)},
+		producerID: x.ProducerID, producerEpoch: min(x.ProducerEpoch, lastEpoch) + 1, decided: time.Now(),
+		guard: replica.TransactionGuard{Bumped: true, Only: &x.First}, leaderEpoch: &x.LeaderEpoch,
+	})
+	return wait()
+}
+
 // begin appends a marker and returns a function that waits until it is committed.
 func (w *Markers) begin(ctx context.Context, topic string, partition int32, m marker) (wait func() error) {
 	failed := func(err error) func() error { return func() error { return err } }
@@ -104,7 +119,7 @@ func (w *Markers) begin(ctx context.Context, topic string, partition int32, m ma
 	}
 	batch := record.NewMarker(m.Marker, m.producerID, m.producerEpoch, m.decided.UnixMilli())
 	deadline, _ := ctx.Deadline()
-	a, err := p.Append(batch, replica.AcksAll, replica.AppendOptions{Internal: true, Transaction: &m.guard, Deadline: deadline})
+	a, err := p.Append(batch, replica.AcksAll, replica.AppendOptions{Internal: true, LeaderEpoch: m.leaderEpoch, Transaction: &m.guard, Deadline: deadline})
 	if err != nil {
 		return failed(err)
 	}

@@ -35,8 +35,9 @@ type Components struct {
 	Topics       ConsensusTopics
 	Vitals       Vitals
 	Telemetry    *telemetry.Receiver
-	Tiers        Tiers                       // may be nil
-	Stopped      func() []storage.StoppedLog // may be nil
+	Tiers        Tiers                                 // may be nil
+	Stopped      func() []storage.StoppedLog           // may be nil
+	Forgotten    func() []storage.ForgottenTransaction // may be nil
 }
 
 // New gives each family of APIs the components and settings that it uses, and registers its handlers.
@@ -82,7 +83,7 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 		&securityAPI{images: c.Images, forwarder: forward, policy: &cfg.Authorization, log: log},
 		&storageAPI{
 			self: self, images: c.Images, replicas: c.Replicas, txns: c.Transactions, shares: c.Shares, mirrors: c.Mirrors, vitals: c.Vitals,
-			tiers: c.Tiers, stopped: c.Stopped, auth: auth, creator: creator, authorization: authorizationOf(cfg), log: log,
+			tiers: c.Tiers, stopped: c.Stopped, forgotten: c.Forgotten, auth: auth, creator: creator, authorization: authorizationOf(cfg), log: log,
 		},
 		&quorumAPI{
 			self: self, images: c.Images, controller: c.Controller,

@@ -29,6 +29,7 @@ type storageAPI struct {
 	log      *slog.Logger
 
 	authorization causes.Authorization
+	forgotten     func() []storage.ForgottenTransaction // may be nil
 }
 
 func (a *storageAPI) entries(p *pipeline) []entry {

@@ -73,6 +73,7 @@ func (a *storageAPI) answerStorage(ctx context.Context, c access, name string, a
 func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (storage.Report, error) {
 	report := storage.Report{Broker: a.self.id, Damage: a.damageOf(c, ""), Tiering: a.tieringOf(c), Space: a.spaceOf(c)}
 	report.DeadLetters = a.blockedLetters(c)
+	report.Forgotten = a.forgottenTransactions(c)
 	if a.stopped != nil {
 		report.Stopped = a.stopped()
 	}
@@ -82,4 +83,18 @@ func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (s
 		report.Error = err.Error()
 	}
 	return report, nil
+}
+
+// forgottenTransactions leaves out the details of topics that the client may not describe.
+func (a *storageAPI) forgottenTransactions(c access) []storage.ForgottenTransaction {
+	if a.forgotten == nil {
+		return nil
+	}
+	all := a.forgotten()
+	for i, x := range all {
+		if c.hides(x.Topic) {
+			all[i] = storage.ForgottenTransaction{Aborted: x.Aborted}
+		}
+	}
+	return all
 }

@@ -150,6 +150,7 @@ var rules = []struct {
 	{"object-store", Warning, objectStore},
 	{"tiered-uploads", Warning, tieredUploads},
 	{"dead-letters", Warning, deadLetters},
+	{"transactions-known", Warning, forgottenTransactions},
 }
 
 // Judge applies every rule.

@@ -30,6 +30,8 @@ type Report struct {
 	Stopped []StoppedLog `json:"stopped_logs,omitempty"`
 	// DeadLetters lists those that the broker cannot write.
 	DeadLetters []BlockedLetters `json:"blocked_dead_letters,omitempty"`
+	// Forgotten lists the transactions that the broker has aborted in the last hour, oldest first.
+	Forgotten []ForgottenTransaction `json:"forgotten_transactions,omitempty"`
 }
 
 // Ask returns the brokers' reports in the given order. It leaves out the brokers that do not offer the call, and

@@ -116,6 +116,7 @@ func titles() map[string]string {
 		"object-store":          "The object store needs attention",
 		"tiered-uploads":        "Uploads are late or failing",
 		"dead-letters":          "Dead letters cannot be written",
+		"transactions-known":    "Forgotten transactions were aborted",
 	}
 }
 

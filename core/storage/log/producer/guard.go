@@ -20,6 +20,8 @@ type TransactionGuard struct {
 	// Overtakes is set if an earlier batch of the producer may still be retried. It matters for an
 	// unknown producer, which could otherwise start at any sequence.
 	Overtakes bool
+	// Only restricts a marker to the transaction that begins at this offset. It may be nil.
+	Only *int64
 }
 
 // check returns an error if b, whose marker is m, is too late. p is nil for an unknown producer.
@@ -28,6 +30,9 @@ func (g *TransactionGuard) check(p *entry, b record.Batch, m Marker) error {
 	case g == nil:
 		return nil
 	case m.ok:
+		if g.Only != nil && (p == nil || p.txnFirst != *g.Only) {
+			return protocol.Errorf(protocol.InvalidTxnState, "the transaction of producer %d at offset %d has ended", b.ProducerID(), *g.Only)
+		}
 		if g.Bumped && p != nil && p.txnFirst >= 0 && b.ProducerEpoch() <= p.epoch {
 			return protocol.Errorf(protocol.InvalidProducerEpoch, "producer %d has begun another transaction in epoch %d", p.id, p.epoch)
 		}
