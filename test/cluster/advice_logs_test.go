@@ -117,11 +117,10 @@ func TestAdviceForALeaderThatLacksCommittedRecords(t *testing.T) {
 // The observer's only topic on the backend was deleted while it was down.
 //
 //test:long
-func TestAdviceForAnImportBesideADeletedTopic(t *testing.T) {
+func TestChangeOfBackendBesideADeletedTopic(t *testing.T) {
 	withEveryKindOfTopic(t, func(ctx context.Context, t *testing.T, c tally) {
-		first, file := c.Backend, filepath.Join(c.Dir, "export.qa")
-		observers := grow(ctx, t, c.Cluster, 1, "observer")
-		n := observers[0]
+		first := c.Backend
+		n := grow(ctx, t, c.Cluster, 1, "observer")[0]
 		c.create(ctx, "observed", lab.ISR, n)
 		c.create(ctx, "deleted", first, n)
 		c.write(ctx)
@@ -129,15 +128,8 @@ func TestAdviceForAnImportBesideADeletedTopic(t *testing.T) {
 		c.eventually(ctx, "topic", "delete", "deleted")
 		delete(c.written, "deleted")
 		endNodes(ctx, t, c.Cluster)
-		lingering(ctx, t, n.Others(), "exported to", "export", "--file", file)
 		must.NoError(t, c.SetBackend(backends[1-slices.Index(backends, first)]))
-		for _, advice := range []string{`(?s)(\S+), topic id .* move the directories out`, `has records in (\S+), .* move that directory aside`} {
-			_, errs, _ := c.Run(ctx, "consensus", "import", "--file", file, "--config", n.ConfigFile())
-			t.Log(errs)
-			c.moveOut(filepath.Join(n.DataDir(), namedIn(t, errs, advice)))
-		}
-		offline(ctx, t, observers, 0, "", "import", "--file", file)
-		lingering(ctx, t, n.Others(), "imported into", "import", "--file", file)
+		offline(ctx, t, c.Nodes(), 0, "Restored", "snapshot", "restore")
 		must.NoError(t, c.Start(ctx))
 		c.wantUsable(ctx)
 	})

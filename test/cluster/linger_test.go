@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-// lingering runs an export or an import on stopped nodes, all at once. It interrupts them when each has printed want,
+// lingering runs an export on stopped nodes, all at once. It interrupts them when each has printed want,
 // because a slow node can miss any fixed --linger. A relative file is in each node's own directory.
 func lingering(ctx context.Context, t *testing.T, nodes []*lab.Node, want string, args ...string) {
 	t.Helper()

@@ -5,13 +5,9 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -59,28 +55,6 @@ func TestMoveBetweenBackends(t *testing.T) {
 	must.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "moved", Value: []byte("999999")}).FirstErr())
 }
 
-// The cluster's id and a generation's number together name a log, which an external store may still have.
-//
-//test:long
-func TestImportUsesNoGenerationAgain(t *testing.T) {
-	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
-	ctx, file := within(t, time.Minute), filepath.Join(t.TempDir(), "before-the-switch.qa")
-	says(ctx, t, c, true, "", "consensus", "snapshot", "save", file)
-	must.NoError(t, c.Switch(ctx, backends[1]))
-	awaitRetired(ctx, t, c.Nodes(), backends[0])
-	endNodes(ctx, t, c)
-	must.NoError(t, c.SetBackend(backends[0]))
-	lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", file)
-	must.NoError(t, c.Start(ctx))
-	if s, err := c.Node(1).Switching(ctx); err != nil || s.Generation != 0 || s.Switch.Failures != 0 {
-		t.Errorf("after the import: got %+v (%v)", s, err)
-	}
-	must.NoError(t, c.Switch(ctx, backends[1]))
-	if s, err := c.Node(1).Switching(ctx); err != nil || s.Generation <= 1000 {
-		t.Errorf("after the next switch: got %+v (%v), want a generation above 1000", s, err)
-	}
-}
-
 // setOnBrokers changes one per-broker setting and one cluster-wide setting.
 func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
@@ -100,18 +74,20 @@ func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// The nodes have founded a cluster of their own before they import, and a node that joins knows only the imported one.
+// The nodes have founded a cluster of their own before they restore, and a node that joins knows only the restored one.
 //
 //test:long
-func TestImportOnNewMachines(t *testing.T) {
+func TestRestoreOnNewMachines(t *testing.T) {
 	old, c := start(t, lab.Options{Backend: backends[0], Nodes: 3}), start(t, lab.Options{Backend: backends[0], Nodes: 3})
-	ctx, file := within(t, 30*time.Second), filepath.Join(t.TempDir(), "metadata.qa")
+	ctx, file := within(t, time.Minute), filepath.Join(t.TempDir(), "metadata.qa")
+	must.NoError(t, old.CreateTopic(ctx, old.Node(1), "moved", 1, 3, nil))
 	says(ctx, t, old, true, "", "consensus", "snapshot", "save", file)
 	endNodes(ctx, t, old)
 	endNodes(ctx, t, c)
 	must.NoError(t, c.SetBackend(backends[1]))
-	lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", file)
+	offline(ctx, t, c.Nodes(), 0, "The new log is on "+backends[1], "snapshot", "restore", "--file", file)
 	must.NoError(t, lab.StartNodes(ctx, c.Nodes()...))
+	must.NoError(t, c.Node(1).AwaitTopic(ctx, "moved", 3))
 	added := grow(ctx, t, c, 1, "voter")[0]
 	for _, n := range []*lab.Node{added, c.Node(1)} {
 		must.NoError(t, n.Stop(ctx))
@@ -120,7 +96,7 @@ func TestImportOnNewMachines(t *testing.T) {
 }
 
 // move stops the cluster, migrates its metadata and restarts it on the given backend. The metadata must be unchanged
-// apart from higher epochs and producer ids, and an export that predates a topic must be rejected.
+// apart from what a restore renews, and an export that predates a topic must name that topic in a dry run.
 func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 	t.Helper()
 	for _, n := range c.Nodes() {
@@ -130,10 +106,8 @@ func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 	file := func(n *lab.Node) string { return filepath.Join(n.Dir, name) }
 	lingering(ctx, t, c.Nodes(), "exported to", "export", "--file", name)
 	must.NoError(t, c.SetBackend(to))
-	refusesOlder(ctx, t, c, c.Node(1), older)
-	dryRun(ctx, t, c.Node(1), file(c.Node(1)), "would import into "+to+": ")
-	lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", name)
-	dryRun(ctx, t, c.Node(1), file(c.Node(1)), "node 1 already uses "+to)
+	offline(ctx, t, c.Nodes(), 0, "younger-0", "snapshot", "restore", "--file", older, "--dry-run", "--timeout", "30s")
+	offline(ctx, t, c.Nodes(), 0, "The new log is on "+to, "snapshot", "restore", "--file", name)
 	again := func(n *lab.Node) string { return file(n) + "-again" }
 	lingering(ctx, t, c.Nodes(), "exported to", "export", "--file", name+"-again")
 	for _, n := range c.Nodes() {
@@ -145,7 +119,8 @@ func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 	must.NoError(t, c.Start(ctx))
 }
 
-// onlyAhead checks that nothing differs but the numbers that an import raises.
+// onlyAhead checks that nothing differs but the numbers that a restore raises, and the state that it renews: the founding,
+// the brokers' registrations, and the leaders.
 func onlyAhead(ctx context.Context, t *testing.T, c *lab.Cluster, before, after string) {
 	t.Helper()
 	out, errs, err := c.Run(ctx, "consensus", "diff", before, after, "-o", "json")
@@ -158,37 +133,15 @@ func onlyAhead(ctx context.Context, t *testing.T, c *lab.Cluster, before, after 
 		switch what := d.Kind + " " + d.Field; what {
 		case "partition leader epoch", "cluster next broker epoch", "producer ids next":
 			raised[what]++
+		case "cluster founding", "partition leader", "partition isr", "partition eligible leaders":
 		default:
-			t.Errorf("%s %s was not carried over: %+v", d.Kind, d.Name, d)
+			if d.Kind != "broker" {
+				t.Errorf("%s %s was not carried over: %+v", d.Kind, d.Name, d)
+			}
 		}
 	}
 	if len(raised) != 3 {
 		t.Errorf("raised %v, want leader epochs, the next broker epoch and the next producer id", raised)
-	}
-}
-
-// refusesOlder checks that an export that would make the node remove a partition is rejected without side effects.
-func refusesOlder(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node, older string) {
-	t.Helper()
-	for _, args := range [][]string{{"--dry-run"}, nil} {
-		_, errs, err := c.Run(ctx, append([]string{"consensus", "import", "--config", n.ConfigFile(), "--file", older}, args...)...)
-		exit, ok := errors.AsType[*exec.ExitError](err)
-		if !ok || exit.ExitCode() != 78 || !strings.Contains(errs, "\n  younger-0, topic id ") || !strings.Contains(errs, "import a new export") {
-			t.Errorf("import %v of an older export: %v\n%s", args, err, errs)
-		}
-	}
-	if _, err := os.Stat(filepath.Join(n.DataDir(), "younger-0")); err != nil {
-		t.Error(err)
-	}
-}
-
-// dryRun checks the output of an import's dry run.
-func dryRun(ctx context.Context, t *testing.T, n *lab.Node, file, want string) {
-	t.Helper()
-	cmd := exec.CommandContext(ctx, binary, "consensus", "import", "--dry-run", "--config", n.ConfigFile(), "--file", file)
-	cmd.Dir = n.Dir
-	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
-		t.Errorf("import --dry-run: %v\n%s, want %q", err, out, want)
 	}
 }
 

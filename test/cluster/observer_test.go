@@ -264,7 +264,7 @@ func TestNodesJoinTogether(t *testing.T) {
 }
 
 // A member that returns with a copy of its disk from before a switch rejoins instead of waiting for a leader. An observer
-// that runs through an import exits too, and then continues with its partitions.
+// keeps its partitions through that, and through a change of backend in a stopped cluster.
 //
 //test:long
 func TestOutdatedLogs(t *testing.T) {
@@ -286,20 +286,11 @@ func TestOutdatedLogs(t *testing.T) {
 	rejoinsFromOld(ctx, t, n)
 	awaitMembers(ctx, t, members, 1, 2, 3)
 
-	for _, m := range members {
-		must.NoError(t, m.Stop(ctx))
-	}
-	lingering(ctx, t, members, "exported to", "export", "--file", "export.qa")
+	stopTogether(ctx, t, c)
 	for _, m := range members {
 		must.NoError(t, m.SetBackend(backends[0]))
 	}
-	lingering(ctx, t, members, "imported into", "import", "--file", "export.qa")
-	must.NoError(t, lab.StartNodes(ctx, members...))
-	code, err := observer.AwaitEnd(ctx)
-	must.NoError(t, err)
-	if log, _ := observer.Log(); code != 1 || !strings.Contains(log, "restart this node") {
-		t.Fatalf("after an import the observer exited with code %d, want 1 and a message", code)
-	}
-	must.NoError(t, lab.StartNodes(ctx, observer))
+	offline(ctx, t, c.Nodes(), 0, "The new log is on "+backends[0], "snapshot", "restore")
+	must.NoError(t, c.Start(ctx))
 	must.NoError(t, w.Verify(ctx, observer.Client))
 }

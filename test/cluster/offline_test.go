@@ -86,7 +86,7 @@ func filledTopic(ctx context.Context, t *testing.T, c *lab.Cluster, topic string
 	return w
 }
 
-// Import, restore and recovery each follow a live switch, in a cluster with an observer and a voter that joined later.
+// A change of backend, a restore and a recovery each follow a live switch, in a cluster with an observer and a voter that joined later.
 //
 //test:long /etcd-raft
 //test:stress /hashicorp-raft
@@ -114,10 +114,6 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 
 			// The files already wish for the first backend again when the second one's log is exported.
 			must.NoError(t, c.Switch(ctx, second))
-			older := filepath.Join(c.Dir, "older.qa")
-			if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", older); err != nil {
-				t.Fatalf("snapshot save: %v\n%s%s", err, out, errs)
-			}
 			loads = append(loads, filledTopic(ctx, t, c, "switched", observer...))
 			awaitRetired(ctx, t, founders[:1], first)
 			must.NoError(t, observer[0].Stop(ctx)) // a node removes only the partitions that its checkpoint lists
@@ -126,13 +122,9 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 			export := filepath.Join(c.Dir, "metadata.export")
 			lingering(ctx, t, founders, "4 topics", "export", "--file", export)
 			offline(ctx, t, observer, 78, "is an observer", "export", "--file", export)
-			offline(ctx, t, founders[:1], 78, "already uses "+second, "import", "--file", export, "--backend", second)
 			leftOver := filepath.Join(c.Node(1).DataDir(), "consensus", first)
 			must.NoError(t, os.Rename(leftOver+".retired", leftOver))
-			lingering(ctx, t, founders, "imported into "+first, "import", "--file", export)
-			offline(ctx, t, observer, 78, "switched-0, topic id", "import", "--file", older)
-			offline(ctx, t, observer, 0, "needs no import", "import", "--file", export)
-			offline(ctx, t, joiner, 0, "is now an observer", "import", "--file", export)
+			offline(ctx, t, c.Nodes(), 0, "The new log is on "+first, "snapshot", "restore", "--file", export)
 			wantFirstGeneration(t, c.Nodes()[:3], first)
 			restart()
 
@@ -207,7 +199,6 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 			must.NoError(t, os.RemoveAll(filepath.Join(c.Node(2).DataDir(), "consensus", to+"@1")))
 
 			offline(ctx, t, nodes[:1], 78, "stopped during a switch from "+from, "export", "--file", "unwritten")
-			offline(ctx, t, nodes[:1], 78, "stopped during a switch from "+from, "import", "--file", backup)
 			offline(ctx, t, nodes[:1], 0, "2 topics", "recover", "--dry-run")
 			offline(ctx, t, nodes[1:2], 78, "is an old copy", "recover", "--dry-run") // rewind has left its copy of the metadata
 			must.NoError(t, os.Remove(datadir.MetadataCopyOf(c.Node(2).DataDir())))
@@ -223,8 +214,8 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 	}
 }
 
-// Another node has joined a node whose config file lists only itself. The two meet in a restore. Then the observer is
-// listed in both files, and so gets a replica of an imported log.
+// Another node has joined a node whose config file lists only itself. The two meet in a restore. A second one changes the
+// backend.
 //
 //test:long
 func TestOfflineCommandsOnAGrownSingleNode(t *testing.T) {
@@ -241,17 +232,9 @@ func TestOfflineCommandsOnAGrownSingleNode(t *testing.T) {
 	endNodes(ctx, t, c)
 	offline(ctx, t, c.Nodes(), 0, "observers afterwards", "snapshot", "restore", "--file", backup, "--timeout", "30s")
 
-	incarnation, err := datadir.IncarnationOf(first.DataDir(), "")
-	must.NoError(t, err)
-	for _, n := range c.Nodes() {
-		must.NoError(t, n.Edit(func(file map[string]any) {
-			file["cluster"] = map[string]any{"id": "lab", "peers": map[int]string{1: first.Broker, 2: added[0].Broker}}
-			file["consensus"] = map[string]any{"backend": backends[1], "incarnation": incarnation, "peers": map[int]string{1: first.Raft, 2: added[0].Raft}}
-		}))
-	}
-	lingering(ctx, t, c.Nodes(), "voters are nodes 1,2", "import", "--file", backup)
+	must.NoError(t, first.SetBackend(backends[1]))
+	offline(ctx, t, c.Nodes(), 0, "The new log is on "+backends[1], "snapshot", "restore", "--file", backup, "--timeout", "30s")
 	must.NoError(t, c.Start(ctx))
-	awaitMembers(ctx, t, c.Nodes(), 1, 2)
 	must.NoError(t, load.Verify(ctx, c.Bootstrap()...))
 }
 

@@ -45,7 +45,7 @@ func savedOnLoglets(ctx context.Context, t *testing.T, c *lab.Cluster, file stri
 	return ids
 }
 
-// Topics on both backends, with replicas on an observer, go through an import, a restore, a recovery and a promotion.
+// Topics on both backends, with replicas on an observer, go through a change of backend, a restore, a recovery and a promotion.
 //
 //test:long
 func TestTopicsThroughOfflineCommands(t *testing.T) {
@@ -58,7 +58,7 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 		must.NoError(t, c.SetReplication(ctx, backends[i%2], topics[i]))
 	}
 	older, newer := filepath.Join(c.Dir, "older.qa"), filepath.Join(c.Dir, "newer.qa")
-	first := savedOnLoglets(ctx, t, c, older, topics...)
+	savedOnLoglets(ctx, t, c, older, topics...)
 
 	// The producers continue throughout, so every stop interrupts them.
 	var loads []*lab.Workload
@@ -83,33 +83,26 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 	}
 	progress()
 
-	t.Log("an import after a crash keeps the loglets")
+	t.Log("a change of backend after a crash keeps the records")
 	stop(c.Node(2)) // it leads a loglet, so the backup becomes outdated
 	must.NoError(t, lab.StartNodes(ctx, c.Node(2)))
 	savedOnLoglets(ctx, t, c, newer, topics...)
 	progress()
 	endNodes(ctx, t, c)
-	export := filepath.Join(c.Dir, "metadata.export")
-	lingering(ctx, t, founders, "3 topics", "export", "--file", export)
 	must.NoError(t, c.Wish(ctx, "hashicorp-raft"))
-	offline(ctx, t, founders, 78, "is older than node", "import", "--file", older)
-	offline(ctx, t, observer, 0, "needs no import", "import", "--file", export)
-	lingering(ctx, t, founders, "imported into hashicorp-raft", "import", "--file", export)
+	offline(ctx, t, c.Nodes(), 0, "The new log is on hashicorp-raft", "snapshot", "restore")
 	must.NoError(t, c.Start(ctx))
 	progress()
-	imported := savedOnLoglets(ctx, t, c, newer, topics...)
-	if imported[0] != first[0] { // the others end if a member is slow to return
-		t.Errorf("the topics were on the loglets %v, and are on %v after the import", first, imported)
-	}
+	moved := savedOnLoglets(ctx, t, c, newer, topics...)
 
-	t.Log("a restore replaces them")
+	t.Log("a restore replaces the loglets")
 	endNodes(ctx, t, c)
 	offline(ctx, t, c.Nodes(), 0, "until their consensus backend runs: alone-0, founded-0, mixed-0.", "snapshot", "restore", "--file", older)
 	must.NoError(t, c.Start(ctx))
 	progress()
 	restored := savedOnLoglets(ctx, t, c, newer, topics...)
-	if slices.Min(restored) <= slices.Max(imported) {
-		t.Errorf("the topics were on the loglets %v, and are on %v after the restore", imported, restored)
+	if slices.Min(restored) <= slices.Max(moved) {
+		t.Errorf("the topics were on the loglets %v, and are on %v after the restore", moved, restored)
 	}
 	progress()
 	for _, w := range loads {

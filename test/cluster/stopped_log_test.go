@@ -331,7 +331,7 @@ func stopAndResumeLoglets(t *testing.T, d *deceived) {
 	d.wantRecords(ctx)
 }
 
-// An import would resume a stopped loglet, and is refused. A restore ends it, and trusts only one of its replicas.
+// A restore ends a stopped loglet, and trusts only one of its replicas.
 //
 //test:long
 func TestOfflineCommandsRespectAStoppedLoglet(t *testing.T) {
@@ -350,14 +350,6 @@ func TestOfflineCommandsRespectAStoppedLoglet(t *testing.T) {
 	d.liar.order(t, "")
 	d.run(ctx, d.page("The metadata log", 3)[0].Script)
 	endNodes(ctx, t, c)
-
-	d.onEveryNode(ctx, "quorate consensus export --config quorate.yaml --file quorate.yaml.export")
-	must.NoError(t, c.Wish(ctx, "etcd-raft"))
-	out, err := d.shell(ctx, "quorate consensus import --config CONFIG --file CONFIG.export --dry-run", "CONFIG", c.Node(1).ConfigFile())
-	if err == nil || !strings.Contains(out, "is stopped, because the replicas of its backend liar differ") {
-		t.Fatalf("the import ended with %v, want a refusal that names the stop", err)
-	}
-	must.NoError(t, c.Wish(ctx, "hashicorp-raft"))
 
 	d.restore(ctx, "node1.qa")
 	d.awaitRecorded(ctx, false)

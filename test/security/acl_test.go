@@ -83,7 +83,7 @@ func TestACLsAndQuotasApplyAndSurvive(t *testing.T) {
 	}
 }
 
-// restartOn restarts all nodes, with an export and import if the backend changes.
+// restartOn restarts all nodes, with an export and a restore if the backend changes.
 func (c *cluster) restartOn(t *testing.T, backend string) {
 	var g errgroup.Group
 	for _, n := range c.Nodes() {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -76,11 +77,12 @@ func TestPasswordChange(t *testing.T) {
 }
 
 func (c *cluster) migrate(t *testing.T, backend string) {
-	everywhere := func(command string) {
+	everywhere := func(command ...string) {
 		g, ctx := errgroup.WithContext(step(t)) // run concurrently, because the commands need a quorum
 		for _, n := range c.Nodes() {
 			g.Go(func() error {
-				if _, stderr, err := c.Run(ctx, "consensus", command, "--config", n.ConfigFile(), "--file", n.Dir+"/metadata.export"); err != nil {
+				args := slices.Concat([]string{"consensus"}, command, []string{"--config", n.ConfigFile(), "--file", n.Dir + "/metadata.export"})
+				if _, stderr, err := c.Run(ctx, args...); err != nil {
 					return fmt.Errorf("%s on node %d: %w\n%s", command, n.ID, err, stderr)
 				}
 				return nil
@@ -96,7 +98,7 @@ func (c *cluster) migrate(t *testing.T, backend string) {
 	}
 	must.NoError(t, c.SetBackend(backend))
 	c.secureConfigs(t)
-	everywhere("import")
+	everywhere("snapshot", "restore")
 }
 
 func TestDeletedUserCannotReauthenticate(t *testing.T) {

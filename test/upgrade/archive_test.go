@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/test/must"
 )
 
-// The first release's metadata, as an export and as an archive, is imported into the other backend, restored, and used to
+// The first release's metadata, as an export and as an archive, is restored on either backend, and used to
 // recover a node. Each time the node serves everything at this version's level.
 func TestArchives(t *testing.T) {
 	t.Parallel()
@@ -34,9 +34,9 @@ func TestArchives(t *testing.T) {
 		stem, err := filepath.Abs(filepath.Join("testdata", withRecords.commit, backend))
 		must.NoError(t, err)
 		for _, form := range []string{"export", "qa"} {
-			run("import "+form, func(ctx context.Context, t *testing.T, s *sample) {
+			run("other backend "+form, func(ctx context.Context, t *testing.T, s *sample) {
 				must.NoError(t, s.SetBackend(otherBackend(s.Cluster)))
-				s.offline(ctx, t, "import", "--linger", "0s", "--file", stem+"."+form)
+				s.restore(ctx, t, "--file", stem+"."+form)
 			})
 		}
 		run("restore export", func(ctx context.Context, t *testing.T, s *sample) {
