@@ -4,8 +4,6 @@ package cluster
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,46 +49,30 @@ func TestAdviceForARecoveryThatCannotReplay(t *testing.T) {
 	})
 }
 
-// The former log of the first backend stands in for one that an interrupted import has filled in part.
+// An earlier release was interrupted in an import.
 //
 //test:long
 func TestAdviceForAnInterruptedImport(t *testing.T) {
 	withEveryKindOfTopic(t, func(ctx context.Context, t *testing.T, c tally) {
-		first := c.Backend
-		file, marker := filepath.Join(c.Dir, "export.qa"), filepath.Join("consensus", first+".import")
-		exportFor := func(backend string) {
-			endNodes(ctx, t, c.Cluster)
-			must.NoError(t, os.RemoveAll(file))
-			lingering(ctx, t, c.Nodes(), "exported to", "export", "--file", file)
-			must.NoError(t, c.SetBackend(backend))
-		}
-		exportFor(backends[1-slices.Index(backends, first)])
-		lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", file)
-		must.NoError(t, c.Start(ctx))
-		c.write(ctx)
-		exportFor(first)
-		content, err := os.ReadFile(file)
-		must.NoError(t, err)
-
-		importing, interrupt := context.WithCancel(ctx) // only the leader notices
-		defer interrupt()
-		outputs := make(chan string, len(c.Nodes()))
+		first, second := c.Backend, backends[1-slices.Index(backends, c.Backend)]
+		endNodes(ctx, t, c.Cluster)
+		must.NoError(t, c.SetBackend(second))
 		for _, n := range c.Nodes() {
-			must.NoError(t, os.WriteFile(filepath.Join(n.DataDir(), marker), fmt.Appendf(nil, "%x", sha256.Sum256(content)), 0o600))
-			go func() {
-				_, errs, _ := c.Run(importing, "consensus", "import", "--file", file, "--config", n.ConfigFile())
-				outputs <- errs
-				interrupt()
-			}()
+			logs := filepath.Join(n.DataDir(), "consensus")
+			must.NoError(t, os.MkdirAll(filepath.Join(logs, second), 0o700))
+			must.NoError(t, os.WriteFile(filepath.Join(logs, second, "partial"), []byte("partial"), 0o600))
+			must.NoError(t, os.WriteFile(filepath.Join(logs, second+".import"), []byte("0123\n"), 0o600))
 		}
-		said := strings.Join([]string{<-outputs, <-outputs, <-outputs}, "\n")
-		t.Log(said)
-		for _, n := range c.Nodes() {
-			c.moveOut(filepath.Join(n.DataDir(), namedIn(t, said, `move (\S+) aside in the data directory of every node`)))
-		}
-		lingering(ctx, t, c.Nodes(), "imported into", "import", "--file", file)
+		refusalOf(ctx, t, c.Node(1), "run quorate consensus snapshot restore on all of them")
+		offline(ctx, t, c.Nodes(), 0, "The new log is on "+second, "snapshot", "restore")
 		must.NoError(t, c.Start(ctx))
 		c.wantUsable(ctx)
+
+		t.Log("the marker is gone, so a later switch to that backend can begin with a restart")
+		must.NoError(t, c.Switch(ctx, first))
+		endNodes(ctx, t, c.Cluster)
+		must.NoError(t, c.Wish(ctx, second))
+		must.NoError(t, c.Start(ctx))
 	})
 }
 

@@ -24,7 +24,7 @@ among the brokers that QUORATE_BOOTSTRAP leads to.`,
 	nodes.Register(cmd)
 	return cli.Parent(cmd, newStatus(nodes), newTransferLeader(nodes), newAdd(nodes),
 		newPromote(nodes), newRemove(nodes), newDemote(nodes), newSetAddress(nodes), newSnapshot(nodes),
-		newExport(), newImport(), newDiff(), newRecover())
+		newExport(), newDiff(), newRecover())
 }
 
 func newSnapshot(nodes *adminclient.Nodes) *cobra.Command {

@@ -14,17 +14,16 @@ func newExport() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "export --config FILE --file EXPORT",
-		Short: "Write a stopped cluster's metadata to a file, for another backend to import",
-		Long: `Write a stopped cluster's metadata to a file, for another backend to import.
+		Short: "Write a stopped cluster's metadata to a file",
+		Long: `Write a stopped cluster's metadata to a file, as "quorate consensus snapshot save" does for
+a running one. "quorate consensus snapshot restore" puts it back.
 
 Stop every node first. Then run this on a majority of the voters at the same time: it starts
 their backends without the brokers, waits until they agree on what is committed, and
 writes that to the file. Every node writes the same file.
 
 The backend is the one that the node ran last, whatever consensus/backend says. A switch of
-backends must have ended. Observers have nothing to export.
-
-A running cluster needs no export to change backends: change consensus/backend, and reload the nodes.`,
+backends must have ended. Observers have nothing to export.`,
 		Args: cobra.NoArgs,
 	}
 	n.register(cmd)

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// A Lineage names one metadata log across switches of its backend. An import, a restore or a recovery begins another,
+// A Lineage names one metadata log across switches of its backend. A restore or a recovery begins another,
 // whose indexes and loglet ids start again, so checksums and stops count only within one. Zero is none.
 type Lineage uint64
 

@@ -14,7 +14,7 @@ import (
 )
 
 // errLeftOut refuses a node that has missed a recovery or restore.
-var errLeftOut = fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedImport)
+var errLeftOut = fmt.Errorf("%w: %w", refusal("the cluster was recovered or restored"), membership.ErrMissedRestore)
 
 // situation is what a node knows of its peers. Its methods make decisions and have no side effects. They return nil to proceed,
 // an ErrRefused to stop, or any other error as the reason to wait.

@@ -159,30 +159,3 @@ func LastMembers(dir string) (nodes []int32, _ error) {
 	}
 	return nodes, nil
 }
-
-// ForgetLog clears what a stopped node remembers about the metadata log. Call it when the log's positions and members start
-// from scratch within the same incarnation, as after an import.
-func ForgetLog(ctx context.Context, dir string) error {
-	f, err := openFile(disk.OS{}, dir)
-	if err != nil && !errors.Is(err, errDamaged) {
-		return err
-	}
-	f.update(func(s *state) {
-		s.Position, s.StoredBy, s.Members, s.Peers, s.FounderDirs, s.Retired, s.Stranded = position{}, "", nil, nil, nil, "", ""
-	})
-	return f.save(ctx)
-}
-
-// ForgetFounding clears a stopped node's founding if it differs from the one in imported metadata. The node then learns the
-// imported one. Otherwise it would treat nodes that join later as foreign, since they take theirs from the metadata.
-func ForgetFounding(ctx context.Context, dir, imported string) error {
-	f, err := openFile(disk.OS{}, dir)
-	if err != nil && !errors.Is(err, errDamaged) {
-		return err
-	}
-	if own := f.get().Founding; own == "" || imported == "" || own == imported {
-		return nil
-	}
-	f.update(func(s *state) { s.Founding = "" })
-	return f.save(ctx)
-}

@@ -58,26 +58,12 @@ func TestFileSurvivesTheLossOfOneCopy(t *testing.T) {
 	}
 }
 
-func TestWhatAnImportClears(t *testing.T) {
-	for name, tt := range map[string]struct{ imported, want string }{
-		"the same founding": {"f-1", "f-1"},
-		"no founding":       {"", "f-1"},
-		"another founding":  {"f-2", ""},
-	} {
-		dir := t.TempDir()
-		want := state{Node: 1, Replica: 1, Directory: uuid.New(), origin: origin{"f-1", tt.want}, History: history{}.started("a", 0)}
-		f, err := openFile(disk.OS{}, dir)
-		f.update(func(s *state) {
-			*s = want
-			s.Founding, s.Position.Index, s.StoredBy, s.Members, s.Retired = "f-1", 20, "raft", threeVoters, "an old copy"
-		})
-		must.NoError(t, err, f.save(t.Context()))
-		if nodes, err := LastMembers(dir); len(nodes) != 3 {
-			t.Errorf("%s: got the members %v, %v before the import", name, nodes, err)
-		}
-		must.NoError(t, ForgetLog(t.Context(), dir), ForgetFounding(t.Context(), dir, tt.imported))
-		if got, err := readState(disk.OS{}, f.path); !reflect.DeepEqual(got, &want) {
-			t.Errorf("%s: got %+v, %v, want %+v", name, got, err, want)
-		}
+func TestLastMembers(t *testing.T) {
+	dir := t.TempDir()
+	f, err := openFile(disk.OS{}, dir)
+	f.update(func(s *state) { *s = state{Node: 1, Replica: 1, Directory: uuid.New(), Members: threeVoters} })
+	must.NoError(t, err, f.save(t.Context()))
+	if nodes, err := LastMembers(dir); len(nodes) != 3 {
+		t.Errorf("got the members %v, %v", nodes, err)
 	}
 }

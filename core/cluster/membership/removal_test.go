@@ -22,8 +22,8 @@ func TestCheckGeneration(t *testing.T) {
 		{"a peer still shows the previous log", a0, logs{b1, a0}, nil},
 		{"a copy from before two switches", a2, logs{a0}, ErrRetired},
 		{"a copy from an attempt that was given up", a2, logs{a0, b1}, ErrRetired},
-		{"missed an import", b0, logs{a0}, ErrMissedImport},
-		{"missed an import after a switch", a0, logs{a2}, ErrMissedImport},
+		{"missed a restore", b0, logs{a0}, ErrMissedRestore},
+		{"missed a restore after a switch", a0, logs{a2}, ErrMissedRestore},
 	}
 	for _, tt := range tests {
 		if err := checkGeneration(tt.cluster, tt.own); !errors.Is(err, tt.want) || Excluded(err) != (tt.want != nil) {

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"reflect"
 	"time"
@@ -85,28 +84,6 @@ func (i *Image) WithoutLoglets(isr func(topic UUID, partition int32, p *Partitio
 		}
 	}
 	return d.Image(i.Index, i.Term, i.Gate)
-}
-
-// SameLoglets reports whether two images have the same loglets, with the same partitions in the same slots.
-func (i *Image) SameLoglets(other *Image) bool {
-	return reflect.DeepEqual(i.appendLoglets(nil), other.appendLoglets(nil)) && maps.Equal(i.slots(), other.slots())
-}
-
-type partitionID struct {
-	topic     UUID
-	partition int
-}
-
-func (i *Image) slots() map[partitionID]Slot {
-	slots := map[partitionID]Slot{}
-	for id, t := range trie.All(i.topics) {
-		for n, p := range t.Partitions {
-			if p.Slot != nil {
-				slots[partitionID{id, n}] = *p.Slot
-			}
-		}
-	}
-	return slots
 }
 
 // TimeAfterEpoch returns now, or the first time for which AheadOfLogs yields a leader epoch above the

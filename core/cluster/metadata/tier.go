@@ -105,7 +105,7 @@ type tiers struct {
 	purges   trie.Map[UUID, struct{}]
 }
 
-// TierEra is a random number in the name of every object that this cluster uploads. A restore, a recovery and an import
+// TierEra is a random number in the name of every object that this cluster uploads. A restore and a recovery
 // clear it, and the controller then draws another. So does a copy of a cluster; see NextTierEra. A cluster therefore
 // recognizes the objects that it has only inherited.
 func (i *Image) TierEra() int64 { return i.tiers.era }

@@ -3,10 +3,10 @@ package observer
 import "errors"
 
 // ErrReplaced is returned when the cluster has replaced the metadata log that this observer was following.
-var ErrReplaced = errors.New("the cluster's metadata log was replaced by an import, a restore or a recovery while this node was running: restart this node, so that it reads the new log")
+var ErrReplaced = errors.New("the cluster's metadata log was replaced by a restore or a recovery while this node was running: restart this node, so that it reads the new log")
 
 // epochJump is the rise of the broker epoch that shows that the log was replaced. A registration raises the epoch by only
-// one. Import, restore and recovery raise it to the clock's microseconds (metadata.Image.AheadOfLogs), which adds at
+// one. Restore and recovery raise it to the clock's microseconds (metadata.Image.AheadOfLogs), which adds at
 // least epochJump if they are a second apart.
 const epochJump = 1_000_000
 

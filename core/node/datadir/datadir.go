@@ -94,7 +94,7 @@ func (d *Dir) checkForStart() error {
 		return d.check()
 	}
 	if _, err := os.Stat(d.importMarker()); err == nil { // other nodes may have completed it
-		return fmt.Errorf("data directory %s is in the middle of an import into %s: run quorate consensus import again on every node, or set consensus/backend back to %s", d.Path, d.id.Backend, found[backendKey])
+		return fmt.Errorf("data directory %s is in the middle of an import into %s, which an earlier release began: stop every node, and run quorate consensus snapshot restore on all of them", d.Path, d.id.Backend)
 	}
 	id := d.id
 	id.Backend = found[backendKey]

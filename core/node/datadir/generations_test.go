@@ -175,7 +175,7 @@ func TestJoinerTakesTheClustersGeneration(t *testing.T) {
 	}
 }
 
-// A rejoin, like a restore, a recovery and an import, starts the record of generations again.
+// A rejoin, like a restore and a recovery, starts the record of generations again.
 func TestRetiredLogIsNotForgotten(t *testing.T) {
 	d := founded(t)
 	must.NoError(t, d.SetGenerations(chain.State{Current: zero, Next: &one, Highest: 1}))

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/cluster/chain"
@@ -217,4 +218,18 @@ func (d *Dir) checkRecovered() error {
 		return unusable(d.Path, err)
 	}
 	return fmt.Errorf("data directory %s is in the middle of a recovery: run quorate consensus recover again to finish it", d.Path)
+}
+
+// moveAside renames a directory, if it exists, and returns its new name.
+func moveAside(path string) (string, error) {
+	to := asideName(path)
+	err := os.Rename(path, to)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return to, err
+}
+
+func asideName(path string) string {
+	return path + ".before-" + strconv.FormatInt(time.Now().UnixNano(), 10)
 }

@@ -76,15 +76,25 @@ func OpenForRestore(path string, id Identity, readOnly bool) (*Restore, error) {
 }
 
 func (r *Restore) restorable() error {
-	from, err := r.importsFrom()
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-	case err != nil:
+	if err := r.checkOwner(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
-	case from != r.id.Backend:
-		return fmt.Errorf("data directory %s belongs to backend %q, but consensus/backend is %q: restore the previous value, or change backends with quorate consensus import", r.Path, from, r.id.Backend)
 	}
 	return cmp.Or(checkMovable(r.CurrentLogDir()), r.checkRecovered())
+}
+
+func (r *Restore) checkOwner() error {
+	found, err := readProperties(filepath.Join(r.Path, metaFile))
+	if err != nil {
+		return fmt.Errorf("data directory %s has no owner: %w", r.Path, err)
+	}
+	recorded := cmp.Or(found[backendKey], "unknown")
+	if err := r.belongs(Identity{ClusterID: r.id.ClusterID, NodeID: r.id.NodeID, Backend: recorded}); err != nil {
+		return err
+	}
+	if recorded != r.id.Backend {
+		return fmt.Errorf("data directory %s belongs to backend %q, but consensus/backend is %q: restore the previous value", r.Path, recorded, r.id.Backend)
+	}
+	return nil
 }
 
 // NewLogDir makes an empty directory for the new log. No switch may be pending.
@@ -171,6 +181,9 @@ func (r *Restore) Commit(s Switch) error {
 		return unusable(r.Path, err)
 	}
 	if err := r.forgetDefinitions(s); err != nil {
+		return unusable(r.Path, err)
+	}
+	if err := r.forgetImports(); err != nil {
 		return unusable(r.Path, err)
 	}
 	if err := r.adoptCopy(); err != nil {

@@ -57,20 +57,3 @@ func TestLatestLogThatHasTakenOver(t *testing.T) {
 		}
 	}
 }
-
-func TestImportWaitsForTheEndOfASwitch(t *testing.T) {
-	logs := datadir.Generations{State: chain.State{Current: chain.Generation{Number: 1}, Previous: &chain.Generation{}, Highest: 1}}
-	for _, tt := range []struct {
-		name    string
-		export  metadata.Switch
-		refused bool
-	}{
-		{"from before the switch", metadata.Switch{}, true},
-		{"from its last step", metadata.Switch{Generation: 1, Highest: 1, Step: metadata.Begun}, true},
-		{"from after it", metadata.Switch{Generation: 1, Highest: 1}, false},
-	} {
-		if err := refuseSwitch(1, logs, tt.export); (err != nil) != tt.refused {
-			t.Errorf("an export %s: got %v", tt.name, err)
-		}
-	}
-}

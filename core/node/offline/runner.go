@@ -1,8 +1,8 @@
-// Package offline works on the metadata log of a stopped node: it exports the log, imports it into another backend,
-// recovers it after the loss of a majority, and restores a backup.
+// Package offline works on the metadata log of a stopped node: it exports the log, recovers it after the loss of
+// a majority, and restores it, also on another backend.
 //
-// The backend and the generation of a node's log come from its data directory, while an import and a restore take
-// their target from the config file. A new log is always generation 0.
+// The backend and the generation of a node's log come from its data directory, while a restore takes
+// its target from the config file. A new log is always generation 0.
 //
 // No operation deletes the former log. Package restoreplan decides what a restore changes, and core/node/datadir switches
 // between logs safely. The package prints nothing: it returns reports and errors.

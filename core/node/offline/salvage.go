@@ -104,7 +104,7 @@ func (n stopped) identifySurvivor(dir string) (_ int32, observes bool, err error
 	if err != nil {
 		return 0, false, err
 	}
-	if logs.Highest == 0 && n.logs.Highest == 0 && id.Backend != n.cfg.Consensus.Backend { // only one of them took part in an import
+	if logs.Highest == 0 && n.logs.Highest == 0 && id.Backend != n.cfg.Consensus.Backend { // only one of them changed backends while it was stopped
 		return 0, false, fmt.Errorf("%s belongs to backend %s, not to backend %s: it cannot be used", dir, id.Backend, n.cfg.Consensus.Backend)
 	}
 	ours, err := datadir.IncarnationOf(n.cfg.Node.DataDir, "")

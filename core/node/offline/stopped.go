@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/identity"
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
@@ -93,19 +92,6 @@ func (n stopped) applied() (identity.Applied, error) {
 		return identity.Applied{}, err
 	}
 	return identity.AppliedIn(n.cfg.Node.DataDir, local)
-}
-
-// refuseSwitch returns an error if a node stopped while its metadata was in two logs. The node records the end of a
-// switch a moment after the cluster does, so known, the state in an export, may show that it has ended.
-func refuseSwitch(id int32, logs datadir.Generations, known metadata.Switch) error {
-	switch {
-	case known.Step == metadata.NoSwitch && known.Generation == logs.Current.Number && known.Highest >= logs.Highest:
-	case logs.Next != nil:
-		return switchError(id, logs.Current.Backend, logs.Next.Backend)
-	case logs.Previous != nil:
-		return switchError(id, logs.Previous.Backend, logs.Current.Backend)
-	}
-	return nil
 }
 
 func switchError(id int32, from, to string) error {

@@ -26,13 +26,3 @@ func TestFailedAttempts(t *testing.T) {
 		}
 	}
 }
-
-func TestAnImportUsesNoGenerationAgain(t *testing.T) {
-	img := imageOf(t, metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel})
-	for used, want := range map[uint64]uint64{0: 0, 1: 1000, 999: 1000, 1000: 2000, 1004: 2000} {
-		replayed := imageOf(t, img.SkippingGenerations(used).Records()...)
-		if got := replayed.Switch; got.Highest != want || got.Generation != 0 || got.FailedAttempts() != 0 {
-			t.Errorf("after generation %d: got %+v, want the highest number %d", used, got, want)
-		}
-	}
-}
