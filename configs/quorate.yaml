@@ -262,6 +262,7 @@ kafka:
   transaction.state.log.segment.bytes: 104857600 # Size of the segments of __transaction_state.
   transaction.max.timeout.ms: 900000 # Longest transaction.timeout.ms that a producer may ask for. A transaction that is open for longer than its timeout is aborted.
   transactional.id.expiration.ms: 604800000 # How long an idle transactional id is kept.
+  transaction.forgotten.check.interval.ms: 4000 # How often a leader looks for open transactions that no coordinator knows. It aborts one within two intervals.
   socket.request.max.bytes: 104857600 # Maximum size of a request.
   queued.max.request.bytes: 67108864 # Memory for requests in progress and for fetch responses. When it is used up, sockets are not read. Requests and responses above 1 MiB each get a separate budget of half this size. -1, Kafka's default, stands for 67108864.
   max.connections: 10000 # Maximum number of open client connections, capped at what ulimit -n leaves after log.max.open.files and a reserve; 0: use that cap.

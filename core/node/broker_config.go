@@ -165,6 +165,7 @@ func applyKafka(c *broker.Config, k metadata.BrokerConfig) {
 
 	c.Txn.MaxTimeout = millis("transaction.max.timeout.ms")
 	c.Txn.IDExpiration = millis("transactional.id.expiration.ms")
+	c.Txn.SweepInterval = millis("transaction.forgotten.check.interval.ms")
 	c.API.Transactions = api.InternalTopic{
 		Partitions:        int32(k.Int64("transaction.state.log.num.partitions")),
 		ReplicationFactor: int16(k.Int64("transaction.state.log.replication.factor")),

@@ -18,7 +18,8 @@ import (
 func TestTxnCommands(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	server := quoratetest.Start(t, quoratetest.Config{}).Addrs()[0]
+	leftToOperator := map[string]string{"transaction.forgotten.check.interval.ms": "3600000"}
+	server := quoratetest.Start(t, quoratetest.Config{Settings: leftToOperator}).Addrs()[0]
 	client, err := kgo.NewClient(kgo.SeedBrokers(server))
 	if err != nil {
 		t.Fatal(err)

@@ -438,6 +438,10 @@ var Brokers = slices.Concat([]Setting{
 		Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", valid: atLeast(1),
 		Doc: "How long an idle transactional id is kept.",
 	},
+	{
+		Name: "transaction.forgotten.check.interval.ms", Type: Int, Default: "4000", valid: atLeast(100),
+		Doc: "How often a leader looks for open transactions that no coordinator knows. It aborts one within two intervals.",
+	},
 
 	{
 		Name: "socket.request.max.bytes", Type: Int, Default: "104857600", valid: within{1 << 20, 1 << 30},

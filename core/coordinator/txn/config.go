@@ -29,8 +29,8 @@ type Config struct {
 	EndWait time.Duration
 	// RequestTimeout bounds a request to another broker. Default 10 s.
 	RequestTimeout time.Duration
-	// SweepInterval is the time between two searches for forgotten transactions. One is aborted within two intervals,
-	// which must be less than the 10 s after which Kafka Streams expects a timeout. Default 4 s.
+	// SweepInterval is the time between two searches for forgotten transactions. One is aborted within two intervals
+	// [transaction.forgotten.check.interval.ms]. Default 4 s, because Kafka Streams expects a timeout after 10 s.
 	SweepInterval time.Duration
 	// Shard configures the underlying coordinator runtime.
 	Shard coordinator.Config
