@@ -207,8 +207,8 @@ func (a *auditor) auditMigration(before, after *metadata.Image) {
 // stepsOfUpgrade returns stepMigrate for the entry that raises the level.
 func stepsOfUpgrade(data []byte) []string {
 	raises := func(rec metadata.Record) bool {
-		_, ok := rec.(metadata.FeatureLevelRecord)
-		return ok
+		r, ok := rec.(metadata.FeatureLevelRecord)
+		return ok && r.Level >= metadata.LowestServedLevel // the old entry names a lower one
 	}
 	if slices.ContainsFunc(metadataRecordsOf(data), raises) {
 		return []string{stepMigrate}
