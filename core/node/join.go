@@ -133,8 +133,8 @@ func (p *participant) keepCommitted() {
 	stored, err := datadir.TopicBackendsOf(p.dir.Path)
 	if len(stored) > 0 {
 		logs := &backend.TopicLogs{DataDir: p.dir.Path, BuiltIn: p.backends.BuiltIn, Log: p.log}
-		logs.RunAlone(context.Background(), p.config()) // not even a stop may skip this
-		err = ReplayTopicLogs(p.config(), false, logs)
+		logs.RunAlone(context.Background(), p.config())   // not even a stop may skip this
+		_, err = ReplayTopicLogs(p.config(), false, logs) // it logs what it sets aside
 	}
 	if err != nil {
 		p.log.Warn("cannot complete the partitions from the backends' logs; their last records may be missing", "error", err)

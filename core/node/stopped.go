@@ -40,6 +40,6 @@ func ClusterTLS(cfg configs.Config) (server, client *tls.Config, err error) {
 
 // ReplayTopicLogs completes a stopped node's partitions from its commit log and from its backends' logs for topics. The caller
 // has locked the data directory.
-func ReplayTopicLogs(cfg configs.Config, unsafeTruncate bool, logs *backend.TopicLogs) error {
-	return replica.ReplayLoglets(stoppedReplicas(cfg, unsafeTruncate), logs.Log, logs.Read, logs.Images...)
+func ReplayTopicLogs(cfg configs.Config, unsafeTruncate bool, logs *backend.TopicLogs) ([]replica.Replaced, error) {
+	return replica.ReplayLoglets(stoppedReplicas(cfg, unsafeTruncate), logs.Log, replica.Replay{Read: logs.Read, Images: logs.Images})
 }

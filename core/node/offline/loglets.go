@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/replica"
 )
 
 // isLater reports whether a comes after b. Positions start again in a log that replaces another, but broker
@@ -57,18 +58,18 @@ func (o Runner) topicLogs(dataDir string, images ...*metadata.Image) *backend.To
 
 // keepCommitted completes a node's partitions before a recovery sets aside its backends' logs. The operator has agreed
 // to do without a number of them.
-func (o Runner) keepCommitted(ctx context.Context, cfg configs.Config, img *metadata.Image, agreed int) error {
+func (o Runner) keepCommitted(ctx context.Context, cfg configs.Config, img *metadata.Image, agreed int) ([]replica.Replaced, error) {
 	if stored, err := datadir.TopicBackendsOf(cfg.Node.DataDir); err != nil || len(stored) == 0 {
-		return err
+		return nil, err
 	}
 	logs := o.topicLogs(cfg.Node.DataDir, img)
 	logs.RunAlone(ctx, cfg)
-	err := node.ReplayTopicLogs(cfg, false, logs)
+	replaced, err := node.ReplayTopicLogs(cfg, false, logs)
 	if err == nil && len(logs.Unread) > agreed {
 		err = errors.New(strings.Join(logs.Unread, "; "))
 	}
 	if err != nil {
-		return fmt.Errorf("complete the partitions from the backends' logs: %w; the metadata was not changed; to recover without their last records, move consensus/*%s out of the data directory", err, datadir.TopicsMark)
+		return nil, fmt.Errorf("complete the partitions from the backends' logs: %w; the metadata was not changed; to recover without their last records, move consensus/*%s out of the data directory", err, datadir.TopicsMark)
 	}
-	return nil
+	return replaced, nil
 }

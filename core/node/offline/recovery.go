@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -41,6 +42,7 @@ type Recovered struct {
 	Resumed   bool
 	Inventory string // a summary of the metadata
 	FormerLog string // the directory in which it is kept
+	Replaced  []replica.Replaced
 }
 
 // Run recovers the node, or finishes an interrupted recovery. It returns nil if Confirm declines.
@@ -104,10 +106,16 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	if err != nil {
 		return nil, err
 	}
-	if err := r.keepCommitted(ctx, cfg, best.image, len(unread[cfg.Node.ID])); err != nil {
+	replaced, err := r.keepCommitted(ctx, cfg, best.image, len(unread[cfg.Node.ID]))
+	if err != nil {
 		return nil, err
 	}
-	return r.recover(ctx, cfg, dir, img)
+	done, err := r.recover(ctx, cfg, dir, img)
+	if err != nil {
+		return nil, err
+	}
+	done.Replaced = replaced
+	return done, nil
 }
 
 // withRestoreAdvice adds the way out to the failure to read a log.

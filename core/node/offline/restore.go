@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -109,6 +110,7 @@ type restoration struct {
 	present     present
 
 	unreadTopics []string // see backend.TopicLogs.Unread
+	replaced     []replica.Replaced
 }
 
 func (r *restoration) run(ctx context.Context) (*RestoreReport, error) {
@@ -313,7 +315,7 @@ func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meetin
 			stop := logs.RunWithPeers(ctx, r.file, r.dir.Dir, r.Timeout/4, r.backendLog())
 			defer stop()
 		}
-		if err := node.ReplayTopicLogs(r.cfg, r.UnsafeTruncate, logs); err != nil {
+		if r.replaced, err = node.ReplayTopicLogs(r.cfg, r.UnsafeTruncate, logs); err != nil {
 			return nil, err
 		}
 		r.unreadTopics = logs.Unread

@@ -3,6 +3,9 @@ package replica
 import (
 	"errors"
 	"fmt"
+
+	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/log"
 )
 
 // errCommitted is returned for a removal that would lose committed records.
@@ -156,4 +159,22 @@ func (d *discarder) deleteBefore(offset int64) error {
 // removed earlier records in favor of those being truncated.
 func (d *discarder) cannotEndAt(offset int64) bool {
 	return offset < d.replica.log.Start() || d.replica.log.Gaps()
+}
+
+// stoppedDiscarder is the discarder of a log whose broker does not run. Only a stale checkpoint says what was committed,
+// so it doubts every record.
+type stoppedDiscarder struct {
+	log    *log.Log
+	origin aside.Origin
+	aside  *aside.Store
+}
+
+// cut sets the records from an offset on aside, and then removes them. It returns the entry's name, or "" if compaction has
+// left no record there. The offset must not be below the checkpointed high watermark.
+func (d stoppedDiscarder) cut(from int64, doubt string) (entry string, err error) {
+	entry, err = d.aside.SaveRange(d.origin, d.log, from, d.log.End(), doubt)
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", errNotAside, err)
+	}
+	return entry, d.log.Truncate(from)
 }

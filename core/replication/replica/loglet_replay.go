@@ -8,39 +8,75 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/storage/aside"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 )
 
-// ReplayLoglets is like [logdir.ReplayCommitLog], and then also writes what read passes to its sink. It skips a
+// Replay describes what [ReplayLoglets] writes.
+type Replay struct {
+	// Read passes the batches in the backends' logs to a sink.
+	Read func(logdir.Sink) error
+	// Images name the partitions; see [logdir.Copies].
+	Images []*metadata.Image
+}
+
+// Replaced describes records that a replay has set aside, because a backend's log has others at their offsets.
+type Replaced struct {
+	Partition string `json:"partition"`
+	From      int64  `json:"from"`
+	End       int64  `json:"end"`
+	Entry     string `json:"entry"` // see package aside
+}
+
+// ReplayLoglets is like [logdir.ReplayCommitLog], and then also writes the batches in the backends' logs. It skips a
 // partition that is damaged, or that the batches do not continue. It may be repeated, and the loglets can still run
 // afterwards.
-func ReplayLoglets(cfg Config, logger *slog.Logger, read func(logdir.Sink) error, images ...*metadata.Image) error {
-	if err := logdir.ReplayCommitLog(cfg.DirConfig(), logger, images...); err != nil {
-		return err
+func ReplayLoglets(cfg Config, logger *slog.Logger, replay Replay) ([]Replaced, error) {
+	if err := logdir.ReplayCommitLog(cfg.DirConfig(), logger, replay.Images...); err != nil {
+		return nil, err
 	}
-	copies, err := logdir.Copies(cfg.DataDir, images...)
+	copies, err := logdir.Copies(cfg.DataDir, replay.Images...)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	cfg.Log.Sync = log.SyncElsewhere // Close syncs
-	r := logletReplay{cfg: cfg, log: logger, files: filecache.New(cfg.maxOpenFiles()), copies: logdir.InUse(copies), open: map[*logdir.Copy]*log.Log{}}
-	err = read(r.write)
-	for _, l := range r.open {
-		err = errors.Join(err, l.Close())
+	r := logletReplay{stoppedLogs: newStoppedLogs(cfg, logger), copies: logdir.InUse(copies), open: map[*logdir.Copy]stoppedDiscarder{}}
+	err = replay.Read(r.write)
+	for _, d := range r.open {
+		err = errors.Join(err, d.log.Close())
 	}
 	if err != nil || len(r.open) == 0 {
-		return err
+		return r.replaced, err
 	}
-	return logdir.ReplayCommitLog(cfg.DirConfig(), logger, images...) // to forget where the logs ended before
+	return r.replaced, logdir.ReplayCommitLog(cfg.DirConfig(), logger, replay.Images...) // to forget where the logs ended before
+}
+
+// stoppedLogs opens the logs of a broker that does not run.
+type stoppedLogs struct {
+	cfg   Config
+	log   *slog.Logger
+	files *filecache.Cache
+	aside *aside.Store
+}
+
+func newStoppedLogs(cfg Config, logger *slog.Logger) stoppedLogs {
+	cfg.Log.Sync = log.SyncElsewhere // Close syncs
+	return stoppedLogs{cfg: cfg, log: logger, files: filecache.New(cfg.maxOpenFiles()), aside: aside.New(disk.OS{}, cfg.DataDir, logger)}
+}
+
+// openLog returns the discarder of a copy, whose log the caller must close.
+func (s stoppedLogs) openLog(c *logdir.Copy) (stoppedDiscarder, error) {
+	l, err := log.Open(filepath.Join(s.cfg.DataDir, c.Dir), s.cfg.Log, s.log, log.WithTopicID(c.TopicID), log.WithFiles(s.files))
+	origin := aside.Origin{Topic: c.Topic, TopicID: c.TopicID, Partition: c.Partition}
+	return stoppedDiscarder{log: l, origin: origin, aside: s.aside}, err
 }
 
 type logletReplay struct {
-	cfg    Config
-	log    *slog.Logger
-	files  *filecache.Cache
-	copies map[logdir.PartitionID]*logdir.Copy
-	open   map[*logdir.Copy]*log.Log
+	stoppedLogs
+	copies   map[logdir.PartitionID]*logdir.Copy
+	open     map[*logdir.Copy]stoppedDiscarder
+	replaced []Replaced
 }
 
 func (r *logletReplay) write(topic metadata.UUID, partition int32, batches []byte) error {
@@ -49,23 +85,35 @@ func (r *logletReplay) write(topic metadata.UUID, partition int32, batches []byt
 	if c == nil {
 		return nil
 	}
-	if r.open[c] == nil {
-		l, err := log.Open(filepath.Join(r.cfg.DataDir, c.Dir), r.cfg.Log, r.log, log.WithTopicID(topic), log.WithFiles(r.files))
+	if _, ok := r.open[c]; !ok {
+		d, err := r.openLog(c)
 		if _, damaged := errors.AsType[*log.CorruptError](err); damaged {
 			r.skip(key, err)
 			return nil
 		} else if err != nil {
 			return err
 		}
-		r.open[c] = l
+		r.open[c] = d
 	}
-	switch err := salvage(r.open[c], batches, min(c.Committed, c.End), func(int64) {}); {
-	case errors.Is(err, log.ErrFailed):
+	committed := min(c.Committed, c.End)
+	err := salvage(r.open[c].log, batches, committed, func(from int64) error { return r.cut(c, from) })
+	switch {
+	case errors.Is(err, log.ErrFailed), errors.Is(err, errNotAside):
 		return fmt.Errorf("write to %s: %w", c.Name(), err)
 	case err != nil && !errors.Is(err, errSuperseded): // the batches of a later loglet may still fit
 		r.skip(key, err)
 	}
 	return nil
+}
+
+func (r *logletReplay) cut(c *logdir.Copy, from int64) error {
+	d := r.open[c]
+	end := d.log.End()
+	entry, err := d.cut(from, "the backend's log had other records at these offsets")
+	if entry != "" {
+		r.replaced = append(r.replaced, Replaced{Partition: c.Name(), From: from, End: end, Entry: entry})
+	}
+	return err
 }
 
 func (r *logletReplay) skip(key logdir.PartitionID, why error) {

@@ -9,13 +9,18 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// errSuperseded means that a log has continued without the batches that a backend has for it.
-var errSuperseded = errors.New("the log has other records than the backend's")
+var (
+	// errSuperseded means that a log has continued without the batches that a backend has for it.
+	errSuperseded = errors.New("the log has other records than the backend's")
+	// errOtherHistory means that a backend has continued without records that a log must keep. None of its later batches
+	// belongs in that log, even if their offsets fit.
+	errOtherHistory = errors.New("the backend's log has another history of the partition")
+)
 
 // Salvage implements loglet.Partition.
 func (c carried) Salvage(batches []byte) error {
-	return c.attached(func(r *onLoglet) error {
-		return salvage(r.log, batches, r.highWatermark.Load(), r.chores.Truncated)
+	return c.removing(func(r *onLoglet) error {
+		return salvage(r.log, batches, r.highWatermark.Load(), r.removeTail)
 	})
 }
 
@@ -32,23 +37,24 @@ func (c carried) Copy() election.Copy {
 }
 
 // salvage makes l hold batches from a backend's log, which may not be committed. They replace records of an earlier
-// epoch: their leader had every committed record before it appended. cutting is called before such a cut.
-func salvage(l *log.Log, batches []byte, committed int64, cutting func(to int64)) error {
-	for len(batches) > 0 {
-		b, rest, err := record.Next(batches)
+// epoch from committed on, because their leader had every committed record before it appended. That does not hold for a
+// store that has gone back, so cut must remove those records through a discarder.
+func salvage(l *log.Log, batches []byte, committed int64, cut func(from int64) error) error {
+	for b, err := range record.Split(batches) {
 		if err != nil {
 			return err
 		}
-		batches = rest
-		switch base := b.BaseOffset(); {
+		base := b.BaseOffset()
+		switch {
 		case base >= l.End():
-		case base < l.Start() || l.EpochAt(base) == b.LeaderEpoch():
+		case base < l.Start() || holds(l, b):
 			continue
-		case base < committed || l.EpochAt(l.End()-1) >= b.LeaderEpoch():
+		case l.EpochAt(l.End()-1) > b.LeaderEpoch():
 			return fmt.Errorf("offset %d: %w", base, errSuperseded)
+		case base < committed || l.EpochAt(l.End()-1) == b.LeaderEpoch():
+			return fmt.Errorf("offset %d: %w", base, errOtherHistory)
 		default:
-			cutting(base)
-			if err := l.Truncate(base); err != nil {
+			if err := cut(base); err != nil {
 				return err
 			}
 		}
@@ -57,6 +63,20 @@ func salvage(l *log.Log, batches []byte, committed int64, cutting func(to int64)
 		}
 	}
 	return nil
+}
+
+// holds reports whether l has b. A store that has lost the start of a term repeats its leader epoch, so the epoch alone
+// does not show that.
+func holds(l *log.Log, b record.Batch) bool {
+	base := b.BaseOffset()
+	if l.EpochAt(base) != b.LeaderEpoch() {
+		return false
+	}
+	own, err := l.Read(base, base+1, 1, true)
+	if err != nil || len(own) == 0 { // damage is left to a repair, and compaction may have removed the batch
+		return true
+	}
+	return !log.FingerprintOf(own).Differs(log.FingerprintOf(b))
 }
 
 func appendSalvaged(l *log.Log, b record.Batch) error {

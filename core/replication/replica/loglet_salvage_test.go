@@ -18,7 +18,8 @@ func TestSalvagedRecordsAreAnUncommittedTail(t *testing.T) {
 			batches []byte
 			want    error
 		}{
-			"over committed records": {leaderBatch(0, 3, "!"), errSuperseded},
+			"over committed records": {leaderBatch(0, 3, "!"), errOtherHistory},
+			"in a repeated epoch":    {leaderBatch(4, 2, "!"), errOtherHistory},
 			"over a later epoch":     {leaderBatch(3, 1, "!"), errSuperseded},
 			"after a later epoch":    {leaderBatch(5, 1, "!"), errSuperseded},
 			"after a gap":            {leaderBatch(6, 2, "!"), loglet.ErrIncomplete},
