@@ -43,3 +43,13 @@ func ClusterTLS(cfg configs.Config) (server, client *tls.Config, err error) {
 func ReplayTopicLogs(cfg configs.Config, unsafeTruncate bool, logs *backend.TopicLogs) ([]replica.Replaced, error) {
 	return replica.ReplayLoglets(stoppedReplicas(cfg, unsafeTruncate), logs.Log, replica.Replay{Read: logs.Read, Images: logs.Images})
 }
+
+// PartitionHistories is [logdir.Histories] for a stopped node.
+func PartitionHistories(cfg configs.Config, log *slog.Logger, images ...*metadata.Image) ([]logdir.Copy, error) {
+	return logdir.Histories(stoppedReplicas(cfg, false).DirConfig(), log, images...)
+}
+
+// RepeatDeletions is [replica.RepeatDeletions] for a stopped node whose data directory the caller has locked.
+func RepeatDeletions(cfg configs.Config, log *slog.Logger, deletions []logdir.Deletion, images ...*metadata.Image) error {
+	return replica.RepeatDeletions(stoppedReplicas(cfg, false), log, deletions, images...)
+}

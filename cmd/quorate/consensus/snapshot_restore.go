@@ -18,6 +18,7 @@ func newSnapshotRestore() *cobra.Command {
 	n := nodeFlags{quiet: true}
 	var f offline.Restore
 	var out output.Flag
+	var history int32
 	cmd := &cobra.Command{
 		Use:   "restore --config FILE [--file BACKUP]",
 		Short: "Give a stopped cluster a new metadata log, from a file or from the nodes' own copies",
@@ -37,6 +38,9 @@ Records are not rolled back. The nodes compare their disks, and each partition i
 replica that has all its records. Brokers, replica assignments and the feature level stay as
 they are.
 
+If the nodes have two histories, the restore keeps the one that most nodes had, or that the
+cluster has continued, and sets the other aside. If it cannot tell, it asks for --history.
+
 Nothing is deleted. The present metadata log, and the partitions that the restored metadata
 does not know, are set aside in the data directory. If the command is interrupted, run it
 again on every node.
@@ -55,6 +59,7 @@ node knows.`,
 	cmd.Flags().BoolVar(&f.DryRun, "dry-run", false, "only show what would change")
 	cmd.Flags().StringSliceVar(&f.Keep, "keep", nil, "`topics`, by name or id, to keep as they are, or to bring back if they were set aside")
 	cmd.Flags().Int32SliceVar(&f.Without, "without", nil, "`ids` of nodes that are permanently lost, and do not take part")
+	cmd.Flags().Int32Var(&history, "history", 0, "`id` of the node whose history to keep, if the nodes have two")
 	cmd.Flags().BoolVar(&f.UnsafeTruncate, "unsafe-truncate", false, "continue if the commit log is lost or damaged; records that only it had are lost")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if f.File == "" && cmd.Flags().Changed("file") { // such as an unset variable in a script
@@ -66,6 +71,9 @@ node knows.`,
 		}
 		if slices.Contains(f.Without, cfg.Node.ID) {
 			return cli.Usagef("--without names node %d, which is this node", cfg.Node.ID)
+		}
+		if cmd.Flags().Changed("history") {
+			f.History = &history
 		}
 		f.Runner = n.runner
 		if f.DryRun && !cmd.Flags().Changed("timeout") {

@@ -78,7 +78,11 @@ func (i *Image) MovedOff(broker int32) (partitions map[string][]int32, complete 
 			partitions[topic.Name] = append(partitions[topic.Name], t.Partition)
 		}
 	}
-	return partitions, i.FeatureLevel >= tombstoneLevel && (i.tombstones == nil || i.tombstones.length < keptTombstones)
+	return partitions, i.hasAllTombstones()
+}
+
+func (i *Image) hasAllTombstones() bool {
+	return i.FeatureLevel >= tombstoneLevel && (i.tombstones == nil || i.tombstones.length < keptTombstones)
 }
 
 // TopicDeleted reports whether a topic is known to have been deleted. It searches the tombstones, newest first.

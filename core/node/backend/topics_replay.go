@@ -33,6 +33,8 @@ type TopicLogs struct {
 	Log    *slog.Logger
 	// Copy, if set, returns a copy of a backend's directory, which is then read in its place.
 	Copy func(dir string) (string, error)
+	// Filter, if set, wraps the sink of Read.
+	Filter func(logdir.Sink) logdir.Sink
 	// Patience, if set, is how long an external backend may deliver nothing. The rest of its logs then count as unread.
 	Patience time.Duration
 	// external reads the logs of a backend that is not built in. RunAlone or RunWithPeers sets it.
@@ -54,6 +56,9 @@ func (t *TopicLogs) Read(sink logdir.Sink) error {
 	backends, err := datadir.TopicBackendsOf(t.DataDir)
 	if err != nil {
 		return err
+	}
+	if t.Filter != nil {
+		sink = t.Filter(sink)
 	}
 	var all []storedLoglet
 	for _, name := range backends {

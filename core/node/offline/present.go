@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/divergence"
+	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/metacopy"
 	"github.com/quorate/quorate/core/node/restoreplan"
@@ -24,8 +25,9 @@ type present struct {
 	backend  string    // of the log that was read, which during a switch may not be the recorded one
 	copied   time.Time // zero unless the image comes from the copy
 
-	applied uint64 // the last index that the node is known to have applied
-	halted  bool   // the log has been stopped, because its replicas differ
+	changed time.Time // when the copy was written, if there is one
+	applied identity.Applied
+	halted  bool // the log has been stopped, because its replicas differ
 
 	logErr, copyErr error // why each cannot be used
 }
@@ -60,7 +62,7 @@ func (r *restoration) readPresent(ctx context.Context) (present, error) {
 	if err != nil {
 		return p, err
 	}
-	p.applied = applied.Index
+	p.applied, p.changed = applied, kept.Written
 	p.halted, err = isHalted(r.dir.Path, p.image)
 	return p, cmp.Or(ctx.Err(), err)
 }

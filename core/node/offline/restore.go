@@ -19,7 +19,6 @@ import (
 	"github.com/quorate/quorate/core/node/metacopy"
 	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/restoreplan"
-	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/phrase"
 )
@@ -30,6 +29,7 @@ type Restore struct {
 	File           string   // the metadata to put back; if it is empty, the newest that the nodes have
 	Keep           []string // topics, by name or id, that stay as they are
 	Without        []int32  // nodes that are permanently lost
+	History        *int32   // the node whose history is kept if there are two; nil leaves the choice to the restore
 	DryRun         bool
 	UnsafeTruncate bool // continue if the commit log is lost or damaged
 }
@@ -81,7 +81,7 @@ func (r *restoration) explain(err error) error {
 		return fmt.Errorf("%w; nothing was changed: stop every node and run this on all of them at the same time, or, for nodes that are permanently lost, pass --without %s",
 			err, phrase.IDs(slices.Concat(r.Without, absent.Nodes)))
 	}
-	if everyNodeFinds(err) {
+	if everyNodeFinds(err) && len(r.replaced) == 0 {
 		return refused(fmt.Errorf("%w; nothing was changed", err))
 	}
 	return fmt.Errorf("%w; the metadata was not changed", err)
@@ -89,7 +89,7 @@ func (r *restoration) explain(err error) error {
 
 // everyNodeFinds reports whether all nodes arrive at an error by themselves, so that none has to be told.
 func everyNodeFinds(err error) bool {
-	return errors.Is(err, restoreplan.ErrDisagree) || errors.Is(err, restoreplan.ErrNeedsFile)
+	return errors.Is(err, restoreplan.ErrDisagree) || errors.Is(err, restoreplan.ErrNeedsFile) || errors.Is(err, restoreplan.ErrTwoHistories)
 }
 
 // unknownNodesWait is how long a restore waits for nodes that neither the file nor the config names, if
@@ -183,11 +183,20 @@ func (r *restoration) address() string {
 	return r.cfg.Cluster.Advertise
 }
 
+// options identifies what must be the same on all nodes.
+func (r *restoration) options() string {
+	history := "any"
+	if r.History != nil {
+		history = fmt.Sprint(*r.History)
+	}
+	return fmt.Sprintf("%x %q %v %s", r.sum, r.Keep, r.Without, history)
+}
+
 func (r *restoration) meet() (*restoreplan.Meeting, error) {
 	c := restoreplan.MeetingConfig{
 		Self: restoreplan.Hello{
 			Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, Address: r.address(), DryRun: r.DryRun,
-			Options:     fmt.Sprintf("%x %q %v", r.sum, r.Keep, r.Without),
+			Options:     r.options(),
 			Incarnation: r.incarnation, Log: r.present.position, Nodes: restoreplan.NodesOf(r.saved, r.present.image),
 		},
 		Without: r.Without, Timeout: r.Timeout, Linger: r.Linger, Grace: unknownNodesWait,
@@ -211,17 +220,21 @@ func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting
 	if err := r.resume(ctx, nodes); err != nil {
 		return nil, err
 	}
-	if r.File == "" {
-		// An observer has no metadata of its own, and needs the others' to replay its logs.
-		if r.saved, err = r.newestOfAll(ctx, meeting); err != nil {
-			return nil, err
-		}
-	}
-	surveys, err := r.surveyAll(ctx, meeting)
+	compared, err := r.compare(ctx, meeting)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: surveys, Keep: r.Keep})
+	if r.File == "" {
+		// An observer has no metadata of its own, and needs the others' to replay its logs.
+		if r.saved, err = compared.Newest(); err != nil {
+			return nil, err
+		}
+	}
+	surveys, err := r.surveyAll(ctx, meeting, compared)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: surveys, Keep: r.Keep, History: r.History})
 	if err != nil {
 		return nil, err
 	}
@@ -232,9 +245,9 @@ func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting
 	return report, r.apply(ctx, meeting, plan, report)
 }
 
-// newestOfAll returns the most recent metadata that any node has.
-func (r *restoration) newestOfAll(ctx context.Context, meeting *restoreplan.Meeting) (*metadata.Image, error) {
-	own, err := r.surveyMetadata()
+// compare looks at all disks before any backend's log is replayed, because that log may have another history than they do.
+func (r *restoration) compare(ctx context.Context, meeting *restoreplan.Meeting) (*restoreplan.Comparison, error) {
+	own, err := r.survey()
 	if err != nil {
 		return nil, err
 	}
@@ -242,7 +255,7 @@ func (r *restoration) newestOfAll(ctx context.Context, meeting *restoreplan.Meet
 	if err != nil {
 		return nil, err
 	}
-	return restoreplan.Newest(all)
+	return restoreplan.Compare(all, r.History)
 }
 
 // alone makes a dry run with what this node knows.
@@ -255,7 +268,11 @@ func (r *restoration) alone(absent *restoreplan.AbsentError) (*RestoreReport, er
 		return nil, fmt.Errorf("node %d has no metadata of its own: %w", own.Node, absent)
 	}
 	if r.File == "" {
-		if r.saved, err = restoreplan.Newest([]restoreplan.Survey{own}); err != nil {
+		compared, err := restoreplan.Compare([]restoreplan.Survey{own}, nil)
+		if err != nil {
+			return nil, err
+		}
+		if r.saved, err = compared.Newest(); err != nil {
 			return nil, err
 		}
 	}
@@ -301,9 +318,14 @@ const minPluginPatience = 30 * time.Second
 
 // surveyAll returns the surveys of all nodes. A real run first completes the partitions from the commit log and from
 // the backends' logs for topics.
-func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meeting) ([]restoreplan.Survey, error) {
+func (r *restoration) surveyAll(ctx context.Context, meeting *restoreplan.Meeting, compared *restoreplan.Comparison) ([]restoreplan.Survey, error) {
 	if !r.DryRun {
 		logs := r.topicLogs(r.dir.Path, r.images()...)
+		filter, err := compared.ReplayFilter(r.cfg.Node.ID)
+		if err != nil {
+			return nil, err
+		}
+		logs.Filter = filter
 		logs.Patience = minPluginPatience + r.Timeout/4
 		moved, err := identity.HasMoved(r.dir.Path, r.cfg.Cluster.Advertise)
 		if err != nil {
@@ -341,7 +363,7 @@ func (r *restoration) survey() (restoreplan.Survey, error) {
 	if err != nil {
 		return s, err
 	}
-	s.Copies, err = logdir.Copies(r.dir.Path, r.images()...)
+	s.Copies, err = node.PartitionHistories(r.cfg, r.Log, r.images()...)
 	return s, err
 }
 
@@ -350,7 +372,8 @@ func (r *restoration) surveyMetadata() (restoreplan.Survey, error) {
 	p := r.present
 	s := restoreplan.Survey{
 		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise, Clock: time.Now(),
-		Log: p.position, Copied: p.copied, Incarnation: r.incarnation, Applied: p.applied, Stopped: p.halted,
+		Log: p.position, Copied: p.copied, Changed: p.changed, Stopped: p.halted,
+		Incarnation: r.incarnation, Applied: p.applied.Index, AppliedTerm: p.applied.Term,
 		Backend: p.backend, Generation: r.logs.Current.Number, Observer: r.replica.Observes(), Role: r.cfg.Consensus.Role,
 	}
 	if r.file.NamesBackend() { // the default changes no backend, as in a switch

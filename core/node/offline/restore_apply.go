@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/datadir"
 	"github.com/quorate/quorate/core/node/metacopy"
@@ -40,13 +41,18 @@ func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, p
 	}
 	if plan.Present != nil {
 		report.FormerMetadata = kept + ".export"
-		file, err := outfile.Prepare(report.FormerMetadata, outfile.Secret, nil)
-		if err == nil {
-			err = metafile.WriteExport(ctx, file, plan.Present)
-		}
-		if err != nil {
+		if err := saveExport(ctx, report.FormerMetadata, plan.Present); err != nil {
 			return fmt.Errorf("save the present metadata: %w", err)
 		}
+	}
+	if plan.HasOtherHistory(r.cfg.Node.ID) { // the node's copy is about to be replaced
+		report.OtherMetadata = kept + ".other.export"
+		if err := saveExport(ctx, report.OtherMetadata, r.present.image); err != nil {
+			return fmt.Errorf("save the metadata of the other history: %w", err)
+		}
+	}
+	if err := node.RepeatDeletions(r.cfg, r.Log, plan.Deletions(r.cfg.Node.ID), r.images()...); err != nil {
+		return err
 	}
 	if err := r.stageCopy(plan, s); err != nil {
 		return fmt.Errorf("save a copy of the restored metadata: %w", err)
@@ -62,6 +68,14 @@ func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, p
 	}
 	report.Incarnation = s.Incarnation
 	return r.dir.Commit(s)
+}
+
+func saveExport(ctx context.Context, path string, img *metadata.Image) error {
+	file, err := outfile.Prepare(path, outfile.Secret, nil)
+	if err != nil {
+		return err
+	}
+	return metafile.WriteExport(ctx, file, img)
 }
 
 // stageCopy prepares a member's copy of the restored metadata.

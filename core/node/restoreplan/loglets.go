@@ -32,10 +32,7 @@ func ChooseHistories(img *metadata.Image, copies map[int32][]logdir.Copy) (*meta
 			continue
 		}
 		p := img.Partition(id.topic, id.partition)
-		rec := metadata.PartitionChangeRecord{
-			TopicID: id.topic, Partition: id.partition, Leader: new(metadata.NoLeader), ELR: &metadata.Eligible{},
-			MinLeaderEpoch: p.LeaderEpoch + 1, Unclean: true, // followers need an unused epoch before it
-		}
+		rec := uncleanElection(id, p)
 		if at := slices.IndexFunc(own, func(c nodeCopy) bool { return slices.Contains(p.ISR, c.node) }); at >= 0 {
 			rec.ISR = []int32{own[at].node}
 		}
@@ -44,6 +41,25 @@ func ChooseHistories(img *metadata.Image, copies map[int32][]logdir.Copy) (*meta
 		}
 	}
 	return d.Snapshot(), nil
+}
+
+// withUncleanElections lets the ISRs of partitions lead whatever their other replicas know to be committed. Those then set
+// aside what they truncate. img must be ahead of the logs.
+func withUncleanElections(img *metadata.Image, ids []partitionID) (*metadata.Image, error) {
+	d := metadata.NewDelta(img)
+	for _, id := range ids {
+		if err := d.Replay(uncleanElection(id, img.Partition(id.topic, id.partition))); err != nil {
+			return nil, err
+		}
+	}
+	return d.Snapshot(), nil
+}
+
+func uncleanElection(id partitionID, p *metadata.Partition) metadata.PartitionChangeRecord {
+	return metadata.PartitionChangeRecord{
+		TopicID: id.topic, Partition: id.partition, Leader: new(metadata.NoLeader), ELR: &metadata.Eligible{},
+		MinLeaderEpoch: p.LeaderEpoch + 1, Unclean: true, // followers need an unused epoch before it
+	}
 }
 
 // PreferComplete lets only the most complete copies of each partition lead, because img may be older than they are. If no
@@ -109,7 +125,7 @@ func replicasIn(img *metadata.Image, copies map[int32][]logdir.Copy) map[partiti
 		for _, c := range copies[node] {
 			if p := img.Partition(c.TopicID, c.Partition); p != nil && !c.Aside && slices.Contains(p.Replicas, node) {
 				id := partitionID{c.TopicID, c.Partition}
-				own[id] = append(own[id], nodeCopy{node, c})
+				own[id] = append(own[id], nodeCopy{node: node, Copy: c})
 			}
 		}
 	}

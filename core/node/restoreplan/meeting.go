@@ -80,7 +80,7 @@ const (
 	Built
 	Prepared
 	failed // not a stage: the sender has aborted
-	// Compared precedes Surveyed in a restore without a file. The numbers are sent to other nodes, so it stays last.
+	// Compared precedes Surveyed. The numbers are sent to other nodes, so it stays last.
 	Compared
 )
 
@@ -271,7 +271,7 @@ func (m *Meeting) recordHello(h Hello) error {
 	case slices.Contains(m.cfg.Without, h.Node):
 		m.fail(fmt.Errorf("%w: node %d takes part, but --without names it", ErrDisagree, h.Node))
 	case h.Options != self.Options:
-		m.fail(fmt.Errorf("%w: node %d was given another file, backend, --keep or --without than node %d", ErrDisagree, h.Node, self.Node))
+		m.fail(fmt.Errorf("%w: node %d was given another file, backend, --keep, --history or --without than node %d", ErrDisagree, h.Node, self.Node))
 	}
 	m.met[h.Node] = h
 	return nil

@@ -46,16 +46,19 @@ func TestMembers(t *testing.T) {
 }
 
 func TestBackendOfTheNewLog(t *testing.T) {
+	content := copyAt(t, 1, 1, 1).Metadata
 	for name, surveys := range map[string][]Survey{
-		"a later generation, despite a lower term": {{Backend: "old", Log: &Position{Term: 9}}, {Backend: "new", Log: &Position{Generation: 1, Term: 3}}},
+		"a later generation, despite a lower term": {{Backend: "old", Log: &Position{Term: 9}, Metadata: content}, {Backend: "new", Log: &Position{Generation: 1, Term: 3}, Metadata: content}},
 		"no log can be read":                       {{Replica: 1, Backend: "old"}, {Replica: 2, Backend: "new", Generation: 1}},
 		"data counts, not a config file":           {{Backend: "old"}, {Replica: 2, Backend: "new"}, {Replica: 3, Backend: "old", Observer: true}},
 	} {
-		if got, err := backendOf(surveys); got != "new" || err != nil {
+		kept, err := chooseHistory(surveys, nil)
+		must.NoError(t, err)
+		if got, err := backendOf(kept, surveys); got != "new" || err != nil {
 			t.Errorf("%s: got %q, %v", name, got, err)
 		}
 	}
-	if _, err := backendOf([]Survey{{Backend: "one"}, {Backend: "other"}}); !errors.Is(err, ErrDisagree) {
+	if _, err := backendOf(history{}, []Survey{{Backend: "one"}, {Backend: "other"}}); !errors.Is(err, ErrDisagree) {
 		t.Errorf("empty disks with different backends: got %v", err)
 	}
 }

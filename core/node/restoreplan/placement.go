@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
-	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/logdir"
 )
 
@@ -19,6 +19,20 @@ type partitionID struct {
 type nodeCopy struct {
 	node int32
 	logdir.Copy
+	incarnation string // of the node
+	excluded    bool   // the node has followed a history that is set aside
+}
+
+func copiesIn(surveys []Survey, kept history) map[partitionID][]nodeCopy {
+	copies := map[partitionID][]nodeCopy{}
+	for _, s := range surveys {
+		excluded := kept.excludes(s)
+		for _, c := range s.Copies {
+			id := partitionID{c.TopicID, c.Partition}
+			copies[id] = append(copies[id], nodeCopy{node: s.Node, Copy: c, incarnation: s.Incarnation, excluded: excluded})
+		}
+	}
+	return copies
 }
 
 // location identifies a copy.
@@ -34,13 +48,20 @@ func compareLogs(a, b nodeCopy) int {
 
 // place assigns a partition to the nodes that have its records, and puts the complete copies into its ISR. The partition
 // is on no loglet, and has no leader until one of those replicas has started.
-func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
+func (p *Plan) place(t topic, n int32) (metadata.PartitionRecord, error) {
 	saved, present := p.in.File.Partition(t.id, n), p.present().Partition(t.id, n)
 	base := cmp.Or(present, saved, &metadata.Partition{})
-	copies := candidates(p.copies[partitionID{t.id, n}], base.Replicas)
-	isr := complete(copies, present)
-	replicas := p.replicas(base.Replicas, copies, isr, present != nil)
-	isr = slices.DeleteFunc(isr, func(id int32) bool { return !slices.Contains(replicas, id) })
+	id := partitionID{t.id, n}
+	contest := p.contestOf(id, base.Replicas)
+	// Offsets and transactions refer to the records of other topics, so they must all come from the history that those keep.
+	contest.frozen = p.split && settings.IsInternalTopic(t.name)
+	v, err := contest.decide()
+	if err != nil {
+		return metadata.PartitionRecord{}, err
+	}
+	copies := slices.DeleteFunc(slices.Clone(contest.copies), v.setsAside)
+	replicas := p.replicas(base.Replicas, copies, v.isr, present != nil)
+	isr := slices.DeleteFunc(slices.Clone(v.isr), func(id int32) bool { return !slices.Contains(replicas, id) })
 	for _, c := range copies {
 		if slices.Contains(replicas, c.node) {
 			p.used[location{c.node, c.Dir}] = true
@@ -49,8 +70,16 @@ func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
 	name := fmt.Sprintf("%s-%d", t.name, n)
 	absent := slices.DeleteFunc(slices.Clone(replicas), p.takesPart)
 	deleted, birth := p.Present != nil && present == nil, base.Birth
+	behind := len(copies) > 0 && (mayBeBehind(contest.copies, present, absent) || contest.mayHaveLostLeader())
+	if behind || len(v.losers) > 0 {
+		p.unclean = append(p.unclean, id)
+	}
+	p.noteLosers(name, isr, v.losers)
+	if !p.isTiered(t, n) { // its logs start where their uploads end, and the metadata records its deletions
+		p.noteDeletions(copies, isr, v.start)
+	}
 	switch {
-	case len(copies) > 0 && (mayBeBehind(copies, present, absent) || p.mayHaveLostLeader(present, copies)):
+	case behind:
 		p.notes.behind = append(p.notes.behind, name)
 	case len(copies) > 0:
 	case len(absent) == len(replicas) || len(absent) > 0 && !deleted:
@@ -74,7 +103,43 @@ func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
 	if slices.Equal(replicas, base.Replicas) {
 		rec.Adding, rec.Removing = base.Adding, base.Removing
 	}
-	return rec
+	return rec, nil
+}
+
+func (v verdict) setsAside(c nodeCopy) bool {
+	return slices.ContainsFunc(v.losers, func(l loser) bool { return l.whole && l.node == c.node })
+}
+
+// isSplit reports whether any partition loses records of a history that is set aside.
+func (p *Plan) isSplit() bool {
+	for t := range p.present().Topics() {
+		for n, part := range t.Partitions {
+			v, _ := p.contestOf(partitionID{t.ID, int32(n)}, part.Replicas).decide() // place reports the error
+			if slices.ContainsFunc(v.losers, func(l loser) bool { return l.excluded }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (p *Plan) noteLosers(name string, isr []int32, losers []loser) {
+	for _, l := range losers {
+		p.diverged = append(p.diverged, Divergence{Partition: name, Kept: isr, Node: l.node, From: l.from, End: l.End})
+	}
+}
+
+func (p *Plan) isTiered(t topic, n int32) bool {
+	return t.config[settings.RemoteStorage] == "true" || p.present().Tier(t.id, n) != nil || p.in.File.Tier(t.id, n) != nil
+}
+
+// noteDeletions finds the copies that would serve deleted records if they led. A follower adopts its leader's start.
+func (p *Plan) noteDeletions(copies []nodeCopy, isr []int32, start int64) {
+	for _, c := range copies {
+		if c.Own && c.Start < start && slices.Contains(isr, c.node) {
+			p.deletions[c.node] = append(p.deletions[c.node], logdir.Deletion{Copy: c.Copy, Before: start})
+		}
+	}
 }
 
 // mayBeBehind reports whether all copies may lack some acknowledged records. A node with an empty disk counts as lost,
@@ -91,12 +156,8 @@ func mayBeBehind(copies []nodeCopy, present *metadata.Partition, absent []int32)
 
 // mayHaveLostLeader reports whether a partition on a plugin lacks a copy. If the plugin has failed, its log cannot
 // complete the other copies, and only the last leader is sure to have every acknowledged record.
-func (p *Plan) mayHaveLostLeader(present *metadata.Partition, copies []nodeCopy) bool {
-	if present == nil || !present.OnLoglet() {
-		return false
-	}
-	l, ok := p.present().Loglet(present.Slot.Loglet)
-	return ok && !configs.IsBuiltIn(l.Backend) && len(copies) < len(present.Replicas)
+func (t contest) mayHaveLostLeader() bool {
+	return t.onPlugin && len(t.copies) < len(t.present.Replicas)
 }
 
 // candidates returns at most one copy per node, the furthest first. Copies that were set aside or put
@@ -116,16 +177,27 @@ func candidates(all []nodeCopy, replicas []int32) []nodeCopy {
 }
 
 // complete returns the nodes whose copies have every acknowledged record. present may be nil or stale.
-func complete(copies []nodeCopy, present *metadata.Partition) []int32 {
+func complete(copies []nodeCopy, present *metadata.Partition) (isr []int32) {
+	if len(copies) == 0 {
+		return nil
+	}
+	best := mostComplete(copies, present)
+	for _, c := range copies {
+		if compareLogs(c, best) == 0 {
+			isr = append(isr, c.node)
+		}
+	}
+	return isr
+}
+
+// mostComplete returns the best of the copies of one history, of which there must be one.
+func mostComplete(copies []nodeCopy, present *metadata.Partition) nodeCopy {
 	var start, committed int64
 	for _, c := range copies {
 		start, committed = max(start, min(c.Start, c.End)), max(committed, min(c.Committed, c.End))
 	}
 	// Retention may have left the best copy without records, and so without an epoch.
 	copies = slices.DeleteFunc(slices.Clone(copies), func(c nodeCopy) bool { return c.End < start })
-	if len(copies) == 0 {
-		return nil
-	}
 	best := copies[0]
 	// Prefer an emptied copy that has seen the latest epoch: the records beyond its end come from a deposed leader.
 	if latest := slices.MaxFunc(copies, func(a, b nodeCopy) int { return cmp.Compare(a.MaxEpoch, b.MaxEpoch) }); latest.LastEpoch < 0 && latest.End > 0 && latest.End >= committed && latest.End < best.End {
@@ -140,13 +212,7 @@ func complete(copies []nodeCopy, present *metadata.Partition) []int32 {
 			best = copies[at]
 		}
 	}
-	var isr []int32
-	for _, c := range copies {
-		if compareLogs(c, best) == 0 {
-			isr = append(isr, c.node)
-		}
-	}
-	return isr
+	return best
 }
 
 // replicas adjusts an assignment to the copies and to the brokers that exist. If current is set, the

@@ -53,7 +53,7 @@ func own(node, epoch int32, end int64, changes ...func(*logdir.Copy)) nodeCopy {
 	for _, change := range changes {
 		change(&c)
 	}
-	return nodeCopy{node, c}
+	return nodeCopy{node: node, Copy: c}
 }
 
 func aside(c *logdir.Copy)     { c.Dir, c.Aside, c.Own = c.Name()+".x-stray", true, false }

@@ -22,6 +22,10 @@ type Report struct {
 	Changes  []Change `json:"changes"`
 	// Source describes the present metadata, which takes the place of a file if none was given. It is nil unless Compared.
 	Source *Source `json:"present_metadata,omitempty"`
+	// Others lists the histories of the metadata that are set aside.
+	Others []OtherHistory `json:"other_histories"`
+	// Diverged lists the records of other histories that are set aside, on all nodes.
+	Diverged []Divergence `json:"diverged_records"`
 
 	// Backend runs the new log, and FormerBackend ran the old one.
 	Backend       string `json:"backend"`
@@ -52,6 +56,23 @@ type Change struct {
 	Detail string `json:"detail"`
 }
 
+// OtherHistory is a history of the metadata that some nodes have followed, and that is not kept.
+type OtherHistory struct {
+	Nodes []int32 `json:"nodes"`
+	// Differences compares it with the present metadata. Each Change is "only kept", "only set aside" or "differs".
+	Differences []Change `json:"differences"`
+}
+
+// Divergence describes a node's records that may have been acknowledged, and that a partition does not keep.
+type Divergence struct {
+	Partition string  `json:"partition"`
+	Kept      []int32 `json:"kept_nodes"` // have the history that it keeps
+	Node      int32   `json:"node"`
+	// From may be too low if the logs no longer overlap.
+	From int64 `json:"from"`
+	End  int64 `json:"end"`
+}
+
 // Directory is a partition on this node's disk.
 type Directory struct {
 	Partition string `json:"partition"`
@@ -79,8 +100,8 @@ func (p *Plan) Report(node int32) Report {
 		Absent: list(slices.DeleteFunc(slices.Sorted(maps.Keys(p.brokers)), p.takesPart)), Compared: p.Present != nil,
 		Changes: changes(p.present(), p.Image), Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
 		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
-		OnBackend: list(notes.onBackend),
-		Source:    p.Source(), Backend: p.Backend, FormerBackend: p.former, Configured: p.Configured, LeftBehind: list(p.topicsLeftBehind()),
+		OnBackend: list(notes.onBackend), Others: p.otherHistories(), Diverged: list(p.diverged),
+		Source: p.Source(), Backend: p.Backend, FormerBackend: p.former, Configured: p.Configured, LeftBehind: list(p.topicsLeftBehind()),
 	}
 	for _, s := range p.in.Surveys {
 		r.Nodes = append(r.Nodes, s.Node)
@@ -100,6 +121,28 @@ func (p *Plan) Report(node int32) Report {
 		}
 	}
 	return r
+}
+
+func (p *Plan) otherHistories() []OtherHistory {
+	words := map[string]string{"comes back": "only kept", "goes": "only set aside", "changes": "differs"}
+	all := []OtherHistory{}
+	for _, b := range p.history.others {
+		differences := changes(b.head().image, p.Present)
+		for i := range differences {
+			d := &differences[i]
+			d.Change = words[d.Change]
+			if d.Kind == "user" {
+				d.Detail = "" // it would speak of a file
+			}
+		}
+		all = append(all, OtherHistory{Nodes: b.nodes(), Differences: differences})
+	}
+	return all
+}
+
+// HasOtherHistory reports whether a node's own metadata belongs to a history that is set aside.
+func (p *Plan) HasOtherHistory(node int32) bool {
+	return slices.ContainsFunc(p.history.others, func(b branch) bool { return b.has(&node) })
 }
 
 // list never returns nil, so that JSON has an empty list instead of null.

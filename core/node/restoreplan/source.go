@@ -20,33 +20,46 @@ type Source struct {
 	Copied time.Time `json:"copied,omitzero"`
 	// Missing is the number of later entries that some node is known to have applied.
 	Missing uint64 `json:"missing_entries"`
+	// Reason says why its history was preferred. It is empty if the nodes have only one.
+	Reason string `json:"reason,omitempty"`
 }
 
-// Newest returns the most recent metadata in the surveys, for a restore that was given no file.
-func Newest(surveys []Survey) (*metadata.Image, error) {
-	for _, s := range surveys {
+// Comparison is what the nodes learn from each other before they change anything.
+type Comparison struct {
+	surveys []Survey
+	kept    history
+	chosen  *int32
+}
+
+// Compare chooses the history of the metadata. chosen is [Input.History].
+func Compare(surveys []Survey, chosen *int32) (*Comparison, error) {
+	kept, err := chooseHistory(surveys, chosen)
+	return &Comparison{surveys: surveys, kept: kept, chosen: chosen}, err
+}
+
+// Newest returns the most recent metadata of the history that is kept, for a restore that was given no file.
+func (c *Comparison) Newest() (*metadata.Image, error) {
+	for _, s := range c.surveys {
 		if s.Stopped {
 			return nil, fmt.Errorf("%w: node %d has stopped the metadata log because its replicas differ, so you must choose one node's metadata.qa; see docs/operations/stopped-log.md", ErrNeedsFile, s.Node)
 		}
 	}
-	img, err := presentOf(surveys)
-	if err == nil && img == nil {
+	if c.kept.image == nil {
 		return nil, fmt.Errorf("%w: no node that takes part has a readable metadata log or a copy of the metadata", ErrNeedsFile)
 	}
-	return img, err
+	return c.kept.image, nil
 }
 
 // Source describes Present, or is nil if that is.
 func (p *Plan) Source() *Source {
-	at := newest(p.in.Surveys, func(s Survey) *Position { return s.Log })
-	if at < 0 {
+	if p.Present == nil {
 		return nil
 	}
-	best := p.in.Surveys[at]
-	source := &Source{Node: best.Node, Index: p.Present.Index, Term: p.Present.Term, Copied: best.Copied}
+	kept := p.history
+	source := &Source{Node: kept.Node, Index: p.Present.Index, Term: p.Present.Term, Copied: kept.Copied, Reason: kept.reason}
 	for _, s := range p.in.Surveys {
-		// The indexes of another incarnation are unrelated.
-		if s.Incarnation == best.Log.Incarnation && s.Applied > source.Index {
+		// The indexes of another history are unrelated.
+		if s.Incarnation == kept.Log.Incarnation && !kept.excludes(s) && s.Applied > source.Index {
 			source.Missing = max(source.Missing, s.Applied-source.Index)
 		}
 	}

@@ -25,7 +25,9 @@ func copyAt(t *testing.T, node int32, index, applied uint64) Survey {
 func TestTheNewestCopyStandsInForAFile(t *testing.T) {
 	leftOutEarlier := Survey{Node: 4, Clock: clock, Incarnation: "former", Applied: 900}
 	surveys := []Survey{copyAt(t, 1, 10, 15), copyAt(t, 2, 12, 12), copyAt(t, 3, 11, 11), leftOutEarlier}
-	file, err := Newest(surveys)
+	compared, err := Compare(surveys, nil)
+	must.NoError(t, err)
+	file, err := compared.Newest()
 	must.NoError(t, err)
 	p, err := NewPlan(Input{File: file, Surveys: surveys})
 	must.NoError(t, err)
@@ -42,7 +44,9 @@ func TestARestoreNeedsAFile(t *testing.T) {
 		"without any metadata": {{Node: 1}, {Node: 2}},
 		"after a stop":         {copyAt(t, 1, 10, 10), stopped},
 	} {
-		if _, err := Newest(surveys); !errors.Is(err, ErrNeedsFile) {
+		compared, err := Compare(surveys, nil)
+		must.NoError(t, err)
+		if _, err := compared.Newest(); !errors.Is(err, ErrNeedsFile) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}

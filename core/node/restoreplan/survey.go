@@ -1,9 +1,7 @@
 package restoreplan
 
 import (
-	"bytes"
 	"cmp"
-	"fmt"
 	"net"
 	"strconv"
 	"time"
@@ -26,9 +24,11 @@ type Survey struct {
 	Log      *Position
 	Metadata []byte
 	Copied   time.Time `json:",omitzero"`
-	// Applied is the last index that the node is known to have applied in Incarnation.
-	Incarnation string
-	Applied     uint64
+	// Changed is when the node last replaced its copy, wherever Metadata comes from. It is zero if there is no copy.
+	Changed time.Time `json:",omitzero"`
+	// Applied and AppliedTerm identify the last entry that the node is known to have applied in Incarnation.
+	Incarnation          string
+	Applied, AppliedTerm uint64
 	// Stopped reports that the node has stopped the metadata log, because the replicas differ.
 	Stopped bool
 
@@ -49,7 +49,8 @@ type Position struct {
 	BrokerEpoch int64
 }
 
-// newest returns the index of the item with the most recent log, or -1 if none has a log.
+// newest returns the index of the item with the most recent log, or -1 if none has a log. That order holds only within one
+// history; see chooseHistory.
 func newest[T any](items []T, logOf func(T) *Position) int {
 	best := func(better func(a, b *Position) bool) int {
 		at := -1
@@ -68,19 +69,6 @@ func newest[T any](items []T, logOf func(T) *Position) int {
 	return best(func(a, b *Position) bool {
 		return a.Incarnation == current && (b.Incarnation != current || cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) > 0)
 	})
-}
-
-// presentOf returns the most recent metadata in the surveys, or nil.
-func presentOf(surveys []Survey) (*metadata.Image, error) {
-	at := newest(surveys, func(s Survey) *Position { return s.Log })
-	if at < 0 {
-		return nil, nil
-	}
-	img, err := metadata.ReadSnapshot(bytes.NewReader(surveys[at].Metadata))
-	if err != nil {
-		return nil, fmt.Errorf("read the metadata of node %d: %w", surveys[at].Node, err)
-	}
-	return img, nil
 }
 
 // brokersOf returns the cluster's brokers. Membership is not rolled back, so a registration in the file counts only if it

@@ -101,14 +101,18 @@ func (p *Plan) kept(name string, id metadata.UUID) topic {
 	return t
 }
 
-func (p *Plan) topicRecords(t topic) []metadata.Record {
+func (p *Plan) topicRecords(t topic) ([]metadata.Record, error) {
 	records := []metadata.Record{metadata.TopicRecord{Name: t.name, ID: t.id}}
 	for n := range int32(t.partitions) {
-		records = append(records, p.place(t, n))
+		rec, err := p.place(t, n)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, rec)
 	}
 	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: t.name}
 	for _, name := range slices.Sorted(maps.Keys(t.config)) {
 		records = append(records, metadata.ConfigRecord{Resource: resource, Name: name, Value: new(t.config[name])})
 	}
-	return records
+	return records, nil
 }

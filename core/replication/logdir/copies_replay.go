@@ -1,7 +1,9 @@
 package logdir
 
 import (
+	"fmt"
 	"log/slog"
+	"path/filepath"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -31,26 +33,48 @@ func CopiesAfterReplay(dataDir string, logger *slog.Logger, read func(Sink) erro
 	if err != nil {
 		return nil, err
 	}
-	index, onDisk := InUse(copies), map[*Copy]log.Extent{}
-	for _, c := range index {
-		onDisk[c] = c.Extent
-	}
-	err = wal.Peek(disk.OS{}, CommitConfig(dataDir, wal.CommitConfig{}), func(o wal.Owner, batches []byte) {
-		if c := index[PartitionID{o.TopicID, o.Partition}]; c != nil && batches == nil {
-			c.Extent = onDisk[c]
-		} else if c != nil {
-			c.extend(batches, true)
-		}
-	})
-	if err != nil {
-		logger.Warn("cannot read a commit log; that node's partitions may seem shorter than they are", "data_dir", dataDir, "error", err)
-	}
+	index := InUse(copies)
+	extendByCommitLog(index, CommitConfig(dataDir, wal.CommitConfig{}), logger)
 	return copies, read(func(topic metadata.UUID, partition int32, batches []byte) error {
 		if c := index[PartitionID{topic, partition}]; c != nil {
 			c.extend(batches, false)
 		}
 		return nil
 	})
+}
+
+// Histories returns what [Copies] would after [ReplayCommitLog], with the Epochs of each copy. It changes nothing.
+func Histories(cfg Config, logger *slog.Logger, images ...*metadata.Image) ([]Copy, error) {
+	copies, err := Copies(cfg.DataDir, images...)
+	if err != nil || len(copies) == 0 {
+		return nil, err
+	}
+	for i := range copies {
+		c := &copies[i]
+		if c.Epochs, err = log.ReadEpochMarks(disk.OS{}, filepath.Join(cfg.DataDir, c.Dir), c.Extent); err != nil {
+			return nil, fmt.Errorf("read the leader epochs of %s: %w", c.Dir, err)
+		}
+	}
+	extendByCommitLog(InUse(copies), cfg.Commit, logger)
+	return copies, nil
+}
+
+// extendByCommitLog counts the records that only the commit log has.
+func extendByCommitLog(index map[PartitionID]*Copy, cfg wal.CommitConfig, logger *slog.Logger) {
+	onDisk := map[*Copy]Copy{}
+	for _, c := range index {
+		onDisk[c] = *c
+	}
+	err := wal.Peek(disk.OS{}, cfg, func(o wal.Owner, batches []byte) {
+		if c := index[PartitionID{o.TopicID, o.Partition}]; c != nil && batches == nil {
+			*c = onDisk[c]
+		} else if c != nil {
+			c.extend(batches, true)
+		}
+	})
+	if err != nil {
+		logger.Warn("cannot read a commit log; that node's partitions may seem shorter than they are", "data_dir", cfg.DataDir, "error", err)
+	}
 }
 
 // extend counts the batches that would move the copy's end. gaps allows for those that a follower has copied from a
@@ -62,6 +86,7 @@ func (c *Copy) extend(batches []byte, gaps bool) {
 		}
 		if epoch := b.LeaderEpoch(); b.LastOffset() >= c.Start && (epoch > c.LastEpoch || epoch == c.LastEpoch && b.LastOffset() >= c.End) {
 			c.End, c.LastEpoch, c.MaxEpoch = b.LastOffset()+1, epoch, max(c.MaxEpoch, epoch)
+			c.Epochs = log.MarkBatch(c.Epochs, b)
 		}
 	}
 }

@@ -178,3 +178,8 @@ func (d stoppedDiscarder) cut(from int64, doubt string) (entry string, err error
 	}
 	return entry, d.log.Truncate(from)
 }
+
+// deleteBefore durably advances the log start. The caller has a recorded decision to delete the earlier records.
+func (d stoppedDiscarder) deleteBefore(offset int64) error {
+	return d.log.MoveStart(min(offset, d.log.End()))
+}

@@ -52,6 +52,29 @@ func ReplayLoglets(cfg Config, logger *slog.Logger, replay Replay) ([]Replaced, 
 	return r.replaced, logdir.ReplayCommitLog(cfg.DirConfig(), logger, replay.Images...) // to forget where the logs ended before
 }
 
+// RepeatDeletions advances the starts of a stopped broker's logs to offsets before which other replicas have deleted the
+// records. The commit log must have been replayed.
+func RepeatDeletions(cfg Config, logger *slog.Logger, deletions []logdir.Deletion, images ...*metadata.Image) error {
+	if len(deletions) == 0 {
+		return nil
+	}
+	logs := newStoppedLogs(cfg, logger)
+	for _, deletion := range deletions {
+		d, err := logs.openLog(&deletion.Copy)
+		if _, damaged := errors.AsType[*log.CorruptError](err); damaged { // it does not lead before it has been repaired
+			logger.Warn("cannot repeat a deletion of records in a damaged partition", "partition", deletion.Name(), "error", err)
+			continue
+		}
+		if err == nil {
+			err = errors.Join(d.deleteBefore(deletion.Before), d.log.Close())
+		}
+		if err != nil {
+			return fmt.Errorf("delete the records of %s before offset %d: %w", deletion.Name(), deletion.Before, err)
+		}
+	}
+	return logdir.ReplayCommitLog(cfg.DirConfig(), logger, images...) // as in ReplayLoglets
+}
+
 // stoppedLogs opens the logs of a broker that does not run.
 type stoppedLogs struct {
 	cfg   Config

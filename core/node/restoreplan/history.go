@@ -1,0 +1,274 @@
+package restoreplan
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// ErrTwoHistories is wrapped by the error that is returned when the operator must choose a history.
+var ErrTwoHistories = errors.New("the nodes have two histories")
+
+const howToChoose = "to keep one and set the other aside, run this on every node with --history and the id of a node that has it; add --dry-run first to see what differs"
+
+// The reasons for which a history of the metadata is kept.
+const (
+	byOperator = "--history has chosen it"
+	byMajority = "most nodes had it"
+	byRestore  = "the cluster has continued it since an earlier restore or recovery"
+)
+
+// epochJump is less than a restore or recovery adds to the broker epochs (metadata.Image.AheadOfLogs), and more than
+// registrations add.
+const epochJump = 1_000_000
+
+// version is one node's metadata.
+type version struct {
+	Survey
+	image *metadata.Image
+}
+
+// branch holds the versions that belong to one history. It is not empty.
+type branch []version
+
+func (b branch) head() version { return b[newest(b, func(v version) *Position { return v.Log })] }
+
+func (b branch) nodes() (ids []int32) {
+	for _, v := range b {
+		ids = append(ids, v.Node)
+	}
+	return ids
+}
+
+func (b branch) has(node *int32) bool { return node != nil && slices.Contains(b.nodes(), *node) }
+
+func (b branch) where(match func(version) bool) branch {
+	return slices.DeleteFunc(slices.Clone(b), func(v version) bool { return !match(v) })
+}
+
+func (b branch) String() string {
+	head := b.head()
+	if head.Changed.IsZero() {
+		return "nodes " + phrase.IDs(b.nodes())
+	}
+	return fmt.Sprintf("nodes %s (last changed at %s)", phrase.IDs(b.nodes()), head.Changed.Format(time.RFC3339))
+}
+
+// history is the history of the metadata that a restore keeps.
+type history struct {
+	version          // the newest; its image is nil if no node has any metadata
+	others  []branch // the histories that are set aside
+	reason  string   // why it was preferred to them
+	// firm reports that its partitions win even against later leader epochs. Otherwise it began with the latest restore, so
+	// whatever it has written has the latest epochs.
+	firm bool
+}
+
+// excludes reports whether a node has followed another history.
+func (h history) excludes(s Survey) bool {
+	if h.image == nil || s.Replica == 0 {
+		return false
+	}
+	return s.Incarnation != h.Log.Incarnation || slices.ContainsFunc(h.others, func(b branch) bool { return b.has(&s.Node) })
+}
+
+// chooseHistory finds the metadata that a restore continues. chosen is the node that the operator has named, or nil.
+func chooseHistory(surveys []Survey, chosen *int32) (history, error) {
+	incarnations, err := byIncarnation(surveys)
+	if err != nil {
+		return history{}, err
+	}
+	if chosen != nil && !slices.ContainsFunc(surveys, func(s Survey) bool { return s.Node == *chosen }) {
+		return history{}, fmt.Errorf("%w: --history names node %d, which does not take part", ErrDisagree, *chosen)
+	}
+	if len(incarnations) == 0 {
+		return history{}, nil
+	}
+	at, reason, err := chooseIncarnation(incarnations, chosen)
+	if err != nil {
+		return history{}, err
+	}
+	kept := incarnations[at]
+	h := history{version: kept.head(), others: slices.Delete(incarnations, at, at+1), reason: reason, firm: at > 0 || chosen != nil}
+	f := forkIn(kept)
+	stopped := slices.ContainsFunc(kept, func(v version) bool { return v.Stopped }) // the operator then chooses with a file
+	if f == nil || stopped {
+		return h, nil
+	}
+	winner, loser, reason, err := f.choose(quorum(kept.head().image, surveys), chosen)
+	if err != nil {
+		return history{}, err
+	}
+	if loser == nil {
+		return h, nil
+	}
+	return history{version: winner.head(), others: append(h.others, loser), reason: reason, firm: true}, nil
+}
+
+// byIncarnation returns the nodes' metadata, the latest incarnation first.
+func byIncarnation(surveys []Survey) (all []branch, _ error) {
+	var rest branch
+	for _, s := range surveys {
+		if s.Log == nil {
+			continue
+		}
+		img, err := metadata.ReadSnapshot(bytes.NewReader(s.Metadata))
+		if err != nil {
+			return nil, fmt.Errorf("read the metadata of node %d: %w", s.Node, err)
+		}
+		rest = append(rest, version{s, img})
+	}
+	for len(rest) > 0 {
+		latest := rest.head().Log.Incarnation
+		all = append(all, rest.where(func(v version) bool { return v.Log.Incarnation == latest }))
+		rest = rest.where(func(v version) bool { return v.Log.Incarnation != latest })
+	}
+	return all, nil
+}
+
+// chooseIncarnation returns the index of the incarnation to keep. That is usually the latest, to which the nodes that a
+// restore had left out now return.
+func chooseIncarnation(all []branch, chosen *int32) (at int, reason string, _ error) {
+	if len(all) == 1 {
+		return 0, "", nil
+	}
+	if at := slices.IndexFunc(all, func(b branch) bool { return b.has(chosen) }); at >= 0 {
+		return at, byOperator, nil
+	}
+	latest, img := all[0], all[0].head().image
+	// Broker epochs follow the clock only in a log that has replaced another. They do not order two foundings.
+	ordered, began := img.NextBrokerEpoch > epochJump, time.UnixMicro(img.NextBrokerEpoch)
+	for i, earlier := range all[1:] {
+		outlasted := slices.ContainsFunc(earlier, func(v version) bool { return v.Changed.After(began) })
+		switch {
+		case ordered && len(latest) > len(earlier):
+		case ordered && !hasRun(img) && len(earlier) > len(latest) && len(all) == 2:
+			return i + 1, byMajority, nil
+		case !ordered || outlasted:
+			return 0, "", fmt.Errorf("%w: %v and %v have run as separate clusters; %s", ErrTwoHistories, latest, earlier, howToChoose)
+		}
+	}
+	return 0, byRestore, nil
+}
+
+// hasRun reports whether any broker has registered since the restore that img comes from.
+func hasRun(img *metadata.Image) bool {
+	for b := range img.Brokers() {
+		if img.NextBrokerEpoch-b.Epoch < epochJump {
+			return true
+		}
+	}
+	return false
+}
+
+// quorum returns how many nodes are a majority. A broker that does not take part counts as a voter.
+func quorum(img *metadata.Image, surveys []Survey) int {
+	voters := 0
+	for b := range img.Brokers() {
+		if !slices.ContainsFunc(surveys, func(s Survey) bool { return s.Node == b.ID && s.Observer }) {
+			voters++
+		}
+	}
+	return metadata.Majority(voters)
+}
+
+// fork describes one incarnation whose log has gone back, and has been continued from there. A node that stopped before
+// that point is on neither side.
+type fork struct {
+	newer, older branch // by term and index, which order nothing across a fork
+	// proven is false if the older side may only be behind.
+	proven bool
+}
+
+// forkIn returns nil if nothing speaks against the newest version.
+func forkIn(all branch) *fork {
+	head := all.head()
+	if older := all.where(head.contradicts); len(older) > 0 {
+		newer := all.where(func(v version) bool {
+			return !head.contradicts(v) && (older.head().contradicts(v) || v.confirms(head))
+		})
+		return &fork{newer: newer, older: older, proven: true}
+	}
+	// A store that has gone back grows to its former length again, and a revoked ACL leaves no trace. It then only shows that
+	// a minority has continued alone.
+	older := all.where(func(v version) bool { return v.isCopy() && v.comparesWith(head) && !v.confirms(head) })
+	if !head.isCopy() || 2*len(older) <= len(all) || len(changes(older.head().image, head.image)) == 0 {
+		return nil
+	}
+	return &fork{newer: all.where(func(v version) bool { return v.confirms(head) }), older: older}
+}
+
+// choose returns the side to keep, and the side to set aside, which is nil if that is only behind.
+func (f *fork) choose(quorum int, chosen *int32) (winner, loser branch, reason string, _ error) {
+	switch {
+	case f.newer.has(chosen):
+		return f.newer, f.older, byOperator, nil
+	case f.older.has(chosen):
+		return f.older, f.newer, byOperator, nil
+	case !f.proven && len(f.older) < quorum: // the absent nodes may have followed the newer side
+		return f.newer, nil, "", nil
+	case !f.proven:
+		return nil, nil, "", fmt.Errorf("%w: %v have continued without %v, so each side may have changes that the other lacks; %s", ErrTwoHistories, f.newer, f.older, howToChoose)
+	case len(f.newer) >= quorum:
+		return f.newer, f.older, byMajority, nil
+	case len(f.older) >= quorum:
+		return f.older, f.newer, byMajority, nil
+	}
+	return nil, nil, "", fmt.Errorf("%w: %v and %v have different metadata, and neither is a majority; %s", ErrTwoHistories, f.newer, f.older, howToChoose)
+}
+
+// isCopy reports whether the image comes from the node's copy. Only then is all of it known to have been committed.
+func (v version) isCopy() bool { return !v.Copied.IsZero() }
+
+// comparesWith reports whether two versions count their terms and indexes in the same log.
+func (v version) comparesWith(w version) bool {
+	apart := max(v.Log.BrokerEpoch, w.Log.BrokerEpoch) - min(v.Log.BrokerEpoch, w.Log.BrokerEpoch)
+	return v.Log.Generation == w.Log.Generation && apart < epochJump
+}
+
+// confirms reports whether v has seen the term and the registrations that head ends with.
+func (v version) confirms(head version) bool {
+	hasApplied := v.AppliedTerm >= head.Log.Term && v.Applied >= head.Log.Index
+	return hasApplied || v.Log.Term >= head.Log.Term && v.Log.BrokerEpoch >= head.Log.BrokerEpoch
+}
+
+type entry struct{ term, index uint64 }
+
+// committed returns the entries that the node knows to have been committed.
+func (v version) committed() []entry {
+	entries := []entry{{v.AppliedTerm, v.Applied}}
+	if v.isCopy() {
+		entries = append(entries, entry{v.Log.Term, v.Log.Index})
+	}
+	return slices.DeleteFunc(entries, func(e entry) bool { return e.term == 0 || e.index == 0 })
+}
+
+// contradicts reports whether no single log can have led to both versions.
+func (v version) contradicts(w version) bool {
+	if v.Node == w.Node || !v.comparesWith(w) {
+		return false
+	}
+	for _, a := range v.committed() {
+		for _, b := range w.committed() {
+			if (a.term > b.term && a.index <= b.index) || (b.term > a.term && b.index <= a.index) {
+				return true
+			}
+		}
+	}
+	earlier, later := v.image, w.image
+	if earlier.Index > later.Index {
+		earlier, later = later, earlier
+	}
+	switch {
+	case !v.isCopy() || !w.isCopy() || earlier.Index == 0: // the copy that a restore leaves is from no position
+		return false
+	case earlier.Index == later.Index:
+		return earlier.Checksum != later.Checksum
+	}
+	return !later.MayFollow(earlier)
+}

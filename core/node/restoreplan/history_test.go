@@ -1,0 +1,98 @@
+package restoreplan
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/test/must"
+)
+
+// holding returns the survey of a node whose copy has img at a position.
+func holding(t *testing.T, node int32, img *metadata.Image, term, index uint64) Survey {
+	t.Helper()
+	var content bytes.Buffer
+	must.NoError(t, metadata.NewDelta(img).Image(index, term, consensus.Gate{}).WriteSnapshot(&content))
+	before := clock.Add(-time.Hour)
+	return Survey{
+		Node: node, Replica: uint64(node), Clock: clock, Copied: before, Changed: before, Metadata: content.Bytes(), Incarnation: "first",
+		Log: &Position{Incarnation: "first", Term: term, Index: index, BrokerEpoch: img.NextBrokerEpoch}, Applied: index, AppliedTerm: term,
+	}
+}
+
+// restoredOn returns the survey of a node that has been restored from img, and has then started if ran is set.
+func restoredOn(t *testing.T, node int32, img *metadata.Image, ran bool) Survey {
+	t.Helper()
+	img, err := img.AheadOfLogs(clock)
+	must.NoError(t, err)
+	d := metadata.NewDelta(img)
+	if ran {
+		must.NoError(t, d.Replay(metadata.RegisterBrokerRecord{ID: node, Epoch: img.NextBrokerEpoch, Replica: uint64(node)}))
+	}
+	s := holding(t, node, d.Snapshot(), 1, 5)
+	s.Incarnation, s.Log.Incarnation = "second", "second"
+	return s
+}
+
+func TestHistoryOfTheMetadata(t *testing.T) {
+	level := metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel}
+	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
+	dumped, withSetting := imageOf(t, level), imageOf(t, level, setting)
+	withTopic := imageOf(t, append([]metadata.Record{level}, orders(0, []int32{1}, 1)...)...)
+	majority := func(img *metadata.Image, third Survey) []Survey {
+		return []Survey{holding(t, 1, img, 2, 50), holding(t, 2, img, 2, 50), third}
+	}
+	leftOut := func(first Survey, changed time.Duration) []Survey {
+		all := []Survey{first, holding(t, 2, withSetting, 9, 90), holding(t, 3, withSetting, 9, 90)}
+		all[1].Changed = clock.Add(changed)
+		return all
+	}
+	founding := holding(t, 3, dumped, 1, 5)
+	founding.Incarnation, founding.Log.Incarnation = "other", "other"
+
+	for name, tt := range map[string]struct {
+		surveys []Survey
+		chosen  *int32
+		want    string
+	}{
+		"a node is behind":                     {surveys: majority(withTopic, holding(t, 3, dumped, 1, 40)), want: "1"},
+		"a node is ahead":                      {surveys: majority(dumped, holding(t, 3, withTopic, 2, 51)), want: "3"},
+		"a node has seen another election":     {surveys: majority(dumped, holding(t, 3, dumped, 3, 51)), want: "3"},
+		"the only other node is behind":        {surveys: majority(dumped, holding(t, 3, withTopic, 3, 60))[1:], want: "3"},
+		"a later term on a shorter log":        {surveys: majority(withSetting, holding(t, 3, dumped, 3, 45)), want: "1, not [3] with 1"},
+		"a longer log that never had a topic":  {surveys: majority(withTopic, holding(t, 3, dumped, 3, 60)), want: "1, not [3] with 1"},
+		"a longer log that lacks a setting":    {surveys: majority(withSetting, holding(t, 3, dumped, 3, 60)), want: "refused"},
+		"the operator keeps that setting":      {surveys: majority(withSetting, holding(t, 3, dumped, 3, 60)), chosen: new(int32(2)), want: "1, not [3] with 1"},
+		"the operator keeps the minority":      {surveys: majority(withSetting, holding(t, 3, dumped, 3, 45)), chosen: new(int32(3)), want: "3, not [1 2] with 1"},
+		"one node against one":                 {surveys: majority(withSetting, holding(t, 3, dumped, 3, 45))[1:], want: "refused"},
+		"the majority has continued the store": {surveys: []Survey{holding(t, 1, withTopic, 2, 50), holding(t, 2, dumped, 3, 45), holding(t, 3, dumped, 3, 46)}, want: "3, not [1] with 1"},
+		"nodes return to a restored cluster":   {surveys: leftOut(restoredOn(t, 1, dumped, true), -time.Minute), want: "1, not [2 3] with 1"},
+		"they have run beside it":              {surveys: leftOut(restoredOn(t, 1, dumped, true), time.Minute), want: "refused"},
+		"the operator keeps theirs":            {surveys: leftOut(restoredOn(t, 1, dumped, true), time.Minute), chosen: new(int32(3)), want: "2, not [1] with 1"},
+		"the restored node has never run":      {surveys: leftOut(restoredOn(t, 1, dumped, false), -time.Minute), want: "2, not [1] with 1"},
+		"two foundings":                        {surveys: majority(dumped, founding), want: "refused"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan, err := NewPlan(Input{File: dumped, Surveys: tt.surveys, History: tt.chosen})
+			got := "refused"
+			if !errors.Is(err, ErrTwoHistories) {
+				must.NoError(t, err)
+				r := plan.Report(3)
+				got = fmt.Sprint(r.Source.Node)
+				for _, other := range r.Others {
+					got += fmt.Sprintf(", not %v with %d", other.Nodes, len(other.Differences))
+				}
+				if r.Source.Missing > 0 {
+					t.Errorf("%d entries count as missing", r.Source.Missing)
+				}
+			}
+			if got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,263 @@
+package restoreplan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// kinship says how the histories of two copies relate.
+type kinship int
+
+const (
+	unknown kinship = iota // the logs have no offset in common
+	agree                  // one continues the other
+	differ
+	// clash is like differ, but both have used one leader epoch for different records. A follower cannot notice that.
+	clash
+)
+
+func (k kinship) forked() bool { return k >= differ }
+
+// compareHistories returns how two copies relate, and the offset up to which they are known to have had the same records.
+func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
+	if len(a.Epochs) == 0 || len(b.Epochs) == 0 {
+		return unknown, 0
+	}
+	parted := differ
+	for i, x := range slices.Backward(a.Epochs) {
+		j := b.markOf(x.Epoch)
+		if j < 0 {
+			continue
+		}
+		y := b.Epochs[j]
+		// A first mark may be later than the epoch's beginning.
+		beganApart := (i > 0 && x.Start > y.Start) || (j > 0 && y.Start > x.Start)
+		if beganApart || (x.Start == y.Start && x.First.Differs(y.First)) {
+			parted = clash
+			continue
+		}
+		shared = min(a.endOfMark(i), b.endOfMark(j))
+		if shared == min(a.End, b.End) && parted != clash {
+			return agree, shared
+		}
+		return parted, shared
+	}
+	if a.End > b.End {
+		a, b = b, a
+	}
+	// a may be an early part of b, unless they overlap, or its epochs are the later ones.
+	if parted == clash || a.End > b.Epochs[0].Start || a.LastEpoch > b.Epochs[0].Epoch {
+		return parted, 0
+	}
+	return unknown, 0
+}
+
+func (c nodeCopy) markOf(epoch int32) int {
+	for i, m := range c.Epochs {
+		if m.Epoch == epoch {
+			return i
+		}
+	}
+	return -1
+}
+
+func (c nodeCopy) endOfMark(i int) int64 {
+	if i+1 < len(c.Epochs) {
+		return c.Epochs[i+1].Start
+	}
+	return c.End
+}
+
+func (c nodeCopy) forksFrom(other nodeCopy) bool {
+	k, _ := compareHistories(c, other)
+	return k.forked()
+}
+
+// contest chooses among the copies of one partition.
+type contest struct {
+	copies  []nodeCopy          // see candidates
+	present *metadata.Partition // may be nil
+	kept    history
+	chosen  *int32 // the node that the operator has named
+	// onPlugin reports that the partition's log may be in a store, which can go back.
+	onPlugin bool
+	// frozen keeps the partition from taking any record of another history, even one that only continues it.
+	frozen bool
+}
+
+// verdict is the outcome of a contest.
+type verdict struct {
+	best   nodeCopy
+	isr    []int32 // the nodes whose copies equal it
+	start  int64   // the records before it were deleted
+	losers []loser
+}
+
+// loser is a copy with records that may have been acknowledged, and that the partition will not have.
+type loser struct {
+	nodeCopy
+	from int64 // the first of those records, or an earlier offset
+	// whole reports that the restore sets the directory aside, because neither a follower nor an election could tell its
+	// records from the leader's. Otherwise the replica sets them aside when it begins to follow.
+	whole bool
+}
+
+func (p *Plan) contestOf(id partitionID, replicas []int32) contest {
+	c := contest{copies: candidates(p.copies[id], replicas), present: p.present().Partition(id.topic, id.partition), kept: p.history, chosen: p.in.History}
+	c.onPlugin = isOnPlugin(p.present(), c.present)
+	return c
+}
+
+func isOnPlugin(img *metadata.Image, p *metadata.Partition) bool {
+	if p == nil || !p.OnLoglet() {
+		return false
+	}
+	l, ok := img.Loglet(p.Slot.Loglet)
+	return ok && !configs.IsBuiltIn(l.Backend)
+}
+
+// isCandidate reports whether the kept history would let a copy lead.
+func (t contest) isCandidate(c nodeCopy) bool {
+	return t.present != nil && !c.excluded && slices.Contains(t.present.Candidates(), c.node)
+}
+
+// isOutside reports whether the kept history has continued without a copy: its node has followed another, or it has missed an
+// unclean election.
+func (t contest) isOutside(c nodeCopy) bool {
+	missedElection := t.present != nil && c.LastEpoch >= 0 && c.LastEpoch < t.present.UncleanEpoch && !t.isCandidate(c)
+	return c.excluded || missedElection
+}
+
+// apart reports whether two copies may have had different leaders at the same time.
+func (t contest) apart(a, b nodeCopy) bool {
+	return t.isOutside(a) || t.isOutside(b) || a.incarnation != b.incarnation
+}
+
+func (t contest) where(match func(nodeCopy) bool) []nodeCopy {
+	return slices.DeleteFunc(slices.Clone(t.copies), func(c nodeCopy) bool { return !match(c) })
+}
+
+// decide returns an error if only the operator can choose.
+func (t contest) decide() (verdict, error) {
+	if len(t.copies) == 0 {
+		return verdict{}, nil
+	}
+	best, err := t.bestInside()
+	if err != nil {
+		return verdict{}, err
+	}
+	for _, c := range t.where(t.isOutside) {
+		if t.replaces(c, best) {
+			best = c
+		}
+	}
+	v := verdict{best: best}
+	for _, c := range t.copies {
+		k, shared := compareHistories(c, best)
+		v.start = max(v.start, t.deletedBy(c, best))
+		switch {
+		case compareLogs(c, best) == 0 && !k.forked():
+			v.isr = append(v.isr, c.node)
+		case t.loses(c, best):
+			whole := k == clash || k == agree || c.LastEpoch == best.LastEpoch
+			v.losers = append(v.losers, loser{nodeCopy: c, from: max(shared, c.Start), whole: whole})
+		}
+	}
+	return v, nil
+}
+
+// bestInside returns the best copy that the kept history has.
+func (t contest) bestInside() (nodeCopy, error) {
+	inside := t.where(func(c nodeCopy) bool { return !t.isOutside(c) })
+	if len(inside) == 0 {
+		return mostComplete(t.copies, nil), nil
+	}
+	best := mostComplete(inside, t.present)
+	for _, rival := range inside {
+		k, shared := compareHistories(rival, best)
+		// A later epoch has been elected over the earlier ones, unless its log had gone back. ChooseHistories settles the copies
+		// of a stopped loglet.
+		mayHaveGoneBack := k == clash || (k == differ && t.onPlugin)
+		if !mayHaveGoneBack || rival.Suspect || best.Suspect {
+			continue
+		}
+		ours, theirs := t.siding(best, rival), t.siding(rival, best)
+		switch {
+		case t.chosen != nil && slices.Contains(ours, *t.chosen):
+		case t.chosen != nil && slices.Contains(theirs, *t.chosen), len(theirs) >= t.quorum():
+			return rival, nil
+		case len(ours) < t.quorum() && (k == clash || rival.Committed > shared):
+			return best, fmt.Errorf("%w: nodes %s and nodes %s have different records in %s from offset %d on, and neither is a majority; %s",
+				ErrTwoHistories, phrase.IDs(ours), phrase.IDs(theirs), best.Name(), shared, howToChoose)
+		}
+	}
+	return best, nil
+}
+
+// siding returns the nodes whose copies have records of a's history that b lacks.
+func (t contest) siding(a, b nodeCopy) (nodes []int32) {
+	for _, c := range t.where(func(c nodeCopy) bool { return c.forksFrom(b) && !c.forksFrom(a) }) {
+		nodes = append(nodes, c.node)
+	}
+	return nodes
+}
+
+func (t contest) quorum() int {
+	if t.present == nil {
+		return metadata.Majority(len(t.copies))
+	}
+	return metadata.Majority(len(t.present.Replicas))
+}
+
+// replaces reports whether a copy from outside is better than the best so far.
+func (t contest) replaces(c, best nodeCopy) bool {
+	served := slices.ContainsFunc(t.copies, t.isCandidate) // otherwise the kept history has only waited for the partition
+	k, _ := compareHistories(c, best)
+	switch {
+	case t.frozen && served && c.excluded:
+		return false
+	case k.forked():
+		firm := served && (t.kept.firm || !c.excluded)
+		return !firm && c.LastEpoch > best.LastEpoch
+	case k == unknown && best.End > 0 && best.LastEpoch < 0: // it may have had other records, and deleted them
+		return c.End > best.End && best.MaxEpoch <= c.LastEpoch
+	}
+	return c.End > best.End
+}
+
+// loses reports whether c has records that best lacks, and that may have been acknowledged.
+func (t contest) loses(c, best nodeCopy) bool {
+	k, shared := compareHistories(c, best)
+	switch {
+	case c.Start >= c.End:
+		return false
+	case k == agree:
+		return t.apart(c, best) && c.End > best.End
+	case k == unknown:
+		return t.isOutside(c)
+	case t.apart(c, best):
+		return true
+	case c.Suspect || best.Suspect:
+		return false
+	}
+	// Otherwise it is the tail of a deposed leader. What a store has lost looks the same.
+	return k == clash || t.onPlugin || c.Committed > shared || len(t.siding(c, best)) > 1
+}
+
+// deletedBy returns the offset before which c shows that best's records were deleted.
+func (t contest) deletedBy(c, best nodeCopy) int64 {
+	// A crash can leave a follower empty at any offset while it starts over, but only outside the ISR.
+	inSync := t.isCandidate(c) && slices.Contains(t.present.ISR, c.node)
+	if !c.Own || (c.Start >= c.End && !inSync) {
+		return 0
+	}
+	k, shared := compareHistories(c, best)
+	if k.forked() || t.apart(c, best) { // it may have deleted other records at the same offsets
+		return min(c.Start, shared)
+	}
+	return min(c.Start, best.End)
+}

@@ -1,0 +1,196 @@
+package restoreplan
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/protocol/record"
+	"github.com/quorate/quorate/test/must"
+)
+
+// logOf returns a node's replica of orders-0. starts holds pairs of an epoch and its first offset.
+func logOf(node int32, end int64, starts ...int64) nodeCopy {
+	c := own(node, int32(starts[len(starts)-2]), end)
+	for pair := range slices.Chunk(starts, 2) {
+		c.Epochs = append(c.Epochs, log.EpochMark{Epoch: int32(pair[0]), Start: pair[1], First: 1})
+	}
+	c.Start = starts[1]
+	return c
+}
+
+func emptiedAt(node int32, end int64, maxEpoch int32) nodeCopy {
+	return own(node, -1, end, func(c *logdir.Copy) { c.Start, c.MaxEpoch = end, maxEpoch })
+}
+
+func (c nodeCopy) committedTo(offset int64) nodeCopy {
+	c.Committed = offset
+	return c
+}
+
+// byAnotherLeader gives the last epoch other records.
+func (c nodeCopy) byAnotherLeader() nodeCopy {
+	c.Epochs[len(c.Epochs)-1].First++
+	return c
+}
+
+func onPlugin() []metadata.Record { return onBackend("store", 2, 1, 2, 3) }
+
+// outcomeOf describes what a plan does with the first partition of a topic.
+func outcomeOf(plan *Plan, topic metadata.UUID, name string) string {
+	p := plan.Image.Partition(topic, 0)
+	got := fmt.Sprint(p.ISR)
+	if p.UncleanEpoch == p.LeaderEpoch {
+		got += " unclean"
+	}
+	for _, d := range plan.Report(1).Diverged {
+		if d.Partition != name {
+			continue
+		}
+		got += fmt.Sprintf(", %d loses %d-%d", d.Node, d.From, d.End)
+		if slices.ContainsFunc(plan.Report(d.Node).SetAside, func(dir Directory) bool { return dir.Partition == name }) {
+			got += " whole"
+		}
+	}
+	for node := range int32(4) {
+		for _, d := range plan.Deletions(node) {
+			got += fmt.Sprintf(", %d deletes %d", node, d.Before)
+		}
+	}
+	return got
+}
+
+// afterRestoreOfFirst returns surveys in which node 1 has run alone since a restore, and the others return.
+func afterRestoreOfFirst(t *testing.T, present *metadata.Image, copies ...nodeCopy) []Survey {
+	t.Helper()
+	surveys := surveysOf(t, []int32{1, 2, 3}, present, copies...)
+	surveys[0].Incarnation, surveys[0].Log.Incarnation = "second", "second"
+	return surveys
+}
+
+func TestReturningReplicas(t *testing.T) {
+	const restored = 1000 // the first leader epoch after the restore
+	returned := logOf(2, 60, 0, 0, 1, 10)
+	for name, tt := range map[string]struct {
+		running, returned nodeCopy
+		want              string
+	}{
+		"the cluster has written less":         {logOf(1, 30, 0, 0, restored, 10), returned.committedTo(60), "[1] unclean, 2 loses 10-60"},
+		"it has written more, after a kill":    {logOf(1, 210, 0, 0, restored, 10), returned, "[1] unclean, 2 loses 10-60"},
+		"it has written nothing":               {logOf(1, 10, 0, 0), returned, "[2]"},
+		"it has only a deposed leader's tail":  {logOf(1, 12, 0, 0), returned, "[2] unclean, 1 loses 10-12"},
+		"it has deleted what it has written":   {emptiedAt(1, 30, restored), returned, "[1] unclean, 2 loses 0-60"},
+		"its log starts after the other":       {logOf(1, 210, restored, 100), returned, "[1] unclean, 2 loses 0-60"},
+		"the other log starts after its own":   {logOf(1, 30, 0, 0, restored, 10), logOf(2, 60, 1, 50), "[1] unclean, 2 loses 50-60"},
+		"the replica was only behind":          {logOf(1, 30, 0, 0, restored, 10), logOf(2, 8, 0, 0), "[1]"},
+		"it has deleted records that both had": {logOf(1, 10, 0, 5), returned, "[2], 2 deletes 5"},
+		"the other history has deleted some":   {logOf(1, 30, 0, 0, restored, 10), logOf(2, 60, 0, 20), "[1] unclean, 2 loses 20-60, 1 deletes 10"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			present := imageOf(t, orders(restored+1, []int32{1, 2}, 1)...)
+			plan, err := NewPlan(Input{File: present, Surveys: afterRestoreOfFirst(t, present, tt.running, tt.returned)})
+			must.NoError(t, err)
+			if got := outcomeOf(plan, ordersID, "orders-0"); got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+// The offsets that groups have committed in the other history would skip records of the one that is kept.
+func TestInternalTopicsFollowTheKeptHistory(t *testing.T) {
+	const name = "__consumer_offsets"
+	ofOffsets := func(c nodeCopy) nodeCopy {
+		c.Topic, c.TopicID, c.Dir = name, otherID, name+"-0"
+		return c
+	}
+	both, first := []int32{1, 2}, []int32{1}
+	present := imageOf(t, append(orders(1000, both, 1), oneTopic(name, otherID, 1000, both, first)...)...)
+	for want, running := range map[string]nodeCopy{"[1] unclean, 2 loses 3-4 whole": logOf(1, 30, 0, 0, 1000, 10), "[2]": logOf(1, 10, 0, 0)} {
+		surveys := afterRestoreOfFirst(t, present, running, logOf(2, 60, 0, 0), ofOffsets(logOf(1, 3, 0, 0)), ofOffsets(logOf(2, 4, 0, 0)))
+		plan, err := NewPlan(Input{File: present, Surveys: surveys})
+		must.NoError(t, err)
+		if got := outcomeOf(plan, otherID, name+"-0"); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestReplicasOfOneIncarnation(t *testing.T) {
+	all := []int32{1, 2, 3}
+	inSync := orders(2, all, all...)
+	elected := append(orders(2, all, 1), metadata.PartitionChangeRecord{TopicID: ordersID, Unclean: true})
+	old, later := func(node int32) nodeCopy { return logOf(node, 51, 0, 0) }, logOf(3, 2, 0, 0, 1, 1)
+	for name, tt := range map[string]struct {
+		present []metadata.Record
+		copies  []nodeCopy
+		chosen  *int32
+		want    string
+	}{
+		"a deposed leader's tail":            {inSync, []nodeCopy{old(1), later}, nil, "[3]"},
+		"a later leader has lost records":    {inSync, []nodeCopy{old(1).committedTo(51), later}, nil, "[3] unclean, 1 loses 1-51"},
+		"a store has gone back":              {onPlugin(), []nodeCopy{old(1), old(2), later}, nil, "[1 2] unclean, 3 loses 1-2"},
+		"and has repeated an epoch":          {onPlugin(), []nodeCopy{old(1).byAnotherLeader(), old(2), old(3)}, nil, "[2 3] unclean, 1 loses 0-51 whole"},
+		"the majority has continued it":      {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 1-51"},
+		"neither side is a majority":         {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later}, nil, "refused"},
+		"the operator chooses a side":        {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later.committedTo(2)}, new(int32(1)), "[1] unclean, 3 loses 1-2"},
+		"a replica has missed an election":   {elected, []nodeCopy{emptiedAt(1, 30, 2), old(2).committedTo(51)}, nil, "[1] unclean, 2 loses 0-51"},
+		"a replica has missed a deletion":    {inSync, []nodeCopy{old(1), logOf(2, 51, 0, 40)}, nil, "[1 2], 1 deletes 40"},
+		"and has the longest log":            {inSync, []nodeCopy{logOf(1, 55, 0, 0), emptiedAt(2, 51, 0)}, nil, "[1], 1 deletes 51"},
+		"a follower was about to start over": {orders(2, all, 1), []nodeCopy{old(1), emptiedAt(2, 40, 0)}, nil, "[1]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			present := imageOf(t, tt.present...)
+			plan, err := NewPlan(Input{File: present, Surveys: surveysOf(t, all, present, tt.copies...), History: tt.chosen})
+			got := "refused"
+			if !errors.Is(err, ErrTwoHistories) {
+				must.NoError(t, err)
+				got = outcomeOf(plan, ordersID, "orders-0")
+			} else if !strings.Contains(err.Error(), "orders-0") {
+				t.Errorf("the refusal does not name the partition: %v", err)
+			}
+			if got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+// The store has epoch 1 from offset 1 on, where node 1 has epoch 0.
+func TestAStoreMayNotSpreadAnotherHistory(t *testing.T) {
+	present := imageOf(t, onPlugin()...)
+	first, short, later := logOf(1, 51, 0, 0), logOf(2, 1, 0, 0), logOf(3, 2, 0, 0, 1, 1)
+	for name, tt := range map[string]struct {
+		copies []nodeCopy
+		chosen *int32
+		want   string // the nodes that take the store's records
+	}{
+		"a majority has the records":     {[]nodeCopy{first, logOf(2, 40, 0, 0)}, nil, "3"},
+		"the kept history has them":      {[]nodeCopy{first, short, later}, new(int32(1)), "3"},
+		"they may be a deposed leader's": {[]nodeCopy{first, short, later}, nil, "123"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			compared, err := Compare(surveysOf(t, []int32{1, 2, 3}, present, tt.copies...), tt.chosen)
+			must.NoError(t, err)
+			got := ""
+			for node := int32(1); node <= 3; node++ {
+				filter, err := compared.ReplayFilter(node)
+				must.NoError(t, err)
+				taken := 0
+				sink := filter(func(metadata.UUID, int32, []byte) error { taken++; return nil })
+				must.NoError(t, sink(ordersID, 0, record.NewPlaceholder(1, 49, 1)), sink(ordersID, 0, record.NewPlaceholder(51, 0, 1)))
+				if taken > 0 {
+					got += fmt.Sprint(node)
+				}
+			}
+			if got != tt.want {
+				t.Errorf("the nodes %s take its records, want %s", got, tt.want)
+			}
+		})
+	}
+}

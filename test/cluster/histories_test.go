@@ -1,0 +1,176 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/lab"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/storage/disk"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/test/must"
+)
+
+// startForHistories starts a cluster in which one node can acknowledge, and no checkpoint shows what a killed node had committed.
+// Every node has the ten records that it returns, in orders and in idle.
+func startForHistories(ctx context.Context, t *testing.T) (_ tally, common []string) {
+	t.Helper()
+	settings := map[string]any{"min.insync.replicas": 1, "replica.high.watermark.checkpoint.interval.ms": 3_600_000}
+	c := tally{start(t, lab.Options{Backend: backends[0], Nodes: 3, Kafka: settings}), t, map[string]int{}}
+	for _, topic := range []string{"orders", "idle"} {
+		c.create(ctx, topic, lab.ISR, c.Nodes()...)
+		common = c.writeValues(ctx, topic, "common", 10)
+	}
+	must.NoError(t, c.AwaitSameLogs(ctx, "orders", "idle"))
+	return c, common
+}
+
+// writeValues writes numbered records to a topic, and returns their values.
+func (c tally) writeValues(ctx context.Context, topic, prefix string, count int) (values []string) {
+	c.t.Helper()
+	client, err := lab.Client(c.live()...)
+	must.NoError(c.t, err)
+	defer client.Close()
+	defer context.AfterFunc(ctx, client.Close)() // an idempotent producer does not give up by itself
+	var records []*kgo.Record
+	for n := range count {
+		values = append(values, fmt.Sprint(prefix, n))
+		records = append(records, &kgo.Record{Topic: topic, Value: []byte(values[n])})
+	}
+	must.NoError(c.t, client.ProduceSync(ctx, records...).FirstErr())
+	return values
+}
+
+// wantValues waits until all nodes are in sync, and expects a topic to serve exactly these values.
+func (c tally) wantValues(ctx context.Context, topic string, want ...[]string) {
+	c.t.Helper()
+	must.NoError(c.t, c.Node(1).AwaitTopic(ctx, topic, 3))
+	must.NoError(c.t, lab.Await(ctx, "the records of "+topic, func(ctx context.Context) (bool, string) {
+		ctx, cancel := context.WithTimeout(ctx, lab.Slack*time.Second)
+		defer cancel()
+		records, err := lab.ReadPartition(ctx, c.live(), topic, 0)
+		var got []string
+		for _, r := range records {
+			got = append(got, string(r.Value))
+		}
+		return err == nil && slices.Equal(got, slices.Concat(want...)), fmt.Sprint(got, err)
+	}))
+}
+
+// wantValuesAside expects a node to have set aside exactly these values of a topic.
+func (c tally) wantValuesAside(ctx context.Context, n *lab.Node, topic string, want []string) {
+	c.t.Helper()
+	var got []string
+	for _, e := range c.asideOn(ctx, n) {
+		if e.Topic == topic {
+			got = append(got, strings.Fields(c.operate(ctx, "aside", "read", e.Name, "--node", fmt.Sprint(n.ID)))...)
+		}
+	}
+	if !slices.Equal(got, want) {
+		c.t.Errorf("node %d has set aside %q of %s, want %q", n.ID, got, topic, want)
+	}
+}
+
+// runFirstAlone restores node 1 without the others, which must be down, and writes to orders.
+func (c tally) runFirstAlone(ctx context.Context, records int) []string {
+	c.t.Helper()
+	offline(ctx, c.t, c.Nodes()[:1], 0, "Restored", "snapshot", "restore", "--without", "2,3")
+	must.NoError(c.t, lab.StartNodes(ctx, c.Node(1)))
+	values := c.writeValues(ctx, "orders", "new", records)
+	c.stopEach(ctx, c.Node(1))
+	return values
+}
+
+// Nodes 2 and 3 return with records that node 1 has never had. It has continued only one of the two topics.
+//
+//test:gate /more_after_a_kill
+//test:long /(fewer|more)$
+func TestSecondRestoreKeepsTheRunningHistory(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		records int
+		stop    func(context.Context, *testing.T, *lab.Cluster)
+	}{
+		"fewer":             {20, stopTogether},
+		"more":              {200, stopTogether},
+		"more after a kill": {200, endNodes},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ctx := within(t, 2*time.Minute)
+			c, common := startForHistories(ctx, t)
+			c.stopEach(ctx, c.Node(1))
+			old := c.writeValues(ctx, "orders", "old", 50)
+			c.writeValues(ctx, "idle", "old", 50)
+			tt.stop(ctx, t, c.Cluster)
+			continued := c.runFirstAlone(ctx, tt.records)
+
+			offline(ctx, t, c.Nodes(), 0, "10-59", "snapshot", "restore", "--dry-run", "--timeout", "1m")
+			offline(ctx, t, c.Nodes(), 0, "orders-0", "snapshot", "restore")
+			must.NoError(t, c.Start(ctx))
+			c.wantValues(ctx, "orders", common, continued)
+			c.wantValues(ctx, "idle", common, old)
+			for _, n := range c.Node(1).Others() {
+				c.wantValuesAside(ctx, n, "orders", old)
+			}
+		})
+	}
+}
+
+// Nodes 2 and 3 were not lost after all, and have run as a cluster of their own.
+//
+//test:long
+func TestAdviceForTwoHistories(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*time.Minute)
+	c, common := startForHistories(ctx, t)
+	stopTogether(ctx, t, c.Cluster)
+	alone := c.runFirstAlone(ctx, 20)
+	must.NoError(t, lab.StartNodes(ctx, c.Node(1).Others()...))
+	c.eventually(ctx, "topic", "alter", "orders", "--config", "retention.ms=123456789")
+	c.eventually(ctx, "topic", "elect", "--unclean", "orders") // node 1 may have been the last in sync
+	theirs := c.writeValues(ctx, "orders", "theirs", 5)
+	stopTogether(ctx, t, c.Cluster)
+
+	offline(ctx, t, c.Nodes(), consensus.ExitConfig, "with --history and the id of a node", "snapshot", "restore")
+	offline(ctx, t, c.Nodes(), 0, "retention.ms 123456789", "snapshot", "restore", "--history", "2", "--dry-run", "--timeout", "1m")
+	offline(ctx, t, c.Nodes(), 0, "The history of node", "snapshot", "restore", "--history", "2")
+	must.NoError(t, c.Start(ctx))
+	c.wantValues(ctx, "orders", common, theirs)
+	c.wantValuesAside(ctx, c.Node(1), "orders", alone)
+
+	t.Log("the metadata that was set aside can still be restored")
+	files, err := filepath.Glob(filepath.Join(c.Node(1).DataDir(), "consensus", "*.other.export"))
+	if len(files) != 1 {
+		t.Fatalf("node 1 has the exports %q (%v), want one", files, err)
+	}
+	stopTogether(ctx, t, c.Cluster)
+	offline(ctx, t, c.Nodes(), 0, "retention.ms 123456789", "snapshot", "restore", "--file", files[0])
+}
+
+// Node 1 misses a deletion, and has the same last record as the others.
+func TestRestoreKeepsRecordsDeleted(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, time.Minute)
+	c, common := startForHistories(ctx, t)
+	c.stopEach(ctx, c.Node(1))
+	c.eventually(ctx, "topic", "trim", "orders", "--before-offset", "7", "--partition", "0")
+	stopTogether(ctx, t, c.Cluster)
+	offline(ctx, t, c.Nodes(), 0, "Restored", "snapshot", "restore")
+	// Any replica may be elected, and a follower would adopt its leader's start.
+	extent, err := log.ReadExtent(disk.OS{}, filepath.Join(c.Node(1).DataDir(), "orders-0"))
+	if err != nil || extent.Start != 7 {
+		t.Errorf("the log of node 1 starts at %d (%v), want 7", extent.Start, err)
+	}
+	must.NoError(t, c.Start(ctx))
+	c.wantValues(ctx, "orders", common[7:])
+}
