@@ -173,4 +173,7 @@ func TestRestoreKeepsRecordsDeleted(t *testing.T) {
 	}
 	must.NoError(t, c.Start(ctx))
 	c.wantValues(ctx, "orders", common[7:])
+	if health := c.operate(ctx, "cluster", "health", "--wait", "--timeout", "1m"); strings.Contains(health, "has set aside") {
+		t.Errorf("health warns of the former metadata logs:\n%s", health)
+	}
 }

@@ -110,6 +110,7 @@ func (s *Store) describe(name string) storage.Aside {
 	}
 	if m := backendPattern.FindStringSubmatch(name); m != nil {
 		e := storage.Aside{Name: name, Kind: storage.BackendLog, Reason: "a consensus backend's log was replaced"}
+		e.NoRecords = !s.mayHoldRecords(name)
 		if nanos, err := strconv.ParseInt(m[1], 10, 64); err == nil {
 			e.Time = time.Unix(0, nanos).UTC()
 		}
@@ -126,6 +127,15 @@ func (s *Store) describe(name string) storage.Aside {
 		e.TopicID = hex.EncodeToString(id[:])
 	}
 	return e
+}
+
+// mayHoldRecords reports whether a backend's directory is one for topics, and has more than a backend on a store keeps there.
+func (s *Store) mayHoldRecords(name string) bool {
+	if !strings.HasSuffix(filepath.Dir(name), "@topics") {
+		return false
+	}
+	files, err := s.fs.ReadDir(s.path(filepath.Join(name, "data")))
+	return err != nil || slices.ContainsFunc(files, func(file string) bool { return file != "META.json" && file != "LOCK" })
 }
 
 // treeSize adds up the files below path. It skips links and what it cannot read, so that the entry is still listed.

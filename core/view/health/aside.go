@@ -15,7 +15,7 @@ const namedAside = 3
 // nothingAside reports what each broker has set aside. The cluster works, but acknowledged records may be only there.
 func nothingAside(f Facts) (problems []string) {
 	for _, r := range f.Storage {
-		if r.Aside.Entries > 0 {
+		if r.Aside.Entries > r.Aside.NoRecords {
 			problems = append(problems, fmt.Sprintf("broker %d has set aside %s of %s: see quorate aside list", r.Broker, phrase.Bytes(r.Aside.Bytes), origins(r.Aside)))
 		}
 		if r.Error != "" {

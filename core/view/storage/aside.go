@@ -63,6 +63,8 @@ type Aside struct {
 	Bytes     int64     `json:"bytes,omitempty"`
 	Time      time.Time `json:"time,omitzero"`
 	Reason    string    `json:"reason"`
+	// NoRecords reports that it cannot hold any record: it is a metadata log, or a log whose data was in a store.
+	NoRecords bool `json:"no_records,omitempty"`
 }
 
 // Range is the offsets from Start up to, but not including, End.
@@ -79,6 +81,8 @@ type AsideSummary struct {
 	Entries int     `json:"entries"`
 	Bytes   int64   `json:"bytes"`
 	Largest []Aside `json:"largest,omitempty"`
+	// NoRecords counts the entries that cannot hold any record.
+	NoRecords int `json:"no_records,omitempty"`
 }
 
 // Summarize adds up entries.
@@ -87,6 +91,9 @@ func Summarize(entries []Aside) AsideSummary {
 	s := AsideSummary{Entries: len(entries), Largest: bySize[:min(len(bySize), summarized)]}
 	for _, e := range entries {
 		s.Bytes += e.Bytes
+		if e.NoRecords {
+			s.NoRecords++
+		}
 	}
 	return s
 }
