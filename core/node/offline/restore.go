@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/node/metacopy"
 	"github.com/quorate/quorate/core/node/metafile"
 	"github.com/quorate/quorate/core/node/restoreplan"
+	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/core/view/phrase"
 )
@@ -372,7 +373,7 @@ func (r *restoration) surveyMetadata() (restoreplan.Survey, error) {
 	p := r.present
 	s := restoreplan.Survey{
 		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise, Clock: time.Now(),
-		Log: p.position, Copied: p.copied, Changed: p.changed, Stopped: p.halted,
+		Log: p.position, Copied: p.copied, Changed: p.changed, Stopped: p.halted, Clean: logdir.StoppedCleanly(r.dir.Path),
 		Incarnation: r.incarnation, Applied: p.applied.Index, AppliedTerm: p.applied.Term,
 		Backend: p.backend, Generation: r.logs.Current.Number, Observer: r.replica.Observes(), Role: r.cfg.Consensus.Role,
 	}

@@ -30,6 +30,8 @@ type Report struct {
 	// Backend runs the new log, and FormerBackend ran the old one.
 	Backend       string `json:"backend"`
 	FormerBackend string `json:"former_backend"`
+	// FormerPlugin is the name that the plugin of FormerBackend has reported, if that is known.
+	FormerPlugin string `json:"former_plugin,omitempty"`
 	// Configured reports that the members' config files have chosen Backend.
 	Configured bool `json:"backend_configured"`
 	// LeftBehind lists the topics that will return to FormerBackend if that runs again.
@@ -104,6 +106,8 @@ func (p *Plan) Report(node int32) Report {
 		Source: p.Source(), Backend: p.Backend, FormerBackend: p.former, Configured: p.Configured, LeftBehind: list(p.topicsLeftBehind()),
 	}
 	for _, s := range p.in.Surveys {
+		offer, _ := p.present().Offer(s.Node, p.former)
+		r.FormerPlugin = cmp.Or(r.FormerPlugin, offer.Plugin)
 		r.Nodes = append(r.Nodes, s.Node)
 		if !p.IsMember(s.Node) {
 			r.Observers = append(r.Observers, s.Node)

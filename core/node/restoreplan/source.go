@@ -3,6 +3,7 @@ package restoreplan
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -20,6 +21,8 @@ type Source struct {
 	Copied time.Time `json:"copied,omitzero"`
 	// Missing is the number of later entries that some node is known to have applied.
 	Missing uint64 `json:"missing_entries"`
+	// Complete reports that it has every acknowledged change, because all members have stopped cleanly and applied no more.
+	Complete bool `json:"complete"`
 	// Reason says why its history was preferred. It is empty if the nodes have only one.
 	Reason string `json:"reason,omitempty"`
 }
@@ -63,5 +66,7 @@ func (p *Plan) Source() *Source {
 			source.Missing = max(source.Missing, s.Applied-source.Index)
 		}
 	}
+	unsure := slices.ContainsFunc(p.in.Surveys, func(s Survey) bool { return !s.Observer && !s.Clean })
+	source.Complete = source.Missing == 0 && !unsure && len(p.in.Surveys) == len(p.brokers)
 	return source
 }

@@ -51,3 +51,39 @@ func TestARestoreNeedsAFile(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSourceIsCompleteAfterCleanStops(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func([]Survey) []Survey
+		want   bool
+	}{
+		"all have stopped cleanly": {func(s []Survey) []Survey { return s }, true},
+		"one was killed":           {func(s []Survey) []Survey { s[1].Clean = false; return s }, false},
+		"one has applied more":     {func(s []Survey) []Survey { s[1].Applied++; return s }, false},
+		"one is lost":              {func(s []Survey) []Survey { return s[:2] }, false},
+	} {
+		var surveys []Survey
+		for node := int32(1); node <= 3; node++ {
+			s := copyAt(t, node, 10, 10)
+			s.Clean = true
+			surveys = append(surveys, s)
+		}
+		p, err := NewPlan(Input{File: imageOf(t), Surveys: tt.change(surveys)})
+		must.NoError(t, err)
+		if got := p.Source().Complete; got != tt.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestTheReportNamesTheFormerPlugin(t *testing.T) {
+	offers := metadata.OffersRecord{Broker: 2, Offers: []metadata.Offer{{Backend: "external", Plugin: "my-raft"}}}
+	present := imageOf(t, metadata.FeatureLevelRecord{Level: metadata.LowestServedLevel}, offers)
+	surveys := surveysOf(t, []int32{1, 2, 3}, present)
+	surveys[0].Backend = "external"
+	p, err := NewPlan(Input{File: present, Surveys: surveys})
+	must.NoError(t, err)
+	if got := p.Report(1).FormerPlugin; got != "my-raft" {
+		t.Errorf("got %q", got)
+	}
+}

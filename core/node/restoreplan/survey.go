@@ -29,6 +29,8 @@ type Survey struct {
 	// Applied and AppliedTerm identify the last entry that the node is known to have applied in Incarnation.
 	Incarnation          string
 	Applied, AppliedTerm uint64
+	// Clean reports that the node has stopped cleanly, and so has recorded all that it had applied.
+	Clean bool
 	// Stopped reports that the node has stopped the metadata log, because the replicas differ.
 	Stopped bool
 

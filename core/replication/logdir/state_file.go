@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/disk"
 )
 
 // stateFile holds a diskState; see docs/formats/data-directory.md.
@@ -72,4 +74,14 @@ func decodeDiskState(b []byte) (diskState, error) {
 		s.logs[PartitionID{metadata.UUID(id), partition}] = l
 	}
 	return s, nil
+}
+
+// StoppedCleanly reports whether a stopped broker is known to have closed all its logs.
+func StoppedCleanly(dataDir string) bool {
+	content, err := disk.ReadFile(disk.OS{}, filepath.Join(dataDir, stateFile))
+	if err != nil {
+		return false
+	}
+	state, err := decodeDiskState(content)
+	return err == nil && state.stopped
 }
