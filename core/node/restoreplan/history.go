@@ -200,7 +200,35 @@ func forkIn(all branch) *fork {
 	if !head.isCopy() || 2*len(older) <= len(all) || len(changes(older.head().image, head.image)) == 0 {
 		return nil
 	}
-	return &fork{newer: all.where(func(v version) bool { return v.confirms(head) }), older: older}
+	newer := all.where(func(v version) bool { return v.confirms(head) })
+	return &fork{newer: newer, older: older, proven: head.hasOverwritten(older)}
+}
+
+// hasOverwritten reports whether v's partitions on plugins have other records in place of some that older has committed. Only
+// the leader writes a record there before its commit, so one that two nodes have was committed too.
+func (v version) hasOverwritten(older branch) bool {
+	surveys := []Survey{v.Survey}
+	for _, w := range older {
+		surveys = append(surveys, w.Survey)
+	}
+	for id, all := range copiesIn(surveys, history{}) {
+		p := v.image.Partition(id.topic, id.partition)
+		if !isOnPlugin(v.image, p) {
+			continue
+		}
+		t := contest{copies: candidates(all, p.Replicas)}
+		at := slices.IndexFunc(t.copies, func(c nodeCopy) bool { return c.node == v.Node })
+		if at < 0 || p.UncleanEpoch > 0 { // such an election overwrites records within one history
+			continue
+		}
+		for _, c := range t.copies {
+			k, shared := compareHistories(c, t.copies[at])
+			if k.forked() && (c.Committed > shared || len(t.siding(c, t.copies[at])) > 1) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // choose returns the side to keep, and the side to set aside, which is nil if that is only behind.

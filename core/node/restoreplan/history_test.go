@@ -96,3 +96,19 @@ func TestHistoryOfTheMetadata(t *testing.T) {
 		})
 	}
 }
+
+// Node 3 has continued a store alone, for longer than the others had got. Their metadata does not show that it had gone back.
+func TestOverwrittenRecordsProveAFork(t *testing.T) {
+	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
+	dumped, changed := imageOf(t, onPlugin()...), imageOf(t, append(onPlugin(), setting)...)
+	for secondEnd, proven := range map[int64]bool{1: false, 51: true} {
+		surveys := []Survey{holding(t, 1, changed, 2, 50), holding(t, 2, changed, 2, 50), holding(t, 3, dumped, 3, 60)}
+		for i, c := range []nodeCopy{logOf(1, 51, 0, 0), logOf(2, secondEnd, 0, 0), logOf(3, 2, 0, 0, 1, 1)} {
+			surveys[i].Copies = append(surveys[i].Copies, c.Copy)
+		}
+		kept, err := chooseHistory(surveys, nil)
+		if proven && kept.Node != 1 || errors.Is(err, ErrTwoHistories) == proven {
+			t.Errorf("node 2 ends at %d: got the history of node %d, %v", secondEnd, kept.Node, err)
+		}
+	}
+}
