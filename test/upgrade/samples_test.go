@@ -59,7 +59,7 @@ func opensWhole(t *testing.T, s *sample) {
 	awaitLevel(ctx, t, s.Cluster, metadata.LowestServedLevel)
 	s.awaitBackends(ctx, t)
 	if s.has(withUsers) {
-		s.checkMember(ctx, t) // first, because its session expires
+		s.checkMember(ctx, t)
 	}
 	first := s.checkWhole(ctx, t)
 	if identities == nil { // the migration has assigned them

@@ -64,6 +64,10 @@ func unpack(t *testing.T, r release, name string) *sample {
 	opts := lab.Options{Binary: current, Backend: backendIn(name), Nodes: nodesIn(name), Flags: []string{
 		"--set", "kafka/log.cleaner.backoff.ms=100", "--set", "kafka/group.initial.rebalance.delay.ms=0",
 	}}
+	if r.has(withUsers) { // the member of the group modern must outlast the start
+		opts.Flags = append(opts.Flags,
+			"--set", "kafka/group.consumer.session.timeout.ms=3600000", "--set", "kafka/group.consumer.max.session.timeout.ms=3600000")
+	}
 	if r.has(withLoglets) { // compaction waits for a loglet's checkpoint
 		opts.Flags = append(opts.Flags, "--set", "consensus/topics/checkpoint_interval=200ms")
 	}
