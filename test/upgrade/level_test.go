@@ -31,10 +31,10 @@ func TestFirstLevel(t *testing.T) {
 func awaitLevel(ctx context.Context, t *testing.T, c *lab.Cluster, want int16) {
 	t.Helper()
 	running := runningClients(c)
-	client, err := lab.Client(running...)
-	must.NoError(t, err)
-	defer client.Close()
 	must.NoError(t, lab.Await(ctx, fmt.Sprintf("feature level %d", want), func(ctx context.Context) (bool, string) {
+		client, err := lab.Client(running...) // a new one, because a client keeps its list of brokers for five minutes
+		must.NoError(t, err)
+		defer client.Close()
 		brokers, err := kadm.NewClient(client).ApiVersions(ctx)
 		if err != nil || len(brokers) != len(running) {
 			return false, fmt.Sprint(len(brokers), " brokers, ", err)
