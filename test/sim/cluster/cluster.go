@@ -89,6 +89,7 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	}
 	running.Go(func() { c.auditor.watchFreezes(ctx) })
 	running.Go(func() { c.auditor.watchLoglets(ctx) })
+	running.Go(func() { c.watchEarlyDeletions(ctx) })
 	if p.situation != nil {
 		p.situation.run(ctx, c)
 	} else {

@@ -93,6 +93,8 @@ type plan struct {
 	faults        []fault // in chronological order
 	partial       bool    // some of them leave a node half working
 
+	invitesDeletions bool // see inviteEarlyDeletions
+
 	backends  []*backend // the cluster starts on the first; only the last is bad
 	lie       *lie       // replaces the faults in the series of Lies
 	stranding *stranding // likewise in the series of LastCopies
