@@ -231,8 +231,8 @@ func reassignTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 func featuresTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 	k.want([]string{"LeaderId:", "CurrentVoters:"}, "MetadataQuorumCommand", "describe", "--status")
 	k.want([]string{"Follower"}, "MetadataQuorumCommand", "describe", "--replication")
-	k.want([]string{"Feature: quorate.version", "SupportedMinVersion: 9", "SupportedMaxVersion: 9", "FinalizedVersionLevel: 9"}, "FeatureCommand", "describe")
-	k.want([]string{"quorate.version can be upgraded to 9."}, "FeatureCommand", "upgrade", "--feature", "quorate.version=9", "--dry-run")
+	k.want([]string{"Feature: quorate.version", "SupportedMinVersion: 9", "SupportedMaxVersion: 10", "FinalizedVersionLevel: 10"}, "FeatureCommand", "describe")
+	k.want([]string{"quorate.version can be upgraded to 10."}, "FeatureCommand", "upgrade", "--feature", "quorate.version=10", "--dry-run")
 	if out, code := k.try("FeatureCommand", "downgrade", "--feature", "quorate.version=1"); code != "1" || !strings.Contains(out, "might delete metadata") {
 		t.Errorf("a downgrade exited with %s, want 1 and a warning about metadata:\n%s", code, out)
 	}
