@@ -35,13 +35,15 @@ type Partition struct {
 	Topic    string
 	Number   int32
 	Replicas []int32
+	// Lagging lists the replicas that are not in sync. Only Resize reads it.
+	Lagging []int32
 	// Pinned partitions count towards their brokers' load, but the plan does not change them.
 	Pinned bool
 	// Grouped partitions are kept on few replica sets.
 	Grouped bool
 }
 
-// Move gives a partition other replicas, or another preferred leader. It keeps the number of replicas.
+// Move gives a partition other replicas, or another preferred leader. Only Resize changes their number.
 type Move struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
