@@ -139,8 +139,8 @@ mirror:
 # Kafka's broker settings, by Kafka's names.
 kafka:
   num.partitions: 1 # Default number of partitions for a new topic.
-  default.replication.factor: 0 # Default replication factor for a new topic; 0: the number of nodes, at most 3.
-  min.insync.replicas: 0 # Minimum number of in-sync replicas for an acks=all write to be accepted. 0: 2 if default.replication.factor is 3 or more, else 1.
+  default.replication.factor: 0 # Default replication factor for a new topic; 0: the number of brokers that are not drained, at most 3.
+  min.insync.replicas: 0 # Minimum number of in-sync replicas for an acks=all write to be accepted. 0: 2 for a partition with 3 replicas or more, else 1.
   auto.create.topics.enable: true # Whether a topic is created when a client asks for it by name.
   delete.topic.enable: true # Whether topics can be deleted. The controller decides, so set it on every node.
   max.request.partition.size.limit: 2000 # Maximum number of partitions in one page of DescribeTopicPartitions.
@@ -220,7 +220,7 @@ kafka:
   log.scrub.bytes.per.second: 8388608 # Maximum number of bytes that the scrubber reads per second; 0: no limit.
   log.burst.cache.bytes: 268435456 # While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.
   offsets.topic.num.partitions: 50 # Partitions of __consumer_offsets; fixed once the topic exists.
-  offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: the number of nodes, at most 3.
+  offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: it grows with the cluster, up to 3.
   offsets.retention.minutes: 10080 # How long the offsets of an empty group are kept.
   offsets.retention.check.interval.ms: 600000 # Time between checks for offsets to delete.
   offset.metadata.max.bytes: 4096 # Maximum size of the metadata that a consumer may store with an offset.
@@ -257,7 +257,7 @@ kafka:
   group.share.min.partition.max.record.locks: 100 # Lowest share.partition.max.record.locks that a group may set.
   group.share.max.partition.max.record.locks: 4000 # Highest share.partition.max.record.locks that a group may set.
   transaction.state.log.num.partitions: 50 # Partitions of __transaction_state; fixed once the topic exists.
-  transaction.state.log.replication.factor: 0 # Replicas of __transaction_state; 0: the number of nodes, at most 3.
+  transaction.state.log.replication.factor: 0 # Replicas of __transaction_state; 0: it grows with the cluster, up to 3.
   transaction.state.log.min.isr: 0 # min.insync.replicas of __transaction_state; 0: 2 if it has 3 replicas or more, else 1.
   transaction.state.log.segment.bytes: 104857600 # Size of the segments of __transaction_state.
   transaction.max.timeout.ms: 900000 # Longest transaction.timeout.ms that a producer may ask for. A transaction that is open for longer than its timeout is aborted.

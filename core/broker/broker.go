@@ -171,6 +171,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.images = metadata.NewLoader(client, consensus.Metadata, cfg.loader(), log)
 	b.buildVitals()
 	cfg.Controller.Oversight, cfg.Controller.AnnounceHandovers = b.oversight(), b.announceHandovers
+	cfg.Controller.Members = b.memberBrokers
 	b.controller = controller.New(cfg.Controller, client, b.images, b.pool, log)
 	b.decisions = controller.NewClient(cfg.BrokerID, b.controller, b.pool, b.roster.Leader, b.images, log)
 	b.buildMembership()
@@ -251,6 +252,7 @@ func (b *Broker) buildServers() (err error) {
 		Quorum:     status.Quorum{Quorum: b.quorum(), View: b.logView()},
 		Topics:     b.topicsView(),
 		Vitals:     b.status.Vitals,
+		Members:    b.memberBrokers,
 		Tiers:      b.tiersView(),
 		Stopped:    b.divergence.Stopped,
 		Forgotten:  b.sweeper.Aborted,

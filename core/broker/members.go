@@ -89,6 +89,14 @@ func (b *Broker) quorum() membership.Quorum {
 	return membership.Quorum{Log: b.consensus.Client, Leader: b.roster.Leader, Peers: b.pool, Steward: b.steward, Controller: b.controller}
 }
 
+// memberBrokers returns the brokers that have a replica of the metadata log, as far as this one knows.
+func (b *Broker) memberBrokers() (ids []int32) {
+	for _, m := range b.roster.Members().Members {
+		ids = append(ids, m.BrokerID)
+	}
+	return ids
+}
+
 // registeredAddresses returns the cluster listeners of the registered brokers.
 func (b *Broker) registeredAddresses() map[int32]string {
 	addresses := map[int32]string{}

@@ -129,7 +129,7 @@ func brokerAfterTraffic(t *testing.T) *Broker {
 	cfg := DefaultConfig()
 	cfg.BrokerID, cfg.ClusterID, cfg.DataDir = int32(fake.ID()), "test", t.TempDir()
 	cfg.Listeners = []Listener{{Name: "clients", Bind: "127.0.0.1:0", Host: "127.0.0.1"}}
-	cfg.API.OffsetsPartitions, cfg.API.OffsetsReplicationFactor = 1, 1
+	cfg.API.OffsetsPartitions = 1
 	log := slog.New(slog.DiscardHandler)
 	var err error
 	cfg.Admin, err = admin.New(admin.DefaultConfig(), admin.NewRegistry("v1.2.3", func() uint64 { return 0 }), log)

@@ -110,7 +110,6 @@ func applyKafka(c *broker.Config, k metadata.BrokerConfig) {
 	millis := func(name string) time.Duration { return cappedDuration(k.Int64(name), time.Millisecond) }
 
 	c.Controller.NumPartitions = int32(k.Int64("num.partitions"))
-	c.Controller.DefaultReplicationFactor = int16(k.Int64("default.replication.factor"))
 	c.Controller.SessionTimeout = millis("broker.session.timeout.ms")
 	c.Vitals.StallTimeout = millis("broker.stall.timeout.ms")
 	c.Controller.HeartbeatInterval = millis("broker.heartbeat.interval.ms")
@@ -167,15 +166,12 @@ func applyKafka(c *broker.Config, k metadata.BrokerConfig) {
 	c.Txn.IDExpiration = millis("transactional.id.expiration.ms")
 	c.Txn.SweepInterval = millis("transaction.forgotten.check.interval.ms")
 	c.API.Transactions = api.InternalTopic{
-		Partitions:        int32(k.Int64("transaction.state.log.num.partitions")),
-		ReplicationFactor: int16(k.Int64("transaction.state.log.replication.factor")),
-		MinISR:            number("transaction.state.log.min.isr"),
-		SegmentBytes:      number("transaction.state.log.segment.bytes"),
+		Partitions:   int32(k.Int64("transaction.state.log.num.partitions")),
+		SegmentBytes: number("transaction.state.log.segment.bytes"),
 	}
 
 	c.API.AutoCreateTopics = k.Bool("auto.create.topics.enable")
 	c.API.OffsetsPartitions = int32(k.Int64("offsets.topic.num.partitions"))
-	c.API.OffsetsReplicationFactor = int16(k.Int64("offsets.topic.replication.factor"))
 	c.API.MaxFetchBytes = number("fetch.max.bytes")
 	c.API.FetchSessionSlots = number("max.incremental.fetch.session.cache.slots")
 

@@ -44,8 +44,7 @@ func testConfig(t *testing.T, id int32) broker.Config {
 	cfg.BrokerID, cfg.ClusterID, cfg.DataDir = id, "test", t.TempDir()
 	cfg.Listeners = []broker.Listener{{Name: "clients", Bind: "127.0.0.1:0", Host: "127.0.0.1"}}
 	cfg.Group.InitialRebalanceDelay = 0
-	cfg.API.OffsetsPartitions, cfg.API.OffsetsReplicationFactor = 2, 1
-	cfg.API.Transactions.Partitions, cfg.API.Transactions.ReplicationFactor = 2, 1
+	cfg.API.OffsetsPartitions, cfg.API.Transactions.Partitions = 2, 2
 	return cfg
 }
 

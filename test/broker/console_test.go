@@ -199,7 +199,7 @@ func TestConsoleWithoutLogin(t *testing.T) {
 
 func TestConsolePagesCreateNoTopic(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(c *broker.Config) { c.API.OffsetsPartitions, c.API.OffsetsReplicationFactor = 1, 1 })
+	w := startWebsite(t, func(c *broker.Config) { c.API.OffsetsPartitions = 1 })
 	w.logIn("secret")
 	for _, request := range []string{"GET /groups/x", "GET /groups/x/reset", "GET /groups/x/delete", "POST /groups/x/reset", "POST /groups/x/delete"} {
 		w.want(http.StatusNotFound, "There is no group", request, url.Values{"confirm": {"yes"}})

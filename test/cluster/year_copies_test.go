@@ -89,7 +89,7 @@ func (y *year) stage(ctx context.Context) {
 
 // awaitPurge lets a cluster upload and delete a topic of its own. By then, it has dealt with the earlier deletions.
 func (y *year) awaitPurge(ctx context.Context, c *lab.Cluster) {
-	y.on(ctx, c, "topic create own --partitions 1 --config remote.storage.enable=true")
+	y.on(ctx, c, "topic create own --partitions 1 --replicas 1 --config remote.storage.enable=true")
 	y.on(ctx, c, "produce own first")
 	y.awaitStoredTopics(ctx, 2)
 	y.on(ctx, c, "topic delete own")

@@ -127,7 +127,6 @@ func startCluster(ctx context.Context, cfg Config, first, carrier backend, folde
 		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.name, Sections: sections, StartTimeout: cfg.Flags.StartTimeout(),
 		BackendOptions: options, WorkDir: ".", // a plugin's arguments and options may hold relative paths
 		Nodes: nodes, Proxies: true, Gated: true, Distance: cfg.Distance, Env: []string{folder.Env()}, Ended: ended,
-		Kafka: map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2},
 	})
 	if err != nil {
 		return nil, err

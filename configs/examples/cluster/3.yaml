@@ -19,6 +19,3 @@ consensus:
     listen: 127.0.0.1:7103
 admin:
   bind: 127.0.0.1:9646
-kafka:
-  default.replication.factor: 3
-  min.insync.replicas: 2

@@ -19,6 +19,3 @@ consensus:
     listen: 127.0.0.1:7104
 admin:
   bind: 127.0.0.1:9647
-kafka:
-  default.replication.factor: 3
-  min.insync.replicas: 2

@@ -9,7 +9,7 @@ import (
 func TestConfigLimits(t *testing.T) {
 	smallest := Config{
 		ClusterID: "c", HeartbeatInterval: time.Second, ProbeAfter: time.Second, SessionTimeout: 2 * time.Second,
-		NumPartitions: 1, MaxPartitionsPerRequest: 1, DefaultReplicationFactor: 1,
+		NumPartitions: 1, MaxPartitionsPerRequest: 1,
 	}
 	if err := smallest.Validate(); err != nil {
 		t.Fatal(err)
@@ -22,7 +22,6 @@ func TestConfigLimits(t *testing.T) {
 		"session timeout":       func(c *Config) { c.SessionTimeout-- },
 		"0 partitions":          func(c *Config) { c.NumPartitions-- },
 		"2 partitions":          func(c *Config) { c.NumPartitions++ },
-		"replication factor":    func(c *Config) { c.DefaultReplicationFactor-- },
 	} {
 		cfg := smallest
 		change(&cfg)

@@ -19,9 +19,9 @@ type topicDecider struct {
 	draft    *draft
 	placer   *placer
 	backends *backendCheck
+	members  func() []int32 // see Config.Members
 
 	defaultPartitions int32
-	defaultFactor     int16
 	maxPartitions     int // added to a topic at once
 	diskIgnoresCase   bool
 }
@@ -82,7 +82,7 @@ func (d *topicDecider) createTopic(topic kmsg.CreateTopicsRequestTopic, validate
 		}
 		out.TopicID = id
 	}
-	out.Configs = effectiveConfigs(config)
+	out.Configs = effectiveConfigs(config.WithReplicas(len(first.Replicas)))
 	return nil
 }
 
@@ -124,7 +124,7 @@ func (d *topicDecider) newPartitions(id metadata.UUID, topic kmsg.CreateTopicsRe
 		count = d.defaultPartitions
 	}
 	if factor == -1 {
-		factor = d.defaultFactor
+		factor = d.defaultFactor(topic.Topic)
 	}
 	switch {
 	case count < 1:
@@ -135,6 +135,22 @@ func (d *topicDecider) newPartitions(id metadata.UUID, topic kmsg.CreateTopicsRe
 		return nil, protocol.Errorf(protocol.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
 	}
 	return d.placedPartitions(id, config, 0, int(count), int(factor))
+}
+
+// defaultFactor returns the number of replicas of a new topic whose creator names none.
+func (d *topicDecider) defaultFactor(topic string) int16 {
+	setting := settings.DefaultFactor
+	if internal, ok := settings.FindInternalTopic(topic); ok {
+		setting = internal.FactorSetting
+	}
+	sizing := metadata.Sizing{Image: d.draft.delta.Snapshot(), Config: d.draft.brokerConfig()}
+	if d.members == nil {
+		return int16(sizing.Factor(setting))
+	}
+	if sizing.Members = d.members(); len(sizing.Members) == 0 { // more founders may be about to register
+		return int16(cmp.Or(sizing.Config.Factor(setting), metadata.UsualReplicas))
+	}
+	return int16(sizing.Factor(setting))
 }
 
 func (d *topicDecider) tooManyPartitions() error {

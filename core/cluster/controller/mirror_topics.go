@@ -35,7 +35,7 @@ func (d mirrorDecider) create(theirs SourceTopic) error {
 	brokers := int32(len(slices.Collect(d.img.Brokers())))
 	topic := kmsg.CreateTopicsRequestTopic{
 		Topic: theirs.Name, NumPartitions: min(theirs.Partitions, int32(d.topics.maxPartitions)),
-		ReplicationFactor: cmp.Or(int16(d.mirror.ReplicationFactor), max(d.topics.defaultFactor, int16(min(theirs.Replicas, brokers)))),
+		ReplicationFactor: cmp.Or(int16(d.mirror.ReplicationFactor), max(d.topics.defaultFactor(theirs.Name), int16(min(theirs.Replicas, brokers)))),
 	}
 	for _, setting := range theirs.Settings {
 		name, value, _ := strings.Cut(setting, "=")

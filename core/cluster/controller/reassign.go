@@ -59,6 +59,9 @@ func (r *reassigner) reassign(topic string, requested kmsg.AlterPartitionAssignm
 	if err := r.backends.checkResize(topic, len(requested.Replicas)); err != nil {
 		return err
 	}
+	if err := r.refuseRegrowth(topic, original, requested.Replicas); err != nil {
+		return err
+	}
 	if err := refuseCordoned(r.draft.delta, without(requested.Replicas, p.Replicas)); err != nil {
 		return err
 	}

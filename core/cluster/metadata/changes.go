@@ -41,5 +41,5 @@ func SameTopicDefaults(a, b BrokerConfig) bool {
 			return false
 		}
 	}
-	return true
+	return TopicConfig{broker: a}.MinISR() == TopicConfig{broker: b}.MinISR() // unset differs from every value
 }

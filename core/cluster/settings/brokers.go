@@ -14,6 +14,15 @@ const (
 	ReassignmentRate = "reassignment.throttled.rate"
 )
 
+// The settings whose defaults follow the size of the cluster, or of the partition.
+const (
+	DefaultFactor      = "default.replication.factor"
+	OffsetsFactor      = "offsets.topic.replication.factor"
+	TransactionsFactor = "transaction.state.log.replication.factor"
+	MinISR             = "min.insync.replicas" // of topics and of brokers
+	TransactionsMinISR = "transaction.state.log.min.isr"
+)
+
 // RemoteStorageSystem is the name of the setting by which a broker reports that it has an object store.
 const RemoteStorageSystem = "remote.log.storage.system.enable"
 
@@ -36,11 +45,11 @@ var Brokers = slices.Concat([]Setting{
 		Doc: "Default number of partitions for a new topic.",
 	},
 	{
-		Name: "default.replication.factor", Type: Int, Default: "1", Unset: "0", valid: within{1, 1000},
+		Name: DefaultFactor, Type: Int, Default: "1", Unset: "0", valid: within{1, 1000},
 		Kafka: "1", Why: "A cluster of three or more nodes keeps its data when one is lost.",
-		Doc: "Default replication factor for a new topic; 0: the number of nodes, at most 3.",
+		Doc: "Default replication factor for a new topic; 0: the number of brokers that are not drained, at most 3.",
 	},
-	derived("min.insync.replicas", "0: 2 if default.replication.factor is 3 or more, else 1."),
+	derived(MinISR, "0: 2 for a partition with 3 replicas or more, else 1."),
 	{
 		Name: "auto.create.topics.enable", Type: Boolean, Default: "true",
 		Doc: "Whether a topic is created when a client asks for it by name.",
@@ -306,9 +315,9 @@ var Brokers = slices.Concat([]Setting{
 		Doc: "Partitions of __consumer_offsets; fixed once the topic exists.",
 	},
 	{
-		Name: "offsets.topic.replication.factor", Type: Short, Default: "3", Unset: "0", valid: within{1, 1000},
+		Name: OffsetsFactor, Type: Short, Default: "3", Unset: "0", valid: within{1, 1000},
 		Kafka: "3", Why: "The number of nodes, at most 3: a single node needs no other value.",
-		Doc: "Replicas of __consumer_offsets; 0: the number of nodes, at most 3.",
+		Doc: "Replicas of __consumer_offsets; 0: it grows with the cluster, up to 3.",
 	},
 	{
 		Name: "offsets.retention.minutes", Type: Int, wide: true, Default: "10080", valid: atLeast(1),
@@ -417,12 +426,12 @@ var Brokers = slices.Concat([]Setting{
 		Doc: "Partitions of __transaction_state; fixed once the topic exists.",
 	},
 	{
-		Name: "transaction.state.log.replication.factor", Type: Short, Default: "3", Unset: "0", valid: within{1, 1000},
+		Name: TransactionsFactor, Type: Short, Default: "3", Unset: "0", valid: within{1, 1000},
 		Kafka: "3", Why: "The number of nodes, at most 3: a single node needs no other value.",
-		Doc: "Replicas of __transaction_state; 0: the number of nodes, at most 3.",
+		Doc: "Replicas of __transaction_state; 0: it grows with the cluster, up to 3.",
 	},
 	{
-		Name: "transaction.state.log.min.isr", Type: Int, Default: "2", Unset: "0", valid: within{1, 1000},
+		Name: TransactionsMinISR, Type: Int, Default: "2", Unset: "0", valid: within{1, 1000},
 		Kafka: "2", Why: "Chosen to match transaction.state.log.replication.factor.",
 		Doc: "min.insync.replicas of __transaction_state; 0: 2 if it has 3 replicas or more, else 1.",
 	},

@@ -12,7 +12,7 @@ const (
 // records are placed by a hash of their keys, so its number of partitions never changes.
 type InternalTopic struct {
 	Name string
-	// FactorSetting names the broker setting that holds the replication factor with which the topic is created.
+	// FactorSetting names the broker setting that holds the topic's replication factor.
 	FactorSetting string
 	// Holds says what is lost with its records.
 	Holds string
@@ -20,8 +20,8 @@ type InternalTopic struct {
 
 // InternalTopics lists all internal topics.
 var InternalTopics = []InternalTopic{
-	{OffsetsTopic, "offsets.topic.replication.factor", "the progress of all consumer groups and share groups"},
-	{TransactionsTopic, "transaction.state.log.replication.factor", "the state of all transactions"},
+	{OffsetsTopic, OffsetsFactor, "the progress of all consumer groups and share groups"},
+	{TransactionsTopic, TransactionsFactor, "the state of all transactions"},
 }
 
 // IsInternalTopic reports whether a topic is one of InternalTopics.

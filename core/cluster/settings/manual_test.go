@@ -98,6 +98,9 @@ func tableOf(table []Setting) string {
 
 // usual returns the value that applies when the setting is unset.
 func (s Setting) usual() string {
+	if s.Name == MinISR || s.Name == TransactionsMinISR {
+		return "by the number of replicas"
+	}
 	if s.Unset == "0" {
 		return "by the number of nodes"
 	}

@@ -97,7 +97,7 @@ var Topics = dynamic([]Setting{
 		Name: "min.compaction.lag.ms", Type: Long, Default: "0", Inherits: from("log.cleaner.min.compaction.lag.ms"), valid: atLeast(0),
 		Doc: "Shortest time that a record stays uncompacted.",
 	}, {
-		Name: "min.insync.replicas", Type: Int, Default: "1", Inherits: from("min.insync.replicas"), valid: atLeast(1),
+		Name: MinISR, Type: Int, Default: "1", Inherits: from(MinISR), valid: atLeast(1),
 		Doc: "Minimum number of in-sync replicas for an acks=all write to be accepted.",
 	}, {
 		Name: "preallocate", Type: Boolean, Default: "false", Inherits: from("log.preallocate"), valid: noEffect{},

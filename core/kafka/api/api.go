@@ -22,9 +22,8 @@ type Config struct {
 	// AutoCreateTopics lets Metadata create topics that do not exist
 	// (auto.create.topics.enable).
 	AutoCreateTopics bool
-	// OffsetsPartitions and OffsetsReplicationFactor apply to __consumer_offsets when it is created.
-	OffsetsPartitions        int32
-	OffsetsReplicationFactor int16
+	// OffsetsPartitions applies to __consumer_offsets when it is created.
+	OffsetsPartitions int32
 	// Transactions holds the settings that __transaction_state is created with.
 	Transactions InternalTopic
 	// MaxFetchBytes bounds one fetch response, whatever the client asks for
@@ -45,13 +44,12 @@ type Config struct {
 // DefaultConfig returns Kafka's defaults. BrokerID and Static have none.
 func DefaultConfig() Config {
 	return Config{
-		AutoCreateTopics:         true,
-		OffsetsPartitions:        50,
-		OffsetsReplicationFactor: 3,
-		Transactions:             InternalTopic{Partitions: 50, ReplicationFactor: 3, SegmentBytes: 100 << 20},
-		MaxFetchBytes:            55 << 20,
-		FetchSessionSlots:        1000,
-		RequestTimeout:           30 * time.Second,
+		AutoCreateTopics:  true,
+		OffsetsPartitions: 50,
+		Transactions:      InternalTopic{Partitions: 50, SegmentBytes: 100 << 20},
+		MaxFetchBytes:     55 << 20,
+		FetchSessionSlots: 1000,
+		RequestTimeout:    30 * time.Second,
 	}
 }
 

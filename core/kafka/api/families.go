@@ -35,6 +35,7 @@ type Components struct {
 	Topics       ConsensusTopics
 	Vitals       Vitals
 	Telemetry    *telemetry.Receiver
+	Members      func() []int32                        // the brokers that have a replica of the metadata log; may be nil
 	Tiers        Tiers                                 // may be nil
 	Stopped      func() []storage.StoppedLog           // may be nil
 	Forgotten    func() []storage.ForgottenTransaction // may be nil
@@ -43,14 +44,14 @@ type Components struct {
 // New gives each family of APIs the components and settings that it uses, and registers its handlers.
 func New(cfg Config, c Components, log *slog.Logger) *API {
 	log = log.With("component", "api")
-	self := localBroker{contact: contact{new(atomic.Bool)}, id: cfg.BrokerID, static: cfg.Static}
+	self := localBroker{contact: contact{new(atomic.Bool)}, id: cfg.BrokerID, static: cfg.Static, members: c.Members}
 	hinted := self.withoutAbandoned(c.Replicas.Leader)
 	auth := &authorizer{images: c.Images, policy: &cfg.Authorization, log: log}
 	quotas := &throttler{images: c.Images, limiter: quota.NewLimiter()}
 	forward := &forwarder{self: self, images: c.Images, controller: c.Controller, topics: c.Topics, requestTimeout: cfg.RequestTimeout}
 	creator := &topicCreator{
-		images: c.Images, forwarder: forward, mirrors: c.Mirrors, log: log,
-		offsetsPartitions: cfg.OffsetsPartitions, offsetsReplicationFactor: cfg.OffsetsReplicationFactor, transactions: cfg.Transactions,
+		self: self, images: c.Images, forwarder: forward, mirrors: c.Mirrors, log: log,
+		offsetsPartitions: cfg.OffsetsPartitions, transactions: cfg.Transactions,
 	}
 	p := &pipeline{self: self, images: c.Images, auth: auth, quotas: quotas}
 	served := &table{byKey: map[int16]*entry{}}

@@ -10,13 +10,23 @@ import (
 // localBroker is the broker that answers.
 type localBroker struct {
 	contact
-	id     int32
-	static metadata.Static
+	id      int32
+	static  metadata.Static
+	members func() []int32 // see Components.Members
 }
 
 // config returns the broker's settings in an image.
 func (b localBroker) config(img *metadata.Image) metadata.BrokerConfig {
 	return img.BrokerConfig(b.id, b.static)
+}
+
+// sizing returns the defaults that follow the cluster's size.
+func (b localBroker) sizing(img *metadata.Image) metadata.Sizing {
+	s := metadata.Sizing{Image: img, Config: b.config(img)}
+	if b.members != nil {
+		s.Members = b.members()
+	}
+	return s
 }
 
 // notHere turns "this broker has no such partition" into the error that the client needs: either

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/quiet"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/mirror"
@@ -17,14 +18,14 @@ import (
 
 // topicCreator creates topics that a request needs but does not ask for.
 type topicCreator struct {
-	images                   Images
-	forwarder                *forwarder
-	mirrors                  *mirror.Service
-	log                      *slog.Logger
-	quiet                    quiet.Limiter
-	offsetsPartitions        int32
-	offsetsReplicationFactor int16
-	transactions             InternalTopic
+	self              localBroker
+	images            Images
+	forwarder         *forwarder
+	mirrors           *mirror.Service
+	log               *slog.Logger
+	quiet             quiet.Limiter
+	offsetsPartitions int32
+	transactions      InternalTopic
 
 	// creating holds the topics whose automatic creation is under way, so that a herd of Metadata
 	// requests results in a single proposal. Each value is a channel that is closed when the attempt ends.
@@ -33,10 +34,8 @@ type topicCreator struct {
 
 // InternalTopic holds the settings that an internal topic is created with.
 type InternalTopic struct {
-	Partitions        int32
-	ReplicationFactor int16
-	MinISR            int // 0: the default for ordinary topics
-	SegmentBytes      int
+	Partitions   int32
+	SegmentBytes int
 }
 
 // newTopic describes an automatically created topic: the broker's defaults, or the required
@@ -48,7 +47,7 @@ func (c *topicCreator) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 	switch name {
 	case settings.OffsetsTopic:
 		t.NumPartitions = c.offsetsPartitions
-		t.ReplicationFactor = c.offsetsReplicationFactor
+		t.ReplicationFactor = c.factor(settings.OffsetsFactor)
 		t.Configs = []kmsg.CreateTopicsRequestTopicConfig{
 			{Name: "cleanup.policy", Value: new("compact")},
 			{Name: "segment.bytes", Value: new("104857600")},
@@ -56,18 +55,24 @@ func (c *topicCreator) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 		}
 	case settings.TransactionsTopic:
 		own := c.transactions
-		t.NumPartitions, t.ReplicationFactor = own.Partitions, own.ReplicationFactor
+		t.NumPartitions, t.ReplicationFactor = own.Partitions, c.factor(settings.TransactionsFactor)
 		t.Configs = []kmsg.CreateTopicsRequestTopicConfig{
 			{Name: "cleanup.policy", Value: new("compact")},
 			{Name: "segment.bytes", Value: new(strconv.Itoa(own.SegmentBytes))},
 			{Name: "compression.type", Value: new("uncompressed")},
 			{Name: "unclean.leader.election.enable", Value: new("false")},
 		}
-		if own.MinISR > 0 {
-			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "min.insync.replicas", Value: new(strconv.Itoa(own.MinISR))})
+		if value, source := c.self.config(c.images.Current()).Value(settings.TransactionsMinISR); source != metadata.SourceDefault {
+			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: settings.MinISR, Value: &value})
 		}
 	}
 	return t
+}
+
+// factor returns the replication factor of an internal topic. The broker names it, because a controller of the previous
+// release would apply default.replication.factor.
+func (c *topicCreator) factor(setting string) int16 {
+	return int16(c.self.sizing(c.images.Current()).Factor(setting))
 }
 
 // ensureInternal creates an internal topic if it is missing, on the first request that needs it. Requests that arrive

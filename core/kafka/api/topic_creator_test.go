@@ -16,7 +16,7 @@ import (
 func TestEveryInternalTopicHasItsOwnSettings(t *testing.T) {
 	for _, topic := range settings.InternalTopics {
 		values := map[string]string{}
-		for _, c := range new(topicCreator).newTopic(topic.Name).Configs {
+		for _, c := range (&topicCreator{images: slowCreation{}}).newTopic(topic.Name).Configs {
 			values[c.Name] = *c.Value
 		}
 		if values["cleanup.policy"] != "compact" {

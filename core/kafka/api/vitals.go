@@ -36,10 +36,11 @@ func (a *storageAPI) retention() causes.Retention {
 
 func (a *storageAPI) placement() causes.Placement {
 	img := a.images.Current()
-	p := causes.Placement{Default: int(a.self.config(img).Int64("default.replication.factor"))}
+	sizing := a.self.sizing(img)
+	p := causes.Placement{Default: sizing.Factor(settings.DefaultFactor)}
 	for _, t := range settings.InternalTopics {
 		if _, exists := img.Topic(t.Name); !exists {
-			p.Internal = append(p.Internal, causes.Factor{Topic: t.Name, Setting: t.FactorSetting, Replicas: int(a.creator.newTopic(t.Name).ReplicationFactor)})
+			p.Internal = append(p.Internal, causes.Factor{Topic: t.Name, Setting: t.FactorSetting, Replicas: sizing.Factor(t.FactorSetting)})
 		}
 	}
 	for b := range img.Brokers() {

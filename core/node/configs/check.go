@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/console/frame"
 )
 
@@ -322,21 +324,22 @@ func (l *loader) checkKafka(c *Config) {
 	}
 }
 
+// checkReplication checks the values that are set. The defaults follow the cluster, and always fit.
 func (l *loader) checkReplication(c *Config, k metadata.BrokerConfig, nodes int64) {
-	factor := k.Int64("default.replication.factor")
-	if factor > nodes {
-		l.unwise(c, "kafka/default.replication.factor", "%d is more than the number of nodes, %d", factor, nodes)
-	}
-	for _, name := range []string{"offsets.topic.replication.factor", "transaction.state.log.replication.factor"} {
-		if n := k.Int64(name); n > nodes {
+	for _, name := range []string{settings.DefaultFactor, settings.OffsetsFactor, settings.TransactionsFactor} {
+		if n := int64(k.Factor(name)); n > nodes {
 			l.unwise(c, "kafka/"+name, "%d is more than the number of nodes, %d", n, nodes)
 		}
 	}
-	if n, factor := k.Int64("transaction.state.log.min.isr"), k.Int64("transaction.state.log.replication.factor"); n > factor {
-		l.unwise(c, "kafka/transaction.state.log.min.isr", "%d is more than transaction.state.log.replication.factor, %d: there could be no transactions", n, factor)
-	}
-	if n := k.Int64("min.insync.replicas"); n > factor {
-		l.unwise(c, "kafka/min.insync.replicas", "%d is more than default.replication.factor, %d: nothing could be written with acks=all", n, factor)
+	for _, x := range []struct{ minISR, factor, effect string }{
+		{settings.TransactionsMinISR, settings.TransactionsFactor, "there could be no transactions"},
+		{settings.MinISR, settings.DefaultFactor, "nothing could be written with acks=all"},
+	} {
+		_, set := c.Kafka[x.minISR]
+		factor := int64(cmp.Or(k.Factor(x.factor), metadata.UsualReplicas))
+		if n := k.Int64(x.minISR); set && n > factor {
+			l.unwise(c, "kafka/"+x.minISR, "%d is more than %s, %d: %s", n, x.factor, factor, x.effect)
+		}
 	}
 }
 

@@ -87,7 +87,7 @@ func TestContainerSettings(t *testing.T) {
 		{name: "IPv6 without brackets", env: "KAFKA_LISTENERS=PLAINTEXT://:::9092 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://::1:9092", want: "listeners/0/bind=[::]:9092 listeners/0/advertise=[::1]:9092"},
 		{
 			name: "three voters", env: threeVoters + "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://k2:9093",
-			want: "cluster/peers/3=k3:9093 cluster/bind=k2:9093 consensus/peers/3=k3:9193 kafka/default.replication.factor=3",
+			want: "cluster/peers/3=k3:9093 cluster/bind=k2:9093 consensus/peers/3=k3:9193",
 		},
 		{
 			name: "a broker that does not vote", env: threeVoters + "KAFKA_NODE_ID=4 KAFKA_PROCESS_ROLES=broker KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://k4:9092",
@@ -140,7 +140,7 @@ func TestContainerSettings(t *testing.T) {
 		},
 		{name: "super users with commas", env: "KAFKA_SUPER_USERS=User:a,User:b", warning: "would be one user"},
 		{name: "more replicas than voters", env: "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3", warning: "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 3 is more than the number of nodes"},
-		{name: "more in-sync replicas than voters", env: "KAFKA_MIN_INSYNC_REPLICAS=2 KAFKA_TRANSACTION_STATE_LOG_MIN_ISR=2", warning: "nothing could be written"},
+		{name: "more in-sync replicas than replicas", env: "KAFKA_MIN_INSYNC_REPLICAS=4 KAFKA_TRANSACTION_STATE_LOG_MIN_ISR=2", warning: "nothing could be written"},
 		{
 			name: "the controller's host with Quorate's peers", env: "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://192.0.2.1:9093 QUORATE_CLUSTER__PEERS__1=a:9093 QUORATE_CLUSTER__PEERS__2=b:9093",
 			want: "cluster/bind=192.0.2.1:9093 consensus/peer/listen=192.0.2.1:9193",

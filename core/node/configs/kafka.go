@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/core/parse"
 )
 
-// Kafka holds the Kafka settings (see package settings) that a source set or that Quorate chose
-// itself, such as the replication factor. All other settings have their defaults.
+// Kafka holds the Kafka settings (see package settings) that a source set or that a development node
+// chose itself. All other settings have their defaults.
 type Kafka map[string]string
 
 var kafkaType = reflect.TypeFor[Kafka]()

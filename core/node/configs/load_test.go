@@ -136,8 +136,6 @@ QUORATE_KAFKA__NUM_PARTITIONS=7
 	want.Consensus.Timing.Heartbeat = 20 * time.Millisecond
 	want.Kafka = Kafka{
 		"num.partitions": "8", "max.connections": "10", "max.connections.per.ip": "5",
-		"default.replication.factor": "3", "offsets.topic.replication.factor": "3", "min.insync.replicas": "2",
-		"transaction.state.log.replication.factor": "3", "transaction.state.log.min.isr": "2",
 	}
 	want.Log.Level = "debug"
 	if diff := cmp.Diff(want, cfg, cmpopts.IgnoreFields(Config{}, "Origins"), cmpopts.EquateEmpty()); diff != "" {
@@ -189,9 +187,6 @@ cluster: { join: true, insecure_peers: true, bind: "0.0.0.0:7001", advertise: "b
 	}
 	if got, want := cfg.Consensus.Peer.Advertise, "b4:7101"; got != want {
 		t.Errorf("got advertised replica address %s, want %s", got, want)
-	}
-	if got := cfg.Kafka["default.replication.factor"]; got != "3" {
-		t.Errorf("got replication factor %s, want 3", got)
 	}
 }
 
@@ -248,9 +243,7 @@ func TestDev(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := cfg.Kafka
-	if cfg.Node.DataDir != "elsewhere" || cfg.Listeners[0].Bind != "127.0.0.1:9092" ||
-		k["default.replication.factor"] != "1" || k["min.insync.replicas"] != "1" || k["offsets.topic.replication.factor"] != "1" {
+	if cfg.Node.DataDir != "elsewhere" || cfg.Listeners[0].Bind != "127.0.0.1:9092" || cfg.Kafka["offsets.topic.num.partitions"] != "1" {
 		t.Errorf("got %+v, want the development defaults with data_dir overridden", cfg)
 	}
 	plain, err := Load(Source{Dev: true})
@@ -280,7 +273,7 @@ func TestExplain(t *testing.T) {
 		"node/id":                          {"1", "quorate.yaml:2"},
 		"admin/bind":                       {"127.0.0.1:1", "quorate.yaml:3"},
 		"consensus/timing/heartbeat":       {"50ms", "default"},
-		"kafka/min.insync.replicas":        {"1", "derived"},
+		"kafka/min.insync.replicas":        {"0", "default"},
 		"listeners/1/bind":                 {"127.0.0.1:2", "environment variable QUORATE_LISTENERS__1__BIND"},
 		"listeners/0/advertise":            {"127.0.0.1:9092", "derived"},
 		"consensus/supervision/hang_after": {"3s", "default"},
@@ -344,14 +337,10 @@ QUORATE_KAFKA__LOG_ROLL_JITTER_MS=5
 	want := Kafka{
 		"log.retention.hours": "24", "num.partitions": "1", "unclean.leader.election.enable": "true",
 		"log.cleanup.policy": "compact,delete", "log.cleaner.min.cleanable.ratio": "0.2", "log.roll.jitter.ms": "5",
-		"default.replication.factor": "1", "min.insync.replicas": "1", "offsets.topic.replication.factor": "1",
-		"transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1",
 	}
 	if diff := cmp.Diff(want, cfg.Kafka); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	delete(want, "default.replication.factor") // derived, but equal to the default
-	delete(want, "min.insync.replicas")
 	if diff := cmp.Diff(want, Kafka(cfg.Static())); diff != "" {
 		t.Errorf("static (-want +got):\n%s", diff)
 	}

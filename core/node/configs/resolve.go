@@ -26,7 +26,6 @@ func (c *Config) resolve() {
 	c.resolveSASL()
 	c.resolveCluster()
 	c.resolveConsensus()
-	c.resolveKafka()
 }
 
 func (c *Config) resolveCluster() {
@@ -95,33 +94,4 @@ func raftAddress(addr string) string {
 		return addr
 	}
 	return net.JoinHostPort(host, strconv.Itoa(n+raftPortOffset))
-}
-
-// resolveKafka derives unset replication factors from the number of nodes.
-func (c *Config) resolveKafka() {
-	usual := max(1, min(3, len(c.Cluster.Peers)))
-	if c.Cluster.Join {
-		usual = 3 // as in the cluster, whose size is not known here
-	}
-	c.Kafka.choose("default.replication.factor", usual)
-	c.Kafka.choose("offsets.topic.replication.factor", usual)
-	c.Kafka.choose("transaction.state.log.replication.factor", usual)
-	c.Kafka.chooseInSync("min.insync.replicas", "default.replication.factor")
-	c.Kafka.chooseInSync("transaction.state.log.min.isr", "transaction.state.log.replication.factor")
-}
-
-// chooseInSync chooses the minimum ISR size for a replication factor.
-func (k Kafka) chooseInSync(name, replicas string) {
-	inSync := 1
-	if k.Values().Int64(replicas) >= 3 {
-		inSync = 2
-	}
-	k.choose(name, inSync)
-}
-
-// choose sets a value unless a source has set it.
-func (k Kafka) choose(name string, value int) {
-	if _, set := k[name]; !set {
-		k[name] = strconv.Itoa(value)
-	}
 }

@@ -94,10 +94,11 @@ func leadershipOf(self int32, a assignment) *leadership {
 // once their reassignment is complete.
 func (l *leadership) minISR() int {
 	replicas := len(l.replicas) - len(l.adding)
+	least := l.settings.minISR.For(replicas)
 	if l.promisesMajority() {
-		return min(max(l.settings.minISR, metadata.Majority(replicas)), replicas)
+		least = max(least, metadata.Majority(replicas))
 	}
-	return min(l.settings.minISR, replicas)
+	return min(least, replicas)
 }
 
 func (l *leadership) onLoglet() bool { return l.slot != nil && l.slot.Stage != metadata.Joining }

@@ -13,16 +13,14 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-const minISRSetting = "min.insync.replicas"
-
 // originalDefaults returns the settings of a topic without overrides in the original cluster. If the point lacks that
 // cluster's config file, this one's stands in.
-func (r *run) originalDefaults() map[string]string {
+func (r *run) originalDefaults(replicas int16) map[string]string {
 	static := r.point.Static
 	if static == nil {
 		static = r.state.Static
 	}
-	config, all := r.original.TopicConfig("", r.original.BrokerConfig(metadata.NoLeader, static)), map[string]string{}
+	config, all := r.original.TopicConfig("", r.original.BrokerConfig(metadata.NoLeader, static)).WithReplicas(int(replicas)), map[string]string{}
 	for _, def := range settings.Topics {
 		all[def.Name], _, _ = config.Value(def.Name)
 	}
@@ -67,8 +65,8 @@ func (t *Topic) adapt(state remote.State) (reasons map[string]string) {
 
 	live, down := takingReplicas(state.Image)
 	t.Replicas = int16(min(int(t.saved.Replicas), max(len(live)+len(down), 1)))
-	if t.Replicas < t.saved.Replicas && config.MinISR() > int(t.Replicas) {
-		t.Settings[minISRSetting], reasons[minISRSetting] = fmt.Sprint(t.Replicas), "the topic has no more replicas, and keeps this value when it gets more"
+	if t.Replicas < t.saved.Replicas && config.MinISR().For(int(t.Replicas)) > int(t.Replicas) {
+		t.Settings[settings.MinISR], reasons[settings.MinISR] = fmt.Sprint(t.Replicas), "the topic has no more replicas, and keeps this value when it gets more"
 	}
 	if backend := config.Replication(); t.Settings[settings.Replication] != "" && backend != metadata.InSyncReplicas {
 		if err := cmp.Or(checkBackend(state.Image, backend), metadata.CheckReplicas(int(t.Replicas), config.MinISR())); err != nil {
@@ -91,7 +89,7 @@ func (t *Topic) describe(state remote.State, reasons map[string]string, matters 
 	for _, layer := range []map[string]string{t.defaults, t.saved.Inherited, t.saved.Settings} {
 		maps.Copy(original, layer)
 	}
-	here := state.Config(t.Name).With(nil)
+	here := state.Config(t.Name).With(nil).WithReplicas(int(t.Replicas))
 	for _, def := range settings.Topics {
 		name := def.Name
 		was, _, _ := here.With(original).Value(name)
@@ -126,7 +124,7 @@ func (t *Topic) describe(state remote.State, reasons map[string]string, matters 
 func (t *Topic) withDefaults(present, planned remote.State) backups.Topic {
 	out := t.Topic
 	out.Settings = maps.Clone(t.Settings)
-	now, then := present.Config(t.Name).With(t.Settings), planned.Config(t.Name).With(t.Settings)
+	now, then := present.Config(t.Name).With(t.Settings).WithReplicas(int(t.Replicas)), planned.Config(t.Name).With(t.Settings).WithReplicas(int(t.Replicas))
 	for _, def := range settings.Topics {
 		was, _, _ := now.Value(def.Name)
 		// A backend is refused only if the topic itself names it.

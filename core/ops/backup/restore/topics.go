@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
@@ -66,10 +67,10 @@ func (o Options) topicsOf(p *location.Point) (all []*Topic) {
 // planTopics lists the topics to restore, and checks their names.
 func (r *run) planTopics(ctx context.Context) error {
 	var taken []error
-	topics, defaults := r.opts.topicsOf(r.point), r.originalDefaults()
+	topics := r.opts.topicsOf(r.point)
 	resuming := slices.ContainsFunc(topics, func(t *Topic) bool { return t.isInProgress(r.state.Image) })
 	for _, t := range topics {
-		t.defaults = defaults
+		t.defaults = r.originalDefaults(t.saved.Replicas)
 		for n, p := range t.saved.Partitions {
 			t.parts = append(t.parts, &partition{topic: t, number: int32(n), saved: p, end: p.End})
 		}
@@ -141,10 +142,10 @@ func (r *run) checkName(ctx context.Context, t *Topic, resuming bool) error {
 func (r *run) checkBrokers() error {
 	live, _ := takingReplicas(r.state.Image)
 	for _, t := range r.unfinished() {
-		needed := min(int(t.Replicas), r.state.Config(t.Name).With(t.Settings).MinISR())
+		needed := min(int(t.Replicas), r.state.Config(t.Name).With(t.Settings).MinISR().For(int(t.Replicas)))
 		if len(live) < needed && !t.isInProgress(r.state.Image) {
 			return fmt.Errorf("topic %s needs %d in-sync replicas, but only %s alive; start the others, or pass -c %s=%d",
-				t.Name, needed, phrase.Plural(len(live), "broker")+" "+phrase.IsOrAre(len(live)), minISRSetting, max(1, len(live)))
+				t.Name, needed, phrase.Plural(len(live), "broker")+" "+phrase.IsOrAre(len(live)), settings.MinISR, max(1, len(live)))
 		}
 	}
 	return nil
