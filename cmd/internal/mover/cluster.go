@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
@@ -68,10 +70,13 @@ func (c *cluster) ask(ctx context.Context, what string, f func(ctx context.Conte
 	}
 }
 
+// refused is an error that names its own remedy.
+type refused struct{ error }
+
 // isRefusal reports whether repeating the request would not help.
 func isRefusal(err error) bool {
 	code, ok := errors.AsType[*kerr.Error](err)
-	return ok && !code.Retriable || errors.Is(err, replication.ErrHiddenTopics)
+	return (ok && !code.Retriable) || errors.Is(err, replication.ErrHiddenTopics) || errors.As(err, new(refused))
 }
 
 // status reads the brokers, the throttle and the reassignments.
@@ -137,6 +142,20 @@ func (c *cluster) afterElections(ctx context.Context, brokers []int32) (*snapsho
 			return nil, err
 		}
 	}
+}
+
+// factors reads the replication factors that the controller's settings fix. The others follow the cluster's size.
+func (c *cluster) factors(ctx context.Context) (map[string]int, error) {
+	factors := map[string]int{}
+	return factors, c.ask(ctx, "read the settings", func(ctx context.Context, controller kmsg.Requestor) error {
+		described, err := kafka.DescribeSettings(ctx, controller, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(c.controller)))
+		for _, name := range []string{settings.DefaultFactor, settings.OffsetsFactor, settings.TransactionsFactor} {
+			if setting := described[name]; err == nil && setting.Value != nil && setting.Source != kmsg.ConfigSourceDefaultConfig {
+				factors[name], err = strconv.Atoi(*setting.Value)
+			}
+		}
+		return err
+	})
 }
 
 // partitions reads the partitions of those of the topics that exist, or of all topics for nil.

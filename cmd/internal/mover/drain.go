@@ -1,7 +1,6 @@
 package mover
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,7 +8,6 @@ import (
 	"strconv"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
@@ -23,7 +21,13 @@ import (
 
 // Drain cordons brokers and moves their replicas to the others. The ids are distinct.
 func (f *Flags) Drain(cmd *cobra.Command, conn *kafka.Connection, brokers []int32) error {
-	return f.connect(cmd, conn, func(ctx context.Context, r *run) error { return r.pursue(ctx, drain(brokers)) })
+	return f.connect(cmd, conn, func(ctx context.Context, r *run) error {
+		factors, err := r.cluster.factors(ctx)
+		if err != nil {
+			return notBegun(ctx, err)
+		}
+		return r.pursue(ctx, draining{brokers, factors})
+	})
 }
 
 // Undrain lets brokers take replicas again. It also removes the throttle of an interrupted run, if nothing is moving.
@@ -51,33 +55,45 @@ func (d drain) String() string {
 	return "brokers " + phrase.IDs(d)
 }
 
-func (d drain) plan(s *snapshot) ([]balance.Move, error) {
-	for _, id := range d {
+// draining is the goal of a drain.
+type draining struct {
+	drain
+	factors map[string]int // see cluster.factors
+}
+
+func (d draining) plan(s *snapshot) ([]balance.Move, error) {
+	for _, id := range d.drain {
 		if _, ok := s.broker(id); !ok {
 			return nil, fmt.Errorf("there is no broker %d; see quorate broker list", id)
 		}
 	}
-	if !slices.ContainsFunc(s.brokers, func(b view.Broker) bool { return s.accepts(b.ID) && !slices.Contains(d, b.ID) }) {
+	if !slices.ContainsFunc(s.brokers, func(b view.Broker) bool { return s.accepts(b.ID) && !slices.Contains(d.drain, b.ID) }) {
 		return nil, fmt.Errorf("cannot drain %s: no broker would remain that is up and not drained; add one first", d)
 	}
-	brokers, partitions := s.forPlanner(func(r reassignment) bool { return overlap(r.to, d) })
-	moves, err := balance.Drain(brokers, partitions, d)
+	brokers, partitions := s.forPlanner(func(r reassignment) bool { return overlap(r.to, d.drain) })
+	shrunk := d.shrinkInternal(s, partitions)
+	moves, err := balance.Drain(brokers, partitions, d.drain)
 	if err != nil {
-		return nil, fmt.Errorf("cannot drain %s: too few brokers would remain: %w; add a broker, start one that is down, or undo the drain of another", d, err)
+		return nil, fmt.Errorf("cannot drain %s: too few brokers would remain: %w; add a broker, start one that is down, undo the drain of another, or lower the factor with quorate topic alter --replicas", d, err)
 	}
-	return moves, nil
+	return combine(shrunk, moves), nil
 }
 
 // begin warns of what the drain costs, and cordons the brokers.
-func (d drain) begin(ctx context.Context, r *run, s *snapshot, moves []balance.Move) error {
+func (d draining) begin(ctx context.Context, r *run, s *snapshot, moves []balance.Move) error {
 	if err := r.cluster.ask(ctx, "drain "+d.String(), replication.CheckAllVisible); err != nil {
 		return err
 	}
-	narrowed := 0
+	narrowed, shrunk := 0, 0
 	for _, m := range moves {
-		if s.racks(m.To) < s.racks(m.From) {
+		if len(m.To) < len(m.From) {
+			shrunk++
+		} else if s.racks(m.To) < s.racks(m.From) {
 			narrowed++
 		}
+	}
+	if shrunk > 0 {
+		r.warnf("without %s, %s of the internal topics will have fewer replicas, until the cluster grows again", d, phrase.Plural(shrunk, "partition"))
 	}
 	if narrowed > 0 {
 		r.warnf("without %s, %s will be in fewer racks", d, phrase.Plural(narrowed, "partition"))
@@ -85,9 +101,7 @@ func (d drain) begin(ctx context.Context, r *run, s *snapshot, moves []balance.M
 	if err := d.checkLeaders(s); r.dryRun && err != nil {
 		r.warnf("%v", err)
 	}
-	if err := d.warnOfNewTopics(ctx, r, s); err != nil {
-		return err
-	}
+	d.warnOfNewTopics(r, s)
 	return r.cluster.configure(ctx, "cordon "+d.String(), settings.Cordon, new("*"), r.dryRun, d.names()...)
 }
 
@@ -109,36 +123,24 @@ func (s *status) racks(ids []int32) int {
 }
 
 // warnOfNewTopics warns if the remaining brokers are too few for the topics that the cluster creates by itself.
-func (d drain) warnOfNewTopics(ctx context.Context, r *run, s *snapshot) error {
-	remaining := 0
-	for _, b := range s.brokers {
-		if !b.Cordoned && !slices.Contains(d, b.ID) {
-			remaining++
+func (d draining) warnOfNewTopics(r *run, s *snapshot) {
+	remaining, warned := d.remaining(&s.status), false
+	warn := func(topic, setting string) {
+		if _, exists := s.partitions[key{topic: topic}]; !exists && d.factors[setting] > remaining {
+			r.warnf("%s cannot be created on the %s left, because %s is %d", topic, phrase.Plural(remaining, "broker"), setting, d.factors[setting])
+			warned = true
 		}
 	}
-	return r.cluster.ask(ctx, "read the settings", func(ctx context.Context, controller kmsg.Requestor) error {
-		described, err := kafka.DescribeSettings(ctx, controller, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(r.cluster.controller)))
-		if err != nil {
-			return err
-		}
-		warned := false
-		warn := func(topic, setting string) {
-			factor, err := strconv.Atoi(*cmp.Or(described[setting].Value, new("")))
-			if _, exists := s.partitions[key{topic: topic}]; err == nil && !exists && factor > remaining {
-				r.warnf("%s cannot be created on the %s left, because %s is %d", topic, phrase.Plural(remaining, "broker"), setting, factor)
-				warned = true
-			}
-		}
-		warn("a topic with the default settings", "default.replication.factor")
-		for _, t := range settings.InternalTopics {
-			warn(t.Name, t.FactorSetting)
-		}
-		if warned {
-			r.warnf("quorate cluster health will fail until you add a broker, lower those settings, or run quorate broker drain %s --undo", phrase.IDs(d))
-		}
-		return nil
-	})
+	warn("a topic with the default settings", settings.DefaultFactor)
+	for _, t := range settings.InternalTopics {
+		warn(t.Name, t.FactorSetting)
+	}
+	if warned {
+		r.warnf("quorate cluster health will fail until you add a broker, lower those settings, or run quorate broker drain %s --undo", phrase.IDs(d.drain))
+	}
 }
+
+func (drain) covers(key) bool { return true }
 
 func (d drain) awaits(r reassignment) bool { return overlap(r.from, d) || overlap(r.to, d) }
 

@@ -18,7 +18,7 @@ func (r *run) electPreferred(ctx context.Context, s *snapshot) error {
 	due := slices.DeleteFunc(sortedKeys(s.partitions), func(k key) bool {
 		p := s.partitions[k]
 		_, moving := s.moving[k]
-		return moving || p.leader < 0 || p.leader == p.replicas[0] || !s.accepts(p.replicas[0])
+		return !r.goal.covers(k) || moving || p.leader < 0 || p.leader == p.replicas[0] || !s.accepts(p.replicas[0])
 	})
 	behind := 0
 	for keys := range slices.Chunk(due, maxBatch) {

@@ -46,7 +46,7 @@ func (m move) copies() bool {
 func (r *run) sized(ctx context.Context, s *snapshot, planned []balance.Move) []move {
 	all := map[key]move{}
 	for k, under := range s.moving {
-		if r.goal.awaits(under) {
+		if r.goal.covers(k) && r.goal.awaits(under) {
 			all[k] = move{Move: balance.Move{Topic: k.topic, Partition: k.number, From: under.from, To: under.to}, UnderWay: true}
 		}
 	}
@@ -179,9 +179,9 @@ func (e *execution) start(ctx context.Context, s *status, batch []move) error {
 		}
 		return !slices.Equal(replicas, m.From) || slices.ContainsFunc(m.Added(), func(id int32) bool { return !s.accepts(id) })
 	})
-	refused, err := e.cluster.reassign(ctx, batch)
+	refusals, err := e.cluster.reassign(ctx, batch)
 	for _, m := range batch {
-		if why := refused[m.key()]; why != nil {
+		if why := refusals[m.key()]; why != nil {
 			e.refusal = why
 		} else {
 			e.active[m.key()] = m
@@ -191,7 +191,7 @@ func (e *execution) start(ctx context.Context, s *status, batch []move) error {
 }
 
 // reassign starts moves. It returns those that the controller refused because a topic or a broker has changed.
-func (c *cluster) reassign(ctx context.Context, moves []move) (refused map[key]error, err error) {
+func (c *cluster) reassign(ctx context.Context, moves []move) (refusals map[key]error, err error) {
 	if len(moves) == 0 {
 		return nil, nil
 	}
@@ -203,9 +203,9 @@ func (c *cluster) reassign(ctx context.Context, moves []move) (refused map[key]e
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition, Replicas: m.To})
 	}
-	refused = map[key]error{}
-	return refused, c.ask(ctx, "reassign partitions", func(ctx context.Context, controller kmsg.Requestor) error {
-		clear(refused)
+	refusals = map[key]error{}
+	return refusals, c.ask(ctx, "reassign partitions", func(ctx context.Context, controller kmsg.Requestor) error {
+		clear(refusals)
 		resp, err := req.RequestWith(ctx, controller)
 		if err != nil {
 			return err
@@ -215,7 +215,7 @@ func (c *cluster) reassign(ctx context.Context, moves []move) (refused map[key]e
 			for _, p := range t.Partitions {
 				why := failure.ExplainCode(p.ErrorCode, p.ErrorMessage)
 				if k := (key{t.Topic, p.Partition}); errors.Is(why, kerr.UnknownTopicOrPartition) || errors.Is(why, kerr.InvalidReplicaAssignment) {
-					refused[k] = failure.Of("reassign "+k.String(), why)
+					refusals[k] = failure.Of("reassign "+k.String(), why)
 				} else {
 					err = cmp.Or(err, why)
 				}

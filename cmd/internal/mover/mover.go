@@ -1,5 +1,5 @@
-// Package mover runs `quorate cluster rebalance` and `quorate broker drain`: it reads a cluster, has package balance
-// plan the moves, carries them out a few at a time, and reports on them.
+// Package mover runs `quorate cluster rebalance`, `quorate broker drain` and `quorate topic alter --replicas`: it reads a
+// cluster, has package balance plan the moves, carries them out a few at a time, and reports on them.
 //
 // A run keeps no state of its own. The reassignments, the cordons and the throttle are all in the cluster's metadata,
 // so a run can be interrupted at any point, and the next one continues from what it finds.
@@ -27,13 +27,13 @@ const (
 	tidyLimit = 5 * time.Second
 )
 
-// Help ends the help of both commands.
+// Help ends the help of the commands.
 const Help = `Clients keep writing and reading. The command shows its progress, elects the preferred leaders,
 and returns when all is done; --timeout limits only the wait for a cluster or a broker that is
 down, and for moves that make no progress. If you interrupt it, the moves under way continue.
 Run it again to finish.`
 
-// Flags holds the flags of both commands.
+// Flags holds the flags that the commands share.
 type Flags struct {
 	dryRun   bool
 	throttle cli.Rate
@@ -49,13 +49,28 @@ func (f *Flags) Register(cmd *cobra.Command) {
 	f.out.Register(cmd)
 }
 
+// Given returns the name of one of the flags that is set and only concerns moves, or "".
+func (f *Flags) Given(cmd *cobra.Command) string {
+	for _, name := range []string{"dry-run", "throttle", "parallel"} {
+		if cmd.Flags().Changed(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// Output returns the flag that chooses the format, for a command that has other results too.
+func (f *Flags) Output() *output.Flag { return &f.out }
+
 // A goal is what a command wants of the cluster.
 type goal interface {
 	// plan returns the moves that remain. It assumes that the reassignments under way will finish.
 	plan(s *snapshot) ([]balance.Move, error)
 	// begin is called once the first plan is known to be possible. In a dry run it changes nothing.
 	begin(ctx context.Context, r *run, s *snapshot, moves []balance.Move) error
-	// awaits reports whether the goal depends on a reassignment that is under way.
+	// covers reports whether the command may touch a partition.
+	covers(k key) bool
+	// awaits reports whether the goal depends on a reassignment of such a partition that is under way.
 	awaits(r reassignment) bool
 	// check returns an error if the goal no longer applies.
 	check(s *status) error

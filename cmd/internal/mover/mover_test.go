@@ -1,6 +1,7 @@
 package mover
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/core/cluster/balance"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/view"
 )
 
@@ -77,9 +79,38 @@ func TestReassignmentsUnderWay(t *testing.T) {
 	if moves, err := (rebalance{}).plan(s); err != nil || len(moves) > 0 {
 		t.Errorf("a rebalance interferes: %+v, %v", moves, err)
 	}
-	moves, err := drain{2}.plan(s)
+	moves, err := draining{drain: drain{2}}.plan(s)
 	if err != nil || len(moves) != 2 || moves[0].Partition != 0 || moves[1].Partition != 1 {
 		t.Errorf("got %+v, %v; want a drain to redirect only the two moves to its broker", moves, err)
+	}
+}
+
+func TestInternalTopicsShrinkWithTheCluster(t *testing.T) {
+	const offsets, refusal = settings.OffsetsTopic, "too few brokers"
+	three := []view.Broker{{ID: 1}, {ID: 2}, {ID: 3}}
+	for name, tt := range map[string]struct {
+		brokers  []view.Broker
+		topic    string
+		replicas []int32
+		goal     draining
+		want     string
+	}{
+		"to two":                {three, offsets, []int32{1, 2, 3}, draining{drain: drain{1}}, "[1 2 3] [2 3]"},
+		"to one":                {three, offsets, []int32{1, 2, 3}, draining{drain: drain{2, 3}}, "[1 2 3] [1]"},
+		"to another broker":     {three, offsets, []int32{2, 3}, draining{drain: drain{2, 3}}, "[2 3] [1]"},
+		"not if there is room":  {append(three, view.Broker{ID: 4}), offsets, []int32{1, 2, 3}, draining{drain: drain{3}}, "[1 2 3] [1 2 4]"},
+		"not during an outage":  {append(three, view.Broker{ID: 4, Fenced: true}), offsets, []int32{1, 2, 3}, draining{drain: drain{3}}, refusal},
+		"not against a setting": {three, offsets, []int32{1, 2, 3}, draining{drain{3}, map[string]int{settings.OffsetsFactor: 3}}, refusal},
+		"not a user's topic":    {three, "orders", []int32{1, 2, 3}, draining{drain: drain{3}}, refusal},
+	} {
+		moves, err := tt.goal.plan(&snapshot{status{brokers: tt.brokers}, map[key]partition{{tt.topic, 0}: {leader: 2, replicas: tt.replicas}}})
+		got := fmt.Sprint(err)
+		if len(moves) == 1 {
+			got = fmt.Sprint(moves[0].From, moves[0].To)
+		}
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
 	}
 }
 

@@ -36,6 +36,8 @@ func (rebalance) begin(_ context.Context, r *run, s *snapshot, _ []balance.Move)
 	return nil
 }
 
+func (rebalance) covers(key) bool { return true }
+
 func (rebalance) awaits(reassignment) bool { return true }
 
 func (rebalance) check(*status) error { return nil }

@@ -81,7 +81,7 @@ func (r *report) printPlan(w io.Writer) error {
 		note := ""
 		if m.UnderWay {
 			note = "under way"
-		} else if !m.copies() {
+		} else if !m.copies() && len(m.To) == len(m.From) {
 			note = "leader only"
 		}
 		rows = append(rows, []any{m.Topic, m.Partition, phrase.IDs(m.From), phrase.IDs(m.To), output.If(!m.unsized, phrase.Bytes(m.Bytes)), note})
@@ -90,13 +90,13 @@ func (r *report) printPlan(w io.Writer) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	return r.printBrokers(w, "would "+r.summary("move", "change"))
+	return r.printBrokers(w, "would "+r.summary(future))
 }
 
 func (r *report) printResult(w io.Writer) error {
 	lines := []string{"nothing to move"}
 	if len(r.Moves) > 0 {
-		lines[0] = r.summary("moved", "changed")
+		lines[0] = r.summary(past)
 	}
 	if r.Elected > 0 {
 		lines = append(lines, "elected the leaders of "+phrase.Plural(r.Elected, "partition"))
@@ -110,22 +110,45 @@ func (r *report) printResult(w io.Writer) error {
 	return r.printBrokers(w, strings.Join(lines, "\n"))
 }
 
-func (r *report) summary(move, change string) string {
-	replicas, reordered, size := 0, 0, phrase.Bytes(r.Bytes)
+// verbs are the words of a summary, in one tense.
+type verbs struct{ move, add, remove, change string }
+
+var (
+	future = verbs{"move", "add", "remove", "change"}
+	past   = verbs{"moved", "added", "removed", "changed"}
+)
+
+func (r *report) summary(v verbs) string {
+	moved, added, removed, reordered, size := 0, 0, 0, 0, phrase.Bytes(r.Bytes)
 	for _, m := range r.Moves {
 		if m.unsized {
 			size = "at least " + phrase.Bytes(r.Bytes)
 		}
-		replicas += len(m.Added())
-		if !m.copies() {
+		growth := len(m.To) - len(m.From)
+		moved += len(m.Added()) - max(0, growth)
+		added += max(0, growth)
+		removed += max(0, -growth)
+		if !m.copies() && growth == 0 {
 			reordered++
 		}
 	}
-	text := fmt.Sprintf("%s %s (%s)", move, phrase.Plural(replicas, "replica"), size)
-	if reordered > 0 {
-		text += fmt.Sprintf(" and %s the preferred leader of %s", change, phrase.Plural(reordered, "partition"))
+	var parts []string
+	if moved > 0 || added+removed == 0 {
+		parts = append(parts, v.move+" "+phrase.Plural(moved, "replica"))
 	}
-	return text
+	if added > 0 {
+		parts = append(parts, v.add+" "+phrase.Plural(added, "replica"))
+	}
+	if len(parts) > 0 {
+		parts[len(parts)-1] += " (" + size + ")"
+	}
+	if removed > 0 {
+		parts = append(parts, v.remove+" "+phrase.Plural(removed, "replica"))
+	}
+	if reordered > 0 {
+		parts = append(parts, v.change+" the preferred leader of "+phrase.Plural(reordered, "partition"))
+	}
+	return strings.Join(parts, " and ")
 }
 
 func (r *report) printBrokers(w io.Writer, below string) error {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/internal/mover"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
@@ -32,28 +33,43 @@ type alteredTopic struct {
 
 func newAlter(conn *kafka.Connection) *cobra.Command {
 	var partitions int32
+	var replicas int16
 	var set, unset []string
-	var out output.Flag
+	var moves mover.Flags
 	cmd := &cobra.Command{
 		Use:   "alter NAME",
-		Short: "Add partitions to a topic, and change its settings",
+		Short: "Change a topic's partitions, settings or replicas",
 		Long: `Add partitions to a topic, and change its settings. Other settings are kept. All changes are
 checked before any is made.
 
 Partitions cannot be removed. Adding some changes the partition to which a key is sent, so
-a key's new records are no longer ordered after its old ones.`,
+a key's new records are no longer ordered after its old ones.
+
+--replicas changes the number of replicas of each partition, in a command of its own. It adds
+replicas in other racks where it can, and first removes those that are out of sync.
+` + mover.Help,
 		Example: `  quorate topic alter orders --partitions 12
-  quorate topic alter orders --config retention.ms=3600000 --unset cleanup.policy`,
+  quorate topic alter orders --config retention.ms=3600000 --unset cleanup.policy
+  quorate topic alter orders --replicas 3 --throttle 50MB`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			resizes := cmd.Flags().Changed("replicas")
 			values, err := kafka.ParseChanges(set, unset)
 			switch {
 			case err != nil:
 				return err
+			case resizes && (len(values) > 0 || cmd.Flags().Changed("partitions")):
+				return cli.Usagef("--replicas cannot be combined with --partitions, --config or --unset; run two commands")
+			case resizes && replicas < 1:
+				return cli.Usagef("--replicas is %d; a partition has at least 1", replicas)
+			case resizes:
+				return moves.Resize(cmd, conn, args[0], int(replicas))
+			case moves.Given(cmd) != "":
+				return cli.Usagef("--%s needs --replicas", moves.Given(cmd))
 			case cmd.Flags().Changed("partitions") && partitions < 1:
 				return cli.Usagef("--partitions is %d; a topic has at least 1", partitions)
 			case partitions == 0 && len(values) == 0:
-				return cli.Usagef("topic alter needs --partitions, --config or --unset")
+				return cli.Usagef("topic alter needs --partitions, --replicas, --config or --unset")
 			}
 			a := &alteration{SettingsChange: kafka.SettingsChange{Kind: kmsg.ConfigResourceTypeTopic, Name: args[0], Values: values}, partitions: int(partitions)}
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
@@ -65,14 +81,15 @@ a key's new records are no longer ordered after its old ones.`,
 					return err
 				}
 				t := a.result()
-				return out.Show(cmd.OutOrStdout(), t, func(w io.Writer) error { return output.Line(w, "%s", t) })
+				return moves.Output().Show(cmd.OutOrStdout(), t, func(w io.Writer) error { return output.Line(w, "%s", t) })
 			})
 		},
 	}
 	cmd.Flags().Int32VarP(&partitions, "partitions", "p", 0, "the new total `number` of partitions")
+	cmd.Flags().Int16VarP(&replicas, "replicas", "r", 0, "the new `number` of replicas of each partition")
 	cmd.Flags().StringArrayVarP(&set, "config", "c", nil, "a setting of the topic, `key=value`; may be repeated")
 	cmd.Flags().StringArrayVar(&unset, "unset", nil, "return the setting `key` to the broker's value; may be repeated")
-	out.Register(cmd)
+	moves.Register(cmd)
 	return cmd
 }
 
