@@ -114,7 +114,7 @@ func TestDrainNeedsTheOnlyIntactCopy(t *testing.T) {
 	for _, n := range emptied.Others() {
 		r.flip(ctx, n, "isr", rotValue(12))
 	}
-	r.command(ctx, true, "moved to broker 1", "topic reassign isr --from 3 --to 1 --wait --timeout 4m")
+	r.command(ctx, true, "moved to broker 1", "topic reassign isr --from 3 --to 1 --accept-fewer-replicas --wait --timeout 4m")
 	r.command(ctx, false, "\nstart broker 3, or let it catch up", "broker drain 3")
 	must.NoError(t, lab.StartNodes(ctx, emptied))
 	r.awaitCommand(ctx, true, "broker 3 is empty", "broker drain 3")
@@ -130,7 +130,7 @@ func TestDrainEndsIfAMoveCannot(t *testing.T) {
 	ctx := within(t, 2*time.Minute)
 	r := newRotting(ctx, t, backends[0], 3)
 	r.command(ctx, true, "", "topic delete agreed")
-	r.command(ctx, true, "", "topic reassign isr --from 3 --to 1 --wait --timeout 4m")
+	r.command(ctx, true, "", "topic reassign isr --from 3 --to 1 --accept-fewer-replicas --wait --timeout 4m")
 	r.command(ctx, true, "", "topic reassign --from 3 --to 1 --wait --timeout 4m") // until its copy is gone
 	for _, id := range []int{1, 2} {
 		r.flip(ctx, r.c.Node(id), "isr", rotValue(12))

@@ -92,7 +92,7 @@ func TestSlipErasesAnEmptiedBroker(t *testing.T) {
 	for _, n := range emptied.Others() {
 		r.flip(ctx, n, "isr", rotValue(12))
 	}
-	r.command(ctx, true, "moved to broker 1", "topic reassign --from 3 --to 1 --wait --timeout 4m")
+	r.command(ctx, true, "moved to broker 1", "topic reassign --from 3 --to 1 --accept-fewer-replicas --wait --timeout 4m")
 	must.NoError(t, emptied.Kill())
 	if left, err := filepath.Glob(filepath.Join(emptied.DataDir(), "*-stray")); err != nil || len(left) > 0 {
 		t.Errorf("the node still has %v: %v", left, err)
@@ -104,7 +104,7 @@ func TestSlipErasesAnEmptiedBroker(t *testing.T) {
 	for _, n := range emptied.Others() {
 		r.flip(ctx, n, "isr", rotValue(30))
 	}
-	r.command(ctx, true, "moved to broker 1", "topic reassign isr --from 2 --to 1 --wait --timeout 4m")
+	r.command(ctx, true, "moved to broker 1", "topic reassign isr --from 2 --to 1 --accept-fewer-replicas --wait --timeout 4m")
 	const noneIntact = "isr-0: broker 1: its replica is damaged\nstart broker 2"
 	r.disturbTheChecks(ctx, r.c.Node(2), func(drain *os.Process) error { return drain.Signal(os.Interrupt) })
 	r.command(ctx, false, noneIntact, "broker drain 2 --timeout 10s")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/mover"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/phrase"
@@ -26,12 +28,13 @@ const reassignPoll = 200 * time.Millisecond
 
 // reassignment holds the flags of `topic reassign`.
 type reassignment struct {
-	conn     *kafka.Connection
-	from, to int32
-	list     bool
-	cancel   bool
-	wait     bool
-	out      output.Flag
+	conn        *kafka.Connection
+	from, to    int32
+	list        bool
+	cancel      bool
+	wait        bool
+	acceptFewer bool
+	out         output.Flag
 }
 
 func newReassign(conn *kafka.Connection) *cobra.Command {
@@ -44,7 +47,10 @@ internal ones.
 
 The new replica is added and catches up while clients keep writing and reading. Once it is
 in sync, the old one is removed. With --wait the command returns when all are moved; without
-names, it then waits for the checks for damage, which may outlast --timeout.`,
+names, it then waits for the checks for damage, which may outlast --timeout.
+
+If both brokers have a replica of a partition, the move would leave it with one fewer. The
+command then changes nothing, unless you pass --accept-fewer-replicas.`,
 		Example: `  quorate topic reassign --from 1 --to 4 --wait
   quorate topic reassign --list
   quorate topic reassign --cancel orders`,
@@ -61,6 +67,7 @@ names, it then waits for the checks for damage, which may outlast --timeout.`,
 	cmd.Flags().BoolVar(&r.list, "list", false, "only list the reassignments in progress")
 	cmd.Flags().BoolVar(&r.cancel, "cancel", false, "cancel the reassignments in progress; the old replicas stay")
 	cmd.Flags().BoolVar(&r.wait, "wait", false, "wait until the replicas are moved, for up to --timeout")
+	cmd.Flags().BoolVar(&r.acceptFewer, "accept-fewer-replicas", false, "let a partition that is on both brokers lose a replica")
 	r.out.Register(cmd)
 	return cmd
 }
@@ -85,7 +92,7 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 	case r.cancel:
 		return r.stop(ctx, cmd, client, names)
 	}
-	req, shrunk, err := r.plan(ctx, client, names)
+	req, err := r.plan(ctx, client, names)
 	if err != nil {
 		return err
 	}
@@ -100,11 +107,8 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "broker %d has no replicas to move\n", r.from)
 		return err
 	}
-	if err := alterAssignments(ctx, client, req); err != nil {
+	if err := start(ctx, client, req); err != nil {
 		return err
-	}
-	if shrunk > 0 {
-		cmd.PrintErrf("warning: %s will have one replica fewer, because broker %d has one already\n", phrase.Plural(shrunk, "partition"), r.to)
 	}
 	if !r.wait {
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d %s moving to broker %d; see quorate topic reassign --list\n", phrase.Plural(partitions, "partition"), r.from, phrase.IsOrAre(partitions), r.to)
@@ -129,6 +133,17 @@ func (r *reassignment) awaitChecks(cmd *cobra.Command, client *kgo.Client, names
 		return nil
 	}
 	return mover.AwaitChecks(cmd, client, r.conn.Timeout, r.from)
+}
+
+// start moves the internal topics first, so that no user's topic has changed if the controller keeps their replicas.
+func start(ctx context.Context, client *kgo.Client, req kadm.AlterPartitionAssignmentsReq) error {
+	internal, others := maps.Clone(req), maps.Clone(req)
+	maps.DeleteFunc(internal, func(topic string, _ map[int32][]int32) bool { return !settings.IsInternalTopic(topic) })
+	maps.DeleteFunc(others, func(topic string, _ map[int32][]int32) bool { return settings.IsInternalTopic(topic) })
+	if err := alterAssignments(ctx, client, internal); err != nil {
+		return err
+	}
+	return alterAssignments(ctx, client, others)
 }
 
 func alterAssignments(ctx context.Context, client *kgo.Client, req kadm.AlterPartitionAssignmentsReq) error {

@@ -13,75 +13,73 @@ import (
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/core/view"
 	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
 // metadataLag is how long a broker may take to show a move that the controller has finished.
 const metadataLag = 20 * time.Second
 
-// plan returns the new assignments, and how many of them have one replica fewer.
-func (r *reassignment) plan(ctx context.Context, client *kgo.Client, names []string) (req kadm.AlterPartitionAssignmentsReq, shrunk int, _ error) {
+// plan returns the new assignments.
+func (r *reassignment) plan(ctx context.Context, client *kgo.Client, names []string) (kadm.AlterPartitionAssignmentsReq, error) {
 	moving, err := listReassignments(ctx, client, names)
 	if err != nil {
-		return nil, 0, err
-	}
-	arriving := kadm.TopicsSet{}
-	for _, m := range moving {
-		if slices.Contains(m.Adding, r.to) && slices.Contains(m.Removing, r.from) { // the command is repeated
-			arriving.Add(m.Topic, m.Partition)
-		}
+		return nil, err
 	}
 	topics, err := view.LookupTopics(ctx, kadm.NewClient(client), names...)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	var shrinking []kadm.PartitionDetail
+	req, err := r.assign(topics, moving)
+	if err == nil && len(names) == 0 { // emptying a broker must not overlook a topic
+		err = replication.CheckAllVisible(ctx, client)
+	}
+	return req, err
+}
+
+// assign replaces the broker in each partition, as that will be once its reassignment under way has finished.
+func (r *reassignment) assign(topics kadm.TopicDetails, moving []reassignRow) (req kadm.AlterPartitionAssignmentsReq, _ error) {
+	var leaving kadm.AlterPartitionAssignmentsReq
+	for _, m := range moving {
+		leaving.Assign(m.Topic, m.Partition, m.Removing)
+	}
+	var shrinking []string
 	for _, t := range topics.Sorted() {
 		for _, p := range t.Partitions.Sorted() {
-			replicas, moved := r.target(p.Replicas)
-			if !moved {
+			if !slices.Contains(p.Replicas, r.from) {
 				continue
 			}
+			staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(leaving[t.Topic][p.Partition], id) })
+			replicas := r.target(staying)
 			req.Assign(t.Topic, p.Partition, replicas)
-			if len(replicas) < len(p.Replicas) && !arriving.Lookup(t.Topic, p.Partition) {
-				shrinking = append(shrinking, p)
+			if len(replicas) < len(staying) {
+				shrinking = append(shrinking, fmt.Sprintf("%s-%d", t.Topic, p.Partition))
 			}
 		}
 	}
-	if len(names) == 0 {
-		err = r.checkWholeBroker(ctx, client, shrinking)
+	if len(shrinking) == 0 || r.acceptFewer {
+		return req, nil
 	}
-	return req, len(shrinking), err
+	which := shrinking[0]
+	if len(shrinking) > 1 {
+		which += " and " + phrase.Plural(len(shrinking)-1, "other partition")
+	}
+	return nil, fmt.Errorf("%s would lose a replica, because broker %d has one already; choose another broker, empty this one with quorate broker drain %d, or pass --accept-fewer-replicas",
+		which, r.to, r.from)
 }
 
 // target returns replicas with one broker replaced by another. A broker cannot hold two replicas,
 // so if the new broker already has one, the departing broker is not replaced.
-func (r *reassignment) target(replicas []int32) ([]int32, bool) {
-	at := slices.Index(replicas, r.from)
-	if at < 0 {
-		return nil, false
-	}
+func (r *reassignment) target(replicas []int32) []int32 {
 	out := slices.Clone(replicas)
-	if slices.Contains(out, r.to) {
-		return slices.Delete(out, at, at+1), true
+	switch at := slices.Index(out, r.from); {
+	case at < 0: // it is leaving already
+	case slices.Contains(out, r.to):
+		out = slices.Delete(out, at, at+1)
+	default:
+		out[at] = r.to
 	}
-	out[at] = r.to
-	return out, true
-}
-
-// checkWholeBroker refuses to overlook a topic, or to give up a copy for which another broker has room.
-func (r *reassignment) checkWholeBroker(ctx context.Context, client *kgo.Client, shrinking []kadm.PartitionDetail) error {
-	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
-	if err != nil {
-		return failure.Explain(err, "")
-	}
-	for _, p := range shrinking {
-		if slices.ContainsFunc(brokers, func(b kadm.BrokerDetail) bool { return !slices.Contains(p.Replicas, b.NodeID) }) {
-			return fmt.Errorf("%s-%d would lose a replica, because broker %d has one already; keep them all with quorate broker drain %d, or name the topics that may lose one",
-				p.Topic, p.Partition, r.to, r.from)
-		}
-	}
-	return replication.CheckAllVisible(ctx, client)
+	return out
 }
 
 // confirm tells moves that have finished from those that someone has cancelled.
