@@ -1,6 +1,10 @@
 package identity
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
 
 // maxRuns bounds a history. A peer that has missed more starts than that can no longer check the directory.
 const maxRuns = 16
@@ -70,10 +74,6 @@ func (h history) fork(seen history) (from uint64, led bool) {
 	return from, led
 }
 
-// epochJump is the difference in broker epochs that shows that an import has replaced the log. An import adds more than this
-// (metadata.Image.AheadOfLogs), and registrations add less.
-const epochJump = 1_000_000
-
 // position is a committed entry of the metadata log.
 type position struct {
 	Term  uint64 `json:"term"`
@@ -83,7 +83,9 @@ type position struct {
 	Epoch int64 `json:"epoch"`
 }
 
-func (p position) sameLog(q position) bool { return max(p.Epoch-q.Epoch, q.Epoch-p.Epoch) < epochJump }
+func (p position) sameLog(q position) bool {
+	return max(p.Epoch-q.Epoch, q.Epoch-p.Epoch) < metadata.EpochJump
+}
 
 // after reports whether p is further than q, or in a log that has replaced q's.
 func (p position) after(q position) bool {

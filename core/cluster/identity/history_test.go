@@ -3,6 +3,8 @@ package identity
 import (
 	"fmt"
 	"testing"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 func TestHistoryKeepsItsLatestRuns(t *testing.T) {
@@ -26,14 +28,14 @@ func TestForkAtTheOldestKnownRun(t *testing.T) {
 }
 
 func TestOrderOfPositions(t *testing.T) {
-	base := position{Index: 20, Epoch: epochJump}
+	base := position{Index: 20, Epoch: metadata.EpochJump}
 	for name, tt := range map[string]struct {
 		p     position
 		after bool
 	}{
 		"the same":         {base, false},
-		"the next entry":   {position{Index: 21, Epoch: epochJump}, true},
-		"after an import":  {position{Index: 1, Epoch: 2 * epochJump}, true},
+		"the next entry":   {position{Index: 21, Epoch: metadata.EpochJump}, true},
+		"after an import":  {position{Index: 1, Epoch: 2 * metadata.EpochJump}, true},
 		"before an import": {position{Index: 99}, false},
 	} {
 		if got := tt.p.after(base); got != tt.after {

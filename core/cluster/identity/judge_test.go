@@ -64,7 +64,7 @@ func TestJudge(t *testing.T) {
 		}, foreign, false},
 		{"leads a shorter log", func(_, p *hello) { p.Lead = position{Term: 3, Index: 20} }, diverged, false},
 		{"leads a longer log", func(_, p *hello) { p.Lead = position{Term: 3, Index: 21} }, current, false},
-		{"leads an imported log", func(_, p *hello) { p.Lead = position{Term: 3, Index: 5, Epoch: epochJump} }, current, false},
+		{"leads an imported log", func(_, p *hello) { p.Lead = position{Term: 3, Index: 5, Epoch: metadata.EpochJump} }, current, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

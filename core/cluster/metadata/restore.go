@@ -52,6 +52,15 @@ func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 	return d.Image(i.Index, i.Term, i.Gate), nil
 }
 
+// EpochJump is the difference in broker epochs that shows that a restore or a recovery has replaced the log. A registration
+// adds only one. AheadOfLogs raises the epoch to the clock's microseconds, which adds at least this after a second.
+const EpochJump = 1_000_000
+
+// PredatesRestore reports whether the broker last registered before the latest restore or recovery.
+func (b *Broker) PredatesRestore(nextBrokerEpoch int64) bool {
+	return nextBrokerEpoch-b.Epoch >= EpochJump
+}
+
 // HasLoglets reports whether there is any loglet.
 func (i *Image) HasLoglets() bool { return len(i.loglets) > 0 }
 

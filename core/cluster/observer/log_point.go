@@ -1,14 +1,13 @@
 package observer
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+)
 
 // ErrReplaced is returned when the cluster has replaced the metadata log that this observer was following.
 var ErrReplaced = errors.New("the cluster's metadata log was replaced by a restore or a recovery while this node was running: restart this node, so that it reads the new log")
-
-// epochJump is the rise of the broker epoch that shows that the log was replaced. A registration raises the epoch by only
-// one. Restore and recovery raise it to the clock's microseconds (metadata.Image.AheadOfLogs), which adds at
-// least epochJump if they are a second apart.
-const epochJump = 1_000_000
 
 // logPoint is a position in a metadata log, with the broker epoch there. The epoch tells a log from its replacement,
 // which uses the same positions again.
@@ -27,5 +26,5 @@ func (p logPoint) sameLog(known logPoint) bool {
 	case p.Position >= known.Position && p.Epoch < known.Epoch:
 		return false
 	}
-	return p.Epoch-known.Epoch < epochJump
+	return p.Epoch-known.Epoch < metadata.EpochJump
 }

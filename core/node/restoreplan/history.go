@@ -23,10 +23,6 @@ const (
 	byRestore  = "the cluster has continued it since an earlier restore or recovery"
 )
 
-// epochJump is less than a restore or recovery adds to the broker epochs (metadata.Image.AheadOfLogs), and more than
-// registrations add.
-const epochJump = 1_000_000
-
 // version is one node's metadata.
 type version struct {
 	Survey
@@ -142,7 +138,7 @@ func chooseIncarnation(all []branch, chosen *int32) (at int, reason string, _ er
 	}
 	latest, img := all[0], all[0].head().image
 	// Broker epochs follow the clock only in a log that has replaced another. They do not order two foundings.
-	ordered, began := img.NextBrokerEpoch > epochJump, time.UnixMicro(img.NextBrokerEpoch)
+	ordered, began := img.NextBrokerEpoch > metadata.EpochJump, time.UnixMicro(img.NextBrokerEpoch)
 	for i, earlier := range all[1:] {
 		outlasted := slices.ContainsFunc(earlier, func(v version) bool { return v.Changed.After(began) })
 		switch {
@@ -159,7 +155,7 @@ func chooseIncarnation(all []branch, chosen *int32) (at int, reason string, _ er
 // hasRun reports whether any broker has registered since the restore that img comes from.
 func hasRun(img *metadata.Image) bool {
 	for b := range img.Brokers() {
-		if img.NextBrokerEpoch-b.Epoch < epochJump {
+		if !b.PredatesRestore(img.NextBrokerEpoch) {
 			return true
 		}
 	}
@@ -256,7 +252,7 @@ func (v version) isCopy() bool { return !v.Copied.IsZero() }
 // comparesWith reports whether two versions count their terms and indexes in the same log.
 func (v version) comparesWith(w version) bool {
 	apart := max(v.Log.BrokerEpoch, w.Log.BrokerEpoch) - min(v.Log.BrokerEpoch, w.Log.BrokerEpoch)
-	return v.Log.Generation == w.Log.Generation && apart < epochJump
+	return v.Log.Generation == w.Log.Generation && apart < metadata.EpochJump
 }
 
 // confirms reports whether v has seen the term and the registrations that head ends with.
