@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -110,8 +112,8 @@ func TestDiskUncleanElectionPicksTheMostCompleteCopy(t *testing.T) {
 	})
 }
 
-// All three replicas crash, and only one returns. Whether it leads depends on how its topic syncs, and on
-// unclean.leader.election.enable.
+// All three replicas crash, and only one returns. It leads only after an unclean election. How many others it needs
+// depends on how its topic syncs.
 func TestDiskCrashedReplicaReturnsAlone(t *testing.T) {
 	c := tally{start(t, lab.Options{
 		Backend: backends[0], Nodes: 1, Joinable: true, TopicLimits: map[string]any{"max_lag_time": "3s"},
@@ -130,16 +132,58 @@ func TestDiskCrashedReplicaReturnsAlone(t *testing.T) {
 	endNodes(ctx, t, c.Cluster)
 
 	must.NoError(t, lab.StartNodes(ctx, first))
-	c.awaitLeader(ctx, 1, "always") // the controller has stopped waiting for the others
 	must.NoError(t, c.AwaitPartitions(ctx, "led without a majority", func(p lab.Partition) bool { return p.Now == lab.ISR && p.Leader == 1 }, "carried"))
 	c.awaitLog(ctx, first, "no live replica is known to be complete")
 	c.electUnclean(ctx, first, "forced")
 	c.awaitLeader(ctx, 1, "forced")
-	c.awaitLeader(ctx, -1, "interval", "os")
+	c.awaitLeader(ctx, -1, "always", "interval", "os")
 
 	must.NoError(t, lab.StartNodes(ctx, others[0]))
-	must.NoError(t, c.AwaitPartitions(ctx, "with a leader", hasLeader, "interval", "os"))
+	must.NoError(t, c.AwaitPartitions(ctx, "with a leader", hasLeader, "always"))
+	c.awaitLeader(ctx, -1, "interval", "os")
 	must.NoError(t, lab.StartNodes(ctx, others[1]))
+	c.verify(ctx)
+}
+
+// Node 1 is down, and the other two crash. Node 3 returns with node 1, on a disk that has forgotten the last records of
+// one topic.
+func TestDiskCrashedReplicaAwaitsItsPartner(t *testing.T) {
+	c := tally{start(t, lab.Options{
+		Backend: backends[0], Nodes: 3, Kafka: map[string]any{"replica.high.watermark.checkpoint.interval.ms": 3_600_000},
+	}), t, map[string]int{}}
+	ctx := within(t, time.Minute)
+	behind, partner, crashed := c.Node(1), c.Node(2), c.Node(3)
+	c.create(ctx, "lost", lab.ISR, c.Nodes()...)
+	c.create(ctx, "forced", lab.ISR, c.Nodes()...)
+	c.create(ctx, "pair", lab.ISR, crashed, partner)
+	c.configure(ctx, "pair", "min.insync.replicas", "1") // so that it has no eligible replica
+	must.NoError(t, behind.Stop(ctx))
+	c.write(ctx)
+	rollBacks := []func(){c.snapshot(ctx, crashed, "wal"), c.snapshot(ctx, crashed, "lost-0")}
+	later := tally{c.Cluster, t, map[string]int{"lost": c.written["lost"]}}
+	later.write(ctx)
+	c.written["lost"] = later.written["lost"]
+	endNodes(ctx, t, c.Cluster)
+	for _, rollBack := range rollBacks {
+		rollBack()
+	}
+
+	must.NoError(t, lab.StartNodes(ctx, behind, crashed))
+	var remedy []string
+	advice := regexp.MustCompile(`forced-0: no leader; .*; waiting for broker 2, .* run: quorate (topic elect --unclean forced lost pair)\n`)
+	must.NoError(t, lab.Await(ctx, "the controller to have waited, and health to say for whom", func(ctx context.Context) (bool, string) {
+		out, errs, _ := c.Run(ctx, "cluster", "health", "--bootstrap", behind.Client) // it fails
+		first, _ := behind.Log()
+		second, _ := crashed.Log()
+		remedy = advice.FindStringSubmatch(out)
+		return remedy != nil && strings.Contains(first+second, "no live replica is known to be complete"), out + errs
+	}))
+	c.awaitLeader(ctx, -1, "lost", "forced", "pair")
+
+	c.operate(ctx, strings.Fields(strings.Replace(remedy[1], " lost", "", 1))...)
+	c.awaitLeader(ctx, 3, "forced", "pair")
+	must.NoError(t, lab.StartNodes(ctx, partner))
+	c.write(ctx)
 	c.verify(ctx)
 }
 

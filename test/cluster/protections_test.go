@@ -313,7 +313,7 @@ func TestLoneLeaderServesAllWithALowerMinimum(t *testing.T) {
 	c.write(ctx)
 	endNodes(ctx, t, c.Cluster)
 	must.NoError(t, lab.StartNodes(ctx, leader, third))
-	c.awaitLeader(ctx, int32(leader.ID), "orders")
+	c.electUnclean(ctx, leader, "orders")
 	c.configure(ctx, "orders", "min.insync.replicas", "1")
 	c.verify(ctx)
 }
@@ -325,7 +325,7 @@ func TestExpiredReplicaIsNotSetAside(t *testing.T) {
 	c.write(ctx)
 	endNodes(ctx, t, c.Cluster)
 	must.NoError(t, lab.StartNodes(ctx, leader, third))
-	c.awaitLeader(ctx, int32(leader.ID), "orders")
+	c.electUnclean(ctx, leader, "orders")
 	c.configure(ctx, "orders", "min.insync.replicas", "1")
 	c.configure(ctx, "orders", "retention.ms", "1000")
 	client := c.leaderAckClient(leader)

@@ -27,7 +27,7 @@ func newElect(conn *kafka.Connection) *cobra.Command {
 This applies to the named topics, or to all. The cluster does the same automatically every
 leader.imbalance.check.interval.seconds.
 
---unclean is for partitions that have permanently lost all in-sync replicas. The most complete
+--unclean is for partitions that wait for a replica that will not return. The most complete
 live replica becomes leader, and the records that it lacks are lost. Replicas of a consensus topic
 first read their backend's log. If a node logs "cannot read the log of a loglet", fix the cause and
 restart it first: otherwise that log is set aside, and its last records are missing.`,
@@ -50,7 +50,7 @@ restart it first: otherwise that log is set aside, and its last records are miss
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&unclean, "unclean", false, "elect another replica if no in-sync replica is left; the records that it lacks are lost")
+	cmd.Flags().BoolVar(&unclean, "unclean", false, "elect a live replica instead of waiting for a complete one; the records that it lacks are lost")
 	return cmd
 }
 

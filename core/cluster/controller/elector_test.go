@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -184,7 +185,7 @@ func TestElectionAwaitsASlowMemberOfTheISR(t *testing.T) {
 	b.report(1, 5, election.None)
 	b.report(2, 5, election.None)
 	b.setFenced(false, 1, 2, 3)
-	b.now = b.now.Add(b.cfg.SessionTimeout)
+	b.now = b.now.Add(time.Hour)
 	b.want(metadata.NoLeader, []int32{3}, []int32{2})
 	b.report(3, 9, election.None)
 	b.want(3, []int32{3}, []int32{2})
@@ -207,4 +208,49 @@ func TestBrokerOnProbationIsTheLastSuccessor(t *testing.T) {
 	b.want(3, []int32{2, 3}, nil)
 	b.setFenced(true, 3)
 	b.want(2, []int32{2}, []int32{3})
+}
+
+func TestNoDoubtfulReplicaLeadsAfterAWait(t *testing.T) {
+	for name, lose := range map[string]func(ballot){
+		"its partner is down": func(b ballot) {
+			b.setFenced(true, 1, 3, 2)
+			b.setFenced(false, 1, 2)
+		},
+		"the only member of the ISR hangs": func(b ballot) {
+			b.alter(2, 3)
+			b.alter(3)
+			b.must(metadata.BrokerChangeRecord{ID: 3, Epoch: 3, Sidelined: new("its disk hangs"), Sidelinings: 1})
+			b.t.probations.ill = map[int32]illness{3: illDown}
+			b.repairer.repairAll()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBallot(t, 3, 1, 2, 3)
+			lose(b)
+			isr, elr := b.partition().ISR, b.partition().ELR
+			b.report(1, 5, election.None)
+			b.report(2, 9, election.Crashed)
+			for range 2 {
+				b.want(metadata.NoLeader, isr, elr)
+				b.now = b.now.Add(time.Hour)
+			}
+			b.decideAll([]*ask{{req: &kmsg.ElectLeadersRequest{ElectionType: uncleanElection}}})
+			b.want(2, []int32{2}, nil)
+			if p := b.partition(); p.UncleanEpoch != p.LeaderEpoch {
+				t.Errorf("the election does not count as unclean: %+v", p)
+			}
+		})
+	}
+}
+
+func TestRecoveryEndsTheWaitForOtherReplicas(t *testing.T) {
+	b := newBallot(t, 3, 3)
+	b.setFenced(true, 1, 2, 3)
+	b.report(3, 9, election.Crashed)
+	b.setFenced(false, 3)
+	b.now = b.now.Add(time.Hour)
+	b.want(metadata.NoLeader, []int32{3}, nil)
+	b.must(metadata.BrokerEpochRecord{Next: 2 * metadata.EpochJump})
+	b.t.repaired = repaired{}
+	b.want(3, []int32{3}, nil)
 }

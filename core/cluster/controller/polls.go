@@ -12,8 +12,9 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// exhaustedSessions is for how many session timeouts an election waits for a replica that could confirm the winner.
-const exhaustedSessions = 4
+// quietSessions is for how many session timeouts an election waits before it logs why. Nodes that were started together
+// have come up by then.
+const quietSessions = 4
 
 // electionLane keeps large reports from delaying heartbeats.
 const electionLane = "elections"
@@ -55,7 +56,7 @@ type polls struct {
 	mu    sync.Mutex
 	open  map[pollKey]*poll
 	news  bool      // a copy has arrived since due
-	next  time.Time // when the patience of some poll changes; zero if never
+	next  time.Time // when some poll settles, or is due to be explained; zero if never
 	swept *metadata.Image
 }
 
@@ -130,6 +131,10 @@ func (s *polls) of(d *metadata.Delta, topic metadata.UUID, partition int32, now 
 	open := s.pollLocked(pollKey{topic, partition, p.LeaderEpoch})
 	out := election.Poll{Partition: p, Copies: map[int32]election.Copy{}}
 	for _, id := range p.Replicas {
+		b, registered := d.Broker(id)
+		if !registered || b.PredatesRestore(d.NextBrokerEpoch()) {
+			out.LeftOut = append(out.LeftOut, id)
+		}
 		if !up(d, id) {
 			continue
 		}
@@ -137,18 +142,23 @@ func (s *polls) of(d *metadata.Delta, topic metadata.UUID, partition int32, now 
 		if !slices.Contains(open.seen, id) {
 			open.seen, open.since, open.explained = append(open.seen, id), now, false
 		}
-		if b, _ := d.Broker(id); open.copies[id].brokerEpoch == b.Epoch {
+		if open.copies[id].brokerEpoch == b.Epoch {
 			out.Copies[id] = open.copies[id].Copy
 		}
 	}
-	for _, limit := range []time.Time{open.since.Add(s.session), open.since.Add(exhaustedSessions * s.session)} {
-		if !now.Before(limit) {
-			out.Patience++
-		} else if s.next.IsZero() || limit.Before(s.next) {
-			s.next = limit
-		}
-	}
+	out.Settled = s.reachedLocked(open.since.Add(s.session), now)
 	return out
+}
+
+// reachedLocked reports whether a time has come. If not, the polls are due then.
+func (s *polls) reachedLocked(limit, now time.Time) bool {
+	if !now.Before(limit) {
+		return true
+	}
+	if s.next.IsZero() || limit.Before(s.next) {
+		s.next = limit
+	}
+	return false
 }
 
 // passOver notes that none of ids could lead in the key's epoch.
@@ -165,12 +175,14 @@ func (s *polls) passedOver(key pollKey, ids []int32) bool {
 	return s.open[key] != nil && len(without(ids, s.open[key].passed)) == 0
 }
 
-// explain reports whether the reason for a poll's wait has yet to be logged.
-func (s *polls) explain(key pollKey) bool {
+// explain reports whether it is time to log the reason for a poll's wait. It does so once.
+func (s *polls) explain(key pollKey, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	open := s.pollLocked(key)
-	first := !open.explained
+	if open.explained || !s.reachedLocked(open.since.Add(quietSessions*s.session), now) {
+		return false
+	}
 	open.explained = true
-	return first
+	return true
 }

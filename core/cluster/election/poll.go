@@ -6,24 +6,16 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
-// Patience is how long an election has waited for further replicas.
-type Patience int
-
-const (
-	// Fresh means that live replicas may still be about to report.
-	Fresh Patience = iota
-	// Settled means that every working replica has had time to report.
-	Settled
-	// Exhausted means that nodes which were started together have had time to come up.
-	Exhausted
-)
-
 // Poll is what the controller knows about a partition without a leader.
 type Poll struct {
 	Partition *metadata.Partition
 	Live      []int32        // the replicas whose brokers may lead
 	Copies    map[int32]Copy // of those live replicas that have reported
-	Patience  Patience
+	// LeftOut lists the replicas that have not returned since a restore or a recovery, in which an operator gave up their records.
+	LeftOut []int32
+	// Settled reports that every working replica has had time to report. It ends the wait for a better leader, and
+	// never proves a doubtful one.
+	Settled bool
 }
 
 // Result is the outcome of an election.
@@ -37,17 +29,17 @@ type Result struct {
 }
 
 // Decide elects a replica that has every committed record if at most one disk is bad. It reports false if the
-// election has to wait. A leader is unproven only if no better one can turn up, or if nothing speaks against
-// it but a crash, and the replicas that could confirm it stay away.
+// election has to wait. A copy that nothing confirms leads only once no better one can turn up, however long
+// that takes.
 func (p Poll) Decide() (Result, bool) {
 	candidates := p.Partition.Candidates()
 	plausible := p.plausible(candidates)
 	intact := p.where(plausible, func(c Copy) bool { return c.LossRisk == None })
 	if inSync := among(intact, p.Partition.ISR); len(inSync) > 0 && p.Heard() {
-		return p.elect(p.best(inSync), false), true
+		return p.elect(p.best(inSync)), true
 	}
 	// Only the ISR has what was written with acks=1 since it fell below its minimum, so it gets a moment to start.
-	if !p.Heard() || p.Patience == Fresh && len(among(p.Live, p.Partition.ISR)) == 0 {
+	if !p.Heard() || !p.Settled && len(among(p.Live, p.Partition.ISR)) == 0 {
 		return Result{}, false
 	}
 	if len(plausible) == 0 {
@@ -56,15 +48,22 @@ func (p Poll) Decide() (Result, bool) {
 		}
 		return Result{}, false
 	}
-	leader := p.longestWith(p.best(plausible))
 	synced := p.where(plausible, func(c Copy) bool { return c.LossRisk <= Crashed })
-	switch {
-	case len(intact) > 0, len(synced) > 1, p.reported(p.Partition.Replicas), p.reported(candidates) && p.Patience > Fresh:
-		return p.elect(leader, false), true
-	case p.Patience == Exhausted && (len(synced) > 0 || len(plausible) > 1):
-		return p.elect(leader, true), true
+	confirmed := len(intact) > 0 || len(synced) > 1
+	if !confirmed && !p.exhaustive() {
+		return Result{}, false
 	}
-	return Result{}, false
+	return p.elect(p.longestWith(p.best(plausible))), true
+}
+
+// exhaustive reports whether no further copy is expected. A replica that is no candidate counts too: it may have records
+// that the candidates have lost.
+func (p Poll) exhaustive() bool {
+	if p.reported(p.Partition.Replicas) {
+		return true
+	}
+	expected := slices.DeleteFunc(slices.Clone(p.Partition.Replicas), func(id int32) bool { return slices.Contains(p.LeftOut, id) })
+	return p.Settled && p.reported(expected) && p.reported(p.Partition.Candidates())
 }
 
 // Substitute returns a result in which one of ids leads instead, if one of them has every committed record too. Unlike an
@@ -79,12 +78,12 @@ func (p Poll) Substitute(r Result, ids []int32) (Result, bool) {
 	if r.Unproven || len(proven) == 0 {
 		return r, false
 	}
-	return p.elect(p.best(proven), false), true
+	return p.elect(p.best(proven)), true
 }
 
-// Awaits reports whether a candidate among ids may still report.
+// Awaits reports whether a candidate among ids has yet to report.
 func (p Poll) Awaits(ids []int32) bool {
-	return p.Patience < Exhausted && !p.reported(among(p.Partition.Candidates(), ids))
+	return !p.reported(among(p.Partition.Candidates(), ids))
 }
 
 // Salvage holds an unclean election: the most complete live copy leads, whatever it lacks.
@@ -98,7 +97,7 @@ func (p Poll) Salvage() (Result, bool) {
 }
 
 // Heard reports whether every live replica has reported, or has had time to.
-func (p Poll) Heard() bool { return p.Patience > Fresh || p.reported(p.Live) }
+func (p Poll) Heard() bool { return p.Settled || p.reported(p.Live) }
 
 // plausible returns those of ids that have reported, and are not known to lack committed records.
 func (p Poll) plausible(ids []int32) []int32 {
@@ -133,8 +132,8 @@ func (p Poll) longestWith(id int32) int32 {
 
 // elect keeps those members in the ISR that are intact or have the leader's whole log. A member may later take over
 // without an election, so the others must first catch up.
-func (p Poll) elect(leader int32, unproven bool) Result {
-	r := Result{Leader: leader, Unproven: unproven}
+func (p Poll) elect(leader int32) Result {
+	r := Result{Leader: leader}
 	candidates := p.Partition.Candidates()
 	plausible := p.plausible(candidates)
 	for _, id := range p.Partition.Replicas {

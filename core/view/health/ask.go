@@ -63,6 +63,9 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 	if f.MinISR, err = askMinISR(ctx, source, f.Topics); err != nil {
 		return f, fmt.Errorf("request %s: %w", minISR, err)
 	}
+	if f.Eligible, err = askEligible(ctx, source, f.Topics); err != nil {
+		return f, fmt.Errorf("request the eligible leader replicas: %w", err)
+	}
 	broker := func(id int) kmsg.Requestor {
 		if each[int32(id)] == nil { // it has just registered
 			return client.Broker(id)

@@ -77,6 +77,8 @@ type Facts struct {
 	Brokers []kmsg.DescribeClusterResponseBroker // including fenced brokers
 	Topics  kadm.TopicDetails
 	MinISR  map[string]int // min.insync.replicas by topic
+	// Eligible has the eligible leader replicas of the partitions without a leader.
+	Eligible map[Partition][]int32
 	// Replication describes the consensus topics.
 	Replication replication.Report
 	// Quorum is the metadata log as its leader sees it; QuorumError says why it is nil.
@@ -110,12 +112,7 @@ var rules = []struct {
 	{"metadata-leader", Failed, metadataLeader},
 	{votersRule, Failed, metadataVoters},
 	{"brokers-unfenced", Failed, brokersUnfenced},
-	{"no-offline-partitions", Failed, partitions(func(_ Facts, p kadm.PartitionDetail) string {
-		if p.Leader >= 0 {
-			return ""
-		}
-		return fmt.Sprintf("no leader; replicas %s, in sync %s", ids(p.Replicas), ids(p.ISR))
-	})},
+	{"no-offline-partitions", Failed, offlinePartitions},
 	{"min-isr", Failed, partitions(belowMinISR)},
 	{"full-isr", Failed, partitions(func(_ Facts, p kadm.PartitionDetail) string {
 		if len(p.ISR) >= len(p.Replicas) {
