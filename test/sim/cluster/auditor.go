@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -16,7 +17,8 @@ import (
 // broker receives it, and holds all brokers to the result. At each change it checks the disks of the
 // in-sync replicas, and so finds a replica that could lose records even if it is never elected.
 type auditor struct {
-	c *cluster
+	c      *cluster
+	forced atomic.Bool // an operator has asked for an unclean election
 
 	mu       shim.Mutex // held while the disks are read
 	history  []position // by index; the first stands for the empty log
@@ -135,6 +137,9 @@ func (a *auditor) audit(before, after *metadata.Image) {
 		if is.LeaderEpoch < was.LeaderEpoch {
 			a.c.history.violate(offsetsGrow, p, "the epoch of partition %d falls from %d to %d", p, was.LeaderEpoch, is.LeaderEpoch)
 		}
+		if is.UncleanEpoch > was.UncleanEpoch && !was.OnLoglet() {
+			a.auditUncleanElection(after, is, p)
+		}
 		if !is.OnLoglet() || is.Leader > 0 {
 			a.c.history.led(p, is.LeaderEpoch, is.Leader)
 		}
@@ -142,6 +147,18 @@ func (a *auditor) audit(before, after *metadata.Image) {
 			if m.mustBeComplete(is) || !m.spoiled.Load() && m.mustBeComplete(was) {
 				a.auditReplica(after, m, p)
 			}
+		}
+	}
+}
+
+// auditUncleanElection requires all replicas to have taken part in an unclean election that no operator has allowed.
+func (a *auditor) auditUncleanElection(img *metadata.Image, is *metadata.Partition, p int32) {
+	if a.forced.Load() || a.c.plan.settings["unclean.leader.election.enable"] == "true" {
+		return
+	}
+	for _, id := range is.Replicas {
+		if b, ok := img.Broker(id); ok && b.Fenced {
+			a.c.history.violate(electionsWait, p, "broker %d may lack records of partition %d, and leads without broker %d", is.Leader, p, id)
 		}
 	}
 }

@@ -60,6 +60,7 @@ const (
 	oneFounding      invariant = "there is one founding"
 	goodDisksResume  invariant = "good disks keep their replicas"
 	othersServe      invariant = "two good disks serve"
+	electionsWait    invariant = "a doubtful replica waits"
 	survivorsAreKept invariant = "surviving copies are kept"
 )
 

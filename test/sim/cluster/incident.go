@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -24,6 +25,7 @@ type incident struct {
 	*mishap
 	victims    []*machine
 	behind     []*machine // stopped long before the mishap, and started before the other bystanders
+	retired    []*machine // stopped cleanly before the victims
 	partition  target     // that a mishap of one partition strikes
 	replicated int64      // every replica of it has the records before this offset
 	// The disks by host: of an earlier founding, from a while before the mishap, and from just before it.
@@ -117,10 +119,31 @@ func (i *incident) run(ctx context.Context, s *switcher) bool {
 		sleep.For(ctx, apart/2)
 	} else {
 		i.restart(ctx, stopped)
-		inspector.insist(ctx, inspector.served)
+		restarted := time.Now()
+		inspector.insist(ctx, func(ctx context.Context) error {
+			if i.mend != nil && time.Since(restarted) > apart {
+				i.continueWithoutVictims(ctx)
+			}
+			return inspector.served(ctx)
+		})
 	}
 	i.help(ctx)
 	return true
+}
+
+// continueWithoutVictims does what health advises for the partitions that wait for a victim. It excuses no lost record,
+// because the bystanders have them all. A replica that has stopped cleanly and has every record needs no such help.
+func (i *incident) continueWithoutVictims(ctx context.Context) {
+	// A request that fails is repeated, until the partitions are served.
+	asked, _ := i.forceLeaders(ctx, int32(i.bystanders(i.machines)[0].host), func(_ string, p *metadata.Partition) bool {
+		if p.Leader != metadata.NoLeader || p.OnLoglet() {
+			return false
+		}
+		return !slices.ContainsFunc(i.retired, func(m *machine) bool { return slices.Contains(p.Candidates(), int32(m.host)) })
+	})
+	if asked > 0 {
+		i.trace.add(i.name, anyPartition, "asks for unclean elections in %d partitions", asked)
+	}
 }
 
 // shutDown stops the machines for the mishap, and returns them.
@@ -135,7 +158,8 @@ func (i *incident) shutDown(ctx context.Context) []*machine {
 	case way == 4 && i.is(syncsLazily):
 		i.leaveOneBehind(ctx)
 	case way <= 2: // in turn, which leaves the victims alone in every ISR
-		for _, m := range i.shuffled(i.bystanders(i.all())) {
+		i.retired = i.shuffled(i.bystanders(i.all()))
+		for _, m := range i.retired {
 			m.held.Store(true)
 			i.strike(stopBroker, m, 0)
 			sleep.For(ctx, between(i.rand, together/2, 2*together))
@@ -164,7 +188,7 @@ func (i *incident) restart(ctx context.Context, stopped []*machine) {
 		stopped = i.bystanders(stopped)
 	}
 	gap := oneOf(i.rand, time.Millisecond, together, apart)
-	if i.is(outdates) {
+	if i.is(outdates) && !i.is(ofOnePartition) {
 		gap = min(gap, together)
 	}
 	if i.is(fatal) && i.rand.IntN(2) == 0 { // the bad disks get the time to elect each other

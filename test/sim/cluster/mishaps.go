@@ -29,6 +29,7 @@ type trait int
 const (
 	// outdates marks an older copy. Only a peer that has seen a later state can recognize one, so all nodes start together.
 	outdates       trait = 1 << iota
+	ofOnePartition       // its election waits for a peer, so the nodes may start at any time
 	rots                 // the files no longer decode
 	strikesRunning       // no node is stopped
 	needsStranger        // a disk of an earlier founding
@@ -54,7 +55,7 @@ var mishaps = []mishap{
 	{"a disk is swapped for one of another founding", 1, (*incident).estrange, (*incident).putBack, needsStranger},
 	{"a disk is rolled back", 1, (*incident).rollBack, nil, outdates},
 	{"a partition is removed", 1, (*incident).removePartition, nil, 0},
-	{"a partition is rolled back", 1, (*incident).rollBackPartition, nil, outdates},
+	{"a partition is rolled back", 1, (*incident).rollBackPartition, nil, outdates | ofOnePartition},
 	{"a metadata log is removed", 1, func(_ *incident, m *machine) { clear(m.stored.directories) }, nil, 0},
 	{"a metadata log is rolled back", 1, (*incident).rollBackLog, nil, outdates},
 	{"the loglets of a disk are removed", 1, func(_ *incident, m *machine) { m.groups.erase() }, nil, needsLoglets},

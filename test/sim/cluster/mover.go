@@ -84,16 +84,22 @@ func (m mover) elect(ctx context.Context) error {
 // electUncleanly asks a broker for unclean elections in those partitions of the chosen topics that are on loglets, and
 // returns their number.
 func (m mover) electUncleanly(ctx context.Context, broker int32, chosen func(topic string) bool) (asked int, err error) {
+	return m.forceLeaders(ctx, broker, func(name string, p *metadata.Partition) bool { return p.OnLoglet() && chosen(name) })
+}
+
+// forceLeaders asks a broker for unclean elections in the chosen partitions, and returns their number.
+func (c *client) forceLeaders(ctx context.Context, broker int32, chosen func(topic string, p *metadata.Partition) bool) (asked int, err error) {
 	req := &kmsg.ElectLeadersRequest{ElectionType: 1, TimeoutMillis: 1000}
-	for _, t := range slices.SortedFunc(m.auditor.newest().Topics(), func(a, b *metadata.Topic) int { return cmp.Compare(a.Name, b.Name) }) {
+	for _, t := range slices.SortedFunc(c.auditor.newest().Topics(), func(a, b *metadata.Topic) int { return cmp.Compare(a.Name, b.Name) }) {
 		for n, p := range t.Partitions {
-			if p.OnLoglet() && chosen(t.Name) {
+			if chosen(t.Name, p) {
 				req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: t.Name, Partitions: []int32{int32(n)}})
 			}
 		}
 	}
 	if len(req.Topics) > 0 {
-		_, err = call[*kmsg.ElectLeadersResponse](ctx, m.client, broker, 2, req)
+		c.auditor.forced.Store(true)
+		_, err = call[*kmsg.ElectLeadersResponse](ctx, c, broker, 2, req)
 	}
 	return len(req.Topics), err
 }
