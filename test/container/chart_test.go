@@ -43,6 +43,26 @@ extraVolumeMounts: [{name: plugins, mountPath: /opt/plugins}]
 const nearlyNothing = `{replicas: 1, backend: solo, skipChecks: [hook], waitForHealthSeconds: 0, disruptionBudget: {enabled: false}, networkPolicy: {enabled: false}, resources: null}`
 
 //test:dist
+func TestChartSeparatesMachines(t *testing.T) {
+	need(t, "the chart's affinity", "helm")
+	t.Parallel()
+	const (
+		own      = `{"labelSelector":{"matchLabels":{"app.kubernetes.io/instance":"events","app.kubernetes.io/name":"quorate"}},"topologyKey":"kubernetes.io/hostname"}`
+		required = `"requiredDuringSchedulingIgnoredDuringExecution":[`
+	)
+	for values, want := range map[string]string{
+		"{}":                  `{"podAntiAffinity":{` + required + own + `]}}`,
+		"shareMachines: null": `{"podAntiAffinity":{` + required + own + `]}}`, // as after an upgrade with --reuse-values
+		"shareMachines: true": `{"podAntiAffinity":{"preferredDuringSchedulingIgnoredDuringExecution":[{"podAffinityTerm":` + own + `,"weight":100}]}}`,
+
+		"affinity: {nodeAffinity: {}}":                             `{"nodeAffinity":{},"podAntiAffinity":{` + required + own + `]}}`,
+		`affinity: {podAntiAffinity: {` + required + `{a: b}] } }`: required + `{"a":"b"},` + own + `]`,
+	} {
+		wantIn(t, values, string(ofKind(rendered(t, values), "StatefulSet")[0].Spec.Template), want)
+	}
+}
+
+//test:dist
 func TestChartIsValid(t *testing.T) {
 	need(t, "the chart's schema", "helm", "kubernetes-validate")
 	t.Parallel()
@@ -239,7 +259,8 @@ func TestChartGrows(t *testing.T) {
 	awaitHealthyCluster(t, last)
 	awaitVoters(t, last, 5)
 	wantIn(t, "the status", last.must(t, "consensus", "status"), "observers: node ")
-	last.must(t, "topic", "reassign", "--from", "1", "--to", "2", "--wait")
+	last.must(t, "broker", "drain", "1")
+	last.must(t, "broker", "drain", "1", "--undo")
 
 	// The name server learns of the others only after a while. Without founded, only they can keep the node from founding.
 	restore := k.network.hideNames()

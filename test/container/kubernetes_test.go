@@ -58,7 +58,7 @@ func newKubernetesIn(t *testing.T, dir string) *kubernetes {
 	k := &kubernetes{network: newNetwork(t), state: shortDir(t)}
 	k.machine = &machine{t: t, dir: dir, host: k.network.host, limit: lab.Slack * time.Minute, env: []string{"GOPROXY=off", "REGISTRY=" + localRegistry}}
 	// The one machine must have room for every pod.
-	k.run(`sed -i 's/requests: {cpu: 500m, memory: 1Gi}/requests: {cpu: 100m, memory: 128Mi}/' configs/helm/quorate/values.yaml`)
+	k.run(`sed -i 's/requests: {cpu: 500m, memory: 1Gi}/requests: {cpu: 100m, memory: 128Mi}/; s/^shareMachines: false/shareMachines: true/' configs/helm/quorate/values.yaml`)
 
 	k.withAPIServer()
 	const common = " --kubeconfig $KUBECONFIG --leader-elect=false --secure-port 0"

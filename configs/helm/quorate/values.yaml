@@ -125,7 +125,9 @@ podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
-affinity: {} # empty: the pods prefer different machines
+# true lets several pods run on one machine, as a test cluster may need. They then fail together, with all their replicas.
+shareMachines: false
+affinity: {} # applies in addition
 priorityClassName: ""
 serviceAccountName: "" # of an existing account
 extraEnv: []
