@@ -4,7 +4,7 @@ package arch
 // folder can be read without those after it.
 var order = []string{
 	"docs", "protocol", "consensus", "plugins",
-	"core/sleep", "core/parse", "core/view", "core/storage", "core/cluster", "core/replication", "core/coordinator", "core/kafka", "core/ops", "core/broker", "core/node",
+	"core/sleep", "core/clock", "core/parse", "core/view", "core/storage", "core/cluster", "core/replication", "core/coordinator", "core/kafka", "core/ops", "core/broker", "core/node",
 	"cmd", "test",
 }
 
