@@ -314,6 +314,7 @@ func (b *Broker) Addr(listener string) net.Addr { return b.clients.Addr(listener
 // identity returns what this broker registers with the controller.
 func (b *Broker) identity() (controller.RegistrationConfig, error) {
 	who := controller.RegistrationConfig{Config: b.cfg.Controller, Rack: b.cfg.Rack, Ready: b.replicas.Ready(), DiskEpoch: b.replicas.DiskEpoch, Replica: b.consensus.ReplicaID}
+	who.Clock = b.cfg.clock
 	for _, l := range b.cfg.Listeners {
 		e := metadata.Endpoint{Name: l.Name, Host: l.Host, Port: l.Port, Security: securityOf(l.TLS != nil)}
 		if len(l.SASL) > 0 {

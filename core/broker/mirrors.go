@@ -25,7 +25,7 @@ func (b *Broker) buildMirrors() {
 	}
 	b.mirrors = mirror.New(mirror.Config{
 		Config: copier.Config{
-			BrokerID: b.cfg.BrokerID, Sources: b.cfg.Sources, Images: b.images, Logs: logs,
+			BrokerID: b.cfg.BrokerID, Sources: b.cfg.Sources, Images: b.images, Logs: logs, Clock: b.cfg.clock,
 			Controller: controller.Reporter{Client: b.decisions, Peers: b.pool},
 		},
 		Static: b.cfg.Static, Peers: b.pool, Ready: b.replicas.Ready(), ControllerID: b.roster.Leader,

@@ -25,7 +25,7 @@ func (b *Broker) buildShares() {
 	}
 	store := share.Router{Self: b.cfg.BrokerID, Local: b.groups, Peers: b.pool, Coordinator: b.coordinatorOf}
 	sessions := b.images.Current().BrokerConfig(b.cfg.BrokerID, b.cfg.Static).Int64("group.share.max.share.sessions")
-	cfg := share.Config{Settings: b.shareSettings, MaxSessions: int(sessions), DeadLetters: b.buildDeadLetters()}
+	cfg := share.Config{Settings: b.shareSettings, MaxSessions: int(sessions), DeadLetters: b.buildDeadLetters(), Clock: b.cfg.clock}
 	b.shares = share.New(cfg, replicas, store, b.log, b.registry)
 	b.shareEnds = share.Ends{Self: b.cfg.BrokerID, Replicas: replicas, Peers: b.pool, Leader: b.leaderOf}
 	interbroker.Handle(b.calls, progress.Call, b.groups.ShareProgress)
@@ -37,7 +37,7 @@ func (b *Broker) buildDeadLetters() *deadletter.Writer {
 	inbox := deadletter.Inbox{Image: b.images.Current, Replicas: b.replicas}
 	interbroker.Handle(b.calls, deadletter.Call, inbox.Append)
 	return deadletter.NewWriter(deadletter.Config{
-		Self: b.cfg.BrokerID, Static: b.cfg.Static, Inbox: inbox, Peers: b.pool, Leader: b.leaderOf,
+		Self: b.cfg.BrokerID, Static: b.cfg.Static, Inbox: inbox, Peers: b.pool, Leader: b.leaderOf, Clock: b.cfg.clock,
 		MaxRequestBytes: max(b.cfg.Server.MaxRequestBytes, maxClusterRequestBytes),
 		CreateTopic:     func(ctx context.Context, name string) error { return b.apis.CreateDeadLetterTopic(ctx, name) },
 		CatchUp: func(ctx context.Context) error {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/quorate/quorate/core/clock"
 )
 
 // Config holds the settings of every shard of a topic.
@@ -25,6 +27,8 @@ type Config struct {
 	LoadBytes int
 	// LoadBackoff is the pause before a failed load is retried. Default 1 s.
 	LoadBackoff time.Duration
+	// Clock tells the cluster's time. Nil means the machine's clock.
+	Clock *clock.Cluster
 }
 
 // DefaultConfig returns the defaults.

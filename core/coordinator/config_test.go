@@ -8,7 +8,8 @@ import (
 
 func TestValidateReportsEveryZeroSetting(t *testing.T) {
 	err := Config{}.Validate()
-	if want := reflect.TypeFor[Config]().NumField(); err == nil || strings.Count(err.Error(), "must be above 0") != want {
+	want := reflect.TypeFor[Config]().NumField() - 1 // Clock may be nil
+	if err == nil || strings.Count(err.Error(), "must be above 0") != want {
 		t.Errorf("got %v, want %d problems", err, want)
 	}
 }

@@ -63,7 +63,7 @@ func (s *Shard[M]) settle(key string) {
 // turn runs one event. The term is serving.
 func (s *Shard[M]) turn(key string, run func(*Turn)) {
 	t := s.term
-	turn := &Turn{Now: time.Now(), LeaderEpoch: t.epoch, key: key}
+	turn := &Turn{Now: time.Now(), Date: s.cfg.Clock.Now(), LeaderEpoch: t.epoch, key: key}
 	run(turn)
 	if !turn.writes() {
 		call(turn.applied, nil)
@@ -139,14 +139,14 @@ func (t *term[M]) build() []byte {
 	t.builder.Reset()
 	if p := t.batch[0].producer; p != nil {
 		if m := t.batch[0].marker; m != nil {
-			return record.NewMarker(*m, p.id, p.epoch, t.batch[0].Now.UnixMilli())
+			return record.NewMarker(*m, p.id, p.epoch, t.batch[0].Date.UnixMilli())
 		}
 		t.builder.SetProducer(p.id, p.epoch, record.NoSequence)
 		t.builder.SetTransactional()
 	}
 	for _, turn := range t.batch {
 		for _, r := range turn.records {
-			t.builder.Add(turn.Now.UnixMilli(), r.key, r.value)
+			t.builder.Add(turn.Date.UnixMilli(), r.key, r.value)
 		}
 	}
 	return t.builder.Bytes()

@@ -50,8 +50,10 @@ type Event[M Machine] struct {
 // Turn is one event's time on the shard's goroutine. It must not be used after
 // the event's Run, except from its own callbacks.
 type Turn struct {
-	// Now is when the turn began.
+	// Now is when the turn began, for timers. It must not be stored, or compared with a stored time.
 	Now time.Time
+	// Date is the cluster's time, for the turn's records. A stored time expires by clock.Cluster.Reached.
+	Date time.Time
 	// LeaderEpoch is the epoch that the machine was loaded in.
 	LeaderEpoch int32
 

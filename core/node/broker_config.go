@@ -58,7 +58,7 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	c.Metrics = broker.Metrics(cfg.Admin.Metrics)
 	c.ReplicaAddress, c.Role = cfg.Consensus.Peer.Advertise, membership.Role(cfg.Consensus.Role)
 	c.Server.Listen, c.Interbroker.Dial, c.Replica.FS = opts.Listen, opts.Dial, opts.FS
-	c.Interbroker.Near = opts.Near
+	c.Interbroker.Near, c.WallClock = opts.Near, opts.WallClock
 	c.Replica.Commit.UnsafeTruncate = opts.UnsafeTruncate
 	t := cfg.Consensus.Topics
 	c.Loglets.CheckpointBytes, c.Loglets.CheckpointInterval = t.CheckpointBytes, t.CheckpointInterval

@@ -137,13 +137,22 @@ func (c *Controller) Handle(ctx context.Context, req kmsg.Request) (resp kmsg.Re
 	if t == nil {
 		return nil, 0, errNotController()
 	}
+	t.clocks.note(req, nodesOf(c.images.Current(), c.cfg.Oversight))
+	resp, index, err = t.handle(ctx, req)
+	if err == nil { // with the newer image, which has a broker that has just joined
+		t.clocks.tell(resp, nodesOf(c.images.Current(), c.cfg.Oversight))
+	}
+	return resp, index, err
+}
+
+func (t *term) handle(ctx context.Context, req kmsg.Request) (resp kmsg.Response, index uint64, err error) {
 	if beat, ok := req.(*kmsg.BrokerHeartbeatRequest); ok {
 		if resp := t.noteHeartbeat(beat, time.Now()); resp != nil {
 			return resp, 0, nil
 		}
 	}
 	if registration, ok := req.(*kmsg.BrokerRegistrationRequest); ok {
-		if _, known := c.images.Current().Broker(registration.BrokerID); known {
+		if _, known := t.c.images.Current().Broker(registration.BrokerID); known {
 			t.live.knock(registration.BrokerID, time.Now())
 		}
 	}

@@ -150,7 +150,7 @@ func (g *classicGroup) writeEmpty(t *coordinator.Turn) {
 	if g.state != empty || g.groups.find(g.id) != g {
 		return
 	}
-	v := g.record(t.Now, nil)
+	v := g.record(t.Date, nil)
 	t.Write(classicKey(g.id), v.AppendTo(nil))
 	t.OnApplied(func(err error) {
 		if err != nil {

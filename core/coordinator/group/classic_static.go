@@ -53,7 +53,7 @@ func (g *classicGroup) succeed(old, successor *classicMember) {
 // follows the log.
 func (g *classicGroup) replaceWithoutRebalance(t *coordinator.Turn, old, successor *classicMember, reply *joinReply) {
 	oldLeader := g.leader
-	v := g.record(t.Now, g.assignments())
+	v := g.record(t.Date, g.assignments())
 	v.CurrentStateTimestamp = g.since.UnixMilli()
 	for i := range v.Members {
 		if v.Members[i].MemberID == old.id {

@@ -57,7 +57,7 @@ func (g *classicGroup) assign(t *coordinator.Turn, req *kmsg.SyncGroupRequest) {
 	for _, a := range req.GroupAssignment {
 		assignments[a.MemberID] = slices.Clone(a.MemberAssignment)
 	}
-	v := g.record(t.Now, assignments)
+	v := g.record(t.Date, assignments)
 	t.Write(classicKey(g.id), v.AppendTo(nil))
 	var answer []func(error)
 	t.OnApplied(func(err error) {

@@ -123,7 +123,7 @@ func downgrade(t *coordinator.Turn, c *consumerGroup, gone []*consumerMember) bo
 	// member, whose session expires after a failover and starts the rebalance again.
 	departed := &classicMember{id: gone[0].id, sessionTimeout: c.cfg.MinSessionTimeout, protocols: stay[0].classic.protocols}
 	classic.add(departed)
-	v := classic.record(t.Now, assignments)
+	v := classic.record(t.Date, assignments)
 	t.Write(classicKey(c.id), v.AppendTo(nil))
 	c.erase(func(key []byte) { t.Write(key, nil) })
 	t.OnApplied(func(err error) {

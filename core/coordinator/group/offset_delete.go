@@ -43,7 +43,7 @@ func (r retention) hasExpired(topic string, o offset, now time.Time, period time
 
 // expire deletes a group's offsets that have expired or whose partition is gone. It reports whether that
 // was all of them.
-func (s *offsetStore) expire(ts *tombstones, group string, r retention, period time.Duration, img *metadata.Image) (all bool) {
+func (s *offsetStore) expire(ts *tombstones, group string, r retention, period time.Duration, reached time.Time, img *metadata.Image) (all bool) {
 	all = true
 	for _, tp := range s.partitionsOf(group) {
 		o := s.committed[group][tp]
@@ -52,7 +52,7 @@ func (s *offsetStore) expire(ts *tombstones, group string, r retention, period t
 			return false
 		case s.pending.has(groupPartition{group, tp}): // the tombstone would supersede the offset that the transaction commits
 			all = false
-		case isOrphan(o, groupPartition{group, tp}, img) || r.hasExpired(tp.topic, o, ts.turn.Now, period):
+		case isOrphan(o, groupPartition{group, tp}, img) || r.hasExpired(tp.topic, o, reached, period):
 			ts.write(offsetKey(group, tp))
 		default:
 			all = false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/share/deadletter"
 	"github.com/quorate/quorate/core/coordinator/share/progress"
@@ -18,6 +19,8 @@ type Config struct {
 	MaxSessions int
 	// DeadLetters writes the dead letters of the groups that have a topic for them.
 	DeadLetters DeadLetterWriter
+	// Clock tells the cluster's time. Nil means the machine's clock.
+	Clock *clock.Cluster
 }
 
 // Settings are the settings of one group.

@@ -190,7 +190,7 @@ func (q *queue) initialOffset(settings Settings) (offset int64, err error) {
 	if err != nil || settings.Age == 0 {
 		return end, err
 	}
-	since := max(time.Now().Add(-settings.Age).UnixMilli(), 0)
+	since := max(q.group.m.cfg.Clock.Bounds().Earliest.Add(-settings.Age).UnixMilli(), 0)
 	if offset, _, _, err = q.source.ListOffset(since, q.epoch, settings.Isolation); offset < 0 {
 		offset = end
 	}

@@ -72,7 +72,7 @@ func (m *machine) init(t *coordinator.Turn, c claim, fresh int64, r reply) {
 		refuse(r, protocol.ProducerFenced) // it has already used the epoch that it claims not to know
 		return
 	case p.state == ongoing:
-		next := p.decide(t.Now, false).bump()
+		next := p.decide(t.Date, false).bump()
 		if begins {
 			next.formerEpoch = none
 		}
@@ -87,7 +87,7 @@ func (m *machine) init(t *coordinator.Turn, c claim, fresh int64, r reply) {
 		})
 		return
 	}
-	next := p.initialized(t.Now, c.timeout)
+	next := p.initialized(t.Date, c.timeout)
 	switch {
 	case p.epoch >= lastEpoch: // even on a retry: no producer gets the epoch reserved for markers
 		if fresh == none {
@@ -117,7 +117,7 @@ func (m *machine) create(t *coordinator.Turn, c claim, fresh int64, r reply) {
 		r.Send(answer{needsID: true})
 	default:
 		x := transaction{producerID: fresh, formerEpoch: none, formerID: none, nextID: none}
-		m.write(t, c.id, x.initialized(t.Now, c.timeout), r)
+		m.write(t, c.id, x.initialized(t.Date, c.timeout), r)
 	}
 }
 
@@ -175,7 +175,7 @@ func (m *machine) add(t *coordinator.Turn, w writer, partitions []topicPartition
 	case p.state == ongoing && p.has(partitions):
 		r.SendCommitted(t, p.identity())
 	default:
-		m.write(t, w.id, p.with(t.Now, partitions), r)
+		m.write(t, w.id, p.with(t.Date, partitions), r)
 	}
 }
 
@@ -237,7 +237,7 @@ func (m *machine) end(t *coordinator.Turn, w writer, commit, bumps bool, fresh i
 		refuse(r, protocol.InvalidTxnState)
 		return
 	}
-	next := p.decide(t.Now, commit)
+	next := p.decide(t.Date, commit)
 	if bumps {
 		next = next.bump()
 		if p.epoch >= lastEpoch {
@@ -261,7 +261,7 @@ func (m *machine) renew(t *coordinator.Turn, id string, p *producer, fresh int64
 	default:
 		next := p.transaction
 		next.nextID = fresh
-		m.write(t, id, next.completed(t.Now), r)
+		m.write(t, id, next.completed(t.Date), r)
 	}
 }
 

@@ -17,9 +17,9 @@ func setDecisionTime(tags *kmsg.Tags, at time.Time) {
 	}
 }
 
-// decisionTime returns the present for a marker from an operator.
-func decisionTime(tags *kmsg.Tags) time.Time {
-	at := time.Now()
+// decisionTime returns now for a marker from an operator.
+func decisionTime(tags *kmsg.Tags, now time.Time) time.Time {
+	at := now
 	tags.Each(func(tag uint32, value []byte) {
 		if tag == decisionTimeTag && len(value) == 8 {
 			at = time.UnixMilli(int64(binary.BigEndian.Uint64(value)))

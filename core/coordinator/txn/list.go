@@ -31,7 +31,7 @@ func (c *Coordinator) ListTransactions(ctx context.Context, req *kmsg.ListTransa
 	}
 	f.anyState = len(req.StateFilters) == 0
 	if req.Version >= 1 && req.DurationFilterMillis >= 0 {
-		f.startedBefore = time.Now().Add(-metadata.Duration(req.DurationFilterMillis, time.Millisecond))
+		f.startedBefore = c.cfg.Shard.Clock.Now().Add(-metadata.Duration(req.DurationFilterMillis, time.Millisecond))
 	}
 	if p := req.TransactionalIDPattern; req.Version >= 2 && p != nil && *p != "" {
 		var err error

@@ -97,10 +97,12 @@ func (m *machine) Replay(key, value []byte) error {
 		p = &producer{due: m.timers.New(id, func(t *coordinator.Turn) { m.proceed(t, id) })}
 		m.ids[id] = p
 	}
+	continues := p.state == ongoing && x.state == ongoing && p.started.Equal(x.started)
 	p.transaction = x
 	switch {
+	case continues: // its timer is running
 	case x.state == ongoing:
-		p.due.Set(x.started.Add(x.timeout))
+		p.due.Set(m.deadline(x))
 	case x.decided():
 		p.due.Set(time.Time{}) // immediately
 	default:
@@ -108,6 +110,13 @@ func (m *machine) Replay(key, value []byte) error {
 		p.release()
 	}
 	return nil
+}
+
+// deadline returns when a transaction times out. It is on the monotonic clock, so a step of the wall clock neither aborts
+// the transaction nor keeps it open.
+func (m *machine) deadline(x transaction) time.Time {
+	elapsed := max(0, m.cfg.Shard.Clock.Reached().Sub(x.started))
+	return time.Now().Add(x.timeout - elapsed)
 }
 
 // release wakes the requests waiting for the transaction to end.
@@ -127,7 +136,7 @@ func (m *machine) proceed(t *coordinator.Turn, id string) {
 		m.writeMarkers(t, id, p)
 	case p.state == ongoing:
 		m.log.Info("aborting a transaction that has timed out", "transactional_id", id, "producer_id", p.producerID, "timeout", p.timeout)
-		t.Write(key(id), p.decide(t.Now, false).bump().valueOf())
+		t.Write(key(id), p.decide(t.Date, false).bump().valueOf())
 		t.OnApplied(func(err error) {
 			if err != nil {
 				p.due.Set(time.Now().Add(m.cfg.RetryBackoff))
@@ -158,7 +167,7 @@ func (m *machine) writeMarkers(t *coordinator.Turn, id string, p *producer) {
 func (m *machine) complete(t *coordinator.Turn, d decision, r coordinator.Reply[struct{}]) {
 	// After a change of leader, the same producer epoch may have decided another transaction.
 	if p := m.ids[d.id]; p != nil && t.LeaderEpoch == d.coordinatorEpoch && p.decided() && p.producerID == d.producerID && p.epoch == d.epoch {
-		t.Write(key(d.id), p.completed(t.Now).valueOf())
+		t.Write(key(d.id), p.completed(t.Date).valueOf())
 	}
 	t.OnApplied(func(err error) {
 		if err != nil {
@@ -175,8 +184,9 @@ const maxTombstoneBytes = 256 << 10
 // expire deletes the ids that have been idle for too long.
 func (m *machine) expire(t *coordinator.Turn) {
 	bytes, next := 0, m.cfg.IDExpirationInterval
+	reached := m.cfg.Shard.Clock.Reached()
 	for id, p := range m.ids {
-		if p.state == ongoing || p.decided() || t.Now.Sub(p.updated) < m.cfg.IDExpiration {
+		if p.state == ongoing || p.decided() || reached.Sub(p.updated) < m.cfg.IDExpiration {
 			continue
 		}
 		if bytes >= maxTombstoneBytes {

@@ -56,7 +56,7 @@ func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *
 	for _, rm := range req.Markers {
 		m := marker{
 			Marker:     record.Marker{Type: record.Abort, CoordinatorEpoch: rm.CoordinatorEpoch},
-			producerID: rm.ProducerID, producerEpoch: rm.ProducerEpoch, decided: decisionTime(&rm.UnknownTags),
+			producerID: rm.ProducerID, producerEpoch: rm.ProducerEpoch, decided: decisionTime(&rm.UnknownTags, w.replicas.Clock().Now()),
 			guard: replica.TransactionGuard{Bumped: rm.TransactionVersion >= bumpingVersion},
 		}
 		if rm.Committed {
@@ -92,7 +92,7 @@ func (w *Markers) OpenTransactions() []replica.OpenTransaction { return w.replic
 func (w *Markers) Abort(ctx context.Context, x replica.OpenTransaction) error {
 	wait := w.begin(ctx, x.Topic, x.Partition, marker{
 		Marker:     record.Marker{Type: record.Abort, CoordinatorEpoch: max(0, x.CoordinatorEpoch)},
-		producerID: x.ProducerID, producerEpoch: min(x.ProducerEpoch, lastEpoch) + 1, decided: time.Now(),
+		producerID: x.ProducerID, producerEpoch: min(x.ProducerEpoch, lastEpoch) + 1, decided: w.replicas.Clock().Now(),
 		guard: replica.TransactionGuard{Bumped: true, Only: &x.First}, leaderEpoch: &x.LeaderEpoch,
 	})
 	return wait()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
@@ -18,6 +19,7 @@ import (
 // promotion makes topics of one mirror writable.
 type promotion struct {
 	*overseer
+	clock   *clock.Cluster
 	img     *metadata.Image // when it began
 	mirror  metadata.Mirror
 	names   []string
@@ -47,7 +49,7 @@ func (s *Service) promote(ctx context.Context, order mirrors.Promotion) (done ou
 }
 
 func (s *Service) newPromotion(names []string) (*promotion, error) {
-	p := &promotion{img: s.cfg.Images.Current(), names: slices.Compact(slices.Sorted(slices.Values(names)))}
+	p := &promotion{clock: s.cfg.Clock, img: s.cfg.Images.Current(), names: slices.Compact(slices.Sorted(slices.Values(names)))}
 	for _, name := range p.names {
 		t, how, err := findTopic(p.img, name)
 		if err != nil {

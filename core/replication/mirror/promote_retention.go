@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/copier"
@@ -48,7 +47,7 @@ func keepsLess(ours, theirs metadata.TopicConfig) bool {
 func (p *promotion) isOutdated(t *metadata.Topic, retentionMillis int64) bool {
 	for n := range t.Partitions {
 		r := p.reports[copier.ID{Topic: t.ID, Partition: int32(n)}]
-		if r.State == mirrors.Waiting && (r.Followed.IsZero() || retentionMillis >= 0 && time.Since(r.Followed).Milliseconds() > retentionMillis) {
+		if r.State == mirrors.Waiting && (r.Followed.IsZero() || retentionMillis >= 0 && p.clock.Now().Sub(r.Followed).Milliseconds() > retentionMillis) {
 			return true
 		}
 	}

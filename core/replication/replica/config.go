@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/checksum"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/logdir"
@@ -23,6 +24,8 @@ type Config struct {
 	BrokerID int32
 	// DataDir holds the partitions' directories; log.dirs in Kafka, which may have many.
 	DataDir string
+	// Clock tells the cluster's time, by which records are dated and expire. Nil means the machine's clock.
+	Clock *clock.Cluster
 	// Log is the base config for logs. Its SegmentBytes, SegmentAge, SegmentJitter,
 	// SegmentIndexBytes, IndexIntervalBytes, LogAppendTime and Sync are ignored: each
 	// topic's configuration supplies them.

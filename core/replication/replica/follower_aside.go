@@ -42,7 +42,7 @@ func (r *followerRole) pastRetention() bool {
 		return false
 	}
 	_, newest, _, found, err := r.log.MaxTimestamp()
-	return err == nil && found && time.Since(time.UnixMilli(newest)) > l.settings.retention
+	return err == nil && found && r.host.cfg.Clock.Reached().Sub(time.UnixMilli(newest)) > l.settings.retention
 }
 
 // checkLeaderStart is called when the leader accepts a fetch. A leader whose log starts at this one's end has compared

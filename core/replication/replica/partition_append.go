@@ -32,7 +32,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 		return Appended{}, err
 	}
 	arrived := time.Now()
-	if err := p.validate(batches, l.settings, opts, arrived); err != nil {
+	if err := p.validate(batches, l.settings, opts); err != nil {
 		return Appended{}, err
 	}
 	stored, release, err := p.storedForm(batches, l.settings, opts)
@@ -98,7 +98,7 @@ func appended(a log.Appended, epoch int32) Appended {
 //
 // It holds no lock, so slow decompression delays only its own producer. Followers and consumers rely
 // on this check.
-func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions, now time.Time) error {
+func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions) error {
 	limit := s.maxMessageBytes
 	if opts.Internal {
 		limit = 0 // a coordinator cannot split an atomic change; the log's own limit applies
@@ -118,7 +118,7 @@ func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions, no
 	if p.host.cfg.SkipRecordCheck {
 		return nil
 	}
-	latest, err := batch.CheckRecords(s.recordRules(now))
+	latest, err := batch.CheckRecords(s.recordRules(p.host.cfg.Clock.Bounds()))
 	if err == nil && latest != batch.MaxTimestamp() {
 		batch.SetMaxTimestamp(latest) // the time index relies on it
 	}

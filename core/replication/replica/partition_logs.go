@@ -108,6 +108,7 @@ func (pl *partitionLogs) openLog(p *Partition, a assignment) error {
 	opts := []log.Option{
 		log.WithTopicID(p.key.topic), log.WithFS(pl.cfg.fs()), log.WithFiles(pl.files), log.WithPageCache(pl.pages),
 		log.WithCommitter(pl.dir.Committer(), p.key.partition), log.WithOnDurable(p.committed), log.WithSpace(pl.space.of(p.topic)),
+		log.WithClusterTime(pl.cfg.Clock),
 	}
 	l, err := p.recoverLog(a, pl.dir.HighWatermark(p.dirKey()), opts)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/vitals"
 )
 
@@ -37,6 +38,9 @@ func (m *Manager) Run(ctx context.Context) error {
 	err := g.Wait()
 	return errors.Join(err, m.reconciler.close())
 }
+
+// Clock returns the cluster's time, by which the partitions' records are dated.
+func (m *Manager) Clock() *clock.Cluster { return m.cfg.Clock }
 
 // Ready is closed once the partitions in this registration's first image are open. From
 // then on, this broker can lead.

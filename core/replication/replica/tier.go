@@ -25,7 +25,8 @@ func (m *Manager) UseTiering(store bucket.Store, cluster tiering.Cluster) {
 		}
 	}
 	m.tiers = tiering.New(m.cfg.Tiering, tiering.Broker{
-		ID: m.cfg.BrokerID, Directory: directory, Images: m.images, Cluster: cluster, Store: store, RetentionInterval: m.cfg.RetentionInterval, Log: m.log,
+		ID: m.cfg.BrokerID, Directory: directory, Images: m.images, Cluster: cluster, Store: store, RetentionInterval: m.cfg.RetentionInterval,
+		Clock: m.cfg.Clock, Log: m.log,
 	})
 }
 

@@ -57,7 +57,7 @@ func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 	m := <-l.maintainer
 	segments := l.pub.view.Load().segments
 	p.UpTo = l.writer.producers.LastStable(p.UpTo)
-	n := p.compactable(segments, l.dir.now())
+	n := p.compactable(segments, l.dir.clock.Reached())
 	clean, expired := m.syncer.checkpoint.Clean, m.pruner.expiredBytes(p, segments[n].base)
 	blocked, lacks := m.pruner.blocked()
 	l.giveBack(m)
@@ -78,7 +78,7 @@ func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 	}
 	expired = min(expired, d.CleanBytes) // retention may have deleted some
 	d.CleanBytes, d.DirtyBytes = d.CleanBytes-expired, d.DirtyBytes+expired
-	if p.seals(segments, l.End(), l.dir.now()) {
+	if p.seals(segments, l.End(), l.dir.clock.Reached()) {
 		d.DirtyBytes, d.Due = d.DirtyBytes+segments[n].size.Load(), true
 		return d, nil
 	}
@@ -125,7 +125,7 @@ func (r *reader) overdue(s *segment, lag time.Duration) (due bool, err error) {
 			return nil // deleted meanwhile
 		}
 		return r.visit(v, i, s.base, func(b record.Batch, _ int64) (bool, error) {
-			due = b.MaxTimestamp() >= 0 && r.dir.now().Sub(time.UnixMilli(b.MaxTimestamp())) > lag
+			due = b.MaxTimestamp() >= 0 && r.dir.clock.Reached().Sub(time.UnixMilli(b.MaxTimestamp())) > lag
 			return false, nil
 		})
 	})

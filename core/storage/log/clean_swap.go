@@ -21,14 +21,14 @@ func (p *pruner) beginCleaning(r *reader, policy CleanPolicy) (*cleaning, error)
 		return nil, err
 	}
 	segments := p.pub.view.Load().segments
-	if n := c.policy.compactable(segments, p.dir.now()); n == 0 || segments[n].base <= c.clean && p.expiredBytes(policy, segments[n].base) == 0 {
+	if n := c.policy.compactable(segments, p.dir.clock.Reached()); n == 0 || segments[n].base <= c.clean && p.expiredBytes(policy, segments[n].base) == 0 {
 		return nil, nil
 	}
 	v, err := p.syncer.prepareReplacement(true)
 	if err != nil {
 		return nil, err
 	}
-	n := c.policy.compactable(v.segments, p.dir.now())
+	n := c.policy.compactable(v.segments, p.dir.clock.Reached())
 	c.segments, c.limit = slices.Clone(v.segments[:n]), v.segments[n].base
 	blocked, _ := p.blocked()
 	c.resume(blocked)
@@ -42,7 +42,7 @@ func (w *writer) sealFor(p CleanPolicy) error {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.health.err(); err != nil || !p.seals(w.pub.view.Load().segments, w.pub.end.Load(), w.dir.now()) {
+	if err := w.health.err(); err != nil || !p.seals(w.pub.view.Load().segments, w.pub.end.Load(), w.dir.clock.Reached()) {
 		return err
 	}
 	return w.rollToDelete()
@@ -54,7 +54,7 @@ func (p *pruner) expiredBytes(policy CleanPolicy, limit int64) int64 {
 	if p.markers == nil || limit < p.syncer.checkpoint.Clean {
 		return 0
 	}
-	return p.markers.ExpiredBytes(p.dir.now().UnixMilli(), policy.KeepMarkersBefore)
+	return p.markers.ExpiredBytes(p.dir.clock.Reached().UnixMilli(), policy.KeepMarkersBefore)
 }
 
 // compactionInput returns the config and each live producer's last offset below the high watermark.

@@ -43,7 +43,7 @@ type cleaning struct {
 // collect surveys the markers and records as many keys of the dirty part as fit in memory.
 func (c *cleaning) collect(ctx context.Context) error {
 	c.pass = compaction.NewPass(compaction.Config{
-		MapBytes: c.mapBytes(), Now: c.dir.now(), DeleteRetention: c.policy.DeleteRetention,
+		MapBytes: c.mapBytes(), Now: c.dir.clock.Now(), Reached: c.dir.clock.Reached(), DeleteRetention: c.policy.DeleteRetention,
 		LastOfProducer:    c.lastOfProducer,
 		Live:              func(id int64) bool { _, ok := c.producers[id]; return ok },
 		ProducerExpiry:    c.cfg.ProducerExpiry,

@@ -22,10 +22,11 @@ type directory struct {
 	fsys     disk.FS
 	files    *filecache.Cache // nil means no limit on open files
 	log      *slog.Logger
-	now      func() time.Time
-	watcher  Watcher // may be nil
-	space    Space   // may be nil
-	maxBatch int     // a larger batch counts as damage
+	now      func() time.Time // for durations within this process, such as a producer's idle time
+	clock    Clock            // for the ages of records
+	watcher  Watcher          // may be nil
+	space    Space            // may be nil
+	maxBatch int              // a larger batch counts as damage
 
 	dirty    atomic.Bool // a new file's name is not durable yet; set by the writer, cleared by the syncer
 	unsynced unsyncedSnapshots

@@ -20,6 +20,7 @@ type Option func(*options)
 type options struct {
 	fsys    disk.FS
 	now     func() time.Time
+	clock   Clock
 	topicID *[16]byte
 
 	committer *wal.Committer
@@ -60,8 +61,27 @@ func WithPageCache(m *pagecache.Manager) Option { return func(o *options) { o.pa
 // WithFS replaces the operating system's file system, for tests.
 func WithFS(fsys disk.FS) Option { return func(o *options) { o.fsys = fsys } }
 
-// WithClock replaces time.Now, for tests.
-func WithClock(now func() time.Time) Option { return func(o *options) { o.now = now } }
+// Clock tells the cluster's time. *clock.Cluster implements it.
+type Clock interface {
+	// Now dates records and delete horizons.
+	Now() time.Time
+	// Reached decides what has expired.
+	Reached() time.Time
+}
+
+// WithClusterTime makes records age by c. Without it, they age by the machine's clock.
+func WithClusterTime(c Clock) Option { return func(o *options) { o.clock = c } }
+
+// WithClock replaces both time.Now and the cluster's time, for tests.
+func WithClock(now func() time.Time) Option {
+	return func(o *options) { o.now, o.clock = now, soleClock(now) }
+}
+
+// soleClock is a clock that no other confirms.
+type soleClock func() time.Time
+
+func (c soleClock) Now() time.Time     { return c() }
+func (c soleClock) Reached() time.Time { return c() }
 
 // ReadTopicID reads the topic id from dir's partition.metadata. ok is false if
 // there is none.
@@ -78,7 +98,7 @@ func Open(dir string, cfg Config, log *slog.Logger, opts ...Option) (*Log, error
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("log config: %w", err)
 	}
-	o := options{fsys: disk.OS{}, now: time.Now}
+	o := options{fsys: disk.OS{}, now: time.Now, clock: soleClock(time.Now)}
 	for _, opt := range opts {
 		opt(&o)
 	}

@@ -91,7 +91,7 @@ func (p *prepended) fill(ctx context.Context, batches []byte) (err error) {
 		}
 	}
 	s.sealedSynced, s.snapshotSynced = true, true
-	s.noteArrival(s.dir.now().UnixMilli())
+	s.noteArrival(s.dir.clock.Now().UnixMilli())
 	if err := p.out.Flush(); err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery
 	dir, h, j, pub, w, y := &p.dir, &p.health, &p.journal, &p.pub, &p.writer, &p.syncer
 	seed := fnv.New64a()
 	_, _ = seed.Write([]byte(path)) // writing to a hash never fails
-	p.dir = directory{path: path, fsys: o.fsys, files: o.files, log: log, now: o.now, watcher: o.watcher, space: o.space, maxBatch: cfg.MaxBatchBytes}
+	p.dir = directory{path: path, fsys: o.fsys, files: o.files, log: log, now: o.now, clock: o.clock, watcher: o.watcher, space: o.space, maxBatch: cfg.MaxBatchBytes}
 	p.health = health{dir: dir}
 	p.reader = reader{dir: dir, health: h, pub: pub, writer: w}
 	p.writer = writer{

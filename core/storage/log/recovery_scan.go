@@ -102,7 +102,7 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 
 // estimateAges dates the segments that have no timestamps, or may have lost their newest ones to damage.
 func (r *recovery) estimateAges(segments []*segment) {
-	now := r.dir.now().UnixMilli()
+	now := r.dir.clock.Now().UnixMilli()
 	next := now
 	for _, s := range slices.Backward(segments) {
 		if s.newest() < 0 && (s.size.Load() > 0 || s.damaged() != nil) {

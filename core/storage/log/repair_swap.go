@@ -106,7 +106,7 @@ func (p *pruner) swapRepaired(m *mended) ([]*segment, error) {
 			return nil, err
 		}
 		rest.sealedSynced, rest.snapshotSynced = true, true
-		rest.noteArrival(p.dir.now().UnixMilli())
+		rest.noteArrival(p.dir.clock.Now().UnixMilli())
 		rest.addDamage(Damage{From: m.offset, To: m.end, File: rest.name(), Reason: "the file is missing"})
 		next = append(next, rest)
 	}

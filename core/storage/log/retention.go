@@ -100,7 +100,7 @@ func (p *pruner) retain(policy RetentionPolicy) (gone []*segment, err error) {
 		return nil, err
 	}
 	segments := p.pub.view.Load().segments
-	n := policy.expired(segments, p.dir.now())
+	n := policy.expired(segments, p.dir.clock.Reached())
 	if n == 0 {
 		return nil, nil
 	}
@@ -223,7 +223,7 @@ func (w *writer) prepareRetention(p RetentionPolicy) error {
 	}
 	w.producers.Expire(w.dir.now())
 	active := w.pub.view.Load().active()
-	if active.size.Load() == 0 || w.pub.end.Load() > p.UpTo || p.keeps(active, 0, w.dir.now()) {
+	if active.size.Load() == 0 || w.pub.end.Load() > p.UpTo || p.keeps(active, 0, w.dir.clock.Reached()) {
 		return nil
 	}
 	return w.rollToDelete()

@@ -169,7 +169,7 @@ func (s *storedLog) mount(t *testing.T) *probedFS {
 // recoverFrom is like Open, but takes the recovery point from s instead of a commit log.
 func (s *storedLog) recoverFrom(fsys *probedFS) (*Log, error) {
 	cfg := storedConfig()
-	r := newRecovery("/t", cfg, fsys.logger(), options{fsys: fsys, now: storedClock})
+	r := newRecovery("/t", cfg, fsys.logger(), options{fsys: fsys, now: storedClock, clock: soleClock(storedClock)})
 	r.point, r.salvage, r.maxEpoch = s.point, s.salvage, 2
 	if err := r.run(&[16]byte{1}); err != nil {
 		return nil, err

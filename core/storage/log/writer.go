@@ -123,7 +123,7 @@ func (w *writer) assign(epoch int32, batches []byte, opts AppendOptions) (Append
 		b.SetBaseOffset(a.End)
 		b.SetLeaderEpoch(epoch)
 		if w.cfg.LogAppendTime && !opts.Copied {
-			a.AppendTime = now.UnixMilli()
+			a.AppendTime = w.dir.clock.Now().UnixMilli()
 			b.SetLogAppendTime(a.AppendTime)
 		}
 		if b.HasProducerID() {
@@ -230,7 +230,7 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation, asFo
 			return 0, err
 		}
 		if b.MaxTimestamp() < 0 {
-			s.noteArrival(now.UnixMilli())
+			s.noteArrival(w.dir.clock.Now().UnixMilli())
 		}
 		w.pub.epochs.assign(b.LeaderEpoch(), b.BaseOffset())
 		if b.HasProducerID() {

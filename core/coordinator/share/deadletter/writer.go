@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/interbroker"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/quiet"
@@ -38,6 +39,7 @@ type Config struct {
 	Static metadata.Static
 	Inbox  Inbox
 	Peers  interbroker.Caller
+	Clock  *clock.Cluster // dates the letters; nil means the machine's
 	// MaxRequestBytes is the size of the largest request that a broker takes from another.
 	MaxRequestBytes int
 	// Leader returns the leader of a partition, or a negative id.
@@ -195,7 +197,7 @@ func (w *Writer) pack(ctx context.Context, p *packer) (_ packed, release func(),
 		return packed{}, nil, obstacleOf(storage.LettersUnreadable, p.source, err)
 	}
 	defer w.reading.Release(1)
-	out, obstacle := p.pack(time.Now())
+	out, obstacle := p.pack(w.cfg.Clock.Now())
 	if obstacle != nil {
 		return packed{}, nil, obstacle
 	}

@@ -110,7 +110,7 @@ func (p *partition) checkStart(start int64) error {
 			next = next.WithoutEpochs()
 			next.From = start
 		}
-		next.CompleteAt, next.LossAccepted = time.Now().UnixMilli(), false
+		next.CompleteAt, next.LossAccepted = p.clock.Date(time.Now()).UnixMilli(), false
 		p.wanted = &next
 		return nil
 	case start > max(p.end, next.From):

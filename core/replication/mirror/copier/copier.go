@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/source"
@@ -53,6 +54,7 @@ type Config struct {
 	Images     Images
 	Logs       Logs
 	Controller Controller
+	Clock      *clock.Cluster // nil means the machine's
 }
 
 // Copier copies for all mirrors. It is a prometheus.Collector.

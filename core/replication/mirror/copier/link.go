@@ -196,7 +196,7 @@ func (l *link) deal(ctx context.Context, tasks map[int32][]task) {
 		}
 		f := &fetcher{reach: &l.reach, session: cmp.Or(sessions[broker], l.client.Session(broker))}
 		for _, t := range own {
-			f.partitions = append(f.partitions, cmp.Or(kept[t], &partition{task: t, meter: l.meters.of(t.to), appended: time.Now()}))
+			f.partitions = append(f.partitions, cmp.Or(kept[t], &partition{task: t, meter: l.meters.of(t.to), clock: l.cfg.Clock, appended: time.Now()}))
 		}
 		l.fetchers[broker] = f
 		f.stop = spawn(ctx, f.run)

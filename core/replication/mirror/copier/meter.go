@@ -56,7 +56,7 @@ func (m *meter) heard(p *partition, now time.Time) {
 	} else if now.Sub(m.samples[1].at) >= rateWindow {
 		m.samples = [2]sample{m.samples[1], s}
 	}
-	m.theirs, m.contact, m.followed, m.trouble = p.theirs, now, now, ""
+	m.theirs, m.contact, m.followed, m.trouble = p.theirs, now, p.clock.Date(now), ""
 	if agreed := (Agreement{p.epoch, p.from.LeaderEpoch}); p.anchor == nil && (m.agreed == nil || *m.agreed != agreed) {
 		m.agreed = new(agreed)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/replication/replica"
@@ -27,6 +28,7 @@ type task struct {
 type partition struct {
 	task
 	meter *meter
+	clock *clock.Cluster
 	log   Log // nil until it is open
 
 	recorded metadata.MirrorPosition

@@ -18,7 +18,7 @@ type Report struct {
 	mirrors.Partition
 	LeaderEpoch int32
 	Agreed      *Agreement // nil unless it is being copied
-	Followed    time.Time  // the leader's last successful fetch, unless it has paused or stopped since
+	Followed    time.Time  // the leader's last successful fetch, by the cluster's time, unless it has paused or stopped since
 }
 
 // HasDiverged reports whether the source has other records at copied offsets.

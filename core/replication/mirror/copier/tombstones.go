@@ -21,7 +21,7 @@ func (p *partition) noteCompleteness(sent time.Time) {
 	if c := &p.complete; p.position >= c.goal {
 		*c = completeness{at: c.goalAt, goal: p.theirs.stable, goalAt: sent}
 	}
-	if at := p.complete.at; p.wanted == nil && at.Sub(time.UnixMilli(p.recorded.CompleteAt)) > p.tombstoneLife/4 {
+	if at := p.clock.Date(p.complete.at); p.wanted == nil && at.Sub(time.UnixMilli(p.recorded.CompleteAt)) > p.tombstoneLife/4 {
 		p.wanted = new(p.recorded)
 		p.wanted.CompleteAt = at.UnixMilli()
 	}
@@ -32,7 +32,8 @@ func (p *partition) checkTombstones(b batch) error {
 	if hole := b.BaseOffset() > p.position || b.Count() <= b.LastOffsetDelta(); !hole || p.tombstoneLife == 0 || p.end <= p.recorded.From {
 		return nil
 	}
-	if behind := min(time.Since(p.complete.at), time.Since(time.UnixMilli(p.recorded.CompleteAt))); behind > p.tombstoneLife {
+	sinceRecorded := p.clock.Now().Sub(time.UnixMilli(p.recorded.CompleteAt))
+	if behind := min(time.Since(p.complete.at), sinceRecorded); behind > p.tombstoneLife {
 		return stop("the copy has been behind for %v, longer than delete.retention.ms, and the source has compacted offset %d or later, so deleted keys may remain here; "+
 			"'quorate mirror resume TOPIC --accept-loss' continues with those keys; deleting the topic here copies it again, which its consumers must wait for", behind.Round(time.Second), p.position)
 	}

@@ -58,7 +58,7 @@ func (x *expirer) next(t *turn, tail []log.SegmentInfo) (*metadata.Tier, error) 
 // expired reports whether records have expired, given their newest time and the bytes that follow them.
 func (t *turn) expired(newest, rest int64) bool {
 	p := t.replica.Policy
-	return p.RetentionMillis >= 0 && newest >= 0 && t.now.UnixMilli()-newest > p.RetentionMillis || p.RetentionBytes >= 0 && rest >= p.RetentionBytes
+	return p.RetentionMillis >= 0 && newest >= 0 && t.reached.UnixMilli()-newest > p.RetentionMillis || p.RetentionBytes >= 0 && rest >= p.RetentionBytes
 }
 
 // expireTail returns a pointer that drops all chunks and the expired local segments after them, or nil if nothing changes.

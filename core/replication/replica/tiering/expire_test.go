@@ -36,7 +36,7 @@ func TestWhichSegmentsExpire(t *testing.T) {
 				r.t.Errorf("local retention deletes up to %d, want %d", got, tt.want)
 			}
 			total := Policy{RetentionMillis: tt.millis, RetentionBytes: tt.bytes}
-			now := &turn{now: time.UnixMilli(30), replica: Replica{Log: r.log, Policy: total, Committed: tt.committed, Settled: 6}}
+			now := &turn{reached: time.UnixMilli(30), replica: Replica{Log: r.log, Policy: total, Committed: tt.committed, Settled: 6}}
 			if got := cmp.Or(now.expireTail(segments), &now.pointer).Start; got != tt.want {
 				r.t.Errorf("retention deletes up to %d, want %d", got, tt.want)
 			}

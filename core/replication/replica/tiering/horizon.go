@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/storage/tier"
@@ -28,6 +29,7 @@ func (s *shared) longestLag() time.Duration {
 // A horizon is the time up to which the store has the records of a broker's replicas.
 type horizon struct {
 	tasks   func() []*Task
+	clock   *clock.Cluster
 	limit   time.Duration
 	samples map[*Task][]sample // the latest uploaded sample, and all later ones
 }
@@ -63,7 +65,7 @@ func (h *horizon) advance() time.Time {
 		}
 		h.samples[t], lag = samples, max(lag, now.Sub(samples[0].at))
 	}
-	return now.Add(-min(lag, h.limit))
+	return h.clock.Now().Add(-min(lag, h.limit)) // a restore compares it with the markers' timestamps
 }
 
 func (r Replica) isUploaded(end int64) bool {

@@ -85,7 +85,7 @@ func (p *purger) purge(ctx context.Context, topic metadata.UUID, may rights) (on
 		p.warnOfInherited(may, folder)
 		return true, nil
 	}
-	if err := p.abortUploads(ctx, folder, time.Now()); err != nil {
+	if err := p.abortUploads(ctx, folder, p.Clock.Now()); err != nil {
 		return false, err
 	}
 	return false, p.commits.change(ctx, metadata.TierChanges{Purged: []metadata.UUID{topic}})

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/bucket"
 	"github.com/quorate/quorate/core/storage/tier"
@@ -30,6 +31,7 @@ type Broker struct {
 	// Store is nil if the broker has none. It can then still follow tiered partitions, and serve their local records.
 	Store             bucket.Store
 	RetentionInterval time.Duration
+	Clock             *clock.Cluster // nil means the machine's
 	Log               *slog.Logger
 }
 
@@ -64,7 +66,7 @@ func New(cfg Config, b Broker) *Service {
 	s.ownership.job = job{lane: newLane(1), step: s.ownership.step}
 	s.cuts = &cutFinder{shared: s, busy: make(chan struct{}, 1)}
 	service := &Service{shared: s, remote: newLane(cfg.Uploaders), local: newLane(localWorkers), trims: newLane(cfg.Uploaders), tasks: map[metadata.TierKey]*Task{}}
-	s.ownership.horizon = horizon{tasks: service.all, limit: s.longestLag()}
+	s.ownership.horizon = horizon{tasks: service.all, clock: b.Clock, limit: s.longestLag()}
 	return service
 }
 

@@ -62,7 +62,7 @@ func (t *Task) status(r Replica) Status {
 		s.Err = err.Error()
 	}
 	if due := t.leader.uploader.due.Load(); due != 0 {
-		s.Overdue = max(0, time.Since(time.UnixMilli(due)))
+		s.Overdue = max(0, t.Clock.Now().Sub(time.UnixMilli(due)))
 	}
 	if stable := r.Log.LastStable(r.Committed); s.Overdue > longTransaction && stable <= p.End && stable < r.Committed {
 		s.Err = fmt.Sprintf("uploads wait for the transaction that is open at offset %d; abort it if it hangs", stable)

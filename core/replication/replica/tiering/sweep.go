@@ -123,7 +123,7 @@ func (s *sweeper) sweep(ctx context.Context, t *turn, may rights) (done bool, er
 	}
 	// No live upload is aborted: this leader uploads nothing meanwhile, and a successor's began after the sweep was
 	// scheduled.
-	return true, t.abortUploads(ctx, t.folder, s.scheduledAt.Add(t.now.Sub(s.scheduledAt)/2))
+	return true, t.abortUploads(ctx, t.folder, t.Clock.Date(s.scheduledAt.Add(t.now.Sub(s.scheduledAt)/2)))
 }
 
 // catalog is the set of chunks that a pointer leads to.

@@ -73,7 +73,7 @@ func (m *trimmer) trim(ctx context.Context, r Replica) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	due := dueUpTo(segments, r.Policy, min(r.Committed, r.Pointer.End), time.Now())
+	due := dueUpTo(segments, r.Policy, min(r.Committed, r.Pointer.End), m.Clock.Reached())
 	hazard, known := bucket.HazardOf(ctx, m.Store)
 	if due <= start || !known || hazard.Threatens(r.Policy.RetentionMillis) {
 		return false, nil

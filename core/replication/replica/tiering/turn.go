@@ -24,7 +24,9 @@ type turn struct {
 	img     *metadata.Image
 	pointer metadata.Tier // Off if there is none
 	birth   int64
-	now     time.Time
+	now     time.Time // for pauses within this process
+	date    time.Time // the cluster's time, for what is stored
+	reached time.Time // the cluster's time, by which records expire
 	load    tier.Loader
 	attempt tier.Name // of the chunk that it has begun to upload, or zero
 }
@@ -38,7 +40,10 @@ func (p *partition) begin(ctx context.Context) *turn {
 		return nil
 	}
 	pointer := cmp.Or(img.Tier(p.key.Topic, p.key.Partition), &metadata.Tier{Off: true})
-	return &turn{partition: p, replica: r, img: img, pointer: *pointer, birth: part.Birth, now: time.Now(), load: p.loader(ctx)}
+	return &turn{
+		partition: p, replica: r, img: img, pointer: *pointer, birth: part.Birth,
+		now: time.Now(), date: p.Clock.Now(), reached: p.Clock.Reached(), load: p.loader(ctx),
+	}
 }
 
 // replicas returns the partition's brokers, with this one first.

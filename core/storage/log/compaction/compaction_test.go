@@ -62,7 +62,7 @@ func (m *model) compact(t *rapid.T) {
 	}
 	sealed := m.batches[:len(m.batches)-1]
 	p := NewPass(Config{
-		MapBytes: rapid.IntRange(3, 14).Draw(t, "room") * slotSize, Now: m.now, DeleteRetention: retention,
+		MapBytes: rapid.IntRange(3, 14).Draw(t, "room") * slotSize, Now: m.now, Reached: m.now, DeleteRetention: retention,
 		Limits:         record.DefaultDecompressLimits(),
 		LastOfProducer: func(b record.Batch) bool { return m.last[b.ProducerID()] == b.LastOffset() },
 	})
@@ -207,6 +207,7 @@ func TestPassLeavesOneRecordPerKey(t *testing.T) {
 			MapBytes: 100 * slotSize, Now: time.UnixMilli(1e12).Add(time.Duration(i) * 31 * time.Minute), DeleteRetention: retention,
 			Limits: record.DefaultDecompressLimits(), LastOfProducer: func(record.Batch) bool { return false },
 		}
+		cfg.Reached = cfg.Now
 		p := NewPass(cfg)
 		if room, err := p.Collect(log); !room || err != nil {
 			t.Fatalf("Collect = %v, %v; want true, nil", room, err)

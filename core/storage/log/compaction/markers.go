@@ -126,7 +126,7 @@ func (p *Pass) filterMarker(dst []byte, b record.Batch, header bool) (out []byte
 // expired reports whether readers have had their time to see the marker b.
 func (p *Pass) expired(b record.Batch) bool {
 	horizon, set := b.DeleteHorizon()
-	return set && p.now >= horizon && b.BaseOffset() >= p.cfg.KeepMarkersBefore
+	return set && p.reached >= horizon && b.BaseOffset() >= p.cfg.KeepMarkersBefore
 }
 
 func (p *Pass) live(producerID int64) bool { return p.cfg.Live == nil || p.cfg.Live(producerID) }

@@ -13,8 +13,8 @@ type Config struct {
 	// MapBytes is the memory for the keys of the dirty part, 24 bytes each.
 	// Kafka: log.cleaner.dedupe.buffer.size.
 	MapBytes int
-	// Now is when the pass begins.
-	Now time.Time
+	// Now and Reached are when the pass begins. New delete horizons count from Now, and those up to Reached have passed.
+	Now, Reached time.Time
 	// DeleteRetention is how long tombstones and markers stay. Kafka: delete.retention.ms.
 	DeleteRetention time.Duration
 	// LastOfProducer reports whether b may be the last committed batch of a live producer, and so
@@ -38,11 +38,11 @@ type Config struct {
 
 // Pass is one compaction of a log. Not for concurrent use.
 type Pass struct {
-	cfg    Config
-	now    int64
-	latest *Offsets
-	end    int64
-	stats  Stats
+	cfg          Config
+	now, reached int64
+	latest       *Offsets
+	end          int64
+	stats        Stats
 
 	partial bool // see Skip
 
@@ -62,7 +62,7 @@ type Stats struct {
 // NewPass allocates the memory for the keys.
 func NewPass(cfg Config) *Pass {
 	return &Pass{
-		cfg: cfg, now: cfg.Now.UnixMilli(), latest: NewOffsets(cfg.MapBytes),
+		cfg: cfg, now: cfg.Now.UnixMilli(), reached: cfg.Reached.UnixMilli(), latest: NewOffsets(cfg.MapBytes),
 		lastMarkers: map[int64]Garbage{}, traces: map[int64]trace{},
 	}
 }
@@ -168,7 +168,7 @@ func (p *Pass) stays(b record.Batch, r record.Record) bool {
 		return false
 	}
 	horizon, set := b.DeleteHorizon()
-	expired := r.Value == nil && set && p.now >= horizon && !p.partial
+	expired := r.Value == nil && set && p.reached >= horizon && !p.partial
 	if expired && p.cfg.Erased != nil {
 		p.cfg.Erased(r.Offset)
 	}

@@ -25,7 +25,7 @@ func single(offset int64, value []byte, transactional bool) record.Batch {
 func runPass(t *testing.T, now time.Time, dirty int, batches ...record.Batch) (kept []byte) {
 	t.Helper()
 	p := NewPass(Config{
-		Now: now, DeleteRetention: retention, Limits: record.DefaultDecompressLimits(),
+		Now: now, Reached: now, DeleteRetention: retention, Limits: record.DefaultDecompressLimits(),
 		LastOfProducer: func(record.Batch) bool { return false },
 		Aborted:        func(record.Batch) bool { return true },
 	})

@@ -1,0 +1,35 @@
+package arch
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// One wrong clock must expire nothing. So the packages that store or delete data use the machine's clock only for
+// durations within a process: they neither turn it into a number, nor compare it with a time that was one.
+func TestStoredTimesAreTheClusters(t *testing.T) {
+	const machine = `(time\.Now\(\)|\.now(\(\))?|[tT](urn)?\.Now)`
+	wallClock := regexp.MustCompile(machine + `(\.Add\(.*\))?\.(Unix\w*|UTC)\(\)|` + machine + `\.Sub\(time\.Unix|time\.(Since|Until)\(time\.Unix`)
+	// Nothing expires by these.
+	harmless := paths{
+		"core/coordinator/txn/forgotten.go",           // when an abort happened, for health
+		"core/replication/replica/handover.go",        // a deadline in an atomic
+		"core/replication/replica/repair/scrubber.go", // when a pass ended, for a metric
+		"core/replication/replica/tiering/service.go", // the limit on warnings
+		"core/storage/aside/store.go",                 // entries stay until an operator removes them
+		"core/storage/log/pagecache",
+		"core/storage/log/recovery.go", // an identifier
+	}
+	for name, source := range filesBelow(t, ".go", "core/coordinator", "core/replication", "core/storage") {
+		if harmless.has(name) {
+			continue
+		}
+		for i, line := range strings.Split(source, "\n") {
+			code, _, _ := strings.Cut(line, "//")
+			if use := wallClock.FindString(code); use != "" {
+				t.Errorf("%s:%d has %q; date with clock.Cluster.Now and expire by Reached, or list the file here if nothing expires by it", name, i+1, use)
+			}
+		}
+	}
+}
