@@ -25,7 +25,7 @@ func (y *year) backUpOnline(ctx context.Context) {
 	ends := f.records.Ends()
 	y.must(f.group.AwaitCommitted(ctx, ends)) // a mirrored topic has them by then
 	y.quorate(ctx, "backup create %s", location)
-	y.quorate(ctx, "backup prune %s --keep 1m", location)
+	y.quorate(ctx, "backup prune %s --keep 1min", location)
 	y.quorate(ctx, "backup verify %s", location)
 	y.quorate(ctx, "backup restore %s %s --as %s -c remote.storage.enable=false -c quorate.replication=%s", location, f.topic, restored, lab.ISR)
 	for p, end := range ends {

@@ -25,9 +25,9 @@ func newPrune(f *flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune LOCATION",
 		Short: "Delete old points, and the chunks that no point needs",
-		Long: `Delete the points that are older than --keep, except the newest of them, which has the state at the
-beginning of that time. Then delete the chunks that no point needs. Records that the cluster
-deleted before the oldest remaining point are then permanently gone.
+		Long: `Delete the points that are not needed to go back by --keep from the newest point. The last point before
+that period stays, because it has the state at its beginning. Then delete the chunks that no point
+needs. Records that the cluster deleted before the oldest remaining point are then permanently gone.
 
 Nothing is deleted if a chunk of the newest complete point is missing. Foreign objects stay, and so do
 the chunks that an unreadable point may need, until you drop it. The command works on a full disk.
@@ -52,7 +52,7 @@ Exit codes: 0 done; 1 failed, or an object is damaged, missing or archived; 2 wr
 		}
 		var result location.Pruned
 		err = deleting(cmd, at, dryRun, func(ctx context.Context, lock *location.Lock) (err error) {
-			result, err = at.Prune(ctx, lock, time.Now().Add(-time.Duration(keep.Duration)))
+			result, err = at.Prune(ctx, lock, time.Now(), time.Duration(keep.Duration))
 			return err
 		})
 		if err != nil {

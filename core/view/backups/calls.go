@@ -45,6 +45,8 @@ type Cluster struct {
 	Static       map[string]string `json:"static"`
 	EnforcesACLs bool              `json:"enforces_acls"`
 	Access       Access            `json:"access"`
+	// Time is the cluster's time, which dates the point. It is zero if the broker does not know it.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // Access has what decides on a request apart from the ACLs.

@@ -65,11 +65,12 @@ func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, op
 	if err != nil {
 		return result, err
 	}
+	draft := newDraft(state, opts) // before the wait for the lock, which would make the cluster's time look earlier
 	err = at.Locked(ctx, cluster.Meter.Waiting, func(ctx context.Context, lock *location.Lock) error {
 		if err := at.Claim(ctx, state.Image.ClusterID, state.Image.Founding); err != nil {
 			return err
 		}
-		r := &run{cluster: cluster, at: at, lock: lock, opts: opts, draft: newDraft(state.Image, opts), began: time.Now()}
+		r := &run{cluster: cluster, at: at, lock: lock, opts: opts, draft: draft, began: time.Now()}
 		result, err = r.makePoint(ctx, state)
 		return err
 	})
@@ -93,7 +94,7 @@ func (r *run) makePoint(ctx context.Context, state remote.State) (Result, error)
 		return Result{}, errors.Join(err, r.saveProgress(context.WithoutCancel(ctx)))
 	}
 	point := r.draft.point()
-	c.complete(point)
+	c.complete(point, r.draft.clock)
 	if err := r.cluster.Retry(ctx, func(func()) error { return r.at.Save(ctx, r.lock, point) }); err != nil {
 		return Result{}, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/backup/location"
@@ -289,9 +290,9 @@ func mayLead(broker int32, img *metadata.Image) bool {
 
 // complete marks a point as complete, and adds the cut's metadata, open transactions and group offsets. The point's
 // partitions must end at the cut.
-func (c *cut) complete(point *location.Point) {
-	point.Complete, point.Time, point.Metadata = true, c.began.UTC(), c.state.Snapshot
-	point.Ended, point.Static = c.ended.UTC(), c.state.Static
+func (c *cut) complete(point *location.Point, clock *clock.Cluster) {
+	point.Complete, point.Time, point.Metadata = true, clock.Date(c.began).UTC(), c.state.Snapshot
+	point.Ended, point.Static = clock.Date(c.ended).UTC(), c.state.Static
 	access := c.state.Access
 	point.Policy = &location.Policy{Enabled: c.state.EnforcesACLs, SuperUsers: access.SuperUsers, AllowIfNoACL: access.AllowIfNoACL}
 	for _, t := range point.Topics {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/backup/location"
@@ -27,6 +28,7 @@ const maxCompactedAge = 7 * 24 * time.Hour
 type draft struct {
 	cluster, founding string
 	opts              Options
+	clock             *clock.Cluster  // dates the point, because prune goes by the dates
 	base              *location.Point // the newest earlier point, or nil
 	writers           []location.Writer
 	moved             bool // another cluster has written base
@@ -63,8 +65,10 @@ type partition struct {
 	newWitnesses  int              // how often its chain was discarded for errNewWitness
 }
 
-func newDraft(img *metadata.Image, opts Options) *draft {
-	return &draft{cluster: img.ClusterID, founding: img.Founding, opts: opts}
+func newDraft(state remote.State, opts Options) *draft {
+	d := &draft{cluster: state.Image.ClusterID, founding: state.Image.Founding, opts: opts, clock: clock.New(nil)}
+	d.clock.Learn(clock.Span{Earliest: state.Time, Latest: state.Time})
+	return d
 }
 
 func (o Options) wants(name string) bool {
@@ -201,7 +205,7 @@ func (d *draft) warn(format string, args ...any) {
 func (d *draft) point() *location.Point {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	out := &location.Point{Time: time.Now().UTC(), Cluster: d.cluster, Founding: d.founding, Writers: d.writers}
+	out := &location.Point{Time: d.clock.Date(time.Now()).UTC(), Cluster: d.cluster, Founding: d.founding, Writers: d.writers}
 	for _, each := range d.topics {
 		t := each.Topic
 		for _, p := range each.partitions {

@@ -83,7 +83,7 @@ func (s *sample) save() {
 
 func (s *sample) prune(before time.Time) (out Pruned, err error) {
 	err = s.Locked(s.t.Context(), nil, func(ctx context.Context, lock *Lock) error {
-		out, err = s.Prune(ctx, lock, before)
+		out, err = s.Prune(ctx, lock, before, 0)
 		return err
 	})
 	return out, err

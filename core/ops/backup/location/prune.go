@@ -41,17 +41,18 @@ type period struct{ from, to time.Time }
 
 func (d period) has(t time.Time) bool { return !t.Before(d.from) && (d.to.IsZero() || !t.After(d.to)) }
 
-// Prune deletes expired points, and then the chunks that no point needs. A point expires if a later complete point is also
-// older than before, so the state at that time stays restorable. An incomplete point expires once a complete one follows it.
+// Prune deletes expired points, and then the chunks that no point needs. It keeps the state of the last keep restorable: a
+// point expires if a later complete point is also older. That period ends at the newest complete point, or at now if that is
+// earlier, so one wrong clock expires nothing. An incomplete point expires once a complete one follows it.
 //
 // Prune deletes nothing unless all chunks of the newest complete point exist. With a nil lock, it is a dry run.
-func (l *Location) Prune(ctx context.Context, lock *Lock, before time.Time) (Pruned, error) {
+func (l *Location) Prune(ctx context.Context, lock *Lock, now time.Time, keep time.Duration) (Pruned, error) {
 	s, entries, err := l.newSurvey(ctx)
 	if err != nil {
 		return Pruned{}, err
 	}
 	p := &pruning{survey: s, lock: lock, lost: map[string]string{}}
-	if err := p.decide(ctx, entries, before); err != nil {
+	if err := p.decide(ctx, entries, now, keep); err != nil {
 		return Pruned{}, err
 	}
 	out := Pruned{Deleted: []string{}, Topics: slices.Compact(slices.Sorted(maps.Values(p.lost)))}
@@ -81,21 +82,25 @@ func (p *pruning) abortUploads(ctx context.Context) error {
 }
 
 // decide divides the points into expired and kept ones, going from the newest to the oldest. It deletes nothing.
-func (p *pruning) decide(ctx context.Context, entries []Entry, before time.Time) error {
+func (p *pruning) decide(ctx context.Context, entries []Entry, now time.Time, keep time.Duration) error {
 	newest, kept := newestComplete(entries), map[string]bool{}
 	if newest < 0 {
 		return ErrNoPoint
 	}
 	replaced := false
-	var later time.Time // when the last readable point was written
-	unbounded := 0      // the doubts from this index on have no beginning yet
+	var before time.Time // when the period to keep begins; zero until a complete point has been read
+	var later time.Time  // when the last readable point was written
+	unbounded := 0       // the doubts from this index on have no beginning yet
 	for i, e := range slices.Backward(entries) {
 		point, err := p.at.Load(ctx, e)
 		if err != nil && !IsFault(err) {
 			return err
 		}
 		expires := i < newest && (replaced && e.Before(before.Add(time.Second)) || !e.Complete) && !errors.Is(err, ErrForeign)
-		replaced = replaced || point != nil && point.Complete && point.Time.Before(before)
+		if point != nil && point.Complete {
+			before = cmp.Or(before, periodEnd(point, now).Add(-keep))
+			replaced = replaced || point.Time.Before(before)
+		}
 		for _, t := range cmp.Or(point, &Point{}).Topics {
 			p.lost[t.ID], kept[t.ID] = t.Name, kept[t.ID] || !expires
 		}
@@ -123,6 +128,14 @@ func (p *pruning) decide(ctx context.Context, entries []Entry, before time.Time)
 	maps.DeleteFunc(p.lost, func(id, _ string) bool { return kept[id] })
 	slices.Reverse(p.expired)
 	return nil
+}
+
+// periodEnd returns the time from which Prune counts back: just after the newest point, unless now is earlier.
+func periodEnd(newest *Point, now time.Time) time.Time {
+	if newest.Time.Before(now) {
+		return newest.Time.Add(time.Nanosecond)
+	}
+	return now
 }
 
 func (p *pruning) keep(e Entry, point *Point, fault error) *Summary {

@@ -74,7 +74,7 @@ func TestWhatPruneDeletes(t *testing.T) {
 				}
 				store, objects := &abortCounter{Store: s.store}, s.store.Objects("")
 				s.Location.store = store
-				dry, err := s.Prune(t.Context(), nil, time.Now().Add(tt.before))
+				dry, err := s.Prune(t.Context(), nil, time.Now().Add(tt.before), 0)
 				if err != nil || store.calls > 0 || !slices.Equal(s.store.Objects(""), objects) {
 					t.Fatalf("the dry run has changed the store, or failed: %v", err)
 				}
@@ -94,6 +94,34 @@ func TestWhatPruneDeletes(t *testing.T) {
 					t.Errorf("deleted %d objects, and aborted the uploads in %d folders", gone, store.calls)
 				}
 			})
+		})
+	}
+}
+
+// The sample's points are from the hours 0, 0, 1, 2, 3 and 4. The period of 90 minutes needs the last three.
+func TestPruneCountsBackFromTheNewestPoint(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	for name, tt := range map[string]struct {
+		now, further time.Duration // after hour 4; further dates another point
+		deleted      int
+	}{
+		"right after a backup":            {deleted: 3},
+		"a clock that is ahead":           {now: year, deleted: 3},
+		"a clock that is behind":          {now: -year},
+		"a point from a clock ahead":      {further: year, deleted: 3},
+		"a point from a clock behind":     {further: -year},
+		"a year of backups, then a pause": {now: 2 * year, further: year, deleted: 5},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSample(t, "one")
+			s.hourly(4)
+			if tt.further != 0 {
+				s.point.Time = time.Now().Add(tt.further)
+				s.save()
+			}
+			if out, err := s.Prune(t.Context(), nil, time.Now().Add(tt.now), 90*time.Minute); err != nil || len(out.Deleted) != tt.deleted {
+				t.Errorf("%s: would delete %v, %v; want %d points", name, out.Deleted, err, tt.deleted)
+			}
 		})
 	}
 }
@@ -122,7 +150,7 @@ func TestPruneNeedsACompletePointAndTheLock(t *testing.T) {
 		lock.renewed.Store(new(time.Now()))
 		change(s, lock)
 		objects := s.store.Objects("")
-		if _, err := s.Prune(t.Context(), lock, time.Now().Add(time.Hour)); !errors.Is(err, want) || !slices.Equal(s.store.Objects(""), objects) {
+		if _, err := s.Prune(t.Context(), lock, time.Now().Add(time.Hour), 0); !errors.Is(err, want) || !slices.Equal(s.store.Objects(""), objects) {
 			t.Errorf("got %v and the objects %v, want %v", err, s.store.Objects(""), want)
 		}
 	}

@@ -170,7 +170,7 @@ func TestPruneOnAFullDisk(t *testing.T) {
 		s.save()
 		s.on(&picky{full: true, beforeDelete: sync.OnceFunc(func() { tt.meanwhile(s) })})
 		err := s.LockedToDelete(t.Context(), nil, func(ctx context.Context, lock *Lock) error {
-			_, err := s.Prune(ctx, lock, time.Now().Add(time.Hour))
+			_, err := s.Prune(ctx, lock, time.Now().Add(time.Hour), 0)
 			return err
 		})
 		if left := s.store.Objects(chunkFolder); (err != nil) != tt.fail || len(left) != tt.chunks {

@@ -55,7 +55,7 @@ func TestSurveyAgreesWithEachChain(t *testing.T) {
 				damaged[e.ID] = damaged[e.ID] || s.chain().Folder+c.Name == lost
 			}
 		}
-		if out, err := s.Prune(t.Context(), nil, time.Time{}); err != nil || out.Chunks != int64(len(unused)) {
+		if out, err := s.Prune(t.Context(), nil, time.Time{}, 0); err != nil || out.Chunks != int64(len(unused)) {
 			rt.Fatalf("would prune %+v, %v; want %v", out, err, unused)
 		}
 		must.NoError(t, s.delete(t.Context(), lost))
@@ -81,7 +81,7 @@ func TestReadsGrowWithThePoints(t *testing.T) {
 		store := s.on(&picky{})
 		_, err := s.Verify(t.Context(), func(int) {})
 		verify := store.reads.Swap(0)
-		_, failed := s.Prune(t.Context(), nil, time.Time{})
+		_, failed := s.Prune(t.Context(), nil, time.Time{}, 0)
 		// Verify reads each point, and the trailer and the batches of its chunk.
 		if prune := store.reads.Load(); err != nil || failed != nil || verify > 3*points+points/10 || prune > points+points/10 {
 			t.Errorf("%s: verify took %d reads and prune %d, with the errors %v and %v", name, verify, prune, err, failed)
