@@ -60,8 +60,8 @@ On a terminal, rules that pass are left out, unless you add --all.
                          would continue without any one of them
   same-authorization     warning: all brokers enforce logins, ACLs and delete.topic.enable alike,
                          and no listener bypasses the logins of another
-  same-retention         warning: all brokers have the same default retention and cleanup policy,
-                         and their clocks agree within 20 minutes
+  same-retention         warning: all brokers have the same default retention and cleanup policy
+  clocks-agree           warning: the brokers' clocks agree within 10 seconds, and each knows the cluster's time
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version

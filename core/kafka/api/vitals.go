@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/kafka/server"
@@ -31,7 +30,7 @@ func (a *storageAPI) describeVitals(ctx context.Context, _ access, _ struct{}) (
 func (a *storageAPI) retention() causes.Retention {
 	img := a.images.Current()
 	t := img.TopicConfig("", img.BrokerConfig(a.self.id, a.self.static))
-	return causes.Retention{Millis: t.RetentionMillis(), Bytes: t.RetentionBytes(), Deletes: t.Deletes(), Compacts: t.Compacts(), Clock: time.Now()}
+	return causes.Retention{Millis: t.RetentionMillis(), Bytes: t.RetentionBytes(), Deletes: t.Deletes(), Compacts: t.Compacts()}
 }
 
 func (a *storageAPI) placement() causes.Placement {

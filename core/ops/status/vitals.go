@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/vitals"
 	"github.com/quorate/quorate/core/replication/loglet"
@@ -25,6 +26,7 @@ type Vitals struct {
 	MissingVote func() string
 	// HeartbeatAges is that of the controller.
 	HeartbeatAges func() map[int32]time.Duration
+	Clock         *clock.Cluster
 	// CommitDir is the directory of the commit log.
 	CommitDir string
 }
@@ -37,6 +39,7 @@ func (v Vitals) View(ctx context.Context) causes.View {
 	view := causes.View{
 		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, HeartbeatAges: ages, Lost: s.Lost, Sidelined: map[int32]string{},
 		Cluster: v.Cluster(), Backends: plugins.backends, MissingVote: v.MissingVote(),
+		Clock: v.Clock.Own(), LacksTime: !v.Clock.Known(),
 		RefusedReload: v.Backends.Log.refusedReloads()[s.Broker],
 	}
 	for b := range img.Brokers() {

@@ -36,6 +36,9 @@ type View struct {
 	Backends []Backend `json:"backends,omitempty"`
 	// RefusedReload says why its last reload has not taken effect, or is empty.
 	RefusedReload string `json:"refused_reload,omitempty"`
+	// Clock is its own wall clock. LacksTime reports that it has not learned the cluster's time, so it expires nothing.
+	Clock     time.Time `json:"clock,omitzero"`
+	LacksTime bool      `json:"lacks_time,omitempty"`
 
 	Authorization Authorization `json:"authorization"`
 	Retention     Retention     `json:"retention"`
@@ -61,11 +64,10 @@ type Factor struct {
 
 // Retention is what a broker goes by when it deletes from a topic that has no settings of its own.
 type Retention struct {
-	Millis   int64     `json:"ms"`
-	Bytes    int64     `json:"bytes"`
-	Deletes  bool      `json:"deletes"`
-	Compacts bool      `json:"compacts"`
-	Clock    time.Time `json:"clock"`
+	Millis   int64 `json:"ms"`
+	Bytes    int64 `json:"bytes"`
+	Deletes  bool  `json:"deletes"`
+	Compacts bool  `json:"compacts"`
 }
 
 // Authorization holds the settings by which a broker decides requests. They come from its own config file.

@@ -128,6 +128,7 @@ var rules = []struct {
 	{rackRule, Warning, rackLoss},
 	{authorizationRule, Warning, sameAuthorization},
 	{retentionRule, Warning, sameRetention},
+	{clockRule, Warning, clocksAgree},
 	{"metadata-learners", Warning, metadataLearners},
 	{"preferred-leaders", Warning, partitions(func(_ Facts, p kadm.PartitionDetail) string {
 		if p.Leader < 0 || len(p.Replicas) == 0 || p.Leader == p.Replicas[0] {

@@ -4,20 +4,17 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/core/view/causes"
 )
 
 func TestSameRetention(t *testing.T) {
-	var now time.Time
 	for third, want := range map[causes.Retention]string{
-		{Clock: now.Add(time.Minute)}: "[]",
-		{Clock: now.Add(time.Hour)}:   "[the clock of broker 3 is 1h0m0s ahead of that of broker 1",
-		{Millis: 1}:                   "[log.retention.ms (or .minutes, .hours) differs between brokers [1,2] and [3]",
-		{Bytes: 1}:                    "[log.retention.bytes differs",
-		{Deletes: true}:               "[log.cleanup.policy differs",
-		{Compacts: true}:              "[log.cleanup.policy differs",
+		{}:               "[]",
+		{Millis: 1}:      "[log.retention.ms (or .minutes, .hours) differs between brokers [1,2] and [3]",
+		{Bytes: 1}:       "[log.retention.bytes differs",
+		{Deletes: true}:  "[log.cleanup.policy differs",
+		{Compacts: true}: "[log.cleanup.policy differs",
 	} {
 		usual := causes.View{Retention: causes.Retention{}}
 		f := Facts{Evidence: causes.Evidence{Views: map[int32]causes.View{1: usual, 2: usual, 3: {Retention: third}}}}

@@ -129,7 +129,7 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 		return silent, true
 	case NodesRule, reloadRule, PlacementRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), false
-	case authorizationRule, retentionRule:
+	case authorizationRule, retentionRule, clockRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), true
 	case rackRule:
 		return when(severalRacks(f), cmp.Or(topics, leaderless, when(f.hidden().Partitions > 0, hiddenTopics), unknownMinISR(f, isReplicated))), false

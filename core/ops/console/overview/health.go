@@ -100,6 +100,7 @@ func titles() map[string]string {
 		"preferred-leaders":     "Leaders are not the preferred ones",
 		"same-authorization":    "Permissions are not enforced everywhere",
 		"same-retention":        "Brokers keep records for different times",
+		"clocks-agree":          "Clocks are wrong or unconfirmed",
 		"same-version":          "Versions differ",
 		"feature-level":         "An upgrade is not finished",
 		"config-reloaded":       "A changed config file is not in effect",

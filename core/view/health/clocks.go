@@ -1,0 +1,60 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/clock"
+	"github.com/quorate/quorate/core/view/causes"
+)
+
+// clockRule only warns, because a wrong clock expires nothing as long as a majority is right.
+const clockRule = "clocks-agree"
+
+// clocksAgree names the brokers whose clocks are wrong, and those that cannot tell what has expired.
+func clocksAgree(f Facts) (problems []string) {
+	views := f.Evidence.Views
+	reporting := slices.DeleteFunc(slices.Sorted(maps.Keys(views)), func(id int32) bool { return views[id].Clock.IsZero() })
+	problems = wrongClocks(views, reporting)
+	for _, b := range f.Brokers {
+		if views[b.NodeID].LacksTime && !b.IsFenced {
+			problems = append(problems, fmt.Sprintf("broker %d deletes nothing by age until the controller has heard the clocks of most brokers: "+
+				"start those that are down, upgrade those that run an earlier release, and unregister those that are gone", b.NodeID))
+		}
+	}
+	return problems
+}
+
+// wrongClocks compares the brokers' clocks with their median. They were read within viewPatience of each other.
+func wrongClocks(views map[int32]causes.View, brokers []int32) (problems []string) {
+	if len(brokers) == 0 {
+		return nil
+	}
+	lead := func(a, b int32) time.Duration { return views[a].Clock.Sub(views[b].Clock) }
+	byClock := slices.SortedStableFunc(slices.Values(brokers), func(a, b int32) int { return views[a].Clock.Compare(views[b].Clock) })
+	middle := len(byClock) / 2
+	slow, fast := byClock[(len(byClock)-1)/2], byClock[middle]
+	if lead(fast, slow) > clock.Tolerance { // an even number is split in half
+		return []string{fmt.Sprintf("the clocks of brokers %s are %s ahead of those of brokers %s, and neither are a majority: correct the wrong ones",
+			ids(slices.Sorted(slices.Values(byClock[middle:]))), skewText(lead(fast, slow)), ids(slices.Sorted(slices.Values(byClock[:middle]))))}
+	}
+	for _, id := range brokers {
+		switch {
+		case lead(id, fast) > clock.Tolerance:
+			problems = append(problems, fmt.Sprintf("the clock of broker %d is %s ahead of the cluster's: correct it", id, skewText(lead(id, fast))))
+		case lead(slow, id) > clock.Tolerance:
+			problems = append(problems, fmt.Sprintf("the clock of broker %d is %s behind the cluster's: correct it", id, skewText(lead(slow, id))))
+		}
+	}
+	return problems
+}
+
+func skewText(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d >= 2*day {
+		return fmt.Sprintf("%d days", d.Round(day)/day)
+	}
+	return d.Round(time.Second).String()
+}

@@ -1,0 +1,45 @@
+package health
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/causes"
+)
+
+func TestClocksAgree(t *testing.T) {
+	const month = 30 * 24 * time.Hour
+	for name, tt := range map[string]struct {
+		skews []time.Duration // of the brokers from 1 on
+		want  string
+	}{
+		"no answers":            {nil, ""},
+		"a single node":         {[]time.Duration{month}, ""},
+		"slow answers":          {[]time.Duration{0, viewPatience, 0}, ""},
+		"one is ahead":          {[]time.Duration{month, 0, 0}, "the clock of broker 1 is 30 days ahead of the cluster's: correct it"},
+		"one is behind":         {[]time.Duration{0, 0, -time.Minute}, "the clock of broker 3 is 1m0s behind the cluster's: correct it"},
+		"one of four":           {[]time.Duration{0, time.Hour, 0, 0}, "the clock of broker 2 is 1h0m0s ahead of the cluster's: correct it"},
+		"two that do not agree": {[]time.Duration{time.Hour, 0}, "the clocks of brokers [1] are 1h0m0s ahead of those of brokers [2], and neither are a majority: correct the wrong ones"},
+	} {
+		views := map[int32]causes.View{9: {}} // of an earlier release
+		for i, skew := range tt.skews {
+			views[int32(i+1)] = causes.View{Clock: time.Unix(1e9, 0).Add(skew)}
+		}
+		if got := strings.Join(clocksAgree(Facts{Evidence: causes.Evidence{Views: views}}), "; "); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestServingBrokerWithoutTheTimeIsNamed(t *testing.T) {
+	f := Facts{
+		Brokers:  []kmsg.DescribeClusterResponseBroker{{NodeID: 1}, {NodeID: 2, IsFenced: true}, {NodeID: 3}},
+		Evidence: causes.Evidence{Views: map[int32]causes.View{1: {LacksTime: true}, 2: {LacksTime: true}, 3: {}}},
+	}
+	if got := clocksAgree(f); len(got) != 1 || !strings.HasPrefix(got[0], "broker 1 deletes nothing by age") {
+		t.Errorf("got %q", got)
+	}
+}
