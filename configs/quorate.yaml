@@ -142,7 +142,7 @@ kafka:
   default.replication.factor: 0 # Default replication factor for a new topic; 0: the number of brokers that are not drained, at most 3.
   min.insync.replicas: 0 # Minimum number of in-sync replicas for an acks=all write to be accepted. 0: 2 for a partition with 3 replicas or more, else 1.
   auto.create.topics.enable: true # Whether a topic is created when a client asks for it by name.
-  delete.topic.enable: true # Whether topics can be deleted. The controller decides, so set it on every node.
+  delete.topic.enable: true # Whether topics can be deleted.
   max.request.partition.size.limit: 2000 # Maximum number of partitions in one page of DescribeTopicPartitions.
   telemetry.max.bytes: 1048576 # Maximum size of the metrics that a client pushes at once, after decompression.
   log.retention.hours: 168 # Age at which records are deleted; -1 is never.

@@ -56,7 +56,7 @@ var Brokers = slices.Concat([]Setting{
 	},
 	{
 		Name: "delete.topic.enable", Type: Boolean, Default: "true",
-		Doc: "Whether topics can be deleted. The controller decides, so set it on every node.",
+		Doc: "Whether topics can be deleted.",
 	},
 	{
 		Name: "max.request.partition.size.limit", Type: Int, Default: "2000", valid: atLeast(1),
@@ -444,7 +444,7 @@ var Brokers = slices.Concat([]Setting{
 		Doc: "Longest transaction.timeout.ms that a producer may ask for. A transaction that is open for longer than its timeout is aborted.",
 	},
 	{
-		Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", valid: atLeast(1),
+		Name: "transactional.id.expiration.ms", Type: Int, wide: true, Default: "604800000", valid: atLeast(1),
 		Doc: "How long an idle transactional id is kept.",
 	},
 	{
@@ -509,15 +509,15 @@ var Brokers = slices.Concat([]Setting{
 	},
 
 	{
-		Name: "authorizer.enable", Type: Boolean, Default: "false",
+		Name: Authorizer, Type: Boolean, Default: "false",
 		Doc: "Whether ACLs are enforced. Replaces Kafka's authorizer.class.name.",
 	},
 	{
-		Name: "super.users", Type: String,
+		Name: SuperUsers, Type: String,
 		Doc: "Principals that may do everything, separated by semicolons: User:admin;User:CN=operator.",
 	},
 	{
-		Name: "allow.everyone.if.no.acl.found", Type: Boolean, Default: "false",
+		Name: AllowIfNoACL, Type: Boolean, Default: "false",
 		Doc: "Whether every client may use a resource that has no ACL.",
 	},
 	{
@@ -529,7 +529,7 @@ var Brokers = slices.Concat([]Setting{
 		Doc: "How long the response to a failed authentication is held back.",
 	},
 	{
-		Name: "ssl.principal.mapping.rules", Type: String, Default: "DEFAULT",
+		Name: MappingRules, Type: String, Default: "DEFAULT",
 		Doc: "How the subject of a client certificate becomes a user: a list of RULE:pattern/replacement/ with an optional L or U for the case, and DEFAULT for the subject itself.",
 	},
 	{

@@ -84,11 +84,15 @@ func tableOf(table []Setting) string {
 			changes = "at once, per broker; not in the file"
 		case s.Scope == AllBrokers:
 			changes = "at once, for all; not in the file"
+		case OfCluster(s.Name) != nil && s.Inherits == nil:
+			changes = "[cluster](#cluster-settings)"
 		case s.Dynamic:
 			changes = "at once"
 		}
 		name := "`" + s.Name + "`"
-		if s.brokerName() != "" {
+		if OfCluster(s.brokerName()) != nil {
+			name += " (`" + s.brokerName() + "`, [cluster](#cluster-settings))"
+		} else if s.brokerName() != "" {
 			name += " (`" + s.brokerName() + "`)"
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", name, s.usual(), s.values(), changes, s.Doc)
