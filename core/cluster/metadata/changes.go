@@ -32,7 +32,8 @@ func (i *Image) ChangedTopics(since *Image) iter.Seq2[*Topic, *Topic] {
 
 // SameTopicDefaults reports whether topics inherit the same settings from both broker configurations.
 func SameTopicDefaults(a, b BrokerConfig) bool {
-	if maps.Equal(a.layers[0].values, b.layers[0].values) && maps.Equal(a.layers[1].values, b.layers[1].values) {
+	sameLayer := func(n int) bool { return maps.Equal(a.own[n].values, b.own[n].values) }
+	if sameLayer(brokerLayer) && sameLayer(clusterLayer) && a.cluster.sameAs(b.cluster) {
 		return true
 	}
 	for _, def := range settings.Topics {

@@ -176,6 +176,9 @@ func describe(i *Image) map[object]fields {
 		}
 	}
 	for r, set := range i.allConfigs() {
+		if r == FilesResource { // it follows the config files, which no archive changes
+			continue
+		}
 		for _, name := range slices.Sorted(maps.Keys(set)) {
 			t := object{rank: rankConfig, name: r.String()}
 			out[t] = append(out[t], field{name, set[name]})

@@ -53,6 +53,7 @@ type Image struct {
 	tombstones, witnessed *tombstones
 	mirrors               mirrors
 	tiers                 tiers
+	files                 files
 
 	// NextProducerID is the first unallocated producer id.
 	NextProducerID int64

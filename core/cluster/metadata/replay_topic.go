@@ -166,6 +166,11 @@ func (d *Delta) replayConfig(rec ConfigRecord) error {
 	if rec.Name == "" {
 		return fmt.Errorf("replay config of %q: the setting name is empty", rec.Resource.Name)
 	}
+	if rec.Resource == FilesResource {
+		if err := d.next.files.replay(rec); err != nil {
+			return err
+		}
+	}
 	values := clone(d.Config(rec.Resource))
 	if rec.Value != nil {
 		values[rec.Name] = *rec.Value
