@@ -44,5 +44,12 @@ func (d *brokerDecider) unregister(id int32) error {
 	if cordoned(d.draft.delta, id) { // a later broker with this id must not inherit the cordon
 		records = append(records, metadata.ConfigRecord{Resource: metadata.ResourceOfBroker(id), Name: settings.Cordon})
 	}
-	return d.draft.stage(records...)
+	if file := metadata.RemoveFileRecord(id); d.draft.delta.Snapshot().Defines(file) {
+		records = append(records, file)
+	}
+	if err := d.draft.stage(records...); err != nil {
+		return err
+	}
+	d.agreement.agree()
+	return nil
 }

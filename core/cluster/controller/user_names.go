@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 // userNames judges whether a client could have a name that a deny rule or a quota refers to.
@@ -17,7 +18,8 @@ type userNames struct {
 }
 
 func (d *securityDecider) userNames() userNames {
-	rules, _ := auth.ParseRules(d.draft.static["ssl.principal.mapping.rules"]) // a node with invalid rules does not start
+	text, _ := d.draft.brokerConfig().Value(settings.MappingRules)
+	rules, _ := auth.ParseRules(text) // checked when it was set
 	return userNames{delta: d.draft.delta, certificates: rules}
 }
 
