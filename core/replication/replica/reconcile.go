@@ -59,6 +59,10 @@ func (rc *reconciler) onImage(img *metadata.Image) {
 	rc.take()
 	defer rc.give()
 	rc.reconcile(img)
+	if committer := rc.logs.dir.Committer(); committer != nil { // the first reconciliation opens it
+		broker := rc.cfg.brokerConfig(img)
+		committer.SetSyncLimits(millis(broker.Int64("wal.sync.interval.ms")), broker.Int64("wal.sync.interval.bytes"))
+	}
 }
 
 // applied is what a partition has last taken from an image.

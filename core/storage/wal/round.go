@@ -20,7 +20,7 @@ const (
 func (c *Committer) add(f ring.Frame, end commitEnd, u urgency) {
 	c.mu.Lock()
 	slot := c.queue.add(f, end, u, c.cfg.PartBytes)
-	if u == whenDue && c.queue.bytes >= c.cfg.SyncIntervalBytes || len(c.applicants) > 0 {
+	if u == whenDue && c.queue.bytes >= c.syncIntervalBytes.Load() || len(c.applicants) > 0 {
 		u = immediate
 	}
 	c.mu.Unlock()

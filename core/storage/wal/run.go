@@ -17,9 +17,17 @@ func (c *Committer) start() {
 	}
 }
 
+// SetSyncLimits replaces CommitConfig.SyncInterval and SyncIntervalBytes for later appends. Both must be positive.
+func (c *Committer) SetSyncLimits(interval time.Duration, bytes int64) {
+	c.syncInterval.Store(int64(interval))
+	c.syncIntervalBytes.Store(bytes)
+}
+
+func (c *Committer) lazyWait() time.Duration { return time.Duration(c.syncInterval.Load()) }
+
 // runRounds commits the queue on request, or after SyncInterval if it holds only lazy appends.
 func (c *Committer) runRounds(ctx context.Context) {
-	timer := time.NewTimer(c.cfg.SyncInterval)
+	timer := time.NewTimer(c.lazyWait())
 	timer.Stop()
 	armed := false
 	for {
@@ -28,7 +36,7 @@ func (c *Committer) runRounds(ctx context.Context) {
 			return
 		case <-c.soon:
 			if !armed {
-				timer.Reset(c.cfg.SyncInterval)
+				timer.Reset(c.lazyWait())
 				armed = true
 			}
 			continue
@@ -42,7 +50,7 @@ func (c *Committer) runRounds(ctx context.Context) {
 		runtime.Gosched()
 		_ = c.commitQueue()                 // every log is notified of an error
 		if armed = len(c.soon) > 0; armed { // these appends may have waited for the whole Commit already
-			timer.Reset(c.cfg.SyncInterval - time.Since(began))
+			timer.Reset(c.lazyWait() - time.Since(began))
 		}
 	}
 }
