@@ -22,7 +22,7 @@ func TestTopicAlter(t *testing.T) {
 	s.fails(cli.ExitFailure, `there is no topic "u"`, "topic alter u -p 4")
 	s.fails(cli.ExitUsage, "both name retention.ms", "topic alter t -c retention.ms=5 --unset retention.ms")
 	s.fails(cli.ExitUsage, "is given more than once", "topic alter t -c retention.ms=5 -c retention.ms=6")
-	s.fails(cli.ExitUsage, "needs --partitions, --config or --unset", "topic alter t")
+	s.fails(cli.ExitUsage, "needs --partitions, --replicas, --config or --unset", "topic alter t")
 	s.ok("", "acl add --user * --operation describe,alter-configs --topic t")
 	s.fails(cli.ExitFailure, "TOPIC_AUTHORIZATION_FAILED", "topic alter t -p 4 -c retention.ms=5")
 	if after := s.ok("", "topic describe t"); after != before {
