@@ -58,6 +58,7 @@ On a terminal, rules that pass are left out, unless you add --all.
                          internal topics; warning: only some brokers' settings ask for too many
   rack-loss              warning: with several racks, the metadata log and every replicated partition
                          would continue without any one of them
+  single-copies          warning: no partition has only one replica while brokers have room for more
   same-authorization     warning: all brokers enforce logins, ACLs and delete.topic.enable alike,
                          and no listener bypasses the logins of another
   same-retention         warning: all brokers have the same default retention and cleanup policy

@@ -24,6 +24,9 @@ func (a *metadataAPI) countHidden(c access, listener string) *replication.Hidden
 			if len(p.ISR) < len(p.Replicas) {
 				hidden.OutOfSync++
 			}
+			if len(p.Replicas) == 1 {
+				hidden.Single++
+			}
 		}
 	}
 	if len(topics) == 0 {

@@ -126,6 +126,7 @@ var rules = []struct {
 	{SpaceRule, Warning, diskSpace},
 	{PlacementRule, Warning, topicsCreatable},
 	{rackRule, Warning, rackLoss},
+	{copiesRule, Warning, singleCopies},
 	{authorizationRule, Warning, sameAuthorization},
 	{retentionRule, Warning, sameRetention},
 	{clockRule, Warning, clocksAgree},

@@ -131,6 +131,8 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), false
 	case authorizationRule, retentionRule, clockRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), true
+	case copiesRule:
+		return when(roomForReplicas(f) > 1, topics), false
 	case rackRule:
 		return when(severalRacks(f), cmp.Or(topics, leaderless, when(f.hidden().Partitions > 0, hiddenTopics), unknownMinISR(f, isReplicated))), false
 	default: // the other rules read the storage reports

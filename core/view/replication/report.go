@@ -30,6 +30,7 @@ type Hidden struct {
 	Offline      int `json:"offline"`
 	OutOfSync    int `json:"out_of_sync"`   // with a replica that is not in sync
 	NotPreferred int `json:"not_preferred"` // led by another replica than the first
+	Single       int `json:"single"`        // with one replica
 	// Consensus and Mirrored count topics.
 	Consensus int `json:"consensus_topics"`
 	Mirrored  int `json:"mirrored_topics"`

@@ -110,6 +110,7 @@ func titles() map[string]string {
 		"topic-replication":     "Topics are changing their replication",
 		health.SpaceRule:        "Disk space is running out",
 		health.PlacementRule:    "Topics cannot be created",
+		"single-copies":         "Records have only one copy",
 		"rack-loss":             "The loss of a rack would stop writes",
 		"no-damage":             "Records are damaged",
 		"mirrors-following":     "Mirrors do not follow their source",
