@@ -18,8 +18,10 @@ import (
 // TopicsMark follows a backend's name where its process for topics is meant. No generation has such a name.
 const TopicsMark = "@topics"
 
-// discardedSuffix marks a directory that is being removed.
-const discardedSuffix = ".discarded"
+const (
+	discardedSuffix = ".discarded" // marks a directory that is being removed
+	copyingSuffix   = ".copying"   // marks a copy that is not complete yet
+)
 
 // TopicsDir is where one backend keeps the logs of topics. Root itself is removed only when it is empty, so the
 // operator may make it a link to another disk, or a mount point.
@@ -99,6 +101,9 @@ func (t TopicsDir) discard(syncDir func(string) error) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove %s: %w", t.current(), bare(err))
 	}
+	if err := os.RemoveAll(t.current() + copyingSuffix); err != nil {
+		return err
+	}
 	if !log.IsSymlink(t.Root) {
 		_ = os.Remove(t.Root) // fails for a mount point, and while something is set aside in it
 	}
@@ -110,26 +115,36 @@ func (t TopicsDir) SetAside() error {
 	if _, err := moveAside(t.current()); err != nil {
 		return err
 	}
+	if err := os.RemoveAll(t.current() + copyingSuffix); err != nil {
+		return err
+	}
 	return sdkdir.Sync(t.Root)
 }
 
-// CopyAside is like SetAside, but the data also stays in use. A crash may leave a partial copy.
+// CopyAside is like SetAside, but the data also stays in use. Only a complete copy is set aside, and the next call
+// replaces one that a crash has interrupted.
 func (t TopicsDir) CopyAside() error { return t.copyAside(syncTree) }
 
 func (t TopicsDir) copyAside(syncCopy func(string) error) error {
+	partial, to := t.current()+copyingSuffix, asideName(t.current())
+	if err := os.RemoveAll(partial); err != nil {
+		return err
+	}
 	if err := CheckCopy(t.current(), t.Root, 1); err != nil {
 		return err
 	}
-	to := asideName(t.current())
-	_, err := CopyTree(t.current(), to)
+	_, err := CopyTree(t.current(), partial)
 	if err == nil {
-		err = syncCopy(to)
+		err = syncCopy(partial)
+	}
+	if err == nil {
+		err = os.Rename(partial, to)
 	}
 	if err == nil {
 		err = sdkdir.Sync(t.Root)
 	}
 	if err != nil { // the copy cannot be trusted, and every retry would add another
-		return errors.Join(err, os.RemoveAll(to))
+		return errors.Join(err, os.RemoveAll(partial), os.RemoveAll(to))
 	}
 	return nil
 }

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -135,6 +137,26 @@ func TestUnsyncedCopyOfTopicsIsRemoved(t *testing.T) {
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir.Root, "current*")); !slices.Equal(left, []string{dir.current()}) {
 		t.Errorf("the failed copy has left %v", left)
+	}
+}
+
+func TestInterruptedCopiesOfTopicsDoNotAddUp(t *testing.T) {
+	for name, tt := range map[string]struct {
+		finish func(TopicsDir) error
+		aside  int
+	}{"copy": {TopicsDir.CopyAside, 1}, "set aside": {TopicsDir.SetAside, 1}, "discard": {TopicsDir.Discard, 0}} {
+		dir := storeTopics(t, t.TempDir(), "a")
+		for range 3 {
+			var crashed sync.WaitGroup
+			crashed.Go(func() { _ = dir.copyAside(func(string) error { runtime.Goexit(); return nil }) })
+			crashed.Wait()
+		}
+		if err := tt.finish(dir); err != nil {
+			t.Fatal(err)
+		}
+		if left, _ := filepath.Glob(filepath.Join(dir.Root, "current.*")); len(left) != tt.aside {
+			t.Errorf("%s has left %v, want %d", name, left, tt.aside)
+		}
 	}
 }
 
