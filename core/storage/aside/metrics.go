@@ -7,7 +7,7 @@ import (
 )
 
 var (
-	entriesDesc = prometheus.NewDesc("quorate_aside_entries", "Partitions, ranges of records and logs that this node has set aside.", nil, nil)
+	entriesDesc = prometheus.NewDesc("quorate_aside_entries", "Partitions, ranges of records and logs that this node has set aside, if they may hold records.", nil, nil)
 	bytesDesc   = prometheus.NewDesc("quorate_aside_bytes", "Disk space of all that this node has set aside.", nil, nil)
 )
 
@@ -21,6 +21,6 @@ func (*Store) Describe(ch chan<- *prometheus.Desc) {
 func (s *Store) Collect(ch chan<- prometheus.Metric) {
 	entries, _ := s.List() // the cluster's health reports the error; here it would fail the whole scrape
 	sum := storage.Summarize(entries)
-	ch <- prometheus.MustNewConstMetric(entriesDesc, prometheus.GaugeValue, float64(sum.Entries))
+	ch <- prometheus.MustNewConstMetric(entriesDesc, prometheus.GaugeValue, float64(sum.Entries-sum.NoRecords))
 	ch <- prometheus.MustNewConstMetric(bytesDesc, prometheus.GaugeValue, float64(sum.Bytes))
 }
