@@ -158,7 +158,7 @@ func (h *helloHandler) handleAnswer(sent, peer hello) peerState {
 	case verdict == diverged && sent.Observer:
 		h.halt(refusal("the cluster's metadata has gone back without a restore: node %d lacks changes that this node has read, up to position %d. Start the voters with their newest data directories. If those are lost, run quorate consensus recover on a voter; this node then keeps the partitions that the metadata lacks", peer.Node, sent.Position.Index))
 	case verdict == diverged:
-		reason := fmt.Sprintf("the cluster has continued from an old copy of a data directory, and node %d lacks metadata that this node has, up to position %d. Keep this data directory, because it may hold the only copy of some records. Either start this node on an empty one with cluster/join: true, which gives up those records, or stop all nodes and run quorate consensus recover on this one, which gives up what only the others have", peer.Node, sent.Position.Index)
+		reason := fmt.Sprintf("the cluster has continued from an old copy of a data directory, and node %d lacks metadata that this node has, up to position %d. Keep this data directory, because it may hold the only copy of some records. Either start this node on an empty one with cluster/join: true, which gives up those records, or stop all nodes and run quorate consensus recover on this one, which gives up what only the others have. If the backend uses an external store, run quorate consensus snapshot restore on all nodes instead, which keeps one history and sets the other aside", peer.Node, sent.Position.Index)
 		h.file.update(func(s *state) { s.Stranded = reason })
 	case verdict == current:
 		h.file.update(func(s *state) {
