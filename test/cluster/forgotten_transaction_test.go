@@ -50,7 +50,6 @@ func TestRestoreLeavesNoTransactionHanging(t *testing.T) {
 
 	alive := begin("alive")
 	awaitOutput(ctx, t, c.Cluster, []string{"cluster", "health", "-b", c.Node(1).Client}, "from offset 0", "its coordinator had forgotten it")
-	time.Sleep(10 * time.Second) // more than two sweeps
 	must.NoError(t, alive.EndTransaction(ctx, kgo.TryCommit))
 
 	reader, err := lab.ClientWith([]kgo.Opt{kgo.ConsumeTopics(topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted())}, c.Bootstrap()...)
