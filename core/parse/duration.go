@@ -70,11 +70,7 @@ func sumOfTerms(text, rest string) (*big.Rat, error) {
 		rest = rest[len(term):]
 		// Many tools read M as months. That cannot be meant after another unit, or before seconds.
 		if name == "M" && i == 0 && !beginsWithSeconds(rest) {
-			return nil, &AmbiguousError{
-				text,
-				Reading{digits + " minutes", strings.Replace(text, term, digits+"min", 1)},
-				Reading{digits + " months", strings.Replace(text, term, times(digits, 30).FloatString(0)+"d", 1)},
-			}
+			return nil, minutesOrMonths(text, "", digits, rest)
 		}
 		if slices.Contains([]string{"mo", "mon", "month", "y", "yr", "year"}, strings.TrimSuffix(strings.ToLower(name), "s")) {
 			return nil, fmt.Errorf("%q has no fixed length: write months and years in days, such as 30d or 365d", text)
@@ -89,6 +85,38 @@ func sumOfTerms(text, rest string) (*big.Rat, error) {
 		}
 	}
 	return nil, invalid(text, aDuration)
+}
+
+// CheckMinutes refuses a duration such as 6m, for callers that delete data when it has passed. Other tools read months
+// there. After hours, before seconds and in the ISO form, an m can only mean minutes.
+func CheckMinutes(text string) error {
+	text = normalize(text)
+	var previous time.Duration
+	for rest := strings.TrimLeft(text, "+-"); ; {
+		m := durationTerm.FindStringSubmatch(rest)
+		if m == nil {
+			return nil
+		}
+		before := strings.TrimSuffix(text, strings.TrimPrefix(rest, " "))
+		digits, name := m[1], m[2]
+		rest = rest[len(m[0]):]
+		if strings.EqualFold(name, "m") && previous != time.Hour && !beginsWithSeconds(rest) {
+			return minutesOrMonths(text, before, digits, rest)
+		}
+		previous = durationUnit(name)
+	}
+}
+
+// minutesOrMonths returns both readings of the term that text has between before and after.
+func minutesOrMonths(text, before, digits, after string) error {
+	if before == "" && strings.HasPrefix(text, "-") {
+		before = "-"
+	}
+	return &AmbiguousError{
+		text,
+		Reading{digits + " minutes", before + digits + "min" + after},
+		Reading{digits + " months", before + times(digits, 30).FloatString(0) + "d" + after},
+	}
 }
 
 func beginsWithSeconds(text string) bool {

@@ -59,9 +59,16 @@ func TestSetting(t *testing.T) {
 		"retention.ms=P7D": "604800000", "retention.ms=week": "week", "log.retention.hours=7d": "168", "segment.bytes=0x10": "0x10", "segment.bytes=0b": "0",
 		"retention.bytes=1 GiB": "1073741824", "leader.replication.throttled.rate=1MB/s": "1000000", "cleanup.policy=1 d": "1 d",
 		"retention.ms=6M": "!ambiguous", "retention.ms=-1 d": "!negative", "retention.ms=1e30 d": "!too large", "retention.ms=1 GiB": "!not a duration",
-		"retention.ms=1us": "!less than one", "log.retention.hours=90m": "!whole number of hours", "retention.bytes=6M": "!ambiguous",
+		"retention.ms=1us": "!less than one", "log.retention.hours=90min": "!whole number of hours", "retention.bytes=6M": "!ambiguous",
 		"retention.ms=1.095 days": "!write 1095 days; for a decimal point, write 1.0950 days", "retention.ms=1.0950 days": "94608000",
 		"retention.bytes=1.500 MB": "!write 1500 MB; for a decimal point, write 1.5 MB", "retention.ms=0.125s": "125",
+		"retention.ms=6m": "!for 6 minutes, write 6min; for 6 months, write 180d", "retention.ms=6min": "360000", "retention.ms=180d": "15552000000",
+		"retention.ms=1 m 15 d": "!write 1min 15 d; for 1 months, write 30d 15 d", "retention.ms=2w 1M": "!write 2w 1min", "retention.ms=+1.5m": "!write +45d",
+		"retention.ms=1h30m": "5400000", "retention.ms=5m30s": "330000", "retention.ms=PT6M": "360000", "retention.ms=6ms": "6",
+		"log.retention.hours=120m": "!months", "log.retention.minutes=6m": "!months", "local.retention.ms=1m": "!months", "offsets.retention.minutes=3m": "!months",
+		"log.cleaner.delete.retention.ms=1m": "!months", "min.compaction.lag.ms=1m": "!months", "producer.id.expiration.ms=1m": "!months",
+		"transactional.id.expiration.ms=1m": "!months", "remote.log.delete.delay.ms=1m": "!months", "retention.bytes=6m": "!write 6MB",
+		"segment.ms=6m": "360000", "log.retention.check.interval.ms=5m": "300000",
 	})
 }
 

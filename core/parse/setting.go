@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,15 +32,32 @@ func Setting(name, text string) (string, error) {
 	if err := CheckDot(value); err != nil {
 		return "", err
 	}
+	if LimitsData(name) && isDuration(name) {
+		if err := CheckMinutes(value); err != nil {
+			return "", err
+		}
+	}
 	n, err := read(value)
 	return strconv.FormatInt(n, 10), err
 }
 
+// limitsData matches the settings that say how long or how much is kept of records, tombstones, offsets and producers.
+var limitsData = regexp.MustCompile(`(^|\.)(retention|compaction\.lag|id\.expiration|delete\.delay)\.(ms|minutes|hours|bytes)$`)
+
+// LimitsData reports whether a setting deletes data if its value is read as less than was meant.
+func LimitsData(name string) bool { return limitsData.MatchString(name) }
+
+func ending(name string) string { return name[strings.LastIndex(name, ".")+1:] }
+
+func isDuration(name string) bool {
+	return slices.Contains([]string{"ms", "seconds", "minutes", "hours"}, ending(name))
+}
+
 // readerOf returns nil for a setting that is neither a duration nor a size.
 func readerOf(name string) func(string) (int64, error) {
-	switch ending := name[strings.LastIndex(name, ".")+1:]; {
-	case ending == "ms", ending == "seconds", ending == "minutes", ending == "hours":
-		return func(text string) (int64, error) { return durationIn(ending, text) }
+	switch {
+	case isDuration(name):
+		return func(text string) (int64, error) { return durationIn(ending(name), text) }
 	case strings.HasSuffix(name, ".bytes.per.second"), strings.HasSuffix(name, ".throttled.rate"):
 		return Rate
 	case strings.Contains(name, "bytes"), strings.HasSuffix(name, ".buffer.size"):

@@ -99,11 +99,10 @@ func (l *loader) set(into layer, n *node, key, text string, at Origin) {
 	l.origins[key] = at
 }
 
-// checkDot warns of a whole number such as 600.000, which is read as 600. It refuses one that would delete nearly all
-// records.
+// checkDot warns of a whole number such as 600.000, which is read as 600. It refuses one that would delete data.
 func (l *loader) checkDot(key, text string) error {
 	err := parse.CheckDot(text)
-	if err == nil || key == "kafka/log.retention.ms" || key == "kafka/log.retention.bytes" {
+	if err == nil || parse.LimitsData(strings.TrimPrefix(key, "kafka/")) {
 		return err
 	}
 	l.valueWarnings = append(l.valueWarnings, fmt.Sprintf("%s: %v; the dot is taken as a decimal point", key, err))
