@@ -44,8 +44,8 @@ exist, it is created; --share makes it a share group. --to applies to each parti
   @1769850000            the same, for a Unix time in seconds or milliseconds
 
 An offset outside a partition becomes its start or its end, but is refused if it looks like a
-time. A share group gets a new start offset, and receives every record from there on, even
-those that it had finished.`,
+time. A time in the future is refused too. A share group gets a new start offset, and receives
+every record from there on, even those that it had finished.`,
 		Example: `  quorate group reset billing --topic orders --to earliest --dry-run
   quorate group reset billing --topic orders --to 2026-01-31T09:00:00Z
   quorate group reset billing --topic orders --partition 0 --to +1`,
@@ -59,7 +59,7 @@ those that it had finished.`,
 				return cli.Usagef("--to %w", err)
 			}
 			if at, ok := target.Time(); ok && at.After(time.Now()) {
-				cli.Warnf(cmd, "--to %s is in the future (%s), so the group skips every record before then", r.to, at.UTC().Format(time.RFC3339))
+				return cli.Usagef("--to %s is in the future (%s), so the group would skip every record; if that is meant, pass --to latest", r.to, at.UTC().Format(time.RFC3339))
 			}
 			for i, name := range r.topics {
 				r.topics[i] = strings.TrimSpace(name)
