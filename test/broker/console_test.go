@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/cookiejar"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
@@ -220,7 +222,10 @@ func TestConsoleSaysWhatAnInternalTopicHolds(t *testing.T) {
 	for topic, holds := range map[string]string{"__consumer_offsets": "the progress of all consumer groups", "__transaction_state": "the state of all transactions"} {
 		_, err := w.adm.CreateTopic(t.Context(), 1, 1, nil, topic)
 		must.NoError(t, err)
-		w.want(http.StatusOK, holds, "GET /topics/"+topic+"/delete", nil)
+		w.want(http.StatusUnprocessableEntity, holds, "GET /topics/"+topic+"/delete", nil)
+		if _, err := w.adm.DeleteTopic(t.Context(), topic); !errors.Is(err, kerr.InvalidTopicException) {
+			t.Errorf("a client's deletion of %s: got %v", topic, err)
+		}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/quorate/quorate/core/broker"
+	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/test/must"
 	"github.com/quorate/quorate/test/slow"
@@ -210,8 +211,11 @@ func TestForgottenTransaction(t *testing.T) {
 				t.Fatal("a transaction was aborted although its coordinator knows it")
 			}
 
-			_, err = admin.DeleteTopic(ctx, "__transaction_state")
-			must.NoError(t, err)
+			deletion := &kmsg.DeleteTopicsRequest{TimeoutMillis: 15_000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("__transaction_state")}}}
+			controller.AcceptLoss(deletion)
+			if resp, err := deletion.RequestWith(ctx, client); err != nil || resp.Topics[0].ErrorCode != 0 {
+				t.Fatal(resp, err)
+			}
 			awaitTrue(ctx, t, "two aborts", func() bool { return aborted() == 2 })
 			if got := consumeCommitted(ctx, t, b, "orders", 1); !slices.Equal(got, []string{"later"}) {
 				t.Errorf("committed: %v", got)

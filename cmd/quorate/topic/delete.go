@@ -3,43 +3,49 @@ package topic
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
-	"github.com/quorate/quorate/core/cluster/settings"
+	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/view/failure"
 )
 
+// deletionTimeout is how long the broker waits for the controller.
+const deletionTimeout = 15 * time.Second
+
 func newDelete(conn *kafka.Connection) *cobra.Command {
-	return &cobra.Command{
+	var acceptLoss bool
+	cmd := &cobra.Command{
 		Use:   "delete NAME...",
 		Short: "Delete topics and their records",
 		Args:  cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				deleted, err := kadm.NewClient(client).DeleteTopics(ctx, cli.Unique(names)...)
+				resp, err := deletionOf(cli.Unique(names), acceptLoss).RequestWith(ctx, client)
 				if err != nil {
 					return failure.Explain(err, "")
 				}
-				done := topicIDs{}
-				for _, t := range deleted {
-					if t.Err == nil {
-						done[t.Topic] = t.ID
+				done, failed := topicIDs{}, map[string]error{}
+				for _, t := range resp.Topics {
+					switch {
+					case t.Topic == nil:
+					case t.ErrorCode == 0:
+						done[*t.Topic] = t.TopicID
+					default:
+						failed[*t.Topic] = failure.ExplainCode(t.ErrorCode, t.ErrorMessage)
 					}
 				}
 				if err := shownEverywhere(ctx, client, cmd.ErrOrStderr(), done, false); err != nil {
 					return err
 				}
 				return cli.EachName(names, func(name string) error {
-					if t := deleted[name]; t.Err != nil {
-						return failure.Of("delete topic "+name, failure.Explain(t.Err, t.ErrMessage))
-					}
-					if t, internal := settings.FindInternalTopic(name); internal {
-						cli.Warnf(cmd, "%s held %s, which is now lost", name, t.Holds)
+					if err := failed[name]; err != nil {
+						return failure.Of("delete topic "+name, err)
 					}
 					_, err := fmt.Fprintf(cmd.OutOrStdout(), "deleted %s\n", name)
 					return err
@@ -47,4 +53,18 @@ func newDelete(conn *kafka.Connection) *cobra.Command {
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&acceptLoss, "accept-loss", false, "delete even an internal topic, with the offsets of all groups or the state of all transactions")
+	return cmd
+}
+
+func deletionOf(names []string, acceptLoss bool) *kmsg.DeleteTopicsRequest {
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.TimeoutMillis, req.TopicNames = int32(deletionTimeout.Milliseconds()), names
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+	}
+	if acceptLoss {
+		controller.AcceptLoss(req)
+	}
+	return req
 }

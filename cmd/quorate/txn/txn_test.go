@@ -9,7 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/test/quoratetest"
 )
 
@@ -78,8 +80,10 @@ func TestTxnCommands(t *testing.T) {
 	wantEnd(2)
 
 	open()
-	if _, err := admin.DeleteTopics(ctx, "__transaction_state"); err != nil {
-		t.Fatal(err)
+	deletion := &kmsg.DeleteTopicsRequest{TimeoutMillis: 15_000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("__transaction_state")}}}
+	controller.AcceptLoss(deletion)
+	if resp, err := deletion.RequestWith(ctx, client); err != nil || resp.Topics[0].ErrorCode != 0 {
+		t.Fatal(resp, err)
 	}
 	quorate("paid", "list", "--hanging", "--older-than", "0s")
 	quorate("aborted the transaction of producer", "abort", "--hanging", "--older-than", "0s")

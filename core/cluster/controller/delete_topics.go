@@ -42,7 +42,7 @@ func (d *topicDecider) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteT
 		case n > 1:
 			err = protocol.Errorf(protocol.InvalidRequest, "the request names this topic more than once")
 		case err == nil:
-			err = d.deleteTopic(topic)
+			err = d.deleteTopic(topic, hasTag(&req.UnknownTags, acceptLossTag))
 		}
 		out.ErrorCode, out.ErrorMessage = result(err)
 		resp.Topics = append(resp.Topics, out)
@@ -65,10 +65,20 @@ func errDeletionDisabled(knowsCode bool) error {
 	return protocol.Errorf(code, "Topic deletion is disabled. To allow it, set delete.topic.enable=true in every node's config file, and restart them.")
 }
 
-// deleteTopic also deletes an internal topic, as in Kafka: that is the only way to change its number of partitions.
-func (d *topicDecider) deleteTopic(topic *metadata.Topic) error {
+// acceptLossTag is the empty tagged field with which a DeleteTopics request may delete internal topics.
+const acceptLossTag = 10110
+
+// AcceptLoss lets a request delete internal topics. That is the only way to change their number of partitions, or to
+// discard one whose replicas are lost.
+func AcceptLoss(req *kmsg.DeleteTopicsRequest) { req.UnknownTags.Set(acceptLossTag, []byte{}) }
+
+func (d *topicDecider) deleteTopic(topic *metadata.Topic, acceptLoss bool) error {
+	t, internal := settings.FindInternalTopic(topic.Name)
+	if internal && !acceptLoss {
+		return protocol.Errorf(protocol.InvalidTopicException, "%s is an internal topic, and holds %s; to lose that, run: quorate topic delete %[1]s --accept-loss", t.Name, t.Holds)
+	}
 	err := d.draft.stage(metadata.RemoveTopicRecord{ID: topic.ID})
-	if t, internal := settings.FindInternalTopic(topic.Name); internal && err == nil {
+	if internal && err == nil {
 		d.draft.log.Warn("deleting an internal topic", "topic", t.Name, "holds", t.Holds)
 	}
 	return err

@@ -3,7 +3,6 @@ package topics
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -67,6 +66,9 @@ func grow(ctx context.Context, r *frame.Request) error {
 // remove deletes a topic once the person has typed its name.
 func remove(ctx context.Context, r *frame.Request) error {
 	name := r.Name("topic")
+	if internal, ok := settings.FindInternalTopic(name); ok {
+		return invalid("%s is an internal topic, and holds %s; only the command quorate topic delete can delete it", name, internal.Holds)
+	}
 	c := frame.Confirmation{
 		Title: "Delete topic " + name + "?", Text: "This cannot be undone. It destroys:",
 		Button: "Delete the topic", Type: name, Cancel: frame.Path("topics", name),
@@ -77,9 +79,6 @@ func remove(ctx context.Context, r *frame.Request) error {
 			return err
 		}
 		c.Items = []string{t.contents(), "its settings", "the offsets that consumer groups have committed for it"}
-		if internal, ok := settings.FindInternalTopic(name); ok {
-			c.Items = slices.Insert(c.Items, 0, internal.Holds)
-		}
 		return r.Confirm(c)
 	}
 	req := kmsg.NewPtrDeleteTopicsRequest()
