@@ -83,6 +83,10 @@ func TestConsumeTransactions(t *testing.T) {
 
 	s.transaction("a", "t", "aborted")(kgo.TryAbort)
 	s.await(`"end": 5`, "topic describe t -o json")
+	s.ok(`^1\n2\n$`, "consume t -e")
+	if s.stderr != "" {
+		t.Errorf("got %q without an open transaction", s.stderr)
+	}
 	s.ok(`^1\n2\naborted\n$`, "consume t -e --isolation read_uncommitted")
 	s.ok(`^1\n2\n$`, "consume t -e --isolation READ_COMMITTED -g g")
 	s.ok(`\nt 0 5 5 0\n`, "group describe g")
@@ -92,10 +96,13 @@ func TestConsumeTransactions(t *testing.T) {
 	commit := s.transaction("b", "t", "open")
 	abort(kgo.TryAbort)
 	s.await(`"end": 8`, "topic describe t -o json")
-	s.ok(`^1\n2\n$`, "consume t -e --isolation committed")
-	s.ok(`^$`, "consume t -e --isolation committed -g g")
+	s.ok(`^1\n2\n$`, "consume t -e")
+	s.warned("such as t-0 at offset 6; --isolation uncommitted")
+	s.ok(`^$`, "consume t -e -o end")
+	s.ok(`^$`, "consume t -e -o 7")
+	s.ok(`^$`, "consume t -e -g g")
 	s.ok(`\nt 0 6 8 0\n`, "group describe g") // the rest is behind an open transaction
-	s.ok(`doomed\nopen\n$`, "consume t -e")
+	s.ok(`doomed\nopen\n$`, "consume t -e --isolation uncommitted")
 
 	commit(kgo.TryCommit)
 	s.await(`"end": 9`, "topic describe t -o json")

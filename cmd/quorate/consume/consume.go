@@ -63,8 +63,8 @@ only after printing it. With -e, it stops when the group as a whole has reached 
 
 A partition that is added later is read from its start, whatever -o says.
 
-With --isolation committed, aborted records are skipped, and a partition ends at the first
-record of an open transaction.
+Aborted records are skipped, and a partition ends at the first record of an open transaction.
+--isolation uncommitted prints those too. A share group follows its share.isolation.level.
 
 With --share, the topics are a queue: each record goes to one member of the share group, in
 no particular order. The command accepts a record only after printing it, and takes no more
@@ -77,7 +77,7 @@ stops when the group has finished the records that were there at the start.`,
 	f.conn.Register(cmd)
 	f.print.register(cmd)
 	cmd.Flags().StringVarP(&f.offset, "offset", "o", "start", "`where` to start: start, end, an offset, or -N for the last N records of each partition")
-	cmd.Flags().StringVar(&f.isolation, "isolation", "uncommitted", "`level`: committed, or uncommitted to include open and aborted transactions")
+	cmd.Flags().StringVar(&f.isolation, "isolation", "committed", "`level`: committed, or uncommitted to include open and aborted transactions")
 	cmd.Flags().IntVarP(&f.count, "num", "n", 0, "stop after `N` records")
 	cmd.Flags().StringVarP(&f.group, "group", "g", "", "consume as a member of the group `NAME`, and commit offsets")
 	cmd.Flags().StringVar(&f.share, "share", "", "consume as a member of the share group `NAME`, and accept the records")
@@ -159,6 +159,10 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 			return err
 		}
 		defer client.Close()
+		if held := plan.heldBack(); len(held) > 0 {
+			cli.Warnf(cmd, "%s will end at an open transaction, such as %v at offset %d; --isolation uncommitted reads on",
+				phrase.Plural(len(held), "partition"), held[0], spans[held[0]].end)
+		}
 		c.drain = newDrain(client, level, f.group, plan.committed, spans)
 	}
 	// Markers are kept so that a group's offsets move past them.
@@ -208,6 +212,11 @@ func (f *consumeFlags) survey(ctx context.Context, adm *kadm.Client, topics []st
 	}
 	if len(partitions) == 0 {
 		return nil, nil
+	}
+	if level == readCommitted && f.exit { // later, any new record would look like an open transaction
+		if plan.openEnds, err = adm.ListEndOffsets(ctx, topics...); !view.PartlyAnswered(err) {
+			return nil, failure.Explain(err, "")
+		}
 	}
 	if level == readCommitted {
 		if plan.stable, err = adm.ListCommittedOffsets(ctx, topics...); !view.PartlyAnswered(err) {

@@ -51,6 +51,7 @@ type planner struct {
 	at        position
 	ranges    view.LogRanges
 	stable    kadm.ListedOffsets         // the last stable offsets; nil unless only committed records are read
+	openEnds  kadm.ListedOffsets         // the high watermarks just before stable was read; nil without -e
 	committed map[view.PartitionID]int64 // of the group, if there is one
 	selected  []view.PartitionID
 }
@@ -100,6 +101,17 @@ func (p planner) overridden() (n int) {
 		}
 	}
 	return n
+}
+
+// heldBack returns the partitions that an open transaction ends early.
+func (p planner) heldBack() (held []view.PartitionID) {
+	for _, id := range p.selected {
+		stable, known := p.stable.Lookup(id.Topic, id.Partition)
+		if end, ok := p.openEnds.Lookup(id.Topic, id.Partition); known && ok && stable.Offset < end.Offset {
+			held = append(held, id)
+		}
+	}
+	return held
 }
 
 // firstOffsets returns the offsets that -o has chosen for a group. Unless they are committed, the next run would choose

@@ -18,6 +18,7 @@ func (s *section) showExport(ctx context.Context, r *frame.Request) error {
 		return err
 	}
 	chosen, problem := selectionOf(r)
+	chosen.Committed = true // a program that reads the file would overlook the labels of aborted records
 	return r.Render(page(r, "export", struct {
 		selection
 		Limit int64
