@@ -22,10 +22,8 @@ const (
 
 // producer appends records to one partition, a round at a time, so that a failure leaves a prefix.
 type producer struct {
-	client    *kgo.Client
-	conn      *kafka.Connection
-	topic     string
-	partition int32
+	target
+	client *kgo.Client
 
 	round []*kgo.Record
 	bytes int
@@ -36,6 +34,7 @@ type producer struct {
 }
 
 func newProducer(ctx context.Context, conn *kafka.Connection, topic string, partition int32) (*producer, error) {
+	to := target{conn: conn, topic: topic, partition: partition}
 	err := conn.Admin(ctx, func(ctx context.Context, adm *kadm.Client) error {
 		topics, err := adm.ListTopicsWithInternal(ctx, topic)
 		if err == nil {
@@ -54,14 +53,20 @@ func newProducer(ctx context.Context, conn *kafka.Connection, topic string, part
 	}
 	client, err := conn.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(),
 		kgo.ProducerBatchMaxBytes(maxBatch), kgo.BrokerMaxWriteBytes(2*maxBatch))
-	return &producer{client: client, conn: conn, topic: topic, partition: partition}, err
+	return &producer{target: to, client: client}, err
 }
 
-func (p *producer) add(ctx context.Context, r *kgo.Record) error {
+// sizeOf returns at least the size of a record in a batch.
+func sizeOf(r *kgo.Record) int {
 	size := recordOverhead + len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
 		size += recordOverhead + len(h.Key) + len(h.Value)
 	}
+	return size
+}
+
+func (p *producer) add(ctx context.Context, r *kgo.Record) error {
+	size := sizeOf(r)
 	if p.bytes+size > roundBytes {
 		if err := p.flush(ctx); err != nil {
 			return err

@@ -19,6 +19,7 @@ type readFlags struct {
 	format, isolation, topic string
 	partition                int32
 	from                     int64
+	acceptExpiry, acceptLoss bool
 }
 
 func newRead(where *location) *cobra.Command {
@@ -33,8 +34,9 @@ The format understands %t topic, %p partition, %o offset, %e leader epoch, %k ke
 %v value, %d timestamp, %h{%k=%v;} headers, and \n and \t.
 
 --produce appends the records to a topic with their keys, headers and timestamps. They get
-new offsets, so in a compacted topic they replace newer values of their keys. Several nodes
-may have set the same records aside: produce only one copy.`,
+new offsets. It refuses if the topic's retention would delete them, or if they would replace
+newer values in a compacted topic. Several nodes may have set the same records aside: produce
+only one copy.`,
 		Example: `  quorate aside read orders-0.5f0c2a9e41d7b386-aside -f '%o %k %v\n'
   quorate aside read orders-0.5f0c2a9e41d7b386-aside --produce orders`,
 		Args: cli.Arguments(1, 1),
@@ -45,6 +47,8 @@ may have set the same records aside: produce only one copy.`,
 	cmd.Flags().Int64Var(&f.from, "offset", 0, "skip the records before this `offset`")
 	cmd.Flags().StringVar(&f.topic, "produce", "", "produce the records to this `topic` instead of printing them")
 	cmd.Flags().Int32VarP(&f.partition, "partition", "p", -1, "produce to the partition `N` (-1: the one that they came from)")
+	cmd.Flags().BoolVar(&f.acceptExpiry, "accept-expiry", false, "produce even records that retention then deletes")
+	cmd.Flags().BoolVar(&f.acceptLoss, "accept-loss", false, "produce even records that replace newer values in a compacted topic")
 	return cli.Keywords(cmd, "isolation")
 }
 
@@ -52,7 +56,7 @@ func (f *readFlags) run(cmd *cobra.Command, name string) error {
 	if err := cmp.Or(cli.MutuallyExclusive(cmd, "format", "produce"), cli.OneOf("isolation", f.isolation, "committed", "uncommitted")); err != nil {
 		return err
 	}
-	if f.topic == "" && (cmd.Flags().Changed("produce") || f.partition != -1) {
+	if f.topic == "" && (cmd.Flags().Changed("produce") || f.partition != -1 || f.acceptExpiry || f.acceptLoss) {
 		return cli.Usagef("name the topic for the records with --produce TOPIC")
 	}
 	formatter, err := kgo.NewRecordFormatter(f.format)
@@ -107,6 +111,9 @@ func (f *readFlags) produce(cmd *cobra.Command, e entry) error {
 		return err
 	}
 	defer p.client.Close()
+	if err := f.check(cmd.Context(), e, p.target); err != nil {
+		return fmt.Errorf("nothing was produced: %w", err)
+	}
 	if err = f.each(cmd, e, func(r *kgo.Record) error { return p.add(cmd.Context(), r) }); err == nil {
 		err = p.flush(cmd.Context())
 	}

@@ -1,0 +1,98 @@
+package aside
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/records"
+)
+
+// scanLimits let a scan read a partition of any size.
+var scanLimits = records.Limits{Bytes: math.MaxInt64, Time: 365 * 24 * time.Hour}
+
+// target is the partition that records are produced to.
+type target struct {
+	conn      *kafka.Connection
+	topic     string
+	partition int32
+}
+
+// config returns the settings that are in effect for the topic.
+func (t target) config(ctx context.Context) (config metadata.TopicConfig, _ error) {
+	values := map[string]string{}
+	err := t.conn.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error {
+		described, err := kafka.DescribeSettings(ctx, client, kmsg.ConfigResourceTypeTopic, t.topic)
+		for name, s := range described {
+			if s.Value != nil {
+				values[name] = *s.Value
+			}
+		}
+		return err
+	})
+	return config.With(values), err
+}
+
+// leader returns the address of the partition's leader.
+func (t target) leader(ctx context.Context) (address string, _ error) {
+	err := t.conn.Admin(ctx, func(ctx context.Context, adm *kadm.Client) error {
+		return kafka.UntilAvailable(ctx, func() error {
+			layout, err := adm.Metadata(ctx, t.topic)
+			if err != nil {
+				return failure.Explain(err, "")
+			}
+			p, exists := layout.Topics[t.topic].Partitions[t.partition]
+			for _, b := range layout.Brokers {
+				if exists && b.NodeID == p.Leader {
+					address = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+					return nil
+				}
+			}
+			return failure.New(fmt.Sprintf("%s-%d has no leader", t.topic, t.partition), kerr.LeaderNotAvailable)
+		})
+	})
+	return address, err
+}
+
+// scan calls visit for the partition's records, except aborted ones. complete reports that every offset from 0 on has a
+// record, so that none can have been removed.
+func (t target) scan(ctx context.Context, visit func(*records.Record)) (complete bool, _ error) {
+	leader, err := t.leader(ctx)
+	if err != nil {
+		return false, err
+	}
+	// A reader asks the first seed for the metadata, and that of --bootstrap may be down.
+	client, err := t.conn.NewClient(kgo.SeedBrokers(leader), kgo.BrokerMaxReadBytes(kafka.MaxWireBytes))
+	if err != nil {
+		return false, err
+	}
+	defer client.Close()
+	reader, err := records.Open(ctx, client, records.NewDecoder(), records.NewBudget(scanLimits), records.Scope{Topic: t.topic, First: t.partition, Count: 1})
+	if err != nil {
+		return false, err
+	}
+	var count int64
+	_, err = reader.Scan(ctx, records.Range{}).Run(ctx, func(r *records.Record) bool {
+		if count++; r.Kind != records.Aborted {
+			visit(r)
+		}
+		return true
+	})
+	if notes := reader.Notes(); err == nil && len(notes) > 0 {
+		err = errors.New(strings.Join(notes, "; "))
+	}
+	return count == reader.Partitions[0].End, err
+}
