@@ -269,15 +269,18 @@ func historyGoesBack(s *site) {
 	s.wantCopy("", "0:k=0 1:k=second 2:k=more")
 	restart(old, n.DataDir())
 	s.backUpMoved("history has changed: it ends at offset 1")
-	s.wantCopy("", "0:k=0")
+	s.exits(1, "backup restore SAFE a --as b", "3 offsets instead of 1")
+	s.wantCopy("--point newest", "0:k=0")
 
 	s.run("topic delete a")
 	s.run("topic create a -p 1")
 	s.kafka = s.client()
 	s.produce("a", "k=new")
-	s.backUp()
-	s.run("backup restore SAFE a --as b --dry-run", "an earlier point has a deleted topic of that name")
-	s.wantCopy("", "0:k=new")
+	last := s.backUp()
+	s.exits(1, "backup restore SAFE a --as b", "nothing was changed", "an earlier point has a deleted topic of that name", "otherwise pass --point "+last)
+	s.exits(1, "backup restore SAFE --all", "leave the topic out with --exclude")
+	s.run("backup restore SAFE --all --exclude a")
+	s.wantCopy("--point "+last, "0:k=new")
 	s.wantCopy("--point "+first, "0:k=0 1:k=first")
 }
 

@@ -39,6 +39,9 @@ Nothing is overwritten: a name that is taken is refused, and existing users, ACL
 settings stay. The topics are read-only until they are complete. Stop their clients first, and
 start them afterwards. To continue an interrupted restore, repeat the command.
 
+Without --point, the command refuses a topic that was deleted and created again, and a named
+topic that has shrunk to less than half. It names the earlier point that has the records.
+
 A topic keeps its denials under any name. The command names every user who gains access regardless,
 and every setting that differs from the original's. Settings that describe the original's machines
 are left out. --dry-run prints the same.
@@ -81,7 +84,7 @@ func (r *restoreFlags) register(cmd *cobra.Command) {
 	set.BoolVar(&r.all, "all", false, "restore all topics, and users, ACLs, quotas and settings")
 	set.StringArrayVar(&r.exclude, "exclude", nil, "`pattern` of topics that --all leaves out")
 	set.StringVar(&r.As, "as", "", "another `name` for the topic, which then gets no groups' offsets")
-	set.StringVar(&r.Point, "point", "", "`id` of the point (default: the newest with the topics, or the first after --until)")
+	set.StringVar(&r.Point, "point", "", "`id` of the point, or newest to accept a loss that earlier points show (default: the newest with the topics, or the first after --until)")
 	set.StringVar(&r.until, "until", "", "end each partition before its first record after this `time`, and take groups back to the last point before it; may divide transactions")
 	set.StringArrayVarP(&r.config, "config", "c", nil, "a setting for the restored topics, `key=value`; may be repeated")
 	set.StringArrayVar(&r.skipGroups, "skip-groups", nil, "`pattern` of groups whose offsets are not restored, so that they may skip records")

@@ -251,10 +251,10 @@ func TestAnIntactPointIsNamed(t *testing.T) {
 func TestARestoredTopicContinuesItsOriginal(t *testing.T) {
 	for name, tt := range map[string]struct {
 		sources []byte // for the topics with the ids 2 and 3
-		warning string
+		fail    string
 	}{
 		"restored twice":              {[]byte{1, 2}, ""},
-		"created again, and restored": {[]byte{9, 2}, "a deleted topic of that name; to get that, restore the topic separately, with --point 00000001"},
+		"created again, and restored": {[]byte{9, 2}, "a deleted topic of that name; to get that, leave the topic out with --exclude, and restore it separately with --point 00000001"},
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			c.save(c.newPoint("ab"))
@@ -266,8 +266,8 @@ func TestARestoredTopicContinuesItsOriginal(t *testing.T) {
 				c.save(p)
 			}
 			result, err := c.run()
-			must.NoError(t, err)
-			wantLine(t, result.Warnings, tt.warning)
+			wantError(t, err, tt.fail)
+			wantLine(t, result.Warnings, "")
 		})
 	}
 }

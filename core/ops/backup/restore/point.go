@@ -18,6 +18,9 @@ import (
 // lookBack limits how many earlier points a restore reads.
 const lookBack = 1000
 
+// newestPoint is the value of Options.Point that accepts the newest point that fits, whatever the earlier ones have.
+const newestPoint = "newest"
+
 // origin identifies the records that a topic is restored from, so that a repeated restore recognizes its own topics.
 // The cluster stores it, so its format must not change.
 func (o Options) origin(point string, t *location.Topic) string {
@@ -73,7 +76,7 @@ func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
 		return nil, cmp.Or(err, location.ErrNoPoint)
 	}
 	id := r.opts.Point
-	if id == "" {
+	if id == "" || id == newestPoint {
 		if id, err = r.interruptedPoint(ctx, entries); err != nil {
 			return nil, err
 		}
@@ -85,7 +88,7 @@ func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
 		}
 	}
 	var chosen *location.Point
-	if until := r.opts.Until; !until.IsZero() {
+	if until := r.opts.Until; !until.IsZero() && r.opts.Point != newestPoint {
 		later := slices.DeleteFunc(slices.Clone(entries), func(e location.Entry) bool { return e.Before(until) })
 		chosen, err = r.firstFitting(ctx, slices.All(later), until)
 	}
@@ -99,6 +102,9 @@ func (r *run) choosePoint(ctx context.Context) (*location.Point, error) {
 		return nil, fmt.Errorf("found no point with %s; 'quorate backup list LOCATION TOPIC' shows which points have a topic", strings.Join(r.opts.Topics, " and "))
 	case chosen.Time.Before(r.opts.Until):
 		r.warn("point %s is older than --until, so it lacks the records in between", chosen.ID)
+	}
+	if r.opts.Point != "" {
+		return chosen, nil
 	}
 	return chosen, r.checkEarlierPoints(ctx, entries, chosen)
 }
@@ -120,13 +126,13 @@ func (r *run) firstFitting(ctx context.Context, entries iter.Seq2[int, location.
 	return nil, nil
 }
 
-// checkEarlierPoints warns if an earlier point has much more of a topic, because the chosen point may have been made after
-// the accident. Retention also shrinks topics, so it fails only if a named topic is empty, or if the loss happened around
-// Options.Until.
+// checkEarlierPoints fails if an earlier point has much more of a topic, because the chosen point may have been made after
+// the accident. It only warns of the losses that Options.tolerates.
 func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, chosen *location.Point) error {
 	earlier := entries[:slices.IndexFunc(entries, func(e location.Entry) bool { return e.ID == chosen.ID })]
 	warned, seen, sources := map[string]bool{}, map[string]bool{}, ancestry{}
 	sources.note(chosen)
+	var refusals []error
 	for _, e := range slices.Backward(earlier[max(0, len(earlier)-lookBack):]) {
 		p, err := r.at.Load(ctx, e)
 		if location.IsFault(err) { // this restore does not need it
@@ -136,24 +142,39 @@ func (r *run) checkEarlierPoints(ctx context.Context, entries []location.Entry, 
 			return err
 		}
 		for _, t := range p.Topics {
-			what := describeLoss(t, chosen.Topic(t.Name), sources.continues(t))
+			now := chosen.Topic(t.Name)
+			what := describeLoss(t, now, sources.continues(t))
 			precedes := e == earlier[len(earlier)-1] || !r.opts.all() && !seen[t.Name] // choosePoint skips points that lack a named topic
 			seen[t.Name] = true
 			if warned[t.Name] || what == "" || !r.opts.wants(t.Name) {
 				continue
 			}
-			advice := fmt.Sprintf("topic %s: an earlier point has %s; to get that, pass --point %s", t.Name, what, p.ID)
-			if !r.opts.all() && chosen.Summary(t.Name).Offsets == 0 || !r.opts.Until.IsZero() && precedes {
-				return fmt.Errorf("%s, and otherwise --point %s", advice, chosen.ID)
+			warned[t.Name] = true
+			aroundUntil := !r.opts.Until.IsZero() && precedes
+			remedy := "pass"
+			if r.opts.all() && !aroundUntil { // the flag would take every topic back
+				remedy = "leave the topic out with --exclude, and restore it separately with"
 			}
-			if warned[t.Name] = true; r.opts.all() { // that flag would take every topic back
-				advice = fmt.Sprintf("topic %s: an earlier point has %s; to get that, restore the topic separately, with --point %s", t.Name, what, p.ID)
+			advice := fmt.Sprintf("topic %s: an earlier point has %s; to get that, %s --point %s", t.Name, what, remedy, p.ID)
+			if !aroundUntil && r.opts.tolerates(now, sources.continues(t)) {
+				r.warn("%s", advice)
+			} else {
+				refusals = append(refusals, fmt.Errorf("%s, and otherwise pass --point %s", advice, chosen.ID))
 			}
-			r.warn("%s", advice)
 		}
 		sources.note(p)
 	}
-	return nil
+	return errors.Join(refusals...)
+}
+
+// tolerates reports whether a topic may be restored although an earlier point has more of it. chosen and continued are
+// as for describeLoss.
+func (o Options) tolerates(chosen *location.Topic, continued bool) bool {
+	if o.all() { // in any cluster, retention shrinks some topics, and others are deleted on purpose
+		return chosen == nil || continued || !o.Until.IsZero()
+	}
+	offsets, _ := chosen.Size()
+	return !o.Until.IsZero() && offsets > 0 // the operator has named a time well after the loss
 }
 
 // describeLoss describes what an earlier point has of a topic that the chosen point lacks. It returns "" if the difference

@@ -69,8 +69,8 @@ func (r *run) checkHoles() error {
 	var all []error
 	for _, t := range r.unfinished() {
 		_, compacted := t.saved.TombstoneLife()
-		if compacted && slices.ContainsFunc(t.parts, func(p *partition) bool { return !p.saved.History.Tracked }) {
-			r.warn("topic %s is compacted, and the point is from an earlier version, so a key that changed after --until may have a wrong value; a --point without --until is exact", t.From)
+		if compacted && slices.ContainsFunc(t.parts, func(p *partition) bool { return p.end < p.saved.End && !p.saved.History.Tracked }) {
+			all = append(all, fmt.Errorf("topic %s is compacted, and the point is from an earlier version, so a key that changed after --until could have a wrong value", t.From))
 		}
 		if i := slices.IndexFunc(t.parts, func(p *partition) bool { return p.end < p.saved.End && p.saved.History.Blurs(p.end) }); i >= 0 {
 			all = append(all, fmt.Errorf("%s-%d was compacted before it was copied, so its state at --until is unknown: keys could be missing, or deleted ones return", t.From, i))

@@ -32,7 +32,7 @@ func TestUntil(t *testing.T) {
 		"compaction spans the end":         {hole(3, 5), "", "", "deleted ones return\nrestore --point 00000001"},
 		"compaction begins at the end":     {hole(4, 6), "0-4 abcd [1]", rewound, ""},
 		"compaction ends at the end":       {hole(0, 4), "0-4 abcd [1]", rewound, ""},
-		"compaction by an earlier version": {func(_, p *location.Point) { p.Topics[0].Settings = settingsOf("cleanup.policy=compact") }, "0-4 abcd [1]", "from an earlier version", ""},
+		"compaction by an earlier version": {func(_, p *location.Point) { p.Topics[0].Settings = settingsOf("cleanup.policy=compact") }, "", "", "could have a wrong value\nrestore --point 00000001"},
 	} {
 		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
 			first, second := c.newPoint("ab"), c.newPoint("ab cd ef")
