@@ -15,13 +15,14 @@ import (
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/storage/mount"
 )
 
 // NewServe returns the serve command. program is how quorate was invoked, for the greeting of --dev.
 func NewServe(program string) *cobra.Command {
 	var path, format, announce string
 	var port uint16
-	var dev, watch, unsafeTruncate, takeOver, inProcess bool
+	var dev, watch, unsafeTruncate, takeOver, allowUnmounted, inProcess bool
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
@@ -45,6 +46,7 @@ when the node ends. With -o json, a node prints its addresses as one line once i
 	cmd.Flags().BoolVar(&watch, "watch", false, "reload the config file when it changes, as on SIGHUP")
 	cmd.Flags().BoolVar(&unsafeTruncate, "unsafe-truncate", false, "truncate a damaged commit log or partition at the damage instead of refusing to start; later records are lost unless another replica has them")
 	cmd.Flags().BoolVar(&takeOver, "take-over", false, "let an outdated data directory replace this node's lost one, which ran at another address; records that only that one had are lost")
+	cmd.Flags().BoolVar(&allowUnmounted, "allow-unmounted", false, "begin to use a directory although its disk is not mounted; mounting it later hides the records")
 	cmd.Flags().BoolVar(&inProcess, "backend-in-process", false, "run a built-in consensus backend inside the broker, without supervision; for measurements")
 	cli.Must(cmd.Flags().MarkHidden("backend-in-process"))
 	cmd.Flags().StringVar(&announce, "announce", "", "print this `line` in place of the addresses once the node serves; for the image's start scripts")
@@ -89,6 +91,9 @@ when the node ends. With -o json, a node prints its addresses as one line once i
 				opts.InProcess = newBackend()
 			}
 			return withDataDir(cfg, src, func(cfg configs.Config) error {
+				if err := node.CheckMounts(cfg, mount.System()); err != nil && !allowUnmounted {
+					return cli.Exit(consensus.ExitConfig, err)
+				}
 				a := &addressPrinter{out: d.stdout, json: format == "json", dev: dev, program: program, dataDir: cfg.Node.DataDir, announce: announce}
 				return serve(cmd.Context(), cfg, src, d, opts, a.print)
 			})

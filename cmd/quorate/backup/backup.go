@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
@@ -22,6 +21,7 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/parse"
 	"github.com/quorate/quorate/core/storage/bucket"
+	"github.com/quorate/quorate/core/storage/mount"
 )
 
 // NewCommand returns `quorate backup`.
@@ -85,11 +85,7 @@ func (f *flags) open(cmd *cobra.Command, text string, mayCreate bool) (*location
 
 // prepare makes a missing directory, but not its parent, which may be a missing mount.
 func prepare(dir string) error {
-	absolute, err := filepath.Abs(dir)
-	if err != nil {
-		return err
-	}
-	if err := checkMounted(os.DirFS("/"), resolved(absolute)); err != nil {
+	if err := mount.System().CheckNew(dir); err != nil {
 		return err
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
