@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
@@ -232,6 +233,9 @@ func (r *run) stopped(ctx context.Context, err error) error {
 	s, failed := r.cluster.status(ctx)
 	if failed == nil && len(s.moving) == 0 {
 		failed = r.limit.set(ctx, s, 0)
+	}
+	if failed == nil && errors.Is(err, kerr.InvalidReplicationFactor) { // another run would be refused too
+		return cli.Exit(code, err)
 	}
 	switch {
 	case failed != nil:
