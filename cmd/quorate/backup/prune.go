@@ -13,8 +13,20 @@ import (
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/ops/backup/location"
+	"github.com/quorate/quorate/core/parse"
 	"github.com/quorate/quorate/core/view/phrase"
 )
+
+// keepFlag is the value of --keep.
+type keepFlag struct{ cli.Duration }
+
+// Set implements pflag.Value. It refuses 1m, which other backup tools read as a month.
+func (k *keepFlag) Set(text string) error {
+	if err := parse.CheckMinutes(text); err != nil {
+		return err
+	}
+	return k.Duration.Set(text)
+}
 
 func newPrune(f *flags) *cobra.Command {
 	var (
@@ -45,9 +57,6 @@ Exit codes: 0 done; 1 failed, or an object is damaged, missing or archived; 2 wr
 		}
 		at, err := f.open(cmd, args[0], false)
 		if err != nil {
-			return err
-		}
-		if err := keep.confirm(cmd, dryRun); err != nil {
 			return err
 		}
 		var result location.Pruned
