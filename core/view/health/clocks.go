@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/view/causes"
 )
@@ -18,6 +20,10 @@ func clocksAgree(f Facts) (problems []string) {
 	views := f.Evidence.Views
 	reporting := slices.DeleteFunc(slices.Sorted(maps.Keys(views)), func(id int32) bool { return views[id].Clock.IsZero() })
 	problems = wrongClocks(views, reporting)
+	isUnheard := func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced || views[b.NodeID].Clock.IsZero() }
+	if !slices.ContainsFunc(f.Brokers, isUnheard) { // every broker learns the time with its next heartbeat
+		return problems
+	}
 	for _, b := range f.Brokers {
 		if views[b.NodeID].LacksTime && !b.IsFenced {
 			problems = append(problems, fmt.Sprintf("broker %d deletes nothing by age until the controller has heard the clocks of most brokers: "+

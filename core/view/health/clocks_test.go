@@ -42,4 +42,8 @@ func TestServingBrokerWithoutTheTimeIsNamed(t *testing.T) {
 	if got := clocksAgree(f); len(got) != 1 || !strings.HasPrefix(got[0], "broker 1 deletes nothing by age") {
 		t.Errorf("got %q", got)
 	}
+	f.Brokers, f.Evidence.Views = f.Brokers[:1], map[int32]causes.View{1: {LacksTime: true, Clock: time.Now()}}
+	if got := clocksAgree(f); len(got) > 0 {
+		t.Errorf("right after the others were unregistered: got %q", got)
+	}
 }

@@ -154,6 +154,7 @@ func (r *run) checkBrokers() error {
 // checkExpiry fails if retention would delete restored records as soon as their topic is writable.
 func (r *run) checkExpiry() error {
 	var all []error
+	now := max(time.Now().UnixMilli(), r.state.Time.UnixMilli()) // this machine's clock may be behind the cluster's
 	for _, t := range r.unfinished() {
 		config := r.state.Config(t.Name).With(t.Settings)
 		if r.opts.AcceptExpiry || !config.Deletes() {
@@ -161,7 +162,7 @@ func (r *run) checkExpiry() error {
 		}
 		var age, size int64
 		for _, p := range t.parts {
-			age, size = max(age, time.Now().UnixMilli()-p.oldest), max(size, p.size)
+			age, size = max(age, now-p.oldest), max(size, p.size)
 		}
 		check := func(name string, limit, has int64) {
 			if limit >= 0 && has > limit {
