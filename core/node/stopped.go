@@ -17,10 +17,11 @@ import (
 // ReplayCommitLog is [logdir.ReplayCommitLog] for a stopped node whose data directory the caller has
 // locked.
 func ReplayCommitLog(cfg configs.Config, unsafeTruncate bool, log *slog.Logger, images ...*metadata.Image) error {
-	return logdir.ReplayCommitLog(stoppedReplicas(cfg, unsafeTruncate).DirConfig(), log, images...)
+	return logdir.ReplayCommitLog(StoppedReplicas(cfg, unsafeTruncate).DirConfig(), log, images...)
 }
 
-func stoppedReplicas(cfg configs.Config, unsafeTruncate bool) replica.Config {
+// StoppedReplicas returns the config with which the partitions of a stopped node are opened.
+func StoppedReplicas(cfg configs.Config, unsafeTruncate bool) replica.Config {
 	c := broker.DefaultConfig()
 	applyKafka(&c, cfg.Kafka.Values())
 	c.Replica.DataDir, c.Replica.Commit.UnsafeTruncate = cfg.Node.DataDir, unsafeTruncate
@@ -41,15 +42,15 @@ func ClusterTLS(cfg configs.Config) (server, client *tls.Config, err error) {
 // ReplayTopicLogs completes a stopped node's partitions from its commit log and from its backends' logs for topics. The caller
 // has locked the data directory.
 func ReplayTopicLogs(cfg configs.Config, unsafeTruncate bool, logs *backend.TopicLogs) ([]replica.Replaced, error) {
-	return replica.ReplayLoglets(stoppedReplicas(cfg, unsafeTruncate), logs.Log, replica.Replay{Read: logs.Read, Images: logs.Images})
+	return replica.ReplayLoglets(StoppedReplicas(cfg, unsafeTruncate), logs.Log, replica.Replay{Read: logs.Read, Images: logs.Images})
 }
 
 // PartitionHistories is [logdir.Histories] for a stopped node.
 func PartitionHistories(cfg configs.Config, log *slog.Logger, images ...*metadata.Image) ([]logdir.Copy, error) {
-	return logdir.Histories(stoppedReplicas(cfg, false).DirConfig(), log, images...)
+	return logdir.Histories(StoppedReplicas(cfg, false).DirConfig(), log, images...)
 }
 
 // RepeatDeletions is [replica.RepeatDeletions] for a stopped node whose data directory the caller has locked.
 func RepeatDeletions(cfg configs.Config, log *slog.Logger, deletions []logdir.Deletion, images ...*metadata.Image) error {
-	return replica.RepeatDeletions(stoppedReplicas(cfg, false), log, deletions, images...)
+	return replica.RepeatDeletions(StoppedReplicas(cfg, false), log, deletions, images...)
 }

@@ -26,8 +26,8 @@ func (s *state) applied(dataDir string) Applied {
 }
 
 // AppliedIn returns what a stopped node has applied. It changes nothing.
-func AppliedIn(dataDir string, local Local) (Applied, error) {
-	s, err := stateFor(dataDir, local)
+func AppliedIn(fsys disk.FS, dataDir string, local Local) (Applied, error) {
+	s, err := stateFor(fsys, dataDir, local)
 	if err != nil {
 		return Applied{}, err
 	}
@@ -36,7 +36,7 @@ func AppliedIn(dataDir string, local Local) (Applied, error) {
 
 // CheckStoppedLog returns the fault that a start would find in a stopped node's metadata log before it opens that.
 func CheckStoppedLog(dataDir string, local Local) error {
-	s, err := stateFor(dataDir, local)
+	s, err := stateFor(disk.OS{}, dataDir, local)
 	if err != nil {
 		return err
 	}
@@ -47,8 +47,8 @@ func CheckStoppedLog(dataDir string, local Local) error {
 }
 
 // stateFor returns a stopped node's state. That is empty if it describes a log that has been replaced since the last start.
-func stateFor(dataDir string, local Local) (*state, error) {
-	f, err := openFile(disk.OS{}, dataDir)
+func stateFor(fsys disk.FS, dataDir string, local Local) (*state, error) {
+	f, err := openFile(fsys, dataDir)
 	if err != nil && !errors.Is(err, errDamaged) {
 		return nil, err
 	}

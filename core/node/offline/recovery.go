@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -237,7 +238,7 @@ func keepUnknown(cfg configs.Config, img *metadata.Image, log *slog.Logger) erro
 	if err := node.ReplayCommitLog(cfg, false, log, img); err != nil {
 		log.Warn("cannot replay the commit log; partitions that the metadata lacks may be missing their last records", "error", err)
 	}
-	return logdir.Disown(cfg.Node.DataDir, cfg.Node.ID, img)
+	return logdir.Disown(disk.OS{}, cfg.Node.DataDir, cfg.Node.ID, img)
 }
 
 // newIncarnation names the cluster's incarnation after a recovery.

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/replication/replica"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -373,7 +374,7 @@ func (r *restoration) surveyMetadata() (restoreplan.Survey, error) {
 	p := r.present
 	s := restoreplan.Survey{
 		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise, Clock: time.Now(),
-		Log: p.position, Copied: p.copied, Changed: p.changed, Stopped: p.halted, Clean: logdir.StoppedCleanly(r.dir.Path),
+		Log: p.position, Copied: p.copied, Changed: p.changed, Stopped: p.halted, Clean: logdir.StoppedCleanly(disk.OS{}, r.dir.Path),
 		Incarnation: r.incarnation, Applied: p.applied.Index, AppliedTerm: p.applied.Term,
 		Backend: p.backend, Generation: r.logs.Current.Number, Observer: r.replica.Observes(), Role: r.cfg.Consensus.Role,
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/core/node/outfile"
 	"github.com/quorate/quorate/core/node/restoreplan"
 	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 )
 
@@ -57,7 +58,7 @@ func (r *restoration) apply(ctx context.Context, meeting *restoreplan.Meeting, p
 	if err := r.stageCopy(plan, s); err != nil {
 		return fmt.Errorf("save a copy of the restored metadata: %w", err)
 	}
-	if err := logdir.Disown(r.dir.Path, r.cfg.Node.ID, plan.Image); err != nil {
+	if err := logdir.Disown(disk.OS{}, r.dir.Path, r.cfg.Node.ID, plan.Image); err != nil {
 		return err
 	}
 	if err := r.dir.Prepare(s); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/node/backend"
 	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/view/causes"
 )
 
@@ -91,7 +92,7 @@ func (n stopped) applied() (identity.Applied, error) {
 	if err != nil {
 		return identity.Applied{}, err
 	}
-	return identity.AppliedIn(n.cfg.Node.DataDir, local)
+	return identity.AppliedIn(disk.OS{}, n.cfg.Node.DataDir, local)
 }
 
 func switchError(id int32, from, to string) error {

@@ -29,12 +29,12 @@ func InUse(copies []Copy) map[PartitionID]*Copy {
 // CopiesAfterReplay returns what [Copies] would after [ReplayCommitLog] and after writing the batches that read passes
 // to its sink. It changes nothing.
 func CopiesAfterReplay(dataDir string, logger *slog.Logger, read func(Sink) error, images ...*metadata.Image) ([]Copy, error) {
-	copies, err := Copies(dataDir, images...)
+	copies, err := Copies(disk.OS{}, dataDir, images...)
 	if err != nil {
 		return nil, err
 	}
 	index := InUse(copies)
-	extendByCommitLog(index, CommitConfig(dataDir, wal.CommitConfig{}), logger)
+	extendByCommitLog(disk.OS{}, index, CommitConfig(dataDir, wal.CommitConfig{}), logger)
 	return copies, read(func(topic metadata.UUID, partition int32, batches []byte) error {
 		if c := index[PartitionID{topic, partition}]; c != nil {
 			c.extend(batches, false)
@@ -45,27 +45,27 @@ func CopiesAfterReplay(dataDir string, logger *slog.Logger, read func(Sink) erro
 
 // Histories returns what [Copies] would after [ReplayCommitLog], with the Epochs of each copy. It changes nothing.
 func Histories(cfg Config, logger *slog.Logger, images ...*metadata.Image) ([]Copy, error) {
-	copies, err := Copies(cfg.DataDir, images...)
+	copies, err := Copies(cfg.FS, cfg.DataDir, images...)
 	if err != nil || len(copies) == 0 {
 		return nil, err
 	}
 	for i := range copies {
 		c := &copies[i]
-		if c.Epochs, err = log.ReadEpochMarks(disk.OS{}, filepath.Join(cfg.DataDir, c.Dir), c.Extent); err != nil {
+		if c.Epochs, err = log.ReadEpochMarks(cfg.FS, filepath.Join(cfg.DataDir, c.Dir), c.Extent); err != nil {
 			return nil, fmt.Errorf("read the leader epochs of %s: %w", c.Dir, err)
 		}
 	}
-	extendByCommitLog(InUse(copies), cfg.Commit, logger)
+	extendByCommitLog(cfg.FS, InUse(copies), cfg.Commit, logger)
 	return copies, nil
 }
 
 // extendByCommitLog counts the records that only the commit log has.
-func extendByCommitLog(index map[PartitionID]*Copy, cfg wal.CommitConfig, logger *slog.Logger) {
+func extendByCommitLog(fsys disk.FS, index map[PartitionID]*Copy, cfg wal.CommitConfig, logger *slog.Logger) {
 	onDisk := map[*Copy]Copy{}
 	for _, c := range index {
 		onDisk[c] = *c
 	}
-	err := wal.Peek(disk.OS{}, cfg, func(o wal.Owner, batches []byte) {
+	err := wal.Peek(fsys, cfg, func(o wal.Owner, batches []byte) {
 		if c := index[PartitionID{o.TopicID, o.Partition}]; c != nil && batches == nil {
 			*c = onDisk[c]
 		} else if c != nil {

@@ -77,8 +77,8 @@ func decodeDiskState(b []byte) (diskState, error) {
 }
 
 // StoppedCleanly reports whether a stopped broker is known to have closed all its logs.
-func StoppedCleanly(dataDir string) bool {
-	content, err := disk.ReadFile(disk.OS{}, filepath.Join(dataDir, stateFile))
+func StoppedCleanly(fsys disk.FS, dataDir string) bool {
+	content, err := disk.ReadFile(fsys, filepath.Join(dataDir, stateFile))
 	if err != nil {
 		return false
 	}

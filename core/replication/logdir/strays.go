@@ -52,7 +52,7 @@ func Strays(dataDir string, broker int32, img *metadata.Image) ([]Stray, error) 
 		if _, own := marks[e.key()]; !own || why == "" || e.aside || e.err != nil || log.IsSymlink(e.dir) {
 			continue
 		}
-		bytes, err := sizeOf(e.dir)
+		bytes, err := sizeOf(disk.OS{}, e.dir)
 		if err != nil {
 			return nil, err
 		}
@@ -116,17 +116,22 @@ func listPartitions(fsys disk.FS, dataDir string) (out []listed, err error) {
 	return out, nil
 }
 
-func sizeOf(dir string) (bytes int64, err error) {
-	entries, err := os.ReadDir(dir)
+// sizeOf returns the size of a directory's files, for a report. It leaves out those that it cannot open.
+func sizeOf(fsys disk.FS, dir string) (bytes int64, err error) {
+	names, err := fsys.ReadDir(dir)
 	if err != nil {
 		return 0, err
 	}
-	for _, e := range entries {
-		info, err := e.Info()
+	for _, name := range names {
+		f, err := fsys.OpenFile(filepath.Join(dir, name), os.O_RDONLY)
 		if err != nil {
+			continue
+		}
+		size, err := f.Size()
+		if err := errors.Join(err, f.Close()); err != nil {
 			return bytes, err
 		}
-		bytes += info.Size()
+		bytes += size
 	}
 	return bytes, nil
 }

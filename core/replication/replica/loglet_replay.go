@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/logdir"
 	"github.com/quorate/quorate/core/storage/aside"
-	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/storage/log/filecache"
 )
@@ -37,7 +36,7 @@ func ReplayLoglets(cfg Config, logger *slog.Logger, replay Replay) ([]Replaced, 
 	if err := logdir.ReplayCommitLog(cfg.DirConfig(), logger, replay.Images...); err != nil {
 		return nil, err
 	}
-	copies, err := logdir.Copies(cfg.DataDir, replay.Images...)
+	copies, err := logdir.Copies(cfg.fs(), cfg.DataDir, replay.Images...)
 	if err != nil {
 		return nil, err
 	}
@@ -85,12 +84,12 @@ type stoppedLogs struct {
 
 func newStoppedLogs(cfg Config, logger *slog.Logger) stoppedLogs {
 	cfg.Log.Sync = log.SyncElsewhere // Close syncs
-	return stoppedLogs{cfg: cfg, log: logger, files: filecache.New(cfg.maxOpenFiles()), aside: aside.New(disk.OS{}, cfg.DataDir, logger)}
+	return stoppedLogs{cfg: cfg, log: logger, files: filecache.New(cfg.maxOpenFiles()), aside: aside.New(cfg.fs(), cfg.DataDir, logger)}
 }
 
 // openLog returns the discarder of a copy, whose log the caller must close.
 func (s stoppedLogs) openLog(c *logdir.Copy) (stoppedDiscarder, error) {
-	l, err := log.Open(filepath.Join(s.cfg.DataDir, c.Dir), s.cfg.Log, s.log, log.WithTopicID(c.TopicID), log.WithFiles(s.files))
+	l, err := log.Open(filepath.Join(s.cfg.DataDir, c.Dir), s.cfg.Log, s.log, log.WithTopicID(c.TopicID), log.WithFiles(s.files), log.WithFS(s.cfg.fs()))
 	origin := aside.Origin{Topic: c.Topic, TopicID: c.TopicID, Partition: c.Partition}
 	return stoppedDiscarder{log: l, origin: origin, aside: s.aside}, err
 }
