@@ -27,6 +27,7 @@ var (
 	tiered  = flag.Bool("tiers", false, "run the series with tiered topics instead of seeds")
 	copying = flag.Bool("mirrors", false, "run the series with a mirror instead of seeds")
 	aged    = flag.Bool("upgrades", false, "run the series with the data of earlier releases instead of seeds")
+	forking = flag.Bool("histories", false, "run the series with stores that go back and with restores instead of seeds")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
 )
 
@@ -48,6 +49,9 @@ func describe(number uint64) string {
 	}
 	if *floods {
 		return floodPlan(seed(number)).flood.String()
+	}
+	if *forking {
+		return sagaOf(seed(number)).String()
 	}
 	if *aged {
 		return upgradePlan(seed(number)).upgrade.String()
@@ -76,6 +80,9 @@ func TestSimulation(t *testing.T) {
 	run, random := Run, func(number uint64) uint64 { return number }
 	if *floods {
 		run = Floods
+	}
+	if *forking {
+		run = Histories
 	}
 	if *aged {
 		run = Upgrades

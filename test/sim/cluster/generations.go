@@ -144,6 +144,9 @@ func (p *process) Launch(ctx context.Context, g chain.Generation, mode consensus
 	case slices.ContainsFunc(m.c.quorum.of(m), func(other *plugin) bool { return other.backend == b }):
 		return nil, syscall.EADDRINUSE
 	}
+	if b.name == databaseBackend {
+		return p.launchOnDatabase(ctx, g)
+	}
 	dir, revived := m.stored.open(g, mode)
 	if dir == nil {
 		return nil, fmt.Errorf("recover generation %d: %w", g.Number, consensus.ErrDataIncompatible)

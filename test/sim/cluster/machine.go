@@ -36,6 +36,7 @@ type machine struct {
 	drive  *drive
 	stored *generations
 	groups *groupStore
+	site   *site // nil outside the series of Histories
 
 	pluginSyncs syncFaults
 	snag        atomic.Pointer[shim.Snag] // the latest one; it also catches the next process
@@ -198,7 +199,9 @@ func (p *process) takePart(ctx context.Context, n *node.Node, log *slog.Logger) 
 
 // checkLogged notices a member that has given up. The cluster would recover, and so hide the cause.
 func (m *machine) checkLogged(message string) {
-	m.checkAlarm(message)
+	if m.site == nil { // a store that has gone back does give replicas different logs
+		m.checkAlarm(message)
+	}
 	if strings.HasPrefix(message, "records are damaged") {
 		m.foundDamage.Store(true)
 	}
@@ -248,6 +251,9 @@ func (p *process) serve(ctx context.Context, n *node.Node, keeper *identity.Keep
 			if err := keeper.CheckLog(ctx, metadata); err != nil {
 				return err
 			}
+		}
+		if p.m.site != nil {
+			return p.m.site.runBroker(ctx, p, n, replica)
 		}
 		return n.RunBroker(ctx, replica)
 	})

@@ -1,0 +1,173 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// This file has the episodes. Each mixes the steps of some incident in a random order.
+
+// goBack puts an earlier dump of the database back, and lets some of the nodes continue on it.
+func (n *narrator) goBack(ctx context.Context) {
+	order := n.shuffled(n.machines)
+	early := order[:oneOf(n.rand, 0, 1, 1, 2)]
+	n.stop(ctx, early)
+	n.wait(ctx, oneOf(n.rand, time.Millisecond, 2*lease))
+	dump := n.dump()
+	if n.chance(3) { // the dump then lacks the start of a term, and its leader epoch is used again
+		n.restart(ctx, order[len(order)-1:])
+	}
+	n.wait(ctx, 2*lease)
+	if !n.chance(4) {
+		n.stop(ctx, n.machines)
+	}
+	n.putBack(dump)
+	n.start(ctx, oneOf(n.rand, early, n.machines, n.shuffled(n.machines)[:2]))
+	n.outlast(ctx)
+	if n.chance(2) {
+		n.start(ctx, n.machines)
+		n.outlast(ctx)
+	}
+	n.stop(ctx, n.machines)
+	n.restoreAll(ctx)
+}
+
+// goBackBehindLeader lets a leader acknowledge for the rest of its lease, and the other nodes continue without those records.
+func (n *narrator) goBackBehindLeader(ctx context.Context) {
+	order := n.shuffled(n.machines)
+	others := order[1:]
+	if n.chance(2) {
+		n.restart(ctx, others) // the remaining node takes over their logs
+		n.outlast(ctx)
+	}
+	n.stop(ctx, others)
+	dump := n.dump()
+	n.wait(ctx, lease)
+	n.stop(ctx, order[:1])
+	n.putBack(dump)
+	n.start(ctx, others)
+	n.outlast(ctx)
+	if n.chance(4) {
+		n.start(ctx, n.machines)
+		n.outlast(ctx)
+	}
+	n.stop(ctx, n.machines)
+	n.restoreAll(ctx)
+}
+
+// copyDatabase gives one or two nodes a copy of the database, as in a migration of one node at a time.
+func (n *narrator) copyDatabase(ctx context.Context) {
+	movers := n.shuffled(n.machines)[:oneOf(n.rand, 1, 1, 2)]
+	if !n.chance(4) {
+		n.idle(ctx)
+	}
+	copied := n.dump()
+	for _, m := range movers {
+		n.move(ctx, m, copied)
+	}
+	n.quiet.Store(false)
+	n.outlast(ctx)
+	n.wait(ctx, lease)
+	if len(movers) == 1 && n.chance(2) { // the manual promises that it continues
+		n.move(ctx, movers[0], n.database)
+		return
+	}
+	n.stop(ctx, n.machines)
+	if len(movers) > 1 {
+		n.database = copied
+	}
+	n.restoreAll(ctx)
+}
+
+// leaveOneOut restores two nodes, and then lets the third wake up.
+func (n *narrator) leaveOneOut(ctx context.Context) {
+	order := n.shuffled(n.machines)
+	out, rest := order[0], order[1:]
+	if n.chance(2) {
+		n.setDatabaseDown(true)
+	}
+	switch n.rand.IntN(3) {
+	case 0:
+		n.stop(ctx, order[:1])
+	case 1:
+		n.trace.add("FAULT", anyPartition, "%v is suspended", out)
+		out.pause(time.Hour)
+	} // otherwise it keeps running
+	n.wait(ctx, oneOf(n.rand, time.Millisecond, 2*lease))
+	n.stop(ctx, rest)
+	n.restore(ctx, rest)
+	if n.chance(4) {
+		n.start(ctx, rest)
+		n.wait(ctx, 2*lease)
+		n.stop(ctx, rest)
+		n.restore(ctx, rest)
+	}
+	wake := func() {
+		n.setDatabaseDown(false)
+		n.trace.add("FAULT", anyPartition, "%v wakes up", out)
+		out.process.Load().Resume()
+		n.start(ctx, order[:1])
+	}
+	if n.chance(2) {
+		wake()
+		n.outlast(ctx)
+	}
+	n.start(ctx, rest)
+	n.wait(ctx, 2*lease)
+	wake()
+	n.insist(ctx, func(context.Context) error {
+		if out.site.runs() {
+			return &violation{leftOutNodesStop, anyPartition, fmt.Sprintf("%v still runs beside the restored cluster", out)}
+		}
+		return nil
+	})
+	n.wait(ctx, lease)
+	n.stop(ctx, n.machines)
+	n.restoreAll(ctx)
+}
+
+// leaveTwoOut restores a node that may be behind, and then restores it again with the others.
+func (n *narrator) leaveTwoOut(ctx context.Context) {
+	order := n.shuffled(n.machines)
+	survivor, out := order[:1], order[1:]
+	n.stop(ctx, survivor)
+	n.wait(ctx, oneOf(n.rand, time.Millisecond, 2*lease, 3*lease))
+	n.stop(ctx, out)
+	n.restore(ctx, survivor)
+	if !n.chance(6) {
+		n.start(ctx, survivor)
+		n.requireReplicas(ctx, survivor[0], "1")
+		n.wait(ctx, oneOf(n.rand, lease/2, 4*lease))
+	}
+	if n.chance(4) { // they were not lost after all
+		n.start(ctx, out)
+		n.outlast(ctx)
+	}
+	n.stop(ctx, n.machines)
+	n.restoreAll(ctx)
+	n.start(ctx, n.machines)
+	n.requireReplicas(ctx, survivor[0], "2")
+}
+
+// missTrim deletes records while a node that has all of them is down.
+func (n *narrator) missTrim(ctx context.Context) {
+	n.idle(ctx)
+	order := n.shuffled(n.machines)
+	n.stop(ctx, order[:1])
+	for _, t := range trimmed {
+		n.insist(ctx, func(ctx context.Context) error { return n.trim(ctx, oneOf(n.rand, order[1:]...), t) })
+	}
+	n.quiet.Store(n.chance(2))
+	n.wait(ctx, lease/2)
+	n.stop(ctx, n.machines)
+	n.quiet.Store(false)
+	n.restoreAll(ctx)
+}
+
+// loseDatabase stops all nodes at once, and leaves a database that does not return.
+func (n *narrator) loseDatabase(ctx context.Context) {
+	n.stopBy(ctx, n.machines, time.Millisecond, oneOf(n.rand, killBroker, cutPower, cutPower))
+	n.setDatabaseDown(true)
+	n.restoreAll(ctx)
+}
