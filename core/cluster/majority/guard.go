@@ -16,6 +16,7 @@ type Guard struct {
 	witness *Witness
 	group   consensus.GroupID
 	voters  func() []consensus.Member
+	accepts func(term uint64) bool // see ConfirmIf; may be nil
 
 	lease   atomic.Pointer[lease] // the latest one; only Run writes it
 	changed watched.Value[struct{}]
@@ -35,6 +36,10 @@ func (w *Witness) Guard(group consensus.GroupID, voters func() []consensus.Membe
 	g.lease.Store(&lease{})
 	return g
 }
+
+// ConfirmIf makes this broker confirm only the terms for which accepts reports true, which must not block. A backend names a
+// leader even if its store has gone back, and only the log's user can tell that it cannot follow. Call it before Run.
+func (g *Guard) ConfirmIf(accepts func(term uint64) bool) { g.accepts = accepts }
 
 // Wrap returns the guard's group in a backend, as its users have to see it.
 func (g *Guard) Wrap(backend consensus.Client) Log { return Log{backend, g} }
@@ -70,6 +75,13 @@ func (l Log) shown(lead consensus.Leadership) consensus.Leadership {
 		return consensus.Leadership{Term: lead.Term, Leader: consensus.NoLeader, Role: consensus.Follower}
 	}
 	return lead
+}
+
+// follows reports whether this broker follows the leader of a claim.
+func (l Log) follows(c Claim) bool {
+	lead, _ := l.Client.LeaderFor(c.Group)
+	named := lead.Term == c.Term && lead.Leader == c.Leader
+	return named && (l.guard.accepts == nil || l.guard.accepts(c.Term))
 }
 
 // isNamed reports whether a backend names this replica as the leader.
@@ -133,7 +145,7 @@ func withheld(b consensus.Batch, ledTerm uint64) int {
 // when ctx ends. A guard may run only one Log at a time.
 func (l Log) Run(ctx context.Context) {
 	g := l.guard
-	defer g.witness.observe(g.group, l.Client)()
+	defer g.witness.observe(l)()
 	for ctx.Err() == nil {
 		lead, changed := l.Client.LeaderFor(g.group)
 		g.changed.Wake()

@@ -41,31 +41,28 @@ type Witness struct {
 	log *slog.Logger
 
 	mu   sync.Mutex
-	logs map[consensus.GroupID]consensus.Client
+	logs map[consensus.GroupID]Log
 }
 
 // NewWitness returns a witness of no log yet.
 func NewWitness(cfg Config, log *slog.Logger) *Witness {
-	return &Witness{cfg: cfg, log: log.With("component", "majority"), logs: map[consensus.GroupID]consensus.Client{}}
+	return &Witness{cfg: cfg, log: log.With("component", "majority"), logs: map[consensus.GroupID]Log{}}
 }
 
 // Confirm answers ConfirmCall.
 func (w *Witness) Confirm(_ context.Context, c Claim) (bool, error) {
 	w.mu.Lock()
-	backend := w.logs[c.Group]
+	log, running := w.logs[c.Group]
 	w.mu.Unlock()
-	if backend == nil || c.Member != w.cfg.ReplicaID {
-		return false, nil
-	}
-	lead, _ := backend.LeaderFor(c.Group)
-	return lead.Term == c.Term && lead.Leader == c.Leader, nil
+	return running && c.Member == w.cfg.ReplicaID && log.follows(c), nil
 }
 
-// observe answers for a group from a backend, until stop is called.
-func (w *Witness) observe(group consensus.GroupID, backend consensus.Client) (stop func()) {
+// observe answers for a log until stop is called.
+func (w *Witness) observe(log Log) (stop func()) {
+	group := log.guard.group
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.logs[group] = backend
+	w.logs[group] = log
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -37,6 +37,7 @@ type member struct {
 	status      atomic.Pointer[Status]
 	spell       atomic.Pointer[spell] // nil while there is a leader; only run replaces it
 	step        vitals.Step           // one turn of run
+	followed    atomic.Uint64         // the last term whose beginning it has applied
 
 	// The rest belongs to run.
 	img     *metadata.Image
@@ -102,6 +103,7 @@ func newMember(s *shared, l *metadata.Loglet, p *process) *member {
 	m.former = self.ReplicaID != s.cfg.ReplicaID
 	m.inbox.kick = make(chan struct{}, 1)
 	guard := s.witness.Guard(l.ID, func() []consensus.Member { return l.Members })
+	guard.ConfirmIf(func(term uint64) bool { return m.followed.Load() == term })
 	m.feed = feed{process: p, guard: guard, loglet: m.inbox.newest, leftBehind: m.cfg.LeftBehind, log: m.log, out: make(chan delivery)}
 	m.checkpoints = checkpoints{group: l.ID, log: m.log, kick: make(chan struct{}, 1), progress: func() { wake(m.poke) }}
 	m.checkpoints.strays.evacuator = p.cleanup.evacuator
@@ -241,6 +243,9 @@ func (m *member) applyPending() (closed bool) {
 	if !errors.Is(err, errEarly) {
 		m.fail(err)
 	}
+	if m.broken == nil {
+		m.followed.Store(m.machine.gate.Term)
+	}
 	got := m.machine.effects
 	m.machine.effects = effects{}
 	for _, s := range got.closed {
@@ -298,6 +303,7 @@ func (m *member) show(s *slot) {
 	if s.lacking {
 		view.Leader, view.Pipeline = metadata.NoLeader, nil
 	}
+	view.OnStore = m.machine.onStore
 	s.Partition.Show(view)
 }
 

@@ -51,6 +51,8 @@ type View struct {
 	Leader int32 // metadata.NoLeader if it is not known
 	// Pipeline takes the partition's appends. It is nil unless this broker leads and the partition is not sealed.
 	Pipeline *Pipeline
+	// OnStore reports that a record is committed once an external store has it, and so before any other member does.
+	OnStore bool
 }
 
 // A Change tells a member about one of its slots.

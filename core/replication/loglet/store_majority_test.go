@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/majority"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/aside"
 	"github.com/quorate/quorate/core/storage/disk"
@@ -28,5 +30,24 @@ func TestLeaderOnAStoreNeedsMostMembers(t *testing.T) {
 		wantLeads(true)
 		wantLeads(false)
 		wantLeads(true)
+	})
+}
+
+// A member cannot begin a term whose store lacks its committed records. The leader must not count on it.
+func TestMemberConfirmsOnlyATermThatItHasApplied(t *testing.T) {
+	onBroker(t, func(b *broker) {
+		b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+		confirms := func() bool {
+			lead, _ := b.replica().LeaderFor(consensus.Metadata)
+			confirmed, err := b.set.witness.Confirm(b.Context(), majority.Claim{Group: theLoglet, Term: lead.Term, Leader: lead.Leader, Member: 1})
+			is(b, err, nil)
+			return confirmed
+		}
+		b.startUnder(2)
+		equal(b, "confirms the first term", confirms(), true)
+		equal(b, "shows the store", b.view(1).OnStore, true)
+		b.fail("cut 1", errBroken)
+		b.elect(3)
+		equal(b, "confirms the second term", confirms(), false)
 	})
 }
