@@ -179,10 +179,9 @@ func (t contest) bestInside() (nodeCopy, error) {
 	best := mostComplete(inside, t.present)
 	for _, rival := range inside {
 		k, shared := compareHistories(rival, best)
-		// A later epoch has been elected over the earlier ones, unless its log had gone back. ChooseHistories settles the copies
-		// of a stopped loglet.
+		// A later epoch has been elected over the earlier ones, unless its log had gone back.
 		mayHaveGoneBack := k == clash || (k == differ && t.onPlugin)
-		if !mayHaveGoneBack || rival.Suspect || best.Suspect {
+		if !mayHaveGoneBack {
 			continue
 		}
 		ours, theirs := t.siding(best, rival), t.siding(rival, best)
@@ -190,6 +189,7 @@ func (t contest) bestInside() (nodeCopy, error) {
 		case t.chosen != nil && slices.Contains(ours, *t.chosen):
 		case t.chosen != nil && slices.Contains(theirs, *t.chosen), len(theirs) >= t.quorum():
 			return rival, nil
+		case rival.Suspect || best.Suspect: // ChooseHistories settles the copies of a stopped loglet
 		case len(ours) < t.quorum() && (k == clash || rival.Committed > shared):
 			return best, fmt.Errorf("%w: nodes %s and nodes %s have different records in %s from offset %d on, and neither is a majority; %s",
 				ErrTwoHistories, phrase.IDs(ours), phrase.IDs(theirs), best.Name(), shared, howToChoose)
@@ -245,7 +245,7 @@ func (t contest) loses(c, best nodeCopy) bool {
 		return false
 	}
 	// Otherwise it is the tail of a deposed leader. What a store has lost looks the same.
-	return k == clash || t.onPlugin || c.Committed > shared || len(t.siding(c, best)) > 1
+	return k == clash || t.onPlugin || c.Disputed || c.Committed > shared || len(t.siding(c, best)) > 1
 }
 
 // deletedBy returns the offset before which c shows that best's records were deleted.

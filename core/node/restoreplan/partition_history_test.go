@@ -33,6 +33,16 @@ func (c nodeCopy) committedTo(offset int64) nodeCopy {
 	return c
 }
 
+func (c nodeCopy) disputed() nodeCopy {
+	c.Disputed = true
+	return c
+}
+
+func (c nodeCopy) suspect() nodeCopy {
+	c.Suspect = true
+	return c
+}
+
 // byAnotherLeader gives the last epoch other records.
 func (c nodeCopy) byAnotherLeader() nodeCopy {
 	c.Epochs[len(c.Epochs)-1].First++
@@ -137,6 +147,8 @@ func TestReplicasOfOneIncarnation(t *testing.T) {
 		"a store has gone back":              {onPlugin(), []nodeCopy{old(1), old(2), later}, nil, "[1 2] unclean, 3 loses 1-2"},
 		"and has repeated an epoch":          {onPlugin(), []nodeCopy{old(1).byAnotherLeader(), old(2), old(3)}, nil, "[2 3] unclean, 1 loses 0-51 whole"},
 		"the majority has continued it":      {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 1-51"},
+		"its leader has missed the seal":     {inSync, []nodeCopy{old(1).disputed(), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 1-51"},
+		"a copy has stopped the loglet":      {onPlugin(), []nodeCopy{old(1).suspect(), old(2).suspect(), later.suspect()}, nil, "[1] unclean"},
 		"neither side is a majority":         {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later}, nil, "refused"},
 		"the operator chooses a side":        {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later.committedTo(2)}, new(int32(1)), "[1] unclean, 3 loses 1-2"},
 		"a replica has missed an election":   {elected, []nodeCopy{emptiedAt(1, 30, 2), old(2).committedTo(51)}, nil, "[1] unclean, 2 loses 0-51"},

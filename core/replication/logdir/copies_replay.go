@@ -49,8 +49,10 @@ func Histories(cfg Config, logger *slog.Logger, images ...*metadata.Image) ([]Co
 	if err != nil || len(copies) == 0 {
 		return nil, err
 	}
+	state := lastDiskState(cfg.FS, cfg.DataDir)
 	for i := range copies {
 		c := &copies[i]
+		c.Disputed = c.Own && state.logs[PartitionID{c.TopicID, c.Partition}].disputed
 		if c.Epochs, err = log.ReadEpochMarks(cfg.FS, filepath.Join(cfg.DataDir, c.Dir), c.Extent); err != nil {
 			return nil, fmt.Errorf("read the leader epochs of %s: %w", c.Dir, err)
 		}

@@ -77,11 +77,17 @@ func decodeDiskState(b []byte) (diskState, error) {
 }
 
 // StoppedCleanly reports whether a stopped broker is known to have closed all its logs.
-func StoppedCleanly(fsys disk.FS, dataDir string) bool {
+func StoppedCleanly(fsys disk.FS, dataDir string) bool { return lastDiskState(fsys, dataDir).stopped }
+
+// lastDiskState returns what a stopped broker has recorded, which is nothing if the file cannot be read.
+func lastDiskState(fsys disk.FS, dataDir string) diskState {
 	content, err := disk.ReadFile(fsys, filepath.Join(dataDir, stateFile))
 	if err != nil {
-		return false
+		return diskState{}
 	}
 	state, err := decodeDiskState(content)
-	return err == nil && state.stopped
+	if err != nil {
+		return diskState{}
+	}
+	return state
 }
