@@ -194,8 +194,9 @@ func (h *chronicle) acknowledged(f *fact) {
 		e.first = f.acked
 	}
 
+	e.countHeads(f.before.process.founding, f.database) // the majority may have formed since the last count
 	if alone := f.sent.Sub(e.majority[f.database]); certain && alone > lease+headcountPause {
-		h.c.history.violate(oneHistoryAcknowledges, anyPartition, "%v has acknowledged %v on %v, where it has had no majority for %v", f.machine, f, f.database, alone)
+		h.c.history.violate(oneHistoryAcknowledges, anyPartition, "%v has acknowledged %v on %v, where it has lacked a majority for longer than a lease", f.machine, f, f.database)
 	}
 	for _, later := range h.eras {
 		outvotes := later.parent == e && 2*len(later.voters) > len(e.voters)

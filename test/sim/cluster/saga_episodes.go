@@ -37,23 +37,38 @@ func (n *narrator) goBack(ctx context.Context) {
 func (n *narrator) goBackBehindLeader(ctx context.Context) {
 	order := n.shuffled(n.machines)
 	others := order[1:]
-	if n.chance(2) {
+	var dump *database
+	if n.chance(3) { // it lacks the start of the next term, whose leader epoch is then used twice
+		dump = n.dump()
+	}
+	if dump != nil || n.chance(2) {
 		n.restart(ctx, others) // the remaining node takes over their logs
-		n.outlast(ctx)
+		n.wait(ctx, 2*lease)
 	}
 	n.stop(ctx, others)
-	dump := n.dump()
+	if dump == nil {
+		dump = n.dump()
+	}
 	n.wait(ctx, lease)
+	n.mayTrim(ctx, order[0])
 	n.stop(ctx, order[:1])
 	n.putBack(dump)
 	n.start(ctx, others)
-	n.outlast(ctx)
+	n.wait(ctx, 3*lease)
+	n.mayTrim(ctx, others[0])
 	if n.chance(4) {
 		n.start(ctx, n.machines)
 		n.outlast(ctx)
 	}
 	n.stop(ctx, n.machines)
 	n.restoreAll(ctx)
+}
+
+// mayTrim now and then deletes the records by which two histories could be told apart.
+func (n *narrator) mayTrim(ctx context.Context, via *machine) {
+	if n.chance(3) {
+		_ = n.trim(ctx, via, target{storedTopic, 1}) // without a majority it is carried out, but not acknowledged
+	}
 }
 
 // copyDatabase gives one or two nodes a copy of the database, as in a migration of one node at a time.
