@@ -109,6 +109,7 @@ func (pl *partitionLogs) openLog(p *Partition, a assignment) error {
 		log.WithTopicID(p.key.topic), log.WithFS(pl.cfg.fs()), log.WithFiles(pl.files), log.WithPageCache(pl.pages),
 		log.WithCommitter(pl.dir.Committer(), p.key.partition), log.WithOnDurable(p.committed), log.WithSpace(pl.space.of(p.topic)),
 		log.WithClusterTime(pl.cfg.Clock),
+		log.WithTxnChecksums(pl.hasLatestLevel),
 	}
 	l, err := p.recoverLog(a, pl.dir.HighWatermark(p.dirKey()), opts)
 	if err != nil {
@@ -118,6 +119,11 @@ func (pl *partitionLogs) openLog(p *Partition, a assignment) error {
 	p.discarder.inherited = l.End()
 	p.reader = newReader(p)
 	return nil
+}
+
+// hasLatestLevel reports whether the previous release can no longer run here. It would keep txn-checksums as a stray file.
+func (pl *partitionLogs) hasLatestLevel() bool {
+	return pl.images.Current().FeatureLevel >= metadata.LatestFeatureLevel
 }
 
 // closeAll closes the logs that could be opened.

@@ -54,15 +54,11 @@ func (c *cleaning) pinOpenAt(offset int64) error {
 // copyAborted copies a transaction index to the new segment, except for the entries whose markers were
 // removed. removed holds the offsets of those markers, ascending.
 func (c *cleaning) copyAborted(from, to *segment, removed []int64) error {
-	err := c.reader.stable(func(v *view) error {
-		_, err := c.reader.eachAborted(v, from, from.base, none, func(AbortedTransaction) bool { return false })
-		return err
-	})
-	if err != nil {
+	if err := c.reader.checkTxnIndex(from); err != nil {
 		return c.readError(from, err)
 	}
 	var failed error
-	_, err = from.txns.each(from.base, func(a AbortedTransaction) bool {
+	_, err := from.txns.each(from.base, func(a AbortedTransaction) bool {
 		if _, gone := slices.BinarySearch(removed, a.Last); !gone {
 			_, failed = to.txns.append(a)
 		}

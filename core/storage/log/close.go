@@ -17,6 +17,9 @@ func (l *Log) Close() error {
 		}
 		l.journal.drain()
 		err := l.writer.seal(m.syncer.sync)
+		if err == nil {
+			err = m.syncer.recordTxnSums(l.pub.view.Load(), true)
+		}
 		l.health.closed.Store(true)
 		l.journal.detach()
 		return errors.Join(err, closeAll(l.pub.view.Load().segments))

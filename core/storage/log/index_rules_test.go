@@ -143,11 +143,21 @@ func TestReopenedSegmentAgesFromItsTimestamps(t *testing.T) {
 	}
 }
 
+// searchFor returns the base offset of the batch that holds an offset.
+func searchFor(l *Log, offset int64) (found int64, err error) {
+	v := l.pub.view.Load()
+	err = l.reader.visit(v, v.covering(offset), offset, func(b record.Batch, _ int64) (bool, error) {
+		found = b.BaseOffset()
+		return false, nil
+	})
+	return found, err
+}
+
 func TestSearchRefusesARepeatedOffset(t *testing.T) {
 	s := newStoredLog(t)
 	for _, offset := range []int64{20, 21} {
 		l, _ := s.edited(withBatchField(offset, batchOffsetField, offset-1)).mustRecover(t)
-		_, err := l.reader.batchAt(l.pub.view.Load(), offset)
+		_, err := searchFor(l, offset)
 		if got, ok := errors.AsType[*CorruptError](err); !ok || got.Offset != s.position[offset] {
 			t.Errorf("offset %d: got %v", offset, err)
 		}
@@ -156,7 +166,7 @@ func TestSearchRefusesARepeatedOffset(t *testing.T) {
 
 func TestSearchStartsAtAnExactIndexEntry(t *testing.T) {
 	l, _ := newStoredLog(t).edited(withBatchField(21, batchMagicField, 0)).mustRecover(t)
-	if b, err := l.reader.batchAt(l.pub.view.Load(), 22); err != nil || b.BaseOffset() != 22 {
+	if found, err := searchFor(l, 22); err != nil || found != 22 {
 		t.Errorf("the damaged batch before the entry was read: %v", err)
 	}
 }
@@ -169,7 +179,7 @@ func TestOldBatchMustNotExtendIntoNewOnes(t *testing.T) {
 	v := l.pub.view.Load()
 	_, err := v.active().file.WriteAt(binary.BigEndian.AppendUint32(nil, uint32(b.Length())+1), s.position[39]+batchLengthField)
 	must.NoError(t, err)
-	if _, err := l.reader.batchAt(v, 39); !errors.Is(err, ErrDamaged) {
+	if _, err := searchFor(l, 39); !errors.Is(err, ErrDamaged) {
 		t.Errorf("got %v, want ErrDamaged", err)
 	}
 }

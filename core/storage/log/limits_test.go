@@ -176,20 +176,6 @@ func TestNamesOfDeletedDirectoriesFit(t *testing.T) {
 	}
 }
 
-func TestVerifiedRangesMergeAndAreBounded(t *testing.T) {
-	var set rangeSet
-	for i := range int64(maxCheckedRanges) {
-		from := i * 37 % maxCheckedRanges * 10
-		set.add(from, from+5)
-	}
-	set.add(15, 17)
-	set.add(8, 10)
-	wantSame(t, "adjacent ranges merge", set.covers(8, 17), true)
-	wantSame(t, "a full set has the lowest range", set.covers(0, 5), true)
-	set.add(1000, 1005)
-	wantSame(t, "an overfull set has the lowest range", set.covers(0, 5), false)
-}
-
 // An append adds its index entries, then publishes its size, and then its end.
 func TestTimeLookupIgnoresAnUnpublishedAppend(t *testing.T) {
 	r, _ := sparseLog(t)

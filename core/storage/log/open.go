@@ -35,6 +35,8 @@ type options struct {
 	tolerance *Tolerance
 	watcher   Watcher
 	space     Space
+
+	txnSumsAllowed func() bool
 }
 
 // WithTopicID makes Open write partition.metadata for a new log, and refuse a

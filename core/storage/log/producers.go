@@ -96,12 +96,18 @@ func (w *writer) replayProducers(latest int64, aborted func(*segment, AbortedTra
 				return flaw, err
 			}
 		}
-		err := w.replaySegment(s, from, bound, state, func(a AbortedTransaction) { aborted(s, a) }, func(d Damage) error {
-			flaw.from = min(flaw.from, s.base)
-			if state.OpenTransactions() > 0 {
-				flaw.undecided = min(flaw.undecided, state.LastStable(d.From))
-			}
-			return w.requireReplay(flaw.from, flaw.undecided)
+		err := w.pub.replaySegment(s, bound, segmentReplay{
+			from: from, upTo: none, state: state,
+			aborted: func(a AbortedTransaction) { aborted(s, a) },
+			blank:   func() {},
+			damaged: func(d Damage) error {
+				s.report(d)
+				flaw.from = min(flaw.from, s.base)
+				if state.OpenTransactions() > 0 {
+					flaw.undecided = min(flaw.undecided, state.LastStable(d.From))
+				}
+				return w.requireReplay(flaw.from, flaw.undecided)
+			},
 		})
 		if err != nil {
 			return flaw, err
@@ -111,33 +117,44 @@ func (w *writer) replayProducers(latest int64, aborted func(*segment, AbortedTra
 	return flaw, nil
 }
 
-// replaySegment applies the offsets [from, bound) of s to ps. It calls aborted for each aborted transaction, and
-// damaged for what it cannot read.
-func (w *writer) replaySegment(s *segment, from, bound int64, ps *producer.State, aborted func(AbortedTransaction), damaged func(Damage) error) error {
-	batches, now := w.pub.walk(s, bound), w.dir.now()
+// A segmentReplay applies the offsets [from, upTo) of a segment to a producer state.
+type segmentReplay struct {
+	from, upTo int64
+	state      *producer.State
+	aborted    func(AbortedTransaction) // called for each aborted transaction
+	blank      func()                   // for each batch that stands for skipped offsets
+	damaged    func(Damage) error       // for what cannot be read
+}
+
+// replaySegment carries out a replay of s, which ends at offset bound.
+func (p *published) replaySegment(s *segment, bound int64, r segmentReplay) error {
+	batches, now := p.walk(s, bound), s.dir.now()
 	defer batches.release()
-	return s.corrupt(batches.each(from, func(st stride) (_ bool, err error) {
+	return s.corrupt(batches.each(r.from, func(st stride) (_ bool, err error) {
+		more := batches.offset < r.upTo
 		if st.damage != nil {
-			s.report(*st.damage)
-			return true, damaged(*st.damage)
+			return more, r.damaged(*st.damage)
 		}
 		b := st.batch
-		if b.BaseOffset() < from || !b.HasProducerID() {
-			return true, nil
+		if isBlank(b) {
+			r.blank()
+		}
+		if b.BaseOffset() < r.from || b.BaseOffset() >= r.upTo || !b.HasProducerID() {
+			return more, nil
 		}
 		if b.IsControl() { // the walk has the header only
 			if b, err = batches.sc.Bytes(st.at, b.Size()); err != nil {
 				return false, err
 			}
 		}
-		a, ok, err := ps.Apply(b, now)
+		a, ok, err := r.state.Apply(b, now)
 		if err != nil { // an append would have refused this batch
 			return false, &logfile.Damage{Pos: st.at, Reason: err.Error()}
 		}
 		if ok {
-			aborted(a)
+			r.aborted(a)
 		}
-		ps.Decide(none)
-		return true, nil
+		r.state.Decide(none)
+		return more, nil
 	}))
 }

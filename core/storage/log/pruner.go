@@ -15,6 +15,7 @@ type pruner struct {
 	health  *health
 	journal *journal
 	pub     *published
+	reader  *reader
 	writer  *writer
 	syncer  *syncer
 

@@ -67,8 +67,8 @@ func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery
 		producers: p.producers.Init(cfg.producerLimits()), snapshots: snapshots{dir: dir},
 	}
 	w.configure(cfg)
-	p.syncer = syncer{dir: dir, health: h, pub: pub}
-	p.pruner = pruner{dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y, generation: o.now().UnixNano()}
+	p.syncer = syncer{dir: dir, health: h, pub: pub, txnSums: txnSumsFile{allowed: o.txnSumsAllowed}}
+	p.pruner = pruner{dir: dir, health: h, journal: j, pub: pub, reader: &p.reader, writer: w, syncer: y, generation: o.now().UnixNano()}
 	pub.erased.since = p.pruner.generation
 	return &recovery{
 		logParts: p, salvage: o.salvage, keepStart: o.keepStart, maxEpoch: o.maxEpoch, beforeCut: o.beforeCut, tolerance: o.tolerance,
@@ -205,6 +205,7 @@ func (r *recovery) sweep(names []string) (bases []int64, err error) {
 			r.txns.files = append(r.txns.files, base)
 		}
 	}
+	r.txns.hasSums = slices.Contains(names, logfile.TxnSumsFile)
 	slices.Sort(bases)
 	slices.Sort(r.writer.snapshots.offsets)
 	for _, name := range names {

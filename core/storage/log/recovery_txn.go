@@ -6,6 +6,7 @@ import "slices"
 // because a crash may have torn them.
 type txnRebuild struct {
 	files   []int64 // bases of the segments that have an index, ascending
+	hasSums bool    // there is a txn-checksums
 	from    int64   // markers from this offset on are indexed again
 	marker  int64   // no marker that matters lies between from and this offset
 	entries map[*segment][]AbortedTransaction
@@ -62,7 +63,10 @@ func (r *recovery) restoreTransactions() error {
 	if err := r.writer.restoreProducers(r.txns.marker, r.txns.add); err != nil {
 		return err
 	}
-	return r.txns.finish(&r.dir, r.pub.view.Load())
+	if err := r.txns.finish(&r.dir, r.pub.view.Load()); err != nil {
+		return err
+	}
+	return r.doubtTxnIndexes()
 }
 
 func (r *txnRebuild) add(s *segment, a AbortedTransaction) {

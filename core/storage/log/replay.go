@@ -59,6 +59,7 @@ func (w *writer) replayAgain() error {
 	}
 	for _, s := range segments {
 		if s.txns.count() == 0 && len(entries[s]) == 0 {
+			s.txns.doubtBefore.Store(0)
 			continue
 		}
 		if err := s.txns.rewrite(entries[s]); err != nil {

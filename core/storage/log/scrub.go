@@ -16,7 +16,6 @@ type Scrubbed struct {
 // Scrub reads the offsets [from, upTo) from the disk, past the page cache, and adds what it finds to Damage. From time
 // to time it calls progress, which may wait, and whose error ends the scrub. Damage is not an error.
 func (l *Log) Scrub(from, upTo int64, progress func(Scrubbed) error) error {
-	audit := abortAudit{}
 	for {
 		var w walk
 		var file disk.File
@@ -44,7 +43,7 @@ func (l *Log) Scrub(from, upTo int64, progress func(Scrubbed) error) error {
 			from, err = w.bound, progress(Scrubbed{Offset: w.bound, Damage: &d})
 		case err == nil:
 			w.sc.File = file
-			from, err = l.reader.scrub(&w, audit, from, upTo, progress)
+			from, err = l.reader.scrub(&w, from, upTo, progress)
 			err = joinClose(err, file)
 		}
 		w.release()
@@ -55,7 +54,7 @@ func (l *Log) Scrub(from, upTo int64, progress func(Scrubbed) error) error {
 }
 
 // scrub implements Log.Scrub for one segment, and returns the offset that it has reached.
-func (r *reader) scrub(w *walk, audit abortAudit, from, upTo int64, progress func(Scrubbed) error) (reached int64, err error) {
+func (r *reader) scrub(w *walk, from, upTo int64, progress func(Scrubbed) error) (reached int64, err error) {
 	var unreported int64
 	reached = from
 	err = w.each(from, func(st stride) (bool, error) {
@@ -65,11 +64,7 @@ func (r *reader) scrub(w *walk, audit abortAudit, from, upTo int64, progress fun
 				blank = int64(st.batch.LastOffsetDelta()) + 1
 			}
 			unreported += int64(st.batch.Size())
-			if err := audit.check(r, w.s, st.batch, st.at); err != nil {
-				return false, err
-			}
 		} else {
-			clear(audit)
 			if r.removed(w.s) {
 				return false, nil
 			}
@@ -83,5 +78,11 @@ func (r *reader) scrub(w *walk, audit abortAudit, from, upTo int64, progress fun
 		unreported = 0
 		return reached < upTo && !r.removed(w.s), err
 	})
-	return reached, err
+	if err != nil {
+		return reached, err
+	}
+	if err := r.checkTxnIndex(w.s); err != nil && !isDamage(err) && !r.removed(w.s) { // damaged batches are reported above
+		return reached, err
+	}
+	return reached, nil
 }

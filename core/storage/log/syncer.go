@@ -17,6 +17,7 @@ type syncer struct {
 
 	checkpoint  logfile.Checkpoint    // the content of log-checkpoint
 	savedEpochs *[]logfile.EpochStart // the content of leader-epoch-checkpoint; nil if unknown
+	txnSums     txnSumsFile
 	// flushed is the offset up to which the files are synced. It trails pub.durable while records are
 	// durable only through the commit log.
 	flushed int64
@@ -93,7 +94,7 @@ func (y *syncer) syncBefore(v *view) error {
 	if err := y.saveEpochs(); err != nil {
 		return y.health.fail("write leader epochs", err)
 	}
-	return nil
+	return y.recordTxnSums(v, false)
 }
 
 // syncSealed syncs the unsynced sealed segments of v, oldest first, each followed by the producer

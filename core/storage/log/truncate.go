@@ -132,7 +132,7 @@ func (p *pruner) cutAt(v *view, i int, to int64) (cut *segment, begins, end int6
 	}
 	cut, err = p.shortened(s, at, end)
 	if errors.Is(err, errTxnEntry) {
-		if err = p.writer.rebuildTxnIndex(v, i); err == nil {
+		if err = p.reader.rebuildTxnIndex(v, i); err == nil {
 			cut, err = p.shortened(s, at, end)
 		}
 	}

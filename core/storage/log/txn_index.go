@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/core/storage/disk"
@@ -26,10 +27,18 @@ type txnIndex struct {
 	n      atomic.Int64    // entries that are in the file and published
 	synced atomic.Int64    // lower bound on the durable entries
 
-	loaded  atomic.Int64 // entries found when the log was opened
-	checked rangeSet     // loaded entries that have been verified
+	doubtBefore atomic.Int64          // entries for earlier markers may be wrong or missing; see txn_verify.go
+	excused     atomic.Bool           // damaged batches keep them from being verified, and nothing speaks against them
+	verifying   sync.Mutex            // held during a verification, which no append or other read waits for
+	oldestOpen  atomic.Pointer[int64] // see reader.oldestOpenAt; nil until that is needed
+	recordedEnd atomic.Int64          // the segment's end in its record in txn-checksums, or 0
 
 	sums atomic.Pointer[[]uint32] // of each entry as it was loaded or written, because the file has none
+}
+
+// inDoubt reports whether the entries for the markers at or after from have to be verified before they are used.
+func (x *txnIndex) inDoubt(from int64) bool {
+	return x.doubtBefore.Load() > max(from, x.location.base) && !x.excused.Load()
 }
 
 // firstSums returns the checksums of up to n entries.
@@ -105,7 +114,6 @@ func (x *txnIndex) load(base, end int64) (usable bool, err error) {
 		return false, err
 	}
 	x.synced.Store(n)
-	x.loaded.Store(n)
 	return usable || n == 0, nil
 }
 
@@ -184,6 +192,17 @@ func (x *txnIndex) each(from int64, f func(AbortedTransaction) (done bool)) (don
 	return false, nil
 }
 
+// between returns the entries whose markers are among the offsets [from, upTo).
+func (x *txnIndex) between(from, upTo int64) (entries []AbortedTransaction, err error) {
+	_, err = x.each(from, func(a AbortedTransaction) bool {
+		if a.Last < upTo {
+			entries = append(entries, a)
+		}
+		return a.Last >= upTo
+	})
+	return entries, err
+}
+
 // truncated returns an index of the entries whose marker is before offset. It shares the file; the
 // caller calls cut once x is no longer published.
 func (x *txnIndex) truncated(offset int64) (*txnIndex, error) {
@@ -195,7 +214,7 @@ func (x *txnIndex) truncated(offset int64) (*txnIndex, error) {
 	c.setSums(slices.Clip(x.firstSums(n)), nil)
 	c.n.Store(n)
 	c.synced.Store(min(n, x.synced.Load()))
-	c.loaded.Store(min(n, x.loaded.Load()))
+	c.doubtBefore.Store(min(offset, x.doubtBefore.Load()))
 	return c, nil
 }
 
@@ -237,7 +256,7 @@ func (x *txnIndex) adopt(from *txnIndex) {
 	}
 	x.exists = from.exists
 	x.sums.Store(from.sums.Load())
-	x.loaded.Store(from.loaded.Load())
+	x.doubtBefore.Store(from.doubtBefore.Load())
 	x.n.Store(from.count())
 	x.synced.Store(from.count())
 }
@@ -260,7 +279,6 @@ func (x *txnIndex) replace(entries []AbortedTransaction) error {
 	}
 	x.n.Store(int64(len(entries)))
 	x.synced.Store(int64(len(entries)))
-	x.loaded.Store(int64(len(entries))) // some may come from the old file, unverified
 	return err
 }
 
@@ -279,6 +297,7 @@ func (x *txnIndex) rewrite(entries []AbortedTransaction) error {
 	}
 	x.n.Store(int64(len(entries)))
 	x.synced.Store(int64(len(entries)))
-	x.loaded.Store(0)
+	x.recordedEnd.Store(0)
+	x.doubtBefore.Store(0) // last, because it lets the entries be used and recorded
 	return err
 }

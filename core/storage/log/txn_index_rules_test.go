@@ -48,33 +48,17 @@ func TestWrongAbortEntryIsRepairedOnFirstUse(t *testing.T) {
 	}
 }
 
-// The aborted transactions of the second segment are 21-23, 22-25 and 26-27.
-func TestOnlyAbortEntriesInUseAreVerified(t *testing.T) {
-	s := newStoredLog(t)
-	for _, tt := range []struct {
-		from, upTo int64
-		used       []int
-	}{
-		{20, 22, []int{0}},
-		{20, 23, []int{0, 1}},
-		{25, 26, []int{0, 1}},
-		{26, 28, []int{1, 2}},
-		{28, 29, []int{2}},
-	} {
-		for wrong := range 3 {
-			l, fsys := s.edited(withAborted(t, 20, wrong, wrongProducer)).mustRecover(t)
-			mustAborted(t, l, tt.from, tt.upTo)
-			if repaired := slices.Contains(fsys.calls, "write 20.txnindex"); repaired != slices.Contains(tt.used, wrong) {
-				t.Errorf("%+v: entry %d repaired: %t", tt, wrong, repaired)
-			}
-			fsys.calls = nil
-			mustAborted(t, l, tt.from, tt.upTo)
-			if slices.Contains(fsys.calls, "read 20.log") || tt.upTo <= 28 && slices.Contains(fsys.calls, "read 30.txnindex") {
-				t.Errorf("%+v: needless reads among %v", tt, fsys.calls)
-			}
-			if got := describeRecords(t, l); got != s.records {
-				t.Errorf("%+v, entry %d: got\n%swant\n%s", tt, wrong, got, s.records)
-			}
+func TestOnlyTheIndexesInUseAreVerified(t *testing.T) {
+	s := newStoredLog(t).edited(withoutFiles(".txnindex"))
+	l, fsys := s.mustRecover(t)
+	for _, again := range []bool{false, true} {
+		fsys.calls = nil
+		if got := mustAborted(t, l, 20, 30); len(got) != 3 {
+			t.Errorf("got %v, want three transactions", got)
+		}
+		read := func(name string) bool { return slices.Contains(fsys.calls, "read "+name) }
+		if read("20.log") == again || read("10.log") || read("30.log") {
+			t.Errorf("repeated: %t; the calls are %v", again, fsys.calls)
 		}
 	}
 }

@@ -2,55 +2,10 @@ package log
 
 import (
 	"errors"
-	"slices"
-	"sync"
 
 	"github.com/quorate/quorate/core/storage/log/logfile"
 	"github.com/quorate/quorate/protocol/record"
 )
-
-// rangeSet records which entries of a transaction index have been verified.
-type rangeSet struct {
-	mu     sync.Mutex
-	ranges []byteRange // ascending and disjoint
-}
-
-// byteRange is the half-open range [from, to).
-type byteRange struct{ from, to int64 }
-
-// maxCheckedRanges bounds a rangeSet. A forgotten range is verified again.
-const maxCheckedRanges = 64
-
-// covers reports whether all of [from, to) has been verified.
-func (c *rangeSet) covers(from, to int64) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, r := range c.ranges {
-		if r.from <= from && to <= r.to {
-			return true
-		}
-	}
-	return false
-}
-
-// add marks [from, to) as verified.
-func (c *rangeSet) add(from, to int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	n := byteRange{from, to}
-	c.ranges = slices.DeleteFunc(c.ranges, func(r byteRange) bool {
-		if r.to < n.from || n.to < r.from {
-			return false
-		}
-		n.from, n.to = min(n.from, r.from), max(n.to, r.to)
-		return true
-	})
-	at, _ := slices.BinarySearchFunc(c.ranges, n, func(a, b byteRange) int { return int(min(max(a.from-b.from, -1), 1)) })
-	c.ranges = slices.Insert(c.ranges, at, n)
-	if len(c.ranges) > maxCheckedRanges {
-		c.ranges = slices.Delete(c.ranges, 0, 1)
-	}
-}
 
 // intact reports whether the batches that a search for q has found by their headers are beyond doubt. It reads those
 // that no shared check covers.

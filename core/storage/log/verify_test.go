@@ -90,17 +90,3 @@ func TestDamageIsFoundWhileServing(t *testing.T) {
 		t.Errorf("got %v, want damage at byte %d", err, at)
 	}
 }
-
-func TestRangeSet(t *testing.T) {
-	var c rangeSet
-	for i := range int64(200) {
-		c.add(10*i, 10*i+5)
-	}
-	if len(c.ranges) > maxCheckedRanges || !c.covers(1990, 1995) || c.covers(1990, 1996) {
-		t.Errorf("%d ranges, the last %v", len(c.ranges), c.ranges[len(c.ranges)-1])
-	}
-	c.add(1000, 1995)
-	if !c.covers(1001, 1994) || c.covers(999, 1994) {
-		t.Errorf("joined: %v", c.ranges)
-	}
-}

@@ -26,6 +26,7 @@ const (
 	MetadataFile   = "partition.metadata"
 	CheckpointFile = "log-checkpoint"
 	CleanFile      = "clean-shutdown"
+	TxnSumsFile    = "txn-checksums"
 	AsideFile      = "aside.json"      // why the directory was set aside
 	RecopyFile     = "recopy-complete" // all .cleaned files are ready to replace their segments
 )

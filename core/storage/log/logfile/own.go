@@ -13,7 +13,7 @@ func IsOwn(name string) bool {
 		name = strings.TrimSuffix(name, transient)
 	}
 	switch name {
-	case EpochsFile, MetadataFile, CheckpointFile, CleanFile, AsideFile, RecopyFile:
+	case EpochsFile, MetadataFile, CheckpointFile, CleanFile, TxnSumsFile, AsideFile, RecopyFile:
 		return true
 	}
 	for _, suffix := range []string{LogSuffix, IndexSuffix, TimeIndexSuffix, TxnIndexSuffix, SnapshotSuffix, ReplaySuffix} {
