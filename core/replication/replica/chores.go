@@ -54,14 +54,17 @@ func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
 	if level >= space.Low { // refused producers could never reach the ratio
 		ratio = 0
 	}
+	upTo := l.via.Compactable()
+	markersBefore, tombstones := o.markers.keep(o.absence(), o.log.LastStable(mark), mark, o.log.End())
 	return log.CleanPolicy{
-		UpTo:              l.via.Compactable(),
+		UpTo:              upTo,
 		MinDirtyRatio:     ratio,
 		Urgent:            level >= space.Full && level < space.Exhausted, // a roll that finds no space stops the node
 		MinLag:            s.minCompactionLag,
 		MaxLag:            s.maxCompactionLag,
 		DeleteRetention:   s.deleteRetention,
-		KeepMarkersBefore: o.markers.keepBefore(absenceOf(l, o.host.images.Current()), o.log.LastStable(mark), mark, o.log.End()),
+		KeepMarkersBefore: markersBefore,
+		KeepTombstones:    tombstones,
 	}, true
 }
 

@@ -19,6 +19,8 @@ type followerRole struct {
 	*isrState
 
 	fetcher atomic.Pointer[fetcher] // nil unless another broker leads
+	// soleSource is the leader that all records of the log come from. It is nil if that is not known.
+	soleSource atomic.Pointer[int32]
 
 	// Guarded by mu.
 	reported            reported // the last position sent to the leader
@@ -174,6 +176,10 @@ func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicP
 	if err := r.checkLeaderStart(resp.LogStartOffset, resp.HighWatermark); err != nil {
 		return unmoved, err
 	}
+	if r.mayMissTombstone(pos, resp) {
+		defer r.subscribers.notifyAll()
+		return unmoved, r.copyFromScratch(resp.LogStartOffset)
+	}
 	if len(resp.RecordBatches) > 0 {
 		if err := r.copyBatches(pos, resp.RecordBatches, room); err != nil {
 			return unmoved, err
@@ -195,6 +201,7 @@ func (r *followerRole) copyBatches(pos position, batches []byte, room *wal.Reser
 	if batches = upToEpoch(batches, pos.epoch); len(batches) == 0 {
 		return nil
 	}
+	r.noteSource(pos)
 	a, err := r.log.AppendAsFollower(batches, room)
 	if err != nil {
 		return err

@@ -3,19 +3,19 @@ package replica
 import (
 	"math"
 	"sync"
-
-	"github.com/quorate/quorate/core/cluster/metadata"
 )
 
 // allMarkers is the log.CleanPolicy.KeepMarkersBefore that keeps every marker.
 const allMarkers = math.MaxInt64
 
-// markerRetention decides which transaction markers compaction must keep beyond their delete horizon.
+// markerRetention decides which tombstones and transaction markers compaction must keep beyond their delete horizon.
 //
-// A replica that has copied a transaction's records and misses its marker never ends the transaction. As
-// the leader it would hold back read_committed consumers, or take the producer's next marker for the
-// missing one and so expose aborted records. A coordinator that loads the log is in the same position.
-// Every replica keeps the markers, because any of them may lead when the absent one returns.
+// A replica that has copied a key's value and misses its tombstone keeps the key. One that has copied a transaction's
+// records and misses its marker never ends the transaction. As the leader it would hold back read_committed consumers,
+// or take the producer's next marker for the missing one and so expose aborted records. A coordinator that loads the log
+// is in the same position. Every replica keeps them, because any of them may lead when the absent one returns.
+//
+// That protects a replica that had all records when it left the ISR. See mayMissTombstone for the others.
 type markerRetention struct {
 	mu      sync.Mutex
 	loaders int
@@ -36,7 +36,16 @@ type absence struct {
 	brokers  int64 // changes when one of them restarts; 0 if there are none
 }
 
-func absenceOf(l *leadership, img *metadata.Image) (a absence) {
+// absence returns the present one. Call it after loading the offset up to which the log is compacted: a replica that
+// leaves the ISR later has the records before that.
+func (r *localReplica) absence() (a absence) {
+	l, img := r.leadership.Load(), r.host.images.Current()
+	if l == nil {
+		return absence{fetching: true}
+	}
+	// Such a broker may have stale metadata, whose ISR says nothing.
+	status := r.host.vitals.Status()
+	a.fetching = len(l.replicas) > 1 && (status.Lost != "" || status.Sidelined != "")
 	for _, id := range l.replicas {
 		if l.inISR(id) {
 			continue
@@ -50,8 +59,9 @@ func absenceOf(l *leadership, img *metadata.Image) (a absence) {
 	return a
 }
 
-// keepBefore returns the offset before which markers must stay, given the log's current offsets.
-func (m *markerRetention) keepBefore(a absence, lastStable, highWatermark, end int64) int64 {
+// keep returns the offset before which markers must stay, given the log's current offsets, and whether tombstones must.
+// An outage spares no tombstone, because a new one may delete any old key.
+func (m *markerRetention) keep(a absence, lastStable, highWatermark, end int64) (markersBefore int64, tombstones bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch o := &m.outage; {
@@ -63,9 +73,9 @@ func (m *markerRetention) keepBefore(a absence, lastStable, highWatermark, end i
 		o.before = highWatermark
 	}
 	if a.fetching || m.loaders > 0 {
-		return allMarkers
+		return allMarkers, true
 	}
-	return m.outage.before
+	return m.outage.before, a.brokers != 0
 }
 
 func (m *markerRetention) addLoaders(n int) {
@@ -75,8 +85,8 @@ func (m *markerRetention) addLoaders(n int) {
 }
 
 // KeepMarkers guarantees, until release is called, that a caller of ReadLocal finds the marker of every
-// transaction whose batches it has read. A compaction that is already running removes only markers
-// whose batches were gone before it began.
+// transaction whose batches it has read, and the tombstone of every value. A compaction that is already running
+// removes only those whose records were gone before it began.
 func (p *Partition) KeepMarkers() (release func()) {
 	p.markers.addLoaders(1)
 	return func() { p.markers.addLoaders(-1) }

@@ -99,8 +99,9 @@ func TestMarkerRetention(t *testing.T) {
 		{"it ran again in between", absence{brokers: 6}, 95, 95, 95, allMarkers},
 		{"it is back in sync", absence{}, 99, 99, 99, 0},
 	} {
-		if got := r.keepBefore(step.absence, step.stable, step.mark, step.end); got != step.is {
-			t.Errorf("%s: markers stay before %d, want %d", step.name, got, step.is)
+		got, tombstones := r.keep(step.absence, step.stable, step.mark, step.end)
+		if got != step.is || tombstones != (step.absence != absence{}) {
+			t.Errorf("%s: markers stay before %d, want %d; tombstones stay: %t", step.name, got, step.is, tombstones)
 		}
 	}
 }
@@ -112,6 +113,8 @@ func TestLoaderKeepsMarkers(t *testing.T) {
 		release()
 		if after, ok := (logOwner{p.Partition}).CleanPolicy(); !ok || during.KeepMarkersBefore != allMarkers || after.KeepMarkersBefore != 0 {
 			t.Errorf("markers stay before %d while loading and before %d afterwards", during.KeepMarkersBefore, after.KeepMarkersBefore)
+		} else if !during.KeepTombstones || after.KeepTombstones {
+			t.Errorf("tombstones stay while loading: %t; afterwards: %t", during.KeepTombstones, after.KeepTombstones)
 		}
 	}, "cleanup.policy", "compact")
 }

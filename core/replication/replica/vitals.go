@@ -1,6 +1,10 @@
 package replica
 
-import "time"
+import (
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/vitals"
+)
 
 // Vitals judges this broker and its links. *vitals.Monitor implements it. No method blocks.
 type Vitals interface {
@@ -8,6 +12,8 @@ type Vitals interface {
 	Reaches(broker int32) bool
 	// Recovered reports whether a sidelined broker works again.
 	Recovered(broker int32) bool
+	// Status says whether this broker has lost the cluster, or is sidelined.
+	Status() vitals.Status
 	// Watch has a job judged by the age of its oldest unfinished step, until stop is called.
 	Watch(name string, age func() time.Duration) (stop func())
 }
@@ -21,4 +27,5 @@ type unwatched struct{}
 
 func (unwatched) Reaches(int32) bool                        { return true }
 func (unwatched) Recovered(int32) bool                      { return false }
+func (unwatched) Status() vitals.Status                     { return vitals.Status{} }
 func (unwatched) Watch(string, func() time.Duration) func() { return func() {} }

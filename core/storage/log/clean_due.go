@@ -26,6 +26,8 @@ type CleanPolicy struct {
 	DeleteRetention time.Duration
 	// KeepMarkersBefore is the offset before which markers stay longer, for readers that must not miss one.
 	KeepMarkersBefore int64
+	// KeepTombstones makes all tombstones stay longer, likewise.
+	KeepTombstones bool
 	// Urgent makes a compaction seal and include the active segment, because no append will end it on a full disk.
 	Urgent bool
 	// MapBytes bounds the memory for keys. Keys that do not fit are left for the next compaction.

@@ -48,6 +48,7 @@ func (c *cleaning) collect(ctx context.Context) error {
 		Live:              func(id int64) bool { _, ok := c.producers[id]; return ok },
 		ProducerExpiry:    c.cfg.ProducerExpiry,
 		KeepMarkersBefore: c.policy.KeepMarkersBefore,
+		KeepTombstones:    c.policy.KeepTombstones,
 		Aborted:           c.isAborted,
 		Erased:            c.erased.note,
 		Limits:            record.DefaultDecompressLimits(),

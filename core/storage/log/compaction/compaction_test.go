@@ -209,14 +209,16 @@ func TestPassLeavesOneRecordPerKey(t *testing.T) {
 		}
 		cfg.Reached = cfg.Now
 		p := NewPass(cfg)
-		if room, err := p.Collect(log); !room || err != nil {
+		if i > 0 { // the batch is in the clean part
+			p.Survey(log, false)
+		} else if room, err := p.Collect(log); !room || err != nil {
 			t.Fatalf("Collect = %v, %v; want true, nil", room, err)
 		}
 		var err error
 		if log, err = p.Filter(nil, log, false); err != nil {
 			t.Fatal(err)
 		}
-		if s := p.Stats(); s.RecordsKept != want || s.Keys != 10 || s.BytesKept != int64(len(log)) {
+		if s := p.Stats(); s.RecordsKept != want || i == 0 && s.Keys != 10 || s.BytesKept != int64(len(log)) {
 			t.Errorf("pass %d: %+v, want %d records", i, s, want)
 		}
 	}

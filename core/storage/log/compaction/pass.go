@@ -27,6 +27,8 @@ type Config struct {
 	ProducerExpiry time.Duration
 	// KeepMarkersBefore is the offset before which markers stay even after their delete horizon.
 	KeepMarkersBefore int64
+	// KeepTombstones makes all tombstones stay even after their delete horizon.
+	KeepTombstones bool
 	// Aborted reports whether b belongs to an aborted transaction, whose records are removed. It may
 	// be nil.
 	Aborted func(b record.Batch) bool
@@ -164,8 +166,14 @@ func (p *Pass) stays(b record.Batch, r record.Record) bool {
 	if r.Key == nil {
 		return false
 	}
-	if latest, ok := p.latest.Latest(r.Key); ok && latest > r.Offset {
+	latest, dirty := p.latest.Latest(r.Key)
+	if dirty && latest > r.Offset {
 		return false
+	}
+	// A tombstone can arrive from the leader with its horizon. It still outlives the pass that removes its key's values,
+	// because a reader that began during that pass may have one of them.
+	if dirty || p.cfg.KeepTombstones {
+		return true
 	}
 	horizon, set := b.DeleteHorizon()
 	expired := r.Value == nil && set && p.reached >= horizon && !p.partial

@@ -21,15 +21,18 @@ func single(offset int64, value []byte, transactional bool) record.Batch {
 	return batch
 }
 
-// runPass collects the first dirty batches and filters all. Every transaction counts as aborted.
-func runPass(t *testing.T, now time.Time, dirty int, batches ...record.Batch) (kept []byte) {
+// runPass takes the first clean batches as compacted, collects the next dirty ones, and filters all. Every transaction counts as aborted.
+func runPass(t *testing.T, now time.Time, clean, dirty int, batches ...record.Batch) (kept []byte) {
 	t.Helper()
 	p := NewPass(Config{
 		Now: now, Reached: now, DeleteRetention: retention, Limits: record.DefaultDecompressLimits(),
 		LastOfProducer: func(record.Batch) bool { return false },
 		Aborted:        func(record.Batch) bool { return true },
 	})
-	for _, b := range batches[:dirty] {
+	for _, b := range batches[:clean] {
+		p.Survey(b, false)
+	}
+	for _, b := range batches[clean : clean+dirty] {
 		if room, err := p.Collect(b); !room || err != nil {
 			t.Fatalf("Collect = %v, %v; want true, nil", room, err)
 		}
@@ -48,20 +51,20 @@ func runPass(t *testing.T, now time.Time, dirty int, batches ...record.Batch) (k
 
 func TestAbortedRecordDoesNotReplaceACommittedOne(t *testing.T) {
 	want := single(0, []byte("committed"), false)
-	if got := runPass(t, time.UnixMilli(1e12), 2, want, single(1, []byte("aborted"), true)); !bytes.Equal(got, want) {
+	if got := runPass(t, time.UnixMilli(1e12), 0, 2, want, single(1, []byte("aborted"), true)); !bytes.Equal(got, want) {
 		t.Errorf("kept %q, want %q", got, []byte(want))
 	}
 }
 
-func TestTombstoneIsRemovedOnlyWhenExpiredAndCollected(t *testing.T) {
+func TestTombstoneIsRemovedOnlyWhenExpiredAndAlone(t *testing.T) {
 	found := time.UnixMilli(1e12)
-	tombstone := runPass(t, found, 1, single(0, nil, false))
+	tombstone := runPass(t, found, 0, 1, single(0, nil, false))
 	for _, tt := range []struct {
-		age   time.Duration
-		dirty int
-		stays bool
-	}{{retention - time.Millisecond, 1, true}, {retention, 1, false}, {retention, 0, true}} {
-		if kept := runPass(t, found.Add(tt.age), tt.dirty, tombstone); (len(kept) > 0) != tt.stays {
+		age          time.Duration
+		clean, dirty int
+		stays        bool
+	}{{retention - time.Millisecond, 1, 0, true}, {retention, 1, 0, false}, {retention, 0, 1, true}, {retention, 0, 0, true}} {
+		if kept := runPass(t, found.Add(tt.age), tt.clean, tt.dirty, tombstone); (len(kept) > 0) != tt.stays {
 			t.Errorf("%+v: kept %d bytes", tt, len(kept))
 		}
 	}
