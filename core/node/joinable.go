@@ -51,7 +51,7 @@ func (n *Node) watchForJoiners(ctx context.Context, log *chain.Log) error {
 				continue
 			}
 			if n.unbound == nil {
-				n.log.Warn("the cluster has grown, but this node's file names no other node: list them in cluster/peers and restart, or it would found a second cluster after losing its disk", "other_node", b.ID)
+				n.log.Warn("the cluster has grown, but this node's file names no other node: list them in cluster/peers and restart, or after losing its disk it would run as a second cluster until the others reach it", "other_node", b.ID)
 			}
 			return n.unbound
 		}

@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	saysEmpty   = "set cluster/join: true to bring the node back with a new replica"
-	saysOldCopy = "is an old copy"
-	saysForeign = "another founding"
+	saysEmpty        = "set cluster/join: true to bring the node back with a new replica"
+	saysOldCopy      = "is an old copy"
+	saysForeign      = "another founding"
+	saysFoundedAgain = "has founded a second cluster"
 )
 
 func (c tally) stopEach(ctx context.Context, nodes ...*lab.Node) {
@@ -131,6 +132,7 @@ func TestDiskTwoFoundingsRefuseEachOther(t *testing.T) {
 	})
 }
 
+// The first node's file names no peers, so on an empty disk it founds a cluster again. The others stop it when they meet it.
 func TestDiskGrownFirstNodeFoundsAlone(t *testing.T) {
 	withTally(t, lab.Options{Nodes: 1, Joinable: true}, func(ctx context.Context, t *testing.T, c tally) {
 		first, joined := c.Node(1), grow(ctx, t, c.Cluster, 2, "voter")
@@ -141,10 +143,21 @@ func TestDiskGrownFirstNodeFoundsAlone(t *testing.T) {
 		must.NoError(t, os.RemoveAll(first.DataDir()))
 		must.NoError(t, lab.StartNodes(ctx, first))
 		must.NoError(t, lab.StartNodes(ctx, joined...))
-		c.awaitUnready(ctx, first, saysForeign)
-		c.awaitLog(ctx, joined[0], saysForeign)
-		must.NoError(t, first.Kill())
+		wantRefusal(ctx, t, first, saysFoundedAgain)
 		c.verify(ctx)
+
+		t.Log("it stays down without them, until a restore lets it continue by itself")
+		c.stopEach(ctx, joined...)
+		must.NoError(t, first.Start())
+		wantRefusal(ctx, t, first, saysFoundedAgain)
+		offline(ctx, t, []*lab.Node{first}, 0, "Restored", "snapshot", "restore")
+		must.NoError(t, lab.StartNodes(ctx, first))
+		c.stopEach(ctx, first)
+
+		t.Log("on an empty directory, it joins them")
+		must.NoError(t, os.RemoveAll(first.DataDir()), first.Rejoin(joined...))
+		must.NoError(t, c.Start(ctx))
+		c.wantRejoined(ctx, first, 1)
 	})
 }
 
@@ -241,7 +254,7 @@ func TestDiskObserversRefuseMetadataThatWentBack(t *testing.T) {
 		must.NoError(t, os.RemoveAll(voter.DataDir()))
 		must.NoError(t, lab.StartNodes(ctx, voter))
 		must.NoError(t, observers[0].Start())
-		c.awaitUnready(ctx, observers[0], saysForeign)
+		wantRefusal(ctx, t, voter, saysFoundedAgain)
 
 		endNodes(ctx, t, c.Cluster)
 		mount()

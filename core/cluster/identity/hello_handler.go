@@ -134,10 +134,21 @@ func (h *helloHandler) applyForeignHello(self, peer hello) {
 		return
 	case mayFollow(peer, self):
 		return
+	case hasFoundedAgain(self, peer):
+		reason := fmt.Sprintf("this node has founded a second cluster on an empty data directory: node %d of the first one knows it with another directory. Mount that directory. If it is lost, move this one aside, list the nodes in cluster/peers, and start with cluster/join: true. To continue with this directory instead, stop the other nodes permanently, and run quorate consensus snapshot restore here", peer.Node)
+		h.file.update(func(s *state) { s.Stranded = reason })
 	case idle && h.inMinority.Load() && couldMerge(self, peer): // only a minority stops, or both sides would keep stopping for each other
 		h.halt(errForeignReplica)
 	}
 	h.foreigners.add(self, peer)
+}
+
+// hasFoundedAgain reports whether self is the first node of peer's cluster, which has lost its disk and has founded a cluster by
+// itself. That happens if its file still names no peers.
+func hasFoundedAgain(self, peer hello) bool {
+	alone := self.founded() && len(self.Members) == 1 && self.Members.onlyVoter(self.Replica)
+	knownByAnotherDir := peer.Seen.Node == self.Node && peer.Seen.Replica != 0 && peer.Seen.Directory != self.Directory
+	return alone && self.Cluster == peer.Cluster && knownByAnotherDir
 }
 
 // mayFollow reports whether self is an observer, and peer's cluster has been recovered or restored.
@@ -172,7 +183,7 @@ func (h *helloHandler) handleAnswer(sent, peer hello) peerState {
 
 func (h *helloHandler) halt(reason error) { h.halted.CompareAndSwap(nil, &reason) }
 
-// stranded returns a refusal if the cluster has continued without metadata that this node has.
+// stranded returns a refusal if this node has metadata that its cluster lacks.
 func (h *helloHandler) stranded() error {
 	if reason := h.file.get().Stranded; reason != "" {
 		return refusal("%s", reason)

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -65,6 +66,32 @@ func TestRetiredDirectoryTakesBackItsID(t *testing.T) {
 		h.applyHello(peer)
 		if s := h.file.get(); s.Directory != tt.want || !strings.Contains(s.Retired, tt.reason) || s.FounderDirs == nil {
 			t.Errorf("%s: got %+v, want directory %s, the reason %q and the founders", name, s, tt.want, tt.reason)
+		}
+	}
+}
+
+func TestFirstNodeThatFoundedAgainIsStranded(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(self, peer *hello)
+		want   bool
+	}{
+		"a lost disk":                    {func(_, _ *hello) {}, true},
+		"an observer knows of it":        {func(_, peer *hello) { peer.Observer = true }, true},
+		"the peer has never met it":      {func(_, peer *hello) { peer.Seen = dirState{} }, false},
+		"the peer looks for another one": {func(_, peer *hello) { peer.Seen.Node = 3 }, false},
+		"another cluster":                {func(_, peer *hello) { peer.Cluster = "other" }, false},
+		"it was recovered":               {func(self, _ *hello) { self.Incarnation = "0a1b" }, false},
+		"it has other members":           {func(self, _ *hello) { self.Members = threeVoters }, false},
+	} {
+		self, peer := helloOf(1), helloOf(2)
+		self.origin, self.Members = origin{"f-2", "f-2"}, threeVoters[:1]
+		peer.Seen = dirState{Node: 1, Directory: uuid.UUID{9}, Replica: 1}
+		tt.change(&self, &peer)
+		h := handlerOf(self)
+		h.foreigners.log, h.foreigners.heard = h.log, map[int32]time.Time{}
+		h.applyHello(peer)
+		if err := h.stranded(); (err != nil) != tt.want {
+			t.Errorf("%s: got %v, want a refusal: %t", name, err, tt.want)
 		}
 	}
 }
