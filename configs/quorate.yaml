@@ -6,6 +6,7 @@ node:
   id: 1 # Unique in the cluster and never reused. The data directory is tied to it.
   rack: "" # Rack or zone of this node. Replicas of a partition are spread over racks.
   data_dir: data # Directory for all data; relative to the working directory.
+  allow_unsynced: false # Allows a file system that cannot sync directories, on which a power cut can lose acknowledged records.
 
 # Where Kafka clients connect.
 listeners:

@@ -109,14 +109,15 @@ func TestHangupReloadsCertificates(t *testing.T) {
 }
 
 // Like VirtualBox's shared folders, /proc fails the fsync of a directory with EINVAL.
-func TestStartWarnsOfUnsyncedDirectories(t *testing.T) {
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
-	defer stop()
-	n := nodeFromFile(t, "kafka: {wal.dir: /proc/self}\n", Options{InProcess: solo.New()})
-	var log strings.Builder
-	n.log = slog.New(slog.NewTextHandler(&log, nil))
-	err := n.Run(ctx) // fails after the warning, because no file can be created there
-	if got := log.String(); strings.Count(got, "cannot sync directories") != 1 {
-		t.Errorf("got log %q and error %v, want one warning", got, err)
+func TestStartRefusesUnsyncedDirectories(t *testing.T) {
+	for _, allowed := range []bool{false, true} {
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		n := nodeFromFile(t, "kafka: {wal.dir: /proc/self}\n", Options{InProcess: solo.New()})
+		n.cfg.Node.AllowUnsynced = allowed
+		err := n.Run(ctx) // if allowed, it fails later, because no file can be created there
+		if refused := err != nil && strings.Contains(err.Error(), "node/allow_unsynced: true"); refused == allowed {
+			t.Errorf("with allow_unsynced %t: got %v", allowed, err)
+		}
 	}
 }

@@ -32,6 +32,8 @@ type Node struct {
 	ID      int32  `koanf:"id"       kind:"int" min:"1" max:"2147483647" doc:"Unique in the cluster and never reused. The data directory is tied to it."`
 	Rack    string `koanf:"rack"     kind:"text" doc:"Rack or zone of this node. Replicas of a partition are spread over racks."`
 	DataDir string `koanf:"data_dir" kind:"path" doc:"Directory for all data; relative to the working directory."`
+
+	AllowUnsynced bool `koanf:"allow_unsynced" kind:"bool" doc:"Allows a file system that cannot sync directories, on which a power cut can lose acknowledged records."`
 }
 
 // Listener is a socket for Kafka clients.

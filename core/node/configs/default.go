@@ -43,6 +43,7 @@ func Dev() Config {
 
 // forDevelopment adapts defaults to a development node, whose first group or transaction should not have to wait.
 func forDevelopment(c Config) Config {
+	c.Node.AllowUnsynced = true // the working directory may be a virtual machine's shared folder
 	maps.Copy(c.Kafka, Kafka{
 		"group.initial.rebalance.delay.ms": "0",
 		// The first request waits while the logs of these partitions are created.

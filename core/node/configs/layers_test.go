@@ -13,7 +13,8 @@ func TestDotBetweenThousands(t *testing.T) {
 	}{
 		{setting: "log.retention.ms: 600.000", says: "write 600000", refused: true},
 		{setting: "log.retention.bytes: 500.000", says: "write 500000", refused: true},
-		{setting: "log.retention.hours: 1.000", says: "write 1000"},
+		{setting: "log.retention.hours: 1.000", says: "write 1000", refused: true},
+		{setting: "max.connections: 5.000", says: "write 5000"},
 		{setting: "log.retention.hours: 168.0"},
 		{setting: "log.cleaner.min.cleanable.ratio: 1.000"},
 	} {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -217,14 +216,14 @@ func bare(err error) error {
 	return err
 }
 
-// WarnUnsynced warns of directories on file systems that cannot sync directories. Empty
-// names are ignored.
-func WarnUnsynced(log *slog.Logger, dirs ...string) {
+// CheckSyncs refuses a directory on a file system that cannot sync directories. Empty names are ignored.
+func CheckSyncs(dirs ...string) error {
 	for _, dir := range dirs {
 		if dir != "" && !sdkdir.CanSync(dir) {
-			log.Warn("the file system cannot sync directories: new and renamed files may be lost in a power cut, and acknowledged records with them", "dir", dir)
+			return fmt.Errorf("the file system of %s cannot sync directories, so a power cut could lose acknowledged records; use a local disk, or accept that with node/allow_unsynced: true", dir)
 		}
 	}
+	return nil
 }
 
 // IgnoresCase reports whether names that differ only in case are the same file here, as they are by

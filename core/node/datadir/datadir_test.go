@@ -3,7 +3,6 @@ package datadir_test
 import (
 	"errors"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -177,14 +176,5 @@ func TestDataDirRecordsItsOwnerOnce(t *testing.T) {
 	start(datadir.ReplicaNew)
 	if r, err := datadir.ReplicaOf(dir, id); err != nil || r.State != datadir.ReplicaNew {
 		t.Errorf("got %+v, %v, want the new state", r, err)
-	}
-}
-
-// A file system without directory syncs can hold a data directory, and the limitation is logged once.
-func TestWarnUnsynced(t *testing.T) {
-	var log strings.Builder
-	datadir.WarnUnsynced(slog.New(slog.NewTextHandler(&log, nil)), t.TempDir(), "", "/proc/self")
-	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "cannot sync directories") || !strings.Contains(got, "dir=/proc/self") {
-		t.Errorf("got %q, want one warning about /proc/self", got)
 	}
 }
