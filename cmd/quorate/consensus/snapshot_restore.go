@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -8,7 +9,10 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/output"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/core/node/offline"
+	"github.com/quorate/quorate/core/storage/mount"
 )
 
 // dryRunWait is how long a dry run waits for the other nodes by default.
@@ -19,6 +23,7 @@ func newSnapshotRestore() *cobra.Command {
 	var f offline.Restore
 	var out output.Flag
 	var history int32
+	var allowUnmounted bool
 	cmd := &cobra.Command{
 		Use:   "restore --config FILE [--file BACKUP]",
 		Short: "Give a stopped cluster a new metadata log, from a file or from the nodes' own copies",
@@ -37,6 +42,9 @@ file: what was deleted since comes back, and what was added since goes.
 Records are not rolled back. The nodes compare their disks, and each partition is led by a
 replica that has all its records. Brokers, replica assignments and the feature level stay as
 they are.
+
+The restore refuses settings with which the nodes would delete or compact records that they
+keep now, such as a shorter retention. --keep protects a topic, and --accept-expiry goes ahead.
 
 If the nodes have two histories, the restore keeps the one that most nodes had, or that the
 cluster has continued, and sets the other aside. If it cannot tell, it asks for --history.
@@ -58,6 +66,8 @@ node knows.`,
 	cmd.Flags().StringVarP(&f.File, "file", "f", "", "the `backup`, written by snapshot save or export; - for standard input (default: the newest metadata on the nodes)")
 	cmd.Flags().BoolVar(&f.DryRun, "dry-run", false, "only show what would change")
 	cmd.Flags().StringSliceVar(&f.Keep, "keep", nil, "`topics`, by name or id, to keep as they are, or to bring back if they were set aside")
+	cmd.Flags().BoolVar(&f.AcceptExpiry, "accept-expiry", false, "restore even settings that then delete or compact records")
+	cmd.Flags().BoolVar(&allowUnmounted, "allow-unmounted", false, "take an empty data directory as lost, although its disk is only not mounted")
 	cmd.Flags().Int32SliceVar(&f.Without, "without", nil, "`ids` of nodes that are permanently lost, and do not take part")
 	cmd.Flags().Int32Var(&history, "history", 0, "`id` of the node whose history to keep, if the nodes have two")
 	cmd.Flags().BoolVar(&f.UnsafeTruncate, "unsafe-truncate", false, "continue if the commit log is lost or damaged; records that only it had are lost")
@@ -72,6 +82,9 @@ node knows.`,
 		if slices.Contains(f.Without, cfg.Node.ID) {
 			return cli.Usagef("--without names node %d, which is this node", cfg.Node.ID)
 		}
+		if err := node.CheckMounts(cfg, mount.System()); err != nil && !allowUnmounted {
+			return cli.Exit(consensus.ExitConfig, err)
+		}
 		if cmd.Flags().Changed("history") {
 			f.History = &history
 		}
@@ -80,10 +93,10 @@ node knows.`,
 			f.Timeout = dryRunWait
 		}
 		report, err := f.Run(cmd.Context(), cfg)
-		if err != nil {
-			return withExitCode(err)
+		if report != nil {
+			err = errors.Join(out.Show(cmd.OutOrStdout(), report, restoreText(*report).print), err)
 		}
-		return out.Show(cmd.OutOrStdout(), report, restoreText(*report).print)
+		return withExitCode(err)
 	}
 	return cmd
 }

@@ -33,10 +33,12 @@ type Restore struct {
 	Without        []int32  // nodes that are permanently lost
 	History        *int32   // the node whose history is kept if there are two; nil leaves the choice to the restore
 	DryRun         bool
+	AcceptExpiry   bool // restore even settings that delete records
 	UnsafeTruncate bool // continue if the commit log is lost or damaged
 }
 
-// Run restores the node together with the others, or makes a dry run.
+// Run restores the node together with the others, or makes a dry run. If that shows that the restore would
+// be refused for its settings, Run returns both the report and the refusal.
 func (f *Restore) Run(ctx context.Context, cfg configs.Config) (*RestoreReport, error) {
 	r, err := f.open(ctx, cfg)
 	if err != nil {
@@ -46,6 +48,9 @@ func (f *Restore) Run(ctx context.Context, cfg configs.Config) (*RestoreReport, 
 	report, err := r.run(ctx)
 	if err != nil {
 		return nil, r.explain(err)
+	}
+	if err := f.checkExpiry(report); err != nil { // only a dry run gets this far
+		return report, refused(err)
 	}
 	return report, nil
 }
@@ -91,7 +96,8 @@ func (r *restoration) explain(err error) error {
 
 // everyNodeFinds reports whether all nodes arrive at an error by themselves, so that none has to be told.
 func everyNodeFinds(err error) bool {
-	return errors.Is(err, restoreplan.ErrDisagree) || errors.Is(err, restoreplan.ErrNeedsFile) || errors.Is(err, restoreplan.ErrTwoHistories)
+	return errors.Is(err, restoreplan.ErrDisagree) || errors.Is(err, restoreplan.ErrNeedsFile) || errors.Is(err, restoreplan.ErrTwoHistories) ||
+		errors.Is(err, restoreplan.ErrWouldDelete)
 }
 
 // unknownNodesWait is how long a restore waits for nodes that neither the file nor the config names, if
@@ -191,7 +197,7 @@ func (r *restoration) options() string {
 	if r.History != nil {
 		history = fmt.Sprint(*r.History)
 	}
-	return fmt.Sprintf("%x %q %v %s", r.sum, r.Keep, r.Without, history)
+	return fmt.Sprintf("%x %q %v %s %t", r.sum, r.Keep, r.Without, history, r.AcceptExpiry)
 }
 
 func (r *restoration) meet() (*restoreplan.Meeting, error) {
@@ -243,6 +249,9 @@ func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting
 	report := r.newReport(plan)
 	if r.DryRun {
 		return report, nil
+	}
+	if err := r.checkExpiry(report); err != nil {
+		return nil, err
 	}
 	return report, r.apply(ctx, meeting, plan, report)
 }
@@ -366,6 +375,9 @@ func (r *restoration) survey() (restoreplan.Survey, error) {
 		return s, err
 	}
 	s.Copies, err = node.PartitionHistories(r.cfg, r.Log, r.images()...)
+	if err == nil {
+		err = r.surveyRetention(&s)
+	}
 	return s, err
 }
 

@@ -20,6 +20,8 @@ type Report struct {
 	// Compared is false if no metadata log or copy could be read. Changes then lists everything in the file.
 	Compared bool     `json:"compared"`
 	Changes  []Change `json:"changes"`
+	// Expiries lists the restored settings that would delete records, by topic.
+	Expiries []Expiry `json:"expiries"`
 	// Source describes the present metadata, which takes the place of a file if none was given. It is nil unless Compared.
 	Source *Source `json:"present_metadata,omitempty"`
 	// Others lists the histories of the metadata that are set aside.
@@ -102,7 +104,7 @@ func (p *Plan) Report(node int32) Report {
 		Absent: list(slices.DeleteFunc(slices.Sorted(maps.Keys(p.brokers)), p.takesPart)), Compared: p.Present != nil,
 		Changes: changes(p.present(), p.Image), Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
 		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
-		OnBackend: list(notes.onBackend), Others: p.otherHistories(), Diverged: list(p.diverged),
+		Expiries: list(p.expiries), OnBackend: list(notes.onBackend), Others: p.otherHistories(), Diverged: list(p.diverged),
 		Source: p.Source(), Backend: p.Backend, FormerBackend: p.former, Configured: p.Configured, LeftBehind: list(p.topicsLeftBehind()),
 	}
 	for _, s := range p.in.Surveys {

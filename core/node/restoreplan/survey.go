@@ -18,6 +18,10 @@ type Survey struct {
 	ReplicaAddress string
 	Clock          time.Time
 	Copies         []logdir.Copy
+	// Oldest has, by the directory of a copy, the timestamp from which retention ages its oldest segment.
+	Oldest map[string]int64 `json:",omitempty"`
+	// Defaults holds the result of [RetentionDefaults] for the node's config file.
+	Defaults metadata.Static
 
 	// Metadata is a snapshot of the node's metadata log or, if that cannot be read, of its copy. Copied is then when the
 	// copy was written. Log is the snapshot's position, or nil if the node has neither.

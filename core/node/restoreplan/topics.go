@@ -16,10 +16,11 @@ type topic struct {
 	id         metadata.UUID
 	partitions int
 	config     map[string]string
+	kept       bool // it is not rolled back
 }
 
 func topicOf(img *metadata.Image, t *metadata.Topic) topic {
-	return topic{t.Name, t.ID, len(t.Partitions), img.Config(metadata.ConfigResource{Type: metadata.TopicResource, Name: t.Name})}
+	return topic{name: t.Name, id: t.ID, partitions: len(t.Partitions), config: img.Config(metadata.ConfigResource{Type: metadata.TopicResource, Name: t.Name})}
 }
 
 // topics returns the file's topics and the kept ones, sorted by name.
@@ -98,6 +99,7 @@ func (p *Plan) kept(name string, id metadata.UUID) topic {
 	if t.partitions == 0 {
 		t.partitions = 1
 	}
+	t.kept = true
 	return t
 }
 
