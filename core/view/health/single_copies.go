@@ -3,13 +3,15 @@ package health
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
 )
 
 // copiesRule only warns: a topic with one replica works until its broker or its disk fails.
 const copiesRule = "single-copies"
+
+// usualReplicas is the most replicas that a cluster gives to a topic by default.
+const usualReplicas = 3
 
 // singleCopies reports the topics that have a partition with one replica, although the cluster has room for more.
 func singleCopies(f Facts) (problems []string) {
@@ -37,5 +39,5 @@ func singleCopies(f Facts) (problems []string) {
 // roomForReplicas returns how many replicas a topic would get by default.
 func roomForReplicas(f Facts) int {
 	open, _ := openBrokers(f)
-	return min(len(open), metadata.UsualReplicas)
+	return min(len(open), usualReplicas)
 }
