@@ -15,9 +15,9 @@ import (
 // its logs, and may be unfenced, before the others have sent a heartbeat. Each tagged field holds microseconds since 1970,
 // as eight big-endian bytes.
 const (
-	clockTag    = 10070 // of a request
-	earliestTag = 10071 // of a response
-	latestTag   = 10072
+	clockTag    = 10080 // of a request
+	earliestTag = 10081 // of a response
+	latestTag   = 10082
 )
 
 func setTime(tags *kmsg.Tags, tag uint32, at time.Time) {
