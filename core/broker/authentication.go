@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"time"
+
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -11,7 +13,8 @@ import (
 // buildAuthentication connects the client listeners to the users in the metadata image.
 func (b *Broker) buildAuthentication() server.Authentication {
 	a := b.cfg.Server.Authentication
-	a.Authenticator = auth.New(b.credential, b.cfg.Tokens)
+	a.Authenticator = auth.New(b.credential, b.cfg.Tokens.Expecting(b.claims))
+	a.Certificates, a.MaxSession = b.mappingRules(), b.duration("connections.max.reauth.ms", time.Millisecond)
 	return a
 }
 
@@ -41,7 +44,7 @@ func (b *Broker) kafkaListeners() []admin.KafkaListener {
 
 // mayAdminister implements admin.Users.Allowed.
 func (b *Broker) mayAdminister(principal, host string, alter bool) bool {
-	return mayAdminister(b.cfg.API.Authorization, b.caughtUp.Load(), b.images.Current().ACLs(), acl.Client{Principal: principal, Host: host}, alter)
+	return mayAdminister(*b.policy(), b.caughtUp.Load(), b.images.Current().ACLs(), acl.Client{Principal: principal, Host: host}, alter)
 }
 
 // mayAdminister distrusts the ACLs of a node that has not caught up. They may be missing, or come

@@ -88,6 +88,7 @@ type Broker struct {
 
 	roster     *membership.Roster
 	images     *metadata.Loader
+	policies   *metadata.Policies
 	pool       *interbroker.Pool
 	witness    *majority.Witness
 	guarded    majority.Log // the metadata log, beneath an observer's client
@@ -169,6 +170,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	client := b.consensus.Client
 	b.roster = membership.NewRoster(client, log)
 	b.images = metadata.NewLoader(client, consensus.Metadata, cfg.loader(), log)
+	b.followClusterSettings(&cfg)
 	b.buildVitals()
 	cfg.Controller.Oversight, cfg.Controller.AnnounceHandovers = b.oversight(), b.announceHandovers
 	cfg.Controller.Members = b.memberBrokers

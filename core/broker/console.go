@@ -38,10 +38,10 @@ func (b *Broker) attachConsole() {
 		Gate:   b.cfg.Admin.Gate(b.kafkaListeners(), b.credential),
 		Client: b.delegates.Client,
 		Allowed: func(who acl.Client, op acl.Operation, on acl.Resource) bool {
-			return b.cfg.API.Authorization.Decide(b.images.Current().ACLs(), who, op, on).Allowed
+			return b.policy().Decide(b.images.Current().ACLs(), who, op, on).Allowed
 		},
 		AllowedSome: func(who acl.Client, op acl.Operation, on acl.ResourceType) bool {
-			return b.cfg.API.Authorization.AllowsSome(b.images.Current().ACLs(), who, op, on)
+			return b.policy().AllowsSome(b.images.Current().ACLs(), who, op, on)
 		},
 	}
 	b.cfg.Admin.SetConsole(admin.LazyConsole(func() admin.Console { return console.New(cfg, b.consoleSources(), b.log) }))
@@ -71,7 +71,7 @@ func (b *Broker) buildHistory() {
 // mayDescribe applies the ACLs. It allows nothing to a caller without a principal, even if ACLs are off, nor on a node
 // that has not caught up with them.
 func (b *Broker) mayDescribe(who delegate.Identity, r acl.Resource) bool {
-	policy := &b.cfg.API.Authorization
+	policy := b.policy()
 	if who.Principal == "" || policy.Enabled && !b.caughtUp.Load() {
 		return false
 	}

@@ -29,7 +29,7 @@ func (b *Broker) buildMirrors() {
 			Controller: controller.Reporter{Client: b.decisions, Peers: b.pool},
 		},
 		Static: b.cfg.Static, Peers: b.pool, Ready: b.replicas.Ready(), ControllerID: b.roster.Leader,
-		ActiveTerm: b.controller.ActiveTerm, Authorization: b.cfg.API.Authorization,
+		ActiveTerm:  b.controller.ActiveTerm,
 		Coordinator: coordinator, CopyOffsets: b.groups.CopyOffsets,
 	}, b.calls, b.log, b.registry)
 	interbroker.Handle(b.calls, controller.MirrorCall, b.controller.ChangeMirror)

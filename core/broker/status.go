@@ -50,7 +50,7 @@ func (b *Broker) topicsView() status.Topics {
 func (b *Broker) namedMetrics() status.NamedMetrics {
 	return status.NamedMetrics{
 		MaxTopics: b.cfg.Metrics.MaxTopics, ShowAllNames: b.cfg.Metrics.ShowAllNames,
-		Policy: b.cfg.API.Authorization, MayDescribe: b.mayDescribe,
+		Policy: b.policy, MayDescribe: b.mayDescribe,
 		Image: b.images.Current, CaughtUp: b.caughtUp.Load, Replicas: b.replicas, History: b.history, BlockedLetters: b.shares.BlockedLetters,
 	}
 }

@@ -104,7 +104,7 @@ func cappedDuration(n int64, unit time.Duration) time.Duration {
 	return time.Duration(min(n, int64(maxDuration/unit))) * unit
 }
 
-// applyKafka copies Kafka's settings to the components that use them.
+// applyKafka copies Kafka's settings to the components that use them. The broker takes the cluster settings from the metadata.
 func applyKafka(c *broker.Config, k metadata.BrokerConfig) {
 	number := func(name string) int { return int(k.Int64(name)) }
 	millis := func(name string) time.Duration { return cappedDuration(k.Int64(name), time.Millisecond) }
@@ -136,11 +136,10 @@ func applyKafka(c *broker.Config, k metadata.BrokerConfig) {
 	c.Replica.PageCache.Enabled, c.Replica.PageCache.BurstBytes = k.Bool("log.page.cache.management.enable"), k.Int64("log.burst.cache.bytes")
 	c.Replica.Commit.SyncInterval, c.Replica.Commit.SyncIntervalBytes = millis("wal.sync.interval.ms"), k.Int64("wal.sync.interval.bytes")
 	c.Replica.RetentionInterval = millis("log.retention.check.interval.ms")
-	c.Replica.Log.ProducerExpiry = millis("producer.id.expiration.ms")
 
 	tiers := &c.Replica.Tiering
 	tiers.Interval, tiers.UploadAge = millis("remote.log.manager.task.interval.ms"), millis("remote.log.upload.interval.ms")
-	tiers.DeleteDelay, tiers.Uploaders = millis("remote.log.delete.delay.ms"), number("remote.log.manager.copier.thread.pool.size")
+	tiers.Uploaders = number("remote.log.manager.copier.thread.pool.size")
 	tiers.Readers, tiers.CacheBytes = number("remote.log.reader.threads"), k.Int64("remote.log.reader.cache.bytes")
 
 	c.Group.InitialRebalanceDelay = millis("group.initial.rebalance.delay.ms")
@@ -158,19 +157,16 @@ func applyKafka(c *broker.Config, k metadata.BrokerConfig) {
 	if offered, _ := k.Value("group.consumer.assignors"); offered != "" {
 		c.Group.Assignors = settings.Split(offered)
 	}
-	c.Group.OffsetsRetention = cappedDuration(k.Int64("offsets.retention.minutes"), time.Minute)
 	c.Group.OffsetsRetentionCheckInterval = millis("offsets.retention.check.interval.ms")
 	c.Group.MaxOffsetMetadataBytes = number("offset.metadata.max.bytes")
 
 	c.Txn.MaxTimeout = millis("transaction.max.timeout.ms")
-	c.Txn.IDExpiration = millis("transactional.id.expiration.ms")
 	c.Txn.SweepInterval = millis("transaction.forgotten.check.interval.ms")
 	c.API.Transactions = api.InternalTopic{
 		Partitions:   int32(k.Int64("transaction.state.log.num.partitions")),
 		SegmentBytes: number("transaction.state.log.segment.bytes"),
 	}
 
-	c.API.AutoCreateTopics = k.Bool("auto.create.topics.enable")
 	c.API.OffsetsPartitions = int32(k.Int64("offsets.topic.num.partitions"))
 	c.API.MaxFetchBytes = number("fetch.max.bytes")
 	c.API.FetchSessionSlots = number("max.incremental.fetch.session.cache.slots")

@@ -44,7 +44,7 @@ func startSecured(t *testing.T, changes ...func(*broker.Config)) *securedBroker 
 	fake := consensustest.NewFake()
 	fake.Elect(1)
 	cfg := testConfig(t, int32(fake.ID()))
-	cfg.API.Authorization = acl.Policy{Enabled: true, SuperUsers: []string{"User:ANONYMOUS"}}
+	enforceACLs(&cfg, "User:ANONYMOUS")
 	cfg.Group.ConsumerHeartbeatInterval = 50 * time.Millisecond
 	cfg.Listeners = append(cfg.Listeners, broker.Listener{Name: "users", Bind: "127.0.0.1:0", Host: "127.0.0.1", SASL: []string{"SCRAM-SHA-256"}})
 	for _, change := range changes {

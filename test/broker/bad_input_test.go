@@ -80,7 +80,7 @@ func corrupted(records []byte) []byte {
 }
 
 func TestProduceRefused(t *testing.T) {
-	b := startBroker(t, func(c *broker.Config) { c.API.AutoCreateTopics = false })
+	b := startBroker(t, func(c *broker.Config) { c.Static["auto.create.topics.enable"] = "false" })
 	ctx := within(t, 30*time.Second)
 	client := b.client(t)
 	_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, map[string]*string{"max.message.bytes": new("1000")}, "small")

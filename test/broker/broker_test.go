@@ -15,6 +15,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -43,9 +45,14 @@ func testConfig(t *testing.T, id int32) broker.Config {
 	cfg := broker.DefaultConfig()
 	cfg.BrokerID, cfg.ClusterID, cfg.DataDir = id, "test", t.TempDir()
 	cfg.Listeners = []broker.Listener{{Name: "clients", Bind: "127.0.0.1:0", Host: "127.0.0.1"}}
+	cfg.Static = metadata.Static{}
 	cfg.Group.InitialRebalanceDelay = 0
 	cfg.API.OffsetsPartitions, cfg.API.Transactions.Partitions = 2, 2
 	return cfg
+}
+
+func enforceACLs(cfg *broker.Config, superUser string) {
+	cfg.Static[settings.Authorizer], cfg.Static[settings.SuperUsers] = "true", superUser
 }
 
 // runBroker runs a broker until the test ends and returns its client address.
@@ -148,7 +155,7 @@ func TestProduceAndConsume(t *testing.T) {
 func TestAutoCreateTopics(t *testing.T) {
 	for _, enabled := range []bool{true, false} {
 		t.Run(fmt.Sprint(enabled), func(t *testing.T) {
-			b := startBroker(t, func(c *broker.Config) { c.API.AutoCreateTopics = enabled })
+			b := startBroker(t, func(c *broker.Config) { c.Static["auto.create.topics.enable"] = fmt.Sprint(enabled) })
 			ctx := within(t, 10*time.Second)
 			client := b.client(t, kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(3))
 			err := client.ProduceSync(ctx, &kgo.Record{Topic: "made-up", Value: []byte("x")}).FirstErr()

@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/test/must"
 )
 
 func TestProxyOpensNoRouteToAnonymousVisitors(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(c *broker.Config) { c.Listeners[0].SASL, c.API.Authorization = nil, acl.Policy{} })
+	w := startWebsite(t, func(c *broker.Config) { c.Listeners[0].SASL, c.Static[settings.Authorizer] = nil, "false" })
 	for _, mark := range [][]string{{"X-Forwarded-For", "192.0.2.7"}, {"Host", "192.0.2.1:8080"}} {
 		for _, request := range everyRoute(t, "") {
 			w.want(http.StatusUnauthorized, "admin/forwarded_is_local: true", request, url.Values{"confirm": {"x"}}, mark...)

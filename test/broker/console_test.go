@@ -18,7 +18,7 @@ import (
 
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/broker"
-	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/console"
 	"github.com/quorate/quorate/test/must"
@@ -46,7 +46,7 @@ func startWebsite(t *testing.T, change func(*broker.Config)) *website {
 
 	cfg := testConfig(t, 1)
 	cfg.Admin, cfg.Listeners[0].SASL = listener, []string{"SCRAM-SHA-256"}
-	cfg.API.Authorization = acl.Policy{Enabled: true, SuperUsers: []string{root.Principal}}
+	enforceACLs(&cfg, root.Principal)
 	cfg.Server.Authentication.FailureDelay = time.Millisecond
 	change(&cfg)
 	log := consensustest.NewFakeCluster(1)
@@ -187,7 +187,7 @@ func TestConsoleSessionsEndWithThePassword(t *testing.T) {
 
 func TestConsoleWithoutLogin(t *testing.T) {
 	t.Parallel()
-	w := startWebsite(t, func(c *broker.Config) { c.Listeners[0].SASL, c.API.Authorization = nil, acl.Policy{} })
+	w := startWebsite(t, func(c *broker.Config) { c.Listeners[0].SASL, c.Static[settings.Authorizer] = nil, "false" })
 	w.want(http.StatusOK, "all up", "GET /", nil)
 	w.want(http.StatusOK, "ACLs are turned off", "GET /access/acls", nil)
 	w.want(http.StatusOK, "No quotas", "GET /access/quotas", nil)

@@ -55,7 +55,7 @@ func startPair(t *testing.T, change func(*broker.Config)) *pair {
 		cfg := testConfig(t, int32(i+1))
 		cfg.ClusterBind, cfg.ClusterAdvertise, cfg.Peers = peers[cfg.BrokerID], peers[cfg.BrokerID], peers
 		cfg.Listeners = []broker.Listener{{Name: name, Bind: "127.0.0.1:0", Host: "kafka.invalid", Port: 9092, SASL: []string{"SCRAM-SHA-256"}}}
-		cfg.API.Authorization = acl.Policy{Enabled: true, SuperUsers: []string{root.Principal}}
+		enforceACLs(&cfg, root.Principal)
 		cfg.LeaveTimeout = time.Millisecond
 		if i == 0 {
 			cfg.Interbroker.Dial = p.dial

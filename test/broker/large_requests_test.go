@@ -22,7 +22,7 @@ import (
 //test:omit race
 func TestLargeRequests(t *testing.T) {
 	slow.Test(t)
-	b := startBroker(t, func(c *broker.Config) { c.API.AutoCreateTopics = false })
+	b := startBroker(t, func(c *broker.Config) { c.Static["auto.create.topics.enable"] = "false" })
 	const n = 25_000
 	names := make([]string, n)
 	for i := range names {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/test/must"
 )
@@ -75,7 +76,7 @@ func TestPromotionNeedsTheACLs(t *testing.T) {
 }
 
 func TestCreatingATopicKeepsItClosed(t *testing.T) {
-	m := startMirrored(t, nil, func(c *broker.Config) { c.API.Authorization.AllowIfNoACL = true })
+	m := startMirrored(t, nil, func(c *broker.Config) { c.Static[settings.AllowIfNoACL] = "true" })
 	m.old.addACLs(t, rule(acl.Allow, acl.All, acl.Topic, "payroll"))
 	m.refresh()
 	m.write(t, "payroll")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/mirror/source"
 	"github.com/quorate/quorate/core/view/mirrors"
 	"github.com/quorate/quorate/test/must"
@@ -57,7 +58,7 @@ func withGroups(message any) {
 }
 
 func TestDenialThatCannotBeCopiedOpensNothing(t *testing.T) {
-	m := startMirrored(t, nil, rewriting(withGroups), func(c *broker.Config) { c.API.Authorization.AllowIfNoACL = true })
+	m := startMirrored(t, nil, rewriting(withGroups), func(c *broker.Config) { c.Static[settings.AllowIfNoACL] = "true" })
 	bob := m.as(t, "bob")
 	bobSees := func() string {
 		resp, err := (&kmsg.MetadataRequest{}).RequestWith(m.ctx, bob.SeedBrokers()[0])

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/core/broker"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/test/must"
 )
@@ -135,7 +136,7 @@ func TestScrapersSeeWhatTheyMayDescribe(t *testing.T) {
 	})
 	t.Run("the same without ACLs", func(t *testing.T) {
 		t.Parallel()
-		s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.API.Authorization = acl.Policy{} })
+		s := startScraped(t, func(c *broker.Config, _ *admin.Config) { c.Static[settings.Authorizer] = "false" })
 		s.expect(t, 1, "/metrics", nil, http.StatusOK, `!orders`)
 		s.expect(t, 1, "/metrics/cluster", nil, http.StatusOK, `kafka_brokers 2`, `!orders`, `!billing`, `quorate_cluster_hidden_topics 3`,
 			`quorate_cluster_scrape_complete 0`, unsurveyed)

@@ -88,7 +88,7 @@ func TestBrokerSettings(t *testing.T) {
 	all := describe(ctx, t, client, kmsg.ConfigResourceTypeBroker, "1")
 	for _, s := range settings.Brokers {
 		c, listed := all[s.Name]
-		if listed == s.Internal || listed && (c.Documentation == nil || c.ReadOnly == s.Dynamic || c.ConfigType != kmsg.ConfigType(s.Type)) {
+		if listed == s.Internal || listed && (c.Documentation == nil || c.ReadOnly == (s.Dynamic || settings.OfCluster(s.Name) != nil) || c.ConfigType != kmsg.ConfigType(s.Type)) {
 			t.Errorf("%s: %+v", s.Name, c)
 		}
 	}

@@ -3,6 +3,7 @@ package acl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/view/failure"
 )
 
@@ -67,28 +69,24 @@ exit code is 0 for either outcome; scripts read "allowed" from -o json.`,
 	return cmd
 }
 
-// readPolicy asks every broker, because each has the settings in its own config file.
+// readPolicy asks one broker, because these are cluster settings.
 func readPolicy(ctx context.Context, adm *kadm.Client) (acl.Policy, error) {
 	brokers, err := adm.ListBrokers(ctx)
 	if err != nil {
 		return acl.Policy{}, failure.Explain(err, "")
 	}
-	described, err := adm.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
+	if len(brokers) == 0 {
+		return acl.Policy{}, errors.New("no broker is running; see quorate cluster health")
+	}
+	described, err := adm.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
 	if err != nil {
 		return acl.Policy{}, failure.Explain(err, "")
 	}
-	var first acl.Policy
-	for i, broker := range described {
-		switch p := policyOf(broker.Configs); {
-		case broker.Err != nil:
-			return p, failure.Explain(broker.Err, broker.ErrMessage)
-		case i == 0:
-			first = p
-		case p.Enabled != first.Enabled || p.AllowIfNoACL != first.AllowIfNoACL || !slices.Equal(p.SuperUsers, first.SuperUsers):
-			return p, fmt.Errorf("brokers %s and %s differ in authorizer.enable, super.users or allow.everyone.if.no.acl.found: give every node the same values", described[0].Name, broker.Name)
-		}
+	broker, err := described.On(fmt.Sprint(brokers[0].NodeID), nil)
+	if err := cmp.Or(err, broker.Err); err != nil {
+		return acl.Policy{}, failure.Explain(err, broker.ErrMessage)
 	}
-	return first, nil
+	return policyOf(broker.Configs), nil
 }
 
 func policyOf(configs []kadm.Config) (p acl.Policy) {
@@ -99,10 +97,7 @@ func policyOf(configs []kadm.Config) (p acl.Policy) {
 		case "allow.everyone.if.no.acl.found":
 			p.AllowIfNoACL = c.MaybeValue() == "true"
 		case "super.users":
-			for user := range strings.SplitSeq(c.MaybeValue(), ";") {
-				p.SuperUsers = append(p.SuperUsers, strings.TrimSpace(user))
-			}
-			slices.Sort(p.SuperUsers)
+			p.SuperUsers = settings.SplitUsers(c.MaybeValue())
 		}
 	}
 	return p

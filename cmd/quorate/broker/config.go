@@ -28,7 +28,9 @@ func newConfig(conn *kafka.Connection) *cobra.Command {
 		Short: "Show and change the settings of running brokers",
 		Long: `Show and change the settings of running brokers. Changes take effect at once and survive
 restarts. A broker uses the first value that it finds: its own (--broker), the one for the
-cluster, the one in its config file, or the default.`,
+cluster, the one in its config file, or the default. Settings that delete data, or decide
+durability or access, have one value in the cluster: a config file or --broker only proposes
+one, which applies once all brokers propose it.`,
 	}, newConfigGet(conn), newConfigSet(conn), newConfigUnset(conn))
 }
 
@@ -150,7 +152,7 @@ func (f *configFlags) change(cmd *cobra.Command, conn *kafka.Connection, values 
 				return true
 			}
 			described, err := kafka.DescribeSettings(ctx, client.Broker(int(id)), c.Kind, brokerName(id))
-			return err == nil && c.ShownIn(described)
+			return err == nil && f.awaited(c).ShownIn(described)
 		}); err != nil {
 			return err
 		}
@@ -159,12 +161,22 @@ func (f *configFlags) change(cmd *cobra.Command, conn *kafka.Connection, values 
 			cli.Warnf(cmd, "the change was made, but cannot be shown: %s", failure.OneLine(err))
 		}
 		for _, r := range list {
+			if f.one && settings.OfCluster(r.Key) != nil && values[r.Key] != nil && r.Source != "broker" {
+				cli.Warnf(cmd, "%s has one value in the cluster, so this one applies once all brokers have it; to apply it now, leave out --broker", r.Key)
+			}
 			if !f.one && r.Source == "broker" {
 				cli.Warnf(cmd, "%s is also set with --broker %s, and that value applies there", r.Key, phrase.IDs(r.Brokers))
 			}
 		}
 		return f.print(cmd, list)
 	})
+}
+
+// awaited returns the part of a change that brokers will show. One broker's value for a cluster setting may have to wait.
+func (f *configFlags) awaited(c kafka.SettingsChange) kafka.SettingsChange {
+	c.Values = maps.Clone(c.Values)
+	maps.DeleteFunc(c.Values, func(key string, value *string) bool { return f.one && value != nil && settings.OfCluster(key) != nil })
+	return c
 }
 
 // changeBrokerSettings goes through the controller, so that the settings of a stopped broker can be changed too.

@@ -59,9 +59,10 @@ On a terminal, rules that pass are left out, unless you add --all.
   rack-loss              warning: with several racks, the metadata log and every replicated partition
                          would continue without any one of them
   single-copies          warning: no partition has only one replica while brokers have room for more
-  same-authorization     warning: all brokers enforce logins, ACLs and delete.topic.enable alike,
-                         and no listener bypasses the logins of another
-  same-retention         warning: all brokers have the same default retention and cleanup policy
+  same-authorization     warning: all brokers need a login or none does, and no listener bypasses
+                         the logins of another
+  settings-agreed        warning: the config files agree on all cluster settings; otherwise the
+                         value in effect, and what each node proposes
   clocks-agree           warning: the brokers' clocks agree within 10 seconds, and each knows the cluster's time
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas

@@ -67,6 +67,17 @@ func (rules Rules) Identify(cert *x509.Certificate) (Identity, error) {
 	return Identity{User: user}, nil
 }
 
+// A Mapping returns the rules that apply at present. The nil Mapping has none.
+type Mapping func() Rules
+
+// Identify is Rules.Identify.
+func (m Mapping) Identify(cert *x509.Certificate) (Identity, error) {
+	if m == nil {
+		return Rules(nil).Identify(cert)
+	}
+	return m().Identify(cert)
+}
+
 // user maps a subject to a user, and reports whether a rule applies.
 func (rules Rules) user(subject string) (string, bool) {
 	for _, r := range rules {

@@ -75,9 +75,10 @@ func TestKeysInLooseForms(t *testing.T) {
 	} {
 		var log strings.Builder
 		tokens, err := NewTokens(TokenConfig{
-			KeysURL: publish(t, tt.key, tt.changes), Audiences: []string{"kafka"}, UserClaim: "name", // reloaded for every token
+			KeysURL: publish(t, tt.key, tt.changes), // reloaded for every token
 		}, slog.New(slog.NewTextHandler(&log, nil)))
 		must.NoError(t, err)
+		tokens = tokens.Expecting(func() Claims { return Claims{Audiences: []string{"kafka"}, UserClaim: "name"} })
 		for range 2 {
 			_, err = tokens.check(t.Context(), mint(t, tt.key, nil))
 		}

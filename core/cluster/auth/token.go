@@ -12,11 +12,15 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 )
 
-// TokenConfig says which JSON web tokens are accepted. The fields are Kafka's settings under
+// TokenConfig says where the keys that sign JSON web tokens are. Its fields and those of Claims are Kafka's settings under
 // sasl.oauthbearer (KIP-768).
 type TokenConfig struct {
-	KeysURL   string        // jwks.endpoint.url
-	Refresh   time.Duration // jwks.endpoint.refresh.ms
+	KeysURL string        // jwks.endpoint.url
+	Refresh time.Duration // jwks.endpoint.refresh.ms
+}
+
+// Claims says which tokens with a valid signature are accepted.
+type Claims struct {
 	Issuer    string        // expected.issuer; if empty, any issuer is accepted
 	Audiences []string      // expected.audience; if empty, tokens must have no audience
 	UserClaim string        // sub.claim.name
@@ -25,18 +29,26 @@ type TokenConfig struct {
 
 // Tokens verifies JSON web tokens. It is safe for concurrent use.
 type Tokens struct {
-	cfg  TokenConfig
-	keys *keyCache
+	expected func() Claims
+	keys     *keyCache
 }
 
-// NewTokens returns a verifier. It fetches the keys when the first token arrives, so a node
+// Expecting returns a verifier that accepts the tokens which match the present result of claims. It is nil if t is.
+func (t *Tokens) Expecting(claims func() Claims) *Tokens {
+	if t == nil {
+		return nil
+	}
+	return &Tokens{expected: claims, keys: t.keys}
+}
+
+// NewTokens returns a verifier, which must be completed with Expecting. It fetches the keys when the first token arrives, so a node
 // can start while the identity provider is down.
 func NewTokens(cfg TokenConfig, log *slog.Logger) (*Tokens, error) {
 	source, err := parseKeysURL(cfg.KeysURL)
 	if err != nil {
 		return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
 	}
-	return &Tokens{cfg: cfg, keys: newKeyCache(source, cfg.Refresh, log.With("component", "auth"))}, nil
+	return &Tokens{keys: newKeyCache(source, cfg.Refresh, log.With("component", "auth"))}, nil
 }
 
 // algorithms are all asymmetric: with HMAC, anyone who knows a published key could sign.
@@ -76,7 +88,7 @@ func (t *Tokens) check(ctx context.Context, text string) (Identity, error) {
 		if err := token.UnsafeClaimsWithoutVerification(&registered, &all); err != nil { // verified above
 			return Identity{}, fmt.Errorf("the token has malformed claims: %w", err)
 		}
-		return t.identify(registered, all)
+		return t.expected().identify(registered, all)
 	}
 	return Identity{}, refusal
 }
@@ -102,24 +114,24 @@ func whyMalformed(text string, err error) string {
 }
 
 // identify checks the claims of a token whose signature is valid.
-func (t *Tokens) identify(claims jwt.Claims, all map[string]any) (Identity, error) {
-	user, isText := all[t.cfg.UserClaim].(string)
-	err := claims.ValidateWithLeeway(jwt.Expected{Issuer: t.cfg.Issuer, AnyAudience: t.cfg.Audiences}, t.cfg.ClockSkew)
+func (want Claims) identify(claims jwt.Claims, all map[string]any) (Identity, error) {
+	user, isText := all[want.UserClaim].(string)
+	err := claims.ValidateWithLeeway(jwt.Expected{Issuer: want.Issuer, AnyAudience: want.Audiences}, want.ClockSkew)
 	switch {
-	case !isText && all[t.cfg.UserClaim] != nil:
-		return Identity{}, fmt.Errorf("the token's claim %q is not a string; see sasl.oauthbearer.sub.claim.name", t.cfg.UserClaim)
+	case !isText && all[want.UserClaim] != nil:
+		return Identity{}, fmt.Errorf("the token's claim %q is not a string; see sasl.oauthbearer.sub.claim.name", want.UserClaim)
 	case strings.TrimSpace(user) == "":
-		return Identity{}, fmt.Errorf("the token has no claim %q; see sasl.oauthbearer.sub.claim.name", t.cfg.UserClaim)
+		return Identity{}, fmt.Errorf("the token has no claim %q; see sasl.oauthbearer.sub.claim.name", want.UserClaim)
 	case claims.Expiry == nil:
 		return Identity{}, fmt.Errorf("the token of %q has no expiry", user)
 	case errors.Is(err, jwt.ErrInvalidIssuer):
 		return Identity{}, fmt.Errorf("the token of %q was issued by %q; see sasl.oauthbearer.expected.issuer", user, claims.Issuer)
-	case errors.Is(err, jwt.ErrInvalidAudience), len(claims.Audience) > 0 && len(t.cfg.Audiences) == 0:
+	case errors.Is(err, jwt.ErrInvalidAudience), len(claims.Audience) > 0 && len(want.Audiences) == 0:
 		return Identity{}, fmt.Errorf("the token of %q is meant for %q; see sasl.oauthbearer.expected.audience", user, claims.Audience)
 	case err != nil:
 		return Identity{}, fmt.Errorf("the token of %q: %w", user, err)
 	}
-	return Identity{User: user, Expires: claims.Expiry.Time().Add(t.cfg.ClockSkew)}, nil
+	return Identity{User: user, Expires: claims.Expiry.Time().Add(want.ClockSkew)}, nil
 }
 
 // bearer checks an OAUTHBEARER message (RFC 7628) and ignores its extensions (KIP-342).

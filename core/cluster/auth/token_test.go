@@ -52,10 +52,11 @@ func mint(t *testing.T, key jose.JSONWebKey, changes claims) string {
 }
 
 func verifier(t *testing.T, url string, audiences ...string) *Authenticator {
-	tokens, err := NewTokens(TokenConfig{
-		KeysURL: url, Refresh: time.Hour, Issuer: "idp", Audiences: audiences, UserClaim: "name", ClockSkew: 10 * time.Minute,
-	}, slog.New(slog.DiscardHandler))
+	tokens, err := NewTokens(TokenConfig{KeysURL: url, Refresh: time.Hour}, slog.New(slog.DiscardHandler))
 	must.NoError(t, err)
+	tokens = tokens.Expecting(func() Claims {
+		return Claims{Issuer: "idp", Audiences: audiences, UserClaim: "name", ClockSkew: 10 * time.Minute}
+	})
 	return New(nil, tokens)
 }
 

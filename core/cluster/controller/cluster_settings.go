@@ -16,7 +16,7 @@ import (
 
 // fileTag is the tagged field of a registration that holds the cluster settings in the broker's config file, as a JSON
 // object. A controller of the previous release ignores it, so heartbeats repeat it until the metadata has it.
-const fileTag = 10070
+const fileTag = 10120
 
 func setFile(tags *kmsg.Tags, file metadata.Static) {
 	if file == nil {

@@ -62,7 +62,7 @@ func errDeletionDisabled(knowsCode bool) error {
 	if knowsCode {
 		code = protocol.TopicDeletionDisabled
 	}
-	return protocol.Errorf(code, "Topic deletion is disabled. To allow it, set delete.topic.enable=true in every node's config file, and restart them.")
+	return protocol.Errorf(code, "Topic deletion is disabled. To allow it, run 'quorate broker config set delete.topic.enable=true'.")
 }
 
 // acceptLossTag is the empty tagged field with which a DeleteTopics request may delete internal topics.

@@ -21,7 +21,7 @@ func TestOffsetsAgeByTheClustersTime(t *testing.T) {
 				req := c.commitRequest("orders", 0, 5)
 				req.Generation = -1
 				want(t, "commit", b.sendCommit(req), protocol.None)
-				retention := DefaultConfig().OffsetsRetention
+				retention := DefaultConfig().OffsetsRetention()
 				if isMember { // the retention then counts from the end of its session
 					time.Sleep(retention / 2)
 					join(t, c)

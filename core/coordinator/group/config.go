@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
 )
 
@@ -13,7 +14,7 @@ import (
 type Config struct {
 	// Authorization limits a regular expression to the topics that its member may describe. The
 	// caller makes all other checks.
-	Authorization acl.Policy
+	Authorization func(*metadata.Image) *acl.Policy
 	// MinSessionTimeout and MaxSessionTimeout bound the timeout that a member may request
 	// [group.min.session.timeout.ms, group.max.session.timeout.ms]. Short sessions detect failures
 	// sooner but need more heartbeats. Default 6 s and 30 min.
@@ -60,7 +61,7 @@ type Config struct {
 	// OffsetsRetention is how long offsets are kept after their group becomes empty
 	// [offsets.retention.minutes]. For offsets without a group, or of a topic that the
 	// group no longer subscribes to, it counts from the commit. Default 7 days.
-	OffsetsRetention time.Duration
+	OffsetsRetention func() time.Duration
 	// OffsetsRetentionCheckInterval is the interval between checks for expired offsets
 	// [offsets.retention.check.interval.ms]. Default 10 min.
 	OffsetsRetentionCheckInterval time.Duration
@@ -88,7 +89,8 @@ func DefaultConfig() Config {
 		Upgrade:                       true,
 		Downgrade:                     true,
 		MaxOffsetMetadataBytes:        4096,
-		OffsetsRetention:              7 * 24 * time.Hour,
+		OffsetsRetention:              func() time.Duration { return 7 * 24 * time.Hour },
+		Authorization:                 new(metadata.Policies).In,
 		OffsetsRetentionCheckInterval: 10 * time.Minute,
 		Shard:                         coordinator.DefaultConfig(),
 	}
@@ -119,7 +121,6 @@ func (c Config) Validate() error {
 		check(assignors[name] != nil, "assignor %q: want uniform or range", name)
 	}
 	check(c.MaxOffsetMetadataBytes >= 0, "maximum offset metadata bytes %d: must not be negative", c.MaxOffsetMetadataBytes)
-	check(c.OffsetsRetention > 0, "offsets retention %v: must be above 0", c.OffsetsRetention)
 	check(c.OffsetsRetentionCheckInterval > 0, "offsets retention check interval %v: must be above 0", c.OffsetsRetentionCheckInterval)
 	errs = append(errs, c.Shard.Validate())
 	return errors.Join(errs...)

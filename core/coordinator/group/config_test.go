@@ -15,7 +15,7 @@ func TestConfigValidate(t *testing.T) {
 	}
 	for _, want := range []string{
 		"minimum session timeout", "maximum session timeout", "initial rebalance delay", "new member join timeout", "maximum group size",
-		"maximum group bytes", "maximum number of groups", "offset metadata bytes -1", "offsets retention 0s", "coordinator mailbox length",
+		"maximum group bytes", "maximum number of groups", "offset metadata bytes -1", "coordinator mailbox length",
 		"consumer session timeout", "consumer heartbeat interval", "maximum number of consumers", "assignors", "retention check interval",
 	} {
 		if !strings.Contains(err.Error(), want) {

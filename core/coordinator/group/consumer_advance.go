@@ -65,7 +65,7 @@ func (c *consumerGroup) advance(t *coordinator.Turn, s memberStep) currentAssign
 			return
 		}
 		if err == nil {
-			stored.seen = img
+			stored.seen, stored.seenPolicy = img, c.cfg.Authorization(img)
 		}
 		if mem := stored.members[s.id]; mem != nil {
 			stored.watch(t.Now, mem)
@@ -105,7 +105,7 @@ func (c *consumerGroup) retarget(t *coordinator.Turn, s memberStep, img *metadat
 		return current()
 	}
 	members := c.after(s)
-	topics := newResolver(img, &c.cfg.Authorization)
+	topics := newResolver(img, c.cfg.Authorization(img))
 	assignees := make([]assignee, len(members))
 	for i, mem := range members {
 		assignees[i] = assignee{id: mem.id, instance: deref(mem.instance), topics: topics.topics(&mem.subscription), current: c.targets[mem.id]}
@@ -140,7 +140,7 @@ func (c *consumerGroup) hasSeen(img *metadata.Image) bool {
 	if c.seen == img {
 		return true
 	}
-	if c.seen == nil || c.seen.ACLs() != img.ACLs() {
+	if c.seen == nil || c.seen.ACLs() != img.ACLs() || c.seenPolicy != c.cfg.Authorization(img) {
 		return false
 	}
 	var subscribed subscriptions

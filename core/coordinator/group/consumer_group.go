@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/protocol"
@@ -37,7 +38,8 @@ type consumerGroup struct {
 	owners      map[partition]string // partition to member id
 
 	// seen is the image that the topics were last compared with. It is not in the log.
-	seen *metadata.Image
+	seen       *metadata.Image
+	seenPolicy *acl.Policy
 	// assignedAt is when the assignor last ran. It is not in the log either.
 	assignedAt time.Time
 }

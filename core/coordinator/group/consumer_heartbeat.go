@@ -140,7 +140,7 @@ func (c *consumerGroup) stepOf(req *kmsg.ConsumerGroupHeartbeatRequest, client C
 	}
 	s.subscription.update(req, client)
 	s.subscription.principal = ""
-	if c.cfg.Authorization.Enabled && s.subscription.regex != "" {
+	if s.subscription.regex != "" && c.cfg.Authorization(c.images.Current()).Enabled {
 		s.subscription.principal = client.Principal
 	}
 	return s, c.checkSize(s)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/acl"
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -64,7 +65,7 @@ func (b *broker) subscriptionOf(id string) subscription {
 func TestRegularExpressionUsesTheMembersPrincipal(t *testing.T) {
 	policy := acl.Policy{Enabled: true, SuperUsers: []string{"User:root"}}
 	for principal, topics := range map[string]int{"User:root": 1, "User:alice": 0} {
-		scenario(t, func(c *Config) { c.Authorization = policy }, func(t *testing.T, b *broker) {
+		scenario(t, func(c *Config) { c.Authorization = func(*metadata.Image) *acl.Policy { return &policy } }, func(t *testing.T, b *broker) {
 			a := b.agent()
 			a.regex = new("ord.*")
 			resp := b.ConsumerGroupHeartbeat(t.Context(), a.full(), ClientInfo{Principal: principal})

@@ -289,7 +289,7 @@ func TestExpiry(t *testing.T) {
 	}}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			scenario(t, func(c *Config) { c.OffsetsRetention = retention }, func(t *testing.T, b *broker) {
+			scenario(t, func(c *Config) { c.OffsetsRetention = func() time.Duration { return retention } }, func(t *testing.T, b *broker) {
 				tt.run(t, b)
 				synctest.Wait()
 				b.wantOffsets("g", tt.left)

@@ -49,7 +49,7 @@ func (m *machine) sweepOffsets(t *coordinator.Turn) {
 func (m *machine) sweepGroup(ts *tombstones, id string, img *metadata.Image) {
 	owner, ok := m.groups.find(id).(offsetOwner)
 	reached := m.cfg.Shard.Clock.Reached()
-	if ok && m.offsets.has(id) && !m.offsets.expire(ts, id, owner.retention(), m.cfg.OffsetsRetention, reached, img) {
+	if ok && m.offsets.has(id) && !m.offsets.expire(ts, id, owner.retention(), m.cfg.OffsetsRetention(), reached, img) {
 		return
 	}
 	for _, g := range m.groups.byID[id] {

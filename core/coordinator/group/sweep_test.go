@@ -12,7 +12,7 @@ import (
 )
 
 func shortRetention(c *Config) {
-	c.OffsetsRetention, c.OffsetsRetentionCheckInterval = time.Hour, time.Hour
+	c.OffsetsRetention, c.OffsetsRetentionCheckInterval = func() time.Duration { return time.Hour }, time.Hour
 }
 
 func (b *broker) wantGroups(want int) {

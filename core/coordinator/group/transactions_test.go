@@ -106,7 +106,7 @@ func TestLaterOffsetsSupersedePendingOnes(t *testing.T) {
 func TestPendingOffsetsDoNotExpire(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		want(t, "commit", b.consumer().commit("orders", 0, 5), protocol.None)
-		time.Sleep(DefaultConfig().OffsetsRetention - time.Second)
+		time.Sleep(DefaultConfig().OffsetsRetention() - time.Second)
 		want(t, "commit in a transaction", b.txnCommit(7, "g", 0, 9), protocol.None)
 		time.Sleep(time.Hour)
 		want(t, "end", b.end(7, true), protocol.None)

@@ -25,7 +25,7 @@ func TestTransactionsAgeByTheClustersTime(t *testing.T) {
 			b.wantState("a", "Ongoing")
 			time.Sleep(10 * time.Second)
 			b.wantState("a", "CompleteAbort")
-			time.Sleep(b.cfg.IDExpiration - time.Hour)
+			time.Sleep(b.cfg.IDExpiration() - time.Hour)
 			b.wantState("a", "CompleteAbort")
 			time.Sleep(3 * time.Hour)
 			if left := b.ListTransactions(t.Context(), kmsg.NewPtrListTransactionsRequest()).TransactionStates; len(left) > 0 {

@@ -16,7 +16,7 @@ type Config struct {
 	MaxTimeout time.Duration
 	// IDExpiration is how long an idle transactional id is kept
 	// [transactional.id.expiration.ms]. Default 7 days.
-	IDExpiration time.Duration
+	IDExpiration func() time.Duration
 	// IDExpirationInterval is the time between two checks for expired ids. Default 1 h.
 	IDExpirationInterval time.Duration
 	// MaxIDs is how many transactional ids a partition of __transaction_state may hold; producers
@@ -40,7 +40,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		MaxTimeout:           15 * time.Minute,
-		IDExpiration:         7 * 24 * time.Hour,
+		IDExpiration:         func() time.Duration { return 7 * 24 * time.Hour },
 		IDExpirationInterval: time.Hour,
 		MaxIDs:               100_000,
 		RetryBackoff:         100 * time.Millisecond,
@@ -59,7 +59,6 @@ func (c Config) Validate() error {
 		value int64
 	}{
 		{"maximum transaction timeout", int64(c.MaxTimeout)},
-		{"transactional id expiration", int64(c.IDExpiration)},
 		{"transactional id expiration interval", int64(c.IDExpirationInterval)},
 		{"maximum number of transactional ids", int64(c.MaxIDs)},
 		{"marker retry back-off", int64(c.RetryBackoff)},

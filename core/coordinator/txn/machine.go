@@ -184,9 +184,10 @@ const maxTombstoneBytes = 256 << 10
 // expire deletes the ids that have been idle for too long.
 func (m *machine) expire(t *coordinator.Turn) {
 	bytes, next := 0, m.cfg.IDExpirationInterval
+	expiration := m.cfg.IDExpiration()
 	reached := m.cfg.Shard.Clock.Reached()
 	for id, p := range m.ids {
-		if p.state == ongoing || p.decided() || reached.Sub(p.updated) < m.cfg.IDExpiration {
+		if p.state == ongoing || p.decided() || reached.Sub(p.updated) < expiration {
 			continue
 		}
 		if bytes >= maxTombstoneBytes {

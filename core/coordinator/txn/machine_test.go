@@ -18,7 +18,7 @@ func TestExpiredIDsAreDeletedInBoundedBatchesWithoutPause(t *testing.T) {
 			want(t, "init", b.client(fmt.Sprintf("%0*d", maxTombstoneBytes/perBatch, i), true).init(), protocol.None)
 		}
 		before := b.log.Appends()
-		time.Sleep(b.cfg.IDExpiration + time.Second)
+		time.Sleep(b.cfg.IDExpiration() + time.Second)
 		left := b.ListTransactions(t.Context(), kmsg.NewPtrListTransactionsRequest()).TransactionStates
 		if batches := b.log.Appends() - before; len(left) != 0 || batches != 2 {
 			t.Errorf("%d ids are left after %d batches, want 0 after 2", len(left), batches)

@@ -313,7 +313,8 @@ func (f *fetching) answer(results []replica.FetchResult) {
 
 // reauthorize withholds the results for topics that the client lost access to during a long poll.
 func (f *fetching) reauthorize(results []replica.FetchResult) {
-	if f.access.img = f.api.images.Current(); f.access.img == f.img || !f.access.policy.Enabled {
+	f.access = f.access.in(f.api.images.Current())
+	if f.access.img == f.img || !f.access.policy.Enabled {
 		return
 	}
 	for i := range results {

@@ -29,7 +29,8 @@ const autoCreateTimeout = 5 * time.Second
 // tagged field: see package replication.
 func (a *metadataAPI) metadata(ctx context.Context, s *Session, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
 	resp := kmsg.NewPtrMetadataResponse()
-	creates := a.autoCreateTopics && (req.Version < 4 || req.AllowAutoTopicCreation)
+	asksToCreate := req.Version < 4 || req.AllowAutoTopicCreation
+	creates := asksToCreate && a.self.config(a.images.Current()).Bool("auto.create.topics.enable")
 	dismissed := a.self.dismisses(s)
 	if creates && !dismissed {
 		throttle(resp, a.autoCreate(ctx, s, req))

@@ -10,12 +10,12 @@ import (
 )
 
 // errNoAuthorizer has Kafka's error code and message prefix, which tools such as MirrorMaker recognize.
-var errNoAuthorizer = protocol.Errorf(protocol.SecurityDisabled, "No Authorizer is configured on the broker: set authorizer.enable on every node")
+var errNoAuthorizer = protocol.Errorf(protocol.SecurityDisabled, "No Authorizer is configured on the broker: set authorizer.enable in all config files")
 
 // describeACLs answers DescribeAcls (key 29), v1 to v3.
 func (a *securityAPI) describeACLs(_ context.Context, _ *Session, req *kmsg.DescribeACLsRequest) (*kmsg.DescribeACLsResponse, error) {
 	resp := kmsg.NewPtrDescribeACLsResponse()
-	if !a.policy.Enabled {
+	if !a.auth.policy().Enabled {
 		resp.ErrorCode, resp.ErrorMessage = codeAndMessage(errNoAuthorizer)
 		return resp, nil
 	}

@@ -9,7 +9,7 @@ import (
 
 // createACLs answers CreateAcls (key 30), v1 to v3.
 func (a *securityAPI) createACLs(ctx context.Context, _ *Session, req *kmsg.CreateACLsRequest) (*kmsg.CreateACLsResponse, error) {
-	if !a.policy.Enabled {
+	if !a.auth.policy().Enabled {
 		return refuseCreateACLs(req, int16(errNoAuthorizer.Code), &errNoAuthorizer.Message), nil
 	}
 	resp, err := decide[*kmsg.CreateACLsResponse](ctx, a.forwarder, 0, req)
@@ -25,7 +25,7 @@ func (a *securityAPI) createACLs(ctx context.Context, _ *Session, req *kmsg.Crea
 // because it takes effect once the user is removed from super.users, which is done node by node.
 func (a *securityAPI) warnOfSuperUsers(req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
 	for i, c := range req.Creations[:min(len(req.Creations), len(resp.Results))] {
-		if c.PermissionType == kmsg.ACLPermissionTypeDeny && resp.Results[i].ErrorCode == 0 && slices.Contains(a.policy.SuperUsers, c.Principal) {
+		if c.PermissionType == kmsg.ACLPermissionTypeDeny && resp.Results[i].ErrorCode == 0 && slices.Contains(a.auth.policy().SuperUsers, c.Principal) {
 			a.log.Warn("deny rule has no effect while its principal is in super.users", "principal", c.Principal)
 			return
 		}

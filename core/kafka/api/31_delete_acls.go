@@ -8,7 +8,7 @@ import (
 
 // deleteACLs answers DeleteAcls (key 31), v1 to v3.
 func (a *securityAPI) deleteACLs(ctx context.Context, _ *Session, req *kmsg.DeleteACLsRequest) (*kmsg.DeleteACLsResponse, error) {
-	if !a.policy.Enabled {
+	if !a.auth.policy().Enabled {
 		return refuseDeleteACLs(req, int16(errNoAuthorizer.Code), &errNoAuthorizer.Message), nil
 	}
 	resp, err := decide[*kmsg.DeleteACLsResponse](ctx, a.forwarder, 0, req)

@@ -8,8 +8,12 @@ import (
 
 // alterConfigs answers AlterConfigs (key 33), v0 to v2: the whole configuration
 // of each resource is replaced.
-func (a *configAPI) alterConfigs(ctx context.Context, _ *Session, req *kmsg.AlterConfigsRequest) (*kmsg.AlterConfigsResponse, error) {
-	resp, err := decide[*kmsg.AlterConfigsResponse](ctx, a.forwarder, 0, req)
+func (a *configAPI) alterConfigs(ctx context.Context, s *Session, req *kmsg.AlterConfigsRequest) (*kmsg.AlterConfigsResponse, error) {
+	var resp *kmsg.AlterConfigsResponse
+	err := a.checkAccessChanges(s, accessChanges(req))
+	if err == nil {
+		resp, err = decide[*kmsg.AlterConfigsResponse](ctx, a.forwarder, 0, req)
+	}
 	if err == nil {
 		return resp, nil
 	}

@@ -7,8 +7,12 @@ import (
 )
 
 // incrementalAlterConfigs answers IncrementalAlterConfigs (key 44, KIP-339), v0 and v1.
-func (a *configAPI) incrementalAlterConfigs(ctx context.Context, _ *Session, req *kmsg.IncrementalAlterConfigsRequest) (*kmsg.IncrementalAlterConfigsResponse, error) {
-	resp, err := decide[*kmsg.IncrementalAlterConfigsResponse](ctx, a.forwarder, 0, req)
+func (a *configAPI) incrementalAlterConfigs(ctx context.Context, s *Session, req *kmsg.IncrementalAlterConfigsRequest) (*kmsg.IncrementalAlterConfigsResponse, error) {
+	var resp *kmsg.IncrementalAlterConfigsResponse
+	err := a.checkAccessChanges(s, incrementalAccessChanges(req))
+	if err == nil {
+		resp, err = decide[*kmsg.IncrementalAlterConfigsResponse](ctx, a.forwarder, 0, req)
+	}
 	if err == nil {
 		return resp, nil
 	}

@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// authorizer applies the broker's policy and the cluster's ACLs to clients.
+// authorizer applies the cluster's policy and ACLs to clients.
 type authorizer struct {
-	images  Images
-	policy  *acl.Policy
-	log     *slog.Logger
-	denials denialLog
+	images   Images
+	policies *metadata.Policies
+	log      *slog.Logger
+	denials  denialLog
 }
 
 // notComputed is the value of an authorized_operations field that the client did not ask for.
@@ -35,12 +35,24 @@ type access struct {
 }
 
 func (a *authorizer) access(s *Session, img *metadata.Image) access {
-	c := access{auth: a, img: img, policy: a.policy, client: acl.Client{Principal: s.Principal, Host: s.Host}}
+	c := access{auth: a, img: img, policy: a.policies.In(img), client: acl.Client{Principal: s.Principal, Host: s.Host}}
 	if s.Kind == Cluster {
 		c.policy = &unrestricted
 	}
 	return c
 }
+
+// in returns the client's access as of another image.
+func (c access) in(img *metadata.Image) access {
+	c.img = img
+	if c.policy != &unrestricted {
+		c.policy = c.auth.policies.In(img)
+	}
+	return c
+}
+
+// policy returns the present policy.
+func (a *authorizer) policy() *acl.Policy { return a.policies.In(a.images.Current()) }
 
 func topicNamed(name string) acl.Resource { return acl.Resource{Type: acl.Topic, Name: name} }
 func groupNamed(name string) acl.Resource { return acl.Resource{Type: acl.Group, Name: name} }

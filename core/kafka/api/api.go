@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/protocol"
@@ -19,9 +18,6 @@ type Config struct {
 	BrokerID int32
 	// Static holds the values from the broker's config file.
 	Static metadata.Static
-	// AutoCreateTopics lets Metadata create topics that do not exist
-	// (auto.create.topics.enable).
-	AutoCreateTopics bool
 	// OffsetsPartitions applies to __consumer_offsets when it is created.
 	OffsetsPartitions int32
 	// Transactions holds the settings that __transaction_state is created with.
@@ -34,17 +30,14 @@ type Config struct {
 	FetchSessionSlots int
 	// RequestTimeout bounds how long a request without a timeout of its own may wait.
 	RequestTimeout time.Duration
-	// Authorization decides what clients may do.
-	Authorization acl.Policy
-	// AdmitsAnonymous and HasLogins say whether there is a listener without a login, and one with. DeletesTopics is
-	// delete.topic.enable. The APIs only report these, so that health can compare the brokers.
-	AdmitsAnonymous, HasLogins, DeletesTopics bool
+	// AdmitsAnonymous and HasLogins say whether there is a listener without a login, and one with. The APIs only report
+	// these, so that health can compare the brokers.
+	AdmitsAnonymous, HasLogins bool
 }
 
 // DefaultConfig returns Kafka's defaults. BrokerID and Static have none.
 func DefaultConfig() Config {
 	return Config{
-		AutoCreateTopics:  true,
 		OffsetsPartitions: 50,
 		Transactions:      InternalTopic{Partitions: 50, SegmentBytes: 100 << 20},
 		MaxFetchBytes:     55 << 20,

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/view/replication"
@@ -165,7 +164,7 @@ func (agreeing) Leader() (int32, bool) { return 1, true }
 
 func TestReplicationReportFollowsACLs(t *testing.T) {
 	a := &metadataAPI{images: published{carriedOrders(t)}, controller: agreeing{}, topics: reporting{}, leaders: recorded, log: slog.New(slog.DiscardHandler)}
-	a.auth = &authorizer{policy: &acl.Policy{Enabled: true, SuperUsers: []string{"User:root"}}, log: a.log}
+	a.auth = &authorizer{policies: &metadata.Policies{Static: metadata.Static{"authorizer.enable": "true", "super.users": "User:root"}}, log: a.log}
 	for _, topics := range [][]kmsg.MetadataRequestTopic{nil, {{Topic: new("orders")}}, {{TopicID: ordersID}}} {
 		for _, tt := range []struct {
 			principal string

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/quota"
 	"github.com/quorate/quorate/core/coordinator/group"
 	"github.com/quorate/quorate/core/coordinator/share"
@@ -46,7 +47,7 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 	log = log.With("component", "api")
 	self := localBroker{contact: contact{new(atomic.Bool)}, id: cfg.BrokerID, static: cfg.Static, members: c.Members}
 	hinted := self.withoutAbandoned(c.Replicas.Leader)
-	auth := &authorizer{images: c.Images, policy: &cfg.Authorization, log: log}
+	auth := &authorizer{images: c.Images, policies: &metadata.Policies{Broker: cfg.BrokerID, Static: cfg.Static}, log: log}
 	quotas := &throttler{images: c.Images, limiter: quota.NewLimiter()}
 	forward := &forwarder{self: self, images: c.Images, controller: c.Controller, topics: c.Topics, requestTimeout: cfg.RequestTimeout}
 	creator := &topicCreator{
@@ -67,7 +68,7 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 		&partitionAPI{self: self, images: c.Images, replicas: c.Replicas, log: log, requestTimeout: cfg.RequestTimeout},
 		&metadataAPI{
 			self: self, images: c.Images, leaders: c.Replicas.Leader, controller: c.Controller, topics: c.Topics,
-			auth: auth, quotas: quotas, creator: creator, log: log, autoCreateTopics: cfg.AutoCreateTopics,
+			auth: auth, quotas: quotas, creator: creator, log: log,
 		},
 		&coordinatorAPI{self: self, images: c.Images, leaders: c.Replicas.Leader, groups: c.Groups, txns: c.Transactions, auth: auth, creator: creator},
 		&groupAPI{images: c.Images, groups: c.Groups, auth: auth},
@@ -80,11 +81,12 @@ func New(cfg Config, c Components, log *slog.Logger) *API {
 			creator: creator, requestTimeout: cfg.RequestTimeout,
 		},
 		&topicAPI{images: c.Images, quotas: quotas, forwarder: forward, log: log},
-		&configAPI{self: self, images: c.Images, forwarder: forward, log: log},
-		&securityAPI{images: c.Images, forwarder: forward, policy: &cfg.Authorization, log: log},
+		&configAPI{self: self, images: c.Images, auth: auth, forwarder: forward, log: log},
+		&securityAPI{images: c.Images, forwarder: forward, auth: auth, log: log},
 		&storageAPI{
 			self: self, images: c.Images, replicas: c.Replicas, txns: c.Transactions, shares: c.Shares, mirrors: c.Mirrors, vitals: c.Vitals,
-			tiers: c.Tiers, stopped: c.Stopped, forgotten: c.Forgotten, auth: auth, creator: creator, authorization: authorizationOf(cfg), log: log,
+			tiers: c.Tiers, stopped: c.Stopped, forgotten: c.Forgotten, auth: auth, creator: creator, log: log,
+			admitsAnonymous: cfg.AdmitsAnonymous, hasLogins: cfg.HasLogins,
 		},
 		&quorumAPI{
 			self: self, images: c.Images, controller: c.Controller,

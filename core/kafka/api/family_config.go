@@ -10,6 +10,7 @@ import (
 type configAPI struct {
 	self      localBroker
 	images    Images
+	auth      *authorizer
 	forwarder *forwarder
 	log       *slog.Logger
 }

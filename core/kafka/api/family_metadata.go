@@ -10,17 +10,16 @@ import (
 
 // metadataAPI describes brokers, topics and leaders.
 type metadataAPI struct {
-	self             localBroker
-	images           Images
-	leaders          leaderFunc
-	controller       Controller
-	topics           ConsensusTopics
-	auth             *authorizer
-	quotas           *throttler
-	creator          *topicCreator
-	log              *slog.Logger
-	quiet            quiet.Limiter
-	autoCreateTopics bool
+	self       localBroker
+	images     Images
+	leaders    leaderFunc
+	controller Controller
+	topics     ConsensusTopics
+	auth       *authorizer
+	quotas     *throttler
+	creator    *topicCreator
+	log        *slog.Logger
+	quiet      quiet.Limiter
 }
 
 func (a *metadataAPI) entries(p *pipeline) []entry {

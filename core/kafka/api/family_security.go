@@ -4,15 +4,13 @@ import (
 	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/quorate/quorate/core/cluster/acl"
 )
 
 // securityAPI describes and changes ACLs, quotas and SCRAM credentials.
 type securityAPI struct {
 	images    Images
 	forwarder *forwarder
-	policy    *acl.Policy
+	auth      *authorizer
 	log       *slog.Logger
 }
 

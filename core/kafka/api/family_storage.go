@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/core/coordinator/txn"
 	"github.com/quorate/quorate/core/replication/mirror"
 	"github.com/quorate/quorate/core/replication/replica"
-	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
@@ -28,8 +27,8 @@ type storageAPI struct {
 	creator  *topicCreator
 	log      *slog.Logger
 
-	authorization causes.Authorization
-	forgotten     func() []storage.ForgottenTransaction // may be nil
+	admitsAnonymous, hasLogins bool                                  // see Config
+	forgotten                  func() []storage.ForgottenTransaction // may be nil
 }
 
 func (a *storageAPI) entries(p *pipeline) []entry {

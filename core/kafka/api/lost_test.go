@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/group"
@@ -54,7 +53,7 @@ func TestMetadataOfALostBroker(t *testing.T) {
 	describe := func(s Session, topics ...string) string {
 		a := &metadataAPI{
 			self: self, images: published{img}, leaders: recorded, controller: ledByOne{},
-			auth: &authorizer{images: published{img}, policy: &acl.Policy{}},
+			auth: &authorizer{images: published{img}, policies: &metadata.Policies{}},
 		}
 		req := &kmsg.MetadataRequest{Version: 12}
 		for _, name := range topics {
@@ -185,7 +184,7 @@ func TestRefusedCommitNamesItsTopics(t *testing.T) {
 
 func TestLostBrokerRefusesConsumersButNotFollowers(t *testing.T) {
 	self, img := lostBroker(t)
-	auth := &authorizer{images: published{img}, policy: &acl.Policy{}}
+	auth := &authorizer{images: published{img}, policies: &metadata.Policies{}}
 	for name, tt := range map[string]struct {
 		reader  *replica.Follower
 		topic   string
@@ -216,7 +215,7 @@ func TestLostBrokerRefusesConsumersButNotFollowers(t *testing.T) {
 func TestLostBrokerRefusesShareConsumers(t *testing.T) {
 	self, img := lostBroker(t)
 	images := published{changed(t, img, metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})}
-	a := &shareAPI{self: self, images: images, auth: &authorizer{images: images, policy: &acl.Policy{}}}
+	a := &shareAPI{self: self, images: images, auth: &authorizer{images: images, policies: &metadata.Policies{}}}
 	r, err := a.shareRequest(&Session{}, new("group"), new("member"), 0, false)
 	if err != nil {
 		t.Fatal(err)

@@ -2,10 +2,7 @@ package api
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/kafka/server"
@@ -23,14 +20,8 @@ func (a *storageAPI) describeVitals(ctx context.Context, _ access, _ struct{}) (
 	if a.vitals != nil {
 		view = a.vitals.View(ctx)
 	}
-	view.Authorization, view.Retention, view.Placement = a.authorization, a.retention(), a.placement()
+	view.Authorization, view.Settings, view.Placement = a.authorization(), a.self.disputes(a.images.Current()), a.placement()
 	return view, nil
-}
-
-func (a *storageAPI) retention() causes.Retention {
-	img := a.images.Current()
-	t := img.TopicConfig("", img.BrokerConfig(a.self.id, a.self.static))
-	return causes.Retention{Millis: t.RetentionMillis(), Bytes: t.RetentionBytes(), Deletes: t.Deletes(), Compacts: t.Compacts()}
 }
 
 func (a *storageAPI) placement() causes.Placement {
@@ -51,13 +42,10 @@ func (a *storageAPI) placement() causes.Placement {
 	return p
 }
 
-func authorizationOf(cfg Config) causes.Authorization {
-	p := cfg.Authorization
-	users := slices.Compact(slices.Sorted(slices.Values(p.SuperUsers)))
-	digest := sha256.Sum256([]byte(strings.Join(users, ";")))
+func (a *storageAPI) authorization() causes.Authorization {
+	p := a.auth.policy()
 	return causes.Authorization{
-		Enabled: p.Enabled, AllowIfNoACL: p.AllowIfNoACL, SuperUsers: hex.EncodeToString(digest[:]),
-		Anonymous: cfg.AdmitsAnonymous, DeletesTopics: cfg.DeletesTopics,
-		LoginsBypassed: p.Enabled && cfg.AdmitsAnonymous && cfg.HasLogins && slices.Contains(users, server.Anonymous),
+		Anonymous:      a.admitsAnonymous,
+		LoginsBypassed: p.Enabled && a.admitsAnonymous && a.hasLogins && slices.Contains(p.SuperUsers, server.Anonymous),
 	}
 }

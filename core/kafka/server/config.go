@@ -27,10 +27,10 @@ type Authentication struct {
 	// Authenticator is required by listeners with SASL.
 	Authenticator *auth.Authenticator
 	// Certificates maps client certificates to users. Kafka: ssl.principal.mapping.rules.
-	Certificates auth.Rules
-	// MaxSession is the time after which a SASL client must re-authenticate. If it is zero, the
+	Certificates auth.Mapping
+	// MaxSession returns the time after which a SASL client must re-authenticate. If it is nil or returns zero, the
 	// default, the client must do so only when its token expires. Kafka: connections.max.reauth.ms.
-	MaxSession time.Duration
+	MaxSession func() time.Duration
 	// FailureDelay is how long the response to a failed authentication is delayed. Default 100 ms.
 	// Kafka: connection.failed.authentication.delay.ms.
 	FailureDelay time.Duration

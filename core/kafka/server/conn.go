@@ -212,7 +212,7 @@ func (c *conn) handshake(ctx context.Context) error {
 	if len(state.VerifiedChains) == 0 || c.login != nil { // SASL names the user (KIP-684)
 		return nil
 	}
-	var rules auth.Rules
+	var rules auth.Mapping
 	if c.kind == Client {
 		rules = c.server.cfg.Authentication.Certificates
 	}

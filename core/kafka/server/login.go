@@ -117,15 +117,19 @@ const longestSession = 24 * 24 * time.Hour
 func (l *login) accept(id auth.Identity, now time.Time) int64 {
 	l.principal, l.expires = id.Principal(), time.Time{}
 	l.exchange, l.bare, l.requests = nil, false, 0
-	if id.Expires.IsZero() && l.cfg.MaxSession == 0 {
+	var limit time.Duration
+	if l.cfg.MaxSession != nil {
+		limit = l.cfg.MaxSession()
+	}
+	if id.Expires.IsZero() && limit == 0 {
 		return 0
 	}
 	lifetime := longestSession
 	if !id.Expires.IsZero() {
 		lifetime = min(lifetime, id.Expires.Sub(now))
 	}
-	if l.cfg.MaxSession > 0 {
-		lifetime = min(lifetime, l.cfg.MaxSession)
+	if limit > 0 {
+		lifetime = min(lifetime, limit)
 	}
 	l.expires = now.Add(lifetime)
 	return max(1, lifetime.Milliseconds())

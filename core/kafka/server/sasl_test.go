@@ -168,7 +168,7 @@ func TestSessionLifetime(t *testing.T) {
 		{now.Add(time.Hour), time.Minute, time.Minute},
 		{now.AddDate(1000, 0, 0), 0, longestSession},
 	} {
-		l := &login{cfg: &Authentication{MaxSession: tt.setting}}
+		l := &login{cfg: &Authentication{MaxSession: func() time.Duration { return tt.setting }}}
 		got := l.accept(auth.Identity{User: "alice", Expires: tt.token}, now)
 		end := now.Add(tt.want)
 		allowed := errors.Join(l.admit(protocol.KeyFetch, 1<<20, end), l.admit(kmsg.SASLHandshake.Int16(), 20, end.Add(time.Hour)))

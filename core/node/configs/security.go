@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/auth"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 const keysURL = "sasl.oauthbearer.jwks.endpoint.url"
@@ -35,15 +36,7 @@ func (l Listener) admitsAnonymous() bool { return len(l.SASL) == 0 && !l.TLS.req
 
 // SuperUsers returns the principals in super.users. Semicolons separate them, because the
 // subject of a certificate contains commas.
-func (k Kafka) SuperUsers() []string {
-	var principals []string
-	for p := range strings.SplitSeq(k["super.users"], ";") {
-		if p = strings.TrimSpace(p); p != "" {
-			principals = append(principals, p)
-		}
-	}
-	return principals
-}
+func (k Kafka) SuperUsers() []string { return settings.SplitUsers(k[settings.SuperUsers]) }
 
 func (c *Config) hasSASL() bool {
 	return slices.ContainsFunc(c.Listeners, func(l Listener) bool { return len(l.SASL) > 0 })

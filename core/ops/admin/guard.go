@@ -16,7 +16,7 @@ import (
 // Users are the cluster's users and their permissions.
 type Users struct {
 	Authenticator *auth.Authenticator
-	Certificates  auth.Rules
+	Certificates  auth.Mapping
 	// CaughtUp reports whether the node has read the metadata log since its start.
 	CaughtUp func() bool
 	// Allowed reports whether a principal at an IP address may describe the cluster or, if

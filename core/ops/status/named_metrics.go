@@ -21,7 +21,7 @@ import (
 type NamedMetrics struct {
 	MaxTopics    int  // how many topics have series
 	ShowAllNames bool // whatever the scraper's ACLs
-	Policy       acl.Policy
+	Policy       func() *acl.Policy
 	MayDescribe  func(delegate.Identity, acl.Resource) bool
 
 	Image    func() *metadata.Image
@@ -40,7 +40,7 @@ func (m NamedMetrics) filter(who admin.Scraper) exporter.Filter {
 // seesNames reports whether the filter can pass any topic or group.
 func (m NamedMetrics) seesNames(who admin.Scraper) bool {
 	some := func(of acl.ResourceType) bool {
-		return m.Policy.AllowsSome(m.Image().ACLs(), acl.Client{Principal: who.Principal, Host: who.Host}, acl.Describe, of)
+		return m.Policy().AllowsSome(m.Image().ACLs(), acl.Client{Principal: who.Principal, Host: who.Host}, acl.Describe, of)
 	}
 	return !who.Foreign && (m.ShowAllNames || who.Principal != "" && (some(acl.Topic) || some(acl.Group)))
 }

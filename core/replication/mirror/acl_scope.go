@@ -46,7 +46,7 @@ type aclScope struct {
 }
 
 func (v *visit) aclScope(img *metadata.Image, layout source.Layout) aclScope {
-	s := aclScope{img: img, source: v.mirror.Source, allowIfNoACL: v.cfg.Authorization.AllowIfNoACL}
+	s := aclScope{img: img, source: v.mirror.Source, allowIfNoACL: v.cfg.policy(img).AllowIfNoACL}
 	recognized := false
 	for t := range img.Topics() {
 		how, _ := img.MirrorTopic(t.ID)

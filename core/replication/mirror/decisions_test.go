@@ -124,7 +124,7 @@ func TestACLChanges(t *testing.T) {
 				records = append(records, metadata.MirrorMarkRecord{MirrorMark: metadata.MarkOfACL("old", b)})
 			}
 			v, img := scene(t, tt.states, records...)
-			v.cfg.Authorization.AllowIfNoACL = tt.open
+			v.cfg.Static = metadata.Static{"allow.everyone.if.no.acl.found": fmt.Sprint(tt.open)}
 			scope := v.aclScope(img, v.layout)
 			wanted := v.acls(scope, bindings(tt.theirs))
 			changes, got := scope.changes(wanted), map[bool][]acl.Binding{}

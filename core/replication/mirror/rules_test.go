@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -93,7 +94,7 @@ func TestInertRulesStayInert(t *testing.T) {
 				records = append(records, metadata.MirrorMarkRecord{MirrorMark: metadata.MarkOfACL("old", b)})
 			}
 			v, img := scene(t, tt.state, records...)
-			v.cfg.Authorization.AllowIfNoACL = tt.open
+			v.cfg.Static = metadata.Static{"allow.everyone.if.no.acl.found": fmt.Sprint(tt.open)}
 			s := surround(t, v, img, &kmsg.DescribeClientQuotasResponse{}, &kmsg.ApiVersionsResponse{}, &kmsg.DescribeACLsResponse{Resources: []kmsg.DescribeACLsResponseResource{{
 				ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "pay", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 				ACLs: []kmsg.DescribeACLsResponseResourceACL{{Principal: b.Principal, Host: b.Host, Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionType(b.Permission)}},
@@ -135,7 +136,7 @@ func TestWhichCopiedGrantsStay(t *testing.T) {
 				tt.change(&theirs[0])
 			}
 			v, img := scene(t, tt.state, metadata.ACLRecord{Binding: theirs[0]}, metadata.MirrorMarkRecord{MirrorMark: metadata.MarkOfACL("old", theirs[0])})
-			v.cfg.Authorization.AllowIfNoACL = tt.open
+			v.cfg.Static = metadata.Static{"allow.everyone.if.no.acl.found": fmt.Sprint(tt.open)}
 			scope := v.aclScope(img, v.layout)
 			if changes := scope.changes(v.acls(scope, theirs)); (len(changes) == 0) != tt.stays {
 				t.Errorf("got %d changes; want it to stay: %t", len(changes), tt.stays)

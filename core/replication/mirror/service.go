@@ -19,12 +19,16 @@ import (
 	"github.com/quorate/quorate/core/replication/mirror/offsets"
 )
 
+// policy returns the settings by which this cluster authorizes requests.
+func (c *Config) policy(img *metadata.Image) acl.Policy {
+	return img.BrokerConfig(c.BrokerID, c.Static).Policy()
+}
+
 // Config connects a Service to its broker.
 type Config struct {
 	copier.Config
-	Static        metadata.Static
-	Authorization acl.Policy
-	Peers         interbroker.Caller
+	Static metadata.Static
+	Peers  interbroker.Caller
 	// Ready is closed once the images are current and the logs are open.
 	Ready <-chan struct{}
 	// ControllerID returns the broker whose controller is active, if it is known.

@@ -86,7 +86,7 @@ func newTieredCluster(t *testing.T, brokers int32, changes ...func(*Config)) *ti
 	root := t.TempDir()
 	c := &tieredCluster{t: t, cluster: newCluster(t, root, 0, func(cfg *Config) {
 		cfg.RetentionInterval, cfg.ReplicaLagTimeMax = 20*time.Millisecond, time.Minute
-		cfg.Tiering.Interval, cfg.Tiering.DeleteDelay = 2*time.Millisecond, 0
+		cfg.Tiering.Interval, cfg.Tiering.DeleteDelay = 2*time.Millisecond, func() time.Duration { return 0 }
 		cfg.Tiering.BlockBytes, cfg.Tiering.MergeBytes, cfg.Tiering.PageChunks = 200, 0, 3
 		for _, change := range changes {
 			change(cfg)

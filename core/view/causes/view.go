@@ -41,13 +41,14 @@ type View struct {
 	LacksTime bool      `json:"lacks_time,omitempty"`
 
 	Authorization Authorization `json:"authorization"`
-	Retention     Retention     `json:"retention"`
 	Placement     Placement     `json:"placement"`
+	// Settings is nil for a broker of the previous release.
+	Settings *Settings `json:"settings,omitempty"`
 }
 
 // Placement is what a broker goes by when a topic is created.
 type Placement struct {
-	// Default is default.replication.factor, which counts only on the controller.
+	// Default is default.replication.factor.
 	Default int `json:"default"`
 	// Internal lists the internal topics that do not exist yet. The broker that is asked for one creates it.
 	Internal []Factor `json:"internal,omitempty"`
@@ -62,25 +63,12 @@ type Factor struct {
 	Replicas int    `json:"replicas"`
 }
 
-// Retention is what a broker goes by when it deletes from a topic that has no settings of its own.
-type Retention struct {
-	Millis   int64 `json:"ms"`
-	Bytes    int64 `json:"bytes"`
-	Deletes  bool  `json:"deletes"`
-	Compacts bool  `json:"compacts"`
-}
-
-// Authorization holds the settings by which a broker decides requests. They come from its own config file.
+// Authorization says what a broker's listeners allow without a login.
 type Authorization struct {
-	Enabled      bool `json:"enabled"`
-	AllowIfNoACL bool `json:"allow_if_no_acl"`
-	// SuperUsers is a digest of the set, because reading the setting takes a further permission.
-	SuperUsers string `json:"super_users"`
 	// Anonymous reports that a listener needs no login.
 	Anonymous bool `json:"anonymous"`
 	// LoginsBypassed reports that the clients of such a listener are super users, while another listener needs a login.
 	LoginsBypassed bool `json:"logins_bypassed"`
-	DeletesTopics  bool `json:"deletes_topics"`
 }
 
 // Link is a connection that a node dials.

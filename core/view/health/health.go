@@ -128,7 +128,7 @@ var rules = []struct {
 	{rackRule, Warning, rackLoss},
 	{copiesRule, Warning, singleCopies},
 	{authorizationRule, Warning, sameAuthorization},
-	{retentionRule, Warning, sameRetention},
+	{settingsRule, Warning, settingsAgreed},
 	{clockRule, Warning, clocksAgree},
 	{"metadata-learners", Warning, metadataLearners},
 	{"preferred-leaders", Warning, partitions(func(_ Facts, p kadm.PartitionDetail) string {

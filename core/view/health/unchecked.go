@@ -127,9 +127,9 @@ func whyUnchecked(rule string, f Facts) (why string, perBroker bool) {
 		return cmp.Or(topics, when(f.hidden().Mirrored > 0, hiddenTopics), when(len(f.Evidence.Views) == 0, ofBrokers(f.Unseen.Views, noReport))), false
 	case "same-version", "feature-level":
 		return silent, true
-	case NodesRule, reloadRule, PlacementRule:
+	case NodesRule, settingsRule, reloadRule, PlacementRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), false
-	case authorizationRule, retentionRule, clockRule:
+	case authorizationRule, clockRule:
 		return cmp.Or(denied, ofBrokers(f.Unseen.Views, noReport)), true
 	case copiesRule:
 		return when(roomForReplicas(f) > 1, topics), false

@@ -26,7 +26,7 @@ func TestUnseenIsNotCalledWell(t *testing.T) {
 		"hidden and offline":      {hide(replication.Hidden{Offline: 1, OutOfSync: 1}), false, "some partitions are unavailable", "no-offline-partitions min-isr full-isr"},
 		"hidden consensus topics": {hide(replication.Hidden{Consensus: 1}), true, "3 rules could not be checked", "loglet-leaders"},
 		"uncounted topics":        {func(f *Facts) { f.Unseen.Topics = true }, true, "could not be checked", "no-offline-partitions full-isr"},
-		"no reports":              {func(f *Facts) { f.Unseen.addBrokers(*f) }, true, "could not be checked", "logs-agree no-damage nodes-working object-store same-authorization same-retention topics-creatable"},
+		"no reports":              {func(f *Facts) { f.Unseen.addBrokers(*f) }, true, "could not be checked", "logs-agree no-damage nodes-working object-store same-authorization settings-agreed topics-creatable"},
 		"a silent broker":         {func(f *Facts) { f.Unseen.Silent = []int32{3} }, true, "could not be checked", "brokers-unfenced no-offline-partitions same-version"},
 		"no leader":               {func(f *Facts) { f.Quorum, f.QuorumError = nil, errors.New("timeout") }, false, "no known leader", "brokers-unfenced no-offline-partitions"},
 		"no permission":           {func(f *Facts) { f.Quorum, f.QuorumError = nil, kerr.ClusterAuthorizationFailed }, false, "health is not known", "no-damage no-offline-partitions"},

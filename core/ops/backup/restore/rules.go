@@ -149,6 +149,9 @@ func (r *run) checkDefault(c metadata.ConfigRecord) error {
 	if settings.DescribesMachines(c.Name) {
 		return errors.New("it describes the original's machines; choose a value for these with 'quorate broker config set', if they need one")
 	}
+	if settings.DecidesAccess(c.Name) {
+		return errors.New("it decides who may use this cluster; set it with 'quorate broker config set', if that is what you want")
+	}
 	delta, after := metadata.NewDelta(r.state.Image), r.state
 	if err := delta.ReplayAll([]metadata.Record{c}); err != nil {
 		return err

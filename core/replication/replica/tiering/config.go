@@ -21,7 +21,7 @@ type Config struct {
 	// UploadAge is how long records wait for their segment to fill up before they are uploaded anyway. Default 15 minutes.
 	UploadAge time.Duration
 	// DeleteDelay is how long a chunk stays after its records have been deleted. Default 1 hour.
-	DeleteDelay time.Duration
+	DeleteDelay func() time.Duration
 	// Uploaders is how many partitions upload or delete at a time, and Readers how many blocks are downloaded. Default 10 each.
 	Uploaders, Readers int
 	// CacheBytes is the memory for reads. Default 128 MiB.
@@ -38,14 +38,15 @@ type Config struct {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		Interval: 30 * time.Second, UploadAge: 15 * time.Minute, DeleteDelay: time.Hour, Uploaders: 10, Readers: 10, CacheBytes: 128 << 20,
-		BlockBytes: 1 << 20, MergeBytes: 64 << 20, PageChunks: 128,
+		Interval: 30 * time.Second, UploadAge: 15 * time.Minute, Uploaders: 10, Readers: 10, CacheBytes: 128 << 20,
+		DeleteDelay: func() time.Duration { return time.Hour },
+		BlockBytes:  1 << 20, MergeBytes: 64 << 20, PageChunks: 128,
 	}
 }
 
 // Validate returns an error if a value is out of range.
 func (c Config) Validate() error {
-	if min(c.Interval, c.UploadAge) <= 0 || c.DeleteDelay < 0 || min(c.Uploaders, c.Readers, c.BlockBytes, c.PageChunks) <= 0 || c.CacheBytes <= 0 {
+	if min(c.Interval, c.UploadAge) <= 0 || c.DeleteDelay == nil || min(c.Uploaders, c.Readers, c.BlockBytes, c.PageChunks) <= 0 || c.CacheBytes <= 0 {
 		return fmt.Errorf("the intervals and sizes for tiered storage must be positive: %+v", c)
 	}
 	return nil

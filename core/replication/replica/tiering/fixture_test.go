@@ -302,7 +302,7 @@ func (r *rig) lose(flip int64, indexes ...int) (putBack func()) {
 func (r *rig) sweep() {
 	for range 2 {
 		r.settle()
-		time.Sleep(DefaultConfig().DeleteDelay)
+		time.Sleep(DefaultConfig().DeleteDelay())
 	}
 	r.settle()
 }

@@ -392,7 +392,7 @@ func TestWhichImagesCauseACheckOfTheMarks(t *testing.T) {
 // A running original must see a clone's mark well before the clone deletes anything.
 func TestMarksAreCheckedSeveralTimesBeforeADeletion(t *testing.T) {
 	run(t, "a short delay", func(r *rig) {
-		r.service.shared.cfg.DeleteDelay = 4 * time.Minute
+		r.service.shared.cfg.DeleteDelay = func() time.Duration { return 4 * time.Minute }
 		if got := r.service.shared.ownership.step(r.t.Context()); got != time.Minute {
 			r.t.Errorf("the next check is in %v, want a minute", got)
 		}

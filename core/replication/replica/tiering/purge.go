@@ -46,7 +46,7 @@ func (p *purger) step(ctx context.Context) {
 }
 
 func (p *purger) delay(img *metadata.Image) time.Duration {
-	delay := max(p.cfg.DeleteDelay, p.cfg.Interval) // for uploads that are still under way
+	delay := max(p.cfg.DeleteDelay(), p.cfg.Interval) // for uploads that are still under way
 	for b := range img.Brokers() {
 		if !b.Fenced && b.ID < p.ID {
 			delay += min(10*p.cfg.Interval, never-delay)

@@ -10,7 +10,7 @@ import (
 
 // The deleted topic has two chunks of this cluster.
 func TestPurgeOfADeletedTopic(t *testing.T) {
-	delay, stagger := DefaultConfig().DeleteDelay, 10*DefaultConfig().Interval
+	delay, stagger := DefaultConfig().DeleteDelay(), 10*DefaultConfig().Interval
 	for name, tt := range map[string]struct {
 		after                             time.Duration
 		lowerBroker, inherited, permitted bool

@@ -74,7 +74,7 @@ func (s *sweeper) step(ctx context.Context, t *turn) (wait time.Duration, err er
 	}
 	if s.pending == nil && now != s.seen && t.pointer.Version > 0 {
 		s.full = now.fullSweepTrigger != s.seen.fullSweepTrigger
-		s.seen, s.pending, s.scheduledAt, s.due = now, new(t.pointer), t.now, t.now.Add(max(t.cfg.DeleteDelay, t.cfg.Interval))
+		s.seen, s.pending, s.scheduledAt, s.due = now, new(t.pointer), t.now, t.now.Add(max(t.cfg.DeleteDelay(), t.cfg.Interval))
 	}
 	if s.pending == nil {
 		return never, nil

@@ -177,7 +177,7 @@ func TestSweepOfAFailedUpload(t *testing.T) {
 			}
 			r.store.deletes.Store(0)
 			wait, err := s.step(ctx, r.task.begin(ctx))
-			if err != nil || wait != DefaultConfig().DeleteDelay {
+			if err != nil || wait != DefaultConfig().DeleteDelay() {
 				r.t.Fatalf("got %v and a wait of %v, want the delay of deletions", err, wait)
 			}
 			time.Sleep(wait)
