@@ -42,8 +42,9 @@ type cluster struct {
 	origin        *origin  // or nil
 	guestMayStart chan struct{}
 	ambushes      ambushes
-	faulty        period // some fault lasts
-	outage        period // faults may leave the metadata log without a majority
+	faulty        period      // some fault lasts
+	outage        period      // faults may leave the metadata log without a majority
+	servedBlindly atomic.Bool // the node with the wrong clock has served without the cluster's time
 
 	began   atomic.Pointer[time.Time] // from when the faults count; nil until then
 	topicID [16]byte                  // set before the workload starts
@@ -52,7 +53,7 @@ type cluster struct {
 // Run simulates one seed inside a synctest bubble, and returns the first violated invariant. It
 // then writes the relevant events to w; with verbose it always writes all of them.
 func Run(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
-	return run(ctx, seed(number), newPlan(seed(number)), w, verbose)
+	return run(ctx, seed(number), seedPlan(seed(number)), w, verbose)
 }
 
 func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
@@ -90,6 +91,7 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	running.Go(func() { c.auditor.watchFreezes(ctx) })
 	running.Go(func() { c.auditor.watchLoglets(ctx) })
 	running.Go(func() { c.watchEarlyDeletions(ctx) })
+	running.Go(func() { c.watchDates(ctx) })
 	if p.situation != nil {
 		p.situation.run(ctx, c)
 	} else {

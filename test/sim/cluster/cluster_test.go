@@ -70,7 +70,7 @@ func describe(number uint64) string {
 		p := mirrorPlan(seed(number))
 		return fmt.Sprintf("%s, %v", p.mirror, p)
 	}
-	return newPlan(seed(number)).String()
+	return seedPlan(seed(number)).String()
 }
 
 func TestSimulation(t *testing.T) {

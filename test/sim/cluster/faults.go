@@ -94,6 +94,7 @@ type plan struct {
 	partial       bool    // some of them leave a node half working
 
 	invitesDeletions bool // see inviteEarlyDeletions
+	skew             skew
 
 	backends  []*backend // the cluster starts on the first; only the last is bad
 	lie       *lie       // replaces the faults in the series of Lies
@@ -135,6 +136,8 @@ func (p plan) String() string {
 		{p.inPlaceBytes > 0, "with syncs in place"},
 		{p.distance > 0, "with distance"},
 		{p.partial, "with partial faults"},
+		{p.skew.offset > 0, "with a clock ahead"},
+		{p.skew.offset < 0, "with a clock behind"},
 	} {
 		if part.applies {
 			text += ", " + part.text
@@ -154,6 +157,13 @@ const (
 	faultsPerSeed   = 10
 	ambushesPerSeed = 6 // at most, in a seed with switches
 )
+
+// seedPlan returns the plan of a run of TestSeeds.
+func seedPlan(s seed) plan {
+	p := newPlan(s)
+	p.addSkew(s)
+	return p
+}
 
 // newPlan returns the plan of a seed. In a fifth of them the topics move.
 func newPlan(s seed) plan {

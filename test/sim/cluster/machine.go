@@ -68,6 +68,7 @@ type process struct {
 	terminate func()          // like SIGTERM
 	kill      func()          // like SIGKILL
 	unsaved   atomic.Bool     // its last Save failed
+	knowsTime atomic.Bool     // it has learned the cluster's time
 	wish      watched.Value[*chain.Wish]
 	metadata  atomic.Pointer[witness] // nil while it starts
 }
@@ -162,11 +163,15 @@ func (m *machine) runBroker(ctx context.Context) error {
 	opts := node.Options{
 		Listen: sockets.listen, Dial: sockets.dial, Near: 3 * wireLatency, FS: m.drive.mount(alive, m.c.seed, m.host, m.c.plan.crawl),
 		Ready: func() { m.recovered.Store(true) }, Loglets: m.c.plan.moves.limits, Sources: m.c.origin.sources(m), Bucket: p.store(),
+		WallClock: m.wallClock,
 	}
 	if m.c.plan.situation != nil {
 		opts.Near = time.Hour // without early fetches, a small backlog takes long to copy
 	}
-	log := m.c.trace.logger(m.String(), &killed, m.checkLogged)
+	log := m.c.trace.logger(m.String(), &killed, func(message string) {
+		m.checkLogged(message)
+		p.checkTimeIsKnown(message)
+	})
 	n, err := node.New(m.cfg, opts, log)
 	if err != nil {
 		return err

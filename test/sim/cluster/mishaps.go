@@ -102,6 +102,7 @@ func diskPlan(s seed) plan {
 	case p.mishap.is(needsLoglets) || r.IntN(2) == 0:
 		p.addMoves(r)
 	}
+	p.addSkew(s)
 	return p
 }
 

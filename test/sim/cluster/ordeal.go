@@ -100,7 +100,9 @@ func Liveness(ctx context.Context, number uint64, w io.Writer, verbose bool) err
 }
 
 func (o ordeal) play(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
-	if err := run(ctx, seed(number), o.newPlan(seed(number)), w, verbose); err != nil {
+	p := o.newPlan(seed(number))
+	p.addSkew(seed(number))
+	if err := run(ctx, seed(number), p, w, verbose); err != nil {
 		return fmt.Errorf("%v: %w", o, err)
 	}
 	return nil

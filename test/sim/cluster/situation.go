@@ -115,6 +115,7 @@ func (c situation) newPlan(s seed) plan {
 	if c.shape.observer {
 		p.guest = staysObserver
 	}
+	p.addSkew(s)
 	return p
 }
 

@@ -35,7 +35,7 @@ func Tiers(ctx context.Context, number uint64, w io.Writer, verbose bool) error 
 
 // tieredPlan adds tiering to the plan of an ordinary seed or, in a fifth of the runs, to one with bad disks.
 func tieredPlan(s seed) plan {
-	p, r := newPlan(s), s.stream("tiers")
+	p, r := seedPlan(s), s.stream("tiers")
 	t := &tierPlan{moods: make([]mood, 4)}
 	if s%5 == 0 {
 		p = diskPlan(s)
