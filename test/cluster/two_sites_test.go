@@ -242,7 +242,7 @@ func (s *sites) finish(ctx context.Context) {
 	must.NoError(s.t, s.load.Verify(ctx, s.Bootstrap()...))
 	must.NoError(s.t, s.group.Await(ctx, s.Bootstrap()...))
 	must.NoError(s.t, errors.Join(s.group.Stop(), s.group.Verify(ctx, s.Bootstrap()...)))
-	if got := strings.Count(s.operate(ctx, "consume", "payments", "-o", "start", "-e"), "payment-"); got != s.transactions*sitePartitions {
+	if got := strings.Count(s.operate(ctx, "consume", "payments", "-o", "start", "-e", "--isolation", "uncommitted"), "payment-"); got != s.transactions*sitePartitions {
 		s.t.Errorf("got %d records of %d transactions", got, s.transactions)
 	}
 	must.NoError(s.t, s.AwaitSameLogs(ctx, "orders", "payments"))
