@@ -31,7 +31,7 @@ func ReadOldestTime(fsys disk.FS, dir string, start int64) (int64, error) {
 			return last.Timestamp, nil
 		}
 	}
-	newest := int64(record.NoTimestamp)
+	newest := record.NoTimestamp
 	err = withSegment(fsys, dir, first, func(f disk.File, size int64) error {
 		s := logfile.BorrowVerifier(f, 0, size, logfile.DefaultMaxBatch)
 		defer s.Release()
