@@ -38,9 +38,10 @@ type Config struct {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
 	return Config{
-		Interval: 30 * time.Second, UploadAge: 15 * time.Minute, Uploaders: 10, Readers: 10, CacheBytes: 128 << 20,
 		DeleteDelay: func() time.Duration { return time.Hour },
-		BlockBytes:  1 << 20, MergeBytes: 64 << 20, PageChunks: 128,
+
+		Interval: 30 * time.Second, UploadAge: 15 * time.Minute, Uploaders: 10, Readers: 10, CacheBytes: 128 << 20,
+		BlockBytes: 1 << 20, MergeBytes: 64 << 20, PageChunks: 128,
 	}
 }
 
