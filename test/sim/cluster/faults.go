@@ -95,6 +95,7 @@ type plan struct {
 
 	invitesDeletions bool // see inviteEarlyDeletions
 	skew             skew
+	stray            strayFile
 
 	backends  []*backend // the cluster starts on the first; only the last is bad
 	lie       *lie       // replaces the faults in the series of Lies
@@ -138,6 +139,8 @@ func (p plan) String() string {
 		{p.partial, "with partial faults"},
 		{p.skew.offset > 0, "with a clock ahead"},
 		{p.skew.offset < 0, "with a clock behind"},
+		{p.stray.host > 0 && !p.stray.founds, "with another file"},
+		{p.stray.founds, "with another file at the founding"},
 	} {
 		if part.applies {
 			text += ", " + part.text
@@ -162,6 +165,7 @@ const (
 func seedPlan(s seed) plan {
 	p := newPlan(s)
 	p.addSkew(s)
+	p.addStrayFile(s)
 	return p
 }
 

@@ -172,7 +172,7 @@ func (m *machine) runBroker(ctx context.Context) error {
 		m.checkLogged(message)
 		p.checkTimeIsKnown(message)
 	})
-	n, err := node.New(m.cfg, opts, log)
+	n, err := node.New(m.configFile(), opts, log)
 	if err != nil {
 		return err
 	}
