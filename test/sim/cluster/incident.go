@@ -25,7 +25,7 @@ type incident struct {
 	*mishap
 	victims    []*machine
 	behind     []*machine // stopped long before the mishap, and started before the other bystanders
-	retired    []*machine // stopped cleanly before the victims
+	inTurn     bool       // the bystanders stopped cleanly, before the victims
 	partition  target     // that a mishap of one partition strikes
 	replicated int64      // every replica of it has the records before this offset
 	// The disks by host: of an earlier founding, from a while before the mishap, and from just before it.
@@ -121,7 +121,8 @@ func (i *incident) run(ctx context.Context, s *switcher) bool {
 		i.restart(ctx, stopped)
 		restarted := time.Now()
 		inspector.insist(ctx, func(ctx context.Context) error {
-			if i.mend != nil && time.Since(restarted) > apart {
+			// After a stop in turn an eligible replica is intact, and must lead without help.
+			if i.mend != nil && !i.inTurn && time.Since(restarted) > apart {
 				i.continueWithoutVictims(ctx)
 			}
 			return inspector.served(ctx)
@@ -132,14 +133,11 @@ func (i *incident) run(ctx context.Context, s *switcher) bool {
 }
 
 // continueWithoutVictims does what health advises for the partitions that wait for a victim. It excuses no lost record,
-// because the bystanders have them all. A replica that has stopped cleanly and has every record needs no such help.
+// because the bystanders have them all.
 func (i *incident) continueWithoutVictims(ctx context.Context) {
 	// A request that fails is repeated, until the partitions are served.
 	asked, _ := i.forceLeaders(ctx, int32(i.bystanders(i.machines)[0].host), func(_ string, p *metadata.Partition) bool {
-		if p.Leader != metadata.NoLeader || p.OnLoglet() {
-			return false
-		}
-		return !slices.ContainsFunc(i.retired, func(m *machine) bool { return slices.Contains(p.Candidates(), int32(m.host)) })
+		return p.Leader == metadata.NoLeader && !p.OnLoglet()
 	})
 	if asked > 0 {
 		i.trace.add(i.name, anyPartition, "asks for unclean elections in %d partitions", asked)
@@ -158,8 +156,8 @@ func (i *incident) shutDown(ctx context.Context) []*machine {
 	case way == 4 && i.is(syncsLazily):
 		i.leaveOneBehind(ctx)
 	case way <= 2: // in turn, which leaves the victims alone in every ISR
-		i.retired = i.shuffled(i.bystanders(i.all()))
-		for _, m := range i.retired {
+		i.inTurn = true
+		for _, m := range i.shuffled(i.bystanders(i.all())) {
 			m.held.Store(true)
 			i.strike(stopBroker, m, 0)
 			sleep.For(ctx, between(i.rand, together/2, 2*together))
