@@ -141,7 +141,9 @@ func (c *ClusterSetting) In(values map[string]string) (value string, ok bool) {
 func (c *ClusterSetting) normalized(value string) string {
 	switch {
 	case c.Name == SuperUsers:
-		return strings.Join(SplitUsers(value), ";")
+		users := SplitUsers(value)
+		slices.Sort(users)
+		return strings.Join(slices.Compact(users), ";")
 	case c.kind == List && strings.Contains(value, ","):
 		return strings.Join(slices.Sorted(slices.Values(Split(value))), ",")
 	case c.keeps == "-1" && strings.HasPrefix(value, "-"):
@@ -179,13 +181,12 @@ func (c *ClusterSetting) Provisional(proposals []string) string {
 	return c.safest(proposals)
 }
 
-// SplitUsers returns the principals in a value of super.users, sorted.
+// SplitUsers returns the principals in a value of super.users.
 func SplitUsers(value string) (principals []string) {
 	for p := range strings.SplitSeq(value, ";") {
 		if p = strings.TrimSpace(p); p != "" {
 			principals = append(principals, p)
 		}
 	}
-	slices.Sort(principals)
-	return slices.Compact(principals)
+	return principals
 }
