@@ -90,7 +90,7 @@ func (r *rig) putBatches(key metadata.TierKey, batches []record.Batch) {
 	if len(batches) == 0 {
 		return
 	}
-	p, state := partition{folder: tier.Folder(key.Topic, key.Partition)}, producer.NewState(producer.Limits{Max: 10, Expiry: never})
+	p, state := partition{shared: r.service.shared, folder: tier.Folder(key.Topic, key.Partition)}, producer.NewState(producer.Limits{Max: 10, Expiry: never})
 	for _, b := range batches {
 		_, _, err := state.Apply(b, time.Now())
 		must.NoError(r.t, err)
