@@ -136,6 +136,8 @@ func (u *upgrade) oldRecords(img *metadata.Image) (old []metadata.Record) {
 			rec, kept = metadata.FeatureLevelRecord{Level: u.level}, u.level > metadata.FirstFeatureLevel
 		case metadata.ClusterRecord:
 			kept = hasIdentities || r.Founding == ""
+		case metadata.ConfigRecord:
+			kept = r.Resource != metadata.FilesResource
 		case metadata.TombstoneRecord, metadata.OffersRecord:
 			kept = hasIdentities
 		case metadata.RegisterBrokerRecord:
