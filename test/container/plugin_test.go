@@ -47,7 +47,7 @@ func (p postgres) stop() {
 }
 
 func writeURL(k *kubernetes, password string) {
-	write(k.t, k.dir+"/url", fmt.Sprintf("postgres://quorate:%s@%s/quorate\n", password, gateway))
+	write(k.t, k.dir+"/url", fmt.Sprintf("postgres://quorate:%s@%s/quorate?sslmode=disable\n", password, gateway))
 }
 
 // onPostgres returns a cluster that has followed the manual from its installation to the backend of

@@ -20,6 +20,8 @@ import (
 
 type database struct{ pool *pgxpool.Pool }
 
+var errNoFsync = errors.New("the server runs with fsync=off, so a power cut would lose acknowledged records: set fsync=on in its configuration, and reload or restart it")
+
 func connect(ctx context.Context, s settings) (stored.Store, error) {
 	config, err := parseURL(s.url)
 	if err != nil {
@@ -36,8 +38,8 @@ func connect(ctx context.Context, s settings) (stored.Store, error) {
 	if err != nil {
 		go pool.Close() // it would wait for a server that is silent
 	}
-	// No retry cures a wrong password (class 28), a missing database or a missing privilege.
-	if state := sqlState(err); strings.HasPrefix(state, "28") || state == "3D000" || state == "42501" {
+	// No retry cures a wrong password (class 28), a missing database, a missing privilege or the server's settings.
+	if state := sqlState(err); strings.HasPrefix(state, "28") || state == "3D000" || state == "42501" || errors.Is(err, errNoFsync) {
 		err = fmt.Errorf("%w: option url: %w", consensus.ErrInvalidArgument, err)
 	}
 	return db, err
@@ -52,18 +54,23 @@ type row struct {
 // query runs a statement in one round trip, and returns its row, if it has one. Each transaction brings its settings
 // along, so they hold behind a pooler and whatever the server's defaults are.
 func (db database) query(ctx context.Context, sql string, args ...any) (row, error) {
-	var readOnly bool
+	var readOnly, noFsync bool
 	var rows []row
 	var batch pgx.Batch
 	batch.Queue(`BEGIN ISOLATION LEVEL READ COMMITTED`)
-	batch.Queue(`SELECT current_setting('transaction_read_only')::bool, set_config('synchronous_commit', 'on', true)`).
-		QueryRow(func(r pgx.Row) error { return r.Scan(&readOnly, nil) })
+	// A reload can turn fsync off at any time. The statement is already on its way then, so the server must refuse it.
+	batch.Queue(`SELECT current_setting('transaction_read_only')::bool, no_fsync, set_config('synchronous_commit', 'on', true),
+		CASE WHEN no_fsync THEN set_config('transaction_read_only', 'on', true) END
+		FROM (SELECT current_setting('fsync') = 'off' AS no_fsync) AS server`).
+		QueryRow(func(r pgx.Row) error { return r.Scan(&readOnly, &noFsync, nil, nil) })
 	batch.Queue(sql, args...).Query(func(r pgx.Rows) (err error) {
 		rows, err = pgx.CollectRows(r, pgx.RowToStructByNameLax[row])
 		return err
 	})
 	batch.Queue(`COMMIT`)
 	switch err := db.pool.SendBatch(ctx, &batch).Close(); {
+	case noFsync:
+		return row{}, errNoFsync
 	case readOnly: // its rows may be stale
 		db.pool.Reset()
 		return row{}, errors.New("the server is a standby, or read-only")

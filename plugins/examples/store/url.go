@@ -5,6 +5,8 @@ package main
 import (
 	"cmp"
 	"errors"
+	"net"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +23,7 @@ var (
 	// wellFormed matches a URL with at most one @, which precedes the path, and libpq's form "host=db user=app".
 	wellFormed = regexp.MustCompile(`^postgres(ql)?://([^@/?\s]*@)?[^@\s]*$|^(host|port|dbname|user|password|service|sslmode) *=`)
 	hostName   = regexp.MustCompile(`^[\w.:%-]+$|^/`)
+	sslMode    = regexp.MustCompile(`\?(.*&)?sslmode=\w|(^|\s)sslmode *= *'?\w`)
 	// serverSettings are the parameters that may be passed on to the server. Any other is more likely a mistake.
 	serverSettings = []string{"application_name", "options", "search_path", "timezone"}
 )
@@ -41,8 +44,13 @@ func parseURL(url string) (*pgxpool.Config, error) {
 	c := config.ConnConfig
 	for parameter := range c.RuntimeParams {
 		if !slices.Contains(serverSettings, parameter) {
-			return nil, errors.New("has an unknown parameter: use those of libpq, as in " + urlForm + "?sslmode=require")
+			return nil, errors.New("has an unknown parameter: use those of libpq, as in " + urlForm + "?sslmode=verify-full")
 		}
+	}
+	// libpq's default verifies no server and falls back to plain text, but the log has records and password hashes.
+	namesMode := sslMode.MatchString(url) || os.Getenv("PGSSLMODE") != ""
+	if !namesMode && slices.ContainsFunc(hosts(c), isRemote) {
+		return nil, errors.New("names a server beyond loopback, but no sslmode: add the parameter sslmode=verify-full, with sslrootcert=FILE for a private authority, or sslmode=disable to accept plain text")
 	}
 	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // of several hosts, skip the standbys
 	c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe               // a pooler may not know a prepared statement
@@ -54,6 +62,19 @@ func parseURL(url string) (*pgxpool.Config, error) {
 
 // isPlain reports whether the names that pgx prints in its errors are free of a misplaced password.
 func isPlain(c *pgx.ConnConfig) bool {
-	isOdd := func(f *pgconn.FallbackConfig) bool { return !hostName.MatchString(f.Host) }
-	return hostName.MatchString(c.Host) && !slices.ContainsFunc(c.Fallbacks, isOdd) && !strings.ContainsAny(c.User+c.Database, "=:;")
+	isOdd := func(host string) bool { return !hostName.MatchString(host) }
+	return !slices.ContainsFunc(hosts(c), isOdd) && !strings.ContainsAny(c.User+c.Database, "=:;")
+}
+
+func hosts(c *pgx.ConnConfig) []string {
+	all := []string{c.Host}
+	for _, fallback := range c.Fallbacks {
+		all = append(all, fallback.Host)
+	}
+	return all
+}
+
+// isRemote reports whether a host may be another machine. A path is the directory of a Unix socket.
+func isRemote(host string) bool {
+	return !strings.HasPrefix(host, "/") && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
 }
