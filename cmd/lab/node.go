@@ -66,7 +66,7 @@ func (n *Node) start(gate *syncgate.Gate) error {
 	if n.Running() {
 		return fmt.Errorf("node %d is already running", n.ID)
 	}
-	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
 	if err != nil {
 		return err
 	}

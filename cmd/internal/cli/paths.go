@@ -102,7 +102,34 @@ func OutputFile(cmd *cobra.Command, path string, access outfile.Access) (*outfil
 	if access == outfile.Secret && isShared(stdout, cmd.ErrOrStderr()) {
 		return nil, nil, Usagef("standard error goes to the same place as the output, so messages would damage it: remove 2>&1, or name a file")
 	}
+	if access == outfile.Secret {
+		if err := closeToOthers(stdout); err != nil {
+			Warnf(cmd, "other users may read the file that standard output goes to: %v", err)
+		}
+	}
 	return file, cmd.ErrOrStderr(), nil
+}
+
+// closeToOthers takes away other users' access to the file behind a stream, which the shell has created with its umask.
+func closeToOthers(w io.Writer) error {
+	f, info := fileOf(w)
+	if info == nil || !info.Mode().IsRegular() || info.Mode()&0o007 == 0 {
+		return nil
+	}
+	return f.Chmod(info.Mode() &^ 0o007)
+}
+
+// fileOf returns the file or pipe that a stream leads to. The results are nil for a device, and for a stream in memory.
+func fileOf(w io.Writer) (*os.File, fs.FileInfo) {
+	if checked, ok := w.(*checkedOutput); ok {
+		w = checked.w
+	}
+	if f, ok := w.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode()&fs.ModeCharDevice == 0 {
+			return f, info
+		}
+	}
+	return nil, nil
 }
 
 // remotePath matches a URL, and the forms in which scp names a file on another machine.
@@ -110,17 +137,7 @@ var remotePath = regexp.MustCompile(`^(\w[\w.-]*:/|[\w.-]+@[\w.-]+:)`)
 
 // isShared reports whether two streams lead to one file or pipe. A device such as /dev/null keeps nothing to damage.
 func isShared(a, b io.Writer) bool {
-	stat := func(w io.Writer) fs.FileInfo {
-		if checked, ok := w.(*checkedOutput); ok {
-			w = checked.w
-		}
-		if f, ok := w.(*os.File); ok {
-			if info, err := f.Stat(); err == nil && info.Mode()&fs.ModeCharDevice == 0 {
-				return info
-			}
-		}
-		return nil
-	}
-	one, other := stat(a), stat(b)
+	_, one := fileOf(a)
+	_, other := fileOf(b)
 	return one != nil && other != nil && os.SameFile(one, other)
 }

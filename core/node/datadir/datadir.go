@@ -325,7 +325,7 @@ func hasLog(dir string) (bool, error) {
 		return false, nil
 	}
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return e.Name() != "lost+found" && e.Name() != ".snapshot" && !strings.Contains(e.Name(), logPositionFile)
+		return !isOfFileSystem(e.Name()) && !strings.Contains(e.Name(), logPositionFile)
 	}), err
 }
 

@@ -17,6 +17,12 @@ import (
 // OS is the operating system's file system.
 type OS struct{}
 
+// Files hold records, so other users get no access whatever the umask. The group may read, as a backup agent needs to.
+const (
+	fileMode = 0o640
+	dirMode  = 0o750
+)
+
 // OpenFile implements FS.
 func (OS) OpenFile(name string, flag int) (File, error) {
 	f, err := open(name, flag&^Direct)
@@ -33,7 +39,7 @@ func (OS) OpenFile(name string, flag int) (File, error) {
 // five system calls and always fails on a disk. Startup opens eight files per partition.
 func open(name string, flag int) (*os.File, error) {
 	for {
-		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, 0o644)
+		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, fileMode)
 		if err == nil {
 			return os.NewFile(uintptr(fd), name), nil
 		}
@@ -44,7 +50,7 @@ func open(name string, flag int) (*os.File, error) {
 }
 
 // MkdirAll implements FS.
-func (OS) MkdirAll(dir string) error { return os.MkdirAll(dir, 0o755) }
+func (OS) MkdirAll(dir string) error { return os.MkdirAll(dir, dirMode) }
 
 // Rename implements FS.
 func (OS) Rename(from, to string) error { return os.Rename(from, to) }
@@ -101,7 +107,7 @@ func (OS) Lock(dir string) (io.Closer, error) {
 	if err := datadir.Lock(d); errors.Is(err, datadir.ErrLocked) {
 		return nil, errors.Join(err, d.Close())
 	}
-	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, fileMode)
 	if err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
