@@ -45,7 +45,7 @@ func startProcess(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc
 	defer b.close()
 	p := &process{sockets: socketDir, stderr: &stderrLog{log: log}}
 	p.stderr.withholding = mayHoldSecrets(spec.Start.Options)
-	p.stderr.secrets.Presume(spec.Start.Options)
+	p.stderr.secrets.Presume(spec.Start.Options, spec.Env)
 	p.stdout = newHandshakeFinder(p.stderr.stdout())
 	if err := p.start(spec, b, log); err != nil {
 		return nil, notRun(spec.notStarted(err))

@@ -2,7 +2,9 @@ package host
 
 import (
 	"encoding/json"
+	"maps"
 
+	"github.com/quorate/quorate/consensus/internal/child"
 	"github.com/quorate/quorate/consensus/internal/secret"
 )
 
@@ -13,6 +15,26 @@ const (
 	// file whenever it starts the plugin's process.
 	SecretFileSuffix = secret.FileSuffix
 )
+
+// ExcludeOthers extends this process's umask, so that other users have no access to the files that it creates, whichever
+// mode a library asks for. External plugins always start with such a umask.
+func ExcludeOthers() { child.ExcludeOthers() }
+
+// MaskEnvironment returns a plugin's variables with Hidden in place of each value. No schema says which are secret.
+func MaskEnvironment(env map[string]string) map[string]string {
+	shown := maps.Clone(env)
+	for name := range shown {
+		shown[name] = Hidden
+	}
+	return shown
+}
+
+// RedactEnvironment removes a plugin's variables from text that it has printed without a [Host].
+func RedactEnvironment(text string, env map[string]string) string {
+	var guard secret.Guard
+	guard.Presume(nil, env)
+	return guard.Redact(text)
+}
 
 // Secrets knows which options of a plugin are secret.
 type Secrets struct{ schema secret.Schema }

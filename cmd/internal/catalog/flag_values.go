@@ -3,7 +3,8 @@ package catalog
 import (
 	"encoding/csv"
 	"encoding/json"
-	"fmt"
+	"errors"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -48,7 +49,7 @@ func parseEnvironment(values []string) (map[string]string, error) {
 		for _, entry := range entries {
 			name, content, ok := strings.Cut(entry, "=")
 			if !ok || name == "" {
-				return nil, fmt.Errorf("%q is not NAME=VALUE", entry)
+				return nil, errors.New("must have the form NAME=VALUE")
 			}
 			env[name] = content
 		}
@@ -96,7 +97,8 @@ func exactNumbers(value any) any {
 	return value
 }
 
-// Words returns the flags as words of a command line that may be shown. An option is hidden if any of secrets says so.
+// Words returns the flags as words of a command line that may be shown. Variables are hidden, and so is an option if any
+// of secrets says so.
 func (f *Flags) Words(secrets ...host.Secrets) (words []string, _ error) {
 	if f.File != "" {
 		words = append(words, "--config", f.File)
@@ -104,8 +106,8 @@ func (f *Flags) Words(secrets ...host.Secrets) (words []string, _ error) {
 	if len(f.args) > 0 {
 		words = append(words, "--args", configs.QuotedList(f.Given.Args))
 	}
-	for _, value := range f.env {
-		words = append(words, "--env", value)
+	for _, name := range slices.Sorted(maps.Keys(f.Given.Env)) {
+		words = append(words, "--env", name+"="+host.Hidden)
 	}
 	if len(f.Given.Options) > 0 {
 		shown := f.Given.Options

@@ -77,6 +77,7 @@ func Examine(ctx context.Context, p Plugin, ask func(context.Context) (string, e
 			return e.findings, err
 		}
 		if f.Check != "" {
+			f.Says = host.RedactEnvironment(f.Says, p.Env) // it may quote the plugin
 			e.findings = append(e.findings, f)
 		}
 		if !f.OK && !f.canContinue() {

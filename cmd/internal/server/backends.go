@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/sdk"
 	"github.com/quorate/quorate/plugins/etcdraft"
 	"github.com/quorate/quorate/plugins/hashicorpraft"
@@ -37,6 +38,7 @@ func ServePlugin(name string) {
 		fmt.Fprintf(os.Stderr, "quorate: no built-in consensus backend %q; available backends: %s\n", name, strings.Join(BackendNames(), ", "))
 		os.Exit(consensus.ExitConfig)
 	}
+	host.ExcludeOthers() // offline commands start it too, with their caller's umask
 	sdk.Serve(newBackend())
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/sdk/logqueue"
 	"github.com/quorate/quorate/core/node/configs"
 )
@@ -36,6 +37,7 @@ type daemon struct {
 // asDaemon runs a command that keeps running when its terminal or the reader of its output goes
 // away, and survives SIGHUP. The error that it returns has been printed.
 func asDaemon(cmd *cobra.Command, run func(*daemon) error) error {
+	host.ExcludeOthers()
 	d := &daemon{terminal: isatty.IsTerminal(os.Stderr.Fd()), hangups: make(chan os.Signal, 1)}
 	signal.Notify(d.hangups, syscall.SIGHUP)
 	// Catch the signal so that a write to a closed pipe is an error. Ignoring it would be inherited

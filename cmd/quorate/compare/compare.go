@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/internal/catalog"
 	"github.com/quorate/quorate/cmd/internal/scratch"
 	"github.com/quorate/quorate/cmd/lab/distance"
 )
@@ -186,7 +187,7 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 
 // command returns the command line that repeats the run. arguments come from shownArguments.
 func command(cfg Config, arguments ...string) string {
-	words := append([]string{"quorate compare"}, shellWords(arguments)...)
+	words := append([]string{"quorate compare"}, catalog.ShellWords(arguments)...)
 	words = append(words, fmt.Sprint("--seed ", cfg.Seed))
 	if cfg.Full {
 		words = append(words, "--full")

@@ -118,34 +118,6 @@ func (s Source) shownArguments(contenders []Contender) (words []string, _ error)
 	return append(words, flags...), err
 }
 
-// shellWords quotes the words of shownArguments for a shell. A variable stands for each secret: if it is not set, the
-// shell prints the hint and runs nothing.
-func shellWords(arguments []string) (words []string) {
-	secrets := 0
-	for i, rest := range arguments {
-		if i > 0 && arguments[i-1] == "--options" && strings.Contains(rest, host.Hidden) {
-			words = append(words, `"${OPTIONS:?set it to the --options of the first run}"`)
-			continue
-		}
-		var word strings.Builder
-		for strings.Contains(rest, "="+host.Hidden) {
-			var before string
-			before, rest, _ = strings.Cut(rest, "="+host.Hidden)
-			name := before[strings.LastIndexAny(before, "?&")+1:]
-			if cli.ShellWord(name) != name { // the shell would interpret it in the hint
-				name = "the option"
-			}
-			secrets++
-			fmt.Fprintf(&word, `%s"${SECRET_%d:?set it to the value of %s}"`, cli.ShellWord(before+"="), secrets, name)
-		}
-		if rest != "" || word.Len() == 0 {
-			word.WriteString(cli.ShellWord(rest))
-		}
-		words = append(words, word.String())
-	}
-	return words
-}
-
 // shownSettings returns an argument from its question mark on, without secrets. options are the parsed settings.
 func shownSettings(settings string, options map[string]any, secrets host.Secrets) string {
 	if settings == "" {

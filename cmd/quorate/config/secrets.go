@@ -12,13 +12,20 @@ import (
 	"github.com/quorate/quorate/core/node/configs"
 )
 
-// hideSecrets masks the secret options of all backends in place.
+// hideSecrets masks the variables and the secret options of all backends in place.
 func hideSecrets(cmd *cobra.Command, cfg configs.Config) {
 	hideSecretsOf(cmd, cfg, configs.ExternalBackend, cfg.Consensus.Options)
 	for _, name := range slices.Sorted(maps.Keys(cfg.Consensus.Backends)) {
 		hideSecretsOf(cmd, cfg, name, cfg.Consensus.Backends[name].Options)
 	}
+	// The variables come last, because a plugin needs them to start and describe its options.
+	hideVariables(cfg.Consensus.External.Env)
+	for _, b := range cfg.Consensus.Backends {
+		hideVariables(b.External.Env)
+	}
 }
+
+func hideVariables(env map[string]string) { maps.Copy(env, host.MaskEnvironment(env)) }
 
 // hideSecretsOf asks a backend which of its options are secret. Without an answer any may be, except the built-in ones.
 func hideSecretsOf(cmd *cobra.Command, cfg configs.Config, backend string, options map[string]any) {

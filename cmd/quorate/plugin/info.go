@@ -125,10 +125,10 @@ func printSettings(w io.Writer, p catalog.Plugin) error {
 	return output.Table(w, []string{"setting", "type", "default", "allowed", "meaning"}, rows)
 }
 
-// configSection returns a section to paste into a config file. Secrets are masked in it.
+// configSection returns a section to paste into a config file. Secrets and variables are masked in it.
 func configSection(p catalog.Plugin, l catalog.Launch) (string, error) {
 	section, indent := fmt.Sprintf("consensus:\n  backend: %s\n", p.Name), "  "
-	env, envErr := json.Marshal(l.Env) // JSON is valid YAML
+	env, envErr := json.Marshal(host.MaskEnvironment(l.Env)) // JSON is valid YAML
 	options, err := json.Marshal(l.ShownOptions(p))
 	if p.Source != catalog.BuiltIn {
 		indent = "      "

@@ -7,14 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/cmd/internal/catalog"
-	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
-	"github.com/quorate/quorate/consensus/host"
 )
-
-// secretOptions stands for options that hold a secret, which no report may show. If the variable is not set, the shell
-// prints the hint and runs nothing.
-const secretOptions = `"${OPTIONS:?set it to the --options of the failed run}"`
 
 // shownFlags returns the flags that start the plugin, without its secrets.
 func (v *verification) shownFlags(ctx context.Context, launch catalog.Launch) (_ []string, err error) {
@@ -45,11 +39,5 @@ func (v *verification) repeat(flags []string, c kit.Case) string {
 	if args := v.flags.Given.Args; len(args) > 0 && !slices.Contains(flags, "--args") {
 		words = append(append(words, "--"), args...)
 	}
-	for i, word := range words {
-		words[i] = cli.ShellWord(word)
-		if i > 0 && words[i-1] == "--options" && strings.Contains(word, host.Hidden) {
-			words[i] = secretOptions
-		}
-	}
-	return strings.Join(words, " ")
+	return strings.Join(catalog.ShellWords(words), " ")
 }

@@ -46,7 +46,14 @@ func byHand(l *lab, hangUp bool, env ...string) handRun {
 		})()
 	}
 	state := p.Wait(l.opts.Patience)
-	return handRun{state, stdout.String(), stderr.String()}
+	run := handRun{state, stdout.String(), stderr.String()}
+	if b, ok := c.(Binary); ok { // a report may quote the output
+		run.stderr = host.RedactEnvironment(run.stderr, b.Plugin.Env)
+		if !hangUp { // a handshake line must stay as it is
+			run.stdout = host.RedactEnvironment(run.stdout, b.Plugin.Env)
+		}
+	}
+	return run
 }
 
 // capture keeps the beginning of an output.

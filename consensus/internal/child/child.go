@@ -68,6 +68,12 @@ func Self() (string, error) {
 	return os.Executable()
 }
 
+// ExcludeOthers adds all rights of other users to the umask of this process and of its later children.
+func ExcludeOthers() {
+	old := syscall.Umask(0o077) // the umask cannot be read without setting it
+	syscall.Umask(old | 0o007)
+}
+
 // Start starts a program in a process group of its own, so that Ctrl-C reaches only the host.
 func Start(c Command) (*Process, error) {
 	stdout, err := newOutput(c.Stdout)

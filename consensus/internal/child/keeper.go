@@ -34,6 +34,7 @@ func init() {
 // keep is the keeper's main function, and never returns.
 func keep() {
 	syscall.CloseOnExec(repliesFD)
+	ExcludeOthers()
 	replies := gob.NewEncoder(os.NewFile(repliesFD, "replies"))
 	// These are meant for the host or the plugin. They are caught, because children inherit ignored signals.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT)

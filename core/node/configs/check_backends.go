@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// hiddenValue is what commands print in place of a plugin's variable.
+const hiddenValue = "(hidden)"
+
 // checkChoice checks that consensus/backend names a backend, and that consensus/options has a use.
 func (l *loader) checkChoice(c *Config) {
 	x := c.Consensus
@@ -71,6 +74,11 @@ func (l *loader) checkExternal(c *Config, name string, x External) {
 		l.wrong(key+"/path", "is required for an external backend")
 	case x.SHA256 == "":
 		l.demandChecksum(c, name, x.Path)
+	}
+	for _, variable := range slices.Sorted(maps.Keys(x.Env)) {
+		if x.Env[variable] == hiddenValue {
+			l.wrong(ExternalKey(name)+"/env/"+variable, "%s only stands for the value: give the value itself", hiddenValue)
+		}
 	}
 }
 

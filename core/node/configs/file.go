@@ -66,7 +66,7 @@ func (l *loader) parseFile() *yaml.Node {
 
 var unknownAnchor = regexp.MustCompile(`unknown anchor '(.*)'`)
 
-// withoutSecret gives the line of an unknown alias instead of its name, if it may be a secret option that begins with *.
+// withoutSecret gives the line of an unknown alias instead of its name, if it may be a secret option or variable that begins with *.
 func withoutSecret(p *parse.Problem, content []byte) *parse.Problem {
 	name := unknownAnchor.FindStringSubmatch(p.Message)
 	text, err := parse.Text(content)
@@ -74,7 +74,7 @@ func withoutSecret(p *parse.Problem, content []byte) *parse.Problem {
 		return p
 	}
 	before, _, _ := strings.Cut(string(text), "*"+name[1])
-	if !strings.Contains(before, "options") {
+	if !strings.Contains(before, "options") && !strings.Contains(before, "env") {
 		return p
 	}
 	return &parse.Problem{Line: 1 + strings.Count(before, "\n"), Column: 1, Message: "is not YAML: unknown anchor; put a value that begins with * in quotes"}

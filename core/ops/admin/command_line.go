@@ -17,10 +17,11 @@ func serveCommandLine(w http.ResponseWriter, _ *http.Request) {
 	say(w, http.StatusOK, strings.Join(shown, "\x00"))
 }
 
-// withoutOption hides the value in KEY=VALUE or --set=KEY=VALUE, if the key is that of a backend's option.
+// withoutOption hides the value in KEY=VALUE or --set=KEY=VALUE, if the key is that of a backend's option or variable.
 func withoutOption(arg string) string {
 	key, value, ok := strings.Cut(strings.TrimPrefix(arg, "--set="), "=")
-	if !ok || !strings.Contains(key, "/options/") {
+	mayBeSecret := strings.Contains(key, "/options/") || strings.Contains(key, "/env/")
+	if !ok || !mayBeSecret {
 		return arg
 	}
 	return strings.TrimSuffix(arg, value) + "(hidden)"

@@ -1,4 +1,4 @@
-package compare
+package catalog
 
 import (
 	"os/exec"
@@ -15,10 +15,11 @@ func TestRepeatAsksForSecrets(t *testing.T) {
 		{[]string{"./p?password=(hidden)"}, "the value of password", "[./p?password=a b]"},
 		{[]string{"./p?n=1&url=(hidden)&m=2", "./q?url=(hidden)"}, "the value of url", "[./p?n=1&url=a b&m=2][./q?url=c]"},
 		{[]string{"./p?a}b=(hidden)"}, "the value of the option", "[./p?a}b=a b]"},
+		{[]string{"--env", "PGPASSWORD=(hidden)"}, "the value of PGPASSWORD", "[--env][PGPASSWORD=a b]"},
 		{[]string{"./p", "--options", `{"password":"(hidden)"}`}, "the --options", "[./p][--options][{}]"},
 	} {
 		run := func(variables ...string) (string, error) {
-			cmd := exec.CommandContext(t.Context(), "sh", "-c", "printf '[%s]' "+strings.Join(shellWords(tt.shown), " "))
+			cmd := exec.CommandContext(t.Context(), "sh", "-c", "printf '[%s]' "+strings.Join(ShellWords(tt.shown), " "))
 			cmd.Env = append([]string{"LC_ALL=C"}, variables...)
 			out, err := cmd.CombinedOutput()
 			return string(out), err
