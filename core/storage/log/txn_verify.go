@@ -172,8 +172,8 @@ func (w *writer) replaySourcesLocked() replaySources {
 type derivation struct {
 	from    int64 // the entries are those whose markers are at or after this offset
 	entries []AbortedTransaction
-	damage  error // the first that was passed
-	blank   bool  // offsets were passed that an operator has skipped
+	damage  *CorruptError // the first that was passed, or nil
+	blank   bool          // offsets were passed that an operator has skipped
 }
 
 // deriveAborted replays the batches before offset upTo of segment i, from the newest readable producer snapshot at or
@@ -195,7 +195,7 @@ func (r *reader) deriveAborted(v *view, i int, from, upTo int64, sources replayS
 			blank:   func() { d.blank = true },
 			damaged: func(damage Damage) error {
 				report(s, damage)
-				d.damage = cmp.Or(d.damage, s.corrupt(damage.err()))
+				d.damage = cmp.Or(d.damage, &CorruptError{File: s.name(), Offset: damage.Position, Reason: damage.Reason})
 				return nil
 			},
 		})
@@ -240,8 +240,11 @@ func (r *reader) rebuildTxnIndex(v *view, i int) error {
 	s := v.segments[i]
 	r.writer.warnOfTxnIndex(s)
 	d, err := r.deriveAborted(v, i, s.base, none, r.writer.replaySourcesLocked(), (*segment).report)
-	if err := cmp.Or(err, d.damage); err != nil {
+	if err != nil {
 		return err
+	}
+	if d.damage != nil {
+		return d.damage
 	}
 	return r.writer.rewriteTxnIndex(s, d.entries)
 }
