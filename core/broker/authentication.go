@@ -13,9 +13,19 @@ import (
 // buildAuthentication connects the client listeners to the users in the metadata image.
 func (b *Broker) buildAuthentication() server.Authentication {
 	a := b.cfg.Server.Authentication
-	a.Authenticator = auth.New(b.credential, b.cfg.Tokens.Expecting(b.claims))
+	b.logins = auth.New(b.credential, b.cfg.Tokens.Expecting(b.claims))
+	a.Authenticator = b.logins
 	a.Certificates, a.MaxSession = b.mappingRules(), b.duration("connections.max.reauth.ms", time.Millisecond)
 	return a
+}
+
+// endDeletedLogins closes the connections of deleted users, on the Kafka listeners and on the admin listener.
+func (b *Broker) endDeletedLogins(old, img *metadata.Image) {
+	for _, name := range img.DeletedCredentials(old) {
+		if n := b.logins.Revoke(name); n > 0 {
+			b.log.Info("closed the connections of a deleted user", "user", name.User, "mechanism", name.Mechanism.String(), "connections", n)
+		}
+	}
 }
 
 // credential implements auth.Credentials.

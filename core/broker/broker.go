@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/controller"
 	"github.com/quorate/quorate/core/cluster/divergence"
@@ -89,6 +90,7 @@ type Broker struct {
 	roster     *membership.Roster
 	images     *metadata.Loader
 	policies   *metadata.Policies
+	logins     *auth.Authenticator
 	pool       *interbroker.Pool
 	witness    *majority.Witness
 	guarded    majority.Log // the metadata log, beneath an observer's client
@@ -198,6 +200,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.sweeper = txn.NewSweeper(b.txns, b.pool, b.markers)
 	interbroker.Handle(b.calls, txn.ClaimsCall, b.txns.Claims)
 	b.telemetry = telemetry.NewReceiver(log, b.registry)
+	b.images.OnImage("logins", b.endDeletedLogins) // first, because the others may take long
 	if metadataLog.Chain != nil {
 		b.images.OnImage("chain", metadataLog.Chain.OnImage)
 	}

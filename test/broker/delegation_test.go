@@ -219,6 +219,29 @@ func TestDelegatedClients(t *testing.T) {
 		setPassword()
 		expect("after a new password", true)
 	})
+	t.Run("each broker closes the connections of a deleted user", func(t *testing.T) {
+		who := alice
+		who.Fingerprint = auth.Credentials(p.brokers[0].Image().ScramCredential).Fingerprint("alice")
+		var open []*kgo.Broker
+		for broker := range int32(2) {
+			host, _ := server.DelegatedEndpoint(broker + 1)
+			open = append(open, p.client(t, who, kgo.SeedBrokers(host)).SeedBrokers()[0])
+			_, err := kmsg.NewPtrMetadataRequest().RequestWith(p.ctx, open[broker])
+			must.NoError(t, err)
+		}
+		req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+		req.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "alice", Mechanism: int8(kadm.ScramSha256)}}
+		resp, err := req.RequestWith(p.ctx, p.root)
+		must.NoError(t, err)
+		must.NoError(t, kerr.ErrorForCode(resp.Results[0].ErrorCode))
+		for _, broker := range open {
+			until(p.ctx, t, "the client has to connect again", func() bool {
+				_, err := kmsg.NewPtrMetadataRequest().RequestWith(p.ctx, broker)
+				return err != nil && strings.Contains(err.Error(), "log in again")
+			})
+		}
+		p.addUsers(t)
+	})
 	t.Run("requests between brokers are not served", func(t *testing.T) {
 		resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(p.ctx, p.root.Broker(2))
 		must.NoError(t, err)

@@ -153,7 +153,7 @@ var mechanisms = []string{"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARE
 const byCertificate = "certificate"
 
 // connect returns a client that logs in with the credentials in a directory named after the user.
-func (c *cluster) connect(t *testing.T, address, mechanism, dir string) *kgo.Client {
+func (c *cluster) connect(t *testing.T, address, mechanism, dir string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	secure := trusting(t, c.file("right/admin/ca.pem"))
 	user, password := filepath.Base(dir), strings.TrimSpace(read(t, dir+"/password"))
@@ -170,7 +170,8 @@ func (c *cluster) connect(t *testing.T, address, mechanism, dir string) *kgo.Cli
 	case byCertificate:
 		secure = presenting(t, secure, dir+"/client")
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DialTLSConfig(secure), kgo.SASL(login...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	opts = append(opts, kgo.SeedBrokers(address), kgo.DialTLSConfig(secure), kgo.SASL(login...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(opts...)
 	must.NoError(t, err)
 	t.Cleanup(client.Close)
 	return client

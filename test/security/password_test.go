@@ -101,17 +101,6 @@ func (c *cluster) migrate(t *testing.T, backend string) {
 	everywhere("snapshot", "restore")
 }
 
-func TestDeletedUserCannotReauthenticate(t *testing.T) {
-	c := startCluster(t, backends[0], 3*time.Second)
-	open := c.connect(t, c.Node(1).Client, "SCRAM-SHA-256", c.file("right/alice"))
-	must.NoError(t, open.Ping(step(t)))
-	c.admin(t, "user", "delete", "alice")
-	must.NoError(t, lab.Await(step(t), "the end of the session", func(ctx context.Context) (bool, string) {
-		err := open.Ping(ctx)
-		return errors.Is(err, kerr.SaslAuthenticationFailed), fmt.Sprint(err)
-	}))
-}
-
 // The first user is created even if a founding node is missing and the password file arrives late.
 //
 //test:long

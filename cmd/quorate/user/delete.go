@@ -21,8 +21,8 @@ func newDelete(conn *kafka.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a user",
-		Long: `Delete a user. Its ACLs and quotas stay, and its open connections last until they have to
-re-authenticate. To lock a user out immediately, remove its ACLs too.`,
+		Long: `Delete a user. Every node closes the connections that have logged in with its password.
+Its ACLs and quotas stay, and still apply to a token or a certificate with that name.`,
 		Example: "  quorate user delete alice",
 		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -43,6 +43,8 @@ func ParseMechanism(text string) (string, error) {
 type Identity struct {
 	User    string
 	Expires time.Time // zero if the identity never expires
+
+	proof proof // zero unless the client has shown the password of a stored user
 }
 
 // Principal returns the identity's name in ACLs.
@@ -64,6 +66,7 @@ type Authenticator struct {
 	tokens      *Tokens
 	decoyKey    []byte
 	hashing     *hashQueue
+	watchers    watchers
 }
 
 // New returns an Authenticator. If tokens is nil, it rejects every token.

@@ -70,7 +70,7 @@ func TestPasswords(t *testing.T) {
 		for _, m := range []sasl.Mechanism{c.AsSha256Mechanism(), c.AsSha512Mechanism(), plain.Auth{Zid: tt.as, User: tt.user, Pass: tt.password}.AsMechanism()} {
 			t.Run(tt.name+"/"+m.Name(), func(t *testing.T) {
 				id, err := logIn(t, a, m)
-				if tt.want == "" && (err != nil || *id != Identity{User: tt.user}) || tt.want != "" && (err == nil || err.Error() != tt.want) {
+				if tt.want == "" && (err != nil || id.User != tt.user || !id.Expires.IsZero()) || tt.want != "" && (err == nil || err.Error() != tt.want) {
 					t.Errorf("got %v, %v; want the error %q", id, err, tt.want)
 				}
 			})

@@ -24,7 +24,9 @@ func (c Credentials) Fingerprint(user string) Fingerprint {
 	return Fingerprint{User: user, Digest: hex.EncodeToString(digest[:])}
 }
 
-// IsCurrent reports whether the user still has the passwords that f identifies.
-func (a *Authenticator) IsCurrent(f Fingerprint) bool {
-	return a.credentials.Fingerprint(f.User) == f
+// Recognize returns the identity of a user whose password another broker has checked. ok reports whether the user has
+// the passwords that f identifies here too.
+func (a *Authenticator) Recognize(f Fingerprint) (id Identity, ok bool) {
+	m, credential, known := a.strongest(f.User)
+	return identityOf(f.User, m, credential), known && a.credentials.Fingerprint(f.User) == f
 }

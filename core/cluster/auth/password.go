@@ -27,11 +27,7 @@ func (a *Authenticator) CheckPassword(ctx context.Context, user, password string
 		return Identity{}, fmt.Errorf("wait for other password checks: %w", err)
 	}
 	defer done()
-	m := metadata.ScramSHA512
-	want, known := a.credential(user, m)
-	if weaker, ok := a.credentials(user, metadata.ScramSHA256); ok && !known {
-		m, want, known = metadata.ScramSHA256, weaker, true
-	}
+	m, want, known := a.strongest(user)
 	salted, err := saltPassword(m, password, want.Salt, want.Iterations)
 	switch {
 	case err != nil:
@@ -41,7 +37,16 @@ func (a *Authenticator) CheckPassword(ctx context.Context, user, password string
 	case !hmac.Equal(metadata.NewScramCredential(m, want.Salt, salted, want.Iterations).StoredKey, want.StoredKey):
 		return Identity{}, wrongPassword(user)
 	}
-	return Identity{User: user}, nil
+	return identityOf(user, m, want), nil
+}
+
+// strongest returns the credential against which a password is checked, or a decoy.
+func (a *Authenticator) strongest(user string) (_ metadata.ScramMechanism, _ metadata.ScramCredential, known bool) {
+	strong, known := a.credential(user, metadata.ScramSHA512)
+	if weaker, ok := a.credentials(user, metadata.ScramSHA256); ok && !known {
+		return metadata.ScramSHA256, weaker, true
+	}
+	return metadata.ScramSHA512, strong, known
 }
 
 // Attempt is a name and a password that have not been checked.

@@ -30,11 +30,13 @@ func (x *scramExchange) Step(_ context.Context, message []byte) ([]byte, *Identi
 		reply, err := x.challenge(string(message))
 		return []byte(reply), nil, err
 	}
-	reply, err := x.verify(string(message))
+	// Reload the credential: a client must not evade a password change by pausing between the steps.
+	credential, known := x.auth.credential(x.user, x.mechanism)
+	reply, err := x.verify(string(message), credential, known)
 	if err != nil {
 		return nil, nil, err
 	}
-	return []byte(reply), &Identity{User: x.user}, nil
+	return []byte(reply), new(identityOf(x.user, x.mechanism, credential)), nil
 }
 
 // challenge answers "n,,n=USER,r=NONCE".
@@ -62,7 +64,7 @@ func (x *scramExchange) challenge(message string) (string, error) {
 
 // verify answers "c=HEADER,r=NONCE,p=PROOF". The header is not compared with that of the first
 // message: without channel binding it protects nothing, and franz-go sends a constant.
-func (x *scramExchange) verify(message string) (string, error) {
+func (x *scramExchange) verify(message string, credential metadata.ScramCredential, known bool) (string, error) {
 	signed, encoded, _ := strings.Cut(message, ",p=")
 	_, nonce, ok := attributes(signed, "c=", "r=")
 	proof, err := base64.StdEncoding.DecodeString(encoded)
@@ -74,8 +76,6 @@ func (x *scramExchange) verify(message string) (string, error) {
 	if !strings.HasSuffix(nonce, x.nonce) {
 		return "", errors.New("the SCRAM proof belongs to another exchange")
 	}
-	// Reload the credential: a client must not evade a password change by pausing between the steps.
-	credential, known := x.auth.credential(x.user, x.mechanism)
 	transcript := x.transcript + "," + signed
 	clientKey := sign(x.mechanism, credential.StoredKey, transcript)
 	subtle.XORBytes(clientKey, clientKey, proof)

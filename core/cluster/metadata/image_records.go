@@ -116,8 +116,8 @@ func (i *Image) appendConfigs(records []Record) []Record {
 func (i *Image) appendSecurity(records []Record) []Record {
 	for _, user := range i.ScramUsers() {
 		for m, c := range i.users[user] {
-			if c != nil {
-				records = append(records, ScramCredentialRecord{User: user, Mechanism: ScramMechanism(m), Credential: c})
+			if c.current != nil {
+				records = append(records, ScramCredentialRecord{User: user, Mechanism: ScramMechanism(m), Credential: c.current})
 			}
 		}
 	}

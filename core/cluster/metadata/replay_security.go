@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/quorate/quorate/core/cluster/quota"
@@ -14,7 +15,11 @@ func (d *Delta) replayScramCredential(rec ScramCredentialRecord) error {
 		d.next.users, d.owned.users = clone(d.next.users), true
 	}
 	user := d.next.users[rec.User]
-	user[rec.Mechanism] = rec.Credential
+	var stored storedCredential
+	if rec.Credential != nil {
+		stored = storedCredential{rec.Credential, cmp.Or(user[rec.Mechanism].life, new(byte))}
+	}
+	user[rec.Mechanism] = stored
 	d.next.users[rec.User] = user
 	if user == (scramUser{}) {
 		delete(d.next.users, rec.User)

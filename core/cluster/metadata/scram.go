@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash"
 	"maps"
+	"reflect"
 	"slices"
 )
 
@@ -70,14 +71,52 @@ func (c ScramCredential) String() string {
 }
 
 // scramUser holds a user's credentials, indexed by mechanism.
-type scramUser [ScramSHA512 + 1]*ScramCredential
+type scramUser [ScramSHA512 + 1]storedCredential
+
+// storedCredential is zero if the user has no credential for the mechanism.
+type storedCredential struct {
+	current *ScramCredential
+	// life stays the same pointer when the password changes, so that DeletedCredentials can tell that from a deletion
+	// and a creation between two images. No snapshot has it.
+	life *byte
+}
+
+// CredentialName names one of a user's credentials.
+type CredentialName struct {
+	User      string
+	Mechanism ScramMechanism
+}
+
+// DeletedCredentials returns the credentials that have been deleted after since, even if they exist again. If a snapshot
+// was installed between the two images, every password that has changed counts as deleted.
+//
+// It visits the users only if any has changed.
+func (i *Image) DeletedCredentials(since *Image) (deleted []CredentialName) {
+	if reflect.ValueOf(i.users).UnsafePointer() == reflect.ValueOf(since.users).UnsafePointer() {
+		return nil
+	}
+	for user, credentials := range since.users {
+		for m, was := range credentials {
+			is := i.users[user][m]
+			if was.current != nil && was.life != is.life && !was.sameKey(is) {
+				deleted = append(deleted, CredentialName{user, ScramMechanism(m)})
+			}
+		}
+	}
+	return deleted
+}
+
+// sameKey reports whether both exist, and have the same password and salt.
+func (c storedCredential) sameKey(other storedCredential) bool {
+	return c.current != nil && other.current != nil && slices.Equal(c.current.StoredKey, other.current.StoredKey)
+}
 
 // ScramCredential returns a user's credential. The caller must not change its slices.
 func (i *Image) ScramCredential(user string, m ScramMechanism) (ScramCredential, bool) {
-	if !m.Known() || i.users[user][m] == nil {
+	if !m.Known() || i.users[user][m].current == nil {
 		return ScramCredential{}, false
 	}
-	return *i.users[user][m], true
+	return *i.users[user][m].current, true
 }
 
 // ScramUsers returns the users that have a credential, sorted.

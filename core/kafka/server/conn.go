@@ -35,6 +35,9 @@ type conn struct {
 	login      *login
 	loginTimer *time.Timer
 
+	delegate   auth.Identity // zero unless the connection is delegated, for a person who has shown a password
+	revocation revocation
+
 	// slots bounds the requests between being read and being answered; ring carries
 	// them from the reader to the writer and has the same capacity.
 	slots chan struct{}
@@ -128,6 +131,15 @@ func (c *conn) serveRequests(ctx context.Context) {
 	defer cancel()
 	waits, release := c.server.lines.add(answers, c)
 	defer release()
+	ctx, stopReading := context.WithCancel(ctx)
+	defer stopReading()
+	waits, cancelAnswers := context.WithCancel(waits)
+	defer cancelAnswers()
+	c.revocation.stopReading, c.revocation.cancelAnswers = stopReading, cancelAnswers
+	defer c.unwatchLogin()
+	if c.delegate.User != "" {
+		c.watchLogin(c.delegate)
+	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {

@@ -49,7 +49,8 @@ type Person struct {
 type adoption struct {
 	socket  net.Conn
 	person  Person
-	verdict chan error // capacity 1
+	id      auth.Identity // zero unless the person has shown a password
+	verdict chan error    // capacity 1
 }
 
 var errNotServing = errors.New("it is starting or stopping, and serves no clients")
@@ -67,16 +68,26 @@ func (s *Server) Adopt(ctx context.Context, socket net.Conn, p Person) error {
 	if !s.Serving() {
 		return errNotServing
 	}
-	if users := s.cfg.Authentication.Authenticator; p.Fingerprint != (auth.Fingerprint{}) && (users == nil || !users.IsCurrent(p.Fingerprint)) {
+	id, ok := s.recognize(p.Fingerprint)
+	if !ok {
 		return fmt.Errorf("user %q has another password there, or does not exist; log in again, on another node if this persists", p.Fingerprint.User)
 	}
-	a := adoption{socket: socket, person: p, verdict: make(chan error, 1)}
+	a := adoption{socket: socket, person: p, id: id, verdict: make(chan error, 1)}
 	select {
 	case s.adoptions <- a:
 		return <-a.verdict
 	case <-ctx.Done():
 		return fmt.Errorf("wait for the broker to accept a connection: %w", ctx.Err())
 	}
+}
+
+// recognize checks a person's fingerprint, if there is one.
+func (s *Server) recognize(f auth.Fingerprint) (_ auth.Identity, ok bool) {
+	users := s.cfg.Authentication.Authenticator
+	if f == (auth.Fingerprint{}) || users == nil {
+		return auth.Identity{}, f == auth.Fingerprint{}
+	}
+	return users.Recognize(f)
 }
 
 // serveDelegated accepts adoptions until ctx ends, then waits for their connections.
@@ -89,7 +100,7 @@ func (s *Server) serveDelegated(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case a := <-s.adoptions:
-			a.verdict <- l.admit(ctx, a.socket, netip.AddrPortFrom(a.person.Host.Unmap(), 0), a.person.Principal, &wg)
+			a.verdict <- l.admit(ctx, a.socket, netip.AddrPortFrom(a.person.Host.Unmap(), 0), a.person.Principal, a.id, &wg)
 		}
 	}
 }

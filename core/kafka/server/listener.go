@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
+	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/sleep"
 )
 
@@ -38,7 +39,7 @@ func (l *listener) serve(ctx context.Context) error {
 		switch {
 		case err == nil:
 			pause = 0
-			if l.admit(ctx, socket, remoteAddr(socket), Anonymous, &wg) != nil { // admit has logged it
+			if l.admit(ctx, socket, remoteAddr(socket), Anonymous, auth.Identity{}, &wg) != nil { // admit has logged it
 				closeSocket(socket)
 			}
 		case ctx.Err() != nil:
@@ -68,7 +69,7 @@ func (s *Server) awaitRate(kind Kind) time.Duration {
 }
 
 // admit serves a connection in its own goroutines, or fails if there are too many.
-func (l *listener) admit(ctx context.Context, socket net.Conn, remote netip.AddrPort, principal string, wg *sync.WaitGroup) error {
+func (l *listener) admit(ctx context.Context, socket net.Conn, remote netip.AddrPort, principal string, delegate auth.Identity, wg *sync.WaitGroup) error {
 	s := l.server
 	if reason := s.take(l.cfg.Kind, remote.Addr()); reason != "" {
 		l.exceeded("connection refused", reason, remote)
@@ -77,7 +78,7 @@ func (l *listener) admit(ctx context.Context, socket net.Conn, remote netip.Addr
 	s.metrics.accepted.WithLabelValues(l.cfg.Name).Inc()
 	s.metrics.connections.WithLabelValues(l.cfg.Name).Inc()
 	c := newConn(l, socket, remote)
-	c.session.Principal = principal
+	c.session.Principal, c.delegate = principal, delegate
 	if l.cfg.Kind == Cluster {
 		tcpwatch.Watch(socket)
 		c.peer = c.enter()

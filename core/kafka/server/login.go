@@ -84,13 +84,13 @@ func (l *login) handshake(req *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshakeRes
 	return resp
 }
 
-// step passes a message to the exchange. done reports that the client has authenticated.
-func (l *login) step(ctx context.Context, message []byte) (resp *kmsg.SASLAuthenticateResponse, done bool) {
+// step passes a message to the exchange. It returns an identity once the client has authenticated.
+func (l *login) step(ctx context.Context, message []byte) (resp *kmsg.SASLAuthenticateResponse, _ *auth.Identity) {
 	resp = kmsg.NewPtrSASLAuthenticateResponse()
 	if l.exchange == nil {
 		l.failure = errors.New("SaslAuthenticate without a SaslHandshake")
 		resp.ErrorCode, resp.ErrorMessage = int16(protocol.IllegalSASLState), new(l.failure.Error())
-		return resp, false
+		return resp, nil
 	}
 	reply, id, err := l.exchange.Step(ctx, message)
 	if id != nil && l.principal != "" && id.Principal() != l.principal {
@@ -100,13 +100,13 @@ func (l *login) step(ctx context.Context, message []byte) (resp *kmsg.SASLAuthen
 		l.failure = fmt.Errorf("%s: %w", l.mechanism, err)
 		resp.ErrorCode = int16(protocol.SASLAuthenticationFailed)
 		resp.ErrorMessage = new("Authentication failed: invalid credentials for " + l.mechanism) // the same message, whatever the cause
-		return resp, false
+		return resp, nil
 	}
 	resp.SASLAuthBytes = reply
 	if id != nil {
 		resp.SessionLifetimeMillis = l.accept(*id, time.Now())
 	}
-	return resp, id != nil
+	return resp, id
 }
 
 // longestSession caps the session lifetime, so that a token that is valid for years does not

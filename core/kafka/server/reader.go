@@ -87,6 +87,9 @@ func (c *conn) take(ctx context.Context, x *exchange) error {
 	if err := c.admit(x, key, version, size); err != nil {
 		return err
 	}
+	if key == kmsg.AlterUserSCRAMCredentials.Int16() {
+		c.revocation.changesUsers.Store(true)
+	}
 	switch key {
 	case protocol.KeyProduce:
 		return c.takeProduce(ctx, x, version, size)

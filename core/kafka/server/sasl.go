@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
@@ -59,10 +60,11 @@ func (c *conn) beginSASL(ctx context.Context, x *exchange, req kmsg.Request) Ans
 	case *kmsg.SASLAuthenticateRequest:
 		ctx, cancel := context.WithTimeout(ctx, c.server.cfg.HandshakeTimeout)
 		defer cancel()
-		var done bool
-		if resp, done = c.login.step(ctx, req.SASLAuthBytes); done {
+		var id *auth.Identity
+		if resp, id = c.login.step(ctx, req.SASLAuthBytes); id != nil {
 			c.loginTimer.Stop()
 			c.authenticated(c.login.principal)
+			c.watchLogin(*id)
 		}
 	}
 	if c.login.failure != nil {

@@ -111,6 +111,9 @@ func (g *guard) admitAs(w http.ResponseWriter, r *http.Request, c *conn) (princi
 		if !anonymous {
 			c.trusted.Store(true)
 		}
+		if byPassword {
+			closeOnDeletion(r, c, users.Authenticator, id)
+		}
 		return id.Principal(), true
 	}
 	if !caughtUp {
@@ -127,6 +130,15 @@ func (g *guard) admitAs(w http.ResponseWriter, r *http.Request, c *conn) (princi
 	}
 	deny(w, http.StatusForbidden, "forbidden", message)
 	return "", false
+}
+
+// closeOnDeletion closes a request's connection if its user is deleted before the request ends. That also ends a download or
+// a profile.
+func closeOnDeletion(r *http.Request, c *conn, users *auth.Authenticator, id auth.Identity) {
+	stop := users.Watch(id, func() {
+		_ = c.Conn.Close() // the error is not actionable
+	})
+	context.AfterFunc(r.Context(), stop)
 }
 
 func remoteHost(r *http.Request) netip.Addr {

@@ -79,6 +79,9 @@ func (c *Console) run(r *Request, route Route) error {
 	if cause := context.Cause(ctx); errors.Is(cause, errLoggedOut) || errors.Is(cause, errStreamEnded) {
 		return cause
 	}
+	if err != nil && route.Kind == Stream && !c.stillAdmitted(r) { // the brokers have noticed it first
+		return errLoggedOut
+	}
 	return r.uncertain(err)
 }
 
