@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/cli"
 	"github.com/quorate/quorate/cmd/internal/kafka"
+	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/ops/backup/restore"
 	"github.com/quorate/quorate/core/parse"
@@ -25,6 +26,7 @@ type restoreFlags struct {
 	config, exclude, skipGroups []string
 	throttle                    cli.Rate
 	out                         output.Flag
+	rollback                    login.RollbackFlags
 }
 
 func newRestore(f *flags) *cobra.Command {
@@ -38,6 +40,9 @@ of any size and backend. Topics that are restored together agree on every transa
 Nothing is overwritten: a name that is taken is refused, and existing users, ACLs, quotas and
 settings stay. The topics are read-only until they are complete. Stop their clients first, and
 start them afterwards. To continue an interrupted restore, repeat the command.
+
+Into the cluster that the point comes from, --all restores no user and no grant, so that removed
+access stays removed. It lists them, and --restore-user or --accept-old-access brings them back.
 
 Without --point, the command refuses a topic that was deleted and created again, and a named
 topic that has shrunk to less than half. It names the earlier point that has the records.
@@ -80,6 +85,7 @@ Exit codes: 0 done; 1 failed, or something could not be restored; 2 wrong usage.
 
 func (r *restoreFlags) register(cmd *cobra.Command) {
 	r.out.Register(cmd)
+	r.rollback.Register(cmd)
 	set := cmd.Flags()
 	set.BoolVar(&r.all, "all", false, "restore all topics, and users, ACLs, quotas and settings")
 	set.StringArrayVar(&r.exclude, "exclude", nil, "`pattern` of topics that --all leaves out")
@@ -102,6 +108,9 @@ func (r *restoreFlags) read(topics []string) (err error) {
 		return cli.Usagef("--exclude needs --all")
 	case r.As != "" && len(r.Topics) != 1:
 		return cli.Usagef("--as renames one topic; to restore several from the same moment, give each command the same --point")
+	}
+	if r.Rollback, err = r.rollback.Read("all", r.all); err != nil {
+		return err
 	}
 	if r.until != "" {
 		if r.Until, err = parse.Time(r.until, time.Now()); err != nil {
@@ -145,6 +154,9 @@ func printRestored(w io.Writer, r restore.Result) (err error) {
 	}
 	for _, name := range r.Kept {
 		line("kept the existing %s", name)
+	}
+	for _, name := range r.LeftOut {
+		line("left out the removed %s", name)
 	}
 	var rows [][]any
 	for _, t := range r.Topics {

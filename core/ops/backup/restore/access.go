@@ -76,9 +76,10 @@ func (a *access) guardsOf(t *Topic) (all []guard) {
 func (a *access) guardTopic(t *Topic) {
 	guards, ours, oldName := a.guardsOf(t), guard{a.after, t.Name}, guard{a.now, t.From}
 	var denials, grants []acl.Binding
+	var grantor *regime
 	for _, g := range guards {
 		if all := g.bindings(t.Name); len(all) > 0 {
-			denials, grants = append(denials, withPermission(all, acl.Deny)...), withPermission(all, acl.Allow)
+			denials, grants, grantor = append(denials, withPermission(all, acl.Deny)...), withPermission(all, acl.Allow), g.regime
 		}
 	}
 	if t.Name != t.From && oldName.policy.Enabled {
@@ -86,6 +87,9 @@ func (a *access) guardTopic(t *Topic) {
 	}
 	if !ours.policy.AllowIfNoACL || len(ours.bindings("")) > 0 { // otherwise the name is open to all, and grants only restrict it
 		grants = nil
+	}
+	if grantor == a.then {
+		grants = a.withoutRevoked(grants, t)
 	}
 	a.carry(ours, slices.Concat(denials, grants))
 	for _, g := range guards {
@@ -96,6 +100,24 @@ func (a *access) guardTopic(t *Topic) {
 	for _, g := range guards {
 		a.noteGains(g, ours)
 	}
+}
+
+// withoutRevoked leaves out those of the point's grants that the cluster no longer has. A grant to the login takes their
+// place, because the topic would be open to all without any.
+func (a *access) withoutRevoked(grants []acl.Binding, t *Topic) (kept []acl.Binding) {
+	present := guard{a.now, t.From}.bindings(t.Name)
+	for _, b := range grants {
+		if rec := (metadata.ACLRecord{Binding: b}); a.staysRemoved(rec) && !slices.Contains(present, b) {
+			a.LeftOut = append(a.LeftOut, ruleName(rec))
+		} else {
+			kept = append(kept, b)
+		}
+	}
+	if login := a.login().Principal; len(kept) < len(grants) && login != "" {
+		own := acl.Binding{Pattern: literal(t.Name), Principal: login, Host: acl.Wildcard, Operation: acl.All, Permission: acl.Allow}
+		kept = slices.Insert(kept, 0, own) // first, or carry would skip the others for shutting the login out
+	}
+	return kept
 }
 
 func withPermission(all []acl.Binding, p acl.Permission) []acl.Binding {

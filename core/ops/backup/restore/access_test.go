@@ -164,3 +164,39 @@ func TestEveryGainIsNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestRevokedGrantsStayRevoked(t *testing.T) {
+	const saved = "+ann read orders, +bob read orders"
+	for name, tt := range map[string]struct {
+		saved            string
+		rollback         acl.Rollback
+		open             bool
+		topics           []string
+		readers, warning string
+	}{
+		"nothing is named":        {saved: saved, warning: "--restore-user NAME"},
+		"one user is named":       {saved: saved, rollback: acl.Rollback{Users: []string{"bob"}}, readers: "bob", warning: "--restore-user NAME"},
+		"all are named":           {saved: saved, rollback: acl.Rollback{All: true}, readers: "ann bob"},
+		"denials return":          {saved: "+* read orders, -bob read orders", rollback: acl.Rollback{Users: []string{"*"}}, readers: "ann eve"},
+		"the name would be open":  {saved: saved, open: true, warning: "--restore-user NAME"},
+		"and only it is restored": {saved: saved, open: true, topics: []string{"orders"}, warning: "'quorate acl add'"},
+	} {
+		withCluster(t, name, func(t *testing.T, c *fakeCluster) {
+			c.access = &backups.Access{SuperUsers: []string{"User:admin"}, AllowIfNoACL: tt.open, Principal: "User:admin", Host: "127.0.0.1"}
+			policy := acl.Policy{Enabled: true, SuperUsers: c.access.SuperUsers, AllowIfNoACL: tt.open}
+			point := c.newPoint("ab")
+			point.Cluster, point.Metadata, point.Topics[0] = "here", snapshotOf(t, imageOf(t, aclsOf(t, tt.saved)...)), c.reclaim("here")
+			c.save(point)
+			c.opts.Rollback, c.opts.Topics = tt.rollback, tt.topics
+			result, err := c.runAsPlanned()
+			must.NoError(t, err)
+			wantLine(t, result.Warnings, tt.warning)
+			readers := slices.DeleteFunc([]string{"ann", "bob", "eve"}, func(user string) bool {
+				return !policy.Decide(c.img.ACLs(), acl.Client{Principal: "User:" + user}, acl.Read, acl.Resource{Type: acl.Topic, Name: "orders"}).Allowed
+			})
+			if strings.Join(readers, " ") != tt.readers || (len(result.LeftOut) == 0) != (tt.warning == "") {
+				t.Errorf("%q may read, want %q; added %q, and left out %q", readers, tt.readers, result.Added, result.LeftOut)
+			}
+		})
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
@@ -30,6 +31,7 @@ type Options struct {
 	Settings     map[string]string // override the topics' saved settings
 	SkipGroups   mirrors.Patterns
 	AcceptExpiry bool
+	Rollback     acl.Rollback // the users and grants that come back, although this cluster has removed them
 	DryRun       bool
 
 	// Planned, if set, receives the plan and its warnings before anything is changed, even if the restore is refused.
@@ -55,6 +57,8 @@ type Result struct {
 	Added   []string `json:"added"`
 	Kept    []string `json:"kept"`
 	Refused []string `json:"refused"`
+	// LeftOut lists the users and grants that the cluster has removed since the point, and that stay removed.
+	LeftOut []string `json:"access_left_out"`
 	// Values has the names and values of the settings behind each entry of Added. No setting holds a secret.
 	Values   map[string]map[string]string `json:"added_values"`
 	Warnings []string                     `json:"warnings"`
@@ -72,6 +76,7 @@ type run struct {
 	state, present remote.State
 	point          *location.Point
 	original       *metadata.Image // the point's
+	ownPoint       bool            // the point is an earlier state of this cluster
 	Result
 }
 
@@ -127,6 +132,10 @@ func (r *run) plan(ctx context.Context) (rules []rule, err error) {
 	if r.original, err = r.point.Image(); err != nil {
 		return nil, err
 	}
+	if err := r.original.CheckRollback(r.opts.Rollback); err != nil {
+		return nil, err
+	}
+	r.ownPoint = r.point.Cluster == r.state.Image.ClusterID && r.state.Image.MayShareHistory(r.original)
 	if err := r.planTopics(ctx); err != nil {
 		return nil, err
 	}
@@ -134,6 +143,7 @@ func (r *run) plan(ctx context.Context) (rules []rule, err error) {
 		rules = r.planRules()
 	}
 	rules = slices.Concat(r.planAccess(rules), rules)
+	r.warnOfLeftOut()
 	if err := r.anticipate(rules); err != nil {
 		return nil, err
 	}
@@ -168,12 +178,15 @@ func (r *run) tryOut(ctx context.Context, rules []rule) error {
 
 func (r *run) carryOut(ctx context.Context, rules []rule) error {
 	r.Added, r.Values, r.Refused = nil, nil, nil
-	add := func(limits bool) func(context.Context) error {
-		some := slices.DeleteFunc(slices.Clone(rules), func(each rule) bool { return each.isLimit() != limits })
+	add := func(now stage) func(context.Context) error {
+		some := slices.DeleteFunc(slices.Clone(rules), func(each rule) bool { return each.stage() != now })
 		return func(ctx context.Context) error { return r.add(ctx, some, false) }
 	}
 	// No topic exists without its ACLs, no group exists without its settings, and no topic is writable without the limits.
-	for _, step := range []func(context.Context) error{add(false), r.refit, r.createTopics, r.sendAll, r.commitOffsets, add(true), r.finish} {
+	steps := []func(context.Context) error{
+		add(firstStage), add(userStage), r.refit, r.createTopics, r.sendAll, r.commitOffsets, add(limitStage), r.finish,
+	}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}

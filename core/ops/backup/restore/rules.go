@@ -31,6 +31,26 @@ func (each rule) isLimit() bool {
 	return false
 }
 
+// stage says when a rule is added.
+type stage int
+
+const (
+	firstStage stage = iota
+	// Users follow the ACLs. A cluster that has one of them counts as the point's own, so a repeated restore would add no grant.
+	userStage
+	limitStage
+)
+
+func (each rule) stage() stage {
+	if _, isUser := each.records[0].(metadata.ScramCredentialRecord); isUser {
+		return userStage
+	}
+	if each.isLimit() {
+		return limitStage
+	}
+	return firstStage
+}
+
 // noteAdded lists a rule in the result. Consecutive rules with the same name share an entry.
 func (r *run) noteAdded(each rule) {
 	if len(r.Added) == 0 || r.Added[len(r.Added)-1] != each.name {
@@ -77,6 +97,8 @@ func (r *run) planRules() []rule {
 		case name == "":
 		case r.state.Image.Defines(rec):
 			r.Kept = append(r.Kept, name)
+		case r.staysRemoved(rec):
+			r.LeftOut = append(r.LeftOut, name)
 		case !r.mayAdd(rec):
 		case isACL && binding.Binding.Permission == acl.Deny:
 			denials = append(denials, rule{name, []metadata.Record{rec}})
@@ -89,6 +111,28 @@ func (r *run) planRules() []rule {
 	r.Kept = slices.Compact(r.Kept)
 	r.warnOfDifferences(r.original)
 	return slices.Concat(denials, others)
+}
+
+// staysRemoved reports whether a record that the cluster lacks would undo the cluster's own removal of a user or a grant.
+func (r *run) staysRemoved(rec metadata.Record) bool {
+	switch rec := rec.(type) {
+	case metadata.ScramCredentialRecord:
+		return r.ownPoint && !r.opts.Rollback.Covers(acl.UserPrefix+rec.User)
+	case metadata.ACLRecord:
+		return r.ownPoint && rec.Binding.Permission == acl.Allow && !r.opts.Rollback.Covers(rec.Binding.Principal)
+	}
+	return false
+}
+
+func (r *run) warnOfLeftOut() {
+	r.LeftOut = slices.Compact(slices.Sorted(slices.Values(r.LeftOut)))
+	switch {
+	case len(r.LeftOut) == 0:
+	case r.opts.all():
+		r.warn("users and grants that this cluster has removed are left out; to bring them back, run this with --restore-user NAME, or with --accept-old-access for all")
+	default:
+		r.warn("grants that this cluster has removed are left out; 'quorate acl add' gives them again")
+	}
 }
 
 // warnOfDifferences warns of the topics and mirrors that the original cluster had and this one will lack.
