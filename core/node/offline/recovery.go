@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -111,12 +112,37 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	if err != nil {
 		return nil, err
 	}
+	if err := r.repeatDeletions(cfg, best.image, found, copies); err != nil {
+		return nil, fmt.Errorf("%w; the metadata was not changed", err)
+	}
 	done, err := r.recover(ctx, cfg, dir, img)
 	if err != nil {
 		return nil, err
 	}
 	done.Replaced = replaced
 	return done, nil
+}
+
+// repeatDeletions deletes the records that this node still has, although the other survivors show that they were deleted.
+func (r *Recovery) repeatDeletions(cfg configs.Config, img *metadata.Image, members []survivor, keeping map[int32][]logdir.Copy) error {
+	copies := maps.Clone(keeping)
+	for _, s := range members {
+		if s.node == cfg.Node.ID {
+			continue
+		}
+		var err error
+		if copies[s.node], err = logdir.Copies(disk.OS{}, s.dir, img); err != nil { // the recovery needs only its metadata log
+			r.Log.Warn("cannot read a survivor's partitions; records that only it knows to be deleted will return", "node", s.node, "error", err)
+		}
+	}
+	deletions := restoreplan.MissedDeletions(img, cfg.Node.ID, copies)
+	if len(deletions) == 0 {
+		return nil
+	}
+	if err := node.ReplayCommitLog(cfg, false, r.Log, img); err != nil {
+		return fmt.Errorf("replay the commit log: %w", err)
+	}
+	return node.RepeatDeletions(cfg, r.Log, deletions, img)
 }
 
 // withRestoreAdvice adds the way out to the failure to read a log.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/logdir"
 )
 
@@ -116,6 +117,28 @@ func WithoutDiscarded(img *metadata.Image, discarded []int32) (*metadata.Image, 
 		}
 	}
 	return d.Snapshot(), nil
+}
+
+// MissedDeletions returns the copies on a node that still have records which another node's copy shows to be deleted, for a
+// recovery. copies may include nodes that do not keep their data.
+func MissedDeletions(img *metadata.Image, node int32, copies map[int32][]logdir.Copy) (deletions []logdir.Deletion) {
+	all := replicasIn(img, copies)
+	for _, own := range copies[node] {
+		id := partitionID{own.TopicID, own.Partition}
+		config := img.Config(metadata.ConfigResource{Type: metadata.TopicResource, Name: own.Topic})
+		tiered := config[settings.RemoteStorage] == "true" || img.Tier(id.topic, id.partition) != nil // see Plan.place
+		if !own.Own || tiered {
+			continue
+		}
+		t, start := contest{present: img.Partition(id.topic, id.partition)}, own.Start
+		for _, c := range all[id] {
+			start = max(start, t.deletedBy(c, nodeCopy{node: node, Copy: own}))
+		}
+		if start > own.Start {
+			deletions = append(deletions, logdir.Deletion{Copy: own, Before: start})
+		}
+	}
+	return deletions
 }
 
 // replicasIn returns the copies that img assigns to their nodes.

@@ -153,6 +153,29 @@ func TestPreferComplete(t *testing.T) {
 	}
 }
 
+func TestRecoveryRepeatsDeletions(t *testing.T) {
+	all := []int32{1, 2, 3}
+	for name, tt := range map[string]struct {
+		isr   []int32
+		other nodeCopy
+		want  string
+	}{
+		"the survivor has missed a deletion": {all, logOf(2, 60, 0, 40), "40"},
+		"and the records that followed":      {all, logOf(2, 90, 0, 70), "51"},
+		"nothing was deleted":                {all, logOf(2, 60, 0, 0), ""},
+		"the other was about to start over":  {[]int32{1}, emptiedAt(2, 40, 0), ""},
+	} {
+		copies := map[int32][]logdir.Copy{1: {logOf(1, 51, 0, 0).Copy}, 2: {tt.other.Copy}}
+		got := ""
+		for _, d := range MissedDeletions(imageOf(t, orders(2, all, tt.isr...)...), 1, copies) {
+			got += fmt.Sprint(d.Before)
+		}
+		if got != tt.want {
+			t.Errorf("%s: deletes before %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
 func TestWithoutDiscarded(t *testing.T) {
 	for name, tt := range map[string]struct {
 		isr, elr []int32
