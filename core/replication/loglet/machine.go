@@ -197,6 +197,8 @@ func (m *machine) applyOp(o op) (err error) {
 	case o.kind == opStart:
 		m.dirty[o.slot], m.deleting = s, true
 		err = s.Partition.MoveStart(int64(binary.BigEndian.Uint64(o.data)), m.index)
+	case o.kind == opSeal && m.onStore && !s.lacking && s.Partition.Committed() > s.end: // the store has gone back
+		err = fmt.Errorf("slot %d is sealed at offset %d, but the records up to %d are committed", o.slot, s.end, s.Partition.Committed())
 	case o.kind == opSeal:
 		s.sealed, s.sealedTerms = m.index, m.terms
 		m.effects.closed = append(m.effects.closed, s)

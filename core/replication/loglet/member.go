@@ -37,7 +37,7 @@ type member struct {
 	status      atomic.Pointer[Status]
 	spell       atomic.Pointer[spell] // nil while there is a leader; only run replaces it
 	step        vitals.Step           // one turn of run
-	followed    atomic.Uint64         // the last term whose beginning it has applied
+	followed    atomic.Uint64         // the last term in which its partitions matched the log; see noteFollowed
 
 	// The rest belongs to run.
 	img     *metadata.Image
@@ -243,9 +243,7 @@ func (m *member) applyPending() (closed bool) {
 	if !errors.Is(err, errEarly) {
 		m.fail(err)
 	}
-	if m.broken == nil {
-		m.followed.Store(m.machine.gate.Term)
-	}
+	m.noteFollowed()
 	got := m.machine.effects
 	m.machine.effects = effects{}
 	for _, s := range got.closed {
@@ -271,6 +269,7 @@ func (m *member) follow(ctx context.Context, lead consensus.Leadership) (changed
 	case m.broken != nil || lead.Term != gate.Term || view.Terms > m.loglet.Terms+metadata.MaxUnrecordedTerms:
 	case lead.Leader != m.cfg.ReplicaID:
 		view.Leader = m.brokerOf(lead.Leader)
+	case m.repeatsEpoch(): // handOver ends the term
 	case lead.Role == consensus.LeaderReady && m.machine.index >= lead.ReadyIndex:
 		if m.term == nil {
 			m.beginTerm(ctx)
@@ -289,6 +288,14 @@ func (m *member) follow(ctx context.Context, lead consensus.Leadership) (changed
 		m.show(s)
 	}
 	return true
+}
+
+// repeatsEpoch reports whether this member would begin to lead in a leader epoch that the metadata records for another term.
+// A store that has gone back counts its terms again, and no replica could tell the records of the two leaders apart.
+func (m *member) repeatsEpoch() bool {
+	l := m.loglet
+	recorded := m.machine.terms < l.Terms || (m.machine.terms == l.Terms && l.Leader != m.cfg.BrokerID)
+	return recorded && m.machine.onStore && m.term == nil && len(l.Members) > 1
 }
 
 // show tells a partition who leads. Its leader epoch stands still from its seal on, so that the controller knows the
@@ -314,4 +321,19 @@ func (m *member) brokerOf(replica uint64) int32 {
 		}
 	}
 	return metadata.NoLeader
+}
+
+// noteFollowed lets the member confirm the leader of the term that it has reached. A store that has gone back repeats leader
+// epochs, so its new term may apply without an error. It then only shows that a partition has committed more than the log has.
+func (m *member) noteFollowed() {
+	term := m.machine.gate.Term
+	if !m.machine.onStore || m.broken != nil || m.followed.Load() == term {
+		return
+	}
+	for _, s := range byNumber(m.machine.slots) {
+		if !s.lacking && s.Partition.Committed() > s.end {
+			return
+		}
+	}
+	m.followed.Store(term)
 }

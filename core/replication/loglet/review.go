@@ -212,6 +212,8 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 	switch {
 	case m.broken != nil || stuck > max(m.cfg.silentAfter(), slowCommit*m.roster.slowSync(m.feed.process.slowestSync())):
 		why = "this broker cannot apply the log"
+	case lead.Term == m.machine.gate.Term && m.repeatsEpoch():
+		why = "its term would repeat a leader epoch"
 	case m.view.Pipeline == nil, needed && !unlisted && m.machine.lack == nil:
 		return
 	case resigns:

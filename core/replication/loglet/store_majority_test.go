@@ -33,21 +33,51 @@ func TestLeaderOnAStoreNeedsMostMembers(t *testing.T) {
 	})
 }
 
-// A member cannot begin a term whose store lacks its committed records. The leader must not count on it.
-func TestMemberConfirmsOnlyATermThatItHasApplied(t *testing.T) {
+// A store that has gone back lacks a member's committed records. Its leader must not count on that member.
+func TestMemberConfirmsOnlyATermThatItCanFollow(t *testing.T) {
+	for name, goBack := range map[string]func(*broker){
+		"the term cannot begin": func(b *broker) { b.fail("cut 1", errBroken) },
+		"it repeats an epoch":   func(b *broker) { b.locked(func() { b.partitions[1].log.HighWatermark = 5 }) },
+	} {
+		onBroker(t, func(b *broker) {
+			b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+			confirms := func() bool {
+				lead, _ := b.replica().LeaderFor(consensus.Metadata)
+				confirmed, err := b.set.witness.Confirm(b.Context(), majority.Claim{Group: theLoglet, Term: lead.Term, Leader: lead.Leader, Member: 1})
+				is(b, err, nil)
+				return confirmed
+			}
+			b.startUnder(2)
+			equal(b, "confirms the first term", confirms(), true)
+			equal(b, "shows the store", b.view(1).OnStore, true)
+			goBack(b)
+			b.elect(3)
+			equal(b, "confirms the second term although "+name, confirms(), false)
+		})
+	}
+}
+
+// The member would otherwise join the ISR with other records than its leader has.
+func TestMemberHoldsNoSealBeforeItsCommittedRecords(t *testing.T) {
 	onBroker(t, func(b *broker) {
 		b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
-		confirms := func() bool {
-			lead, _ := b.replica().LeaderFor(consensus.Metadata)
-			confirmed, err := b.set.witness.Confirm(b.Context(), majority.Claim{Group: theLoglet, Term: lead.Term, Leader: lead.Leader, Member: 1})
-			is(b, err, nil)
-			return confirmed
-		}
 		b.startUnder(2)
-		equal(b, "confirms the first term", confirms(), true)
-		equal(b, "shows the store", b.view(1).OnStore, true)
-		b.fail("cut 1", errBroken)
-		b.elect(3)
-		equal(b, "confirms the second term", confirms(), false)
+		b.locked(func() { b.partitions[1].log.HighWatermark = 5 })
+		b.commit(op{kind: opSeal, slot: 1})
+		b.wantLogged("slot 1 is sealed at offset 0", 1)
+	})
+}
+
+func TestLeaderOnAStoreRepeatsNoEpoch(t *testing.T) {
+	onBroker(t, func(b *broker) {
+		b.aside = aside.New(disk.OS{}, b.TempDir(), slog.New(slog.DiscardHandler))
+		b.change(func(l *metadata.Loglet) { l.Terms, l.Leader = 1, 2 }) // the store has lost that term
+		b.start()
+		b.elect(1)
+		b.pass(b.cfg.ReportInterval)
+		equal(b, "takes appends in the recorded term", b.view(1).Pipeline != nil, false)
+		b.elect(1)
+		b.pass(b.cfg.ReportInterval)
+		equal(b, "takes appends in the next", b.view(1).Pipeline != nil, true)
 	})
 }

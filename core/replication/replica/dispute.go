@@ -1,7 +1,8 @@
 package replica
 
 // dispute is a follower's knowledge that a leader may lack its acknowledged records. It lasts until the follower has matched
-// a leader, and survives a restart in the loss risks. localReplica.mu guards it.
+// a leader, and survives a restart in the loss risks. A replica that leads on a store has one from the start. localReplica.mu
+// guards it.
 type dispute struct {
 	replica *localReplica
 

@@ -99,9 +99,14 @@ func (r *onLoglet) store(batches []byte) (end int64, err error) {
 }
 
 // makeWayFor removes records that a store has lost, if b has taken their place. A store that loses the start of a term
-// repeats its leader epoch, so only the bytes tell them from a batch that is being replayed.
+// repeats its leader epoch, so only the bytes tell them from a batch that is being replayed. It fails if they are known to be
+// committed.
 func (r *onLoglet) makeWayFor(b record.Batch) error {
 	base := b.BaseOffset()
+	replayed := r.onStore && base >= r.log.Start() && base < r.highWatermark.Load()
+	if replayed && !holds(r.log, b) {
+		return fmt.Errorf("the backend's log has other records at offset %d than those that are committed", base)
+	}
 	if !r.mayBeLost(base) {
 		return nil
 	}
@@ -162,6 +167,9 @@ func (r *onLoglet) cut(end int64, terms int32) error {
 	}
 	// Records of the new epoch or a later one are from after this entry, which is being replayed.
 	epoch := r.image.epoch + terms - r.image.terms
+	if r.onStore && skipsEpoch(r.log, end, epoch) {
+		return fmt.Errorf("the backend's log ends at offset %d, but the records up to %d are committed and deleted", end, r.log.Start())
+	}
 	if end < r.log.Start() || end >= r.log.End() || r.log.EpochAt(end) >= epoch {
 		return nil
 	}
@@ -219,6 +227,11 @@ func (c carried) MoveStart(offset int64, index uint64) error {
 func (c carried) Show(v loglet.View) {
 	c.r.published(c.attached(func(r *onLoglet) error {
 		r.view = v
+		if v.OnStore && v.Pipeline != nil && !r.host.risks.Disputed(r.key.dirID()) {
+			// If the store goes back, only this log has the last acknowledged records. The partition may be on in-sync replicas
+			// again before this broker returns, and nothing else would then keep a follower from truncating them.
+			r.dispute.note()
+		}
 		return r.publish()
 	}))
 }

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/quorate/quorate/core/replication/loglet"
 	"github.com/quorate/quorate/core/storage/aside"
 )
 
@@ -47,6 +48,18 @@ func TestRepeatedEpochOnAStoreSetsAsideWhatItReplaces(t *testing.T) {
 	})
 }
 
+func TestRepeatedEpochOnAStoreKeepsCommittedRecords(t *testing.T) {
+	asRestarted(t, func(t *testing.T, p fixture, c carried) {
+		p.must(c.Restore(4))
+		p.must(c.Cut(2, 1, true))
+		p.must(commit(c, leaderBatch(2, 1, "c")))
+		if err := commit(c, leaderBatch(3, 1, "x")); err == nil {
+			t.Error("another record was taken for the committed one")
+		}
+		p.wantValues("abcd")
+	})
+}
+
 func TestCutOnAStoreKeepsCommittedRecords(t *testing.T) {
 	asRestarted(t, func(t *testing.T, p fixture, c carried) {
 		p.must(c.Restore(3))
@@ -69,6 +82,52 @@ func TestCutOnAStoreKeepsWhatItCannotCopy(t *testing.T) {
 				t.Errorf("links %t: got %v and dispute %t, want %v and a dispute", links, err, p.dispute.open, errNotAside)
 			}
 			p.wantValues("abcd")
+		})
+	}
+}
+
+// The store may lose records that no other member has seen. A dispute makes this replica set them aside when it follows.
+func TestLeaderOnAStoreHasADispute(t *testing.T) {
+	for name, tt := range map[string]struct {
+		view loglet.View
+		want bool
+	}{
+		"a leader on a store":   {loglet.View{Terms: 1, Leader: 1, Pipeline: new(loglet.Pipeline), OnStore: true}, true},
+		"a follower on a store": {loglet.View{Terms: 1, Leader: 2, OnStore: true}, false},
+		"a leader on Raft":      {loglet.View{Terms: 1, Leader: 1, Pipeline: new(loglet.Pipeline)}, false},
+	} {
+		asCarried(t, func(t *testing.T, p fixture, c carried) {
+			c.Show(tt.view)
+			if got := p.host.risks.Disputed(p.key.dirID()); got != tt.want {
+				t.Errorf("%s has a dispute: %t, want %t", name, got, tt.want)
+			}
+		})
+	}
+}
+
+// The log's start would otherwise delete the records that the store has at those offsets.
+func TestTrimmedLogRefusesAStoreThatHasGoneBack(t *testing.T) {
+	asRestarted(t, func(t *testing.T, p fixture, c carried) {
+		p.must(c.Restore(3))
+		p.must(p.discarder.deleteBefore(3))
+		p.must(c.Cut(2, 1, true)) // a replay
+		p.must(c.Salvage(leaderBatch(2, 1, "c")))
+		if err := c.Salvage(leaderBatch(2, 2, "x")); !errors.Is(err, errOtherHistory) {
+			t.Errorf("salvaging a later epoch before the start: %v", err)
+		}
+		if err := c.Cut(2, 2, true); err == nil {
+			t.Error("a later term has begun before the start")
+		}
+	})
+}
+
+func TestLeaderOnAStoreWaitsUntilItsTermIsRecorded(t *testing.T) {
+	for terms, held := range map[int32]bool{1: false, 2: true} {
+		asCarried(t, func(t *testing.T, p fixture, c carried) {
+			c.Show(loglet.View{Terms: terms, Leader: 1, Pipeline: new(loglet.Pipeline), OnStore: true})
+			if got := p.leadership.Load().held; got != held {
+				t.Errorf("term %d holds appends: %t, want %t", terms, got, held)
+			}
 		})
 	}
 }

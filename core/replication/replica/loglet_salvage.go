@@ -47,6 +47,8 @@ func salvage(l *log.Log, batches []byte, committed int64, cut func(from int64) e
 		base := b.BaseOffset()
 		switch {
 		case base >= l.End():
+		case skipsEpoch(l, base, b.LeaderEpoch()):
+			return fmt.Errorf("offset %d: %w", base, errOtherHistory)
 		case base < l.Start() || holds(l, b):
 			continue
 		case l.EpochAt(l.End()-1) > b.LeaderEpoch():
@@ -63,6 +65,13 @@ func salvage(l *log.Log, batches []byte, committed int64, cut func(from int64) e
 		}
 	}
 	return nil
+}
+
+// skipsEpoch reports whether l has deleted the record at an offset without having reached the epoch that a backend has there.
+// Its start then belongs to another history, and would delete the backend's records.
+func skipsEpoch(l *log.Log, offset int64, epoch int32) bool {
+	latest := l.LatestEpoch()
+	return offset < l.Start() && latest >= 0 && latest < epoch
 }
 
 // holds reports whether l has b. A store that has lost the start of a term repeats its leader epoch, so the epoch alone

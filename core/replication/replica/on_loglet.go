@@ -83,7 +83,9 @@ func (r *onLoglet) publish() error {
 		l.leader = metadata.NoLeader
 	}
 	l.via, l.mine = r, l.leader == r.host.cfg.BrokerID
-	l.held = l.slot.Stage == metadata.Leaving || r.view.Pipeline == nil || r.view.Terms < l.terms
+	// A store may lose a term. Only the metadata then keeps the next leader from using its epoch again.
+	unrecorded := r.view.OnStore && r.view.Terms > l.terms
+	l.held = l.slot.Stage == metadata.Leaving || r.view.Pipeline == nil || r.view.Terms < l.terms || unrecorded
 	if prev := r.leadership.Load(); l.mine && (prev == nil || !prev.mine || prev.epoch != l.epoch) {
 		if err := r.log.StartEpoch(l.epoch); err != nil {
 			return fmt.Errorf("begin leader epoch %d of %s: %w", l.epoch, r, err)
