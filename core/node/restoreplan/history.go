@@ -196,13 +196,21 @@ func forkIn(all branch) *fork {
 	if !head.isCopy() || 2*len(older) <= len(all) || len(changes(older.head().image, head.image)) == 0 {
 		return nil
 	}
-	newer := all.where(func(v version) bool { return v.confirms(head) })
-	return &fork{newer: newer, older: older, proven: head.hasOverwritten(older)}
+	// A node's copy may only lag, and its records then show which side it is on.
+	overwriters := head.overwriters(older)
+	hasOverwritten := func(v version) bool { return slices.Contains(overwriters, v.Node) }
+	older = older.where(func(v version) bool { return !hasOverwritten(v) })
+	if len(older) == 0 {
+		return nil
+	}
+	newer := all.where(func(v version) bool { return v.confirms(head) || hasOverwritten(v) })
+	return &fork{newer: newer, older: older, proven: len(overwriters) > 0}
 }
 
-// hasOverwritten reports whether v's partitions on plugins have other records in place of some that older has committed. Only
-// the leader writes a record there before its commit, so one that two nodes have was committed too.
-func (v version) hasOverwritten(older branch) bool {
+// overwriters returns v's node if its partitions on plugins have other records in place of some that older has committed, and
+// the nodes of older that have the same. Only the leader writes a record there before its commit, so one that two nodes have was
+// committed too.
+func (v version) overwriters(older branch) (nodes []int32) {
 	surveys := []Survey{v.Survey}
 	for _, w := range older {
 		surveys = append(surveys, w.Survey)
@@ -220,11 +228,11 @@ func (v version) hasOverwritten(older branch) bool {
 		for _, c := range t.copies {
 			k, shared := compareHistories(c, t.copies[at])
 			if k.forked() && (c.Committed > shared || len(t.siding(c, t.copies[at])) > 1) {
-				return true
+				nodes = slices.Concat(nodes, []int32{v.Node}, t.siding(t.copies[at], c))
 			}
 		}
 	}
-	return false
+	return nodes
 }
 
 // choose returns the side to keep, and the side to set aside, which is nil if that is only behind.

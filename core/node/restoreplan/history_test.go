@@ -112,3 +112,16 @@ func TestOverwrittenRecordsProveAFork(t *testing.T) {
 		}
 	}
 }
+
+// Node 3 was killed before it had saved the last changes. It must not make a majority with node 2, which has another history.
+func TestALaggingCopySidesWithItsRecords(t *testing.T) {
+	setting := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("1")}
+	before, changed := imageOf(t, onPlugin()...), imageOf(t, append(onPlugin(), setting)...)
+	surveys := []Survey{holding(t, 1, changed, 3, 60), holding(t, 2, before, 2, 50), holding(t, 3, before, 2, 51)}
+	for i, c := range []nodeCopy{logOf(1, 2, 0, 0, 1, 1), logOf(2, 51, 0, 0).committedTo(51), logOf(3, 2, 0, 0, 1, 1)} {
+		surveys[i].Copies = append(surveys[i].Copies, c.Copy)
+	}
+	if kept, err := chooseHistory(surveys, nil); err != nil || kept.Node != 1 {
+		t.Errorf("got the history of node %d, %v; want that of node 1", kept.Node, err)
+	}
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node/configs"
+	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -24,6 +25,9 @@ func (k kinship) forked() bool { return k >= differ }
 
 // compareHistories returns how two copies relate, and the offset up to which they are known to have had the same records.
 func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
+	if a.hasSkipped(b) || b.hasSkipped(a) {
+		return differ, 0
+	}
 	if len(a.Epochs) == 0 || len(b.Epochs) == 0 {
 		return unknown, 0
 	}
@@ -54,6 +58,12 @@ func compareHistories(a, b nodeCopy) (_ kinship, shared int64) {
 		return parted, 0
 	}
 	return unknown, 0
+}
+
+// hasSkipped reports whether c has deleted all its records, and has passed offsets that other has in an epoch which c has never seen.
+func (c nodeCopy) hasSkipped(other nodeCopy) bool {
+	unseen := func(m log.EpochMark) bool { return m.Epoch > c.MaxEpoch && m.Start < c.End }
+	return len(c.Epochs) == 0 && c.Start == c.End && c.MaxEpoch >= 0 && slices.ContainsFunc(other.Epochs, unseen)
 }
 
 func (c nodeCopy) markOf(epoch int32) int {

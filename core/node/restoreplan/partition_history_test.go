@@ -149,6 +149,8 @@ func TestReplicasOfOneIncarnation(t *testing.T) {
 		"the majority has continued it":      {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 1-51"},
 		"its leader has missed the seal":     {inSync, []nodeCopy{old(1).disputed(), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 1-51"},
 		"a copy has stopped the loglet":      {onPlugin(), []nodeCopy{old(1).suspect(), old(2).suspect(), later.suspect()}, nil, "[1] unclean"},
+		"and has deleted its records":        {onPlugin(), []nodeCopy{emptiedAt(1, 51, 0), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3]"},
+		"or those that the others have":      {inSync, []nodeCopy{logOf(1, 51, 0, 40).disputed(), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 40-51, 2 deletes 1, 3 deletes 1"},
 		"neither side is a majority":         {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later}, nil, "refused"},
 		"the operator chooses a side":        {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later.committedTo(2)}, new(int32(1)), "[1] unclean, 3 loses 1-2"},
 		"a replica has missed an election":   {elected, []nodeCopy{emptiedAt(1, 30, 2), old(2).committedTo(51)}, nil, "[1] unclean, 2 loses 0-51"},

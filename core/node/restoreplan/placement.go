@@ -192,12 +192,15 @@ func complete(copies []nodeCopy, present *metadata.Partition) (isr []int32) {
 
 // mostComplete returns the best of the copies of one history, of which there must be one.
 func mostComplete(copies []nodeCopy, present *metadata.Partition) nodeCopy {
-	var start, committed int64
+	var committed int64
 	for _, c := range copies {
-		start, committed = max(start, min(c.Start, c.End)), max(committed, min(c.Committed, c.End))
+		committed = max(committed, min(c.Committed, c.End))
 	}
-	// Retention may have left the best copy without records, and so without an epoch.
-	copies = slices.DeleteFunc(slices.Clone(copies), func(c nodeCopy) bool { return c.End < start })
+	// Retention may have left the best copy without records, and so without an epoch. The start of another history means nothing.
+	all := copies
+	copies = slices.DeleteFunc(slices.Clone(all), func(c nodeCopy) bool {
+		return slices.ContainsFunc(all, func(other nodeCopy) bool { return c.End < min(other.Start, other.End) && !c.forksFrom(other) })
+	})
 	best := copies[0]
 	// Prefer an emptied copy that has seen the latest epoch: the records beyond its end come from a deposed leader.
 	if latest := slices.MaxFunc(copies, func(a, b nodeCopy) int { return cmp.Compare(a.MaxEpoch, b.MaxEpoch) }); latest.LastEpoch < 0 && latest.End > 0 && latest.End >= committed && latest.End < best.End {
