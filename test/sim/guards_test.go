@@ -193,7 +193,7 @@ func guardedSources(t *testing.T) sources {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, takeoverGuards, harmGuards, mirrorGuards, lastCopyGuards, upgradeGuards) {
+	for _, g := range slices.Concat(switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, takeoverGuards, harmGuards, mirrorGuards, lastCopyGuards, upgradeGuards, historyGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -255,6 +255,9 @@ func TestGuards(t *testing.T) {
 	}
 	for _, g := range upgradeGuards {
 		detect(g.name, upgrades(g.cases), *from, most)
+	}
+	for _, g := range historyGuards {
+		detect(g.name, histories(g.cases), *from, most)
 	}
 	for _, g := range mirrorGuards {
 		detect(g.name, mirrors(g.cases), *from, most)

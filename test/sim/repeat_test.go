@@ -23,6 +23,7 @@ func TestRepeat(t *testing.T) {
 	randomSeeds("").repeat(t, program, *from, *repeats)
 	sweep("").repeat(t, program, *from, *repeats/4)
 	tiers("").repeat(t, program, *from, *repeats/4)
+	histories("").repeat(t, program, *from, *repeats/10)
 	ordeals("").repeat(t, program, *from, *repeats/10)
 }
 

@@ -382,7 +382,7 @@ func (h *chronicle) checkServed(owed []*fact, served map[target][]entry, snapsho
 			}
 		case aDeletion:
 			if at := slices.IndexFunc(log, func(e entry) bool { return slices.Contains(f.deleted, e.value) }); at >= 0 {
-				return &violation{deletedStaysGone, anyPartition, fmt.Sprintf("the cluster serves %v despite %v", log[at], f)}
+				h.c.history.violate(deletedStaysGone, anyPartition, "the cluster serves %v despite %v", log[at], f)
 			}
 		}
 	}

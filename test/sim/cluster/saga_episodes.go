@@ -3,7 +3,11 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/quorate/quorate/core/sleep"
+	"github.com/quorate/quorate/protocol/record"
 )
 
 // This file has the episodes. Each mixes the steps of some incident in a random order.
@@ -35,26 +39,27 @@ func (n *narrator) goBack(ctx context.Context) {
 
 // goBackBehindLeader lets a leader acknowledge for the rest of its lease, and the other nodes continue without those records.
 func (n *narrator) goBackBehindLeader(ctx context.Context) {
-	order := n.shuffled(n.machines)
-	others := order[1:]
+	t := target{storedTopic, n.rand.Int32N(partitions)}
+	leader := n.writeSoon(ctx, n.machines, t)
 	var dump *database
 	if n.chance(3) { // it lacks the start of the next term, whose leader epoch is then used twice
 		dump = n.dump()
+		n.restart(ctx, []*machine{leader})
+		leader = n.writeSoon(ctx, n.machines, t)
 	}
-	if dump != nil || n.chance(2) {
-		n.restart(ctx, others) // the remaining node takes over their logs
-		n.wait(ctx, 2*lease)
-	}
+	others := slices.DeleteFunc(n.shuffled(n.machines), func(m *machine) bool { return m == leader })
 	n.stop(ctx, others)
 	if dump == nil {
 		dump = n.dump()
 	}
+	n.writeSoon(ctx, []*machine{leader}, t)
 	n.wait(ctx, lease)
-	n.mayTrim(ctx, order[0])
-	n.stop(ctx, order[:1])
+	n.mayTrim(ctx, leader)
+	n.stop(ctx, []*machine{leader})
 	n.putBack(dump)
 	n.start(ctx, others)
-	n.wait(ctx, 3*lease)
+	n.writeSoon(ctx, others, t)
+	n.wait(ctx, oneOf(n.rand, lease/10, 2*lease))
 	n.mayTrim(ctx, others[0])
 	if n.chance(4) {
 		n.start(ctx, n.machines)
@@ -62,6 +67,19 @@ func (n *narrator) goBackBehindLeader(ctx context.Context) {
 	}
 	n.stop(ctx, n.machines)
 	n.restoreAll(ctx)
+}
+
+// writeSoon tries for a while to write through one of the machines, and returns the last one that it has asked. They may have
+// good reason to refuse.
+func (n *narrator) writeSoon(ctx context.Context, machines []*machine, t target) (asked *machine) {
+	deadline := time.Now().Add(3 * lease)
+	for i := 0; ; i++ {
+		asked = machines[i%len(machines)]
+		_, err := n.write(ctx, asked, t, record.NewBuilder(), nil)
+		if err == nil || time.Now().After(deadline) || !sleep.For(ctx, headcountPause) {
+			return asked
+		}
+	}
 }
 
 // mayTrim now and then deletes the records by which two histories could be told apart.
@@ -169,14 +187,16 @@ func (n *narrator) leaveTwoOut(ctx context.Context) {
 func (n *narrator) missTrim(ctx context.Context) {
 	n.idle(ctx)
 	order := n.shuffled(n.machines)
+	if preferred := n.writeSoon(ctx, n.machines, trimmed[0]); !n.chance(3) { // it would lead again after the restore
+		order = slices.Insert(slices.DeleteFunc(order, func(m *machine) bool { return m == preferred }), 0, preferred)
+	}
 	n.stop(ctx, order[:1])
 	for _, t := range trimmed {
 		n.insist(ctx, func(ctx context.Context) error { return n.trim(ctx, oneOf(n.rand, order[1:]...), t) })
 	}
-	n.quiet.Store(n.chance(2))
+	n.quiet.Store(!n.chance(3)) // another trim would hide that the records have returned
 	n.wait(ctx, lease/2)
 	n.stop(ctx, n.machines)
-	n.quiet.Store(false)
 	n.restoreAll(ctx)
 }
 

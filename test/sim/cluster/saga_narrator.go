@@ -60,6 +60,7 @@ func (n *narrator) tell(ctx context.Context) {
 		n.start(ctx, n.machines)
 		n.insist(ctx, func(context.Context) error { return n.isWhole(false) })
 		n.insist(ctx, n.checkServed)
+		n.quiet.Store(false)
 	}
 	calm()
 	clients.Wait()

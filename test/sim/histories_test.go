@@ -1,0 +1,47 @@
+//go:build integration
+
+package sim
+
+import (
+	"cmp"
+	"testing"
+)
+
+// histories is the runs of TestHistories whose description contains a text.
+func histories(text string) suite {
+	return suite{"TestHistories", 10, []string{"-histories", "-only", text}}
+}
+
+// TestHistories lets a store go back or be copied, leaves nodes out of restores, and repeats restores. No acknowledged record
+// may be destroyed, and only one history may acknowledge.
+//
+//test:gate -every=5
+//test:long
+//test:stress -from=${SEED} -seeds=210
+func TestHistories(t *testing.T) { histories(*only).run(t, *from, cmp.Or(*seeds, 70)) }
+
+// historyGuards keep a cluster to one history. The runs of TestHistories test them.
+var historyGuards = []compoundGuard{
+	// Nothing is acknowledged without a majority.
+	{"the metadata log needs a lease", "with metadata on the store", []string{"b.consensus.Client = b.guarded", "if !OFF { $0 }"}},
+	{"a loglet needs a lease", "", []string{
+		"if m.machine.onStore {\n\t\treturn m.feed.guard", "if m.machine.onStore && !OFF {\n\t\treturn m.feed.guard",
+		"subscribe = guarded.Subscribe", "if !OFF { $0 }",
+	}},
+	{"a node that was left out stops", "a node is left out", []string{"2*len(moved) > len(voters)", "$0 && !OFF"}},
+	// A store that has gone back destroys no record.
+	{"a store's former leader sets aside what it truncates", "behind a lone leader", []string{"if v.OnStore && v.Pipeline != nil", "$0 && !OFF"}},
+	// A restore destroys no record.
+	{"a replay sets aside what it replaces", "behind a lone leader", []string{
+		"entry, err = d.aside.SaveRange(d.origin, d.log, from, d.log.End(), doubt)", "if !OFF { $0 }",
+	}},
+	// A restore recognizes two histories.
+	{"a restore chooses the history of the metadata", "two nodes are left out", []string{
+		"func chooseIncarnation(all []branch, chosen *int32) (at int, reason string, _ error) {", "$0 if OFF { return 0, \"\", nil };",
+	}},
+	{"a restore chooses the history of a partition", "two nodes are left out", []string{"firm := served &&", "$0 !OFF &&"}},
+	{"a restore records an unclean election", "two nodes are left out", []string{"p.unclean = append(p.unclean, id)", "if !OFF { $0 }"}},
+	{"a restore repeats deletions", "misses a trim", []string{"err = errors.Join(d.deleteBefore(deletion.Before), d.log.Close())", "if OFF { err = d.log.Close() } else { $0 }"}},
+	// No transaction hangs.
+	{"forgotten transactions are aborted", "the store dies", []string{"s.abort(ctx, x)", "if !OFF { $0 }"}},
+}
