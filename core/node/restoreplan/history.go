@@ -139,8 +139,10 @@ func chooseIncarnation(all []branch, chosen *int32) (at int, reason string, _ er
 	latest, img := all[0], all[0].head().image
 	// Broker epochs follow the clock only in a log that has replaced another. They do not order two foundings.
 	ordered, began := img.NextBrokerEpoch > metadata.EpochJump, time.UnixMicro(img.NextBrokerEpoch)
+	// A restore takes a later time than the clocks show if its leader epochs need that, as they do soon after another restore.
+	undated := !slices.ContainsFunc(latest, func(v version) bool { return v.Changed.IsZero() || !v.Changed.Before(began) })
 	for i, earlier := range all[1:] {
-		outlasted := slices.ContainsFunc(earlier, func(v version) bool { return v.Changed.After(began) })
+		outlasted := undated || slices.ContainsFunc(earlier, func(v version) bool { return v.Changed.After(began) })
 		switch {
 		case ordered && len(latest) > len(earlier):
 		case ordered && !hasRun(img) && len(earlier) > len(latest) && len(all) == 2:

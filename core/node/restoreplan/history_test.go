@@ -34,7 +34,7 @@ func restoredOn(t *testing.T, node int32, img *metadata.Image, ran bool) Survey 
 		must.NoError(t, d.Replay(metadata.RegisterBrokerRecord{ID: node, Epoch: img.NextBrokerEpoch, Replica: uint64(node)}))
 	}
 	s := holding(t, node, d.Snapshot(), 1, 5)
-	s.Incarnation, s.Log.Incarnation = "second", "second"
+	s.Incarnation, s.Log.Incarnation, s.Changed = "second", "second", clock
 	return s
 }
 
@@ -51,6 +51,8 @@ func TestHistoryOfTheMetadata(t *testing.T) {
 		all[1].Changed = clock.Add(changed)
 		return all
 	}
+	postdated := restoredOn(t, 1, dumped, true) // its epochs have made the restore take a later time
+	postdated.Changed = clock.Add(-time.Second)
 	founding := holding(t, 3, dumped, 1, 5)
 	founding.Incarnation, founding.Log.Incarnation = "other", "other"
 
@@ -72,6 +74,7 @@ func TestHistoryOfTheMetadata(t *testing.T) {
 		"the majority has continued the store": {surveys: []Survey{holding(t, 1, withTopic, 2, 50), holding(t, 2, dumped, 3, 45), holding(t, 3, dumped, 3, 46)}, want: "3, not [1] with 1"},
 		"nodes return to a restored cluster":   {surveys: leftOut(restoredOn(t, 1, dumped, true), -time.Minute), want: "1, not [2 3] with 1"},
 		"they have run beside it":              {surveys: leftOut(restoredOn(t, 1, dumped, true), time.Minute), want: "refused"},
+		"the restore's time is unknown":        {surveys: leftOut(postdated, -time.Minute), want: "refused"},
 		"the operator keeps theirs":            {surveys: leftOut(restoredOn(t, 1, dumped, true), time.Minute), chosen: new(int32(3)), want: "2, not [1] with 1"},
 		"the restored node has never run":      {surveys: leftOut(restoredOn(t, 1, dumped, false), -time.Minute), want: "2, not [1] with 1"},
 		"two foundings":                        {surveys: majority(dumped, founding), want: "refused"},

@@ -127,7 +127,7 @@ func MissedDeletions(img *metadata.Image, node int32, copies map[int32][]logdir.
 		id := partitionID{own.TopicID, own.Partition}
 		config := img.Config(metadata.ConfigResource{Type: metadata.TopicResource, Name: own.Topic})
 		tiered := config[settings.RemoteStorage] == "true" || img.Tier(id.topic, id.partition) != nil // see Plan.place
-		if !own.Own || tiered {
+		if own.Aside || tiered {
 			continue
 		}
 		t, start := contest{present: img.Partition(id.topic, id.partition)}, own.Start

@@ -142,6 +142,14 @@ func (t contest) isOutside(c nodeCopy) bool {
 	return c.excluded || missedElection
 }
 
+// isAdrift reports whether a copy has deleted all its records up to an offset that no replica which may lead has reached. It
+// has then written in another history, of which no leader epoch is left.
+func (t contest) isAdrift(c nodeCopy) bool {
+	leaders := t.where(t.isCandidate)
+	reached := slices.ContainsFunc(leaders, func(l nodeCopy) bool { return l.End >= c.End })
+	return c.Start >= c.End && len(leaders) > 0 && !reached
+}
+
 // apart reports whether two copies may have had different leaders at the same time.
 func (t contest) apart(a, b nodeCopy) bool {
 	return t.isOutside(a) || t.isOutside(b) || a.incarnation != b.incarnation
@@ -182,7 +190,7 @@ func (t contest) decide() (verdict, error) {
 
 // bestInside returns the best copy that the kept history has.
 func (t contest) bestInside() (nodeCopy, error) {
-	inside := t.where(func(c nodeCopy) bool { return !t.isOutside(c) })
+	inside := t.where(func(c nodeCopy) bool { return !t.isOutside(c) && !t.isAdrift(c) })
 	if len(inside) == 0 {
 		return mostComplete(t.copies, nil), nil
 	}
@@ -234,7 +242,8 @@ func (t contest) replaces(c, best nodeCopy) bool {
 		firm := served && (t.kept.firm || !c.excluded)
 		return !firm && c.LastEpoch > best.LastEpoch
 	case k == unknown && best.End > 0 && best.LastEpoch < 0: // it may have had other records, and deleted them
-		return c.End > best.End && best.MaxEpoch <= c.LastEpoch
+		revives := served && c.Start < best.End
+		return c.End > best.End && best.MaxEpoch <= c.LastEpoch && !revives
 	}
 	return c.End > best.End
 }
@@ -262,7 +271,8 @@ func (t contest) loses(c, best nodeCopy) bool {
 func (t contest) deletedBy(c, best nodeCopy) int64 {
 	// A crash can leave a follower empty at any offset while it starts over, but only outside the ISR.
 	inSync := t.isCandidate(c) && slices.Contains(t.present.ISR, c.node)
-	if !c.Own || (c.Start >= c.End && !inSync) {
+	// A replica that was killed before its first checkpoint is not known as the node's own.
+	if !inSync && (!c.Own || c.Start >= c.End) {
 		return 0
 	}
 	k, shared := compareHistories(c, best)

@@ -38,6 +38,11 @@ func (c nodeCopy) disputed() nodeCopy {
 	return c
 }
 
+func (c nodeCopy) unlisted() nodeCopy {
+	c.Own = false
+	return c
+}
+
 func (c nodeCopy) suspect() nodeCopy {
 	c.Suspect = true
 	return c
@@ -95,6 +100,7 @@ func TestReturningReplicas(t *testing.T) {
 		"it has written nothing":               {logOf(1, 10, 0, 0), returned, "[2]"},
 		"it has only a deposed leader's tail":  {logOf(1, 12, 0, 0), returned, "[2] unclean, 1 loses 10-12"},
 		"it has deleted what it has written":   {emptiedAt(1, 30, restored), returned, "[1] unclean, 2 loses 0-60"},
+		"and has forgotten its epoch":          {emptiedAt(1, 30, -1), returned, "[1] unclean, 2 loses 0-60"},
 		"its log starts after the other":       {logOf(1, 210, restored, 100), returned, "[1] unclean, 2 loses 0-60"},
 		"the other log starts after its own":   {logOf(1, 30, 0, 0, restored, 10), logOf(2, 60, 1, 50), "[1] unclean, 2 loses 50-60"},
 		"the replica was only behind":          {logOf(1, 30, 0, 0, restored, 10), logOf(2, 8, 0, 0), "[1]"},
@@ -149,7 +155,9 @@ func TestReplicasOfOneIncarnation(t *testing.T) {
 		"the majority has continued it":      {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 1-51"},
 		"its leader has missed the seal":     {inSync, []nodeCopy{old(1).disputed(), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 1-51"},
 		"a copy has stopped the loglet":      {onPlugin(), []nodeCopy{old(1).suspect(), old(2).suspect(), later.suspect()}, nil, "[1] unclean"},
-		"and has deleted its records":        {onPlugin(), []nodeCopy{emptiedAt(1, 51, 0), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3]"},
+		"and has deleted its records":        {onPlugin(), []nodeCopy{emptiedAt(1, 51, 0), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean"},
+		"and has forgotten its epochs":       {orders(2, all, 2, 3), []nodeCopy{emptiedAt(1, 51, -1), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean"},
+		"a deletion precedes any checkpoint": {inSync, []nodeCopy{old(1).unlisted(), logOf(2, 51, 0, 40).unlisted()}, nil, "[1 2], 1 deletes 40"},
 		"or those that the others have":      {inSync, []nodeCopy{logOf(1, 51, 0, 40).disputed(), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 40-51, 2 deletes 1, 3 deletes 1"},
 		"neither side is a majority":         {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later}, nil, "refused"},
 		"the operator chooses a side":        {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later.committedTo(2)}, new(int32(1)), "[1] unclean, 3 loses 1-2"},

@@ -71,7 +71,8 @@ func (p *Plan) place(t topic, n int32) (metadata.PartitionRecord, error) {
 	absent := slices.DeleteFunc(slices.Clone(replicas), p.takesPart)
 	deleted, birth := p.Present != nil && present == nil, base.Birth
 	behind := len(copies) > 0 && (mayBeBehind(contest.copies, present, absent) || contest.mayHaveLostLeader())
-	if behind || len(v.losers) > 0 {
+	overruled := slices.ContainsFunc(contest.copies, func(c nodeCopy) bool { return c.Start > v.best.End }) // see isAdrift
+	if behind || overruled || len(v.losers) > 0 {
 		p.unclean = append(p.unclean, id)
 	}
 	p.noteLosers(name, isr, v.losers)
@@ -136,7 +137,7 @@ func (p *Plan) isTiered(t topic, n int32) bool {
 // noteDeletions finds the copies that would serve deleted records if they led. A follower adopts its leader's start.
 func (p *Plan) noteDeletions(copies []nodeCopy, isr []int32, start int64) {
 	for _, c := range copies {
-		if c.Own && c.Start < start && slices.Contains(isr, c.node) {
+		if !c.Aside && c.Start < start && slices.Contains(isr, c.node) {
 			p.deletions[c.node] = append(p.deletions[c.node], logdir.Deletion{Copy: c.Copy, Before: start})
 		}
 	}
