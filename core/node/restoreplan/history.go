@@ -90,7 +90,10 @@ func chooseHistory(surveys []Survey, chosen *int32) (history, error) {
 		return history{}, err
 	}
 	kept := incarnations[at]
-	h := history{version: kept.head(), others: slices.Delete(incarnations, at, at+1), reason: reason, firm: at > 0 || chosen != nil}
+	others := slices.Delete(incarnations, at, at+1)
+	// Nodes that were restored on their own have later leader epochs than all that the kept history began with.
+	rivaled := slices.ContainsFunc(others, func(b branch) bool { return b.head().image.NextBrokerEpoch > epochJump })
+	h := history{version: kept.head(), others: others, reason: reason, firm: at > 0 || chosen != nil || rivaled}
 	f := forkIn(kept)
 	stopped := slices.ContainsFunc(kept, func(v version) bool { return v.Stopped }) // the operator then chooses with a file
 	if f == nil || stopped {

@@ -34,7 +34,7 @@ func restoredOn(t *testing.T, node int32, img *metadata.Image, ran bool) Survey 
 		must.NoError(t, d.Replay(metadata.RegisterBrokerRecord{ID: node, Epoch: img.NextBrokerEpoch, Replica: uint64(node)}))
 	}
 	s := holding(t, node, d.Snapshot(), 1, 5)
-	s.Incarnation, s.Log.Incarnation, s.Changed = "second", "second", clock
+	s.Incarnation, s.Log.Incarnation, s.Changed = "second", "second", clock.Add(time.Second)
 	return s
 }
 

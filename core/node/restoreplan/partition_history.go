@@ -241,6 +241,8 @@ func (t contest) replaces(c, best nodeCopy) bool {
 	case k.forked():
 		firm := served && (t.kept.firm || !c.excluded)
 		return !firm && c.LastEpoch > best.LastEpoch
+	case k == unknown && served && c.Start >= c.End: // it has no record to add, and nothing shows whose it has deleted
+		return false
 	case k == unknown && best.End > 0 && best.LastEpoch < 0: // it may have had other records, and deleted them
 		revives := served && c.Start < best.End
 		return c.End > best.End && best.MaxEpoch <= c.LastEpoch && !revives
@@ -272,7 +274,8 @@ func (t contest) deletedBy(c, best nodeCopy) int64 {
 	// A crash can leave a follower empty at any offset while it starts over, but only outside the ISR.
 	inSync := t.isCandidate(c) && slices.Contains(t.present.ISR, c.node)
 	// A replica that was killed before its first checkpoint is not known as the node's own.
-	if !inSync && (!c.Own || c.Start >= c.End) {
+	sameStart := t.where(func(other nodeCopy) bool { return other.Whole && other.Start == c.Start })
+	if !inSync && (!c.Own || c.Start >= c.End) && len(sameStart) < max(2, t.quorum()) {
 		return 0
 	}
 	k, shared := compareHistories(c, best)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/replication/logdir"
@@ -40,6 +41,11 @@ func (c nodeCopy) disputed() nodeCopy {
 
 func (c nodeCopy) unlisted() nodeCopy {
 	c.Own = false
+	return c
+}
+
+func (c nodeCopy) whole() nodeCopy {
+	c.Whole = true
 	return c
 }
 
@@ -101,6 +107,7 @@ func TestReturningReplicas(t *testing.T) {
 		"it has only a deposed leader's tail":  {logOf(1, 12, 0, 0), returned, "[2] unclean, 1 loses 10-12"},
 		"it has deleted what it has written":   {emptiedAt(1, 30, restored), returned, "[1] unclean, 2 loses 0-60"},
 		"and has forgotten its epoch":          {emptiedAt(1, 30, -1), returned, "[1] unclean, 2 loses 0-60"},
+		"the other has deleted all of its own": {logOf(1, 30, 0, 0, restored, 10), emptiedAt(2, 60, -1), "[1] unclean"},
 		"its log starts after the other":       {logOf(1, 210, restored, 100), returned, "[1] unclean, 2 loses 0-60"},
 		"the other log starts after its own":   {logOf(1, 30, 0, 0, restored, 10), logOf(2, 60, 1, 50), "[1] unclean, 2 loses 50-60"},
 		"the replica was only behind":          {logOf(1, 30, 0, 0, restored, 10), logOf(2, 8, 0, 0), "[1]"},
@@ -164,6 +171,7 @@ func TestReplicasOfOneIncarnation(t *testing.T) {
 		"a replica has missed an election":   {elected, []nodeCopy{emptiedAt(1, 30, 2), old(2).committedTo(51)}, nil, "[1] unclean, 2 loses 0-51"},
 		"a replica has missed a deletion":    {inSync, []nodeCopy{old(1), logOf(2, 51, 0, 40)}, nil, "[1 2], 1 deletes 40"},
 		"and has the longest log":            {inSync, []nodeCopy{logOf(1, 55, 0, 0), emptiedAt(2, 51, 0)}, nil, "[1], 1 deletes 51"},
+		"most replicas have deleted all":     {orders(2, all, 1), []nodeCopy{old(1), emptiedAt(2, 51, -1).whole(), emptiedAt(3, 51, -1).whole()}, nil, "[1], 1 deletes 51"},
 		"a follower was about to start over": {orders(2, all, 1), []nodeCopy{old(1), emptiedAt(2, 40, 0)}, nil, "[1]"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -214,5 +222,22 @@ func TestAStoreMayNotSpreadAnotherHistory(t *testing.T) {
 				t.Errorf("the nodes %s take its records, want %s", got, tt.want)
 			}
 		})
+	}
+}
+
+// Node 2 was restored by itself, and node 1 later. The partition must come from the same history as the metadata.
+func TestSeparateRestoresDoNotMix(t *testing.T) {
+	restoredAt := func(at time.Time) *metadata.Image {
+		img, err := imageOf(t, orders(1, []int32{1, 2}, 1)...).AheadOfLogs(at)
+		must.NoError(t, err)
+		return img
+	}
+	kept, other := holding(t, 1, restoredAt(clock), 1, 5), holding(t, 2, restoredAt(clock.Add(-time.Minute)), 1, 5)
+	kept.Incarnation, kept.Log.Incarnation, kept.Changed = "second", "second", clock
+	kept.Copies, other.Copies = []logdir.Copy{logOf(1, 60, 0, 0, 1, 10).Copy}, []logdir.Copy{logOf(2, 30, 0, 0, 1000, 10).Copy}
+	plan, err := NewPlan(Input{File: restoredAt(clock), Surveys: []Survey{kept, other}})
+	must.NoError(t, err)
+	if got, want := outcomeOf(plan, ordersID, "orders-0"), "[1] unclean, 2 loses 10-30"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

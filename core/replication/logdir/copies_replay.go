@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"path/filepath"
 
+	"github.com/quorate/quorate/core/cluster/election"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/disk"
 	"github.com/quorate/quorate/core/storage/log"
@@ -52,7 +53,9 @@ func Histories(cfg Config, logger *slog.Logger, images ...*metadata.Image) ([]Co
 	state := lastDiskState(cfg.FS, cfg.DataDir)
 	for i := range copies {
 		c := &copies[i]
-		c.Disputed = c.Own && state.logs[PartitionID{c.TopicID, c.Partition}].disputed
+		last := state.logs[PartitionID{c.TopicID, c.Partition}]
+		c.Disputed = !c.Aside && last.disputed
+		c.Whole = !c.Aside && state.epoch > 0 && last.risk < election.Truncated
 		if c.Epochs, err = log.ReadEpochMarks(cfg.FS, filepath.Join(cfg.DataDir, c.Dir), c.Extent); err != nil {
 			return nil, fmt.Errorf("read the leader epochs of %s: %w", c.Dir, err)
 		}

@@ -40,6 +40,9 @@ func ReplayLoglets(cfg Config, logger *slog.Logger, replay Replay) ([]Replaced, 
 	if err != nil {
 		return nil, err
 	}
+	if err := logdir.SyncCopies(cfg.fs(), cfg.DataDir, copies); err != nil {
+		return nil, err
+	}
 	r := logletReplay{stoppedLogs: newStoppedLogs(cfg, logger), copies: logdir.InUse(copies), open: map[*logdir.Copy]stoppedDiscarder{}}
 	err = replay.Read(r.write)
 	for _, d := range r.open {
