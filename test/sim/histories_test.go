@@ -41,7 +41,7 @@ var historyGuards = []compoundGuard{
 	}},
 	{"a restore chooses the history of a partition", "two nodes are left out", []string{"firm := served &&", "$0 !OFF &&"}},
 	{"a restore records an unclean election", "two nodes are left out", []string{"p.unclean = append(p.unclean, id)", "if !OFF { $0 }"}},
-	{"a restore repeats deletions", "misses a trim", []string{"err = errors.Join(d.deleteBefore(deletion.Before), d.log.Close())", "if OFF { err = d.log.Close() } else { $0 }"}},
+	{"a restore repeats deletions", "misses a trim", []string{"err = errors.Join(d.repeat(deletion), d.log.Close())", "if OFF { err = d.log.Close() } else { $0 }"}},
 	// No transaction hangs.
 	{"forgotten transactions are aborted", "the store dies", []string{"s.abort(ctx, x)", "if !OFF { $0 }"}},
 }

@@ -92,7 +92,7 @@ func chooseHistory(surveys []Survey, chosen *int32) (history, error) {
 	kept := incarnations[at]
 	others := slices.Delete(incarnations, at, at+1)
 	// Nodes that were restored on their own have later leader epochs than all that the kept history began with.
-	rivaled := slices.ContainsFunc(others, func(b branch) bool { return b.head().image.NextBrokerEpoch > epochJump })
+	rivaled := slices.ContainsFunc(others, func(b branch) bool { return b.head().image.NextBrokerEpoch > metadata.EpochJump })
 	h := history{version: kept.head(), others: others, reason: reason, firm: at > 0 || chosen != nil || rivaled}
 	f := forkIn(kept)
 	stopped := slices.ContainsFunc(kept, func(v version) bool { return v.Stopped }) // the operator then chooses with a file

@@ -241,6 +241,8 @@ func (t contest) replaces(c, best nodeCopy) bool {
 	case k.forked():
 		firm := served && (t.kept.firm || !c.excluded)
 		return !firm && c.LastEpoch > best.LastEpoch
+	case k == unknown && served && t.kept.firm && c.excluded: // it may have forked in the records that it has deleted
+		return false
 	case k == unknown && served && c.Start >= c.End: // it has no record to add, and nothing shows whose it has deleted
 		return false
 	case k == unknown && best.End > 0 && best.LastEpoch < 0: // it may have had other records, and deleted them

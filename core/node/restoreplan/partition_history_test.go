@@ -234,10 +234,15 @@ func TestSeparateRestoresDoNotMix(t *testing.T) {
 	}
 	kept, other := holding(t, 1, restoredAt(clock), 1, 5), holding(t, 2, restoredAt(clock.Add(-time.Minute)), 1, 5)
 	kept.Incarnation, kept.Log.Incarnation, kept.Changed = "second", "second", clock
-	kept.Copies, other.Copies = []logdir.Copy{logOf(1, 60, 0, 0, 1, 10).Copy}, []logdir.Copy{logOf(2, 30, 0, 0, 1000, 10).Copy}
-	plan, err := NewPlan(Input{File: restoredAt(clock), Surveys: []Survey{kept, other}})
-	must.NoError(t, err)
-	if got, want := outcomeOf(plan, ordersID, "orders-0"), "[1] unclean, 2 loses 10-30"; got != want {
-		t.Errorf("got %s, want %s", got, want)
+	for want, rival := range map[string]nodeCopy{
+		"[1] unclean, 2 loses 10-30": logOf(2, 30, 0, 0, 1000, 10),
+		"[1] unclean, 2 loses 70-90": logOf(2, 90, 1000, 70),
+	} {
+		kept.Copies, other.Copies = []logdir.Copy{logOf(1, 60, 0, 0, 1, 10).Copy}, []logdir.Copy{rival.Copy}
+		plan, err := NewPlan(Input{File: restoredAt(clock), Surveys: []Survey{kept, other}})
+		must.NoError(t, err)
+		if got := outcomeOf(plan, ordersID, "orders-0"); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }

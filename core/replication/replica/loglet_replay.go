@@ -68,13 +68,24 @@ func RepeatDeletions(cfg Config, logger *slog.Logger, deletions []logdir.Deletio
 			continue
 		}
 		if err == nil {
-			err = errors.Join(d.deleteBefore(deletion.Before), d.log.Close())
+			err = errors.Join(d.repeat(deletion), d.log.Close())
 		}
 		if err != nil {
 			return fmt.Errorf("delete the records of %s before offset %d: %w", deletion.Name(), deletion.Before, err)
 		}
 	}
 	return logdir.ReplayCommitLog(cfg.DirConfig(), logger, images...) // as in ReplayLoglets
+}
+
+// repeat deletes records as other replicas have. If the replica has a dispute, those may have had other records at the same offsets.
+func (d stoppedDiscarder) repeat(deletion logdir.Deletion) error {
+	if end := min(deletion.Before, d.log.End()); deletion.Disputed && d.log.Start() < end {
+		const doubt = "other replicas have deleted these offsets, and may have had other records there"
+		if _, err := d.aside.SaveRange(d.origin, d.log, d.log.Start(), end, doubt); err != nil {
+			return fmt.Errorf("%w: %w", errNotAside, err)
+		}
+	}
+	return d.deleteBefore(deletion.Before)
 }
 
 // stoppedLogs opens the logs of a broker that does not run.

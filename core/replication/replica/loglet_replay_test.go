@@ -2,6 +2,7 @@ package replica
 
 import (
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -63,6 +64,21 @@ func TestReplayOnAStoppedBroker(t *testing.T) {
 					t.Errorf("the log ends at %d, want %d", l.End(), tt.end)
 				}
 			})
+		})
+	}
+}
+
+func TestRepeatedDeletionSetsDisputedRecordsAside(t *testing.T) {
+	for disputed, want := range map[bool]int{false: 0, true: 1} {
+		cfg, deletion := stoppedBroker(t), logdir.Deletion{Copy: stoppedCopy, Before: 2}
+		deletion.Disputed = disputed
+		must.NoError(t, RepeatDeletions(cfg, slog.New(slog.DiscardHandler), []logdir.Deletion{deletion}))
+		entries, err := filepath.Glob(filepath.Join(cfg.DataDir, "*-aside"))
+		must.NoError(t, err)
+		withStoppedLog(t, cfg, func(l *log.Log) {
+			if l.Start() != 2 || len(entries) != want {
+				t.Errorf("disputed %t: the log starts at %d, and %v are set aside", disputed, l.Start(), entries)
+			}
 		})
 	}
 }
