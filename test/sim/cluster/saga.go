@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/replication/loglet"
+	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -96,9 +97,9 @@ func (g saga) plan(s seed, r *rand.Rand) plan {
 
 // Histories is like Run, for the series in which a store goes back or is copied, nodes are left out, and restores are repeated.
 func Histories(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
-	slog.SetDefault(slog.New(slog.DiscardHandler))                      // the backend on the database logs there
-	time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))) // a restore refuses the bubble's year 2000
-	defer time.Sleep(patience)                                          // the plugins of killed brokers end unobserved
+	slog.SetDefault(slog.New(slog.DiscardHandler))                          // the backend on the database logs there
+	sleep.For(ctx, time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))) // a restore refuses the bubble's year 2000
+	defer sleep.For(ctx, patience)                                          // the plugins of killed brokers end unobserved
 	s := seed(number)
 	g, r := sagaOf(s), s.stream("sites")
 	p := g.plan(s, r)
