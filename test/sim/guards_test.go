@@ -193,7 +193,7 @@ func guardedSources(t *testing.T) sources {
 	for _, g := range guards {
 		switchable(g.name, g.code, g.without)
 	}
-	for _, g := range slices.Concat(clockGuards, switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, takeoverGuards, harmGuards, mirrorGuards, lastCopyGuards, upgradeGuards, historyGuards) {
+	for _, g := range slices.Concat(fileGuards, clockGuards, switchGuards, logletGuards, shareGuards, diskGuards, tierGuards, livenessGuards, takeoverGuards, harmGuards, mirrorGuards, lastCopyGuards, upgradeGuards, historyGuards) {
 		for edit := range slices.Chunk(g.edits, 2) {
 			switchable(g.name, edit[0], edit[1])
 		}
@@ -265,7 +265,7 @@ func TestGuards(t *testing.T) {
 	for _, g := range diskGuards {
 		detect(g.name, disks(g.cases), *from, 2*most)
 	}
-	for _, g := range slices.Concat(clockGuards, logletGuards, shareGuards) {
+	for _, g := range slices.Concat(fileGuards, clockGuards, logletGuards, shareGuards) {
 		detect(g.name, randomSeeds(g.cases), *from, 2*most)
 	}
 	for _, g := range guards {
