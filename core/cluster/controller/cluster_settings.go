@@ -3,7 +3,6 @@ package controller
 import (
 	"encoding/json"
 	"log/slog"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -55,9 +54,10 @@ func (d *agreementDecider) agree() {
 		return
 	}
 	before := img.Agreed()
-	for _, name := range slices.Sorted(maps.Keys(next)) {
-		if old, had := before[name]; had && old != next[name] {
-			d.log.Info("cluster setting changed", "setting", name, "from", old, "to", next[name])
+	for _, s := range settings.ClusterSettings {
+		old, had := before[s.Name]
+		if value, has := next[s.Name]; had && has && old != value {
+			d.log.Info("cluster setting changed", "setting", s.Name, "from", old, "to", value)
 		}
 	}
 	d.draft.must(metadata.AgreedRecord(next))

@@ -112,3 +112,19 @@ func TestSettingClusterSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestUnregisteringShortensNoRetention(t *testing.T) {
+	r := testRound(imageAt(t, latest))
+	r.startWith(t, metadata.Static{"log.retention.hours": "-1"}, 1)
+	r.startWith(t, metadata.Static{}, 2, 3)
+	if err := r.brokers.unregister(1); err == nil || !strings.Contains(err.Error(), "quorate broker config set") {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	if err := r.setForAll("log.retention.ms", "-1"); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.brokers.unregister(1); err != nil {
+		t.Fatal(err)
+	}
+	r.wantAgreed(t, "log.retention.ms", "-1")
+}

@@ -12,7 +12,8 @@ import (
 
 // unregisterBroker answers UnregisterBroker (key 64, KIP-500), which removes a broker that is
 // permanently gone. It refuses a live broker, which would only register again, and a broker that
-// still has replicas, which would be lost with it.
+// still has replicas, which would be lost with it. It also refuses a broker that alone upholds a
+// cluster setting.
 func (d *brokerDecider) unregisterBroker(req *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse {
 	resp := kmsg.NewPtrUnregisterBrokerResponse()
 	resp.ErrorCode, resp.ErrorMessage = result(d.unregister(req.BrokerID))
@@ -38,6 +39,9 @@ func (d *brokerDecider) unregister(id int32) error {
 	if len(held) > 0 {
 		slices.Sort(held)
 		return protocol.Errorf(protocol.InvalidRequest, "Broker %d has replicas of %s: reassign them first.", id, named(held))
+	}
+	if err := d.draft.delta.Snapshot().CheckDeparture(id); err != nil {
+		return protocol.Errorf(protocol.InvalidRequest, "%v", err)
 	}
 	d.log.Info("broker unregistered", "broker", id, "epoch", b.Epoch)
 	records := []metadata.Record{metadata.UnregisterBrokerRecord{ID: id, Epoch: b.Epoch}}

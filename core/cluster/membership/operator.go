@@ -157,5 +157,25 @@ type operatedLog struct {
 
 // ChangeMembers also accepts an observer's replica id.
 func (l operatedLog) ChangeMembers(ctx context.Context, _ consensus.GroupID, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error) {
+	if l.steward.leads() { // otherwise the backend names the leader
+		if err := checkDepartures(l.steward.cfg.Images.Current(), changes); err != nil {
+			return consensus.Membership{}, err
+		}
+	}
 	return l.steward.ChangeMembers(ctx, expectConfigIndex, changes)
+}
+
+// checkDepartures refuses to remove the replica of a broker that could not be unregistered afterwards because of its
+// config file. The removal cannot be undone.
+func checkDepartures(img *metadata.Image, changes []consensus.Change) error {
+	for b := range img.Brokers() {
+		removes := func(c consensus.Change) bool { return c.Op == consensus.Remove && c.Member.ReplicaID == b.Replica }
+		if !slices.ContainsFunc(changes, removes) {
+			continue
+		}
+		if err := img.CheckDeparture(b.ID); err != nil {
+			return fmt.Errorf("%w: %w", consensus.ErrInvalidArgument, err)
+		}
+	}
+	return nil
 }

@@ -387,3 +387,25 @@ func TestFounders(t *testing.T) {
 		}
 	}
 }
+
+func TestOperatorKeepsTheFileThatUpholdsARetention(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fc := newFakeCluster(t, 3)
+		for id, file := range map[int32]metadata.Static{1: {}, 2: {}, 3: {"log.retention.ms": "-1"}} {
+			fc.record(metadata.FileRecord(id, metadata.UUID{}, file))
+		}
+		fc.fence(3)
+		remove := func() error {
+			change := consensus.Change{Op: consensus.Remove, Member: consensus.Member{ReplicaID: 3}}
+			_, err := fc.steward.OperatedLog().ChangeMembers(t.Context(), consensus.Metadata, fc.members().ConfigIndex, []consensus.Change{change})
+			return err
+		}
+		if err := remove(); !errors.Is(err, consensus.ErrInvalidArgument) || !strings.Contains(err.Error(), "log.retention.ms from -1") {
+			t.Errorf("got %v, want a refusal", err)
+		}
+		fc.want("1 2 3")
+		fc.record(metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "log.retention.ms", Value: new("-1")})
+		fc.must(remove())
+		fc.want("1 2")
+	})
+}

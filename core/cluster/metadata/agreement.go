@@ -1,8 +1,11 @@
 package metadata
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/core/cluster/settings"
 )
@@ -13,6 +16,10 @@ type Proposal struct {
 	Value  string
 	// Source is SourceDefault if its config file lacks the setting.
 	Source ConfigSource
+}
+
+func (p Proposal) isSetAtRunTime() bool {
+	return p.Source == SourceBroker || p.Source == SourceClusterDefault
 }
 
 // proposer holds the places where one broker's proposals come from. The file's values are nil if they are not known.
@@ -50,8 +57,8 @@ func (all proposers) of(s *settings.ClusterSetting) (known []Proposal) {
 	return known
 }
 
-// provisional returns the value of a setting that has no agreed one.
-func (all proposers) provisional(s *settings.ClusterSetting) string {
+// values returns the proposals that count while a setting has no agreed value.
+func (all proposers) values(s *settings.ClusterSetting) (values []string) {
 	if refinesACLs(s) { // a file that has lost its whole security section must not lock the administrator out
 		enforcing := slices.DeleteFunc(slices.Clone(all), func(p proposer) bool {
 			asked, _ := p.proposal(settings.OfCluster(settings.Authorizer))
@@ -61,11 +68,10 @@ func (all proposers) provisional(s *settings.ClusterSetting) string {
 			all = enforcing
 		}
 	}
-	var values []string
 	for _, p := range all.of(s) {
 		values = append(values, p.Value)
 	}
-	return s.Provisional(values)
+	return values
 }
 
 // refinesACLs reports whether a setting has an effect only while ACLs are enforced.
@@ -98,38 +104,79 @@ func (i *Image) hasOlderBroker() bool {
 }
 
 // Agree returns the values that should be recorded as agreed, and whether others are. A setting takes the value that all
-// registered brokers propose, or else the one that is set for all brokers. Otherwise it keeps its value.
+// registered brokers propose, or else the one that is set for all brokers. Otherwise it keeps its value, unless that was set
+// at run time and has been removed.
 //
 // founded reports that every member of the metadata log has registered. Until then, files give no setting its first value.
 func (i *Image) Agree(founded bool) (_ Agreed, changed bool) {
 	next := Agreed{}
 	if i.HasFiles() && !i.hasOlderBroker() {
 		all := i.proposers()
+		var set []string
 		for _, s := range settings.ClusterSettings {
-			if value, ok := i.agreeOn(s, all, founded); ok {
+			value, atRunTime, ok := i.agreeOn(s, all, founded)
+			if ok {
 				next[s.Name] = value
 			}
+			if ok && atRunTime {
+				set = append(set, s.Name)
+			}
+		}
+		if len(set) > 0 {
+			next[runTimeKey] = strings.Join(set, " ")
 		}
 	}
 	return next, !maps.Equal(next, i.files.agreed)
 }
 
-func (i *Image) agreeOn(s *settings.ClusterSetting, all proposers, founded bool) (value string, ok bool) {
+func (i *Image) agreeOn(s *settings.ClusterSetting, all proposers, founded bool) (value string, atRunTime, ok bool) {
 	value, ok = i.files.agreed[s.Name]
 	known := all.of(s)
+	if atRunTime = i.files.agreed.wasSetAtRunTime(s); atRunTime {
+		ok = slices.ContainsFunc(known, func(p Proposal) bool { return p.isSetAtRunTime() && p.Value == value })
+	}
 	differs := func(p Proposal) bool { return p.Value != known[0].Value }
 	unanimous := len(known) == len(all) && len(known) > 0 && !slices.ContainsFunc(known, differs)
 	if unanimous && (ok || founded) {
-		return known[0].Value, true
+		return known[0].Value, slices.ContainsFunc(known, Proposal.isSetAtRunTime), true
 	}
 	if set, isSet := s.In(i.Config(ConfigResource{Type: BrokerResource})); isSet {
-		return set, true
+		return set, true, true
 	}
 	// Such a value has never had an effect. If it stayed, ACLs could be turned on without any super user.
 	if refinesACLs(s) && i.files.agreed[settings.Authorizer] != "true" {
-		return "", false
+		return "", false, false
 	}
-	return value, ok
+	return value, atRunTime, ok
+}
+
+// CheckDeparture fails if a cluster setting would keep or protect less once a broker is unregistered, because only that
+// broker's proposal upholds its value.
+func (i *Image) CheckDeparture(id int32) error {
+	b, registered := i.brokers[id]
+	if !registered {
+		return nil
+	}
+	next := NewDelta(i)
+	if err := next.Replay(UnregisterBrokerRecord{ID: id, Epoch: b.Epoch}); err != nil {
+		return err
+	}
+	agreed, _ := next.Snapshot().Agree(true) // a founder that is still missing only delays the change
+	if err := next.Replay(AgreedRecord(agreed)); err != nil {
+		return err
+	}
+	before, after := i.BrokerConfig(NoLeader, nil).Expected(), next.BrokerConfig(NoLeader, nil).Expected()
+	var changes []string
+	for _, s := range settings.ClusterSettings {
+		if from, to := before.ClusterValue(s), after.ClusterValue(s); s.Weakens(from, to) {
+			changes = append(changes, fmt.Sprintf("%s from %s to %s", s.Name, cmp.Or(from, "none"), cmp.Or(to, "none")))
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	return fmt.Errorf("without broker %d, the other nodes' config files would change %s; first choose the value with 'quorate broker config set', "+
+		"or put the present one into those files and restart the nodes", id, strings.Join(changes, ", and "))
 }
 
 // clusterView is what one broker needs to know the values of the cluster settings. With the zero value, its own places decide.
@@ -137,6 +184,48 @@ type clusterView struct {
 	applies bool
 	agreed  Agreed
 	all     proposers // nil if every setting has an agreed value
+	standIn standIn
+}
+
+// standIn says which value takes the place of an agreed one.
+type standIn int8
+
+const (
+	provisionalValue standIn = iota
+	safestProposal
+	ownProposal
+)
+
+// Expected returns the configuration in which a cluster setting without an agreed value has the safest known proposal.
+// Use it for values that are stored: a provisional value is meant to end, and may be one that no operator has chosen.
+func (c BrokerConfig) Expected() BrokerConfig {
+	c.cluster.standIn = safestProposal
+	return c
+}
+
+// Proposed returns the configuration in which a cluster setting without an agreed value has this broker's proposal.
+func (c BrokerConfig) Proposed() BrokerConfig {
+	c.cluster.standIn = ownProposal
+	return c
+}
+
+// Expected is like BrokerConfig.Expected.
+func (c TopicConfig) Expected() TopicConfig {
+	c.broker = c.broker.Expected()
+	return c
+}
+
+// IsProvisional reports whether the topic inherits a setting from a cluster setting that has no agreed value. It may then
+// change as soon as another node starts.
+func (c TopicConfig) IsProvisional(name string) bool {
+	s := settings.OfTopics(name)
+	if s == nil || !c.broker.cluster.applies {
+		return false
+	}
+	_, own := c.topic[name]
+	_, agreed := c.broker.cluster.agreed[s.Name]
+	_, setForAll := s.In(c.broker.own[clusterLayer].values)
+	return !own && !agreed && !setForAll
 }
 
 func (i *Image) clusterView(self int32, own layers) clusterView {
@@ -144,7 +233,7 @@ func (i *Image) clusterView(self int32, own layers) clusterView {
 		return clusterView{}
 	}
 	v := clusterView{applies: true, agreed: i.Agreed()}
-	if len(v.agreed) >= len(settings.ClusterSettings) {
+	if v.agreed.Complete() {
 		return v
 	}
 	v.all = i.proposers()
@@ -183,8 +272,14 @@ func (v clusterView) restrict(s *settings.ClusterSetting, own layers) layers {
 		return own
 	}
 	value, ok := v.agreed[s.Name]
-	if !ok {
-		value = v.all.provisional(s)
+	switch {
+	case ok:
+	case v.standIn == ownProposal:
+		return own
+	case v.standIn == safestProposal:
+		value = s.Safest(v.all.values(s))
+	default:
+		value = s.Provisional(v.all.values(s))
 	}
 	if value == proposal.Value {
 		return own

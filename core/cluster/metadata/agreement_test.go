@@ -224,3 +224,94 @@ func TestOneFileChangesNothing(t *testing.T) {
 		t.Errorf("the agreed values went from %v to %v", before, after)
 	}
 }
+
+func TestRemovedValueDoesNotStay(t *testing.T) {
+	for _, tt := range []struct{ name, usual, odd, set, want string }{
+		{"log.retention.bytes", "-1", "100000000000", "1000000", "-1"},
+		{"unclean.leader.election.enable", "false", "true", "true", "false"},
+		{settings.Authorizer, "true", "false", "false", "true"},
+	} {
+		for _, brokers := range [][]string{{""}, {"1", "2", "3"}} {
+			c := newCouncil(t, LatestFeatureLevel)
+			c.start(tt.name+"="+tt.usual, 1, 2, 3)
+			c.start(tt.name+"="+tt.odd, 3)
+			for _, id := range brokers {
+				c.set(id, tt.name, tt.set)
+			}
+			c.want("set", tt.name, tt.set)
+			if !c.d.Snapshot().Agreed().Complete() {
+				t.Errorf("%s: the agreement is incomplete while it is set", tt.name)
+			}
+			for _, id := range brokers {
+				c.set(id, tt.name, "")
+			}
+			c.want("removed", tt.name, tt.want)
+			if c.d.Snapshot().Agreed().Complete() {
+				t.Errorf("%s: the agreement is complete although the files differ", tt.name)
+			}
+		}
+	}
+}
+
+func TestRemovedValueDoesNotEndTheFounding(t *testing.T) {
+	c := newCouncil(t, LatestFeatureLevel)
+	c.start("log.retention.hours=1", 1, 2)
+	c.set("", "log.retention.ms", "5")
+	c.set("", "log.retention.ms", "")
+	c.want("a founder is missing", "retention.ms", "-1")
+}
+
+func TestDeparture(t *testing.T) {
+	for name, tt := range map[string]struct{ leaving, others, want string }{
+		"the same files":    {"log.retention.hours=1", "log.retention.hours=1", ""},
+		"a shorter life":    {"log.retention.hours=-1", "", "log.retention.ms from -1 to " + week},
+		"a longer life":     {"", "log.retention.hours=-1", ""},
+		"offsets":           {"offsets.retention.minutes=99999", "", "offsets.retention.minutes from 99999 to 10080"},
+		"another policy":    {"log.cleanup.policy=compact", "", "to delete"},
+		"no more ACLs":      {"authorizer.enable=true", "", "authorizer.enable from true to false"},
+		"ACLs begin":        {"", "authorizer.enable=true", ""},
+		"fewer copies":      {"min.insync.replicas=3", "", "min.insync.replicas from 3 to none"},
+		"unclean elections": {"", "unclean.leader.election.enable=true", "from false to true"},
+	} {
+		for _, members := range [][]int32{{1}, {1, 2, 3}, {1, 2, 3, 4}} { // with a first agreement, and without
+			c := newCouncil(t, LatestFeatureLevel)
+			c.members = members
+			c.start(tt.leaving, 1)
+			c.start(tt.others, 2, 3)
+			if err := c.d.Snapshot().CheckDeparture(1); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+				t.Errorf("%s, with members %v: got %v, want %q", name, members, err, tt.want)
+			}
+			if err := c.d.Snapshot().CheckDeparture(2); err != nil {
+				t.Errorf("%s, with members %v: another broker has the same file, but %v", name, members, err)
+			}
+		}
+	}
+}
+
+func TestBrokerWithoutAKnownFileMayDepart(t *testing.T) {
+	c := newCouncil(t, LowestServedLevel)
+	c.startOlder(3)
+	c.start("", 1, 2)
+	if err := c.d.Snapshot().CheckDeparture(3); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestStandInsForAnAgreedValue(t *testing.T) {
+	c := newCouncil(t, LatestFeatureLevel)
+	c.start("log.retention.hours=1", 1)
+	c.start("log.retention.hours=2", 2)
+	broker := c.d.BrokerConfig(1, c.files[1])
+	topic := c.d.TopicConfig("t", broker)
+	got := [...]int64{topic.RetentionMillis(), topic.Expected().RetentionMillis(), c.d.TopicConfig("t", broker.Proposed()).RetentionMillis()}
+	if got != [...]int64{-1, 7200000, 3600000} {
+		t.Errorf("the provisional, expected and proposed values are %v", got)
+	}
+	if !topic.IsProvisional("retention.ms") || topic.IsProvisional("segment.ms") || topic.With(map[string]string{"retention.ms": "5"}).IsProvisional("retention.ms") {
+		t.Error("only the inherited cluster setting should be provisional")
+	}
+	c.start("log.retention.hours=1", 2, 3)
+	if c.d.TopicConfig("t", c.d.BrokerConfig(1, c.files[1])).IsProvisional("retention.ms") {
+		t.Error("an agreed value is provisional")
+	}
+}

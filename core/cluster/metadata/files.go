@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorate/quorate/core/cluster/settings"
 )
@@ -26,6 +27,22 @@ type files struct {
 
 // Agreed holds the values of the cluster settings that have one, by settings.ClusterSetting.Name.
 type Agreed map[string]string
+
+// runTimeKey is the entry of Agreed that lists, separated by spaces, the settings whose values were set at run time.
+const runTimeKey = "set at run time"
+
+func (a Agreed) wasSetAtRunTime(s *settings.ClusterSetting) bool {
+	return slices.Contains(strings.Fields(a[runTimeKey]), s.Name)
+}
+
+// Complete reports whether every cluster setting has a value.
+func (a Agreed) Complete() bool {
+	count := len(a)
+	if _, listed := a[runTimeKey]; listed {
+		count--
+	}
+	return count >= len(settings.ClusterSettings)
+}
 
 // reportedFile holds the cluster settings in the config file of one process.
 type reportedFile struct {

@@ -25,8 +25,10 @@ type ClusterSetting struct {
 	Name string
 	// Access marks the settings that decide who a client is, and what it may do.
 	Access bool
+	// lifetime marks the settings that delete the state of groups, producers and transactions.
+	lifetime bool
 
-	// keeps is the value that deletes nothing, if the setting deletes by itself. Otherwise safest chooses.
+	// keeps is the value that deletes nothing, if the setting deletes by itself. safest chooses among proposals.
 	keeps  string
 	safest func(values []string) string
 
@@ -37,26 +39,26 @@ type ClusterSetting struct {
 
 // ClusterSettings lists all cluster settings.
 var ClusterSettings = completed([]*ClusterSetting{
-	{Name: "log.retention.ms", keeps: "-1"},
-	{Name: "log.retention.bytes", keeps: "-1"},
-	{Name: "log.local.retention.ms", keeps: "-2"},
-	{Name: "log.local.retention.bytes", keeps: "-2"},
+	{Name: "log.retention.ms", keeps: "-1", safest: largestLimit},
+	{Name: "log.retention.bytes", keeps: "-1", safest: largestLimit},
+	{Name: "log.local.retention.ms", keeps: "-2", safest: largestLimit},
+	{Name: "log.local.retention.bytes", keeps: "-2", safest: largestLimit},
 	{Name: "log.cleanup.policy", safest: sameOrEmpty},
-	{Name: "log.cleaner.delete.retention.ms", keeps: maxLong},
-	{Name: "log.cleaner.min.compaction.lag.ms", keeps: maxLong},
+	{Name: "log.cleaner.delete.retention.ms", keeps: maxLong, safest: largest(0)},
+	{Name: "log.cleaner.min.compaction.lag.ms", keeps: maxLong, safest: largest(0)},
 	{Name: "log.cleaner.max.compaction.lag.ms", safest: largest(0)},
 	{Name: "log.cleaner.min.cleanable.ratio", safest: largest(0)},
 	{Name: "log.message.timestamp.type", safest: firstOf("LogAppendTime")},
 	{Name: "log.message.timestamp.before.max.ms", safest: smallest},
 	{Name: "log.message.timestamp.after.max.ms", safest: smallest},
 	{Name: "remote.log.delete.delay.ms", safest: largest(0)},
-	{Name: "producer.id.expiration.ms", keeps: maxLong},
-	{Name: "offsets.retention.minutes", keeps: maxInt},
-	{Name: "transactional.id.expiration.ms", keeps: maxLong},
+	{Name: "producer.id.expiration.ms", lifetime: true, keeps: maxLong, safest: largest(0)},
+	{Name: "offsets.retention.minutes", lifetime: true, keeps: maxInt, safest: largest(0)},
+	{Name: "transactional.id.expiration.ms", lifetime: true, keeps: maxLong, safest: largest(0)},
 	{Name: "group.share.delivery.count.limit", safest: largest(0)},
 	{Name: "delete.topic.enable", safest: firstOf("false")},
 
-	{Name: "unclean.leader.election.enable", keeps: "false"},
+	{Name: "unclean.leader.election.enable", keeps: "false", safest: firstOf("false")},
 	{Name: "default.replication.factor", safest: largest(3)},
 	{Name: "offsets.topic.replication.factor", safest: largest(3)},
 	{Name: "transaction.state.log.replication.factor", safest: largest(3)},
@@ -119,6 +121,14 @@ var clusterIndex = func() map[string]*ClusterSetting {
 // OfCluster returns the cluster setting that a broker setting gives a value to, or nil if each broker has its own.
 func OfCluster(name string) *ClusterSetting { return clusterIndex[name] }
 
+// OfTopics returns the cluster setting that is the default of a topic setting, or nil.
+func OfTopics(name string) *ClusterSetting {
+	if def, _ := Topic(name); len(def.Inherits) > 0 {
+		return OfCluster(def.Inherits[0].Name)
+	}
+	return nil
+}
+
 // DecidesAccess reports whether a broker setting is a cluster setting that decides access.
 func DecidesAccess(name string) bool {
 	c := OfCluster(name)
@@ -172,13 +182,26 @@ func (c *ClusterSetting) Lines(value string) map[string]string {
 // Provisional returns the value that applies as long as none has been agreed. proposals are those that are known, in
 // the order of the brokers' ids.
 func (c *ClusterSetting) Provisional(proposals []string) string {
-	switch {
-	case c.keeps != "":
+	if c.keeps != "" {
 		return c.keeps
-	case len(proposals) == 0:
+	}
+	return c.Safest(proposals)
+}
+
+// Safest returns the value that keeps the most and allows the least, or the default if there are no values.
+func (c *ClusterSetting) Safest(values []string) string {
+	if len(values) == 0 {
 		return c.usual
 	}
-	return c.safest(proposals)
+	return c.safest(values)
+}
+
+// Weakens reports whether a change could delete more, or weaken durability or access. That includes values without an order.
+func (c *ClusterSetting) Weakens(from, to string) bool { return c.safest([]string{from, to}) != to }
+
+// ShortensLifetime reports whether a change makes the state of groups, producers or transactions expire sooner.
+func (c *ClusterSetting) ShortensLifetime(from, to string) bool {
+	return c.lifetime && c.Weakens(from, to)
 }
 
 // SplitUsers returns the principals in a value of super.users.

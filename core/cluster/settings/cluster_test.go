@@ -72,8 +72,8 @@ func TestEverySettingIsClassified(t *testing.T) {
 // Tools write back what they were shown.
 func TestProvisionalValuesAreValid(t *testing.T) {
 	for _, c := range ClusterSettings {
-		if (c.keeps == "") == (c.safest == nil) {
-			t.Errorf("%s needs either a value that keeps everything, or a choice of the safest", c.Name)
+		if c.safest == nil || c.Weakens(c.Default(), c.Default()) {
+			t.Errorf("%s needs a choice of the safest that accepts an unchanged value", c.Name)
 		}
 		for name, value := range c.Lines(c.Provisional([]string{c.Default()})) {
 			def, _ := Broker(name)

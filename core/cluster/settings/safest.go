@@ -22,6 +22,14 @@ func largest(unset float64) func([]string) string {
 	}
 }
 
+// largestLimit chooses the largest number, but a negative one means no limit.
+func largestLimit(values []string) string {
+	if at := slices.IndexFunc(values, func(v string) bool { return number(v) < 0 }); at >= 0 {
+		return values[at]
+	}
+	return largest(0)(values)
+}
+
 func smallest(values []string) string {
 	return slices.MinFunc(values, func(a, b string) int { return cmp.Compare(number(a), number(b)) })
 }

@@ -11,7 +11,7 @@ import (
 // disputes returns what keeps the cluster settings from following the config files.
 func (b localBroker) disputes(img *metadata.Image) *causes.Settings {
 	view, config, agreed := &causes.Settings{}, b.config(img), img.Agreed()
-	if len(agreed) < len(settings.ClusterSettings) {
+	if !agreed.Complete() {
 		view.Unreported = img.Unreported(b.sizing(img).Members)
 	}
 	for _, s := range settings.ClusterSettings {
