@@ -97,8 +97,12 @@ func (p *Pass) filterMarker(dst []byte, b record.Batch, header bool) (out []byte
 	_, hasHorizon := b.DeleteHorizon()
 	out = dst
 	switch {
-	case p.partial && !hasHorizon:
+	case !p.assignsHorizons() && !hasHorizon:
 		out = append(out, b...)
+		if !p.partial { // it waits for no time, so it must not make a compaction due
+			p.markers.Kept++
+			return out, 1, nil
+		}
 	case seen&batchKept == 0 && (!hasHorizon || seen&batchRead != 0):
 		// The horizon counts from when this log loses the transaction's last batch. A horizon that
 		// came from the leader's log may be earlier.

@@ -3,6 +3,7 @@ package compaction
 import (
 	"fmt"
 	"maps"
+	"math"
 	"time"
 
 	"github.com/quorate/quorate/protocol/record"
@@ -15,7 +16,8 @@ type Config struct {
 	MapBytes int
 	// Now and Reached are when the pass begins. New delete horizons count from Now, and those up to Reached have passed.
 	Now, Reached time.Time
-	// DeleteRetention is how long tombstones and markers stay. Kafka: delete.retention.ms.
+	// DeleteRetention is how long tombstones and markers stay. Kafka: delete.retention.ms. With the longest
+	// duration, the pass leaves the horizons to a later one, because they could never be shortened.
 	DeleteRetention time.Duration
 	// LastOfProducer reports whether b may be the last committed batch of a live producer, and so
 	// carries its sequence number. It is called only for batches with a producer ID.
@@ -140,7 +142,7 @@ func (p *Pass) filter(dst []byte, b record.Batch, header bool) (out []byte, kept
 		Keep:          func(r record.Record) bool { return !aborted && p.stays(b, r) },
 		DeleteHorizon: p.horizon(),
 		KeepEmpty:     p.lastOfProducer(b),
-		NoHorizon:     p.partial,
+		NoHorizon:     !p.assignsHorizons(),
 	}, p.cfg.Limits)
 	if err != nil {
 		return dst, 0, err
@@ -156,6 +158,9 @@ func (p *Pass) filter(dst []byte, b record.Batch, header bool) (out []byte, kept
 	}
 	return out, kept, nil
 }
+
+// assignsHorizons reports whether batches without a delete horizon get one.
+func (p *Pass) assignsHorizons() bool { return !p.partial && p.cfg.DeleteRetention < math.MaxInt64 }
 
 // horizon returns the delete horizon that this pass assigns, in milliseconds since 1970.
 func (p *Pass) horizon() int64 { return p.now + p.cfg.DeleteRetention.Milliseconds() }

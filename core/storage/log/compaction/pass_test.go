@@ -2,6 +2,7 @@ package compaction
 
 import (
 	"bytes"
+	"math"
 	"testing"
 	"time"
 
@@ -74,6 +75,25 @@ func TestBytesForIsEnoughWithoutWaste(t *testing.T) {
 	for n := range 200 {
 		if got := NewOffsets(int(BytesFor(int64(n)))).limit; got < n || got > n+2 {
 			t.Errorf("the memory for %d keys holds %d", n, got)
+		}
+	}
+}
+
+// A horizon is never shortened, so one that is centuries ahead would outlast the setting that caused it.
+func TestUnlimitedRetentionAssignsNoHorizon(t *testing.T) {
+	now, marker := time.UnixMilli(1e12), record.NewMarker(record.Marker{}, 7, 0, 1000)
+	for _, b := range []record.Batch{single(0, nil, false), marker} {
+		p := NewPass(Config{
+			Now: now, Reached: now, DeleteRetention: math.MaxInt64, Limits: record.DefaultDecompressLimits(),
+			Live: func(int64) bool { return false },
+		})
+		p.Survey(b, false)
+		kept, err := p.Filter(nil, b, false)
+		if markers := p.Markers(); err != nil || !bytes.Equal(kept, b) || markers.ExpiredBytes(now.UnixMilli(), 0) != 0 {
+			t.Fatalf("got %q, %v and %+v, want the batch as it was, and nothing due", kept, err, markers)
+		}
+		if horizon, _ := record.Batch(runPass(t, now, 1, 0, kept)).DeleteHorizon(); horizon != now.Add(retention).UnixMilli() {
+			t.Errorf("a later pass has assigned the horizon %d", horizon)
 		}
 	}
 }
