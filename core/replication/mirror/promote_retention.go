@@ -18,7 +18,7 @@ const (
 )
 
 func (p *promotion) config(t *metadata.Topic) metadata.TopicConfig {
-	return p.img.TopicConfig(t.Name, p.img.BrokerConfig(p.cfg.BrokerID, p.cfg.Static))
+	return p.img.TopicConfig(t.Name, p.img.BrokerConfig(p.cfg.BrokerID, p.cfg.Static)).Expected()
 }
 
 // retention decides on a topic. checked is set if it has followed the source until now.

@@ -119,6 +119,9 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		def, _ := settings.Topic(name)
 		text, reported := theirs.Values[name]
+		if expected, provisional := theirs.Expected[name]; provisional { // a promotion would make the provisional value permanent
+			text = safestOf(name, expected, earlier)
+		}
 		switch value, err := def.Check(text); {
 		case reported && err == nil:
 			copied = append(copied, name+"="+value)
@@ -138,6 +141,15 @@ func (v *visit) settingsOf(topic string, theirs source.Settings) (copied []strin
 		}
 	}
 	return copied, nil
+}
+
+// safestOf returns the expected value of a topic setting, unless the one copied earlier keeps more. The source may not know
+// the config file that had upheld it.
+func safestOf(name, expected string, earlier map[string]string) string {
+	if value, copied := earlier[name]; copied && settings.OfTopics(name) != nil {
+		return settings.OfTopics(name).Safest([]string{expected, value})
+	}
+	return expected
 }
 
 func (s *Service) hasStore() bool { return s.cfg.Static[settings.RemoteStorageSystem] == "true" }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/test/must"
 )
 
@@ -79,5 +80,30 @@ func TestLocalRetentionFollowsOnlyWithAStore(t *testing.T) {
 				t.Errorf("got %q, want %+v", copied, tt)
 			}
 		})
+	}
+}
+
+// A promotion keeps the copied settings, so they must not be those that the source has only until its nodes agree.
+func TestProvisionalValuesAreNotCopied(t *testing.T) {
+	for earlier, want := range map[string]string{"": "retention.ms=5", "retention.ms=1": "retention.ms=5", "retention.ms=9": "retention.ms=9"} {
+		v, img := scene(t, "live", copiedWith(earlier))
+		pay := kmsg.DescribeConfigsResponseResource{ResourceName: "pay", Configs: []kmsg.DescribeConfigsResponseResourceConfig{
+			{Name: "retention.ms", Value: new("-1")}, {Name: "retention.bytes", Value: new("-1")}, {Name: "cleanup.policy", Value: new("delete")},
+		}}
+		protocol.MarkProvisional(&pay.Configs[0], "5")
+		s := surround(t, v, img, &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{pay}})
+		v.copyTopics(t.Context(), v.selected(), false)
+		if len(s.topics) != 1 || !strings.HasSuffix(strings.Join(s.topics[0].Settings, " "), want) {
+			t.Errorf("after %q: got %v, want %s", earlier, s.topics, want)
+		}
+	}
+}
+
+func TestPromotionSeesThroughAProvisionalDefault(t *testing.T) {
+	v, img := scene(t, "live", copiedWith("retention.ms=-1"), metadata.FileRecord(1, metadata.UUID{}, metadata.Static{"log.retention.ms": "5"}))
+	pay, _ := img.Topic("pay")
+	p := promotion{overseer: v.overseer("old"), img: img}
+	if got := p.retention(pay, false); got != retentionLifted {
+		t.Errorf("got %d, want the retention to be turned off", got)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/protocol"
 )
 
 // TimestampDifference is the setting that limits timestamps in both directions before Kafka 4.0. KIP-937 replaced it with
@@ -17,7 +19,9 @@ const noLimit = "9223372036854775807"
 type Settings struct {
 	Values     map[string]string
 	Overridden []string // the names that are set on the topic or group itself
-	Err        error
+	// Expected holds the safest known proposal for each of the Values that is only provisional, if the two differ.
+	Expected map[string]string
+	Err      error
 }
 
 // Settings returns the named settings of each topic, or all of them if names is nil. broker may be AnyBroker.
@@ -83,12 +87,15 @@ func settingsOf(kind kmsg.ConfigResourceType, r kmsg.DescribeConfigsResponseReso
 	if kind == kmsg.ConfigResourceTypeGroupConfig {
 		noun, own = "group ", kmsg.ConfigSourceGroupConfig
 	}
-	s := Settings{Values: map[string]string{}, Err: ErrorFor(r.ErrorCode, "DescribeConfigs", noun+r.ResourceName)}
+	s := Settings{Values: map[string]string{}, Expected: map[string]string{}, Err: ErrorFor(r.ErrorCode, "DescribeConfigs", noun+r.ResourceName)}
 	for _, c := range r.Configs {
 		if c.Value == nil {
 			continue
 		}
 		s.Values[c.Name] = *c.Value
+		if expected, marked := protocol.Provisional(&c); marked && expected != *c.Value {
+			s.Expected[c.Name] = expected
+		}
 		if c.Source == own {
 			s.Overridden = append(s.Overridden, c.Name)
 		}
