@@ -23,9 +23,12 @@ func (f *readFlags) check(ctx context.Context, e entry, to target) error {
 	if f.acceptExpiry && f.acceptLoss {
 		return nil
 	}
-	config, err := to.config(ctx)
+	config, provisional, err := to.config(ctx)
 	if err != nil {
 		return fmt.Errorf("read the settings of %s: %w; to produce without any check, pass --accept-expiry and --accept-loss", to.topic, err)
+	}
+	if err := checkAgreed(to.topic, provisional, config.Deletes() && !f.acceptExpiry); err != nil {
+		return err
 	}
 	checksExpiry, checksKeys := config.Deletes() && !f.acceptExpiry, config.Compacts() && !f.acceptLoss
 	if !checksExpiry && !checksKeys {
@@ -44,18 +47,41 @@ func (f *readFlags) check(ctx context.Context, e entry, to target) error {
 	}); err != nil {
 		return err
 	}
+	now, err := to.now(ctx)
+	if err != nil {
+		return fmt.Errorf("read the cluster's time: %w; to produce without any check, pass --accept-expiry and --accept-loss", err)
+	}
 	var expiry, loss error
 	if checksExpiry {
-		expiry = size.check(to.topic, config, time.Now())
+		expiry = size.check(to.topic, config, now)
 	}
 	if len(keys.last) > 0 {
 		complete, err := to.scan(ctx, keys.compare)
 		if err != nil {
 			return fmt.Errorf("look for newer values in %s: %w; to produce without that check, pass --accept-loss", to.topic, err)
 		}
-		loss = keys.check(to.topic, complete, time.Now().UnixMilli()-config.DeleteRetentionMillis())
+		loss = keys.check(to.topic, complete, now.UnixMilli()-config.DeleteRetentionMillis())
 	}
 	return errors.Join(expiry, loss)
+}
+
+// checkAgreed fails if a setting that decides the checks is provisional, because it may change when another node starts.
+func checkAgreed(topic string, provisional map[string]string, checksExpiry bool) error {
+	names := []string{"cleanup.policy"}
+	if checksExpiry {
+		names = append(names, "retention.ms", "retention.bytes")
+	}
+	var pins string
+	for _, name := range names {
+		if value, is := provisional[name]; is {
+			pins += fmt.Sprintf(" -c %s=%s", name, value)
+		}
+	}
+	if pins == "" {
+		return nil
+	}
+	return fmt.Errorf("topic %s inherits defaults on which the nodes have not agreed, and which may delete the records later; "+
+		"see settings-agreed in 'quorate cluster health', keep the present values with 'quorate topic alter %[1]s%s', or pass --accept-expiry and --accept-loss", topic, pins)
 }
 
 // forkIn returns the offset from which a partition was written after the entry was cut from it, or math.MaxInt64.

@@ -1,15 +1,21 @@
 package aside
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 func TestRecordsThatWouldExpire(t *testing.T) {
@@ -64,6 +70,46 @@ func TestRecordsThatWouldUndoLaterWrites(t *testing.T) {
 		c.compare(&tt.record)
 		if got := fmt.Sprint(c.check("t", tt.complete, tt.horizon)); !strings.Contains(got, tt.want) {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestDefaultsThatAreNotAgreed(t *testing.T) {
+	for name, tt := range map[string]struct {
+		provisional  map[string]string
+		checksExpiry bool
+		want         string
+	}{
+		"all are agreed":       {nil, true, "<nil>"},
+		"a retention":          {map[string]string{"retention.ms": "-1"}, true, "'quorate topic alter t -c retention.ms=-1'"},
+		"expiry is accepted":   {map[string]string{"retention.ms": "-1"}, false, "<nil>"},
+		"compaction may begin": {map[string]string{"cleanup.policy": "delete"}, false, "-c cleanup.policy=delete"},
+	} {
+		if got := fmt.Sprint(checkAgreed("t", tt.provisional, tt.checksExpiry)); !strings.Contains(got, tt.want) {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+// clockBroker answers with its cluster's time, or with an error code.
+type clockBroker struct {
+	time time.Time
+	code int16
+}
+
+func (b clockBroker) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+	body, err := json.Marshal(causes.View{Time: b.time})
+	return storage.Response(b.code, body), err
+}
+
+func TestAgeIsJudgedByTheLaterClock(t *testing.T) {
+	now := time.Now()
+	ahead := now.AddDate(1, 0, 0)
+	for b, want := range map[clockBroker]time.Time{
+		{time: ahead}: ahead, {time: now.AddDate(-1, 0, 0)}: now, {}: now, {code: kerr.ClusterAuthorizationFailed.Code}: now,
+	} {
+		if got, err := laterTime(t.Context(), b); err != nil || got.Sub(want).Abs() > time.Hour {
+			t.Errorf("%+v: got %v, %v, want %v", b, got, err, want)
 		}
 	}
 }

@@ -17,8 +17,11 @@ import (
 
 	"github.com/quorate/quorate/cmd/internal/kafka"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/records"
+	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol"
 )
 
 // scanLimits let a scan read a partition of any size.
@@ -31,19 +34,51 @@ type target struct {
 	partition int32
 }
 
-// config returns the settings that are in effect for the topic.
-func (t target) config(ctx context.Context) (config metadata.TopicConfig, _ error) {
-	values := map[string]string{}
+// config returns the topic's settings. provisional holds those that it inherits from a default that is not agreed, with the
+// values that apply meanwhile. For these, config has the safest known proposal.
+func (t target) config(ctx context.Context) (config metadata.TopicConfig, provisional map[string]string, _ error) {
+	values, provisional := map[string]string{}, map[string]string{}
 	err := t.conn.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error {
 		described, err := kafka.DescribeSettings(ctx, client, kmsg.ConfigResourceTypeTopic, t.topic)
 		for name, s := range described {
-			if s.Value != nil {
-				values[name] = *s.Value
+			if s.Value == nil {
+				continue
+			}
+			values[name] = *s.Value
+			if expected, marked := protocol.Provisional(&s); marked {
+				values[name], provisional[name] = expected, *s.Value
 			}
 		}
 		return err
 	})
-	return config.With(values), err
+	return config.With(values), provisional, err
+}
+
+// now returns the time by which to judge an age: the later of the cluster's time and this machine's.
+func (t target) now(ctx context.Context) (time.Time, error) {
+	leader, err := t.leader(ctx)
+	if err != nil {
+		return time.Time{}, err
+	}
+	client, err := t.conn.NewClient(kgo.SeedBrokers(leader))
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer client.Close()
+	return laterTime(ctx, client.SeedBrokers()[0])
+}
+
+// laterTime returns the later of a broker's cluster time and this machine's. The latter stands alone if the broker is
+// Kafka's, or if the client may not describe the cluster.
+func laterTime(ctx context.Context, broker kmsg.Requestor) (time.Time, error) {
+	view, err := causes.Describe.Do(ctx, broker, struct{}{})
+	if err != nil && !errors.Is(err, storage.ErrUnsupported) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return time.Time{}, err
+	}
+	if own := time.Now(); own.After(view.Time) {
+		return own, nil
+	}
+	return view.Time, nil
 }
 
 // leader returns the address of the partition's leader.

@@ -42,6 +42,9 @@ func (v Vitals) View(ctx context.Context) causes.View {
 		Clock: v.Clock.Own(), LacksTime: !v.Clock.Known(),
 		RefusedReload: v.Backends.Log.refusedReloads()[s.Broker],
 	}
+	if !view.LacksTime {
+		view.Time = v.Clock.Now()
+	}
 	for b := range img.Brokers() {
 		if b.Sidelined != "" {
 			view.Sidelined[b.ID] = b.Sidelined

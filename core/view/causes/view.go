@@ -39,6 +39,8 @@ type View struct {
 	// Clock is its own wall clock. LacksTime reports that it has not learned the cluster's time, so it expires nothing.
 	Clock     time.Time `json:"clock,omitzero"`
 	LacksTime bool      `json:"lacks_time,omitempty"`
+	// Time is the later bound of the cluster's time, if it knows that.
+	Time time.Time `json:"time,omitzero"`
 
 	Authorization Authorization `json:"authorization"`
 	Placement     Placement     `json:"placement"`
