@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/cluster/settings"
 )
 
 // ErrWouldDelete is wrapped by the error for a restore after which the nodes would delete records that they keep now.
@@ -22,9 +23,6 @@ const (
 	compactionLag   = "min.compaction.lag.ms"
 	tombstoneLife   = "delete.retention.ms"
 )
-
-// lifetimes are the cluster settings that delete the state of groups, producers and transactions.
-var lifetimes = []string{"offsets.retention.minutes", "producer.id.expiration.ms", "transactional.id.expiration.ms"}
 
 // RetentionDefaults returns the values of a config file that may decide what is kept. The result is never nil.
 func RetentionDefaults(static metadata.Static) metadata.Static {
@@ -87,7 +85,7 @@ func (p *Plan) rollbacks(restored *metadata.Image) (atStart, agreed []rollback, 
 }
 
 // withAgreement returns only the brokers' settings of img, as they would be once all brokers have started. An absent
-// one gets the first node's file.
+// one keeps the file that it last started with, or else gets the first node's.
 func (p *Plan) withAgreement(img *metadata.Image) (*metadata.Image, error) {
 	d := metadata.NewDelta(metadata.Empty())
 	records := slices.DeleteFunc(img.Records(), func(rec metadata.Record) bool {
@@ -95,9 +93,12 @@ func (p *Plan) withAgreement(img *metadata.Image) (*metadata.Image, error) {
 		return !isSetting || c.Resource.Type != metadata.BrokerResource
 	})
 	for i, id := range slices.Sorted(maps.Keys(p.brokers)) {
-		at := max(0, slices.IndexFunc(p.in.Surveys, func(s Survey) bool { return s.Node == id }))
+		file := img.File(id)
+		if at := slices.IndexFunc(p.in.Surveys, func(s Survey) bool { return s.Node == id }); at >= 0 || file == nil {
+			file = p.in.Surveys[max(0, at)].Defaults
+		}
 		records = slices.Insert(records, i, metadata.Record(metadata.RegisterBrokerRecord{ID: id, Epoch: int64(i + 1)}))
-		records = append(records, metadata.FileRecord(id, metadata.UUID{}, p.in.Surveys[at].Defaults))
+		records = append(records, metadata.FileRecord(id, metadata.UUID{}, file))
 	}
 	if err := d.ReplayAll(records); err != nil {
 		return nil, err
@@ -117,13 +118,16 @@ func (p *Plan) protect(topics []topic, restored *metadata.Image) (records []meta
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range lifetimes {
-		if c := agreed[0]; p.Present != nil && c.after.Int64(name) < c.before.Int64(name) {
-			value, _ := c.before.Value(name)
-			records = append(records, metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: name, Value: &value})
+	for _, s := range settings.ClusterSettings {
+		before, after := agreed[0].before.Expected().ClusterValue(s), agreed[0].after.Expected().ClusterValue(s)
+		if p.Present != nil && s.ShortensLifetime(before, after) {
+			records = append(records, metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: s.Name, Value: &before})
 		}
 	}
-	all := slices.Concat(atStart, agreed)
+	all := atStart
+	for _, r := range agreed { // where the files still differ, any node's may prevail
+		all = append(all, rollback{r.Survey, r.before.Proposed(), r.after.Proposed()})
+	}
 	for _, t := range topics {
 		for _, e := range p.expiriesOf(t, restored, all) {
 			if t.kept {

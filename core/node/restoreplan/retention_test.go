@@ -163,3 +163,32 @@ func TestOffsetsKeepTheirLongerLifetime(t *testing.T) {
 		}
 	}
 }
+
+// The files have never agreed, so nothing is deleted until an operator corrects one of them.
+func TestProvisionalRetentionProtectsNoTopic(t *testing.T) {
+	fileOf := func(node int32) metadata.Static { return metadata.Static{"log.retention.hours": fmt.Sprint(node)} }
+	present := configured(t, "retention.ms=-1")
+	d := metadata.NewDelta(present)
+	for b := range present.Brokers() {
+		must.NoError(t, d.Replay(metadata.FileRecord(b.ID, b.Incarnation, fileOf(b.ID))))
+	}
+	surveys := surveysOf(t, []int32{1, 2, 3}, d.Snapshot(), own(1, 0, 5))
+	for i := range surveys {
+		surveys[i].Defaults = fileOf(surveys[i].Node)
+	}
+	wantExpiries(t, Input{File: configured(t, ""), Surveys: surveys}, "retention.ms=-1")
+}
+
+func TestAbsentNodeStillUpholdsALifetime(t *testing.T) {
+	const name = "offsets.retention.minutes"
+	surveys := surveysOf(t, []int32{1, 2}, agreedOn(t, imageOf(t), metadata.Static{name: "99999"}))
+	for i := range surveys {
+		surveys[i].Defaults = metadata.Static{}
+	}
+	file := imageOf(t, metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: name, Value: new("20000")})
+	plan, err := NewPlan(Input{File: file, Surveys: surveys})
+	must.NoError(t, err)
+	if got := plan.Image.BrokerConfig(1, nil).Int64(name); got != 99999 {
+		t.Errorf("got %d minutes, want the present value", got)
+	}
+}
