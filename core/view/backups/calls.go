@@ -47,6 +47,8 @@ type Cluster struct {
 	Access       Access            `json:"access"`
 	// Time is the cluster's time, which dates the point. It is zero if the broker does not know it.
 	Time time.Time `json:"time,omitzero"`
+	// Reached is the earlier bound of that time. It differs if no majority of the clocks agrees.
+	Reached time.Time `json:"reached,omitzero"`
 }
 
 // Access has what decides on a request apart from the ACLs.

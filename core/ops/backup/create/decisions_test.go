@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/core/ops/backup/location"
 	"github.com/quorate/quorate/core/ops/backup/remote"
 	"github.com/quorate/quorate/core/replication/mirror/source"
+	"github.com/quorate/quorate/core/view/backups"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -160,4 +161,25 @@ func TestDescribe(t *testing.T) {
 			t.Errorf("got %+v", got)
 		}
 	})
+}
+
+func TestPointHasNoProvisionalValues(t *testing.T) {
+	withCluster(t, "a founder is missing", func(t *testing.T, c *fakeCluster) {
+		c.apply(metadata.FileRecord(1, metadata.UUID{}, metadata.Static{"log.retention.hours": "1"}))
+		c.backUp()
+		got := c.newestPoint().Topics[0].Inherited
+		if got["retention.ms"] != "3600000" || got["min.compaction.lag.ms"] != "0" || got["delete.retention.ms"] != "86400000" {
+			t.Errorf("got %v, want the values of the config file", got)
+		}
+	})
+}
+
+func TestPointNotesClocksThatDisagree(t *testing.T) {
+	now := time.Now().UTC()
+	for lead, want := range map[time.Duration]time.Time{time.Second: {}, 365 * 24 * time.Hour: now} {
+		state := remote.State{Image: metadata.Empty(), Cluster: backups.Cluster{Time: now.Add(lead), Reached: now}}
+		if got := newDraft(state, Options{}).point().Reached; !got.Equal(want) {
+			t.Errorf("with a clock %v ahead, got %v, want %v", lead, got, want)
+		}
+	}
 }

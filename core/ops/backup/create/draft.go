@@ -29,6 +29,7 @@ type draft struct {
 	cluster, founding string
 	opts              Options
 	clock             *clock.Cluster  // dates the point, because prune goes by the dates
+	reached           time.Time       // see location.Point
 	base              *location.Point // the newest earlier point, or nil
 	writers           []location.Writer
 	moved             bool // another cluster has written base
@@ -68,6 +69,9 @@ type partition struct {
 func newDraft(state remote.State, opts Options) *draft {
 	d := &draft{cluster: state.Image.ClusterID, founding: state.Image.Founding, opts: opts, clock: clock.New(nil)}
 	d.clock.Learn(clock.Span{Earliest: state.Time, Latest: state.Time})
+	if state.Time.Sub(state.Reached) > clock.Tolerance {
+		d.reached = state.Reached.UTC()
+	}
 	return d
 }
 
@@ -121,7 +125,7 @@ func describe(state remote.State, t *metadata.Topic) location.Topic {
 		Name: t.Name, ID: fmt.Sprintf("%x", t.ID[:]), Replicas: int16(len(first.Replicas) - len(first.Removing)),
 		Settings: state.Image.Config(metadata.ResourceOf(metadata.TopicResource, t.Name)), Inherited: map[string]string{},
 	}
-	config := state.Config(t.Name)
+	config := state.Config(t.Name).Expected()
 	for _, name := range mirror.PortableSettings() {
 		if value, from, _ := config.Value(name); from != metadata.SourceTopic {
 			out.Inherited[name] = value
@@ -205,7 +209,7 @@ func (d *draft) warn(format string, args ...any) {
 func (d *draft) point() *location.Point {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	out := &location.Point{Time: d.clock.Date(time.Now()).UTC(), Cluster: d.cluster, Founding: d.founding, Writers: d.writers}
+	out := &location.Point{Time: d.clock.Date(time.Now()).UTC(), Reached: d.reached, Cluster: d.cluster, Founding: d.founding, Writers: d.writers}
 	for _, each := range d.topics {
 		t := each.Topic
 		for _, p := range each.partitions {

@@ -22,6 +22,9 @@ type Point struct {
 	Cluster  string    `json:"cluster"`
 	Founding string    `json:"founding"`
 
+	// Reached is set if the cluster's clocks disagreed. Time is then the later bound, and this is the earlier one.
+	Reached time.Time `json:"reached,omitzero"`
+
 	// The first version with backups wrote none of these four.
 	Ended   time.Time         `json:"ended,omitzero"` // the groups' offsets were read before this time
 	Writers []Writer          `json:"writers,omitempty"`

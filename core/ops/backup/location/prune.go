@@ -130,10 +130,11 @@ func (p *pruning) decide(ctx context.Context, entries []Entry, now time.Time, ke
 	return nil
 }
 
-// periodEnd returns the time from which Prune counts back: just after the newest point, unless now is earlier.
+// periodEnd returns the time from which Prune counts back: just after the newest point, unless now is earlier. A point
+// whose date is in doubt counts with the earlier one.
 func periodEnd(newest *Point, now time.Time) time.Time {
-	if newest.Time.Before(now) {
-		return newest.Time.Add(time.Nanosecond)
+	if made := cmp.Or(newest.Reached, newest.Time); made.Before(now) {
+		return made.Add(time.Nanosecond)
 	}
 	return now
 }

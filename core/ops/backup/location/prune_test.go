@@ -103,8 +103,10 @@ func TestPruneCountsBackFromTheNewestPoint(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	for name, tt := range map[string]struct {
 		now, further time.Duration // after hour 4; further dates another point
+		doubted      bool          // the clocks had reached only hour 4 at that point
 		deleted      int
 	}{
+		"one of two clocks is ahead":      {now: year, further: year, doubted: true, deleted: 3},
 		"right after a backup":            {deleted: 3},
 		"a clock that is ahead":           {now: year, deleted: 3},
 		"a clock that is behind":          {now: -year},
@@ -117,6 +119,9 @@ func TestPruneCountsBackFromTheNewestPoint(t *testing.T) {
 			s.hourly(4)
 			if tt.further != 0 {
 				s.point.Time = time.Now().Add(tt.further)
+				if tt.doubted {
+					s.point.Reached = time.Now()
+				}
 				s.save()
 			}
 			if out, err := s.Prune(t.Context(), nil, time.Now().Add(tt.now), 90*time.Minute); err != nil || len(out.Deleted) != tt.deleted {
