@@ -196,6 +196,9 @@ func (r *run) checkDefault(c metadata.ConfigRecord) error {
 	if settings.DecidesAccess(c.Name) {
 		return errors.New("it decides who may use this cluster; set it with 'quorate broker config set', if that is what you want")
 	}
+	if err := checkLifetime(r.state, c); err != nil {
+		return err
+	}
 	delta, after := metadata.NewDelta(r.state.Image), r.state
 	if err := delta.ReplayAll([]metadata.Record{c}); err != nil {
 		return err

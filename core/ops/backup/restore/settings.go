@@ -20,7 +20,7 @@ func (r *run) originalDefaults(replicas int16) map[string]string {
 	if static == nil {
 		static = r.state.Static
 	}
-	config, all := r.original.TopicConfig("", r.original.BrokerConfig(metadata.NoLeader, static)).WithReplicas(int(replicas)), map[string]string{}
+	config, all := r.original.TopicConfig("", r.original.BrokerConfig(metadata.NoLeader, static).Expected()).WithReplicas(int(replicas)), map[string]string{}
 	for _, def := range settings.Topics {
 		all[def.Name], _, _ = config.Value(def.Name)
 	}
@@ -56,7 +56,7 @@ func (t *Topic) adapt(state remote.State) (reasons map[string]string) {
 	}
 	config := state.Config(t.Name).With(t.Settings)
 	for name, value := range t.saved.Inherited { // this cluster's default could delete records that the original kept
-		if here, _, _ := config.Value(name); here != value {
+		if here, _, _ := config.Value(name); here != value || config.IsProvisional(name) {
 			t.Settings[name] = value
 		}
 	}
@@ -90,6 +90,7 @@ func (t *Topic) describe(state remote.State, reasons map[string]string, matters 
 		maps.Copy(original, layer)
 	}
 	here := state.Config(t.Name).With(nil).WithReplicas(int(t.Replicas))
+	var pinned []string
 	for _, def := range settings.Topics {
 		name := def.Name
 		was, _, _ := here.With(original).Value(name)
@@ -109,11 +110,16 @@ func (t *Topic) describe(state remote.State, reasons map[string]string, matters 
 			} else if hasOwn {
 				t.Undo += fmt.Sprintf(" -c %s=%s", name, was)
 			}
+		case hasOwn && !hadOwn && here.IsProvisional(name):
+			pinned = append(pinned, name)
 		case hasOwn && !hadOwn && is != byDefault:
 			t.Changes = append(t.Changes, fmt.Sprintf("%s=%s becomes its own setting, because this cluster's default is %s", name, is, byDefault))
 		case hadOwn && !hasOwn && reason != "":
 			t.Changes = append(t.Changes, fmt.Sprintf("%s=%s is no longer its own setting: %s", name, was, reason))
 		}
+	}
+	if len(pinned) > 0 {
+		t.Changes = append(t.Changes, "the original's values become its own settings where this cluster has not agreed on a default: "+strings.Join(pinned, ", "))
 	}
 	if t.Undo != "" {
 		t.Undo = "quorate topic alter " + t.Name + t.Undo
@@ -133,6 +139,20 @@ func (t *Topic) withDefaults(present, planned remote.State) backups.Topic {
 		}
 	}
 	return out
+}
+
+// checkLifetime fails if a cluster-wide setting would make the offsets, producers or transactional ids that the cluster has
+// expire sooner.
+func checkLifetime(state remote.State, c metadata.ConfigRecord) error {
+	s := settings.OfCluster(c.Name)
+	if s == nil {
+		return nil
+	}
+	present := state.Image.BrokerConfig(state.Broker, nil).ClusterValue(s) // state.Static lacks these lines
+	if s.ShortensLifetime(present, *c.Value) {
+		return fmt.Errorf("it is shorter than this cluster's %s; set it with 'quorate broker config set', if that is what you want", present)
+	}
+	return nil
 }
 
 // checkBackend fails if a broker is known to be unable to replicate topics with a backend.
