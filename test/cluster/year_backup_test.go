@@ -30,8 +30,8 @@ func (y *year) restoreMetadata(ctx context.Context) {
 	y.quorate(ctx, "topic create %s --partitions 1", mistake)
 	y.quorate(ctx, "produce %s oops", mistake)
 	y.stop(ctx, y.c.Nodes()...)
-	y.restore(ctx, "--dry-run")
-	y.restore(ctx)
+	y.restore(ctx, "--accept-old-access", "--dry-run")
+	y.restore(ctx, "--accept-old-access")
 	y.must(y.c.Start(ctx))
 	y.removeOldLogs(ctx, mistake)
 }

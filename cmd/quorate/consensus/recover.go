@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/core/node/offline"
 )
@@ -23,6 +24,7 @@ func newRecover() *cobra.Command {
 	var r offline.Recovery
 	var out output.Flag
 	var dryRun, yes, sure bool
+	var rollback login.RollbackFlags
 	cmd := &cobra.Command{
 		Use:   "recover --config FILE",
 		Short: "Recover a cluster that has permanently lost its majority, from one surviving node",
@@ -41,12 +43,16 @@ The new log belongs to a new incarnation of the cluster. Nodes that return with 
 data are refused; move their data directories aside and start them with empty ones.
 Observers can be started again. Like this node, they keep the directories of partitions that
 the recovered metadata lacks. Name them all with --survivor: each partition continues from its
-most complete copies on this node and on those observers.`,
+most complete copies on this node and on those observers.
+
+With --archive, users, passwords and ACLs stay as they are in the node's log or in its copy of
+the metadata, if either can be read and is newer. The command lists what it leaves out.`,
 		Example: `  quorate consensus recover --config node3.yaml --dry-run
   quorate consensus recover --config node3.yaml --survivor /mnt/node4/data`,
 		Args: cobra.NoArgs,
 	}
 	out.Register(cmd)
+	rollback.Register(cmd)
 	n.registerConfig(cmd, "the survivor's config `file`")
 	cmd.Flags().StringSliceVar(&r.Survivors, "survivor", nil, "the data `directory` of another stopped survivor, or a copy of it")
 	cmd.Flags().StringVar(&r.Archive, "archive", "", "take the metadata from this `file`, written by snapshot save, if the survivor's metadata log is damaged")
@@ -60,6 +66,10 @@ most complete copies on this node and on those observers.`,
 		}
 		if yes != sure {
 			return cli.Usagef("--yes and --%s must be used together", confirmFlag)
+		}
+		var err error
+		if r.Rollback, err = rollback.Read("archive", r.Archive != ""); err != nil {
+			return err
 		}
 		cfg, err := n.load(cmd)
 		if err != nil {

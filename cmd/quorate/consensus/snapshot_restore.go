@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/internal/cli"
+	"github.com/quorate/quorate/cmd/internal/login"
 	"github.com/quorate/quorate/cmd/internal/output"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/node"
@@ -24,6 +25,7 @@ func newSnapshotRestore() *cobra.Command {
 	var out output.Flag
 	var history int32
 	var allowUnmounted bool
+	var rollback login.RollbackFlags
 	cmd := &cobra.Command{
 		Use:   "restore --config FILE [--file BACKUP]",
 		Short: "Give a stopped cluster a new metadata log, from a file or from the nodes' own copies",
@@ -36,8 +38,11 @@ names on all members. If they differ, it gets the one that the cluster ran last.
 Without --file, the cluster keeps the newest metadata on its disks. That leaves a backend that
 has failed, and needs nothing from it. See docs/operations/lost-backend.md.
 
-With --file, topics, settings, users, passwords, ACLs and quotas become what they are in the
-file: what was deleted since comes back, and what was added since goes.
+With --file, topics, settings and quotas become what they are in the file: what was deleted
+since comes back, and what was added since goes. Users, passwords and ACLs stay as they are,
+except that the file's denials return, and the command lists what it has left out.
+--restore-user and --accept-old-access bring that back. If the cluster's own metadata is lost,
+or is older than the file, everything is restored.
 
 Records are not rolled back. The nodes compare their disks, and each partition is led by a
 replica that has all its records. Brokers, replica assignments and the feature level stay as
@@ -61,6 +66,7 @@ node knows.`,
 	}
 	n.register(cmd)
 	out.Register(cmd)
+	rollback.Register(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "how long to wait for the other nodes; a dry run waits " + dryRunWait.String() + " unless this is set"
 	cmd.Flags().Lookup("linger").Usage = "how long to keep running if the nodes disagree, so that all of them can report it"
 	cmd.Flags().StringVarP(&f.File, "file", "f", "", "the `backup`, written by snapshot save or export; - for standard input (default: the newest metadata on the nodes)")
@@ -74,6 +80,10 @@ node knows.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if f.File == "" && cmd.Flags().Changed("file") { // such as an unset variable in a script
 			return cli.Usagef("--file is empty: name a backup, or leave the flag out to keep the nodes' own metadata")
+		}
+		var err error
+		if f.Rollback, err = rollback.Read("file", f.File != ""); err != nil {
+			return err
 		}
 		cfg, err := n.load(cmd)
 		if err != nil {

@@ -16,12 +16,6 @@ import (
 	"github.com/quorate/quorate/core/replication/replica"
 )
 
-// isLater reports whether a comes after b. Positions start again in a log that replaces another, but broker
-// epochs do not.
-func isLater(a, b *metadata.Image) bool {
-	return a.NextBrokerEpoch > b.NextBrokerEpoch || a.NextBrokerEpoch == b.NextBrokerEpoch && a.Index > b.Index
-}
-
 // surveyCopies returns the partitions of the nodes that keep their data, as they will be once each node has replayed its
 // logs, and the logs that cannot be read. It leaves their files untouched, and works in the data directory of cfg.
 func (o Runner) surveyCopies(ctx context.Context, cfg configs.Config, img *metadata.Image, keeping []survivor) (copies map[int32][]logdir.Copy, unread map[int32][]string, err error) {

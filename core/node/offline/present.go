@@ -80,7 +80,7 @@ func (p *present) take(img *metadata.Image, incarnation string, term, index uint
 func lacksEntriesOf(log, kept *metadata.Image) bool {
 	// A backend that is started to read its log adds an entry, which may take the place of a lost one.
 	replaced := log.NextBrokerEpoch == kept.NextBrokerEpoch && log.Index == kept.Index && log.Term != kept.Term
-	return replaced || isLater(kept, log)
+	return replaced || kept.IsLaterThan(log)
 }
 
 // copyProblem says why the copy cannot stand in for the log, or is empty.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/membership"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -33,6 +34,8 @@ type Recovery struct {
 	Runner
 	Survivors []string // the data directories of other stopped nodes
 	Archive   string   // if set, the metadata comes from this file instead of a log
+	// Rollback is the removed access that comes back from the archive.
+	Rollback acl.Rollback
 	// Confirm receives the report before anything changes, and decides whether the recovery continues.
 	Confirm func(RecoveryReport) (bool, error)
 }
@@ -101,11 +104,14 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	if err != nil {
 		return nil, refused(err)
 	}
-	if confirmed, err := r.Confirm(report); err != nil || !confirmed {
-		return nil, err
-	}
 	img, err := recovered(best.image, copies, discarded)
 	if err != nil {
+		return nil, err
+	}
+	if img, err = r.keepAccess(n, best.image, img, &report); err != nil {
+		return nil, refused(err)
+	}
+	if confirmed, err := r.Confirm(report); err != nil || !confirmed {
 		return nil, err
 	}
 	replaced, err := r.keepCommitted(ctx, cfg, best.image, len(unread[cfg.Node.ID]))

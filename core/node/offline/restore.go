@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/identity"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/node"
@@ -28,10 +29,11 @@ import (
 // Restore gives a stopped cluster a new metadata log. All nodes must do this at the same time, with the same options.
 type Restore struct {
 	Runner
-	File           string   // the metadata to put back; if it is empty, the newest that the nodes have
-	Keep           []string // topics, by name or id, that stay as they are
-	Without        []int32  // nodes that are permanently lost
-	History        *int32   // the node whose history is kept if there are two; nil leaves the choice to the restore
+	File           string       // the metadata to put back; if it is empty, the newest that the nodes have
+	Keep           []string     // topics, by name or id, that stay as they are
+	Without        []int32      // nodes that are permanently lost
+	History        *int32       // the node whose history is kept if there are two; nil leaves the choice to the restore
+	Rollback       acl.Rollback // the removed access that comes back
 	DryRun         bool
 	AcceptExpiry   bool // restore even settings that delete records
 	UnsafeTruncate bool // continue if the commit log is lost or damaged
@@ -61,6 +63,9 @@ func (f *Restore) open(ctx context.Context, cfg configs.Config) (*restoration, e
 	if f.File != "" {
 		saved, content, err := metafile.ReadExport(f.File, cfg.Cluster.ID)
 		if err != nil {
+			return nil, err
+		}
+		if err := saved.CheckRollback(f.Rollback); err != nil {
 			return nil, err
 		}
 		r.saved, r.sum = saved, sha256.Sum256(content)
@@ -197,7 +202,7 @@ func (r *restoration) options() string {
 	if r.History != nil {
 		history = fmt.Sprint(*r.History)
 	}
-	return fmt.Sprintf("%x %q %v %s %t", r.sum, r.Keep, r.Without, history, r.AcceptExpiry)
+	return fmt.Sprintf("%x %q %v %s %t %q %t", r.sum, r.Keep, r.Without, history, r.AcceptExpiry, r.Rollback.Users, r.Rollback.All)
 }
 
 func (r *restoration) meet() (*restoreplan.Meeting, error) {
@@ -242,7 +247,7 @@ func (r *restoration) together(ctx context.Context, meeting *restoreplan.Meeting
 	if err != nil {
 		return nil, err
 	}
-	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: surveys, Keep: r.Keep, History: r.History})
+	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: surveys, Keep: r.Keep, Rollback: r.Rollback, History: r.History})
 	if err != nil {
 		return nil, err
 	}
@@ -287,7 +292,7 @@ func (r *restoration) alone(absent *restoreplan.AbsentError) (*RestoreReport, er
 			return nil, err
 		}
 	}
-	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: []restoreplan.Survey{own}, Keep: r.Keep, Partial: true})
+	plan, err := restoreplan.NewPlan(restoreplan.Input{File: r.saved, Surveys: []restoreplan.Survey{own}, Keep: r.Keep, Rollback: r.Rollback, Partial: true})
 	if err != nil {
 		return nil, err
 	}

@@ -2,8 +2,8 @@
 // metafile). The metadata that the restore replaces is called the present metadata. It comes from the nodes' logs, or
 // from their copies (package metacopy). Without a file, the present metadata takes that place too ([Comparison.Newest]).
 //
-// The file says which topics, settings, users, ACLs and quotas exist. It does not say where the records
-// are: leaders have changed and replicas have moved since it was saved. No single node knows that either
+// The file says which topics, settings and quotas exist; [Access] decides on users and ACLs. It does not say where the
+// records are: leaders have changed and replicas have moved since it was saved. No single node knows that either
 // if the metadata log is lost, so the nodes decide together:
 //
 //  1. They find each other at their cluster listeners, and check that all have the same file ([Meeting]).

@@ -271,7 +271,7 @@ func (m *Meeting) recordHello(h Hello) error {
 	case slices.Contains(m.cfg.Without, h.Node):
 		m.fail(fmt.Errorf("%w: node %d takes part, but --without names it", ErrDisagree, h.Node))
 	case h.Options != self.Options:
-		m.fail(fmt.Errorf("%w: node %d was given another file, backend, --keep, --history, --without or --accept-expiry than node %d", ErrDisagree, h.Node, self.Node))
+		m.fail(fmt.Errorf("%w: node %d was given another file, backend, --keep, --history, --without, --restore-user, --accept-old-access or --accept-expiry than node %d", ErrDisagree, h.Node, self.Node))
 	}
 	m.met[h.Node] = h
 	return nil

@@ -20,6 +20,8 @@ type Report struct {
 	// Compared is false if no metadata log or copy could be read. Changes then lists everything in the file.
 	Compared bool     `json:"compared"`
 	Changes  []Change `json:"changes"`
+	// LeftOut lists the users, ACLs and settings for access that do not become what they are in the file.
+	LeftOut []Change `json:"access_left_out"`
 	// Expiries lists the restored settings that would delete records, by topic.
 	Expiries []Expiry `json:"expiries"`
 	// Source describes the present metadata, which takes the place of a file if none was given. It is nil unless Compared.
@@ -56,7 +58,7 @@ type Report struct {
 type Change struct {
 	Kind   string `json:"kind"` // topic, config, user, acl or quota
 	Name   string `json:"name"`
-	Change string `json:"change"` // comes back, goes or changes
+	Change string `json:"change"` // comes back, goes or changes; if it is left out, stays or stays deleted
 	Detail string `json:"detail"`
 }
 
@@ -102,7 +104,8 @@ func (p *Plan) Report(node int32) Report {
 	}
 	r := Report{
 		Absent: list(slices.DeleteFunc(slices.Sorted(maps.Keys(p.brokers)), p.takesPart)), Compared: p.Present != nil,
-		Changes: changes(p.present(), p.Image), Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
+		Changes: changes(p.present(), p.Image), LeftOut: p.access().LeftOut(p.Image),
+		Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
 		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
 		Expiries: list(p.expiries), OnBackend: list(notes.onBackend), Others: p.otherHistories(), Diverged: list(p.diverged),
 		Source: p.Source(), Backend: p.Backend, FormerBackend: p.former, Configured: p.Configured, LeftBehind: list(p.topicsLeftBehind()),
