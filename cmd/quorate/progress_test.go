@@ -84,7 +84,7 @@ func TestInternalTopicsDoNotExpire(t *testing.T) {
 		s.fails(cli.ExitFailure, "would delete the", "topic alter -c cleanup.policy=compact,delete "+topic)
 		s.ok("", "topic alter -c cleanup.policy=compact -c segment.ms=60000 "+topic)
 		s.ok("", "topic alter --unset cleanup.policy "+topic)
-		s.ok("", "topic delete "+topic)
-		s.warned("which is now lost")
+		s.fails(cli.ExitFailure, "--accept-loss", "topic delete "+topic)
+		s.ok("", "topic delete --accept-loss "+topic)
 	}
 }

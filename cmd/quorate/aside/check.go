@@ -7,6 +7,7 @@ import (
 	"hash/maphash"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -71,17 +72,17 @@ func checkAgreed(topic string, provisional map[string]string, checksExpiry bool)
 	if checksExpiry {
 		names = append(names, "retention.ms", "retention.bytes")
 	}
-	var pins string
+	var pins []string
 	for _, name := range names {
 		if value, is := provisional[name]; is {
-			pins += fmt.Sprintf(" -c %s=%s", name, value)
+			pins = append(pins, fmt.Sprintf(" -c %s=%s", name, value))
 		}
 	}
-	if pins == "" {
+	if len(pins) == 0 {
 		return nil
 	}
 	return fmt.Errorf("topic %s inherits defaults on which the nodes have not agreed, and which may delete the records later; "+
-		"see settings-agreed in 'quorate cluster health', keep the present values with 'quorate topic alter %[1]s%s', or pass --accept-expiry and --accept-loss", topic, pins)
+		"see settings-agreed in 'quorate cluster health', keep the present values with 'quorate topic alter %[1]s%s', or pass --accept-expiry and --accept-loss", topic, strings.Join(pins, ""))
 }
 
 // forkIn returns the offset from which a partition was written after the entry was cut from it, or math.MaxInt64.

@@ -129,7 +129,7 @@ func (r *reader) settleDoubt(s *segment, listed []AbortedTransaction, d derivati
 		return d.damage
 	case d.damage != nil: // the index may know more than the batches, until those are repaired
 		s.txns.excused.Store(true)
-		return nil
+		return nil //nolint:nilerr // the damage is reported when its batches are read
 	case d.blank && complete: // it knows more permanently
 		s.txns.doubtBefore.Store(0)
 		return nil
