@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/node/certificates"
 	"github.com/quorate/quorate/core/node/datadir"
 )
 
@@ -36,7 +37,7 @@ func Read(ctx context.Context, spec host.Spec, group consensus.GroupSpec, scratc
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
 	c := &cast{spec: spec, scratch: scratch}
 	defer c.stop()
-	if c.tls, err = newTLS(); err != nil {
+	if c.tls, err = certificates.Temporary(); err != nil {
 		return fmt.Errorf("make a certificate: %w", err)
 	}
 	self := consensus.Member{ReplicaID: spec.Start.ReplicaID, BrokerID: spec.Start.BrokerID}
