@@ -35,7 +35,7 @@ cluster:
     key: "" # PEM file of the certificate's key.
     server_name: "" # Name that the other nodes' certificates must have; empty: the host of their address.
     allowed_sans: [] # If set, only certificates with one of these names are accepted.
-  insecure_peers: false # Allows unencrypted connections between nodes beyond loopback.
+  insecure_peers: false # Allows ports between nodes without TLS, beyond loopback or beside logins and ACLs. Any client of these ports may read and change everything.
 
 # The backend that keeps the metadata log.
 consensus:
@@ -96,7 +96,7 @@ admin:
     cert: "" # PEM file of this listener's certificate.
     key: "" # PEM file of the certificate's key.
     client_auth: none # Whether clients need a certificate: none, request (optional) or require.
-  auth: auto # users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl; otherwise, with authorizer.enable, ACLs apply to all but the probes and /metrics.
+  auth: auto # users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl; otherwise the logins and ACLs of the Kafka listeners apply to all but the probes and /metrics.
   allowed_hosts: [] # Host names, such as that of a proxy, by which a listener without TLS may be reached, besides localhost and the name of this machine. The console refuses other names. So do the other paths, if they need no user and the listener is on loopback or this is set.
   allow_plaintext: false # Allows this listener beyond loopback without authentication.
   forwarded_is_local: false # Counts requests that a proxy on this machine forwards as local. If local requests need no login, everyone whom the proxy admits can then use the console and change the cluster.
@@ -276,7 +276,7 @@ kafka:
   broker.session.timeout.ms: 1500 # A broker that sends no heartbeat for this long is fenced; sooner if its port refuses connections.
   broker.heartbeat.interval.ms: 150 # Time between a broker's heartbeats to the controller.
   broker.stall.timeout.ms: 5000 # A broker whose disk or other work is stalled for this long gives up its leaderships, if other brokers do better.
-  authorizer.enable: false # Whether ACLs are enforced. Replaces Kafka's authorizer.class.name.
+  # authorizer.enable: false # Whether ACLs are enforced. Replaces Kafka's authorizer.class.name.
   super.users: "" # Principals that may do everything, separated by semicolons: User:admin;User:CN=operator.
   allow.everyone.if.no.acl.found: false # Whether every client may use a resource that has no ACL.
   connections.max.reauth.ms: 0 # Time after which a SASL client must authenticate again; 0: only when its token expires.
@@ -284,8 +284,10 @@ kafka:
   ssl.principal.mapping.rules: DEFAULT # How the subject of a client certificate becomes a user: a list of RULE:pattern/replacement/ with an optional L or U for the case, and DEFAULT for the subject itself.
   sasl.oauthbearer.jwks.endpoint.url: "" # File or https URL of the keys that sign OAuth tokens.
   sasl.oauthbearer.jwks.endpoint.refresh.ms: 3600000 # Age at which these keys are reloaded.
-  sasl.oauthbearer.expected.issuer: "" # The iss claim that tokens must have; empty: any.
-  sasl.oauthbearer.expected.audience: "" # A token must name one of these in its aud claim; empty: it must not have that claim.
+  sasl.oauthbearer.expected.issuer: "" # The iss claim that tokens must have.
+  sasl.oauthbearer.expected.audience: "" # A token must name one of these in its aud claim.
+  sasl.oauthbearer.allow.unverified.issuer: false # Allows tokens of any issuer if none is expected.
+  sasl.oauthbearer.allow.unverified.audience: false # Allows tokens without an aud claim if no audience is expected. Unlike in Kafka, a token that names an audience is then refused.
   sasl.oauthbearer.sub.claim.name: sub # The claim that names the user.
   sasl.oauthbearer.scope.claim.name: scope # Has no effect, as with Kafka's standard authorizer: ACLs depend only on the user.
   sasl.oauthbearer.clock.skew.seconds: 30 # Allowed clock skew for a token's timestamps.

@@ -66,7 +66,8 @@ func (n *Node) writeConfig() error {
 		if n.cluster.Proxies {
 			cluster["advertise"] = loopback(1) // nothing listens: there is no way around the proxies
 		}
-		if beyondLoopback {
+		_, triesACLs := kafka["authorizer.enable"]
+		if beyondLoopback || (triesACLs && !n.cluster.ClusterTLS) {
 			cluster["insecure_peers"] = true
 		}
 		if n.join != nil {

@@ -39,6 +39,7 @@ func (b *Broker) shareUsers(a server.Authentication) {
 		b.cfg.Admin.SetUsers(admin.Users{
 			Authenticator: a.Authenticator, Certificates: a.Certificates, FailureDelay: a.FailureDelay,
 			CaughtUp: b.caughtUp.Load, Allowed: b.mayAdminister, Logins: b.clients,
+			EnforcesACLs: func() bool { return b.policy().Enabled },
 		})
 	}
 }

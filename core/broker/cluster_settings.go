@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -50,9 +51,10 @@ func (b *Broker) claims() auth.Claims {
 		value, _ := k.Value(name)
 		return value
 	}
+	// The cluster has no issuer or audience until the last file has one. Meanwhile this node must not accept every token.
 	return auth.Claims{
-		Issuer:    text("sasl.oauthbearer.expected.issuer"),
-		Audiences: settings.Split(text("sasl.oauthbearer.expected.audience")),
+		Issuer:    cmp.Or(text(settings.TokenIssuer), b.cfg.Static[settings.TokenIssuer]),
+		Audiences: settings.Split(cmp.Or(text(settings.TokenAudience), b.cfg.Static[settings.TokenAudience])),
 		UserClaim: text("sasl.oauthbearer.sub.claim.name"),
 		ClockSkew: metadata.Duration(k.Int64("sasl.oauthbearer.clock.skew.seconds"), time.Second),
 	}

@@ -20,6 +20,7 @@ func adminServer(cfg configs.Config, opts Options, certs *certificates.Watcher, 
 	c := admin.DefaultConfig()
 	c.Bind, c.Authenticate = cfg.Admin.Bind, cfg.AdminNeedsUser()
 	c.Authorize, c.Anonymous, c.Hosts = cfg.AdminObeysACLs(), cfg.AdmitsAnonymous(), cfg.Admin.AllowedHosts
+	c.FollowsAuthorizer = cfg.Admin.Auth != "none"
 	c.ForwardedIsLocal = cfg.Admin.ForwardedIsLocal
 	switch cfg.Admin.Console.Anonymous {
 	case "local":
@@ -48,6 +49,9 @@ func (n *Node) withAdmin(ctx context.Context, run func(context.Context) error) e
 	g.Go(func() error { return n.broker.Admin.Run(adminCtx) })
 	g.Go(func() error { return n.certs.Run(adminCtx) })
 	g.Go(func() error {
+		if n.opts.FileChanged != nil {
+			n.compareFile() // an earlier Node of this process may have taken the notice
+		}
 		for {
 			select {
 			case <-n.opts.Hangups:
@@ -55,7 +59,11 @@ func (n *Node) withAdmin(ctx context.Context, run func(context.Context) error) e
 				n.certs.LookNow()
 				n.reload()
 			case <-n.opts.FileChanged:
-				n.reload()
+				if n.opts.ReloadsOnChange {
+					n.reload()
+				} else {
+					n.compareFile()
+				}
 			case <-adminCtx.Done():
 				return nil
 			}

@@ -6,18 +6,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/node"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/openports"
 )
 
 // The ports that the command lists are those on which the node's processes listen, whatever the node goes through. A
@@ -38,7 +35,7 @@ func TestListedPortsAreTheOpenOnes(t *testing.T) {
 		t.Helper()
 		for _, n := range nodes {
 			must.NoError(t, lab.Await(ctx, fmt.Sprintf("the listed ports of node %d %s", n.ID, step), func(context.Context) (bool, string) {
-				open := openPorts(t, n)
+				open := openports.Of(t, n)
 				if slices.ContainsFunc(open, func(port int) bool { return !slices.Contains(firewall[n], port) }) {
 					t.Fatalf("%s, node %d listens on %v, but the first list was %v", step, n.ID, open, firewall[n])
 				}
@@ -67,38 +64,4 @@ func listedPorts(t *testing.T, n *lab.Node, keep func(node.Port) bool) (numbers 
 		}
 	}
 	return numbers
-}
-
-// openPorts asks the kernel on which TCP ports the broker and its plugins listen.
-func openPorts(t *testing.T, n *lab.Node) (ports []int) {
-	t.Helper()
-	plugins, err := n.PluginPIDs()
-	must.NoError(t, err)
-	held := map[string]bool{}
-	for _, pid := range append(plugins, n.PID()) {
-		files, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
-		must.NoError(t, err)
-		for _, file := range files {
-			if target, err := os.Readlink(file); err == nil { // otherwise it was closed meanwhile
-				held[target] = true
-			}
-		}
-	}
-	tables, err := filepath.Glob("/proc/net/tcp*")
-	must.NoError(t, err)
-	for _, table := range tables {
-		content, err := os.ReadFile(table)
-		must.NoError(t, err)
-		for line := range strings.Lines(string(content)) {
-			const local, state, inode, listening = 1, 3, 9, "0A"
-			if f := strings.Fields(line); f[state] == listening && held["socket:["+f[inode]+"]"] {
-				_, hex, _ := strings.Cut(f[local], ":")
-				port, err := strconv.ParseUint(hex, 16, 16)
-				must.NoError(t, err)
-				ports = append(ports, int(port))
-			}
-		}
-	}
-	slices.Sort(ports)
-	return slices.Compact(ports)
 }

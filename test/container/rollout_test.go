@@ -86,7 +86,7 @@ func TestNodeKeepsItsSecurity(t *testing.T) {
 	k.uninstall()
 	k.run(helmInstall + ",replicas=1")
 	k.awaitRefusal(0)
-	k.awaitLog("was secured with tls and auth", 0)
+	k.awaitLog("was secured, and these settings turn off TLS between nodes", 0)
 	k.run(helmUpgrade + " --set 'skipChecks={security}'")
 	k.replacePods(0)
 	k.awaitRollout()

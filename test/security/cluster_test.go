@@ -57,6 +57,7 @@ func newCluster(t *testing.T, backend string, session time.Duration) *cluster {
 		"authorizer.enable": true, "super.users": "User:admin",
 		"ssl.principal.mapping.rules":        "RULE:^CN=(.*)$/$1/L",
 		"sasl.oauthbearer.jwks.endpoint.url": provider.URL,
+		"sasl.oauthbearer.expected.issuer":   issuer,
 		"sasl.oauthbearer.expected.audience": "kafka",
 		"connections.max.reauth.ms":          session.Milliseconds(),
 		"broker.session.timeout.ms":          9000, // a starting JVM may take all CPUs
@@ -114,7 +115,7 @@ func writeCredentials(t *testing.T, dir string) {
 	must.NoError(t, err)
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: key}, nil)
 	must.NoError(t, err)
-	token, err := jwt.Signed(signer).Claims(section{"sub": "alice", "aud": "kafka", "exp": time.Now().Add(time.Hour).Unix()}).Serialize()
+	token, err := jwt.Signed(signer).Claims(section{"sub": "alice", "iss": issuer, "aud": "kafka", "exp": time.Now().Add(time.Hour).Unix()}).Serialize()
 	must.NoError(t, err)
 	for name, content := range map[string]string{"keys.json": string(keys), "alice/token": token, "alice/password": rand.Text()} {
 		must.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
@@ -150,7 +151,10 @@ func (c *cluster) admin(t *testing.T, args ...string) string {
 
 var mechanisms = []string{"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"}
 
-const byCertificate = "certificate"
+const (
+	byCertificate = "certificate"
+	issuer        = "https://login.example"
+)
 
 // connect returns a client that logs in with the credentials in a directory named after the user.
 func (c *cluster) connect(t *testing.T, address, mechanism, dir string, opts ...kgo.Opt) *kgo.Client {

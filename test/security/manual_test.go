@@ -54,7 +54,9 @@ func followManual(t *testing.T, backend string) manualCluster {
 	}
 	var steps strings.Builder
 	for _, line := range examples.InPage("docs/security.md", read(t, "../../docs/security.md")) {
-		steps.WriteString(strings.ReplaceAll(line.Text, "127.0.0.1", d.host) + "\n")
+		if line.Section != securing {
+			steps.WriteString(strings.ReplaceAll(line.Text, "127.0.0.1", d.host) + "\n")
+		}
 	}
 	must.NoError(t, os.Symlink(binary, filepath.Join(d.dir, "quorate")))
 	shell := exec.CommandContext(t.Context(), "bash", "-exc", "umask 022; trap 'kill $(jobs -p); wait' EXIT\n"+steps.String()+"echo finished; exec >&- 2>&-; read")

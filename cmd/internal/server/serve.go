@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -22,7 +23,7 @@ import (
 func NewServe(program string) *cobra.Command {
 	var path, format, announce string
 	var port uint16
-	var dev, watch, unsafeTruncate, takeOver, allowUnmounted, inProcess bool
+	var dev, watch, unsafeTruncate, takeOver, lowerSecurity, allowUnmounted, inProcess bool
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
@@ -46,6 +47,7 @@ when the node ends. With -o json, a node prints its addresses as one line once i
 	cmd.Flags().BoolVar(&watch, "watch", false, "reload the config file when it changes, as on SIGHUP")
 	cmd.Flags().BoolVar(&unsafeTruncate, "unsafe-truncate", false, "truncate a damaged commit log or partition at the damage instead of refusing to start; later records are lost unless another replica has them")
 	cmd.Flags().BoolVar(&takeOver, "take-over", false, "let an outdated data directory replace this node's lost one, which ran at another address; records that only that one had are lost")
+	cmd.Flags().BoolVar(&lowerSecurity, "lower-security", false, "serve data that was secured although these settings turn off its TLS, logins or ACLs")
 	cmd.Flags().BoolVar(&allowUnmounted, "allow-unmounted", false, "begin to use a directory although its disk is not mounted; mounting it later hides the records")
 	cmd.Flags().BoolVar(&inProcess, "backend-in-process", false, "run a built-in consensus backend inside the broker, without supervision; for measurements")
 	cli.Must(cmd.Flags().MarkHidden("backend-in-process"))
@@ -72,11 +74,11 @@ when the node ends. With -o json, a node prints its addresses as one line once i
 			return cli.Usagef("--watch needs --config FILE")
 		}
 		return asDaemon(cmd, func(d *daemon) error {
-			opts := node.Options{UnsafeTruncate: unsafeTruncate, TakeOver: takeOver, FoundedFile: configs.FoundedFile(src.Env)}
-			if watch {
+			opts := node.Options{UnsafeTruncate: unsafeTruncate, TakeOver: takeOver, LowerSecurity: lowerSecurity, FoundedFile: configs.FoundedFile(src.Env)}
+			if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
 				w := newFileWatch(path)
 				go w.run(cmd.Context())
-				opts.FileChanged = w.changed
+				opts.FileChanged, opts.ReloadsOnChange = w.changed, watch
 			}
 			cfg, err := LoadConfig(src, d.stderr)
 			if err != nil {
@@ -127,7 +129,6 @@ func serve(ctx context.Context, cfg configs.Config, src configs.Source, d *daemo
 	}
 	opts.Version, opts.Hangups, opts.DroppedLogLines = cli.Version(), d.hangups, d.stderr.Lost
 	opts.BuiltIn = Backends
-	opts.KeepGuards, opts.RecordGuards = configs.KeepsSecurity(src.Env)
 	opts.Launched = func(spec host.Spec, plugin consensus.Description) { warnUncertified(spec, plugin.Backend, log) }
 	var n *node.Node
 	opts.Ready = func() { ready(n.Addresses()) }

@@ -68,7 +68,8 @@ On a terminal, rules that pass are left out, unless you add --all.
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version
   feature-level          warning: the cluster uses the highest level that all brokers support
-  config-reloaded        warning: no node has refused its last reload; otherwise why
+  config-reloaded        warning: every node's config file is in effect; otherwise the changes
+                         that wait for a restart, or why a reload was refused
   backend-switch         warning: no switch of the consensus backend is pending or running;
                          otherwise its step, or why it cannot start or was given up
   loglet-members         warning: every member of a loglet keeps up; otherwise its lag

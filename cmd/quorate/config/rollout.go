@@ -22,6 +22,9 @@ import (
 // which those beside the validated file are to replace. It is no flag, so that the hook can also run older images.
 const runningVariable = "QUORATE_RUNNING_CONFIGS"
 
+// keepSecurityVariable is set by the hook too. Unless it is true, the next files may change TLS and logins.
+const keepSecurityVariable = "QUORATE_KEEP_SECURITY"
+
 // fewestNodes is the size below which a cluster does not shrink.
 const fewestNodes = 3
 
@@ -102,13 +105,18 @@ func checkChange(running, next outlines, keepSecurity bool) error {
 			return fmt.Errorf("the other nodes know %s, which would become %s: keep clusterDomain", from.Cluster.Advertise, to.Cluster.Advertise)
 		case from.Kafka[walDir] != to.Kafka[walDir] && to.Kafka[walDir] != "" && !canCreate(to.Kafka[walDir]):
 			return fmt.Errorf("no node could write to %s: set kafka/wal.dir to a directory in one of extraVolumeMounts", to.Kafka[walDir])
-		case keepSecurity && len(to.Lacks(from.Guards())) > 0:
-			return fmt.Errorf("the running cluster would lose %s: keep tls.secret and auth.secret", strings.Join(to.Lacks(from.Guards()), " and "))
-		case keepSecurity && slices.Contains(from.Lacks(to.Guards()), configs.GuardTLS):
+		case keepSecurity && len(lostSecrets(from, to)) > 0:
+			return fmt.Errorf("the running cluster would lose %s: keep tls.secret and auth.secret", strings.Join(lostSecrets(from, to), " and "))
+		case keepSecurity && to.Cluster.TLS.Enabled() && !from.Cluster.TLS.Enabled():
 			return errors.New("the running cluster has no TLS, and nodes with and without it cannot talk: leave tls.secret empty")
 		}
 	}
 	return nil
+}
+
+// lostSecrets returns the guards that would be lost and that have a secret in the chart's values.
+func lostSecrets(from, to *configs.Config) []string {
+	return slices.DeleteFunc(to.Lacks(from.Guards()), func(g string) bool { return g != configs.GuardTLS && g != configs.GuardAuth })
 }
 
 // canCreate reports whether this process may write to a directory or, if it is missing, to its nearest parent.
@@ -144,8 +152,7 @@ func checkRollout(cmd *cobra.Command, file, runningDir string) error {
 		return nil
 	}
 	env := cli.SettingsEnvironment()
-	keep, _ := configs.KeepsSecurity(env)
-	if err := checkChange(running, next, keep); err != nil {
+	if err := checkChange(running, next, os.Getenv(keepSecurityVariable) == "true"); err != nil {
 		return cli.Exit(cli.ExitUsage, err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(next)) {

@@ -541,12 +541,20 @@ var Brokers = slices.Concat([]Setting{
 		Doc: "Age at which these keys are reloaded.",
 	},
 	{
-		Name: "sasl.oauthbearer.expected.issuer", Type: String,
-		Doc: "The iss claim that tokens must have; empty: any.",
+		Name: TokenIssuer, Type: String,
+		Doc: "The iss claim that tokens must have.",
 	},
 	{
-		Name: "sasl.oauthbearer.expected.audience", Type: List,
-		Doc: "A token must name one of these in its aud claim; empty: it must not have that claim.",
+		Name: TokenAudience, Type: List,
+		Doc: "A token must name one of these in its aud claim.",
+	},
+	{
+		Name: AnyIssuer, Type: Boolean, Default: "false",
+		Doc: "Allows tokens of any issuer if none is expected.",
+	},
+	{
+		Name: NoAudience, Type: Boolean, Default: "false",
+		Doc: "Allows tokens without an aud claim if no audience is expected. Unlike in Kafka, a token that names an audience is then refused.",
 	},
 	{
 		Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub",

@@ -13,6 +13,14 @@ const (
 	AllowIfNoACL = "allow.everyone.if.no.acl.found"
 )
 
+// The claims that tokens must have, and the settings that allow a node to do without them.
+const (
+	TokenIssuer   = "sasl.oauthbearer.expected.issuer"
+	TokenAudience = "sasl.oauthbearer.expected.audience"
+	AnyIssuer     = "sasl.oauthbearer.allow.unverified.issuer"
+	NoAudience    = "sasl.oauthbearer.allow.unverified.audience"
+)
+
 // MappingRules is the name of the setting that turns a client certificate into a user.
 const MappingRules = "ssl.principal.mapping.rules"
 
@@ -80,8 +88,8 @@ var ClusterSettings = completed([]*ClusterSetting{
 	{Name: AllowIfNoACL, Access: true, safest: firstOf("false")},
 	{Name: MappingRules, Access: true, safest: firstBesides("DEFAULT")},
 	{Name: "connections.max.reauth.ms", Access: true, safest: smallestLimit},
-	{Name: "sasl.oauthbearer.expected.issuer", Access: true, safest: firstBesides("")},
-	{Name: "sasl.oauthbearer.expected.audience", Access: true, safest: firstBesides("")},
+	{Name: TokenIssuer, Access: true, safest: firstBesides("")},
+	{Name: TokenAudience, Access: true, safest: firstBesides("")},
 	{Name: "sasl.oauthbearer.sub.claim.name", Access: true, safest: firstBesides("sub")},
 	{Name: "sasl.oauthbearer.clock.skew.seconds", Access: true, safest: smallest},
 })

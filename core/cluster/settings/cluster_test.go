@@ -23,7 +23,8 @@ var ownSettings = map[string]string{
 		log.index.size.max.bytes compression.type compression.gzip.level compression.lz4.level compression.zstd.level
 		log.remote.copy.lag.ms log.remote.copy.lag.bytes remote.log.upload.interval.ms`,
 	"it describes the machine": `
-		wal.dir wal.segment.bytes wal.size.bytes disk.min.free.bytes disk.max.bytes sasl.oauthbearer.jwks.endpoint.url`,
+		wal.dir wal.segment.bytes wal.size.bytes disk.min.free.bytes disk.max.bytes sasl.oauthbearer.jwks.endpoint.url
+		sasl.oauthbearer.allow.unverified.issuer sasl.oauthbearer.allow.unverified.audience`,
 	"it refuses a request, and the client is told": `
 		telemetry.max.bytes message.max.bytes max.decompressed.message.bytes produce.check.records offset.metadata.max.bytes
 		transaction.max.timeout.ms socket.request.max.bytes queued.max.request.bytes max.connections max.connections.per.ip

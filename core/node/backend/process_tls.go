@@ -17,7 +17,7 @@ const reloadWait = 10 * time.Second
 // watchPluginTLS passes renewed certificates to a backend that was started with initial, until the result
 // is called.
 func watchPluginTLS(key string, c configs.PeerTLS, initial *consensus.PeerTLS, certs *certificates.Watcher, backend consensus.Client) (stop func()) {
-	if initial == nil {
+	if initial == nil || !c.Enabled() {
 		return func() {}
 	}
 	m := certificates.Material{CA: initial.CA, Cert: initial.Cert, Key: initial.Key}

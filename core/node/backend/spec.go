@@ -96,7 +96,7 @@ func replicaSpec(cfg configs.Config, d definition, peer configs.Peer, incarnatio
 	if err != nil {
 		return spec, startup.Misconfigured(err)
 	}
-	peerTLS, err := certificates.ReadPeer(peer.TLS)
+	peerTLS, err := peerIdentity(cfg, peer)
 	if err != nil {
 		return spec, startup.Misconfigured(fmt.Errorf("%s: %w", d.tlsKey(), err))
 	}
@@ -111,6 +111,15 @@ func replicaSpec(cfg configs.Config, d definition, peer configs.Peer, incarnatio
 		SessionID: uuid.NewString(),
 	}
 	return spec, nil
+}
+
+// peerIdentity returns a backend's certificates, or nil. A secured node without any is alone. Its backend gets temporary ones,
+// so that no other program can use its port.
+func peerIdentity(cfg configs.Config, peer configs.Peer) (*consensus.PeerTLS, error) {
+	if !peer.TLS.Enabled() && cfg.NeedsPeerTLS() {
+		return certificates.Temporary()
+	}
+	return certificates.ReadPeer(peer.TLS)
 }
 
 func peerOf(cfg configs.Config, d definition) (configs.Peer, error) {

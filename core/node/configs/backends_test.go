@@ -98,8 +98,8 @@ func TestJoinable(t *testing.T) {
 		`cluster: {bind: "0.0.0.0:7001", insecure_peers: true}`:                 false,
 		`cluster: {bind: "127.0.0.1:9092"}`:                                     false,
 		`{cluster: {bind: "127.0.0.1:7001"}, kafka: {authorizer.enable: true}}`: false,
-		`{cluster: {bind: "127.0.0.1:7001"}, listeners: [{name: a, bind: "127.0.0.1:1", sasl: [SCRAM-SHA-256]}]}`: false,
-		`{cluster: {bind: "127.0.0.1:7001", insecure_peers: true}, kafka: {authorizer.enable: true}}`:             true,
+		`{cluster: {bind: "127.0.0.1:7001"}, listeners: [{name: a, bind: "127.0.0.1:1", sasl: [SCRAM-SHA-256]}], kafka: {authorizer.enable: false}}`: false,
+		`{cluster: {bind: "127.0.0.1:7001", insecure_peers: true}, kafka: {authorizer.enable: true}}`:                                                true,
 	} {
 		if cfg := mustLoad(t, file); cfg.Joinable() != want {
 			t.Errorf("%s: got %t, want %t", file, !want, want)

@@ -20,7 +20,7 @@ func (l *loader) check(c *Config) {
 	l.valueProblems = len(l.problems.List)
 	for _, f := range []func(*Config){
 		l.checkNode, l.checkListeners, l.checkSockets, l.checkPeers, l.checkOwnPorts, l.checkPlaintextPeers, l.checkConsensus,
-		l.checkChoice, l.checkBackends, l.checkTopics, l.checkKafka, l.checkAdmin, l.checkTiering, l.checkSASL, l.checkFirstUser, l.checkMirror, l.checkAuthSettings, l.warnOfBypasses, l.warnOfCredentials, l.warnIfClosed,
+		l.checkChoice, l.checkBackends, l.checkTopics, l.checkKafka, l.checkAdmin, l.checkTiering, l.checkSASL, l.checkFirstUser, l.checkMirror, l.checkAuthSettings, l.checkBypasses, l.warnOfCredentials, l.warnIfClosed,
 	} {
 		f(c)
 	}
@@ -199,6 +199,8 @@ func (l *loader) checkListenerTLS(key string, t ListenerTLS) {
 		}
 	case t.Cert != "" || t.Key != "" || t.CA != "":
 		l.wrongTLS(key, "needs both cert and key")
+	case t.ClientAuth != "none":
+		l.wrong(key+"/client_auth", "needs cert, key and ca")
 	}
 }
 

@@ -77,7 +77,7 @@ type Cluster struct {
 	Advertise     string           `koanf:"advertise" kind:"address" doc:"host:port that the other brokers connect to; empty: this node's entry in peers."`
 	Peers         map[int32]string `koanf:"peers"     kind:"address" doc:"Every broker, including this one, as id: host:port. To join a cluster, one or more of its brokers."`
 	TLS           PeerTLS          `koanf:"tls"       doc:"Mutual TLS between brokers; on if ca, cert and key are set."`
-	InsecurePeers bool             `koanf:"insecure_peers" kind:"bool" doc:"Allows unencrypted connections between nodes beyond loopback."`
+	InsecurePeers bool             `koanf:"insecure_peers" kind:"bool" doc:"Allows ports between nodes without TLS, beyond loopback or beside logins and ACLs. Any client of these ports may read and change everything."`
 }
 
 // Consensus is the backend and its process.
@@ -171,7 +171,7 @@ type Supervision struct {
 type Admin struct {
 	Bind             string      `koanf:"bind" kind:"bind" doc:"host:port of the web console, /metrics, /livez, /readyz, /consensus and /debug/pprof."`
 	TLS              ListenerTLS `koanf:"tls" doc:"TLS is on if cert and key are set."`
-	Auth             string      `koanf:"auth" kind:"choice" of:"auto users none" doc:"users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl; otherwise, with authorizer.enable, ACLs apply to all but the probes and /metrics."`
+	Auth             string      `koanf:"auth" kind:"choice" of:"auto users none" doc:"users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl; otherwise the logins and ACLs of the Kafka listeners apply to all but the probes and /metrics."`
 	AllowedHosts     []string    `koanf:"allowed_hosts" kind:"list" doc:"Host names, such as that of a proxy, by which a listener without TLS may be reached, besides localhost and the name of this machine. The console refuses other names. So do the other paths, if they need no user and the listener is on loopback or this is set."`
 	AllowPlaintext   bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without authentication."`
 	ForwardedIsLocal bool        `koanf:"forwarded_is_local" kind:"bool" doc:"Counts requests that a proxy on this machine forwards as local. If local requests need no login, everyone whom the proxy admits can then use the console and change the cluster."`

@@ -33,7 +33,7 @@ func containerDefault() Config {
 
 // asksForSecurity reports whether any setting, even an incomplete one, restricts or encrypts access.
 func (c *Config) asksForSecurity() bool {
-	return c.hasSASL() || c.Kafka.Values().Bool("authorizer.enable") || c.Admin.Auth == "users" || c.FirstUser.Name != "" ||
+	return c.hasSASL() || c.authorizes() || c.Admin.Auth == "users" || c.FirstUser.Name != "" ||
 		c.Admin.TLS.isWanted() || c.Cluster.TLS.Cert != "" || c.Consensus.Peer.TLS.Cert != "" ||
 		slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.TLS.isWanted() })
 }
@@ -125,18 +125,11 @@ func isLocalIP(host string) bool {
 // checkContainer says which ports are open. Outside a container, the operator would have had to allow each.
 func (l *loader) checkContainer(c *Config) {
 	var open []string
-	check := func(key string, t ListenerTLS) {
-		if t.isWanted() && t.Cert == "" && t.Key == "" && t.CA == "" {
-			l.wrong(key+"/client_auth", "needs cert, key and ca")
-		}
-	}
-	for i, x := range c.Listeners {
-		check("listeners/"+strconv.Itoa(i)+"/tls", x.TLS)
-		if len(x.SASL) == 0 && !x.TLS.requiresCertificate() && !c.Kafka.Values().Bool("authorizer.enable") {
+	for _, x := range c.Listeners {
+		if x.admitsAnonymous() && !c.authorizes() {
 			open = append(open, x.Bind)
 		}
 	}
-	check("admin/tls", c.Admin.TLS)
 	if !c.AdminNeedsUser() && !c.AdminObeysACLs() && !c.Admin.TLS.requiresCertificate() {
 		open = append(open, c.Admin.Bind)
 	}

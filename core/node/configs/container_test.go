@@ -150,7 +150,7 @@ func TestContainerSettings(t *testing.T) {
 			warning: "no authentication at 0.0.0.0:7001:",
 		},
 		{
-			name: "one listener of two is open", env: "KAFKA_LISTENERS=SASL_PLAINTEXT://:1,PLAINTEXT://:2 KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256",
+			name: "one listener of two is open", env: "KAFKA_LISTENERS=SASL_PLAINTEXT://:1,PLAINTEXT://:2 KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256 QUORATE_KAFKA__AUTHORIZER_ENABLE=false",
 			warning: "no authentication at 0.0.0.0:2:",
 		},
 		{
@@ -158,7 +158,7 @@ func TestContainerSettings(t *testing.T) {
 			want: "admin/bind=127.0.0.1:9644",
 		},
 		{
-			name: "TLS and users do", env: pemKeystore + "KAFKA_LISTENERS=SASL_SSL://:9093 KAFKA_SASL_ENABLED_MECHANISMS=PLAIN QUORATE_ADMIN__TLS__CERT=PEM_FILE QUORATE_ADMIN__TLS__KEY=PEM_FILE",
+			name: "TLS and users do", env: pemKeystore + "KAFKA_LISTENERS=SASL_SSL://:9093 KAFKA_SASL_ENABLED_MECHANISMS=PLAIN QUORATE_KAFKA__AUTHORIZER_ENABLE=true QUORATE_ADMIN__TLS__CERT=PEM_FILE QUORATE_ADMIN__TLS__KEY=PEM_FILE",
 			want: "admin/bind=0.0.0.0:9644",
 		},
 		{name: "batches above the size of a request", env: "KAFKA_MESSAGE_MAX_BYTES=200000000", warning: "more than socket.request.max.bytes"},

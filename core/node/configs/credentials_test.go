@@ -18,7 +18,7 @@ func TestWarningsAboutCredentials(t *testing.T) {
 -- quorate.yaml --
 admin: { tls: { ca: ca.pem, cert: node.pem, key: node.pem } }
 first_user: { name: admin, password_file: password }
-kafka: { sasl.oauthbearer.jwks.endpoint.url: keys.json }
+kafka: { sasl.oauthbearer.jwks.endpoint.url: keys.json, sasl.oauthbearer.expected.issuer: idp, sasl.oauthbearer.expected.audience: kafka }
 -- node.pem --
 %s%s-- ca.pem --
 %[1]s-----BEGIN CERTIFICATE-----

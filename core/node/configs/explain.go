@@ -82,6 +82,9 @@ func write(b *strings.Builder, n *node, name, key, indent string, values layer) 
 	case dictionary:
 		fmt.Fprintf(b, "%s%s: {} # %s\n", indent, name, n.doc)
 	case leaf, free:
+		if key == authorizerKey { // a copy of this file must not pass for a decision against ACLs
+			indent += "# "
+		}
 		fmt.Fprintf(b, "%s%s: %s # %s\n", indent, name, text(values[key]), n.doc)
 	}
 }

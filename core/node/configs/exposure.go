@@ -30,7 +30,7 @@ func (c *Config) ConsoleExposure() string {
 	if console.Mode == "read-only" {
 		rights = "read records"
 	}
-	if c.Kafka.Values().Bool("authorizer.enable") {
+	if c.authorizes() {
 		way += ", as far as User:ANONYMOUS may"
 	}
 	return "anonymous visitors from other machines can " + rights + " in the console " + way + "; to close it, set " + remedy

@@ -20,15 +20,14 @@ func (c *Config) whyClosed() string {
 	if c.Consensus.Backend != Solo {
 		others = append(others, c.Consensus.Peer.Listen)
 	}
-	restricted := c.hasSASL() || c.Kafka.Values().Bool("authorizer.enable")
 	for _, l := range c.Listeners {
-		others, restricted = append(others, l.Bind), restricted || l.TLS.requiresCertificate()
+		others = append(others, l.Bind)
 	}
 	switch {
 	case slices.ContainsFunc(others, func(bind string) bool { return Overlap(bind, c.Cluster.Bind) }):
 		return "cluster/bind has the port of another listener"
-	case restricted && !c.Cluster.TLS.Enabled() && !c.Cluster.InsecurePeers:
-		return "any client of cluster/bind would bypass authentication and ACLs; set cluster/tls, or allow it with cluster/insecure_peers: true"
+	case c.NeedsPeerTLS() && !c.Cluster.TLS.Enabled():
+		return openPeerPorts
 	}
 	return ""
 }

@@ -17,10 +17,13 @@ func (c *Config) AdminNeedsUser() bool {
 	return c.Admin.Auth == "users" || c.Admin.Auth == "auto" && c.hasSASL()
 }
 
-// AdminObeysACLs reports whether ACLs restrict the admin listener, except perhaps for its metrics.
+// AdminObeysACLs reports whether the admin listener, except perhaps for its metrics, grants a client only what the Kafka
+// listeners would.
 func (c *Config) AdminObeysACLs() bool {
-	return c.Admin.Auth != "none" && c.Kafka.Values().Bool("authorizer.enable")
+	return c.Admin.Auth != "none" && (c.authorizes() || !c.AdmitsAnonymous())
 }
+
+func (c *Config) authorizes() bool { return c.Kafka.Values().Bool(settings.Authorizer) }
 
 // AdmitsAnonymous reports whether a Kafka client can connect without logging in.
 func (c *Config) AdmitsAnonymous() bool {
@@ -40,6 +43,10 @@ func (k Kafka) SuperUsers() []string { return settings.SplitUsers(k[settings.Sup
 
 func (c *Config) hasSASL() bool {
 	return slices.ContainsFunc(c.Listeners, func(l Listener) bool { return len(l.SASL) > 0 })
+}
+
+func (t ListenerTLS) verifiesClients() bool {
+	return t.requiresCertificate() || t.Enabled() && t.ClientAuth == "request"
 }
 
 func (t ListenerTLS) requiresCertificate() bool { return t.Enabled() && t.ClientAuth == "require" }
@@ -94,36 +101,6 @@ func (l *loader) checkAuthSettings(c *Config) {
 			l.unwise(c, "kafka/super.users", "%v", err)
 		} else if strings.Contains(strings.ReplaceAll(p, " ", ""), ",User:") {
 			l.unwise(c, "kafka/super.users", "%q would be one user; separate users with semicolons", p)
-		}
-	}
-}
-
-// warnOfBypasses points out ways to bypass the configured users and ACLs.
-func (l *loader) warnOfBypasses(c *Config) {
-	warn := func(text string) { c.Warnings = append(c.Warnings, text) }
-	c.warnOfExposure()
-	authorizes := c.Kafka.Values().Bool("authorizer.enable")
-	if !authorizes && len(c.Kafka.SuperUsers()) > 0 {
-		warn("kafka/super.users has no effect, and every client may do everything: set kafka/authorizer.enable: true")
-	}
-	if !authorizes && !c.hasSASL() {
-		return
-	}
-	takesCertificates := c.Admin.TLS.Enabled() && c.Admin.TLS.ClientAuth != "none"
-	if c.AdminObeysACLs() && !c.AdminNeedsUser() && !c.AdmitsAnonymous() && !takesCertificates {
-		warn("clients log in with certificates, but admin/bind asks for none, so it serves them only probes and metrics: set admin/tls with client_auth: request")
-	}
-	if !c.AdminNeedsUser() && !c.AdminObeysACLs() && !loopback(c.Admin.Bind) {
-		warn("any client of admin/bind can read the metadata and change the members: set admin/auth: users")
-	}
-	if !c.Cluster.TLS.Enabled() && !loopback(c.Cluster.Bind) {
-		warn("any client of cluster/bind counts as a broker and may do everything: set cluster/tls")
-	}
-	for _, peers := range []PeerTLS{c.Cluster.TLS, c.Consensus.Peer.TLS} {
-		shared := func(x Listener) bool { return x.TLS.ClientAuth != "none" && x.TLS.CA == peers.CA }
-		if peers.Enabled() && len(peers.AllowedSANs) == 0 && slices.ContainsFunc(c.Listeners, shared) {
-			warn("clients and nodes share the authority " + peers.CA + ", so a client can pose as a node: give the nodes an authority of their own")
-			return
 		}
 	}
 }

@@ -17,6 +17,7 @@ listeners:
   - { name: a, bind: 127.0.0.1:9092, sasl: "scram-sha-512, SCRAM-SHA-256" }
 cluster: { bind: 10.0.0.1:7001, insecure_peers: true }
 kafka:
+  authorizer.enable: false
   super.users: ["User:admin", "User:CN=a,O=b"]
 `))))
 	if err != nil {
@@ -31,10 +32,8 @@ kafka:
 	if dev := Dev(); !cfg.AdminNeedsUser() || dev.AdminNeedsUser() {
 		t.Error("the admin listener must need a user if, and only if, a listener has SASL")
 	}
-	for _, want := range []string{"set kafka/authorizer.enable", "set cluster/tls"} {
-		if !strings.Contains(strings.Join(cfg.Warnings, "\n"), want) {
-			t.Errorf("got warnings %q, want %q", cfg.Warnings, want)
-		}
+	if len(cfg.Warnings) != 1 || !strings.Contains(cfg.Warnings[0], "super.users has no effect") {
+		t.Errorf("got warnings %q, want one about super.users", cfg.Warnings)
 	}
 }
 
@@ -49,6 +48,7 @@ cluster: { bind: 10.0.0.1:7001, tls: { ca: ca.pem, cert: node.pem, key: node.key
 consensus:
   backends:
     hashicorp-raft: { peer: { listen: 10.0.0.1:7400 }, topics: { listen: 10.0.0.1:7500 } }
+kafka: { authorizer.enable: true }
 `
 	for name, present := range map[string][]string{
 		"all":       nil,
@@ -78,7 +78,7 @@ consensus:
 
 func TestPartialTLSIsTheOnlyProblem(t *testing.T) {
 	for key, config := range map[string]string{
-		"listeners/0/tls": "listeners: [{ name: a, bind: 10.0.0.1:9092, sasl: PLAIN, tls: { cert: quorate.yaml } }]",
+		"listeners/0/tls": "listeners: [{ name: a, bind: 10.0.0.1:9092, sasl: PLAIN, tls: { cert: quorate.yaml } }]\nkafka: { authorizer.enable: true }",
 		"admin/tls":       "admin: { bind: 10.0.0.1:9644, tls: { key: quorate.yaml, client_auth: require } }",
 		"cluster/tls":     "cluster: { bind: 10.0.0.1:7001, tls: { cert: quorate.yaml, key: quorate.yaml } }",
 		"consensus/peer/tls": "consensus: { peer: { listen: 10.0.0.1:7101, tls: { ca: quorate.yaml } }, " +
@@ -104,13 +104,14 @@ func TestAdminFollowsTheAuthorizer(t *testing.T) {
 		{"no authorizer", func(c *Config) { c.Kafka = Kafka{} }, false, true, false},
 		{"no logins", func(*Config) {}, true, true, false},
 		{"certificates only", func(c *Config) { c.Listeners = certificates }, true, false, true},
+		{"certificates without ACLs", func(c *Config) { c.Listeners, c.Kafka = certificates, Kafka{} }, true, false, true},
 		{"certificates for admin too", func(c *Config) { c.Listeners, c.Admin.TLS = certificates, certificates[0].TLS }, true, false, false},
 		{"turned off", func(c *Config) { c.Listeners, c.Admin.Auth = certificates, "none" }, false, false, false},
 	} {
 		c := Default()
 		c.Kafka["authorizer.enable"] = "true"
 		tt.change(&c)
-		new(loader).warnOfBypasses(&c)
+		c.warnOfUnusableAdmin()
 		if c.AdminObeysACLs() != tt.obeys || c.AdmitsAnonymous() != tt.anonymous || (len(c.Warnings) > 0) != tt.warns {
 			t.Errorf("%s: got ACLs %v, anonymous clients %v, warnings %q; want %v, %v, %v", tt.name, c.AdminObeysACLs(), c.AdmitsAnonymous(), c.Warnings, tt.obeys, tt.anonymous, tt.warns)
 		}

@@ -19,7 +19,7 @@ const others fs.FileMode = 0o007
 // patterns match the names of the node's own entries.
 var (
 	asidePattern = `.+\.[0-9a-f]{16,32}-(delete|stray|aside)`
-	ownInData    = regexp.MustCompile(`^(\.lock|\.reserve|meta\.properties|identity(\.spare)?|replication-offset-checkpoint|replica-state|metadata\.qa(\.restore)?|scrub-progress|stopped-logs|probe|new-partitions|moved-here|commit-log|.+@topics\.stamp|incarnation|keep-strays|members\.json|secured-with|[a-z-]+\.spent|salvage-\d+|` + asidePattern + `)(\.tmp)?$`)
+	ownInData    = regexp.MustCompile(`^(\.lock|\.reserve|meta\.properties|identity(\.spare)?|replication-offset-checkpoint|replica-state|metadata\.qa(\.restore)?|scrub-progress|stopped-logs|probe|new-partitions|moved-here|commit-log|.+@topics\.stamp|incarnation|keep-strays|members\.json|secured-with|restricted-by|[a-z-]+\.spent|salvage-\d+|` + asidePattern + `)(\.tmp)?$`)
 	ownInWAL     = regexp.MustCompile(`^(\d+\.ring|checkpoint|id|lock|` + asidePattern + `)(\.tmp)?$`)
 	inPartition  = regexp.MustCompile(`^(\d{20}\.log|log-checkpoint)$`)
 )

@@ -39,6 +39,8 @@ type Config struct {
 	// Authorize is like Authenticate, but leaves /metrics open. It is for clusters that have ACLs
 	// but no passwords, whose monitors have no way to log in.
 	Authorize bool
+	// FollowsAuthorizer turns Authorize on while Users.EnforcesACLs reports true.
+	FollowsAuthorizer bool
 	// Anonymous, with Authorize, treats a request without credentials as one from User:ANONYMOUS.
 	Anonymous bool
 	// Hosts are names by which the listener may be reached, besides localhost, the machine's name

@@ -224,7 +224,7 @@ func (g *Gate) Admit(r *http.Request, login Login) (Person, error) {
 // of the cases in which it admits strangers from other machines.
 func (g *Gate) admitsAsAnonymous(r *http.Request, from origin, login Login) bool {
 	cfg := &g.guard.cfg
-	welcome := cfg.Visitors == ReachingVisitors && !cfg.gainsByProxy(from) || cfg.Visitors == LocalVisitors && from.local
+	welcome := cfg.Visitors == ReachingVisitors && !g.guard.gainsByProxy(from) || cfg.Visitors == LocalVisitors && from.local
 	return (login.Proof != NoProof || welcome && !cfg.Authenticate) && g.entrances(r, from).admitAnonymous()
 }
 

@@ -22,6 +22,8 @@ type Users struct {
 	// Allowed reports whether a principal at an IP address may describe the cluster or, if
 	// alter is set, alter it.
 	Allowed func(principal, host string, alter bool) bool
+	// EnforcesACLs reports whether the cluster's authorizer is on.
+	EnforcesACLs func() bool
 	// FailureDelay is how long the response to wrong credentials is held back.
 	FailureDelay time.Duration
 	Logins       Logins
@@ -52,11 +54,11 @@ type guard struct {
 
 // admit reports whether a request may proceed. If not, it has sent the response.
 func (g *guard) admit(w http.ResponseWriter, r *http.Request, c *conn) bool {
-	checksUsers := g.cfg.Authenticate || g.cfg.Authorize
+	checksUsers := g.cfg.Authenticate || g.authorizes()
 	_, byPassword := basicAuth(r)
 	_, byToken := bearerToken(r)
 	anonymous := !g.cfg.Authenticate && !hasCertificate(r) && (!checksUsers || !byPassword && !byToken)
-	if anonymous && needsAlter(r) && r.URL.Path != "/replication" && g.cfg.gainsByProxy(g.cfg.originOf(r)) {
+	if anonymous && needsAlter(r) && r.URL.Path != "/replication" && g.gainsByProxy(g.cfg.originOf(r)) {
 		g.logForwarded(r)
 		deny(w, http.StatusForbidden, "forbidden", ErrForwarded.Error())
 		return false
@@ -66,6 +68,15 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request, c *conn) bool {
 	}
 	_, ok := g.admitAs(w, r, c)
 	return ok
+}
+
+// authorizes reports whether Config.Authorize applies now. The cluster may enforce ACLs although the node's own file does not.
+func (g *guard) authorizes() bool {
+	if g.cfg.Authorize || !g.cfg.FollowsAuthorizer {
+		return g.cfg.Authorize
+	}
+	users := g.users.Load()
+	return users != nil && users.EnforcesACLs()
 }
 
 // needsAlter reports whether a route is for administrators. Snapshots contain credentials, and profiles slow the node down.
@@ -99,7 +110,7 @@ func (g *guard) admitAs(w http.ResponseWriter, r *http.Request, c *conn) (princi
 	case anonymous && g.cfg.Anonymous:
 		id = auth.Identity{User: "ANONYMOUS"}
 	case anonymous:
-		deny(w, http.StatusForbidden, "forbidden", "the cluster has ACLs, and the request has no user"+howToLogIn)
+		deny(w, http.StatusForbidden, "forbidden", "the cluster requires a login, and the request has no user"+howToLogIn)
 		return "", false
 	case err != nil:
 		g.reject(w, r, err, users)

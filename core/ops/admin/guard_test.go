@@ -29,6 +29,7 @@ type guarded struct {
 	t                 *testing.T
 	caughtUp, tooFast atomic.Bool
 	failures          atomic.Int64
+	enforces          atomic.Bool
 }
 
 func (g *guarded) AllowLogin(netip.Addr, string) bool { return !g.tooFast.Load() }
@@ -66,7 +67,7 @@ func (g *guarded) setUsers() {
 		g.t.Fatal(err)
 	}
 	g.SetUsers(Users{
-		CaughtUp: g.caughtUp.Load, Logins: g,
+		CaughtUp: g.caughtUp.Load, EnforcesACLs: g.enforces.Load, Logins: g,
 		Authenticator: auth.New(func(_ string, m metadata.ScramMechanism) (metadata.ScramCredential, bool) {
 			u := req.Upsertions[m-1]
 			return metadata.NewScramCredential(m, u.Salt, u.SaltedPassword, u.Iterations), true
@@ -268,6 +269,17 @@ func TestAuthorizeLeavesOnlyProbesAndMetricsOpen(t *testing.T) {
 		g.tooFast.Store(true) // the requests above must not exempt the connection from the rate of logins
 		c.check("admin", "guess", "/debug/pprof/", http.StatusTooManyRequests)
 	}
+}
+
+// The cluster may turn ACLs on without this node's file.
+func TestListenerFollowsTheAuthorizer(t *testing.T) {
+	t.Parallel()
+	g := serveGuarded(t, func(c *Config) { c.Authenticate, c.FollowsAuthorizer, c.Anonymous = false, true, true })
+	g.setUsers()
+	g.caughtUp.Store(true)
+	g.dial().check("", "", "/debug/pprof/", http.StatusOK)
+	g.enforces.Store(true)
+	g.dial().check("", "", "/debug/pprof/", http.StatusForbidden)
 }
 
 func TestUnknownHostNamesAreRefused(t *testing.T) {

@@ -33,8 +33,8 @@ func (c *Config) originOf(r *http.Request) origin {
 
 // gainsByProxy reports whether a sender without credentials may get more through a proxy than the listener grants to
 // other machines. With ACLs it may, because they can name the host 127.0.0.1.
-func (c *Config) gainsByProxy(o origin) bool {
-	return o.forwarded && (!c.onAllAddresses() || c.Authorize)
+func (g *guard) gainsByProxy(o origin) bool {
+	return o.forwarded && (!g.cfg.onAllAddresses() || g.authorizes())
 }
 
 func (c *Config) onAllAddresses() bool {

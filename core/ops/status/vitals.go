@@ -27,6 +27,8 @@ type Vitals struct {
 	// HeartbeatAges is that of the controller.
 	HeartbeatAges func() map[int32]time.Duration
 	Clock         *clock.Cluster
+	// FileEdits is as in causes.View. It may be nil.
+	FileEdits func() *causes.FileEdits
 	// CommitDir is the directory of the commit log.
 	CommitDir string
 }
@@ -41,6 +43,9 @@ func (v Vitals) View(ctx context.Context) causes.View {
 		Cluster: v.Cluster(), Backends: plugins.backends, MissingVote: v.MissingVote(),
 		Clock: v.Clock.Own(), LacksTime: !v.Clock.Known(),
 		RefusedReload: v.Backends.Log.refusedReloads()[s.Broker],
+	}
+	if v.FileEdits != nil {
+		view.FileEdits = v.FileEdits()
 	}
 	if !view.LacksTime {
 		view.Time = v.Clock.Now()

@@ -36,6 +36,8 @@ type View struct {
 	Backends []Backend `json:"backends,omitempty"`
 	// RefusedReload says why its last reload has not taken effect, or is empty.
 	RefusedReload string `json:"refused_reload,omitempty"`
+	// FileEdits is nil if its config file is in effect.
+	FileEdits *FileEdits `json:"file_edits,omitempty"`
 	// Clock is its own wall clock. LacksTime reports that it has not learned the cluster's time, so it expires nothing.
 	Clock     time.Time `json:"clock,omitzero"`
 	LacksTime bool      `json:"lacks_time,omitempty"`
@@ -46,6 +48,14 @@ type View struct {
 	Placement     Placement     `json:"placement"`
 	// Settings is nil for a broker of the previous release.
 	Settings *Settings `json:"settings,omitempty"`
+}
+
+// FileEdits is how a node's config file has changed since its start.
+type FileEdits struct {
+	// Keys wait for a restart.
+	Keys []string `json:"keys,omitempty"`
+	// Unusable reports that the node would not start from the file.
+	Unusable bool `json:"unusable,omitempty"`
 }
 
 // Placement is what a broker goes by when a topic is created.

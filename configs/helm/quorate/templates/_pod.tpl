@@ -37,11 +37,6 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end -}}
 
-{{- define "quorate.env" -}}
-- {name: QUORATE_KEEP_SECURITY, value: {{ not (has "security" .Values.skipChecks) | quote }}}
-{{- with .Values.extraEnv }}{{ toYaml . | nindent 0 }}{{ end }}
-{{- end -}}
-
 {{/* The secrets by the names of their volumes, as JSON. Those that are not used are empty. */}}
 {{- define "quorate.secrets" -}}
 {{ dict "tls" .Values.tls.secret "user" .Values.auth.secret "external-tls" (ternary .Values.external.tlsSecret "" .Values.external.enabled) "store" ((.Values.tiering).secret | default "") "store-ca" ((.Values.tiering).caSecret | default "") | toJson }}

@@ -49,7 +49,8 @@ spec:
           env:
             - {name: POD_NAME, value: {{ $name }}-0}
             - {name: QUORATE_RUNNING_CONFIGS, value: /etc/quorate/running}
-            {{- include "quorate.env" . | nindent 12 }}
+            - {name: QUORATE_KEEP_SECURITY, value: {{ not (has "security" .Values.skipChecks) | quote }}}
+            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             requests: {cpu: 100m, memory: 128Mi}

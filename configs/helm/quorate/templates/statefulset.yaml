@@ -52,7 +52,7 @@ spec:
           {{- if .Values.maintenance }}
           command: [sleep, infinity]
           {{- else }}
-          args: [serve, --config, "/etc/quorate/nodes/$(POD_NAME).yaml", --watch]
+          args: [serve, --config, "/etc/quorate/nodes/$(POD_NAME).yaml", --watch{{ if has "security" .Values.skipChecks }}, --lower-security{{ end }}]
           {{- end }}
           env:
             - name: POD_NAME
@@ -74,7 +74,7 @@ spec:
             - {name: QUORATE_USER, value: {{ quote .Values.auth.user }}}
             - {name: QUORATE_PASSWORD_FILE, value: /etc/quorate/user/password}
             {{- end }}
-            {{- include "quorate.env" . | nindent 12 }}
+            {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: kafka, containerPort: 9092}
             {{- if .Values.external.enabled }}

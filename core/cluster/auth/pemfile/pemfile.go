@@ -89,6 +89,16 @@ func (f File) Pool() (*x509.CertPool, error) {
 	return pool, nil
 }
 
+// Certificates returns the certificates that can be parsed, in the file's order.
+func (f File) Certificates() (all []*x509.Certificate) {
+	for _, b := range f.blocks() {
+		if cert, err := x509.ParseCertificate(b.Bytes); b.Type == certificateBlock && err == nil {
+			all = append(all, cert)
+		}
+	}
+	return all
+}
+
 // Unreadable returns the number of damaged certificates, which Pool leaves out.
 func (f File) Unreadable() int {
 	return bytes.Count(f.Content, []byte(begin+certificateBlock+"-----")) - len(f.certificates())
