@@ -96,6 +96,7 @@ nav:
           - By symptom and message: troubleshooting.md
           - Half-broken nodes: operations/half-broken.md
           - A full disk: operations/full-disk.md
+          - Wrong clocks: operations/clocks.md
           - Damaged records: operations/damage.md
           - Set-aside records: operations/aside.md
           - A stopped log: operations/stopped-log.md
