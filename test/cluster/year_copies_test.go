@@ -50,8 +50,7 @@ func (y *year) stage(ctx context.Context) {
 	y.keys.issue(certificateID, host)
 	settings := yearSettings()
 	maps.DeleteFunc(settings, func(name string, _ any) bool { return strings.HasSuffix(name, "replication.factor") })
-	settings["remote.log.delete.delay.ms"], settings["remote.log.manager.task.interval.ms"] = 500, 200
-	settings["remote.log.upload.interval.ms"] = 1000
+	settings["remote.log.manager.task.interval.ms"], settings["remote.log.upload.interval.ms"] = 200, 1000
 	staging := newCluster(y.t, lab.Options{
 		Backend: y.c.Backend, Nodes: 1, Joinable: true, Hosts: map[int]string{1: host}, Kafka: settings, Login: y.c.Login,
 		Amend: func(n *lab.Node, file map[string]any) {
@@ -73,6 +72,8 @@ func (y *year) stage(ctx context.Context) {
 	}
 	y.on(ctx, staging, "consensus snapshot restore --config %s --file %s --without %s", n.ConfigFile(), y.backupFile(), strings.Join(others, ","))
 	y.must(staging.Start(ctx))
+	// The files of the absent brokers still count, so the copy's own file cannot change a cluster setting.
+	y.on(ctx, staging, "broker config set remote.log.delete.delay.ms=500")
 	y.on(ctx, staging, "topic delete %s", tieredTopic)
 	y.awaitPurge(ctx, staging)
 	if out, err := tryOn(ctx, staging, "cluster health"); err == nil {
