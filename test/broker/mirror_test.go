@@ -152,6 +152,11 @@ func (m mirrored) start(topic string) func() string {
 }
 
 func TestMirrorKeepsWhatTheSourceKeeps(t *testing.T) {
+	t.Run("planned", func(t *testing.T) { testMirrorKeepsWhatTheSourceKeeps(t, false) })
+	t.Run("forced", func(t *testing.T) { testMirrorKeepsWhatTheSourceKeeps(t, true) })
+}
+
+func testMirrorKeepsWhatTheSourceKeeps(t *testing.T, force bool) {
 	m := startMirrored(t, nil)
 	m.write(t, "own")
 	_, err := m.adm.AlterTopicConfigs(m.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new("1")}}, "orders", "own")
@@ -160,7 +165,7 @@ func TestMirrorKeepsWhatTheSourceKeeps(t *testing.T) {
 	m.write(t, "own")
 	m.await(m.start("own"), "2 <nil>") // so a whole pass has been made
 	m.await(m.start("orders"), "0 <nil>")
-	must.NoError(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: true}))
+	must.NoError(t, order(m, mirrors.Promote, mirrors.Promotion{Topics: []string{"orders"}, Force: force}))
 	m.write(t, "own")
 	m.await(m.start("own"), "3 <nil>")
 	m.await(m.start("orders"), "0 <nil>") // the promotion has turned a retention off that the source did not have

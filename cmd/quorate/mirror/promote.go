@@ -31,9 +31,9 @@ while a matching topic of the source is not mirrored. After the last topic, noth
 --force is for a source that is lost. It does not ask the source, and prints the last known lag.
 Records that had not been copied are then missing, perhaps including part of a transaction.
 
-Retention applies from the promotion on. --force turns it off for topics that are stopped,
-paused, set to keep less than at the source, or not known to have followed within
-retention.ms.
+Retention applies from the promotion on. It is turned off for a topic that is set to keep less
+than at the source. --force also turns it off for topics that are stopped, paused, or not known
+to have followed within retention.ms.
 
 Exit codes: 0 promoted; 1 refused, or promoted while the source may still have been written to;
 2 wrong usage.`,

@@ -156,8 +156,9 @@ func TestRetentionAtPromotion(t *testing.T) {
 		want                  retentionEffect
 	}{
 		{"live", "segment.ms", "5", true, retentionAsBefore},
-		{"live", "retention.ms", "5", true, retentionBegins},
-		{"live", "retention.bytes", "5", true, retentionBegins},
+		{"live", "retention.ms", "5", true, retentionLifted},
+		{"live", "retention.bytes", "5", true, retentionLifted},
+		{"live", "retention.ms", "9999999999", true, retentionAsBefore},
 		{"live", "segment.ms", "5", false, retentionBegins},
 		{"live", "retention.bytes", "5", false, retentionLifted},
 		{"live", "retention.ms", "9999999999", false, retentionBegins},

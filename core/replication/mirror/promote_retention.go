@@ -14,7 +14,7 @@ type retentionEffect int
 const (
 	retentionAsBefore retentionEffect = iota // it deletes nothing, or what the source would
 	retentionBegins                          // it may delete records at once
-	retentionLifted                          // it is turned off, because the topic is promoted to save its records
+	retentionLifted                          // it is turned off, because it would delete records that the source has kept, or that only this copy has
 )
 
 func (p *promotion) config(t *metadata.Topic) metadata.TopicConfig {
@@ -29,10 +29,12 @@ func (p *promotion) retention(t *metadata.Topic, checked bool) retentionEffect {
 	switch {
 	case !ours.Deletes() || ours.RetentionMillis() < 0 && ours.RetentionBytes() < 0:
 		return retentionAsBefore
-	case !checked && (isHalted(p.img, t) || keepsLess(ours, theirs) || p.isOutdated(t, ours.RetentionMillis())):
+	case keepsLess(ours, theirs):
 		return retentionLifted
-	case checked && theirs.Deletes() && limitsOf(ours) == limitsOf(theirs):
+	case checked:
 		return retentionAsBefore
+	case isHalted(p.img, t) || p.isOutdated(t, ours.RetentionMillis()):
+		return retentionLifted
 	}
 	return retentionBegins
 }
