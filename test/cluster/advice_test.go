@@ -288,6 +288,50 @@ func TestAdviceForALostMajority(t *testing.T) {
 	})
 }
 
+// One broker of three is no majority of the clocks, so the survivor of a recovery deletes nothing by age.
+//
+//test:long
+func TestAdviceForLostBrokers(t *testing.T) {
+	for name, makeRoom := range map[string]func(context.Context, tally){
+		"new nodes": func(ctx context.Context, c tally) {
+			for _, id := range []int{4, 5} {
+				n, err := c.Add(id, c.Node(3))
+				must.NoError(c.t, err)
+				must.NoError(c.t, lab.StartNodes(ctx, n))
+			}
+		},
+		"fewer replicas": func(ctx context.Context, c tally) {
+			c.operate(ctx, "broker", "config", "set", "default.replication.factor=1", "offsets.topic.replication.factor=1")
+			c.operate(ctx, "topic", "alter", "carried-3", "--config", "quorate.replication=isr")
+			c.awaitLeader(ctx, 3, "carried-3")
+			for topic := range c.written {
+				c.operate(ctx, "topic", "alter", topic, "--replicas", "1")
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			opts := lab.Options{Backend: backends[0], Nodes: 3, Kafka: map[string]any{"log.retention.check.interval.ms": 100}}
+			c, ctx := tally{start(t, opts), t, map[string]int{}}, within(t, 90*time.Second)
+			c.fillEveryKindOfTopic(ctx)
+			consumeGroup(ctx, t, c.Cluster, "isr-3", "readers", 1)
+			awaitReplicated(ctx, t, c.Cluster, "carried-3")
+			survivor := c.Node(3)
+			endNodes(ctx, t, c.Cluster)
+			must.NoError(t, c.Forget(1), c.Forget(2))
+			c.recoverFrom(ctx, survivor)
+			c.awaitText(ctx, "quorate topic alter --replicas, and then run quorate broker drain and quorate broker unregister", "cluster", "health")
+
+			makeRoom(ctx, c)
+			c.operate(ctx, "broker", "drain", "1", "2")
+			c.operate(ctx, "broker", "unregister", "1")
+			c.operate(ctx, "broker", "unregister", "2")
+			c.wantUsable(ctx)
+			must.NoError(t, c.CreateTopicOn(ctx, "expired", 1, survivor))
+			c.awaitRetention(ctx, survivor, "expired")
+		})
+	}
+}
+
 // The observer is unregistered while it is down, and has its commit log on another disk.
 //
 //test:long

@@ -27,7 +27,8 @@ func clocksAgree(f Facts) (problems []string) {
 	for _, b := range f.Brokers {
 		if views[b.NodeID].LacksTime && !b.IsFenced {
 			problems = append(problems, fmt.Sprintf("broker %d deletes nothing by age until the controller has heard the clocks of most brokers: "+
-				"start those that are down, upgrade those that run an earlier release, and unregister those that are gone", b.NodeID))
+				"start those that are down, and upgrade those that run an earlier release; if they are gone, add new nodes, or else lower each topic's replicas "+
+				"with quorate topic alter --replicas, and then run quorate broker drain and quorate broker unregister for them; see docs/operations/consensus.md", b.NodeID))
 		}
 	}
 	return problems
