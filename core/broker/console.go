@@ -34,7 +34,7 @@ func (b *Broker) attachConsole() {
 	}
 	cfg := frame.Config{
 		ReadOnly: own.ReadOnly, PathPrefix: own.PathPrefix, Exposure: own.Exposure, Version: own.Version,
-		Cluster: b.cfg.ClusterID, Node: b.cfg.BrokerID, Address: b.cfg.Admin.Bind(),
+		Cluster: b.cfg.ClusterID, Node: b.cfg.BrokerID, Address: b.cfg.Admin.Bind(), Clock: b.cfg.clock,
 		Gate:   b.cfg.Admin.Gate(b.kafkaListeners(), b.credential),
 		Client: b.delegates.Client,
 		Allowed: func(who acl.Client, op acl.Operation, on acl.Resource) bool {
@@ -64,7 +64,7 @@ func (b *Broker) buildDelegates() {
 // buildHistory lets the node report rates and lag for the whole cluster.
 func (b *Broker) buildHistory() {
 	b.history = history.New(history.Config{
-		Dialer: b.delegates, Image: b.images.Current, Replicas: b.replicas, Groups: b.groups, MayDescribe: b.mayDescribe,
+		Dialer: b.delegates, Image: b.images.Current, Replicas: b.replicas, Groups: b.groups, MayDescribe: b.mayDescribe, Clock: b.cfg.clock,
 	})
 }
 

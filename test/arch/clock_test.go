@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// One wrong clock must expire nothing. So the packages that store or delete data use the machine's clock only for
+// One wrong clock must expire nothing. So the packages that write, store or delete data use the machine's clock only for
 // durations within a process: they neither turn it into a number, nor compare it with a time that was one.
 func TestStoredTimesAreTheClusters(t *testing.T) {
 	const machine = `(time\.Now\(\)|\.now(\(\))?|[tT](urn)?\.Now)`
@@ -14,14 +14,19 @@ func TestStoredTimesAreTheClusters(t *testing.T) {
 	// Nothing expires by these.
 	harmless := paths{
 		"core/coordinator/txn/forgotten.go",           // when an abort happened, for health
+		"core/ops/admin/limits.go",                    // a duration in an atomic
+		"core/ops/admin/snapshot.go",                  // when an archive was written, for reports
+		"core/ops/backup",                             // runs outside the nodes
+		"core/ops/history/sampler.go",                 // a duration in an atomic
 		"core/replication/replica/handover.go",        // a deadline in an atomic
 		"core/replication/replica/repair/scrubber.go", // when a pass ended, for a metric
 		"core/replication/replica/tiering/service.go", // the limit on warnings
 		"core/storage/aside/store.go",                 // entries stay until an operator removes them
 		"core/storage/log/pagecache",
-		"core/storage/log/recovery.go", // an identifier
+		"core/storage/log/recovery.go",    // an identifier
+		"core/view/records/comparison.go", // a time in a search
 	}
-	for name, source := range filesBelow(t, ".go", "core/coordinator", "core/replication", "core/storage") {
+	for name, source := range filesBelow(t, ".go", "core/coordinator", "core/ops", "core/replication", "core/storage", "core/view") {
 		if harmless.has(name) {
 			continue
 		}

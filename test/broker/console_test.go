@@ -229,6 +229,31 @@ func TestConsoleSaysWhatAnInternalTopicHolds(t *testing.T) {
 	}
 }
 
+// The clock of a single broker is the cluster's, so here the machine's clock is a month behind the cluster's time.
+func TestConsoleGoesByTheClustersTime(t *testing.T) {
+	t.Parallel()
+	clusterTime := func() time.Time { return time.Now().Add(30 * 24 * time.Hour) }
+	w := startWebsite(t, func(c *broker.Config) { c.WallClock = clusterTime })
+	w.logIn("secret")
+	for _, step := range []struct{ topic, request string }{
+		{"orders", "POST /topics/orders/produce"},
+		{"copies", "POST /topics/orders/records/0/0/resend"},
+	} {
+		_, err := w.adm.CreateTopic(t.Context(), 1, 1, nil, step.topic)
+		must.NoError(t, err)
+		until(within(t, time.Minute), t, "the partition has a leader", func() bool {
+			ends, err := w.adm.ListEndOffsets(t.Context(), step.topic)
+			return err == nil && ends.Error() == nil
+		})
+		w.want(http.StatusSeeOther, "", step.request, url.Values{"value": {"a new order"}, "to": {step.topic}})
+		recent, err := w.adm.ListOffsetsAfterMilli(t.Context(), clusterTime().Add(-time.Hour).UnixMilli(), step.topic)
+		must.NoError(t, err, recent.Error())
+		if got := recent[step.topic][0]; got.Offset != 0 {
+			t.Errorf("%s: the first recent record is %+v, want offset 0", step.request, got)
+		}
+	}
+}
+
 func TestConsoleCanBeTurnedOff(t *testing.T) {
 	t.Parallel()
 	w := startWebsite(t, func(c *broker.Config) { c.Console.Off = true })

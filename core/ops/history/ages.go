@@ -114,7 +114,7 @@ func (h *History) addAges(ctx context.Context, s *Survey) {
 		}
 	}
 	h.times.store(times)
-	now := time.Now()
+	now := h.cfg.Clock.Date(time.Now())
 	for p, at := range s.lagging {
 		t := times[at]
 		p.Lag, p.Next = p.Without(t.next-at.offset), t.next

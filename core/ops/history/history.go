@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/coordinator/group"
@@ -49,6 +50,7 @@ type Config struct {
 	Image    func() *metadata.Image
 	Replicas Replicas
 	Groups   Groups
+	Clock    *clock.Cluster // gives records their ages
 	// MayDescribe applies the ACLs.
 	MayDescribe func(delegate.Identity, acl.Resource) bool
 }

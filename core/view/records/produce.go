@@ -26,7 +26,8 @@ type Draft struct {
 }
 
 // Produce writes a record with the client's acks and timeout. It tries once, so that the record is never stored twice.
-func Produce(ctx context.Context, client *kgo.Client, topic string, d Draft) (Place, error) {
+// Retention goes by the timestamp, so a node must pass the cluster's time as now.
+func Produce(ctx context.Context, client *kgo.Client, topic string, d Draft, now time.Time) (Place, error) {
 	details, err := lookUp(ctx, client, topic)
 	if err != nil {
 		return Place{}, err
@@ -40,7 +41,7 @@ func Produce(ctx context.Context, client *kgo.Client, topic string, d Draft) (Pl
 		return Place{}, failure.Of(what, failure.New(errNoLeader.Error(), kerr.LeaderNotAvailable))
 	}
 	batch := record.NewBuilder()
-	batch.Add(time.Now().UnixMilli(), d.Key, d.Value, d.Headers...)
+	batch.Add(now.UnixMilli(), d.Key, d.Value, d.Headers...)
 	req := kmsg.NewPtrProduceRequest()
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, TopicID: details.TopicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: id, Records: batch.Bytes()}}}}
 	resp, err := req.RequestWith(ctx, client.Broker(int(leader)))

@@ -306,7 +306,7 @@ func testTail(f fixture) {
 
 func testProduce(f fixture) {
 	for _, d := range []records.Draft{{Partition: 1, Key: []byte{}}, {Partition: 1, Value: []byte{}}, {Partition: records.AnyPartition, Key: []byte("21"), Value: []byte("\r\n\xff")}} {
-		at, err := records.Produce(f.Context(), f.client, f.topic, d)
+		at, err := records.Produce(f.Context(), f.client, f.topic, d, time.Now())
 		f.must(err)
 		if d.Partition == records.AnyPartition {
 			f.equal("the partition of the key", at.Partition, int32(-973932308&0x7fffffff%3)) // Kafka's murmur2 of "21"
@@ -315,14 +315,14 @@ func testProduce(f fixture) {
 			f.equal("key and value", [][]byte{r.Key, r.Value}, [][]byte{d.Key, d.Value})
 		}))
 	}
-	if _, err := records.Produce(f.Context(), f.client, f.topic, records.Draft{Value: bytes.Repeat([]byte("x"), 2<<20)}); !errors.Is(err, kerr.MessageTooLarge) {
+	if _, err := records.Produce(f.Context(), f.client, f.topic, records.Draft{Value: bytes.Repeat([]byte("x"), 2<<20)}, time.Now()); !errors.Is(err, kerr.MessageTooLarge) {
 		f.Errorf("a large record returned %v", err)
 	}
 }
 
 func testAbsent(f fixture) {
 	_, readErr := records.Open(f.Context(), f.client, records.NewDecoder(), records.NewBudget(ample), records.Scope{Topic: "mistyped"})
-	_, writeErr := records.Produce(f.Context(), f.client, "mistyped", records.Draft{})
+	_, writeErr := records.Produce(f.Context(), f.client, "mistyped", records.Draft{}, time.Now())
 	topics, err := kadm.NewClient(f.client).ListTopics(f.Context())
 	f.must(err)
 	if !errors.Is(readErr, kerr.UnknownTopicOrPartition) || !errors.Is(writeErr, kerr.UnknownTopicOrPartition) || slices.Contains(topics.Names(), "mistyped") {

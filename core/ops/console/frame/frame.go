@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/delegate"
@@ -85,6 +86,8 @@ type Config struct {
 	Node             int32
 	// Address is the admin listener's. It keeps the cookies of nodes on one host apart.
 	Address string
+	// Clock tells the cluster's time. Nil means the machine's clock.
+	Clock *clock.Cluster
 
 	Gate Gate
 	// Client returns a Kafka client whose requests are authorized as those of who.

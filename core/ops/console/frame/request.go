@@ -14,10 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/admin"
 	"github.com/quorate/quorate/core/ops/delegate"
 	"github.com/quorate/quorate/core/ops/history"
+	"github.com/quorate/quorate/core/view"
 )
 
 // partPatience is how long a page waits for a part that it can do without.
@@ -74,6 +76,15 @@ func (r *Request) Local() *kgo.Broker { return r.Kafka.SeedBrokers()[0] }
 
 // Node returns the id of this node.
 func (r *Request) Node() int32 { return r.console.cfg.Node }
+
+// Clock tells the cluster's time. This node's own clock may be wrong, so it must not date or select records.
+func (r *Request) Clock() *clock.Cluster { return r.console.cfg.Clock }
+
+// ParseTarget is like view.ParseResetTarget, in UTC. A time such as -2h counts from the cluster's time, and in doubt
+// from the earlier one, which skips no records.
+func (r *Request) ParseTarget(text string) (view.ResetTarget, error) {
+	return view.ParseResetTarget(text, r.Clock().Date(time.Now()).UTC())
+}
 
 // Name returns a wildcard of the route's path.
 func (r *Request) Name(wildcard string) string { return ParseSegment(r.HTTP.PathValue(wildcard)) }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/ops/console/frame"
@@ -75,7 +74,7 @@ func (s section) previewReset(ctx context.Context, r *frame.Request) error {
 }
 
 func (p *resetPage) plan(ctx context.Context, r *frame.Request) ([]view.ResetOffset, error) {
-	target, err := view.ParseResetTarget(p.To, time.Now().UTC())
+	target, err := r.ParseTarget(p.To)
 	if err != nil {
 		return nil, fmt.Errorf("the target %w", err)
 	}

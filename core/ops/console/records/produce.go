@@ -131,7 +131,7 @@ func produce(ctx context.Context, r *frame.Request) error {
 	var at records.Place
 	draft, err := f.draft()
 	if err == nil {
-		at, err = records.Produce(ctx, r.Kafka, f.Topic, draft)
+		at, err = records.Produce(ctx, r.Kafka, f.Topic, draft, r.Clock().Now())
 	}
 	if err != nil {
 		return r.Render(page(r, "produce", f, err))

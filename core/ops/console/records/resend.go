@@ -71,7 +71,7 @@ func (s *section) resend(ctx context.Context, r *frame.Request) error {
 		o.draft.Partition = o.Partition // its producer may have had a partitioner of its own
 	}
 	if err == nil {
-		at, err = records.Produce(ctx, r.Kafka, f.To, o.draft)
+		at, err = records.Produce(ctx, r.Kafka, f.To, o.draft, r.Clock().Now())
 	}
 	if err != nil {
 		return r.Render(page(r, "resend", f, err))

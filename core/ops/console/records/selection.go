@@ -38,12 +38,12 @@ func selectionOf(r *frame.Request) (s selection, err error) {
 	if s.Columns, err = records.ParseColumns(s.Fields); err != nil {
 		return s, invalid("columns: %w", err)
 	}
-	if s.of.From, err = parsePosition("from", cmp.Or(s.From, "earliest")); err != nil {
+	if s.of.From, err = parsePosition(r, "from", cmp.Or(s.From, "earliest")); err != nil {
 		return s, err
 	}
 	if s.Until != "" {
 		s.of.Until = new(view.ResetTarget)
-		if *s.of.Until, err = parsePosition("until", s.Until); err != nil {
+		if *s.of.Until, err = parsePosition(r, "until", s.Until); err != nil {
 			return s, err
 		}
 	}
@@ -77,9 +77,9 @@ func parsePartitions(text string) (first, count int32, err error) {
 }
 
 // parsePosition reads a time without a zone as UTC. In a browser, zone.js has added the zone.
-func parsePosition(field, text string) (view.ResetTarget, error) {
+func parsePosition(r *frame.Request, field, text string) (view.ResetTarget, error) {
 	synonym := map[string]string{"oldest": "earliest", "newest": "latest"}[strings.ToLower(text)] // the pages' own words
-	target, err := view.ParseResetTarget(cmp.Or(synonym, text), time.Now().UTC())
+	target, err := r.ParseTarget(cmp.Or(synonym, text))
 	if err != nil {
 		return target, invalid("%s: %w", field, err)
 	}
