@@ -170,9 +170,9 @@ kafka:
   log.flush.interval.messages: 9223372036854775807 # Number of records after which the log is synced even if no producer waits for it; 1 syncs before each acknowledgement.
   log.flush.interval.ms: null # Time after which the log is synced even if no producer waits for it; 0 syncs before each acknowledgement. Overrides log.flush.scheduler.interval.ms.
   log.flush.scheduler.interval.ms: 9223372036854775807 # Like log.flush.interval.ms, which overrides it.
-  log.message.timestamp.type: CreateTime # Which clock sets a record's timestamp: the producer's (CreateTime) or the broker's (LogAppendTime).
-  log.message.timestamp.before.max.ms: 9223372036854775807 # How far a record's timestamp may be behind the broker's clock.
-  log.message.timestamp.after.max.ms: 3600000 # How far a record's timestamp may be ahead of the broker's clock.
+  log.message.timestamp.type: CreateTime # Which clock sets a record's timestamp: the producer's (CreateTime) or the cluster's (LogAppendTime).
+  log.message.timestamp.before.max.ms: 9223372036854775807 # How far a record's timestamp may be behind the cluster's time.
+  log.message.timestamp.after.max.ms: 3600000 # How far a record's timestamp may be ahead of the cluster's time.
   message.max.bytes: 1048588 # Size of the largest record batch, as it is stored; 100 MiB at most regardless of this value.
   max.decompressed.message.bytes: 2147483639 # Size of the largest record batch after decompression; at most 128 MiB regardless of this value.
   compression.type: producer # Codec that records are stored with; producer keeps the one they arrived with.

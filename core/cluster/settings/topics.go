@@ -83,13 +83,13 @@ var Topics = dynamic([]Setting{
 		Doc: "Size of the largest record batch, as it is stored; 100 MiB at most regardless of this value.",
 	}, {
 		Name: "message.timestamp.after.max.ms", Type: Long, Default: "3600000", Inherits: from("log.message.timestamp.after.max.ms"), valid: atLeast(0),
-		Doc: "How far a record's timestamp may be ahead of the broker's clock.",
+		Doc: "How far a record's timestamp may be ahead of the cluster's time.",
 	}, {
 		Name: "message.timestamp.before.max.ms", Type: Long, Default: maxLong, Inherits: from("log.message.timestamp.before.max.ms"), valid: atLeast(0),
-		Doc: "How far a record's timestamp may be behind the broker's clock.",
+		Doc: "How far a record's timestamp may be behind the cluster's time.",
 	}, {
 		Name: "message.timestamp.type", Type: String, Default: "CreateTime", Inherits: from("log.message.timestamp.type"), valid: words{"CreateTime", "LogAppendTime"},
-		Doc: "Which clock sets a record's timestamp: the producer's (CreateTime) or the broker's (LogAppendTime).",
+		Doc: "Which clock sets a record's timestamp: the producer's (CreateTime) or the cluster's (LogAppendTime).",
 	}, {
 		Name: "min.cleanable.dirty.ratio", Type: Double, Default: "0.5", Inherits: from("log.cleaner.min.cleanable.ratio"), valid: fraction{},
 		Doc: "Share of a log that must be uncompacted before it is compacted.",
