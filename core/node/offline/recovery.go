@@ -104,7 +104,10 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	if err != nil {
 		return nil, refused(err)
 	}
-	img, err := recovered(best.image, copies, discarded)
+	missed := r.missedDeletions(cfg, best.image, found, copies)
+	ownMissed := missed[cfg.Node.ID]
+	delete(missed, cfg.Node.ID) // this node repeats its own, and observers' disks stay untouched
+	img, err := recovered(best.image, copies, missed, discarded)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +121,7 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	if err != nil {
 		return nil, err
 	}
-	if err := r.repeatDeletions(cfg, best.image, found, copies); err != nil {
+	if err := r.repeatDeletions(cfg, best.image, ownMissed); err != nil {
 		return nil, fmt.Errorf("%w; the metadata was not changed", err)
 	}
 	done, err := r.recover(ctx, cfg, dir, img)
@@ -129,8 +132,8 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config) (*Recovered, err
 	return done, nil
 }
 
-// repeatDeletions deletes the records that this node still has, although the other survivors show that they were deleted.
-func (r *Recovery) repeatDeletions(cfg configs.Config, img *metadata.Image, members []survivor, keeping map[int32][]logdir.Copy) error {
+// missedDeletions returns the records that each node in keeping still has, although other survivors show that they were deleted.
+func (r *Recovery) missedDeletions(cfg configs.Config, img *metadata.Image, members []survivor, keeping map[int32][]logdir.Copy) map[int32][]logdir.Deletion {
 	copies := maps.Clone(keeping)
 	for _, s := range members {
 		if s.node == cfg.Node.ID {
@@ -141,7 +144,15 @@ func (r *Recovery) repeatDeletions(cfg configs.Config, img *metadata.Image, memb
 			r.Log.Warn("cannot read a survivor's partitions; records that only it knows to be deleted will return", "node", s.node, "error", err)
 		}
 	}
-	deletions := restoreplan.MissedDeletions(img, cfg.Node.ID, copies)
+	missed := map[int32][]logdir.Deletion{}
+	for id := range keeping {
+		missed[id] = restoreplan.MissedDeletions(img, id, copies)
+	}
+	return missed
+}
+
+// repeatDeletions carries out the deletions that this node has missed.
+func (r *Recovery) repeatDeletions(cfg configs.Config, img *metadata.Image, deletions []logdir.Deletion) error {
 	if len(deletions) == 0 {
 		return nil
 	}
@@ -185,12 +196,15 @@ func discardedNodes(cfg configs.Config, found []survivor, keeping map[int32][]lo
 }
 
 // recovered returns the image that the new log starts with.
-func recovered(img *metadata.Image, copies map[int32][]logdir.Copy, discarded []int32) (*metadata.Image, error) {
+func recovered(img *metadata.Image, copies map[int32][]logdir.Copy, missed map[int32][]logdir.Deletion, discarded []int32) (*metadata.Image, error) {
 	img, err := restoreplan.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
 	if err != nil {
 		return nil, refused(err)
 	}
 	if img, err = restoreplan.PreferComplete(img, copies); err != nil {
+		return nil, err
+	}
+	if img, err = restoreplan.PreferTrimmed(img, copies, missed); err != nil {
 		return nil, err
 	}
 	if img, err = restoreplan.WithoutDiscarded(img, discarded); err != nil {

@@ -2,13 +2,18 @@ package offline
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"testing"
 
 	"github.com/quorate/quorate/core/cluster/chain"
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/node/configs"
 	"github.com/quorate/quorate/core/node/datadir"
+	"github.com/quorate/quorate/core/replication/logdir"
+	"github.com/quorate/quorate/core/storage/log"
+	"github.com/quorate/quorate/test/must"
 )
 
 func TestRecoveredBrokersAreFenced(t *testing.T) {
@@ -26,6 +31,43 @@ func TestRecoveredBrokersAreFenced(t *testing.T) {
 		if b, ok := img.Broker(id + 1); !ok || !b.Fenced {
 			t.Errorf("broker %d is %+v, want it fenced", id+1, b)
 		}
+	}
+}
+
+// Observer 4 has 60 records, and has missed their deletion. The recovery runs on another node.
+func TestRecoveryPrefersObserversThatHaveSeenADeletion(t *testing.T) {
+	id := metadata.UUID{1}
+	holding := func(start, end int64, epoch int32) []logdir.Copy {
+		extent := log.Extent{Start: start, End: end, LastEpoch: epoch, MaxEpoch: epoch}
+		return []logdir.Copy{{Dir: "orders-0", Topic: "orders", TopicID: id, Own: true, Extent: extent}}
+	}
+	for name, tt := range map[string]struct {
+		isr, elr []int32
+		fifth    []logdir.Copy
+		want     string
+	}{
+		"nothing was deleted":          {[]int32{5}, nil, holding(0, 60, 0), "[4 5] []"},
+		"it had left the ISR":          {[]int32{5}, nil, holding(50, 60, 0), "[5] []"},
+		"the metadata is outdated":     {[]int32{4, 5}, nil, holding(50, 60, 0), "[5] []"},
+		"it is eligible":               {[]int32{5}, []int32{4}, holding(50, 60, 0), "[5] []"},
+		"all records were deleted":     {[]int32{5}, nil, holding(60, 60, -1), "[5] []"},
+		"only it has the last records": {[]int32{4, 5}, nil, holding(50, 55, 0), "[4] []"},
+		"the other was starting over":  {[]int32{4}, nil, holding(60, 60, -1), "[4] []"},
+		"an unnamed observer stays":    {[]int32{4, 5, 6}, nil, holding(50, 60, 0), "[5 6] []"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := metadata.NewDelta(metadata.Empty())
+			must.NoError(t, d.ReplayAll([]metadata.Record{
+				metadata.TopicRecord{Name: "orders", ID: id},
+				metadata.PartitionRecord{TopicID: id, Replicas: []int32{4, 5, 6}, ISR: tt.isr, ELR: tt.elr, Leader: tt.isr[0], LeaderEpoch: 1},
+			}))
+			before, copies := d.Snapshot(), map[int32][]logdir.Copy{4: holding(0, 60, 0), 5: tt.fifth}
+			img, err := recovered(before, copies, new(Recovery).missedDeletions(configs.Config{}, before, nil, copies), nil)
+			must.NoError(t, err)
+			if p := img.Partition(id, 0); fmt.Sprint(p.ISR, p.ELR) != tt.want {
+				t.Errorf("ISR and ELR are %v %v, want %s", p.ISR, p.ELR, tt.want)
+			}
+		})
 	}
 }
 

@@ -141,6 +141,65 @@ func MissedDeletions(img *metadata.Image, node int32, copies map[int32][]logdir.
 	return deletions
 }
 
+// PreferTrimmed keeps the copies that would serve deleted records from leading, wherever another copy has all their other
+// records. missed has the [MissedDeletions] of the nodes whose disks a recovery cannot change. img comes from [PreferComplete].
+func PreferTrimmed(img *metadata.Image, copies map[int32][]logdir.Copy, missed map[int32][]logdir.Deletion) (*metadata.Image, error) {
+	revived := map[partitionID]revivals{}
+	for node, deletions := range missed {
+		for _, m := range deletions {
+			id := partitionID{m.TopicID, m.Partition}
+			if revived[id] == nil {
+				revived[id] = revivals{}
+			}
+			revived[id][node] = m.Before - m.Start
+		}
+	}
+	d := metadata.NewDelta(img)
+	for id, own := range replicasIn(img, copies) {
+		p := img.Partition(id.topic, id.partition)
+		isr, elr := revived[id].substitute(p.ISR, own), revived[id].substitute(p.ELR, own)
+		if slices.Equal(isr, p.ISR) && slices.Equal(elr, p.ELR) {
+			continue
+		}
+		rec := metadata.PartitionChangeRecord{TopicID: id.topic, Partition: id.partition, ISR: isr, Leader: new(metadata.NoLeader)}
+		if len(p.ELR) > 0 {
+			rec.ELR = &metadata.Eligible{Replicas: slices.DeleteFunc(elr, func(node int32) bool { return slices.Contains(isr, node) })}
+		}
+		if err := d.Replay(rec); err != nil {
+			return nil, err
+		}
+	}
+	return d.Snapshot(), nil
+}
+
+// revivals has, by node, how many deleted offsets its copy of a partition would serve.
+type revivals map[int32]int64
+
+// substitute returns nodes, with each replaced by a node that has the same live records and the fewest deleted ones.
+func (r revivals) substitute(nodes []int32, copies []nodeCopy) (result []int32) {
+	for _, node := range nodes {
+		if at := slices.IndexFunc(copies, func(c nodeCopy) bool { return c.node == node }); at >= 0 {
+			node = r.bestLike(copies[at], copies).node
+		}
+		if !slices.Contains(result, node) {
+			result = append(result, node)
+		}
+	}
+	return result
+}
+
+func (r revivals) bestLike(own nodeCopy, copies []nodeCopy) nodeCopy {
+	allDeleted := own.Start+r[own.node] >= own.End
+	best := own
+	for _, c := range copies {
+		emptied := allDeleted && c.Start == own.End && c.End == own.End // it has no epoch left to compare
+		if (emptied || compareLogs(c, own) == 0) && r[c.node] < r[best.node] {
+			best = c
+		}
+	}
+	return best
+}
+
 // replicasIn returns the copies that img assigns to their nodes.
 func replicasIn(img *metadata.Image, copies map[int32][]logdir.Copy) map[partitionID][]nodeCopy {
 	own := map[partitionID][]nodeCopy{}
