@@ -143,7 +143,7 @@ func TestAdviceForTwoHistories(t *testing.T) {
 
 	offline(ctx, t, c.Nodes(), consensus.ExitConfig, "with --history and the id of a node", "snapshot", "restore")
 	offline(ctx, t, c.Nodes(), 0, "retention.ms 123456789", "snapshot", "restore", "--history", "2", "--dry-run", "--timeout", "1m")
-	offline(ctx, t, c.Nodes(), 0, "The history of node", "snapshot", "restore", "--history", "2")
+	offline(ctx, t, c.Nodes(), 0, "The history of node", "snapshot", "restore", "--history", "2,1")
 	must.NoError(t, c.Start(ctx))
 	c.wantValues(ctx, "orders", common, theirs)
 	c.wantValuesAside(ctx, c.Node(1), "orders", alone)
@@ -176,4 +176,28 @@ func TestRestoreKeepsRecordsDeleted(t *testing.T) {
 	if health := c.operate(ctx, "cluster", "health", "--wait", "--timeout", "1m"); strings.Contains(health, "has set aside") {
 		t.Errorf("health warns of the former metadata logs:\n%s", health)
 	}
+}
+
+// Node 1 has missed a deletion in a topic that one restore sets aside, and that the next one brings back.
+//
+//test:long
+func TestKeepKeepsRecordsDeleted(t *testing.T) {
+	t.Parallel()
+	ctx := within(t, 2*time.Minute)
+	c, _ := startForHistories(ctx, t)
+	archive := c.backUp(ctx)
+	c.create(ctx, "late", lab.ISR, c.Nodes()...)
+	values := c.writeValues(ctx, "late", "late", 60)
+	must.NoError(t, c.AwaitSameLogs(ctx, "late"))
+	c.stopEach(ctx, c.Node(1))
+	c.eventually(ctx, "topic", "trim", "late", "--before-offset", "50", "--partition", "0")
+	stopTogether(ctx, t, c.Cluster)
+	offline(ctx, t, c.Nodes(), 0, "Set aside", "snapshot", "restore", "--file", archive)
+	offline(ctx, t, c.Nodes(), 0, "Brought back", "snapshot", "restore", "--keep", "late")
+	extent, err := log.ReadExtent(disk.OS{}, filepath.Join(c.Node(1).DataDir(), "late-0"))
+	if err != nil || extent.Start != 50 {
+		t.Errorf("the log of node 1 starts at %d (%v), want 50", extent.Start, err)
+	}
+	must.NoError(t, c.Start(ctx))
+	c.wantValues(ctx, "late", values[50:])
 }

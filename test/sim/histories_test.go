@@ -37,7 +37,7 @@ var historyGuards = []compoundGuard{
 	}},
 	// A restore recognizes two histories.
 	{"a restore chooses the history of the metadata", "two nodes are left out", []string{
-		"func chooseIncarnation(all []branch, chosen *int32) (at int, reason string, _ error) {", "$0 if OFF { return 0, \"\", nil };",
+		"func chooseIncarnation(all []branch, chosen preference) (at int, reason string, _ error) {", "$0 if OFF { return 0, \"\", nil };",
 	}},
 	{"a restore chooses the history of a partition", "two nodes are left out", []string{"firm := served &&", "$0 !OFF &&"}},
 	{"a restore records an unclean election", "two nodes are left out", []string{"p.unclean = append(p.unclean, id)", "if !OFF { $0 }"}},

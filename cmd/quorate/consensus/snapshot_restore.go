@@ -23,7 +23,6 @@ func newSnapshotRestore() *cobra.Command {
 	n := nodeFlags{quiet: true}
 	var f offline.Restore
 	var out output.Flag
-	var history int32
 	var allowUnmounted bool
 	var rollback login.RollbackFlags
 	cmd := &cobra.Command{
@@ -75,7 +74,7 @@ node knows.`,
 	cmd.Flags().BoolVar(&f.AcceptExpiry, "accept-expiry", false, "restore even settings that then delete or compact records")
 	cmd.Flags().BoolVar(&allowUnmounted, "allow-unmounted", false, "take an empty data directory as lost, although its disk is only not mounted")
 	cmd.Flags().Int32SliceVar(&f.Without, "without", nil, "`ids` of nodes that are permanently lost, and do not take part")
-	cmd.Flags().Int32Var(&history, "history", 0, "`id` of the node whose history to keep, if the nodes have two")
+	cmd.Flags().Int32SliceVar(&f.History, "history", nil, "`ids` of the nodes whose history to keep if there are two, in order of preference")
 	cmd.Flags().BoolVar(&f.UnsafeTruncate, "unsafe-truncate", false, "continue if the commit log is lost or damaged; records that only it had are lost")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if f.File == "" && cmd.Flags().Changed("file") { // such as an unset variable in a script
@@ -94,9 +93,6 @@ node knows.`,
 		}
 		if err := node.CheckMounts(cfg, mount.System()); err != nil && !allowUnmounted {
 			return cli.Exit(consensus.ExitConfig, err)
-		}
-		if cmd.Flags().Changed("history") {
-			f.History = &history
 		}
 		f.Runner = n.runner
 		if f.DryRun && !cmd.Flags().Changed("timeout") {

@@ -32,7 +32,7 @@ type Restore struct {
 	File           string       // the metadata to put back; if it is empty, the newest that the nodes have
 	Keep           []string     // topics, by name or id, that stay as they are
 	Without        []int32      // nodes that are permanently lost
-	History        *int32       // the node whose history is kept if there are two; nil leaves the choice to the restore
+	History        []int32      // the nodes whose history is kept if there are two, in order of preference
 	Rollback       acl.Rollback // the removed access that comes back
 	DryRun         bool
 	AcceptExpiry   bool // restore even settings that delete records
@@ -198,11 +198,7 @@ func (r *restoration) address() string {
 
 // options identifies what must be the same on all nodes.
 func (r *restoration) options() string {
-	history := "any"
-	if r.History != nil {
-		history = fmt.Sprint(*r.History)
-	}
-	return fmt.Sprintf("%x %q %v %s %t %q %t", r.sum, r.Keep, r.Without, history, r.AcceptExpiry, r.Rollback.Users, r.Rollback.All)
+	return fmt.Sprintf("%x %q %v %v %t %q %t", r.sum, r.Keep, r.Without, r.History, r.AcceptExpiry, r.Rollback.Users, r.Rollback.All)
 }
 
 func (r *restoration) meet() (*restoreplan.Meeting, error) {

@@ -14,7 +14,7 @@ import (
 // ErrTwoHistories is wrapped by the error that is returned when the operator must choose a history.
 var ErrTwoHistories = errors.New("the nodes have two histories")
 
-const howToChoose = "to keep one and set the other aside, run this on every node with --history and the id of a node that has it; add --dry-run first to see what differs"
+const howToChoose = "to keep one and set the other aside, run this on every node with --history and the id of a node that has it, after any ids that --history already lists; add --dry-run first to see what differs"
 
 // The reasons for which a history of the metadata is kept.
 const (
@@ -22,6 +22,20 @@ const (
 	byMajority = "most nodes had it"
 	byRestore  = "the cluster has continued it since an earlier restore or recovery"
 )
+
+// preference lists the nodes whose history the operator wants to keep, the most wanted first.
+type preference []int32
+
+// rank returns the position of the most wanted of nodes, or len(p) if p lists none of them.
+func (p preference) rank(nodes []int32) int {
+	if at := slices.IndexFunc(p, func(id int32) bool { return slices.Contains(nodes, id) }); at >= 0 {
+		return at
+	}
+	return len(p)
+}
+
+// favors reports whether one side of a fork has a node that is wanted more than any on the other side.
+func (p preference) favors(side, other []int32) bool { return p.rank(side) < p.rank(other) }
 
 // version is one node's metadata.
 type version struct {
@@ -41,7 +55,7 @@ func (b branch) nodes() (ids []int32) {
 	return ids
 }
 
-func (b branch) has(node *int32) bool { return node != nil && slices.Contains(b.nodes(), *node) }
+func (b branch) has(node int32) bool { return slices.Contains(b.nodes(), node) }
 
 func (b branch) where(match func(version) bool) branch {
 	return slices.DeleteFunc(slices.Clone(b), func(v version) bool { return !match(v) })
@@ -70,17 +84,19 @@ func (h history) excludes(s Survey) bool {
 	if h.image == nil || s.Replica == 0 {
 		return false
 	}
-	return s.Incarnation != h.Log.Incarnation || slices.ContainsFunc(h.others, func(b branch) bool { return b.has(&s.Node) })
+	return s.Incarnation != h.Log.Incarnation || slices.ContainsFunc(h.others, func(b branch) bool { return b.has(s.Node) })
 }
 
-// chooseHistory finds the metadata that a restore continues. chosen is the node that the operator has named, or nil.
-func chooseHistory(surveys []Survey, chosen *int32) (history, error) {
+// chooseHistory finds the metadata that a restore continues.
+func chooseHistory(surveys []Survey, chosen preference) (history, error) {
 	incarnations, err := byIncarnation(surveys)
 	if err != nil {
 		return history{}, err
 	}
-	if chosen != nil && !slices.ContainsFunc(surveys, func(s Survey) bool { return s.Node == *chosen }) {
-		return history{}, fmt.Errorf("%w: --history names node %d, which does not take part", ErrDisagree, *chosen)
+	for _, node := range chosen {
+		if !slices.ContainsFunc(surveys, func(s Survey) bool { return s.Node == node }) {
+			return history{}, fmt.Errorf("%w: --history names node %d, which does not take part", ErrDisagree, node)
+		}
 	}
 	if len(incarnations) == 0 {
 		return history{}, nil
@@ -93,7 +109,7 @@ func chooseHistory(surveys []Survey, chosen *int32) (history, error) {
 	others := slices.Delete(incarnations, at, at+1)
 	// Nodes that were restored on their own have later leader epochs than all that the kept history began with.
 	rivaled := slices.ContainsFunc(others, func(b branch) bool { return b.head().image.NextBrokerEpoch > metadata.EpochJump })
-	h := history{version: kept.head(), others: others, reason: reason, firm: at > 0 || chosen != nil || rivaled}
+	h := history{version: kept.head(), others: others, reason: reason, firm: at > 0 || len(chosen) > 0 || rivaled}
 	f := forkIn(kept)
 	stopped := slices.ContainsFunc(kept, func(v version) bool { return v.Stopped }) // the operator then chooses with a file
 	if f == nil || stopped {
@@ -132,12 +148,14 @@ func byIncarnation(surveys []Survey) (all []branch, _ error) {
 
 // chooseIncarnation returns the index of the incarnation to keep. That is usually the latest, to which the nodes that a
 // restore had left out now return.
-func chooseIncarnation(all []branch, chosen *int32) (at int, reason string, _ error) {
+func chooseIncarnation(all []branch, chosen preference) (at int, reason string, _ error) {
 	if len(all) == 1 {
 		return 0, "", nil
 	}
-	if at := slices.IndexFunc(all, func(b branch) bool { return b.has(chosen) }); at >= 0 {
-		return at, byOperator, nil
+	for _, node := range chosen {
+		if at := slices.IndexFunc(all, func(b branch) bool { return b.has(node) }); at >= 0 {
+			return at, byOperator, nil
+		}
 	}
 	latest, img := all[0], all[0].head().image
 	// Broker epochs follow the clock only in a log that has replaced another. They do not order two foundings.
@@ -241,11 +259,11 @@ func (v version) overwriters(older branch) (nodes []int32) {
 }
 
 // choose returns the side to keep, and the side to set aside, which is nil if that is only behind.
-func (f *fork) choose(quorum int, chosen *int32) (winner, loser branch, reason string, _ error) {
+func (f *fork) choose(quorum int, chosen preference) (winner, loser branch, reason string, _ error) {
 	switch {
-	case f.newer.has(chosen):
+	case chosen.favors(f.newer.nodes(), f.older.nodes()):
 		return f.newer, f.older, byOperator, nil
-	case f.older.has(chosen):
+	case chosen.favors(f.older.nodes(), f.newer.nodes()):
 		return f.older, f.newer, byOperator, nil
 	case !f.proven && len(f.older) < quorum: // the absent nodes may have followed the newer side
 		return f.newer, nil, "", nil

@@ -58,7 +58,7 @@ func TestHistoryOfTheMetadata(t *testing.T) {
 
 	for name, tt := range map[string]struct {
 		surveys []Survey
-		chosen  *int32
+		chosen  []int32
 		want    string
 	}{
 		"a node is behind":                     {surveys: majority(withTopic, holding(t, 3, dumped, 1, 40)), want: "1"},
@@ -68,14 +68,16 @@ func TestHistoryOfTheMetadata(t *testing.T) {
 		"a later term on a shorter log":        {surveys: majority(withSetting, holding(t, 3, dumped, 3, 45)), want: "1, not [3] with 1"},
 		"a longer log that never had a topic":  {surveys: majority(withTopic, holding(t, 3, dumped, 3, 60)), want: "1, not [3] with 1"},
 		"a longer log that lacks a setting":    {surveys: majority(withSetting, holding(t, 3, dumped, 3, 60)), want: "refused"},
-		"the operator keeps that setting":      {surveys: majority(withSetting, holding(t, 3, dumped, 3, 60)), chosen: new(int32(2)), want: "1, not [3] with 1"},
-		"the operator keeps the minority":      {surveys: majority(withSetting, holding(t, 3, dumped, 3, 45)), chosen: new(int32(3)), want: "3, not [1 2] with 1"},
+		"the operator keeps that setting":      {surveys: majority(withSetting, holding(t, 3, dumped, 3, 60)), chosen: []int32{2}, want: "1, not [3] with 1"},
+		"the operator keeps the minority":      {surveys: majority(withSetting, holding(t, 3, dumped, 3, 45)), chosen: []int32{3}, want: "3, not [1 2] with 1"},
+		"the operator's first choice counts":   {surveys: majority(withSetting, holding(t, 3, dumped, 3, 45)), chosen: []int32{3, 1}, want: "3, not [1 2] with 1"},
+		"also among incarnations":              {surveys: leftOut(restoredOn(t, 1, dumped, true), time.Minute), chosen: []int32{3, 1}, want: "2, not [1] with 1"},
 		"one node against one":                 {surveys: majority(withSetting, holding(t, 3, dumped, 3, 45))[1:], want: "refused"},
 		"the majority has continued the store": {surveys: []Survey{holding(t, 1, withTopic, 2, 50), holding(t, 2, dumped, 3, 45), holding(t, 3, dumped, 3, 46)}, want: "3, not [1] with 1"},
 		"nodes return to a restored cluster":   {surveys: leftOut(restoredOn(t, 1, dumped, true), -time.Minute), want: "1, not [2 3] with 1"},
 		"they have run beside it":              {surveys: leftOut(restoredOn(t, 1, dumped, true), time.Minute), want: "refused"},
 		"the restore's time is unknown":        {surveys: leftOut(postdated, -time.Minute), want: "refused"},
-		"the operator keeps theirs":            {surveys: leftOut(restoredOn(t, 1, dumped, true), time.Minute), chosen: new(int32(3)), want: "2, not [1] with 1"},
+		"the operator keeps theirs":            {surveys: leftOut(restoredOn(t, 1, dumped, true), time.Minute), chosen: []int32{3}, want: "2, not [1] with 1"},
 		"the restored node has never run":      {surveys: leftOut(restoredOn(t, 1, dumped, false), -time.Minute), want: "2, not [1] with 1"},
 		"two foundings":                        {surveys: majority(dumped, founding), want: "refused"},
 	} {

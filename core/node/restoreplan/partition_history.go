@@ -1,6 +1,7 @@
 package restoreplan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -92,7 +93,7 @@ type contest struct {
 	copies  []nodeCopy          // see candidates
 	present *metadata.Partition // may be nil
 	kept    history
-	chosen  *int32 // the node that the operator has named
+	chosen  preference
 	// onPlugin reports that the partition's log may be in a store, which can go back.
 	onPlugin bool
 	// frozen keeps the partition from taking any record of another history, even one that only continues it.
@@ -195,17 +196,17 @@ func (t contest) bestInside() (nodeCopy, error) {
 		return mostComplete(t.copies, nil), nil
 	}
 	best := mostComplete(inside, t.present)
-	for _, rival := range inside {
+	rivals := slices.DeleteFunc(inside, func(c nodeCopy) bool { return !t.rivals(c, best) })
+	// There may be more than two sides, and the operator's first choice must be met first.
+	slices.SortStableFunc(rivals, func(a, b nodeCopy) int {
+		return cmp.Compare(t.chosen.rank(t.siding(a, best)), t.chosen.rank(t.siding(b, best)))
+	})
+	for _, rival := range rivals {
 		k, shared := compareHistories(rival, best)
-		// A later epoch has been elected over the earlier ones, unless its log had gone back.
-		mayHaveGoneBack := k == clash || (k == differ && t.onPlugin)
-		if !mayHaveGoneBack {
-			continue
-		}
 		ours, theirs := t.siding(best, rival), t.siding(rival, best)
 		switch {
-		case t.chosen != nil && slices.Contains(ours, *t.chosen):
-		case t.chosen != nil && slices.Contains(theirs, *t.chosen), len(theirs) >= t.quorum():
+		case t.chosen.favors(ours, theirs):
+		case t.chosen.favors(theirs, ours), len(theirs) >= t.quorum():
 			return rival, nil
 		case rival.Suspect || best.Suspect: // ChooseHistories settles the copies of a stopped loglet
 		case len(ours) < t.quorum() && (k == clash || rival.Committed > shared):
@@ -214,6 +215,13 @@ func (t contest) bestInside() (nodeCopy, error) {
 		}
 	}
 	return best, nil
+}
+
+// rivals reports whether c has another history than best, and may have the better claim. A later epoch has been elected over the
+// earlier ones, unless its log had gone back.
+func (t contest) rivals(c, best nodeCopy) bool {
+	k, _ := compareHistories(c, best)
+	return k == clash || (k == differ && t.onPlugin)
 }
 
 // siding returns the nodes whose copies have records of a's history that b lacks.
@@ -275,9 +283,12 @@ func (t contest) loses(c, best nodeCopy) bool {
 func (t contest) deletedBy(c, best nodeCopy) int64 {
 	// A crash can leave a follower empty at any offset while it starts over, but only outside the ISR.
 	inSync := t.isCandidate(c) && slices.Contains(t.present.ISR, c.node)
+	// Copies that come back together were replicas when they were set aside. They say nothing about one from a backup.
+	comesBack := func(other nodeCopy) bool { return other.Aside && best.Aside }
+	wasReplica := c.Own || comesBack(c)
 	// A replica that was killed before its first checkpoint is not known as the node's own.
-	sameStart := t.where(func(other nodeCopy) bool { return other.Whole && other.Start == c.Start })
-	if !inSync && (!c.Own || c.Start >= c.End) && len(sameStart) < max(2, t.quorum()) {
+	sameStart := t.where(func(other nodeCopy) bool { return (other.Whole || comesBack(other)) && other.Start == c.Start })
+	if !inSync && (!wasReplica || c.Start >= c.End) && len(sameStart) < max(2, t.quorum()) {
 		return 0
 	}
 	k, shared := compareHistories(c, best)
@@ -285,4 +296,25 @@ func (t contest) deletedBy(c, best nodeCopy) int64 {
 		return min(c.Start, shared)
 	}
 	return min(c.Start, best.End)
+}
+
+// mayHaveDeleted returns the offset before which c, in another history, may have deleted records of best. It is 0 if their logs
+// show where they part. Otherwise c has deleted that evidence too, and may have had other records at any of those offsets.
+func (t contest) mayHaveDeleted(c, best nodeCopy) int64 {
+	k, shared := compareHistories(c, best)
+	otherHistory := k.forked() || t.apart(c, best)
+	if !otherHistory || shared > 0 {
+		return 0
+	}
+	latest := c.MaxEpoch // of the deleted records, or negative if that is unknown
+	if len(c.Epochs) > 0 {
+		latest = c.Epochs[0].Epoch
+	}
+	end := min(c.Start, best.End)
+	for _, m := range best.Epochs {
+		if latest >= 0 && m.Epoch > latest {
+			return min(end, m.Start)
+		}
+	}
+	return end
 }

@@ -144,6 +144,124 @@ func TestInternalTopicsFollowTheKeptHistory(t *testing.T) {
 	}
 }
 
+// The first group has committed its offsets in the history that is set aside.
+func TestInternalTopicsOfTheOtherHistoryGoAside(t *testing.T) {
+	const name = "__consumer_offsets"
+	offsets := logOf(2, 4, 0, 0)
+	offsets.Topic, offsets.TopicID, offsets.Dir = name, otherID, name+"-0"
+	kept := orders(1000, []int32{1, 2}, 1)
+	present := imageOf(t, kept...)
+	theirs := imageOf(t, append(kept, oneTopic(name, otherID, 0, []int32{2}, []int32{2})...)...)
+	continued := logOf(1, 210, 0, 0, 1000, 10)
+	for title, tt := range map[string]struct {
+		file    *metadata.Image
+		running nodeCopy
+		keep    []string
+		aside   bool
+	}{
+		"the records differ":      {present, continued, nil, true},
+		"the file has the topic":  {theirs, continued, nil, true},
+		"the operator keeps it":   {present, continued, []string{name}, false},
+		"all records are in both": {present, logOf(1, 10, 0, 0), nil, false},
+	} {
+		t.Run(title, func(t *testing.T) {
+			plan, err := NewPlan(Input{File: tt.file, Keep: tt.keep, Surveys: afterRestoreOfFirst(t, present, tt.running, logOf(2, 60, 0, 0), offsets)})
+			must.NoError(t, err)
+			if got := plan.Report(2).SetAside; (len(got) == 1) != tt.aside {
+				t.Errorf("node 2 sets aside %v; want the offsets among that: %t", got, tt.aside)
+			}
+		})
+	}
+}
+
+// Node 1 had missed a deletion when the topic was set aside.
+func TestBroughtBackRecordsStayDeleted(t *testing.T) {
+	setAside := func(c nodeCopy) nodeCopy {
+		aside(&c.Copy)
+		return c
+	}
+	stale, trimmed := setAside(logOf(1, 60, 0, 0)), setAside(logOf(2, 60, 0, 50))
+	emptied := func(node int32) nodeCopy { return setAside(emptiedAt(node, 60, -1)) }
+	for name, tt := range map[string]struct {
+		copies []nodeCopy
+		want   string
+	}{
+		"it has the same end":           {[]nodeCopy{stale, trimmed}, "[1 2], 1 deletes 50"},
+		"it has the longest log":        {[]nodeCopy{setAside(logOf(1, 65, 0, 0)), trimmed}, "[1], 1 deletes 50"},
+		"the others have deleted all":   {[]nodeCopy{stale, emptied(2), emptied(3)}, "[1], 1 deletes 60"},
+		"one was about to start over":   {[]nodeCopy{stale, emptied(2)}, "[1]"},
+		"it was unpacked from a backup": {[]nodeCopy{logOf(1, 60, 0, 0).unlisted(), trimmed}, "[1 2]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			present := imageOf(t)
+			plan, err := NewPlan(Input{File: present, Keep: []string{"orders"}, Surveys: surveysOf(t, []int32{1, 2, 3}, present, tt.copies...)})
+			must.NoError(t, err)
+			if got := outcomeOf(plan, ordersID, "orders-0"); got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+// Node 1 has the history that is kept, and node 2 has deleted records in the other.
+func TestDoubtfulDeletionsAreReported(t *testing.T) {
+	kept := logOf(1, 30, 0, 0, 1000, 10)
+	for name, tt := range map[string]struct {
+		kept, other nodeCopy
+		want        string // the doubts, and the number of deletions
+	}{
+		"a shared epoch shows the fork":   {kept, logOf(2, 60, 0, 5, 1, 10), "[] 1"},
+		"that epoch is deleted":           {kept, logOf(2, 60, 1, 15), "[{orders-0 2 0 10}] 0"},
+		"the other has the later epochs":  {logOf(1, 20, 0, 0, 1, 10), logOf(2, 30, 1000, 15), "[{orders-0 2 0 15}] 0"},
+		"all its epochs are deleted":      {kept, emptiedAt(2, 60, -1), "[{orders-0 2 0 30}] 0"},
+		"the kept records are all later":  {logOf(1, 30, 1000, 10), logOf(2, 60, 1, 15), "[] 0"},
+		"both have deleted those offsets": {logOf(1, 30, 0, 20), logOf(2, 60, 1, 15), "[] 0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			present := imageOf(t, orders(1001, []int32{1, 2}, 1)...)
+			plan, err := NewPlan(Input{File: present, Surveys: afterRestoreOfFirst(t, present, tt.kept, tt.other), History: []int32{1}})
+			must.NoError(t, err)
+			if got := fmt.Sprint(plan.Report(1).Doubts, len(plan.Deletions(1))); got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+// No node is on a side of both partitions, and one partition has three sides.
+func TestHistoriesAreChosenInOrderOfPreference(t *testing.T) {
+	var copies []nodeCopy
+	for node := int32(1); node <= 5; node++ {
+		c := logOf(node, 10, 0, 0)
+		c.Epochs[0].First += log.Fingerprint(node)
+		if node > 3 {
+			c.Topic, c.TopicID, c.Dir = "other", otherID, "other-0"
+		}
+		copies = append(copies, c)
+	}
+	first, second := []int32{1, 2, 3}, []int32{4, 5}
+	present := imageOf(t, append(orders(0, first, first...), oneTopic("other", otherID, 0, second, second)...)...)
+	for _, tt := range []struct {
+		chosen []int32
+		want   string
+	}{
+		{[]int32{2}, "two histories"},
+		{[]int32{2, 4}, "[2] [4]"},
+		{[]int32{5, 1, 4, 2}, "[1] [5]"},
+		{[]int32{3, 2, 1, 4, 5}, "[3] [4]"},
+		{[]int32{2, 6}, "node 6, which does not take part"},
+	} {
+		plan, err := NewPlan(Input{File: present, Surveys: surveysOf(t, slices.Concat(first, second), present, copies...), History: tt.chosen})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(plan.Image.Partition(ordersID, 0).ISR, plan.Image.Partition(otherID, 0).ISR)
+		}
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("--history %v: got %s, want %s", tt.chosen, got, tt.want)
+		}
+	}
+}
+
 func TestReplicasOfOneIncarnation(t *testing.T) {
 	all := []int32{1, 2, 3}
 	inSync := orders(2, all, all...)
@@ -152,7 +270,7 @@ func TestReplicasOfOneIncarnation(t *testing.T) {
 	for name, tt := range map[string]struct {
 		present []metadata.Record
 		copies  []nodeCopy
-		chosen  *int32
+		chosen  []int32
 		want    string
 	}{
 		"a deposed leader's tail":            {inSync, []nodeCopy{old(1), later}, nil, "[3]"},
@@ -167,7 +285,7 @@ func TestReplicasOfOneIncarnation(t *testing.T) {
 		"a deletion precedes any checkpoint": {inSync, []nodeCopy{old(1).unlisted(), logOf(2, 51, 0, 40).unlisted()}, nil, "[1 2], 1 deletes 40"},
 		"or those that the others have":      {inSync, []nodeCopy{logOf(1, 51, 0, 40).disputed(), logOf(2, 2, 0, 0, 1, 1), later}, nil, "[2 3] unclean, 1 loses 40-51, 2 deletes 1, 3 deletes 1"},
 		"neither side is a majority":         {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later}, nil, "refused"},
-		"the operator chooses a side":        {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later.committedTo(2)}, new(int32(1)), "[1] unclean, 3 loses 1-2"},
+		"the operator chooses a side":        {onPlugin(), []nodeCopy{old(1).committedTo(51), logOf(2, 1, 0, 0), later.committedTo(2)}, []int32{1}, "[1] unclean, 3 loses 1-2"},
 		"a replica has missed an election":   {elected, []nodeCopy{emptiedAt(1, 30, 2), old(2).committedTo(51)}, nil, "[1] unclean, 2 loses 0-51"},
 		"a replica has missed a deletion":    {inSync, []nodeCopy{old(1), logOf(2, 51, 0, 40)}, nil, "[1 2], 1 deletes 40"},
 		"and has the longest log":            {inSync, []nodeCopy{logOf(1, 55, 0, 0), emptiedAt(2, 51, 0)}, nil, "[1], 1 deletes 51"},
@@ -197,11 +315,11 @@ func TestAStoreMayNotSpreadAnotherHistory(t *testing.T) {
 	first, short, later := logOf(1, 51, 0, 0), logOf(2, 1, 0, 0), logOf(3, 2, 0, 0, 1, 1)
 	for name, tt := range map[string]struct {
 		copies []nodeCopy
-		chosen *int32
+		chosen []int32
 		want   string // the nodes that take the store's records
 	}{
 		"a majority has the records":     {[]nodeCopy{first, logOf(2, 40, 0, 0)}, nil, "3"},
-		"the kept history has them":      {[]nodeCopy{first, short, later}, new(int32(1)), "3"},
+		"the kept history has them":      {[]nodeCopy{first, short, later}, []int32{1}, "3"},
 		"they may be a deposed leader's": {[]nodeCopy{first, short, later}, nil, "123"},
 	} {
 		t.Run(name, func(t *testing.T) {

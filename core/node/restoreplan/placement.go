@@ -55,6 +55,9 @@ func (p *Plan) place(t topic, n int32) (metadata.PartitionRecord, error) {
 	contest := p.contestOf(id, base.Replicas)
 	// Offsets and transactions refer to the records of other topics, so they must all come from the history that those keep.
 	contest.frozen = p.split && settings.IsInternalTopic(t.name)
+	if contest.frozen && present == nil && !t.kept { // the file is from the other history, and only that has had the topic
+		contest.copies = contest.where(func(c nodeCopy) bool { return !c.excluded })
+	}
 	v, err := contest.decide()
 	if err != nil {
 		return metadata.PartitionRecord{}, err
@@ -78,6 +81,7 @@ func (p *Plan) place(t topic, n int32) (metadata.PartitionRecord, error) {
 	p.noteLosers(name, isr, v.losers)
 	if !p.isTiered(t, n) { // its logs start where their uploads end, and the metadata records its deletions
 		p.noteDeletions(copies, isr, v.start)
+		p.noteDoubts(name, contest, v)
 	}
 	switch {
 	case behind:
@@ -137,8 +141,18 @@ func (p *Plan) isTiered(t topic, n int32) bool {
 // noteDeletions finds the copies that would serve deleted records if they led. A follower adopts its leader's start.
 func (p *Plan) noteDeletions(copies []nodeCopy, isr []int32, start int64) {
 	for _, c := range copies {
-		if !c.Aside && c.Start < start && slices.Contains(isr, c.node) {
+		if c.Start < start && slices.Contains(isr, c.node) {
 			p.deletions[c.node] = append(p.deletions[c.node], logdir.Deletion{Copy: c.Copy, Before: start})
+		}
+	}
+}
+
+// noteDoubts finds the records that stay, although another history may have deleted them.
+func (p *Plan) noteDoubts(name string, t contest, v verdict) {
+	from := max(v.start, v.best.Start)
+	for _, c := range t.copies {
+		if end := t.mayHaveDeleted(c, v.best); end > from {
+			p.doubts = append(p.doubts, DoubtfulDeletion{Partition: name, Node: c.node, From: from, End: end})
 		}
 	}
 }

@@ -30,6 +30,8 @@ type Report struct {
 	Others []OtherHistory `json:"other_histories"`
 	// Diverged lists the records of other histories that are set aside, on all nodes.
 	Diverged []Divergence `json:"diverged_records"`
+	// Doubts lists the records that stay, although one of those histories may have deleted them.
+	Doubts []DoubtfulDeletion `json:"doubtful_deletions"`
 
 	// Backend runs the new log, and FormerBackend ran the old one.
 	Backend       string `json:"backend"`
@@ -79,6 +81,15 @@ type Divergence struct {
 	End  int64 `json:"end"`
 }
 
+// DoubtfulDeletion describes offsets that a node has deleted in another history. Nothing shows which of them had the records
+// that the partition keeps.
+type DoubtfulDeletion struct {
+	Partition string `json:"partition"`
+	Node      int32  `json:"node"`
+	From      int64  `json:"from"`
+	End       int64  `json:"end"`
+}
+
 // Directory is a partition on this node's disk.
 type Directory struct {
 	Partition string `json:"partition"`
@@ -107,7 +118,7 @@ func (p *Plan) Report(node int32) Report {
 		Changes: changes(p.present(), p.Image), LeftOut: p.access().LeftOut(p.Image),
 		Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
 		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
-		Expiries: list(p.expiries), OnBackend: list(notes.onBackend), Others: p.otherHistories(), Diverged: list(p.diverged),
+		Expiries: list(p.expiries), OnBackend: list(notes.onBackend), Others: p.otherHistories(), Diverged: list(p.diverged), Doubts: list(p.doubts),
 		Source: p.Source(), Backend: p.Backend, FormerBackend: p.former, Configured: p.Configured, LeftBehind: list(p.topicsLeftBehind()),
 	}
 	for _, s := range p.in.Surveys {
@@ -151,7 +162,7 @@ func (p *Plan) otherHistories() []OtherHistory {
 
 // HasOtherHistory reports whether a node's own metadata belongs to a history that is set aside.
 func (p *Plan) HasOtherHistory(node int32) bool {
-	return slices.ContainsFunc(p.history.others, func(b branch) bool { return b.has(&node) })
+	return slices.ContainsFunc(p.history.others, func(b branch) bool { return b.has(node) })
 }
 
 // list never returns nil, so that JSON has an empty list instead of null.

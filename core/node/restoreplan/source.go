@@ -31,11 +31,11 @@ type Source struct {
 type Comparison struct {
 	surveys []Survey
 	kept    history
-	chosen  *int32
+	chosen  preference
 }
 
 // Compare chooses the history of the metadata. chosen is [Input.History].
-func Compare(surveys []Survey, chosen *int32) (*Comparison, error) {
+func Compare(surveys []Survey, chosen []int32) (*Comparison, error) {
 	kept, err := chooseHistory(surveys, chosen)
 	return &Comparison{surveys: surveys, kept: kept, chosen: chosen}, err
 }

@@ -59,7 +59,8 @@ func (p *Plan) topics() ([]topic, error) {
 }
 
 // matching finds the topics whose name or id is arg, in the present metadata and on the disks. It returns their names by id.
-func (p *Plan) matching(arg string, ownOnly bool) map[metadata.UUID]string {
+// With inUse, a copy counts only if it is a replica whose offsets and transactions fit the records that are kept.
+func (p *Plan) matching(arg string, inUse bool) map[metadata.UUID]string {
 	found := map[metadata.UUID]string{}
 	add := func(id metadata.UUID, name string) {
 		if name == arg || strings.EqualFold(id.String(), arg) {
@@ -67,8 +68,9 @@ func (p *Plan) matching(arg string, ownOnly bool) map[metadata.UUID]string {
 		}
 	}
 	for _, s := range p.in.Surveys {
+		foreign := p.split && p.history.excludes(s)
 		for _, c := range s.Copies {
-			if c.Own || !ownOnly {
+			if !inUse || (c.Own && !foreign) {
 				add(c.TopicID, c.Topic)
 			}
 		}

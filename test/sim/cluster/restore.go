@@ -39,7 +39,7 @@ type restoration struct {
 	machines    []*machine // sorted by host
 	onto        *backend
 	incarnation string
-	history     *int32 // --history
+	history     []int32 // --history
 	file        *metadata.Image
 
 	found []restoreplan.Survey // the disks as they were, once run has compared them

@@ -309,7 +309,7 @@ func (h *chronicle) noteRestore(r *restoration, held holdings) {
 	defer h.mu.Unlock()
 	source := r.plan.Source().Node
 	if r.history != nil {
-		source = *r.history
+		source = r.history[0]
 	}
 	chosen := r.found[slices.IndexFunc(r.found, func(s restoreplan.Survey) bool { return s.Node == source })]
 	kept := h.era(chosen.Incarnation)

@@ -216,9 +216,9 @@ func (n *narrator) restore(ctx context.Context, machines []*machine) {
 	for _, chosen := range n.shuffled(machines) {
 		switch {
 		case errors.Is(err, restoreplan.ErrTwoHistories):
-			r.history = new(int32(chosen.host))
+			r.history = []int32{int32(chosen.host)}
 		case errors.Is(err, restoreplan.ErrNeedsFile):
-			r.history, r.file = new(int32(chosen.host)), chosen.site.kept.Load().image
+			r.history, r.file = []int32{int32(chosen.host)}, chosen.site.kept.Load().image
 		default:
 			continue
 		}
@@ -237,7 +237,7 @@ func (n *narrator) restore(ctx context.Context, machines []*machine) {
 func (n *narrator) attempt(ctx context.Context, r *restoration) error {
 	choice := "the restore"
 	if r.history != nil {
-		choice = fmt.Sprint("--history ", *r.history)
+		choice = fmt.Sprint("--history ", r.history[0])
 	}
 	n.trace.add("FAULT", anyPartition, "nodes %s are restored onto %s as %s, and %s chooses", hostsOf(r.machines), r.onto.name, r.incarnation, choice)
 	if err := r.run(ctx); err != nil {
