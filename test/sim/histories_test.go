@@ -20,7 +20,8 @@ func histories(text string) suite {
 //test:stress -from=${SEED} -seeds=210
 func TestHistories(t *testing.T) { histories(*only).run(t, *from, cmp.Or(*seeds, 70)) }
 
-// historyGuards keep a cluster to one history. The runs of TestHistories test them.
+// historyGuards keep a cluster to one history. The runs of TestHistories test them. No run is known to need
+// forkIn, ReplayFilter or contest.frozen of package restoreplan, so only its unit tests cover those.
 var historyGuards = []compoundGuard{
 	// Nothing is acknowledged without a majority.
 	{"the metadata log needs a lease", "with metadata on the store", []string{"b.consensus.Client = b.guarded", "if !OFF { $0 }"}},
@@ -31,6 +32,9 @@ var historyGuards = []compoundGuard{
 	{"a node that was left out stops", "a node is left out", []string{"2*len(moved) > len(voters)", "$0 && !OFF"}},
 	// A store that has gone back destroys no record.
 	{"a store's former leader sets aside what it truncates", "behind a lone leader", []string{"if v.OnStore && v.Pipeline != nil", "$0 && !OFF"}},
+	{"a member confirms only a term that it follows", "the store goes back", []string{"(l.guard.accepts == nil ||", "$0 OFF ||"}},
+	{"a leader on a store repeats no epoch", "the store goes back", []string{"return recorded && m.machine.onStore", "$0 && !OFF"}},
+	{"a start from another history deletes nothing", "behind a lone leader", []string{"return offset < l.Start() && latest >= 0", "$0 && !OFF"}},
 	// A restore destroys no record.
 	{"a replay sets aside what it replaces", "behind a lone leader", []string{
 		"entry, err = d.aside.SaveRange(d.origin, d.log, from, d.log.End(), doubt)", "if !OFF { $0 }",
