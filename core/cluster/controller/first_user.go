@@ -9,7 +9,7 @@ import (
 // firstUserTag is the tagged field of an AlterUserScramCredentials request that applies only while there is no user.
 const firstUserTag = 10060
 
-// AskForFirstUser makes the controller refuse req with DUPLICATE_RESOURCE if the cluster has a user.
+// AskForFirstUser makes the controller refuse req with DUPLICATE_RESOURCE if the cluster has, or has had, a user.
 func AskForFirstUser(req *kmsg.AlterUserSCRAMCredentialsRequest) {
 	req.UnknownTags.Set(firstUserTag, []byte{})
 }
@@ -19,8 +19,8 @@ func AskForFirstUser(req *kmsg.AlterUserSCRAMCredentialsRequest) {
 func (d *securityDecider) checkFirstUser(req *kmsg.AlterUserSCRAMCredentialsRequest) error {
 	asked := false
 	req.UnknownTags.Each(func(tag uint32, _ []byte) { asked = asked || tag == firstUserTag })
-	if asked && d.draft.delta.ScramUserCount() > 0 {
-		return protocol.Errorf(protocol.DuplicateResource, "the cluster already has a user")
+	if asked && !d.draft.delta.TakesFirstUser() {
+		return protocol.Errorf(protocol.DuplicateResource, "the cluster has a user, or has had one")
 	}
 	return nil
 }

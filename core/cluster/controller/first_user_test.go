@@ -33,3 +33,22 @@ func TestTheFirstUserIsCreatedOnce(t *testing.T) {
 		t.Errorf("a change of the password got %v", got)
 	}
 }
+
+func TestADeletedFirstUserStaysDeleted(t *testing.T) {
+	r := emptyRound(t)
+	create := func() protocol.ErrorCode {
+		req := &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []upsertion{password("admin", 4096)}}
+		AskForFirstUser(req)
+		return code(r.security.alterScramCredentials(req).Results[0].ErrorCode)
+	}
+	first := create()
+	r.security.alterScramCredentials(&kmsg.AlterUserSCRAMCredentialsRequest{
+		Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "admin", Mechanism: int8(metadata.ScramSHA256)}},
+	})
+	if again := create(); first != protocol.None || again != protocol.DuplicateResource || r.security.draft.delta.ScramUserCount() > 0 {
+		t.Errorf("got %v, and %v after the deletion; want the second refused", first, again)
+	}
+	if got := upsert(r, password("admin", 4096)); got != protocol.None {
+		t.Errorf("creating the user on purpose got %v", got)
+	}
+}

@@ -74,7 +74,10 @@ func (d *securityDecider) changeUser(user string, c *userChange) error {
 	case !exists && d.draft.delta.ScramUserCount() >= maxSecurityEntries:
 		return errTooMany("users")
 	}
-	return d.draft.stage(c.records...)
+	if err := d.draft.stage(c.records...); err != nil || d.draft.delta.ScramUserCount() > 0 {
+		return err
+	}
+	return d.draft.stage(metadata.LastUserDeletedRecord())
 }
 
 func (d *securityDecider) credentialRemoval(del kmsg.AlterUserSCRAMCredentialsRequestDeletion) (metadata.ScramCredentialRecord, error) {

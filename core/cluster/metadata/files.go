@@ -16,8 +16,11 @@ import (
 // them, so they may be written at any feature level.
 var FilesResource = ConfigResource{Type: BrokerResource, Name: "files"}
 
-// agreedKey is the name of the agreed values in FilesResource. The other names are broker ids.
-const agreedKey = "agreed"
+// The names in FilesResource that are not broker ids.
+const (
+	agreedKey    = "agreed"
+	firstUserKey = "first user" // present once the files' first_user must have no effect
+)
 
 // files is the decoded content of FilesResource. Its maps are replaced, never changed.
 type files struct {
@@ -74,6 +77,15 @@ func RemoveFileRecord(broker int32) ConfigRecord {
 // AgreedRecord returns the record that replaces all agreed values.
 func AgreedRecord(values Agreed) ConfigRecord { return filesRecord(agreedKey, values) }
 
+// LastUserDeletedRecord returns the record that keeps a config file from creating the first user again.
+func LastUserDeletedRecord() ConfigRecord { return filesRecord(firstUserKey, "deleted") }
+
+// TakesFirstUser reports whether the cluster has no user, and has deleted none.
+func (i *Image) TakesFirstUser() bool {
+	_, deleted := i.Config(FilesResource)[firstUserKey]
+	return len(i.users) == 0 && !deleted
+}
+
 func filesRecord(name string, value any) ConfigRecord {
 	text, err := json.Marshal(value)
 	if err != nil {
@@ -87,6 +99,9 @@ func (f *files) replay(rec ConfigRecord) error {
 	if rec.Name == agreedKey {
 		f.agreed = nil
 		return decodeJSON(rec, &f.agreed)
+	}
+	if rec.Name == firstUserKey {
+		return nil
 	}
 	id, err := strconv.ParseInt(rec.Name, 10, 32)
 	if err != nil {

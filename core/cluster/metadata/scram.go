@@ -129,3 +129,6 @@ func (d *Delta) ScramCredential(user string, m ScramMechanism) (ScramCredential,
 
 // ScramUserCount returns the number of users that have a credential.
 func (d *Delta) ScramUserCount() int { return len(d.next.users) }
+
+// TakesFirstUser is Image.TakesFirstUser.
+func (d *Delta) TakesFirstUser() bool { return d.next.TakesFirstUser() }
