@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/core/cluster/acl"
 )
@@ -16,7 +17,8 @@ func (i *Image) IsLaterThan(other *Image) bool {
 }
 
 // MayShareHistory reports whether two images with the same cluster id may belong to one cluster. A restore gives a
-// cluster another Founding, so the other random values count too: the ids of topics, and the salted keys of users.
+// cluster another Founding, so the other random values count too: the ids of topics, and the salted keys of users. So does a
+// common ACL, which may be all that a cluster without passwords has kept of the backup that it was restored from.
 func (i *Image) MayShareHistory(other *Image) bool {
 	if i.Founding == other.Founding || i.Founding == "" || other.Founding == "" {
 		return true
@@ -33,7 +35,7 @@ func (i *Image) MayShareHistory(other *Image) bool {
 			}
 		}
 	}
-	return false
+	return slices.ContainsFunc(i.acls.Find(acl.AnyBinding()), other.acls.Has)
 }
 
 // CheckRollback fails if a rollback to the image names a user that has neither a password nor an ACL in it.
