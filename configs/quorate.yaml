@@ -19,7 +19,7 @@ listeners:
       key: "" # PEM file of the certificate's key.
       client_auth: none # Whether clients need a certificate: none, request (optional) or require.
     sasl: [] # If set, clients must authenticate with one of these: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN (needs tls), OAUTHBEARER.
-    allow_plaintext: false # Allows this listener beyond loopback without TLS or without authentication.
+    allow_plaintext: false # Allows this listener beyond loopback without TLS or without authentication, or beside listeners with logins while ACLs are off.
 
 # The brokers of the cluster. A single node does not need this section.
 cluster:
@@ -128,7 +128,7 @@ tiering:
   credentials_file: "" # File with aws_access_key_id and aws_secret_access_key; empty: the keys or the web identity in the AWS_ variables.
   instance_credentials: false # Allows asking the metadata service of EC2, ECS or EKS for credentials, if there are no others.
 
-# A user that is created at startup if the cluster has none.
+# A user that is created at startup if the cluster has never had one.
 first_user:
   name: "" # The user's name. List it in kafka/super.users to make it an administrator.
   password_file: "" # File with the password. It can be deleted once the user exists.

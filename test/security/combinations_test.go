@@ -204,7 +204,11 @@ func TestAcceptedFilesAreClosed(t *testing.T) {
 			v, accepted := newVault(t, backend), 0
 			for _, choices := range combine(v.parts()) {
 				cfg, err := v.configure(t, choices)
-				if err != nil || !cfg.HasLogins() && !slices.Contains(cfg.Guards(), configs.GuardACLs) {
+				if err != nil {
+					continue
+				}
+				hasLogins := cfg.HasLogins() || cfg.AdminNeedsUser() || cfg.Admin.TLS.ClientAuth == "require"
+				if !hasLogins && !slices.Contains(cfg.Guards(), configs.GuardACLs) { // it asks for no security
 					continue
 				}
 				accepted++
@@ -229,6 +233,7 @@ func TestIntruderFindsOpenWays(t *testing.T) {
 	v := newVault(t, backends[0])
 	cfg, err := v.configure(t, []choice{named(v.parts(), "scram+open"), {"open", func(file section) {
 		file["kafka"].(section)["authorizer.enable"] = false
+		file["listeners"].([]section)[1]["allow_plaintext"] = true
 		file["cluster"].(section)["insecure_peers"] = true
 		file["admin"].(section)["auth"] = "none"
 	}}})

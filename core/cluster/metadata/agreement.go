@@ -18,7 +18,8 @@ type Proposal struct {
 	Source ConfigSource
 }
 
-func (p Proposal) isSetAtRunTime() bool {
+// IsSetAtRunTime reports whether the value overrides the config file.
+func (p Proposal) IsSetAtRunTime() bool {
 	return p.Source == SourceBroker || p.Source == SourceClusterDefault
 }
 
@@ -133,12 +134,12 @@ func (i *Image) agreeOn(s *settings.ClusterSetting, all proposers, founded bool)
 	value, ok = i.files.agreed[s.Name]
 	known := all.of(s)
 	if atRunTime = i.files.agreed.wasSetAtRunTime(s); atRunTime {
-		ok = slices.ContainsFunc(known, func(p Proposal) bool { return p.isSetAtRunTime() && p.Value == value })
+		ok = slices.ContainsFunc(known, func(p Proposal) bool { return p.IsSetAtRunTime() && p.Value == value })
 	}
 	differs := func(p Proposal) bool { return p.Value != known[0].Value }
 	unanimous := len(known) == len(all) && len(known) > 0 && !slices.ContainsFunc(known, differs)
 	if unanimous && (ok || founded) {
-		return known[0].Value, slices.ContainsFunc(known, Proposal.isSetAtRunTime), true
+		return known[0].Value, slices.ContainsFunc(known, Proposal.IsSetAtRunTime), true
 	}
 	if set, isSet := s.In(i.Config(ConfigResource{Type: BrokerResource})); isSet {
 		return set, true, true

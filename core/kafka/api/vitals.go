@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/cluster/settings"
 	"github.com/quorate/quorate/core/kafka/server"
 	"github.com/quorate/quorate/core/view/causes"
@@ -44,7 +45,10 @@ func (a *storageAPI) placement() causes.Placement {
 
 func (a *storageAPI) authorization() causes.Authorization {
 	p := a.auth.policy()
+	img, authorizer := a.images.Current(), settings.OfCluster(settings.Authorizer)
+	inFile, _ := authorizer.In(img.File(a.self.id))
 	return causes.Authorization{
+		ACLsTurnedOff:  !p.Enabled && inFile == "true" && slices.ContainsFunc(img.Proposals(authorizer), metadata.Proposal.IsSetAtRunTime),
 		Anonymous:      a.admitsAnonymous,
 		LoginsBypassed: p.Enabled && a.admitsAnonymous && a.hasLogins && slices.Contains(p.SuperUsers, server.Anonymous),
 	}

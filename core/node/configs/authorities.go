@@ -46,14 +46,16 @@ func (c *Config) sharesAuthority(clients ListenerTLS, nodes PeerTLS) bool {
 	if len(own) == 0 {
 		return false
 	}
-	known := slices.Concat(trusted, own[1:], certificatesIn(clients.Cert))
-	accepted := descendants(certificatesIn(nodes.CA), known)
-	separate := slices.DeleteFunc(slices.Clone(trusted), func(ca *x509.Certificate) bool { return hasKeyOf(accepted, ca) })
-	if len(separate) == len(trusted) {
+	roots := certificatesIn(nodes.CA)
+	known := slices.Concat(trusted, roots, own[1:], certificatesIn(clients.Cert))
+	accepted := descendants(roots, known)
+	isAccepted := func(ca *x509.Certificate) bool { return hasKeyOf(accepted, ca) }
+	if !slices.ContainsFunc(descendants(trusted, known), isAccepted) {
 		return false
 	}
 	// As in the files of quorate init, a listener may trust the nodes' authority beside the clients', so that nodes can log in.
-	return len(separate) == 0 || !c.isSuperUser(own[0])
+	hasOwnAuthority := slices.ContainsFunc(trusted, func(ca *x509.Certificate) bool { return !isAccepted(ca) })
+	return !hasOwnAuthority || !c.isSuperUser(own[0])
 }
 
 // descendants returns the roots, and those of the known certificates that they have signed, directly or not.

@@ -3,6 +3,7 @@ package configs
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"github.com/quorate/quorate/core/cluster/settings"
 )
@@ -26,6 +27,7 @@ func (c *Config) anonymousIsSuper() bool { return slices.Contains(c.Kafka.SuperU
 // checkBypasses refuses the ways around a file's own logins, unless the file accepts them by name.
 func (l *loader) checkBypasses(c *Config) {
 	l.checkAuthorizer(c)
+	l.checkOpenListeners(c)
 	l.checkPeerPorts(c)
 	l.checkTokenClaims(c)
 	l.checkAuthorities(c)
@@ -35,12 +37,27 @@ func (l *loader) checkBypasses(c *Config) {
 
 func (l *loader) checkAuthorizer(c *Config) {
 	_, decided := c.Kafka[settings.Authorizer]
+	hasLogins := c.HasLogins() || c.AdminNeedsUser() || c.Admin.TLS.requiresCertificate()
 	switch {
-	case c.HasLogins() && !decided:
+	case hasLogins && !decided:
 		l.wrong(authorizerKey, "is needed with logins, because without ACLs every user may read everything and change all passwords; "+
 			"set it to true and name the administrators, as in kafka/super.users: %q, or allow that with false", "User:"+cmp.Or(c.FirstUser.Name, "admin"))
 	case !c.authorizes() && len(c.Kafka.SuperUsers()) > 0:
 		c.Warnings = append(c.Warnings, "kafka/super.users has no effect, and every client may do everything: set kafka/authorizer.enable: true")
+	}
+}
+
+// checkOpenListeners refuses a listener that needs neither the logins of the others nor an ACL. checkListener does that beyond loopback.
+func (l *loader) checkOpenListeners(c *Config) {
+	if _, decided := c.Kafka[settings.Authorizer]; !decided || c.authorizes() || !c.HasLogins() {
+		return
+	}
+	for i, x := range c.Listeners {
+		key := "listeners/" + strconv.Itoa(i)
+		if x.admitsAnonymous() && loopback(x.Bind) && !x.AllowPlaintext && !l.tainted(key) {
+			l.wrong(key, "needs no login, so any local program would bypass those of the other listeners; "+
+				"set its sasl, or kafka/authorizer.enable: true, or allow it with %s/allow_plaintext: true", key)
+		}
 	}
 }
 

@@ -50,6 +50,9 @@ func TestBypassesAreRefused(t *testing.T) {
 	mutual := func(ca string) string {
 		return "listeners: [{name: a, bind: 127.0.0.1:9092, tls: {client_auth: require, " + pair + ", ca: " + ca + "}}]\n"
 	}
+	beside := func(more string) string {
+		return "listeners: [{name: a, bind: 127.0.0.1:9092, sasl: SCRAM-SHA-512}, {name: b, bind: 127.0.0.1:9093" + more + "}]\n"
+	}
 	cluster := func(tls string) string { return "cluster: {" + peers + ", tls: {" + pair + ", ca: " + tls + "}}\n" }
 	const nodeIsSuper = "kafka: {authorizer.enable: true, super.users: User:CN=node}\n"
 	for _, tt := range []struct{ name, file, refused string }{
@@ -59,6 +62,10 @@ func TestBypassesAreRefused(t *testing.T) {
 		{"the reference file with logins", strings.Replace(File(), "sasl: []", "sasl: [SCRAM-SHA-512]", 1), "kafka/authorizer.enable"},
 		{"ACLs", scram + acls, ""},
 		{"no ACLs, by name", scram + "kafka: {authorizer.enable: false}", ""},
+		{"logins for operators only", "admin: {auth: users}", "kafka/authorizer.enable"},
+		{"an open listener without ACLs", beside("") + "kafka: {authorizer.enable: false}", "listeners/1"},
+		{"an open listener under ACLs", beside("") + acls, ""},
+		{"an open listener, by name", beside(", allow_plaintext: true") + "kafka: {authorizer.enable: false}", ""},
 		{"client_auth without TLS", "listeners: [{name: a, bind: 127.0.0.1:9092, tls: {client_auth: require}}]", "listeners/0/tls/client_auth"},
 
 		{"open ports on loopback", scram + acls + "cluster: {" + peers + "}", "cluster/bind"},
@@ -74,6 +81,7 @@ func TestBypassesAreRefused(t *testing.T) {
 		{"a copy of it", mutual("copy.pem") + nodeIsSuper + cluster("nodes.pem"), "listeners/0/tls/ca"},
 		{"a renewal of it", mutual("renewed.pem") + acls + cluster("nodes.pem"), "listeners/0/tls/ca"},
 		{"an authority below it", mutual("intermediate.pem") + acls + cluster("nodes.pem"), "listeners/0/tls/ca"},
+		{"the root above it", mutual("nodes.pem") + acls + cluster("intermediate.pem"), "listeners/0/tls/ca"},
 		{"a bundle with it", mutual("both.pem") + acls + cluster("nodes.pem"), "listeners/0/tls/ca"},
 		{"nodes that trust the clients' authority", mutual("clients.pem") + acls + cluster("both.pem"), "listeners/0/tls/ca"},
 		{"one bundle for both", mutual("both.pem") + nodeIsSuper + cluster("both.pem"), "listeners/0/tls/ca"},

@@ -13,7 +13,7 @@ type Config struct {
 	Consensus Consensus  `koanf:"consensus" doc:"The backend that keeps the metadata log."`
 	Admin     Admin      `koanf:"admin"     doc:"HTTP for operators."`
 	Tiering   Tiering    `koanf:"tiering"   doc:"The object store for topics with remote.storage.enable=true. All nodes need the same one."`
-	FirstUser FirstUser  `koanf:"first_user" doc:"A user that is created at startup if the cluster has none."`
+	FirstUser FirstUser  `koanf:"first_user" doc:"A user that is created at startup if the cluster has never had one."`
 	Mirror    Mirror     `koanf:"mirror"    doc:"Other clusters, whose topics \"quorate mirror\" copies with the same offsets."`
 	Kafka     Kafka      `koanf:"kafka"     doc:"Kafka's broker settings, by Kafka's names."`
 	Log       Log        `koanf:"log"       doc:"The broker's log, on stderr."`
@@ -43,7 +43,7 @@ type Listener struct {
 	Advertise      string      `koanf:"advertise" kind:"address" doc:"host:port that clients connect to; empty: the same as bind."`
 	TLS            ListenerTLS `koanf:"tls"       doc:"TLS is on if cert and key are set."`
 	SASL           []string    `koanf:"sasl"      kind:"list" doc:"If set, clients must authenticate with one of these: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN (needs tls), OAUTHBEARER."`
-	AllowPlaintext bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without TLS or without authentication."`
+	AllowPlaintext bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without TLS or without authentication, or beside listeners with logins while ACLs are off."`
 }
 
 // ListenerTLS is the TLS configuration of a client listener.

@@ -81,6 +81,8 @@ type Authorization struct {
 	Anonymous bool `json:"anonymous"`
 	// LoginsBypassed reports that the clients of such a listener are super users, while another listener needs a login.
 	LoginsBypassed bool `json:"logins_bypassed"`
+	// ACLsTurnedOff reports that its config file asks for ACLs, and a value that was set at run time overrides that.
+	ACLsTurnedOff bool `json:"acls_turned_off,omitempty"`
 }
 
 // Link is a connection that a node dials.
