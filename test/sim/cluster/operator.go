@@ -188,10 +188,22 @@ func (c *cluster) commonLog(partition target, start int64) (first []entry, err e
 			return nil, fmt.Errorf("%v differs on %v and %v: %w", partition, c.machines[0], m, err)
 		}
 		if !bytes.Equal(firstBytes, batches) {
-			return nil, fmt.Errorf("%v has the same values on %v and %v, but not the same bytes", partition, c.machines[0], m)
+			return nil, fmt.Errorf("%v has the same values on %v and %v, but not the same bytes: %s", partition, c.machines[0], m, firstDifference(firstBytes, batches))
 		}
 	}
 	return first, nil
+}
+
+// firstDifference shows the headers of the first batches that differ.
+func firstDifference(a, b []byte) string {
+	for batch, err := range record.Split(a) {
+		if err != nil || !bytes.HasPrefix(b, batch) {
+			break
+		}
+		a, b = a[len(batch):], b[len(batch):]
+	}
+	const header = 61
+	return fmt.Sprintf("%x against %x", a[:min(len(a), header)], b[:min(len(b), header)])
 }
 
 // logOn returns what one disk has of a partition from an offset on, as bytes and as records.

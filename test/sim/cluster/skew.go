@@ -32,6 +32,8 @@ func (p *plan) addSkew(s seed) {
 	if r.IntN(3) == 0 {
 		p.skew.to = p.skew.from + between(r, time.Second, 8*time.Second)
 	}
+	// While a node is down, the later clock dates. That seals a segment, which each replica would compact in its own time.
+	p.settings["log.cleaner.backoff.ms"] = "3600000"
 	p.inviteEarlyDeletions()
 }
 
