@@ -92,10 +92,10 @@ func TestOneWrongClockExpiresNothing(t *testing.T) {
 	}{
 		{month, "the clock of broker 3 is 30 days ahead"},
 		{-month, "the clock of broker 3 is 30 days behind"},
-		{0, "The cluster is healthy."},
+		{0, "clocks-agree ok"},
 	} {
 		setClock(t, wrong, step.skew)
-		c.awaitText(ctx, step.health, "cluster", "health")
+		awaitHealthLine(ctx, t, c.Cluster, step.health)
 		c.write(ctx)
 		c.awaitRetention(ctx, wrong, "expired")
 		c.verify(ctx)
