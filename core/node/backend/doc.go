@@ -17,7 +17,8 @@
 // which backend the file chooses, and has the next one launched.
 //
 // [Topics] runs a further process for each backend that replicates topics, in the files topics*.go. Package loglet asks
-// which backends the node offers, and has them launched. [TopicLogs] reads their logs on a node whose loglets do not run.
+// which backends the node offers, and has them launched. Options that do not suit the logs give way to the last ones that did
+// (topics_options.go). [TopicLogs] reads their logs on a node whose loglets do not run.
 //
 // Each of the two owns its directories and ports, and the record of its definitions.
 package backend

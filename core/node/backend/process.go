@@ -52,6 +52,8 @@ type plan struct {
 	canRestart func() error
 	// upgraded is called once another build runs, or the same one with other options.
 	upgraded func(definition, consensus.Description)
+	// refused, if set, is told why the plugin does not get the options of the reading with that serial.
+	refused func(serial uint64, why error)
 }
 
 // launch starts a backend, which gets the current build at each restart, and renewed certificates. The caller must run it.

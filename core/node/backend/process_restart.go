@@ -15,7 +15,7 @@ import (
 )
 
 // restarts gives a crashed plugin the build that a restart of the node would give it, and a running one the options of
-// the last reload. Only the plugin's host calls it.
+// the last reload. Once the plugin's host runs, only that calls it.
 type restarts struct {
 	launcher Launcher
 	plan     plan
@@ -61,13 +61,21 @@ func (r *restarts) failed(tried host.Spec, why error) {
 	sameBuild := r.next.External.equal(r.running.External)
 	r.failedWith = 0
 	if sameBuild && !bytes.Equal(tried.Start.Options, r.options) {
-		r.failedWith = r.tried
-		r.refuse(why)
+		r.fallBack(r.tried, why)
 	}
 }
 
-// refuse reports that the plugin does not get the configured options.
-func (r *restarts) refuse(why error) {
+// fallBack is like refuse, and also keeps the restarts from trying those options.
+func (r *restarts) fallBack(serial uint64, why error) {
+	r.failedWith = serial
+	r.refuse(serial, why)
+}
+
+// refuse reports that the plugin does not get the options of the reading with that serial.
+func (r *restarts) refuse(serial uint64, why error) {
+	if r.plan.refused != nil {
+		r.plan.refused(serial, why)
+	}
 	label := r.plan.spec.Label
 	r.launcher.Log.Error("the consensus plugin keeps its options, because it cannot start with the new ones: correct them, and reload again", "plugin", label, "error", why)
 	r.launcher.Config.refusals.ofPlugin(label, fmt.Errorf("the plugin %s keeps its options: %w", r.name, why))
@@ -101,9 +109,13 @@ func (r *restarts) launched(plugin consensus.Description) {
 // work, it keeps running, so that a typing error does not stop the cluster. So does a plugin whose build has changed too,
 // because a new build goes to one node at a time.
 func (r *restarts) renews(ctx context.Context, now host.Running) bool {
-	renews, err := r.checkRenewal(ctx, now)
+	reading := r.launcher.Config.get()
+	renews, err := r.checkRenewal(ctx, reading.cfg, now)
+	if ctx.Err() != nil { // the plugin is being stopped, which says nothing about its options
+		return false
+	}
 	if err != nil {
-		r.refuse(err)
+		r.refuse(reading.serial, err)
 		return false
 	}
 	r.withdrawRefusal()
@@ -111,8 +123,7 @@ func (r *restarts) renews(ctx context.Context, now host.Running) bool {
 }
 
 // checkRenewal reports whether the configured options or secrets are new to the plugin, or returns why it cannot use them.
-func (r *restarts) checkRenewal(ctx context.Context, now host.Running) (bool, error) {
-	cfg := r.launcher.Config.Current()
+func (r *restarts) checkRenewal(ctx context.Context, cfg configs.Config, now host.Running) (bool, error) {
 	d := r.configured(cfg)
 	if !d.External.equal(r.running.External) {
 		return false, nil

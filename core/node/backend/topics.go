@@ -26,10 +26,13 @@ const maxSurveyPause = 5 * time.Minute
 type Topics struct {
 	Launcher
 	*offers
+	launches launches
 }
 
 // NewTopics returns a Topics that offers nothing until KeepOffers runs.
-func NewTopics(l Launcher) *Topics { return &Topics{Launcher: l, offers: newOffers()} }
+func NewTopics(l Launcher) *Topics {
+	return &Topics{Launcher: l, offers: newOffers(), launches: launches{byName: map[string]pastLaunches{}}}
+}
 
 // KeepOffers keeps the offers up to date until ctx ends.
 func (t *Topics) KeepOffers(ctx context.Context) error {
@@ -83,7 +86,7 @@ func (t *Topics) Launch(ctx context.Context, name string) (loglet.Backend, error
 		}
 		return nil, err
 	}
-	launched, err := t.launchBackend(ctx, name, c.definition)
+	launched, err := t.launchWithOptions(ctx, name, c)
 	if err != nil {
 		t.release(name)
 		return nil, err
@@ -95,9 +98,8 @@ func (t *Topics) Launch(ctx context.Context, name string) (loglet.Backend, error
 	return launched, nil
 }
 
-// launchBackend prepares a backend's directory, and starts it there.
-func (t *Topics) launchBackend(ctx context.Context, name string, d definition) (*topicsProcess, error) {
-	cfg := t.Config.Current()
+// launchBackend prepares a backend's directory, and starts it there as d says. proven stays on record until a log has opened.
+func (t *Topics) launchBackend(ctx context.Context, cfg configs.Config, name string, d, proven definition) (*topicsProcess, error) {
 	peer, err := d.topicsPeer(cfg)
 	if err != nil {
 		return nil, err
@@ -113,26 +115,34 @@ func (t *Topics) launchBackend(ctx context.Context, name string, d definition) (
 	if err == nil && older { // its groups have forgotten votes and entries
 		t.Log.Warn("setting aside a backend's logs for topics, which are an older copy or a former replica's", "directory", dir.Root)
 		err = dir.SetAside()
+		proven = d // no log is left
 	}
 	if err != nil {
 		return nil, fmt.Errorf("check the directory for topics: %w", err)
 	}
-	if err := t.prepare(dir, d); err != nil {
+	if err := t.prepare(dir, proven); err != nil {
 		return nil, err
+	}
+	trial, err := t.newTrial(name, dir, d, proven)
+	if err != nil {
+		return nil, fmt.Errorf("list the logs for topics: %w", err)
 	}
 	launched, err := t.launch(ctx, plan{
 		definition: d, spec: spec, tls: peer.TLS, start: t.start,
 		redefine: func(ctx context.Context, cfg configs.Config, running definition) (definition, error) {
-			s := survey{cfg: cfg, sockets: filepath.Base(spec.RunDir)} // the last survey may predate the file or the reload
-			return s.redefine(ctx, name, running)
+			s := survey{cfg: cfg, builtIn: t.BuiltIn, sockets: filepath.Base(spec.RunDir)} // the last survey may predate the file or the reload
+			next, err := s.redefine(ctx, name, running)
+			trial.restarting(next)
+			return next, err
 		},
 		canRestart: func() error { return checkPresent(dir) },
-		upgraded:   func(d definition, _ consensus.Description) { t.upgraded(dir, d) },
+		upgraded:   func(d definition, _ consensus.Description) { trial.restarted(d) },
+		refused:    func(serial uint64, why error) { t.launches.refuse(name, serial, why) },
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &topicsProcess{process: launched, dir: dir, dirEpoch: dirEpoch, grown: make(chan struct{}, 1), log: t.Log}, nil
+	return &topicsProcess{process: launched, trial: trial, dir: dir, dirEpoch: dirEpoch, grown: make(chan struct{}, 1), log: t.Log}, nil
 }
 
 // checkPresent ends the restarts of a backend whose directory is gone. The next Launch creates it.
@@ -143,8 +153,8 @@ func checkPresent(dir datadir.TopicsDir) error {
 	return nil
 }
 
-// upgraded records that a restart has given a backend the definition d.
-func (t *Topics) upgraded(dir datadir.TopicsDir, d definition) {
+// record replaces the definition in a backend's directory.
+func (t *Topics) record(dir datadir.TopicsDir, d definition) {
 	if err := (definitions{d}).writeTo(dir.Definition()); err != nil {
 		t.warnUnrecorded(d, err)
 	}

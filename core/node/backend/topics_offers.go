@@ -39,7 +39,7 @@ func (o *offers) keepRunning(found map[string]candidate) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for name, running := range o.running {
-		if c := found[name]; c.refusesOptions {
+		if c := found[name]; c.optionsError != nil {
 			c.offer = running.offer
 			found[name] = c
 		}

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -19,6 +20,7 @@ const dirEpochInterval = time.Second
 // topicsProcess is a backend that has been launched for topics.
 type topicsProcess struct {
 	*process
+	trial    *trial
 	dir      datadir.TopicsDir
 	dirEpoch *datadir.DirEpoch
 	grown    chan struct{} // capacity 1: a log has grown in this directory epoch
@@ -30,11 +32,26 @@ type topicsProcess struct {
 func (c *topicsProcess) Run(ctx context.Context) error {
 	defer c.stopped()
 	ended := make(chan struct{})
-	var advancing sync.WaitGroup
-	advancing.Go(func() { c.advanceDirEpoch(ended) })
-	defer advancing.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var helpers sync.WaitGroup
+	helpers.Go(func() { c.advanceDirEpoch(ended) })
+	helpers.Go(func() {
+		select {
+		case <-c.trial.failed:
+			stop()
+		case <-ended:
+		}
+	})
+	defer helpers.Wait()
 	defer close(ended)
-	return c.process.Run(ctx)
+	err := c.process.Run(ctx)
+	return cmp.Or(err, c.trial.outcome())
+}
+
+// OpenGroup implements loglet.Backend.
+func (c *topicsProcess) OpenGroup(ctx context.Context, spec consensus.GroupSpec) error {
+	return c.trial.judge(spec.ID, c.process.OpenGroup(ctx, spec))
 }
 
 // advanceDirEpoch advances the directory epoch now, while the logs grow, and once the backend has ended.

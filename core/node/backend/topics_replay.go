@@ -187,14 +187,20 @@ func (r *peerReading) start(ctx context.Context, name string, groups []loglet.St
 	if err != nil {
 		return nil, err
 	}
+	ended := make(chan struct{})
 	r.running.Go(func() {
-		if err := backend.Run(ctx); err != nil {
+		defer close(ended)
+		if err := backend.Run(ctx); err != nil && !errors.Is(err, loglet.ErrRelaunch) {
 			r.logs.Log.Warn("the consensus backend for topics has failed", "backend", name, "error", err)
 		}
 	})
 	closed := map[consensus.GroupID]error{}
 	for _, g := range groups { // all at once, because the other nodes have other groups to begin with
 		closed[g.ID] = backend.OpenGroup(ctx, loglet.GroupSpec(g.ID))
+		if errors.Is(closed[g.ID], loglet.ErrRelaunch) {
+			<-ended
+			return r.start(ctx, name, groups)
+		}
 	}
 	deadline := time.Now().Add(r.election)
 	return func(g consensus.GroupID, sink loglet.Sink) error {

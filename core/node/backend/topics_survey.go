@@ -28,8 +28,8 @@ type candidate struct {
 	offer metadata.Offer
 	// removed reports that only the data directory defines the backend. It runs for its data, but is not offered.
 	removed bool
-	// refusesOptions reports that the build which wrote its data is fine, and only refuses the configured options.
-	refusesOptions bool
+	// optionsError is set if the build which wrote its data is fine, and only refuses the configured options.
+	optionsError error
 	// hasTopics reports that the data directory has logs of the backend.
 	hasTopics bool
 	// unlaunchable is why it cannot even run for its data.
@@ -174,7 +174,9 @@ func (s survey) examine(ctx context.Context, c *candidate, known definition) err
 		err = c.answer.check(s.cfg, known.Plugin)
 	}
 	c.mayHeal = c.answer == nil || c.answer.blamesFile()
-	c.refusesOptions = err != nil && c.answer != nil && known.External.equal(c.External)
+	if c.answer != nil && known.External.equal(c.External) {
+		c.optionsError = err
+	}
 	if err != nil {
 		if resolve(known, c.definition, false) == noBuild {
 			c.unlaunchable = err

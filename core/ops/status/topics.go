@@ -86,7 +86,7 @@ func (v Topics) Report(img *metadata.Image, topics []*metadata.Topic) replicatio
 	members := v.members()
 	for l := range img.Loglets() {
 		if used[uint64(l.ID)] {
-			report.Loglets = append(report.Loglets, describeLoglet(l, img.PluginOf(l), members))
+			report.Loglets = append(report.Loglets, v.describeLoglet(l, img.PluginOf(l), members))
 		}
 	}
 	return report
@@ -116,7 +116,7 @@ func replicationOf(img *metadata.Image, config metadata.TopicConfig, t *metadata
 }
 
 // describeLoglet prefers a member's own view to the image, which stands still while the metadata log has no majority.
-func describeLoglet(l *metadata.Loglet, plugin string, members map[consensus.GroupID]loglet.Status) replication.Loglet {
+func (v Topics) describeLoglet(l *metadata.Loglet, plugin string, members map[consensus.GroupID]loglet.Status) replication.Loglet {
 	out := replication.Loglet{ID: uint64(l.ID), Backend: l.Backend, Plugin: plugin, Leader: l.Leader, Starting: !l.Formed, Ending: l.Ending}
 	own, member := members[l.ID]
 	if member && own.Broken == "" && own.Terms >= l.Terms {
@@ -128,6 +128,9 @@ func describeLoglet(l *metadata.Loglet, plugin string, members map[consensus.Gro
 			lag := own.Members[at]
 			m.InSync, m.Broken = m.InSync && lag.InSync, lag.Broken
 			m.LagBytes, m.LagMillis, m.SilentMillis = lag.Bytes, lag.Time.Milliseconds(), lag.Silent.Milliseconds()
+		}
+		if id == v.Broker { // no leader may be left to pass it on
+			m.Broken = cmp.Or(m.Broken, own.Broken)
 		}
 		out.Members = append(out.Members, m)
 	}

@@ -150,3 +150,11 @@ func TestAMemberThatHasNotReportedHasNoLagInBytes(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestMemberWithoutALeaderSaysWhyItIsBroken(t *testing.T) {
+	own := loglet.Status{ID: metadata.FirstLoglet, Leader: metadata.NoLeader, Broken: "the log has another format"}
+	members := troubledTopics(t, fixedLoglets{status: []loglet.Status{own}}).Status().Loglets[0].Members
+	if members[0].Broken != own.Broken || members[1].Broken != "" {
+		t.Errorf("got %+v, want the reason of broker 1 alone", members)
+	}
+}

@@ -2,10 +2,15 @@ package loglet
 
 import (
 	"context"
+	"errors"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/cluster/metadata"
 )
+
+// ErrRelaunch is returned by a Backend's OpenGroup and Run if its options do not suit its logs. That is no failure, because
+// the next launch has others.
+var ErrRelaunch = errors.New("the backend is returning to its former options")
 
 // Node runs the backends that carry topics on this broker. They are apart from that of the metadata log.
 type Node interface {

@@ -83,6 +83,9 @@ func (p *process) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		if errors.Is(err, ErrRelaunch) {
+			continue
+		}
 		if time.Since(launched) > maxRelaunchPause {
 			pause = minRelaunchPause
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/logletstate"
@@ -128,5 +129,16 @@ func TestDrainedGroupStaysSpentUntilItIsDestroyed(t *testing.T) {
 		b.dissolve(true)
 		b.pass(savePause)
 		b.want("disk", "destroy 2", "destroy 2")
+	})
+}
+
+func TestReturnToFormerOptionsIsNoFailure(t *testing.T) {
+	ledBy(t, 2, func(b *broker) {
+		b.fail("stop", ErrRelaunch)
+		b.set.process("raft").restart(errBroken)
+		synctest.Wait()
+		b.fail("stop", nil)
+		b.want("process", "stop", "launch")
+		b.wantLogged("has failed", 0)
 	})
 }
