@@ -5,12 +5,14 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/lab"
 	"github.com/quorate/quorate/core/cluster/settings"
@@ -68,5 +70,48 @@ func TestNearestReplica(t *testing.T) {
 			must.NoError(t, c.Cut(follower.ID, leader.ID, lab.Frozen))
 			readsFrom(leader)
 		})
+	}
+}
+
+// fetchCount is a hook that counts Fetch requests.
+type fetchCount struct{ atomic.Int32 }
+
+func (c *fetchCount) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == int16(kmsg.Fetch) {
+		c.Add(1)
+	}
+}
+
+// Each member of a loglet applies retention on its own timer. A consumer gets from the leader what the follower in its rack has
+// already deleted.
+//
+//test:long
+func TestNearestReplicaHasDeletedTheRecords(t *testing.T) {
+	const backend = "etcd-raft"
+	c := newCluster(t, lab.Options{Backend: backend, Nodes: 3, Racks: true, Kafka: map[string]any{"replica.selector.class": settings.RackAwareSelector}})
+	ctx := within(t, time.Minute)
+	leader, follower := c.Nodes()[0], c.Nodes()[1]
+	must.NoError(t, follower.Edit(func(file map[string]any) { file["kafka"].(map[string]any)["log.retention.check.interval.ms"] = 50 }))
+	must.NoError(t, c.Start(ctx))
+	must.NoError(t, c.CreateTopicOn(ctx, "orders", 1, c.Nodes()...))
+	must.NoError(t, c.Move(ctx, backend, "orders"))
+	must.NoError(t, lab.Await(ctx, "the preferred leader", func(ctx context.Context) (bool, string) {
+		now, err := c.Leader(ctx, leader, "orders", 0)
+		return now == leader, fmt.Sprint("another node leads: ", err)
+	}))
+	o := operator{t: t, c: c}
+	o.run(ctx, "produce orders old")
+	o.run(ctx, "topic alter orders --config retention.ms=1")
+	must.NoError(t, lab.Await(ctx, "the follower's retention", func(context.Context) (bool, string) {
+		next, err := filepath.Glob(filepath.Join(follower.DataDir(), "orders-0", "*.log"))
+		return len(next) == 1 && filepath.Base(next[0]) == "00000000000000000001.log", fmt.Sprint(next, err)
+	}))
+
+	var fetches fetchCount
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.WithHooks(&fetches), kgo.Rack(fmt.Sprint("rack-", follower.ID)), kgo.ConsumeTopics("orders"))
+	must.NoError(t, err)
+	defer client.Close()
+	if got := client.PollFetches(within(t, 10*time.Second)).Records(); len(got) != 1 || fetches.Load() > 100 {
+		t.Errorf("got %d records with %d fetches, want one with a few", len(got), fetches.Load())
 	}
 }

@@ -31,6 +31,7 @@ type member struct {
 	feed        feed
 	checkpoints checkpoints
 	roster      *roster
+	starts      starts
 	pipeline    atomic.Pointer[Pipeline] // that of term
 	outlook     atomic.Pointer[Outlook]  // the last from a leader
 	resignation atomic.Pointer[resignation]

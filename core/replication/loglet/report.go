@@ -54,6 +54,8 @@ type Progress struct {
 	// Space is the level of the member's disk, which has Room for this many bytes after Bytes.
 	Space space.Level `json:"space,omitempty"`
 	Room  int64       `json:"room,omitempty"`
+	// Starts holds, by slot, the log starts before which the member has recently turned consumers away.
+	Starts map[uint32]int64 `json:"starts,omitempty"`
 }
 
 // An Outlook is the leader's answer.

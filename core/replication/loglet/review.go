@@ -52,7 +52,9 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 	backlog := m.checkpoints.backlog()
 	progress := m.progress(backlog.synced)
 	progress.Checksum = backlog.sum
-	due := m.outbox.due || backlog.synced != m.outbox.synced
+	starts, newStart := m.starts.report(now)
+	progress.Starts = starts
+	due := m.outbox.due || backlog.synced != m.outbox.synced || newStart
 	m.outbox.due, m.outbox.synced = false, backlog.synced
 	orphaned := m.reviewSpell(now) != nil
 	var inSync []int32

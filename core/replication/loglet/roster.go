@@ -246,6 +246,18 @@ func (r *roster) slowSyncOf(broker int32) time.Duration {
 	return 0
 }
 
+// startOf returns the start that a member has reported for a slot, or 0.
+func (r *roster) startOf(slot uint32, broker int32) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.members {
+		if p.Broker == broker {
+			return p.Starts[slot]
+		}
+	}
+	return 0
+}
+
 // successor returns the replica of the other member that is well and has applied most, or consensus.NoLeader. It need not
 // be in sync, which no member is while reports are blocked.
 func (r *roster) successor(well func(broker int32) bool) uint64 {

@@ -35,7 +35,9 @@ func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
 		return nil
 	case l.mine:
 		return l.via.NearbyFollower(l, *r)
-	case l.inISR(p.host.cfg.BrokerID) && p.reader.checkRange(r.Offset) == nil && r.Offset >= p.log.Start():
+	case r.Offset < p.log.Start():
+		l.via.TurnedAway(p.log.Start())
+	case l.inISR(p.host.cfg.BrokerID) && p.reader.checkRange(r.Offset) == nil:
 		return nil
 	}
 	return new(l.leader)
@@ -52,3 +54,6 @@ func (r *inSyncReplicas) NearbyFollower(l *leadership, req ReadRequest) *int32 {
 	}
 	return nil
 }
+
+// TurnedAway does nothing, because every fetch tells the leader the follower's start.
+func (r *inSyncReplicas) TurnedAway(int64) {}

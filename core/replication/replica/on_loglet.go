@@ -164,18 +164,23 @@ func (r *onLoglet) Acked(a Appended, _ int16) (done bool, err error) {
 // Compactable leaves alone what a member may still lack. If the loglet ends, that member copies it from this log.
 func (r *onLoglet) Compactable() int64 { return r.settled.Load() }
 
-// NearbyFollower does not know the followers' offsets. One that lacks the offset sends the consumer back. It may
-// lack tiered records permanently, and those of a failed DeleteRecords until that is repeated.
+// NearbyFollower knows a follower's start only once that has sent a consumer back. It keeps those that ask for tiered records,
+// which a follower may never have had.
 func (r *onLoglet) NearbyFollower(l *leadership, req ReadRequest) *int32 {
 	if req.Offset < r.bounds().needed() || req.Offset > r.highWatermark.Load() {
 		return nil
 	}
 	for _, id := range req.Nearby {
-		if l.inISR(id) {
+		if l.inISR(id) && req.Offset >= r.host.loglets.StartOf(r.slot.Loglet, r.slot.Number, id) {
 			return new(id)
 		}
 	}
 	return nil
+}
+
+// TurnedAway reports this follower's start, which the leader does not learn otherwise.
+func (r *onLoglet) TurnedAway(start int64) {
+	r.host.loglets.ReportStart(r.slot.Loglet, r.slot.Number, start)
 }
 
 // LowWatermark stays below a proposed offset until every member has synced that deletion. This log's start proves

@@ -37,6 +37,8 @@ type replication interface {
 	Compactable() int64
 	// NearbyFollower returns a follower in a consumer's rack that the leader l may send it to, or nil.
 	NearbyFollower(l *leadership, r ReadRequest) *int32
+	// TurnedAway is called when a follower sends a consumer back for records before its start.
+	TurnedAway(start int64)
 	// LowWatermark returns the smallest log start among the live or electable replicas. Only the leader knows it.
 	// The result is below offset until they have all deleted the records before it.
 	LowWatermark(offset int64) (int64, error)
