@@ -1,9 +1,11 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 // TopicSummary is a topic in a list.
@@ -75,6 +78,8 @@ type Topic struct {
 	Replication string               `json:"replication"`
 	Loglets     []replication.Loglet `json:"loglets,omitempty"`
 	Tiers       *Tiers               `json:"tiering,omitempty"` // nil unless the topic is tiered
+	// Future lists the timestamps that stop retention or compaction. It needs the permission to describe the cluster.
+	Future []storage.FutureTimestamp `json:"future_timestamps,omitempty"`
 	// Mirror names the source of a mirrored topic.
 	Mirror string `json:"mirror,omitempty"`
 	// Reasons sums up the partitions' Why.
@@ -110,7 +115,27 @@ func DescribeTopic(ctx context.Context, client *kgo.Client, name string) (Topic,
 	}
 	err = topicSettings(ctx, adm, name, d.Configs)
 	d.Tiers = askTiers(ctx, client, d)
+	d.Future = askFuture(ctx, client, d)
 	return d, err
+}
+
+// askFuture asks the leaders that have answered for their offsets. Health names a broker that gives no report.
+func askFuture(ctx context.Context, client *kgo.Client, t Topic) (all []storage.FutureTimestamp) {
+	var leaders []int32
+	for _, p := range t.Partitions {
+		if p.Leader >= 0 && p.End >= 0 && !slices.Contains(leaders, p.Leader) {
+			leaders = append(leaders, p.Leader)
+		}
+	}
+	for _, r := range storage.Ask(ctx, leaders, func(id int) kmsg.Requestor { return client.Broker(id) }) {
+		for _, f := range r.Future {
+			if f.Topic == t.Name {
+				all = append(all, f)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b storage.FutureTimestamp) int { return cmp.Compare(a.Partition, b.Partition) })
+	return all
 }
 
 // topicSettings fills in the settings set on the topic itself.

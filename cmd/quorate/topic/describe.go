@@ -64,6 +64,9 @@ func printTopic(w io.Writer, d view.Topic) error {
 	if err := printTiers(w, d.Tiers); err != nil {
 		return err
 	}
+	for _, f := range d.Future {
+		fmt.Fprintf(w, "partition %d: %s\n", f.Partition, cli.Printable(f.Describe()))
+	}
 	if len(d.Reasons) > 0 {
 		fmt.Fprintf(w, "\nthe topic asks for %s\n", cli.Printable(d.Replication))
 	}

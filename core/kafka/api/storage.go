@@ -74,6 +74,7 @@ func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (s
 	report := storage.Report{Broker: a.self.id, Damage: a.damageOf(c, ""), Tiering: a.tieringOf(c), Space: a.spaceOf(c)}
 	report.DeadLetters = a.blockedLetters(c)
 	report.Forgotten = a.forgottenTransactions(c)
+	report.Future = a.futureTimestamps(c)
 	if a.stopped != nil {
 		report.Stopped = a.stopped()
 	}
@@ -83,6 +84,12 @@ func (a *storageAPI) describeStorage(_ context.Context, c access, _ struct{}) (s
 		report.Error = err.Error()
 	}
 	return report, nil
+}
+
+// futureTimestamps leaves out the topics that the client may not describe.
+func (a *storageAPI) futureTimestamps(c access) []storage.FutureTimestamp {
+	shown := slices.DeleteFunc(a.replicas.FutureTimestamps(), func(f storage.FutureTimestamp) bool { return c.hides(f.Topic) })
+	return shown[:min(len(shown), storage.MaxRanges)]
 }
 
 // forgottenTransactions leaves out the details of topics that the client may not describe.

@@ -22,6 +22,7 @@ type Partition struct {
 	checkpointed int64     // the high watermark on disk; guarded by checkpointer.mu
 	synced       syncTimes // for metrics
 	markers      markerRetention
+	warnedOf     *int64                     // where a future timestamp was last found; owned by logOwner.Review
 	meter        atomic.Pointer[topicMeter] // nil until the first traffic
 }
 

@@ -161,6 +161,7 @@ func (o tierOwner) Trim(ctx context.Context, stored int64) {
 		return
 	}
 	policy.UpTo = min(o.highWatermark.Load(), stored)
+	policy.Uploaded = o.tier.pointer.Load() != nil
 	deleted, err := o.log.Retain(ctx, policy)
 	if err != nil && ctx.Err() == nil {
 		logOwner(o).Failed("delete old segments of", err)

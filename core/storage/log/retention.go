@@ -20,6 +20,9 @@ type RetentionPolicy struct {
 	MaxBytes int64
 	// UpTo is the high watermark. Records at or after it are never deleted.
 	UpTo int64
+	// Uploaded says that the records before UpTo are also kept elsewhere. MaxAge then does not wait for a timestamp from the
+	// future, so the caller must have judged that segment's age.
+	Uploaded bool
 }
 
 // expired returns how many leading segments to delete. It never counts the active one.
@@ -42,7 +45,8 @@ func (p RetentionPolicy) expired(segments []*segment, now time.Time) (n int) {
 func (p RetentionPolicy) keeps(s *segment, rest int64, now time.Time) bool {
 	newest := s.newest()
 	old := p.MaxAge >= 0 && newest >= 0 && now.Sub(time.UnixMilli(newest)) > p.MaxAge
-	return !old && (p.MaxBytes < 0 || rest < p.MaxBytes)
+	judged := p.Uploaded && p.MaxAge >= 0 && IsFuture(newest, now)
+	return !old && !judged && (p.MaxBytes < 0 || rest < p.MaxBytes)
 }
 
 // Retain deletes the oldest segments that p does not keep, durably advances Start, and expires idle

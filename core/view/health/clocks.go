@@ -20,6 +20,7 @@ func clocksAgree(f Facts) (problems []string) {
 	views := f.Evidence.Views
 	reporting := slices.DeleteFunc(slices.Sorted(maps.Keys(views)), func(id int32) bool { return views[id].Clock.IsZero() })
 	problems = wrongClocks(views, reporting)
+	problems = append(problems, futureTimestamps(f)...)
 	isUnheard := func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced || views[b.NodeID].Clock.IsZero() }
 	if !slices.ContainsFunc(f.Brokers, isUnheard) { // every broker learns the time with its next heartbeat
 		return problems

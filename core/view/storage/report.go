@@ -32,6 +32,8 @@ type Report struct {
 	DeadLetters []BlockedLetters `json:"blocked_dead_letters,omitempty"`
 	// Forgotten lists the transactions that the broker has aborted in the last hour, oldest first.
 	Forgotten []ForgottenTransaction `json:"forgotten_transactions,omitempty"`
+	// Future lists at most MaxRanges of the partitions that the broker leads, of topics that the client may describe.
+	Future []FutureTimestamp `json:"future_timestamps,omitempty"`
 }
 
 // Ask returns the brokers' reports in the given order. It leaves out the brokers that do not offer the call, and

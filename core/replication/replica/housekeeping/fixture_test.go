@@ -29,6 +29,7 @@ type fixture struct {
 
 func (f *fixture) InUse() bool                      { return true }
 func (f *fixture) FlushPolicy() (FlushPolicy, bool) { return f.flush, true }
+func (f *fixture) Review()                          {}
 func (f *fixture) Synced()                          {}
 func (f *fixture) Expired()                         { f.expired++ }
 func (f *fixture) Failed(doing string, err error)   { f.t.Errorf("%s the log: %v", doing, err) }

@@ -81,6 +81,8 @@ type Owner interface {
 	// Synced is called after each sync, and Expired after retention has moved the log start.
 	Synced()
 	Expired()
+	// Review is called after each periodic check of retention, by one goroutine.
+	Review()
 	// Failed is called for a disk error. doing completes a sentence that ends with the log's name.
 	Failed(doing string, err error)
 }

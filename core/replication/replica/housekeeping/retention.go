@@ -15,6 +15,7 @@ func (k *Keeper) runRetention(ctx context.Context) error {
 			if ctx.Err() == nil {
 				c.log.ExpireProducers()
 				c.Retain(ctx)
+				c.owner.Review()
 			}
 		}
 	})

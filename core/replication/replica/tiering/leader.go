@@ -23,6 +23,7 @@ type leader struct {
 
 	listens atomic.Bool // new records should cause a step
 	failure atomic.Pointer[failure]
+	oldest  atomic.Pointer[tier.Entry] // a copy of the expirer's; nil or zero if it is unknown
 }
 
 func (l *leader) step(ctx context.Context) (wait time.Duration) {
@@ -97,6 +98,7 @@ func (l *leader) maintain(ctx context.Context, t *turn) (time.Duration, error) {
 	end, untilUpload := l.uploader.plan(t, tail)
 	untilSweep, sweepErr := l.sweeper.step(ctx, t)
 	next, expiryErr := l.expirer.next(t, tail)
+	l.oldest.Store(new(l.expirer.oldest))
 	switch {
 	case next != nil:
 		err = t.commit(ctx, *next)

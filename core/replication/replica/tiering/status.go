@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/storage/log"
 )
 
 // readFailureShown is how long Status reports a failed read.
@@ -81,6 +82,15 @@ func (t *Task) status(r Replica) Status {
 			cmp.Or(d.Obstacle, "put the object back, or lose only those records with: "+d.SkipCommand()))
 	}
 	return s
+}
+
+// Oldest returns the chunk of a pointer that retention deletes next. It is empty unless this leader has found that chunk.
+func (t *Task) Oldest(p *metadata.Tier) log.Stretch {
+	e := t.leader.oldest.Load()
+	if e == nil || e.Base > p.Start || e.End <= p.Start {
+		return log.Stretch{}
+	}
+	return log.Stretch{Start: p.Start, End: e.End, Newest: e.Newest}
 }
 
 // HasLostChunk reports whether the leader's work, or a read in the last hour, has met a missing or damaged chunk.

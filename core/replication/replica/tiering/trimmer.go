@@ -20,6 +20,7 @@ type trimmer struct {
 	*partition
 	job      job
 	failures backoff
+	dates    dates
 	failure  atomic.Pointer[failure]
 	final    atomic.Pointer[int64] // see StartRequest
 	trimming atomic.Bool           // a deletion is under way
@@ -73,6 +74,7 @@ func (m *trimmer) trim(ctx context.Context, r Replica) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	segments = m.dates.correct(segments, m.Clock.Now())
 	due := dueUpTo(segments, r.Policy, min(r.Committed, r.Pointer.End), m.Clock.Reached())
 	hazard, known := bucket.HazardOf(ctx, m.Store)
 	if due <= start || !known || hazard.Threatens(r.Policy.RetentionMillis) {

@@ -1,0 +1,65 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/core/cluster/metadata"
+	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// The fifth of twelve records has its timestamp in microseconds.
+func TestFutureTimestamp(t *testing.T) {
+	tiered := []string{"remote.storage.enable", "true", "local.retention.ms", "1", "retention.ms", "200"}
+	for name, tt := range map[string]struct {
+		configs []string
+		stops   storage.Chore
+		start   int64
+		frees   bool
+	}{
+		"plain":           {[]string{"retention.ms", "1"}, storage.Retention, 4, false},
+		"compacted":       {[]string{"cleanup.policy", "compact", "min.compaction.lag.ms", "1"}, storage.Compaction, 0, false},
+		"tiered":          {tiered, storage.Retention, 4, true},
+		"with a copy lag": {append(slices.Clone(tiered), "remote.copy.lag.ms", "1", "remote.copy.lag.bytes", "1000000"), storage.Retention, 4, true},
+		"kept":            {[]string{"retention.ms", "-1"}, "", 0, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newTieredCluster(t, 1)
+			id := c.topic("orders", 1, []int32{1}, "internal.segment.bytes", "400", "durability.sync", "os", "retention.ms", "-1", "segment.ms", "9223372036854775807")
+			future := time.Now().UnixMicro()
+			for i := range 12 {
+				b, timestamp := record.NewBuilder(), time.Now().UnixMilli()
+				if i == 4 {
+					timestamp = future
+				}
+				b.Add(timestamp, []byte{byte(i)}, make([]byte, 31))
+				c.append(id, b.Bytes())
+			}
+			var changes []metadata.Record
+			for pair := range slices.Chunk(tt.configs, 2) {
+				changes = append(changes, metadata.ConfigRecord{Resource: metadata.ResourceOf(metadata.TopicResource, "orders"), Name: pair[0], Value: &pair[1]})
+			}
+			c.commit(changes...)
+
+			var want []storage.FutureTimestamp
+			if tt.stops != "" {
+				want = append(want, storage.FutureTimestamp{Topic: "orders", Start: 4, End: 8, Timestamp: future, Stops: tt.stops})
+			}
+			c.await("the report", func() bool { return slices.Equal(c.nodes[1].manager().FutureTimestamps(), want) })
+			p := c.leader(id)
+			if tt.frees {
+				c.await("an empty disk", func() bool { return p.log.Start() == 12 })
+			}
+			if got := p.State().Start; got != tt.start {
+				t.Errorf("the partition starts at %d, want %d", got, tt.start)
+			}
+			if tt.stops == storage.Retention {
+				_, err := p.DeleteRecords(t.Context(), 8)
+				c.must(err)
+				c.await("retention to continue", func() bool { return p.State().Start == 12 })
+			}
+		})
+	}
+}
