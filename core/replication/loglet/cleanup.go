@@ -18,6 +18,7 @@ import (
 //
 // A running backend destroys single groups, but only the whole directory of a stopped one can be copied or set aside.
 type cleanup struct {
+	broker    int32
 	node      Node
 	log       *slog.Logger
 	ledger    *ledger
@@ -26,6 +27,8 @@ type cleanup struct {
 	matched atomic.Pointer[metadata.Image]
 	// released is called when a backend may have nothing left to do in its store.
 	released func()
+	// postponed is called when a later image than its argument may allow a log to be destroyed.
+	postponed func(*metadata.Image)
 }
 
 // A verdict is the fate of one group.
@@ -52,10 +55,14 @@ func find(verdicts []verdict, fates ...fate) (_ verdict, ok bool) {
 // judge returns the fate of a group on a node that runs.
 func (c *cleanup) judge(backend string, g StoredGroup, onStore bool, img *metadata.Image) verdict {
 	e := c.ledger.of(logID{backend, g.ID}).evidence
+	e.broker = c.broker
 	e.labels = g.Labels
 	e.onStore = onStore
 	e.hasAside = c.evacuator.aside != nil
 	fate, reason := fateOf(g.ID, e, img)
+	if reason == notCaughtUp {
+		c.postponed(img)
+	}
 	return verdict{g, fate, reason}
 }
 

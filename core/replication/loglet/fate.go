@@ -31,6 +31,7 @@ const (
 
 // evidence is what this node knows about one stored log.
 type evidence struct {
+	broker int32 // this node
 	labels []Label
 	// stranded is whether the log may have the last copy of records whose partition has left it by an unclean election.
 	// Unlike the labels, it also covers slots that were never labeled.
@@ -76,6 +77,8 @@ type evidence struct {
 //	it has been  has stranded records                   setAside   they may be the last copy
 //	removed      has a label neither released nor       setAside   likewise, or the metadata has gone back
 //	             drained
+//	             has a partition whose replica on this  keep       the in-sync replicas may lose what it still has
+//	             node is out of sync
 //	             otherwise                              destroy    its records are in partitions, or deleted on record
 func fateOf(id consensus.GroupID, e evidence, img *metadata.Image) (_ fate, reason string) {
 	g := StoredGroup{ID: id, Labels: e.labels}
@@ -92,7 +95,10 @@ func fateOf(id consensus.GroupID, e evidence, img *metadata.Image) (_ fate, reas
 	return fateOnNode(g, e, img)
 }
 
-const leftUncleanly = "a partition has left it by an unclean election"
+const (
+	leftUncleanly = "a partition has left it by an unclean election"
+	notCaughtUp   = "this node has not caught up with one of its partitions"
+)
 
 func fateAtStart(g StoredGroup, e evidence, img *metadata.Image) (_ fate, reason string) {
 	switch {
@@ -130,6 +136,8 @@ func fateOnNode(g StoredGroup, e evidence, img *metadata.Image) (_ fate, reason 
 		return setAside, leftUncleanly
 	case slices.ContainsFunc(g.Labels, needed):
 		return setAside, "the metadata does not show that all its partitions have left cleanly"
+	case slices.ContainsFunc(g.Labels, func(l Label) bool { return l.isBehindOn(e.broker, img) }):
+		return keep, notCaughtUp
 	}
 	return destroy, "its partitions have its records, or were deleted"
 }
@@ -155,6 +163,12 @@ func (l Label) released(img *metadata.Image) bool {
 		return img.TopicDeleted(l.Topic)
 	}
 	return p.LeaderEpoch > l.Epoch && p.UncleanEpoch <= l.Epoch
+}
+
+// isBehindOn reports whether a broker has a replica of the label's partition that is not in sync.
+func (l Label) isBehindOn(broker int32, img *metadata.Image) bool {
+	p := img.Partition(l.Topic, l.Partition)
+	return p != nil && slices.Contains(p.Replicas, broker) && !slices.Contains(p.ISR, broker)
 }
 
 // forsaken reports whether a labeled partition has left the group by an unclean election, while the loglet continues.

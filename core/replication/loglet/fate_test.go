@@ -112,3 +112,27 @@ func TestFateInEverySituation(t *testing.T) {
 		}
 	}
 }
+
+// A member that was away may have records in its log that its partition lacks. If the in-sync replicas lose theirs, those are the last.
+func TestALogStaysUntilItsReplicaHasCaughtUp(t *testing.T) {
+	for _, tt := range []struct {
+		replicas, isr []int32
+		unclean       int32
+		want          fate
+	}{
+		{[]int32{1, 2}, []int32{1}, 0, keep},
+		{[]int32{1, 2}, []int32{1, 2}, 0, destroy},
+		{[]int32{1, 3}, []int32{1}, 0, destroy},
+		{[]int32{1, 2}, []int32{2}, 9, setAside},
+	} {
+		d := metadata.NewDelta(imageWith(t, "removed", "unknown"))
+		must.NoError(t, d.ReplayAll([]metadata.Record{
+			metadata.TopicRecord{Name: "orders", ID: theTopic},
+			metadata.PartitionRecord{TopicID: theTopic, Replicas: tt.replicas, ISR: tt.isr, Leader: tt.isr[0], LeaderEpoch: 9, UncleanEpoch: tt.unclean},
+		}))
+		e := evidence{broker: 2, labels: []Label{{Slot: 1, Topic: theTopic, Epoch: 7}}}
+		if got, reason := fateOf(theLoglet, e, d.Snapshot()); got != tt.want {
+			t.Errorf("%+v: got the fate %d, because %s", tt, got, reason)
+		}
+	}
+}

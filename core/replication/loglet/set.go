@@ -40,10 +40,12 @@ func (s *shared) report(ctx context.Context, r logletstate.Report) error {
 // A Set is this broker's members of loglets, and the backends that they need.
 type Set struct {
 	shared
-	cleanup  cleanup
-	stopping vitals.Step // the supervisor's wait for a member whose loglet is gone
-	offers   offers
-	kick     chan struct{} // members has changed
+	cleanup cleanup
+	// wantsImage makes the next image wake the supervisor, even if the members stay the same.
+	wantsImage atomic.Bool
+	stopping   vitals.Step // the supervisor's wait for a member whose loglet is gone
+	offers     offers
+	kick       chan struct{} // members has changed
 
 	// Update replaces these, one call at a time.
 	state atomic.Pointer[setState]
@@ -73,7 +75,10 @@ func NewSet(cfg Config, node Node, peers Peers, controller Controller, brokerEpo
 	s.witness = majority.NewWitness(majority.Config{ReplicaID: cfg.ReplicaID, Lease: cfg.silentAfter(), Peers: peers}, log)
 	s.state.Store(&setState{})
 	ledger := newLedger()
-	s.cleanup = cleanup{node: node, log: s.log, ledger: ledger, evacuator: &evacuator{ledger: ledger}, released: func() { wake(s.kick) }}
+	s.cleanup = cleanup{
+		broker: cfg.BrokerID, node: node, log: s.log, ledger: ledger, evacuator: &evacuator{ledger: ledger},
+		released: func() { wake(s.kick) }, postponed: s.matchAfter,
+	}
 	s.offers = offers{
 		shared: &s.shared, image: func() *metadata.Image { return s.state.Load().img },
 		kick: make(chan struct{}, 1), troubles: map[string]trouble{},
@@ -105,11 +110,20 @@ func (s *Set) Update(img *metadata.Image, changes []Change) {
 		next.members[l.ID] = m
 	}
 	s.state.Store(next)
-	if old.img == nil || !maps.Equal(old.members, next.members) {
+	wanted := s.wantsImage.Swap(false)
+	if wanted || old.img == nil || !maps.Equal(old.members, next.members) {
 		wake(s.kick)
 	}
 	if old.img == nil || !slices.Equal(old.img.Offers(s.cfg.BrokerID), img.Offers(s.cfg.BrokerID)) {
 		wake(s.offers.kick)
+	}
+}
+
+// matchAfter has the supervisor run again once there is a later image than img.
+func (s *Set) matchAfter(img *metadata.Image) {
+	s.wantsImage.Store(true) // before the comparison, so that no image slips through
+	if s.state.Load().img != img {
+		wake(s.kick)
 	}
 }
 
