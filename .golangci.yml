@@ -52,6 +52,8 @@ linters:
           msg: print to a writer that was passed in
         - pattern: ^log\.(Print|Fatal|Panic).*$
           msg: use the slog.Logger that came through the constructor
+        - pattern: \.UnixNano$|(^|\.)now(\(\))?\.Unix$|^time\.Now\(\)(\.Add\(.*\))?\.(Unix.*|UTC|Local|In|Round|Truncate)$
+          msg: this drops the monotonic reading; for an interval, keep the time.Time or use consensus/sdk/monotonic
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -77,6 +79,12 @@ linters:
       - path: _test\.go
         linters: [errcheck, forbidigo, fatcontext]
         text: time.Sleep|Error return value
+      - path-except: ^(consensus|core|plugins)/
+        linters: [forbidigo]
+        text: monotonic reading
+      - path: _test\.go
+        linters: [forbidigo]
+        text: monotonic reading
 formatters:
   enable: [gofumpt, goimports]
   settings:

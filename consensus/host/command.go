@@ -91,7 +91,7 @@ var selfSum = sync.OnceValue(func() string {
 
 func sumUnlessKnown(path, known string) string {
 	if info, err := os.Stat(path); err == nil {
-		if sum, ok := strings.CutPrefix(known, fmt.Sprintf("%d %d ", info.Size(), info.ModTime().UnixNano())); ok {
+		if sum, ok := strings.CutPrefix(known, fmt.Sprintf("%d %d ", info.Size(), info.ModTime().UnixNano())); ok { //nolint:forbidigo // a file's date
 			return sum
 		}
 	}

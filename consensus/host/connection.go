@@ -43,7 +43,7 @@ func (p *process) connect(spec Spec, h handshake, extra []grpc.DialOption) error
 	if p.identity == nil {
 		dial = append(dial, wire.PeerProcess{PID: p.PID, Refused: func() { spec.pidRefused.Store(true) }}.DialOptions()...)
 	} else {
-		secure = &tls.Config{Certificates: []tls.Certificate{p.identity.Pair}, RootCAs: h.roots, ServerName: serverName, MinVersion: tls.VersionTLS12}
+		secure = p.identity.clientConfig(h.roots)
 	}
 	p.released = make(chan struct{})
 	p.relayedStdout, p.relayedStderr = p.stderr.stdout(), p.stderr.relayed()

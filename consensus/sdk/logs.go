@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus/sdk/logqueue"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 )
 
 // newLogQueue returns a writer to stderr that never blocks: a log must never hold up
@@ -29,8 +30,9 @@ type promptLog struct {
 	// lastWait always applies to a line with the attribute exit_code, which a backend logs right before it exits.
 	lastWait time.Duration
 	behind   atomic.Bool
-	// second is the latest second with a wait, in Unix time, and waited is the sum of its waits.
-	second, waited atomic.Int64
+	// second is when the latest second with a wait began, and waited is the sum of its waits.
+	second monotonic.Instant
+	waited atomic.Int64
 }
 
 // Write implements io.Writer.
@@ -52,8 +54,7 @@ func (w *promptLog) Write(line []byte) (int, error) {
 
 // hasTimeLeft reports whether the waits of the present second leave room for another.
 func (w *promptLog) hasTimeLeft(now time.Time) bool {
-	previous := w.second.Swap(now.Unix())
-	if previous != now.Unix() {
+	if w.second.Renew(now, time.Second) {
 		w.waited.Store(0)
 	}
 	return time.Duration(w.waited.Load()) < w.wait

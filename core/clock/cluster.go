@@ -35,7 +35,7 @@ func New(wall func() time.Time) *Cluster { return &Cluster{wall: wall} }
 // Own returns the node's own wall clock, without a monotonic reading.
 func (c *Cluster) Own() time.Time {
 	if c == nil || c.wall == nil {
-		return time.Now().Round(0)
+		return time.Now().Round(0) //nolint:forbidigo // the wall clock is wanted
 	}
 	return c.wall().Round(0)
 }

@@ -84,7 +84,7 @@ func (l *loop) run(ctx context.Context) {
 // turn handles the inbox before it ticks, so that a stalled loop sees its leader's
 // messages before it times out.
 func (l *loop) turn(now time.Time) {
-	l.view.lastTurn.Store(now.UnixNano())
+	l.view.lastTurn.Store(now)
 	l.tickRest(now)
 	items := l.inbox.take()
 	for _, w := range items.written {
@@ -118,7 +118,7 @@ func (l *loop) turn(now time.Time) {
 		l.view.peers.Store(new(l.node.peerStatus()))
 		l.nextStatus = now.Add(l.node.timing.heartbeat)
 	}
-	l.view.lastTurn.Store(time.Now().UnixNano())
+	l.view.lastTurn.Store(time.Now())
 }
 
 // drain handles all pending Readys.

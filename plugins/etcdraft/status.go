@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/watched"
 )
 
@@ -16,7 +17,7 @@ import (
 // waits for the loop or the disk.
 type view struct {
 	leadership watched.Value[consensus.Leadership]
-	lastTurn   atomic.Int64 // Unix nanoseconds
+	lastTurn   monotonic.Instant
 
 	leaderChanges atomic.Uint64
 	leadersGone   atomic.Uint64 // leaders whose process was detected as dead
@@ -31,11 +32,7 @@ func (g *group) Leadership() (consensus.Leadership, <-chan struct{}) { return g.
 
 // LoopAge implements consensus.Group.
 func (g *group) LoopAge() (loop, sync time.Duration) {
-	at := g.view.lastTurn.Load()
-	if at == 0 {
-		return 0, g.store.log.SyncAge()
-	}
-	return max(time.Since(time.Unix(0, at)), 0), g.store.log.SyncAge()
+	return g.view.lastTurn.Age(), g.store.log.SyncAge()
 }
 
 // Status implements consensus.Group. The peer status is at most two heartbeat intervals

@@ -87,3 +87,14 @@ func (a addressBook) owner(address raft.ServerAddress) uint64 {
 	}
 	return consensus.NoLeader
 }
+
+// others returns the addresses of the other members.
+func (a addressBook) others() (addresses []string) {
+	current := a.store.configuration()
+	for _, s := range current.Servers {
+		if s.ID != a.self.ID {
+			addresses = append(addresses, string(a.resolve(s, current.index)))
+		}
+	}
+	return addresses
+}

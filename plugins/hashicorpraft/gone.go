@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/detector"
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 )
 
 // failover starts an election early when the leader is known to be gone.
@@ -116,9 +118,10 @@ func (f *failover) forgetLeader(ctx context.Context, gone uint64) (settled bool)
 // absent reports whether the leader at address has closed the group or lost its process.
 func (f *failover) absent(ctx context.Context, replica uint64, address string) bool {
 	if f.forTopics { // only these groups get a reply to their preamble
-		ctx, cancel := context.WithTimeout(ctx, f.timing.ElectionTimeout)
-		defer cancel()
-		switch conn, err := f.streams.dial(ctx, address, replica, f.group); {
+		conn, err := dialer.Within(ctx, f.timing.ElectionTimeout, func(ctx context.Context) (net.Conn, error) {
+			return f.streams.dial(ctx, address, replica, f.group)
+		})
+		switch {
 		case err == nil:
 			_ = conn.Close() // no request was sent
 			return false

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/snapshot"
 	"github.com/quorate/quorate/consensus/sdk/watched"
 )
@@ -59,8 +60,8 @@ type group struct {
 	closing   sync.Once
 	closeErr  error
 
-	lastTurn atomic.Int64  // when the library's main loop last ran, in Unix nanoseconds
-	bytes    atomic.Uint64 // approximate size of the entries committed since the newest snapshot
+	lastTurn monotonic.Instant // when the library's main loop last ran
+	bytes    atomic.Uint64     // approximate size of the entries committed since the newest snapshot
 
 	mu     sync.Mutex            // serializes changes to commit; readers do not need it
 	commit watched.Value[uint64] // highest index that is committed and in the local log

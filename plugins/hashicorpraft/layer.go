@@ -7,11 +7,13 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 	"github.com/quorate/quorate/consensus/sdk/peers/endpoint"
 )
 
@@ -24,7 +26,8 @@ type layer struct {
 	*streams
 	group    consensus.GroupID
 	owner    func(raft.ServerAddress) uint64
-	lost     func() // called when a replica's last connection closes; must not block; may be nil
+	lost     func()                      // called when a replica's last connection closes; must not block; may be nil
+	book     atomic.Pointer[addressBook] // nil until the group has set it
 	accepted chan net.Conn
 	ctx      context.Context // cancelled by cut
 	cancel   context.CancelFunc
@@ -104,13 +107,13 @@ func (l *layer) Accept() (net.Conn, error) {
 
 // Dial implements raft.StreamLayer.
 func (l *layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(l.ctx, timeout)
-	defer cancel()
 	replica := consensus.NoLeader
 	if l.owner != nil {
 		replica = l.owner(address)
 	}
-	conn, err := l.dial(ctx, string(address), replica, l.group)
+	conn, err := dialer.Within(l.ctx, timeout, func(ctx context.Context) (net.Conn, error) {
+		return l.dial(ctx, string(address), replica, l.group)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -10,14 +10,10 @@ import (
 // LoopAge returns the time since the library's main loop or watch last ran, and the
 // duration of the log write in progress.
 func (g *group) LoopAge() (loop, sync time.Duration) {
-	now := time.Now().UnixNano()
-	if since := g.store.writing.Load(); since != 0 {
-		sync = time.Duration(now - since)
-	}
-	return time.Duration(now - min(g.lastTurn.Load(), g.watcher.lastPoll.Load())), sync
+	return max(g.lastTurn.Age(), g.watcher.lastPoll.Age()), g.store.writing.Age()
 }
 
-func (g *group) turned() { g.lastTurn.Store(time.Now().UnixNano()) }
+func (g *group) turned() { g.lastTurn.Store(time.Now()) }
 
 // pulse probes the library's main loop periodically.
 func (g *group) pulse() {

@@ -113,6 +113,7 @@ func (g *group) launch() error {
 	g.book = g.addresses()
 	suspected := make(suspicion, 1)
 	layer := g.b.streams.open(g.spec.ID, g.book.owner, suspected.raise)
+	layer.book.Store(&g.book)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: g.book, Logger: log, Stream: layer, MaxPool: maxPool, MaxRPCsInFlight: maxInFlight,
 		Timeout: rpcTimeout(g.b.cfg.Timing), MsgpackUseNewTimeFormat: true,

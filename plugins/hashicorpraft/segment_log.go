@@ -290,7 +290,7 @@ func encodeLogs(logs []*raft.Log, bare bool) []seglog.Entry {
 		}
 		start, appended := len(buf), uint64(0)
 		if !l.AppendedAt.IsZero() {
-			appended = uint64(l.AppendedAt.UnixNano())
+			appended = uint64(l.AppendedAt.UnixNano()) //nolint:forbidigo // a stored date
 		}
 		buf = binary.BigEndian.AppendUint64(buf, appended)
 		buf = binary.AppendUvarint(buf, uint64(len(l.Extensions)))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/metrics"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 )
 
 // wal is the interface that raft-wal and the segment log share.
@@ -36,8 +37,8 @@ type store struct {
 	syncer *syncer // nil if every append is synced at once
 
 	failed  atomic.Pointer[error]
-	writing atomic.Int64    // unix nanoseconds since which a write has been in progress, or 0
-	latency metrics.Latency // duration of synced writes
+	writing monotonic.Instant // since when a write has been in progress; zero if none is
+	latency metrics.Latency   // duration of synced writes
 
 	mu       sync.Mutex
 	snapshot struct{ index, term uint64 }
@@ -78,9 +79,9 @@ func (s *store) countWriters(change int) {
 	defer s.mu.Unlock()
 	switch s.writers += change; {
 	case s.writers == 0:
-		s.writing.Store(0)
+		s.writing.Clear()
 	case s.writers == 1 || change < 0:
-		s.writing.Store(time.Now().UnixNano())
+		s.writing.Store(time.Now())
 	}
 }
 

@@ -51,7 +51,10 @@ func listen(cfg consensus.StartConfig, env embedded.Environment) (*streams, erro
 		layers: map[consensus.GroupID]*layer{}, traffic: map[uint64]*traffic{},
 	}
 	var err error
-	if s.endpoint, err = endpoint.Listen(endpoint.Config{Start: cfg, MaxConns: s.maxConns, IgnoreForeignNames: true, Log: env.Log, Dial: env.Dial}); err != nil {
+	s.endpoint, err = endpoint.Listen(endpoint.Config{
+		Start: cfg, MaxConns: s.maxConns, IgnoreForeignNames: true, Log: env.Log, Dial: env.Dial, Peers: s.peerAddresses,
+	})
+	if err != nil {
 		return nil, err
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -61,6 +64,19 @@ func listen(cfg consensus.StartConfig, env embedded.Environment) (*streams, erro
 
 // Addr returns the address that peers dial.
 func (s *streams) Addr() net.Addr { return addr(s.endpoint.Advertised()) }
+
+// peerAddresses returns the addresses of the other members of all open groups.
+func (s *streams) peerAddresses() (addresses []string) {
+	s.mu.Lock()
+	layers := slices.Collect(maps.Values(s.layers))
+	s.mu.Unlock()
+	for _, l := range layers {
+		if book := l.book.Load(); book != nil {
+			addresses = append(addresses, book.others()...)
+		}
+	}
+	return addresses
+}
 
 // maxConns returns the limit on accepted connections.
 func (s *streams) maxConns() int {

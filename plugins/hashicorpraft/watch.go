@@ -1,12 +1,12 @@
 package hashicorpraft
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/watched"
 )
 
@@ -22,7 +22,7 @@ type leaderWatch struct {
 	commit   *watched.Value[uint64] // raised only through advance
 	advance  func(index, bytes uint64)
 	observed chan raft.Observation // wakes watch
-	lastPoll atomic.Int64          // in Unix nanoseconds
+	lastPoll monotonic.Instant
 }
 
 // idleInterval returns how often a settled group is polled and probed. It is limited because the host takes a loop
@@ -40,7 +40,7 @@ func (w *leaderWatch) prime() {
 		}
 		return false
 	}))
-	w.lastPoll.Store(time.Now().UnixNano())
+	w.lastPoll.Store(time.Now())
 	w.poll()
 }
 
@@ -60,7 +60,7 @@ func (w *leaderWatch) watch() {
 		case <-w.stop:
 			return
 		}
-		w.lastPoll.Store(time.Now().UnixNano())
+		w.lastPoll.Store(time.Now())
 		role := w.poll()
 		switch commit, _ := w.commit.Get(); {
 		case role == consensus.Leader:

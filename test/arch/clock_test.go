@@ -18,13 +18,10 @@ func TestStoredTimesAreTheClusters(t *testing.T) {
 		"core/ops/admin/snapshot.go",                  // when an archive was written, for reports
 		"core/ops/backup",                             // runs outside the nodes
 		"core/ops/history/sampler.go",                 // a duration in an atomic
-		"core/replication/replica/handover.go",        // a deadline in an atomic
 		"core/replication/replica/repair/scrubber.go", // when a pass ended, for a metric
-		"core/replication/replica/tiering/service.go", // the limit on warnings
 		"core/storage/aside/store.go",                 // entries stay until an operator removes them
-		"core/storage/log/pagecache",
-		"core/storage/log/recovery.go",    // an identifier
-		"core/view/records/comparison.go", // a time in a search
+		"core/storage/log/recovery.go",                // an identifier
+		"core/view/records/comparison.go",             // a time in a search
 	}
 	for name, source := range filesBelow(t, ".go", "core/coordinator", "core/ops", "core/replication", "core/storage", "core/view") {
 		if harmless.has(name) {

@@ -16,7 +16,6 @@ func TestOnlyTheDiscarderRemovesRecords(t *testing.T) {
 	// The names are matched without their receiver, so that a log in a variable of any name is found.
 	removal := regexp.MustCompile(`\.(Truncate|Reset|SetStart|MoveStart|Seed)\b|\.lower\b|highWatermark\.offset`)
 	allowed := map[string]string{
-		"core/replication/replica/fetcher_request.go": "time.Now().Truncate(",
 		"core/replication/replica/isr_changes.go":     "retry.Reset(",
 		"core/replication/replica/long_poll.go":       "timeout.Reset(",
 		"core/replication/replica/on_loglet.go":       "pipeline.MoveStart(", // proposes a deletion

@@ -19,8 +19,12 @@ var rules = []rule{{
 	from: paths{"plugins"}, to: paths{"consensus/host"}, tests: true,
 	because: "a plugin needs only the contract and the SDK",
 }, {
-	from:    paths{"core", "!core/node"},
-	to:      paths{"consensus/", "plugins", "!consensus/sdk/datadir", "!consensus/sdk/hugepage", "!consensus/sdk/lobby", "!consensus/sdk/tcpwatch", "!consensus/sdk/tlsalert", "!consensus/sdk/watched"},
+	from: paths{"core", "!core/node"},
+	to: paths{
+		"consensus/", "plugins",
+		"!consensus/sdk/datadir", "!consensus/sdk/dialer", "!consensus/sdk/hugepage", "!consensus/sdk/lobby",
+		"!consensus/sdk/monotonic", "!consensus/sdk/tcpwatch", "!consensus/sdk/tlsalert", "!consensus/sdk/watched",
+	},
 	because: "a broker knows the contract but no backend, so it runs in tests without processes",
 }, {
 	from: paths{"core", "cmd", "plugins", "consensus", "!consensus/sdk", "!consensus/host", "!consensus/internal", "!consensus/consensuspb", "!consensus/consensustest/kit"},

@@ -44,9 +44,7 @@ var selection = map[string][]Fault{
 //test:long -faults=. -alternate -hold=45s
 //test:stress -faults=. -hold=45s /${BACKEND}
 func TestHalfBrokenNode(t *testing.T) {
-	if site == nil {
-		t.Skipf("SKIPPED, and so not tested: faults of the network: %v", noSite)
-	}
+	needSite(t)
 	for backend, faults := range selection {
 		if *only != "" {
 			faults = matching(backend)
@@ -57,6 +55,23 @@ func TestHalfBrokenNode(t *testing.T) {
 				newScene(t, backend).play(t, some)
 			})
 		}
+	}
+}
+
+func needSite(t *testing.T) {
+	t.Helper()
+	if site == nil {
+		t.Skipf("SKIPPED, and so not tested: faults of the network: %v", noSite)
+	}
+}
+
+func onEachBackend(t *testing.T, test func(t *testing.T, backend string)) {
+	needSite(t)
+	for backend := range selection {
+		t.Run(backend, func(t *testing.T) {
+			t.Parallel()
+			test(t, backend)
+		})
 	}
 }
 
@@ -82,6 +97,32 @@ func (s *scene) play(t *testing.T, faults []Fault) {
 			return // the next fault needs a healthy cluster
 		}
 	}
+	s.finish(t)
+}
+
+// watchPlugins returns a function that checks that every node except the one given still has its present plugins.
+func (s *scene) watchPlugins(t *testing.T, except *lab.Node) (check func()) {
+	plugins := func() (all []int) {
+		for _, n := range s.cluster.Nodes() {
+			if n != except {
+				pids, err := n.PluginPIDs()
+				must.NoError(t, err)
+				all = append(all, pids...)
+			}
+		}
+		return slices.Sorted(slices.Values(all))
+	}
+	before := plugins()
+	return func() {
+		t.Helper()
+		if now := plugins(); !slices.Equal(now, before) {
+			t.Fatalf("the plugins %v have become %v", before, now)
+		}
+	}
+}
+
+// finish checks that nothing is lost.
+func (s *scene) finish(t *testing.T) {
 	ctx := within(t, time.Minute)
 	must.NoError(t, s.each(func(a application) error { return a.finish(ctx) }))
 	must.NoError(t, s.cluster.AwaitSameLogs(ctx, s.topics...))
@@ -104,14 +145,18 @@ type running struct {
 
 const offsetsTopic = "__consumer_offsets"
 
-func newScene(t *testing.T, backend string) *scene {
+func newScene(t *testing.T, backend string, changes ...func(*LAN, *lab.Options)) *scene {
 	ctx := within(t, time.Minute)
 	lan, err := site.NewLAN()
 	must.NoError(t, err)
 	t.Cleanup(func() { must.NoError(t, lan.Close()) })
-	c, err := lab.New(lab.Options{Binary: binary, Dir: t.ArtifactDir(), Backend: backend, Nodes: Nodes, Hosts: lan.Hosts(), Kafka: map[string]any{
+	opts := lab.Options{Binary: binary, Dir: t.ArtifactDir(), Backend: backend, Nodes: Nodes, Hosts: lan.Hosts(), Kafka: map[string]any{
 		"default.replication.factor": Nodes, "offsets.topic.num.partitions": Nodes, "group.initial.rebalance.delay.ms": 0,
-	}})
+	}}
+	for _, change := range changes {
+		change(lan, &opts)
+	}
+	c, err := lab.New(opts)
 	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -12,6 +12,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 )
 
 const (
@@ -25,9 +27,9 @@ const (
 // and immediately on an inconclusive error, such as a timeout, or if there are no
 // addresses.
 func Gone(ctx context.Context, addresses ...string) bool {
-	d := net.Dialer{Timeout: dialTimeout}
+	dial := dialer.Limited(dialTimeout)
 	for _, address := range addresses {
-		if !refused(ctx, func() (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }) {
+		if !refused(ctx, func() (net.Conn, error) { return dial(ctx, "tcp", address) }) {
 			return false
 		}
 	}

@@ -3,9 +3,13 @@ package detector
 import (
 	"context"
 	"net"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/test/nameserver"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func listen(t *testing.T) net.Listener {
@@ -76,5 +80,16 @@ func TestTurn(t *testing.T) {
 		if got := Turn(self, 3, voters, 50*time.Millisecond); got != want {
 			t.Errorf("replica %d waits for %s, want %s", self, got, want)
 		}
+	}
+}
+
+func TestGoneOutlastsASlowLookup(t *testing.T) {
+	slow.Test(t)
+	server, name := nameserver.Install(t)
+	server.Delay(dialTimeout + 100*time.Millisecond)
+	dead := listen(t)
+	dead.Close()
+	if !Gone(t.Context(), strings.Replace(dead.Addr().String(), "127.0.0.1", name, 1)) {
+		t.Error("a refusal was not seen")
 	}
 }

@@ -14,6 +14,7 @@ const (
 // lifetime totals. The zero value is ready for concurrent use.
 type Latency struct {
 	mu    sync.Mutex
+	first time.Time // when slot 0 began
 	ring  [slots]slot
 	count uint64
 	sum   time.Duration
@@ -24,13 +25,17 @@ type slot struct {
 	durations Histogram
 }
 
-func slotNumber(t time.Time) uint64 { return uint64(t.UnixNano() / int64(slotLength)) }
+// slotNumber needs mu.
+func (l *Latency) slotNumber(t time.Time) uint64 { return uint64(max(t.Sub(l.first), 0) / slotLength) }
 
 // Record counts an operation that finished at now.
 func (l *Latency) Record(now time.Time, took time.Duration) {
-	number := slotNumber(now)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.count == 0 {
+		l.first = now
+	}
+	number := l.slotNumber(now)
 	s := &l.ring[number%slots]
 	if s.number != number {
 		*s = slot{number: number}
@@ -42,9 +47,9 @@ func (l *Latency) Record(now time.Time, took time.Duration) {
 
 // LastMinute returns the durations recorded in the 50 to 60 seconds before now.
 func (l *Latency) LastMinute(now time.Time) *Histogram {
-	number, recent := slotNumber(now), new(Histogram)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	number, recent := l.slotNumber(now), new(Histogram)
 	for i := range l.ring {
 		if s := &l.ring[i]; s.number <= number && number-s.number < slots {
 			recent.Merge(&s.durations)

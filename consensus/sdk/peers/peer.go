@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/dialer"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/peers/endpoint"
 )
 
@@ -22,7 +24,7 @@ type peer struct {
 	attempt   atomic.Uint32            // selects the next address to dial
 
 	dropped  atomic.Uint64
-	lastSeen atomic.Int64 // Unix nanoseconds of its last message, 0 = never
+	lastSeen monotonic.Instant // when its last message arrived
 }
 
 func newPeer(id uint64, addresses []string, queueLength int) *peer {
@@ -39,23 +41,24 @@ func (p *peer) nextAddress() string {
 
 func (p *peer) status() consensus.PeerStatus {
 	s := consensus.PeerStatus{ReplicaID: p.id, QueueLength: uint64(p.queue.length()), Dropped: p.dropped.Load(), LastContact: -1}
-	if at := p.lastSeen.Load(); at != 0 {
-		s.LastContact = max(time.Since(time.Unix(0, at)), 0)
+	if !p.lastSeen.Load().IsZero() {
+		s.LastContact = p.lastSeen.Age()
 	}
 	return s
 }
 
 // dial connects to p and exchanges the hello.
 func (t *Transport) dial(ctx context.Context, p *peer, kind connKind) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
 	address := p.nextAddress()
-	conn, err := t.endpoint.Dial(ctx, address, p.id, func(conn *endpoint.Conn) error {
+	greet := func(conn *endpoint.Conn) error {
 		h := hello{kind: kind, from: t.self, to: p.id, cluster: t.cluster, address: t.endpoint.Advertised()}
 		if err := t.protocol.writeHello(conn, h); err != nil {
 			return err
 		}
 		return t.protocol.readAnswer(conn, p.id)
+	}
+	conn, err := dialer.Within(ctx, dialTimeout, func(ctx context.Context) (net.Conn, error) {
+		return t.endpoint.Dial(ctx, address, p.id, greet)
 	})
 	if err != nil {
 		if address == p.nextAddress() {

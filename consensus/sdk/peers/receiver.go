@@ -77,7 +77,7 @@ func (t *Transport) receive(conn net.Conn, from uint64) error {
 			return err
 		}
 		if p := t.directory.peer(from); p != nil {
-			p.lastSeen.Store(time.Now().UnixNano())
+			p.lastSeen.Store(time.Now())
 		}
 		if err := t.link(group).deliver(from, body, &notices); err != nil {
 			return fmt.Errorf("group %d: %w", group, err)

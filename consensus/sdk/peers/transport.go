@@ -67,7 +67,7 @@ func Listen(cfg Config) (*Transport, error) {
 		links: make(map[consensus.GroupID]*Link),
 	}
 	var err error
-	if t.endpoint, err = endpoint.Listen(endpoint.Config{Start: cfg.Start, Log: t.log, Dial: cfg.Dial}); err != nil {
+	if t.endpoint, err = endpoint.Listen(endpoint.Config{Start: cfg.Start, Log: t.log, Dial: cfg.Dial, Peers: t.peerAddresses}); err != nil {
 		return nil, err
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
@@ -123,6 +123,13 @@ func (t *Transport) Close() {
 	t.cancel()
 	t.endpoint.Close()
 	t.workers.Wait()
+}
+
+func (t *Transport) peerAddresses() (addresses []string) {
+	for _, p := range t.directory.all() {
+		addresses = append(addresses, *p.addresses.Load()...)
+	}
+	return addresses
 }
 
 // link returns a group's link, or nil if the group is not open.

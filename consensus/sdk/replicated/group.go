@@ -141,7 +141,7 @@ func (g *group) Status() consensus.Status {
 }
 
 func (g *group) LoopAge() (loop, sync time.Duration) {
-	return max(time.Since(time.Unix(0, g.view.lastTurn.Load())), 0), g.log.SyncAge()
+	return g.view.lastTurn.Age(), g.log.SyncAge()
 }
 
 func (g *group) metrics(m *metrics.List) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/watched"
 )
 
@@ -16,7 +17,7 @@ type view struct {
 	members       atomic.Pointer[memberView]
 	peers         atomic.Pointer[[]consensus.PeerStatus] // refreshed with each tick
 	leaderChanges atomic.Uint64
-	lastTurn      atomic.Int64 // Unix nanoseconds
+	lastTurn      monotonic.Instant
 }
 
 type memberView struct {
@@ -72,5 +73,5 @@ func (l *loop) publish(withPeers bool) {
 		}
 		l.view.peers.Store(&peers)
 	}
-	l.view.lastTurn.Store(time.Now().UnixNano())
+	l.view.lastTurn.Store(time.Now())
 }

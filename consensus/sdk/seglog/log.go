@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/metrics"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 )
 
 // ErrInvalid is wrapped by the error from an Append that conflicts with the log; nothing
@@ -33,8 +34,8 @@ type Log struct {
 	fs  FS
 	log *slog.Logger
 
-	syncStart atomic.Int64 // unix nanoseconds, 0 = no sync in progress
-	appended  atomic.Int64 // bytes since Open
+	syncStart monotonic.Instant // zero unless a sync is in progress
+	appended  atomic.Int64      // bytes since Open
 	syncs     atomic.Int64
 	latencies metrics.Latency
 
@@ -164,8 +165,8 @@ func (l *Log) apply(r *record, s *segment, offset int64) error {
 
 func (l *Log) sync() error {
 	start := time.Now()
-	l.syncStart.Store(start.UnixNano())
-	defer l.syncStart.Store(0)
+	l.syncStart.Store(start)
+	defer l.syncStart.Clear()
 	if err := l.active.file.Sync(); err != nil {
 		return fmt.Errorf("sync %s: %w", l.active.name, err)
 	}
@@ -178,13 +179,7 @@ func (l *Log) sync() error {
 
 // SyncAge returns how long the sync in progress has taken, or 0 if there is none. It
 // takes no lock.
-func (l *Log) SyncAge() time.Duration {
-	start := l.syncStart.Load()
-	if start == 0 {
-		return 0
-	}
-	return max(time.Since(time.Unix(0, start)), 0)
-}
+func (l *Log) SyncAge() time.Duration { return l.syncStart.Age() }
 
 // Counters returns the bytes written and the syncs made since Open.
 func (l *Log) Counters() (bytes, syncs int64) { return l.appended.Load(), l.syncs.Load() }

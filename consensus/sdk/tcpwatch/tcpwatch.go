@@ -11,6 +11,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 )
 
 // patience is about how long sent data may stay unacknowledged.
@@ -20,9 +22,9 @@ const patience = 3 * time.Second
 // has been closed meanwhile.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 5}
 
-// Dial connects to a TCP address, and watches the connection.
+// Dial connects to a TCP address with [dialer.Dial], and watches the connection.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := dialer.Dial(ctx, address)
 	if err == nil {
 		Watch(conn)
 	}

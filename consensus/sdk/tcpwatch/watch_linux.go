@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 // watch checks the socket periodically until it is closed. All sockets are due at the same instants, so that an idle
 // process wakes once for them.
 func watch(socket *net.TCPConn) {
-	time.AfterFunc(checkInterval-time.Duration(time.Now().UnixNano())%checkInterval, func() {
+	time.AfterFunc(time.Until(monotonic.Next(time.Now(), checkInterval)), func() {
 		switch info, err := readInfo(socket); {
 		case err != nil: // it is closed
 		case silent(info):

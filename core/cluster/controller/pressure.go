@@ -1,11 +1,11 @@
 package controller
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -22,22 +22,22 @@ const (
 // pressure tracks how long the backend has been answering OVERLOADED because proposals arrive
 // faster than it accepts them. It is safe for concurrent use.
 type pressure struct {
-	since atomic.Int64 // Unix nanoseconds; 0: no pressure
+	since monotonic.Instant // zero without pressure
 }
 
 // note records that a proposal was pushed back, and reports whether it is the first.
-func (p *pressure) note(now time.Time) (first bool) { return p.since.CompareAndSwap(0, now.UnixNano()) }
+func (p *pressure) note(now time.Time) (first bool) { return p.since.CompareAndSwap(time.Time{}, now) }
 
 // ease records that a proposal was accepted, and reports whether there was pressure.
-func (p *pressure) ease() bool { return p.since.Swap(0) != 0 }
+func (p *pressure) ease() bool { return p.since.Clear() }
 
 // lasts returns how long the backend has been pushing back.
 func (p *pressure) lasts(now time.Time) time.Duration {
 	since := p.since.Load()
-	if since == 0 {
+	if since.IsZero() {
 		return 0
 	}
-	return max(now.Sub(time.Unix(0, since)), 1)
+	return max(now.Sub(since), 1)
 }
 
 // throttle returns the throttle time for a client whose request was delayed by d.

@@ -19,6 +19,9 @@ const (
 	maxRestDoublings = 8
 	// forgetAfter is how many sessions beyond its rest a controller remembers its attempts: by default a minute.
 	forgetAfter = 40
+	// settlingSessions is how long a new leader and its voters may take to connect, in sessions: by default 15 s. That
+	// outlasts two timeouts of a name server.
+	settlingSessions = 10
 )
 
 // Seat is the part of a consensus.Client with which a leader steps down. During a switch, it may belong to a backend that
@@ -52,27 +55,53 @@ type stepDown struct {
 	successors []consensus.Member
 	// force allows a restart of the plugin, because the other voters can elect a leader without this one.
 	force bool
+	// unwitnessed reports that the only evidence is the silence of other voters.
+	unwitnessed bool
 }
 
 // decide returns a stepDown if another voter would do better, and can win.
 // A backend that still leads has a quorum, so if a majority of the voters seems silent, the fault is more likely here.
 func (s stepDownInput) decide() (d stepDown, leave bool) {
-	var well, silent []consensus.Member
+	var well []consensus.Member
 	for _, v := range s.others {
 		if v.well {
 			well = append(well, v.Member)
 		}
+	}
+	silent, most := s.silent()
+	switch {
+	case s.ill != "" && len(well) > 0 && s.replaceable:
+		return stepDown{why: s.ill, successors: well, force: true}, true
+	case s.suspicious && most:
+		return stepDown{why: "most voters are out of its reach", successors: silent, force: true, unwitnessed: true}, true
+	}
+	return stepDown{}, false
+}
+
+// silent returns the silent voters, and whether they are a majority.
+func (s stepDownInput) silent() (silent []consensus.Member, most bool) {
+	for _, v := range s.others {
 		if v.silent {
 			silent = append(silent, v.Member)
 		}
 	}
-	switch {
-	case s.ill != "" && len(well) > 0 && s.replaceable:
-		return stepDown{s.ill, well, true}, true
-	case s.suspicious && len(silent) >= metadata.Majority(len(s.others)+1):
-		return stepDown{"most voters are out of its reach", silent, true}, true
-	}
-	return stepDown{}, false
+	return silent, len(silent) >= metadata.Majority(len(s.others)+1)
+}
+
+// A tenure is one leadership of this replica. A majority has just voted for a new leader, so silent voters may only be
+// slow to connect. A restart of the plugin would then remove the only leader that they can have.
+type tenure struct {
+	term    uint64
+	elected time.Time
+	settled bool // most voters have been in reach, or have had the time to connect
+	offers  int  // of the leadership, before it was settled
+}
+
+func (t *tenure) observe(s stepDownInput, session time.Duration, now time.Time) {
+	_, mostAreSilent := s.silent()
+	age := now.Sub(t.elected)
+	reached := age >= 2*session && !mostAreSilent // silence takes a session to show
+	t.settled = t.settled || reached || age >= settlingSessions*session
 }
 
 // stepDownHistory remembers this controller's attempts to step down.
@@ -182,7 +211,7 @@ func (c *Controller) steppingDown(term uint64, now time.Time) bool {
 // depend on the term's goroutine or on the loader, either of which may be what is stuck.
 func (c *Controller) stepDownIfUnfit(ctx context.Context) {
 	session := c.cfg.SessionTimeout
-	var term uint64
+	var present tenure
 	var began, last time.Time // since when it has led without a pause, and the last iteration
 	for ctx.Err() == nil {
 		lead, changed := c.cfg.Oversight.Seat.LeaderFor(consensus.Metadata)
@@ -194,18 +223,33 @@ func (c *Controller) stepDownIfUnfit(ctx context.Context) {
 			continue
 		}
 		now := time.Now()
-		if lead.Term != term || now.Sub(last) > c.cfg.HeartbeatInterval+session/2 {
-			term, began = lead.Term, now
+		if lead.Term != present.term {
+			present, began = tenure{term: lead.Term, elected: now}, now
+		}
+		if now.Sub(last) > c.cfg.HeartbeatInterval+session/2 {
+			began = now
 		}
 		last = now
-		attempts, rested, _ := c.stepDownHistory.state(term, session, now)
+		attempts, rested, _ := c.stepDownHistory.state(lead.Term, session, now)
 		s := c.stepDownInput(rested, session, now)
+		present.observe(s, session, now)
 		// Links may still show the outage that ended with this election, or a pause of this process.
 		s.suspicious = s.suspicious && now.Sub(began) >= session
 		// Two voters may each believe that the other is better. They must not pass the leadership to and fro without a pause.
-		if d, leave := s.decide(); leave && (rested || now.Sub(began) >= session) {
+		d, leave := s.decide()
+		switch due := leave && (rested || now.Sub(began) >= session); {
+		case !due:
+		case present.settled || !d.unwitnessed:
 			left := c.stepDown(ctx, lead.Term, d, d.successors[attempts%len(d.successors)])
 			c.stepDownHistory.note(lead.Term, !left, session, time.Now())
+			wait(ctx, changed, session)
+		case present.offers < len(d.successors):
+			// A failure is not noted, because the controller would then carry on, and fence the silent voters.
+			d.force = false
+			if c.stepDown(ctx, lead.Term, d, d.successors[(attempts+present.offers)%len(d.successors)]) {
+				c.stepDownHistory.note(lead.Term, false, session, time.Now())
+			}
+			present.offers++
 			wait(ctx, changed, session)
 		}
 		wait(ctx, changed, c.cfg.HeartbeatInterval)

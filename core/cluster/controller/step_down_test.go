@@ -120,6 +120,22 @@ func TestUnreachableControllerFencesNoBroker(t *testing.T) {
 	}
 }
 
+// The voters of a new leader may still be waiting for a name server.
+func TestNewLeaderIsNotRestartedForSilentVoters(t *testing.T) {
+	inOverseenCluster(t, false, func(t *testing.T, c *cluster, o *overseer) {
+		c.set(c.hung, 2, true)
+		o.elect(2)
+		time.Sleep(10 * time.Second)
+		c.set(c.hung, 2, false)
+		time.Sleep(time.Minute)
+		if lead := c.leadership(); lead.Leader != 2 || o.restarts.Load() > 0 {
+			t.Fatalf("got %d restarts and the leadership %+v, want broker 2 to stay", o.restarts.Load(), lead)
+		}
+		c.set(c.hung, 2, true)
+		c.eventually("the settled leader is restarted", 5*time.Second, func() bool { return o.restarts.Load() > 0 })
+	})
+}
+
 // Restarted brokers send no heartbeats until their old sessions have expired, but they are not out of reach.
 func TestControllerStaysAfterAFullRestart(t *testing.T) {
 	inOverseenCluster(t, true, func(t *testing.T, c *cluster, _ *overseer) {

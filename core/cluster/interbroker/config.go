@@ -23,7 +23,7 @@ type Config struct {
 
 	// Dial connects to an address; nil means TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
-	// DialTimeout bounds a connection attempt with its TLS handshake. Default 1 s.
+	// DialTimeout bounds a connection attempt with its TLS handshake, but without the look-up of a name. Default 1 s.
 	DialTimeout time.Duration
 	// WriteTimeout bounds the time to write a request to the socket. Default 10 s.
 	WriteTimeout time.Duration

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -27,8 +28,8 @@ type conn struct {
 
 	once     sync.Once
 	nextID   atomic.Int32
-	lastRead atomic.Int64 // UnixNano of the last response
-	lastByte atomic.Int64 // UnixNano of the last part of one
+	lastRead monotonic.Instant // when the last response arrived
+	lastByte monotonic.Instant // when the last part of one arrived
 
 	mu      sync.Mutex
 	pending map[int32]*call // sent, not answered; nil when the connection is gone
@@ -146,7 +147,8 @@ func (c *conn) giveUp(ctx context.Context, k *call) ([]byte, error) {
 func (c *conn) silentSince(k *call) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pending[k.id] == k && c.lastRead.Load() < max(k.sentAt.UnixNano(), k.awaitedAt.UnixNano())
+	last := c.lastRead.Load()
+	return c.pending[k.id] == k && (last.Before(k.sentAt) || last.Before(k.awaitedAt))
 }
 
 // write sends what is queued, and flushes when the queue is empty.
@@ -209,7 +211,7 @@ func (c *conn) read() error {
 		if err != nil {
 			return err
 		}
-		c.lastRead.Store(time.Now().UnixNano())
+		c.lastRead.Store(time.Now())
 		c.mu.Lock()
 		delete(c.pending, id)
 		c.mu.Unlock()

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 )
 
 // errNoAddress is returned for a broker whose address is unknown.
@@ -73,12 +75,16 @@ func (l *lane) connection(ctx context.Context) (*conn, error) {
 			l.mu.Unlock()
 			return nil, err
 		}
-		dialing := l.dialing
+		dialing, previous := l.dialing, l.failure
 		l.mu.Unlock()
 
 		select {
 		case <-dialing:
 		case <-ctx.Done():
+			// A look-up can take longer to fail than any caller waits.
+			if lookup, ok := errors.AsType[*net.DNSError](previous); ok {
+				return nil, fmt.Errorf("%w; the previous attempt failed: %w", ctx.Err(), lookup)
+			}
 			return nil, ctx.Err()
 		}
 		l.mu.Lock()
@@ -189,8 +195,10 @@ func (l *lane) hangUp() {
 
 // dial connects to address, with the TLS handshake if there is one.
 func (p *Pool) dial(ctx context.Context, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.DialTimeout)
-	defer cancel()
+	return dialer.Within(ctx, p.cfg.DialTimeout, func(ctx context.Context) (net.Conn, error) { return p.connect(ctx, address) })
+}
+
+func (p *Pool) connect(ctx context.Context, address string) (net.Conn, error) {
 	socket, err := p.cfg.Dial(ctx, address)
 	if err != nil || p.cfg.TLS == nil {
 		return socket, err

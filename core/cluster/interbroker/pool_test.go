@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"reflect"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +17,8 @@ import (
 
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/test/must"
+	"github.com/quorate/quorate/test/nameserver"
+	"github.com/quorate/quorate/test/slow"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -404,4 +407,26 @@ func TestRequestWithLongStringIsRefused(t *testing.T) {
 	}
 	_, err := p.Request(within(t, time.Minute), 2, LaneControl, &kmsg.BrokerHeartbeatRequest{}) // needs the only slot
 	must.NoError(t, err)
+}
+
+func TestDialsOutlastASlowLookup(t *testing.T) {
+	slow.Test(t)
+	server, name := nameserver.Install(t)
+	server.Set("probed."+name, "127.0.0.1")
+	server.Delay(DefaultConfig().DialTimeout + 100*time.Millisecond)
+	address := strings.Replace(newPeer(t, never).listener.Addr().String(), "127.0.0.1", name, 1)
+	addresses := []string{address, "probed." + address}
+	p := New(Config{}, func(id int32) []string { return addresses[id : id+1] }, slog.New(slog.DiscardHandler))
+	defer p.Close()
+	for _, delay := range []string{"slow", "dead"} {
+		socket, err := p.Connect(t.Context(), 0)
+		if err != nil {
+			t.Fatalf("with a %s name server: %v", delay, err)
+		}
+		socket.Close()
+		if got := p.Probe(t.Context(), 1); got != Alive {
+			t.Errorf("with a %s name server: got %v, want %v", delay, got, Alive)
+		}
+		server.Delay(nameserver.Never)
+	}
 }

@@ -3,7 +3,10 @@ package interbroker
 import (
 	"context"
 	"errors"
+	"net"
 	"syscall"
+
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 )
 
 // ProbeResult is the outcome of a Probe.
@@ -29,7 +32,7 @@ func (r ProbeResult) String() string {
 }
 
 // Probe dials a broker and hangs up. It waits until ctx ends, and at most DialTimeout for each of
-// the broker's addresses. The result is Refused only if every address refuses.
+// the broker's addresses once it is resolved. The result is Refused only if every address refuses.
 func (p *Pool) Probe(ctx context.Context, broker int32) ProbeResult {
 	result := Unclear
 	for n, address := range p.resolve(broker) {
@@ -44,9 +47,7 @@ func (p *Pool) Probe(ctx context.Context, broker int32) ProbeResult {
 }
 
 func (p *Pool) probe(ctx context.Context, broker int32, address string) ProbeResult {
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.DialTimeout)
-	defer cancel()
-	socket, err := p.cfg.Dial(ctx, address)
+	socket, err := dialer.Within(ctx, p.cfg.DialTimeout, func(ctx context.Context) (net.Conn, error) { return p.cfg.Dial(ctx, address) })
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return Refused
 	}

@@ -40,7 +40,7 @@ func (p *Pool) lanesTo(broker int32) (lanes []*lane) {
 
 // silentFor reports whether a request has waited for d, during which not a byte has arrived.
 func (c *conn) silentFor(d time.Duration) bool {
-	if time.Since(time.Unix(0, c.lastByte.Load())) < d {
+	if time.Since(c.lastByte.Load()) < d {
 		return false
 	}
 	c.mu.Lock()
@@ -58,7 +58,7 @@ type arrivals struct{ conn *conn }
 
 func (a arrivals) Read(p []byte) (int, error) {
 	n, err := a.conn.socket.Read(p)
-	a.conn.lastByte.Store(time.Now().UnixNano())
+	a.conn.lastByte.Store(time.Now())
 	return n, err
 }
 

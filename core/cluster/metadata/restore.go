@@ -28,7 +28,7 @@ var leaderEpochsSince = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 // A partition on a loglet keeps its leader epoch, which the loglet's log determines. Unless the image is known to
 // have the loglets' latest state, call WithoutLoglets first.
 func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
-	epoch := now.Unix() - leaderEpochsSince.Unix()
+	epoch := now.Unix() - leaderEpochsSince.Unix() //nolint:forbidigo // must grow from one process to the next
 	if epoch < 0 || epoch > math.MaxInt32 {
 		return nil, fmt.Errorf("new epochs and producer ids are derived from the clock, which reads %s: correct it", now.Format(time.DateTime))
 	}

@@ -148,7 +148,7 @@ func (s *Sweeper) abort(ctx context.Context, x replica.OpenTransaction) {
 		s.aborted = slices.Delete(s.aborted, 0, 1)
 	}
 	s.aborted = append(s.aborted, storage.ForgottenTransaction{
-		Topic: x.Topic, Partition: x.Partition, ProducerID: x.ProducerID, FirstOffset: x.First, Aborted: time.Now().UTC(),
+		Topic: x.Topic, Partition: x.Partition, ProducerID: x.ProducerID, FirstOffset: x.First, Aborted: time.Now().UTC(), //nolint:forbidigo // a date
 	})
 }
 

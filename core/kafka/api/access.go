@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/protocol"
@@ -152,11 +153,14 @@ func denial(o acl.Operation, t acl.ResourceType) error {
 }
 
 // denialLog logs at most one denial a second, so that a client cannot fill the disk.
-type denialLog struct{ second, count atomic.Int64 }
+type denialLog struct {
+	logged monotonic.Instant
+	count  atomic.Int64
+}
 
 func (d *denialLog) note(log *slog.Logger, c acl.Client, o acl.Operation, r acl.Resource) {
 	d.count.Add(1)
-	if now := time.Now().Unix(); d.second.Swap(now) != now {
+	if d.logged.Renew(time.Now(), time.Second) {
 		log.Info("authorization denied", "principal", c.Principal, "host", c.Host, "operation", o.String(),
 			"resource_type", r.Type.String(), "resource", fmt.Sprintf("%.255s", r.Name), "denials", d.count.Swap(0))
 	}

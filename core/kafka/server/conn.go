@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/protocol"
@@ -44,8 +45,8 @@ type conn struct {
 	ring  chan *exchange
 	// open counts the exchanges in the ring, including the one being answered.
 	open atomic.Int32
-	// lastDone is when an exchange last left the ring, in Unix nanoseconds.
-	lastDone   atomic.Int64
+	// lastDone is when an exchange last left the ring.
+	lastDone   monotonic.Instant
 	closing    atomic.Bool // see closeSoon
 	mute       mute
 	violations violations

@@ -6,8 +6,9 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 )
 
 // hangUpDelay lets a client read its last responses. Some discard a response that arrives together with the close.
@@ -45,21 +46,21 @@ func (r *Request) HangUp() {
 }
 
 // A dueTime is when a call of the handler should have returned. The zero value is never due. It is safe for concurrent use.
-type dueTime struct{ unixNanos atomic.Int64 }
+type dueTime struct{ at monotonic.Instant }
 
 func (d *dueTime) set(began time.Time, mayWait time.Duration) {
 	if mayWait != Indefinitely {
-		d.unixNanos.Store(began.Add(mayWait).UnixNano())
+		d.at.Store(began.Add(mayWait))
 	}
 }
 
-func (d *dueTime) clear() { d.unixNanos.Store(0) }
+func (d *dueTime) clear() { d.at.Store(time.Time{}) }
 
-func (d *dueTime) isSet() bool { return d.unixNanos.Load() != 0 }
+func (d *dueTime) isSet() bool { return !d.at.Load().IsZero() }
 
 func (d *dueTime) dueBefore(limit time.Time) bool {
-	due := d.unixNanos.Load()
-	return due != 0 && due < limit.UnixNano()
+	due := d.at.Load()
+	return !due.IsZero() && due.Before(limit)
 }
 
 // A line is a connection that serves requests, and the means to cancel its Answers.

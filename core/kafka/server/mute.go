@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/core/sleep"
 	"github.com/quorate/quorate/protocol"
 )
@@ -29,30 +30,30 @@ func (m *mute) left() time.Duration { return max(m.throttle.left(), m.penalty.le
 
 func (m *mute) liftIfDue() {
 	if lifted := m.lifted.Load(); lifted != nil && (*lifted)() && m.lifted.CompareAndSwap(lifted, nil) {
-		m.throttle.unixNanos.Store(0)
+		m.throttle.end.Clear()
 	}
 }
 
 // deadline is the end of a wait.
-type deadline struct{ unixNanos atomic.Int64 }
+type deadline struct{ end monotonic.Instant }
 
 // extend makes the wait last at least d from now.
 func (t *deadline) extend(d time.Duration) {
-	until := time.Now().Add(d).UnixNano()
+	until := time.Now().Add(d)
 	for {
-		was := t.unixNanos.Load()
-		if was >= until || t.unixNanos.CompareAndSwap(was, until) {
+		was := t.end.Load()
+		if !was.Before(until) || t.end.CompareAndSwap(was, until) {
 			return
 		}
 	}
 }
 
 func (t *deadline) left() time.Duration {
-	until := t.unixNanos.Load()
-	if until == 0 {
+	until := t.end.Load()
+	if until.IsZero() {
 		return 0
 	}
-	return max(0, time.Until(time.Unix(0, until)))
+	return max(0, time.Until(until))
 }
 
 // throttle stops reading a client's requests for d, whether or not the client honours

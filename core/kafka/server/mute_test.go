@@ -8,6 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/wallclock"
 )
 
 // A throttled response is sent immediately. Its connection is then muted for that time, while others
@@ -140,5 +142,24 @@ func TestMuteIsBounded(t *testing.T) {
 	cancel()
 	if err := c.awaitUnmuted(ctx); err == nil {
 		t.Error("the wait continues after the connection has ended")
+	}
+}
+
+func TestStepsOfTheClockChangeNoWait(t *testing.T) {
+	for _, step := range []time.Duration{30 * time.Minute, -30 * time.Minute} {
+		t.Run(step.String(), func(t *testing.T) {
+			var over, lasting mute
+			var due dueTime
+			over.throttle.extend(time.Nanosecond)
+			lasting.throttle.extend(10 * time.Minute)
+			due.set(time.Now(), 10*time.Minute)
+			wallclock.Step(t, step)
+			if over.left() != 0 || lasting.left() == 0 || lasting.left() > 10*time.Minute {
+				t.Errorf("got throttles of %v and %v, want none and 10 minutes", over.left(), lasting.left())
+			}
+			if now := time.Now(); due.dueBefore(now) || !due.dueBefore(now.Add(11*time.Minute)) {
+				t.Error("the step has changed when a request is overdue")
+			}
+		})
 	}
 }

@@ -38,7 +38,7 @@ func (ps *peers) add(p *peer) (victim *peer) {
 	defer ps.mu.Unlock()
 	if len(ps.accepted) >= max(ps.least, connectionsPerBroker*int(ps.brokers.Load())) {
 		for other := range ps.accepted {
-			if victim == nil || other.lastUsed() < victim.lastUsed() {
+			if victim == nil || other.lastUsed().Before(victim.lastUsed()) {
 				victim = other
 			}
 		}
@@ -61,7 +61,7 @@ type peer struct {
 	conn     *conn
 	socket   net.Conn    // below TLS, whose Close can block
 	deadline *time.Timer // closes a stranger; nil with TLS, where the handshake has a deadline
-	since    int64       // when it was accepted, in Unix nanoseconds; zero for a stranger
+	since    time.Time   // when it was accepted; zero for a stranger
 }
 
 // enter counts a new connection as a stranger.
@@ -83,11 +83,11 @@ const limitReached = "connection limit reached"
 
 // accept counts the connection as a broker's.
 func (p *peer) accept() {
-	if p == nil || p.since != 0 {
+	if p == nil || !p.since.IsZero() {
 		return
 	}
 	p.leave()
-	p.since = time.Now().UnixNano()
+	p.since = time.Now()
 	if victim := p.conn.server.peers.add(p); victim != nil {
 		p.conn.listener.exceeded(limitReached, "idle_connections", p.conn.remote)
 		closeSocket(victim.socket)
@@ -104,4 +104,9 @@ func (p *peer) leave() {
 	p.conn.server.peers.remove(p)
 }
 
-func (p *peer) lastUsed() int64 { return max(p.since, p.conn.lastDone.Load()) }
+func (p *peer) lastUsed() time.Time {
+	if done := p.conn.lastDone.Load(); done.After(p.since) {
+		return done
+	}
+	return p.since
+}

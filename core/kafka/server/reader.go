@@ -141,7 +141,7 @@ func (c *conn) idleSince(begun time.Time) time.Time {
 	if c.open.Load() > 0 {
 		return time.Now()
 	}
-	if last := time.Unix(0, c.lastDone.Load()); last.After(begun) {
+	if last := c.lastDone.Load(); last.After(begun) {
 		return last
 	}
 	return begun

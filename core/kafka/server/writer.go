@@ -47,7 +47,7 @@ func (c *conn) abandon(ctx context.Context) {
 // finish releases an exchange's resources.
 func (c *conn) finish(x *exchange) {
 	x.reserved.release()
-	c.lastDone.Store(time.Now().UnixNano()) // before open: see idleSince
+	c.lastDone.Store(time.Now()) // before open: see idleSince
 	c.open.Add(-1)
 	c.server.metrics.inFlight.Dec()
 	<-c.slots

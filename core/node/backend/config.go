@@ -47,7 +47,7 @@ type chosen struct {
 
 // NewConfig returns the Config of a node that starts with cfg.
 func NewConfig(cfg configs.Config) *Config {
-	serial := uint64(time.Now().UnixNano())
+	serial := uint64(time.Now().UnixNano()) //nolint:forbidigo // an identifier
 	return &Config{
 		started: cfg,
 		recheck: make(chan struct{}, 1), resurvey: make(chan struct{}, 1), changed: make(chan struct{}), readings: configs.NewReadings(cfg),

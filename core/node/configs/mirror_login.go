@@ -17,6 +17,7 @@ import (
 	saslplain "github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 	"github.com/quorate/quorate/core/cluster/auth"
 	"github.com/quorate/quorate/core/cluster/auth/pemfile"
 )
@@ -57,13 +58,28 @@ func (t SourceTLS) read() (_ *tls.Config, key string, err error) {
 	return c, "cert", err
 }
 
-func (t SourceTLS) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (t SourceTLS) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	c, key, err := t.read()
 	if err != nil {
 		return nil, fmt.Errorf("tls/%s: %w", key, err)
 	}
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: sourceDialTimeout}, Config: c}
-	return dialer.DialContext(ctx, network, address)
+	if c.ServerName == "" {
+		if c.ServerName, _, err = net.SplitHostPort(address); err != nil {
+			return nil, err
+		}
+	}
+	return dialer.Within(ctx, sourceDialTimeout, func(ctx context.Context) (net.Conn, error) {
+		socket, err := dialer.Dial(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		secure := tls.Client(socket, c)
+		if err := secure.HandshakeContext(ctx); err != nil {
+			_ = socket.Close() // err says more
+			return nil, err
+		}
+		return secure, nil
+	})
 }
 
 // SourceSASL is the login at a source. Its files are read for each login.

@@ -231,5 +231,5 @@ func moveAside(path string) (string, error) {
 }
 
 func asideName(path string) string {
-	return path + ".before-" + strconv.FormatInt(time.Now().UnixNano(), 10)
+	return path + ".before-" + strconv.FormatInt(time.Now().UnixNano(), 10) //nolint:forbidigo // an identifier
 }

@@ -52,7 +52,7 @@ func Read(dataDir string) (Copy, error) {
 func Encode(owner datadir.Identity, img *metadata.Image) ([]byte, error) {
 	header := archive.Header{
 		Cluster: img.ClusterID, Incarnation: owner.Incarnation, Backend: owner.Backend, Node: owner.NodeID,
-		Index: img.Index, Term: img.Term, Members: []archive.Member{}, Format: metadata.SnapshotFormat, Created: time.Now().UTC(),
+		Index: img.Index, Term: img.Term, Members: []archive.Member{}, Format: metadata.SnapshotFormat, Created: time.Now().UTC(), //nolint:forbidigo // a date
 	}
 	var content bytes.Buffer
 	err := archive.Write(&content, header, img.WriteSnapshot)

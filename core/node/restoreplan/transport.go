@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 )
 
 const (
@@ -42,7 +44,7 @@ type transport struct {
 func newTransport(cfg MeetingConfig, m *Meeting) (*transport, error) {
 	t := &transport{scheme: "http", client: &http.Client{
 		Transport: &http.Transport{
-			DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, DisableKeepAlives: true,
+			DialContext: dialer.Limited(connectTimeout), DisableKeepAlives: true,
 			TLSClientConfig: cfg.ClientTLS, TLSHandshakeTimeout: connectTimeout,
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

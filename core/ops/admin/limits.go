@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/quorate/quorate/consensus/sdk/lobby"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/core/kafka/server"
 )
 
@@ -63,11 +63,8 @@ const complaintPause = 10 * time.Second
 
 // complaints keeps clients from filling the log.
 type complaints struct {
-	last atomic.Int64 // Unix nanoseconds
+	last monotonic.Instant
 }
 
 // allow reports whether a line may be logged now.
-func (c *complaints) allow() bool {
-	now, last := time.Now().UnixNano(), c.last.Load()
-	return time.Duration(now-last) >= complaintPause && c.last.CompareAndSwap(last, now)
-}
+func (c *complaints) allow() bool { return c.last.Renew(time.Now(), complaintPause) }

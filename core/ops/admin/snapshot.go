@@ -73,7 +73,7 @@ func (c *consensusAPI) caughtUp(ctx context.Context, images Loader) error {
 func (c *consensusAPI) archiveHeader(img *metadata.Image, config Configuration) archive.Header {
 	h := archive.Header{
 		Cluster: img.ClusterID, Backend: c.client.Describe().Backend, Node: c.node, Index: img.Index, Term: img.Term,
-		ConfigIndex: config.Index, Members: []archive.Member{}, Format: metadata.SnapshotFormat, Created: time.Now().UTC(),
+		ConfigIndex: config.Index, Members: []archive.Member{}, Format: metadata.SnapshotFormat, Created: time.Now().UTC(), //nolint:forbidigo // a date
 	}
 	for _, m := range config.Members {
 		h.Members = append(h.Members, archive.Member(m))

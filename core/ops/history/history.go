@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/acl"
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -93,7 +94,7 @@ func (h *History) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(time.Until(time.Now().Truncate(Step).Add(Step))): // the same moments on every node
+		case <-time.After(time.Until(monotonic.Next(time.Now(), Step))): // the same moments on every node
 			h.traffic.record(time.Now())
 			h.times.expire(time.Now())
 		}

@@ -2,14 +2,15 @@ package history
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 )
 
 // sampler keeps the histories that cost too much to keep for nobody.
 type sampler struct {
 	lags, rates timeline
-	lastVisit   atomic.Int64  // Unix nanoseconds
+	lastVisit   monotonic.Instant
 	visited     chan struct{} // capacity 1
 }
 
@@ -17,7 +18,7 @@ func newSampler() *sampler { return &sampler{visited: make(chan struct{}, 1)} }
 
 // visit starts the sampling, or keeps it going.
 func (s *sampler) visit() {
-	s.lastVisit.Store(time.Now().UnixNano())
+	s.lastVisit.Store(time.Now())
 	select {
 	case s.visited <- struct{}{}:
 	default:
@@ -32,7 +33,7 @@ func (s *sampler) run(ctx context.Context, sample func(context.Context)) {
 			return
 		case <-s.visited:
 		}
-		for time.Since(time.Unix(0, s.lastVisit.Load())) < Window {
+		for s.lastVisit.Age() < Window {
 			next := time.After(Step)
 			sample(ctx)
 			select {

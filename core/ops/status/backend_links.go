@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/phrase"
@@ -200,9 +201,7 @@ func (b *Backends) probe(ctx context.Context, l *causes.Link) {
 	defer cancel()
 	dial := b.Dial
 	if dial == nil {
-		dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "tcp", address)
-		}
+		dial = dialer.Dial
 	}
 	switch conn, err := dial(ctx, l.Address); {
 	case err == nil:
@@ -216,7 +215,7 @@ func (b *Backends) probe(ctx context.Context, l *causes.Link) {
 
 // telling returns the part of a connection's error that says more than "no answer", or "".
 func telling(err string) string {
-	for _, mark := range []string{"x509: ", "tls: ", "no such host", "no route to host", "network is unreachable"} {
+	for _, mark := range []string{"x509: ", "tls: ", "lookup ", "no route to host", "network is unreachable"} {
 		if at := strings.Index(err, mark); at >= 0 {
 			return err[at:]
 		}

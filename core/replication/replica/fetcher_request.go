@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/core/storage/space"
 	"github.com/quorate/quorate/protocol"
 )
@@ -122,7 +123,7 @@ func (f *fetcher) settle(p *followerRole, pos position, err error) {
 		return
 	}
 	if errors.Is(err, errNoRoom) { // such partitions resume together, because each fetch brings at least one whole batch
-		f.pauses[p] = pause{until: time.Now().Truncate(declinedPause).Add(declinedPause), epoch: pos.epoch}
+		f.pauses[p] = pause{until: monotonic.Next(time.Now(), declinedPause), epoch: pos.epoch}
 		f.changed.keep(p)
 		return
 	}

@@ -77,7 +77,7 @@ func (r *inSyncReplicas) holdsAcks(l *leadership) bool {
 		return false
 	}
 	if l.underMinISR() { // the follower that joins may take over in the same decision
-		return time.Now().UnixNano() < r.leader.admitsUntil.Load()
+		return time.Now().Before(r.leader.admitsUntil.Load())
 	}
 	return !slices.ContainsFunc(l.isr, func(id int32) bool { return !r.host.vitals.Reaches(id) })
 }
@@ -85,10 +85,10 @@ func (r *inSyncReplicas) holdsAcks(l *leadership) bool {
 // noteAdmission keeps admitsUntil up to date. The caller holds mu.
 func (lr *leaderRole) noteAdmission(l *leadership, now time.Time) {
 	if len(lr.followers.Proposed()) <= len(l.isr) {
-		lr.admitsUntil.Store(0)
+		lr.admitsUntil.Clear()
 		return
 	}
-	lr.admitsUntil.CompareAndSwap(0, now.Add(lr.host.cfg.ReplicaLagTimeMax).UnixNano())
+	lr.admitsUntil.CompareAndSwap(time.Time{}, now.Add(lr.host.cfg.ReplicaLagTimeMax))
 }
 
 // acknowledge notes that an append above the high watermark is about to be acknowledged. It fails if the leader epoch has

@@ -2,11 +2,11 @@ package replica
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/core/replication/replica/isr"
 	"github.com/quorate/quorate/core/storage/log"
 	"github.com/quorate/quorate/protocol"
@@ -19,8 +19,8 @@ type leaderRole struct {
 
 	followers isr.Tracker // guarded by mu; empty unless this broker leads
 	disputed  bool        // guarded by mu; it began to lead with a dispute; see dispute
-	// admitsUntil is when acks=1 stops waiting for a pending expansion of the ISR, in Unix nanoseconds; 0 without one.
-	admitsUntil atomic.Int64
+	// admitsUntil is when acks=1 stops waiting for a pending expansion of the ISR; zero without one.
+	admitsUntil monotonic.Instant
 }
 
 func (lr *leaderRole) view(l *leadership, now time.Time) isr.View {

@@ -68,7 +68,7 @@ func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery
 	}
 	w.configure(cfg)
 	p.syncer = syncer{dir: dir, health: h, pub: pub, txnSums: txnSumsFile{allowed: o.txnSumsAllowed}}
-	p.pruner = pruner{dir: dir, health: h, journal: j, pub: pub, reader: &p.reader, writer: w, syncer: y, generation: o.now().UnixNano()}
+	p.pruner = pruner{dir: dir, health: h, journal: j, pub: pub, reader: &p.reader, writer: w, syncer: y, generation: o.now().UnixNano()} //nolint:forbidigo // an identifier
 	pub.erased.since = p.pruner.generation
 	return &recovery{
 		logParts: p, salvage: o.salvage, keepStart: o.keepStart, maxEpoch: o.maxEpoch, beforeCut: o.beforeCut, tolerance: o.tolerance,

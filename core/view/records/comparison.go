@@ -34,7 +34,7 @@ func (c *comparison) with(operator, text string) *comparison {
 		next.number = number
 	}
 	// Decoded records show their times in UTC. No record equals a time such as now, so that stays a word.
-	at, err := parse.Time(text, time.Now().UTC())
+	at, err := parse.Time(text, time.Now().UTC()) //nolint:forbidigo // a date
 	if err == nil && number == nil && (next.orders() || beginsWithYear([]byte(text))) {
 		next.time = &at
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 )
 
 const urlForm = "postgres://USER:PASSWORD@HOST:5432/DATABASE"
@@ -54,6 +56,7 @@ func parseURL(url string) (*pgxpool.Config, error) {
 	}
 	c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // of several hosts, skip the standbys
 	c.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe               // a pooler may not know a prepared statement
+	c.LookupFunc = dialer.Lookup                                          // outlasts a dead name server
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 3*time.Second)
 	config.PingTimeout = cmp.Or(config.PingTimeout, time.Second)
 	config.MaxConns = 6

@@ -22,7 +22,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 	"github.com/quorate/quorate/consensus/sdk/lobby"
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/consensus/sdk/tcpwatch"
 )
 
@@ -48,6 +50,9 @@ type Config struct {
 	Log *slog.Logger
 	// Dial opens the connections to peers. It defaults to tcpwatch.Dial.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
+	// Peers returns the addresses that the backend may have to dial. From Serve on, their names are kept resolved, so that
+	// an election does not wait for the name server. It may be nil, and is ignored if Dial is set.
+	Peers func() []string
 }
 
 // Endpoint is a replica's listener and TLS identity.
@@ -58,7 +63,7 @@ type Endpoint struct {
 	identity atomic.Pointer[identity] // nil means plaintext
 
 	refused     atomic.Uint64
-	lastWarning atomic.Int64 // Unix nanoseconds
+	lastWarning monotonic.Instant
 
 	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
@@ -73,6 +78,8 @@ func Listen(cfg Config) (*Endpoint, error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	if cfg.Dial == nil {
 		cfg.Dial = tcpwatch.Dial
+	} else {
+		cfg.Peers = nil
 	}
 	if cfg.MaxConns == nil {
 		cfg.MaxConns = func() int { return defaultMaxConns }
@@ -108,7 +115,12 @@ func (e *Endpoint) Refused() uint64 { return e.refused.Load() }
 type Greeter func(conn *Conn) (serve func(), err error)
 
 // Serve starts accepting connections and returns. Each is greeted on its own goroutine.
-func (e *Endpoint) Serve(greet Greeter) { e.running.Go(func() { e.accept(greet) }) }
+func (e *Endpoint) Serve(greet Greeter) {
+	e.running.Go(func() { e.accept(greet) })
+	if e.cfg.Peers != nil {
+		e.running.Go(func() { dialer.Prefetch(e.ctx, e.cfg.Peers) })
+	}
+}
 
 func (e *Endpoint) accept(greet Greeter) {
 	for {
@@ -173,9 +185,8 @@ func (e *Endpoint) welcome(socket net.Conn, greet Greeter) {
 // logRefusal warns at most once a second.
 func (e *Endpoint) logRefusal(socket net.Conn, err error) {
 	level := slog.LevelDebug
-	now, last := time.Now().UnixNano(), e.lastWarning.Load()
 	silent := errors.Is(err, io.EOF) // the dialer sent nothing, as a liveness probe does
-	if !silent && e.ctx.Err() == nil && now-last > int64(time.Second) && e.lastWarning.CompareAndSwap(last, now) {
+	if !silent && e.ctx.Err() == nil && e.lastWarning.Renew(time.Now(), time.Second) {
 		level = slog.LevelWarn
 	}
 	e.cfg.Log.Log(e.ctx, level, "refused a peer connection", "remote", socket.RemoteAddr().String(), "error", err)

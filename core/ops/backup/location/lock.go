@@ -164,7 +164,7 @@ func (k *Lock) try(ctx context.Context) (rival string, _ error) {
 
 // write writes the lock. If the store refuses to replace it, the lock gets another name.
 func (k *Lock) write(ctx context.Context) error {
-	now := []byte(time.Now().UTC().Format(time.RFC3339Nano) + "\n")
+	now := []byte(time.Now().UTC().Format(time.RFC3339Nano) + "\n") //nolint:forbidigo // a date
 	err := k.at.put(ctx, k.name, now)
 	if len(k.written) == 0 { // even after an error, it may exist
 		k.written = []string{k.name}

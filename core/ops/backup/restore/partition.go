@@ -58,7 +58,7 @@ func localBytes(chunks []tier.Entry, config metadata.TopicConfig) int64 {
 	var all, recent int64
 	for _, e := range chunks {
 		all += e.Bytes
-		if limits.LocalRetentionMillis < 0 || e.MaxTime < 0 || time.Now().UnixMilli()-e.MaxTime <= limits.LocalRetentionMillis {
+		if limits.LocalRetentionMillis < 0 || e.MaxTime < 0 || time.Now().UnixMilli()-e.MaxTime <= limits.LocalRetentionMillis { //nolint:forbidigo // compared with a record's timestamp
 			recent += e.Bytes
 		}
 	}

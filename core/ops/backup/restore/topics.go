@@ -154,7 +154,7 @@ func (r *run) checkBrokers() error {
 // checkExpiry fails if retention would delete restored records as soon as their topic is writable.
 func (r *run) checkExpiry() error {
 	var all []error
-	now := max(time.Now().UnixMilli(), r.state.Time.UnixMilli()) // this machine's clock may be behind the cluster's
+	now := max(time.Now().UnixMilli(), r.state.Time.UnixMilli()) //nolint:forbidigo // this machine's clock may be behind the cluster's
 	for _, t := range r.unfinished() {
 		config := r.state.Config(t.Name).With(t.Settings)
 		if r.opts.AcceptExpiry || !config.Deletes() {

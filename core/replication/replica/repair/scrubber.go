@@ -78,7 +78,7 @@ func (s *scrubber) pass(ctx context.Context) {
 			return
 		}
 	}
-	s.now.Passing, s.now.Completed = false, time.Now().Unix()
+	s.now.Passing, s.now.Completed = false, time.Now().Unix() //nolint:forbidigo // a date
 	s.metrics.passed.Set(float64(s.now.Completed))
 }
 

@@ -86,7 +86,7 @@ func neighboursOf(self ownershipMark, marks []listedMark, grace time.Duration) (
 	var now time.Time
 	for _, m := range marks {
 		if m.role == origin && m.cluster == self.cluster && m.ownershipMark != self.origin() && !self.supersedes(m.ownershipMark) {
-			n.sharedUntil = max(n.sharedUntil, m.written.UnixNano())
+			n.sharedUntil = max(n.sharedUntil, m.written.UnixNano()) //nolint:forbidigo // an object's date
 		}
 		if m.written.After(now) {
 			now = m.written

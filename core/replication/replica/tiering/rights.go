@@ -39,7 +39,7 @@ func (r rights) inUse(c listed) bool { return slices.Contains(r.others, c.Era) }
 
 // isShared reports whether a copy may have inherited a chunk. After a move, that copy is production.
 func (r rights) isShared(c listed) bool {
-	return !r.inherited && r.sharedUntil != 0 && c.object.Modified.UnixNano() <= r.sharedUntil
+	return !r.inherited && r.sharedUntil != 0 && c.object.Modified.UnixNano() <= r.sharedUntil //nolint:forbidigo // an object's date
 }
 
 // warnOfShared logs that objects are kept for a copy of the cluster. While the copy runs, it does not suggest

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/consensus/sdk/monotonic"
 	"github.com/quorate/quorate/core/clock"
 	"github.com/quorate/quorate/core/cluster/metadata"
 	"github.com/quorate/quorate/core/storage/bucket"
@@ -134,12 +135,9 @@ func (s *Service) all() []*Task {
 }
 
 // warningLimiter limits a warning to one in ten seconds, because a failing store fails for every partition.
-type warningLimiter struct{ last atomic.Int64 }
+type warningLimiter struct{ last monotonic.Instant }
 
-func (c *warningLimiter) allow() bool {
-	last, now := c.last.Load(), time.Now().Unix()
-	return (now >= last+10 || now < last) && c.last.CompareAndSwap(last, now)
-}
+func (c *warningLimiter) allow() bool { return c.last.Renew(time.Now(), 10*time.Second) }
 
 var errNoStore = errors.New("this broker has no object store; set tiering/url as on the other brokers")
 

@@ -16,10 +16,12 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/quorate/quorate/consensus/sdk/dialer"
 	"github.com/quorate/quorate/core/storage/bucket"
 )
 
@@ -68,10 +70,14 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	transport.DialContext = dialer.Limited(dialTimeout)
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
 	transport.TLSClientConfig.RootCAs = cfg.Authorities
 	return newAt(endpoint, transport, cfg)
 }
+
+// dialTimeout is the library's default.
+const dialTimeout = 30 * time.Second
 
 func newAt(endpoint *url.URL, transport http.RoundTripper, cfg Config) (*Store, error) {
 	keys, source, err := chooseCredentials(endpoint, cfg)

@@ -78,7 +78,8 @@ func (w *window) nextEviction() (cachedExtent, bool) {
 		if time.Since(e.written) >= w.time || e.tracker.readers.lagging() {
 			continue
 		}
-		if e.tracker.lastInBurst = time.Now().UnixNano(); !e.Uncached {
+		e.tracker.lastInBurst = time.Now()
+		if !e.Uncached {
 			return e, true
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"os"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/quorate/quorate/core/storage/disk"
 )
@@ -135,7 +136,7 @@ func (m *Manager) writeBack(t *Tracker) error {
 // bypasses reports whether a log may be written directly. An append can then have to wait for the logs' disk,
 // which is harmless only if its sync waits for that disk anyway.
 func (m *Manager) bypasses(t *Tracker) bool {
-	return t.idleFollower() && since(t.lastInBurst) < burstGrace && !disk.Separate(m.fsys, m.paths.Unchanged, m.paths.CommitLog)
+	return t.idleFollower() && time.Since(t.lastInBurst) < burstGrace && !disk.Separate(m.fsys, m.paths.Unchanged, m.paths.CommitLog)
 }
 
 // drain empties the disk's write cache, by syncing an unchanged file.

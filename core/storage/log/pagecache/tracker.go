@@ -1,6 +1,9 @@
 package pagecache
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 const (
 	// WriteBackBytes is how much a log grows between two calls of Log.WriteBack.
@@ -39,7 +42,7 @@ type Tracker struct {
 
 	evictions, evictedEnd atomic.Int64 // see Evictions; written by Run
 
-	lastInBurst int64 // when the window last found it in a burst, in Unix nanoseconds; owned by Run
+	lastInBurst time.Time // when the window last found it in a burst; owned by Run
 }
 
 // Init connects the tracker to m, which may be nil. Evenly loaded logs with consecutive numbers are written back
