@@ -62,7 +62,7 @@ func RegisteredBrokers(ctx context.Context, broker kmsg.Requestor) (list []Broke
 	req.IncludeFencedBrokers = true
 	resp, err := req.RequestWith(ctx, broker)
 	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
+		err = failure.OfCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
 		return nil, -1, failure.Explain(err, "")

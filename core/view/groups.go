@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/core/view/failure"
 )
 
 // GroupSummary is a group in a list.
@@ -100,7 +102,7 @@ func describeAssignments(ctx context.Context, adm *kadm.Client, groups []string)
 		case g.State == "Dead" || errors.Is(g.Err, kerr.GroupIDNotFound):
 			others = append(others, name)
 		case g.Err != nil:
-			return nil, g.Err
+			return nil, failure.WithMessage(g.Err, g.ErrMessage)
 		default:
 			found[name] = g.AssignedPartitions()
 		}

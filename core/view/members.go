@@ -45,7 +45,7 @@ func DescribeMembers(ctx context.Context, adm *kadm.Client, name string) (Member
 	case g.State == "Dead" || errors.Is(g.Err, kerr.GroupIDNotFound):
 		return newerMembers(ctx, adm, name)
 	case g.Err != nil:
-		return Membership{}, failure.Of("group "+name, g.Err)
+		return Membership{}, failure.Of("group "+name, failure.WithMessage(g.Err, g.ErrMessage))
 	}
 	d := Membership{State: g.State, Protocol: classicProtocol, Type: g.ProtocolType, Assignor: g.Protocol, Coordinator: g.Coordinator.NodeID}
 	for _, m := range g.Members {

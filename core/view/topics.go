@@ -153,7 +153,7 @@ func topicSettings(ctx context.Context, adm *kadm.Client, name string, into map[
 			into[c.Key] = *c.Value
 		}
 	}
-	return r.Err
+	return failure.WithMessage(r.Err, r.ErrMessage)
 }
 
 // LookupTopics describes the given topics, and fails if one does not exist.

@@ -25,7 +25,7 @@ func newDelete(conn *kafka.Connection) *cobra.Command {
 				}
 				return cli.EachName(names, func(name string) error {
 					if g := deleted[name]; g.Err != nil {
-						return failure.Of("delete group "+name, g.Err)
+						return failure.Of("delete group "+name, failure.WithMessage(g.Err, g.ErrMessage))
 					}
 					return output.Line(cmd.OutOrStdout(), "deleted %s", name)
 				})

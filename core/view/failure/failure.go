@@ -5,6 +5,7 @@
 package failure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -20,10 +22,12 @@ import (
 type explainedError struct {
 	text string
 	err  error
+	// message is the part of text that a broker or a caller gave for an error code, if any.
+	message string
 }
 
 // New returns an error that reads as text and unwraps to err.
-func New(text string, err error) error { return &explainedError{text, err} }
+func New(text string, err error) error { return &explainedError{text: text, err: err} }
 
 func (e *explainedError) Error() string { return e.text }
 
@@ -45,7 +49,8 @@ func errorMessages() map[string]string {
 	}
 }
 
-// Explain describes an error and names its code. It prefers the broker's message, then ours, then Kafka's.
+// Explain describes an error and names its code. It prefers the message that is passed, then ours, then a broker's
+// message within err, then Kafka's description.
 func Explain(err error, message string) error {
 	code, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
@@ -54,11 +59,49 @@ func Explain(err error, message string) error {
 	if message == "" || message == code.Message || message == code.Description {
 		message = errorMessages()[code.Message]
 	}
-	if message == "" {
-		message = code.Description
-	}
-	return New(escapeLineBreaks(strings.TrimRight(message, "."))+" ("+code.Message+")", err)
+	message = cmp.Or(message, messageIn(err, code))
+	text := escapeLineBreaks(strings.TrimRight(cmp.Or(message, code.Description), "."))
+	return &explainedError{text: text + " (" + code.Message + ")", err: err, message: message}
 }
+
+// A refusal is an error code with the broker's message.
+type refusal interface {
+	error
+	BrokerMessage() string
+}
+
+// messageIn returns the broker's message that came with a code, in any of the forms that clients give it, or "".
+func messageIn(err error, code *kerr.Error) string {
+	if e, ok := errors.AsType[*explainedError](err); ok && e.message != "" {
+		return e.message
+	}
+	if e, ok := errors.AsType[refusal](err); ok {
+		return e.BrokerMessage()
+	}
+	if e, ok := errors.AsType[*kadm.ErrAndMessage](err); ok && e.ErrMessage != code.Message {
+		return e.ErrMessage
+	}
+	return ""
+}
+
+// WithMessage attaches a broker's message to an error code, for Explain to find. It returns nil if err is nil.
+func WithMessage(err error, message string) error {
+	if err == nil || message == "" {
+		return err
+	}
+	return &kadm.ErrAndMessage{Err: err, ErrMessage: message}
+}
+
+// OfCode is like WithMessage, but for the error fields of a response.
+func OfCode(code int16, message *string) error {
+	return WithMessage(kerr.ErrorForCode(code), *cmp.Or(message, new("")))
+}
+
+// The reasons for a connection that a broker closes before its first answer. It cannot tell the client which one applies.
+const (
+	AtLimit      = `the broker may be at a connection limit, which its log reports as "connection refused"`
+	ClosedAtOnce = "the connection was closed immediately: " + AtLimit + "; otherwise, is it a Kafka listener, and does it require TLS (--tls)?"
+)
 
 // Reason returns the part of an error that a user can act on, without the call chain
 // or function names.
@@ -79,7 +122,7 @@ func Reason(err error) string {
 		return "timed out"
 	}
 	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
-		return "the connection was closed immediately: is it a Kafka listener, and does it require TLS (--tls)?"
+		return ClosedAtOnce
 	}
 	return err.Error()
 }

@@ -12,6 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
+type refusedCall struct{ error }
+
+func (r refusedCall) Unwrap() error       { return r.error }
+func (refusedCall) BrokerMessage() string { return "why" }
+
 func TestExplain(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	tests := []struct {
@@ -24,6 +29,10 @@ func TestExplain(t *testing.T) {
 		{"our message", kerr.UnknownTopicOrPartition, "", "there is no such topic (UNKNOWN_TOPIC_OR_PARTITION)"},
 		{"our message instead of Kafka's", kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition.Description, "there is no such topic (UNKNOWN_TOPIC_OR_PARTITION)"},
 		{"Kafka's description", kerr.InvalidPartitions, "", "Number of partitions is below 1 (INVALID_PARTITIONS)"},
+		{"a message within the error", WithMessage(kerr.InvalidRequest, "why"), "", "why (INVALID_REQUEST)"},
+		{"explained twice", Explain(kerr.InvalidRequest, "why"), "", "why (INVALID_REQUEST)"},
+		{"a refused call", refusedCall{kerr.InvalidRequest}, "", "why (INVALID_REQUEST)"},
+		{"our advice instead", WithMessage(kerr.NonEmptyGroup, "why"), "", "it has members; stop them first (NON_EMPTY_GROUP)"},
 		{"no connection", fmt.Errorf("unable to dial: %w", refused), "", "connection refused"},
 		{"no address", &net.DNSError{Name: "nowhere", IsNotFound: true}, "", "no address for nowhere"},
 		{"no answer", fmt.Errorf("read: %w", context.DeadlineExceeded), "", "timed out"},

@@ -2,8 +2,10 @@ package failure
 
 import (
 	"errors"
+	"io"
 	"net"
 	"strings"
+	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,4 +29,9 @@ func HasMembers(err error) bool {
 // The client does not export that error.
 func LacksAPI(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "broker is too old")
+}
+
+// IsHangUp reports whether the other end accepted a connection, and then closed it.
+func IsHangUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
