@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/quorate/quorate/protocol"
 )
@@ -26,6 +27,20 @@ func DefaultRules() Rules {
 
 func (r *Rules) allowTime(timestamp int64) bool {
 	return r.Earliest <= timestamp && timestamp <= r.Latest || timestamp == NoTimestamp
+}
+
+// badTime is a timestamp out of range. Only the first few in a batch are put into words.
+type badTime struct{ timestamp, earliest, latest int64 }
+
+// String gives dates, which show whose clock is wrong.
+func (t badTime) String() string {
+	date := func(millis int64) string { return time.UnixMilli(millis).UTC().Format(time.RFC3339) }
+	if t.timestamp > t.latest {
+		return fmt.Sprintf("timestamp %d (%s) is after %s, the latest that message.timestamp.after.max.ms allows; check the clocks of the producer and the brokers",
+			t.timestamp, date(t.timestamp), date(t.latest))
+	}
+	return fmt.Sprintf("timestamp %d (%s) is before %s, the earliest that message.timestamp.before.max.ms allows; check the clocks of the producer and the brokers",
+		t.timestamp, date(t.timestamp), date(t.earliest))
 }
 
 // maxRejections bounds how many records a RejectedError names.
@@ -184,7 +199,7 @@ func (c *checker) judge(index int32, timestamp int64, keyed bool) {
 	case c.rules.Keyed && !keyed:
 		c.errors.add(index, protocol.InvalidRecord, "a compacted topic does not accept a record without a key")
 	case !c.rules.allowTime(timestamp):
-		c.errors.add(index, protocol.InvalidTimestamp, "timestamp %d is not between %d and %d", timestamp, c.rules.Earliest, c.rules.Latest)
+		c.errors.add(index, protocol.InvalidTimestamp, "%v", badTime{timestamp, c.rules.Earliest, c.rules.Latest})
 	}
 	c.maxTimestamp = max(c.maxTimestamp, timestamp)
 }

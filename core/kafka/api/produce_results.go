@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/quorate/quorate/core/cluster/quiet"
 	"github.com/quorate/quorate/core/replication/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -25,6 +26,7 @@ const maxFaultText = 16 << 10
 type produceResults struct {
 	req   *protocol.ProduceRequest
 	log   *slog.Logger
+	quiet *quiet.Limiter
 	hints leaderHints
 	resp  protocol.ProduceResponse
 	waits protocol.Pieces[produceWait]
@@ -63,8 +65,8 @@ func (w *produceWait) await(ctx context.Context, acks int16, deadline time.Time)
 // appendFunc appends the records of one partition.
 type appendFunc func(*produceTopic, *protocol.ProducePartition) (replica.Appended, *replica.Partition, error)
 
-func newProduceResults(req *protocol.ProduceRequest, hints leaderHints, log *slog.Logger) produceResults {
-	return produceResults{req: req, log: log, hints: hints, resp: protocol.ProduceResponse{Version: req.Version}}
+func newProduceResults(req *protocol.ProduceRequest, hints leaderHints, log *slog.Logger, limiter *quiet.Limiter) produceResults {
+	return produceResults{req: req, log: log, quiet: limiter, hints: hints, resp: protocol.ProduceResponse{Version: req.Version}}
 }
 
 // collect calls find for each topic of the request and appendTo for each partition. It stops if
@@ -172,6 +174,10 @@ func (r *produceResults) failure(topic string, partition int32, err error) proto
 		r.missing++
 	case protocol.UnknownServerError:
 		r.log.Error("produce failed", "topic", topic, "partition", partition, "error", err)
+	case protocol.InvalidTimestamp: // many clients show only the code, and it may be this broker's clock that is wrong
+		if log, ok := r.quiet.Allow(r.log, "timestamp"); ok {
+			log.Warn("records refused for their timestamps", "topic", topic, "partition", partition, "error", err)
+		}
 	case protocol.NotLeaderOrFollower:
 		out.Leader, out.LeaderEpoch = r.hints.leader(topic, partition)
 	}
