@@ -162,7 +162,18 @@ func complete(statuses []admin.ConsensusStatus) bool {
 // Statuses returns the answers of the listed nodes, and reports the others on stderr. It looks for further nodes if none
 // answers, or if all are wanted. restSilent reports that as many nodes were silent as members are missing.
 func (n *Nodes) Statuses(cmd *cobra.Command, wantAll bool) (statuses []admin.ConsensusStatus, restSilent bool, err error) {
-	listed, askErr := n.ask(cmd.Context())
+	return n.statuses(cmd, wantAll, n.bootstrap())
+}
+
+func (n *Nodes) statuses(cmd *cobra.Command, wantAll bool, bootstrap []string) (statuses []admin.ConsensusStatus, restSilent bool, err error) {
+	patience := n.timeout
+	if bootstrap != nil { // if the listed nodes hang, the brokers lead to others
+		patience = min(patience, stragglerWait)
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), patience)
+	defer cancel()
+	listed, askErr := n.ask(ctx)
+	cutShort := patience < n.timeout && errors.Is(askErr, context.DeadlineExceeded)
 	if listed == nil { // the addresses are invalid
 		return nil, false, askErr
 	}
@@ -174,7 +185,7 @@ func (n *Nodes) Statuses(cmd *cobra.Command, wantAll bool) (statuses []admin.Con
 		}
 		statuses = append(statuses, a.Status)
 	}
-	if bootstrap := n.bootstrap(); bootstrap != nil && (len(statuses) == 0 || wantAll && !complete(statuses)) {
+	if bootstrap != nil && (len(statuses) == 0 || wantAll && !complete(statuses)) {
 		others, err := n.askOthers(cmd.Context(), bootstrap, statuses)
 		if err != nil {
 			problems = append(problems, fmt.Errorf("find further nodes through %s: %w", cli.BootstrapVariable, err))
@@ -186,6 +197,9 @@ func (n *Nodes) Statuses(cmd *cobra.Command, wantAll bool) (statuses []admin.Con
 		found = withoutObservers(found)
 		slices.SortFunc(found, func(a, b admin.ConsensusStatus) int { return cmp.Compare(a.Node, b.Node) })
 		statuses = append(statuses, found...)
+	}
+	if len(statuses) == 0 && cutShort { // there are no others, so the listed nodes get the whole --timeout
+		return n.statuses(cmd, wantAll, nil)
 	}
 	if len(statuses) == 0 {
 		return nil, false, askErr

@@ -33,6 +33,10 @@ const defaultAdmin = "127.0.0.1:9644"
 // leaderReady is the role of the replica that takes changes.
 const leaderReady = "leader-ready"
 
+// stragglerWait is how long a node may take for its status if others can stand in for it. A node whose plugin hangs
+// answers after two seconds.
+const stragglerWait = 3 * time.Second
+
 // Nodes are the nodes whose admin listeners a command talks to.
 type Nodes struct {
 	addresses []string
@@ -125,17 +129,22 @@ type Answer struct {
 }
 
 // ask asks every node at once, and returns the answers in the order of the addresses. It fails if
-// no node answers.
+// no node answers. After the first answer, the others have stragglerWait.
 func (n *Nodes) ask(ctx context.Context) ([]Answer, error) {
 	if err := n.readAddresses(); err != nil {
 		return nil, err
 	}
 	all := make([]Answer, len(n.addresses))
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	done := make(chan struct{})
 	for i, address := range n.addresses {
 		go func() {
 			all[i].Address = address
 			all[i].err = n.call(ctx, http.MethodGet, address, "/consensus", nil, &all[i].Status)
+			if all[i].err == nil {
+				time.AfterFunc(stragglerWait, func() { cancel(context.DeadlineExceeded) })
+			}
 			done <- struct{}{}
 		}()
 	}

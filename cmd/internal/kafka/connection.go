@@ -7,11 +7,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"strings"
-	"syscall"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,6 +35,8 @@ type Connection struct {
 	Login     login.Flags
 
 	timeoutFlag *pflag.Flag // nil without Register
+	// responsive holds the bootstrap addresses that did not hang in the last Ping, or nil.
+	responsive atomic.Pointer[[]string]
 }
 
 // Register adds the flags to cmd and its subcommands.
@@ -51,15 +52,27 @@ func (c *Connection) Register(cmd *cobra.Command) {
 // NewClient creates a client with the common options plus opts. Nothing is
 // dialed yet.
 func (c *Connection) NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	return c.newClient(nil, opts)
+}
+
+// newClient lets refusals read the client's connections, unless it is nil.
+func (c *Connection) newClient(refusals *Refusals, opts []kgo.Opt) (*kgo.Client, error) {
 	seeds, wantsTLS, err := c.check()
 	if err != nil {
 		return nil, err
+	}
+	if responsive := c.responsive.Load(); responsive != nil {
+		seeds = *responsive
 	}
 	secure, err := c.TLS.Config(wantsTLS)
 	if err != nil {
 		return nil, err
 	}
-	if secure != nil {
+	dialTimeout := min(c.Timeout, 10*time.Second)
+	switch {
+	case refusals != nil:
+		opts = append(opts, refusals.dialer(dialTimeout, secure))
+	case secure != nil:
 		opts = append(opts, kgo.DialTLSConfig(secure))
 	}
 	mechanisms, err := c.Login.Mechanisms(secure != nil)
@@ -71,7 +84,8 @@ func (c *Connection) NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
 		kgo.SASL(mechanisms...),
 		kgo.ClientID("quorate-cli"),
 		kgo.SoftwareNameAndVersion("quorate", softwareVersion(cli.Version())),
-		kgo.DialTimeout(min(c.Timeout, 10*time.Second)),
+		kgo.DisableClientMetrics(), // they go to any broker, and one that hangs would delay Close
+		kgo.DialTimeout(dialTimeout),
 		kgo.RequestTimeoutOverhead(min(max(c.Timeout, time.Second), 10*time.Second)),
 		kgo.RetryTimeout(c.Timeout),
 		kgo.MetadataMinAge(100 * time.Millisecond),
@@ -116,22 +130,37 @@ func (c *Connection) WithClient(ctx context.Context, f func(ctx context.Context,
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	if err := c.Ping(ctx, client); err != nil {
+	if err := c.Ping(limited, client); err != nil {
 		return c.Unreachable(err)
 	}
-	err = f(ctx, client)
+	err = f(limited, client)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return failure.New(fmt.Sprintf("the cluster at %s did not answer within %v", strings.Join(c.Bootstrap, ", "), c.Timeout), err)
+		return c.timedOut(ctx, client, err)
 	}
 	return err
+}
+
+// lastPingWait is how long a command that has timed out checks whether the brokers still answer.
+const lastPingWait = 2 * time.Second
+
+// timedOut tells a cluster that is silent from one that answers, but cannot complete a request.
+func (c *Connection) timedOut(ctx context.Context, client *kgo.Client, err error) error {
+	ctx, cancel := context.WithTimeout(ctx, lastPingWait)
+	defer cancel()
+	cluster := "the cluster at " + strings.Join(c.Bootstrap, ", ")
+	if c.PingOnce(ctx, client) != nil {
+		return failure.New(fmt.Sprintf("%s did not answer within %v", cluster, c.Timeout), err)
+	}
+	const why = "the metadata log or a partition may have no leader, and quorate cluster health names the cause"
+	return failure.New(fmt.Sprintf("%s answers, but did not complete the request within %v; %s", cluster, c.Timeout, why), err)
 }
 
 // Ping checks that a broker answers. It waits for one to listen only if --timeout was given, so that a wrong address
 // otherwise fails at once.
 func (c *Connection) Ping(ctx context.Context, client *kgo.Client) error {
-	err := client.Ping(ctx)
+	err := c.PingOnce(ctx, client)
 	for c.timeoutFlag != nil && c.timeoutFlag.Changed && isStarting(err) {
 		select {
 		case <-ctx.Done():
@@ -141,7 +170,7 @@ func (c *Connection) Ping(ctx context.Context, client *kgo.Client) error {
 			return err
 		case <-time.After(retryPause):
 		}
-		if next := client.Ping(ctx); next == nil || ctx.Err() == nil {
+		if next := c.PingOnce(ctx, client); next == nil || ctx.Err() == nil {
 			err = next
 		}
 	}
@@ -162,9 +191,12 @@ func (c *Connection) Unreachable(err error) error {
 	if why := cmp.Or(failure.TLSReason(err), c.Login.Reason(err)); why != "" {
 		return failure.New(fmt.Sprintf("cannot connect to %s: %s", strings.Join(c.Bootstrap, ", "), why), err)
 	}
-	if _, wantsTLS, _ := c.check(); wantsTLS && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
-		const why = "its prefix asks for TLS, but the listener closed the connection; if it has no TLS, remove the prefix"
+	if _, wantsTLS, _ := c.check(); wantsTLS && failure.IsHangUp(err) {
+		const why = "its prefix asks for TLS, but the listener closed the connection; if it has no TLS, remove the prefix; if it has, " + failure.AtLimit
 		return failure.New(fmt.Sprintf("cannot connect to %s: %s", strings.Join(c.Bootstrap, ", "), why), err)
+	}
+	if failure.IsHangUp(err) {
+		return failure.New(fmt.Sprintf("no broker answers at %s: %s", strings.Join(c.Bootstrap, ", "), failure.ClosedAtOnce), err)
 	}
 	return failure.New(fmt.Sprintf("no broker answers at %s: %s; is it running, and is --bootstrap right?", strings.Join(c.Bootstrap, ", "), failure.Reason(err)), err)
 }

@@ -7,16 +7,16 @@ import (
 
 func TestConnectionCheck(t *testing.T) {
 	tests := []struct {
-		c    Connection
+		c    *Connection
 		want string
 	}{
-		{Connection{Bootstrap: []string{"a:9092", "b", "[::1]:9092", "::1"}, Timeout: 1}, ""},
-		{Connection{Bootstrap: []string{"a:9092 ", ""}, Timeout: 1}, ""},
-		{Connection{Bootstrap: []string{"", " "}, Timeout: 1}, "--bootstrap is empty"},
-		{Connection{Bootstrap: []string{"a:9092"}}, "--timeout is 0s"},
-		{Connection{Bootstrap: []string{"a:nine"}, Timeout: 1}, `--bootstrap: "a:nine" has no port`},
-		{Connection{Bootstrap: []string{"a:1", "b:0"}, Timeout: 1}, `--bootstrap: "b:0" has no port`},
-		{Connection{Bootstrap: []string{"a:65536"}, Timeout: 1}, `--bootstrap: "a:65536" has no port`},
+		{&Connection{Bootstrap: []string{"a:9092", "b", "[::1]:9092", "::1"}, Timeout: 1}, ""},
+		{&Connection{Bootstrap: []string{"a:9092 ", ""}, Timeout: 1}, ""},
+		{&Connection{Bootstrap: []string{"", " "}, Timeout: 1}, "--bootstrap is empty"},
+		{&Connection{Bootstrap: []string{"a:9092"}}, "--timeout is 0s"},
+		{&Connection{Bootstrap: []string{"a:nine"}, Timeout: 1}, `--bootstrap: "a:nine" has no port`},
+		{&Connection{Bootstrap: []string{"a:1", "b:0"}, Timeout: 1}, `--bootstrap: "b:0" has no port`},
+		{&Connection{Bootstrap: []string{"a:65536"}, Timeout: 1}, `--bootstrap: "a:65536" has no port`},
 	}
 	for _, tt := range tests {
 		_, _, err := tt.c.check()

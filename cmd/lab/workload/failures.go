@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -20,6 +21,8 @@ const maxErrorKinds = 50
 type failures struct {
 	mu    sync.Mutex
 	kinds map[string]int64
+	// reasons has the brokers' first message for each kind.
+	reasons map[string]string
 }
 
 func (f *failures) add(err error, n int64) {
@@ -27,12 +30,21 @@ func (f *failures) add(err error, n int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.kinds == nil {
-		f.kinds = map[string]int64{}
+		f.kinds, f.reasons = map[string]int64{}, map[string]string{}
 	}
 	if _, known := f.kinds[kind]; !known && len(f.kinds) >= maxErrorKinds {
 		kind = "others"
 	}
 	f.kinds[kind] += n
+	if refusal, ok := errors.AsType[*kadm.ErrAndMessage](err); ok && f.reasons[kind] == "" {
+		f.reasons[kind] = refusal.ErrMessage
+	}
+}
+
+func (f *failures) firstReasons() map[string]string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return maps.Clone(f.reasons)
 }
 
 func (f *failures) count() map[string]int64 {

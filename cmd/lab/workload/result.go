@@ -47,6 +47,8 @@ type ProduceResult struct {
 	Lost          int64            `json:"lost"`    // records that were never acknowledged
 	ClientCPU     float64          `json:"client_cpu_seconds"`
 	Server        *Server          `json:"server,omitempty"`
+	// Reasons has the brokers' first message for each kind in Errors.
+	Reasons map[string]string `json:"reasons,omitempty"`
 	// Replication is the mechanism that was asked for, and FellBack says why a partition left it during the run.
 	Replication string `json:"replication,omitempty"`
 	FellBack    string `json:"fell_back,omitempty"`
@@ -72,6 +74,7 @@ func (p *producer) result(m measurement, fellBack string) (*ProduceResult, error
 		Compression: p.Compression, IntendedRate: p.Rate,
 		Throughput:    throughput(records, bytes, max(0, end.Sub(began))),
 		LatencyMillis: l,
+		Reasons:       p.failed.firstReasons(),
 		Errors:        p.failed.count(), Retried: p.retried.Load(), Lost: p.lost.Load(),
 		ClientCPU:   (m.ownEnded - m.ownBegun).Seconds(),
 		Server:      between(m.begun, m.ended, bytes),
@@ -95,6 +98,9 @@ func (p Progress) Line() string {
 func (r *ProduceResult) Print(w io.Writer) {
 	fmt.Fprintf(w, "%d records sent, %.1f records/sec (%.2f MB/sec), %s.\n", r.Records, r.RecordsPerSecond, r.BytesPerSecond/mebibyte, r.LatencyMillis.line())
 	printErrors(w, r.Errors, r.Retried, r.Lost)
+	for _, kind := range slices.Sorted(maps.Keys(r.Reasons)) {
+		fmt.Fprintf(w, "reason for %s: %q\n", kind, r.Reasons[kind])
+	}
 	if r.FellBack != "" {
 		fmt.Fprintf(w, "warning: the topic left %s during the run: %s\n", r.Replication, r.FellBack)
 	}

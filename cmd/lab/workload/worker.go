@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/failure"
 )
 
 // worker sends one request at a time. A connection has one worker per in-flight request.
@@ -187,14 +189,13 @@ func (w *worker) send(ctx context.Context, leader int32, parcels []parcel) (agai
 		w.acknowledged(parcels, now)
 		return nil
 	}
-	codes := codesOf(produced)
+	answers := answersOf(produced)
 	done := parcels[:0:0]
 	for _, x := range parcels {
-		code, ok := codes(x.partition)
-		if err := kerr.ErrorForCode(code); !ok {
+		if answer := answers(x.partition); answer == nil {
 			again = append(again, w.refused([]parcel{x}, fmt.Errorf("no answer for partition %d", x.partition))...)
-		} else if err != nil {
-			again = append(again, w.refused([]parcel{x}, err)...)
+		} else if answer.ErrorCode != 0 {
+			again = append(again, w.refused([]parcel{x}, failure.OfCode(answer.ErrorCode, answer.ErrorMessage))...)
 		} else {
 			done = append(done, x)
 		}
@@ -217,23 +218,23 @@ func (w *worker) request(parcels []parcel) *kmsg.ProduceRequest {
 	return req
 }
 
-// codesOf returns a function that looks up a partition's error code. Brokers answer in request
+// answersOf returns a function that looks up a partition's answer. Brokers answer in request
 // order, so each search starts after the previous match.
-func codesOf(resp *kmsg.ProduceResponse) func(partition int32) (code int16, ok bool) {
+func answersOf(resp *kmsg.ProduceResponse) func(partition int32) *kmsg.ProduceResponseTopicPartition {
 	var all []kmsg.ProduceResponseTopicPartition
 	for _, t := range resp.Topics {
 		all = append(all, t.Partitions...)
 	}
 	next := 0
-	return func(partition int32) (int16, bool) {
+	return func(partition int32) *kmsg.ProduceResponseTopicPartition {
 		for range all {
 			at := next % len(all)
 			next++
 			if all[at].Partition == partition {
-				return all[at].ErrorCode, true
+				return &all[at]
 			}
 		}
-		return 0, false
+		return nil
 	}
 }
 

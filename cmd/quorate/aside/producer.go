@@ -23,7 +23,8 @@ const (
 // producer appends records to one partition, a round at a time, so that a failure leaves a prefix.
 type producer struct {
 	target
-	client *kgo.Client
+	client   *kgo.Client
+	refusals *kafka.Refusals
 
 	round []*kgo.Record
 	bytes int
@@ -51,9 +52,9 @@ func newProducer(ctx context.Context, conn *kafka.Connection, topic string, part
 	if err != nil {
 		return nil, err
 	}
-	client, err := conn.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(),
+	client, refusals, err := conn.NewProducer(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ManualFlushing(),
 		kgo.ProducerBatchMaxBytes(maxBatch), kgo.BrokerMaxWriteBytes(2*maxBatch))
-	return &producer{target: to, client: client}, err
+	return &producer{target: to, client: client, refusals: refusals}, err
 }
 
 // sizeOf returns at least the size of a record in a batch.
@@ -89,7 +90,7 @@ func (p *producer) flush(ctx context.Context) error {
 		err = first.Err()
 	}
 	if err != nil {
-		return failure.Of("produce to "+p.topic, err)
+		return failure.Of("produce to "+p.topic, p.refusals.WithReason(err))
 	}
 	p.acked, p.resume = p.acked+int64(len(p.round)), p.end
 	p.round, p.bytes = nil, 0

@@ -72,7 +72,7 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	}); err != nil {
 		return cli.Quietly(cmd.Context(), err)
 	}
-	client, err := f.conn.NewClient(opts...)
+	client, refusals, err := f.conn.NewProducer(opts...)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	}
 	parser := &recordParser{key: f.key, delimiter: unescape(f.keyDelimiter), partition: max(f.partition, 0)}
 	if err := produce(cmd.Context(), s, parser, input); err != nil {
-		err = f.explain(cmd.Context(), topic, err)
+		err = f.explain(cmd.Context(), topic, refusals.WithReason(err))
 		return cli.Quietly(cmd.Context(), fmt.Errorf("produce to %s: %w; %s acknowledged before that", cli.Printable(topic), err, phrase.Plural(s.acked, "record")))
 	}
 	if parser.undelimited > 0 {
