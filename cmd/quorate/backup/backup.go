@@ -55,6 +55,8 @@ Every command can be interrupted and repeated.`,
 const (
 	patience     = 2 * time.Minute
 	longPatience = 30 * time.Minute // twice the default of transaction.max.timeout.ms
+	// leaderPatience outlasts an election, and a restart of the controller.
+	leaderPatience = 25 * time.Second
 )
 
 // flags are those that all subcommands have.
@@ -124,6 +126,8 @@ func (f *flags) connect(cmd *cobra.Command, throttle cli.Rate) (*remote.Cluster,
 	c := &remote.Cluster{Conn: remote.NewConn(client), Patience: f.conn.Timeout, LongPatience: longPatience, Meter: &remote.Meter{BytesPerSecond: throttle.Bytes}}
 	if cmd.Flags().Changed("timeout") {
 		c.LongPatience = f.conn.Timeout
+	} else {
+		c.LeaderPatience = leaderPatience
 	}
 	return c, nil
 }

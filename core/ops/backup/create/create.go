@@ -61,7 +61,7 @@ type run struct {
 
 // Run makes a point. If it fails, it leaves an incomplete one for the next run to continue.
 func Run(ctx context.Context, cluster *remote.Cluster, at *location.Location, opts Options) (result Result, err error) {
-	state, err := remote.Get(ctx, cluster, cluster.State)
+	state, err := cluster.FirstState(ctx)
 	if err != nil {
 		return result, err
 	}

@@ -26,7 +26,9 @@ type Cluster struct {
 	// Patience is how long a step may keep failing. LongPatience applies while it waits for an open transaction, for
 	// replicas or for disk space.
 	Patience, LongPatience time.Duration
-	Meter                  *Meter
+	// LeaderPatience, unless it is zero, is how long FirstState waits for a leader of the metadata log.
+	LeaderPatience time.Duration
+	Meter          *Meter
 }
 
 // ClientOptions returns the options for a client that is passed to NewConn.
@@ -110,6 +112,24 @@ func (c *Cluster) State(ctx context.Context) (s State, err error) {
 		return s, Final(fmt.Errorf("use the cluster's version of quorate for this command: %w", err))
 	}
 	return s, nil
+}
+
+// FirstState is State with retries, for the beginning of a backup. It gives up early on a cluster without a controller,
+// because an operator who wants a backup during an outage needs another way.
+func (c *Cluster) FirstState(ctx context.Context) (State, error) {
+	began := time.Now()
+	s, err := Get(ctx, c, func(ctx context.Context) (State, error) {
+		s, err := c.State(ctx)
+		if errors.Is(err, kerr.NotController) && c.LeaderPatience > 0 && time.Since(began) > c.LeaderPatience {
+			return s, Final(err)
+		}
+		return s, err
+	})
+	if errors.Is(err, kerr.NotController) {
+		return s, fmt.Errorf("a backup needs a leader of the metadata log: %w; quorate cluster health names the cause; "+
+			"to keep the data before a repair, stop the nodes and copy their data directories", err)
+	}
+	return s, err
 }
 
 // Config returns the settings of a topic, which need not exist.
