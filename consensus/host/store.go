@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -82,7 +83,13 @@ func (e shortened) Unwrap() error { return e.error }
 
 // oneLine fits a database client's error, which may have many lines, into a table or a log line.
 func oneLine(text string) string {
-	text = strings.Join(strings.Fields(text), " ")
+	var lines []string
+	for line := range strings.Lines(text) {
+		if line = strings.Join(strings.Fields(line), " "); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	text = strings.Join(slices.Compact(lines), " ") // a driver that tries with and without TLS gives its reason twice
 	if len(text) > maxProblemBytes {
 		return strings.ToValidUTF8(text[:maxProblemBytes], "") + "…"
 	}

@@ -135,3 +135,9 @@ func TestOnlyAnEndedLogIsRetired(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatedReasonIsShownOnce(t *testing.T) {
+	if got := oneLine("failed to connect:\n\tdb:1: refused\n\tdb:1: refused\n\tdb:2: refused"); got != "failed to connect: db:1: refused db:2: refused" {
+		t.Errorf("got %q", got)
+	}
+}
