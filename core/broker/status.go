@@ -2,6 +2,7 @@ package broker
 
 import (
 	"path/filepath"
+	"time"
 
 	"github.com/quorate/quorate/core/ops/status"
 )
@@ -22,7 +23,7 @@ func (b *Broker) buildStatus() {
 		Vitals: status.Vitals{
 			Cluster: func() string { return b.localLog().Cluster(b.cfg.ClusterID) },
 			Status:  b.vitals.Status, Image: b.images.Current, CommitDir: b.cfg.Replica.CommitDir(), MissingVote: b.missingVote,
-			HeartbeatAges: b.controller.HeartbeatAges, Clock: b.cfg.clock, FileEdits: b.cfg.FileEdits,
+			HeartbeatAges: b.controller.HeartbeatAges, Clock: b.cfg.clock, FileEdits: b.cfg.FileEdits, Started: time.Now(),
 			Backends: &status.Backends{
 				Log: b.logView(), Topics: b.topicsView(), Dial: b.cfg.Interbroker.Dial,
 				Dir: filepath.Join(b.cfg.DataDir, "consensus"), StallTimeout: b.cfg.Vitals.StallTimeout,

@@ -291,6 +291,19 @@ tests:
             exp_annotations:
               summary: the lag of some groups is not being watched through a
               action: Start the nodes that are down, and let the scraper describe all groups and topics.
+  - name: one node keeps refusing connections, and another did so once
+    interval: 1m
+    input_series:
+      - {series: 'quorate_connections_refused_total{instance="a",reason="max_connections"}', values: 0+5x10}
+      - {series: 'quorate_connections_refused_total{instance="b",reason="max_connections"}', values: 0 5x9}
+    alert_rule_test:
+      - alertname: QuorateConnectionsRefused
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: a, reason: max_connections}
+            exp_annotations:
+              summary: a refuses connections because of max_connections
+              action: Find the client that holds too many, or raise the limit.
   - name: a loglet is stopped
     interval: 1m
     input_series:

@@ -20,7 +20,7 @@ func TestNodeDownOverviewAndTopics(t *testing.T) {
 	nodeDown(t)
 	b.Go("")
 	b.Reload("Some partitions are unavailable")
-	b.Reload("Cause: node 3 is down: nodes 1 and 2 cannot reach node 3")
+	b.Reload("Cause: node 3 does not answer: nodes 1 and 2 cannot reach node 3")
 	b.Want("Brokers 2 of 3", "broker 3 is fenced", "sensors-2: no leader", "1 offline", "3 down")
 	b.Check("overview-down")
 	equal(t, "the first finding", b.Texts(".findings dt")[0], "Brokers are down")

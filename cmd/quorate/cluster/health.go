@@ -50,7 +50,8 @@ On a terminal, rules that pass are left out, unless you add --all.
   full-isr               every replica is in sync
   loglet-leaders         every loglet of the consensus topics has a leader, and so a majority
   nodes-working          no node is half broken: its disk and jobs make progress, and its ports
-                         answer; warning: a bad link or plugin for which no node is sidelined
+                         answer at addresses of its own; warning: a bad link or plugin for which
+                         no node is sidelined, or a broker that closes new connections
   no-damage              no replica has damaged records; otherwise their offsets, and what to do
   disk-space             no disk is full; otherwise its largest topics, and how much to free;
                          warning: a disk is low on space
@@ -63,7 +64,8 @@ On a terminal, rules that pass are left out, unless you add --all.
                          the logins of another
   settings-agreed        warning: the config files agree on all cluster settings; otherwise the
                          value in effect, and what each node proposes
-  clocks-agree           warning: the brokers' clocks agree within 10 seconds, and each knows the cluster's time
+  clocks-agree           warning: the brokers' clocks agree within 10 seconds, and each knows the cluster's time;
+                         they are within a minute of this machine's
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version
@@ -141,14 +143,14 @@ func checkHealth(ctx context.Context, c *kafka.Connection, wait bool) (health.Re
 
 // look polls the cluster once.
 func look(ctx context.Context, c *kafka.Connection, client *kgo.Client) health.Report {
-	if err := client.Ping(ctx); err != nil {
+	if err := c.PingOnce(ctx, client); err != nil {
 		return health.Unreachable(c.Unreachable(err))
 	}
-	facts, err := health.Ask(ctx, client, nil)
+	report, err := health.Check(ctx, client, nil)
 	if err != nil {
 		return health.Unreachable(failure.Explain(err, ""))
 	}
-	return health.Judge(facts)
+	return report
 }
 
 // printHealth writes the verdict, the causes and the rules. With brief, it leaves out the rules that pass. One that could
@@ -157,7 +159,7 @@ func printHealth(w io.Writer, r health.Report, brief bool) error {
 	if _, err := fmt.Fprintln(w, r.Verdict()); err != nil {
 		return err
 	}
-	if err := printCauses(w, r.Causes); err != nil {
+	if err := printCauses(w, causes.Folded(r.Causes)); err != nil {
 		return err
 	}
 	if err := printRules(w, healthRows(r, brief)); err != nil {

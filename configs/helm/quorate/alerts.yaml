@@ -221,6 +221,13 @@ groups:
         annotations:
           summary: "the lag of some groups is not being watched through {{ $labels.instance }}"
           action: Start the nodes that are down, and let the scraper describe all groups and topics.
+      - alert: QuorateConnectionsRefused
+        expr: rate(quorate_connections_refused_total[2m]) > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} refuses connections because of {{ $labels.reason }}"
+          action: Find the client that holds too many, or raise the limit.
       - alert: QuorateCompactionStuck
         expr: quorate_log_cleaner_uncleanable_partitions > 0
         for: 10m

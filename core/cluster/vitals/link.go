@@ -2,6 +2,7 @@ package vitals
 
 import (
 	"errors"
+	"io"
 	"math/bits"
 	"sync"
 	"syscall"
@@ -92,6 +93,7 @@ func (l *link) describe(cfg Config, now time.Time) Link {
 	}
 	if l.failure != nil {
 		out.Error = l.failure.Error()
+		out.HangsUp = errors.Is(l.failure, io.EOF) || errors.Is(l.failure, syscall.ECONNRESET)
 	}
 	switch down := out.For >= cfg.SessionTimeout; {
 	case down && errors.Is(l.failure, syscall.ECONNREFUSED):

@@ -63,6 +63,7 @@ type Link struct {
 	// The remaining fields are set only in a Status.
 	Address string `json:"-"`
 	Error   string `json:"-"` // of the last attempt
+	HangsUp bool   `json:"-"` // the last attempt ended because the peer closed the connection
 	Heard   bool   `json:"-"` // a report of the peer has arrived lately, whichever side dialled
 }
 

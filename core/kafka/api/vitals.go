@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net"
 	"slices"
 
 	"github.com/quorate/quorate/core/cluster/metadata"
@@ -22,7 +23,26 @@ func (a *storageAPI) describeVitals(ctx context.Context, _ access, _ struct{}) (
 		view = a.vitals.View(ctx)
 	}
 	view.Authorization, view.Settings, view.Placement = a.authorization(), a.self.disputes(a.images.Current()), a.placement()
+	view.Shared = sharedAddresses(a.images.Current())
 	return view, nil
+}
+
+// sharedAddresses allows brokers on different machines to have the same loopback address, for local tools.
+func sharedAddresses(img *metadata.Image) []causes.Shared {
+	var all []causes.Advertised
+	for b := range img.Brokers() {
+		if b.Fenced { // its successor may have taken the address over
+			continue
+		}
+		for _, l := range b.Listeners {
+			a := causes.Advertised{Broker: b.ID, Host: l.Host, Port: l.Port}
+			if l.Host == "localhost" || net.ParseIP(l.Host).IsLoopback() {
+				a.Machine = b.Cluster.Host
+			}
+			all = append(all, a)
+		}
+	}
+	return causes.FindShared(all)
 }
 
 func (a *storageAPI) placement() causes.Placement {

@@ -164,7 +164,7 @@ func (b *Backends) suspects(ctx context.Context, p process) (suspects []causes.L
 			case last < 0:
 				link.State = causes.Unheard
 			case last >= silentPeer:
-				link.State = causes.Silent
+				link.State, link.FailingFor = causes.Silent, last
 			default:
 				heard[m.BrokerID] = true
 			}

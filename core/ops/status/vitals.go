@@ -29,6 +29,8 @@ type Vitals struct {
 	Clock         *clock.Cluster
 	// FileEdits is as in causes.View. It may be nil.
 	FileEdits func() *causes.FileEdits
+	// Started is when the broker started.
+	Started time.Time
 	// CommitDir is the directory of the commit log.
 	CommitDir string
 }
@@ -42,6 +44,7 @@ func (v Vitals) View(ctx context.Context) causes.View {
 		Broker: s.Broker, Index: img.Index, Leads: plugins.leads, HeartbeatAges: ages, Lost: s.Lost, Sidelined: map[int32]string{},
 		Cluster: v.Cluster(), Backends: plugins.backends, MissingVote: v.MissingVote(),
 		Clock: v.Clock.Own(), LacksTime: !v.Clock.Known(),
+		Uptime:        time.Since(v.Started),
 		RefusedReload: v.Backends.Log.refusedReloads()[s.Broker],
 	}
 	if v.FileEdits != nil {
@@ -93,6 +96,9 @@ func linkOf(l vitals.Link) causes.Link {
 		out.State = causes.Lossy
 	case l.State.Down():
 		out.State, out.Error = causes.Silent, telling(l.Error)
+	}
+	if l.State.Down() {
+		out.FailingFor, out.HangsUp = l.For, l.HangsUp
 	}
 	return out
 }

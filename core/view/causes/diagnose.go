@@ -12,6 +12,8 @@ type Kind string
 // The kinds of fault.
 const (
 	Diverged  Kind = "diverged"  // a log is stopped because its replicas differ; no node is to blame
+	Address   Kind = "address"   // several brokers advertise the same address
+	Limit     Kind = "limit"     // the broker closes new connections of clients
 	Disk      Kind = "disk"      // syncs do not return
 	Full      Kind = "full"      // the disk has no room for records
 	Isolated  Kind = "isolated"  // the node cannot reach most others
@@ -47,6 +49,16 @@ type Evidence struct {
 	// Relayed reports that the questions travelled through one of the brokers, so that a missing answer may be the fault
 	// of that broker's links.
 	Relayed bool
+	// HungUp are those of Unanswered that accepted the asker's connection, and closed it.
+	HungUp []int32
+	// Shared are the addresses under which the asker knows several brokers.
+	Shared []Shared
+}
+
+// IsSilent reports whether a broker has given no view although others have, so that the asker's own link is not to blame.
+func (e Evidence) IsSilent(broker int32) bool {
+	_, answered := e.Views[broker]
+	return !answered && len(e.Views) > 0 && slices.Contains(e.Unanswered, broker)
 }
 
 // Freshest returns the view with the newest metadata, preferring brokers that have not lost the cluster, and among equals
@@ -98,12 +110,14 @@ func (e Evidence) sorted() (views []View) {
 // a node whose disk hangs also stops answering on its backend's port.
 func Diagnose(e Evidence) []Cause {
 	d := diagnosis{Evidence: e}
+	d.findAddresses()
 	d.findDisks()
 	d.findStores()
 	d.findClusterLinks()
 	d.findPlugins()
 	d.findBackendLinks()
 	d.findRest()
+	d.findLimits()
 	return d.causes
 }
 
@@ -176,7 +190,7 @@ func (d *diagnosis) findBackendLinks() {
 	for _, v := range d.sorted() {
 		for _, b := range v.Backends {
 			for _, l := range b.Links {
-				if d.blames(v.Broker, Disk, Isolated) || d.blames(l.Peer, Disk, Isolated, Down) || d.linkIsCut(v.Broker, l.Peer) || !d.shouldAnswer(b, l) {
+				if d.blames(v.Broker, Disk, Isolated) || d.blames(l.Peer, Disk, Isolated, Down) || d.linkIsCut(v.Broker, l.Peer) || !d.shouldAnswer(b, l) || d.predatesStart(l) {
 					continue
 				}
 				s := socket{b.Port, b.Name, l.Peer}
@@ -203,7 +217,9 @@ func (d *diagnosis) shouldAnswer(b Backend, l Link) bool {
 // findRest reports the nodes that are ill for a reason that has not been found.
 func (d *diagnosis) findRest() {
 	explained := func(node int32) bool {
-		return slices.ContainsFunc(d.causes, func(c Cause) bool { return c.Node == node || c.Kind == Cut && c.From[0] == node })
+		return slices.ContainsFunc(d.causes, func(c Cause) bool {
+			return c.Kind != Address && c.Node == node || c.Kind == Cut && c.From[0] == node
+		})
 	}
 	for _, v := range d.sorted() {
 		if len(v.Stalls) > 0 && !explained(v.Broker) {

@@ -92,7 +92,7 @@ func TestDiagnose(t *testing.T) {
 			"isolated 1 [2 3]: node 1 cannot reach nodes 2 and 3 at n2:7001 and n3:7001",
 		}},
 		{"another node's console", 3, func(c *cluster) { c.cut(Silent, 1, 2, 3); c.silence(1); c.Relayed = true }, []string{
-			"down 1 [2 3]: node 1 is down or cut off: nodes 2 and 3 cannot reach node 1 at n1:7001",
+			"down 1 [2 3]: node 1 does not answer, or is cut off: nodes 2 and 3 cannot reach node 1 at n1:7001",
 		}},
 		{"a node cannot dial", 3, func(c *cluster) { c.block(Silent, 2, 1); c.block(Silent, 3, 1) }, []string{
 			"isolated 1 [2 3]: node 1 cannot reach nodes 2 and 3 at n2:7001 and n3:7001, although they reach it",
@@ -111,11 +111,11 @@ func TestDiagnose(t *testing.T) {
 			"isolated 5 [1 2 3]: node 5 is cut off: nodes 1, 2 and 3 cannot reach node 5 at n5:7001, nor can it reach them",
 		}},
 		{"the last node running", 3, func(c *cluster) { c.cut(Refused, 1, 2, 3); c.silence(2, 3); c.Relayed = true }, []string{
-			"down 2 [1]: node 2 is down: node 1 cannot reach node 2 at n2:7001 (connection refused)",
-			"down 3 [1]: node 3 is down: node 1 cannot reach node 3 at n3:7001 (connection refused)",
+			"down 2 [1]: node 2 does not answer: node 1 cannot reach node 2 at n2:7001 (connection refused)",
+			"down 3 [1]: node 3 does not answer: node 1 cannot reach node 3 at n3:7001 (connection refused)",
 		}},
 		{"a dead node and a cut link", 3, func(c *cluster) { c.cut(Silent, 3, 1, 2); c.cut(Silent, 1, 2); c.silence(3) }, []string{
-			"down 3 [1 2]: node 3 is down: nodes 1 and 2 cannot reach node 3 at n3:7001",
+			"down 3 [1 2]: node 3 does not answer: nodes 1 and 2 cannot reach node 3 at n3:7001",
 			"link 2 [1]: nodes 1 and 2 cannot reach each other at n1:7001 and n2:7001",
 		}},
 		{"a disk hangs, and with it the plugin and a job", 3, func(c *cluster) {

@@ -3,6 +3,7 @@ package causes
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // edge is a link with the node that dials it.
@@ -53,7 +54,9 @@ func (d *diagnosis) findClusterLinks() {
 	var left edges
 	for _, v := range d.sorted() {
 		for _, l := range v.Links {
-			left = append(left, edge{v.Broker, l})
+			if !d.predatesStart(l) {
+				left = append(left, edge{v.Broker, l})
+			}
 		}
 	}
 	for _, step := range []func(edges) edges{d.findDown, d.findBlocked, d.findIsolated} {
@@ -67,6 +70,19 @@ func (d *diagnosis) findClusterLinks() {
 	}
 }
 
+// reconnectWait is how long the others may take to notice that a node has started.
+const reconnectWait = 10 * time.Second
+
+// predatesStart reports whether a link leads to a node that has only just started, and has been failing since before that.
+func (d *diagnosis) predatesStart(l Link) bool {
+	uptime := d.Views[l.Peer].Uptime
+	freshest, _ := d.Freshest()
+	if uptime == 0 || uptime > reconnectWait || freshest.Sidelined[l.Peer] != "" {
+		return false
+	}
+	return l.State == Unheard || l.FailingFor > uptime
+}
+
 func (d *diagnosis) findDown(all edges) edges {
 	left := all
 	for _, node := range slices.Sorted(slices.Values(d.Unanswered)) {
@@ -74,7 +90,7 @@ func (d *diagnosis) findDown(all edges) edges {
 		// A broker that relays the questions and hears nobody is more likely cut off than the last one running.
 		alone := d.Relayed && len(d.Views) == 1 && all.mostlyFail(all.dialler()) && !in.are(Refused)
 		if len(in) > 0 && !d.Runs(node) && !alone {
-			d.add(downCause(in, d.Relayed))
+			d.add(downCause(in, d.Relayed, d.lacksStore()))
 			left = left.without(node)
 		}
 	}
@@ -112,4 +128,9 @@ func (d *diagnosis) findIsolated(all edges) edges {
 		}
 	}
 	return left
+}
+
+// lacksStore reports whether a node cannot use its store.
+func (d *diagnosis) lacksStore() bool {
+	return slices.ContainsFunc(d.causes, func(c Cause) bool { return c.Kind == Store })
 }

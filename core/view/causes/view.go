@@ -19,6 +19,10 @@ type View struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Index is the last entry of the metadata log that it has applied.
 	Index uint64 `json:"index"`
+	// Uptime is the time since it started. It is zero for a broker of the previous release.
+	Uptime time.Duration `json:"uptime_ns,omitempty"`
+	// Shared are the addresses that several serving brokers advertise, on any listener.
+	Shared []Shared `json:"shared_addresses,omitempty"`
 	// Leads reports that its replica leads the metadata log.
 	Leads bool `json:"leads,omitempty"`
 	// HeartbeatAges holds the time since each broker's last heartbeat, and is empty unless this one is the controller.
@@ -94,6 +98,10 @@ type Link struct {
 	Error string `json:"error,omitempty"`
 	// Heard reports that the peer's own connections still arrive.
 	Heard bool `json:"heard,omitempty"`
+	// HangsUp reports that the peer's port accepts connections, and then closes them.
+	HangsUp bool `json:"hangs_up,omitempty"`
+	// FailingFor is how long the link has not worked, or zero if that is not known.
+	FailingFor time.Duration `json:"failing_for_ns,omitempty"`
 }
 
 // LinkState says how a link works.

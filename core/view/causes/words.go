@@ -51,16 +51,58 @@ func unreached(port Port, in edges) Cause {
 	return c
 }
 
-func downCause(in edges, relayed bool) Cause {
+// downCause does not claim that the node has stopped. One that waits for its store or its peers keeps its ports closed, and
+// looks the same from outside.
+func downCause(in edges, relayed, lacksStore bool) Cause {
 	c := unreached(ClusterPort, in)
 	c.Kind = Down
-	c.Advice = fmt.Sprintf("start node %d, or see its log; if it runs, check its machine's network", c.Node)
 	if relayed && !in.are(Refused) {
-		c.Text = fmt.Sprintf("node %d is down or cut off: %s", c.Node, c.Text)
+		c.Text = fmt.Sprintf("node %d does not answer, or is cut off: %s", c.Node, c.Text)
 	} else {
-		c.Text = fmt.Sprintf("node %d is down: %s", c.Node, c.Text)
+		c.Text = fmt.Sprintf("node %d does not answer: %s", c.Node, c.Text)
+	}
+	switch {
+	case slices.ContainsFunc(in, edge.isRejected):
+		c.Advice = fmt.Sprintf("the port accepts connections, so node %d or a proxy in front of it runs: check that all nodes agree on cluster/tls, and read its log", c.Node)
+	case in.are(Refused) && lacksStore:
+		c.Advice = fmt.Sprintf("repair the store first: a node that starts without it keeps its ports closed; if node %d runs, its /readyz says so", c.Node)
+	case in.are(Refused):
+		c.Advice = fmt.Sprintf("check whether node %d runs: if so, its /readyz and its log say what it waits for; if not, its log says why it has stopped", c.Node)
+	default:
+		c.Advice = fmt.Sprintf("check whether node %d runs or hangs, and its machine's network; read its log", c.Node)
 	}
 	return c
+}
+
+// isRejected reports whether something at the other end has accepted the connection, and the handshake has failed.
+func (e edge) isRejected() bool {
+	return e.HangsUp || strings.HasPrefix(e.Error, "tls: ") || strings.HasPrefix(e.Error, "x509: ")
+}
+
+// Folded returns the causes for a person to read. It names a problem with a store once, with all the nodes that have it.
+func Folded(all []Cause) (folded []Cause) {
+	where := func(ids ...int32) string { return "on " + nodes(ids) }
+	general := func(c Cause) string { return strings.Replace(c.Text, where(c.Node), "", 1) }
+	for i, c := range all {
+		if c.Kind != Store {
+			folded = append(folded, c)
+			continue
+		}
+		isSame := func(other Cause) bool { return other.Kind == Store && general(other) == general(c) }
+		if slices.ContainsFunc(all[:i], isSame) {
+			continue
+		}
+		var ids []int32
+		for _, other := range all[i:] {
+			if isSame(other) {
+				ids = append(ids, other.Node)
+			}
+		}
+		one := c
+		one.Text = strings.Replace(c.Text, where(c.Node), where(ids...), 1)
+		folded = append(folded, one)
+	}
+	return folded
 }
 
 func portCause(port Port, backend string, in edges) Cause {

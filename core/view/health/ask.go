@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/replication"
 	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/core/view/switching"
@@ -31,9 +31,19 @@ const (
 	handOverPause = 100 * time.Millisecond
 )
 
+// Check asks a reachable cluster for the facts, and judges them. relay is as for Ask.
+func Check(ctx context.Context, client *kgo.Client, relay Relay) (Report, error) {
+	facts, err := Ask(ctx, client, relay)
+	// The wait for a leader that does not exist may use up the time, but by then the other facts are known.
+	if err != nil && facts.QuorumError == nil {
+		return Report{}, err
+	}
+	return Judge(facts), nil
+}
+
 // Ask gathers the facts from a reachable cluster. relay is nil if the client dials the brokers itself.
 func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err error) {
-	cluster, err := askCluster(ctx, client)
+	cluster, err := askFirst(ctx, client)
 	if err != nil {
 		return f, err
 	}
@@ -46,7 +56,11 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 	began := time.Now()
 	f.Evidence = each.views(ctx, relay != nil)
 	dropForeignViews(&f.Evidence, f.Brokers)
+	each.renewLeaderless(ctx, f.Evidence)
 	f.Unheard = awaitHeartbeats(ctx, f.Evidence, cluster.ControllerID, began, each.poll)
+	if relay == nil {
+		f.Began, f.Ended = began, time.Now()
+	}
 	// The client would ask any broker, also one that hangs or whose metadata is old.
 	var source kmsg.Requestor = client
 	if freshest, ok := f.Evidence.Freshest(); ok {
@@ -55,6 +69,9 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 			return f, err
 		}
 		f.Brokers = cluster.Brokers
+	}
+	if relay == nil {
+		f.Evidence.Shared = sharedAddresses(f.Brokers)
 	}
 	if f.Topics, f.Replication, err = askTopics(ctx, source); err != nil {
 		return f, fmt.Errorf("list topics: %w", err)
@@ -70,6 +87,9 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 		if each[int32(id)] == nil { // it has just registered
 			return client.Broker(id)
 		}
+		if f.Evidence.IsSilent(int32(id)) {
+			return until{each.broker(int32(id)), began.Add(silenceWait)}
+		}
 		return each.broker(int32(id))
 	}
 	// Whatever uses up the remaining time is a finding, and must not hide the others.
@@ -81,6 +101,12 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 			if q := askQuorum(ctx, each.broker(leader)); q.err == nil {
 				return q
 			}
+		}
+		switch {
+		case len(f.Evidence.Shared) > 0: // the controller's address may lead to another broker
+			return askQuorum(ctx, source)
+		case f.Evidence.IsSilent(cluster.ControllerID):
+			return askQuorum(ctx, until{client, began.Add(silenceWait + lastChance)})
 		}
 		return askQuorum(ctx, client)
 	})
@@ -94,12 +120,22 @@ func Ask(ctx context.Context, client *kgo.Client, relay Relay) (f Facts, err err
 	return f, err
 }
 
+// askFirst prefers the client's first seed broker, which has just answered. The client would choose any, also one that hangs.
+func askFirst(ctx context.Context, client *kgo.Client) (*kmsg.DescribeClusterResponse, error) {
+	asking, cancel := patiently(ctx, leaderWait)
+	defer cancel()
+	if cluster, err := askCluster(asking, client.SeedBrokers()[0]); err == nil {
+		return cluster, nil
+	}
+	return askCluster(ctx, client)
+}
+
 func askCluster(ctx context.Context, source kmsg.Requestor) (*kmsg.DescribeClusterResponse, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
 	cluster, err := req.RequestWith(ctx, source)
 	if err == nil {
-		err = kerr.ErrorForCode(cluster.ErrorCode)
+		err = failure.OfCode(cluster.ErrorCode, cluster.ErrorMessage)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list brokers: %w", err)
@@ -217,15 +253,15 @@ func askQuorum(ctx context.Context, client kmsg.Requestor) quorumAnswer {
 	asking, cancel := context.WithTimeout(ctx, leaderWait)
 	defer cancel()
 	resp, err := req.RequestWith(asking, client)
-	if err != nil && asking.Err() != nil {
-		err = fmt.Errorf("no controller answered within %v", leaderWait)
+	if err != nil && (asking.Err() != nil || errors.Is(err, context.DeadlineExceeded)) {
+		err = errors.New("no controller answered in time")
 	}
 	if err != nil {
 		return quorumAnswer{err: err}
 	}
 	log, err := switching.Read(resp)
 	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
+		err = failure.OfCode(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
 		return quorumAnswer{log: log, err: err}

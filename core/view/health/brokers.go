@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"strconv"
 	"sync"
@@ -13,11 +14,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/causes"
+	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/storage"
 )
 
-// viewPatience is how long the brokers have for their views.
-const viewPatience = 2 * time.Second
+const (
+	// viewPatience is how long the brokers have for their views.
+	viewPatience = 2 * time.Second
+	// silenceWait is how long a whole check waits for a broker that gives no view, or for its next heartbeat. Kafka's
+	// interval between heartbeats is 2 s.
+	silenceWait = 3500 * time.Millisecond
+	// lastChance is left after that to ask for the successor of a silent controller.
+	lastChance = 500 * time.Millisecond
+)
 
 // Relay returns the address at which a client reaches a broker through another one.
 type Relay func(broker int32) (host string, port int32)
@@ -68,11 +77,50 @@ func (d direct) views(ctx context.Context, relayed bool) causes.Evidence {
 				e.Views[id] = view
 			case !declined(err): // also if another broker has taken over its address
 				e.Unanswered = append(e.Unanswered, id)
+				if !relayed && failure.IsHangUp(err) {
+					e.HungUp = append(e.HungUp, id)
+				}
 			}
 		})
 	}
 	asked.Wait()
 	return e
+}
+
+// renewLeaderless asks again for the views in e if none shows a leader while a broker is silent. That broker may have led,
+// and the others may have replaced it during the wait for its view.
+func (d direct) renewLeaderless(ctx context.Context, e causes.Evidence) {
+	if _, led := e.Leader(); led || len(e.Unanswered) == 0 {
+		return
+	}
+	answering := direct{}
+	for id := range e.Views {
+		answering[id] = d[id]
+	}
+	maps.Copy(e.Views, answering.views(ctx, e.Relayed).Views)
+}
+
+// until gives up on requests at a deadline.
+type until struct {
+	kmsg.Requestor
+	deadline time.Time
+}
+
+func (u until) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := context.WithDeadline(ctx, u.deadline)
+	defer cancel()
+	return u.Requestor.Request(ctx, req)
+}
+
+// sharedAddresses returns the addresses that several serving brokers give to this client.
+func sharedAddresses(brokers []kmsg.DescribeClusterResponseBroker) []causes.Shared {
+	var all []causes.Advertised
+	for _, b := range brokers {
+		if !b.IsFenced {
+			all = append(all, causes.Advertised{Broker: b.NodeID, Host: b.Host, Port: b.Port})
+		}
+	}
+	return causes.FindShared(all)
 }
 
 // declined reports whether a broker has answered, but does not offer a call or does not let this client make it.

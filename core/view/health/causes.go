@@ -18,14 +18,15 @@ func nodesWorking(f Facts) (problems []string) {
 	return problems
 }
 
-// withHarm turns the warning of NodesRule into a failure if a node has stopped doing its work. A link also looks bad for a
+// withHarm turns the warning of NodesRule into a failure if a node has stopped doing its work, or this client
+// finds another node at its address. A link also looks bad for a
 // moment after a restart, or on a starved machine; the rules on its effects fail if it has any.
 func withHarm(found Finding, all []causes.Cause, e causes.Evidence) Finding {
 	freshest, _ := e.Freshest()
 	stalled := slices.ContainsFunc(all, func(c causes.Cause) bool {
 		return c.Kind == causes.Disk || c.Kind == causes.Stuck || c.Kind == causes.Store
 	})
-	if found.State != OK && (stalled || len(freshest.Sidelined) > 0) {
+	if found.State != OK && (stalled || len(freshest.Sidelined) > 0 || len(e.Shared) > 0) {
 		found.State = Failed
 	}
 	return found

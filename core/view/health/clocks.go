@@ -19,8 +19,7 @@ const clockRule = "clocks-agree"
 func clocksAgree(f Facts) (problems []string) {
 	views := f.Evidence.Views
 	reporting := slices.DeleteFunc(slices.Sorted(maps.Keys(views)), func(id int32) bool { return views[id].Clock.IsZero() })
-	problems = wrongClocks(views, reporting)
-	problems = append(problems, futureTimestamps(f)...)
+	problems = slices.Concat(wrongClocks(views, reporting), sharedError(f, reporting), futureTimestamps(f))
 	isUnheard := func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced || views[b.NodeID].Clock.IsZero() }
 	if !slices.ContainsFunc(f.Brokers, isUnheard) { // every broker learns the time with its next heartbeat
 		return problems
@@ -57,6 +56,37 @@ func wrongClocks(views map[int32]causes.View, brokers []int32) (problems []strin
 		}
 	}
 	return problems
+}
+
+const (
+	// askerTolerance is wider than clock.Tolerance, because nothing in the cluster depends on the asker's clock.
+	askerTolerance = time.Minute
+	// earliestYear is later than the date of a clock that has never been set.
+	earliestYear = 2000
+)
+
+// sharedError reports an error that most brokers' clocks have in common, as on a single node or one virtual machine.
+func sharedError(f Facts, brokers []int32) []string {
+	if len(brokers) == 0 {
+		return nil
+	}
+	var clocks []time.Time
+	for _, id := range brokers {
+		clocks = append(clocks, f.Evidence.Views[id].Clock)
+	}
+	slices.SortFunc(clocks, time.Time.Compare)
+	slow, fast := clocks[(len(clocks)-1)/2], clocks[len(clocks)/2]
+	const behind = "producers with the right time may get INVALID_TIMESTAMP"
+	switch {
+	case fast.Year() < earliestYear:
+		return []string{fmt.Sprintf("the cluster's clocks show %s: set them; %s", fast.UTC().Format(time.DateOnly), behind)}
+	case f.Began.IsZero():
+	case f.Began.Sub(fast) > askerTolerance:
+		return []string{fmt.Sprintf("the cluster's clocks are %s behind this machine's: correct whichever is wrong; %s", skewText(f.Began.Sub(fast)), behind)}
+	case slow.Sub(f.Ended) > askerTolerance:
+		return []string{fmt.Sprintf("the cluster's clocks are %s ahead of this machine's: correct whichever is wrong; records may expire early", skewText(slow.Sub(f.Ended)))}
+	}
+	return nil
 }
 
 func skewText(d time.Duration) string {

@@ -47,3 +47,22 @@ func TestServingBrokerWithoutTheTimeIsNamed(t *testing.T) {
 		t.Errorf("right after the others were unregistered: got %q", got)
 	}
 }
+
+func TestClocksThatAreWrongTogether(t *testing.T) {
+	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	for name, tt := range map[string]struct {
+		broker, asker time.Time
+		want          string
+	}{
+		"nearly right":       {now.Add(-30 * time.Second), now, ""},
+		"behind":             {now.Add(-3 * time.Hour), now, "the cluster's clocks are 3h0m0s behind this machine's"},
+		"ahead":              {now.Add(time.Hour), now, "the cluster's clocks are 1h0m0s ahead of this machine's"},
+		"never set":          {time.Unix(60, 0), time.Unix(60, 0), "the cluster's clocks show 1970-01-01"},
+		"asked by a console": {now, time.Time{}, ""},
+	} {
+		f := Facts{Began: tt.asker, Ended: tt.asker, Evidence: causes.Evidence{Views: map[int32]causes.View{1: {Clock: tt.broker}}}}
+		if got, _, _ := strings.Cut(strings.Join(clocksAgree(f), ""), ": "); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}

@@ -98,6 +98,8 @@ type Facts struct {
 	// Unheard lists the brokers that did not answer, and from which no controller has had a heartbeat since.
 	Unheard []int32
 	Unseen  Unseen
+	// Began and Ended are the asker's time before and after the views were taken. They are zero if a broker asks.
+	Began, Ended time.Time
 }
 
 func (f Facts) hasLeader() bool { return f.Quorum != nil && f.Quorum.LeaderID >= 0 }

@@ -11,12 +11,8 @@ import (
 	"github.com/quorate/quorate/core/view/causes"
 )
 
-const (
-	// heartbeatWait is how long a broker that did not answer has for its next heartbeat. Kafka's interval is 2 s.
-	heartbeatWait = 5 * time.Second
-	// heartbeatPause is the interval between requests meanwhile.
-	heartbeatPause = 100 * time.Millisecond
-)
+// heartbeatPause is the interval between requests while a broker's next heartbeat is awaited.
+const heartbeatPause = 100 * time.Millisecond
 
 // poll returns a broker's view, and the registered brokers that it knows.
 type poll func(ctx context.Context, broker int32) (causes.View, []kmsg.DescribeClusterResponseBroker, error)
@@ -51,11 +47,16 @@ func awaitHeartbeats(ctx context.Context, e causes.Evidence, controller int32, b
 	if controller < 0 || len(unheard) == 0 {
 		return unheard
 	}
-	ctx, cancel := patiently(ctx, heartbeatWait)
+	waiting, cancel := patiently(ctx, silenceWait-time.Since(began))
 	defer cancel()
+	asking := waiting
+	if !e.IsSilent(controller) { // it is not known to hang, and may only be far away
+		asking, cancel = patiently(ctx, leaderWait)
+		defer cancel()
+	}
 	for {
 		elapsed := time.Since(began) // before the request, so that its delay makes no heartbeat look newer
-		view, brokers, err := ask(ctx, controller)
+		view, brokers, err := ask(asking, controller)
 		if declined(err) {
 			return nil // this client cannot find out
 		}
@@ -74,7 +75,7 @@ func awaitHeartbeats(ctx context.Context, e causes.Evidence, controller int32, b
 			return unheard
 		}
 		select {
-		case <-ctx.Done():
+		case <-waiting.Done():
 			return unheard
 		case <-time.After(heartbeatPause):
 		}

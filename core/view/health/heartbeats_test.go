@@ -27,14 +27,14 @@ func TestSilentBrokerNeedsANewHeartbeat(t *testing.T) {
 		takes        time.Duration
 	}{
 		{name: "only the client cannot reach it", beat: 150 * time.Millisecond, fenced: never, takes: 2 * heartbeatPause},
-		{name: "it has just died", beat: -time.Millisecond, fenced: never, unheard: true, takes: heartbeatWait},
+		{name: "it has just died", beat: -time.Millisecond, fenced: never, unheard: true, takes: silenceWait},
 		{name: "it is fenced meanwhile", beat: -time.Millisecond, fenced: time.Second, unheard: true, takes: time.Second},
 		{name: "it was fenced before", beat: -time.Minute, unheard: true},
-		{name: "a new controller has never heard it", beat: never, fenced: never, unheard: true, takes: heartbeatWait},
+		{name: "a new controller has never heard it", beat: never, fenced: never, unheard: true, takes: silenceWait},
 		{name: "no broker leads", fenced: never, change: func(v *causes.View) { v.Leads = false }, unheard: true},
 		{name: "the controller fails", fenced: never, err: errors.New("EOF"), unheard: true},
 		{name: "the client's link is slow", beat: 150 * time.Millisecond, fenced: never, late: true, takes: 2 * heartbeatPause},
-		{name: "it has just died, and the link is slow", beat: -time.Millisecond, fenced: never, late: true, unheard: true, takes: heartbeatWait},
+		{name: "it has just died, and the link is slow", beat: -time.Millisecond, fenced: never, late: true, unheard: true, takes: silenceWait},
 		{name: "the controller has just died too", fenced: never, late: true, err: errors.New("EOF"), unheard: true},
 		{name: "a broker without views", fenced: never, late: true, err: storage.ErrUnsupported},
 	} {

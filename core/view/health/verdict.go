@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/view/causes"
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
@@ -45,6 +46,8 @@ func (r Report) Verdict() string {
 	switch {
 	case slices.Contains(failed, "reachable"):
 		return "The cluster's health is not known: it could not be asked."
+	case slices.Equal(failed, []string{NodesRule}) && len(r.Causes) == 1 && r.Causes[0].Kind == causes.Address:
+		return "The cluster is not healthy: several brokers have the same address."
 	case len(failed) > 0:
 		return "The cluster is not healthy: " + gravest(failed) + "."
 	case !r.Healthy:

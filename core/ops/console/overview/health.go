@@ -124,12 +124,7 @@ func titles() map[string]string {
 
 // judge applies the rules of 'quorate cluster health'.
 func judge(ctx context.Context, client *kgo.Client) (health.Report, error) {
-	facts, err := health.Ask(ctx, client, server.DelegatedEndpoint)
-	// The wait for a leader that does not exist uses up the time, but by then the other facts are known.
-	if err != nil && facts.QuorumError == nil {
-		return health.Report{}, err
-	}
-	return health.Judge(facts), nil
+	return health.Check(ctx, client, server.DelegatedEndpoint)
 }
 
 // isShown reports whether a rule has found problems for the person, who may describe the metadata log only if whole is set.
@@ -147,8 +142,9 @@ func inWords(report health.Report, whole bool) verdict {
 	if report.Log != nil {
 		v.Backend = phrase.Backend(report.Log.Backend, report.Log.Plugin)
 	}
-	v.report, v.Causes = report, report.Causes[:min(len(report.Causes), shownProblems)]
-	v.MoreCauses = len(report.Causes) - len(v.Causes)
+	folded := causes.Folded(report.Causes)
+	v.report, v.Causes = report, folded[:min(len(folded), shownProblems)]
+	v.MoreCauses = len(folded) - len(v.Causes)
 	failed, halfBroken, unsure := map[string]bool{}, false, false
 	for _, f := range report.Findings {
 		// A person who may not describe the cluster gets a verdict on their topics, which claims no more.
