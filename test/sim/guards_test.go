@@ -144,7 +144,7 @@ var livenessGuards = []compoundGuard{
 	{"one end of a cut link is sidelined", "the link between", []string{"network.chooseEnds(cfg, members, ill)", "if !OFF { $0 }"}},
 	{"exchanges test large packets", "lose large packets", []string{"const (\n\t// lane keeps exchanges", "func init() { if OFF { padding = \"\" } }; $0"}},
 	// Whoever cannot do a job gives it up.
-	{"an ill controller steps down", "the controller is stuck", []string{"if d, leave := s.decide(); leave", "$0 && !OFF"}},
+	{"an ill controller steps down", "the controller is stuck", []string{"switch due := leave", "$0 && !OFF"}},
 	{"a controller that cannot hand over is restarted", "the plugins' syncs hang", []string{"d.force && restart != nil", "$0 && !OFF"}},
 	{"a loglet's leader that cannot hand over is restarted", "syncs hang", []string{"case (blocked || w.failures > 1)", "$0 && !OFF"}},
 	{"a lost broker sends its clients on", "X is cut off", []string{`lost := why != ""`, "$0 && !OFF"}},
