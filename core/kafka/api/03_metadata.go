@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -40,11 +41,7 @@ func (a *metadataAPI) metadata(ctx context.Context, s *Session, req *kmsg.Metada
 	resp.ClusterID = &img.ClusterID
 	resp.ControllerID = a.controllerID(img)
 	resp.AuthorizedOperations = c.operations(req.IncludeClusterAuthorizedOperations, acl.TheCluster)
-	for _, b := range aliveBrokers(img) {
-		if e, ok := endpointFor(b, s.Listener); ok {
-			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: e.ID, Host: e.Host, Port: e.Port, Rack: e.Rack})
-		}
-	}
+	resp.Brokers = metadataBrokers(listedBrokers(sortedBrokers(img), s.Listener), s.Listener)
 	if everyTopic(req) {
 		for _, t := range sortedTopics(img) {
 			if !c.hides(t.Name) {
@@ -65,10 +62,46 @@ func (a *metadataAPI) metadata(ctx context.Context, s *Session, req *kmsg.Metada
 	if dismissed {
 		a.self.withdraw(resp, img, s.Listener)
 	}
+	if len(resp.Brokers) == 0 && s.Kind == Client {
+		return nil, errNoBrokers
+	}
 	if replication.Requested(req) {
 		a.attachReplication(c, s.Listener, req, resp)
 	}
 	return resp, nil
+}
+
+// errNoBrokers closes the connection of a client to which no broker can be named, so that it keeps those that it knows.
+var errNoBrokers = errors.New("no registered broker has a listener of this name")
+
+// listedBrokers returns the brokers that a client of a listener is told of: the unfenced ones that have the listener, or else
+// the fenced ones, which may be back soon. All are fenced while a whole cluster stops. An empty list would make librdkafka
+// forget every broker, and it does not always bootstrap again.
+func listedBrokers(brokers []*metadata.Broker, listener string) []*metadata.Broker {
+	var alive, fenced []*metadata.Broker
+	for _, b := range brokers {
+		if _, ok := endpointFor(b, listener); !ok {
+			continue
+		}
+		if b.Fenced {
+			fenced = append(fenced, b)
+		} else {
+			alive = append(alive, b)
+		}
+	}
+	if len(alive) == 0 {
+		return fenced
+	}
+	return alive
+}
+
+func metadataBrokers(brokers []*metadata.Broker, listener string) (out []kmsg.MetadataResponseBroker) {
+	for _, b := range brokers {
+		if e, ok := endpointFor(b, listener); ok {
+			out = append(out, kmsg.MetadataResponseBroker{NodeID: e.ID, Host: e.Host, Port: e.Port, Rack: e.Rack})
+		}
+	}
+	return out
 }
 
 func everyTopic(req *kmsg.MetadataRequest) bool {
@@ -153,8 +186,10 @@ func aliveBrokers(img *metadata.Image) []*metadata.Broker {
 }
 
 func sortedBrokers(img *metadata.Image) []*metadata.Broker {
-	return slices.SortedFunc(img.Brokers(), func(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.SortedFunc(img.Brokers(), byID)
 }
+
+func byID(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) }
 
 func sortedTopics(img *metadata.Image) []*metadata.Topic {
 	var out []*metadata.Topic

@@ -100,7 +100,7 @@ func (b localBroker) withoutAbandoned(leaders leaderFunc) leaderFunc {
 	}
 }
 
-// withdraw removes this broker from a Metadata response, unless a partition in it needs this broker.
+// withdraw removes this broker from a Metadata response, unless a partition in it needs this broker, or no other can be listed.
 func (b localBroker) withdraw(resp *kmsg.MetadataResponse, img *metadata.Image, listener string) {
 	needed := false
 	for i := range resp.Topics {
@@ -121,16 +121,13 @@ func (b localBroker) withdraw(resp *kmsg.MetadataResponse, img *metadata.Image, 
 	if resp.ControllerID == b.id {
 		resp.ControllerID = -1
 	}
-	listed := aliveBrokers(img)
-	if !slices.ContainsFunc(listed, func(other *metadata.Broker) bool { return other.ID != b.id }) {
-		listed = sortedBrokers(img) // those that are fenced in this image may be back
+	others := slices.DeleteFunc(sortedBrokers(img), func(other *metadata.Broker) bool { return other.ID == b.id })
+	listed := listedBrokers(others, listener)
+	if self, ok := img.Broker(b.id); ok && (needed || len(listed) == 0) {
+		listed = append(listed, self)
+		slices.SortFunc(listed, byID)
 	}
-	resp.Brokers = nil
-	for _, other := range listed {
-		if e, ok := endpointFor(other, listener); ok && (other.ID != b.id || needed) {
-			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: e.ID, Host: e.Host, Port: e.Port, Rack: e.Rack})
-		}
-	}
+	resp.Brokers = metadataBrokers(listed, listener)
 }
 
 // unlessLost runs a handler, unless this broker has abandoned the request's coordinator. It checks again afterwards,
