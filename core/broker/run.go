@@ -115,6 +115,11 @@ func (b *Broker) serveClients(ctx context.Context, ready func()) error {
 		Images: b.images, Decisions: b.decisions, Log: b.log.With("component", "auth"),
 	}
 	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		b.txns.ReserveIDs(ctx)
+		return nil
+	})
+	b.txns.AwaitIDs(ctx) // so that a broker that is ready can outlast the metadata log
 	if !founder.Try(ctx) { // before the first client, which would take a rejection as final
 		g.Go(func() error {
 			founder.Retry(ctx)

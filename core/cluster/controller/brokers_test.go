@@ -182,8 +182,8 @@ func TestAllocateProducerIDs(t *testing.T) {
 	req := kmsg.NewPtrAllocateProducerIDsRequest()
 	req.BrokerID, req.BrokerEpoch = 1, 1
 	for n := range int64(3) { // blocks of one round do not overlap
-		if resp := r.ids.allocateProducerIDs(req); resp.ErrorCode != 0 || resp.ProducerIDStart != epoch0.UnixMicro()+n*1000 || resp.ProducerIDLen != 1000 {
-			t.Errorf("block %d: got %+v, want 1000 ids from %d", n, resp, epoch0.UnixMicro()+n*1000)
+		if resp := r.ids.allocateProducerIDs(req); resp.ErrorCode != 0 || resp.ProducerIDStart != epoch0.UnixMicro()+n*producerIDBlock || resp.ProducerIDLen != producerIDBlock {
+			t.Errorf("block %d: got %+v, want a whole block from %d", n, resp, epoch0.UnixMicro()+n*producerIDBlock)
 		}
 	}
 	req.BrokerEpoch = 2

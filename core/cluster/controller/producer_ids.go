@@ -11,9 +11,10 @@ type idAllocator struct {
 	draft *draft
 }
 
-// producerIDBlock is how many producer ids a broker gets at a time. A broker that
-// restarts discards the rest of its block.
-const producerIDBlock = 1000
+// producerIDBlock is how many producer ids a broker gets at a time. It fetches the next block when half are left, and
+// those must outlast an outage of the metadata log. A broker that restarts discards its ids, so a much larger block could
+// overtake the clock; see metadata.Image.AheadOfLogs.
+const producerIDBlock = 100_000
 
 // nextProducerID starts a cluster's producer ids from the clock. A producer that is redirected from another cluster keeps its id.
 // If a producer here had the same one, the records of either could be acknowledged as duplicates, and not be stored.

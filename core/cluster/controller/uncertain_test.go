@@ -208,8 +208,8 @@ func TestLostAnswers(t *testing.T) {
 		ids := kmsg.NewPtrAllocateProducerIDsRequest()
 		ids.BrokerID, ids.BrokerEpoch = 2, c.node[2].registration.Epoch()
 		resp, err := c.node[2].client.Do(t.Context(), ids)
-		if err != nil || resp.(*kmsg.AllocateProducerIDsResponse).ProducerIDLen != 1000 {
-			t.Errorf("got %+v, %v; want 1000 producer ids", resp, err)
+		if err != nil || resp.(*kmsg.AllocateProducerIDsResponse).ProducerIDLen != producerIDBlock {
+			t.Errorf("got %+v, %v; want a block of producer ids", resp, err)
 		}
 	})
 }

@@ -39,6 +39,7 @@ type Coordinator struct {
 	peers   Peers
 	markers MarkerWriter
 	newID   func(context.Context) (int64, error)
+	ids     *producerIDs // the source of newID
 	shards  *coordinator.Shards[*machine]
 	log     *slog.Logger
 	quiet   quiet.Limiter
@@ -54,6 +55,7 @@ type Coordinator struct {
 func New(cfg Config, images metadata.Images, m *replica.Manager, peers Peers, markers MarkerWriter, controller Controller, log *slog.Logger, reg prometheus.Registerer) *Coordinator {
 	ids := newProducerIDs(allocator(cfg.BrokerID, images, controller))
 	c := newCoordinator(cfg, images, coordinator.Replicas(images, m, StateTopic), peers, markers, ids.take, log, newMetrics(reg))
+	c.ids = ids
 	c.exhausted = c.exhaustedOn(m)
 	return c
 }

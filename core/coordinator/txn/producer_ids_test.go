@@ -4,7 +4,9 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -53,5 +55,53 @@ func TestFailedAllocationIsRetriable(t *testing.T) {
 			want(t, name, b.client(name, true).init(), protocol.CoordinatorLoadInProgress)
 			want(t, "retry after "+name, b.client(name, true).init(), protocol.None)
 		}
+	})
+}
+
+func TestReservedIDsOutlastTheController(t *testing.T) {
+	scenario(t, func(t *testing.T, b *broker) {
+		var away atomic.Bool
+		var given atomic.Int64
+		b.ids = newProducerIDs(func(context.Context) (int64, int32, error) {
+			if away.Load() {
+				return 0, 0, context.DeadlineExceeded
+			}
+			return 100 * given.Add(1), 4, nil
+		})
+		b.newID = b.ids.take
+		wantIDs := func(when string, ids ...int64) {
+			t.Helper()
+			for _, id := range ids {
+				if got := b.InitProducerID(t.Context(), kmsg.NewPtrInitProducerIDRequest()).ProducerID; got != id {
+					t.Fatalf("%s: got id %d, want %d", when, got, id)
+				}
+				synctest.Wait()
+			}
+		}
+		wantWait := func(want time.Duration) {
+			t.Helper()
+			began := time.Now()
+			b.AwaitIDs(t.Context())
+			if got := time.Since(began); got != want {
+				t.Errorf("the start was delayed by %v, want %v", got, want)
+			}
+		}
+		wantWait(firstBlockWait)
+		go b.ReserveIDs(t.Context())
+		wantWait(0)
+
+		away.Store(true)
+		wantIDs("after a start", 100, 101, 102, 103, none)
+
+		away.Store(false)
+		time.Sleep(reservePause)
+		synctest.Wait()
+		wantIDs("with a controller", 200)
+		if given.Load() != 2 {
+			t.Errorf("%d blocks were fetched, although more than half of the second is left", given.Load())
+		}
+		wantIDs("with a controller", 201)
+		away.Store(true)
+		wantIDs("near the end of a block", 202, 203, 300, 301, 302, 303, none)
 	})
 }
