@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -105,6 +106,74 @@ func sendRaw(ctx context.Context, t *testing.T, b *broker.Broker, req kmsg.Reque
 	_, err = socket.Write(protocol.AppendRequest(nil, protocol.RequestHeader{}, req))
 	must.NoError(t, err)
 	return socket
+}
+
+// askRaw sends a request on a connection from sendRaw, and waits for its answer.
+func askRaw(socket net.Conn, req kmsg.Request) error {
+	if _, err := socket.Write(protocol.AppendRequest(nil, protocol.RequestHeader{}, req)); err != nil {
+		return err
+	}
+	_, err := protocol.ReadResponseFrame(socket, 1<<20)
+	return err
+}
+
+// A broker closes its connections when it loses the cluster, and none once it is back. A client that does not read an idle
+// connection notices the former only at its next request. franz-go 1.22.2 returns EOF if that is a FindCoordinator, and
+// 1.22.5 retries.
+func TestHealedBrokerHangsUpOnNoConnection(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	ctx, c := within(t, time.Minute), startHalfBroken(t, 2, 3)
+	connect := func(id int) net.Conn {
+		socket := sendRaw(ctx, t, c.brokers[id-1], &kmsg.ApiVersionsRequest{})
+		_, err := protocol.ReadResponseFrame(socket, 1<<20)
+		must.NoError(t, err)
+		return socket
+	}
+	clientOf := func(id int) *kgo.Client {
+		return (&testBroker{addr: c.brokers[id-1].Addr("clients").String()}).client(t, kgo.AlwaysRetryEOF(), kgo.DisableClientMetrics())
+	}
+	first, second := clientOf(1).SeedBrokers()[0], clientOf(2).SeedBrokers()[0]
+	until(ctx, t, "all brokers are up", lists(ctx, second, 1, 2, 3))
+	idle := clientOf(2)
+	until(ctx, t, "groups have coordinators", func() bool {
+		_, err := kadm.NewClient(idle).FetchOffsets(ctx, "early")
+		return err == nil
+	})
+	until(ctx, t, "the idle client is connected to broker 1", lists(ctx, idle.Broker(1), 1, 2, 3))
+	before := connect(1)
+	kept := map[string]net.Conn{"to another broker": connect(3)}
+
+	c.cut.Store(true)
+	wantClosed(t, before)
+	kept["from during the fault"] = connect(1)
+	until(ctx, t, "broker 1 is fenced", lists(ctx, second, 2, 3))
+	c.cut.Store(false)
+	until(ctx, t, "broker 1 is unfenced", lists(ctx, second, 1, 2, 3))
+	until(ctx, t, "broker 1 is back", lists(ctx, first, 1, 2, 3))
+	kept["from after the fault"] = connect(1)
+
+	// A lost broker hangs up after the first three, and a replaced one on any request that it takes for overdue.
+	requests := []kmsg.Request{
+		&kmsg.MetadataRequest{}, &kmsg.FindCoordinatorRequest{CoordinatorKey: "early"}, &kmsg.InitProducerIDRequest{},
+		&kmsg.OffsetFetchRequest{Version: 2, Group: "early"},
+	}
+	patience := testConfig(t, 1).Vitals.Patience()
+	for range 12 {
+		for name, socket := range kept {
+			for _, req := range requests {
+				if err := askRaw(socket, req); err != nil {
+					t.Fatalf("%T on the connection %s: %v", req, name, err)
+				}
+			}
+		}
+		time.Sleep(patience / 8) // the broker's interval between searches for overdue requests
+	}
+
+	for group := range 12 { // franz-go asks its brokers in turn
+		_, err := kadm.NewClient(idle).FetchOffsets(ctx, fmt.Sprint("late-", group))
+		must.NoError(t, err)
+	}
 }
 
 func wantClosed(t *testing.T, socket net.Conn) {
