@@ -25,7 +25,7 @@ CLIPPY_CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/quorate-clippy
 CLI     = $(shell $(GO) list -m)/cmd/internal/cli
 COMMIT  ?= $(shell git describe --always --dirty --exclude '*' 2>/dev/null || echo unknown)
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.10.0
-GENERATED = '*.pb.go' cmd/quorate/plugin/copies docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml
+GENERATED = '*.pb.go' cmd/quorate/plugin/copies docs/plugins/rpc tools/proto/baseline.yaml configs/helm/quorate/alerts.yaml configs/helm/quorate/defaults.yaml
 
 # All targets, and the builds that tests start, use one set of flags, so that each package is compiled once.
 # -trimpath shares that cache between checkouts. `make build NO_DEBUG=` keeps the information that debuggers need.
@@ -242,10 +242,11 @@ api-check:
 breaking:
 	$(BUF) breaking --against tools/proto/baseline.yaml
 
-## generate: generate code and docs from the .proto files, and copy the alerts into the chart; new declarations become part of the baseline
+## generate: generate code and docs from the .proto files, and copy the alerts and the defaults into the chart; new declarations become part of the baseline
 generate: generate-proto
 	$(GO) generate -skip 'buf generate' ./...
 	cp docs/operations/alerts.yaml configs/helm/quorate # a chart can read only its own files
+	sed -e '1i # Generated from values.yaml, which templates cannot read. Do not edit.' -e 's/ *#.*//; /^$$/d' configs/helm/quorate/values.yaml >configs/helm/quorate/defaults.yaml
 
 ## generate-proto: generate only what needs buf
 generate-proto: breaking

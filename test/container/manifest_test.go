@@ -30,6 +30,7 @@ type object struct {
 	Data     map[string]string
 	Spec     struct {
 		// A service.
+		PublishNotReadyAddresses bool
 		ExternalTrafficPolicy    string
 		LoadBalancerSourceRanges []string
 		Ports                    []struct{ NodePort int }

@@ -1,4 +1,5 @@
 # docs/operations/kubernetes.md explains how to install, secure, grow and shrink a cluster.
+# A key without a value has its default. Only resources, podSecurityContext and networkPolicy.adminFrom are then empty.
 
 image:
   repository: quorate # where you have pushed the image
@@ -17,7 +18,7 @@ plugins: [] # the backends that the image defines in its environment
 # Further settings, as in quorate.yaml. They override those of the chart. A change restarts the pods one by one.
 # Put numbers of more than 15 digits in quotes, because Helm rounds them.
 config: {}
-#  kafka:
+#  kafka: # a map, or a block of name=value lines
 #    num.partitions: 6
 
 storage:

@@ -1,6 +1,7 @@
 {{/* Refuses values that would install, but not do what they say. */}}
 {{- define "quorate.checks" -}}
 {{- $v := .Values -}}
+{{- $_ := include "quorate.bytes" $v.storage.size -}}
 {{- if and $v.auth.secret (not $v.tls.secret) -}}
 {{- fail "auth.secret needs tls.secret: passwords would not be encrypted, and any pod could pose as a node" -}}
 {{- end -}}
@@ -29,6 +30,16 @@
 {{- range $v.external.addresses -}}
 {{- if regexMatch "^([^:]*|\\[.*\\]):[0-9]*$" . -}}
 {{- fail (printf "external.addresses takes hosts, but %s has a port: set external.port or external.firstNodePort" .) -}}
+{{- end -}}
+{{- end -}}
+{{- if and $v.external.enabled (eq $v.external.type "LoadBalancer") -}}
+{{- $nodes := dict -}}
+{{- range $index := until (int $v.replicas) -}}
+{{- $host := include "quorate.externalHost" (list $ $index) | lower | trimSuffix "." -}}
+{{- if hasKey $nodes $host -}}
+{{- fail (printf "nodes %d and %d would both be at %s:%d, but clients must reach each node: give each its own host in external.addresses, or use NodePort" (get $nodes $host) (add1 $index) $host (int $v.external.port)) -}}
+{{- end -}}
+{{- $_ := set $nodes $host (add1 $index) -}}
 {{- end -}}
 {{- end -}}
 {{- /* The hook repeats these two, because lookup finds nothing where the chart is only rendered. */ -}}

@@ -1,3 +1,4 @@
+{{- include "quorate.values" . -}}
 # A config file for each pod, by its name.
 apiVersion: v1
 kind: ConfigMap

@@ -1,3 +1,4 @@
+{{- include "quorate.values" . -}}
 {{- if .Values.disruptionBudget.enabled -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,3 +1,4 @@
+{{- include "quorate.values" . -}}
 {{- define "quorate.hook" -}}
 namespace: {{ .Release.Namespace | quote }}
 labels:

@@ -1,3 +1,4 @@
+{{- include "quorate.values" . -}}
 {{- define "quorate.scrape" -}}
 port: admin
 interval: {{ .Values.serviceMonitor.interval | quote }}

@@ -1,3 +1,4 @@
+{{- include "quorate.values" . -}}
 {{- $name := include "quorate.name" . -}}
 # Clients bootstrap from this service.
 apiVersion: v1
@@ -8,6 +9,8 @@ metadata:
   labels:
     {{- include "quorate.labels" . | nindent 4 }}
 spec:
+  # While the metadata log has no leader, no pod is ready, but all still serve their partitions.
+  publishNotReadyAddresses: true
   selector:
     {{- include "quorate.selector" . | nindent 4 }}
   ports:

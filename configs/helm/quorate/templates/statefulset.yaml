@@ -1,3 +1,4 @@
+{{- include "quorate.values" . -}}
 {{- include "quorate.checks" . -}}
 {{- $name := include "quorate.name" . -}}
 {{- $founders := include "quorate.founders" . -}}
