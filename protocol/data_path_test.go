@@ -365,7 +365,9 @@ func someFetched(random *rand.Rand, version int16) (*FetchResponse, *kmsg.FetchR
 			rack = nil
 		}
 		r.Brokers = append(r.Brokers, Endpoint{ID: int32(i), Host: "host", Port: 9092, Rack: rack})
-		k.Brokers = append(k.Brokers, kmsg.FetchResponseBroker{NodeID: int32(i), Host: "host", Port: 9092, Rack: rack})
+		if version >= 16 { // kmsg would write the tag in earlier versions too, which the Java client refuses
+			k.Brokers = append(k.Brokers, kmsg.FetchResponseBroker{NodeID: int32(i), Host: "host", Port: 9092, Rack: rack})
+		}
 	}
 	return r, k
 }
@@ -410,6 +412,7 @@ func someAnswer(random *rand.Rand, version int16) (*ProduceResponse, *kmsg.Produ
 	r := &ProduceResponse{Version: version, ThrottleMillis: random.Int32()}
 	k := kmsg.NewPtrProduceResponse()
 	k.Version, k.ThrottleMillis = version, r.ThrottleMillis
+	hasHints := version >= 10 // kmsg would write their tags in version 9 too, which the Java client refuses
 	for i := range random.IntN(4) {
 		r.Topics.Grow(r.Topics.Next(0))
 		t := r.Topics.Add(ProducedTopic{Name: fmt.Sprintf("topic-%d", i)})
@@ -423,6 +426,8 @@ func someAnswer(random *rand.Rand, version int16) (*ProduceResponse, *kmsg.Produ
 			kp.BaseOffset, kp.LogAppendTime, kp.LogStartOffset = p.BaseOffset, p.AppendTime, p.LogStart
 			if random.IntN(2) == 0 {
 				p.Leader, p.LeaderEpoch = random.Int32(), random.Int32()
+			}
+			if hasHints {
 				kp.CurrentLeader.LeaderID, kp.CurrentLeader.LeaderEpoch = p.Leader, p.LeaderEpoch
 			}
 			if random.IntN(2) == 0 {
@@ -438,7 +443,9 @@ func someAnswer(random *rand.Rand, version int16) (*ProduceResponse, *kmsg.Produ
 	}
 	for i := range random.IntN(3) {
 		r.Brokers = append(r.Brokers, Endpoint{ID: int32(i), Host: "host", Port: 9092})
-		k.Brokers = append(k.Brokers, kmsg.ProduceResponseBroker{NodeID: int32(i), Host: "host", Port: 9092})
+		if hasHints {
+			k.Brokers = append(k.Brokers, kmsg.ProduceResponseBroker{NodeID: int32(i), Host: "host", Port: 9092})
+		}
 	}
 	return r, k
 }

@@ -58,9 +58,10 @@ func (e *encoder) noTags() {
 	}
 }
 
-// brokers appends the tags of a response: the endpoints of the leaders that it names (KIP-951).
-func (e *encoder) brokers(brokers []Endpoint) {
-	if len(brokers) == 0 {
+// brokers appends the tags of a response: the endpoints of the leaders that it names (KIP-951). Versions before since
+// do not have that tag, and the Java client fails on a tag that it knows only from a later version.
+func (e *encoder) brokers(brokers []Endpoint, since int16) {
+	if len(brokers) == 0 || e.version < since {
 		e.noTags()
 		return
 	}

@@ -182,7 +182,7 @@ func (e *fetchEncoder) response(r *FetchResponse) {
 		e.noTags()
 	}
 	if e.flexible {
-		e.brokers(r.Brokers)
+		e.brokers(r.Brokers, 16)
 	}
 }
 

@@ -86,7 +86,7 @@ func (r *ProduceResponse) AppendTo(dst []byte) []byte {
 		e.int32(r.ThrottleMillis)
 	}
 	if e.flexible {
-		e.brokers(r.Brokers)
+		e.brokers(r.Brokers, produceHintsSince)
 	}
 	return e.dst
 }
@@ -122,9 +122,12 @@ func (e *encoder) fault(f *ProduceFault) {
 	e.nullableString(f.Message)
 }
 
+// produceHintsSince is the first version of Produce whose tags name new leaders (KIP-951).
+const produceHintsSince = 10
+
 // leader appends the tags of a partition.
 func (e *encoder) leader(id, epoch int32) {
-	if id == -1 && epoch == -1 {
+	if (id == -1 && epoch == -1) || e.version < produceHintsSince {
 		e.noTags()
 		return
 	}
