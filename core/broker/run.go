@@ -119,7 +119,8 @@ func (b *Broker) serveClients(ctx context.Context, ready func()) error {
 		b.txns.ReserveIDs(ctx)
 		return nil
 	})
-	b.txns.AwaitIDs(ctx) // so that a broker that is ready can outlast the metadata log
+	// A broker that is ready should have the ids with which it outlasts the metadata log.
+	b.txns.AwaitIDs(ctx)
 	if !founder.Try(ctx) { // before the first client, which would take a rejection as final
 		g.Go(func() error {
 			founder.Retry(ctx)
