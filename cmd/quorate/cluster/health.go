@@ -65,7 +65,7 @@ On a terminal, rules that pass are left out, unless you add --all.
   settings-agreed        warning: the config files agree on all cluster settings; otherwise the
                          value in effect, and what each node proposes
   clocks-agree           warning: the brokers' clocks agree within 10 seconds, and each knows the cluster's time;
-                         they are within a minute of this machine's
+                         they are within a minute of this machine's; no future timestamp stops retention
   metadata-learners      warning: all its replicas vote, up to five
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version
