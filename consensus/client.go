@@ -95,6 +95,8 @@ type Health struct {
 	SHA256 string
 	// StoreProblem is the plugin's reason why it cannot use its external store. It is empty while the store works.
 	StoreProblem string
+	// StoreProblemKind is empty if the plugin gives none.
+	StoreProblemKind StoreProblemKind
 }
 
 // KeepsFailing reports whether restarts have failed to cure the process, so that waiting for the next one is unlikely to help.

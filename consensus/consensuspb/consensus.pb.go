@@ -191,6 +191,71 @@ func (ErrorCode) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{0}
 }
 
+// StoreProblemKind says what is wrong with an external store. It decides the advice to operators (E3).
+type StoreProblemKind int32
+
+const (
+	// No problem, or one of another kind. Hosts treat a problem without a kind as an outage.
+	StoreProblemKind_STORE_PROBLEM_KIND_UNSPECIFIED StoreProblemKind = 0
+	// The store does not answer.
+	StoreProblemKind_STORE_PROBLEM_KIND_UNREACHABLE StoreProblemKind = 1
+	// The store answers, but its writes take too long for a leader to keep its term.
+	StoreProblemKind_STORE_PROBLEM_KIND_SLOW StoreProblemKind = 2
+	// The store answers with errors, as one does that is full or read-only.
+	StoreProblemKind_STORE_PROBLEM_KIND_REFUSING StoreProblemKind = 3
+	// Values of a log are corrupt or missing. Running nodes may still have what they held.
+	StoreProblemKind_STORE_PROBLEM_KIND_DAMAGED StoreProblemKind = 4
+	// The store lacks a log, or committed entries that this replica needs. Waiting cannot help.
+	StoreProblemKind_STORE_PROBLEM_KIND_LOST StoreProblemKind = 5
+)
+
+// Enum value maps for StoreProblemKind.
+var (
+	StoreProblemKind_name = map[int32]string{
+		0: "STORE_PROBLEM_KIND_UNSPECIFIED",
+		1: "STORE_PROBLEM_KIND_UNREACHABLE",
+		2: "STORE_PROBLEM_KIND_SLOW",
+		3: "STORE_PROBLEM_KIND_REFUSING",
+		4: "STORE_PROBLEM_KIND_DAMAGED",
+		5: "STORE_PROBLEM_KIND_LOST",
+	}
+	StoreProblemKind_value = map[string]int32{
+		"STORE_PROBLEM_KIND_UNSPECIFIED": 0,
+		"STORE_PROBLEM_KIND_UNREACHABLE": 1,
+		"STORE_PROBLEM_KIND_SLOW":        2,
+		"STORE_PROBLEM_KIND_REFUSING":    3,
+		"STORE_PROBLEM_KIND_DAMAGED":     4,
+		"STORE_PROBLEM_KIND_LOST":        5,
+	}
+)
+
+func (x StoreProblemKind) Enum() *StoreProblemKind {
+	p := new(StoreProblemKind)
+	*p = x
+	return p
+}
+
+func (x StoreProblemKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StoreProblemKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_consensus_consensuspb_consensus_proto_enumTypes[1].Descriptor()
+}
+
+func (StoreProblemKind) Type() protoreflect.EnumType {
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[1]
+}
+
+func (x StoreProblemKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StoreProblemKind.Descriptor instead.
+func (StoreProblemKind) EnumDescriptor() ([]byte, []int) {
+	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{1}
+}
+
 // Capability is an optional feature of a backend.
 type Capability int32
 
@@ -270,11 +335,11 @@ func (x Capability) String() string {
 }
 
 func (Capability) Descriptor() protoreflect.EnumDescriptor {
-	return file_consensus_consensuspb_consensus_proto_enumTypes[1].Descriptor()
+	return file_consensus_consensuspb_consensus_proto_enumTypes[2].Descriptor()
 }
 
 func (Capability) Type() protoreflect.EnumType {
-	return &file_consensus_consensuspb_consensus_proto_enumTypes[1]
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[2]
 }
 
 func (x Capability) Number() protoreflect.EnumNumber {
@@ -283,7 +348,7 @@ func (x Capability) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Capability.Descriptor instead.
 func (Capability) EnumDescriptor() ([]byte, []int) {
-	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{1}
+	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{2}
 }
 
 // MemberRole is a member's role in the group.
@@ -327,11 +392,11 @@ func (x MemberRole) String() string {
 }
 
 func (MemberRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_consensus_consensuspb_consensus_proto_enumTypes[2].Descriptor()
+	return file_consensus_consensuspb_consensus_proto_enumTypes[3].Descriptor()
 }
 
 func (MemberRole) Type() protoreflect.EnumType {
-	return &file_consensus_consensuspb_consensus_proto_enumTypes[2]
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[3]
 }
 
 func (x MemberRole) Number() protoreflect.EnumNumber {
@@ -340,7 +405,7 @@ func (x MemberRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MemberRole.Descriptor instead.
 func (MemberRole) EnumDescriptor() ([]byte, []int) {
-	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{2}
+	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{3}
 }
 
 // OpenMode specifies whether a group is expected to have data already.
@@ -384,11 +449,11 @@ func (x OpenMode) String() string {
 }
 
 func (OpenMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_consensus_consensuspb_consensus_proto_enumTypes[3].Descriptor()
+	return file_consensus_consensuspb_consensus_proto_enumTypes[4].Descriptor()
 }
 
 func (OpenMode) Type() protoreflect.EnumType {
-	return &file_consensus_consensuspb_consensus_proto_enumTypes[3]
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[4]
 }
 
 func (x OpenMode) Number() protoreflect.EnumNumber {
@@ -397,7 +462,7 @@ func (x OpenMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use OpenMode.Descriptor instead.
 func (OpenMode) EnumDescriptor() ([]byte, []int) {
-	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{3}
+	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{4}
 }
 
 // Role is a replica's role in a group.
@@ -453,11 +518,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_consensus_consensuspb_consensus_proto_enumTypes[4].Descriptor()
+	return file_consensus_consensuspb_consensus_proto_enumTypes[5].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_consensus_consensuspb_consensus_proto_enumTypes[4]
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[5]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -466,7 +531,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{4}
+	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{5}
 }
 
 // Outcome is the result of a proposal.
@@ -510,11 +575,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_consensus_consensuspb_consensus_proto_enumTypes[5].Descriptor()
+	return file_consensus_consensuspb_consensus_proto_enumTypes[6].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_consensus_consensuspb_consensus_proto_enumTypes[5]
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[6]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -523,7 +588,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{5}
+	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{6}
 }
 
 // EntryKind is the origin of an entry.
@@ -563,11 +628,11 @@ func (x EntryKind) String() string {
 }
 
 func (EntryKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_consensus_consensuspb_consensus_proto_enumTypes[6].Descriptor()
+	return file_consensus_consensuspb_consensus_proto_enumTypes[7].Descriptor()
 }
 
 func (EntryKind) Type() protoreflect.EnumType {
-	return &file_consensus_consensuspb_consensus_proto_enumTypes[6]
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[7]
 }
 
 func (x EntryKind) Number() protoreflect.EnumNumber {
@@ -576,7 +641,7 @@ func (x EntryKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EntryKind.Descriptor instead.
 func (EntryKind) EnumDescriptor() ([]byte, []int) {
-	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{6}
+	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{7}
 }
 
 // State is the backend's lifecycle state.
@@ -624,11 +689,11 @@ func (x HealthResponse_State) String() string {
 }
 
 func (HealthResponse_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_consensus_consensuspb_consensus_proto_enumTypes[7].Descriptor()
+	return file_consensus_consensuspb_consensus_proto_enumTypes[8].Descriptor()
 }
 
 func (HealthResponse_State) Type() protoreflect.EnumType {
-	return &file_consensus_consensuspb_consensus_proto_enumTypes[7]
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[8]
 }
 
 func (x HealthResponse_State) Number() protoreflect.EnumNumber {
@@ -689,11 +754,11 @@ func (x MemberChange_Op) String() string {
 }
 
 func (MemberChange_Op) Descriptor() protoreflect.EnumDescriptor {
-	return file_consensus_consensuspb_consensus_proto_enumTypes[8].Descriptor()
+	return file_consensus_consensuspb_consensus_proto_enumTypes[9].Descriptor()
 }
 
 func (MemberChange_Op) Type() protoreflect.EnumType {
-	return &file_consensus_consensuspb_consensus_proto_enumTypes[8]
+	return &file_consensus_consensuspb_consensus_proto_enumTypes[9]
 }
 
 func (x MemberChange_Op) Number() protoreflect.EnumNumber {
@@ -719,9 +784,11 @@ type Error struct {
 	// The term in which the error arose; 0 = not set.
 	Term uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
 	// How long to wait before retrying; set with OVERLOADED.
-	RetryAfterMs  uint32 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RetryAfterMs uint32 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	// With EXTERNAL_STORE: the kind of the store's problem, if that has caused the error.
+	StoreProblemKind StoreProblemKind `protobuf:"varint,7,opt,name=store_problem_kind,json=storeProblemKind,proto3,enum=consensus.v1.StoreProblemKind" json:"store_problem_kind,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Error) Reset() {
@@ -794,6 +861,13 @@ func (x *Error) GetRetryAfterMs() uint32 {
 		return x.RetryAfterMs
 	}
 	return 0
+}
+
+func (x *Error) GetStoreProblemKind() StoreProblemKind {
+	if x != nil {
+		return x.StoreProblemKind
+	}
+	return StoreProblemKind_STORE_PROBLEM_KIND_UNSPECIFIED
 }
 
 // DescribeRequest introduces the host.
@@ -1723,9 +1797,11 @@ type HealthResponse struct {
 	// Free text for the log.
 	Detail string `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
 	// With EXTERNAL_STORE: why the store cannot be used now, for operators; empty = it works.
-	StoreProblem  string `protobuf:"bytes,5,opt,name=store_problem,json=storeProblem,proto3" json:"store_problem,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	StoreProblem string `protobuf:"bytes,5,opt,name=store_problem,json=storeProblem,proto3" json:"store_problem,omitempty"`
+	// The kind of store_problem.
+	StoreProblemKind StoreProblemKind `protobuf:"varint,6,opt,name=store_problem_kind,json=storeProblemKind,proto3,enum=consensus.v1.StoreProblemKind" json:"store_problem_kind,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *HealthResponse) Reset() {
@@ -1791,6 +1867,13 @@ func (x *HealthResponse) GetStoreProblem() string {
 		return x.StoreProblem
 	}
 	return ""
+}
+
+func (x *HealthResponse) GetStoreProblemKind() StoreProblemKind {
+	if x != nil {
+		return x.StoreProblemKind
+	}
+	return StoreProblemKind_STORE_PROBLEM_KIND_UNSPECIFIED
 }
 
 // StopRequest asks for a graceful shutdown.
@@ -5119,14 +5202,15 @@ var File_consensus_consensuspb_consensus_proto protoreflect.FileDescriptor
 
 const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"\n" +
-	"%consensus/consensuspb/consensus.proto\x12\fconsensus.v1\"\xcf\x01\n" +
+	"%consensus/consensuspb/consensus.proto\x12\fconsensus.v1\"\x9d\x02\n" +
 	"\x05Error\x12+\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x17.consensus.v1.ErrorCodeR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x19\n" +
 	"\bgroup_id\x18\x03 \x01(\x04R\agroupId\x12*\n" +
 	"\x11leader_replica_id\x18\x04 \x01(\x04R\x0fleaderReplicaId\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\x12$\n" +
-	"\x0eretry_after_ms\x18\x06 \x01(\rR\fretryAfterMs\"d\n" +
+	"\x0eretry_after_ms\x18\x06 \x01(\rR\fretryAfterMs\x12L\n" +
+	"\x12store_problem_kind\x18\a \x01(\x0e2\x1e.consensus.v1.StoreProblemKindR\x10storeProblemKind\"d\n" +
 	"\x0fDescribeRequest\x12!\n" +
 	"\fhost_version\x18\x01 \x01(\tR\vhostVersion\x12.\n" +
 	"\x13host_contract_minor\x18\x02 \x01(\rR\x11hostContractMinor\"\xac\x02\n" +
@@ -5197,13 +5281,14 @@ const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12%\n" +
 	"\x0esnapshot_index\x18\x04 \x01(\x04R\rsnapshotIndex\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\"\x0f\n" +
-	"\rHealthRequest\"\xc3\x02\n" +
+	"\rHealthRequest\"\x91\x03\n" +
 	"\x0eHealthResponse\x128\n" +
 	"\x05state\x18\x01 \x01(\x0e2\".consensus.v1.HealthResponse.StateR\x05state\x12%\n" +
 	"\x0fmax_loop_age_ms\x18\x02 \x01(\x04R\fmaxLoopAgeMs\x12&\n" +
 	"\x0fcurrent_sync_ms\x18\x03 \x01(\x04R\rcurrentSyncMs\x12\x16\n" +
 	"\x06detail\x18\x04 \x01(\tR\x06detail\x12#\n" +
-	"\rstore_problem\x18\x05 \x01(\tR\fstoreProblem\"k\n" +
+	"\rstore_problem\x18\x05 \x01(\tR\fstoreProblem\x12L\n" +
+	"\x12store_problem_kind\x18\x06 \x01(\x0e2\x1e.consensus.v1.StoreProblemKindR\x10storeProblemKind\"k\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eSTATE_STARTING\x10\x01\x12\x11\n" +
@@ -5480,7 +5565,14 @@ const file_consensus_consensuspb_consensus_proto_rawDesc = "" +
 	"\x14ERROR_CODE_COMPACTED\x10\x1a\x12\x1a\n" +
 	"\x16ERROR_CODE_NO_SNAPSHOT\x10\x1b\x12\x1a\n" +
 	"\x16ERROR_CODE_UNAVAILABLE\x10\x1c\x12 \n" +
-	"\x1cERROR_CODE_STORE_UNREACHABLE\x10\x1d*\x85\x03\n" +
+	"\x1cERROR_CODE_STORE_UNREACHABLE\x10\x1d*\xd5\x01\n" +
+	"\x10StoreProblemKind\x12\"\n" +
+	"\x1eSTORE_PROBLEM_KIND_UNSPECIFIED\x10\x00\x12\"\n" +
+	"\x1eSTORE_PROBLEM_KIND_UNREACHABLE\x10\x01\x12\x1b\n" +
+	"\x17STORE_PROBLEM_KIND_SLOW\x10\x02\x12\x1f\n" +
+	"\x1bSTORE_PROBLEM_KIND_REFUSING\x10\x03\x12\x1e\n" +
+	"\x1aSTORE_PROBLEM_KIND_DAMAGED\x10\x04\x12\x1b\n" +
+	"\x17STORE_PROBLEM_KIND_LOST\x10\x05*\x85\x03\n" +
 	"\n" +
 	"Capability\x12\x1a\n" +
 	"\x16CAPABILITY_UNSPECIFIED\x10\x00\x12\x1a\n" +
@@ -5564,185 +5656,188 @@ func file_consensus_consensuspb_consensus_proto_rawDescGZIP() []byte {
 	return file_consensus_consensuspb_consensus_proto_rawDescData
 }
 
-var file_consensus_consensuspb_consensus_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_consensus_consensuspb_consensus_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
 var file_consensus_consensuspb_consensus_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
 var file_consensus_consensuspb_consensus_proto_goTypes = []any{
 	(ErrorCode)(0),                     // 0: consensus.v1.ErrorCode
-	(Capability)(0),                    // 1: consensus.v1.Capability
-	(MemberRole)(0),                    // 2: consensus.v1.MemberRole
-	(OpenMode)(0),                      // 3: consensus.v1.OpenMode
-	(Role)(0),                          // 4: consensus.v1.Role
-	(Outcome)(0),                       // 5: consensus.v1.Outcome
-	(EntryKind)(0),                     // 6: consensus.v1.EntryKind
-	(HealthResponse_State)(0),          // 7: consensus.v1.HealthResponse.State
-	(MemberChange_Op)(0),               // 8: consensus.v1.MemberChange.Op
-	(*Error)(nil),                      // 9: consensus.v1.Error
-	(*DescribeRequest)(nil),            // 10: consensus.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 11: consensus.v1.DescribeResponse
-	(*Limits)(nil),                     // 12: consensus.v1.Limits
-	(*ValidateConfigRequest)(nil),      // 13: consensus.v1.ValidateConfigRequest
-	(*ValidateConfigResponse)(nil),     // 14: consensus.v1.ValidateConfigResponse
-	(*Diagnostic)(nil),                 // 15: consensus.v1.Diagnostic
-	(*StartRequest)(nil),               // 16: consensus.v1.StartRequest
-	(*PeerEndpoint)(nil),               // 17: consensus.v1.PeerEndpoint
-	(*PeerTLS)(nil),                    // 18: consensus.v1.PeerTLS
-	(*Timing)(nil),                     // 19: consensus.v1.Timing
-	(*StartResponse)(nil),              // 20: consensus.v1.StartResponse
-	(*GroupPosition)(nil),              // 21: consensus.v1.GroupPosition
-	(*HealthRequest)(nil),              // 22: consensus.v1.HealthRequest
-	(*HealthResponse)(nil),             // 23: consensus.v1.HealthResponse
-	(*StopRequest)(nil),                // 24: consensus.v1.StopRequest
-	(*StopResponse)(nil),               // 25: consensus.v1.StopResponse
-	(*ReloadPeerTLSRequest)(nil),       // 26: consensus.v1.ReloadPeerTLSRequest
-	(*ReloadPeerTLSResponse)(nil),      // 27: consensus.v1.ReloadPeerTLSResponse
-	(*Member)(nil),                     // 28: consensus.v1.Member
-	(*Membership)(nil),                 // 29: consensus.v1.Membership
-	(*OpenGroupRequest)(nil),           // 30: consensus.v1.OpenGroupRequest
-	(*GroupTuning)(nil),                // 31: consensus.v1.GroupTuning
-	(*OpenGroupResponse)(nil),          // 32: consensus.v1.OpenGroupResponse
-	(*CloseGroupRequest)(nil),          // 33: consensus.v1.CloseGroupRequest
-	(*CloseGroupResponse)(nil),         // 34: consensus.v1.CloseGroupResponse
-	(*DestroyGroupRequest)(nil),        // 35: consensus.v1.DestroyGroupRequest
-	(*DestroyGroupResponse)(nil),       // 36: consensus.v1.DestroyGroupResponse
-	(*ListGroupsRequest)(nil),          // 37: consensus.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),         // 38: consensus.v1.ListGroupsResponse
-	(*GetMembershipRequest)(nil),       // 39: consensus.v1.GetMembershipRequest
-	(*GetMembershipResponse)(nil),      // 40: consensus.v1.GetMembershipResponse
-	(*ChangeMembershipRequest)(nil),    // 41: consensus.v1.ChangeMembershipRequest
-	(*MemberChange)(nil),               // 42: consensus.v1.MemberChange
-	(*ChangeMembershipResponse)(nil),   // 43: consensus.v1.ChangeMembershipResponse
-	(*Leadership)(nil),                 // 44: consensus.v1.Leadership
-	(*LeaderForRequest)(nil),           // 45: consensus.v1.LeaderForRequest
-	(*LeaderForResponse)(nil),          // 46: consensus.v1.LeaderForResponse
-	(*WatchEventsRequest)(nil),         // 47: consensus.v1.WatchEventsRequest
-	(*Event)(nil),                      // 48: consensus.v1.Event
-	(*SnapshotRequested)(nil),          // 49: consensus.v1.SnapshotRequested
-	(*TransferLeadershipRequest)(nil),  // 50: consensus.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 51: consensus.v1.TransferLeadershipResponse
-	(*ProposeRequest)(nil),             // 52: consensus.v1.ProposeRequest
-	(*ProposeResponse)(nil),            // 53: consensus.v1.ProposeResponse
-	(*Result)(nil),                     // 54: consensus.v1.Result
-	(*Window)(nil),                     // 55: consensus.v1.Window
-	(*SequencePosition)(nil),           // 56: consensus.v1.SequencePosition
-	(*SubscribeRequest)(nil),           // 57: consensus.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),          // 58: consensus.v1.SubscribeResponse
-	(*Entry)(nil),                      // 59: consensus.v1.Entry
-	(*EntryBatch)(nil),                 // 60: consensus.v1.EntryBatch
-	(*ReadIndexRequest)(nil),           // 61: consensus.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),          // 62: consensus.v1.ReadIndexResponse
-	(*SnapshotMeta)(nil),               // 63: consensus.v1.SnapshotMeta
-	(*SnapshotPart)(nil),               // 64: consensus.v1.SnapshotPart
-	(*SaveSnapshotResponse)(nil),       // 65: consensus.v1.SaveSnapshotResponse
-	(*FetchSnapshotRequest)(nil),       // 66: consensus.v1.FetchSnapshotRequest
-	(*GetStatusRequest)(nil),           // 67: consensus.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),          // 68: consensus.v1.GetStatusResponse
-	(*GroupStatus)(nil),                // 69: consensus.v1.GroupStatus
-	(*PeerStatus)(nil),                 // 70: consensus.v1.PeerStatus
-	(*Latency)(nil),                    // 71: consensus.v1.Latency
-	(*GetMetricsRequest)(nil),          // 72: consensus.v1.GetMetricsRequest
-	(*GetMetricsResponse)(nil),         // 73: consensus.v1.GetMetricsResponse
-	(*Metric)(nil),                     // 74: consensus.v1.Metric
-	nil,                                // 75: consensus.v1.Metric.LabelsEntry
+	(StoreProblemKind)(0),              // 1: consensus.v1.StoreProblemKind
+	(Capability)(0),                    // 2: consensus.v1.Capability
+	(MemberRole)(0),                    // 3: consensus.v1.MemberRole
+	(OpenMode)(0),                      // 4: consensus.v1.OpenMode
+	(Role)(0),                          // 5: consensus.v1.Role
+	(Outcome)(0),                       // 6: consensus.v1.Outcome
+	(EntryKind)(0),                     // 7: consensus.v1.EntryKind
+	(HealthResponse_State)(0),          // 8: consensus.v1.HealthResponse.State
+	(MemberChange_Op)(0),               // 9: consensus.v1.MemberChange.Op
+	(*Error)(nil),                      // 10: consensus.v1.Error
+	(*DescribeRequest)(nil),            // 11: consensus.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 12: consensus.v1.DescribeResponse
+	(*Limits)(nil),                     // 13: consensus.v1.Limits
+	(*ValidateConfigRequest)(nil),      // 14: consensus.v1.ValidateConfigRequest
+	(*ValidateConfigResponse)(nil),     // 15: consensus.v1.ValidateConfigResponse
+	(*Diagnostic)(nil),                 // 16: consensus.v1.Diagnostic
+	(*StartRequest)(nil),               // 17: consensus.v1.StartRequest
+	(*PeerEndpoint)(nil),               // 18: consensus.v1.PeerEndpoint
+	(*PeerTLS)(nil),                    // 19: consensus.v1.PeerTLS
+	(*Timing)(nil),                     // 20: consensus.v1.Timing
+	(*StartResponse)(nil),              // 21: consensus.v1.StartResponse
+	(*GroupPosition)(nil),              // 22: consensus.v1.GroupPosition
+	(*HealthRequest)(nil),              // 23: consensus.v1.HealthRequest
+	(*HealthResponse)(nil),             // 24: consensus.v1.HealthResponse
+	(*StopRequest)(nil),                // 25: consensus.v1.StopRequest
+	(*StopResponse)(nil),               // 26: consensus.v1.StopResponse
+	(*ReloadPeerTLSRequest)(nil),       // 27: consensus.v1.ReloadPeerTLSRequest
+	(*ReloadPeerTLSResponse)(nil),      // 28: consensus.v1.ReloadPeerTLSResponse
+	(*Member)(nil),                     // 29: consensus.v1.Member
+	(*Membership)(nil),                 // 30: consensus.v1.Membership
+	(*OpenGroupRequest)(nil),           // 31: consensus.v1.OpenGroupRequest
+	(*GroupTuning)(nil),                // 32: consensus.v1.GroupTuning
+	(*OpenGroupResponse)(nil),          // 33: consensus.v1.OpenGroupResponse
+	(*CloseGroupRequest)(nil),          // 34: consensus.v1.CloseGroupRequest
+	(*CloseGroupResponse)(nil),         // 35: consensus.v1.CloseGroupResponse
+	(*DestroyGroupRequest)(nil),        // 36: consensus.v1.DestroyGroupRequest
+	(*DestroyGroupResponse)(nil),       // 37: consensus.v1.DestroyGroupResponse
+	(*ListGroupsRequest)(nil),          // 38: consensus.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),         // 39: consensus.v1.ListGroupsResponse
+	(*GetMembershipRequest)(nil),       // 40: consensus.v1.GetMembershipRequest
+	(*GetMembershipResponse)(nil),      // 41: consensus.v1.GetMembershipResponse
+	(*ChangeMembershipRequest)(nil),    // 42: consensus.v1.ChangeMembershipRequest
+	(*MemberChange)(nil),               // 43: consensus.v1.MemberChange
+	(*ChangeMembershipResponse)(nil),   // 44: consensus.v1.ChangeMembershipResponse
+	(*Leadership)(nil),                 // 45: consensus.v1.Leadership
+	(*LeaderForRequest)(nil),           // 46: consensus.v1.LeaderForRequest
+	(*LeaderForResponse)(nil),          // 47: consensus.v1.LeaderForResponse
+	(*WatchEventsRequest)(nil),         // 48: consensus.v1.WatchEventsRequest
+	(*Event)(nil),                      // 49: consensus.v1.Event
+	(*SnapshotRequested)(nil),          // 50: consensus.v1.SnapshotRequested
+	(*TransferLeadershipRequest)(nil),  // 51: consensus.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 52: consensus.v1.TransferLeadershipResponse
+	(*ProposeRequest)(nil),             // 53: consensus.v1.ProposeRequest
+	(*ProposeResponse)(nil),            // 54: consensus.v1.ProposeResponse
+	(*Result)(nil),                     // 55: consensus.v1.Result
+	(*Window)(nil),                     // 56: consensus.v1.Window
+	(*SequencePosition)(nil),           // 57: consensus.v1.SequencePosition
+	(*SubscribeRequest)(nil),           // 58: consensus.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),          // 59: consensus.v1.SubscribeResponse
+	(*Entry)(nil),                      // 60: consensus.v1.Entry
+	(*EntryBatch)(nil),                 // 61: consensus.v1.EntryBatch
+	(*ReadIndexRequest)(nil),           // 62: consensus.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),          // 63: consensus.v1.ReadIndexResponse
+	(*SnapshotMeta)(nil),               // 64: consensus.v1.SnapshotMeta
+	(*SnapshotPart)(nil),               // 65: consensus.v1.SnapshotPart
+	(*SaveSnapshotResponse)(nil),       // 66: consensus.v1.SaveSnapshotResponse
+	(*FetchSnapshotRequest)(nil),       // 67: consensus.v1.FetchSnapshotRequest
+	(*GetStatusRequest)(nil),           // 68: consensus.v1.GetStatusRequest
+	(*GetStatusResponse)(nil),          // 69: consensus.v1.GetStatusResponse
+	(*GroupStatus)(nil),                // 70: consensus.v1.GroupStatus
+	(*PeerStatus)(nil),                 // 71: consensus.v1.PeerStatus
+	(*Latency)(nil),                    // 72: consensus.v1.Latency
+	(*GetMetricsRequest)(nil),          // 73: consensus.v1.GetMetricsRequest
+	(*GetMetricsResponse)(nil),         // 74: consensus.v1.GetMetricsResponse
+	(*Metric)(nil),                     // 75: consensus.v1.Metric
+	nil,                                // 76: consensus.v1.Metric.LabelsEntry
 }
 var file_consensus_consensuspb_consensus_proto_depIdxs = []int32{
 	0,  // 0: consensus.v1.Error.code:type_name -> consensus.v1.ErrorCode
-	1,  // 1: consensus.v1.DescribeResponse.capabilities:type_name -> consensus.v1.Capability
-	12, // 2: consensus.v1.DescribeResponse.limits:type_name -> consensus.v1.Limits
-	15, // 3: consensus.v1.ValidateConfigResponse.diagnostics:type_name -> consensus.v1.Diagnostic
-	17, // 4: consensus.v1.StartRequest.peer:type_name -> consensus.v1.PeerEndpoint
-	19, // 5: consensus.v1.StartRequest.timing:type_name -> consensus.v1.Timing
-	1,  // 6: consensus.v1.StartRequest.required:type_name -> consensus.v1.Capability
-	18, // 7: consensus.v1.PeerEndpoint.tls:type_name -> consensus.v1.PeerTLS
-	21, // 8: consensus.v1.StartResponse.groups:type_name -> consensus.v1.GroupPosition
-	7,  // 9: consensus.v1.HealthResponse.state:type_name -> consensus.v1.HealthResponse.State
-	18, // 10: consensus.v1.ReloadPeerTLSRequest.tls:type_name -> consensus.v1.PeerTLS
-	2,  // 11: consensus.v1.Member.role:type_name -> consensus.v1.MemberRole
-	28, // 12: consensus.v1.Membership.members:type_name -> consensus.v1.Member
-	28, // 13: consensus.v1.Membership.outgoing_voters:type_name -> consensus.v1.Member
-	3,  // 14: consensus.v1.OpenGroupRequest.mode:type_name -> consensus.v1.OpenMode
-	28, // 15: consensus.v1.OpenGroupRequest.initial_members:type_name -> consensus.v1.Member
-	31, // 16: consensus.v1.OpenGroupRequest.tuning:type_name -> consensus.v1.GroupTuning
-	21, // 17: consensus.v1.OpenGroupResponse.position:type_name -> consensus.v1.GroupPosition
-	29, // 18: consensus.v1.OpenGroupResponse.membership:type_name -> consensus.v1.Membership
-	21, // 19: consensus.v1.ListGroupsResponse.groups:type_name -> consensus.v1.GroupPosition
-	29, // 20: consensus.v1.GetMembershipResponse.membership:type_name -> consensus.v1.Membership
-	42, // 21: consensus.v1.ChangeMembershipRequest.changes:type_name -> consensus.v1.MemberChange
-	8,  // 22: consensus.v1.MemberChange.op:type_name -> consensus.v1.MemberChange.Op
-	28, // 23: consensus.v1.MemberChange.member:type_name -> consensus.v1.Member
-	29, // 24: consensus.v1.ChangeMembershipResponse.membership:type_name -> consensus.v1.Membership
-	4,  // 25: consensus.v1.Leadership.role:type_name -> consensus.v1.Role
-	44, // 26: consensus.v1.LeaderForResponse.leadership:type_name -> consensus.v1.Leadership
-	44, // 27: consensus.v1.Event.leadership:type_name -> consensus.v1.Leadership
-	49, // 28: consensus.v1.Event.snapshot_requested:type_name -> consensus.v1.SnapshotRequested
-	29, // 29: consensus.v1.Event.membership:type_name -> consensus.v1.Membership
-	9,  // 30: consensus.v1.Event.group_failed:type_name -> consensus.v1.Error
-	54, // 31: consensus.v1.ProposeResponse.outcome:type_name -> consensus.v1.Result
-	55, // 32: consensus.v1.ProposeResponse.window:type_name -> consensus.v1.Window
-	5,  // 33: consensus.v1.Result.outcome:type_name -> consensus.v1.Outcome
-	9,  // 34: consensus.v1.Result.error:type_name -> consensus.v1.Error
-	56, // 35: consensus.v1.Window.positions:type_name -> consensus.v1.SequencePosition
-	60, // 36: consensus.v1.SubscribeResponse.batch:type_name -> consensus.v1.EntryBatch
-	63, // 37: consensus.v1.SubscribeResponse.snapshot:type_name -> consensus.v1.SnapshotMeta
-	6,  // 38: consensus.v1.Entry.kind:type_name -> consensus.v1.EntryKind
-	59, // 39: consensus.v1.EntryBatch.entries:type_name -> consensus.v1.Entry
-	63, // 40: consensus.v1.SnapshotPart.header:type_name -> consensus.v1.SnapshotMeta
-	63, // 41: consensus.v1.SnapshotPart.trailer:type_name -> consensus.v1.SnapshotMeta
-	69, // 42: consensus.v1.GetStatusResponse.groups:type_name -> consensus.v1.GroupStatus
-	44, // 43: consensus.v1.GroupStatus.leadership:type_name -> consensus.v1.Leadership
-	71, // 44: consensus.v1.GroupStatus.fsync:type_name -> consensus.v1.Latency
-	71, // 45: consensus.v1.GroupStatus.commit:type_name -> consensus.v1.Latency
-	70, // 46: consensus.v1.GroupStatus.peers:type_name -> consensus.v1.PeerStatus
-	74, // 47: consensus.v1.GetMetricsResponse.metrics:type_name -> consensus.v1.Metric
-	75, // 48: consensus.v1.Metric.labels:type_name -> consensus.v1.Metric.LabelsEntry
-	10, // 49: consensus.v1.Consensus.Describe:input_type -> consensus.v1.DescribeRequest
-	13, // 50: consensus.v1.Consensus.ValidateConfig:input_type -> consensus.v1.ValidateConfigRequest
-	16, // 51: consensus.v1.Consensus.Start:input_type -> consensus.v1.StartRequest
-	22, // 52: consensus.v1.Consensus.Health:input_type -> consensus.v1.HealthRequest
-	26, // 53: consensus.v1.Consensus.ReloadPeerTLS:input_type -> consensus.v1.ReloadPeerTLSRequest
-	24, // 54: consensus.v1.Consensus.Stop:input_type -> consensus.v1.StopRequest
-	30, // 55: consensus.v1.Consensus.OpenGroup:input_type -> consensus.v1.OpenGroupRequest
-	33, // 56: consensus.v1.Consensus.CloseGroup:input_type -> consensus.v1.CloseGroupRequest
-	35, // 57: consensus.v1.Consensus.DestroyGroup:input_type -> consensus.v1.DestroyGroupRequest
-	37, // 58: consensus.v1.Consensus.ListGroups:input_type -> consensus.v1.ListGroupsRequest
-	45, // 59: consensus.v1.Consensus.LeaderFor:input_type -> consensus.v1.LeaderForRequest
-	47, // 60: consensus.v1.Consensus.WatchEvents:input_type -> consensus.v1.WatchEventsRequest
-	50, // 61: consensus.v1.Consensus.TransferLeadership:input_type -> consensus.v1.TransferLeadershipRequest
-	52, // 62: consensus.v1.Consensus.Propose:input_type -> consensus.v1.ProposeRequest
-	57, // 63: consensus.v1.Consensus.Subscribe:input_type -> consensus.v1.SubscribeRequest
-	61, // 64: consensus.v1.Consensus.ReadIndex:input_type -> consensus.v1.ReadIndexRequest
-	64, // 65: consensus.v1.Consensus.SaveSnapshot:input_type -> consensus.v1.SnapshotPart
-	66, // 66: consensus.v1.Consensus.FetchSnapshot:input_type -> consensus.v1.FetchSnapshotRequest
-	39, // 67: consensus.v1.Consensus.GetMembership:input_type -> consensus.v1.GetMembershipRequest
-	41, // 68: consensus.v1.Consensus.ChangeMembership:input_type -> consensus.v1.ChangeMembershipRequest
-	67, // 69: consensus.v1.Consensus.GetStatus:input_type -> consensus.v1.GetStatusRequest
-	72, // 70: consensus.v1.Consensus.GetMetrics:input_type -> consensus.v1.GetMetricsRequest
-	11, // 71: consensus.v1.Consensus.Describe:output_type -> consensus.v1.DescribeResponse
-	14, // 72: consensus.v1.Consensus.ValidateConfig:output_type -> consensus.v1.ValidateConfigResponse
-	20, // 73: consensus.v1.Consensus.Start:output_type -> consensus.v1.StartResponse
-	23, // 74: consensus.v1.Consensus.Health:output_type -> consensus.v1.HealthResponse
-	27, // 75: consensus.v1.Consensus.ReloadPeerTLS:output_type -> consensus.v1.ReloadPeerTLSResponse
-	25, // 76: consensus.v1.Consensus.Stop:output_type -> consensus.v1.StopResponse
-	32, // 77: consensus.v1.Consensus.OpenGroup:output_type -> consensus.v1.OpenGroupResponse
-	34, // 78: consensus.v1.Consensus.CloseGroup:output_type -> consensus.v1.CloseGroupResponse
-	36, // 79: consensus.v1.Consensus.DestroyGroup:output_type -> consensus.v1.DestroyGroupResponse
-	38, // 80: consensus.v1.Consensus.ListGroups:output_type -> consensus.v1.ListGroupsResponse
-	46, // 81: consensus.v1.Consensus.LeaderFor:output_type -> consensus.v1.LeaderForResponse
-	48, // 82: consensus.v1.Consensus.WatchEvents:output_type -> consensus.v1.Event
-	51, // 83: consensus.v1.Consensus.TransferLeadership:output_type -> consensus.v1.TransferLeadershipResponse
-	53, // 84: consensus.v1.Consensus.Propose:output_type -> consensus.v1.ProposeResponse
-	58, // 85: consensus.v1.Consensus.Subscribe:output_type -> consensus.v1.SubscribeResponse
-	62, // 86: consensus.v1.Consensus.ReadIndex:output_type -> consensus.v1.ReadIndexResponse
-	65, // 87: consensus.v1.Consensus.SaveSnapshot:output_type -> consensus.v1.SaveSnapshotResponse
-	64, // 88: consensus.v1.Consensus.FetchSnapshot:output_type -> consensus.v1.SnapshotPart
-	40, // 89: consensus.v1.Consensus.GetMembership:output_type -> consensus.v1.GetMembershipResponse
-	43, // 90: consensus.v1.Consensus.ChangeMembership:output_type -> consensus.v1.ChangeMembershipResponse
-	68, // 91: consensus.v1.Consensus.GetStatus:output_type -> consensus.v1.GetStatusResponse
-	73, // 92: consensus.v1.Consensus.GetMetrics:output_type -> consensus.v1.GetMetricsResponse
-	71, // [71:93] is the sub-list for method output_type
-	49, // [49:71] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	1,  // 1: consensus.v1.Error.store_problem_kind:type_name -> consensus.v1.StoreProblemKind
+	2,  // 2: consensus.v1.DescribeResponse.capabilities:type_name -> consensus.v1.Capability
+	13, // 3: consensus.v1.DescribeResponse.limits:type_name -> consensus.v1.Limits
+	16, // 4: consensus.v1.ValidateConfigResponse.diagnostics:type_name -> consensus.v1.Diagnostic
+	18, // 5: consensus.v1.StartRequest.peer:type_name -> consensus.v1.PeerEndpoint
+	20, // 6: consensus.v1.StartRequest.timing:type_name -> consensus.v1.Timing
+	2,  // 7: consensus.v1.StartRequest.required:type_name -> consensus.v1.Capability
+	19, // 8: consensus.v1.PeerEndpoint.tls:type_name -> consensus.v1.PeerTLS
+	22, // 9: consensus.v1.StartResponse.groups:type_name -> consensus.v1.GroupPosition
+	8,  // 10: consensus.v1.HealthResponse.state:type_name -> consensus.v1.HealthResponse.State
+	1,  // 11: consensus.v1.HealthResponse.store_problem_kind:type_name -> consensus.v1.StoreProblemKind
+	19, // 12: consensus.v1.ReloadPeerTLSRequest.tls:type_name -> consensus.v1.PeerTLS
+	3,  // 13: consensus.v1.Member.role:type_name -> consensus.v1.MemberRole
+	29, // 14: consensus.v1.Membership.members:type_name -> consensus.v1.Member
+	29, // 15: consensus.v1.Membership.outgoing_voters:type_name -> consensus.v1.Member
+	4,  // 16: consensus.v1.OpenGroupRequest.mode:type_name -> consensus.v1.OpenMode
+	29, // 17: consensus.v1.OpenGroupRequest.initial_members:type_name -> consensus.v1.Member
+	32, // 18: consensus.v1.OpenGroupRequest.tuning:type_name -> consensus.v1.GroupTuning
+	22, // 19: consensus.v1.OpenGroupResponse.position:type_name -> consensus.v1.GroupPosition
+	30, // 20: consensus.v1.OpenGroupResponse.membership:type_name -> consensus.v1.Membership
+	22, // 21: consensus.v1.ListGroupsResponse.groups:type_name -> consensus.v1.GroupPosition
+	30, // 22: consensus.v1.GetMembershipResponse.membership:type_name -> consensus.v1.Membership
+	43, // 23: consensus.v1.ChangeMembershipRequest.changes:type_name -> consensus.v1.MemberChange
+	9,  // 24: consensus.v1.MemberChange.op:type_name -> consensus.v1.MemberChange.Op
+	29, // 25: consensus.v1.MemberChange.member:type_name -> consensus.v1.Member
+	30, // 26: consensus.v1.ChangeMembershipResponse.membership:type_name -> consensus.v1.Membership
+	5,  // 27: consensus.v1.Leadership.role:type_name -> consensus.v1.Role
+	45, // 28: consensus.v1.LeaderForResponse.leadership:type_name -> consensus.v1.Leadership
+	45, // 29: consensus.v1.Event.leadership:type_name -> consensus.v1.Leadership
+	50, // 30: consensus.v1.Event.snapshot_requested:type_name -> consensus.v1.SnapshotRequested
+	30, // 31: consensus.v1.Event.membership:type_name -> consensus.v1.Membership
+	10, // 32: consensus.v1.Event.group_failed:type_name -> consensus.v1.Error
+	55, // 33: consensus.v1.ProposeResponse.outcome:type_name -> consensus.v1.Result
+	56, // 34: consensus.v1.ProposeResponse.window:type_name -> consensus.v1.Window
+	6,  // 35: consensus.v1.Result.outcome:type_name -> consensus.v1.Outcome
+	10, // 36: consensus.v1.Result.error:type_name -> consensus.v1.Error
+	57, // 37: consensus.v1.Window.positions:type_name -> consensus.v1.SequencePosition
+	61, // 38: consensus.v1.SubscribeResponse.batch:type_name -> consensus.v1.EntryBatch
+	64, // 39: consensus.v1.SubscribeResponse.snapshot:type_name -> consensus.v1.SnapshotMeta
+	7,  // 40: consensus.v1.Entry.kind:type_name -> consensus.v1.EntryKind
+	60, // 41: consensus.v1.EntryBatch.entries:type_name -> consensus.v1.Entry
+	64, // 42: consensus.v1.SnapshotPart.header:type_name -> consensus.v1.SnapshotMeta
+	64, // 43: consensus.v1.SnapshotPart.trailer:type_name -> consensus.v1.SnapshotMeta
+	70, // 44: consensus.v1.GetStatusResponse.groups:type_name -> consensus.v1.GroupStatus
+	45, // 45: consensus.v1.GroupStatus.leadership:type_name -> consensus.v1.Leadership
+	72, // 46: consensus.v1.GroupStatus.fsync:type_name -> consensus.v1.Latency
+	72, // 47: consensus.v1.GroupStatus.commit:type_name -> consensus.v1.Latency
+	71, // 48: consensus.v1.GroupStatus.peers:type_name -> consensus.v1.PeerStatus
+	75, // 49: consensus.v1.GetMetricsResponse.metrics:type_name -> consensus.v1.Metric
+	76, // 50: consensus.v1.Metric.labels:type_name -> consensus.v1.Metric.LabelsEntry
+	11, // 51: consensus.v1.Consensus.Describe:input_type -> consensus.v1.DescribeRequest
+	14, // 52: consensus.v1.Consensus.ValidateConfig:input_type -> consensus.v1.ValidateConfigRequest
+	17, // 53: consensus.v1.Consensus.Start:input_type -> consensus.v1.StartRequest
+	23, // 54: consensus.v1.Consensus.Health:input_type -> consensus.v1.HealthRequest
+	27, // 55: consensus.v1.Consensus.ReloadPeerTLS:input_type -> consensus.v1.ReloadPeerTLSRequest
+	25, // 56: consensus.v1.Consensus.Stop:input_type -> consensus.v1.StopRequest
+	31, // 57: consensus.v1.Consensus.OpenGroup:input_type -> consensus.v1.OpenGroupRequest
+	34, // 58: consensus.v1.Consensus.CloseGroup:input_type -> consensus.v1.CloseGroupRequest
+	36, // 59: consensus.v1.Consensus.DestroyGroup:input_type -> consensus.v1.DestroyGroupRequest
+	38, // 60: consensus.v1.Consensus.ListGroups:input_type -> consensus.v1.ListGroupsRequest
+	46, // 61: consensus.v1.Consensus.LeaderFor:input_type -> consensus.v1.LeaderForRequest
+	48, // 62: consensus.v1.Consensus.WatchEvents:input_type -> consensus.v1.WatchEventsRequest
+	51, // 63: consensus.v1.Consensus.TransferLeadership:input_type -> consensus.v1.TransferLeadershipRequest
+	53, // 64: consensus.v1.Consensus.Propose:input_type -> consensus.v1.ProposeRequest
+	58, // 65: consensus.v1.Consensus.Subscribe:input_type -> consensus.v1.SubscribeRequest
+	62, // 66: consensus.v1.Consensus.ReadIndex:input_type -> consensus.v1.ReadIndexRequest
+	65, // 67: consensus.v1.Consensus.SaveSnapshot:input_type -> consensus.v1.SnapshotPart
+	67, // 68: consensus.v1.Consensus.FetchSnapshot:input_type -> consensus.v1.FetchSnapshotRequest
+	40, // 69: consensus.v1.Consensus.GetMembership:input_type -> consensus.v1.GetMembershipRequest
+	42, // 70: consensus.v1.Consensus.ChangeMembership:input_type -> consensus.v1.ChangeMembershipRequest
+	68, // 71: consensus.v1.Consensus.GetStatus:input_type -> consensus.v1.GetStatusRequest
+	73, // 72: consensus.v1.Consensus.GetMetrics:input_type -> consensus.v1.GetMetricsRequest
+	12, // 73: consensus.v1.Consensus.Describe:output_type -> consensus.v1.DescribeResponse
+	15, // 74: consensus.v1.Consensus.ValidateConfig:output_type -> consensus.v1.ValidateConfigResponse
+	21, // 75: consensus.v1.Consensus.Start:output_type -> consensus.v1.StartResponse
+	24, // 76: consensus.v1.Consensus.Health:output_type -> consensus.v1.HealthResponse
+	28, // 77: consensus.v1.Consensus.ReloadPeerTLS:output_type -> consensus.v1.ReloadPeerTLSResponse
+	26, // 78: consensus.v1.Consensus.Stop:output_type -> consensus.v1.StopResponse
+	33, // 79: consensus.v1.Consensus.OpenGroup:output_type -> consensus.v1.OpenGroupResponse
+	35, // 80: consensus.v1.Consensus.CloseGroup:output_type -> consensus.v1.CloseGroupResponse
+	37, // 81: consensus.v1.Consensus.DestroyGroup:output_type -> consensus.v1.DestroyGroupResponse
+	39, // 82: consensus.v1.Consensus.ListGroups:output_type -> consensus.v1.ListGroupsResponse
+	47, // 83: consensus.v1.Consensus.LeaderFor:output_type -> consensus.v1.LeaderForResponse
+	49, // 84: consensus.v1.Consensus.WatchEvents:output_type -> consensus.v1.Event
+	52, // 85: consensus.v1.Consensus.TransferLeadership:output_type -> consensus.v1.TransferLeadershipResponse
+	54, // 86: consensus.v1.Consensus.Propose:output_type -> consensus.v1.ProposeResponse
+	59, // 87: consensus.v1.Consensus.Subscribe:output_type -> consensus.v1.SubscribeResponse
+	63, // 88: consensus.v1.Consensus.ReadIndex:output_type -> consensus.v1.ReadIndexResponse
+	66, // 89: consensus.v1.Consensus.SaveSnapshot:output_type -> consensus.v1.SaveSnapshotResponse
+	65, // 90: consensus.v1.Consensus.FetchSnapshot:output_type -> consensus.v1.SnapshotPart
+	41, // 91: consensus.v1.Consensus.GetMembership:output_type -> consensus.v1.GetMembershipResponse
+	44, // 92: consensus.v1.Consensus.ChangeMembership:output_type -> consensus.v1.ChangeMembershipResponse
+	69, // 93: consensus.v1.Consensus.GetStatus:output_type -> consensus.v1.GetStatusResponse
+	74, // 94: consensus.v1.Consensus.GetMetrics:output_type -> consensus.v1.GetMetricsResponse
+	73, // [73:95] is the sub-list for method output_type
+	51, // [51:73] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_consensus_consensuspb_consensus_proto_init() }
@@ -5775,7 +5870,7 @@ func file_consensus_consensuspb_consensus_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_consensus_consensuspb_consensus_proto_rawDesc), len(file_consensus_consensuspb_consensus_proto_rawDesc)),
-			NumEnums:      9,
+			NumEnums:      10,
 			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   1,

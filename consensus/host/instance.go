@@ -53,7 +53,7 @@ func (h *Host) startInstance(ctx context.Context, spec Spec) (*instance, *attemp
 	if err != nil {
 		return nil, i.abort(ctx, err)
 	}
-	i.noteStore("")
+	i.noteStore("", "")
 	h.opened.Store(true)
 	h.state.set(StateRunning, proc.PID())
 	i.log.Info("consensus plugin started")
@@ -104,7 +104,7 @@ func (i *instance) answered(a answer) {
 	i.host.hops.record(a.took)
 	i.host.state.answered(a.loop, a.sync)
 	if i.host.state.get().State != StateStarting { // until then, the calls of the start give the reason
-		i.noteStore(a.storeProblem)
+		i.noteStore(a.storeProblem, a.storeProblemKind)
 	}
 }
 

@@ -8,7 +8,9 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensuspb"
+	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
 // monitor polls a process's health to detect hangs.
@@ -28,6 +30,7 @@ type monitor struct {
 type answer struct {
 	took, loop, sync time.Duration
 	storeProblem     string
+	storeProblemKind consensus.StoreProblemKind
 }
 
 func newMonitor(conn grpc.ClientConnInterface, limits Supervision, log *slog.Logger, slow func(bool), answered func(answer)) *monitor {
@@ -66,7 +69,7 @@ func (m *monitor) ask(ctx context.Context) string {
 	m.misses = 0
 	loop := time.Duration(h.GetMaxLoopAgeMs()) * time.Millisecond
 	sync := time.Duration(h.GetCurrentSyncMs()) * time.Millisecond
-	m.answered(answer{time.Since(asked), loop, sync, h.GetStoreProblem()})
+	m.answered(answer{time.Since(asked), loop, sync, h.GetStoreProblem(), wire.StoreProblemKindFromProto(h.GetStoreProblemKind())})
 	m.setSlow(sync > m.limits.SlowSync, sync)
 	switch {
 	case sync > m.limits.StuckSync:

@@ -27,8 +27,9 @@ type state struct {
 func (s *state) set(name string, pid int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.health.PID != pid {
-		s.health.LoopAge, s.health.SyncAge, s.health.StoreProblem = 0, 0, "" // they belonged to the previous process
+	if s.health.PID != pid { // these belonged to the previous process
+		s.health.LoopAge, s.health.SyncAge = 0, 0
+		s.health.StoreProblem, s.health.StoreProblemKind = "", ""
 	}
 	if s.health.State != name || s.health.PID != pid {
 		s.health.State, s.health.PID, s.health.Since = name, pid, time.Now()
@@ -61,11 +62,12 @@ func (s *state) answered(loop, sync time.Duration) {
 	s.health.LoopAge, s.health.SyncAge = loop, sync
 }
 
-// swapStoreProblem records a problem, and returns the previous one.
-func (s *state) swapStoreProblem(problem string) (before string) {
+// swapStoreProblem records a problem, and returns the health from before.
+func (s *state) swapStoreProblem(problem string, kind consensus.StoreProblemKind) (before consensus.Health) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	before, s.health.StoreProblem = s.health.StoreProblem, problem
+	before = s.health
+	s.health.StoreProblem, s.health.StoreProblemKind = problem, kind
 	return before
 }
 

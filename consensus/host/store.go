@@ -51,7 +51,7 @@ func (i *instance) storePolicy() storePolicy {
 	p := storePolicy{refuse: i.spec.StandIn}
 	if i.spec.AwaitStore || i.host.opened.Load() {
 		p.waiting = func(reason error) error {
-			i.noteStore(reason.Error())
+			i.noteStore(reason.Error(), consensus.StoreProblemKindOf(reason))
 			if i.spec.Retrying != nil && !i.host.opened.Load() {
 				i.spec.Retrying(shortened{reason})
 			}
@@ -64,13 +64,18 @@ func (i *instance) storePolicy() storePolicy {
 	return p
 }
 
-// noteStore records why the plugin cannot use its store, or "" if it can. It logs the start and the end of an outage.
-func (i *instance) noteStore(problem string) {
+// noteStore records why the plugin cannot use its store, or "" if it can. It logs the start and the end of an outage,
+// and a change of its kind.
+func (i *instance) noteStore(problem string, kind consensus.StoreProblemKind) {
 	problem = oneLine(problem)
-	switch before := i.host.state.swapStoreProblem(problem); {
-	case before == "" && problem != "":
-		i.log.Warn("the consensus plugin cannot use its store", "reason", problem)
-	case before != "" && problem == "":
+	if problem == "" {
+		problem = string(kind) // callers go by the text, which a plugin may have left out
+	}
+	before := i.host.state.swapStoreProblem(problem, kind)
+	switch {
+	case problem != "" && (before.StoreProblem == "" || before.StoreProblemKind != kind):
+		i.log.Warn("the consensus plugin cannot use its store", "reason", problem, "kind", kind)
+	case problem == "" && before.StoreProblem != "":
 		i.log.Info("the consensus plugin can use its store again")
 	}
 }

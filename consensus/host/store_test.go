@@ -26,7 +26,7 @@ func withStore(capabilities ...consensus.Capability) []consensus.Capability {
 func outageOf(call string) error {
 	if dir := os.Getenv(storeKey); dir != "" {
 		if _, err := os.Stat(filepath.Join(dir, call)); err == nil {
-			return fmt.Errorf("%w:\n\t%s was refused", consensus.ErrStoreUnreachable, call)
+			return consensus.StoreRefusing.Wrap(fmt.Errorf("%w:\n\t%s was refused", consensus.ErrStoreUnreachable, call))
 		}
 	}
 	return nil
@@ -62,8 +62,8 @@ func (s store) mend(call string) error { return os.Remove(filepath.Join(string(s
 
 func TestLaunchWaitsForTheStoreOnlyIfAsked(t *testing.T) {
 	spec, s := onStore(t, "start", "open")
-	if _, err := Launch(t.Context(), spec, discard()); !errors.Is(err, consensus.ErrStoreUnreachable) {
-		t.Fatalf("got %v, want the outage", err)
+	if _, err := Launch(t.Context(), spec, discard()); !errors.Is(err, consensus.ErrStoreUnreachable) || consensus.StoreProblemKindOf(err) != consensus.StoreRefusing {
+		t.Fatalf("got %v, want the outage with its kind", err)
 	}
 	var reasons []string
 	spec.AwaitStore, spec.Supervision.LaunchAttempts = true, 1
@@ -86,8 +86,11 @@ func TestAnOutageOfTheStoreIsNoCrash(t *testing.T) {
 	awaitProblem := func(want string) {
 		t.Helper()
 		must.Eventually(t, "the problem "+want, func() bool {
-			got := h.Health().StoreProblem
-			return strings.HasSuffix(got, want) && (got == "") == (want == "")
+			got := h.Health()
+			if want == "" {
+				return got.StoreProblem == "" && got.StoreProblemKind == ""
+			}
+			return strings.HasSuffix(got.StoreProblem, want) && got.StoreProblemKind == consensus.StoreRefusing
 		})
 	}
 	s.fail(t, "health")

@@ -116,6 +116,7 @@ func (s *Server) Health(context.Context, *consensuspb.HealthRequest) (*consensus
 	if r, ok := s.backend.(consensus.StoreReporter); ok && resp.GetState() == consensuspb.HealthResponse_STATE_RUNNING {
 		if problem := r.StoreProblem(); problem != nil {
 			resp.StoreProblem = strings.ToValidUTF8(problem.Error(), "?")
+			resp.StoreProblemKind = wire.StoreProblemKindToProto(consensus.StoreProblemKindOf(problem))
 		}
 	}
 	return resp, nil

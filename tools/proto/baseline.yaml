@@ -35,6 +35,12 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_UINT32
             jsonName: retryAfterMs
+          - name: store_problem_kind
+            number: 7
+            label: LABEL_OPTIONAL
+            type: TYPE_ENUM
+            typeName: .consensus.v1.StoreProblemKind
+            jsonName: storeProblemKind
       - name: DescribeRequest
         field:
           - name: host_version
@@ -336,6 +342,12 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_STRING
             jsonName: storeProblem
+          - name: store_problem_kind
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_ENUM
+            typeName: .consensus.v1.StoreProblemKind
+            jsonName: storeProblemKind
         enumType:
           - name: State
             value:
@@ -1302,6 +1314,20 @@ file:
             number: 28
           - name: ERROR_CODE_STORE_UNREACHABLE
             number: 29
+      - name: StoreProblemKind
+        value:
+          - name: STORE_PROBLEM_KIND_UNSPECIFIED
+            number: 0
+          - name: STORE_PROBLEM_KIND_UNREACHABLE
+            number: 1
+          - name: STORE_PROBLEM_KIND_SLOW
+            number: 2
+          - name: STORE_PROBLEM_KIND_REFUSING
+            number: 3
+          - name: STORE_PROBLEM_KIND_DAMAGED
+            number: 4
+          - name: STORE_PROBLEM_KIND_LOST
+            number: 5
       - name: Capability
         value:
           - name: CAPABILITY_UNSPECIFIED

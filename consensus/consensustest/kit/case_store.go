@@ -209,7 +209,10 @@ func storeOutage(l *lab) {
 		}
 		for _, n := range l.cluster.nodes {
 			l.cluster.eventually("T5", "a leader without its store steps down", func() bool { return n.leadership().Role != consensus.LeaderReady })
-			l.cluster.eventually("E3", "Health has a store_problem during an outage", func() bool { return storeProblem(l, n) != "" })
+			l.cluster.eventually("E3", "Health has a store_problem during an outage", func() bool { return storeHealth(l, n).GetStoreProblem() != "" })
+			if kind := storeHealth(l, n).GetStoreProblemKind(); kind == consensuspb.StoreProblemKind_STORE_PROBLEM_KIND_LOST {
+				l.giveUp("E3", "replica %d reports an outage of its store as %s, so operators would be told to restore the cluster", n.id, kind)
+			}
 		}
 		starting := l.cluster.nodes[round%3]
 		starting.kill()
@@ -226,13 +229,16 @@ func storeOutage(l *lab) {
 		l.load.commit(10, 4)
 		l.load.converge()
 		for _, n := range l.cluster.nodes {
-			l.cluster.eventually("E3", "the store_problem ends with the outage", func() bool { return storeProblem(l, n) == "" })
+			l.cluster.eventually("E3", "the store_problem ends with the outage", func() bool {
+				health := storeHealth(l, n)
+				return health.GetStoreProblem() == "" && health.GetStoreProblemKind() == consensuspb.StoreProblemKind_STORE_PROBLEM_KIND_UNSPECIFIED
+			})
 		}
 	}
 }
 
-// storeProblem returns the reason that n gives for an outage.
-func storeProblem(l *lab, n *node) string {
+// storeHealth returns what n says during or after an outage.
+func storeHealth(l *lab, n *node) *consensuspb.HealthResponse {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
 	rpc, err := n.client().RPC()
@@ -243,7 +249,7 @@ func storeProblem(l *lab, n *node) string {
 	if err != nil {
 		l.giveUp("E3", "replica %d does not answer Health during or after an outage of its store: %v", n.id, err)
 	}
-	return health.GetStoreProblem()
+	return health
 }
 
 // logsEnd looks for a log under another cluster's id, and after it has ended.

@@ -68,6 +68,7 @@ func ErrorToProto(err error) *consensuspb.Error {
 		return nil
 	}
 	e := &consensuspb.Error{Code: consensuspb.ErrorCode_ERROR_CODE_INTERNAL, Message: err.Error()}
+	e.StoreProblemKind = StoreProblemKindToProto(consensus.StoreProblemKindOf(err))
 	for _, s := range sentinels {
 		if errors.Is(err, s.err) {
 			e.Code = s.code
@@ -86,6 +87,14 @@ func ErrorFromProto(e *consensuspb.Error) error {
 	if e == nil {
 		return nil
 	}
+	err := errorOfCode(e)
+	if kind := StoreProblemKindFromProto(e.GetStoreProblemKind()); kind != "" {
+		return kind.Wrap(err)
+	}
+	return err
+}
+
+func errorOfCode(e *consensuspb.Error) error {
 	for _, s := range sentinels {
 		if s.code == e.GetCode() {
 			return &remoteError{message: orElse(e.GetMessage(), s.err.Error()), sentinel: s.err}

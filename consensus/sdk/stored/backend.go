@@ -111,18 +111,19 @@ func (b *backend[O]) openGroups() []*group {
 	return slices.Clone(b.groups)
 }
 
-// StoreProblem reports a loss before an outage, because only an outage ends by itself.
-func (b *backend[O]) StoreProblem() (first error) {
+// StoreProblem reports a loss before damage, and damage before an outage, because only an outage ends by itself.
+func (b *backend[O]) StoreProblem() (worst error) {
+	gravity := map[consensus.StoreProblemKind]int{consensus.StoreDamaged: 1, consensus.StoreLost: 2}
 	for _, g := range b.openGroups() {
-		problem := g.problem.get()
-		if errors.Is(problem, errLost) {
-			return problem
-		}
-		if first == nil {
-			first = problem
+		problem := g.storeProblem()
+		if problem != nil && (worst == nil || gravity[kindOf(problem)] > gravity[kindOf(worst)]) {
+			worst = problem
 		}
 	}
-	return first
+	if worst == nil {
+		return nil
+	}
+	return kindOf(worst).Wrap(worst)
 }
 
 func (b *backend[O]) Stop(context.Context) error {

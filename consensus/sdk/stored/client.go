@@ -21,7 +21,8 @@ type timing struct {
 	poll   time.Duration // between a follower's reads
 	renew  time.Duration // between an idle leader's writes
 	commit time.Duration // for a leader's write of the head; with renew, less than two leases (rule T5)
-	tidy   time.Duration // between a leader's looks at the snapshot
+	tidy   time.Duration // between a leader's looks at the snapshot, and for missing values
+	steady time.Duration // a term that commits for this long shows that a failed write was not the rule
 	head   time.Duration // for other calls on the head
 	call   time.Duration // for all other calls
 	linger time.Duration // for a write whose caller has left
@@ -29,7 +30,7 @@ type timing struct {
 
 func newTiming(lease time.Duration) timing {
 	return timing{
-		lease: lease, poll: lease / 10, renew: lease / 4, commit: lease * 3 / 2, tidy: 20 * lease,
+		lease: lease, poll: lease / 10, renew: lease / 4, commit: lease * 3 / 2, tidy: 20 * lease, steady: 10 * lease,
 		head: max(3*time.Second, 2*lease), call: max(10*time.Second, 2*lease), linger: 2 * time.Second,
 	}
 }
@@ -71,7 +72,15 @@ func (c *client) put(ctx context.Context, limit time.Duration, key string, conte
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return c.store.Put(ctx, key, value, version)
+	written, err := c.store.Put(ctx, key, value, version)
+	if err == nil || errors.Is(err, ErrConflict) {
+		return written, err
+	}
+	late := errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+	if late {
+		err = fmt.Errorf("a write took more than %s: %w", limit, err)
+	}
+	return "", failedWrite(err, late)
 }
 
 // putLingering is put for a write that may create its key. The write continues for a while after ctx has ended: an

@@ -32,8 +32,10 @@ func (g *group) look() (won *head, problem error) {
 		if g.hasNoLogYet(err) {
 			return nil, nil
 		}
+		g.setback.explain(err)
 		return nil, err
 	}
+	g.setback.observe(h, 0, g.log.timing.steady)
 	// The time of the question counts, because a late answer says nothing about the leader (rule V4).
 	overdue := g.view.unchangedFor(h, asked) > g.log.timing.lease
 	g.follow(!overdue)
@@ -44,7 +46,11 @@ func (g *group) look() (won *head, problem error) {
 	if !vacant || g.joined || !g.isVoter(h) {
 		return nil, nil
 	}
-	return g.takeOver(h)
+	won, err = g.takeOver(h)
+	if err != nil && g.life.Err() == nil {
+		g.setback.record(err, 0, h.term)
+	}
+	return won, err
 }
 
 // trackLoss records a loss that refresh has returned, and forgets one that has been undone. It returns the problem that remains.
@@ -97,7 +103,11 @@ func (g *group) follow(alive bool) {
 func (g *group) lead(won *head) {
 	g.inbox.open(won.term)
 	g.leadership.Set(consensus.Leadership{Term: won.term, Leader: g.self, Role: consensus.LeaderReady, ReadyIndex: won.last})
+	g.setback.observe(won, 0, g.log.timing.steady)
 	undecided, err := newLeader(g, won).run()
+	if g.life.Err() == nil {
+		g.setback.record(err, proposalBytes(undecided), won.term+1)
+	}
 	g.follow(false) // first, so that the host does not propose again in this term
 	for _, p := range undecided {
 		// Even after a conflict: a driver's library may have repeated the write, and met its own first attempt.

@@ -28,7 +28,8 @@ type group struct {
 
 	// Only the goroutine of run changes these.
 	leadership watched.Value[consensus.Leadership]
-	problem    sharedError
+	problem    sharedError // of the last look
+	setback    setback
 	loss       loss
 	opened     time.Time
 	lastStep   atomic.Int64 // the time of its last step, in nanoseconds since opened
@@ -136,6 +137,17 @@ func (g *group) Status() consensus.Status {
 	lead, _ := g.leadership.Get()
 	h := g.view.seen()
 	return consensus.Status{Leadership: lead, FirstIndex: h.first, LastIndex: h.last, CommitIndex: h.last, SnapshotIndex: g.view.snapshotIndex()}
+}
+
+// storeProblem returns what keeps this replica from using the store, or nil.
+func (g *group) storeProblem() error {
+	if err := g.problem.get(); err != nil {
+		return err
+	}
+	if err := g.setback.why.get(); err != nil {
+		return err
+	}
+	return g.view.damageProblem()
 }
 
 // step notes that the goroutine of run is not stuck.

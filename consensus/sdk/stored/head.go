@@ -56,12 +56,16 @@ func (h *head) clone() *head {
 func (h *head) takenOver(leader uint64) *head {
 	next := h.clone()
 	next.term++
-	next.last++
 	next.leader = leader
-	next.tail = append(next.tail, consensus.Entry{Index: next.last, Term: next.term, Internal: true})
+	next.appendNoOp()
 	next.terms = append(next.terms, termStart{index: next.last, nonce: rand.Uint64()})
 	next.terms = next.terms[max(0, len(next.terms)-keptTerms):]
 	return next
+}
+
+func (h *head) appendNoOp() {
+	h.last++
+	h.tail = append(h.tail, consensus.Entry{Index: h.last, Term: h.term, Internal: true})
 }
 
 func (h *head) append(data []byte) {

@@ -66,3 +66,10 @@ func (b *inbox) take(maxBytes int) []proposal {
 	b.waiting = slices.Delete(b.waiting, 0, n)
 	return batch
 }
+
+func proposalBytes(batch []proposal) (size int) {
+	for _, p := range batch {
+		size += len(p.data)
+	}
+	return size
+}

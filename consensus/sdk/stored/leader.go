@@ -47,6 +47,7 @@ func (l *leader) run() (undecided []proposal, _ error) {
 		if err := l.commit(ctx, batch); err != nil {
 			return batch, err
 		}
+		l.g.setback.observe(l.head, proposalBytes(batch), l.g.log.timing.steady)
 		for i, p := range batch {
 			p.done(consensus.Result{Outcome: consensus.Committed, Index: before + 1 + uint64(i)})
 		}
@@ -77,6 +78,9 @@ func (l *leader) commit(ctx context.Context, batch []proposal) error {
 	next.trim(l.snapshot.Load(), l.g.retain)
 	for _, p := range batch {
 		next.append(p.data)
+	}
+	if found := l.g.view.damage.Load(); found != nil && next.last < found.snapshot {
+		next.appendNoOp() // the snapshot that repairs the log must be newer than the one in the store
 	}
 	size := entriesBytes(next.tail)
 	l.rewritten += size

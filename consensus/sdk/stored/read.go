@@ -22,7 +22,7 @@ func (g *group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-ch
 	h, changed := g.view.head.Get()
 	switch {
 	case from > h.last+1:
-		return nil, 0, nil, fmt.Errorf("%w: %w of the log %s from %d on", consensus.ErrAheadOfLog, errLost, g.log.name(), h.last+1)
+		return nil, 0, nil, consensus.StoreLost.Wrap(fmt.Errorf("%w: %w of the log %s from %d on", consensus.ErrAheadOfLog, errLost, g.log.name(), h.last+1))
 	case from > h.last:
 		return nil, h.last, changed, nil
 	case from < h.first:

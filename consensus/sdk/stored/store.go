@@ -19,7 +19,7 @@ var (
 //
 // The methods are called concurrently, and must return soon after their context ends. Any error other than ErrMissing and
 // ErrConflict counts as an outage, and operators see its text. A Put or a Delete that fails in that way may still take
-// effect, even later.
+// effect, even later. The SDK infers the kind of the problem, unless the error has one from consensus.StoreProblemKind.Wrap.
 //
 // A key has the form CLUSTER/GROUP/NAME. Each part consists of ASCII letters, digits and the characters "-_.". Case
 // matters. A value is never empty.

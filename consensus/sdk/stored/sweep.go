@@ -7,9 +7,10 @@ import (
 )
 
 // tidy deletes what the log no longer needs: at the start of the term, and after each snapshot. It also looks at intervals,
-// for a snapshot that another replica has saved and to repeat what has failed.
+// for a snapshot that another replica has saved, for missing values, and to repeat what has failed.
 func (l *leader) tidy(ctx context.Context) {
 	var swept *pointer
+	values := audit{g: l.g}
 	for ctx.Err() == nil {
 		_, saved := l.g.view.saved.Get()
 		// Trimming follows the store, and not the view: a store that has gone back may have lost only its snapshot.
@@ -25,6 +26,9 @@ func (l *leader) tidy(ctx context.Context) {
 		select {
 		case <-saved:
 		case <-time.After(l.g.log.timing.tidy):
+			if err := values.run(ctx); err != nil && ctx.Err() == nil {
+				slog.Warn("cannot check a log for missing values; retrying", "log", l.g.log.name(), "error", err)
+			}
 		case <-ctx.Done():
 		}
 	}

@@ -1,7 +1,9 @@
 package stored
 
 import (
+	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -14,6 +16,8 @@ type view struct {
 	head  watched.Value[*head]  // the newest; it has no version until one has been read
 	saved watched.Value[uint64] // the index of the newest snapshot that this replica has saved or found
 	wish  *snapshot.Wish
+	// damage is what this replica has last found to be missing in the store, or nil.
+	damage atomic.Pointer[damage]
 
 	mu      sync.Mutex // orders the changes of head and saved
 	changed time.Time  // when head last changed
@@ -69,9 +73,28 @@ func (v *view) snapshotIndex() uint64 {
 	return max(saved, v.seen().snapshot)
 }
 
+// noteDamage asks the host for a snapshot that replaces missing values. nil withdraws the request.
+func (v *view) noteDamage(found *damage) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.damage.Store(found)
+	v.updateWish()
+}
+
+// damageProblem returns which value is missing in the store, until a snapshot has replaced it.
+func (v *view) damageProblem() error {
+	if found := v.damage.Load(); found != nil && v.snapshotIndex() < found.snapshot {
+		return found.why
+	}
+	return nil
+}
+
 func (v *view) updateWish() {
 	v.wish.Update(func() (committed, snapshot, bytes uint64) {
 		h, newest := v.seen(), v.snapshotIndex()
+		if found := v.damage.Load(); found != nil && newest < found.snapshot && found.snapshot <= h.last {
+			return h.last, newest, math.MaxUint64 // a snapshot is due, however short the log is
+		}
 		if newest > h.snapshot {
 			return h.last, newest, 0 // the head still counts from an older snapshot
 		}

@@ -70,10 +70,10 @@ func (db database) query(ctx context.Context, sql string, args ...any) (row, err
 	batch.Queue(`COMMIT`)
 	switch err := db.pool.SendBatch(ctx, &batch).Close(); {
 	case noFsync:
-		return row{}, errNoFsync
+		return row{}, consensus.StoreRefusing.Wrap(errNoFsync)
 	case readOnly: // its rows may be stale
 		db.pool.Reset()
-		return row{}, errors.New("the server is a standby, or read-only")
+		return row{}, consensus.StoreRefusing.Wrap(errors.New("the server is a standby, or read-only"))
 	case sqlState(err) == "42P01": // a missing table has no rows
 		return row{}, nil
 	case err != nil || len(rows) == 0:

@@ -358,7 +358,7 @@ func (d *databasePlugin) Status(_ context.Context, id consensus.GroupID) (consen
 func (d *databasePlugin) Health() consensus.Health {
 	h := consensus.Health{State: "running"}
 	if problem := d.backend.(consensus.StoreReporter).StoreProblem(); problem != nil { //nolint:errcheck // a backend on a store is one
-		h.StoreProblem = problem.Error()
+		h.StoreProblem, h.StoreProblemKind = problem.Error(), consensus.StoreProblemKindOf(problem)
 	}
 	return h
 }

@@ -117,6 +117,7 @@ impl Lifecycle {
             current_sync_ms: oldest_sync.map_or(0, |since| since.elapsed().as_millis() as u64),
             detail: failure.unwrap_or_default().message,
             store_problem: String::new(),
+            store_problem_kind: pb::StoreProblemKind::Unspecified.into(),
         }
     }
 
